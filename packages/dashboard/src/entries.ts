@@ -17,13 +17,13 @@ export interface Entries {
   readonly next: string | undefined;
 }
 
-/** A request costs as much as reading so many keys, so small folders are read through. */
+/** A request costs about as much as reading this many keys, so the keys of small folders are read and dropped. */
 const keysAtOnce = 200;
 
 export type Listed = Pick<KeyPlace, 'prefix' | 'isInFolders'>;
 
 /**
- * Reads at least `count` entries, if there are so many. Jumps over what is in a folder, however much that is.
+ * Reads at least `count` entries, if there are that many. Skips the content of a folder, however large it is.
  *
  * @param revision all at this one. The node then need not keep it for the next page.
  */
@@ -57,7 +57,10 @@ function endOf(prefix: string): string {
   return prefix === '' ? '' : prefix.slice(0, -1) + String.fromCharCode(prefix.charCodeAt(prefix.length - 1) + 1);
 }
 
-/** @param from a slash after so many bytes makes a folder. One whose name is no text can't be opened: its keys are listed. */
+/**
+ * @param from where to look for the slash that ends the name of a folder. If the name is not text, the folder cannot be
+ *   opened, and its keys are listed.
+ */
 function entryOf(row: Row, from: number): Entry {
   const at = binaryOf(row);
   const end = at.indexOf('/', from) + 1;

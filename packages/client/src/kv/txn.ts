@@ -231,12 +231,13 @@ function ofGuarded(
 ): TxnResponse {
   if (!succeeded) throw new ClientError('CONDITION_FAILED', guards.map(({ message }) => message).join(' or '));
   const own = results[0]?.txn;
-  if (own === undefined)
-    throw new ClientError(
-      'INTERNAL',
-      'the answer does not fit the transaction: check that the address is that of a kvorum node',
-    );
+  if (own === undefined) throw unfitting();
   return { ...own, revision, readsCompacted };
+}
+
+function unfitting(): ClientError {
+  const message = 'the answer does not fit the transaction: check that the address is that of a kvorum node';
+  return new ClientError('INTERNAL', message);
 }
 
 type Range = Pick<Init<TxnGet>, 'prefix' | 'start' | 'end'>;
@@ -266,11 +267,7 @@ function resultOf(
       revision,
     });
   if (readsCompacted) throw lost('COMPACTED', 'compaction has deleted this revision in the meantime');
-  if (results.length !== steps.length)
-    throw new ClientError(
-      'INTERNAL',
-      'the answer does not fit the transaction: check that the address is that of a kvorum node',
-    );
+  if (results.length !== steps.length) throw unfitting();
   const shown = steps.map((step, at) => {
     const result = results[at];
     if (step.operation.get?.key !== undefined && result?.get?.more === true) {
