@@ -87,6 +87,8 @@ export const scenes = [
       await story.settled(3);
       const [ca, cert, key] = ['ca.crt', 'admin.crt', 'admin.key'].map((name) => story.file(`certs/${name}`));
       const load = await story.load({ tls: { ca, cert, key } });
+      // The chart also works with the values of the older one.
+      await story.shell(`${UPGRADE} --dry-run=server`);
       await story.type('helm upgrade kvorum deploy/helm/kvorum --reset-then-reuse-values');
       await story.settled(3);
       const { increments } = await load.finish();

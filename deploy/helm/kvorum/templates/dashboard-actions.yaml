@@ -1,5 +1,5 @@
 {{- /* Lets nodes stop, add and remove pods of this release, and nothing else. The pods' names end with the most that bootstrapExpect allows. */}}
-{{- if .Values.dashboard.actions }}
+{{- if (.Values.dashboard).actions }}
 {{- $name := include "kvorum.name" . }}
 {{- if not (and .Values.tls.client.secretName .Values.tls.client.requireCertificates) }}
 {{- fail "dashboard.actions needs tls.client.secretName and tls.client.requireCertificates=true, because otherwise anyone who reaches the client port could delete pods" }}

@@ -1,6 +1,8 @@
 {{- $name := include "kvorum.name" . }}
 {{- $peers := include "kvorum.peers" . }}
 {{- $tls := .Values.tls }}
+{{- /* With --reuse-values, the values of an older chart have no dashboard. */}}
+{{- $actions := (.Values.dashboard).actions | default false }}
 {{- if le (mul 2 (int .Values.bootstrapExpect)) (int .Values.replicas) }}
 {{- fail (printf "bootstrapExpect is %v, but replicas is %v; allowed: more than half of the replicas, otherwise two clusters could form" .Values.bootstrapExpect .Values.replicas) }}
 {{- end }}
@@ -45,8 +47,8 @@ spec:
       {{- end }}
     spec:
       # Always named: Kubernetes keeps the old account if the field is removed.
-      serviceAccountName: {{ ternary $name "default" .Values.dashboard.actions }}
-      automountServiceAccountToken: {{ .Values.dashboard.actions }}
+      serviceAccountName: {{ ternary $name "default" $actions }}
+      automountServiceAccountToken: {{ $actions }}
       # Otherwise Kubernetes sets variables such as KVORUM_PORT, which look like settings.
       enableServiceLinks: false
       terminationGracePeriodSeconds: {{ .Values.terminationGracePeriodSeconds }}
@@ -109,7 +111,7 @@ spec:
             - { name: KVORUM_ADVERTISE_CLIENT_ADDRESS, value: "$(POD_NAME).{{ $peers }}:2379" }
             - { name: KVORUM_ADVERTISE_PEER_ADDRESS, value: "$(POD_NAME).{{ $peers }}:2380" }
             - { name: KVORUM_ADVERTISE_GOSSIP_ADDRESS, value: "$(POD_IP):7946" }
-            {{- if .Values.dashboard.actions }}
+            {{- if $actions }}
             - { name: KVORUM_STATEFULSET, value: {{ $name }} }
             {{- end }}
             {{- if .Values.settings }}
