@@ -147,8 +147,8 @@ export interface NodeOptions {
    */
   readonly statefulset?: string | undefined;
   /**
-   * Host names at which browsers are answered, such as that of an Ingress, besides `localhost` and the host of
-   * `advertiseClientAddress`; up to 16. At other names, a page of another site could use this node. Default: none.
+   * Host names through which browsers can write, such as that of an Ingress, besides `localhost` and the host of
+   * `advertiseClientAddress`; up to 16. If set, reads need these names, too. Default: none.
    */
   readonly browserHosts?: string | readonly string[] | undefined;
 

@@ -93,7 +93,7 @@ export const securityOptions: {
     default: [],
     defaultWords: 'none',
     description:
-      'host names at which browsers can reach this node, such as that of an Ingress; localhost, IP addresses and the host of advertiseClientAddress always work',
+      'host names through which browsers can write, such as that of an Ingress; if set, reads need them, too; localhost, IP addresses and the host of advertiseClientAddress always work',
   },
 };
 

@@ -308,23 +308,25 @@ test('raw bytes above 0x7f in a target are refused or accepted, and the server c
   assert.equal((await face.call('GET', '/livez')).status, 200);
 });
 
+const WRITES = [
+  ['POST', '/compact?revision=1'],
+  ['GET', '/Set/a/b'],
+  ['GET', '/Delete/a'],
+  ['PUT', '/kv/a'],
+  ['DELETE', '/kv/a'],
+  ['POST', '/kv/a?increment'],
+  ['POST', '/txn'],
+  ['POST', '/leases?ttl=1s'],
+  ['POST', '/leases/7/keep-alive'],
+  ['DELETE', '/leases/7'],
+  ['PUT', '/cluster/remove?node=2'],
+] as const;
+
 test('a request that a page of another site caused changes nothing', async (t) => {
-  const face = await startTestFace(t, { demoRoutes: true, hostNames: ['DB.example'] });
+  const face = await startTestFace(t, { demoRoutes: true });
   for (const site of ['cross-site', 'same-site']) {
     const headers = { 'Sec-Fetch-Site': site };
-    for (const [method, path] of [
-      ['POST', '/compact?revision=1'],
-      ['GET', '/Set/a/b'],
-      ['GET', '/Delete/a'],
-      ['PUT', '/kv/a'],
-      ['DELETE', '/kv/a'],
-      ['POST', '/kv/a?increment'],
-      ['POST', '/txn'],
-      ['POST', '/leases?ttl=1s'],
-      ['POST', '/leases/7/keep-alive'],
-      ['DELETE', '/leases/7'],
-      ['PUT', '/cluster/remove?node=2'],
-    ] as const) {
+    for (const [method, path] of WRITES) {
       const { status, text } = await face.call(method, path, { headers });
       assert.deepEqual([status, /another site/.test(text)], [400, true], `${method} ${path}`);
     }
@@ -338,7 +340,7 @@ test('a request that a page of another site caused changes nothing', async (t) =
 });
 
 test('over http, where browsers do not mark requests between sites, a page of another site cannot post', async (t) => {
-  const face = await startTestFace(t, { hostNames: ['db.example'] });
+  const face = await startTestFace(t, { hostNames: { own: ['kvorum'], trusted: ['db.example'] } });
   for (const [host, origin, isAnswered] of [
     ['10.0.0.1:2379', 'http://10.0.0.1:2379', true],
     ['10.0.0.1', 'http://db.example', true],
@@ -346,6 +348,7 @@ test('over http, where browsers do not mark requests between sites, a page of an
     ['10.0.0.1:2379', 'http://10.0.0.1:8080', false],
     ['10.0.0.1:2379', 'http://10.0.0.2:2379', false],
     ['10.0.0.1:2379', 'https://shop.example', false],
+    ['kvorum:2379', 'http://kvorum:8080', false],
     ['10.0.0.1:2379', 'null', false],
   ] as const) {
     const { status, text } = await face.call('POST', '/compact?revision=1', { headers: { host, origin } });
@@ -358,8 +361,20 @@ test('over http, where browsers do not mark requests between sites, a page of an
   }
 });
 
-test('a browser gets nothing at an unknown host name, which may have been rebound, but programs do', async (t) => {
-  const face = await startTestFace(t, { demoRoutes: true, hostNames: ['DB.example'] });
+test('without browserHosts, a browser can read at any host name, but not write', async (t) => {
+  const face = await startTestFace(t, { demoRoutes: true });
+  await face.call('PUT', '/kv/a', { body: 'before' });
+  const headers = { host: 'kv.example', 'user-agent': 'Mozilla/5.0 (X11)' };
+  for (const [method, path] of WRITES) {
+    const { status, error } = await face.call(method, path, { headers });
+    assert.deepEqual([status, error['field']], [400, 'Host'], `${method} ${path}`);
+  }
+  for (const path of ['/kv/a', '/kv/?prefix=', '/Get/a'])
+    assert.match((await face.call('GET', path, { headers })).text, /before/, path);
+});
+
+test('with browserHosts, a browser gets nothing at another host name, but programs do', async (t) => {
+  const face = await startTestFace(t, { demoRoutes: true, hostNames: { own: [], trusted: ['db.example'] } });
   const host = 'rebound.example:2379';
   const browser = { 'user-agent': 'Mozilla/5.0 (X11)' };
   for (const [headers, isAnswered] of [
@@ -373,10 +388,9 @@ test('a browser gets nothing at an unknown host name, which may have been reboun
     [{ host: '[::1]:2379', origin: 'http://[::1]:2379' }, true],
     [{ host: 'a.LOCALHOST:80', origin: 'http://a.localhost' }, true],
     [{ host: '10.0.0.1', origin: 'http://10.0.0.1' }, true],
-    // Behind a web server that forwards requests of its pages.
-    [{ host: 'kvorum:2379', origin: 'http://shop.example', ...browser }, true],
-    [{ host: 'kvorum.shop.svc:2379', origin: 'http://shop.example', ...browser }, true],
-    [{ host: 'kvorum.shop.svc.cluster.local', origin: 'http://shop.example', ...browser }, true],
+    // Any machine in the local network can answer for these names.
+    [{ host: 'printer:2379', ...browser }, false],
+    [{ host: 'printer.local', ...browser }, false],
   ] as const) {
     await face.call('PUT', '/kv/b', { body: 'before' });
     const status = isAnswered ? 200 : 400;

@@ -14,6 +14,11 @@ export interface DemoDeps {
   readonly info: NodeInfo;
 }
 
+/** These routes write although their method is GET. */
+export function isDemoWrite(path: string): boolean {
+  return path.startsWith('/Set/') || path.startsWith('/Delete/');
+}
+
 /**
  * Answers and returns true if the path is a demo route. `rest` is the path split at its slashes; a slash in a key is
  * `%2F`.

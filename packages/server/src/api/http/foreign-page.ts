@@ -9,9 +9,6 @@ import type { HttpRequest } from './exchange.js';
 
 type Head = Pick<HttpRequest, 'method' | 'headers'>;
 
-/** Nobody can register a name under these. */
-const PRIVATE_DOMAINS = /\.(localhost|local|internal|svc)$/;
-
 /** For changes: throws if a page of another site made a browser send the request. Such a page cannot read answers. */
 export function refuseForeignPage({ headers }: Pick<Head, 'headers'>): void {
   const site = headers['sec-fetch-site'];
@@ -29,24 +26,34 @@ function foreignPage(message: string, field: string, allowed: string): KvorumErr
 
 type OwnHosts = Pick<ResolvedNodeOptions, 'clientAddress' | 'advertiseClientAddress' | 'opsAddress' | 'browserHosts'>;
 
-/** The host names of a node. */
-export function hostNamesOf(options: OwnHosts): readonly string[] {
+/** The host names of a node, in lower case. */
+export interface HostNames {
+  /** Those of its addresses. */
+  readonly own: readonly string[];
+  /** The option `browserHosts`. */
+  readonly trusted: readonly string[];
+}
+
+export function hostNamesOf(options: OwnHosts): HostNames {
   const { clientAddress, advertiseClientAddress, opsAddress, browserHosts } = options;
   const addresses = [clientAddress, advertiseClientAddress, opsAddress];
-  return [...addresses.flatMap((address) => address?.host ?? []), ...browserHosts];
+  return {
+    own: addresses.flatMap((address) => address?.host.toLowerCase() ?? []),
+    trusted: browserHosts.map((name) => name.toLowerCase()),
+  };
 }
 
 /**
- * Throws if a browser uses a host name that may not be this node's, or posts from a page of another site.
- * @param hostNames of this node, in lower case
+ * Throws if a browser uses a host name that may not be this node's, or posts from a page of another site. Reads are
+ * checked only if `browserHosts` is set, because pages may read through a proxy whose name the node does not know.
  */
-export function refuseForeignHost({ method, headers }: Head, hostNames: ReadonlySet<string>): void {
-  if (!isBrowser(headers)) return;
+export function refuseForeignHost({ method, headers }: Head, isWrite: boolean, { own, trusted }: HostNames): void {
+  if ((!isWrite && trusted.length === 0) || !isBrowser(headers)) return;
   const { host = '', origin } = headers;
   const name = hostOf(host);
-  if (!isAddress(name) && !isPrivate(name) && !hostNames.has(name)) {
+  if (!isAddress(name) && !/(^|\.)localhost$/.test(name) && !own.includes(name) && !trusted.includes(name)) {
     const shown = JSON.stringify(name.slice(0, 253));
-    const message = `this node does not answer browsers at the host name ${shown}; if the name is yours, add it to the option browserHosts`;
+    const message = `browsers are not allowed to ${isWrite ? 'change' : 'read'} anything through the host name ${shown}; if the name is yours, add it to the option browserHosts`;
     const allowed = 'an IP address, localhost, the host of advertiseClientAddress, and names in browserHosts';
     throw new KvorumError('INVALID_ARGUMENT', message, { field: 'Host', allowed });
   }
@@ -54,7 +61,7 @@ export function refuseForeignHost({ method, headers }: Head, hostNames: Readonly
   // pages, which nodes never give.
   if (method !== 'POST' || origin === undefined || headers['sec-fetch-site'] !== undefined) return;
   const from = origin.replace(/^https?:\/\//, '').toLowerCase();
-  if (from === host.toLowerCase() || hostNames.has(hostOf(from))) return;
+  if (from === host.toLowerCase() || trusted.includes(hostOf(from))) return;
   throw foreignPage(
     `a web page of another site (${origin.slice(0, 253)}) cannot change anything here; if the site is yours, add its host name to the option browserHosts`,
     'Origin',
@@ -67,11 +74,6 @@ function isBrowser(headers: Head['headers']): boolean {
   const program = headers['user-agent'] ?? '';
   const isPage = program.startsWith('Mozilla/') && !program.includes('PowerShell/');
   return headers.origin !== undefined || headers['sec-fetch-site'] !== undefined || isPage;
-}
-
-/** Such names cannot be made to lead from a page of another site to this node. */
-function isPrivate(host: string): boolean {
-  return !host.includes('.') || PRIVATE_DOMAINS.test(host);
 }
 
 /** A host name cannot look like this. */

@@ -11,9 +11,9 @@ import { traceRequest } from '../tracing/traced-requests.js';
 import { streamBackup } from './backup-route.js';
 import { clusterPath, serveCluster } from './cluster-routes.js';
 import { compactRevisions } from './compact-route.js';
-import { serveDemo } from './demo-routes.js';
+import { isDemoWrite, serveDemo } from './demo-routes.js';
 import { Exchange, type ExchangeContext, type HttpRequest, type HttpResponse } from './exchange.js';
-import { refuseForeignHost } from './foreign-page.js';
+import { type HostNames, refuseForeignHost } from './foreign-page.js';
 import { deleteKey, getKey, incrementKey, putKey } from './kv-routes.js';
 import { leasesPath, serveLeases } from './lease-routes.js';
 import { pipelinedRequestsMax } from './limits.js';
@@ -39,7 +39,7 @@ export interface HandlerDeps extends ExchangeContext {
 
 export interface HandlerOptions {
   /** Host names of this node. */
-  readonly hostNames: ReadonlySet<string>;
+  readonly hostNames: HostNames;
   readonly demoRoutes: boolean;
   readonly opsOnly: boolean;
   readonly readyCacheMs: number;
@@ -65,8 +65,9 @@ export function createRequestHandler(deps: HandlerDeps, options: HandlerOptions)
       const mark = target.indexOf('?');
       const path = mark < 0 ? target : target.slice(0, mark);
       const query = mark < 0 ? undefined : target.slice(mark + 1);
+      const isWrite = (request.method !== 'GET' && request.method !== 'HEAD') || isDemoWrite(path);
       // Some monitoring services call themselves browsers, and these routes show no keys.
-      if (!isOpsPath(path)) refuseForeignHost(request, options.hostNames);
+      if (!isOpsPath(path)) refuseForeignHost(request, isWrite, options.hostNames);
       if (path === '/' || path === uiPath || path.startsWith(`${uiPath}/`)) serveUi(exchange, path);
       else if (options.opsOnly) {
         if (isLook(path) && request.method === 'GET')

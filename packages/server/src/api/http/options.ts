@@ -1,4 +1,5 @@
 /** Options of the HTTP interface, with defaults and ranges. */
+import type { HostNames } from './foreign-page.js';
 import { clientPortDefault, KvorumError } from '@kvorum/protocol';
 
 /** A numeric option: default and inclusive range. */
@@ -48,7 +49,7 @@ export interface HttpFaceOptions extends Partial<Readonly<Record<HttpNumericOpti
   /** Whether clients use TLS; default no. */
   readonly isSecure?: boolean;
   /** Host names at which browsers are answered, besides `localhost`; default none. */
-  readonly hostNames?: readonly string[];
+  readonly hostNames?: HostNames;
 }
 
 /** All options with defaults filled. */
@@ -57,7 +58,7 @@ export type CompleteHttpOptions = Readonly<Record<HttpNumericOption, number>> & 
   readonly demoRoutes: boolean;
   readonly opsOnly: boolean;
   readonly isSecure: boolean;
-  readonly hostNames: ReadonlySet<string>;
+  readonly hostNames: HostNames;
 };
 
 /** Fills defaults; fails with INVALID_ARGUMENT naming the option, its value and the range. */
@@ -78,7 +79,7 @@ export function completeHttpOptions(options: HttpFaceOptions): CompleteHttpOptio
     demoRoutes: options.demoRoutes ?? false,
     opsOnly: options.opsOnly ?? false,
     isSecure: options.isSecure ?? false,
-    hostNames: new Set(options.hostNames?.map((name) => name.toLowerCase())),
+    hostNames: options.hostNames ?? { own: [], trusted: [] },
     port: number('port'),
     connectionsMax: number('connectionsMax'),
     watchStreamsMax: number('watchStreamsMax'),
