@@ -56,6 +56,8 @@ test('a node that was removed does not start again, and another one gets its pla
     second.places.map(({ place }) => place),
     [2, 3],
   );
+  for (const nodeCount of [2, 3])
+    assert.deepEqual((await DemoSetup.settle({ dir, ...unasked, ...rest, nodeCount })).places, second.places);
   const next = second.nextPlace();
   assert.deepEqual([next.place, next.port], [1, 30_080]);
   assert.match(second.plan(next).args.join(' '), /--join 127\.0\.0\.1:32081,127\.0\.0\.1:32082 /);

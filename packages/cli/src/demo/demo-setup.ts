@@ -49,13 +49,15 @@ export class DemoSetup {
     const { dir, nodeCount, isFresh } = request;
     const last = await readSavedDemo(dir, isFresh);
     const saved = isFresh ? undefined : last;
-    if (saved !== undefined && nodeCount !== undefined && nodeCount !== saved.nodes)
+    const savedIds = saved?.format === 2 ? saved.nodeIds : undefined;
+    // The command that created the demo also works after a node was removed.
+    if (saved !== undefined && nodeCount !== undefined && nodeCount !== saved.nodes && nodeCount !== savedIds?.length)
       throw otherNodes(dir, saved, nodeCount);
     const count = nodeCount ?? saved?.nodes ?? nodeCountDefault;
     // Also with --fresh, because applications may use them.
     const ports = portsOf(request, last);
     const options = { dir, ...ports, gossipPort: saved?.format === 1 ? undefined : ports.gossipPort };
-    const nodeIds = (saved?.format === 2 ? saved.nodeIds : undefined) ?? firstNodeIds(count);
+    const nodeIds = savedIds ?? firstNodeIds(count);
     requirePorts(options, nodeIds.length);
     const isFounded = saved !== undefined && (saved.format === 1 || saved.isFounded);
     return new DemoSetup(options, nodeIds, isFounded, request.port === undefined && last?.port !== undefined);

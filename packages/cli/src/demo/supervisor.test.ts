@@ -52,7 +52,8 @@ test('a node is always reported with its current id', async (t) => {
   assert.deepEqual(idsOfPlaces(), [1, 5]);
   ids.set(2, 7);
   await supervisor.startNode(5);
-  await eventually('the removed node to end', () => supervisor.down.includes(7));
+  await eventually('the removed node to end', () => idsOfPlaces().includes(0));
+  assert.deepEqual(supervisor.down, []);
   await supervisor.close();
   assert.deepEqual(idsOfPlaces(), [1, 0]);
   assert.deepEqual(lines, [

@@ -102,9 +102,9 @@ export class Supervisor {
     await Promise.race([all, this.#until(() => false, patienceMs)]);
   }
 
-  /** The nodes that are down. */
+  /** The nodes that are down, without removed ones. */
   get down(): readonly number[] {
-    return this.#slots.filter(({ process }) => process === undefined).map(({ id }) => id);
+    return this.#slots.filter(({ process, isRemoved }) => process === undefined && !isRemoved).map(({ id }) => id);
   }
 
   /** Starts a node that is down. Resolves with its id when it is ready; the id may have changed. */
@@ -158,7 +158,7 @@ export class Supervisor {
         { code: 'NO_LEADER' },
       );
     }
-    const down = `${this.down.length} of ${this.#slots.length} nodes are down`;
+    const down = `${this.down.length} of ${this.#slots.filter(({ isRemoved }) => !isRemoved).length} nodes are down`;
     throw new CommandError('failed', `no leader: ${down}; start at least ${missing} of them`, {
       code: 'NO_LEADER',
       hint: `Start the nodes with: ${this.#deps.startCommand}`,
