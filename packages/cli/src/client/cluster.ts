@@ -39,7 +39,9 @@ const nodeHealth = z.object({
 
 const clusterHealth = z.object({
   status: z.enum(['ok', 'degraded', 'down']),
+  /** Nodes of an earlier version have none. */
   summary: z.string().default(''),
+  toleratedFailures: z.number(),
   nodes: z.array(nodeHealth),
   warnings: z.array(z.string()),
   suggestions: z.array(z.string()).default([]),

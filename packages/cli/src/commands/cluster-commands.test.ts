@@ -126,6 +126,8 @@ ${summary}
   const json = await ask(face, 'health', '--json');
   assert.deepEqual(JSON.parse(json.out), JSON.parse(JSON.stringify(face.cluster.report)));
   assert.equal(JSON.parse(json.err).error.code, 'DEGRADED');
+  face.cluster.report = { ...face.cluster.report, summary: '' };
+  assert.match((await ask(face, 'health')).out, /^Voters that can still fail: 0$/m, 'a node of an earlier version');
 });
 
 test('each change of a node is sent, and answered when it is done', async (t) => {

@@ -44,7 +44,8 @@ const columns: readonly (readonly [title: string, tell: (node: SeenNode) => stri
   ['GOSSIP SCORE', ({ gossipHealthScore = 0 }) => (gossipHealthScore === 0 ? undefined : String(gossipHealthScore))],
 ];
 
-export function describeHealth({ summary, nodes, warnings, suggestions }: SeenHealth): readonly string[] {
+export function describeHealth(health: SeenHealth): readonly string[] {
+  const { summary, toleratedFailures, nodes, warnings, suggestions } = health;
   const told = columns.filter(([, tell]) => nodes.some((node) => tell(node) !== undefined));
   const rows = nodes.map((node) => told.map(([, tell]) => tell(node) ?? '-'));
   return [
@@ -52,8 +53,8 @@ export function describeHealth({ summary, nodes, warnings, suggestions }: SeenHe
       told.map(([title]) => title),
       rows,
     ),
-    // Nodes of an earlier version have none.
-    ...(summary === '' ? [] : ['', summary]),
+    '',
+    summary || `Voters that can still fail: ${toleratedFailures}`,
     ...(warnings.length === 0 ? [] : ['', ...warnings.map((warning) => `- ${warning}`)]),
     ...(suggestions.length === 0 ? [] : ['', ...suggestions.map((suggestion) => `suggestion: ${suggestion}`)]),
   ];
