@@ -270,3 +270,24 @@ test('a disk failure during the copy leaves the store in use; during the switch 
     await world.close();
   }
 });
+
+test('a rewrite that takes an hour is given up, unless the store is large', async () => {
+  for (const [bytes, line] of [
+    [2 ** 20, /writes came faster than the copy$/],
+    [2 ** 36, /^store shrunk$/],
+  ] as const) {
+    const world = new World({ disk: new MemoryDisk(), kind: new MemoryStoreDisk() });
+    await world.waste(await world.open(), createSeededRandom(1));
+    const { store } = world.stores.inUse[0] ?? assert.fail();
+    store.sizeBytes = () => bytes;
+    store.unusedBytes = () => bytes - 1_000;
+    const beginCopy = store.beginCopy.bind(store);
+    store.beginCopy = (...args) => {
+      world.clock.advance(3_600_000);
+      return beginCopy(...args);
+    };
+    while (world.lines.length === 0) await world.pass();
+    assert.match(world.lines.join('\n'), line);
+    await world.close();
+  }
+});

@@ -11,6 +11,7 @@ import type { Clock, Log, Timer } from '../env/env.js';
 import type { FlushGate } from './flush-gate.js';
 import type { MovableStore } from './movable-store.js';
 import { StoreError } from './revision-store.js';
+import { snapshotSendMsMax } from './snapshot-encoder.js';
 import type { StagingStore } from './staging-store.js';
 import type { StoreCopy } from './store-copy.js';
 import type { GenerationStore, StoreGenerations } from './store-generations.js';
@@ -45,8 +46,6 @@ export interface StoreRewriterDeps {
   readonly fail: (error: Error) => void;
 }
 
-/** A copy that cannot keep up with the writes is given up after this time. */
-const rewriteMsMax = 600_000;
 /** Slices that are copied at most while a flush waits. */
 const slicesWhileFlushWaits = 8;
 /** After each slice, the copy pauses for as long as that took, so that others can use the disk; at most this long. */
@@ -142,6 +141,8 @@ export class StoreRewriter {
     const { shard, store } = shardStore;
     const startedMs = clock.nowMs();
     const bytesBefore = store.sizeBytes();
+    // A copy that cannot keep up with the writes is given up. It has as much time as a snapshot of that size.
+    const rewriteMsMax = snapshotSendMsMax(bytesBefore);
     const install = await shardStore.beginRewrite();
     if (install === undefined) return;
     try {
