@@ -4,7 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import { cpSync } from 'node:fs';
-import { mkdir, readdir, readFile, writeFile } from 'node:fs/promises';
+import { mkdir, readdir, readFile, rename, rm, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { gunzipSync } from 'node:zlib';
@@ -77,11 +77,11 @@ class OldCluster {
   }
 
   /** @param onStep called for each step of the directory's conversion, once the node runs */
-  async start(id: number, onStep: (name: Failpoint) => void = () => undefined, dataDir = this.pathOf(id)) {
+  async start(id: number, onStep: (name: Failpoint) => void = () => undefined) {
     let isUp = false;
     const failpoints = { hit: (name: Failpoint) => isUp && steps.test(name) && onStep(name) };
     const env = { ...createRealEnv({ log: silentLog }), network: this.#network.host(`10.0.0.${id}`), failpoints };
-    const node = await startNode({ ...common, ...this.#options[id - 1], dataDir }, { env });
+    const node = await startNode({ ...common, ...this.#options[id - 1], dataDir: this.pathOf(id) }, { env });
     isUp = true;
     this.nodes.set(id, node);
     return node;
@@ -107,7 +107,13 @@ class OldCluster {
     });
     await killed;
     await this.close(id);
-    copy(rest, this.pathOf(id));
+    await this.replace(id, rest);
+  }
+
+  /** Makes `path` the directory of a stopped node. */
+  async replace(id: number, path: string): Promise<void> {
+    await rm(this.pathOf(id), { recursive: true });
+    await rename(path, this.pathOf(id));
   }
 
   async close(...only: readonly number[]): Promise<void> {
@@ -131,17 +137,29 @@ function copy(from: string, to: string): void {
   cpSync(from, to, { recursive: true, force: true, filter: (path) => !/(LOCK[^/]*|lock\.mdb)$/.test(path) });
 }
 
+/** The writes that made the fixtures, from revision 2 on. One without a value deletes its key. */
+const writes: readonly { readonly key: string; readonly value?: string }[] = [
+  ...Array.from({ length: 20 }, (_, i) => ({ key: `key-${i % 10}`, value: `value-${i}` })),
+  { key: 'key-7' },
+  { key: 'once', value: 'x' },
+  ...Array.from({ length: 5 }, (_, i) => ({ key: `late-${i}`, value: `${i}` })),
+];
+
 /** Checks every key, revision and session of the fixtures. */
 async function requireWhole(node: KvorumNode, session: number): Promise<void> {
   await node.ready(20_000);
-  const valueOf = async (key: string, revision?: number) =>
-    new TextDecoder().decode((await node.get(key, { revision })).kv?.value);
   assert.deepEqual(await node.kv.count(), { count: 15, revision: 28 });
-  for (let i = 0; i < 10; i += 1) {
-    assert.equal(await valueOf(`key-${i}`), i === 7 ? '' : `value-${i + 10}`);
-    assert.equal(await valueOf(`key-${i}`, i + 2), `value-${i}`);
-  }
-  for (let i = 0; i < 5; i += 1) assert.equal(await valueOf(`late-${i}`), `${i}`);
+  const checks = writes.map(async ({ key, value }, at) => {
+    const revision = at + 2;
+    const revisions = writes.flatMap((write, index) => (write.key === key ? index + 2 : []));
+    const { kv } = await node.get(key, { revision });
+    assert.deepEqual(
+      kv && [new TextDecoder().decode(kv.value), kv.createRevision, kv.modRevision, kv.version],
+      value && [value, revisions[0], revision, revisions.indexOf(revision) + 1],
+    );
+    if (revision === revisions.at(-1)) assert.deepEqual((await node.get(key)).kv, kv);
+  });
+  await Promise.all(checks);
   const text = new TextEncoder();
   const again = { session: { id: session, sequence: 1, firstUnacknowledged: 1 } };
   assert.equal((await node.kv.put(text.encode('once'), text.encode('x'), again)).revision, 23, 'the write happened');
@@ -180,20 +198,42 @@ test('a single node that is killed at any step of the conversion is complete, an
   await cluster.close();
   assert.equal(left.length, stepCount);
   for (const path of left) {
-    const node = await cluster.start(1, undefined, path);
-    await requireWhole(node, cluster.session);
+    await cluster.replace(1, path);
+    await requireWhole(await cluster.start(1), cluster.session);
+    await untilOneFormat(cluster);
     await cluster.close();
   }
 });
 
-test('a node of several that is killed during the conversion returns as itself', async (t) => {
-  const cluster = await OldCluster.unpack(t, 'peers');
-  await Promise.all([cluster.start(1), cluster.start(3)]);
-  // Before and after the name of its new identity: from there on, the next start completes the conversion.
-  for (const count of [3, 9]) await cluster.killAt(2, count);
-  const node = await cluster.start(2);
-  await requireWhole(node, cluster.session);
-  assert.equal(node.status().nodeId, 2);
-  await waitFor(() => node.status().members.every(({ isConnected }) => isConnected) || undefined, 'all connections');
-  await untilOneFormat(cluster);
+test('a node of several that is killed at any step of the conversion returns as itself', async (t) => {
+  const killAndReturn = async (step: number): Promise<void> => {
+    const cluster = await OldCluster.unpack(t, 'peers');
+    await Promise.all([cluster.start(1), cluster.start(3)]);
+    await cluster.killAt(2, step);
+    const node = await cluster.start(2);
+    await requireWhole(node, cluster.session);
+    assert.equal(node.status().nodeId, 2);
+    await waitFor(() => node.status().members.every(({ isConnected }) => isConnected) || undefined, 'all connections');
+    await untilOneFormat(cluster);
+    await cluster.close();
+  };
+  // Three clusters at a time, because they mostly wait.
+  for (let step = 1; step <= stepCount; step += 3) await Promise.all([step, step + 1, step + 2].map(killAndReturn));
 });
+
+for (const when of ['before', 'after']) {
+  test(`${when} the conversion, a restarted node refuses a peer whose directory was wiped`, async (t) => {
+    const cluster = await OldCluster.unpack(t, 'peers');
+    if (when === 'after') {
+      await cluster.startAll();
+      await untilOneFormat(cluster);
+      await cluster.close();
+    }
+    await rm(cluster.pathOf(3), { recursive: true });
+    const witness = await cluster.start(2);
+    const wiped = cluster.start(3).then((node) => node.closed);
+    await assert.rejects(wiped, { kind: 'identityRefused' });
+    cluster.nodes.delete(3);
+    assert.equal(witness.status().isReady, false);
+  });
+}
