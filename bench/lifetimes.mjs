@@ -12,7 +12,7 @@ import {
   GrpcClient,
   socketConnector,
 } from '../packages/grpc/dist/index.js';
-import { encodeBatchRequest } from '../packages/protocol/dist/kvorum/v1/batch.js';
+import { decodeBatchResponse, encodeBatchRequest } from '../packages/protocol/dist/kvorum/v1/batch.js';
 import {
   decodeListLeasesResponse,
   encodeGrantLeaseRequest,
@@ -40,6 +40,7 @@ const runtime = createRuntime(createRealClock());
 const problem = h2loadProblem();
 if (problem === undefined) await inScratch(measureCalls);
 else console.log(`       skipped: ${problem}`);
+await inScratch(measureKeepAlives);
 await inScratch(measureEnds);
 
 /**
@@ -83,6 +84,37 @@ async function measureCalls(folder) {
     });
     const because = '100,000 a second';
     figure('three nodes, keep-alive of a lease, leader', keepAlive.leader, 'µs CPU', { most: 10, because });
+  } finally {
+    await cluster.close();
+  }
+}
+
+/** Renews each of many leases in turn, in batches. */
+async function measureKeepAlives(folder) {
+  const cluster = await startCluster(folder, 3);
+  try {
+    const { port, child } = await cluster.leader();
+    const client = connect(port);
+    await inParallel(LEASES, 1_000, (n) =>
+      client.unary(method('GrantLease'), encodeGrantLeaseRequest({ lease: BigInt(n + 1), ttlMs: 3_600_000 })),
+    );
+    const batches = Array.from({ length: LEASES / 1_000 }, (_, batch) => {
+      const operation = (_, at) => ({ keepAliveLease: { lease: BigInt(batch * 1_000 + at + 1) } });
+      return encodeBatchRequest({ operations: Array.from({ length: 1_000 }, operation) });
+    });
+    const renew = async (n) => {
+      const { results } = decodeBatchResponse(await client.unary(method('Batch'), batches[n % batches.length]));
+      const failed = results.find(({ code }) => code !== 0);
+      if (failed !== undefined) throw new Error(`a keep-alive failed: ${failed.message}`);
+    };
+    await inParallel(batches.length, 4, renew);
+    const before = { ms: performance.now(), micros: cpuMicrosOf(child.pid) };
+    await inParallel(ROUNDS * batches.length, 4, renew);
+    const count = ROUNDS * LEASES;
+    const name = 'three nodes, keep-alives of 100,000 leases in batches';
+    figure(name, (count * 1_000) / (performance.now() - before.ms), 'per second', { least: 100_000 });
+    figure(`${name}, leader`, (cpuMicrosOf(child.pid) - before.micros) / count, 'µs CPU', { most: 10 });
+    await client.close();
   } finally {
     await cluster.close();
   }

@@ -19,6 +19,7 @@ const ROWS = {
   'JSON of a transaction over HTTP': ['server/src/api/http/limits.ts', 'txnBytesMax'],
   '`timeout` of a request': ['server/src/service/request-checks.ts', 'requestTimeoutMsMax'],
   'time to live of a key': ['core/src/kv/command.ts', 'TTL_MS_MAX'],
+  'time to live of a lease': ['core/src/kv/command.ts', 'LEASE_TTL_MS_MAX'],
   leases: ['core/src/kv/leases.ts', 'LEASES_MAX'],
   'open sessions': ['core/src/kv/session-codec.ts', 'SESSIONS_MAX'],
   'idle time of a session': ['core/src/kv/session-codec.ts', 'SESSION_IDLE_MS'],
@@ -83,7 +84,7 @@ function written(name, value) {
   if (kind === undefined) return value?.toLocaleString('en');
   const units = Object.entries(UNITS[kind.toLowerCase()]);
   const [unit, size] = units.find(([, each]) => value >= each && Number.isInteger((value / each) * 2)) ?? [];
-  return `${value / size} ${unit}`;
+  return `${(value / size).toLocaleString('en')} ${unit}`;
 }
 
 test('docs/limits.md has each limit as the code has it', () => {

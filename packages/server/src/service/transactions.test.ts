@@ -1,8 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { BytePool } from '@kvorum/core/base/byte-pool.js';
-import { encodeDelete, encodePut } from '@kvorum/core/kv/command.js';
+import { encodeDelete, encodeGrantLease, encodePut, encodeSetFeatureLevel } from '@kvorum/core/kv/command.js';
 import { buildBatch } from '@kvorum/core/kv/entry-codec.js';
+import { LEASES_MAX } from '@kvorum/core/kv/leases.js';
 import { EMPTY_STORE } from '@kvorum/core/kv/ports.js';
 import { SLICE_COST_MAX } from '@kvorum/core/kv/reader.js';
 import { createStateMachine } from '@kvorum/core/kv/state-machine.js';
@@ -75,4 +76,23 @@ test('lists over deleted keys cost one transaction no more than one of them; a k
       [1, false],
     ],
   );
+});
+
+test('one lease more than the limit is refused, until another one ends', async () => {
+  const machine = createStateMachine({ store: EMPTY_STORE });
+  const apply = (commands: readonly Uint8Array[]) =>
+    machine.apply(buildBatch({ shardTimeMs: 0, wallClockMs: 0 }, commands), machine.appliedIndex + 1, 1);
+  const propose = (command: Uint8Array) => {
+    const result = apply([command]);
+    assert.ok('outcomes' in result);
+    return Promise.resolve(result.outcomes[0] ?? assert.fail());
+  };
+  const transactions = new Transactions(propose, {} as ShardReader, new BytePool());
+  apply([encodeSetFeatureLevel(3)]);
+  const grants = new Array<Uint8Array>(500).fill(encodeGrantLease(0n, 60_000));
+  for (let left = LEASES_MAX - 1; left > 0; left -= grants.length) apply(grants.slice(0, left));
+  await transactions.grantLease(60_000, 1n, {});
+  await assert.rejects(transactions.grantLease(60_000, 2n, {}), { code: 'TOO_MANY_LEASES' });
+  await transactions.revokeLease(1n, {});
+  assert.equal((await transactions.grantLease(60_000, 2n, {})).id, 2n);
 });

@@ -3,6 +3,7 @@ import type { Init } from '../../wire/message.js';
 import { ProtoReader } from '../../wire/proto-reader.js';
 import { type ErrorDetail, readErrorDetail, writeErrorDetail } from './error.js';
 import { type GetRequest, readGetRequest, writeGetRequest, type GetResponse, readGetResponse, writeGetResponse } from './read.js';
+import { type KeepAliveLeaseRequest, readKeepAliveLeaseRequest, writeKeepAliveLeaseRequest, type KeepAliveLeaseResponse, readKeepAliveLeaseResponse, writeKeepAliveLeaseResponse } from './lease.js';
 import { type ProtoWriter, sharedWriter } from '../../wire/proto-writer.js';
 import { type SetRequest, readSetRequest, writeSetRequest, type DeleteRequest, readDeleteRequest, writeDeleteRequest, type IncrementRequest, readIncrementRequest, writeIncrementRequest, type SetResponse, readSetResponse, writeSetResponse, type DeleteResponse, readDeleteResponse, writeDeleteResponse, type IncrementResponse, readIncrementResponse, writeIncrementResponse } from './write.js';
 
@@ -45,6 +46,7 @@ export interface BatchOperation {
   readonly set: SetRequest | undefined;
   readonly delete: DeleteRequest | undefined;
   readonly increment: IncrementRequest | undefined;
+  readonly keepAliveLease: KeepAliveLeaseRequest | undefined;
 }
 
 const emptyBatchOperation: BatchOperation = {
@@ -52,6 +54,7 @@ const emptyBatchOperation: BatchOperation = {
   set: undefined,
   delete: undefined,
   increment: undefined,
+  keepAliveLease: undefined,
 };
 
 export function encodeBatchOperation(message: Init<BatchOperation>): Uint8Array {
@@ -60,6 +63,7 @@ export function encodeBatchOperation(message: Init<BatchOperation>): Uint8Array 
 
 /** Fields from last to first, as the writer asks. */
 export function writeBatchOperation(writer: ProtoWriter, message: Init<BatchOperation>): void {
+  if (message.keepAliveLease) writer.message(42, message.keepAliveLease, writeKeepAliveLeaseRequest);
   if (message.increment) writer.message(34, message.increment, writeIncrementRequest);
   if (message.delete) writer.message(26, message.delete, writeDeleteRequest);
   if (message.set) writer.message(18, message.set, writeSetRequest);
@@ -75,17 +79,19 @@ export function readBatchOperation(reader: ProtoReader, base: BatchOperation = e
   let set: SetRequest | undefined = base.set;
   let delete_: DeleteRequest | undefined = base.delete;
   let increment: IncrementRequest | undefined = base.increment;
+  let keepAliveLease: KeepAliveLeaseRequest | undefined = base.keepAliveLease;
   while (reader.at < reader.end) {
     const tag = reader.tag();
     switch (tag) {
-      case 10: get = reader.message(readGetRequest, get); set = undefined; delete_ = undefined; increment = undefined; break;
-      case 18: set = reader.message(readSetRequest, set); get = undefined; delete_ = undefined; increment = undefined; break;
-      case 26: delete_ = reader.message(readDeleteRequest, delete_); get = undefined; set = undefined; increment = undefined; break;
-      case 34: increment = reader.message(readIncrementRequest, increment); get = undefined; set = undefined; delete_ = undefined; break;
+      case 10: get = reader.message(readGetRequest, get); set = undefined; delete_ = undefined; increment = undefined; keepAliveLease = undefined; break;
+      case 18: set = reader.message(readSetRequest, set); get = undefined; delete_ = undefined; increment = undefined; keepAliveLease = undefined; break;
+      case 26: delete_ = reader.message(readDeleteRequest, delete_); get = undefined; set = undefined; increment = undefined; keepAliveLease = undefined; break;
+      case 34: increment = reader.message(readIncrementRequest, increment); get = undefined; set = undefined; delete_ = undefined; keepAliveLease = undefined; break;
+      case 42: keepAliveLease = reader.message(readKeepAliveLeaseRequest, keepAliveLease); get = undefined; set = undefined; delete_ = undefined; increment = undefined; break;
       default: reader.skip(tag);
     }
   }
-  return { get, set, delete: delete_, increment };
+  return { get, set, delete: delete_, increment, keepAliveLease };
 }
 
 export interface BatchResponse {
@@ -133,6 +139,7 @@ export interface BatchResult {
   readonly set: SetResponse | undefined;
   readonly delete: DeleteResponse | undefined;
   readonly increment: IncrementResponse | undefined;
+  readonly keepAliveLease: KeepAliveLeaseResponse | undefined;
 }
 
 const emptyBatchResult: BatchResult = {
@@ -143,6 +150,7 @@ const emptyBatchResult: BatchResult = {
   set: undefined,
   delete: undefined,
   increment: undefined,
+  keepAliveLease: undefined,
 };
 
 export function encodeBatchResult(message: Init<BatchResult>): Uint8Array {
@@ -151,6 +159,7 @@ export function encodeBatchResult(message: Init<BatchResult>): Uint8Array {
 
 /** Fields from last to first, as the writer asks. */
 export function writeBatchResult(writer: ProtoWriter, message: Init<BatchResult>): void {
+  if (message.keepAliveLease) writer.message(66, message.keepAliveLease, writeKeepAliveLeaseResponse);
   if (message.increment) writer.message(58, message.increment, writeIncrementResponse);
   if (message.delete) writer.message(50, message.delete, writeDeleteResponse);
   if (message.set) writer.message(42, message.set, writeSetResponse);
@@ -172,18 +181,20 @@ export function readBatchResult(reader: ProtoReader, base: BatchResult = emptyBa
   let set: SetResponse | undefined = base.set;
   let delete_: DeleteResponse | undefined = base.delete;
   let increment: IncrementResponse | undefined = base.increment;
+  let keepAliveLease: KeepAliveLeaseResponse | undefined = base.keepAliveLease;
   while (reader.at < reader.end) {
     const tag = reader.tag();
     switch (tag) {
       case 8: code = reader.uint32(); break;
       case 18: message = reader.string(); break;
       case 26: error = reader.message(readErrorDetail, error); break;
-      case 34: get = reader.message(readGetResponse, get); set = undefined; delete_ = undefined; increment = undefined; break;
-      case 42: set = reader.message(readSetResponse, set); get = undefined; delete_ = undefined; increment = undefined; break;
-      case 50: delete_ = reader.message(readDeleteResponse, delete_); get = undefined; set = undefined; increment = undefined; break;
-      case 58: increment = reader.message(readIncrementResponse, increment); get = undefined; set = undefined; delete_ = undefined; break;
+      case 34: get = reader.message(readGetResponse, get); set = undefined; delete_ = undefined; increment = undefined; keepAliveLease = undefined; break;
+      case 42: set = reader.message(readSetResponse, set); get = undefined; delete_ = undefined; increment = undefined; keepAliveLease = undefined; break;
+      case 50: delete_ = reader.message(readDeleteResponse, delete_); get = undefined; set = undefined; increment = undefined; keepAliveLease = undefined; break;
+      case 58: increment = reader.message(readIncrementResponse, increment); get = undefined; set = undefined; delete_ = undefined; keepAliveLease = undefined; break;
+      case 66: keepAliveLease = reader.message(readKeepAliveLeaseResponse, keepAliveLease); get = undefined; set = undefined; delete_ = undefined; increment = undefined; break;
       default: reader.skip(tag);
     }
   }
-  return { code, message, error, get, set, delete: delete_, increment };
+  return { code, message, error, get, set, delete: delete_, increment, keepAliveLease };
 }

@@ -16,7 +16,7 @@ import { type Rows, openList } from './list.js';
 import { checkKeyspace, lifetimeOf, readOptions, writeOptions } from './requests.js';
 import type { ServedCalls } from './served-calls.js';
 import { getServers } from './servers.js';
-import { incrementKey, txnMethods } from './txn.js';
+import { incrementKey, keepLease, txnMethods } from './txn.js';
 import type { WatchStreams } from './watch.js';
 
 /** The response header of List with the revision that it shows. */
@@ -104,7 +104,7 @@ async function* streamed(
 }
 
 type Reads = Pick<KvService, 'get'>;
-type Writes = Pick<KvService, 'put' | 'delete' | 'increment'>;
+type Writes = Pick<KvService, 'put' | 'delete' | 'increment' | 'keepLease'>;
 
 /** Fails with KEY_NOT_FOUND if the key does not exist; the error has the revision of the read. */
 export function getKey(kv: Reads, request: GetRequest, timeoutMs: number | undefined): Promise<Init<GetResponse>> {
@@ -165,7 +165,10 @@ function start(
   if (operation.increment !== undefined) {
     return incrementKey(kv, operation.increment, timeoutMs).then((increment) => ({ increment }));
   }
-  throw refused('operation', 'empty operation', 'one of get, set, delete and increment');
+  if (operation.keepAliveLease !== undefined) {
+    return keepLease(kv, operation.keepAliveLease, timeoutMs).then((keepAliveLease) => ({ keepAliveLease }));
+  }
+  throw refused('operation', 'empty operation', 'one of get, set, delete, increment and keep_alive_lease');
 }
 
 function failedResult(error: KvorumError): Init<BatchResult> {

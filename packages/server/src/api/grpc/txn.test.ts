@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
+import { LEASE_TTL_MS_MAX, TTL_MS_MAX } from '@kvorum/core/kv/command.js';
 import { ForeignClient } from './testing/foreign-client.js';
 import type { KvorumNode } from '../../node/kvorum-node.js';
 import { startNode } from '../../node/start.js';
@@ -115,4 +116,35 @@ test('a lease is granted, kept alive and listed with its keys, which end with it
   assert.equal((await client.call(KV, 'RevokeLease', { lease }))['deleted'], 2);
   const gone = await client.failure(KV, 'Set', { key, lease });
   assert.deepEqual([gone.code, gone.error.code], [5, 'LEASE_NOT_FOUND']);
+});
+
+test('a batch keeps many leases alive, and each can fail alone', async (t) => {
+  const { client } = await start(t);
+  for (const lease of [1, 2]) await client.call(KV, 'GrantLease', { lease, ttlMs: lease * 60_000 });
+  const operations = [2, 3, 0, 1].map((lease) => ({ keepAliveLease: { lease } }));
+  const { results } = await client.call(KV, 'Batch', { operations });
+  assert.ok(Array.isArray(results));
+  assert.deepEqual(
+    results.map(({ keepAliveLease, error }) => keepAliveLease?.ttlMs ?? error.code),
+    [120_000, 'LEASE_NOT_FOUND', 'INVALID_ARGUMENT', 60_000],
+  );
+});
+
+test('counters and times to live work at their limits, and are refused one beyond', async (t) => {
+  const { client } = await start(t);
+  for (const by of [1, -1]) {
+    const edge = by * Number.MAX_SAFE_INTEGER;
+    await client.call(KV, 'Set', { key, value: bytes(`${edge - by}`) });
+    assert.equal((await client.call(KV, 'Increment', { key, by }))['value'], edge);
+    assert.equal((await client.failure(KV, 'Increment', { key, by })).error.code, 'OUT_OF_BOUNDS');
+    assert.equal(String((await client.call(KV, 'Get', { key }))['value']), `${edge}`);
+  }
+  for (const [method, request, ttlMs] of [
+    ['Set', { key }, TTL_MS_MAX],
+    ['Increment', { key: bytes('n') }, TTL_MS_MAX],
+    ['GrantLease', {}, LEASE_TTL_MS_MAX],
+  ] as const) {
+    await client.call(KV, method, { ...request, ttlMs });
+    assert.equal((await client.failure(KV, method, { ...request, ttlMs: ttlMs + 1 })).error.code, 'INVALID_ARGUMENT');
+  }
 });

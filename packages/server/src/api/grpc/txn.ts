@@ -6,7 +6,12 @@ import type { Method } from '@kvorum/grpc';
 import type { Compare } from '@kvorum/core/kv/transaction.js';
 import type { Init } from '@kvorum/protocol';
 import { kvMethods } from '@kvorum/protocol/kvorum/v1/kv.js';
-import type { GetLeaseResponse, ListLeasesResponse } from '@kvorum/protocol/kvorum/v1/lease.js';
+import type {
+  GetLeaseResponse,
+  KeepAliveLeaseRequest,
+  KeepAliveLeaseResponse,
+  ListLeasesResponse,
+} from '@kvorum/protocol/kvorum/v1/lease.js';
 import type {
   Txn as TxnMessage,
   TxnCompare,
@@ -58,6 +63,15 @@ export function incrementKey(
   return kv.increment(key, { by: by === 0 ? 1 : by, min, max, ttlMs: ownMs, session, timeoutMs });
 }
 
+export function keepLease(
+  kv: Pick<KvService, 'keepLease'>,
+  { keyspace, lease }: KeepAliveLeaseRequest,
+  timeoutMs: number | undefined,
+): Promise<KeepAliveLeaseResponse> {
+  checkKeyspace(keyspace, true);
+  return kv.keepLease(lease, { timeoutMs });
+}
+
 function leaseMethods(kv: KvService, calls: ServedCalls): [string, Method][] {
   const { grantLease, keepAliveLease, revokeLease, getLease, listLeases } = kvMethods;
   return [
@@ -71,10 +85,7 @@ function leaseMethods(kv: KvService, calls: ServedCalls): [string, Method][] {
     ],
     [
       keepAliveLease.path,
-      calls.unary('KeepAliveLease', keepAliveLease, async ({ keyspace, lease }, timeoutMs) => {
-        checkKeyspace(keyspace, true);
-        return { ttlMs: (await kv.keepLease(lease, { timeoutMs })).ttlMs };
-      }),
+      calls.unary('KeepAliveLease', keepAliveLease, (request, timeoutMs) => keepLease(kv, request, timeoutMs)),
     ],
     [
       revokeLease.path,
