@@ -9,7 +9,9 @@ import { Tally } from '../world/tally.js';
 
 /** Only these faults, often, on five nodes, until all have happened. */
 function often(faults: readonly FaultKind[]): FixedKnobs {
-  return { ...fewFeatures, nodes: 5, firstVoters: 5, faults, faultEveryMs: 300, faultLastsMs: 300 };
+  // Leases and expiring keys depend on clocks.
+  const timed = faults.includes('clockJump') ? { lifeEveryMs: 500, transactions: 0.2 } : {};
+  return { ...fewFeatures, ...timed, nodes: 5, firstVoters: 5, faults, faultEveryMs: 300, faultLastsMs: 300 };
 }
 
 /** Several kinds together, to save time; `--shrink` finds out which of them breaks something. */
