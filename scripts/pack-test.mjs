@@ -137,12 +137,24 @@ async function runReadme(folder) {
   const demo = startNpx(folder, ['kvorum', 'demo', ...ports]);
   try {
     await demo.printed(`127.0.0.1:${port}`);
+    await checkDashboard(`http://127.0.0.1:${port}/ui/`);
     const code = readmeApplication((node) => `localhost:${port + node}`);
     const output = await runProgram(folder, 'app.mjs', code);
     if (output !== 'hello\nvisits: 1\ngreeting hello\n')
       throw new Error(`unexpected output of the application in the README:\n${output}`);
   } finally {
     await demo.end();
+  }
+}
+
+/** The installed package serves the page, and the script and style that it names. */
+async function checkDashboard(url) {
+  const page = await (await fetch(url)).text();
+  const names = [...page.matchAll(/(?:src|href)="([^"]+\.(?:js|css))"/g)].map(([, name]) => name);
+  assert.equal(names.length, 2, page);
+  for (const name of names) {
+    const response = await fetch(new URL(name, url));
+    assert.ok(response.ok && (await response.text()).length > 1_000, name);
   }
 }
 
@@ -232,7 +244,7 @@ const steps = [
       files = checkContent(application);
     },
   ],
-  ['npx kvorum demo, and the application of the README', () => runReadme(application)],
+  ['npx kvorum demo, its dashboard, and the application of the README', () => runReadme(application)],
   ['the examples, as their READMEs say', () => runExamples(application)],
   ['a strict TypeScript program', () => compileTyped(application)],
   ['require() instead of import', () => runProgram(application, 'required.cjs', REQUIRED)],
