@@ -1,4 +1,5 @@
 /** HTTP requests for `kvorum gossip-keys`. Never sends a key over an unencrypted network connection. */
+import { networkInterfaces } from 'node:os';
 import { isLoopback } from '@kvorum/server/options/address.js';
 import { z } from 'zod';
 import { CommandError } from '../command-error.js';
@@ -43,7 +44,7 @@ export async function askGossipKeys(
   { verb, fingerprint, keys, isForced = false }: GossipKeyRequest,
 ): Promise<ShownAnswer<SeenGossipKeys>> {
   const endpoints = readEndpoints(flags, terminal.env);
-  const open = endpoints.find(({ host, url }) => !isLoopback(host) && !url.startsWith('https:'));
+  const open = endpoints.find(({ host, url }) => !url.startsWith('https:') && !isThisMachine(host));
   if (open !== undefined) {
     const allowed = 'a node on this machine, or https';
     const message = `refusing to send gossip keys unencrypted to ${open.url}: use https, or run the command on the machine of the node`;
@@ -59,4 +60,9 @@ export async function askGossipKeys(
     keyReport,
     `unexpected answer to ${path}; check that --endpoint is the address of a kvorum node`,
   );
+}
+
+function isThisMachine(host: string): boolean {
+  if (isLoopback(host)) return true;
+  return Object.values(networkInterfaces()).some((all) => all?.some(({ address }) => address === host));
 }

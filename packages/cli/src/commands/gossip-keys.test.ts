@@ -75,9 +75,9 @@ ONLY IN OPTIONS: the node accepts these keys, but no node encrypts with them. If
 });
 
 test('a key is never sent unencrypted over a network, nor printed', async () => {
-  const far = await run(['gossip-keys', 'rotate', '-', '-e', '10.0.0.1:2379'], { stdin: key });
+  const far = await run(['gossip-keys', 'rotate', '-', '-e', '203.0.113.1:2379'], { stdin: key });
   assert.deepEqual([far.code, far.out], [exitCodes.usage.code, '']);
-  assert.match(far.err, /refusing to send gossip keys unencrypted to http:\/\/10\.0\.0\.1:2379/);
+  assert.match(far.err, /refusing to send gossip keys unencrypted to http:\/\/203\.0\.113\.1:2379/);
   const slip = await run(['gossip-keys', 'use', key]);
   assert.equal(slip.code, exitCodes.usage.code);
   assert.ok(!slip.err.includes(key.slice(0, 8)));

@@ -78,16 +78,18 @@ test('from other machines, gossip keys are accessible over TLS only', async (t) 
   }
   const root = await temporaryDirectory();
   const authority = await TestAuthority.create();
-  const files = await writePair(root, 'node', await authority.issueForNode('kvorum', { addresses: [outer.address] }));
+  const files = await writePair(root, 'node', await authority.issueForNode('kvorum', { addresses: ['127.0.0.1'] }));
   for (const [tls, send, wanted] of [
     [{}, httpRequest, 400],
     [{ tlsCert: files.cert, tlsKey: files.key }, httpsRequest, 200],
   ] as const) {
     const gossip = { bootstrap: true, gossipAddress: '127.0.0.1:0', peerAddress: '127.0.0.1:0', gossipKeys: [oldKey] };
-    const node = await startNode({ storage: 'memory', clientAddress: `${outer.address}:0`, ...gossip, ...tls });
+    const node = await startNode({ storage: 'memory', clientAddress: '127.0.0.1:0', ...gossip, ...tls });
     try {
       const port = Number(node.clientAddress?.split(':').at(-1));
-      assert.equal(await statusOf(send, { host: outer.address, port, ca: authority.cert }), wanted);
+      // For the node, an address that is neither loopback nor the one it listens on is another machine.
+      const options: RequestOptions = { host: '127.0.0.1', localAddress: outer.address, port, ca: authority.cert };
+      assert.equal(await statusOf(send, options), wanted);
     } finally {
       await node.close();
     }

@@ -67,13 +67,16 @@ function withFingerprint(change: Change): GossipKeyRoute {
 /** What a socket says about the connection to the client. */
 interface ClientSocket {
   readonly remoteAddress?: string | undefined;
+  readonly localAddress?: string | undefined;
   /** Set on a TLS socket. */
   readonly encrypted?: boolean;
 }
 
 /** Refuses connections that others could read. */
-export function requirePrivacy({ remoteAddress = '', encrypted = false }: ClientSocket): void {
+export function requirePrivacy({ remoteAddress = '', localAddress, encrypted = false }: ClientSocket): void {
   if (encrypted || isLoopback(remoteAddress.replace(/^::ffff:/, ''))) return;
+  // A node that listens on 10.0.0.1 only: its own machine connects from that address.
+  if (remoteAddress === localAddress) return;
   const allowed = 'a connection from the same machine, or TLS';
   const message = `gossip keys need a private connection; allowed: ${allowed}`;
   throw new KvorumError('INVALID_ARGUMENT', message, { field: 'connection', allowed, mayHaveHappened: false });
