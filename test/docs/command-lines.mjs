@@ -1,0 +1,30 @@
+/** The command lines in the code blocks of the README and the docs. */
+import { readdirSync, readFileSync } from 'node:fs';
+import { basename, join } from 'node:path';
+import { root } from '../../scripts/lib/root.mjs';
+
+/** Languages of blocks with commands. Give other blocks their own language, or `text`. */
+const SHELL = ['', 'sh', 'bash', 'shell', 'console'];
+const DIAGRAM = /[─│]/;
+
+/** Each line as `{ name, command, shown }`: `name` is `page: command`, and `shown` is its output on the page. */
+export function commandLines() {
+  const pages = ['README.md', ...readdirSync(join(root, 'docs')).map((name) => `docs/${name}`)];
+  return pages
+    .filter((page) => page.endsWith('.md'))
+    .flatMap((page) =>
+      [...readFileSync(join(root, page), 'utf8').matchAll(/^ *```(\w*)\n(.*?)^ *```/gms)]
+        .filter(([, language, block]) => SHELL.includes(language) && !DIAGRAM.test(block))
+        .flatMap(([, , block]) => linesOf(block))
+        .map((line) => ({ ...line, name: `${basename(page, '.md')}: ${line.command}` })),
+    );
+}
+
+/** A block has only commands, or commands after `$` with their output. */
+function linesOf(block) {
+  return block
+    .split(block.startsWith('$ ') ? /^\$ /m : '\n')
+    .map((part) => part.trim().split('\n'))
+    .map(([first, ...rest]) => ({ command: first.replace(/(^| +)# .*/, ''), shown: rest.join('\n') }))
+    .filter(({ command }) => command !== '');
+}

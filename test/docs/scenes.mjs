@@ -1,0 +1,196 @@
+/**
+ * What a reader does with the lines of the docs. `line('cli: kvorum ls')` is the line of docs/cli.md that begins like
+ * this, and `shown(…)` is the output below it. All other commands prepare what the page assumes, or check the result.
+ */
+import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
+import { join } from 'node:path';
+
+const STARTED = /kvorum node (\d+) (?:has started|is ready)/;
+const SERVE = 'configuration: kvorum serve --data-dir /var/lib/kvorum --client-address';
+
+export const scenes = {
+  async 'keys, watches, leases and locks'(docs) {
+    const here = await docs.machine();
+    await here.run(docs.line('gossip: (umask 077; kvorum gossip-keys generate > gossip.key'));
+    const node = await here.open(docs.line('gossip: kvorum serve'), STARTED);
+    await here.until('curl -fsS localhost:2379/readyz');
+    await changeAndWatch(here, docs);
+    await readAndWrite(here, docs);
+    await leaseAndLock(here, docs);
+    await node.stop();
+  },
+
+  async 'three machines: a new key, a backup, a lost node, a move, a recovery'(docs) {
+    const all = [];
+    for (const last of [1, 2, 3, 4, 5, 6]) all.push(await docs.machine(`10.0.0.${last}`));
+    const [first, , , fourth, fifth, sixth] = all;
+    for (const { env } of all) env.KVORUM_GOSSIP_KEYS = Buffer.alloc(32, 1).toString('base64');
+    const nodes = await Promise.all(all.slice(0, 3).map((machine) => startOneOfThree(machine, docs)));
+    const [one, two, three] = nodes.sort((a, b) => a.id - b.id);
+    await first.until('curl -fsS -X PUT 10.0.0.1:2379/kv/hello -d world');
+    await hasThreeVoters(first);
+    const key = await changeKey(first, docs);
+    for (const { env, host } of all) Object.assign(env, { KVORUM_GOSSIP_KEYS: key, KVORUM_ENDPOINTS: host });
+    await first.until(docs.line('cli: kvorum backup'));
+
+    await three.node.stop();
+    await one.machine.until(docs.line('cli: kvorum health'), like(docs.shown('cli: kvorum health')), { code: 1 });
+    const addresses = '--client-address 10.0.0.4:2379 --peer-address 10.0.0.4:2380';
+    const spare = await serve(fourth, `kvorum serve --data-dir /data/4 ${addresses} --join ${one.machine.host}`);
+    await one.machine.until(docs.line('operations: kvorum remove'));
+    await hasThreeVoters(fourth);
+
+    await two.node.stop();
+    await two.machine.run(docs.line('operations: cp -a'));
+    carry(two.machine, 'mnt/new/kvorum', sixth);
+    const moved = await serve(sixth, docs.line('operations: kvorum serve --data-dir /mnt/new'));
+
+    await Promise.all([one.node, spare, moved].map((node) => node.stop()));
+    carry(sixth, 'mnt/new/kvorum', fourth, '5');
+    await fourth.run(docs.line('membership: kvorum recover --plan'));
+    await fourth.run(docs.line('membership: kvorum recover --apply'));
+    const recovered = await serve(fourth, docs.line('membership: kvorum serve --data-dir /data/4'));
+    const joined = await serve(fifth, docs.line('membership: kvorum serve --data-dir /data/new'));
+    await Promise.all([recovered.stop(), joined.stop()]);
+
+    carry(first, 'kvorum.backup', fifth);
+    await restore(fifth, docs);
+  },
+
+  async 'the demo'({ machine, line }) {
+    const here = await machine();
+    const demo = await here.open('kvorum demo', /Ctrl-C stops all nodes/);
+    for (const action of ['kill', 'start', 'stop', 'add']) await here.run(line(`cli: kvorum demo ${action}`));
+    assert.match(await demo.stop(), /was killed.*started.*node 3 stopped.*node 4 /s);
+  },
+
+  async certificates({ machine, line }) {
+    const here = await machine();
+    await here.run(line('cli: kvorum certs create'));
+    const node = await here.open(line('cli: kvorum serve --tls-cert'), STARTED);
+    const variables = line('cli: export KVORUM_CA');
+    await here.run(`${variables}; ${line('cli: kvorum put hello')}`);
+    assert.equal(await here.run(`${variables}; ${line('cli: kvorum get hello')}`), 'world');
+    assert.match(await here.run(line('cli: curl --cacert')), /"isReady":true/);
+    await node.stop();
+    // It asks for a password, twice.
+    await here.run(`printf 'secret\\nsecret\\n' | ${line('kubernetes: openssl')}`);
+  },
+
+  async 'a configuration file and a log file'({ machine, line, shown }) {
+    const here = await machine();
+    const check = 'configuration: kvorum config check';
+    here.write('kvorum.yaml', 'dataDir: /var/lib/kvorum\nhartbeatMs: 50\nnodeId: 0\n');
+    assert.equal(await here.run(line(check), { code: 2 }), shown(check));
+    here.write('kvorum.yaml', 'dataDir: /var/lib/kvorum\n');
+    const terminal = here.start(`${line('operations: nohup')} echo $! > pid; wait $!`);
+    await here.until('cat pid /var/log/kvorum.log', /node started/);
+    await here.run('kill $(cat pid)');
+    await terminal.endsWith(0);
+  },
+
+  async 'completion in shells, and a bundle'({ machine, line }) {
+    const here = await machine();
+    await here.run(`${line('cli: source <(kvorum completion bash')}; complete -p kvorum`);
+    const zsh = `autoload compinit; compinit -u -D; ${line('cli: source <(kvorum completion zsh')}; echo $_comps[kvorum]`;
+    assert.match(await here.run(zsh, { shell: 'zsh' }), /^_kvorum$/m);
+    await here.run('mkdir -p .config/fish/completions');
+    const fish = `${line('cli: kvorum completion fish')}; complete -C 'kvorum hea'`;
+    assert.match(await here.run(fish, { shell: 'fish' }), /^health/m);
+    here.write('app.mjs', "import { startNode } from 'kvorum'; console.log(typeof startNode);");
+    await here.run(`mkdir node_modules && ln -s /app node_modules/kvorum && ${line('embedding: esbuild')}`);
+    assert.equal(await here.run('node app.bundle.mjs'), 'function');
+  },
+};
+
+/** Writes to other keys in between, so that the revisions are those on the page. */
+async function changeAndWatch(here, { line, shown }) {
+  const put = (key, value) => here.run(`curl -fsS -X PUT localhost:2379/kv/${key} -d '${value}'`);
+  await put('stock', 42);
+  assert.equal(await here.run(line('cli: kvorum txn')), shown('cli: kvorum txn'));
+  for (const revision of [4, 5, 6, 7]) await put('other', revision);
+  const watch = await here.open(line('cli: kvorum watch --prefix'), /watching/);
+  await put('config/app', '{"port":80}');
+  for (const revision of [9, 10]) await put('other', revision);
+  await put('config/app', '{"port":81}');
+  await here.run('curl -fsS -X DELETE localhost:2379/kv/config/app');
+  await watch.prints(/delete/);
+  assert.equal(await watch.stop(), shown('cli: kvorum watch --prefix'));
+}
+
+async function readAndWrite(here, { line }) {
+  here.write('app.json', '{"port":82}');
+  here.write('reload', '#!/bin/sh\necho "reloaded $(cat app.json)"');
+  const watch = await here.open(line('cli: kvorum watch config/app'), /watching/);
+  await here.run(line('cli: kvorum put config/app'));
+  await watch.prints(/reloaded {"port":82}/);
+  await here.run(line('cli: kvorum put greeting'));
+  assert.equal(await here.run(line('cli: kvorum ls')), 'config/app');
+  assert.equal(await here.run(line('cli: kvorum get config/app')), '{"port":81}');
+  await watch.stop();
+}
+
+async function leaseAndLock(here, { line }) {
+  here.env.id = await here.run(`${line('cli: id=')} && echo $id`);
+  await here.run(line('cli: kvorum put services'));
+  const keeper = await here.open(line('cli: kvorum lease keep-alive'), /alive/);
+  here.write('report.sh', '#!/bin/sh\necho "token $KVORUM_TOKEN"');
+  assert.match(await here.run(line('cli: kvorum lock')), /^token \d+$/m);
+  here.write('scheduler', '#!/bin/sh\necho scheduling; read line');
+  const leader = await here.open(line('cli: kvorum elect scheduler "'), /scheduling/);
+  const observer = await here.open(line('cli: kvorum elect scheduler'), new RegExp(await here.run('hostname')));
+  leader.pressEnter();
+  await Promise.all([leader.endsWith(0), observer.stop(), keeper.stop()]);
+}
+
+/** The nodes choose their ids themselves. */
+async function startOneOfThree(machine, { line }) {
+  const node = await machine.open(line(`${SERVE} ${machine.host}`), STARTED);
+  return { machine, node, id: Number(STARTED.exec(node.output)[1]) };
+}
+
+function hasThreeVoters(machine) {
+  return machine.until(`curl -fsS ${machine.host}:2379/cluster/health`, /"toleratedFailures":1/);
+}
+
+/** Resolves with the new key. */
+async function changeKey(here, { line, shown }) {
+  const rotate = 'gossip: kvorum gossip-keys rotate';
+  await here.run(line('gossip: (umask 077; kvorum gossip-keys generate > new.key'));
+  await here.until(line(rotate), like(shown(rotate)));
+  return here.run('cat new.key');
+}
+
+async function restore(here, { line }) {
+  delete here.env.KVORUM_GOSSIP_KEYS;
+  await here.run(line('cli: kvorum restore'));
+  await here.run(line('operations: kvorum restore'));
+  const node = await serve(here, line('operations: kvorum serve --data-dir DIR'), 'localhost');
+  await here.until('curl -fsS localhost:2379/cluster/members', /"voter"/);
+  await node.stop();
+  await here.run(line('operations: kvorum recover'));
+}
+
+/** Starts a node, and waits until it serves the key that the three machines stored. */
+async function serve(machine, command, host = machine.host) {
+  const node = await machine.open(command, STARTED);
+  await machine.until(`curl -fsS ${host}:2379/readyz ${host}:2379/kv/hello --fail-early`, /world/);
+  return node;
+}
+
+/** Copies a file or folder to another machine. */
+function carry(from, path, to, newPath = path) {
+  execFileSync('cp', ['-a', join(from.data, path), join(to.data, newPath)]);
+}
+
+/** A pattern for output that has the lines of the page, but maybe other numbers and fingerprints, and another leader. */
+function like(shown) {
+  const pattern = shown
+    .replace(/[\d.]+ ms|\b[\da-f]{12}\b|\d[\d.]*|leader|follower/g, '#')
+    .replace(/[$()*+.?[\\\]^{|}]/g, '\\$&')
+    .replace(/ +/g, ' +')
+    .replaceAll('#', '[\\w.,]+(?: m?s)?')
+    .replace(/\n+/g, '\n(?:.*\n)*');
+  return new RegExp(pattern);
+}
