@@ -1,7 +1,7 @@
 /** The exit codes of the command, for the code, the help and docs/cli.md. */
 
 export const exitCodes = {
-  ok: { code: 0, meaning: 'success; for kvorum serve: somebody stopped the node' },
+  ok: { code: 0, meaning: 'success; for kvorum serve: a clean shutdown' },
   failed: { code: 1, meaning: 'the operation failed, for example: key not found, condition not met, node not ready' },
   usage: { code: 2, meaning: 'wrong flags, arguments or configuration; nothing was changed' },
   cannotStart: {

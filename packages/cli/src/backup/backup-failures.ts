@@ -32,7 +32,11 @@ export function explainBackupFailure(error: unknown, file: string, advice: strin
   if (!(error instanceof Error) || error instanceof CommandError) return error;
   const code = 'code' in error && typeof error.code === 'string' ? error.code : '';
   if (error.name === 'DiskError' || error.name === 'StoreError') {
-    return new CommandError('diskFailed', `the backup was not restored: ${error.message}`, { code, cause: error });
+    return new CommandError('diskFailed', `the backup was not restored because of a storage error (${error.message})`, {
+      code,
+      cause: error,
+      hint: 'Check the disk, then restore again into an empty directory.',
+    });
   }
   const ending = endings[code];
   if (ending === undefined) return error;

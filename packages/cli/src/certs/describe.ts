@@ -71,7 +71,7 @@ function purposeOf(isAuthority: boolean, names: readonly string[], usages: reado
     return 'the client port of a node (--tls-cert); the peer port needs a certificate with the usages serverAuth and clientAuth';
   }
   if (clusters.length === 0) {
-    return 'the client port of a node (--tls-cert); also the peer port (--peer-tls-cert), if --peer-tls-names has a name of this certificate';
+    return 'the client port of a node (--tls-cert); also the peer port (--peer-tls-cert), if --peer-tls-names lists one of the names in this certificate';
   }
   return `a node of cluster ${clusters.join(', ')} (--tls-cert and --peer-tls-cert)`;
 }

@@ -31,7 +31,7 @@ function unknownRequest(fields: Readonly<Record<string, unknown>>): CommandError
   return new CommandError('failed', 'the node does not support this request', {
     code: 'ROUTE_NOT_FOUND',
     fields,
-    hint: 'Either the node runs an older version of kvorum: upgrade it. Or --endpoint has the port for probes (opsAddress): use the port for clients (clientAddress).',
+    hint: 'Check that --endpoint is the client port (clientAddress), not the probe port (opsAddress). If so, the node runs an older version of kvorum: upgrade it.',
   });
 }
 

@@ -48,7 +48,7 @@ export async function fetchStatus(
   timeoutMs: number,
 ): Promise<{ status: SeenStatus; raw: unknown }> {
   const answer = await getFrom(endpoint, '/health', timeoutMs);
-  const stranger = `the answer to /health has status ${answer.status} and another format`;
+  const stranger = `unexpected answer to /health (HTTP ${answer.status}); is this a kvorum node?`;
   const { shown: status, raw } = await readShown(answer, nodeStatus, stranger);
   return { status, raw };
 }

@@ -44,7 +44,7 @@ export function addClientFlags(
     .option('--key <file>', 'PEM file with the key of --cert (KVORUM_KEY)')
     .option(
       '--server-name <name>',
-      "host name to expect in the nodes' certificates, if the endpoint has another host name (KVORUM_SERVER_NAME)",
+      "host name to expect in the nodes' certificates, if it differs from the endpoint's (KVORUM_SERVER_NAME)",
     )
     .addOption(timeout)
     .option('--json', 'print JSON');

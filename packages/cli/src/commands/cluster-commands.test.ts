@@ -48,7 +48,7 @@ removed: node 4 (replaced), 7 (left, or was down too long)
 
 test('members --voters sets the number of voters, then shows the progress', async (t) => {
   const face = await startTestFace(t);
-  const noted = /\n\nThe cluster is changing the number of its voters\. .*\n$/;
+  const noted = /\n\nThe cluster adjusts the number of voters in the background, .*\n$/;
   for (const [voters, head] of [
     ['5', 'cluster test: 3 of 5 voters\n'],
     ['1', 'cluster test: 3 voters, target 1\n'],
@@ -217,7 +217,7 @@ test('settings: shows all or one, and accepts changes in several formats', async
     (await ask(face, 'settings')).out,
     `SETTING        VALUE  MEANING
 history        1h     how long old versions of keys are kept
-history-bytes  64MiB  space for old versions of keys; if they need more, the oldest are deleted early. The space is never less than four times the size of the current data
+history-bytes  64MiB  space for old versions of keys; if they need more, the oldest are deleted early. The effective limit is at least four times the size of the current data
 `,
   );
   for (const [args, out] of [
@@ -280,6 +280,9 @@ test('an older node without settings gives an error that says so', async (t) => 
   for (const args of [['settings'], ['settings', 'history', '1h']]) {
     const { code, err } = await run([...args, '-e', `127.0.0.1:${port}`]);
     assert.equal(code, exitCodes.failed.code);
-    assert.match(err, /does not support this request\n {2}Either the node runs an older version of kvorum: upgrade it/);
+    assert.match(
+      err,
+      /does not support this request\n {2}Check that --endpoint .* the node runs an older version of kvorum: upgrade it/,
+    );
   }
 });

@@ -69,7 +69,7 @@ test('list shows where nodes differ, and then ends with exit code 1', async (t) 
 3     10.0.0.3:2380  no answer
 
 node 3: nobody was reached
-ONLY IN OPTIONS: the node accepts these keys, but no node encrypts with them. If such a key is new, let all nodes use the key: kvorum gossip-keys rotate. If the key is old, remove the key from the options of the node.
+ONLY IN OPTIONS: the node accepts these keys, but no node encrypts with them. Switch to a new key with kvorum gossip-keys rotate; remove an old key from the options of the node.
 `,
   );
 });

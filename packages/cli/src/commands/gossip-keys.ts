@@ -30,18 +30,18 @@ export function gossipKeysCommand(terminal: Terminal): Command {
   return new Command('gossip-keys')
     .summary('show and change the keys that encrypt gossip')
     .description(
-      'To replace the key of a running cluster: kvorum gossip-keys rotate. This command runs the steps install, use and remove, which are also commands of their own. Keys are shown only as fingerprints.',
+      'To replace the key of a running cluster: kvorum gossip-keys rotate. It runs install, use and remove, which you can also run one by one. Keys are shown only as fingerprints.',
     )
     .addHelpText('after', examples)
     .addCommand(generateCommand(terminal))
     .addCommand(listCommand(terminal))
     .addCommand(
       keyCommand(terminal, 'rotate', 'replace the key on all nodes').description(
-        'Installs the new key on all nodes, lets them encrypt with the new key, then removes the old key. Gossip works all the time. If a node does not respond, the command stops; run the same command again to continue.',
+        'Installs the new key on all nodes, switches them to it, then removes the old key. Gossip is not interrupted. If a node does not respond, the command stops; run the same command again to continue.',
       ),
     )
-    .addCommand(keyCommand(terminal, 'install', 'let all nodes accept a new key; they still encrypt with the old key'))
-    .addCommand(fingerprintCommand(terminal, 'use', 'let all nodes encrypt with an installed key'))
+    .addCommand(keyCommand(terminal, 'install', 'add a key to all nodes, without encrypting with it yet'))
+    .addCommand(fingerprintCommand(terminal, 'use', 'switch all nodes to an installed key'))
     .addCommand(fingerprintCommand(terminal, 'remove', 'remove a key from all nodes'));
 }
 
@@ -136,7 +136,7 @@ async function ask(terminal: Terminal, flags: ClientFlags, request: GossipKeyReq
 }
 
 const extrasAdvice =
-  'ONLY IN OPTIONS: the node accepts these keys, but no node encrypts with them. If such a key is new, let all nodes use the key: kvorum gossip-keys rotate. If the key is old, remove the key from the options of the node.';
+  'ONLY IN OPTIONS: the node accepts these keys, but no node encrypts with them. Switch to a new key with kvorum gossip-keys rotate; remove an old key from the options of the node.';
 
 const header = ['NODE', 'PEER', 'ENCRYPTS WITH', 'ALSO ACCEPTS', 'ONLY IN OPTIONS'];
 

@@ -32,7 +32,7 @@ Examples:
   kvorum lock nightly-report --wait 0s -- ./report.sh     give up at once if another machine has the lock
   kvorum lock maintenance                                 hold the lock until Ctrl-C
 
-The command gets the lock's fencing token in KVORUM_TOKEN. kvorum ends with the exit code of the command. If kvorum can reach
+The command gets the lock's fencing token in KVORUM_TOKEN. kvorum exits with the exit code of the command. If kvorum can reach
 no node, the command gets SIGTERM shortly before the lock expires, and SIGKILL when other machines can get the lock.`;
 
 const electExamples = `

@@ -40,10 +40,7 @@ export function lsCommand(terminal: Terminal): Command {
     .argument('[prefix]', 'list only keys that begin with PREFIX')
     .option('--prefix <text>', 'the same as the argument PREFIX')
     .addOption(limitOption('--limit <n>', 'list at most this many keys'))
-    .option(
-      '--cursor <text>',
-      'continue a list that was cut by --limit: the cursor is in the last line that kvorum ls --json printed',
-    )
+    .option('--cursor <text>', 'fetch the next page after --limit; the cursor is in the last line of kvorum ls --json')
     .option('--keys-only', 'omit values')
     .option('--count', 'print only the number of keys')
     .addOption(revisionOption('--revision <n>', 'list the keys as they were at this revision'))

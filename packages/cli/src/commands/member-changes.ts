@@ -41,7 +41,7 @@ const verbs: readonly Verb[] = [
     name: 'unpin',
     summary: 'undo promote or demote',
     description:
-      'Ends the effect of kvorum promote and kvorum demote: the cluster chooses by itself whether the node is a voter. A node with --role learner stays a learner.',
+      'Undoes kvorum promote or kvorum demote, so that the cluster decides again whether the node is a voter. A node with --role learner stays a learner.',
     done: (node) => `from now on, the cluster chooses whether ${node} is a voter`,
     examples: ['unpin 2'],
   },
@@ -55,7 +55,7 @@ const verbs: readonly Verb[] = [
   },
   {
     name: 'leave',
-    summary: 'let a running node leave the cluster',
+    summary: 'remove a running node gracefully and permanently',
     description:
       'The node hands over its roles, then leaves the cluster. To stop a node only for a while, end its process instead (Ctrl-C or SIGTERM). Without NODE, the node at --endpoint leaves.',
     isNodeOptional: true,
@@ -65,7 +65,8 @@ const verbs: readonly Verb[] = [
   {
     name: 'transfer-leader',
     summary: 'make another node the leader',
-    description: 'Makes the node the leader. Clients notice hardly any interruption.',
+    description:
+      'Transfers leadership to the node, for example before maintenance on the current leader. Clients see at most a brief pause.',
     done: (node) => `${node} is the leader`,
     examples: ['transfer-leader 2'],
   },
@@ -86,7 +87,7 @@ function memberChangeCommand(terminal: Terminal, verb: Verb): Command {
     .argument(isNodeOptional ? '[node]' : '<node>', 'id of the node, from kvorum members', readNode);
   return addClientFlags(
     command,
-    'to wait for the result; after that, the change continues without the command (default: 30s)',
+    'to wait for the result; after that, the change continues in the background (default: 30s)',
   )
     .addHelpText('after', ['', 'Examples:', ...examples.map((example) => `  kvorum ${example}`)].join('\n'))
     .action(async (node: number | undefined, flags: ClientFlags) => {

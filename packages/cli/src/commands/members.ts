@@ -38,7 +38,7 @@ export function membersCommand(terminal: Terminal): Command {
 }
 
 const noted =
-  'The cluster is changing the number of its voters. This needs enough nodes. To see the progress: kvorum members';
+  'The cluster adjusts the number of voters in the background, if enough nodes are running. To see the progress: kvorum members';
 
 const header = ['NODE', 'ROLE', 'STATE', 'PEER', 'CLIENT', 'ZONE', 'VERSION'];
 

@@ -46,7 +46,7 @@ export function putCommand(terminal: Terminal): Command {
     .addOption(
       new Option(
         '--ttl <time>',
-        'the key expires after this time, such as 30s or 12h; with "keep", the key expires at the same time as before',
+        'the key expires after this time, such as 30s or 12h; with "keep", the key keeps its current expiry time',
       )
         .argParser((text) => (text === 'keep' ? text : readTtl(text)))
         .conflicts('lease'),

@@ -35,14 +35,14 @@ export function recoverCommand(terminal: Terminal): Command {
   return new Command('recover')
     .summary('recover a cluster that has lost a majority of its nodes')
     .description(
-      'Compares the data directories of stopped nodes, or makes one of them the first node of the recovered cluster.',
+      'Last resort when a majority of the voters is lost for good. Stop the surviving nodes, run --plan to find the data directory with the newest data, then --apply to rebuild the cluster from it.',
     )
     .option('--plan', 'show what can be recovered and what would be lost; changes nothing')
     .option('--apply', 'recover the cluster in the first data directory; the old data is kept next to that directory')
     .addOption(directories.makeOptionMandatory())
     .option(
       '--bump-revision <n>',
-      'raise the revision by this number; it must be larger than the number of lost writes (default: 1000000000)',
+      'raise the revision by this number, so that no revision is reused; must exceed the number of lost writes (default: 1000000000)',
       parseCount,
     )
     .option('--accept-corrupt', 'use a copy of the data that is marked as corrupt, if there is no better copy')

@@ -35,17 +35,17 @@ const readPods = numberReader(integer(0, podsMax, 'count'));
 
 const examples = `
 Examples:
-  kvorum scale 3                                   before pods kvorum-3 and up are deleted: other nodes become voters
-  kubectl scale statefulset kvorum --replicas 3
-  kvorum scale 3 --gone                            afterwards: removes the deleted nodes from the cluster`;
+  kvorum scale 3                                   step 1 of scaling down to 3 pods: move all voters to the pods that stay
+  kubectl scale statefulset kvorum --replicas 3    step 2: delete the other pods
+  kvorum scale 3 --gone                            step 3: remove their nodes from the cluster`;
 
 export function scaleCommand(terminal: Terminal): Command {
   const command = new Command('scale')
-    .summary('adapt the cluster to the pods of a StatefulSet')
+    .summary('update the members when you scale a StatefulSet')
     .description(
-      'Before a StatefulSet gets fewer pods, run kvorum scale PODS: other nodes become voters in place of the pods that will be deleted. After the StatefulSet has got fewer or more pods, run kvorum scale PODS --gone: members without a pod are removed, and the number of voters is adjusted.',
+      'Before you scale a StatefulSet down, run kvorum scale PODS to move all voters to the pods that stay. After you scale it down or up, run kvorum scale PODS --gone to remove members without a pod and adjust the number of voters.',
     )
-    .argument('<pods>', 'new number of pods; before a scale to 0, nothing has to be prepared', readPods)
+    .argument('<pods>', 'new number of pods; scaling to 0 needs no preparation', readPods)
     .option('--statefulset <name>', 'name of the StatefulSet, whose pods are NAME-0, NAME-1 and so on', 'kvorum')
     .addOption(new Option('--voters <n>', 'maximum number of voters').choices(['1', '3', '5', '7']).default('3'))
     .option('--gone', 'use this after the number of pods has changed: removes the members that have no pod');

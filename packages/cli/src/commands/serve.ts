@@ -50,7 +50,7 @@ export function joinCommand(deps: ServeDeps): Command {
   const command = new Command('join')
     .summary('run a node that joins a cluster')
     .description(
-      'Runs a node that joins a cluster, until SIGTERM or Ctrl-C. Any node of the cluster is enough to find it; the new node gets its id from the cluster. Use the same command to restart the node. Same as kvorum serve --join.',
+      'Runs a node that joins a cluster, until SIGTERM or Ctrl-C. The address of any one member is enough; the new node gets its id from the cluster. Use the same command to restart the node. Same as kvorum serve --join.',
     )
     .argument(
       '<address...>',

@@ -13,7 +13,7 @@ Examples:
 
 export function serversCommand(terminal: Terminal): Command {
   const command = new Command('servers')
-    .summary('list the nodes of the cluster')
+    .summary('list the addresses that clients can connect to')
     .description('Asks one node for the client addresses and roles of all nodes, and to which nodes it is connected.');
   return addClientFlags(command)
     .addHelpText('after', examples)

@@ -17,7 +17,7 @@ const meanings: ReadonlyMap<string, string> = new Map([
   ['history', 'how long old versions of keys are kept'],
   [
     'historyBytes',
-    'space for old versions of keys; if they need more, the oldest are deleted early. The space is never less than four times the size of the current data',
+    'space for old versions of keys; if they need more, the oldest are deleted early. The effective limit is at least four times the size of the current data',
   ],
 ]);
 

@@ -55,7 +55,7 @@ const hints: Readonly<Record<string, string>> = {
   tooOld: 'Start the version of kvorum that the other nodes run. The data is intact.',
   dataGone:
     'Restore the directory, or mount its disk, before you start the node again. Otherwise the node starts without data.',
-  diskFailed: 'Check the disk (dmesg, smartctl), then start the node again: the node reads its data from the log.',
+  diskFailed: 'Check the disk (dmesg, smartctl), then start the node again: it recovers from its write-ahead log.',
 };
 
 /** Explains an error of `startNode`. */

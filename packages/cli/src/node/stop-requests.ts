@@ -31,11 +31,7 @@ export function listenForStop(control: ProcessControl, isSupervised: boolean): S
     ? control.onParent((message) => {
         // The supervisor may send a message and then end, which counts as one request. Only signals count as a second.
         if (isStop(message) && count === 0)
-          request(
-            message === undefined
-              ? 'the program that started this node has ended'
-              : 'requested by the program that started this node',
-          );
+          request(message === undefined ? 'the parent process has exited' : 'requested by the parent process');
       })
     : undefined;
   return {

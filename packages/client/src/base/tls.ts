@@ -62,7 +62,7 @@ export function readTls(option: unknown): TlsTexts {
   }
   const texts = { ca: textOf(option, 'ca'), cert: textOf(option, 'cert'), key: textOf(option, 'key') };
   if ((texts.cert === undefined) === (texts.key === undefined)) return texts;
-  throw refused('tls.cert and tls.key belong together: set both, or none');
+  throw refused('tls.cert and tls.key must be set together');
 }
 
 /** Throws TlsError `WRONG_FILES`. */

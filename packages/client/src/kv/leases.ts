@@ -94,7 +94,11 @@ export class Leases {
     const timeoutMs = timeoutOf(options, this.#verbs.timeoutMs);
     const endMs = clock.nowMs() + timeoutMs;
     for (let leftMs = timeoutMs; ; leftMs = Math.ceil(endMs - clock.nowMs())) {
-      if (leftMs <= 0) throw new ClientError('TIMEOUT', `could not create a lease within ${timeoutMs} ms`);
+      if (leftMs <= 0)
+        throw new ClientError(
+          'TIMEOUT',
+          `could not create a lease within ${timeoutMs} ms; check the health of the cluster, or use a longer ttl or timeout`,
+        );
       const id = this.#newId();
       const sent = await this.#ask(id, ttlMs, { signal: options.signal, timeoutMs: leftMs });
       if (this.#isClosed) throw closedError(this.#deps);

@@ -148,7 +148,7 @@ async function* pagesFrom(
   let giveUpMs = Math.min(deps.clock.nowMs() + attemptTimeoutMs, listing.untilMs);
   const look = (): void => {
     const leftMs = giveUpMs - deps.clock.nowMs();
-    if (leftMs <= 0) stall.abort(new Error(`${endpoint.address} did not send a row in time`));
+    if (leftMs <= 0) stall.abort(new Error(`${endpoint.address} did not send the next key in time`));
     else timer = deps.clock.schedule(Math.min(leftMs, waitMs), look);
   };
   look();

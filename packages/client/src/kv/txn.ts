@@ -236,7 +236,7 @@ function ofGuarded(
 }
 
 function unfitting(): ClientError {
-  const message = 'the answer does not fit the transaction: check that the address is that of a kvorum node';
+  const message = 'unexpected answer to a transaction: check that the address belongs to a kvorum node';
   return new ClientError('INTERNAL', message);
 }
 

@@ -21,7 +21,7 @@ const askTimeoutMs = 1_000;
 const headStartMs = 250;
 /** How much of `refreshMs` is random, so that clients don't ask all at once. */
 const jitter = 0.2;
-const tooLate = failureOf(new Error('no time left to ask'));
+const tooLate = failureOf(new Error('timed out before a node could be asked'));
 
 /** The feature level with leases and expiring keys. */
 export const lifetimesLevel = 3;

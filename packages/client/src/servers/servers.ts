@@ -81,7 +81,7 @@ export class Servers {
     for (;;) {
       const endpoint = this.pick(lane, Number.POSITIVE_INFINITY);
       if (endpoint !== undefined) return endpoint;
-      if (this.#endpoints.length === 0) throw new Error('a client has at least one server');
+      if (this.#endpoints.length === 0) throw new Error('a client needs at least one server');
       await new Promise<void>((resolve) => this.#sleepers.push(resolve));
     }
   }

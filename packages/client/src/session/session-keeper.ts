@@ -89,7 +89,7 @@ export class SessionKeeper {
     const { path, request, response } = kvMethods.openSession;
     const bytes = await this.#ask(path, request.encode({ keyspace: this.#keyspace }), this.#options.attemptTimeoutMs);
     const { session, idleMs, window } = response.decode(bytes);
-    if (session === 0 || idleMs === 0 || window === 0) throw new Error('the server opened no session');
+    if (session === 0 || idleMs === 0 || window === 0) throw new Error('the server did not open a session');
     return new Session(session, idleMs, window);
   }
 

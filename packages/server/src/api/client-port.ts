@@ -74,7 +74,8 @@ class NodeClientPort implements ClientPort {
         runtime: this.#grpc.runtime,
         server: this.#grpc.server,
         http: this.#http.server,
-        onError: (error) => log.error('error on the port for clients', { cause: error.message }),
+        onError: (error) =>
+          log.error('error on the client port; clients may be unable to connect', { cause: error.message }),
         onUnfit: (cause, host) => {
           // Many clients may fail the same way, so each kind is logged once.
           if (told.isDue(cause)) log.warn('client connection failed', { host, cause });

@@ -183,7 +183,7 @@ export class NodeMembership {
     const { cluster } = this.#local();
     const minimum = cluster?.minimumVoters ?? minimumVotersOf(bootstrapExpect, voters);
     if (minimum === 0) return undefined;
-    const message = `this new cluster does not accept writes yet: its first ${minimum} nodes must be voters. Start those that are down, and wait until they have caught up`;
+    const message = `this new cluster does not accept writes yet: it is waiting for ${minimum} nodes to join and catch up. Start any that are down, then try again`;
     return new KvorumError('UNAVAILABLE', message, { mayHaveHappened: false });
   }
 
@@ -210,7 +210,10 @@ export class NodeMembership {
       env.log.info('left the cluster', { nodeId: data.nodeId });
     } catch (error) {
       if (!(error instanceof KvorumError)) throw error;
-      env.log.warn('this node stops, but could not leave the cluster yet', { reason: error.message });
+      env.log.warn(
+        'stopping without having left the cluster; restart this node later, or remove it with kvorum remove',
+        { reason: error.message },
+      );
     }
   }
 

@@ -162,7 +162,7 @@ export class RemovalWatch {
     } catch (error) {
       if (!isDiskFull(error)) throw error;
       if (!this.#hasToldOfFullDisk) {
-        env.log.warn('the disk is full, so the data directory keeps its old format until there is space', {
+        env.log.warn('the disk is full, so the format upgrade of the data directory is postponed; free some space', {
           path: error.path,
         });
       }

@@ -119,7 +119,10 @@ function peerFiles(options: ResolvedNodeOptions): CertificateFilesOptions | unde
 function secured(machine: Env, tls: Tls, files: CertificateFiles, { peerTlsNames: names }: ResolvedNodeOptions): Env {
   const limiter = new LogLimiter(machine.clock);
   const network = tls.createPeerNetwork(files.material, { names }, (cause, host) => {
-    machine.log[limiter.isDue(`${host} ${cause}`) ? 'warn' : 'debug']('TLS with another node failed', { host, cause });
+    machine.log[limiter.isDue(`${host} ${cause}`) ? 'warn' : 'debug']('TLS handshake with another node failed', {
+      host,
+      cause,
+    });
   });
   files.onChange((material) => network.renew(material));
   return { ...machine, network, plainNetwork: machine.network };

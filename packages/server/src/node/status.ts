@@ -142,13 +142,13 @@ export function noSpaceWarning(isLeader: boolean): string {
 export function corruptionWarnings(replicas: Iterable<Pick<Replica, 'shard' | 'guard'>>): readonly string[] {
   return [...replicas].flatMap(({ shard, guard: { corruption } }) => {
     if (corruption === undefined) return [];
-    const what = `this node's copy of keyspace ${keyspaceNames.get(shard) ?? shard} is corrupt, so the node no longer serves the keyspace`;
+    const what = `this node's copy of keyspace ${keyspaceNames.get(shard) ?? shard} is corrupt and is no longer served`;
     return [`${what}: ${describeCorruption(corruption)}. ${corruption.cause === 'noMajority' ? decide : copyAgain}`];
   });
 }
 
 const copyAgain =
-  'The node copies the data from the other nodes by itself when all of them run: start those that are down. If there is no other node, restore a backup into an empty directory: kvorum restore';
+  'Start any nodes that are down: once all are up, it is repaired automatically. In a single-node cluster, restore a backup into an empty directory: kvorum restore';
 
 /** Without a majority, no node copies the data of another. */
 const decide =
@@ -157,10 +157,10 @@ const decide =
 function describeCorruption({ cause, index, detail }: Corruption): string {
   switch (cause) {
     case 'minority':
-      return `at index ${index}, the majority of replicas has other data (${detail})`;
+      return `at index ${index}, it differs from the majority (${detail})`;
     case 'noMajority':
       return `at index ${index}, the replicas differ, and no majority has the same data (${detail})`;
     case 'record':
-      return `a read near index ${index} found contradicting data (${detail})`;
+      return `a read near index ${index} found inconsistent data (${detail})`;
   }
 }

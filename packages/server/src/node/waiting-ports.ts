@@ -35,7 +35,7 @@ export async function openWaitingPorts(
   const { clientAddress, opsAddress, demoRoutes, maxConnections } = options;
   const common = { drainTimeoutMs: 0, hostNames: hostNamesOf(options) };
   const startMs = clock.nowMs();
-  let text = 'this node is in no cluster yet, and will look for one in a moment';
+  let text = 'this node has not joined a cluster yet, and will look for one in a moment';
   const message = (): string => text;
   const refuse = (): Promise<never> =>
     Promise.reject(new KvorumError('UNAVAILABLE', message(), { mayHaveHappened: false }));
@@ -70,7 +70,7 @@ export async function openWaitingPorts(
   }
   return {
     tell: (reason) => {
-      text = `this node is in no cluster yet: ${reason}`;
+      text = `this node has not joined a cluster yet: ${reason}`;
     },
     joined: () => {
       text = 'this node has joined its cluster and is starting';

@@ -289,7 +289,7 @@ test('directories of two clusters are not a majority of either', async () => {
       unreadable.map(({ path }) => path),
       dirs.slice(1),
     );
-    assert.match(unreadable[0]?.problem ?? '', /^it belongs to another cluster than /);
+    assert.match(unreadable[0]?.problem ?? '', /^it belongs to a different cluster than /);
   } finally {
     for (const cluster of clusters) await cluster.close();
   }

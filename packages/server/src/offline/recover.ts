@@ -95,7 +95,7 @@ export async function planRecovery(given: readonly string[], deps: RecoveryDeps 
     const [first] = surveys;
     const foreign = surveys.filter(({ clusterId }) => clusterId !== first?.clusterId);
     for (const { path } of foreign) {
-      unreadable.push({ path, problem: `it belongs to another cluster than ${first?.path}` });
+      unreadable.push({ path, problem: `it belongs to a different cluster than ${first?.path}` });
     }
     const directories = surveys.filter((survey) => !foreign.includes(survey));
     return { ...advise(directories, keyspaces), directories, unreadable };

@@ -49,7 +49,7 @@ export const gossipMetricRows: readonly NumberMetric[] = [
   row(
     'counter',
     'refused_total',
-    'Gossip messages that this node rejected, by reason, such as another key or label.',
+    'Gossip messages that this node rejected, by reason, such as a wrong key or label.',
     'reason',
     ({ refused }) => withZeros(gossipRefusals, refused),
   ),

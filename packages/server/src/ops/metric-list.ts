@@ -104,7 +104,7 @@ function shardRows(): MetricRow[] {
     shardGauge('last_index', 'Index of the newest entry in the log of this replica.', (shard) => shard.lastIndex),
     shardGauge('commit_index', 'Index of the last log entry known to be committed.', (shard) => shard.commitIndex),
     shardGauge('applied_index', 'Index of the last log entry that was applied.', (shard) => shard.appliedIndex),
-    shardGauge('flushed_index', 'Index of the last log entry in the store on disk.', (shard) => shard.flushedIndex),
+    shardGauge('flushed_index', 'Last log index flushed to the store on disk.', (shard) => shard.flushedIndex),
     shardGauge('revision', 'Newest revision of the shard.', (shard) => shard.revision),
     shardGauge('compact_revision', 'Oldest revision that can still be read.', (shard) => shard.compactRevision),
     shardGauge('keys', 'Keys that exist now.', (shard) => shard.keys),
@@ -112,7 +112,7 @@ function shardRows(): MetricRow[] {
     shardGauge('history_bytes', 'Bytes of older versions of keys (history).', (shard) => shard.historyBytes),
     shardGauge(
       'feature_level',
-      'Feature level: the version of commands and formats that all replicas support; 0 while a snapshot is installed.',
+      'Data format version in effect for the shard; can rise once all replicas are upgraded. 0 during snapshot installation.',
       (shard) => shard.featureLevel,
     ),
     shardGauge('corrupt', '1 if this replica is corrupt and has stopped serving, otherwise 0.', (shard) =>
@@ -136,7 +136,7 @@ function shardRows(): MetricRow[] {
     ),
     counter(
       'kvorum_shard_read_index_rounds_total',
-      'How often the leader asked a majority, for linearizable reads, whether it is still the leader.',
+      'ReadIndex rounds: quorum checks by the leader for linearizable reads.',
       ({ counts }) => counts.shard.readIndexRounds,
     ),
     counter(
@@ -151,7 +151,7 @@ function shardRows(): MetricRow[] {
     ),
     counter(
       'kvorum_shard_state_comparisons_total',
-      'Comparisons in which this leader found the same data on a majority of replicas.',
+      'Corruption checks passed: this leader found the same data on a majority of replicas.',
       ({ counts }) => counts.shard.stateComparisons,
     ),
     counter(
@@ -248,7 +248,7 @@ function walRows(): MetricRow[] {
     ),
     histogram(
       'kvorum_wal_sync_duration_seconds',
-      'Time of one write to the write-ahead log, with its sync to disk.',
+      'Duration of a write to the write-ahead log, including the sync to disk.',
       0.001,
       ({ counts }) => counts.wal.syncMs,
     ),
@@ -270,7 +270,7 @@ function storeRows(): MetricRow[] {
     ),
     histogram(
       'kvorum_store_flush_duration_seconds',
-      'Time of one write from memory to the store on disk.',
+      'Duration of a flush from memory to the store on disk.',
       0.001,
       ({ counts }) => counts.store.flushMs,
     ),
@@ -322,7 +322,7 @@ function processRows(): MetricRow[] {
     {
       type: 'counter',
       name: 'kvorum_process_cpu_seconds_total',
-      help: 'CPU time of the process, all its threads.',
+      help: 'CPU time of the process, summed over all threads.',
       labels: ['mode'],
       read: ({ process }) => [
         [{ mode: 'user' }, process.cpuUserSeconds],

@@ -51,7 +51,7 @@ export const membershipOptions: {
     kind: integerOr(1, expectedNodesMax, 'off', undefined),
     default: undefined,
     description:
-      'together with the option join: if there is no cluster yet, this many nodes create a cluster together; must be more than half of the nodes that you start',
+      'number of nodes to wait for before creating a new cluster; needs the option join, and must be more than half of the nodes that you start',
   },
   voters: {
     group: 'Membership',
@@ -92,7 +92,7 @@ export const membershipOptions: {
     default: undefined,
     defaultWords: `the host of peerAddress and port ${gossipPortDefault} with join, bootstrap or bootstrapExpect, otherwise off`,
     description:
-      'address on which this node accepts gossip, over UDP and TCP; by gossip, nodes find each other and notice failures',
+      'address on which this node accepts gossip, over UDP and TCP; nodes use gossip to find each other and detect failures',
   },
   advertiseGossipAddress: {
     group: 'Membership',
@@ -113,8 +113,7 @@ export const membershipOptions: {
     group: 'Membership',
     kind: nameOr(64, 'none'),
     default: undefined,
-    description:
-      'text in every gossip message, the same on all nodes of the cluster; nodes ignore gossip with another text',
+    description: 'label that keeps the gossip of different clusters apart; must be the same on all nodes of a cluster',
   },
   gossipPreset: {
     group: 'Membership',

@@ -114,6 +114,6 @@ function toldInPlaceOf(
 ): [allowed: string, message: string] {
   const bound = options[name];
   const allowed = 'host:port that other nodes can reach';
-  const why = `because ${name} ${bound === undefined ? '' : formatAddress(bound)} does not say where the node is`;
+  const why = `because ${name} ${bound === undefined ? '' : formatAddress(bound)} is a wildcard address`;
   return [allowed, `option ${toldBy} is missing: set it to a ${allowed}, ${why}`];
 }

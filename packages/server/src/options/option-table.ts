@@ -119,7 +119,7 @@ export const optionTable: OptionTable = {
     kind: integer(30, 100_000, 'ms'),
     default: 700,
     description:
-      'a follower that hears no leader for this time, or up to twice as long, starts an election; must be at least 3 × heartbeatMs',
+      'how long a follower waits for the leader before it starts an election (randomized, up to twice as long); must be at least 3 × heartbeatMs',
   },
   linearizableReads: {
     group: 'Timing',
@@ -133,7 +133,7 @@ export const optionTable: OptionTable = {
     kind: fraction(0.001, 0.5),
     default: 0.05,
     description:
-      'with linearizableReads lease: how much too fast or too slow the clock of a node may run; if a clock is worse, reads can return old data',
+      'with linearizableReads lease: maximum clock drift of a node; with more drift, reads can return stale data',
   },
   requestTimeoutMs: {
     group: 'Timing',
@@ -151,7 +151,7 @@ export const optionTable: OptionTable = {
     group: 'Timing',
     kind: integer(0, 600_000, 'ms'),
     default: 5000,
-    description: 'when the node is stopped: how long it waits for open requests to finish',
+    description: 'how long a stopping node waits for open requests to finish',
   },
   walSegmentBytes: {
     group: 'Storage',
@@ -164,7 +164,7 @@ export const optionTable: OptionTable = {
     kind: integer(4 * KiB, 64 * GiB, 'bytes'),
     default: 64 * MiB,
     description:
-      'how much of the log a node keeps for slow followers, for each shard; a follower that needs more gets a copy of all data',
+      'how much of the log a node keeps for slow followers, for each shard; a follower that is further behind gets a snapshot',
   },
   logRetainBytesNode: {
     group: 'Storage',

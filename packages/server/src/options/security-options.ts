@@ -78,7 +78,7 @@ export const securityOptions: {
     kind: addressOr(0, 'off'),
     default: undefined,
     description:
-      'second HTTP port without TLS, for probes and Prometheus: serves only /livez, /readyz, /health, /version, /metrics and a dashboard that changes nothing',
+      'second HTTP port without TLS, for probes and Prometheus: serves only /livez, /readyz, /health, /version, /metrics and a read-only dashboard',
   },
   statefulset: {
     group: 'Security',

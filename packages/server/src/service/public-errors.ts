@@ -171,7 +171,7 @@ function sessionError(reason: SessionRefusal): KvorumError {
     case 'sequenceAcknowledged':
       return new KvorumError(
         'SEQUENCE_REFUSED',
-        'the client has already confirmed that it got the result of this sequence number, so the number cannot be used again',
+        'this sequence number cannot be reused: the client has already acknowledged its result',
         {
           field: 'sequence',
           allowed: 'firstUnacknowledged, or a higher number',

@@ -33,7 +33,7 @@ export async function checkLmdbStore(disk: Disk, directory: string): Promise<voi
     const isRead = (await file.read(0, first)) === META_BYTES;
     const pageSize = readU32(first, PAGE_SIZE_AT);
     const isPageSize = pageSize >= 512 && pageSize <= 65_536 && (pageSize & (pageSize - 1)) === 0;
-    if (!isRead || !isPageSize) throw damaged(path, 'does not begin like a store');
+    if (!isRead || !isPageSize) throw damaged(path, 'has no valid store header');
     const second = new Uint8Array(META_BYTES);
     await file.read(pageSize, second);
     for (const meta of [first, second]) checkMeta(path, meta, pageSize, size);
@@ -48,7 +48,7 @@ function checkMeta(path: string, meta: Uint8Array, pageSize: number, size: numbe
   for (const at of ROOTS_AT) {
     const [low, high] = [readU32(meta, at), readU32(meta, at + 4)];
     const isEmpty = low === NO_PAGE && high === NO_PAGE;
-    if (!isEmpty && (high !== 0 || (low + 1) * pageSize > size)) throw damaged(path, `was cut off at ${size} bytes`);
+    if (!isEmpty && (high !== 0 || (low + 1) * pageSize > size)) throw damaged(path, `is truncated at ${size} bytes`);
   }
 }
 

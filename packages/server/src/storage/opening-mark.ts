@@ -31,7 +31,7 @@ export async function markOpening(deps: OpeningDeps, mark: string, storePath: st
   if (kind.readProgram === undefined || runTrial === undefined) return;
   if (await disk.exists(mark)) {
     deps.log.warn(
-      'the last start ended while this store was being read: testing the store in a separate process first',
+      'the previous start was interrupted while reading this store; checking the store for damage before opening it',
       {
         path: storePath,
       },
@@ -60,10 +60,13 @@ export async function tryReading({ kind, runTrial, log }: Omit<OpeningDeps, 'dis
       `the store ${storePath} is damaged: a process that read it crashed with ${signal}${words}`,
     );
   }
-  log.warn('could not test a store in a separate process; opening it anyway', {
-    path: storePath,
-    exitCode,
-    signal,
-    message: lastWords,
-  });
+  log.warn(
+    'could not finish checking a store for damage; opening it anyway. No action needed unless this process then crashes',
+    {
+      path: storePath,
+      exitCode,
+      signal,
+      message: lastWords,
+    },
+  );
 }

@@ -157,7 +157,7 @@ class SnapshotDecoder {
     if (shard !== this.#shard) {
       throw new SnapshotError(
         'SNAPSHOT_OTHER_SHARD',
-        `the data is that of shard ${shard}, not of shard ${this.#shard}`,
+        `the data belongs to shard ${shard}, not to shard ${this.#shard}`,
       );
     }
     this.#metaBytes = payload.slice(8);

@@ -128,7 +128,7 @@ export class SectionReader {
 
   #endMagic(): void {
     if (!SNAPSHOT_MAGIC.every((byte, at) => this.#buffer[at] === byte)) {
-      throw new SnapshotError('SNAPSHOT_DAMAGED', 'it does not begin like a backup or snapshot of kvorum');
+      throw new SnapshotError('SNAPSHOT_DAMAGED', 'it has no kvorum backup or snapshot header');
     }
     this.#isMagicSeen = true;
     this.#have = 0;

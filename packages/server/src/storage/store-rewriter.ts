@@ -112,7 +112,7 @@ export class StoreRewriter {
       try {
         if (await this.#isTime(store)) await this.#rewrite(store);
       } catch (error) {
-        log.warn('could not shrink the file of a store; the node tries again later', {
+        log.warn('could not shrink a store file to free disk space; will retry later', {
           shard: store.shard,
           error: String(error),
         });
@@ -149,7 +149,7 @@ export class StoreRewriter {
       const copy = await gate.run(() => Promise.resolve(store.beginCopy(install.store, sliceRows)));
       for (let isDone = false; !isDone; ) {
         if (this.#isClosed) return;
-        if (clock.nowMs() - startedMs > rewriteMsMax) throw new Error('writes came faster than the copy');
+        if (clock.nowMs() - startedMs > rewriteMsMax) throw new Error('shrinking could not keep up with new writes');
         if (copy.isNear) isDone = await gate.run(() => this.#finish(store, copy, install));
         else await this.#copySlice(copy);
       }
@@ -187,7 +187,7 @@ export class StoreRewriter {
       await install.activate();
     } catch (error) {
       if (isClosed(error)) throw error;
-      const failure = new StoreError('STORE_IO', 'switching to the shrunk store failed', error);
+      const failure = new StoreError('STORE_IO', 'switching to the smaller store file failed', error);
       store.fail(failure);
       this.#deps.fail(failure);
     }

@@ -108,7 +108,7 @@ test('a vote counts only with the incarnation of the handshake', () => {
   receiver.connection.onFrame(FrameType.batch, body);
   assert.equal(receiver.handler.messages.length, 1);
   body[5] = 99;
-  assert.throws(() => receiver.connection.onFrame(FrameType.batch, body), /a vote of another data directory/);
+  assert.throws(() => receiver.connection.onFrame(FrameType.batch, body), /a vote with the wrong data directory id/);
 });
 
 test('a node speaks only for itself, except to request a leadership transfer', () => {

@@ -56,8 +56,8 @@ export function noBytes(): ByteCounters {
 /** Why this side closes the link, and what to do. */
 function reasonOf(error: ProtocolError, isIntroduced: boolean): string {
   const { message } = error;
-  if (error instanceof DamagedFrameError) return `a message arrived damaged (${message}); the nodes connect again`;
-  if (!isIntroduced) return `the other side did not introduce itself as a kvorum node (${message})`;
+  if (error instanceof DamagedFrameError) return `a message arrived damaged (${message}); the nodes will reconnect`;
+  if (!isIntroduced) return `the other side does not speak the kvorum peer protocol (${message})`;
   if (error instanceof UnknownKindError)
     return `the other node sent a message that this version of kvorum does not know (${message}): upgrade this node`;
   return `bug in kvorum, please report it: the other node sent an invalid message (${message})`;

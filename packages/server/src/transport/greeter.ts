@@ -103,7 +103,7 @@ export class Greeter {
     const { registry, log } = this.#deps;
     if (registry.isConfirmed(nodeId)) return;
     registry.confirm(nodeId).catch((error: unknown) => {
-      log.error('cannot write to the disk, so the connection with another node was closed', {
+      log.error('cannot save the identity of a peer to disk, so its connection was closed; check the disk', {
         peer: nodeId,
         error: String(error),
       });

@@ -129,7 +129,7 @@ export function encodeHello(hello: Hello): Uint8Array {
 
 export function decodeHello(body: Uint8Array): Hello {
   const reader = new ByteReader(body);
-  if (reader.u32() !== MAGIC) throw new ProtocolError('the other side is not a kvorum node');
+  if (reader.u32() !== MAGIC) throw new ProtocolError('wrong magic number');
   const protocolMin = reader.u16();
   const protocolMax = reader.u16();
   const purpose = PURPOSES[reader.u8()];
@@ -177,6 +177,6 @@ export function decodeRefusal(body: Uint8Array): Refusal {
 
 function readName(reader: ByteReader, bytesMax: number): string {
   const bytes = reader.u16();
-  if (bytes > bytesMax) throw new ProtocolError('a name in a hello is too long');
+  if (bytes > bytesMax) throw new ProtocolError('a name in the handshake is too long');
   return printable(reader.text(bytes));
 }

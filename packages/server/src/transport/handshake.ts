@@ -108,7 +108,7 @@ export class Handshake {
     const expected = this.#role.kind === 'dialer' ? this.#role.expectedNodeId : undefined;
     let refusal = judgeHello(this.#deps.identity, hello, expected, registered);
     if (this.#role.kind === 'dialer' && hello.purpose !== this.#role.purpose) {
-      throw new ProtocolError('the answer to a hello has another purpose');
+      throw new ProtocolError('the handshake reply is for a different connection type');
     }
     if (this.#role.kind === 'acceptor') refusal ??= this.#deps.admit(hello);
     if (refusal !== undefined) {
@@ -125,7 +125,8 @@ export class Handshake {
   #onWelcome(protocol: number): readonly HandshakeOutput[] {
     if (this.#peer === undefined) throw new ProtocolError('a welcome before the hello');
     if (this.#isWelcome) throw new ProtocolError('a second welcome');
-    if (protocol !== this.#protocolWith(this.#peer)) throw new ProtocolError('a welcome for another protocol version');
+    if (protocol !== this.#protocolWith(this.#peer))
+      throw new ProtocolError('the handshake reply has the wrong protocol version');
     this.#isWelcome = true;
     return this.#finish();
   }

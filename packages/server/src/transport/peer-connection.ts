@@ -116,7 +116,7 @@ export class PeerConnection implements FrameLinkHandler {
   answer(shard: number, requestId: number, answer: ForwardAnswer): void {
     const at = this.#sendQueue.reserve(RecordKind.answer, ANSWER_BYTES, true);
     if (at >= 0) writeAnswer(this.#sendQueue.frame, at, shard, requestId, answer);
-    else this.link.destroy('no room for an answer');
+    else this.link.destroy('the send queue is too full for a reply');
   }
 
   /** Queues a comparison. If the queue is full it is dropped, and the next one has the same purpose. */
@@ -159,7 +159,7 @@ export class PeerConnection implements FrameLinkHandler {
 
   #onRecord(kind: number, record: ByteReader): void {
     if (kind === RecordKind.vote && record.hex(INCARNATION_BYTES) !== this.pair.peerIncarnation) {
-      throw new ProtocolError('a vote of another data directory than that of the sender');
+      throw new ProtocolError('a vote with the wrong data directory id');
     }
     const shard = record.u32();
     const { ownId, peerId } = this.pair;

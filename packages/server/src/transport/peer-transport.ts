@@ -128,7 +128,7 @@ export class PeerTransport implements Transport {
     const port = this.#deps.port ?? (await PeerPort.open(network, this.#options.listen));
     if (this.#closing !== undefined) {
       await port.close();
-      throw new TransportError('TRANSPORT_CLOSED', 'the node was stopped while it started');
+      throw new TransportError('TRANSPORT_CLOSED', 'the node was stopped during startup');
     }
     this.#port = port;
     port.serve((connection) => this.#onAccepted(connection));

@@ -94,7 +94,7 @@ export class SnapshotStreamReceiver implements FrameLinkHandler {
 
   #onVerdict(isInstalled: boolean): void {
     if (isInstalled && !this.#queue.isDrained) {
-      this.#deps.onInstallFailed(new Error('a snapshot was called installed before it was read to its end'));
+      this.#deps.onInstallFailed(new Error('a snapshot was reported as installed before it was fully read'));
       this.#answer('failed');
       return;
     }

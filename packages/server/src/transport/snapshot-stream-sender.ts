@@ -68,7 +68,7 @@ export class SnapshotStreamSender implements FrameLinkHandler {
     const result = decodeSnapshotResult(body);
     if (this.#verdict !== undefined) throw new ProtocolError('two results for one snapshot');
     if (result === 'installed' && !this.#isTrailerSent)
-      throw new ProtocolError('the result of a snapshot before its end');
+      throw new ProtocolError('a snapshot was acknowledged before it was fully sent');
     this.#verdict = result;
     this.#link.end('the snapshot is done');
     this.#changed();

@@ -56,7 +56,7 @@ export class SnapshotStreams {
     if (this.#sending >= this.#options.snapshotsMax) {
       throw new TransportError(
         'SNAPSHOT_BUSY',
-        `this node already sends ${this.#sending} snapshots, which is the maximum`,
+        `this node is already sending ${this.#sending} snapshots, which is the maximum`,
       );
     }
     this.#sending += 1;
@@ -88,13 +88,10 @@ export class SnapshotStreams {
       peerId: peer.id,
       handler,
       onInstallFailed: (error) =>
-        this.#deps.env.log.warn(
-          'cannot copy the data from another node (snapshot); the other node will send it again',
-          {
-            peer: peer.id,
-            error: String(error),
-          },
-        ),
+        this.#deps.env.log.warn('could not install a snapshot; the other node will send it again', {
+          peer: peer.id,
+          error: String(error),
+        }),
       onDone: () => {
         this.#receiving -= 1;
         this.#links.delete(link);

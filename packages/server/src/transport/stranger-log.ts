@@ -17,6 +17,6 @@ export class StrangerLog {
 
   tell(reason: string, host: string): void {
     const level = reason === TLS_AT_ONE_END && this.#told.isDue(host) ? 'warn' : 'debug';
-    this.#log[level]('closed a connection from an unknown sender', { host, cause: reason });
+    this.#log[level]('closed an unidentified connection to the peer port', { host, cause: reason });
   }
 }

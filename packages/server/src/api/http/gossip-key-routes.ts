@@ -78,6 +78,6 @@ export function requirePrivacy({ remoteAddress = '', localAddress, encrypted = f
   // A node that listens on 10.0.0.1 only: its own machine connects from that address.
   if (remoteAddress === localAddress) return;
   const allowed = 'a connection from the same machine, or TLS';
-  const message = `gossip keys need a private connection; allowed: ${allowed}`;
+  const message = `gossip keys must not cross the network unencrypted; allowed: ${allowed}`;
   throw new KvorumError('INVALID_ARGUMENT', message, { field: 'connection', allowed, mayHaveHappened: false });
 }

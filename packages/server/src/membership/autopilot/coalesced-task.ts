@@ -43,7 +43,11 @@ export class CoalescedTask {
         await this.#run();
       } catch (error) {
         if (!(error instanceof RegistryError)) this.#deps.fail(error);
-        else this.#deps.log.debug('cannot update the list of nodes yet', { code: error.code, message: error.message });
+        else
+          this.#deps.log.debug('skipped a background update of the member list; no action needed', {
+            code: error.code,
+            message: error.message,
+          });
       }
     }
     this.#running = undefined;

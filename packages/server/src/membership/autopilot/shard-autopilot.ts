@@ -136,7 +136,10 @@ export class ShardAutopilot {
     }
     if (this.#lastRefusal === result.text) return;
     this.#lastRefusal = result.text;
-    log.warn(`${what}: ${result.text}`, { ...fields, why: result.text });
+    log.warn(`${what}: ${result.text}. The cluster keeps trying; if this persists, run kvorum health`, {
+      ...fields,
+      why: result.text,
+    });
   }
 }
 

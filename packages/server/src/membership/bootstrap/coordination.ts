@@ -152,7 +152,7 @@ export class Coordination {
     if (!isKnown && this.#held.size + this.#book.returned.size >= PROMISING_NODES_MAX) {
       throw new PeerCallError(
         'TOO_MANY_NODES',
-        `too many nodes are creating this cluster (${PROMISING_NODES_MAX})`,
+        `too many nodes are creating this cluster (limit: ${PROMISING_NODES_MAX})`,
         true,
       );
     }
@@ -177,7 +177,7 @@ export class Coordination {
       );
     } catch (error) {
       if (!(error instanceof PeerCallError)) throw error;
-      this.#deps.log.debug('cannot create the new cluster together with another node yet', {
+      this.#deps.log.debug('bootstrap request to another node failed; retrying', {
         address,
         error: error.message,
       });

@@ -57,7 +57,7 @@ export function decodeBody(bytes: Uint8Array): SealedContent {
 export function badBody(what: string): PeerCallError {
   return new PeerCallError(
     'INVALID',
-    `two nodes do not understand each other (invalid message: ${what}): run the same version of kvorum on all nodes`,
+    `invalid message between nodes (${what}): run the same version of kvorum on all nodes`,
     false,
   );
 }

@@ -160,7 +160,7 @@ export class GossipKeyChanges implements GossipKeyService {
     const apart = seen.flatMap((node) => this.#problemOf(node));
     if (apart.length === 0 || isForced) return seen;
     const advice =
-      'Solve this problem and run the command again, or skip these nodes with --force: they can return as soon as their gossipKeysFile has the new key';
+      'Run the command again when these nodes are ready, or skip them with --force. A skipped node needs the active key in its gossipKeysFile to rejoin';
     throw new KvorumError('MEMBERSHIP_REFUSED', `${unfinished}: ${apart.join('; ')}. ${advice}`);
   }
 
@@ -170,10 +170,10 @@ export class GossipKeyChanges implements GossipKeyService {
 
   #problemOf(node: Seen): readonly string[] {
     const name = `node ${node.nodeId} (${node.peerAddress})`;
-    if ('error' in node) return [`${name} does not answer (${node.error})`];
+    if ('error' in node) return [`the request to ${name} failed (${node.error})`];
     return isSameRing(node.standing, this.#deps.exchange.standing)
       ? []
-      : [`${name} has the keys ${node.standing.keys.join(', ')}`];
+      : [`${name} is out of sync (its keys: ${node.standing.keys.join(', ')})`];
   }
 
   /** The answers of all members, including this node. A node whose data is lost would return as another one. */

@@ -95,7 +95,7 @@ export class RingExchange {
     const { ask, peers, keys, log, random } = this.#deps;
     const address = peers().get(nodeId);
     if (address === undefined)
-      throw new PeerCallError('UNREACHABLE', `the address of node ${nodeId} is not known`, true);
+      throw new PeerCallError('UNREACHABLE', `it has not discovered node ${nodeId} yet; wait a moment`, true);
     const question = Buffer.from(random.bytes(16)).toString('hex');
     const holds = [...keys.view.keys, ...keys.extras];
     const answer = decodeRingAnswer(await ask(formatAddress(address), ringCall, encodeBody({ question, holds })));

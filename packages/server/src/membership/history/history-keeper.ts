@@ -97,7 +97,7 @@ export class HistoryKeeper {
     try {
       const revision = await compactable(target);
       if (revision <= compactRevision) {
-        log.debug('compaction waits: a watch, a list request or a slow node still needs old revisions', {
+        log.debug('compaction is postponed: a watch, a list request or a slow node still needs old revisions', {
           revision: target,
         });
         return;

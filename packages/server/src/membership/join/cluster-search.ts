@@ -179,7 +179,7 @@ export class ClusterSearch {
       } catch (error) {
         if (!(error instanceof PeerCallError)) throw error;
         this.#options.signal?.throwIfAborted();
-        this.#say(`could not join with the help of node ${door}: ${error.message}`);
+        this.#say(`could not join through the node at ${door}: ${error.message}`);
         if (!error.retryable) refusals.push(error);
       }
     }
@@ -189,7 +189,7 @@ export class ClusterSearch {
     if (refusal === undefined) return undefined;
     const { nodeId, replaces } = this.#request;
     if (nodeId !== undefined && refusal.code === 'NODE_ID_TAKEN') {
-      this.#deps.log.warn('the node id in the options is taken, so the cluster gives this node another one', {
+      this.#deps.log.warn('the configured nodeId is taken; the cluster will assign this node a different id', {
         nodeId,
       });
       this.#request = { ...this.#request, nodeId: undefined };

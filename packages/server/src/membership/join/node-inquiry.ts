@@ -82,7 +82,7 @@ export class NodeInquiry {
     if (known.length === 0 || this.#hasWarned) return;
     this.#hasWarned = true;
     log.warn(
-      'the nodes that this node knows do not answer. Other nodes say that they belong to the same cluster: if that is right, restart this node with the address of one of them in the option join',
+      'no known member answers, but unknown nodes claim to belong to this cluster. If they are yours, restart this node with the option join set to one of them',
     );
   }
 

@@ -37,7 +37,8 @@ function node(nodeId: number, shards: readonly ShardSurvey[], changes: Partial<D
   return { ...identity, shards, lostShards: [], logProblem: undefined, ...changes };
 }
 
-const lost = 'Writes that only other nodes have are lost. These directories do not show whether there are such writes.';
+const lost =
+  'Writes that reached only the missing nodes will be lost. These directories do not show whether there are any.';
 
 test('the longest log of the default keyspace is the best; a later term wins over more entries', () => {
   const behind = node(4, [shard(1, 90, { lastTerm: 1 }), shard(0, 7)]);

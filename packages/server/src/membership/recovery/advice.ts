@@ -64,7 +64,7 @@ export function advise(surveys: readonly DirectorySurvey[], keyspaces: Keyspaces
   }
   const go = `Recover from ${best.path} (node ${best.nodeId}).`;
   const loss =
-    'Writes that only other nodes have are lost. These directories do not show whether there are such writes.';
+    'Writes that reached only the missing nodes will be lost. These directories do not show whether there are any.';
   return { ...common, hasQuorum: false, words: [...obsolete, go, ...shards, loss] };
 }
 

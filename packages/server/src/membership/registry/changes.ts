@@ -57,7 +57,8 @@ export function retireStep(built: BuiltRegistry, nodeId: number, why: RemovedRow
   const before = removed.get(nodeId);
   if (before !== undefined) return { kind: 'done', value: before };
   const { incarnation, state } = nodeOf(built, nodeId);
-  if (state === 'active') throw new RegistryError('NODE_ACTIVE', `node ${nodeId} is active: it must leave first`);
+  if (state === 'active')
+    throw new RegistryError('NODE_ACTIVE', `node ${nodeId} was not removed, because it is an active member`);
   const { modRevision } = rowOf(built, nodeKey(nodeId));
   return {
     kind: 'put',
@@ -124,6 +125,6 @@ function check(key: string, parse: () => unknown): void {
 }
 
 function unreadableRow(key: string): RegistryError {
-  const message = `cannot read the entry ${key} in the list of nodes: upgrade all nodes to the newest version of kvorum that one of them runs. If they all run it already, the entry is damaged: create a new cluster from a backup (kvorum restore)`;
+  const message = `cannot read the entry ${key} in the list of nodes: if the nodes run different versions of kvorum, upgrade the older ones. Otherwise the entry is damaged: create a new cluster from a backup (kvorum restore)`;
   return new RegistryError('UNREADABLE', message);
 }

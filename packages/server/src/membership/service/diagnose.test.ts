@@ -143,7 +143,7 @@ const cases: readonly Case[] = [
     answers: [leads, well(), well(), well()],
     status: 'degraded',
     tolerated: 1,
-    warnings: ['4 voters survive only as many failures as 3: use an odd number of voters'],
+    warnings: ['4 voters tolerate no more failures than 3: use an odd number of voters'],
   },
   {
     what: 'a new cluster whose learners catch up',

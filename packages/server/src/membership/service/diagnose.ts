@@ -211,7 +211,7 @@ const rules: readonly Rule[] = [
       ];
     }
     if (count % 2 === 1) return [];
-    return [`${count} voters survive only as many failures as ${count - 1}: use an odd number of voters`];
+    return [`${count} voters tolerate no more failures than ${count - 1}: use an odd number of voters`];
   },
   function ownWarnings({ nodes }) {
     return nodes.flatMap((node) => node.health.warnings.map((warning) => `${nameOf(node)}: ${warning}`));

@@ -88,7 +88,7 @@ export class MemberChanges {
     } catch (error) {
       if (!(error instanceof RegistryError)) throw error;
       if (error.code === 'REMOVED') return 'removed';
-      const message = `node ${nodeId} did not leave in time and is still a member (${error.message}); to remove it: kvorum remove ${nodeId}; if it is started again, it leaves then`;
+      const message = `node ${nodeId} did not leave in time and is still a member (${error.message}). It will leave at its next start; to remove it now: kvorum remove ${nodeId}`;
       throw new KvorumError('UNAVAILABLE', message, { mayHaveHappened: true }, error);
     }
   }
@@ -146,7 +146,7 @@ export class MemberChanges {
     const untilMs = clock.nowMs() + timeoutMs;
     await registry.update(nodeId, change);
     if (await waitUntil(clock, untilMs, isDone)) return;
-    const message = `not finished within ${timeoutMs} ms, but the cluster still works on it: ${wish}. To see what is missing: kvorum health`;
+    const message = `not finished within ${timeoutMs} ms, but the change continues in the background: ${wish}. To see what is missing: kvorum health`;
     throw new KvorumError('TIMEOUT', message, { mayHaveHappened: true });
   }
 

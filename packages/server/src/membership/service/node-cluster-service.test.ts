@@ -146,7 +146,7 @@ test('a change that is not done in time stays scheduled, and the error says so',
   await assert.rejects(cluster.service(1).promote(4, 500), {
     code: 'TIMEOUT',
     message:
-      'not finished within 500 ms, but the cluster still works on it: node 4 will become a voter as soon as it has caught up. The number of voters must stay odd, so the cluster may also wait for another node. To see what is missing: kvorum health',
+      'not finished within 500 ms, but the change continues in the background: node 4 will become a voter as soon as it has caught up. The number of voters must stay odd, so the cluster may also wait for another node. To see what is missing: kvorum health',
     details: { mayHaveHappened: true },
   });
   assert.equal(cluster.row(4)?.pin, 'voter');
@@ -165,7 +165,7 @@ test('a node cannot become a voter while all seats are pinned, unless one belong
   cluster.dead.add(3);
   await assert.rejects(cluster.service(1).promote(4, 500), {
     code: 'TIMEOUT',
-    message: /but the cluster still works on it/,
+    message: /but the change continues in the background/,
   });
 });
 
@@ -198,7 +198,7 @@ test('a stopped node that cannot leave in time stays a member, unless an operato
   await assert.rejects(cluster.service(1).leave(3, 100), { code: 'TIMEOUT' });
   await assert.rejects(cluster.service(3).leaveOnStop(), {
     code: 'TIMEOUT',
-    message: /but the cluster still works on it: node 3 will be removed/,
+    message: /but the change continues in the background: node 3 will be removed/,
   });
   assert.equal(cluster.row(3)?.state, 'leaving');
   // The one learner can replace only one voter.

@@ -60,7 +60,7 @@ export class NodeClusterService implements ClusterService {
     if (this.#reports.size >= healthsMax) {
       throw new KvorumError(
         'TOO_MANY_REQUESTS',
-        `too many health reports at once; allowed: ${healthsMax}; try again in a moment`,
+        `too many concurrent health requests; allowed: ${healthsMax}; try again in a moment`,
       );
     }
     const report = this.#report(timeoutMs).finally(() => this.#reports.delete(timeoutMs));

@@ -122,7 +122,10 @@ export class MembershipChanges {
         const isOwn = change.index === index && change.term === term && confState !== undefined;
         return isOwn
           ? { kind: 'applied', index, confState }
-          : refused('superseded', 'another change of the members came first: check kvorum members, and try again');
+          : refused(
+              'superseded',
+              'a concurrent membership change was applied first: check kvorum members, and try again',
+            );
       },
     );
   }
@@ -209,7 +212,7 @@ export class MembershipChanges {
     if (stranger !== undefined) return refused('unknownNode', `the cluster does not know node ${stranger}`);
     const { leadTransferee, hasCommittedInTerm } = this.#raw.basicStatus();
     if (leadTransferee !== 0) return refused('handingOver', 'another node is becoming the leader', leadTransferee);
-    if (!hasCommittedInTerm) return refused('pending', 'the new leader has not written anything yet');
+    if (!hasCommittedInTerm) return refused('pending', 'the new leader has not committed an entry in its term yet');
     const preview = this.#raw.previewConfChange(change);
     if (preview.problem !== null) return refused(preview.problem.kind, preview.problem.text);
     if (preview.confState.voters.includes(this.#options.nodeId)) return undefined;
@@ -218,7 +221,7 @@ export class MembershipChanges {
       // It remains a voter of the outgoing half until a further change, and transfers leadership to the incoming half
       // before that.
       if (asV2(change).transition === 'explicit') return undefined;
-      return refused('noSuccessor', 'no other voter could take over as leader');
+      return refused('noSuccessor', 'the leader would have to step down, and no remaining voter is ready to take over');
     }
     return refused(
       'handingOver',

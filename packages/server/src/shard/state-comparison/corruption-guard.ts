@@ -63,7 +63,7 @@ export class CorruptionGuard {
             {
               cause: accusation.cause,
               index,
-              detail: `the ${accusation.differsIn} of this node differs from that of the other nodes`,
+              detail: `${accusation.differsIn} mismatch between replicas`,
             },
             suspects,
           );

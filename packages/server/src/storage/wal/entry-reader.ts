@@ -50,7 +50,7 @@ export class EntryReader {
   async read(shard: ShardId, log: ShardLog, lo: number, hi: number, bytesMax: number): Promise<Entry[]> {
     if (lo <= log.logStart.index) throw new WalCompactedError(shard, lo, log.logStart.index);
     if (hi > log.lastIndex + 1)
-      throw new RangeError(`entry ${hi - 1} of shard ${shard} is behind its last, ${log.lastIndex}`);
+      throw new RangeError(`entry ${hi - 1} of shard ${shard} is past the last entry, ${log.lastIndex}`);
     const reading = this.#readPlanned(shard, log, lo, hi, bytesMax);
     this.#reads.add(reading);
     try {

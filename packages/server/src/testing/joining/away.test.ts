@@ -73,7 +73,8 @@ test('without addresses in its options, it says what to do, and trusts nobody', 
   try {
     await replaceAllBut3(world);
     const third = await world.start(3, {});
-    const isTold = () => world.lines.some((line) => line.includes('restart this node with the address of one of them'));
+    const isTold = () =>
+      world.lines.some((line) => line.includes('restart this node with the option join set to one of them'));
     await world.until(isTold, 'a warning');
     await world.pass(10_000);
     assert.ok(isConnectedTo(third, 0));

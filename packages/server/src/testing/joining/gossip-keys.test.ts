@@ -99,7 +99,7 @@ test('a rotation stops if a node is missing, says so, and is resumed by the same
     await refuses(
       world,
       first.cluster.gossipKeys.rotate(keyOf(2)),
-      /^KvorumError: nothing was changed: node 3 .* does not answer/,
+      /^KvorumError: nothing was changed: the request to node 3 .* failed/,
     );
     const third = await world.start(3, old);
     await inGossip(world, [first, second, third]);
@@ -112,7 +112,11 @@ test('a rotation stops if a node is missing, says so, and is resumed by the same
     await world.until(() => taken() === 2, 'the new key in use');
     await world.pass(100);
     world.machine(3).kill();
-    await refuses(world, rotation, /nodes encrypt with the new key, but not all have removed the old one: node 3/);
+    await refuses(
+      world,
+      rotation,
+      /nodes encrypt with the new key, but not all have removed the old one: the request to node 3/,
+    );
     const gossip = new GossipWatch(world, [first, second]);
     await world.pass(1000);
     const back = await world.start(3, old);

@@ -51,7 +51,7 @@ test('a new cluster refuses writes, and says so, until it has its first voters',
     assert.ok(node !== undefined);
     await assert.rejects(
       world.drive(node.put('key', 'value')),
-      /does not accept writes yet: its first 3 nodes must be voters/,
+      /does not accept writes yet: it is waiting for 3 nodes to join and catch up/,
     );
     assert.equal(node.status().isReady, false);
     await world.drive(node.ready(20_000));
@@ -161,7 +161,13 @@ test('leaveOnStop leaves if another node can replace this one; otherwise the nod
       [[id, 'left']],
     );
     await world.machine(3).stop();
-    assert.ok(world.lines.some((line) => line.includes('this node stops, but could not leave the cluster yet')));
+    assert.ok(
+      world.lines.some((line) =>
+        line.includes(
+          'stopping without having left the cluster; restart this node later, or remove it with kvorum remove',
+        ),
+      ),
+    );
     assert.equal((await first.cluster.members()).removed.length, 1);
   }));
 
@@ -184,7 +190,13 @@ test('if leaveOnStop does not succeed in time, the node stays a member, and retu
     const startMs = world.clock.nowMs();
     await world.machine(2).stop();
     assert.ok(world.clock.nowMs() - startMs >= 15_000);
-    assert.ok(world.lines.some((line) => line.includes('this node stops, but could not leave the cluster yet')));
+    assert.ok(
+      world.lines.some((line) =>
+        line.includes(
+          'stopping without having left the cluster; restart this node later, or remove it with kvorum remove',
+        ),
+      ),
+    );
     world.network.heal();
     await world.pass(deadNodeGraceMs / 2);
     const { members, removed } = await first.cluster.members();

@@ -41,9 +41,10 @@ export function encodeCall(name: string): Uint8Array {
 /** Returns the name of the call. */
 export function decodeCall(body: Uint8Array): string {
   const reader = new ByteReader(body);
-  if (reader.u32() !== MAGIC) throw new ProtocolError('the other side is not a kvorum node');
+  if (reader.u32() !== MAGIC) throw new ProtocolError('wrong magic number');
   const nameBytes = reader.u16();
-  if (nameBytes === 0 || nameBytes > CALL_NAME_BYTES_MAX) throw new ProtocolError('a call has a name of 1 to 64 bytes');
+  if (nameBytes === 0 || nameBytes > CALL_NAME_BYTES_MAX)
+    throw new ProtocolError('the request name must be 1 to 64 bytes long');
   return printable(reader.text(nameBytes));
 }
 
@@ -63,6 +64,6 @@ export function decodeCallFailure(body: Uint8Array): PeerCallError {
   const code = reader.text(reader.u16());
   if (!CODE.test(code)) throw new ProtocolError('a failure without a code');
   const messageBytes = reader.u16();
-  if (messageBytes > MESSAGE_BYTES_MAX) throw new ProtocolError('the message of a failure is too long');
+  if (messageBytes > MESSAGE_BYTES_MAX) throw new ProtocolError('the error message is too long');
   return new PeerCallError(code, printable(reader.text(messageBytes)), retryable);
 }

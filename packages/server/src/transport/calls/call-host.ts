@@ -47,7 +47,7 @@ export class CallHost {
     const name = decodeCall(body);
     if (this.#running >= CALLS_MAX) {
       link.write(
-        encodeCallFailure(new PeerCallError('BUSY', `busy with ${this.#running} requests of other nodes`, true)),
+        encodeCallFailure(new PeerCallError('BUSY', `busy with ${this.#running} requests from other nodes`, true)),
       );
       link.end('too many calls');
       return;
@@ -73,7 +73,7 @@ export class CallHost {
       return encodeCallFailure(new PeerCallError('TOO_LARGE', message, false));
     } catch (error) {
       if (error instanceof PeerCallError) return encodeCallFailure(error);
-      this.#log.error('bug in kvorum, please report it: unexpected error in a request of another node', {
+      this.#log.error('bug in kvorum, please report it: unexpected error in a request from another node', {
         call: name,
         remote,
         error: String(error),

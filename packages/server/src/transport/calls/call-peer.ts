@@ -33,7 +33,7 @@ export async function callPeer(
   timeoutMs: number,
 ): Promise<Uint8Array> {
   const nameBytes = encodeText(name).length;
-  assert(nameBytes > 0 && nameBytes <= CALL_NAME_BYTES_MAX, 'a call has a name of 1 to 64 bytes');
+  assert(nameBytes > 0 && nameBytes <= CALL_NAME_BYTES_MAX, 'the request name must be 1 to 64 bytes long');
   if (body.length > CALL_BODY_BYTES_MAX) {
     const message = `the request has ${body.length} bytes, above the limit of ${CALL_BODY_BYTES_MAX}`;
     throw new PeerCallError('TOO_LARGE', message, false);

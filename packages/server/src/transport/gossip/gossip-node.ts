@@ -85,7 +85,7 @@ export class GossipNode {
     });
     if (this.#closing !== undefined) {
       await closeSockets(sockets);
-      throw new NetworkError('gossip was closed while it started', 'ECANCELED');
+      throw new NetworkError('gossip was stopped during startup', 'ECANCELED');
     }
     const own = { host, port: advertisedAddress?.port ?? sockets.listener.address.port };
     const engine = this.#deps.createEngine(own, datagramBytesMax - this.#seal.packetOverheadBytes);

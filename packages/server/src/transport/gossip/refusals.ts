@@ -44,7 +44,7 @@ const malformed: ReadonlySet<GossipRefusal> = new Set([
   'incarnation',
 ]);
 
-export const CHECK_SENDER = 'check which program there sends to the gossip port';
+export const CHECK_SENDER = 'check which program on that host sends to the gossip port';
 
 export class Refusals {
   /** Counts since the start. */
@@ -73,7 +73,7 @@ export class Refusals {
     const fields = { reason, from, detail, sinceLastLine: count - (told?.count ?? 0) };
     if (malformed.has(reason)) {
       const advice =
-        'nothing to do, unless this is logged often: then a program that is no node sends to the gossip port';
+        'nothing to do, unless this is logged often: then a program other than kvorum is sending to the gossip port';
       this.#log.warn(`ignored malformed gossip ${origin}; ${advice}`, fields);
     } else this.#log.warn(`ignored gossip ${origin}: ${detail}`, fields);
   }

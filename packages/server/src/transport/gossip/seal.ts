@@ -48,7 +48,7 @@ export class Seal {
     this.keyRing = keyRing;
     this.verifyIncoming = verifyIncoming;
     this.label = new TextEncoder().encode(label);
-    if (this.label.length > GOSSIP_LABEL_BYTES_MAX) throw new RangeError('a gossip label has at most 255 bytes');
+    if (this.label.length > GOSSIP_LABEL_BYTES_MAX) throw new RangeError('a gossip label must not exceed 255 bytes');
     const { length } = this.label;
     this.#labelHeader = length === 0 ? NOTHING : Uint8Array.of(MessageType.label, length, ...this.label);
     this.#random = random;
