@@ -175,6 +175,48 @@ test('a value is read again after a failure; the history ends its old watch', { 
   await closed;
 });
 
+test('a key whose first read fails is loaded later', { skip }, async (t) => {
+  await node.set('late', 'one');
+  const page = await open(t, 'prefix=late');
+  await page.route('**/kv/late', (route) => route.fulfill({ status: 503, body: 'no quorum' }));
+  await press(page, 'late');
+  await page.getByText('no quorum').waitFor();
+  await page.unroute('**/kv/late');
+  await page.getByText('version 1').waitFor();
+  assert.equal(await page.getByText('no quorum').count(), 0);
+});
+
+test('a saved value is no draft any more, even if it cannot be read', { skip }, async (t) => {
+  const page = await open(t, 'key=/kv/unread');
+  const value = page.getByRole('textbox', { name: 'Value' });
+  await value.fill('mine');
+  // The PUT has a query.
+  await page.route('**/kv/unread', (route) => route.abort());
+  await press(page, 'Save');
+  await page.getByText('version 1').waitFor();
+  await node.set('unread', 'theirs');
+  await page.unroute('**/kv/unread');
+  await page.getByText('version 2').waitFor();
+  assert.equal(await value.inputValue(), 'theirs');
+});
+
+test('what is typed during a save does not replace a newer version unseen', { skip }, async (t) => {
+  const page = await open(t, 'key=/kv/race');
+  const value = page.getByRole('textbox', { name: 'Value' });
+  await value.fill('mine');
+  const answerLate = async (route) => {
+    const response = await route.fetch();
+    await node.set('race', 'theirs');
+    await value.fill('mine, and more');
+    await route.fulfill({ response });
+  };
+  await page.route(/kv\/race\?ttl/, answerLate, { times: 1 });
+  await press(page, 'Save');
+  await page.getByText(/version \d/).waitFor();
+  await press(page, 'Save');
+  await page.getByRole('alert').getByText('−theirs').waitFor();
+});
+
 test('a deleted value is found in the history of its name, and stored again', { skip }, async (t) => {
   await node.set('gone', 'one');
   await node.delete('gone');

@@ -1,6 +1,6 @@
 /** A key that a person edits: what the node has, what was changed here, and what somebody else made of it meanwhile. */
 import { type Dispatch, type StateUpdater, useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
-import { ask, AskError, askJson } from './ask.js';
+import { ask, AskError, askJson, messageOf } from './ask.js';
 import { type Lifetime, lifetimeProblemOf, queryOf } from './lifetime.js';
 
 export interface StoredKey {
@@ -11,6 +11,8 @@ export interface StoredKey {
   readonly lease: string | undefined;
   /** When it expires, alone or with its lease, by `performance.now()`. */
   readonly endsAtMs: number | undefined;
+  /** It was saved here and not read since, so its lease and its end may be missing. */
+  readonly isUnread?: true;
 }
 
 /** Bytes if it is no text. */
@@ -44,6 +46,30 @@ async function load(path: string, known = none): Promise<StoredKey> {
     lease,
     endsAtMs: leftMs === undefined ? undefined : performance.now() + Number(leftMs),
   };
+}
+
+/** Writes only if `over` is still the newest version. Returns the written version, or undefined if it is not. */
+async function store(
+  path: string,
+  over: StoredKey,
+  value: Value,
+  lifetime: Lifetime | undefined,
+): Promise<StoredKey | undefined> {
+  const condition = over.modRevision === 0 ? { 'If-None-Match': '*' } : { 'If-Match': `"${over.modRevision}"` };
+  const bytes = typeof value === 'string' ? new TextEncoder().encode(value) : value;
+  try {
+    const { headers } = await ask(`${path}${queryOf(lifetime)}`, { method: 'PUT', body: bytes, headers: condition });
+    return {
+      ...(lifetime === undefined ? over : none),
+      bytes,
+      modRevision: Number(headers.get('X-Kvorum-Revision')),
+      version: Number(headers.get('X-Kvorum-Version')),
+      isUnread: true,
+    };
+  } catch (error) {
+    if (error instanceof AskError && error.status === 412) return undefined;
+    throw error;
+  }
 }
 
 /** 0 if it has ended by now. */
@@ -117,7 +143,7 @@ function useAttempts(): Attempts {
     } catch (error) {
       const own = lifetimeProblemOf(error);
       setLifetimeProblem(own);
-      if (own === undefined) setProblem(error instanceof Error ? error.message : String(error));
+      if (own === undefined) setProblem(messageOf(error));
     }
   };
   return { problem, lifetimeProblem, setProblem, attempt };
@@ -128,31 +154,37 @@ export function hasDrafts(): boolean {
   return unsaved.size > 0;
 }
 
-/** Takes over what others write, while nothing is edited. Runs at least once a second, so a failed load is repeated. */
+/**
+ * Loads the key, and takes over what others write while nothing is edited. Runs at least once a second, so a failed load
+ * is repeated. Returns why the key is not loaded yet.
+ */
 function useNewValue(
   path: string,
   revision: number | undefined,
   stored: StoredKey | undefined,
   setStored: Dispatch<StateUpdater<StoredKey | undefined>>,
-): void {
+): string | undefined {
+  const [problem, setProblem] = useState<string>();
   const isLoading = useRef(false);
   const seen = useRef<number | undefined>(undefined);
   useEffect(() => {
-    if (stored === undefined || unsaved.has(path) || isLoading.current || seen.current === revision) return;
+    const known = stored?.isUnread ? undefined : stored;
+    if (unsaved.has(path) || isLoading.current || (known !== undefined && seen.current === revision)) return;
     isLoading.current = true;
-    load(path, stored)
+    load(path, known)
       .then(
         (now) => {
           seen.current = revision;
           setStored((before) => (before === stored && !unsaved.has(path) ? now : before));
         },
-        // The page says elsewhere that the node does not answer.
-        () => undefined,
+        // Only the first one: each new text would cause the next load at once.
+        (error: unknown) => setProblem((first) => first ?? messageOf(error)),
       )
       .finally(() => {
         isLoading.current = false;
       });
   });
+  return stored === undefined ? problem : undefined;
 }
 
 export function useEditedKey({ path, revision, onDeleted }: KeyProps): EditedKey {
@@ -168,15 +200,12 @@ export function useEditedKey({ path, revision, onDeleted }: KeyProps): EditedKey
       setLifetime(undefined);
       setTheirs(undefined);
     });
-  useEffect(() => {
-    if (stored === undefined) void reload();
-  }, []);
   // At once, so that a new value of somebody else never gets below a draft.
   useLayoutEffect(() => {
     if (draft === undefined && lifetime === undefined) unsaved.delete(path);
     else unsaved.set(path, { stored, draft, lifetime });
   }, [stored, draft, lifetime]);
-  useNewValue(path, revision, stored, setStored);
+  const loadProblem = useNewValue(path, revision, stored, setStored);
   /** Somebody else has changed the key. */
   const onConflict = async (): Promise<void> => {
     const now = await load(path);
@@ -189,18 +218,15 @@ export function useEditedKey({ path, revision, onDeleted }: KeyProps): EditedKey
   };
   const save = (over: StoredKey): Promise<void> =>
     attempt(async () => {
-      const condition = over.modRevision === 0 ? { 'If-None-Match': '*' } : { 'If-Match': `"${over.modRevision}"` };
-      const body = draft ?? over.bytes;
-      try {
-        await ask(`${path}${queryOf(lifetime)}`, { method: 'PUT', body, headers: condition });
-      } catch (error) {
-        if (!(error instanceof AskError) || error.status !== 412) throw error;
+      const saved = await store(path, over, draft ?? over.bytes, lifetime);
+      if (saved === undefined) {
         await onConflict();
         return;
       }
       // Somebody may have opened another key meanwhile; then the effect above does not run.
       forget(path, draft, lifetime);
-      setStored(await load(path));
+      // Not read again here: a newer version of somebody else would get below what was typed meanwhile.
+      setStored(saved);
       setTheirs(undefined);
       // What was changed meanwhile stays.
       setDraft((now) => (now === draft ? undefined : now));
@@ -221,7 +247,7 @@ export function useEditedKey({ path, revision, onDeleted }: KeyProps): EditedKey
       else setStored(stored && { ...stored, endsAtMs: undefined });
     });
   return {
-    ...{ stored, draft, lifetime, theirs, problem, lifetimeProblem },
+    ...{ stored, draft, lifetime, theirs, problem: loadProblem ?? problem, lifetimeProblem },
     ...{ setDraft, setLifetime, save, remove, reload, onEnd },
   };
 }
