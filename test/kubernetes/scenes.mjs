@@ -13,6 +13,7 @@ const SECURED =
   'helm install kvorum deploy/helm/kvorum --set tls.client.secretName=kvorum-tls --set tls.peer.secretName=kvorum-tls --set gossip.secretName=kvorum-gossip';
 const NODE = 'https://kvorum-0.kvorum-peers.default.svc:2379';
 const CERTIFICATE = '--cacert certs/ca.crt --cert certs/admin.crt --key certs/admin.key';
+const ACTION = "-X PUT -H 'X-Kvorum-Dashboard: 1'";
 /** Unusual names that Helm accepts for a release. */
 const RELEASES = ['my.app', '2nd', '123'];
 
@@ -173,7 +174,7 @@ export const scenes = [
       const uid = "kubectl get pod kvorum-1 -o jsonpath='{.metadata.uid}'";
       const before = await story.shell(uid);
       const refused = await story.shell(
-        `! curl -sS --cacert certs/ca.crt -X PUT '${NODE}/cluster/kill?node=${nodeId}'`,
+        `! curl -sS --cacert certs/ca.crt ${ACTION} '${NODE}/cluster/kill?node=${nodeId}'`,
       );
       assert.match(refused, /certificate required/);
       assert.equal(await story.shell(uid), before);
@@ -235,7 +236,7 @@ function inPod(story, line, words) {
 
 /** An action of the dashboard. */
 function act(story, action) {
-  return story.shell(`curl -sS --fail-with-body ${CERTIFICATE} -X PUT '${NODE}/cluster/${action}'`);
+  return story.shell(`curl -sS --fail-with-body ${CERTIFICATE} ${ACTION} '${NODE}/cluster/${action}'`);
 }
 
 async function hello(story) {

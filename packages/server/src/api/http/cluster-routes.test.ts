@@ -91,10 +91,25 @@ test('an invalid request names the problem', async (t) => {
   });
 });
 
+const asDashboard = { headers: { 'X-Kvorum-Dashboard': '1' } };
+
+test('the actions of a runner need the header of the dashboard', async (t) => {
+  const act = t.mock.fn(() => Promise.resolve());
+  const face = await startTestFace(t, {}, { kind: 'test', start: act, stop: act, kill: act, add: act, retire: act });
+  for (const path of ['start?node=2', 'stop?node=2', 'kill?node=2', 'retire?node=2', 'add']) {
+    const { status, error } = await face.call('PUT', `/cluster/${path}`);
+    assert.deepEqual([status, error['field']], [400, 'X-Kvorum-Dashboard'], path);
+  }
+  assert.equal(act.mock.callCount(), 0);
+});
+
 test('a runner gets the actions that it has', async (t) => {
   const none = await startTestFace(t);
   assert.deepEqual(JSON.parse((await none.call('GET', '/cluster/runner')).text), { runner: null, actions: [] });
-  assert.match((await none.call('PUT', '/cluster/kill?node=2')).text, /set dashboard\.actions in the Helm chart/);
+  assert.match(
+    (await none.call('PUT', '/cluster/kill?node=2', asDashboard)).text,
+    /set dashboard\.actions in the Helm chart/,
+  );
   const asked: string[] = [];
   const face = await startTestFace(
     t,
@@ -115,7 +130,7 @@ test('a runner gets the actions that it has', async (t) => {
     ['start?node=1', 404, /start is not possible with test/],
     ['start?node=2', 404, /start is not possible with test/],
   ] as const) {
-    const answer = await face.call('PUT', `/cluster/${path}`);
+    const answer = await face.call('PUT', `/cluster/${path}`, asDashboard);
     assert.equal(answer.status, status, path);
     assert.match(answer.text, text);
   }
@@ -127,10 +142,10 @@ test('a node that ends itself answers before its runner does, unless the runner 
   const runner = { kind: 'test', stop: refuse, kill: refuse, add: refuse };
   for (const action of ['stop', 'kill']) {
     const first = await startTestFace(t, {}, runner);
-    const { status } = await first.call('PUT', `/cluster/${action}?node=1`);
+    const { status } = await first.call('PUT', `/cluster/${action}?node=1`, asDashboard);
     assert.deepEqual([status, first.logged], [200, [`could not ${action} this node`]]);
     const last = await startTestFace(t, {}, { ...runner, resolvesBeforeEnd: true });
-    const { error } = await last.call('PUT', `/cluster/${action}?node=1`);
+    const { error } = await last.call('PUT', `/cluster/${action}?node=1`, asDashboard);
     assert.deepEqual([error['message'], last.logged], ['it must stay', []]);
   }
 });

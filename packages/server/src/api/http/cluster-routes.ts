@@ -64,6 +64,7 @@ export function serveCluster(
   }
   if (keyRoute !== undefined) requirePrivacy(exchange.request.socket);
   if (isChange) exchange.beginWrite();
+  if (runActions.some((action) => action === name)) requireActionHeader(exchange);
   const query = parseQuery(queryText, parameters);
   const send = (answering: Promise<unknown>): void => {
     answering.then(
@@ -172,6 +173,13 @@ function changeOf(
   const answer = (deps: ClusterRouteDeps, { node, timeout }: Query) =>
     change(deps, given(node, 'node', 'a node id from /cluster/members'), timeout);
   return { isChange: true, parameters: ['node', 'timeout'], answer };
+}
+
+/** A page of another origin can add a header only with the node's permission, which nodes never give. */
+function requireActionHeader({ request }: Exchange): void {
+  if (request.headers['x-kvorum-dashboard'] === '1') return;
+  const message = 'to start or stop nodes, send the header "X-Kvorum-Dashboard: 1"';
+  throw new KvorumError('INVALID_ARGUMENT', message, { field: 'X-Kvorum-Dashboard', allowed: '1' });
 }
 
 /** Starts or ends the process of one node. */

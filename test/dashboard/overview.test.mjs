@@ -1,0 +1,63 @@
+// Who can act in the overview, and what its dialogs show: one node in this process with a runner that only takes notes,
+// and a real browser. Skipped without Debian's Chromium.
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { existsSync } from 'node:fs';
+import { createServer } from 'node:http';
+import { after, before, test } from 'node:test';
+import { chromium } from 'playwright-core';
+import { startNode } from 'kvorum';
+import { freePorts } from '../../packages/server/dist/testing/free-ports.js';
+
+const executablePath = '/usr/bin/chromium';
+const skip = existsSync(executablePath) ? false : 'Chromium is not installed';
+
+let actions = 0;
+let opsAddress;
+let node;
+let browser;
+before(async () => {
+  if (skip) return;
+  const act = async () => void (actions += 1);
+  const runner = { kind: 'kubernetes', stop: act, kill: act, add: act, retire: act };
+  opsAddress = `127.0.0.1:${(await freePorts(1))[0]}`;
+  node = await startNode({ storage: 'memory', clientAddress: '127.0.0.1:0', opsAddress, runner });
+  await node.ready();
+  browser = await chromium.launch({ executablePath, args: ['--no-sandbox'] });
+});
+after(async () => {
+  await browser?.close();
+  await node?.close();
+});
+
+async function newPage(t) {
+  const page = await browser.newPage();
+  t.after(() => page.close());
+  return page;
+}
+
+test('a page of another origin cannot act', { skip }, async (t) => {
+  const other = createServer((_, response) => response.end('another site')).listen(0, '127.0.0.1');
+  t.after(() => other.close());
+  await once(other, 'listening');
+  const page = await newPage(t);
+  const tryAt = async (address) => {
+    await page.goto(address);
+    await page.evaluate(async (target) => {
+      const headers = { 'X-Kvorum-Dashboard': '1' };
+      await Promise.allSettled([
+        fetch(`${target}/cluster/add`, { method: 'PUT', headers }),
+        fetch(`${target}/cluster/add`, { method: 'PUT' }),
+        // Browsers send these without asking the node for permission.
+        fetch(`${target}/cluster/add`, { mode: 'no-cors', headers }),
+        fetch(`${target}/cluster/add`, { mode: 'no-cors', method: 'POST', headers }),
+        fetch(`${target}/kv/counter?increment`, { mode: 'no-cors', method: 'POST' }),
+      ]);
+    }, `http://${node.clientAddress}`);
+    return { actions, counter: (await node.get('counter'))?.text() };
+  };
+  for (const host of ['127.0.0.1', 'localhost']) {
+    assert.deepEqual(await tryAt(`http://${host}:${other.address().port}/`), { actions: 0, counter: undefined });
+  }
+  assert.deepEqual(await tryAt(`http://${node.clientAddress}/ui/`), { actions: 1, counter: '1' });
+});
