@@ -5,6 +5,7 @@ import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { before, test, type TestContext } from 'node:test';
 import { type KeyPair, TestAuthority } from '@kvorum/grpc/internal/node/testing/certificates.js';
+import { KvorumError } from '@kvorum/protocol';
 import { temporaryDirectory } from '../testing/temporary-directory.js';
 import type { ClusterMember } from './cluster-service.js';
 import { kubernetesRunner } from './kubernetes-runner.js';
@@ -205,6 +206,25 @@ test('a node that cannot be retired stays as it was', async (t) => {
   const last = await start(t, { nodeId: 3 });
   await assert.rejects(retire(last.runner, 3), { message: /open the dashboard of another node, such as kv-0/ });
   assert.deepEqual(last.asked, [get]);
+});
+
+test('a demotion that takes too long is taken back, or the message says how to do that', async (t) => {
+  for (const pin of [undefined, 'voter'] as const) {
+    const { runner, cluster, world } = await start(t, { pin });
+    const demote = cluster.demote.bind(cluster);
+    const nextFailures = [undefined, new KvorumError('UNAVAILABLE', 'no quorum')];
+    cluster.demote = async (nodeId) => {
+      await demote(nodeId);
+      cluster.failure = nextFailures.shift();
+      throw new KvorumError('TIMEOUT', 'the cluster still works on it', { mayHaveHappened: true });
+    };
+    await assert.rejects(retire(runner, 3), {
+      message: /^node 3 was not removed/,
+      details: { mayHaveHappened: false },
+    });
+    assert.deepEqual([cluster.view.members[2]?.pin, world.replicas], [pin, 3]);
+    await assert.rejects(retire(runner, 3), { message: pin === 'voter' ? /kvorum promote 3$/ : /kvorum unpin 3$/ });
+  }
 });
 
 test('each failure says what was not done, and why', async (t) => {

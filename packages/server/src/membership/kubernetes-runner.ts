@@ -76,13 +76,12 @@ class Pods {
         `node ${nodeId} cannot remove itself: open the dashboard of another node, such as ${this.#nameOf(0)}`,
       );
     }
-    await cluster.demote(nodeId);
+    await this.#demote(nodeId, pin);
     try {
       await this.#scale((pods) => this.#podsWithout(ordinal, pods));
     } catch (error) {
       const isKept = error instanceof KvorumError && error.details.mayHaveHappened !== true;
-      if (isKept && pin === undefined) await cluster.unpin(nodeId);
-      if (isKept && pin === 'voter') await cluster.promote(nodeId);
+      if (isKept) await this.#restorePin(nodeId, pin, error);
       throw error;
     }
     // A node that is removed while its pod runs would join again.
@@ -97,6 +96,31 @@ class Pods {
       });
     }
     await cluster.remove(nodeId);
+  }
+
+  /** The cluster would continue with a demotion that has failed, but nobody would remove the pod afterwards. */
+  async #demote(nodeId: number, pin: ClusterMember['pin']): Promise<void> {
+    try {
+      await this.#deps.cluster.demote(nodeId);
+    } catch (error) {
+      if (!(error instanceof KvorumError) || error.details.mayHaveHappened !== true) throw error;
+      const message = `node ${nodeId} was not removed, because it did not become a learner in time; to see the reason: kvorum health`;
+      const failure = new KvorumError(error.code, message, { mayHaveHappened: false }, error);
+      await this.#restorePin(nodeId, pin, failure);
+      throw failure;
+    }
+  }
+
+  /** @param failure why the node stays */
+  async #restorePin(nodeId: number, pin: ClusterMember['pin'], failure: KvorumError): Promise<void> {
+    if (pin === 'learner') return;
+    const command = pin === 'voter' ? 'promote' : 'unpin';
+    try {
+      await this.#deps.cluster[command](nodeId);
+    } catch (error) {
+      const message = `${failure.message}. Node ${nodeId} may stay a learner; to undo that: kvorum ${command} ${nodeId}`;
+      throw new KvorumError(failure.code, message, { mayHaveHappened: true }, error);
+    }
   }
 
   /** How many pods stay without this one, which may be going already. */
