@@ -34,3 +34,15 @@ test('the dialog asks in a whole sentence', () => {
   assert.deepEqual(questions, ['Make node 3 the leader?', 'Stop node 3?']);
   assert.equal(questionOf({ name: 'add', node: undefined }), 'Add a node?');
 });
+
+test('the dialog says what a removal does to the quorum', () => {
+  const voters = [1, 2, 3].map((nodeId) => ({ ...fakeMember(nodeId), isAlive: nodeId !== 3 }));
+  const all = [...voters, { ...fakeMember(4, { membership: 'learner' }), isAlive: true }];
+  for (const name of ['remove', 'retire']) {
+    const textOf = (nodeId, nodes) => consequenceOf({ name, node: nodes[nodeId - 1] }, nodes, {}).text;
+    assert.match(textOf(3, voters), /has 2 of 3 voters running, and needs 2\. No learner can replace/);
+    assert.match(textOf(2, all), /then has 2 of 3 voters running, and needs 2/);
+    assert.match(textOf(3, all), /then has 3 of 3 voters running, and needs 2/);
+    assert.match(textOf(4, all), /still has 2 of 3 voters running, and needs 2/);
+  }
+});

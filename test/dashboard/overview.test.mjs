@@ -7,6 +7,7 @@ import { createServer } from 'node:http';
 import { after, before, test } from 'node:test';
 import { chromium } from 'playwright-core';
 import { startNode } from 'kvorum';
+import { fakeHealth, fakeMember } from '../../packages/server/dist/membership/testing/fake-cluster-service.js';
 import { freePorts } from '../../packages/server/dist/testing/free-ports.js';
 
 const executablePath = '/usr/bin/chromium';
@@ -60,4 +61,33 @@ test('a page of another origin cannot act', { skip }, async (t) => {
     assert.deepEqual(await tryAt(`http://${host}:${other.address().port}/`), { actions: 0, counter: undefined });
   }
   assert.deepEqual(await tryAt(`http://${node.clientAddress}/ui/`), { actions: 1, counter: '1' });
+});
+
+test('a removal that fails after its pod has stopped says why', { skip }, async (t) => {
+  const page = await newPage(t);
+  const members = [1, 2, 3].map((nodeId) => fakeMember(nodeId, { isLeader: nodeId === 1, clientAddress: '' }));
+  const health = { ...(await node.cluster.health()), nodes: [1, 2, 3].map((nodeId) => fakeHealth(nodeId)) };
+  await page.route('**/cluster/live', (route) => {
+    const body = `retry: 500\nevent: cluster\ndata: ${JSON.stringify({ members, health })}\n\n`;
+    return route.fulfill({ contentType: 'text/event-stream', body });
+  });
+  await page.route('**/cluster/retire?*', async (route) => {
+    health.nodes[2] = fakeHealth(3, { error: 'connection refused' });
+    await page.locator('.card.away').waitFor();
+    await route.fulfill({ status: 503, body: 'no quorum' });
+  });
+  await page.goto(`http://${node.clientAddress}/ui/`);
+  await page.getByRole('button', { name: 'Remove node 3' }).press('Enter');
+  const remove = page.getByRole('dialog').getByRole('button', { name: 'Remove' });
+  await remove.click();
+  await page.getByRole('dialog').getByText('no quorum').waitFor();
+  assert.ok(await remove.isDisabled());
+});
+
+test('the page on the ops port offers nothing that it cannot do', { skip }, async (t) => {
+  const page = await newPage(t);
+  await page.goto(`http://${opsAddress}/ui/`);
+  await page.getByText('read-only').waitFor();
+  await page.locator('.badge.leader').waitFor();
+  assert.deepEqual(await page.locator('button, nav a').allTextContents(), ['Overview (read-only)']);
 });

@@ -1,7 +1,7 @@
 /** What a person can do to a node: said what it brings about, then asked once more. */
 import type { JSX } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
-import { AskError, change } from './ask.js';
+import { AskError, change, messageOf } from './ask.js';
 import type { Node } from './cluster.js';
 
 export type ActionName = 'transfer-leader' | 'start' | 'stop' | 'kill' | 'remove' | 'retire' | 'add';
@@ -66,24 +66,20 @@ export function consequenceOf({ name, node }: Action, nodes: readonly Node[], { 
   }
   const isVoter = node?.membership === 'voter';
   if (name === 'retire') {
-    const voter = isVoter ? ' A learner becomes a voter in its place.' : '';
-    const text = `${who} stops, and leaves the cluster for good.${voter} This works only for the pod with the highest number.`;
+    const text = `${who} stops, and leaves the cluster for good. This works only for the pod with the highest number. ${votersWithout(node, nodes)}`;
     return { text, isFatal: false };
   }
   if (name === 'remove') {
-    const voter = isVoter
-      ? ' If the cluster needs a voter in its place, a learner becomes one; without a learner, the removal is refused.'
-      : '';
     const pod =
       runner === 'kubernetes' ? ` If the pod of node ${node?.nodeId} still exists, it then joins as a new node.` : '';
     return {
-      text: `This removes node ${node?.nodeId} from the cluster; its data is not used again.${voter}${pod}`,
+      text: `This removes node ${node?.nodeId} from the cluster; its data is not used again.${pod} ${votersWithout(node, nodes)}`,
       isFatal: false,
     };
   }
   const left = voters.filter((voter) => voter.isAlive && voter.nodeId !== node?.nodeId).length;
   const total = voters.length;
-  const needed = Math.floor(total / 2) + 1;
+  const needed = quorumOf(total);
   const what = {
     stop: `${who} finishes its requests and stops.`,
     kill: `${who} ends at once, as in a crash.`,
@@ -100,6 +96,23 @@ export function consequenceOf({ name, node }: Action, nodes: readonly Node[], { 
   return { text: `${what}${comeback}${election} ${after}`, isFatal };
 }
 
+function quorumOf(voters: number): number {
+  return Math.floor(voters / 2) + 1;
+}
+
+/** What a removal does to the quorum. The cluster refuses one that would make it weaker. */
+function votersWithout(node: Node | undefined, nodes: readonly Node[]): string {
+  const voters = nodes.filter(({ membership }) => membership === 'voter');
+  const alive = voters.filter(({ isAlive }) => isAlive).length;
+  const figures = (up: number): string =>
+    `${up} of ${voters.length} voters running, and needs ${quorumOf(voters.length)}`;
+  if (node?.membership !== 'voter') return `It is not a voter: the cluster still has ${figures(alive)}.`;
+  if (nodes.some(({ membership, pin, isAlive }) => membership === 'learner' && pin !== 'learner' && isAlive)) {
+    return `A learner becomes a voter in its place: the cluster then has ${figures(node.isAlive ? alive : alive + 1)}.`;
+  }
+  return `The cluster has ${figures(alive)}. No learner can replace this voter, so the removal is refused unless there are more voters than wanted.`;
+}
+
 /** What the dialog asks. */
 export function questionOf({ name, node }: Action): string {
   if (node === undefined) return `${labels[name]}?`;
@@ -108,30 +121,35 @@ export function questionOf({ name, node }: Action): string {
 
 interface ButtonProps {
   readonly action: Action;
-  readonly nodes: readonly Node[];
-  readonly runner: Runner;
+  readonly onChoose: (action: Action) => void;
 }
 
-export function ActionButton({ action, nodes, runner }: ButtonProps): JSX.Element {
-  const [isOpen, setOpen] = useState(false);
+export function ActionButton({ action, onChoose }: ButtonProps): JSX.Element {
   const label = labels[action.name];
   const of = action.node === undefined ? '' : ` node ${action.node.nodeId}`;
   return (
-    <>
-      <button type="button" aria-label={`${label}${of}`} onClick={() => setOpen(true)}>
-        {label}
-      </button>
-      {isOpen && <Confirm action={action} nodes={nodes} runner={runner} onClose={() => setOpen(false)} />}
-    </>
+    <button type="button" aria-label={`${label}${of}`} onClick={() => onChoose(action)}>
+      {label}
+    </button>
   );
 }
 
-function Confirm({ action, nodes, runner, onClose }: ButtonProps & { readonly onClose: () => void }): JSX.Element {
+interface ConfirmProps {
+  readonly action: Action;
+  readonly nodes: readonly Node[];
+  readonly runner: Runner;
+  readonly onClose: () => void;
+}
+
+/** It outlives its button and its node: an action can still fail after the node has stopped. */
+export function Confirm({ action, nodes, runner, onClose }: ConfirmProps): JSX.Element {
   const dialog = useRef<HTMLDialogElement>(null);
   const [typed, setTyped] = useState('');
   const [state, setState] = useState<{ readonly isBusy: boolean; readonly problem?: string }>({ isBusy: false });
   const { name, node } = action;
-  const { text, isFatal } = consequenceOf(action, nodes, runner);
+  const now = nodes.find(({ nodeId }) => nodeId === node?.nodeId);
+  const isPossible = node === undefined || (now !== undefined && actionsFor(now, nodes, runner).includes(name));
+  const { text, isFatal } = consequenceOf({ name, node: now ?? node }, nodes, runner);
   const nodeName = `node ${node?.nodeId}`;
   useEffect(() => dialog.current?.showModal(), []);
   // Then the focus returns to the button that has opened it.
@@ -144,7 +162,7 @@ function Confirm({ action, nodes, runner, onClose }: ButtonProps & { readonly on
     } catch (error) {
       // The node that was asked has ended itself.
       if (error instanceof AskError && error.status === 0 && (name === 'stop' || name === 'kill')) close();
-      else setState({ isBusy: false, problem: error instanceof Error ? error.message : String(error) });
+      else setState({ isBusy: false, problem: messageOf(error) });
     }
   };
   return (
@@ -157,19 +175,30 @@ function Confirm({ action, nodes, runner, onClose }: ButtonProps & { readonly on
         }}
       >
         <h2 id="action-title">{questionOf(action)}</h2>
-        <p class={isFatal ? 'danger' : ''}>{text}</p>
+        {isPossible || state.isBusy ? (
+          <p class={isFatal ? 'danger' : ''}>{text}</p>
+        ) : (
+          <p>The cluster has changed. Close this dialog to see what you can do now.</p>
+        )}
         {isFatal && (
           <label>
             To confirm, type “<b>{nodeName}</b>”
             <input value={typed} onInput={({ currentTarget }) => setTyped(currentTarget.value)} />
           </label>
         )}
-        {state.problem && <p class="danger">{state.problem}</p>}
+        {state.problem && (
+          <p class="danger" role="alert">
+            {state.problem}
+          </p>
+        )}
         <div class="buttons">
           <button type="button" onClick={close}>
-            Cancel
+            {isPossible && !state.isBusy ? 'Cancel' : 'Close'}
           </button>
-          <button class="primary" disabled={state.isBusy || (isFatal && typed.trim().toLowerCase() !== nodeName)}>
+          <button
+            class="primary"
+            disabled={state.isBusy || !isPossible || (isFatal && typed.trim().toLowerCase() !== nodeName)}
+          >
             {state.isBusy ? 'Working …' : labels[name]}
           </button>
         </div>

@@ -2,7 +2,7 @@
 import { type JSX, render } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import type { Runner } from './actions.js';
-import { askJson } from './ask.js';
+import { AskError, askJson } from './ask.js';
 import { Charts } from './charts.js';
 import { followCluster, type LiveState } from './cluster.js';
 import { hasDrafts } from './edited-key.js';
@@ -29,7 +29,8 @@ const noRunner: Runner = { runner: null, actions: [] };
 function App(): JSX.Element {
   const [live, setLive] = useState<LiveState>({ cluster: undefined, problem: undefined, other: undefined });
   const [place, setPlace] = useState(placeNow);
-  const [runner, setRunner] = useState(noRunner);
+  const [runner, setRunner] = useState<Runner>();
+  const [isReadOnly, setReadOnly] = useState(false);
   useEffect(() => followCluster(setLive), []);
   useEffect(() => {
     const onHash = (): void => setPlace(placeNow());
@@ -37,7 +38,11 @@ function App(): JSX.Element {
     return () => removeEventListener('hashchange', onHash);
   }, []);
   useEffect(() => {
-    askJson<Runner>('/cluster/runner').then(setRunner, () => setRunner(noRunner));
+    askJson<Runner>('/cluster/runner').then(setRunner, (error: unknown) => {
+      // The ops port has only what the overview shows.
+      if (error instanceof AskError && error.code === 'ROUTE_NOT_FOUND') setReadOnly(true);
+      else setRunner(noRunner);
+    });
   }, []);
   const { cluster, problem, other } = live;
   const status = problem === undefined ? cluster?.health.status : 'no answer';
@@ -54,7 +59,7 @@ function App(): JSX.Element {
           kvorum <span class="quiet">{cluster?.name}</span>
         </a>
         <nav aria-label="Pages">
-          {Object.entries(pages).map(([name, title]) => (
+          {Object.entries(isReadOnly ? { '': 'Overview (read-only)' } : pages).map(([name, title]) => (
             <a key={name} href={`#${name}`} aria-current={place.page === name ? 'page' : undefined}>
               {title}
             </a>

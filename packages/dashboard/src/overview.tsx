@@ -1,6 +1,7 @@
 /** The first page: how the cluster is, and what to do. */
 import type { JSX } from 'preact';
-import { ActionButton, actionsFor, type Runner } from './actions.js';
+import { useState } from 'preact/hooks';
+import { type Action, ActionButton, type ActionName, actionsFor, Confirm, type Runner } from './actions.js';
 import { type Cluster, type Node, nodesOf } from './cluster.js';
 import { bytes, count, duration, milliseconds } from './format.js';
 import { useHistory } from './history.js';
@@ -9,11 +10,13 @@ import { Lines } from './timeline.js';
 
 interface Props {
   readonly cluster: Cluster;
-  readonly runner: Runner;
+  /** Undefined: there are no actions and no log, as on the ops port. */
+  readonly runner: Runner | undefined;
 }
 
 export function Overview({ cluster, runner }: Props): JSX.Element {
   const nodes = nodesOf(cluster);
+  const [chosen, choose] = useState<Action>();
   return (
     <>
       <Health cluster={cluster} />
@@ -22,18 +25,34 @@ export function Overview({ cluster, runner }: Props): JSX.Element {
       </section>
       <section class="cards" aria-label="Nodes">
         {nodes.map((node) => (
-          <Card key={node.nodeId} node={node} nodes={nodes} runner={runner} />
+          <Card
+            key={node.nodeId}
+            node={node}
+            actions={runner ? actionsFor(node, nodes, runner) : []}
+            onChoose={choose}
+          />
         ))}
       </section>
-      {runner.actions.includes('add') && (
+      {runner?.actions.includes('add') && (
         <p>
-          <ActionButton action={{ name: 'add', node: undefined }} nodes={nodes} runner={runner} />
+          <ActionButton action={{ name: 'add', node: undefined }} onChoose={choose} />
         </p>
       )}
-      <section class="panel">
-        <h2>Latest</h2>
-        <Lines most={8} />
-      </section>
+      {runner && (
+        <section class="panel">
+          <h2>Latest</h2>
+          <Lines most={8} />
+        </section>
+      )}
+      {runner && chosen && (
+        <Confirm
+          key={`${chosen.name} ${chosen.node?.nodeId}`}
+          action={chosen}
+          nodes={nodes}
+          runner={runner}
+          onClose={() => choose(undefined)}
+        />
+      )}
     </>
   );
 }
@@ -54,15 +73,13 @@ function Health({ cluster: { health } }: Pick<Props, 'cluster'>): JSX.Element {
   );
 }
 
-function Card({
-  node,
-  nodes,
-  runner,
-}: {
+interface CardProps {
   readonly node: Node;
-  readonly nodes: readonly Node[];
-  readonly runner: Runner;
-}): JSX.Element {
+  readonly actions: readonly ActionName[];
+  readonly onChoose: (action: Action) => void;
+}
+
+function Card({ node, actions, onChoose }: CardProps): JSX.Element {
   const told = useHistory().find((each) => each.nodeId === node.nodeId);
   const memoryBytes = told?.samples.at(-1)?.memoryBytes;
   const { nodeId, clientAddress, peerAddress, zone, version, health, gossip } = node;
@@ -97,8 +114,8 @@ function Card({
         )}
       </dl>
       <div class="buttons">
-        {actionsFor(node, nodes, runner).map((name) => (
-          <ActionButton key={name} action={{ name, node }} nodes={nodes} runner={runner} />
+        {actions.map((name) => (
+          <ActionButton key={name} action={{ name, node }} onChoose={onChoose} />
         ))}
       </div>
     </article>
