@@ -192,8 +192,9 @@ test('the list of keys waits for the cluster, and the header shows when no node 
 test('a value is shown as JSON and as bytes without a change; the copied commands work', { skip }, async (t) => {
   const kv = await connect(`127.0.0.1:${port + 1}`);
   t.after(() => kv.close());
-  await kv.set('view/json', '{"a":[1]}');
-  const page = await open(t, { path: '#keys?key=/kv/view/json' });
+  // A name that looks like an option.
+  await kv.set('-view/json', '{"a":[1]}');
+  const page = await open(t, { path: '#keys?key=/kv/-view/json' });
   const value = page.getByRole('textbox', { name: 'Value' });
   await press(page, 'Format JSON');
   assert.equal(await value.inputValue(), '{\n  "a": [\n    1\n  ]\n}');
@@ -208,7 +209,7 @@ test('a value is shown as JSON and as bytes without a change; the copied command
     return page.evaluate(() => navigator.clipboard.readText());
   };
   const run = (command, ...args) => promisify(execFile)(command, args, { cwd: root });
-  assert.match(await copy('curl'), /^curl http:\S+\/kv\/view\/json$/);
+  assert.match(await copy('curl'), /^curl http:\S+\/kv\/-view\/json$/);
   await page.getByRole('button', { name: 'Copy curl' }).waitFor();
   assert.equal((await run('sh', '-c', await copy('CLI'))).stdout.trim(), '{"a":[1]}');
   const program = await run(process.execPath, '--input-type=module', '--eval', await copy('TypeScript'));

@@ -6,6 +6,7 @@ import { after, before, test } from 'node:test';
 import { chromium } from 'playwright-core';
 import { startNode } from 'kvorum';
 import { merged } from '../../packages/dashboard/dist/entries.js';
+import { snippetsOf } from '../../packages/dashboard/dist/snippets.js';
 
 const executablePath = '/usr/bin/chromium';
 const skip = existsSync(executablePath) ? false : 'Chromium is not installed';
@@ -51,6 +52,11 @@ test('what was read again replaces that part of the list alone', () => {
     entries: entries('bdfhjkl'),
     next: 'm',
   });
+});
+
+test('what is copied from a page with TLS uses TLS', () => {
+  const snippets = snippetsOf('/kv/a', { protocol: 'https:', host: 'localhost:9000' });
+  for (const text of Object.values(snippets)) assert.match(text, /[ ']https:\/\/localhost:9000/);
 });
 
 test('folders: with the keyboard, by their names, and without reading what is in them', { skip }, async (t) => {

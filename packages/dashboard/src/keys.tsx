@@ -91,7 +91,7 @@ function Selected(props: KeyProps): JSX.Element {
       <p>
         Browsers can't open keys that have <code>.</code> or <code>..</code> between slashes. Use the command line:
       </p>
-      <pre>{snippetsOf(path)['CLI']}</pre>
+      <pre>{snippetsOf(path, location)['CLI']}</pre>
     </section>
   );
 }

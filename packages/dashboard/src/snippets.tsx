@@ -8,17 +8,22 @@ function quoted(text: string): string {
   return /^[\w/.:-]+$/.test(text) ? text : `'${text.replaceAll("'", `'\\''`)}'`;
 }
 
-export function snippetsOf(path: string): Readonly<Record<string, string>> {
+export function snippetsOf(
+  path: string,
+  { protocol, host }: Pick<Location, 'protocol' | 'host'>,
+): Readonly<Record<string, string>> {
   const bytes = Uint8Array.from(path.slice('/kv/'.length).match(/%[0-9a-f]{2}|[^%]/g) ?? [], (part) =>
     part.length === 3 ? Number.parseInt(part.slice(1), 16) : part.charCodeAt(0),
   );
   const text = textOf(bytes);
   const base64 = btoa(String.fromCharCode(...bytes));
-  const endpoint = location.host;
+  const endpoint = protocol === 'https:' ? `https://${host}` : host;
+  const key = text === undefined ? `--base64 ${base64}` : quoted(text);
+  const option = `-e ${quoted(endpoint)}`;
   return {
-    curl: `curl ${quoted(`${location.protocol}//${endpoint}${path}`)}`,
+    curl: `curl ${quoted(`${protocol}//${host}${path}`)}`,
     // Without `--no`, npx offers to install whatever package has this name.
-    CLI: `npx --no kvorum get ${text === undefined ? `--base64 ${base64}` : quoted(text)} -e ${endpoint}`,
+    CLI: `npx --no kvorum get ${text?.startsWith('-') ? `${option} -- ${key}` : `${key} ${option}`}`,
     TypeScript: [
       "import { connect } from 'kvorum/client';",
       '',
@@ -49,7 +54,7 @@ export function Snippets({ path }: { readonly path: string }): JSX.Element {
   return (
     <details>
       <summary>In a shell or program</summary>
-      {Object.entries(snippetsOf(path)).map(([name, text]) => (
+      {Object.entries(snippetsOf(path, location)).map(([name, text]) => (
         <div key={name} class="snippet">
           <pre>{text}</pre>
           <button
