@@ -68,6 +68,11 @@ function longestTaskMs(trace) {
   return Math.max(...tasks.map(({ tdur = 0 }) => tdur / 1_000));
 }
 
+async function termOf(node) {
+  const { shards } = await (await fetch(`http://127.0.0.1:${port + node - 1}/health`)).json();
+  return shards.find(({ keyspace }) => keyspace === 'default').term;
+}
+
 async function act(page, name, node) {
   await press(page, `${name} node ${node}`);
   await page.getByRole('dialog').getByRole('button', { name }).click();
@@ -88,6 +93,7 @@ test('the leader is killed, restarted, and becomes leader again', { skip }, asyn
   // Not the node that serves this page: the next test covers that.
   const other = (leader % 3) + 1;
   await page.goto(`http://127.0.0.1:${port + other - 1}/ui/`);
+  const termBefore = await termOf(other);
   await press(page, `Kill node ${leader}`);
   const said = await page.getByRole('dialog').textContent();
   assert.match(said, /ends at once, as in a crash\. Another node is elected leader\. 2 of 3 voters are left/);
@@ -96,7 +102,12 @@ test('the leader is killed, restarted, and becomes leader again', { skip }, asyn
   await card(page, leader).getByText('not answering').first().waitFor();
   await page.locator('.badge.leader').waitFor();
   assert.ok(performance.now() - killedMs < 5_000, `${performance.now() - killedMs} ms until another one led`);
-  await page.getByText('role changed').first().waitFor();
+  await page.getByRole('link', { name: 'Timeline' }).click();
+  await page.waitForFunction((term) => {
+    const elections = [...document.body.innerText.matchAll(/role changed\s+role: leader, leader: \d, term: (\d+)/g)];
+    return elections.some((found) => Number(found[1]) > term);
+  }, termBefore);
+  await page.getByRole('link', { name: 'Overview' }).click();
 
   // Stopping another node would stop all writes, so this must be confirmed.
   const last = [1, 2, 3].find((node) => node !== leader && node !== other);
@@ -177,7 +188,8 @@ test('the list of keys waits for the cluster, and the header shows when no node 
   await kv.set('back/again', '');
   const page = await open(t, { path: '#timeline' });
   let answer;
-  await page.route('**/kv/?**', (route) => (answer = () => route.fulfill({ status: 503, body: 'no quorum' })));
+  const isHeld = new Promise((resolve) => (answer = resolve));
+  await page.route('**/kv/?**', (route) => isHeld.then(() => route.fulfill({ status: 503, body: 'no quorum' })));
   await page.goto(`http://127.0.0.1:${port}/ui/#keys?prefix=back/`);
   await page.getByText('Loading …').waitFor();
   answer();

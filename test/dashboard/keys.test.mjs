@@ -241,8 +241,8 @@ test('a page whose node has stopped says so at once, and nothing about the healt
   const page = await open(t, '');
   await page.getByRole('link', { name: 'Overview' }).click();
   await page.locator('.health').waitFor();
-  const stoppedMs = performance.now();
   await node.close();
+  const stoppedMs = performance.now();
   await page.getByText('Below is the last known state.').waitFor();
   assert.ok(performance.now() - stoppedMs < 3_000);
   assert.equal(await page.locator('.health').isVisible(), false);
