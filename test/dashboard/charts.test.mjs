@@ -2,13 +2,15 @@
 import assert from 'node:assert/strict';
 import { existsSync } from 'node:fs';
 import { test } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { chromium } from 'playwright-core';
 import { startNode } from 'kvorum';
+import { startCluster } from '../../packages/server/dist/testing/cluster.js';
 
 const executablePath = '/usr/bin/chromium';
 const skip = existsSync(executablePath) ? false : 'Chromium is not installed';
 
-test('a chart of the first minutes has whole times on its axis', { skip }, async (t) => {
+test('a chart of the first minutes has whole times on its axis, and shows events and lag', { skip }, async (t) => {
   const node = await startNode({ storage: 'memory', clientAddress: '127.0.0.1:0' });
   t.after(() => node.close());
   const browser = await chromium.launch({ executablePath, args: ['--no-sandbox'] });
@@ -16,8 +18,16 @@ test('a chart of the first minutes has whole times on its axis', { skip }, async
   const page = await browser.newPage();
   // Without a multiple of five minutes.
   const endMs = Math.floor(Date.now() / 300_000) * 300_000 - 30_000;
-  const samples = Array.from({ length: 24 }, (_, at) => ({ atMs: endMs - at * 10_000, requestsPerS: at })).reverse();
-  const nodes = [{ nodeId: 1, startedMs: 1, samples, lines: [] }];
+  const samples = Array.from({ length: 24 }, (_, at) => ({
+    atMs: endMs - at * 10_000,
+    requestsPerS: at,
+    missingEntries: { 2: 77 },
+  })).reverse();
+  const lines = [{ atMs: endMs - 115_000, level: 'warn', message: 'in the middle', fields: {} }];
+  const nodes = [
+    { nodeId: 1, startedMs: 1, samples, lines },
+    { nodeId: 2, startedMs: 0, samples: [], lines: [], error: 'unreachable' },
+  ];
   await page.route('**/cluster/history*', (route) => route.fulfill({ json: { nodes } }));
   await page.addInitScript(() => {
     globalThis.times = [];
@@ -29,4 +39,24 @@ test('a chart of the first minutes has whole times on its axis', { skip }, async
   await page.goto(`http://${node.clientAddress}/ui/#charts`);
   await page.waitForFunction(() => globalThis.times.length > 0);
   assert.deepEqual(await page.evaluate(() => globalThis.times.filter(({ isWhole }) => !isWhole)), []);
+  const lag = page.locator('figure', { hasText: 'behind the leader' });
+  await lag.locator('.u-over').hover();
+  await lag.getByText('node 1: in the middle').waitFor();
+  await lag.getByText('77').waitFor();
+});
+
+test('the history of a cluster has its compactions, and how far a stopped node is behind', async (t) => {
+  // The leader must stay: a new one would not know what the stopped node has.
+  const cluster = await startCluster(3, { heartbeatMs: 200, electionTimeoutMs: 3_000 });
+  t.after(() => cluster.close());
+  const leader = await cluster.leader();
+  const [stopped, follower] = await cluster.followers();
+  const { nodeId } = stopped.status();
+  await leader.kv.compact((await stopped.put('key', '')).revision);
+  await cluster.stop(nodeId);
+  for (let count = 0; count < 20; count += 1) await leader.put('key', '');
+  const isTold = ({ samples, lines }) =>
+    samples.at(-1)?.missingEntries?.[nodeId] >= 20 && lines.some(({ message }) => message.endsWith('(compaction)'));
+  const signal = AbortSignal.timeout(40_000);
+  while (!(await follower.cluster.history()).some(isTold)) await sleep(500, undefined, { signal });
 });

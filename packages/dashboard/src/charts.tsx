@@ -1,4 +1,5 @@
 /** The last hour in figures, one line for each node. */
+import { mergedLines } from '@kvorum/server/internal/membership/service/merged-lines.js';
 import { logMessages } from '@kvorum/server/internal/shard/log-messages.js';
 import type { JSX } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
@@ -21,7 +22,8 @@ const rows: readonly ChartRow[] = [
   { name: 'requestP50Ms', title: 'Latency of requests, median', show: milliseconds },
   { name: 'requestP99Ms', title: 'Latency of requests, p99', show: milliseconds },
   { name: 'syncP99Ms', title: 'Disk sync, p99', show: milliseconds },
-  { name: 'behindEntries', title: 'Log entries not applied yet', show: count },
+  { name: 'missingEntries', title: 'Log entries behind the leader', show: count },
+  { name: 'behindEntries', title: 'Committed entries not applied yet', show: count },
   { name: 'loopDelayMs', title: 'Longest delay of the event loop', show: milliseconds },
   { name: 'memoryBytes', title: 'Memory', show: bytes },
   { name: 'dataBytes', title: 'Keys with their history', show: bytes },
@@ -30,9 +32,36 @@ const rows: readonly ChartRow[] = [
 /** Told apart by people who see fewer colours, too, and visible in both themes. */
 const colours = ['#1495a5', '#d1495b', '#c07f00', '#7383e0', '#4f9a5e', '#a86ab5', '#6f87a3'];
 
+/** Later kinds are drawn over earlier ones. */
+const markKinds = {
+  other: { title: 'event', colour: '#8a94a0', style: 'dotted', dash: [1, 3] },
+  warning: { title: 'warning or error', colour: '#c07f00', style: 'dotted', dash: [2, 2] },
+  leader: { title: 'change of leader', colour: '#d1495b', style: 'dashed', dash: [4, 4] },
+} as const;
+
+/** A line of the timeline. */
+interface Mark {
+  readonly atS: number;
+  readonly kind: (typeof markKinds)[keyof typeof markKinds];
+  readonly text: string;
+}
+
+/** The most important ones come last. */
+function marksOf(nodes: readonly MemberHistory[]): readonly Mark[] {
+  const marks = mergedLines(nodes).map(({ atMs, who, level, message, fields }): Mark => {
+    const atS = atMs / 1_000;
+    if (message === logMessages.roleChanged && fields['role'] === 'leader') {
+      return { atS, kind: markKinds.leader, text: `${who} became the leader` };
+    }
+    return { atS, kind: level === 'info' ? markKinds.other : markKinds.warning, text: `${who}: ${message}` };
+  });
+  return Object.values(markKinds).flatMap((kind) => marks.filter((mark) => mark.kind === kind));
+}
+
 export function Charts(): JSX.Element {
   const nodes = useHistory();
   if (nodes.every(({ samples }) => samples.length < 2)) return <p>The first figures come within half a minute.</p>;
+  const marks = marksOf(nodes);
   return (
     <>
       <h1>The last hour</h1>
@@ -42,13 +71,15 @@ export function Charts(): JSX.Element {
             <Colour at={at} /> node {nodeId}
           </span>
         ))}
-        <span>
-          <i class="mark" /> change of leader
-        </span>
+        {Object.values(markKinds).map(({ title, colour, style }) => (
+          <span key={title}>
+            <i class="mark" style={{ borderLeft: `2px ${style} ${colour}` }} /> {title}
+          </span>
+        ))}
       </p>
       <div class="charts">
         {rows.map((row) => (
-          <Chart key={row.name} row={row} nodes={nodes} />
+          <Chart key={row.name} row={row} nodes={nodes} marks={marks} />
         ))}
       </div>
     </>
@@ -64,32 +95,38 @@ interface Pointed {
   readonly atS: number;
   /** One of each node. */
   readonly values: readonly (number | null | undefined)[];
+  readonly mark: Mark | undefined;
 }
 
-function valuesAt({ cursor, data }: uPlot): Pointed | undefined {
+/** How far the pointer may be from a mark. */
+const nearPixels = 5;
+
+function valuesAt(plot: uPlot, marks: readonly Mark[]): Pointed | undefined {
+  const { cursor, data } = plot;
   const atS = data[0][cursor.idx ?? -1];
   if (atS === undefined) return undefined;
-  return { atS, values: data.slice(1).map((series, at) => series[cursor.idxs?.[at + 1] ?? -1]) };
+  const mark = marks.findLast((each) => Math.abs(plot.valToPos(each.atS, 'x') - (cursor.left ?? 0)) <= nearPixels);
+  return { atS, mark, values: data.slice(1).map((series, at) => series[cursor.idxs?.[at + 1] ?? -1]) };
 }
 
-function Chart({ row, nodes }: { readonly row: ChartRow; readonly nodes: readonly MemberHistory[] }): JSX.Element {
+interface ChartProps {
+  readonly row: ChartRow;
+  readonly nodes: readonly MemberHistory[];
+  readonly marks: readonly Mark[];
+}
+
+function Chart({ row, nodes, marks }: ChartProps): JSX.Element {
   const place = useRef<HTMLDivElement>(null);
   const plot = useRef<uPlot | undefined>(undefined);
-  const marks = useRef<readonly number[]>([]);
+  const newestMarks = useRef(marks);
   const [pointed, setPointed] = useState<Pointed>();
-  marks.current = nodes
-    .flatMap(({ lines }) => lines)
-    .flatMap(({ message, fields, atMs }) =>
-      message === logMessages.roleChanged && fields['role'] === 'leader' && fields['shard'] !== '0'
-        ? [atMs / 1_000]
-        : [],
-    );
+  newestMarks.current = marks;
   const ids = nodes.map(({ nodeId }) => nodeId).join();
   useEffect(() => {
     const element = place.current;
     if (element === null) return undefined;
     const made = new uPlot(
-      optionsOf(row, nodes, element.clientWidth, () => marks.current, setPointed),
+      optionsOf(row, nodes, element.clientWidth, () => newestMarks.current, setPointed),
       dataOf(row, nodes),
       element,
     );
@@ -116,6 +153,7 @@ function Chart({ row, nodes }: { readonly row: ChartRow; readonly nodes: readonl
           ) : null,
         )}
       </p>
+      <p class="event quiet">{pointed?.mark?.text}</p>
     </figure>
   );
 }
@@ -129,7 +167,7 @@ function optionsOf(
   { show }: ChartRow,
   nodes: readonly MemberHistory[],
   width: number,
-  marks: () => readonly number[],
+  marks: () => readonly Mark[],
   point: (values: Pointed | undefined) => void,
 ): uPlot.Options {
   const { color } = getComputedStyle(document.body);
@@ -153,18 +191,18 @@ function optionsOf(
     ],
     scales: { y: { range: (_, __, max) => [0, max > 0 ? max * 1.1 : 1] } },
     series: [{}, ...nodes.map((_, at) => ({ stroke: colours[at % colours.length] ?? color, width: 1.5 }))],
-    hooks: { draw: [(plot) => drawMarks(plot, marks())], setCursor: [(plot) => point(valuesAt(plot))] },
+    hooks: { draw: [(plot) => drawMarks(plot, marks())], setCursor: [(plot) => point(valuesAt(plot, marks()))] },
   };
 }
 
-function drawMarks(plot: uPlot, marks: readonly number[]): void {
+function drawMarks(plot: uPlot, marks: readonly Mark[]): void {
   const { ctx, bbox } = plot;
   ctx.save();
-  ctx.strokeStyle = colours[1] ?? '';
-  ctx.setLineDash([4, 4]);
-  for (const time of marks) {
-    const x = plot.valToPos(time, 'x', true);
+  for (const { atS, kind } of marks) {
+    const x = plot.valToPos(atS, 'x', true);
     if (x < bbox.left || x > bbox.left + bbox.width) continue;
+    ctx.strokeStyle = kind.colour;
+    ctx.setLineDash([...kind.dash]);
     ctx.beginPath();
     ctx.moveTo(x, bbox.top);
     ctx.lineTo(x, bbox.top + bbox.height);
@@ -178,9 +216,14 @@ const gapMs = 25_000;
 
 /** Nodes take their samples at different moments: each has a place in time of its own. */
 export function dataOf({ name }: Pick<ChartRow, 'name'>, nodes: readonly MemberHistory[]): uPlot.AlignedData {
-  const times = [...new Set(nodes.flatMap(({ samples }) => samples.map(({ atMs }) => atMs)))].sort((a, b) => a - b);
-  const series = nodes.map(({ samples }) => {
-    const values = new Map(samples.map((sample) => [sample.atMs, sample[name]]));
+  const all = nodes.flatMap(({ samples }) => samples);
+  const times = [...new Set(all.map(({ atMs }) => atMs))].sort((a, b) => a - b);
+  const ofLeaders = all.filter(({ missingEntries }) => missingEntries !== undefined);
+  const series = nodes.map(({ nodeId, samples }) => {
+    const values =
+      name === 'missingEntries'
+        ? new Map(ofLeaders.map((sample) => [sample.atMs, sample[name]?.[nodeId]]))
+        : new Map(samples.map((sample) => [sample.atMs, sample[name]]));
     let lastMs = 0;
     return times.map((time) => {
       const value = values.get(time);

@@ -58,6 +58,8 @@ export interface HistorySample {
   readonly loopDelayMs: number;
   /** Committed entries that it has not applied yet. */
   readonly behindEntries: number;
+  /** Only from the leader: how many entries of its log each node lacks, by node id. */
+  readonly missingEntries?: Readonly<Record<number, number>> | undefined;
   readonly memoryBytes: number;
   /** All keys, including their history. */
   readonly dataBytes: number;

@@ -135,7 +135,7 @@ export class NodeCluster {
   }
 }
 
-function historySource({ info, metrics, probe }: RunningNode): HistorySource {
+function historySource({ host, info, metrics, probe }: RunningNode): HistorySource {
   const { grpc, http, shard, wal } = metrics;
   // Without what stays open, such as watches.
   const served = [
@@ -143,6 +143,7 @@ function historySource({ info, metrics, probe }: RunningNode): HistorySource {
     ...(['get', 'put', 'delete', 'increment', 'txn'] as const).map((name) => http.routes[name]),
   ];
   const data = info.status().shards.find(({ shard: id }) => id === defaultShard);
+  const isLeader = data?.role === 'leader';
   return {
     requests: sumOf(served.flatMap(({ answers }) => answers)),
     writes: shard.appliedCommands,
@@ -150,9 +151,20 @@ function historySource({ info, metrics, probe }: RunningNode): HistorySource {
     syncCounts: [...wal.syncMs.counts],
     boundsMs: wal.syncMs.bounds,
     behindEntries: data === undefined ? 0 : data.commitIndex - data.appliedIndex,
+    missingEntries: isLeader ? missingEntriesOf(host, data.lastIndex) : undefined,
+    isLeader,
+    compactRevision: data?.compactRevision ?? 0,
     memoryBytes: probe.memoryBytes(),
     dataBytes: data === undefined ? 0 : data.liveBytes + data.historyBytes,
   };
+}
+
+/** Only the leader can tell: a node that is cut off does not know what it misses. */
+function missingEntriesOf(host: ShardLoop, lastIndex: number): HistorySource['missingEntries'] {
+  const progress = host.shard(defaultShard)?.membershipStatus().progress ?? [];
+  // The others have not told this leader yet what they have.
+  const known = progress.filter(({ match }) => match > 0);
+  return Object.fromEntries(known.map(({ nodeId, match }) => [nodeId, lastIndex - match]));
 }
 
 function sumOf(counts: readonly number[]): number {

@@ -13,6 +13,9 @@ export interface HistorySource {
   readonly syncCounts: readonly number[];
   readonly boundsMs: readonly number[];
   readonly behindEntries: number;
+  readonly missingEntries: HistorySample['missingEntries'];
+  readonly isLeader: boolean;
+  readonly compactRevision: number;
   readonly memoryBytes: number;
   readonly dataBytes: number;
 }
@@ -20,6 +23,8 @@ export interface HistorySource {
 const sampleMs = 10_000;
 const samplesMax = 360;
 const linesMax = 200;
+/** A busy cluster compacts every few seconds, which would push all other lines out. */
+const compactionLineMs = 300_000;
 /** Longer texts are cut, so that one line cannot fill the response. */
 const fieldCharsMax = 300;
 
@@ -29,6 +34,7 @@ export class RecentHistory {
   readonly #samples: HistorySample[] = [];
   readonly #lines: HistoryLine[] = [];
   #loopDelayMs = 0;
+  #compactionNotedMs = Number.NEGATIVE_INFINITY;
   #timer: Timer | undefined;
 
   constructor(clock: Clock) {
@@ -38,10 +44,7 @@ export class RecentHistory {
 
   /** Returns a log that writes to `log`, and whose lines are remembered, except those of level debug. */
   listenTo(log: Log): Log {
-    return new RememberedLog(log, {}, (level, message, fields) => {
-      this.#lines.push({ atMs: this.#clock.wallMs(), level, message, fields: shown(fields) });
-      if (this.#lines.length > linesMax) this.#lines.shift();
-    });
+    return new RememberedLog(log, {}, (level, message, fields) => this.#remember(level, message, fields));
   }
 
   start(read: () => HistorySource): void {
@@ -53,6 +56,7 @@ export class RecentHistory {
         this.#samples.push(this.#sampleOf(before, now));
         if (this.#samples.length > samplesMax) this.#samples.shift();
         this.#loopDelayMs = 0;
+        if (now.isLeader && now.compactRevision > before.compactRevision) this.#noteCompaction(now.compactRevision);
         before = now;
       },
       sampleMs / 10,
@@ -75,8 +79,21 @@ export class RecentHistory {
     this.#timer?.cancel();
   }
 
+  #remember(level: HistoryLine['level'], message: string, fields: LogFields): void {
+    this.#lines.push({ atMs: this.#clock.wallMs(), level, message, fields: shown(fields) });
+    if (this.#lines.length > linesMax) this.#lines.shift();
+  }
+
+  /** Not written to the log, because it is routine. */
+  #noteCompaction(revision: number): void {
+    const nowMs = this.#clock.nowMs();
+    if (nowMs - this.#compactionNotedMs < compactionLineMs) return;
+    this.#compactionNotedMs = nowMs;
+    this.#remember('info', 'removed old versions of keys (compaction)', { revision });
+  }
+
   #sampleOf(before: HistorySource, now: HistorySource): HistorySample {
-    const { boundsMs, behindEntries, memoryBytes, dataBytes } = now;
+    const { boundsMs, behindEntries, missingEntries, memoryBytes, dataBytes } = now;
     const requests = difference(now.requestCounts, before.requestCounts);
     const syncs = difference(now.syncCounts, before.syncCounts);
     return {
@@ -88,6 +105,7 @@ export class RecentHistory {
       syncP99Ms: quantile(syncs, boundsMs, 0.99),
       loopDelayMs: Math.round(this.#loopDelayMs * 10) / 10,
       behindEntries,
+      missingEntries,
       memoryBytes,
       dataBytes,
     };
@@ -104,7 +122,11 @@ export function historyIn({ startedMs, samples, lines }: SealedContent): NodeHis
 }
 
 function isSample(value: unknown): value is HistorySample {
-  return isObject(value) && sampleNames.every((name) => typeof value[name] === 'number');
+  if (!isObject(value)) return false;
+  const { missingEntries = {} } = value;
+  if (!isObject(missingEntries)) return false;
+  const figures = [...sampleNames.map((name) => value[name]), ...Object.values(missingEntries)];
+  return figures.every((figure) => typeof figure === 'number');
 }
 
 const sampleNames: readonly (keyof HistorySample)[] = [

@@ -1,0 +1,30 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { ManualClock } from '../../env/testing/manual-clock.js';
+import { historyIn, type HistorySource, RecentHistory } from './recent-history.js';
+
+const idle: HistorySource = {
+  ...{ requests: 0, writes: 0, requestCounts: [0, 0], syncCounts: [0, 0], boundsMs: [1], memoryBytes: 0, dataBytes: 0 },
+  ...{ behindEntries: 0, missingEntries: undefined, isLeader: true, compactRevision: 5 },
+};
+
+function hourOf(read: (seconds: number) => Partial<HistorySource>) {
+  const clock = new ManualClock();
+  const history = new RecentHistory(clock);
+  history.start(() => ({ ...idle, ...read(clock.nowMs() / 1_000) }));
+  clock.advance(3_600_000);
+  return history.since(0);
+}
+
+test('the leader notes compactions, at most one in five minutes', () => {
+  const { lines } = hourOf((seconds) => ({ compactRevision: seconds }));
+  assert.deepEqual([lines.length, lines[0]?.fields, lines[1]?.fields], [12, { revision: '10' }, { revision: '310' }]);
+  assert.deepEqual(hourOf((seconds) => ({ compactRevision: seconds, isLeader: false })).lines, []);
+  assert.deepEqual(hourOf(() => ({})).lines, []);
+});
+
+test('samples of other nodes are read with and without missing entries, if those are numbers', () => {
+  const [sample] = hourOf(() => ({})).samples;
+  const samples = [undefined, { 2: 7 }, { 2: 'seven' }, null].map((missingEntries) => ({ ...sample, missingEntries }));
+  assert.deepEqual(historyIn({ samples }).samples, samples.slice(0, 2));
+});
