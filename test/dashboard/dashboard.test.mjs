@@ -10,6 +10,7 @@ import { promisify } from 'node:util';
 import { gzipSync } from 'node:zlib';
 import { chromium } from 'playwright-core';
 import { connect } from 'kvorum/client';
+import { scrollKeys } from '../../bench/lib/scroll-keys.mjs';
 import { signalGroup, startDemo } from '../../packages/cli/dist/testing/demo-process.js';
 import { freePorts } from '../../packages/server/dist/testing/free-ports.js';
 import { root } from '../../scripts/lib/root.mjs';
@@ -55,18 +56,6 @@ async function open(t, { node = 0, path = '', width = 1280, colorScheme = 'light
 
 const card = (page, node) => page.locator('article').filter({ hasText: `Node ${node} ` });
 const press = (page, name) => page.getByRole('button', { name, exact: true }).click();
-
-/** Of the threads that run pages. In CPU time, because other processes may keep the browser waiting. */
-function longestTaskMs(trace) {
-  const { traceEvents } = JSON.parse(trace);
-  const threads = traceEvents.filter(({ name, args }) => name === 'thread_name' && args.name === 'CrRendererMain');
-  const tasks = traceEvents.filter(
-    ({ name, pid, tid }) =>
-      name === 'ThreadControllerImpl::RunTask' && threads.some((thread) => thread.pid === pid && thread.tid === tid),
-  );
-  assert.ok(tasks.length > 0, 'no task was traced');
-  return Math.max(...tasks.map(({ tdur = 0 }) => tdur / 1_000));
-}
 
 async function termOf(node) {
   const { shards } = await (await fetch(`http://127.0.0.1:${port + node - 1}/health`)).json();
@@ -387,15 +376,7 @@ test('special characters in keys and values are shown as text; many keys scroll 
   }
   await page.getByRole('searchbox').fill('many/');
   await press(page, 'many/00000');
-  await browser.startTracing(page, { categories: ['toplevel'] });
-  await page.evaluate(async () => {
-    const list = document.querySelector('.rows');
-    while (!list.textContent.includes('many/09999')) {
-      list.scrollTop += 3_000;
-      await new Promise(requestAnimationFrame);
-    }
-  });
-  const longestMs = longestTaskMs(await browser.stopTracing());
+  const longestMs = await scrollKeys(page, { key: 'many/09999', pixels: 3_000, timeoutMs: 2 * patienceMs });
   t.diagnostic(`longest task while 10,000 keys were scrolled: ${Math.round(longestMs)} ms`);
   assert.ok(longestMs < 100, `the page was blocked for ${longestMs} ms`);
   // With the keyboard alone: to the last key, then to its value.

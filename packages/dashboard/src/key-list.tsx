@@ -106,11 +106,11 @@ export function KeyList({ place, news, go, isEntered }: KeyListProps): JSX.Eleme
   const openedAt = useRef(news.revision);
   openedAt.current ??= news.revision;
   const first = Math.max(0, firstSeen - 10);
-  const onScroll = ({ currentTarget }: { readonly currentTarget: HTMLElement }): void => {
-    setTop(currentTarget.scrollTop);
-    const left = entries.length * rowHeight - currentTarget.scrollTop - currentTarget.clientHeight;
-    if (left < 2_000) readOn();
-  };
+  // Not only after scrolling: another read may have been running then, and at the end nobody can scroll further.
+  useLayoutEffect(() => {
+    const left = entries.length * rowHeight - top - (list.current?.clientHeight ?? 0);
+    if (top > 0 && left < 2_000) readOn();
+  }, [top, entries, news]);
   const open = ({ folder, ...row }: Entry): void => {
     isEntered.current = folder !== undefined;
     go(folder === undefined ? { selected: keyPath(row) } : { prefix: folder });
@@ -122,7 +122,7 @@ export function KeyList({ place, news, go, isEntered }: KeyListProps): JSX.Eleme
       <div
         ref={list}
         class="rows"
-        onScroll={onScroll}
+        onScroll={({ currentTarget }) => setTop(currentTarget.scrollTop)}
         onKeyDown={onKeyDown}
         tabIndex={0}
         role="region"

@@ -1,0 +1,27 @@
+/** Scrolls the dashboard's list of keys in Chromium, and measures how long that blocks the page. */
+import assert from 'node:assert/strict';
+
+/** Scrolls by `pixels` in each frame until `key` or a later one is shown. Returns the longest task, in milliseconds. */
+export async function scrollKeys(page, { key, pixels, timeoutMs }) {
+  const browser = page.context().browser();
+  await browser.startTracing(page, { categories: ['toplevel'] });
+  const step = (to) => {
+    const list = document.querySelector('.rows');
+    list.scrollTop += to.pixels;
+    return list.querySelector('li:last-child button')?.textContent >= to.key;
+  };
+  await page.waitForFunction(step, { key, pixels }, { timeout: timeoutMs });
+  return longestTaskMs(await browser.stopTracing());
+}
+
+/** Of the threads that run pages. In CPU time, because other processes may keep the browser waiting. */
+function longestTaskMs(trace) {
+  const { traceEvents } = JSON.parse(trace);
+  const threads = traceEvents.filter(({ name, args }) => name === 'thread_name' && args.name === 'CrRendererMain');
+  const tasks = traceEvents.filter(
+    ({ name, pid, tid }) =>
+      name === 'ThreadControllerImpl::RunTask' && threads.some((thread) => thread.pid === pid && thread.tid === tid),
+  );
+  assert.ok(tasks.length > 0, 'no task was traced');
+  return tasks.reduce((most, { tdur = 0 }) => Math.max(most, tdur / 1_000), 0);
+}
