@@ -1,21 +1,14 @@
-// The charts of the dashboard, with figures from this test, in a real browser. Skipped without Debian's Chromium.
+// The charts of the dashboard, and the figures that a cluster has for them.
 import assert from 'node:assert/strict';
-import { existsSync } from 'node:fs';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { chromium } from 'playwright-core';
-import { startNode } from 'kvorum';
 import { startCluster } from '../../packages/server/dist/testing/cluster.js';
+import { newPage, node, skip, useNode } from './browser.mjs';
 
-const executablePath = '/usr/bin/chromium';
-const skip = existsSync(executablePath) ? false : 'Chromium is not installed';
+useNode();
 
 test('a chart of the first minutes has whole times on its axis, and shows events and lag', { skip }, async (t) => {
-  const node = await startNode({ storage: 'memory', clientAddress: '127.0.0.1:0' });
-  t.after(() => node.close());
-  const browser = await chromium.launch({ executablePath, args: ['--no-sandbox'] });
-  t.after(() => browser.close());
-  const page = await browser.newPage();
+  const page = await newPage(t);
   // Without a multiple of five minutes.
   const endMs = Math.floor(Date.now() / 300_000) * 300_000 - 30_000;
   const samples = Array.from({ length: 24 }, (_, at) => ({

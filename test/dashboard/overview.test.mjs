@@ -1,41 +1,16 @@
-// Who can act in the overview, and what its dialogs show: one node in this process with a runner that only takes notes,
-// and a real browser. Skipped without Debian's Chromium.
+// Who can act in the overview, and what its dialogs show. The runner of the node only counts its actions.
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { existsSync } from 'node:fs';
 import { createServer } from 'node:http';
-import { after, before, test } from 'node:test';
-import { chromium } from 'playwright-core';
-import { startNode } from 'kvorum';
+import { test } from 'node:test';
 import { fakeHealth, fakeMember } from '../../packages/server/dist/membership/testing/fake-cluster-service.js';
 import { freePorts } from '../../packages/server/dist/testing/free-ports.js';
-
-const executablePath = '/usr/bin/chromium';
-const skip = existsSync(executablePath) ? false : 'Chromium is not installed';
+import { newPage, node, skip, useNode } from './browser.mjs';
 
 let actions = 0;
-let opsAddress;
-let node;
-let browser;
-before(async () => {
-  if (skip) return;
-  const act = async () => void (actions += 1);
-  const runner = { kind: 'kubernetes', stop: act, kill: act, add: act, retire: act };
-  opsAddress = `127.0.0.1:${(await freePorts(1))[0]}`;
-  node = await startNode({ storage: 'memory', clientAddress: '127.0.0.1:0', opsAddress, runner });
-  await node.ready();
-  browser = await chromium.launch({ executablePath, args: ['--no-sandbox'] });
-});
-after(async () => {
-  await browser?.close();
-  await node?.close();
-});
-
-async function newPage(t) {
-  const page = await browser.newPage();
-  t.after(() => page.close());
-  return page;
-}
+const act = async () => void (actions += 1);
+const opsAddress = `127.0.0.1:${(await freePorts(1))[0]}`;
+useNode({ opsAddress, runner: { kind: 'kubernetes', stop: act, kill: act, add: act, retire: act } });
 
 test('a page of another origin cannot act', { skip }, async (t) => {
   const other = createServer((_, response) => response.end('another site')).listen(0, '127.0.0.1');

@@ -1,0 +1,81 @@
+// Debian's Chromium, and a node or a demo for it to open. A test file calls `useNode` or `useDemo` once.
+import assert from 'node:assert/strict';
+import { existsSync, mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { after, before } from 'node:test';
+import { chromium } from 'playwright-core';
+import { startNode } from 'kvorum';
+import { signalGroup, startDemo } from '../../packages/cli/dist/testing/demo-process.js';
+import { freePorts } from '../../packages/server/dist/testing/free-ports.js';
+
+const executablePath = '/usr/bin/chromium';
+export const skip = existsSync(executablePath) ? false : 'Chromium is not installed';
+
+/** Set by `useNode`. */
+export let node;
+/** The client port of the first node. The other nodes of a demo have the next ones. */
+export let port;
+let browser;
+
+/** One node in this process. */
+export function useNode(options = {}) {
+  const start = async () => {
+    node = await startNode({ storage: 'memory', clientAddress: '127.0.0.1:0', ...options });
+    port = Number(node.clientAddress.split(':')[1]);
+    await node.ready();
+  };
+  useBrowser(start, () => node?.close());
+}
+
+/** Three nodes of `kvorum demo`. */
+export function useDemo() {
+  const folder = mkdtempSync(join(tmpdir(), 'kvorum-dashboard-'));
+  let demo;
+  const start = async () => {
+    [port] = await freePorts(12);
+    const ports = ['--port', port, '--peer-port', port + 4, '--gossip-port', port + 8].map(String);
+    demo = startDemo({ after: () => undefined }, ['--dir', join(folder, 'demo'), ...ports]);
+    await demo.printed(/Dashboard: http:\S+\/ui\n/);
+  };
+  useBrowser(start, async () => {
+    if (demo !== undefined) signalGroup(demo.pid, 'SIGKILL');
+    await demo?.ended;
+    rmSync(folder, { recursive: true, force: true });
+  });
+}
+
+function useBrowser(start, stop) {
+  before(async () => {
+    if (skip) return;
+    await start();
+    browser = await chromium.launch({ executablePath, args: ['--no-sandbox'] });
+  });
+  after(async () => {
+    await browser?.close();
+    await stop();
+  });
+}
+
+/** An empty window. Any error in it fails the test. */
+export async function newPage(t, { width = 1280, colorScheme = 'light' } = {}) {
+  const context = await browser.newContext({ viewport: { width, height: 900 }, colorScheme, reducedMotion: 'reduce' });
+  const page = await context.newPage();
+  const errors = [];
+  page.on('pageerror', (error) => errors.push(error.message));
+  t.after(async () => {
+    await context.close();
+    assert.deepEqual(errors, []);
+  });
+  return page;
+}
+
+/** Opens the dashboard in a new window. `node` counts from 0. */
+export async function open(t, { node: at = 0, path = '', ...looks } = {}) {
+  const page = await newPage(t, looks);
+  await page.goto(`http://127.0.0.1:${port + at}/ui/${path}`);
+  return page;
+}
+
+export const openKeys = (t, query) => open(t, { path: `#keys?${query}` });
+export const press = (page, name) => page.getByRole('button', { name, exact: true }).click();

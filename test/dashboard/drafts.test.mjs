@@ -1,0 +1,123 @@
+// What is typed on the Keys page is not lost, and replaces nothing unseen.
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { node, open, openKeys, press, skip, useNode } from './browser.mjs';
+
+useNode();
+
+test('what was typed stays while another key is open', { skip }, async (t) => {
+  for (const name of ['draft/a', 'draft/b']) await node.set(name, name);
+  const page = await open(t, { path: '#keys?prefix=draft/' });
+  const value = page.getByRole('textbox', { name: 'Value' });
+  await press(page, 'draft/a');
+  await value.fill('typed');
+  await press(page, 'draft/b');
+  await page.getByRole('heading', { name: 'draft/b' }).waitFor();
+  await node.set('draft/a', 'theirs');
+  await page.goBack();
+  await page.getByRole('heading', { name: 'draft/a' }).waitFor();
+  assert.equal(await value.inputValue(), 'typed');
+  await press(page, 'Save');
+  await page.getByRole('alert').getByText('Somebody else has changed this key').waitFor();
+  await press(page, 'Take theirs');
+  await page.getByText('version 2').waitFor();
+  assert.equal(await value.inputValue(), 'theirs');
+});
+
+test('a value that was saved after another key was opened is no draft any more', { skip }, async (t) => {
+  for (const name of ['slow/a', 'slow/b']) await node.set(name, name);
+  const page = await open(t, { path: '#keys?prefix=slow/' });
+  const value = page.getByRole('textbox', { name: 'Value' });
+  let letGo;
+  const isHeld = new Promise((resolve) => (letGo = resolve));
+  await page.route(/kv\/slow\/a/, async (route) => {
+    if (route.request().method() === 'PUT') await isHeld;
+    await route.continue();
+  });
+  await press(page, 'slow/a');
+  await value.fill('typed');
+  const saved = page.waitForResponse((response) => response.request().method() === 'PUT');
+  await press(page, 'Save');
+  await press(page, 'slow/b');
+  await page.getByRole('heading', { name: 'slow/b' }).waitFor();
+  letGo();
+  await saved;
+  await node.set('slow/a', 'theirs');
+  await press(page, 'slow/a');
+  await page.getByText('version 3').waitFor();
+  assert.equal(await value.inputValue(), 'theirs');
+});
+
+test('what others write appears, but nothing replaces what is being edited', { skip }, async (t) => {
+  await node.set('live/a', 'one');
+  await node.set('live/b', Uint8Array.of(0, 255));
+  const page = await openKeys(t, 'prefix=live/&key=/kv/live/a');
+  const value = page.getByRole('textbox', { name: 'Value' });
+  const row = (name) => page.locator('.rows li').filter({ hasText: name });
+  await row('live/b').waitFor();
+  await page.getByText('version 1').waitFor();
+  await page.getByText('History').click();
+  await node.set('live/a', 'two');
+  await node.set('live/aa', '');
+  await page.getByText('version 2').waitFor();
+  assert.equal(await value.inputValue(), 'two');
+  await page
+    .getByRole('button', { name: /^Edit this version/ })
+    .nth(1)
+    .waitFor();
+  await row('live/aa').getByText('new').waitFor();
+  await row('live/a').getByText('changed').waitFor();
+
+  await value.fill('typed');
+  await node.set('live/a', 'three');
+  await node.delete('live/aa');
+  await row('live/aa').waitFor({ state: 'detached' });
+  assert.equal(await value.inputValue(), 'typed');
+  await press(page, 'Save');
+  await page.getByRole('alert').getByText('Somebody else has changed this key').waitFor();
+
+  await press(page, 'live/b');
+  await page.getByText('000000  00 ff').waitFor();
+  await node.set('live/b', 'text');
+  await page.getByText('version 2').waitFor();
+  await page.getByText('History').click();
+  await page
+    .getByRole('button', { name: /^Edit this version/ })
+    .last()
+    .click();
+  await page.getByText('000000  00 ff').waitFor();
+  await press(page, 'Save');
+  await page.getByText('version 3').waitFor();
+  assert.deepEqual([...(await node.get('live/b')).value], [0, 255]);
+});
+
+test('a saved value is no draft any more, even if it cannot be read', { skip }, async (t) => {
+  const page = await openKeys(t, 'key=/kv/unread');
+  const value = page.getByRole('textbox', { name: 'Value' });
+  await value.fill('mine');
+  // The PUT has a query.
+  await page.route('**/kv/unread', (route) => route.abort());
+  await press(page, 'Save');
+  await page.getByText('version 1').waitFor();
+  await node.set('unread', 'theirs');
+  await page.unroute('**/kv/unread');
+  await page.getByText('version 2').waitFor();
+  assert.equal(await value.inputValue(), 'theirs');
+});
+
+test('what is typed during a save does not replace a newer version unseen', { skip }, async (t) => {
+  const page = await openKeys(t, 'key=/kv/race');
+  const value = page.getByRole('textbox', { name: 'Value' });
+  await value.fill('mine');
+  const answerLate = async (route) => {
+    const response = await route.fetch();
+    await node.set('race', 'theirs');
+    await value.fill('mine, and more');
+    await route.fulfill({ response });
+  };
+  await page.route(/kv\/race\?ttl/, answerLate, { times: 1 });
+  await press(page, 'Save');
+  await page.getByText(/version \d/).waitFor();
+  await press(page, 'Save');
+  await page.getByRole('alert').getByText('−theirs').waitFor();
+});

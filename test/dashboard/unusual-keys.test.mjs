@@ -1,0 +1,37 @@
+// The Keys page with odd names, large values and many keys.
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { scrollKeys } from '../../bench/lib/scroll-keys.mjs';
+import { node, open, press, skip, useNode } from './browser.mjs';
+
+useNode();
+
+test('special characters in keys and values are shown as text; many keys scroll smoothly', { skip }, async (t) => {
+  const page = await open(t, { path: '#keys' });
+  const odd = ['<img src=x onerror=alert(1)>', 'line\nbreak', '../..', 'a?b#c%20'];
+  for (const key of odd) await node.set(`odd/${key}`, `<script>throw new Error("${'x'.repeat(1_000_000)}")</script>`);
+  await node.set(new Uint8Array([0x61, 0xff]), new Uint8Array([0, 255]));
+  const names = Array.from({ length: 10_000 }, (_, at) => `many/${String(at).padStart(5, '0')}`);
+  while (names.length > 0) await Promise.all(names.splice(0, 500).map((name) => node.set(name, '')));
+  await page.reload();
+  await press(page, 'base64:Yf8=');
+  await page.getByText('000000  00 ff').waitFor();
+  await page.getByRole('searchbox').fill('odd/');
+  await press(page, 'odd/../..');
+  await page.getByText(/^npx --no kvorum get odd\/\.\.\/\.\. -e /).waitFor();
+  for (const name of ['odd/<img src=x onerror=alert(1)>', '"odd/line\\nbreak"', 'odd/a?b#c%20']) {
+    await press(page, name);
+    await page.locator('.key').getByText('977 KiB').waitFor();
+  }
+  await page.getByRole('searchbox').fill('many/');
+  await press(page, 'many/00000');
+  const longestMs = await scrollKeys(page, { key: 'many/09999', pixels: 3_000, timeoutMs: 60_000 });
+  t.diagnostic(`longest task while 10,000 keys were scrolled: ${Math.round(longestMs)} ms`);
+  assert.ok(longestMs < 100, `the page was blocked for ${longestMs} ms`);
+  // With the keyboard alone: to the last key, then to its value.
+  await page.getByRole('region', { name: 'List of keys' }).focus();
+  for (const key of ['Home', 'End', 'Enter']) await page.keyboard.press(key);
+  await page.getByRole('heading', { name: 'many/09999' }).waitFor();
+  await page.keyboard.press('Tab');
+  assert.ok(await page.evaluate(() => document.activeElement?.matches('textarea')));
+});
