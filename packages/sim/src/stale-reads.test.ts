@@ -4,10 +4,9 @@
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { FixedKnobs } from './knobs.js';
 import type { Machine } from './machine/machine.js';
 import { plantBugs, withBug } from './mutations/plant.js';
-import { fewFeatures } from './testing/few-features.js';
+import { workloadOf } from './mutations/workloads.js';
 import type { StagedCluster } from './testing/staged-cluster.js';
 import type { Request } from './workload/history.js';
 
@@ -139,21 +138,7 @@ test('the checker of ages finds stalenessEchoUnchecked, and reports nothing with
 });
 
 test('the checker of ages finds stalenessWithoutQuorum within a few seeds', async () => {
-  const fixed: FixedKnobs = {
-    ...fewFeatures,
-    nodes: 3,
-    firstVoters: 3,
-    failpoints: [],
-    boundedReaders: 1,
-    thinkMs: 40,
-    keys: 5,
-    clients: 12,
-    faults: ['isolateLeader', 'pause'],
-    faultsMs: 8000,
-    faultLastsMs: 2000,
-    heartbeatMs: 50,
-    electionTimeoutMs: 300,
-  };
+  const fixed = workloadOf('stalenessWithoutQuorum');
   const named = new Set<string>();
   await withBug('stalenessWithoutQuorum', async () => {
     // It needs a read at the moment when a leader is isolated. A third of the seeds have one, and the first ones do not.

@@ -6,14 +6,15 @@
 import { type Mutation, withBug } from './plant.js';
 import type { Violation } from '../checkers/violation.js';
 import { runSeed } from '../simulation.js';
-import type { HuntedRun } from './hunted-run.js';
+import { bugs as allBugs } from './bugs.js';
+import { workloadOf } from './workloads.js';
 import { runGroup } from '../groups/random-group.js';
 import { runPlan } from '../plans/random-plan.js';
 import { groupsOf } from '../groups/seed-groups.js';
 
 /**
- * Whole clusters, groups of Raft cores, or planned membership changes. Each seed runs in all of them, and none knows
- * the bug.
+ * Whole clusters, groups of Raft cores, or planned membership changes.
+ * No checker knows the bug.
  */
 export type Simulator = 'cluster' | 'group' | 'plan';
 
@@ -52,41 +53,59 @@ const mereEnds: ReadonlySet<string> = new Set([
 /** A run without progress may be caused by the bug, but also by the faults. */
 const standstills: ReadonlySet<string> = new Set(['liveness', 'convergence']);
 
+/** A group costs a hundredth of a cluster, so a bug in the Raft core gets the groups of this many seeds first. */
+const GROUP_SEEDS_FIRST = 60;
+
+/** What one seed shows about a bug. */
+interface HuntedRun {
+  readonly found: Found | undefined;
+  /** How often the tested code ended by itself, by an assertion or another error. */
+  readonly bugs: number;
+}
+
 /** Searches in this process, which has the bug during that time. */
 export async function hunt({ mutation, baseSeed, seedsMax }: HuntOrder): Promise<HuntResult> {
   const cpuAtStart = process.cpuUsage();
-  let merelyEnded = 0;
-  let found: Found | undefined;
-  let seeds = 0;
-  await withBug(mutation, async () => {
-    while (found === undefined && seeds < seedsMax) {
-      const run = await runAll(baseSeed + seeds);
-      seeds += 1;
-      found = run.found;
-      if (found === undefined && run.bugs > 0) merelyEnded += 1;
-    }
+  const isInRaft = allBugs[mutation].changes.some(({ file }) => file.startsWith('core/src/raft/'));
+  const result = await withBug(mutation, async () => {
+    const inGroups = await search(baseSeed, isInRaft ? Math.min(seedsMax, GROUP_SEEDS_FIRST) : 0, runGroups);
+    return inGroups.found === undefined ? search(baseSeed, seedsMax, (seed) => runAll(seed, mutation)) : inGroups;
   });
   const { user, system } = process.cpuUsage(cpuAtStart);
-  return { mutation, seeds, found, merelyEnded, cpuSeconds: (user + system) / 1e6 };
+  return { mutation, ...result, cpuSeconds: (user + system) / 1e6 };
 }
 
-async function runAll(seed: number): Promise<{ readonly found: Found | undefined; readonly bugs: number }> {
+async function search(
+  baseSeed: number,
+  seedsMax: number,
+  run: (seed: number) => HuntedRun | Promise<HuntedRun>,
+): Promise<Pick<HuntResult, 'seeds' | 'found' | 'merelyEnded'>> {
+  let merelyEnded = 0;
+  for (let seeds = 1; seeds <= seedsMax; seeds += 1) {
+    const { found, bugs } = await run(baseSeed + seeds - 1);
+    if (found !== undefined) return { seeds, found, merelyEnded };
+    if (bugs > 0) merelyEnded += 1;
+  }
+  return { seeds: seedsMax, found: undefined, merelyEnded };
+}
+
+async function runAll(seed: number, mutation: Mutation): Promise<HuntedRun> {
   const broken = runPlan(seed);
   if (broken !== undefined) return { found: { simulator: 'plan', number: seed, ...broken }, bugs: 0 };
+  const groups = runGroups(seed);
+  if (groups.found !== undefined) return groups;
+  const { violations, endedByBug } = await runSeed(seed, { fixed: workloadOf(mutation), goesOnAfterBugs: true });
+  const bugs = groups.bugs + endedByBug + violations.filter(({ checker }) => mereEnds.has(checker)).length;
+  const violation = violations.find(({ checker }) => !mereEnds.has(checker) && !standstills.has(checker));
+  return { found: violation && { simulator: 'cluster', number: seed, ...violation }, bugs };
+}
+
+function runGroups(seed: number): HuntedRun {
   let bugs = 0;
   for (const group of groupsOf(seed)) {
     const run = runGroup(group, { goesOnAfterBugs: true });
     bugs += run.bugs;
     if (run.violation !== undefined) return { found: { simulator: 'group', number: group, ...run.violation }, bugs };
   }
-  const run = await runCluster(seed);
-  bugs += run.bugs;
-  return { found: run.violation && { simulator: 'cluster', number: seed, ...run.violation }, bugs };
-}
-
-async function runCluster(seed: number): Promise<HuntedRun> {
-  const { violations, endedByBug } = await runSeed(seed, { goesOnAfterBugs: true });
-  const bugs = endedByBug + violations.filter(({ checker }) => mereEnds.has(checker)).length;
-  const violation = violations.find(({ checker }) => !mereEnds.has(checker) && !standstills.has(checker));
-  return { violation, bugs };
+  return { found: undefined, bugs };
 }

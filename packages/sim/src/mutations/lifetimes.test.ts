@@ -1,25 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type Mutation, plantBugs, withBug } from './plant.js';
+import { workloadOf } from './workloads.js';
 
 plantBugs();
 const { runSeed } = await import('../simulation.js');
 
-/** Mostly expiring keys, while leaders are isolated. */
-const fixed = {
-  nodes: 3,
-  founding: 'static',
-  firstVoters: 3,
-  membershipEveryMs: 0,
-  clients: 1,
-  apiClients: 0,
-  thinkMs: 5000,
-  lifeEveryMs: 50,
-  faults: ['isolateLeader'],
-  faultsMs: 10_000,
-  failpoints: [],
-} as const;
-
+const fixed = workloadOf('expiredKeyComesBack');
 const seedsMax = 6;
 
 async function reportsOf(mutation: Mutation | undefined): Promise<string[]> {

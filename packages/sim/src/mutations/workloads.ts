@@ -1,0 +1,47 @@
+/** Knobs for planted bugs that random runs find rarely or never. They choose load and faults; checkers stay the same. */
+import type { FixedKnobs } from '../knobs.js';
+import { fewFeatures } from '../testing/few-features.js';
+import type { Mutation } from './plant.js';
+
+const three: FixedKnobs = { nodes: 3, founding: 'static', firstVoters: 3, membershipEveryMs: 0, failpoints: [] };
+
+/** Mostly expiring keys, while leaders are isolated. */
+const expiring: FixedKnobs = {
+  ...three,
+  ...{ clients: 1, apiClients: 0, thinkMs: 5000, lifeEveryMs: 50, faults: ['isolateLeader'], faultsMs: 10_000 },
+};
+
+/** Mostly programs that take turns with one lock. */
+const locking: FixedKnobs = {
+  ...three,
+  ...{ clients: 1, thinkMs: 5000, lifeEveryMs: 0, apiClients: 1, recipePrograms: 3, faultsMs: 40_000 },
+};
+
+const workloads: { readonly [Name in Mutation]?: FixedKnobs } = {
+  damageInMiddleCut: { ...fewFeatures, nodes: 3, faults: ['damageNeeded'], faultEveryMs: 300, failpoints: [] },
+  stalenessWithoutQuorum: {
+    ...fewFeatures,
+    ...three,
+    ...{ boundedReaders: 1, thinkMs: 40, keys: 5, clients: 12, heartbeatMs: 50, electionTimeoutMs: 300 },
+    ...{ faults: ['isolateLeader', 'pause'], faultsMs: 8000, faultLastsMs: 2000 },
+  },
+  leaderCountsTimeTwice: expiring,
+  expiredKeyComesBack: expiring,
+  electionResetsTime: { ...expiring, idleMinutes: 1 },
+  lockTokenReused: { ...locking, faults: ['clientPause'], faultEveryMs: 500 },
+  guardOutsideTransaction: {
+    ...locking,
+    ...{ faults: ['clientPause'], faultEveryMs: 150, faultLastsMs: 1500 },
+    ...{ latencyMs: 24, jitterMs: 0, heartbeatMs: 100, electionTimeoutMs: 1000, requestTimeoutMs: 5000 },
+  },
+  leaseWithoutMargin: {
+    ...locking,
+    ...{ faults: ['clientCutOff', 'clockDrift'], faultEveryMs: 150, faultLastsMs: 2500, clockDriftMax: 0.09 },
+    ...{ latencyMs: 1, jitterMs: 0, heartbeatMs: 10, electionTimeoutMs: 100 },
+  },
+};
+
+/** Empty for most bugs: the seed chooses everything. */
+export function workloadOf(mutation: Mutation): FixedKnobs {
+  return workloads[mutation] ?? {};
+}
