@@ -273,7 +273,7 @@ test('a disk failure during the copy leaves the store in use; during the switch 
 
 test('a rewrite that takes an hour is given up, unless the store is large', async () => {
   for (const [bytes, line] of [
-    [2 ** 20, /writes came faster than the copy$/],
+    [2 ** 20, /shrinking could not keep up with new writes$/],
     [2 ** 36, /^store shrunk$/],
   ] as const) {
     const world = new World({ disk: new MemoryDisk(), kind: new MemoryStoreDisk() });
