@@ -1,7 +1,7 @@
 // The list of keys while others write, and a page without an answer. The last test stops the node.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { merged } from '../../packages/dashboard/dist/entries.js';
+import { entriesFrom, indexOf, merged } from '../../packages/dashboard/dist/entry-list.js';
 import { node, open, openKeys, port, press, skip, useNode } from './browser.mjs';
 
 useNode();
@@ -9,17 +9,19 @@ useNode();
 const rows = (page) => page.locator('.rows button').allTextContents();
 
 test('what was read again replaces that part of the list alone', () => {
-  const entries = (names) => [...names].map((at) => ({ at }));
-  const known = { entries: entries('bdfhj'), next: 'k' };
-  assert.deepEqual(merged(known, 'd', { entries: entries('eg'), next: 'h' }), { entries: entries('beghj'), next: 'k' });
-  assert.deepEqual(merged(known, 'a', { entries: entries('a'), next: undefined }), {
-    entries: entries('a'),
-    next: undefined,
-  });
-  assert.deepEqual(merged(known, 'k', { entries: entries('kl'), next: 'm' }), {
-    entries: entries('bdfhjkl'),
-    next: 'm',
-  });
+  const read = (list, start, names, next) => merged(list, start, { entries: [...names].map((at) => ({ at })), next });
+  const namesOf = (entries) => entries.map(({ at }) => at).join('');
+  const shown = (list) => [namesOf(entriesFrom(list, 0, list.length)), list.next];
+  const known = read(read({ parts: [] }, '', 'bd', 'e'), 'e', 'fhj', 'k');
+  assert.deepEqual(shown(read(known, 'd', 'eg', 'h')), ['beghj', 'k']);
+  assert.deepEqual(shown(read(known, 'a', 'c', 'e')), ['cfhj', 'k']);
+  assert.deepEqual(shown(read(known, 'a', 'a', undefined)), ['a', undefined]);
+  assert.deepEqual(shown(read(known, 'k', 'kl', 'm')), ['bdfhjkl', 'm']);
+  assert.equal(namesOf(entriesFrom(known, 1, 3)), 'dfh');
+  assert.deepEqual(
+    ['a', 'b', 'e', 'f', 'z'].map((at) => indexOf(known, at)),
+    [-1, 0, 1, 2, 4],
+  );
 });
 
 test('folders: with the keyboard, by their names, and without reading what is in them', { skip }, async (t) => {

@@ -67,21 +67,3 @@ function entryOf(row: Row, from: number): Entry {
   const folder = end === 0 ? undefined : textOf(bytesOf(at.slice(0, end)));
   return { ...row, folder, at: folder === undefined ? at : at.slice(0, end) };
 }
-
-/** Puts what was read from `start` on in the place of what was known there. */
-export function merged(known: Entries, start: string, { entries, next }: Entries): Entries {
-  const before = known.entries.slice(0, countBefore(known.entries, start));
-  const after = next === undefined ? [] : known.entries.slice(countBefore(known.entries, next));
-  return { entries: before.concat(entries, after), next: after.length === 0 ? next : known.next };
-}
-
-/** By binary search, because there may be a million entries. */
-function countBefore(entries: readonly Entry[], at: string): number {
-  let [low, high] = [0, entries.length];
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if ((entries[middle]?.at ?? at) < at) low = middle + 1;
-    else high = middle;
-  }
-  return low;
-}

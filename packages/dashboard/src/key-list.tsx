@@ -2,7 +2,8 @@
 import type { JSX, RefObject, TargetedKeyboardEvent } from 'preact';
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { messageOf } from './ask.js';
-import { type Entries, type Entry, merged, readEntries } from './entries.js';
+import { type Entry, readEntries } from './entries.js';
+import { entriesFrom, type EntryList, indexOf, merged } from './entry-list.js';
 import { count } from './format.js';
 import { binaryOf, keyPath, type Row, showKey } from './key.js';
 import type { KeyPlace } from './place.js';
@@ -19,7 +20,7 @@ const steps: Readonly<Record<string, number>> = {
 };
 
 /** Moves the focus among the rows, also to those that are not in the page yet. The list is one stop of Tab. */
-function useArrows(entries: readonly Entry[], setTop: (top: number) => void): Arrows {
+function useArrows(entries: EntryList, setTop: (top: number) => void): Arrows {
   const [active, setActive] = useState<string>();
   const button = useRef<HTMLButtonElement>(null);
   // At once, so that the next key of the keyboard finds the row.
@@ -29,12 +30,12 @@ function useArrows(entries: readonly Entry[], setTop: (top: number) => void): Ar
     if (step === undefined || entries.length === 0) return;
     event.preventDefault();
     const { currentTarget: list } = event;
-    const before = active === undefined ? -1 : entries.findLastIndex(({ at }) => at <= active);
+    const before = active === undefined ? -1 : indexOf(entries, active);
     const next = Math.max(0, Math.min(entries.length - 1, before + step));
     const top = next * rowHeight;
     list.scrollTop = Math.max(top + rowHeight - list.clientHeight, Math.min(top, list.scrollTop));
     setTop(list.scrollTop);
-    setActive(entries[next]?.at);
+    setActive(entriesFrom(entries, next, 1)[0]?.at);
   };
   return { active, button, onKeyDown };
 }
@@ -50,7 +51,7 @@ interface Arrows {
 /** @param first the first row that is seen: from there on, the list is kept up to date */
 function useEntries(place: KeyPlace, news: News, first: number): Listing {
   const start = binaryOf({ key: place.prefix });
-  const [{ entries, next }, setKnown] = useState<Entries>({ entries: [], next: start });
+  const [entries, setKnown] = useState<EntryList>({ parts: [], length: 0, next: start });
   const [problem, setProblem] = useState<string | undefined>('Loading …');
   const isReading = useRef(false);
   /** What was seen when the list was last brought up to date. */
@@ -72,13 +73,14 @@ function useEntries(place: KeyPlace, news: News, first: number): Listing {
   };
   useEffect(() => {
     const seen = `${news.revision} ${first}`;
-    if (seen !== fresh.current) void read((first > 0 && entries[first]?.at) || start, seen);
+    if (seen !== fresh.current) void read((first > 0 && entriesFrom(entries, first, 1)[0]?.at) || start, seen);
   }, [news]);
-  const readOn = (): void => void (next !== undefined && read(next));
+  const readOn = (): void => void (entries.next !== undefined && read(entries.next));
   return { entries, problem: news.problem ?? problem, readOn };
 }
 
-interface Listing extends Pick<Entries, 'entries'> {
+interface Listing {
+  readonly entries: EntryList;
   readonly problem: string | undefined;
   readonly readOn: () => void;
 }
@@ -129,7 +131,7 @@ export function KeyList({ place, news, go, isEntered }: KeyListProps): JSX.Eleme
         aria-label="List of keys"
       >
         <ul style={{ height: `${entries.length * rowHeight}px` }}>
-          {entries.slice(first, first + 60).map((entry, index) => (
+          {entriesFrom(entries, first, 60).map((entry, index) => (
             <li key={`${entry.folder === undefined} ${entry.at}`} style={{ top: `${(first + index) * rowHeight}px` }}>
               <button
                 ref={entry.at === active ? button : null}

@@ -1,0 +1,69 @@
+/**
+ * The entries that were read so far. They are kept as JSON, in parts: with an object for each of a million keys, the
+ * garbage collector blocks the page.
+ */
+import type { Entries, Entry } from './entries.js';
+
+export interface EntryList extends Pick<Entries, 'next'> {
+  readonly parts: readonly Part[];
+  readonly length: number;
+}
+
+interface Part {
+  readonly firstAt: string;
+  readonly lastAt: string;
+  readonly length: number;
+  readonly json: string;
+}
+
+const partEntriesMax = 500;
+
+/** Puts what was read from `start` on in the place of what was known there. */
+export function merged(known: EntryList, start: string, { entries, next }: Entries): EntryList {
+  const isAfter = (at: string): boolean => next !== undefined && at >= next;
+  const touched = known.parts.filter(({ firstAt, lastAt }) => lastAt >= start && !isAfter(firstAt)).flatMap(unpack);
+  const parts = [
+    ...known.parts.filter(({ lastAt }) => lastAt < start),
+    ...pack([...touched.filter(({ at }) => at < start), ...entries, ...touched.filter(({ at }) => isAfter(at))]),
+    ...known.parts.filter(({ firstAt }) => isAfter(firstAt)),
+  ];
+  return {
+    parts,
+    length: lengthOf(parts),
+    next: known.parts.some(({ lastAt }) => isAfter(lastAt)) ? known.next : next,
+  };
+}
+
+/** At most `count` entries, beginning with the one at index `from`. */
+export function entriesFrom({ parts }: EntryList, from: number, count: number): readonly Entry[] {
+  const found: Entry[] = [];
+  let skip = from;
+  for (const part of parts) {
+    if (found.length === count) break;
+    if (skip < part.length) found.push(...unpack(part).slice(skip, skip + count - found.length));
+    skip = Math.max(0, skip - part.length);
+  }
+  return found;
+}
+
+/** The index of the last entry that is not after `at`; -1 if there is none. */
+export function indexOf({ parts }: EntryList, at: string): number {
+  const before = parts.filter(({ firstAt }) => firstAt <= at);
+  const part = before.pop();
+  return part === undefined ? -1 : lengthOf(before) + unpack(part).findLastIndex((entry) => entry.at <= at);
+}
+
+function lengthOf(parts: readonly Part[]): number {
+  return parts.reduce((sum, { length }) => sum + length, 0);
+}
+
+function pack(entries: readonly Entry[]): readonly Part[] {
+  return Array.from({ length: Math.ceil(entries.length / partEntriesMax) }, (_, index) => {
+    const own = entries.slice(index * partEntriesMax, (index + 1) * partEntriesMax);
+    return { firstAt: own[0]?.at ?? '', lastAt: own.at(-1)?.at ?? '', length: own.length, json: JSON.stringify(own) };
+  });
+}
+
+function unpack({ json }: Part): readonly Entry[] {
+  return JSON.parse(json);
+}
