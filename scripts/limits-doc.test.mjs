@@ -52,7 +52,7 @@ const ROWS = {
   'shortest lease of the client': ['client/src/kv/leases.ts', 'ttlMsMin'],
   'changes of one revision in a watch': ['client/src/watch/limits.ts', 'watchHeldBytesMax'],
   'a configuration file': ['cli/src/config/read-config.ts', 'configFileBytesMax'],
-  'time without data during `kvorum backup`': ['cli/src/client/fetch-backup.ts', 'silenceMsDefault'],
+  'time without data during `kvorum backup`': ['cli/src/client/fetch-backup.ts', 'idleTimeoutMsDefault'],
 };
 
 /** A number, or numbers and MIB with `*` or `<<` in between. */

@@ -12,7 +12,7 @@ export class LossyOutput {
   readonly #onRecovered: (lines: number) => void;
   #lostLines = 0;
   /** Lines lost since the last call of `onRecovered`. */
-  #untoldLines = 0;
+  #unreportedLines = 0;
   /**
    * The reader is too slow. Lines are dropped until the buffer is empty, so that the log has one gap instead of many.
    */
@@ -49,18 +49,18 @@ export class LossyOutput {
         return;
       }
       this.#isCut = false;
-      if (this.#untoldLines > 0 && !this.#isBehind) this.#recover();
+      if (this.#unreportedLines > 0 && !this.#isBehind) this.#recover();
     });
   }
 
   #lose(): void {
     this.#lostLines += 1;
-    this.#untoldLines += 1;
+    this.#unreportedLines += 1;
   }
 
   #recover(): void {
-    const lines = this.#untoldLines;
-    this.#untoldLines = 0;
+    const lines = this.#unreportedLines;
+    this.#unreportedLines = 0;
     this.#onRecovered(lines);
   }
 }

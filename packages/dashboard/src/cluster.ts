@@ -35,7 +35,7 @@ export interface LiveState {
 }
 
 /** A node that says nothing for so long is given up. */
-const silenceMs = 3_500;
+const idleTimeoutMs = 3_500;
 const probeMs = 1_000;
 
 /** Calls `tell` at each change. Returns what ends that. */
@@ -47,13 +47,13 @@ export function followCluster(tell: (state: LiveState) => void): () => void {
   };
   let source: EventSource;
   let silence: ReturnType<typeof setTimeout>;
-  const wait = (ms = silenceMs): void => {
+  const wait = (ms = idleTimeoutMs): void => {
     clearTimeout(silence);
-    const own = setTimeout(() => void onSilence(own), ms);
+    const own = setTimeout(() => void onIdle(own), ms);
     silence = own;
   };
   const noAnswer = `${location.host} does not answer`;
-  const onSilence = async (own: typeof silence): Promise<void> => {
+  const onIdle = async (own: typeof silence): Promise<void> => {
     const other = await findOther(state.cluster);
     // There was news while it looked.
     if (silence !== own) return;

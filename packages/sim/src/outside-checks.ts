@@ -46,7 +46,7 @@ export function checkWithFinalState(
 }
 
 /** Bugs that watches reported, and their events. */
-export function checkWhatWatchesTold(
+export function checkWatchReports(
   watches: readonly Pick<WatchClient, 'name' | 'record' | 'bugs' | 'resumed'>[],
   operations: readonly Operation[],
   { counts, violate }: { readonly counts: Tally; readonly violate: Violate },

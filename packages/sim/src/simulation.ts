@@ -30,7 +30,7 @@ import { MembershipChanges } from './membership/membership-changes.js';
 import { Operators } from './membership/operators.js';
 import { awaitFounding, settleMembers } from './membership/settle.js';
 import { NodeEnds } from './node-ends.js';
-import { checkHistory, checkWhatWatchesTold, checkWithFinalState, finalStateOf } from './outside-checks.js';
+import { checkHistory, checkWatchReports, checkWithFinalState, finalStateOf } from './outside-checks.js';
 import { pump } from './pump.js';
 import { converge, type RecoveryDeps, serveAgain, writeEverywhere } from './recovery.js';
 import type { RunOptions, RunReport } from './run-report.js';
@@ -281,7 +281,7 @@ class Simulation {
     const final = machine === undefined || this.#isOver ? undefined : finalStateOf(machine);
     this.checks.corrupt.check(this.history.operations);
     const violate = this.violate.bind(this);
-    checkWhatWatchesTold(this.watches, this.history.operations, { counts: this.counts, violate });
+    checkWatchReports(this.watches, this.history.operations, { counts: this.counts, violate });
     this.#checkStaleness();
     this.counts.add('keys seen to expire', this.lives.check(violate));
     this.recipes.check((from, to) => this.lives.mostMs(from, to), { counts: this.counts, violate });

@@ -58,19 +58,19 @@ export interface EndpointFailure {
  * @param outcome what this means for a change
  */
 export function noEndpoint(failures: readonly EndpointFailure[], outcome = ''): CommandError {
-  const told = failures.map(({ url, reason }) => `${url} (${reason})`);
+  const reasons = failures.map(({ url, reason }) => `${url} (${reason})`);
   const answered = failures.find(({ error }) => error !== undefined)?.error;
   if (answered !== undefined) {
     if (failures.length === 1) return answered;
-    const message = [`all endpoints refused the request${outcome}:`, ...told].join('\n');
+    const message = [`all endpoints refused the request${outcome}:`, ...reasons].join('\n');
     return new CommandError('unavailable', message, { code: answered.code, fields: { mayHaveHappened: false } });
   }
-  const [only] = told;
+  const [only] = reasons;
   const tls = failures.find((failure) => failure.tls !== undefined)?.tls;
   const isForeign = failures.every((failure) => failure.isForeign === true);
   const what = isForeign ? 'no kvorum node at' : tls === undefined ? 'no answer from' : 'cannot connect to';
   const message =
-    told.length === 1 ? `${what} ${only}${outcome}` : [`no endpoint answered${outcome}:`, ...told].join('\n');
+    reasons.length === 1 ? `${what} ${only}${outcome}` : [`no endpoint answered${outcome}:`, ...reasons].join('\n');
   return new CommandError('unavailable', message, {
     code: 'NO_ENDPOINT',
     fields: { mayHaveHappened: false, tls },

@@ -10,7 +10,7 @@ export interface BackupRequest {
   /** The node's time limit for the request. Default: the node's own. */
   readonly timeoutMs?: number | undefined;
   /** How long the stream may stay silent. Default: one minute. */
-  readonly silenceMs?: number | undefined;
+  readonly idleTimeoutMs?: number | undefined;
   readonly isSerializable?: boolean | undefined;
 }
 
@@ -19,7 +19,7 @@ export interface BackupAnswer {
   readonly chunks: AsyncIterable<Uint8Array>;
 }
 
-const silenceMsDefault = 60_000;
+const idleTimeoutMsDefault = 60_000;
 /** How much longer the command waits than the node. */
 const graceMs = 1000;
 /** If no time limit is set: slightly more than the node's maximum. */
@@ -27,7 +27,7 @@ const answerTimeoutMs = 65_000;
 
 /** Starts a backup. `chunks` throws if the stream ends early. */
 export async function fetchBackup(request: BackupRequest): Promise<BackupAnswer> {
-  const { timeoutMs, silenceMs = silenceMsDefault, isSerializable } = request;
+  const { timeoutMs, idleTimeoutMs = idleTimeoutMsDefault, isSerializable } = request;
   const query = [
     ...(isSerializable === true ? ['serializable'] : []),
     ...(timeoutMs === undefined ? [] : [`timeout=${timeoutMs}`]),
@@ -36,16 +36,16 @@ export async function fetchBackup(request: BackupRequest): Promise<BackupAnswer>
   const waitMs = timeoutMs === undefined ? answerTimeoutMs : timeoutMs + graceMs;
   const { headers, body } = await askAny(request.endpoints, { method: 'GET', target, waitMs });
   const estimate = Number(headers['x-kvorum-bytes-estimate'] ?? 0);
-  return { bytesEstimate: estimate > 0 ? estimate : undefined, chunks: wholeBody(body, silenceMs) };
+  return { bytesEstimate: estimate > 0 ? estimate : undefined, chunks: wholeBody(body, idleTimeoutMs) };
 }
 
-async function* wholeBody(body: IncomingMessage, silenceMs: number): AsyncGenerator<Uint8Array> {
+async function* wholeBody(body: IncomingMessage, idleTimeoutMs: number): AsyncGenerator<Uint8Array> {
   const broken = new CommandError('failed', 'the backup ended early and is incomplete', {
     code: 'BACKUP_INCOMPLETE',
     hint: "Try again. The node's log has the reason.",
   });
   try {
-    for await (const chunk of whileAlive(body, body, silenceMs))
+    for await (const chunk of whileAlive(body, body, idleTimeoutMs))
       yield Buffer.isBuffer(chunk) ? chunk : Buffer.from(String(chunk));
   } catch {
     throw broken;

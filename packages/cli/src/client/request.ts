@@ -110,7 +110,7 @@ function openRequest(
   options: RequestOptions,
 ): OpenedRequest {
   const to = { ...options, host, port };
-  if (tls === undefined) return { request: httpRequest(to), connected: 'connect', explain: explainSilence };
+  if (tls === undefined) return { request: httpRequest(to), connected: 'connect', explain: explainNoAnswer };
   const files = tls();
   const explain = (error: Error): Error => explainTlsFailure(error, files);
   try {
@@ -122,7 +122,7 @@ function openRequest(
 }
 
 /** Node.js reports this if the server closes the connection before it answers, as servers with TLS do. */
-function explainSilence(error: Error): Error {
+function explainNoAnswer(error: Error): Error {
   if (error.message !== 'socket hang up') return error;
   return new Error(
     'the connection was closed without an answer; if the node uses TLS, begin the address with https://',
@@ -154,23 +154,23 @@ export async function readBody(answer: HttpAnswer, bytesMax: number): Promise<Bu
 }
 
 /**
- * Passes on the parts of a body, and destroys it if none arrives for `silenceMs`. The time that the reader takes does
+ * Passes on the parts of a body, and destroys it if none arrives for `idleTimeoutMs`. The time that the reader takes does
  * not count: output may be in a pager.
  */
 export async function* whileAlive<T>(
   parts: AsyncIterable<T>,
   body: IncomingMessage,
-  silenceMs: number,
+  idleTimeoutMs: number,
 ): AsyncGenerator<T> {
   const giveUp = (): void => {
-    body.destroy(new Error(`no data for ${silenceMs} ms`));
+    body.destroy(new Error(`no data for ${idleTimeoutMs} ms`));
   };
-  let timer = setTimeout(giveUp, silenceMs);
+  let timer = setTimeout(giveUp, idleTimeoutMs);
   try {
     for await (const part of parts) {
       clearTimeout(timer);
       yield part;
-      timer = setTimeout(giveUp, silenceMs);
+      timer = setTimeout(giveUp, idleTimeoutMs);
     }
   } finally {
     clearTimeout(timer);

@@ -97,9 +97,9 @@ async function backUp(terminal: Terminal, file: string, flags: BackupFlags): Pro
   const content = await copying.catch((error: unknown) => {
     throw explainBackupFailure(error, 'the received backup', 'This backup cannot be used. Try again.');
   });
-  const told = isPrinted ? terminal.stderr : terminal.stdout;
-  if (isJson) printJson(told, { file, ...content });
-  else printLine(told, `ok, ${isPrinted ? 'standard output' : file}: ${describe(content, content.bytes)}`);
+  const output = isPrinted ? terminal.stderr : terminal.stdout;
+  if (isJson) printJson(output, { file, ...content });
+  else printLine(output, `ok, ${isPrinted ? 'standard output' : file}: ${describe(content, content.bytes)}`);
 }
 
 function describe(

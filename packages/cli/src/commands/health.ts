@@ -33,7 +33,7 @@ export function healthCommand(terminal: Terminal): Command {
 type SeenNode = SeenHealth['nodes'][number];
 
 /** The columns of the table. One without any value is left out. */
-const columns: readonly (readonly [title: string, tell: (node: SeenNode) => string | undefined])[] = [
+const columns: readonly (readonly [title: string, cellOf: (node: SeenNode) => string | undefined])[] = [
   ['NODE', ({ nodeId }) => String(nodeId)],
   ['STATE', ({ error, isReady }) => (error !== undefined ? 'no answer' : isReady ? 'ready' : 'not ready')],
   ['ROLE', ({ error, role }) => (error === undefined ? showRole(role) : undefined)],
@@ -46,11 +46,11 @@ const columns: readonly (readonly [title: string, tell: (node: SeenNode) => stri
 
 export function describeHealth(health: SeenHealth): readonly string[] {
   const { summary, toleratedFailures, nodes, warnings, suggestions } = health;
-  const told = columns.filter(([, tell]) => nodes.some((node) => tell(node) !== undefined));
-  const rows = nodes.map((node) => told.map(([, tell]) => tell(node) ?? '-'));
+  const filled = columns.filter(([, cellOf]) => nodes.some((node) => cellOf(node) !== undefined));
+  const rows = nodes.map((node) => filled.map(([, cellOf]) => cellOf(node) ?? '-'));
   return [
     ...formatTable(
-      told.map(([title]) => title),
+      filled.map(([title]) => title),
       rows,
     ),
     '',

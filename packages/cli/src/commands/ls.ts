@@ -121,10 +121,10 @@ function tellMore({ stdout, stderr }: Terminal, flags: LsFlags, { revision, key 
 }
 
 function incomplete(cause: unknown): unknown {
-  const told = explainFailure(cause);
-  if (!(told instanceof CommandError)) return told;
-  const message = `the list is incomplete: ${told.message}`;
-  return new CommandError('failed', message, { code: 'LIST_INCOMPLETE', fields: { reason: told.code }, cause });
+  const explained = explainFailure(cause);
+  if (!(explained instanceof CommandError)) return explained;
+  const message = `the list is incomplete: ${explained.message}`;
+  return new CommandError('failed', message, { code: 'LIST_INCOMPLETE', fields: { reason: explained.code }, cause });
 }
 
 function jsonRow({ key, value, modRevision, createRevision, version }: KeyValue, isKeysOnly: boolean): unknown {

@@ -70,8 +70,8 @@ export function scaleCommand(terminal: Terminal): Command {
 }
 
 function describe({ wantedVoters, demoted, removed }: Scaled): readonly string[] {
-  const told = (ids: readonly number[], what: string): readonly string[] => ids.map((id) => `node ${id} ${what}`);
-  return [`voters: ${wantedVoters}`, ...told(demoted, 'is now a learner'), ...told(removed, 'was removed')];
+  const linesOf = (ids: readonly number[], what: string): readonly string[] => ids.map((id) => `node ${id} ${what}`);
+  return [`voters: ${wantedVoters}`, ...linesOf(demoted, 'is now a learner'), ...linesOf(removed, 'was removed')];
 }
 
 class Scaler {

@@ -98,10 +98,10 @@ function counted(count: number, what: string): string {
 }
 
 function warnings(seen: readonly Seen[]): string[] {
-  const told = seen.flatMap(({ url, status }) => {
+  const notes = seen.flatMap(({ url, status }) => {
     // A node that has not found its cluster has no id yet.
     const name = status?.nodeId === 0 ? url : `node ${status?.nodeId}`;
     return status?.warnings.map((warning) => `${name}: ${warning}`) ?? [];
   });
-  return told.length === 0 ? [] : ['', ...told];
+  return notes.length === 0 ? [] : ['', ...notes];
 }

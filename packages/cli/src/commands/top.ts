@@ -92,9 +92,9 @@ function fitted(lines: readonly string[], stdout: Terminal['stdout']): readonly 
 /** Over the last ten seconds. */
 function loadOf({ nodes }: SeenHealth, history: SeenHistory): readonly string[] {
   const rows = nodes.map(({ nodeId }) => {
-    const told = history.nodes.find((node) => node.nodeId === nodeId);
-    const last = told?.samples.at(-1);
-    if (told === undefined || last === undefined) return [String(nodeId), '-', '-', '-', '-'];
+    const recent = history.nodes.find((node) => node.nodeId === nodeId);
+    const last = recent?.samples.at(-1);
+    if (recent === undefined || last === undefined) return [String(nodeId), '-', '-', '-', '-'];
     const { requestsPerS, writesPerS, requestP99Ms, memoryBytes } = last;
     const figures = [requestsPerS.toFixed(0), writesPerS.toFixed(0), `${requestP99Ms} ms`];
     return [String(nodeId), ...figures, showQuantity(Math.round(memoryBytes / 2 ** 20) * 2 ** 20, 'bytes')];

@@ -93,11 +93,11 @@ export async function sendControl(dir: string, sent: ControlRequest): Promise<Co
   socket.write(`${JSON.stringify(sent)}\n`);
   const line = await firstLine(socket);
   socket.destroy();
-  const told = answer.safeParse(parseJson(line)).data;
-  if (told === undefined)
+  const reply = answer.safeParse(parseJson(line)).data;
+  if (reply === undefined)
     throw new CommandError('failed', 'the demo ended before it carried out the command', { code: 'NO_DEMO' });
-  if (told.ok) return told;
-  const { exit, code, message, hint } = told.error;
+  if (reply.ok) return reply;
+  const { exit, code, message, hint } = reply.error;
   throw new CommandError(isExitName(exit) ? exit : 'failed', message, { code, hint });
 }
 
@@ -130,7 +130,7 @@ function serve(socket: Socket, handle: (request: ControlRequest) => Promise<Cont
   socket.on('error', () => socket.destroy());
   void firstLine(socket)
     .then((line) => answerTo(line, handle))
-    .then((told) => socket.end(`${JSON.stringify(told)}\n`));
+    .then((reply) => socket.end(`${JSON.stringify(reply)}\n`));
 }
 
 async function answerTo(

@@ -78,10 +78,10 @@ export class NodeProcess {
   #whenReady(): Promise<number> {
     return new Promise((resolve) => {
       this.#child.on('message', (message) => {
-        const told = readFromNode(message);
-        if (told?.type === 'ready') resolve(told.nodeId);
-        if (told?.type === 'removed') this.#isRemoved = true;
-        if (told?.type === 'failed') this.#failure = told;
+        const received = readFromNode(message);
+        if (received?.type === 'ready') resolve(received.nodeId);
+        if (received?.type === 'removed') this.#isRemoved = true;
+        if (received?.type === 'failed') this.#failure = received;
       });
     });
   }

@@ -34,13 +34,13 @@ export function parseTarget(target: string | readonly string[] = thisMachine): T
   const parts = (typeof target === 'string' ? [target] : target).map(readPart);
   const addresses = parts.flatMap(({ rest }) => rest.replace(/\/$/, '').split(',')).map(address);
   if (addresses.length === 0) throw invalidArgument('target', 'the target is empty: set the address of a node');
-  const told = new Set(parts.flatMap(({ isTls }) => (isTls === undefined ? [] : [isTls])));
-  if (told.size > 1)
+  const tlsChoices = new Set(parts.flatMap(({ isTls }) => (isTls === undefined ? [] : [isTls])));
+  if (tlsChoices.size > 1)
     throw invalidArgument(
       'target',
       'the target mixes addresses with and without TLS: begin all with https://, or none',
     );
-  return { addresses: [...new Set(addresses)], isTls: [...told][0] };
+  return { addresses: [...new Set(addresses)], isTls: [...tlsChoices][0] };
 }
 
 function readPart(part: string): { readonly isTls: boolean | undefined; readonly rest: string } {

@@ -10,8 +10,8 @@ import { mayHaveHappened, type RetryCase } from './retry.js';
 export function errorOf(call: RetryCase, failure: Failure, server: string | undefined): ClientError {
   const { code, message, details } = failure.error;
   const { currentRevision: revision, compactRevision, field } = details;
-  const told = { mayHaveHappened: mayHaveHappened(call, failure), revision, compactRevision, field, server };
-  return new ClientError(code, message, told, failure.error.cause ?? failure.error);
+  const errorDetails = { mayHaveHappened: mayHaveHappened(call, failure), revision, compactRevision, field, server };
+  return new ClientError(code, message, errorDetails, failure.error.cause ?? failure.error);
 }
 
 /** For a call that timed out. */

@@ -224,8 +224,8 @@ export class Dispatcher {
   }
 
   /** Handles a failed attempt. Returns true if the call must be retried after a delay. */
-  #fail(operation: Operation, told: Failure, endpoint: Endpoint): boolean {
-    const failure = naming(told, endpoint.address);
+  #fail(operation: Operation, unnamed: Failure, endpoint: Endpoint): boolean {
+    const failure = naming(unnamed, endpoint.address);
     if (operation.kind === 'get' && failure.isAnswer && failure.error.code === 'KEY_NOT_FOUND') {
       operation.resolve(undefined);
       this.#settle(operation);

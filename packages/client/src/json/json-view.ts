@@ -131,8 +131,8 @@ function* jsonBatches<T>({ revision, events, isFragment }: WatchBatch): Generato
 }
 
 function jsonEvent<T>({ type, key, revision, kv, prevKv, expired }: WatchEvent): WatchEvent<JsonValue<T>> {
-  const told = { key, revision, expired, prevKv: prevKv === undefined ? undefined : new JsonValue<T>(prevKv) };
+  const common = { key, revision, expired, prevKv: prevKv === undefined ? undefined : new JsonValue<T>(prevKv) };
   return type === 'put'
-    ? new WatchChange({ type, kv: new JsonValue<T>(kv), ...told })
-    : new WatchChange({ type, kv, ...told });
+    ? new WatchChange({ type, kv: new JsonValue<T>(kv), ...common })
+    : new WatchChange({ type, kv, ...common });
 }

@@ -4,7 +4,7 @@ import { ClientError } from '../base/errors.js';
 import type { KeyValue } from '../base/key-value.js';
 
 /** A promise that is resolved from outside. If it rejects and nobody awaits it, nothing happens. */
-export class Told<T> {
+export class Deferred<T> {
   readonly promise: Promise<T>;
   resolve: (value: T) => void = () => undefined;
   reject: (error: unknown) => void = () => undefined;
@@ -27,7 +27,7 @@ export class Told<T> {
  */
 export class KeyList<Row = KeyValue> implements AsyncIterableIterator<Row, undefined, undefined> {
   readonly #pages: AsyncGenerator<readonly Row[], undefined, undefined>;
-  readonly #revision: Told<number>;
+  readonly #revision: Deferred<number>;
   #page: readonly Row[] = [];
   #at = 0;
   /** How many calls of {@link KeyList.next} wait for a page, and the last of them. */
@@ -38,7 +38,7 @@ export class KeyList<Row = KeyValue> implements AsyncIterableIterator<Row, undef
   #hasBegun = false;
 
   /** @param revision must settle before the first page, or before the end */
-  constructor(pages: AsyncGenerator<readonly Row[], undefined, undefined>, revision: Told<number>) {
+  constructor(pages: AsyncGenerator<readonly Row[], undefined, undefined>, revision: Deferred<number>) {
     this.#pages = pages;
     this.#revision = revision;
   }

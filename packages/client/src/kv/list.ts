@@ -18,7 +18,7 @@ import { failureOf, isTooStale, naming } from '../servers/failure.js';
 import type { Servers } from '../servers/servers.js';
 import { laneOf, listNames, type ReadOptions, readFields, timeoutOf } from './call-options.js';
 import { KeyValue, pageOf } from '../base/key-value.js';
-import { KeyList, Told } from './key-list.js';
+import { KeyList, Deferred } from './key-list.js';
 
 export interface ListOptions extends ReadOptions {
   /** Keys that begin with this. Can be combined with `start` and `end`. */
@@ -49,7 +49,7 @@ export interface ListDeps {
 /** The request and its progress. */
 interface Listing {
   /** The revision of the rows, once a server has sent it. */
-  readonly told: Told<number>;
+  readonly firstRevision: Deferred<number>;
   readonly read: ReadFields;
   readonly prefix: Uint8Array;
   start: Uint8Array;
@@ -75,17 +75,17 @@ const none = new Uint8Array(0);
 
 /** Sends nothing before the first row is read. Reading rejects with INVALID_ARGUMENT if an argument is wrong. */
 export function listKeys(list: ListDeps, options: ListOptions): KeyList {
-  const told = new Told<number>();
-  return new KeyList(pagesOf(list, options, told), told);
+  const firstRevision = new Deferred<number>();
+  return new KeyList(pagesOf(list, options, firstRevision), firstRevision);
 }
 
 async function* pagesOf(
   list: ListDeps,
   options: ListOptions,
-  told: Told<number>,
+  firstRevision: Deferred<number>,
 ): AsyncGenerator<readonly KeyValue[], undefined, undefined> {
   const ended = new AbortController();
-  const listing = listingOf(list, options, ended.signal, told);
+  const listing = listingOf(list, options, ended.signal, firstRevision);
   const signals = options.signal === undefined ? [list.closed] : [options.signal, list.closed];
   const ends = signals.map((signal) => list.aborts.listen(signal, () => ended.abort(signal.reason)));
   const { clock } = list.deps;
@@ -110,14 +110,19 @@ async function* pagesOf(
   }
 }
 
-function listingOf(list: ListDeps, options: ListOptions, signal: AbortSignal, told: Told<number>): Listing {
+function listingOf(
+  list: ListDeps,
+  options: ListOptions,
+  signal: AbortSignal,
+  firstRevision: Deferred<number>,
+): Listing {
   const read = readFields(options, listNames);
   const { prefix = none, start = none, end = none, limit = 0, keysOnly = false } = options;
   if (!Number.isSafeInteger(limit) || limit < 0)
     throw invalidArgument('limit', `limit is ${String(limit)}; allowed: a whole number`);
   const timeoutMs = timeoutOf(options, list.timeoutMs);
   return {
-    told,
+    firstRevision,
     read,
     prefix: toBytes('prefix', prefix),
     start: toBytes('start', start),
@@ -192,7 +197,7 @@ function partsFrom(
 function tell(listing: Listing, revision: number): void {
   if (listing.revision !== undefined || !(revision > 0)) return;
   listing.revision = revision;
-  listing.told.resolve(revision);
+  listing.firstRevision.resolve(revision);
 }
 
 /** A request for the remaining rows. Once the revision is known, every server waits until it has reached it. */

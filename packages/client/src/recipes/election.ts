@@ -39,11 +39,11 @@ export async function* leaders(
   checkOptions(options, observeNames);
   const prefix = claimsPrefix({ kind: 'election', name });
   let last: KeyValue | undefined;
-  let hasTold = false;
+  let hasReported = false;
   for await (const { rows } of liveKeys(kv, prefix, options.signal)) {
     const [first] = inLine(rows.values(), prefix);
-    if (hasTold && first?.createRevision === last?.createRevision) continue;
-    [last, hasTold] = [first, true];
+    if (hasReported && first?.createRevision === last?.createRevision) continue;
+    [last, hasReported] = [first, true];
     yield first && { value: first.text(), token: first.createRevision };
   }
   return undefined;

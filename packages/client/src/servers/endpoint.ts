@@ -64,7 +64,7 @@ export class Endpoint {
   /** Undefined if it is not on the list of servers. */
   info: ServerInfo | undefined = undefined;
   /** Whether its last list of servers was for this cluster. Undefined: it has not sent one. */
-  toldOurs: boolean | undefined = undefined;
+  isOfOurCluster: boolean | undefined = undefined;
   /** Failures since its last success. */
   failuresInRow = 0;
   /** Other servers are preferred until then. */

@@ -11,7 +11,7 @@ const server = (name: string, more: Partial<ServerInfo> = {}, avoidUntilMs = 0):
   name,
   avoidUntilMs,
   isAnswering: true,
-  toldOurs: undefined,
+  isOfOurCluster: undefined,
   info: {
     id: name,
     address: name,
@@ -27,7 +27,7 @@ const seed = (name: string, avoidUntilMs = 0): Named => ({
   name,
   avoidUntilMs,
   isAnswering: true,
-  toldOurs: true,
+  isOfOurCluster: true,
   info: undefined,
 });
 const leader = server('L', { isLeader: true, role: 'leader', zone: 'a' });
@@ -67,8 +67,8 @@ test('servers that failed recently or are disconnected come last', () => {
 });
 
 test('addresses that belong or may belong to another cluster come after all others', () => {
-  const elsewhere = { ...server('E', { isLeader: true }), toldOurs: false };
-  const unasked = { ...seed('U'), toldOurs: undefined };
+  const elsewhere = { ...server('E', { isLeader: true }), isOfOurCluster: false };
+  const unasked = { ...seed('U'), isOfOurCluster: undefined };
   assert.equal(turns([elsewhere, unasked, server('F', {}, 20)], Lane.write), 'FFFF');
   assert.equal(turns([elsewhere, unasked, seed('S')], Lane.read), 'SSSS');
   assert.equal(turns([elsewhere, unasked], Lane.read), 'EUEU', 'there is nobody else');

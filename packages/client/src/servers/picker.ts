@@ -5,7 +5,7 @@ import { Lane, type LaneIndex, type ServerInfo } from './endpoint.js';
 export interface Candidate {
   readonly info: ServerInfo | undefined;
   /** Whether its last list of servers was for this cluster. Undefined: it has not sent one. */
-  readonly toldOurs: boolean | undefined;
+  readonly isOfOurCluster: boolean | undefined;
   readonly avoidUntilMs: number;
   /** Whether it answered when it was last used. Undefined: it never has. */
   readonly isAnswering: boolean | undefined;
@@ -95,8 +95,8 @@ function rankOf(candidate: Candidate, request: PickRequest): number {
   return preference + (candidate.isAnswering === false ? answeredBefore : neverAnswered);
 }
 
-function preferenceOf({ info, toldOurs, avoidUntilMs }: Candidate, { lane, zone, nowMs }: PickRequest): number {
-  if (!(toldOurs ?? info !== undefined)) return stranger;
+function preferenceOf({ info, isOfOurCluster, avoidUntilMs }: Candidate, { lane, zone, nowMs }: PickRequest): number {
+  if (!(isOfOurCluster ?? info !== undefined)) return stranger;
   if (nowMs < avoidUntilMs) return avoided;
   if (info === undefined) return 5;
   if (lane !== Lane.read && lane !== Lane.localRead) return info.isLeader ? 0 : info.isConnected ? 1 : 4;

@@ -28,10 +28,10 @@ export function serverListOf({ servers, clusterId, term }: GetServersResponse): 
  * known if a server has not heard of it. Known addresses also stay if a server has only just started. A list from
  * another cluster is ignored, because an address may now belong to someone else.
  */
-export function newerList(known: ServerList, told: ServerList): ServerList {
-  if (known.servers.length === 0) return told;
-  if (isOtherCluster(known, told) || told.term < known.term || told.servers.length === 0) return known;
-  const answer = withKnownAddresses(known, told);
+export function newerList(known: ServerList, received: ServerList): ServerList {
+  if (known.servers.length === 0) return received;
+  if (isOtherCluster(known, received) || received.term < known.term || received.servers.length === 0) return known;
+  const answer = withKnownAddresses(known, received);
   if (answer.term > known.term || answer.servers.some(({ isLeader }) => isLeader)) return answer;
   const leader = known.servers.find(({ isLeader }) => isLeader);
   if (leader === undefined) return answer;
@@ -46,13 +46,13 @@ export function withLeader(known: ServerList, address: string): ServerList {
   return { ...known, servers };
 }
 
-function withKnownAddresses(known: ServerList, told: ServerList): ServerList {
-  const kept = known.servers.filter(({ id }) => told.unmet.includes(id));
-  if (kept.length === 0) return told;
+function withKnownAddresses(known: ServerList, received: ServerList): ServerList {
+  const kept = known.servers.filter(({ id }) => received.unmet.includes(id));
+  if (kept.length === 0) return received;
   return {
-    ...told,
-    servers: [...told.servers, ...kept.map((server) => ({ ...asFollower(server), isConnected: false }))],
-    unmet: told.unmet.filter((id) => kept.every((server) => server.id !== id)),
+    ...received,
+    servers: [...received.servers, ...kept.map((server) => ({ ...asFollower(server), isConnected: false }))],
+    unmet: received.unmet.filter((id) => kept.every((server) => server.id !== id)),
   };
 }
 

@@ -107,9 +107,9 @@ export class Servers {
   /** Handles an answer to GetServers. Returns false if it is for another cluster. */
   update(answer: ServerList, endpoint: Endpoint): boolean {
     endpoint.answered();
-    endpoint.toldOurs = !isOtherCluster(this.#list, answer);
-    if (endpoint.toldOurs) this.#take(newerList(this.#list, answer));
-    return endpoint.toldOurs;
+    endpoint.isOfOurCluster = !isOtherCluster(this.#list, answer);
+    if (endpoint.isOfOurCluster) this.#take(newerList(this.#list, answer));
+    return endpoint.isOfOurCluster;
   }
 
   async close(): Promise<void> {

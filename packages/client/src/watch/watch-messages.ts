@@ -62,15 +62,15 @@ function eventOf({ kind, kv, prevKv, expired }: WireEvent): WatchEvent {
     throw new ClientError('INTERNAL', 'the server sent an invalid watch response: unknown kind of event');
   }
   const state = stateOf(kv);
-  const told = {
+  const common = {
     key: state.key,
     revision: kv.modRevision,
     prevKv: prevKv === undefined ? undefined : stateOf(prevKv),
     expired,
   };
   return kind === WatchEventKind.PUT
-    ? new WatchChange({ type: 'put', kv: state, ...told })
-    : new WatchChange({ type: 'delete', kv: undefined, ...told });
+    ? new WatchChange({ type: 'put', kv: state, ...common })
+    : new WatchChange({ type: 'delete', kv: undefined, ...common });
 }
 
 /** Copies keys and values, because views would keep the whole network buffer in memory. */

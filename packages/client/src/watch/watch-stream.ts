@@ -27,10 +27,10 @@ export class WatchStream {
     this.#messages = open(this.#abort.signal)[Symbol.asyncIterator]();
   }
 
-  /** Resolves with the next message, or with `silent` after `silenceMs`. Does not read ahead. Never rejects. */
-  next(silenceMs: number): Promise<WatchNews> {
+  /** Resolves with the next message, or with `silent` after `idleTimeoutMs`. Does not read ahead. Never rejects. */
+  next(idleTimeoutMs: number): Promise<WatchNews> {
     return new Promise((resolve) => {
-      const timer = this.#deps.clock.schedule(silenceMs, () => resolve({ kind: 'silent' }));
+      const timer = this.#deps.clock.schedule(idleTimeoutMs, () => resolve({ kind: 'silent' }));
       void this.#read().then((news) => {
         timer.cancel();
         resolve(news);

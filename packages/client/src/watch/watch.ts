@@ -8,7 +8,7 @@ import type { Channel, ClientClock, ClientRandom, Scheduled } from '../base/deps
 import { toCaller } from '../base/caller-line.js';
 import { ClientError } from '../base/errors.js';
 import type { KeyValue } from '../base/key-value.js';
-import { watchHeldBytesMax, watchOpenTimeoutMs, watchSilenceMs } from './limits.js';
+import { watchHeldBytesMax, watchOpenTimeoutMs, watchIdleTimeoutMs } from './limits.js';
 import {
   type ResumeOptions,
   type ResumeOutput,
@@ -200,7 +200,7 @@ export class Watch<Value = KeyValue> implements AsyncIterableIterator<WatchBatch
       this.#wake = () => resolve({ kind: 'finished' });
       if (this.#cancelled !== undefined) this.#wake();
       else if (state.name === 'pausing') timer = this.#deps.clock.schedule(pauseMs, () => resolve({ kind: 'paused' }));
-      else void this.#stream?.next(state.name === 'opening' ? watchOpenTimeoutMs : watchSilenceMs).then(resolve);
+      else void this.#stream?.next(state.name === 'opening' ? watchOpenTimeoutMs : watchIdleTimeoutMs).then(resolve);
     });
     timer?.cancel();
     this.#wake = undefined;

@@ -315,7 +315,7 @@ export function encodeKeepLease(lease: bigint, pool?: BytePool): Uint8Array {
 /**
  * Whether a command only keeps or ends sessions and leases. Those are small, and an overloaded node still accepts them.
  */
-export function isUpkeep(command: Uint8Array): boolean {
+export function isPriority(command: Uint8Array): boolean {
   const type = command[0];
   return (
     type === COMMAND_KEEP_SESSION ||

@@ -8,7 +8,7 @@ import {
   encodePut,
   encodeRevokeLease,
   encodeSetFeatureLevel,
-  isUpkeep,
+  isPriority,
   levelOfCommand,
 } from './command.js';
 import { buildBatch, checkCommand, needsRoom } from './entry-codec.js';
@@ -225,5 +225,5 @@ test('new commands need feature level 3, and only the leader may end expired key
   assert.deepEqual([encodePut(key, key, { lease: 5n }), encodeSetFeatureLevel(3)].map(levelOfCommand), [1, 2]);
   for (const command of others) checkCommand(command);
   for (const command of expiries) assert.throws(() => checkCommand(command), /only the leader may end/);
-  assert.deepEqual([...expiries, ...others].map(isUpkeep), [false, true, false, false, false, false, false]);
+  assert.deepEqual([...expiries, ...others].map(isPriority), [false, true, false, false, false, false, false]);
 });

@@ -30,8 +30,8 @@ export function hearAccusation(state: SwimState, nowMs: number, incarnation: num
   if (!accuser.hasAnswered) {
     // The accuser may be invented, with the address of a victim. All such accusers together get one answer per
     // interval.
-    if (nowMs - state.strangerToldMs < options.timings.gossipIntervalMs) return;
-    state.strangerToldMs = nowMs;
+    if (nowMs - state.strangerAnsweredMs < options.timings.gossipIntervalMs) return;
+    state.strangerAnsweredMs = nowMs;
   }
   outputs.sendTogether(accuser.address, [lifeOf(own)], accuser);
 }

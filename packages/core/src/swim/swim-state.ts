@@ -77,7 +77,7 @@ export interface SwimState {
   /** How often this node has contradicted a wrong address. */
   contradictions: number;
   /** When an accuser that has never answered was last corrected. */
-  strangerToldMs: number;
+  strangerAnsweredMs: number;
   /** A member with an impossible claim: the next exchange of lists is with this one. */
   doubted: MemberRecord | undefined;
   /** For the next packets of news; undefined while there is no news. */

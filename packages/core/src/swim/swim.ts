@@ -48,7 +48,7 @@ export class Swim {
   readonly #stalls: StallWatch;
   #phaseMs = 0;
   #scheduledMs: number | undefined;
-  #isLeaveTold = false;
+  #isLeaveReported = false;
 
   constructor({ accepts = () => true, codec, random }: SwimDeps, options: SwimOptions) {
     const complete = completeOptions(options);
@@ -68,7 +68,7 @@ export class Swim {
       questions: new Map(),
       probe: undefined,
       contradictions: 0,
-      strangerToldMs: Number.NEGATIVE_INFINITY,
+      strangerAnsweredMs: Number.NEGATIVE_INFINITY,
       doubted: undefined,
       gossipTimer: undefined,
     };
@@ -215,8 +215,8 @@ export class Swim {
   }
 
   #endLeave(): void {
-    if (!this.#isLeaveTold) this.#state.outputs.notify({ type: 'leaveDone' });
-    this.#isLeaveTold = true;
+    if (!this.#isLeaveReported) this.#state.outputs.notify({ type: 'leaveDone' });
+    this.#isLeaveReported = true;
   }
 
   /** Must be called at the end of every input. */

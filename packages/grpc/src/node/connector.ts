@@ -24,7 +24,7 @@ export function socketConnector({ host, port, tls }: SocketConnectorOptions): Co
     connect: async (signal, onReached) => {
       if (tls === undefined) {
         const socket = connectTcp({ host, port, noDelay: true });
-        return opened(socket, 'connect', signal, (error) => error ?? silenceOf(socket));
+        return opened(socket, 'connect', signal, (error) => error ?? noAnswerOf(socket));
       }
       const options = typeof tls === 'function' ? await tls() : tls;
       const hasCertificate = options.cert !== undefined || options.pfx !== undefined;
@@ -48,7 +48,7 @@ function openTls(options: ConnectionOptions, explain: (error: Error) => Error): 
 }
 
 /** A server that only accepts TLS closes other connections without a reason. */
-function silenceOf(socket: Socket): Error | undefined {
+function noAnswerOf(socket: Socket): Error | undefined {
   if (socket.bytesRead > 0) return undefined;
   return new Error('the server closed the connection without an answer; perhaps it requires TLS');
 }

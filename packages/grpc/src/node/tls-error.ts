@@ -88,9 +88,9 @@ export function explainTlsError(error: Error, hasCertificate: boolean): Error {
   if (error instanceof TlsError) return error;
   const given = codeOf(error);
   const code = given.replace(beforeAlert, '');
-  if (code === refusedWithoutReason && !hasCertificate) return told('CERTIFICATE_REQUIRED', error);
+  if (code === refusedWithoutReason && !hasCertificate) return explained('CERTIFICATE_REQUIRED', error);
   const known = tlsTroubleOf(code);
-  if (known !== undefined) return told(known, error);
+  if (known !== undefined) return explained(known, error);
   if (code === 'ECONNRESET' && error.message.startsWith(hungUp)) {
     const others = hasCertificate ? ", or does not trust the client's certificate" : '';
     const message = `the server closed the connection during the TLS handshake; perhaps it does not use TLS on this port${others}`;
@@ -114,7 +114,7 @@ export function explainTlsError(error: Error, hasCertificate: boolean): Error {
   return error;
 }
 
-function told(code: TlsTrouble, cause: Error): TlsError {
+function explained(code: TlsTrouble, cause: Error): TlsError {
   return new TlsError(code, words[code], cause);
 }
 

@@ -308,8 +308,8 @@ export class ActiveCall implements ServerCall, StreamHandler, Expiring, Owned {
     if (compression !== undefined) {
       this.#output = new MessageOutput(this.#stream, this, { compression, bytesMin: options.compressBytesMin });
     }
-    const told = this.#head.encoding === undefined ? undefined : accepted;
-    return responseHeaders({ metadata, encoding: compression?.name, accepted: told });
+    const offered = this.#head.encoding === undefined ? undefined : accepted;
+    return responseHeaders({ metadata, encoding: compression?.name, accepted: offered });
   }
 
   /** Sends the status, which ends the call for the client. */

@@ -64,7 +64,7 @@ class NodeClientPort implements ClientPort {
 
   constructor(deps: PortDeps, options: CompleteHttpOptions) {
     const { metrics, log, certificates } = deps;
-    const told = new LogLimiter(deps.clock);
+    const limiter = new LogLimiter(deps.clock);
     const { host, port, connectionsMax, headersTimeoutMs } = options;
     this.#options = options;
     this.#http = createHttpFace({ ...deps, metrics: metrics.http }, options);
@@ -78,7 +78,7 @@ class NodeClientPort implements ClientPort {
           log.error('error on the client port; clients may be unable to connect', { cause: error.message }),
         onUnfit: (cause, host) => {
           // Many clients may fail the same way, so each kind is logged once.
-          if (told.isDue(cause)) log.warn('client connection failed', { host, cause });
+          if (limiter.isDue(cause)) log.warn('client connection failed', { host, cause });
         },
         onRefused: () => {
           metrics.http.refusedConnections += 1;

@@ -2,14 +2,14 @@
 import type { Clock } from './env.js';
 
 /** Minimum time before the same thing is logged again. */
-export const tellAgainMs = 60_000;
+export const logAgainMs = 60_000;
 /** Limit of things remembered in that time, because outsiders can cause any number of them. */
 const rememberedMax = 1024;
 
 export class LogLimiter {
   readonly #clock: Pick<Clock, 'nowMs'>;
   /** When a thing was last told. */
-  readonly #toldMs = new Map<string, number>();
+  readonly #loggedMs = new Map<string, number>();
 
   constructor(clock: Pick<Clock, 'nowMs'>) {
     this.#clock = clock;
@@ -18,20 +18,20 @@ export class LogLimiter {
   /** True if `thing` should be logged now; this is recorded. */
   isDue(thing: string): boolean {
     const nowMs = this.#clock.nowMs();
-    const toldMs = this.#toldMs.get(thing);
-    if (toldMs !== undefined && nowMs - toldMs < tellAgainMs) return false;
-    if (this.#toldMs.size >= rememberedMax) this.#forgetOld(nowMs);
-    if (this.#toldMs.size >= rememberedMax) return false;
+    const loggedMs = this.#loggedMs.get(thing);
+    if (loggedMs !== undefined && nowMs - loggedMs < logAgainMs) return false;
+    if (this.#loggedMs.size >= rememberedMax) this.#forgetOld(nowMs);
+    if (this.#loggedMs.size >= rememberedMax) return false;
     // Moves it to the end, so that the oldest one stays first.
-    this.#toldMs.delete(thing);
-    this.#toldMs.set(thing, nowMs);
+    this.#loggedMs.delete(thing);
+    this.#loggedMs.set(thing, nowMs);
     return true;
   }
 
   #forgetOld(nowMs: number): void {
-    for (const [thing, toldMs] of this.#toldMs) {
-      if (nowMs - toldMs < tellAgainMs) return;
-      this.#toldMs.delete(thing);
+    for (const [thing, loggedMs] of this.#loggedMs) {
+      if (nowMs - loggedMs < logAgainMs) return;
+      this.#loggedMs.delete(thing);
     }
   }
 }

@@ -21,7 +21,7 @@ const known = new Map<string, Promise<number | undefined>>();
 
 export async function diskSpace(path: string): Promise<DiskSpace> {
   const stats = await fs.statfs(path);
-  const bytes = toldBlockBytes(stats) ?? (await askedBlockBytes(path, stats));
+  const bytes = reportedBlockBytes(stats) ?? (await askedBlockBytes(path, stats));
   return { freeBytes: stats.bavail * bytes, totalBytes: stats.blocks * bytes };
 }
 
@@ -38,7 +38,7 @@ export function blockBytesOf(printed: string, blocks: number): number | undefine
 }
 
 /** Undefined if `df` has to be asked. */
-function toldBlockBytes(stats: StatsFs): number | undefined {
+function reportedBlockBytes(stats: StatsFs): number | undefined {
   const fragment: unknown = Reflect.get(stats, 'frsize');
   if (typeof fragment === 'number' && fragment > 0) return fragment;
   // Windows has only one size.

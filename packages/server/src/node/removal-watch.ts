@@ -55,7 +55,7 @@ export class RemovalWatch {
   #reason: Removal | undefined;
   #isExpected = false;
   #isUpdating = false;
-  #hasToldOfFullDisk = false;
+  #hasLoggedFullDisk = false;
   /** Consecutive checks that found no leader of any shard. */
   #checksWithoutLeader = 0;
 
@@ -161,12 +161,12 @@ export class RemovalWatch {
       if (isOneFormat) await data.directory.forgetIntroductions();
     } catch (error) {
       if (!isDiskFull(error)) throw error;
-      if (!this.#hasToldOfFullDisk) {
+      if (!this.#hasLoggedFullDisk) {
         env.log.warn('the disk is full, so the format upgrade of the data directory is postponed; free some space', {
           path: error.path,
         });
       }
-      this.#hasToldOfFullDisk = true;
+      this.#hasLoggedFullDisk = true;
     } finally {
       this.#isUpdating = false;
     }

@@ -90,13 +90,13 @@ export function brokenMembershipRules(options: ResolvedNodeOptions, isGiven: Giv
     refuse(
       isUnreachable(options.peerAddress, options.advertisePeerAddress),
       'advertisePeerAddress',
-      ...toldInPlaceOf(options, 'peerAddress', 'advertisePeerAddress'),
+      ...advertisedInPlaceOf(options, 'peerAddress', 'advertisePeerAddress'),
     );
   }
   refuse(
     isUnreachable(options.gossipAddress, options.advertiseGossipAddress),
     'advertiseGossipAddress',
-    ...toldInPlaceOf(options, 'gossipAddress', 'advertiseGossipAddress'),
+    ...advertisedInPlaceOf(options, 'gossipAddress', 'advertiseGossipAddress'),
   );
   return broken;
 }
@@ -107,13 +107,13 @@ function isUnreachable(bound: Address | undefined, advertised: Address | undefin
 }
 
 /** What is allowed, and the message. */
-function toldInPlaceOf(
+function advertisedInPlaceOf(
   options: ResolvedNodeOptions,
   name: 'peerAddress' | 'gossipAddress',
-  toldBy: OptionName,
+  advertiseOption: OptionName,
 ): [allowed: string, message: string] {
   const bound = options[name];
   const allowed = 'host:port that other nodes can reach';
   const why = `because ${name} ${bound === undefined ? '' : formatAddress(bound)} is a wildcard address`;
-  return [allowed, `option ${toldBy} is missing: set it to a ${allowed}, ${why}`];
+  return [allowed, `option ${advertiseOption} is missing: set it to a ${allowed}, ${why}`];
 }

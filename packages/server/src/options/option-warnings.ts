@@ -33,19 +33,20 @@ function unreachable(options: ResolvedNodeOptions): readonly string[] {
     ['gossipAddress', options.gossipAddress, 'advertiseGossipAddress', options.advertiseGossipAddress],
     ['clientAddress', options.clientAddress, 'advertiseClientAddress', options.advertiseClientAddress],
   ];
-  const told = pairs.flatMap(([name, bound, toldBy, advertised]) => {
+  const ofAdvertised = pairs.flatMap(([name, bound, advertiseOption, advertised]) => {
     if (bound === undefined || advertised === undefined) return [];
     if (!isLoopback(bound.host) || isLoopback(advertised.host)) return [];
     const where = formatAddress(advertised);
     return [
-      `the option ${toldBy} tells others to use ${where}, but ${name} ${formatAddress(bound)} accepts connections only from this machine: set ${name} to ${where} too, unless a proxy or a NAT forwards connections`,
+      `the option ${advertiseOption} tells others to use ${where}, but ${name} ${formatAddress(bound)} accepts connections only from this machine: set ${name} to ${where} too, unless a proxy or a NAT forwards connections`,
     ];
   });
   const elsewhere = join.find(({ host }) => !isLoopback(host));
-  if (elsewhere === undefined || advertisePeerAddress !== undefined || !isLoopback(peerAddress.host)) return told;
+  if (elsewhere === undefined || advertisePeerAddress !== undefined || !isLoopback(peerAddress.host))
+    return ofAdvertised;
   const bound = formatAddress(peerAddress);
   return [
-    ...told,
+    ...ofAdvertised,
     `the option join has the address ${formatJoinTarget(elsewhere)} of another machine, but peerAddress ${bound} accepts connections only from this machine: set peerAddress to an address that the other nodes can reach`,
   ];
 }

@@ -48,7 +48,7 @@ export class Outbox {
   featureLevelOf(nodeId: number): number | undefined {
     const transport = this.#transport();
     if (transport?.isConnected(nodeId) !== true) return undefined;
-    const told = transport.introductionOf(nodeId);
-    return told && featureLevelOf(told.protocolMax);
+    const introduction = transport.introductionOf(nodeId);
+    return introduction && featureLevelOf(introduction.protocolMax);
   }
 }

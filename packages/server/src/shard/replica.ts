@@ -14,7 +14,7 @@ import { APPEND_THREAD, APPLY_THREAD, type HardState, type Role } from '@kvorum/
 import { AppliedMembership, ConfHistory } from './configuration/applied-membership.js';
 import { MembershipChanges } from './configuration/membership-changes.js';
 import type { MembershipStatus } from './configuration/membership.js';
-import { LeaderUpkeep } from './leader-upkeep.js';
+import { LeaderTasks } from './leader-tasks.js';
 import { Appender, type AppendUpdate } from './log/appender.js';
 import { LogCutter } from './log/log-cutter.js';
 import { LogFetcher } from './log/log-fetcher.js';
@@ -65,7 +65,7 @@ export class Replica {
   readonly #fetcher: LogFetcher;
   readonly #pace: QuietPace;
   readonly #rounds: ReadRounds;
-  readonly #upkeep: LeaderUpkeep;
+  readonly #leaderTasks: LeaderTasks;
   readonly #deps: ReplicaDeps;
   readonly #options: ReplicaOptions;
 
@@ -90,7 +90,7 @@ export class Replica {
     this.#appliedMembership = new AppliedMembership(membershipDeps, meta.confState);
     this.#entries = new LeaderEntries(this, clock);
     this.proposer = new Proposer(this, this.#entries, options);
-    this.#upkeep = new LeaderUpkeep(this, this.#entries, options.featureLevelMax);
+    this.#leaderTasks = new LeaderTasks(this, this.#entries, options.featureLevelMax);
     // Longer than any round of a live leader: a new leader restarts the attempt.
     this.reads = new ReadQueue(options.electionTicks, options.queueCommandsMax);
     this.#rounds = new ReadRounds({ clock, raw, reads: this.reads, outbox, metrics }, options.leaderLease);
@@ -197,7 +197,7 @@ export class Replica {
     const progress = this.#applying.run(untilMs);
     if (this.machine !== undefined) this.reads.settleUpTo(this.machine.appliedIndex);
     if (this.isServing) this.state.compactSome();
-    if (this.isServing) this.#upkeep.applied();
+    if (this.isServing) this.#leaderTasks.applied();
     return progress === 'more' || this.hasWork;
   }
 
@@ -348,7 +348,7 @@ export class Replica {
     if (speaks) this.freshness.tick();
     this.raw.tick(!speaks);
     this.role.tick();
-    if (this.isServing) this.#upkeep.tick(this.#deps.clock.nowMs());
+    if (this.isServing) this.#leaderTasks.tick(this.#deps.clock.nowMs());
   }
 
   #handle(ready: Ready): void {

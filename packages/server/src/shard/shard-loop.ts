@@ -7,7 +7,7 @@
  */
 import { logMessages } from './log-messages.js';
 import type { Clock, Log, Timer } from '../env/env.js';
-import { tellAgainMs } from '../env/log-limiter.js';
+import { logAgainMs } from '../env/log-limiter.js';
 import type { ShardMetrics } from '../env/node-metrics.js';
 import { waitUntil } from '../env/wait-until.js';
 import type { Refusal } from '../transport/handshake-codec.js';
@@ -64,7 +64,7 @@ export class ShardLoop {
   #lastTickMs: number;
   #stallsInARow = 0;
   /** The last one in the log. */
-  #toldStall = { atMs: Number.NEGATIVE_INFINITY, lateMs: 0 };
+  #loggedStall = { atMs: Number.NEGATIVE_INFINITY, lateMs: 0 };
   readonly #stalledDisk: StalledDisk;
   readonly #deps: ShardLoopDeps;
   readonly #options: ShardLoopOptions;
@@ -253,8 +253,8 @@ export class ShardLoop {
   #recoverFromStall(lateMs: number): void {
     const nowMs = this.#deps.clock.nowMs();
     // On a busy machine this happens all the time.
-    if (nowMs - this.#toldStall.atMs >= tellAgainMs || lateMs >= 2 * this.#toldStall.lateMs) {
-      this.#toldStall = { atMs: nowMs, lateMs };
+    if (nowMs - this.#loggedStall.atMs >= logAgainMs || lateMs >= 2 * this.#loggedStall.lateMs) {
+      this.#loggedStall = { atMs: nowMs, lateMs };
       this.#deps.log.warn(
         'this process was blocked or suspended for a moment; if this happens often, check its CPU and memory',
         { ms: Math.round(lateMs) },

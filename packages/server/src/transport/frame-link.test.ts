@@ -22,7 +22,7 @@ function reasonAfter(frame: Uint8Array, error: ProtocolError, isOpen = true): st
     end: () => undefined,
     destroy: () => handler?.onClose(undefined),
   };
-  const link = new FrameLink(connection, { handshakeTicksMax: 9, silentTicksMax: 9 }, () => undefined);
+  const link = new FrameLink(connection, { handshakeTicksMax: 9, idleTicksMax: 9 }, () => undefined);
   const user = {
     onFrame: () => {
       throw error;

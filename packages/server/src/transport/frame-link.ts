@@ -23,21 +23,21 @@ export interface FrameLinkHandler {
 }
 
 /** Timeouts of every link. */
-export type LinkTimes = Pick<TransportOptions, 'keepAliveMs' | 'handshakeMsMax' | 'silenceMsMax'>;
+export type LinkTimes = Pick<TransportOptions, 'keepAliveMs' | 'handshakeMsMax' | 'idleTimeoutMs'>;
 
 /** Limits of a link, in ticks. */
 export interface FrameLinkOptions {
   /** A link without {@link FrameLink.open} after this many ticks is closed. */
   readonly handshakeTicksMax: number;
   /** An open link without input for this many ticks is closed. */
-  readonly silentTicksMax: number;
+  readonly idleTicksMax: number;
 }
 
 /** The limits in ticks of the interval timer. */
-export function frameLinkLimits({ keepAliveMs, handshakeMsMax, silenceMsMax }: LinkTimes): FrameLinkOptions {
+export function frameLinkLimits({ keepAliveMs, handshakeMsMax, idleTimeoutMs }: LinkTimes): FrameLinkOptions {
   return {
     handshakeTicksMax: Math.ceil(handshakeMsMax / keepAliveMs),
-    silentTicksMax: Math.ceil(silenceMsMax / keepAliveMs),
+    idleTicksMax: Math.ceil(idleTimeoutMs / keepAliveMs),
   };
 }
 
@@ -169,14 +169,14 @@ export class FrameLink {
     if (!this.#isPaused) this.#ticks += 1;
     if (this.isClosing) {
       // The other side has not closed its end.
-      if (this.#ticks >= this.#options.silentTicksMax) this.#connection.destroy();
+      if (this.#ticks >= this.#options.idleTicksMax) this.#connection.destroy();
       return;
     }
     if (!this.#isOpen) {
       if (this.#ticks >= this.#options.handshakeTicksMax) this.destroy('handshake timeout');
       return;
     }
-    if (this.#ticks >= this.#options.silentTicksMax) {
+    if (this.#ticks >= this.#options.idleTicksMax) {
       this.destroy('no data from the peer for too long');
       return;
     }

@@ -1,5 +1,5 @@
 /** An established connection to one peer: encodes outgoing messages into its queue, decodes incoming ones. */
-import { isUpkeep } from '@kvorum/core/kv/command.js';
+import { isPriority } from '@kvorum/core/kv/command.js';
 import type { Message } from '@kvorum/core/raft/message.js';
 import { COMPARISON_BYTES, type ComparisonMessage, readComparison, writeComparison } from './comparison-codec.js';
 import { FrameType } from './frame.js';
@@ -102,9 +102,9 @@ export class PeerConnection implements FrameLinkHandler {
     return at >= 0;
   }
 
-  /** Queues a forwarded request; false if the queue is full. Upkeep of sessions can use the reserve. */
+  /** Queues a forwarded request; false if the queue is full. Priority commands can use the reserve. */
   forward(shard: number, requestId: number, commands: readonly Uint8Array[]): boolean {
-    const at = this.#sendQueue.reserve(RecordKind.forward, forwardBytes(commands), commands.every(isUpkeep));
+    const at = this.#sendQueue.reserve(RecordKind.forward, forwardBytes(commands), commands.every(isPriority));
     if (at >= 0) writeForward(this.#sendQueue.frame, at, shard, requestId, commands);
     return at >= 0;
   }

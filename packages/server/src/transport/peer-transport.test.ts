@@ -142,7 +142,7 @@ test('a half-open connection is detected by its silence and replaced', async () 
 });
 
 test('a new connection replaces one that the other side has given up', async () => {
-  const cluster = new Cluster(2, { silenceMsMax: 60_000 });
+  const cluster = new Cluster(2, { idleTimeoutMs: 60_000 });
   const [one, two] = (await cluster.startAll()) as [TestNode, TestNode];
   cluster.network.cut('n1', 'n2');
   await cluster.kill(1, one);
@@ -158,10 +158,10 @@ test('a new connection replaces one that the other side has given up', async () 
 });
 
 test('a pause of this node does not count as silence of the peer', async () => {
-  const cluster = new Cluster(2, { silenceMsMax: 60_000 });
+  const cluster = new Cluster(2, { idleTimeoutMs: 60_000 });
   const stalling = new ManualClock();
   const env = { clock: stalling, random: createSeededRandom(3), network: cluster.network.host('n1') };
-  const one = makeNode(env, identityOf(1), cluster.addresses, { silenceMsMax: 3000 });
+  const one = makeNode(env, identityOf(1), cluster.addresses, { idleTimeoutMs: 3000 });
   const two = await cluster.start(2);
   await one.transport.start(one.handler);
   await cluster.pass(100);
@@ -177,7 +177,7 @@ test('a pause of this node does not count as silence of the peer', async () => {
   assert.deepEqual(two.handler.events, ['connected 1']);
 });
 
-test('a peer that reads nothing costs no more than its queue; control messages and the upkeep of sessions have a reserve', async () => {
+test('a peer that reads nothing costs no more than its queue; control messages and priority commands have a reserve', async () => {
   const cluster = new Cluster(2, { peerQueueBytesMax: 1_000_000 });
   const [one, two] = (await cluster.startAll()) as [TestNode, TestNode];
   cluster.network.cut('n1', 'n2');

@@ -8,15 +8,15 @@ import { TLS_AT_ONE_END } from './frame-link.js';
 
 export class StrangerLog {
   readonly #log: Pick<Log, 'debug' | 'warn'>;
-  readonly #told: LogLimiter;
+  readonly #limiter: LogLimiter;
 
   constructor({ clock, log }: { readonly clock: Pick<Clock, 'nowMs'>; readonly log: Pick<Log, 'debug' | 'warn'> }) {
     this.#log = log;
-    this.#told = new LogLimiter(clock);
+    this.#limiter = new LogLimiter(clock);
   }
 
   tell(reason: string, host: string): void {
-    const level = reason === TLS_AT_ONE_END && this.#told.isDue(host) ? 'warn' : 'debug';
+    const level = reason === TLS_AT_ONE_END && this.#limiter.isDue(host) ? 'warn' : 'debug';
     this.#log[level]('closed an unidentified connection to the peer port', { host, cause: reason });
   }
 }

@@ -19,7 +19,7 @@ export interface TransportOptions {
   /** A side that has sent nothing for this time sends a keep-alive; also the unit in which silence is counted. */
   readonly keepAliveMs: number;
   /** A connection without input for this time is closed. */
-  readonly silenceMsMax: number;
+  readonly idleTimeoutMs: number;
   /** Time limit of a handshake, including both syncs; and separately of the TLS handshake before it. */
   readonly handshakeMsMax: number;
   /** Pause before the next connection attempt: doubles from the first to the second value, with jitter. */
@@ -40,7 +40,7 @@ export const TRANSPORT_DEFAULTS: Omit<TransportOptions, 'listen' | 'peers'> = {
   peerQueueBytesMax: 64 * 1024 * 1024,
   connectTimeoutMs: 1000,
   keepAliveMs: 400,
-  silenceMsMax: 3000,
+  idleTimeoutMs: 3000,
   handshakeMsMax: 5000,
   redialMsMin: 50,
   redialMsMax: 1000,

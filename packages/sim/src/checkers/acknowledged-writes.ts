@@ -1,6 +1,6 @@
 /** Durability: at the end, every acknowledged write exists at its revision, as far as revisions are kept. */
 import type { Operation, SeenKey } from '../workload/history.js';
-import { toldWrites } from './told-writes.js';
+import { reportedWrites } from './reported-writes.js';
 import type { Report } from './violation.js';
 
 /** The state that all replicas have reached. */
@@ -16,7 +16,7 @@ export function checkAcknowledgedWrites(operations: readonly Operation[], final:
   let checked = 0;
   for (const operation of operations) {
     const { id } = operation;
-    for (const { key, value, revision } of toldWrites(operation)) {
+    for (const { key, value, revision } of reportedWrites(operation)) {
       if (revision > final.revision) {
         report(`operation ${id} was acknowledged at revision ${revision}, the newest is ${final.revision}`);
         continue;

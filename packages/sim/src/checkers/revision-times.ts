@@ -5,7 +5,7 @@
  */
 import type { Operation } from '../workload/history.js';
 import { isWrite } from '../workload/perform.js';
-import { toldWrites } from './told-writes.js';
+import { reportedWrites } from './reported-writes.js';
 import type { Report } from './violation.js';
 
 /** @param others maximum number of writes outside this history */
@@ -16,7 +16,7 @@ export function checkRevisionTimes(operations: readonly Operation[], report: Rep
     const revision = revisionOf(operation);
     if (revision === undefined) continue;
     const { id, request } = operation;
-    const isOwn = toldWrites(operation).length > 0;
+    const isOwn = reportedWrites(operation).length > 0;
     const isLocal = 'isSerializable' in request && request.isSerializable;
     const least = newestAt(operation.invokedAt) + (isOwn ? 1 : 0);
     if (!isLocal && revision < least) {

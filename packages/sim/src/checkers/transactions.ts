@@ -12,7 +12,7 @@ import type { TxnRequest, TxnResult } from '../workload/txn-words.js';
 import type { FinalState } from './acknowledged-writes.js';
 import { newestAnswered } from './revision-times.js';
 import { SeenTxns } from './seen-txns.js';
-import { toldWrites } from './told-writes.js';
+import { reportedWrites } from './reported-writes.js';
 import { TxnModel } from './txn-model.js';
 import type { Report } from './violation.js';
 
@@ -44,7 +44,7 @@ export function checkTransactions(
     const { request, answer, invokedAt } = operation;
     if (request.kind !== 'txn') continue;
     const revision = seen.revisionOf(operation);
-    const isWriter = answer.kind !== 'committed' || toldWrites(operation).length > 0;
+    const isWriter = answer.kind !== 'committed' || reportedWrites(operation).length > 0;
     if (revision !== undefined) placed.push({ operation, request, revision, isWriter });
     else if (final === undefined && answer.kind === 'unknown') end = Math.min(end, newestAt(invokedAt));
   }
@@ -75,7 +75,7 @@ function checkOrder(
   const writers = new Map<number, number>();
   for (const operation of operations) {
     if (operation.request.kind === 'txn') continue;
-    for (const { revision } of toldWrites(operation)) writers.set(revision, operation.id);
+    for (const { revision } of reportedWrites(operation)) writers.set(revision, operation.id);
   }
   for (const { operation, revision, isWriter } of ordered) {
     const { id, invokedAt } = operation;

@@ -4,7 +4,7 @@
  */
 import type { Operation } from '../workload/history.js';
 import type { FinalState } from './acknowledged-writes.js';
-import { toldWrites } from './told-writes.js';
+import { reportedWrites } from './reported-writes.js';
 import type { Report } from './violation.js';
 
 /** Returns the number of answers that fit. */
@@ -21,7 +21,7 @@ export function checkUpdates(operations: readonly Operation[], final: FinalState
   }
   let checked = 0;
   for (const [key, updates] of byKey) {
-    const told = updates.flatMap(toldWrites);
+    const told = updates.flatMap(reportedWrites);
     checked += told.length;
     const last = final?.get(key, final.revision);
     const values = [...told, ...(last === undefined ? [] : [{ value: last.value, revision: last.modRevision }])];

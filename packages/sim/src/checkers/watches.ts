@@ -5,7 +5,7 @@
  */
 import type { Operation } from '../workload/history.js';
 import type { SeenEvent, WatchRecord } from '../workload/watch-notes.js';
-import { toldWrites } from './told-writes.js';
+import { reportedWrites } from './reported-writes.js';
 import type { Report } from './violation.js';
 
 /** Returns how many acknowledged writes the watches reported. */
@@ -111,7 +111,7 @@ function checkWrites(
 ): number {
   let found = 0;
   for (const operation of operations) {
-    for (const write of toldWrites(operation)) {
+    for (const write of reportedWrites(operation)) {
       const { revision, key, value } = write;
       if (!key.startsWith(prefix) || !isCovered(revision)) continue;
       const event = events.get(nameOf(write));

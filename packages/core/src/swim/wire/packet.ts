@@ -114,9 +114,9 @@ class PacketDecoder implements DecodedPacket {
   #check(bytes: Uint8Array): Uint8Array {
     if (bytes.length < CHECKSUM_HEADER_BYTES) throw new GossipWireError('truncated', 'ends within a checksum');
     const rest = bytes.subarray(CHECKSUM_HEADER_BYTES);
-    const told =
+    const expected =
       ((byteAt(bytes, 1) << 24) | (byteAt(bytes, 2) << 16) | (byteAt(bytes, 3) << 8) | byteAt(bytes, 4)) >>> 0;
-    if (this.#crc32(rest) !== told) throw new GossipWireError('checksum', 'wrong checksum');
+    if (this.#crc32(rest) !== expected) throw new GossipWireError('checksum', 'wrong checksum');
     return rest;
   }
 

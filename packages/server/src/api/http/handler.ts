@@ -24,14 +24,14 @@ import { mentions } from './query.js';
 import { ReadyCheck } from './ready-check.js';
 import { serveUi, uiPath } from './ui-route.js';
 import { commitTxn } from './txn-route.js';
-import type { WatchStreams } from './watch-route.js';
+import type { HttpWatches } from './watch-route.js';
 
 export interface HandlerDeps extends ExchangeContext {
   readonly kv: KvService;
   readonly info: NodeInfo;
   readonly cluster: ClusterService;
   readonly runner?: NodeRunner | undefined;
-  readonly watches: WatchStreams;
+  readonly watches: HttpWatches;
   readonly live: LiveStreams;
   /** Undefined: no tracing. */
   readonly tracer?: CallTracer | undefined;

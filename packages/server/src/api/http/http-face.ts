@@ -20,7 +20,7 @@ import { takeStream } from './http2-exchange.js';
 import { LiveStreams } from './live-route.js';
 import { headerBytesMax } from './limits.js';
 import type { CompleteHttpOptions } from './options.js';
-import { WatchStreams } from './watch-route.js';
+import { HttpWatches } from './watch-route.js';
 
 /** Interval of checks for running requests while draining, in milliseconds. */
 const drainLookMs = 5;
@@ -66,7 +66,7 @@ class NodeHttpFace implements HttpFace {
     this.#deps = {
       ...deps,
       isDraining: false,
-      watches: new WatchStreams(deps, options),
+      watches: new HttpWatches(deps, options),
       live: new LiveStreams(deps),
     };
     this.#options = options;

@@ -39,7 +39,7 @@ export interface WatchStreamsDeps {
 }
 
 /** All watches of an HTTP server. */
-export class WatchStreams {
+export class HttpWatches {
   readonly #deps: WatchStreamsDeps;
   readonly #watchStreamsMax: number;
   readonly #open = new Set<WatchStream>();
@@ -115,7 +115,7 @@ class WatchStream {
   #watch: Watch | undefined;
   #failure: KvorumError | undefined;
   /** Something was sent since the last heartbeat. */
-  #wasTold = true;
+  #hasSent = true;
 
   constructor(exchange: Exchange, asked: Asked) {
     this.#exchange = exchange;
@@ -148,8 +148,8 @@ class WatchStream {
     const { response, request, isGone } = this.#exchange;
     if (isGone) return;
     const error = this.#named(this.#exchange.publicError(cause));
-    const isToldInside = errorTable[error.code].retryable || error.code === 'COMPACTED';
-    if (!response.headersSent && !(isToldInside && isEventSource(request.headers.accept))) {
+    const isSentAsEvent = errorTable[error.code].retryable || error.code === 'COMPACTED';
+    if (!response.headersSent && !(isSentAsEvent && isEventSource(request.headers.accept))) {
       this.#exchange.fail(error);
       return;
     }
@@ -176,9 +176,9 @@ class WatchStream {
   /** Sends a comment if nothing else was sent. A client that is behind needs none. */
   beat(): void {
     const { response, isGone } = this.#exchange;
-    const isIdle = !this.#wasTold && response.headersSent && !response.writableNeedDrain;
+    const isIdle = !this.#hasSent && response.headersSent && !response.writableNeedDrain;
     if (isIdle && !isGone) response.write(heartbeat);
-    this.#wasTold = false;
+    this.#hasSent = false;
   }
 
   /** @param text the first event, in one block with the reconnect time */
@@ -197,7 +197,7 @@ class WatchStream {
         if (this.#isOver) break;
       }
       if (this.#isOver) break;
-      this.#wasTold = true;
+      this.#hasSent = true;
       await this.#writer.flush();
     }
     // The watch ends only if this stream stopped it, or the client left.

@@ -35,8 +35,8 @@ export function describeEnds({ peerAddress, peerPort, authority, header }: Reque
 
 /** The scheme that the client used, according to proxies. */
 export function clientScheme(header: RequestEnds['header'], isEncrypted: boolean): string {
-  const told = firstProxy(header).proto?.toLowerCase();
-  if (told === 'http' || told === 'https') return told;
+  const proto = firstProxy(header).proto?.toLowerCase();
+  if (proto === 'http' || proto === 'https') return proto;
   return isEncrypted ? 'https' : 'http';
 }
 

@@ -49,7 +49,7 @@ export class Autopilot {
   readonly #options: AutopilotOptions;
   readonly #all: AllShards;
   readonly #keepers = new Map<number, ShardAutopilot>();
-  readonly #upkeep: CoalescedTask;
+  readonly #registryTask: CoalescedTask;
   readonly #ownRow: CoalescedTask;
   readonly #endings: (() => void)[] = [];
 
@@ -57,7 +57,7 @@ export class Autopilot {
     this.#deps = deps;
     this.#options = options;
     this.#all = new AllShards(deps.host, options);
-    this.#upkeep = new CoalescedTask(deps, () => this.#keepRegistry());
+    this.#registryTask = new CoalescedTask(deps, () => this.#keepRegistry());
     this.#ownRow = new CoalescedTask(deps, () => this.#keepOwnRow());
   }
 
@@ -70,7 +70,7 @@ export class Autopilot {
       this.#keepers.set(shard.shard, keeper);
       this.#endings.push(onMembershipChange(shard, () => keeper.wake()));
     }
-    this.#endings.push(this.#all.onLeadingSystem(() => this.#upkeep.ask()));
+    this.#endings.push(this.#all.onLeadingSystem(() => this.#registryTask.ask()));
     const timer = clock.setInterval(lookMs, () => this.#look(), lookMs / 4);
     this.#endings.push(
       () => timer.cancel(),
@@ -80,7 +80,7 @@ export class Autopilot {
 
   async close(): Promise<void> {
     for (const end of this.#endings.splice(0)) end();
-    const running = [this.#upkeep, this.#ownRow, ...this.#keepers.values()];
+    const running = [this.#registryTask, this.#ownRow, ...this.#keepers.values()];
     await Promise.all(running.map((one) => one.close()));
   }
 
@@ -95,13 +95,13 @@ export class Autopilot {
 
   #look(): void {
     for (const keeper of this.#keepers.values()) keeper.look();
-    this.#upkeep.ask();
+    this.#registryTask.ask();
     this.#ownRow.ask();
   }
 
   #wake(): void {
     for (const keeper of this.#keepers.values()) keeper.wake();
-    this.#upkeep.ask();
+    this.#registryTask.ask();
   }
 
   /** The leader of the system shard creates the registry, and cleans it up. */
@@ -122,7 +122,7 @@ export class Autopilot {
     const task = this.#taskIn(wanted);
     if (task === undefined) return;
     await this.#carryOut(task);
-    this.#upkeep.ask();
+    this.#registryTask.ask();
   }
 
   /** A new cluster accepts writes once it tolerates a failure, and from then on always. */

@@ -108,7 +108,7 @@ test('a task runs one at a time, and once more if requested meanwhile; an unreac
   const bugs: unknown[] = [];
   let runs = 0;
   let release = (): void => undefined;
-  const errand = new CoalescedTask({ log: silentLog, fail: (error) => bugs.push(error) }, async () => {
+  const task = new CoalescedTask({ log: silentLog, fail: (error) => bugs.push(error) }, async () => {
     runs += 1;
     await new Promise<void>((resolve) => (release = resolve));
     if (runs === 1) throw new RegistryError('UNAVAILABLE', 'no leader');
@@ -118,20 +118,20 @@ test('a task runs one at a time, and once more if requested meanwhile; an unreac
     release();
     for (let tick = 0; tick < 10; tick += 1) await Promise.resolve();
   };
-  errand.ask();
+  task.ask();
   assert.equal(runs, 0);
   await pass();
-  errand.ask();
-  errand.ask();
+  task.ask();
+  task.ask();
   assert.equal(runs, 1);
   await pass();
   assert.equal(runs, 2);
   await pass();
   assert.deepEqual([runs, bugs.length], [2, 1]);
-  errand.ask();
+  task.ask();
   await pass();
-  const closed = errand.close();
-  errand.ask();
+  const closed = task.close();
+  task.ask();
   release();
   await closed;
   assert.equal(runs, 3);

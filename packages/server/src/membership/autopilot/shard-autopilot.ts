@@ -56,13 +56,13 @@ export class ShardAutopilot {
   readonly #deps: ShardAutopilotDeps;
   readonly #options: ShardAutopilotOptions;
   readonly #silence = new LastContact();
-  readonly #errand: CoalescedTask;
+  readonly #task: CoalescedTask;
   #lastRefusal = '';
 
   constructor(deps: ShardAutopilotDeps, options: ShardAutopilotOptions) {
     this.#deps = deps;
     this.#options = options;
-    this.#errand = new CoalescedTask(deps, () => this.#takeStep());
+    this.#task = new CoalescedTask(deps, () => this.#takeStep());
   }
 
   /** Call it every `lookMs`. */
@@ -70,12 +70,12 @@ export class ShardAutopilot {
     const { shard: replica } = this.#deps;
     if (!replica.isLeader) return;
     this.#silence.look(replica.raw.term, replica.membershipStatus().progress);
-    this.#errand.ask();
+    this.#task.ask();
   }
 
   /** Call it when registry or membership have changed. */
   wake(): void {
-    if (this.#deps.shard.isLeader) this.#errand.ask();
+    if (this.#deps.shard.isLeader) this.#task.ask();
   }
 
   /** How long this leader has not heard from a member; undefined while it is heard. */
@@ -85,7 +85,7 @@ export class ShardAutopilot {
   }
 
   close(): Promise<void> {
-    return this.#errand.close();
+    return this.#task.close();
   }
 
   async #takeStep(): Promise<void> {
@@ -100,7 +100,7 @@ export class ShardAutopilot {
     if (step === undefined) return;
     const result = await requests.changeMembership(changeOf(step), this.#options.timeoutMs);
     this.#tell(step, result);
-    if (result.kind === 'applied') this.#errand.ask();
+    if (result.kind === 'applied') this.#task.ask();
   }
 
   /** Undefined also if this node cannot take a step now. */

@@ -12,7 +12,7 @@ import type { ClusterMember } from '../cluster-service.js';
 import type { GossipKeys } from './gossip-keys.js';
 import type { GossipKeyChange, GossipKeyReport, GossipKeyService, NodeGossipKeys } from './gossip-key-service.js';
 import type { RingExchange } from './ring-exchange.js';
-import { decodeRingAnswer, ringCall, type RingStanding, takeRingCall } from './ring-messages.js';
+import { decodeRingAnswer, ringCall, type RingState, takeRingCall } from './ring-messages.js';
 import { isNewerRing, isSameRing, viewOfRing } from './shared-ring.js';
 
 /** Time for a node to report its keys, or to take over new ones, in milliseconds. */
@@ -38,7 +38,7 @@ export interface GossipKeyChangesDeps {
 type Step = (edit: (ring: KeyRing) => void, unfinished: string) => Promise<void>;
 
 type Member = Pick<ClusterMember, 'nodeId' | 'peerAddress'>;
-type Seen = Member & ({ readonly standing: RingStanding } | { readonly error: string });
+type Seen = Member & ({ readonly ringState: RingState } | { readonly error: string });
 
 export class GossipKeyChanges implements GossipKeyService {
   readonly #deps: GossipKeyChangesDeps;
@@ -140,14 +140,14 @@ export class GossipKeyChanges implements GossipKeyService {
   async #gather({ isForced = false }: GossipKeyChange, unfinished: string): Promise<readonly Seen[]> {
     const { exchange, keys } = this.#deps;
     let seen = await this.#spread();
-    const newer = seen.find((node) => 'standing' in node && isNewerRing(node.standing, exchange.standing));
+    const newer = seen.find((node) => 'ringState' in node && isNewerRing(node.ringState, exchange.ringState));
     if (newer !== undefined) {
       // This node was away when keys were changed, or another node is changing them now.
-      await exchange.follow(newer.nodeId).catch(ignoreSilence);
+      await exchange.follow(newer.nodeId).catch(ignoreNoAnswer);
       seen = await this.#spread();
     } else if (
       keys.shared.generation === 0 &&
-      seen.some((node) => 'standing' in node && !isSameRing(node.standing, exchange.standing))
+      seen.some((node) => 'ringState' in node && !isSameRing(node.ringState, exchange.ringState))
     ) {
       // The nodes started with different keys, or another order: from now on they use those of this one.
       await keys.take({ ...keys.shared, generation: 1 });
@@ -171,9 +171,9 @@ export class GossipKeyChanges implements GossipKeyService {
   #problemOf(node: Seen): readonly string[] {
     const name = `node ${node.nodeId} (${node.peerAddress})`;
     if ('error' in node) return [`the request to ${name} failed (${node.error})`];
-    return isSameRing(node.standing, this.#deps.exchange.standing)
+    return isSameRing(node.ringState, this.#deps.exchange.ringState)
       ? []
-      : [`${name} is out of sync (its keys: ${node.standing.keys.join(', ')})`];
+      : [`${name} is out of sync (its keys: ${node.ringState.keys.join(', ')})`];
   }
 
   /** The answers of all members, including this node. A node whose data is lost would return as another one. */
@@ -184,9 +184,9 @@ export class GossipKeyChanges implements GossipKeyService {
 
   async #askOne({ nodeId, peerAddress }: Member, name: string, body: Uint8Array): Promise<Seen> {
     const { ask, exchange } = this.#deps;
-    if (nodeId === this.#nodeId) return { nodeId, peerAddress, standing: exchange.standing };
+    if (nodeId === this.#nodeId) return { nodeId, peerAddress, ringState: exchange.ringState };
     try {
-      return { nodeId, peerAddress, standing: decodeRingAnswer(await ask(peerAddress, name, body)) };
+      return { nodeId, peerAddress, ringState: decodeRingAnswer(await ask(peerAddress, name, body)) };
     } catch (error) {
       if (!(error instanceof PeerCallError)) throw error;
       const isUnknown = error.code === 'UNKNOWN_CALL';
@@ -199,10 +199,13 @@ export class GossipKeyChanges implements GossipKeyService {
     const nodes = seen.map((node): NodeGossipKeys => {
       const { nodeId, peerAddress } = node;
       if ('error' in node) return { nodeId, peerAddress, keys: [], extras: [], error: node.error };
-      const { keys, extras } = node.standing;
+      const { keys, extras } = node.ringState;
       return { nodeId, peerAddress, keys, extras, error: undefined };
     });
-    return { nodes, isSame: seen.every((node) => 'standing' in node && isSameRing(node.standing, exchange.standing)) };
+    return {
+      nodes,
+      isSame: seen.every((node) => 'ringState' in node && isSameRing(node.ringState, exchange.ringState)),
+    };
   }
 }
 
@@ -210,9 +213,9 @@ export class GossipKeyChanges implements GossipKeyService {
 function canRead(node: Seen, key: string): boolean {
   if ('error' in node) return true;
   const [fingerprint = ''] = new KeyRing([key]).fingerprints;
-  return [...node.standing.keys, ...node.standing.extras].includes(fingerprint);
+  return [...node.ringState.keys, ...node.ringState.extras].includes(fingerprint);
 }
 
-function ignoreSilence(error: unknown): void {
+function ignoreNoAnswer(error: unknown): void {
   if (!(error instanceof PeerCallError)) throw error;
 }

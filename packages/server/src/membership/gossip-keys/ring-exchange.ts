@@ -16,7 +16,7 @@ import {
   decodeRingQuestion,
   type RingAnswer,
   ringCall,
-  type RingStanding,
+  type RingState,
   takeRingCall,
 } from './ring-messages.js';
 import { openRing, sealRing } from './ring-seal.js';
@@ -76,7 +76,7 @@ export class RingExchange {
     this.#timer?.cancel();
   }
 
-  get standing(): RingStanding {
+  get ringState(): RingState {
     const { view, extras } = this.#deps.keys;
     return { ...view, extras };
   }
@@ -131,13 +131,13 @@ export class RingExchange {
   #answer(body: Uint8Array): Uint8Array {
     const { keys, random } = this.#deps;
     const { question, holds = [] } = decodeRingQuestion(body);
-    if (question === undefined) return encodeBody(this.standing);
+    if (question === undefined) return encodeBody(this.ringState);
     const { shared, view } = keys;
     // Never with a key that is only used to decrypt: it may be on its way out because outsiders have it.
     const [writing = ''] = shared.keys;
     const sealed = holds.includes(view.keys[0] ?? '') ? sealRing(shared, writing, question, random) : undefined;
     const ring = this.#options.isPeerTls ? { ...shared } : undefined;
-    return encodeBody({ ...this.standing, sealed, ring });
+    return encodeBody({ ...this.ringState, sealed, ring });
   }
 
   /** Anybody may send this: the ring itself comes from a known node, and only a newer one is used. */
@@ -150,6 +150,6 @@ export class RingExchange {
       if (!(error instanceof PeerCallError)) this.#deps.fail(error);
       throw error;
     }
-    return encodeBody(this.standing);
+    return encodeBody(this.ringState);
   }
 }

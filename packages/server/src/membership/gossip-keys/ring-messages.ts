@@ -17,12 +17,12 @@ export interface RingQuestion {
 }
 
 /** What a node reports about its keys. */
-export interface RingStanding extends RingView {
+export interface RingState extends RingView {
   /** Fingerprints of keys that it only uses to decrypt, because its options have them. */
   readonly extras: readonly string[];
 }
 
-export interface RingAnswer extends RingStanding {
+export interface RingAnswer extends RingState {
   /** The ring, encrypted with the key in use, if the caller has that. */
   readonly sealed?: string | undefined;
   /** The ring in clear, over mutual TLS. */
@@ -45,13 +45,13 @@ export function decodeRingAnswer(bytes: Uint8Array): RingAnswer {
   const body = decodeBody(bytes);
   const { sealed, ring } = body;
   return {
-    ...standingIn(body),
+    ...stateIn(body),
     sealed: typeof sealed === 'string' ? sealed : undefined,
     ring: isObject(ring) ? ringIn(ring) : undefined,
   };
 }
 
-function standingIn(body: SealedContent): RingStanding {
+function stateIn(body: SealedContent): RingState {
   const view = ringViewIn(body);
   const { extras } = body;
   if (view === undefined) throw badBody('keys');

@@ -51,13 +51,13 @@ test('any bytes sent as an encrypted ring are a valid ring or none', () => {
 });
 
 test('messages about keys, changed, cut or random, are read or refused', () => {
-  const standing = { generation: 3, keys: [fingerprintOf(2)], extras: [fingerprintOf(1)] };
+  const ringState = { generation: 3, keys: [fingerprintOf(2)], extras: [fingerprintOf(1)] };
   const asked = { question, holds: [fingerprintOf(1)] };
   assert.deepEqual(decodeRingQuestion(encodeBody(asked)), asked);
-  assert.deepEqual(decodeRingAnswer(encodeBody({ ...standing, ring })), { ...standing, sealed: undefined, ring });
+  assert.deepEqual(decodeRingAnswer(encodeBody({ ...ringState, ring })), { ...ringState, sealed: undefined, ring });
   for (const [whole, decode] of [
     [encodeBody(asked), decodeRingQuestion],
-    [encodeBody({ ...standing, ring }), decodeRingAnswer],
+    [encodeBody({ ...ringState, ring }), decodeRingAnswer],
   ] as const) {
     const survives = (bytes: Uint8Array): void => {
       try {

@@ -32,7 +32,7 @@ async function look(
   const joined: string[] = [];
   const nothing = (): (() => void) => () => undefined;
   const ids = Array.from({ length: size }, (_, at) => at + 1);
-  const reunion = new GossipRejoin(
+  const rejoin = new GossipRejoin(
     {
       clock,
       log: silentLog,
@@ -61,12 +61,12 @@ async function look(
     { clusterId, targets: join.map((host) => ({ kind: 'host', host, port: 7946 })) },
   );
   const settle = () => new Promise(setImmediate);
-  reunion.start();
+  rejoin.start();
   await settle();
   const first = [...asked];
   clock.advance(laterMs);
   await settle();
-  reunion.close();
+  rejoin.close();
   return { first, asked, joined };
 }
 

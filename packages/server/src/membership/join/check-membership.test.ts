@@ -7,13 +7,13 @@ import { checkMembership, MEMBERSHIP_ASKED_MAX } from './check-membership.js';
 const request = { clusterId: 'a'.repeat(16), epoch: 1, nodeId: 3, incarnation: 'b'.repeat(16) };
 
 /** The result if the peers answer like this, one after the other; `silent` fails. */
-async function believed(...standings: readonly string[]): Promise<string | undefined> {
+async function believed(...memberships: readonly string[]): Promise<string | undefined> {
   const ask = async (peer: string): Promise<Uint8Array> => {
-    for (let turn = standings.indexOf(peer); turn >= 0; turn -= 1) await new Promise(setImmediate);
+    for (let turn = memberships.indexOf(peer); turn >= 0; turn -= 1) await new Promise(setImmediate);
     if (peer === 'silent') throw new PeerCallError('TIMEOUT', 'no answer', true);
     return encodeBody({ standing: peer });
   };
-  return checkMembership(ask, standings, request);
+  return checkMembership(ask, memberships, request);
 }
 
 test('a node is a member if any other node says so, whatever the rest says, and without further waiting', async () => {

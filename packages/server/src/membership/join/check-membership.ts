@@ -5,7 +5,7 @@ import {
   decodeMembershipAnswer,
   encodeMembershipRequest,
   type MembershipAnswer,
-  standingCall,
+  membershipCall,
   type MembershipRequest,
 } from './join-messages.js';
 
@@ -17,8 +17,8 @@ export const MEMBERSHIP_ASKED_MAX = 10;
  * cluster that is being created has no registry, and says so at once.
  */
 export async function isStranger(ask: AskPeer, peers: readonly string[], request: MembershipRequest): Promise<boolean> {
-  const standings = await answersOf(askEach(ask, peers, request));
-  return standings.length > 0 && standings.every((standing) => standing === 'unknown');
+  const memberships = await answersOf(askEach(ask, peers, request));
+  return memberships.length > 0 && memberships.every((membership) => membership === 'unknown');
 }
 
 /**
@@ -33,8 +33,8 @@ export async function checkMembership(
 ): Promise<Exclude<MembershipAnswer, 'unknown'> | undefined> {
   // After many changes, the first nodes that a node knows may all be gone.
   for (let at = 0; at < peers.length; at += MEMBERSHIP_ASKED_MAX) {
-    const standing = await askAtOnce(ask, peers.slice(at), request);
-    if (standing !== undefined) return standing;
+    const membership = await askAtOnce(ask, peers.slice(at), request);
+    if (membership !== undefined) return membership;
   }
   return undefined;
 }
@@ -45,17 +45,17 @@ async function askAtOnce(
   request: MembershipRequest,
 ): Promise<Exclude<MembershipAnswer, 'unknown'> | undefined> {
   const asked = askEach(ask, peers, request);
-  const standings = await new Promise<readonly MembershipAnswer[]>((resolve, reject) => {
+  const memberships = await new Promise<readonly MembershipAnswer[]>((resolve, reject) => {
     answersOf(asked).then(resolve, reject);
     for (const answer of asked) {
       // The failure is handled above.
       answer.then(
-        (standing) => standing === 'member' && resolve([standing]),
+        (membership) => membership === 'member' && resolve([membership]),
         () => undefined,
       );
     }
   });
-  return standings.find((standing) => standing !== 'unknown');
+  return memberships.find((membership) => membership !== 'unknown');
 }
 
 function askEach(
@@ -66,7 +66,7 @@ function askEach(
   const body = encodeMembershipRequest(request);
   return peers
     .slice(0, MEMBERSHIP_ASKED_MAX)
-    .map(async (peer) => decodeMembershipAnswer(await ask(peer, standingCall, body)));
+    .map(async (peer) => decodeMembershipAnswer(await ask(peer, membershipCall, body)));
 }
 
 /** Leaves out nodes that did not answer. Rejects on a bug. */

@@ -96,7 +96,7 @@ export class ClusterSearch {
   /** When each sentence was last logged. */
   readonly #said = new Map<string, number>();
   #joinedMs = Number.NEGATIVE_INFINITY;
-  readonly #rollCall: ReachableClusters;
+  readonly #reachable: ReachableClusters;
   /** Addresses of names that stand for all nodes of the cluster; empty if the options have single hosts. */
   #places: readonly Address[] = [];
 
@@ -104,7 +104,7 @@ export class ClusterSearch {
     this.#deps = deps;
     this.#options = options;
     this.#request = options.request;
-    this.#rollCall = new ReachableClusters(deps);
+    this.#reachable = new ReachableClusters(deps);
   }
 
   /** Rejects with a {@link JoinRefusedError}, the signal's reason, or a DiskError of the file PROMISES. */
@@ -120,19 +120,19 @@ export class ClusterSearch {
 
   async #round(): Promise<Found | undefined> {
     const seen = this.#look();
-    const told = this.#behindNames(this.#insidersIn(seen));
-    const insiders = clustersOf(told).size > 1 ? await this.#rollCall.present(told) : told;
+    const announced = this.#behindNames(this.#insidersIn(seen));
+    const insiders = clustersOf(announced).size > 1 ? await this.#reachable.present(announced) : announced;
     const clusters = clustersOf(insiders);
     // Choosing one would be wrong half of the time.
     if (clusters.size > 1) this.#tellOfMany(insiders);
     const found = clusters.size > 1 ? [] : insiders.map(({ peerAddress }) => peerAddress);
-    const doors = new Set([...found, ...this.#options.knownPeers]);
+    const contacts = new Set([...found, ...this.#options.knownPeers]);
     // Known addresses may be outdated: other nodes may run there, so the addresses in the options are tried, too.
     const areAll = found.length > 0 || this.#options.targets.length === 0;
-    const answer = await this.#knock([...doors], areAll);
+    const answer = await this.#askToJoin([...contacts], areAll);
     if (answer !== undefined) return { kind: 'joined', answer };
     if (insiders.length === 0 && (await this.#coordinate(seen))) return { kind: 'make' };
-    await this.#lookFurther(seen.length, doors.size);
+    await this.#lookFurther(seen.length, contacts.size);
     return undefined;
   }
 
@@ -146,9 +146,9 @@ export class ClusterSearch {
 
   /** Members of clusters; only those of this node's former cluster if any is there. */
   #insidersIn(seen: readonly GossipMeta[]): readonly GossipMeta[] {
-    const told = seen.filter(({ clusterId, nodeId }) => clusterId !== undefined && nodeId > 0);
-    const own = told.filter(({ clusterId }) => clusterId === this.#request.clusterId);
-    return own.length > 0 ? own : told;
+    const announced = seen.filter(({ clusterId, nodeId }) => clusterId !== undefined && nodeId > 0);
+    const own = announced.filter(({ clusterId }) => clusterId === this.#request.clusterId);
+    return own.length > 0 ? own : announced;
   }
 
   /**
@@ -171,21 +171,21 @@ export class ClusterSearch {
   }
 
   /** Asks one node after the other to admit this one. @param areAll whether there is nobody else to ask */
-  async #knock(doors: readonly string[], areAll: boolean): Promise<JoinAnswer | undefined> {
+  async #askToJoin(contacts: readonly string[], areAll: boolean): Promise<JoinAnswer | undefined> {
     const refusals: PeerCallError[] = [];
-    for (const door of doors) {
+    for (const contact of contacts) {
       try {
-        return decodeJoinAnswer(await this.#deps.ask(door, joinCall, encodeJoinRequest(this.#request)));
+        return decodeJoinAnswer(await this.#deps.ask(contact, joinCall, encodeJoinRequest(this.#request)));
       } catch (error) {
         if (!(error instanceof PeerCallError)) throw error;
         this.#options.signal?.throwIfAborted();
-        this.#say(`could not join through the node at ${door}: ${error.message}`);
+        this.#say(`could not join through the node at ${contact}: ${error.message}`);
         if (!error.retryable) refusals.push(error);
       }
     }
     // A refusal based on the registry is the same on any node. Other refusals count only if all nodes agree.
     const ofRequest = refusals.find(({ code }) => aboutRequest.has(code));
-    const refusal = ofRequest ?? (areAll && refusals.length === doors.length ? refusals[0] : undefined);
+    const refusal = ofRequest ?? (areAll && refusals.length === contacts.length ? refusals[0] : undefined);
     if (refusal === undefined) return undefined;
     const { nodeId, replaces } = this.#request;
     if (nodeId !== undefined && refusal.code === 'NODE_ID_TAKEN') {
@@ -229,7 +229,7 @@ export class ClusterSearch {
   }
 
   /** Contacts the addresses in the options, to find other nodes. */
-  async #lookFurther(seen: number, doors: number): Promise<void> {
+  async #lookFurther(seen: number, contacts: number): Promise<void> {
     const { targets } = this.#options;
     const { clock, gossip, names } = this.#deps;
     if (gossip === undefined || targets.length === 0 || clock.nowMs() - this.#joinedMs < SEARCH_MS) return;
@@ -238,7 +238,7 @@ export class ClusterSearch {
     // A single host may be a node that lost its data and created another cluster.
     if (targets.every(({ kind }) => kind !== 'host')) this.#places = addresses;
     if (addresses.length > 0) gossip.join(addresses);
-    if (doors > 0 || seen > 1) return;
+    if (contacts > 0 || seen > 1) return;
     const places = targets.map(formatJoinTarget).join(', ');
     const reasons = [...problems, ...this.#ownPlace(gossip, addresses), ...this.#obstacles(gossip)].slice(
       0,

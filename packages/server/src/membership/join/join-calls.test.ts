@@ -10,7 +10,7 @@ import {
   encodeNodesRequest,
   encodeMembershipRequest,
   nodesCall,
-  standingCall,
+  membershipCall,
 } from './join-messages.js';
 
 const identity = { clusterId: 'aaaaaaaaaaaaaaaa', epoch: nextEpoch(1, 5) };
@@ -33,7 +33,7 @@ function callOf(of: Registry, name: string): AnswerCall {
 }
 
 async function standing(of: Registry, changes: object): Promise<string> {
-  const ask = callOf(of, standingCall);
+  const ask = callOf(of, membershipCall);
   const request = { ...identity, nodeId: 1, incarnation: own, ...changes };
   return ask(encodeMembershipRequest(request)).then(
     decodeMembershipAnswer,

@@ -19,7 +19,7 @@ import {
   joinCall,
   nodesCall,
   type MembershipAnswer,
-  standingCall,
+  membershipCall,
 } from './join-messages.js';
 
 export interface JoinCallsDeps {
@@ -32,7 +32,7 @@ export interface JoinCallsDeps {
 export function joinCalls(deps: JoinCallsDeps): ReadonlyMap<string, AnswerCall> {
   return new Map<string, AnswerCall>([
     [joinCall, (body) => answer(() => admit(deps, body))],
-    [standingCall, (body) => answer(async () => ({ standing: await membershipOf(deps, body) }))],
+    [membershipCall, (body) => answer(async () => ({ standing: await membershipOf(deps, body) }))],
     [nodesCall, (body) => answer(async () => ({ nodes: nodesFor(deps, body) }))],
   ]);
 }

@@ -7,7 +7,7 @@ import type { NodeRow, RemovedRow } from '../registry/registry.js';
 import { BadRowError, parseNode } from '../registry/row-codec.js';
 
 export const joinCall = 'join';
-export const standingCall = 'standing';
+export const membershipCall = 'standing';
 export const nodesCall = 'nodes';
 
 /** A node asks to join. A repeated request with the same incarnation gets the same answer. */
@@ -120,12 +120,12 @@ export function decodeNodesAnswer(bytes: Uint8Array): readonly VouchedNode[] {
   });
 }
 
-const standings: readonly MembershipAnswer[] = ['member', 'unknown', 'left', 'replaced', 'operator'];
+const memberships: readonly MembershipAnswer[] = ['member', 'unknown', 'left', 'replaced', 'operator'];
 
 /** @throws PeerCallError */
 export function decodeMembershipAnswer(bytes: Uint8Array): MembershipAnswer {
   const { standing } = decodeBody(bytes);
-  return standings.find((known) => known === standing) ?? bad('standing');
+  return memberships.find((known) => known === standing) ?? bad('standing');
 }
 
 function readEpoch({ clusterId, epoch }: SealedContent): ClusterEpoch {

@@ -26,6 +26,6 @@ export async function namedPeers(
 ): Promise<readonly GossipMeta[]> {
   const { addresses } = await findSeeds(names, targets);
   const hosts = new Set([...targets, ...addresses].map(({ host }) => host));
-  const told = gossip?.peersOf(clusterId) ?? [];
-  return told.filter(({ peerAddress }) => hosts.has(parseAddress(peerAddress, 1)?.host ?? ''));
+  const known = gossip?.peersOf(clusterId) ?? [];
+  return known.filter(({ peerAddress }) => hosts.has(parseAddress(peerAddress, 1)?.host ?? ''));
 }

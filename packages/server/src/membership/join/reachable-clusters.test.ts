@@ -19,9 +19,9 @@ function rig(answers: Readonly<Record<string, string>>) {
     const code = answers[peer] ?? 'UNREACHABLE';
     return code === 'ok' ? Promise.resolve(new Uint8Array(0)) : Promise.reject(new PeerCallError(code, '', true));
   };
-  const rollCall = new ReachableClusters({ clock, ask });
+  const reachable = new ReachableClusters({ clock, ask });
   const present = async (members: readonly GossipMeta[]) =>
-    (await rollCall.present(members)).map(({ peerAddress }) => peerAddress);
+    (await reachable.present(members)).map(({ peerAddress }) => peerAddress);
   return { clock, asked, present };
 }
 

@@ -43,7 +43,7 @@ export class RegistryStore {
   readonly #rows: RegistryShard;
   #lastRead: Registry = EMPTY_REGISTRY;
   /** Unreadable rows that were logged, as `key@modRevision`. */
-  readonly #told = new Set<string>();
+  readonly #reported = new Set<string>();
 
   constructor(deps: RegistryStoreDeps, options: RegistryStoreOptions) {
     this.#deps = deps;
@@ -67,14 +67,14 @@ export class RegistryStore {
    * Calls `listener` after the local registry changed, outside of the shard's turn. Returns a function that ends this.
    */
   onChange(listener: (registry: Registry) => void): () => void {
-    let told = this.#lastRead;
+    let reported = this.#lastRead;
     let isDue = false;
     let isOver = false;
     const tell = (): void => {
       isDue = false;
       const now = this.local();
-      if (isOver || now === told) return;
-      told = now;
+      if (isOver || now === reported) return;
+      reported = now;
       listener(now);
     };
     const end = this.#rows.onChange(() => {
@@ -137,8 +137,8 @@ export class RegistryStore {
     this.#lastRead = registry;
     for (const { key, modRevision, reason } of bad) {
       const name = `${key}@${modRevision}`;
-      if (this.#told.has(name)) continue;
-      this.#told.add(name);
+      if (this.#reported.has(name)) continue;
+      this.#reported.add(name);
       this.#deps.log.warn(
         'cannot read an entry in the list of nodes; if another node runs a newer version of kvorum, upgrade this node',
         { key, modRevision, reason },

@@ -25,7 +25,7 @@ export async function askFigures(
     const other = otherThan({ ...member, clusterId: self.clusterId }, figures);
     return other === undefined ? { figures } : { error: `its address is now used by ${other}`, absence: 'gone' };
   } catch (error) {
-    if (error instanceof PeerCallError) return silenceOf(error);
+    if (error instanceof PeerCallError) return noAnswerOf(error);
     return { error: error instanceof Error ? error.message : String(error) };
   }
 }
@@ -42,7 +42,7 @@ export async function askHistory(
     const body = decodeBody(await peers.call(nodeId, historyCall, encodeBody({ sinceMs }), timeoutMs));
     return { nodeId, ...historyIn(body), error: undefined };
   } catch (error) {
-    const known = error instanceof PeerCallError ? silenceOf(error) : undefined;
+    const known = error instanceof PeerCallError ? noAnswerOf(error) : undefined;
     const why = known !== undefined && 'error' in known ? known.error : String(error);
     return { nodeId, startedMs: 0, samples: [], lines: [], error: why };
   }
@@ -58,18 +58,18 @@ function otherThan(asked: NodeIdentity, { nodeId, incarnation, clusterId }: Node
     : 'a node with another data directory';
 }
 
-function silenceOf({ code, message, retryable, cause }: PeerCallError): NodeAnswer {
+function noAnswerOf({ code, message, retryable, cause }: PeerCallError): NodeAnswer {
   // The port is open before the node has found its cluster, or opened its data.
   if (code === 'UNKNOWN_CALL' && retryable) return { error: 'it is starting', absence: 'starting' };
   if (cause instanceof NetworkError && cause.code === 'ECONNREFUSED') {
     return { error: 'connection refused', absence: 'stopped' };
   }
-  const error = silences.get(code) ?? message;
+  const error = noAnswerReasons.get(code) ?? message;
   return code === 'UNREACHABLE' || code === 'TIMEOUT' ? { error, absence: 'unheard' } : { error };
 }
 
 /** Why a node did not answer, shown beside its name and address. */
-const silences: ReadonlyMap<string, string> = new Map([
+const noAnswerReasons: ReadonlyMap<string, string> = new Map([
   ['UNREACHABLE', 'unreachable'],
   ['TIMEOUT', 'no answer in time'],
   ['CONNECTION_LOST', 'connection lost'],

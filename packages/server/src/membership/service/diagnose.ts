@@ -76,8 +76,8 @@ export function diagnose(view: ClusterView, answers: ReadonlyMap<number, NodeAns
 }
 
 function situationOf(view: ClusterView, answers: ReadonlyMap<number, NodeAnswer>): Situation {
-  const told = [...answers.values()].flatMap((answer) => ('figures' in answer ? [answer.figures] : []));
-  const leader = told.find(({ role }) => role === 'leader');
+  const answered = [...answers.values()].flatMap((answer) => ('figures' in answer ? [answer.figures] : []));
+  const leader = answered.find(({ role }) => role === 'leader');
   const nodes = view.members.map((member) => {
     const answer = answers.get(member.nodeId);
     const absence = answer !== undefined && 'error' in answer ? answer.absence : undefined;
@@ -91,10 +91,10 @@ function situationOf(view: ClusterView, answers: ReadonlyMap<number, NodeAnswer>
     voters,
     away: voters.filter(isAway),
     quorum: Math.floor(voters.length / 2) + 1,
-    hasLeader: leader !== undefined || told.some((figures) => figures.leader !== undefined),
+    hasLeader: leader !== undefined || answered.some((figures) => figures.leader !== undefined),
     spares: nodes.filter(isSpare),
-    awaited: told.some(({ awaited }) => awaited !== undefined)
-      ? told.flatMap(({ awaited = [] }) => awaited)
+    awaited: answered.some(({ awaited }) => awaited !== undefined)
+      ? answered.flatMap(({ awaited = [] }) => awaited)
       : undefined,
   };
 }

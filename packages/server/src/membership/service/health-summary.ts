@@ -1,10 +1,10 @@
 /** The cluster's health in a sentence or two, for the dashboard and the command. Pure. */
 import type { ClusterHealth } from '../cluster-service.js';
 
-type Told = Pick<ClusterHealth, 'status' | 'toleratedFailures' | 'nodes'>;
+type Summarized = Pick<ClusterHealth, 'status' | 'toleratedFailures' | 'nodes'>;
 
 /** @param voters how many nodes vote */
-export function summaryOf({ status, toleratedFailures, nodes }: Told, voters: number): string {
+export function summaryOf({ status, toleratedFailures, nodes }: Summarized, voters: number): string {
   if (status === 'down') return 'The cluster is down: it serves no reads or writes.';
   const isReady = nodes.every((node) => node.isReady);
   const state = status === 'degraded' ? 'works, but needs attention' : isReady ? 'is healthy' : 'works';

@@ -10,7 +10,7 @@ import {
   watchLeaderlessMs,
   watchProgressMs,
 } from './limits.js';
-import { sliceTellsMax } from './watch-hub.js';
+import { sliceNotificationsMax } from './watch-hub.js';
 import { bytes, put, readAll, show, WatchRig } from './testing/watch-rig.js';
 
 test('a watch starts exactly at the given revision, or after the present one', async () => {
@@ -271,7 +271,7 @@ test('of 10,000 watches, one in a hundred is not read: memory stays constant, an
     for (const reader of eager) reader.read();
     rig.apply(...Array.from({ length: 10 }, (_, at) => put(`k${(count * 10 + at) % 50}/x`, value)));
     // 2,000 watches are informed, some in each turn.
-    await rig.rest(2_000 / sliceTellsMax + 1);
+    await rig.rest(2_000 / sliceNotificationsMax + 1);
     if (count % 30 === 29) usedBytes.push(rig.hub.keptBytes);
   }
   await rig.rest(20);
@@ -293,7 +293,7 @@ test('10,000 watches are served in slices, not in a single turn of the loop', as
   const told = () => readers.reduce((sum, { batches }) => sum + batches.length, 0);
   const mostInOneTurn = async (): Promise<number> => {
     let most = 0;
-    for (let turn = 0; turn < 10_000 / sliceTellsMax + 5; turn += 1) {
+    for (let turn = 0; turn < 10_000 / sliceNotificationsMax + 5; turn += 1) {
       const before = told();
       await rig.turn();
       most = Math.max(most, told() - before);
@@ -302,12 +302,12 @@ test('10,000 watches are served in slices, not in a single turn of the loop', as
   };
   readEach();
   rig.apply(put('k', 'v'));
-  assert.equal(await mostInOneTurn(), sliceTellsMax);
+  assert.equal(await mostInOneTurn(), sliceNotificationsMax);
   assert.ok(readers.every(({ events }) => events.length === 1));
   readEach();
   // The first round finds that they got an event, the second that they did not.
   rig.clock.advance(2 * watchProgressMs);
-  assert.equal(await mostInOneTurn(), sliceTellsMax);
+  assert.equal(await mostInOneTurn(), sliceNotificationsMax);
   assert.ok(readers.every(({ batches }) => batches.length === 2 && batches[1]?.events.length === 0));
 });
 
@@ -317,7 +317,7 @@ test('10,000 watches that resume together catch up in slices', async () => {
   const readers = Array.from({ length: 10_000 }, () => rig.open({ fromRevision: 2 }));
   const told = () => readers.reduce((sum, { batches }) => sum + batches.length, 0);
   let most = 0;
-  for (let turn = 0; turn < (3 * 10_000) / sliceTellsMax; turn += 1) {
+  for (let turn = 0; turn < (3 * 10_000) / sliceNotificationsMax; turn += 1) {
     for (const reader of readers) reader.read();
     const before = told();
     await rig.turn();
@@ -325,7 +325,7 @@ test('10,000 watches that resume together catch up in slices', async () => {
   }
   assert.ok(readers.every(({ events }) => events.length === 2));
   // A watch that took the first event may take the second at once; no others are informed meanwhile.
-  assert.ok(most <= 2 * sliceTellsMax, `${most} told in one turn`);
+  assert.ok(most <= 2 * sliceNotificationsMax, `${most} told in one turn`);
 });
 
 test('watches of one node: the limit and one more', () => {

@@ -34,7 +34,7 @@ const sliceEventsMax = 5_000;
 /**
  * Readers that get a batch in one slice, because each of them then encodes and sends it. Others follow in later slices.
  */
-export const sliceTellsMax = 100;
+export const sliceNotificationsMax = 100;
 
 /** What the hub needs from its shard and node. */
 export interface WatchHubDeps {
@@ -53,9 +53,9 @@ export class WatchHub {
   readonly #hungry = new WatcherIndex<Watcher>();
   readonly #hungryNow = new Set<Watcher>();
   /** Watchers whose reader may be due a batch. */
-  readonly #toTell = new Set<Watcher>();
+  readonly #toNotify = new Set<Watcher>();
   /** The first so many of them have not been checked since events were collected; no more are collected before that. */
-  #untold = 0;
+  #unnotified = 0;
   /** Another watcher was added since. */
   #hasJoined = false;
   readonly #perConnection = new Map<object, number>();
@@ -116,7 +116,7 @@ export class WatchHub {
   requestProgress(watcher: Watcher): void {
     if (watcher.hasEnded) return;
     watcher.isProgressAsked = true;
-    this.#toTell.add(watcher);
+    this.#toNotify.add(watcher);
     this.#hasJoined = true;
     this.#schedule();
   }
@@ -129,7 +129,7 @@ export class WatchHub {
     for (const watcher of this.#watchers) {
       if (watcher.next >= revision) continue;
       watcher.tellAt = Math.min(watcher.tellAt, revision);
-      this.#toTell.add(watcher);
+      this.#toNotify.add(watcher);
       this.#hasJoined = true;
     }
     if (this.#hasJoined) this.#schedule();
@@ -187,10 +187,10 @@ export class WatchHub {
       return;
     }
     try {
-      if (this.#untold === 0) {
+      if (this.#unnotified === 0) {
         this.#gatherNew(machine);
         this.#catchUp(machine);
-        this.#untold = this.#toTell.size;
+        this.#unnotified = this.#toNotify.size;
         this.#hasJoined = false;
       }
       this.#tellSome();
@@ -200,7 +200,7 @@ export class WatchHub {
       this.#failAll(new KvorumError('CORRUPT', error.message, {}, error));
       return;
     }
-    if (!this.#isUpToDate || this.#hungryNow.size > 0 || this.#untold > 0 || this.#hasJoined) this.#schedule();
+    if (!this.#isUpToDate || this.#hungryNow.size > 0 || this.#unnotified > 0 || this.#hasJoined) this.#schedule();
   }
 
   /** Collects newly applied events for synced watchers. */
@@ -209,26 +209,27 @@ export class WatchHub {
     const { touched, next } = this.#gather(machine, { from: this.#position }, this.#synced, () => true);
     this.#position = next;
     this.#isUpToDate = next.main > machine.currentRevision;
-    for (const watcher of touched) this.#toTell.add(watcher);
+    for (const watcher of touched) this.#toNotify.add(watcher);
   }
 
   /** Serves the first watchers that may be due a batch, and puts those with more to come at the end. */
   #tellSome(): void {
-    let left = Math.min(this.#untold, sliceTellsMax);
-    this.#untold -= left;
-    for (const watcher of this.#toTell) {
+    let left = Math.min(this.#unnotified, sliceNotificationsMax);
+    this.#unnotified -= left;
+    for (const watcher of this.#toNotify) {
       if (left === 0) return;
       left -= 1;
       this.#tell(watcher);
-      this.#toTell.delete(watcher);
+      this.#toNotify.delete(watcher);
       // A waiting reader gets the rest of its revision in the next slices.
       const isOwedMore = watcher.isWaiting && !watcher.isLagging && watcher.bytes > 0;
-      if (isOwedMore || watcher.isProgressAsked || watcher.tellAt < Number.POSITIVE_INFINITY) this.#toTell.add(watcher);
+      if (isOwedMore || watcher.isProgressAsked || watcher.tellAt < Number.POSITIVE_INFINITY)
+        this.#toNotify.add(watcher);
       if (!isOwedMore && (watcher.isOverfull || (this.#bytesKept > watchesBytesKept && watcher.bytes > 0))) {
         this.#lag(watcher);
       }
     }
-    this.#untold = 0;
+    this.#unnotified = 0;
   }
 
   /** One slice for hungry watchers whose history is in memory, and one for those that need the store. */
@@ -256,7 +257,7 @@ export class WatchHub {
       if (isBefore(watcher.position, from)) continue;
       if (isBefore(watcher.position, next)) watcher.position = next;
       if (!isBefore(watcher.position, this.#position)) this.#sync(watcher);
-      this.#toTell.add(watcher);
+      this.#toNotify.add(watcher);
     }
   }
 
@@ -318,7 +319,7 @@ export class WatchHub {
     if (watcher.isLagging || watcher.hasEnded) return;
     this.#counted(watcher, () => watcher.fallBehind(this.#position));
     this.#synced.delete(watcher);
-    this.#toTell.delete(watcher);
+    this.#toNotify.delete(watcher);
   }
 
   #isFed(watcher: Watcher): void {
@@ -348,9 +349,9 @@ export class WatchHub {
     if (!this.#isUpToDate) return;
     for (const watcher of this.#watchers) {
       if (!watcher.options.wantsProgress) continue;
-      const isIdle = watcher.isWaiting && !watcher.isLagging && watcher.bytes === 0 && !watcher.wasTold;
+      const isIdle = watcher.isWaiting && !watcher.isLagging && watcher.bytes === 0 && !watcher.hasSent;
       if (isIdle) this.requestProgress(watcher);
-      watcher.wasTold = false;
+      watcher.hasSent = false;
     }
   }
 
@@ -388,7 +389,7 @@ export class WatchHub {
     }
     if (!watcher.isLagging) this.#synced.delete(watcher);
     this.#isFed(watcher);
-    this.#toTell.delete(watcher);
+    this.#toNotify.delete(watcher);
     this.#counted(watcher, () => watcher.end(failure));
     if (this.#watchers.size > 0) return;
     this.#stopListening?.();

@@ -37,7 +37,7 @@ export class Watcher {
   /** A reader has requested progress and got no answer yet. */
   isProgressAsked = false;
   /** It got events since the last progress round. */
-  wasTold = false;
+  hasSent = false;
   /** The first revision that its reader has not fully received. */
   next: number;
   /**
@@ -111,13 +111,13 @@ export class Watcher {
     const count = isFragment ? this.#events.length : countUpTo(this.#events, complete);
     if (count === 0) {
       const isDue = (this.isProgressAsked && isUpToDate) || complete + 1 >= this.tellAt;
-      return isDue ? this.#told(complete, [], false) : undefined;
+      return isDue ? this.#batchOf(complete, [], false) : undefined;
     }
     const events = count === this.#events.length ? this.#events : this.#events.slice(0, count);
     this.#events = this.#events.slice(count);
     this.#subs = this.#subs.slice(count);
     this.#bytesNow = this.#events.reduce((bytes, event) => bytes + eventBytes(event), 0);
-    return this.#told(complete, events, isFragment);
+    return this.#batchOf(complete, events, isFragment);
   }
 
   /** Answers the waiting reader. */
@@ -155,11 +155,11 @@ export class Watcher {
     this.#bytesNow = 0;
   }
 
-  #told(revision: number, events: readonly WatchEvent[], isFragment: boolean): WatchBatch {
+  #batchOf(revision: number, events: readonly WatchEvent[], isFragment: boolean): WatchBatch {
     this.isProgressAsked = false;
     this.next = Math.max(this.next, revision + 1);
     if (this.next >= this.tellAt) this.tellAt = Number.POSITIVE_INFINITY;
-    if (events.length > 0) this.wasTold = true;
+    if (events.length > 0) this.hasSent = true;
     return { revision, events, isFragment };
   }
 }

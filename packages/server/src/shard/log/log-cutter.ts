@@ -14,7 +14,7 @@ const heldLogFactor = 16;
 /** The same factor while the disk is full. */
 const noSpaceShare = 0.25;
 /** Ticks without an answer after which such a follower no longer counts. */
-const silentTicksMax = 100;
+const idleTicksMax = 100;
 
 export type FollowerProgress = Pick<Progress, 'state' | 'match' | 'pendingSnapshot' | 'isRecentlyActive'>;
 
@@ -108,7 +108,7 @@ export class LogCutter {
       const silentTicks = catchingUp.get(id);
       if (silentTicks === undefined) continue;
       const reached = Math.max(match, pendingSnapshot);
-      if (silentTicks > silentTicksMax || (!isOnSnapshot && reached >= usual)) catchingUp.delete(id);
+      if (silentTicks > idleTicksMax || (!isOnSnapshot && reached >= usual)) catchingUp.delete(id);
       else held = Math.min(held, reached);
     }
     return held;

@@ -58,7 +58,7 @@ function setup() {
   return { raw, entries: new LeaderEntries({ raw, machine }, new ManualClock()) };
 }
 
-test('client commands leave space in the log for membership changes and the upkeep of sessions', () => {
+test('client commands leave space in the log for membership changes and priority commands', () => {
   const { raw, entries } = setup();
   const mebibyte = new Uint8Array(1024 * 1024);
   let taken = 0;

@@ -16,7 +16,7 @@ import type { Replica } from '../replica.js';
 
 /**
  * The part of a leader's limit for unapplied proposals (`uncommittedBytesMax`) that client commands leave to membership
- * changes and the upkeep of sessions.
+ * changes and priority commands.
  */
 export const proposalReserveBytes = 1024 * 1024;
 

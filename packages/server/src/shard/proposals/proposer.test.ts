@@ -255,14 +255,14 @@ test('commands forwarded by a peer are dropped with its connection, because it m
   ]);
 });
 
-const upkeep = encodeKeepSession(7);
+const keepAlive = encodeKeepSession(7);
 
-test('with a full queue, clients are refused as not sent, and the upkeep of sessions goes first', () => {
+test('with a full queue, clients are refused as not sent, and priority commands go first', () => {
   const { world, proposer, add, results, log } = setup({ queueBytesMax: 10_000, queueCommandsMax: 2 });
   add('a');
   add('b');
   add('c');
-  add('keep', upkeep);
+  add('keep', keepAlive);
   assert.deepEqual(results, [['c', { kind: 'failure', reason: 'overloaded', mayHaveHappened: false }]]);
   world.leads = true;
   world.proposal = { index: 10, term: 2 };
@@ -306,8 +306,8 @@ test('if applying lags behind, no client commands are accepted here or from othe
   world.unapplied = applyLagEntriesMax + 1;
   add('a');
   proposer.addForwarded(3, 1, [put('b')]);
-  proposer.addForwarded(3, 2, [upkeep, upkeep]);
-  proposer.addForwarded(3, 3, [upkeep, put('c')]);
+  proposer.addForwarded(3, 2, [keepAlive, keepAlive]);
+  proposer.addForwarded(3, 3, [keepAlive, put('c')]);
   proposer.flush();
   assert.deepEqual(results, [['a', { kind: 'failure', reason: 'overloaded', mayHaveHappened: false }]]);
   assert.deepEqual(log, [
@@ -318,12 +318,12 @@ test('if applying lags behind, no client commands are accepted here or from othe
   ]);
 });
 
-test('client commands that a full log refuses wait; upkeep uses the reserve', () => {
+test('client commands that a full log refuses wait; priority commands use the reserve', () => {
   const { world, proposer, add, log } = setup();
   world.leads = true;
   world.takes = (mayUseReserve) => (mayUseReserve ? { index: 10, term: 2 } : 'full');
   add('a');
-  add('keep', upkeep);
+  add('keep', keepAlive);
   proposer.flush();
   assert.deepEqual(log, [
     ['propose', [2]],
@@ -333,13 +333,13 @@ test('client commands that a full log refuses wait; upkeep uses the reserve', ()
   assert.equal(proposer.placed.commands, 1);
 });
 
-test('upkeep is forwarded before client commands and separately, so that a leader can accept it alone', () => {
+test('priority commands are forwarded before client commands and separately, so that a leader can accept them alone', () => {
   const { world, proposer, add, log } = setup();
   world.leaderId = 2;
   add('a');
-  add('keep', upkeep);
+  add('keep', keepAlive);
   add('b');
-  add('keep too', upkeep);
+  add('keep too', keepAlive);
   proposer.flush();
   assert.deepEqual(log, [
     ['forward', 2, 1, 2],

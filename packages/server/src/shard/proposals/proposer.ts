@@ -4,7 +4,7 @@
  *
  * A command that was passed on is never sent again, unless the leader refused it: then it was not proposed.
  */
-import { isUpkeep } from '@kvorum/core/kv/command.js';
+import { isPriority } from '@kvorum/core/kv/command.js';
 import { needsRoom } from '@kvorum/core/kv/entry-codec.js';
 import type { RawNode } from '@kvorum/core/raft/raw-node.js';
 import type { ForwardAnswer } from '../../transport/transport.js';
@@ -103,7 +103,7 @@ export class Proposer {
     const item = {
       commands,
       bytes: bytesOf(commands),
-      isUpkeep: commands.every(isUpkeep),
+      isPriority: commands.every(isPriority),
       origin: { from, requestId },
     };
     const refusal = this.#refusalOf(item);
@@ -184,9 +184,9 @@ export class Proposer {
     const rest = items.splice(count);
     if (items.length > 0 && !this.#proposeItems(items, false)) {
       // Sessions must not end because a leader is overloaded.
-      const upkeep = items.filter((item) => item.isUpkeep);
-      const isTaken = upkeep.length > 0 && this.#proposeItems(upkeep, true);
-      for (const item of items) if (!isTaken || !item.isUpkeep) this.#queue.push(item);
+      const priority = items.filter((item) => item.isPriority);
+      const isTaken = priority.length > 0 && this.#proposeItems(priority, true);
+      for (const item of items) if (!isTaken || !item.isPriority) this.#queue.push(item);
     }
     for (const item of rest) this.#queue.push(item);
   }
@@ -323,7 +323,7 @@ function isLocal(item: QueuedItem): item is LocalItem {
 
 function localItem(command: PendingCommand): LocalItem {
   const { bytes } = command;
-  return { commands: [bytes], bytes: bytes.length, isUpkeep: isUpkeep(bytes), origin: command };
+  return { commands: [bytes], bytes: bytes.length, isPriority: isPriority(bytes), origin: command };
 }
 
 function bytesOf(commands: readonly Uint8Array[]): number {
@@ -333,17 +333,17 @@ function bytesOf(commands: readonly Uint8Array[]): number {
 }
 
 /**
- * The end of the longest group from `start` that fits into one entry; upkeep is separate, because the leader may refuse
+ * The end of the longest group from `start` that fits into one entry; priority commands are separate, because the leader may refuse
  * the rest.
  */
 function groupEnd(commands: readonly PendingCommand[], start: number): number {
   let end = start;
   let bytes = 0;
-  const isFirstUpkeep = isUpkeep(commands[start]?.bytes ?? noBytes);
+  const isFirstPriority = isPriority(commands[start]?.bytes ?? noBytes);
   while (end < commands.length && end - start < batchCommandsMax) {
     const command = commands[end]?.bytes ?? noBytes;
     bytes += command.length;
-    if (end > start && (bytes > batchBytesMax || isUpkeep(command) !== isFirstUpkeep)) break;
+    if (end > start && (bytes > batchBytesMax || isPriority(command) !== isFirstPriority)) break;
     end += 1;
   }
   return end;

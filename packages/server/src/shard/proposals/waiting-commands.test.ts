@@ -7,10 +7,10 @@ import {
   CommandQueue,
   PendingCommand,
   PlacedCommands,
-  upkeepCommandsMax,
+  priorityCommandsMax,
 } from './waiting-commands.js';
 
-const item = (bytes: number, isUpkeep = false) => ({ bytes, isUpkeep });
+const item = (bytes: number, isPriority = false) => ({ bytes, isPriority });
 const none = { commands: 0, unappliedEntries: 0 };
 
 test('waiting commands are accepted up to the size limit', () => {
@@ -35,22 +35,22 @@ test('a replica that lags in applying accepts no client commands', () => {
   assert.equal(queue.hasRoomFor(item(1), { ...none, unappliedEntries: applyLagEntriesMax + 1 }), false);
 });
 
-test('upkeep has a separate share, whatever else waits, and goes first', () => {
+test('priority commands have a separate share, whatever else waits, and go first', () => {
   const queue = new CommandQueue({ queueBytesMax: 100, queueCommandsMax: 1 });
-  assert.equal(upkeepCommandsMax, SESSIONS_MAX);
+  assert.equal(priorityCommandsMax, SESSIONS_MAX);
   const overload = { commands: 1_000, unappliedEntries: 2 * applyLagEntriesMax };
   queue.push(item(100));
   assert.equal(queue.hasRoomFor(item(1), overload), false);
-  for (let n = 0; n < upkeepCommandsMax; n += 1) {
+  for (let n = 0; n < priorityCommandsMax; n += 1) {
     assert.ok(queue.hasRoomFor(item(20, true), overload));
     queue.push(item(20, true));
   }
   assert.equal(queue.hasRoomFor(item(20, true), overload), false);
-  assert.equal(queue.length, upkeepCommandsMax + 1);
+  assert.equal(queue.length, priorityCommandsMax + 1);
   const items = queue.takeAll();
   assert.equal(
-    items.findIndex(({ isUpkeep }) => !isUpkeep),
-    upkeepCommandsMax,
+    items.findIndex(({ isPriority }) => !isPriority),
+    priorityCommandsMax,
   );
 });
 

@@ -67,10 +67,10 @@ export function areCommands(commands: readonly Uint8Array[]): boolean {
 export const applyLagEntriesMax = 5_000;
 
 /**
- * Commands for the upkeep of sessions that can always wait: one for each possible session (`SESSIONS_MAX`), some 20
+ * Priority commands that can always wait: one for each possible session (`SESSIONS_MAX`), some 20
  * bytes each.
  */
-export const upkeepCommandsMax = 10_000;
+export const priorityCommandsMax = 10_000;
 
 /** Limits of the queue; beyond them, commands are refused as overloaded. */
 export interface CommandQueueOptions {
@@ -81,13 +81,13 @@ export interface CommandQueueOptions {
 /** Commands that stay together. */
 export interface QueuedCommands {
   readonly bytes: number;
-  /** All of them are upkeep. */
-  readonly isUpkeep: boolean;
+  /** All of them are priority commands. */
+  readonly isPriority: boolean;
 }
 
 /** What is in progress besides the queue. */
 export interface Underway {
-  /** Commands of this node's clients that were sent or proposed and have no outcome yet, including upkeep. */
+  /** Commands of this node's clients that were sent or proposed and have no outcome yet, including priority commands. */
   readonly commands: number;
   /** Committed entries that are not applied. */
   readonly unappliedEntries: number;
@@ -95,13 +95,13 @@ export interface Underway {
 
 /**
  * Commands that wait to be proposed or forwarded. Client commands can join while the queue is within its limits and
- * applying keeps up; upkeep of sessions has its own share. One per replica. Keeps the order, except that upkeep goes
+ * applying keeps up; priority commands have their own share. One per replica. Keeps the order, except that priority commands go
  * first.
  */
 export class CommandQueue<Item extends QueuedCommands> {
-  #upkeep: Item[] = [];
+  #priority: Item[] = [];
   #others: Item[] = [];
-  /** Without upkeep. */
+  /** Without priority commands. */
   #bytes = 0;
   readonly #options: CommandQueueOptions;
 
@@ -110,20 +110,20 @@ export class CommandQueue<Item extends QueuedCommands> {
   }
 
   get length(): number {
-    return this.#upkeep.length + this.#others.length;
+    return this.#priority.length + this.#others.length;
   }
 
   /** Whether a new item can join. Items that were accepted once can always return. */
-  hasRoomFor({ bytes, isUpkeep }: QueuedCommands, { commands, unappliedEntries }: Underway): boolean {
-    if (isUpkeep) return this.#upkeep.length < upkeepCommandsMax;
+  hasRoomFor({ bytes, isPriority }: QueuedCommands, { commands, unappliedEntries }: Underway): boolean {
+    if (isPriority) return this.#priority.length < priorityCommandsMax;
     const { queueBytesMax, queueCommandsMax } = this.#options;
     const isWithin = this.#others.length + commands < queueCommandsMax && this.#bytes + bytes <= queueBytesMax;
     return isWithin && unappliedEntries <= applyLagEntriesMax;
   }
 
   push(item: Item): void {
-    if (item.isUpkeep) {
-      this.#upkeep.push(item);
+    if (item.isPriority) {
+      this.#priority.push(item);
       return;
     }
     this.#others.push(item);
@@ -132,8 +132,8 @@ export class CommandQueue<Item extends QueuedCommands> {
 
   /** Empties it. */
   takeAll(): Item[] {
-    const items = this.#upkeep.length === 0 ? this.#others : this.#upkeep.concat(this.#others);
-    this.#upkeep = [];
+    const items = this.#priority.length === 0 ? this.#others : this.#priority.concat(this.#others);
+    this.#priority = [];
     this.#others = [];
     this.#bytes = 0;
     return items;

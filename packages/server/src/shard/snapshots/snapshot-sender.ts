@@ -153,7 +153,7 @@ export class SnapshotSender {
     const sendMsMax = snapshotSendMsMax(storeBytes);
     const timer = clock.setTimer(sendMsMax, () => tooSlow.abort());
     try {
-      const chunks = this.#told(message, guard.whileSound(encodeSnapshot(clock, source, shard, { sendMsMax })));
+      const chunks = this.#logged(message, guard.whileSound(encodeSnapshot(clock, source, shard, { sendMsMax })));
       return await peers.sendSnapshot(message.to, shard, { message, chunks, signal: tooSlow.signal });
     } catch (error) {
       this.#failIfDamaged(error);
@@ -164,7 +164,7 @@ export class SnapshotSender {
   }
 
   /** Reads nothing before the receiver has agreed, because that may take several attempts. */
-  async *#told(message: Message, chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+  async *#logged(message: Message, chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
     const { index = 0 } = message.snapshot ?? {};
     this.#deps.log.info(logMessages.sendingSnapshot, {
       shard: this.#replica.shard,

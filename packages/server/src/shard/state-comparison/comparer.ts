@@ -40,7 +40,7 @@ export type ComparisonOutput =
 
 interface Collected {
   readonly reports: Map<NodeId, StateHashes>;
-  told: 'open' | 'differs' | 'equal';
+  announced: 'open' | 'differs' | 'equal';
 }
 
 /** One per replica. Memory is bounded. */
@@ -115,8 +115,8 @@ export class StateComparer {
     const verdict = judge(collected.reports, view.voters);
     this.#remember(index, collected.reports, verdict);
     const outputs: ComparisonOutput[] = [];
-    if (verdict.state !== 'open' && verdict.state !== collected.told) {
-      collected.told = verdict.state;
+    if (verdict.state !== 'open' && verdict.state !== collected.announced) {
+      collected.announced = verdict.state;
       outputs.push({ kind: verdict.state, index });
     }
     // Others first, because a leader that has stopped sends nothing any more.
@@ -150,7 +150,7 @@ export class StateComparer {
       if (index < oldest) return undefined;
       this.#collected.delete(oldest);
     }
-    const fresh: Collected = { reports: new Map(), told: 'open' };
+    const fresh: Collected = { reports: new Map(), announced: 'open' };
     this.#collected.set(index, fresh);
     return fresh;
   }

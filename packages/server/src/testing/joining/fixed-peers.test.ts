@@ -124,9 +124,9 @@ test('single nodes are separate clusters: one that should join another keeps its
     const first = await world.start(1, { bootstrap: true });
     const second = await world.start(2, { join: '10.0.0.1' });
     assert.notEqual(first.status().clusterId, second.status().clusterId);
-    const hasTold = (host: string): boolean =>
+    const hasReported = (host: string): boolean =>
       world.lines.some((line) => line.startsWith(`${host}: another cluster has the same name`));
-    await world.until(() => ['10.0.0.1', '10.0.0.2'].every(hasTold), 'both to tell of it');
+    await world.until(() => ['10.0.0.1', '10.0.0.2'].every(hasReported), 'both to tell of it');
     const life = world.machine(3).start({ join: '10.0.0.1,10.0.0.2' });
     await world.pass(5000);
     assert.equal(life.node, undefined, 'a newcomer joins neither');

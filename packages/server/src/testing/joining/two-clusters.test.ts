@@ -15,9 +15,9 @@ test('a wiped node that is started with bootstrap creates another cluster: both 
     await world.pass(1_000);
     world.machine(1).wipe();
     await world.start(1, { bootstrap: true });
-    const hasTold = (host: string): boolean =>
+    const hasReported = (host: string): boolean =>
       world.lines.some((line) => line.startsWith(`${host}: another cluster has the same name`));
-    await world.until(() => ['10.0.0.1', '10.0.0.2', '10.0.0.3'].every(hasTold), 'all to tell of it');
+    await world.until(() => ['10.0.0.1', '10.0.0.2', '10.0.0.3'].every(hasReported), 'all to tell of it');
     const life = world.machine(4).start({ join: '10.0.0.1,10.0.0.2' });
     const node = () => life.node;
     await world.pass(5_000);

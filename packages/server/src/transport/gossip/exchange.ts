@@ -28,7 +28,7 @@ export interface ExchangeDeps {
   onClose(): void;
 }
 
-export class Exchange {
+export class StreamExchange {
   /** The other side's message. Rejects with a `SealError`, a `GossipWireError` or a {@link ExchangeError}. */
   readonly heard: Promise<StreamMessage>;
   readonly #connection: Connection;

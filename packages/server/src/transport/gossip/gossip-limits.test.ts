@@ -10,7 +10,7 @@ import { createSeededRandom } from '../../env/testing/seeded-random.js';
 import { gossipLimits } from './gossip-limits.js';
 import { GossipStreams } from './gossip-streams.js';
 import { KeyRing } from './key-ring.js';
-import { Refusals } from './refusals.js';
+import { GossipRefusals } from './refusals.js';
 import { Seal } from './seal.js';
 import { SourceLimits } from './source-limits.js';
 
@@ -43,7 +43,7 @@ test('further sources share one limit, until others fall silent', () => {
 test('each reason is logged once in a while, with its count and what to do', () => {
   const clock = new ManualClock();
   const lines: unknown[] = [];
-  const refusals = new Refusals({ clock, log: { warn: (message, fields) => lines.push([message, fields]) } });
+  const refusals = new GossipRefusals({ clock, log: { warn: (message, fields) => lines.push([message, fields]) } });
   for (let n = 0; n < 5; n += 1) refusals.add('label', '10.0.0.1', 'set a label');
   refusals.add('malformed', '10.0.0.2', 'tag 7');
   clock.advance(gossipLimits.refusalLogMs);
@@ -70,7 +70,7 @@ test('each reason is logged once in a while, with its count and what to do', () 
 async function makeStreams(answer = (message: StreamMessage): StreamMessage => message) {
   const clock = new ManualClock();
   const network = new MemoryNetwork(clock);
-  const refusals = new Refusals({ clock, log: silentLog });
+  const refusals = new GossipRefusals({ clock, log: silentLog });
   const options = { label: '', verifyIncoming: true, verifyOutgoing: true };
   const seal = new Seal({ random: createSeededRandom(1), keyRing: new KeyRing([]) }, options);
   const streams = new GossipStreams({ clock, network: network.host('me'), seal, refusals, answer });

@@ -14,7 +14,7 @@ import type { GossipCounters, GossipEngine, GossipNodeDeps, GossipNodeOptions } 
 import { failureOf, GossipStreams } from './gossip-streams.js';
 import { KeyRing } from './key-ring.js';
 import { SealError } from './refusal.js';
-import { CHECK_SENDER, Refusals } from './refusals.js';
+import { CHECK_SENDER, GossipRefusals } from './refusals.js';
 import { Seal } from './seal.js';
 import { SourceLimits } from './source-limits.js';
 
@@ -39,7 +39,7 @@ export class GossipNode {
   readonly #deps: GossipNodeDeps;
   readonly #options: GossipNodeOptions;
   readonly #seal: Seal;
-  readonly #refusals: Refusals;
+  readonly #refusals: GossipRefusals;
   readonly #sources: SourceLimits;
   readonly #streams: GossipStreams;
   readonly #packets = { sent: 0, sentBytes: 0, received: 0, receivedBytes: 0 };
@@ -55,7 +55,7 @@ export class GossipNode {
     this.#options = options;
     this.keyRing = new KeyRing(options.keys);
     this.#seal = new Seal({ random: env.random, keyRing: this.keyRing }, options);
-    this.#refusals = new Refusals(env);
+    this.#refusals = new GossipRefusals(env);
     this.#sources = new SourceLimits(env.clock);
     this.#streams = new GossipStreams({
       clock: env.clock,

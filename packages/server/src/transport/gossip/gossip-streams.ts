@@ -5,10 +5,10 @@ import { encodeStreamMessage } from '@kvorum/core/swim/wire/stream-message.js';
 import { GossipWireError } from '@kvorum/core/swim/wire/wire-error.js';
 import type { Clock } from '../../env/env.js';
 import { type Connection, type Network, NetworkError } from '../../env/network.js';
-import { Exchange, ExchangeError } from './exchange.js';
+import { StreamExchange, ExchangeError } from './exchange.js';
 import { gossipLimits } from './gossip-limits.js';
 import { SealError } from './refusal.js';
-import { CHECK_SENDER, type GossipRefusal, type Refusals } from './refusals.js';
+import { CHECK_SENDER, type GossipRefusal, type GossipRefusals } from './refusals.js';
 import type { Seal } from './seal.js';
 import { StreamOpener } from './stream-opener.js';
 
@@ -18,7 +18,7 @@ export interface GossipStreamsDeps {
   readonly clock: Clock;
   readonly network: Network;
   readonly seal: Seal;
-  readonly refusals: Refusals;
+  readonly refusals: GossipRefusals;
   /** The response to another node's message; undefined for none. */
   answer(message: StreamMessage): StreamMessage | undefined;
 }
@@ -94,7 +94,7 @@ export class GossipStreams {
   }
 
   /** False if too many bytes wait already. */
-  #say(exchange: Exchange, message: StreamMessage, isDialer: boolean): boolean {
+  #say(exchange: StreamExchange, message: StreamMessage, isDialer: boolean): boolean {
     const bytes = this.#deps.seal.closeStream(encodeStreamMessage(message), isDialer);
     const isSaid = exchange.say(bytes);
     if (isSaid) this.sentBytes += bytes.length;
@@ -107,7 +107,7 @@ export class GossipStreams {
     opener: StreamOpener,
     timeoutMs: number,
     onClose?: () => void,
-  ): Exchange {
+  ): StreamExchange {
     this.#connections.add(connection);
     if (this.#isClosed) connection.destroy();
     let heldBytes = 0;
@@ -116,7 +116,7 @@ export class GossipStreams {
       this.#heldBytes[opened] += bytes;
       return this.#heldBytes[opened] <= streamBytesMax;
     };
-    return new Exchange({
+    return new StreamExchange({
       clock: this.#deps.clock,
       connection,
       opener,

@@ -46,12 +46,12 @@ const malformed: ReadonlySet<GossipRefusal> = new Set([
 
 export const CHECK_SENDER = 'check which program on that host sends to the gossip port';
 
-export class Refusals {
+export class GossipRefusals {
   /** Counts since the start. */
   readonly counts = new Map<GossipRefusal, number>();
   readonly #clock: Pick<Clock, 'nowMs'>;
   readonly #log: Pick<Log, 'warn'>;
-  readonly #told = new Map<GossipRefusal, { readonly atMs: number; readonly count: number }>();
+  readonly #logged = new Map<GossipRefusal, { readonly atMs: number; readonly count: number }>();
 
   constructor({ clock, log }: { readonly clock: Pick<Clock, 'nowMs'>; readonly log: Pick<Log, 'warn'> }) {
     this.#clock = clock;
@@ -66,11 +66,11 @@ export class Refusals {
   add(reason: GossipRefusal, from: string, detail: string, origin = `from ${from}`): void {
     const count = (this.counts.get(reason) ?? 0) + 1;
     this.counts.set(reason, count);
-    const told = this.#told.get(reason);
+    const logged = this.#logged.get(reason);
     const nowMs = this.#clock.nowMs();
-    if (told !== undefined && nowMs - told.atMs < gossipLimits.refusalLogMs) return;
-    this.#told.set(reason, { atMs: nowMs, count });
-    const fields = { reason, from, detail, sinceLastLine: count - (told?.count ?? 0) };
+    if (logged !== undefined && nowMs - logged.atMs < gossipLimits.refusalLogMs) return;
+    this.#logged.set(reason, { atMs: nowMs, count });
+    const fields = { reason, from, detail, sinceLastLine: count - (logged?.count ?? 0) };
     if (malformed.has(reason)) {
       const advice =
         'nothing to do, unless this is logged often: then a program other than kvorum is sending to the gossip port';

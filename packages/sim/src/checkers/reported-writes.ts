@@ -2,7 +2,7 @@
 import type { Operation } from '../workload/history.js';
 import type { TxnResult, TxnStep } from '../workload/txn-words.js';
 
-export interface ToldWrite {
+export interface ReportedWrite {
   readonly revision: number;
   readonly key: string;
   /** Undefined: deleted. */
@@ -10,7 +10,7 @@ export interface ToldWrite {
 }
 
 /** All confirmed writes of an operation, each to another key. The answer to a deleted range does not name its keys. */
-export function toldWrites({ request, answer }: Operation): readonly ToldWrite[] {
+export function reportedWrites({ request, answer }: Operation): readonly ReportedWrite[] {
   if (request.kind === 'put' && answer.kind === 'written') return [{ ...request, revision: answer.revision }];
   if (request.kind === 'delete' && answer.kind === 'deleted')
     return answer.deleted > 0 ? [{ key: request.key, value: undefined, revision: answer.revision }] : [];
@@ -23,7 +23,7 @@ export function toldWrites({ request, answer }: Operation): readonly ToldWrite[]
   return steps.flatMap((step, at) => writeOf(step, answer.results[at], answer.revision));
 }
 
-function writeOf(step: TxnStep, result: TxnResult | undefined, revision: number): readonly ToldWrite[] {
+function writeOf(step: TxnStep, result: TxnResult | undefined, revision: number): readonly ReportedWrite[] {
   if (step.kind === 'put') return [{ key: step.key, value: step.value, revision }];
   const isDeleted = step.kind === 'delete' && result?.kind === 'deleted' && result.deleted > 0;
   return isDeleted ? [{ key: step.key, value: undefined, revision }] : [];

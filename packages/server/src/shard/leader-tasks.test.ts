@@ -14,7 +14,7 @@ import { SESSION_IDLE_MS } from '@kvorum/core/kv/session-codec.js';
 import { createStateMachine } from '@kvorum/core/kv/state-machine.js';
 import type { BasicStatus } from '@kvorum/core/raft/status.js';
 import { confStateOf } from '@kvorum/core/raft/snapshot.js';
-import { FeatureLevelRaiser, KeyExpiry, sessionCheckMs, SessionExpiry } from './leader-upkeep.js';
+import { FeatureLevelRaiser, KeyExpiry, sessionCheckMs, SessionExpiry } from './leader-tasks.js';
 import { proposalReserveBytes } from './proposals/leader-entries.js';
 
 test('only a leader proposes to end idle sessions, once per check, and only if there are any', () => {

@@ -18,7 +18,7 @@ import { type LeaderEntries, proposalReserveBytes } from './proposals/leader-ent
 import type { Replica } from './replica.js';
 
 /** One per replica. */
-export class LeaderUpkeep {
+export class LeaderTasks {
   readonly #sessions: SessionExpiry;
   readonly #keys: KeyExpiry;
   readonly #level: FeatureLevelRaiser;
@@ -77,7 +77,7 @@ export class SessionExpiry {
 /** Keys and leases that one entry ends; other work runs before the next one. */
 const expiriesPerLook = 2_000;
 const expiriesPerEntry = 100;
-/** Limit of the keys' size in one entry, so that it fits into the space that is reserved for upkeep. */
+/** Limit of the keys' size in one entry, so that it fits into the space that is reserved for priority commands. */
 const expiredKeyBytes = proposalReserveBytes / 2;
 
 const nothing = { index: 0, term: 0, lookMs: 0 };
