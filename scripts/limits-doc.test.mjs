@@ -9,50 +9,50 @@ import { root } from './lib/root.mjs';
 const ROWS = {
   'a key or prefix': ['protocol/src/limits.ts', 'keyBytesMax'],
   'key and value of one write': ['protocol/src/limits.ts', 'requestBytesMax'],
-  'operations in a batch': ['server/src/service/request-checks.ts', 'batchOperationsMax'],
+  'operations in a batch': ['server/src/service/request-checks.ts', 'BATCH_OPERATIONS_MAX'],
   'operations in a branch of a transaction': ['core/src/kv/transaction.ts', 'TRANSACTION_OPERATIONS_MAX'],
   'nested transactions': ['core/src/kv/transaction.ts', 'TRANSACTION_DEPTH_MAX'],
-  'keys that the reads of a transaction return': ['server/src/service/transactions.ts', 'rowsMax'],
-  'data that the reads of a transaction return': ['server/src/service/transactions.ts', 'bytesMax'],
-  'a gRPC request message': ['server/src/api/grpc/limits.ts', 'messageBytesMax'],
-  'request line and headers over HTTP': ['server/src/api/http/limits.ts', 'headerBytesMax'],
-  'JSON of a transaction over HTTP': ['server/src/api/http/limits.ts', 'txnBytesMax'],
-  '`timeout` of a request': ['server/src/service/request-checks.ts', 'requestTimeoutMsMax'],
+  'keys that the reads of a transaction return': ['server/src/service/transactions.ts', 'ROWS_MAX'],
+  'data that the reads of a transaction return': ['server/src/service/transactions.ts', 'BYTES_MAX'],
+  'a gRPC request message': ['server/src/api/grpc/limits.ts', 'MESSAGE_BYTES_MAX'],
+  'request line and headers over HTTP': ['server/src/api/http/limits.ts', 'HEADER_BYTES_MAX'],
+  'JSON of a transaction over HTTP': ['server/src/api/http/limits.ts', 'TXN_BYTES_MAX'],
+  '`timeout` of a request': ['server/src/service/request-checks.ts', 'REQUEST_TIMEOUT_MS_MAX'],
   'time to live of a key': ['core/src/kv/command.ts', 'TTL_MS_MAX'],
   'time to live of a lease': ['core/src/kv/command.ts', 'LEASE_TTL_MS_MAX'],
   leases: ['core/src/kv/leases.ts', 'LEASES_MAX'],
   'open sessions': ['core/src/kv/session-codec.ts', 'SESSIONS_MAX'],
   'idle time of a session': ['core/src/kv/session-codec.ts', 'SESSION_IDLE_MS'],
   'client connections of a node': ['server/src/api/http/options.ts', 'connectionsMax'],
-  'watches of a node': ['server/src/service/watch/limits.ts', 'watchesMax'],
+  'watches of a node': ['server/src/service/watch/limits.ts', 'WATCHES_MAX'],
   'watches of a node over HTTP': ['server/src/api/http/options.ts', 'watchStreamsMax'],
-  'open dashboards of a node': ['server/src/api/http/limits.ts', 'liveStreamsMax'],
+  'open dashboards of a node': ['server/src/api/http/limits.ts', 'LIVE_STREAMS_MAX'],
   'gRPC calls on one connection, watches included': ['grpc/src/http2/http2-options.ts', 'concurrentStreamsMax'],
-  'waiting HTTP requests on one connection': ['server/src/api/http/limits.ts', 'pipelinedRequestsMax'],
+  'waiting HTTP requests on one connection': ['server/src/api/http/limits.ts', 'PIPELINED_REQUESTS_MAX'],
   'time to send the headers of a request': ['server/src/api/http/options.ts', 'headersTimeoutMs'],
   'time to send a whole request': ['server/src/api/http/options.ts', 'receiveTimeoutMs'],
   'idle HTTP connection': ['server/src/api/http/options.ts', 'keepAliveTimeoutMs'],
   'HTTP client that stops reading': ['server/src/api/http/options.ts', 'stallTimeoutMs'],
   'how long [compaction](consistency.md#history-and-compaction) waits for a slow list or watch': [
     'server/src/membership/service/limits.ts',
-    'heldMsMax',
+    'HELD_MS_MAX',
   ],
-  'backups of a node at a time': ['server/src/service/shard-kv-service.ts', 'backupsMax'],
+  'backups of a node at a time': ['server/src/service/shard-kv-service.ts', 'BACKUPS_MAX'],
   'time to send a backup or snapshot, plus 1 s for each 4 MiB of data': [
     'server/src/storage/snapshot-encoder.ts',
     'SEND_MS_MAX',
   ],
   nodes: ['server/src/membership/registry/admission.ts', 'NODES_MAX'],
   'nodes in `peers`': ['server/src/options/option-table.ts', 'votersMax'],
-  'addresses in `join`': ['server/src/options/membership-options.ts', 'joinTargetsMax'],
-  'gossip keys': ['server/src/options/membership-options.ts', 'gossipKeysMax'],
-  'membership changes that wait at a node': ['server/src/membership/service/limits.ts', 'memberChangesMax'],
-  'time to leave with `leaveOnStop`': ['server/src/membership/service/limits.ts', 'leaveOnStopMsMax'],
-  'attempts of `update` and `json.update`': ['client/src/kv/update.ts', 'attemptsMax'],
-  'shortest lease of the client': ['client/src/kv/leases.ts', 'ttlMsMin'],
-  'changes of one revision in a watch': ['client/src/watch/limits.ts', 'watchHeldBytesMax'],
-  'a configuration file': ['cli/src/config/read-config.ts', 'configFileBytesMax'],
-  'time without data during `kvorum backup`': ['cli/src/client/fetch-backup.ts', 'idleTimeoutMsDefault'],
+  'addresses in `join`': ['server/src/options/membership-options.ts', 'JOIN_TARGETS_MAX'],
+  'gossip keys': ['server/src/options/membership-options.ts', 'GOSSIP_KEYS_MAX'],
+  'membership changes that wait at a node': ['server/src/membership/service/limits.ts', 'MEMBER_CHANGES_MAX'],
+  'time to leave with `leaveOnStop`': ['server/src/membership/service/limits.ts', 'LEAVE_ON_STOP_MS_MAX'],
+  'attempts of `update` and `json.update`': ['client/src/kv/update.ts', 'ATTEMPTS_MAX'],
+  'shortest lease of the client': ['client/src/kv/leases.ts', 'TTL_MS_MIN'],
+  'changes of one revision in a watch': ['client/src/watch/limits.ts', 'WATCH_HELD_BYTES_MAX'],
+  'a configuration file': ['cli/src/config/read-config.ts', 'CONFIG_FILE_BYTES_MAX'],
+  'time without data during `kvorum backup`': ['cli/src/client/fetch-backup.ts', 'IDLE_TIMEOUT_MS_DEFAULT'],
 };
 
 /** A number, or numbers and MIB with `*` or `<<` in between. */
@@ -80,7 +80,7 @@ function valueIn(source, name) {
 
 /** A value as the docs write it: in the largest unit that needs at most one decimal. */
 function written(name, value) {
-  const [, kind] = /([Bb]ytes|BYTES|Ms|MS)(?:_?(?:Max|MAX|Min|Default))?$/.exec(name) ?? [];
+  const [, kind] = /([Bb]ytes|BYTES|Ms|(?<=_)MS)(?:_?(?:Max|MAX|MIN|DEFAULT))?$/.exec(name) ?? [];
   if (kind === undefined) return value?.toLocaleString('en');
   const units = Object.entries(UNITS[kind.toLowerCase()]);
   const [unit, size] = units.find(([, each]) => value >= each && Number.isInteger((value / each) * 2)) ?? [];

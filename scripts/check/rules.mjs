@@ -4,6 +4,7 @@ import { root } from '../lib/root.mjs';
 import { listFiles, readFiles } from '../lib/source.mjs';
 import * as bannedCalls from './banned-calls.mjs';
 import * as barrels from './barrels.mjs';
+import * as constants from './constants.mjs';
 import * as exactNumbers from './exact-numbers.mjs';
 import * as fileSize from './file-size.mjs';
 import * as importCycles from './import-cycles.mjs';
@@ -22,6 +23,7 @@ const RULES = [
   barrels,
   neutralText,
   privateMembers,
+  constants,
   testDirectories,
   lockfile,
 ];

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import * as bannedCalls from './banned-calls.mjs';
 import * as barrels from './barrels.mjs';
+import * as constants from './constants.mjs';
 import * as exactNumbers from './exact-numbers.mjs';
 import * as fileSize from './file-size.mjs';
 import * as importCycles from './import-cycles.mjs';
@@ -192,5 +193,24 @@ test('private members', () => {
     'packages/core/src/a.ts:3 write #b',
     'packages/core/src/a.ts:4 write #c',
     'packages/core/src/a.ts:5 write #d',
+  ]);
+});
+
+test('names of constants', () => {
+  const text = [
+    'const waitMs = 2 * SECOND_MS, LIMIT = 1;',
+    "export const http2Name = 'h2';",
+    'export const published = -1;',
+    'const table = {}, isLong = LIMIT > 1;',
+    'function f() { const local = 1; }',
+  ].join('\n');
+  const sources = {
+    'packages/core/src/a.ts': text,
+    'packages/core/src/index.ts': "export { published } from './a.js';",
+    'packages/protocol/src/b.ts': 'export const keyBytesMax = 1;',
+  };
+  assert.deepEqual(found(constants, sources), [
+    'packages/core/src/a.ts:1 rename waitMs to WAIT_MS',
+    'packages/core/src/a.ts:2 rename http2Name to HTTP2_NAME',
   ]);
 });

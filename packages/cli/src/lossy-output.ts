@@ -5,7 +5,7 @@
 import type { Writable } from 'node:stream';
 
 /** The limit for buffered output, besides the system's own buffer for pipes. May be exceeded by one line. */
-const waitingBytesMax = 1024 * 1024;
+const WAITING_BYTES_MAX = 1024 * 1024;
 
 export class LossyOutput {
   readonly #stream: Writable;
@@ -35,7 +35,7 @@ export class LossyOutput {
 
   /** Writes a line, which must end with a line break. */
   write(line: string): void {
-    this.#isBehind ||= this.#stream.writableLength > waitingBytesMax;
+    this.#isBehind ||= this.#stream.writableLength > WAITING_BYTES_MAX;
     if (this.#isBehind) {
       this.#lose();
       return;

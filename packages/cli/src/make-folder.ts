@@ -2,7 +2,7 @@
 import { mkdir, rmdir } from 'node:fs/promises';
 import { dirname } from 'node:path';
 
-const folderMode = 0o700;
+const FOLDER_MODE = 0o700;
 
 /**
  * Creates a folder and its parents; existing ones are not changed. Does not use Node.js's `recursive`, which loops
@@ -13,7 +13,7 @@ export async function makeFolder(path: string): Promise<readonly string[]> {
   if (made !== undefined) return made;
   const parent = dirname(path);
   const above = parent === path ? [] : await makeFolder(parent);
-  await mkdir(path, { mode: folderMode });
+  await mkdir(path, { mode: FOLDER_MODE });
   return [...above, path];
 }
 
@@ -31,7 +31,7 @@ export async function removeIfEmpty(made: readonly string[]): Promise<void> {
 /** Undefined if a parent is missing. */
 async function tryToMake(path: string): Promise<readonly string[] | undefined> {
   try {
-    await mkdir(path, { mode: folderMode });
+    await mkdir(path, { mode: FOLDER_MODE });
     return [path];
   } catch (error) {
     const code = error instanceof Error && 'code' in error ? error.code : undefined;

@@ -8,7 +8,7 @@ import { isatty } from 'node:tty';
 import { exitCodes } from './exit-codes.js';
 
 /** How long a stopping node waits for a slow reader of its last lines. */
-const lastWordsMs = 500;
+const LAST_WORDS_MS = 500;
 
 export interface ProcessOutput {
   /** From now on, the process continues without a reader, and waits only briefly for a slow one when it exits. */
@@ -49,7 +49,7 @@ export function guardOutput(): ProcessOutput {
       if (isOutliving) for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(signal, () => undefined);
       const streams = [process.stdout, process.stderr];
       const flushed = Promise.all(streams.map((stream) => new Promise((resolve) => stream.write('', resolve))));
-      await (isOutliving ? Promise.race([flushed, sleep(lastWordsMs)]) : flushed);
+      await (isOutliving ? Promise.race([flushed, sleep(LAST_WORDS_MS)]) : flushed);
       exitNow(code);
     },
   };

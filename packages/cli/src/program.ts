@@ -56,7 +56,7 @@ export function createProgram(terminal: Terminal, commands: readonly Command[], 
     .description('A distributed, durable key-value store.')
     .version(version, '-v, --version', 'print the version')
     .helpCommand('help [command]', 'show the help of a command')
-    .addHelpText('after', programHelp);
+    .addHelpText('after', PROGRAM_HELP);
   for (const command of commands) program.addCommand(command);
   forEachCommand(program, (command) => {
     command
@@ -96,7 +96,7 @@ function forEachCommand(command: Command, run: (command: Command) => void): void
   for (const sub of command.commands) forEachCommand(sub, run);
 }
 
-const programHelp = `
+const PROGRAM_HELP = `
 Examples:
   kvorum demo                         a test cluster on this machine
   kvorum dev --memory                 one node, with data only in memory

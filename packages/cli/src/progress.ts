@@ -21,9 +21,9 @@ export interface ProgressOptions {
   readonly nowMs?: () => number;
 }
 
-const barWidth = 30;
-const redrawMs = 100;
-const lineMs = 5000;
+const BAR_WIDTH = 30;
+const REDRAW_MS = 100;
+const LINE_MS = 5000;
 
 /** Shows progress on stderr. */
 export function showProgress(terminal: Pick<Terminal, 'stderr' | 'isErrorTty'>, options: ProgressOptions): Progress {
@@ -47,7 +47,7 @@ export function showProgress(terminal: Pick<Terminal, 'stderr' | 'isErrorTty'>, 
   return {
     update(amount) {
       done = amount;
-      if (nowMs() - shownMs >= (isErrorTty ? redrawMs : lineMs)) show(false);
+      if (nowMs() - shownMs >= (isErrorTty ? REDRAW_MS : LINE_MS)) show(false);
     },
     finish() {
       show(true);
@@ -63,8 +63,8 @@ const silent: Progress = { update: () => undefined, finish: () => undefined, sto
 function stateOf(done: number, { total, show }: ProgressOptions, hasBar: boolean): string {
   if (total === undefined || total === 0) return show(done);
   const part = Math.min(0.99, done / total);
-  const filled = Math.floor(part * barWidth);
-  const bar = hasBar ? `[${'#'.repeat(filled)}${'.'.repeat(barWidth - filled)}] ` : '';
+  const filled = Math.floor(part * BAR_WIDTH);
+  const bar = hasBar ? `[${'#'.repeat(filled)}${'.'.repeat(BAR_WIDTH - filled)}] ` : '';
   return `${bar}${Math.floor(part * 100)} % (${show(done)})`;
 }
 

@@ -11,10 +11,10 @@ import { startMemoryNode } from './testing/memory-node.js';
 import { createTestTerminal } from './testing/test-terminal.js';
 
 const script = fileURLToPath(new URL('./bin.js', import.meta.url));
-const hooks = `import { writeSync } from 'node:fs';
+const HOOKS = `import { writeSync } from 'node:fs';
 export async function load(url, context, next) { writeSync(2, url + '\\n'); return next(url, context); }`;
 const asData = (code: string): string => `data:text/javascript,${encodeURIComponent(code)}`;
-const noteLoads = asData(`import { register } from 'node:module'; register(${JSON.stringify(asData(hooks))});`);
+const noteLoads = asData(`import { register } from 'node:module'; register(${JSON.stringify(asData(HOOKS))});`);
 
 /** What the command loads: folders in `packages`, or names of other packages. */
 async function loadedBy(args: readonly string[]): Promise<{ out: string; places: readonly string[]; urls: string[] }> {

@@ -29,7 +29,7 @@ import { Queue, type QueueOptions } from './recipes/queue.js';
 import { rateLimit, type RateLimitOptions, type RateLimitResult } from './recipes/rate-limit.js';
 import type { RecipeDeps } from './recipes/recipe.js';
 import type { ServerInfo, ServerStats } from './servers/endpoint.js';
-import { lifetimesLevel, Resolver } from './servers/resolver.js';
+import { LIFETIMES_LEVEL, Resolver } from './servers/resolver.js';
 import { Servers } from './servers/servers.js';
 import type { Watch } from './watch/watch.js';
 import type { WatchOptions } from './watch/watch-types.js';
@@ -76,7 +76,7 @@ export class Client implements Kv {
       dispatcher: this.#dispatcher,
       timeoutMs: options.timeoutMs,
       untilLifetimes: (timeoutMs, signal) =>
-        this.#servers.featureLevel >= lifetimesLevel ? undefined : this.#resolver.untilLifetimes(timeoutMs, signal),
+        this.#servers.featureLevel >= LIFETIMES_LEVEL ? undefined : this.#resolver.untilLifetimes(timeoutMs, signal),
     };
     this.#leases = new Leases(deps, this.#verbs);
     this.#watches = new Watches(deps, this.#servers, options);

@@ -99,13 +99,13 @@ interface Pointed {
 }
 
 /** How far the pointer may be from a mark. */
-const nearPixels = 5;
+const NEAR_PIXELS = 5;
 
 function valuesAt(plot: uPlot, marks: readonly Mark[]): Pointed | undefined {
   const { cursor, data } = plot;
   const atS = data[0][cursor.idx ?? -1];
   if (atS === undefined) return undefined;
-  const mark = marks.findLast((each) => Math.abs(plot.valToPos(each.atS, 'x') - (cursor.left ?? 0)) <= nearPixels);
+  const mark = marks.findLast((each) => Math.abs(plot.valToPos(each.atS, 'x') - (cursor.left ?? 0)) <= NEAR_PIXELS);
   return { atS, mark, values: data.slice(1).map((series, at) => series[cursor.idxs?.[at + 1] ?? -1]) };
 }
 
@@ -131,7 +131,7 @@ function Chart({ row, nodes, marks }: ChartProps): JSX.Element {
       element,
     );
     plot.current = made;
-    const resize = new ResizeObserver(() => made.setSize({ width: element.clientWidth, height: chartHeight }));
+    const resize = new ResizeObserver(() => made.setSize({ width: element.clientWidth, height: CHART_HEIGHT }));
     resize.observe(element);
     return () => {
       resize.disconnect();
@@ -158,7 +158,7 @@ function Chart({ row, nodes, marks }: ChartProps): JSX.Element {
   );
 }
 
-const chartHeight = 150;
+const CHART_HEIGHT = 150;
 
 /** Seconds between two times on the axis. No step is far from the next, so one always fits into the plot. */
 const timeSteps = [5, 10, 20, 30, 60, 120, 300, 600, 900, 1_800, 3_600];
@@ -174,7 +174,7 @@ function optionsOf(
   const axis = { stroke: color, grid: { stroke: `color-mix(in srgb, ${color} 15%, transparent)`, width: 1 } };
   return {
     width,
-    height: chartHeight,
+    height: CHART_HEIGHT,
     // Room for half of a time on the axis, when it belongs to the right edge.
     padding: [null, 28, null, null],
     cursor: { y: false },
@@ -212,7 +212,7 @@ function drawMarks(plot: uPlot, marks: readonly Mark[]): void {
 }
 
 /** Samples come every ten seconds. */
-const gapMs = 25_000;
+const GAP_MS = 25_000;
 
 /** Nodes take their samples at different moments: each has a place in time of its own. */
 export function dataOf({ name }: Pick<ChartRow, 'name'>, nodes: readonly MemberHistory[]): uPlot.AlignedData {
@@ -229,7 +229,7 @@ export function dataOf({ name }: Pick<ChartRow, 'name'>, nodes: readonly MemberH
       const value = values.get(time);
       if (value !== undefined) lastMs = time;
       // Between two samples the line goes on; where some are missing it ends.
-      return value ?? (time - lastMs > gapMs ? null : undefined);
+      return value ?? (time - lastMs > GAP_MS ? null : undefined);
     });
   });
   return [times.map((time) => time / 1_000), ...series];

@@ -35,8 +35,8 @@ export interface LiveState {
 }
 
 /** A node that says nothing for so long is given up. */
-const idleTimeoutMs = 3_500;
-const probeMs = 1_000;
+const IDLE_TIMEOUT_MS = 3_500;
+const PROBE_MS = 1_000;
 
 /** Calls `tell` at each change. Returns what ends that. */
 export function followCluster(tell: (state: LiveState) => void): () => void {
@@ -47,7 +47,7 @@ export function followCluster(tell: (state: LiveState) => void): () => void {
   };
   let source: EventSource;
   let silence: ReturnType<typeof setTimeout>;
-  const wait = (ms = idleTimeoutMs): void => {
+  const wait = (ms = IDLE_TIMEOUT_MS): void => {
     clearTimeout(silence);
     const own = setTimeout(() => void onIdle(own), ms);
     silence = own;
@@ -93,7 +93,7 @@ async function findOther(cluster: Cluster | undefined): Promise<string | undefin
   const probes = addresses
     .filter((address) => address !== '' && address !== location.host)
     .map(async (address) => {
-      const signal = AbortSignal.timeout(probeMs);
+      const signal = AbortSignal.timeout(PROBE_MS);
       // The answer can't be read, but only a node that lives gives one.
       await fetch(`${location.protocol}//${address}/livez`, { mode: 'no-cors', cache: 'no-store', signal });
       return `${location.protocol}//${address}/ui/`;

@@ -18,7 +18,7 @@ export interface Entries {
 }
 
 /** A request costs about as much as reading this many keys, so the keys of small folders are read and dropped. */
-const keysAtOnce = 200;
+const KEYS_AT_ONCE = 200;
 
 export type Listed = Pick<KeyPlace, 'prefix' | 'isInFolders'>;
 
@@ -32,7 +32,7 @@ export async function readEntries(
   { start, count, revision }: { readonly start: string; readonly count: number; readonly revision: number },
 ): Promise<Entries> {
   const folder = binaryOf({ key: prefix });
-  const range = `keys&limit=${isInFolders ? keysAtOnce : count}&revision=${revision}&end=${percent(endOf(folder))}`;
+  const range = `keys&limit=${isInFolders ? KEYS_AT_ONCE : count}&revision=${revision}&end=${percent(endOf(folder))}`;
   const entries: Entry[] = [];
   let next: string | undefined = start;
   while (next !== undefined && entries.length < count) {

@@ -16,7 +16,7 @@ interface Part {
   readonly json: string;
 }
 
-const partEntriesMax = 500;
+const PART_ENTRIES_MAX = 500;
 
 /** Puts what was read from `start` on in the place of what was known there. */
 export function merged(known: EntryList, start: string, { entries, next }: Entries): EntryList {
@@ -58,8 +58,8 @@ function lengthOf(parts: readonly Part[]): number {
 }
 
 function pack(entries: readonly Entry[]): readonly Part[] {
-  return Array.from({ length: Math.ceil(entries.length / partEntriesMax) }, (_, index) => {
-    const own = entries.slice(index * partEntriesMax, (index + 1) * partEntriesMax);
+  return Array.from({ length: Math.ceil(entries.length / PART_ENTRIES_MAX) }, (_, index) => {
+    const own = entries.slice(index * PART_ENTRIES_MAX, (index + 1) * PART_ENTRIES_MAX);
     return { firstAt: own[0]?.at ?? '', lastAt: own.at(-1)?.at ?? '', length: own.length, json: JSON.stringify(own) };
   });
 }

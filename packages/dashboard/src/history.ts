@@ -3,8 +3,8 @@ import { useEffect, useState } from 'preact/hooks';
 import { askJson } from './ask.js';
 import type { MemberHistory } from './cluster.js';
 
-const everyMs = 5_000;
-const hourMs = 3_600_000;
+const EVERY_MS = 5_000;
+const HOUR_MS = 3_600_000;
 
 type Listener = (nodes: readonly MemberHistory[]) => void;
 
@@ -26,11 +26,11 @@ export function useHistory(): readonly MemberHistory[] {
 }
 
 async function refresh(): Promise<void> {
-  timer = setTimeout(() => undefined, everyMs);
+  timer = setTimeout(() => undefined, EVERY_MS);
   try {
     // By the clock of each node, so it is asked for a bit too much.
     const newest = Math.min(...nodes.filter(({ error }) => error === undefined).map(newestOf), Date.now());
-    const since = nodes.length === 0 ? '' : `?since=${Math.max(1, newest - everyMs)}`;
+    const since = nodes.length === 0 ? '' : `?since=${Math.max(1, newest - EVERY_MS)}`;
     const told = await askJson<{ readonly nodes: readonly MemberHistory[] }>(`/cluster/history${since}`);
     nodes = merged(nodes, told.nodes);
     for (const tell of listeners) tell(nodes);
@@ -38,7 +38,7 @@ async function refresh(): Promise<void> {
     // The page says elsewhere that the node does not answer.
   }
   clearTimeout(timer);
-  timer = listeners.size === 0 ? undefined : setTimeout(() => void refresh(), everyMs);
+  timer = listeners.size === 0 ? undefined : setTimeout(() => void refresh(), EVERY_MS);
 }
 
 function newestOf({ samples, lines }: MemberHistory): number {
@@ -47,7 +47,7 @@ function newestOf({ samples, lines }: MemberHistory): number {
 
 /** What was known stays, also of nodes that are gone now. */
 export function merged(known: readonly MemberHistory[], told: readonly MemberHistory[]): readonly MemberHistory[] {
-  const oldestMs = Date.now() - hourMs;
+  const oldestMs = Date.now() - HOUR_MS;
   const ids = [...new Set([...known, ...told].map(({ nodeId }) => nodeId))].sort((a, b) => a - b);
   return ids.map((nodeId) => {
     const [before, now] = [known, told].map((each) => each.find((node) => node.nodeId === nodeId));

@@ -8,9 +8,9 @@ interface Version extends Row {
   readonly type: string;
 }
 
-const versionsMax = 200;
+const VERSIONS_MAX = 200;
 
-const pauseMs = 200;
+const PAUSE_MS = 200;
 
 /**
  * Reads the changes of a key up to `newest`. For a key that does not exist, `newest` is 0: then up to the next sign of
@@ -37,9 +37,9 @@ function readVersions(
       source.addEventListener(type, ({ data }) => {
         const version: Version = { ...JSON.parse(String(data)), type };
         versions.push(version);
-        if (versions.length > versionsMax) versions.shift();
+        if (versions.length > VERSIONS_MAX) versions.shift();
         clearTimeout(pause);
-        if (newest === 0) pause = setTimeout(() => onPause([...versions]), pauseMs);
+        if (newest === 0) pause = setTimeout(() => onPause([...versions]), PAUSE_MS);
         else if (version.modRevision >= newest) end();
       });
     }
@@ -78,7 +78,7 @@ export function History({ path, newest, onEdit }: Props): JSX.Element {
     if (!isOpen || (newest > 0 && known >= newest)) return undefined;
     const reading = new AbortController();
     const add = (more: readonly Version[]): void => {
-      if (!reading.signal.aborted) setVersions([...(versions ?? []), ...more].slice(-versionsMax));
+      if (!reading.signal.aborted) setVersions([...(versions ?? []), ...more].slice(-VERSIONS_MAX));
     };
     readVersions(path, known + 1, newest, reading.signal, add).then(
       add,

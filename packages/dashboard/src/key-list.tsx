@@ -9,7 +9,7 @@ import { binaryOf, keyPath, type Row, showKey } from './key.js';
 import type { KeyPlace } from './place.js';
 import type { News } from './news.js';
 
-const rowHeight = 28;
+const ROW_HEIGHT = 28;
 /** More than fit on the screen. A folder may need a request of its own, so there are fewer of them at a time. */
 const pageRows = { keys: 500, folders: 30 };
 
@@ -32,8 +32,8 @@ function useArrows(entries: EntryList, setTop: (top: number) => void): Arrows {
     const { currentTarget: list } = event;
     const before = active === undefined ? -1 : indexOf(entries, active);
     const next = Math.max(0, Math.min(entries.length - 1, before + step));
-    const top = next * rowHeight;
-    list.scrollTop = Math.max(top + rowHeight - list.clientHeight, Math.min(top, list.scrollTop));
+    const top = next * ROW_HEIGHT;
+    list.scrollTop = Math.max(top + ROW_HEIGHT - list.clientHeight, Math.min(top, list.scrollTop));
     setTop(list.scrollTop);
     setActive(entriesFrom(entries, next, 1)[0]?.at);
   };
@@ -96,7 +96,7 @@ interface KeyListProps {
 /** Only the rows that are seen are in the page. */
 export function KeyList({ place, news, go, isEntered }: KeyListProps): JSX.Element {
   const [top, setTop] = useState(0);
-  const firstSeen = Math.floor(top / rowHeight);
+  const firstSeen = Math.floor(top / ROW_HEIGHT);
   const { entries, problem, readOn } = useEntries(place, news, firstSeen);
   const { active, button, onKeyDown } = useArrows(entries, setTop);
   const list = useRef<HTMLDivElement>(null);
@@ -110,7 +110,7 @@ export function KeyList({ place, news, go, isEntered }: KeyListProps): JSX.Eleme
   const first = Math.max(0, firstSeen - 10);
   // Not only after scrolling: another read may have been running then, and at the end nobody can scroll further.
   useLayoutEffect(() => {
-    const left = entries.length * rowHeight - top - (list.current?.clientHeight ?? 0);
+    const left = entries.length * ROW_HEIGHT - top - (list.current?.clientHeight ?? 0);
     if (top > 0 && left < 2_000) readOn();
   }, [top, entries, news]);
   const open = ({ folder, ...row }: Entry): void => {
@@ -130,9 +130,9 @@ export function KeyList({ place, news, go, isEntered }: KeyListProps): JSX.Eleme
         role="region"
         aria-label="List of keys"
       >
-        <ul style={{ height: `${entries.length * rowHeight}px` }}>
+        <ul style={{ height: `${entries.length * ROW_HEIGHT}px` }}>
           {entriesFrom(entries, first, 60).map((entry, index) => (
-            <li key={`${entry.folder === undefined} ${entry.at}`} style={{ top: `${(first + index) * rowHeight}px` }}>
+            <li key={`${entry.folder === undefined} ${entry.at}`} style={{ top: `${(first + index) * ROW_HEIGHT}px` }}>
               <button
                 ref={entry.at === active ? button : null}
                 type="button"

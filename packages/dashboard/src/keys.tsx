@@ -9,9 +9,9 @@ import { useNews } from './news.js';
 import { goTo, hashOf, type KeyPlace } from './place.js';
 import { snippetsOf } from './snippets.js';
 
-const changesMax = 100;
+const CHANGES_MAX = 100;
 /** There may be thousands of changes a second. */
-const showEveryMs = 200;
+const SHOW_EVERY_MS = 200;
 
 export function Keys({ place }: { readonly place: KeyPlace }): JSX.Element {
   const { prefix, isInFolders, selected } = place;
@@ -127,13 +127,13 @@ function Changes({ place }: { readonly place: KeyPlace }): JSX.Element {
       if (newest.length === 0) return;
       const shown = newest.map(({ type, data }): Change => ({ ...JSON.parse(data), type }));
       newest = [];
-      setChanges((before) => [...shown.reverse(), ...before].slice(0, changesMax));
-    }, showEveryMs);
+      setChanges((before) => [...shown.reverse(), ...before].slice(0, CHANGES_MAX));
+    }, SHOW_EVERY_MS);
     for (const type of ['put', 'delete']) {
       source.addEventListener(type, ({ data }) => {
         newest.push({ type, data: String(data) });
         // Browsers slow down the timer of a hidden page.
-        if (newest.length > changesMax) newest.shift();
+        if (newest.length > CHANGES_MAX) newest.shift();
       });
     }
     return () => {

@@ -95,7 +95,7 @@ interface Lease {
 }
 
 /** More would not help to choose. */
-const leasesMax = 100;
+const LEASES_MAX = 100;
 
 /** What can be entered as a lease. */
 function Leases(): JSX.Element {
@@ -103,7 +103,7 @@ function Leases(): JSX.Element {
   useEffect(() => {
     // Without the list, an id can still be typed.
     askJson<{ readonly leases: readonly Lease[] }>('/leases').then(
-      (told) => setLeases(told.leases.slice(0, leasesMax)),
+      (told) => setLeases(told.leases.slice(0, LEASES_MAX)),
       () => undefined,
     );
   }, []);

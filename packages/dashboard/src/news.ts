@@ -3,7 +3,7 @@ import { useEffect, useState } from 'preact/hooks';
 import { askJson, messageOf } from './ask.js';
 import { binaryOf, percent } from './key.js';
 
-const everyMs = 1_000;
+const EVERY_MS = 1_000;
 
 export interface News {
   /** The newest revision of the store; undefined until it is known. */
@@ -37,7 +37,7 @@ export function useNews(prefix: string): News {
       const change = document.hidden ? {} : await ask(prefix);
       if (isOver) return;
       setNews((before) => ({ ...before, ...change }));
-      timer = setTimeout(() => void look(), everyMs);
+      timer = setTimeout(() => void look(), EVERY_MS);
     };
     void look();
     return () => {

@@ -3,9 +3,9 @@ import type { JSX } from 'preact';
 import { count } from './format.js';
 import type { Node } from './cluster.js';
 
-const width = 640;
-const height = 330;
-const radius = 34;
+const WIDTH = 640;
+const HEIGHT = 330;
+const RADIUS = 34;
 
 interface Place {
   readonly x: number;
@@ -14,9 +14,9 @@ interface Place {
 
 /** Always the same for a node, whoever leads. */
 function placeOf(at: number, total: number): Place {
-  if (total === 1) return { x: width / 2, y: height / 2 };
+  if (total === 1) return { x: WIDTH / 2, y: HEIGHT / 2 };
   const angle = (2 * Math.PI * at) / total - Math.PI / 2;
-  return { x: width / 2 + Math.cos(angle) * 230, y: height / 2 - 12 + Math.sin(angle) * 105 };
+  return { x: WIDTH / 2 + Math.cos(angle) * 230, y: HEIGHT / 2 - 12 + Math.sin(angle) * 105 };
 }
 
 export function Picture({ nodes }: { readonly nodes: readonly Node[] }): JSX.Element {
@@ -27,7 +27,7 @@ export function Picture({ nodes }: { readonly nodes: readonly Node[] }): JSX.Ele
   return (
     <svg
       class="picture"
-      viewBox={`0 0 ${width} ${lowest + radius + 36}`}
+      viewBox={`0 0 ${WIDTH} ${lowest + RADIUS + 36}`}
       role="img"
       aria-label={describe(nodes, leader)}
     >
@@ -52,7 +52,7 @@ function Link({ from, to, node }: { readonly from: Place; readonly to: Place; re
     x: from.x + ((to.x - from.x) * distance) / length,
     y: from.y + ((to.y - from.y) * distance) / length,
   });
-  const [start, end, middle] = [at(radius + 6), at(length - radius - 10), at(length / 2)];
+  const [start, end, middle] = [at(RADIUS + 6), at(length - RADIUS - 10), at(length / 2)];
   const lag = node.health?.lagEntries ?? 0;
   const kind = node.isAlive ? (lag > 1_000 ? 'behind' : 'well') : 'away';
   return (
@@ -69,11 +69,11 @@ function Circle({ place, node }: { readonly place: Place; readonly node: Node })
   const kind = node.isAlive ? (node.isLeader ? 'leader' : node.membership) : 'away';
   return (
     <g class={`node ${kind}`} transform={`translate(${place.x} ${place.y})`}>
-      <circle r={radius} />
+      <circle r={RADIUS} />
       <text class="id" y="7">
         {node.nodeId}
       </text>
-      <text class="role" y={radius + 6}>
+      <text class="role" y={RADIUS + 6}>
         {roleOf(node)}
       </text>
     </g>

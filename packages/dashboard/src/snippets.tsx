@@ -43,12 +43,12 @@ function copy(element: Element | null | undefined): boolean {
 }
 
 /** How long a button says that it has copied. */
-const copiedMs = 3_000;
+const COPIED_MS = 3_000;
 
 export function Snippets({ path }: { readonly path: string }): JSX.Element {
   const [copied, setCopied] = useState<string>();
   useEffect(() => {
-    const timer = setTimeout(() => setCopied(undefined), copiedMs);
+    const timer = setTimeout(() => setCopied(undefined), COPIED_MS);
     return () => clearTimeout(timer);
   }, [copied]);
   return (

@@ -17,9 +17,9 @@ export interface GrpcStatus {
   readonly details: Uint8Array;
 }
 
-const detailType = 'type.googleapis.com/kvorum.v1.ErrorDetail';
-const grpcUnavailable = 14;
-const grpcDeadlineExceeded = 4;
+const DETAIL_TYPE = 'type.googleapis.com/kvorum.v1.ErrorDetail';
+const GRPC_UNAVAILABLE = 14;
+const GRPC_DEADLINE_EXCEEDED = 4;
 /** The meaning of a status without our details. A write may have happened, because nothing says that it did not. */
 const foreignCodes: Readonly<Record<number, ErrorCode>> = {
   3: 'INVALID_ARGUMENT',
@@ -37,7 +37,7 @@ export function grpcStatus(error: KvorumError): GrpcStatus {
   const { grpc: code } = errorTable[error.code];
   const message = `${error.message}${outcomeSuffix(code, error)}`;
   const value = encodeErrorDetail(errorDetail(error));
-  return { code, message, details: encodeStatus({ code, message, details: [{ typeUrl: detailType, value }] }) };
+  return { code, message, details: encodeStatus({ code, message, details: [{ typeUrl: DETAIL_TYPE, value }] }) };
 }
 
 /** The details of an error, also for results in a batch. */
@@ -81,13 +81,13 @@ export function errorFromDetail(detail: ErrorDetail, message: string): KvorumErr
 }
 
 function outcomeSuffix(code: number, { details }: KvorumError): string {
-  if (code !== grpcUnavailable && code !== grpcDeadlineExceeded) return '';
+  if (code !== GRPC_UNAVAILABLE && code !== GRPC_DEADLINE_EXCEEDED) return '';
   return details.mayHaveHappened === true ? ' (unknown)' : ' (not_sent)';
 }
 
 function detailIn(details: Uint8Array): ErrorDetail | undefined {
   try {
-    const any = decodeStatus(details).details.find(({ typeUrl }) => typeUrl === detailType);
+    const any = decodeStatus(details).details.find(({ typeUrl }) => typeUrl === DETAIL_TYPE);
     return any === undefined ? undefined : decodeErrorDetail(any.value);
   } catch (error) {
     if (error instanceof ProtoError) return undefined;

@@ -6,7 +6,7 @@ import { RecipeProgram } from './recipes/recipe-program.js';
 import type { RecoveryDeps } from './recovery.js';
 
 /** Jobs of programs that died return to the queue after some time, and are then done one by one. */
-const drainMsMax = 60_000;
+const DRAIN_MS_MAX = 60_000;
 
 export class AllRecipes {
   readonly #notes = newRecipeNotes();
@@ -35,7 +35,7 @@ export class AllRecipes {
   async drain({ cluster, until }: Pick<RecoveryDeps, 'cluster' | 'until'>): Promise<void> {
     const { added, done } = this.#notes;
     for (const program of this.#programs) program.drain();
-    const limitMs = cluster.queue.nowMs + drainMsMax;
+    const limitMs = cluster.queue.nowMs + DRAIN_MS_MAX;
     const isDone = (): boolean => [...added].every((id) => done.has(id));
     this.#isDrained = (await until(() => isDone() || cluster.queue.nowMs >= limitMs)) && cluster.canTransact();
     for (const program of this.#programs) program.stop();

@@ -10,7 +10,7 @@ import { measureGossip } from './gossip/command.js';
 import { huntAll, runOneGroup } from './mutations/command.js';
 import { groupsOf } from './groups/seed-groups.js';
 import { assertNode } from './node-version.js';
-import { readOptions, type SimOptions, usage } from './options.js';
+import { readOptions, type SimOptions, USAGE } from './options.js';
 import { type Answer, type Order, runOrder } from './order.js';
 import { printFailure, printGroupFailures, Totals } from './output.js';
 import { readSeedsFile } from './seeds-file.js';
@@ -20,7 +20,7 @@ export async function runCli(args: readonly string[]): Promise<number> {
   try {
     const options = readOptions(args, process.env);
     if (options.isHelp) {
-      process.stdout.write(usage);
+      process.stdout.write(USAGE);
       return 0;
     }
     console.log(`node ${process.version}, commit ${commit()}`);

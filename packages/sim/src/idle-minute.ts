@@ -2,7 +2,7 @@
  * Minutes in which nobody writes and the leader is lost. Keys and leases must still end in time, neither early nor much
  * later.
  */
-import { defaultShard, systemShard } from '@kvorum/server/internal/node/status.js';
+import { DEFAULT_SHARD, SYSTEM_SHARD } from '@kvorum/server/internal/node/status.js';
 import type { Random } from '@kvorum/server/internal/env/env.js';
 import { hasConnectedMajority } from './connected-majority.js';
 import type { RecoveryDeps } from './recovery.js';
@@ -43,12 +43,12 @@ function loseLeader({ cluster, book }: IdleMinuteDeps): boolean {
   const { queue, machines } = cluster;
   const lost = cluster.leader();
   const others = machines.filter((machine) => machine !== lost);
-  const memberships = [systemShard, defaultShard].map((shard) => book.newest(shard));
+  const memberships = [SYSTEM_SHARD, DEFAULT_SHARD].map((shard) => book.newest(shard));
   if (lost === undefined) return false;
   if (!hasConnectedMajority(others, memberships)) {
-    const { voters } = book.newest(defaultShard);
+    const { voters } = book.newest(DEFAULT_SHARD);
     const next = others.find(({ isUp, nodeId }) => isUp && voters.includes(nodeId));
-    if (next !== undefined) void lost.shards?.requests(defaultShard).transferLeader(next.nodeId, QUIET_MS);
+    if (next !== undefined) void lost.shards?.requests(DEFAULT_SHARD).transferLeader(next.nodeId, QUIET_MS);
     return next !== undefined;
   }
   lost.cutPower();

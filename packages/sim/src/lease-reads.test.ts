@@ -10,12 +10,12 @@ import type { Machine } from './machine/machine.js';
 import { checkRevisionTimes } from './checkers/revision-times.js';
 import { runSeed } from './simulation.js';
 import { type Answer, History } from './workload/history.js';
-import { StagedCluster, stagedElectionTimeoutMs, stagedHeartbeatMs } from './testing/staged-cluster.js';
+import { StagedCluster, STAGED_ELECTION_TIMEOUT_MS, STAGED_HEARTBEAT_MS } from './testing/staged-cluster.js';
 
 const BOUND = 0.05;
 const LEASE = { nodes: 3, linearizableReads: 'lease', clockDriftBound: BOUND } as const;
 /** On a correct clock. */
-const LEASE_MS = ((stagedElectionTimeoutMs - 2 * stagedHeartbeatMs) * (1 - BOUND)) / (1 + BOUND);
+const LEASE_MS = ((STAGED_ELECTION_TIMEOUT_MS - 2 * STAGED_HEARTBEAT_MS) * (1 - BOUND)) / (1 + BOUND);
 
 async function onStage(seed: number, fixed: FixedKnobs, run: (staged: StagedCluster) => Promise<void>): Promise<void> {
   const staged = await StagedCluster.form(seed, fixed);
@@ -119,7 +119,7 @@ test('an isolated leader serves until its lease ends, and nobody else leads befo
         staged.cluster.queue.after(5, read);
       };
       read();
-      await staged.run(3 * stagedElectionTimeoutMs);
+      await staged.run(3 * STAGED_ELECTION_TIMEOUT_MS);
       assert.ok(lastServedMs - cutMs > LEASE_MS / 2, `seed ${seed}: served for ${lastServedMs - cutMs} ms`);
       assert.ok(lastServedMs - cutMs <= LEASE_MS + 5, `seed ${seed}: served for ${lastServedMs - cutMs} ms`);
       const [election] = staged.electionsSince(fromMs);
@@ -139,7 +139,7 @@ test('a pause drops the lease: the next read needs a round of heartbeats', async
     await readFor(staged, leader, 20);
     assert.equal(await roundsOf(staged, leader), before);
     // Shorter than the rest of the lease.
-    leader.processor?.pause(3 * stagedHeartbeatMs + 20);
+    leader.processor?.pause(3 * STAGED_HEARTBEAT_MS + 20);
     const leaseReads = await staged.metric(leader, 'kvorum_shard_lease_reads_total');
     assert.equal(await staged.get(leader), 'value');
     // Later there may be a new lease, from a round that started after the pause.
@@ -156,7 +156,7 @@ test('a restarted voter, which has forgotten its leader, elects nobody before th
       const cutMs = staged.nowMs;
       for (const machine of staged.others(leader)) machine.kill();
       for (const machine of staged.others(leader)) machine.start();
-      await staged.until(() => staged.electionsSince(fromMs).length > 0, 10 * stagedElectionTimeoutMs);
+      await staged.until(() => staged.electionsSince(fromMs).length > 0, 10 * STAGED_ELECTION_TIMEOUT_MS);
       const [election] = staged.electionsSince(fromMs);
       assert.ok(election !== undefined && election.atMs - cutMs > LEASE_MS, `seed ${seed}: ${election?.atMs} ${cutMs}`);
     });
@@ -171,7 +171,7 @@ test('a leader that transfers its leadership gives up its lease', async () => {
     await staged.get(leader);
     const fromMs = staged.nowMs;
     assert.ok(leader.shards?.shard(1)?.handOver());
-    assert.ok(await staged.until(() => staged.electionsSince(fromMs).length > 0, stagedElectionTimeoutMs));
+    assert.ok(await staged.until(() => staged.electionsSince(fromMs).length > 0, STAGED_ELECTION_TIMEOUT_MS));
     assert.ok(staged.nowMs - fromMs < LEASE_MS, 'no wait for the end of the lease');
     const next = staged.leader();
     assert.notEqual(next, leader);
@@ -202,7 +202,7 @@ test('if clocks drift beyond the limit, a slow leader can return an old value, w
       staged.leader().processor?.setRate(0.5);
       for (const machine of staged.others(staged.leader())) machine.processor?.setRate(1.5);
       const leader = await cutLeaderOff(staged, (answer) => (written = answer));
-      assert.ok(await staged.until(() => written !== undefined, 10 * stagedElectionTimeoutMs));
+      assert.ok(await staged.until(() => written !== undefined, 10 * STAGED_ELECTION_TIMEOUT_MS));
       assert.ok(written !== undefined);
       const seen = await staged.ask(leader, GET);
       value = seen.kind === 'seen' ? (seen.keys[0]?.value ?? 'absent') : 'code' in seen ? seen.code : seen.kind;

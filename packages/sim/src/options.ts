@@ -45,7 +45,7 @@ export interface HuntAsked {
   readonly jobs: number;
 }
 
-export const usage = `npm run sim -- [options]
+export const USAGE = `npm run sim -- [options]
   --seed N             run one seed: a cluster and its ten groups of Raft cores
   --seeds K            run K seeds
   --base-seed B        the first of them (default 1)

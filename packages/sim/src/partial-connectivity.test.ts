@@ -7,9 +7,9 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { bothWays, chainCuts, constrainedCuts, hubCuts } from './faults/network-faults.js';
 import type { Machine } from './machine/machine.js';
-import { StagedCluster, stagedElectionTimeoutMs } from './testing/staged-cluster.js';
+import { StagedCluster, STAGED_ELECTION_TIMEOUT_MS } from './testing/staged-cluster.js';
 
-const TEN_TIMEOUTS_MS = 10 * stagedElectionTimeoutMs;
+const TEN_TIMEOUTS_MS = 10 * STAGED_ELECTION_TIMEOUT_MS;
 const MINUTE_MS = 60_000;
 const SEEDS = [1, 2, 3];
 const namesOf = (machines: readonly Machine[]): string[] => machines.map(({ name }) => name);
@@ -37,7 +37,7 @@ async function servesAt(staged: StagedCluster, machine: Machine): Promise<number
     staged.askLater(machine, { kind: 'put', key: 'k', value: `at ${staged.nowMs}` }, ({ kind }) => {
       isServed ||= kind === 'written';
     });
-    staged.cluster.queue.after(stagedElectionTimeoutMs / 4, attempt);
+    staged.cluster.queue.after(STAGED_ELECTION_TIMEOUT_MS / 4, attempt);
   };
   attempt();
   await staged.until(() => isServed, TEN_TIMEOUTS_MS);
@@ -78,7 +78,7 @@ test('quorum loss: the node that still reaches a quorum becomes leader', async (
     const changes = staged.electionsSince(fromMs);
     // With three nodes, the leader and the hub are a quorum, so nothing changes.
     assert.ok(changes.length <= (staged.machines.length === 3 ? 0 : 1), `${what}: ${changes.length} elections`);
-    assert.ok((await servesAt(staged, hub)) < stagedElectionTimeoutMs, what);
+    assert.ok((await servesAt(staged, hub)) < STAGED_ELECTION_TIMEOUT_MS, what);
   });
 });
 
@@ -96,7 +96,7 @@ test('constrained election: the only node that reaches a quorum becomes leader, 
     await staged.run(2 * MINUTE_MS);
     const changes = staged.electionsSince(fromMs);
     assert.equal(changes.length, 1, what);
-    assert.ok((await servesAt(staged, hub)) < stagedElectionTimeoutMs, what);
+    assert.ok((await servesAt(staged, hub)) < STAGED_ELECTION_TIMEOUT_MS, what);
   });
 });
 

@@ -4,7 +4,7 @@
 import { LIFETIMES_LEVEL } from '@kvorum/core/kv/feature-level.js';
 import { hashText } from '@kvorum/core/kv/state-hash.js';
 import { MemoryNetwork } from '@kvorum/server/internal/env/testing/memory-network.js';
-import { defaultShard, systemShard } from '@kvorum/server/internal/node/status.js';
+import { DEFAULT_SHARD, SYSTEM_SHARD } from '@kvorum/server/internal/node/status.js';
 import type { Knobs } from './knobs.js';
 import type { ClientHost } from './api-clients/client-host.js';
 import { AddressBook } from './machine/address-book.js';
@@ -30,7 +30,7 @@ export interface ClusterEvents extends Omit<MachineEvents, 'log'> {
 }
 
 /** The system shard and the shard of the default keyspace. */
-const SHARDS: readonly number[] = [systemShard, defaultShard];
+const SHARDS: readonly number[] = [SYSTEM_SHARD, DEFAULT_SHARD];
 
 export class SimCluster {
   readonly queue = new EventQueue();
@@ -99,13 +99,13 @@ export class SimCluster {
 
   /** Every node is in the registry, which is the only thing that writes to the system shard. */
   #hasTakenOver(): boolean {
-    const rows = this.leaderOf(systemShard)?.shards?.shard(systemShard)?.machine?.keyCount ?? 0;
+    const rows = this.leaderOf(SYSTEM_SHARD)?.shards?.shard(SYSTEM_SHARD)?.machine?.keyCount ?? 0;
     return rows > this.machines.length;
   }
 
   /** False if a member was lost before all had met, because it could have an older version. */
   canTransact(): boolean {
-    const levels = this.machines.map(({ shards }) => shards?.shard(defaultShard)?.machine?.featureLevel ?? 0);
+    const levels = this.machines.map(({ shards }) => shards?.shard(DEFAULT_SHARD)?.machine?.featureLevel ?? 0);
     return Math.max(...levels) >= LIFETIMES_LEVEL;
   }
 
@@ -116,7 +116,7 @@ export class SimCluster {
 
   /** A machine that reports that it leads the default keyspace. */
   leader(): Machine | undefined {
-    return this.leaderOf(defaultShard);
+    return this.leaderOf(DEFAULT_SHARD);
   }
 
   /** A machine that reports that it leads the shard. */

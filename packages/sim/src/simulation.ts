@@ -7,7 +7,7 @@
  */
 import { logMessages } from '@kvorum/server/internal/shard/log-messages.js';
 import { confStateOf } from '@kvorum/core/raft/snapshot.js';
-import { defaultShard } from '@kvorum/server/internal/node/status.js';
+import { DEFAULT_SHARD } from '@kvorum/server/internal/node/status.js';
 import { clientsOf, watchesOf } from './all-clients.js';
 import { AllLives } from './all-lives.js';
 import { AllRecipes } from './all-recipes.js';
@@ -276,8 +276,8 @@ class Simulation {
 
   #checkHistory(): void {
     const isWhole = ({ isUp, isDoomed, nodeId, misreader }: Machine): boolean =>
-      isUp && !isDoomed && !misreader.hasMisread && this.book.isMember(defaultShard, nodeId);
-    const { machine } = this.cluster.machines.find(isWhole)?.shards?.shard(defaultShard) ?? {};
+      isUp && !isDoomed && !misreader.hasMisread && this.book.isMember(DEFAULT_SHARD, nodeId);
+    const { machine } = this.cluster.machines.find(isWhole)?.shards?.shard(DEFAULT_SHARD) ?? {};
     const final = machine === undefined || this.#isOver ? undefined : finalStateOf(machine);
     this.checks.corrupt.check(this.history.operations);
     const violate = this.violate.bind(this);
@@ -401,5 +401,5 @@ class Simulation {
 }
 
 function revisionOf(shards: Machine['shards']): number {
-  return shards?.shard(defaultShard)?.machine?.currentRevision ?? 0;
+  return shards?.shard(DEFAULT_SHARD)?.machine?.currentRevision ?? 0;
 }

@@ -5,7 +5,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Machine } from './machine/machine.js';
-import { calmDiskMs, StagedCluster, stagedElectionTimeoutMs } from './testing/staged-cluster.js';
+import { CALM_DISK_MS, StagedCluster, STAGED_ELECTION_TIMEOUT_MS } from './testing/staged-cluster.js';
 import type { Answer } from './workload/history.js';
 
 const STALL_MS = 60_000;
@@ -83,12 +83,12 @@ test('a leader whose log stalls longer than an election timeout is replaced, and
     const fromMs = staged.nowMs;
     let isServed = false;
     staged.askLater(leader, { kind: 'put', key: 'k', value: 'meets the stall' }, () => undefined);
-    staged.cluster.queue.after(2.5 * stagedElectionTimeoutMs, () => {
+    staged.cluster.queue.after(2.5 * STAGED_ELECTION_TIMEOUT_MS, () => {
       staged.askLater(other, { kind: 'put', key: 'k', value: 'after' }, ({ kind }) => (isServed = kind === 'written'));
     });
-    assert.ok(await staged.until(() => staged.electionsSince(fromMs).length > 0, 2 * stagedElectionTimeoutMs));
+    assert.ok(await staged.until(() => staged.electionsSince(fromMs).length > 0, 2 * STAGED_ELECTION_TIMEOUT_MS));
     assert.equal(staged.leads(leader), false);
-    assert.ok(await staged.until(() => isServed, 3 * stagedElectionTimeoutMs));
+    assert.ok(await staged.until(() => isServed, 3 * STAGED_ELECTION_TIMEOUT_MS));
   } finally {
     staged.close();
   }
@@ -99,7 +99,7 @@ test('if all disks are slow, leadership rarely changes, and writes continue', as
   try {
     const leader = staged.leader();
     // 600 ms per call on average: every third takes longer than an election timeout.
-    for (const { weather } of staged.machines) weather.slowness = 600 / calmDiskMs;
+    for (const { weather } of staged.machines) weather.slowness = 600 / CALM_DISK_MS;
     const fromMs = staged.nowMs;
     let written = 0;
     const onAnswer = ({ kind }: Answer): void => {

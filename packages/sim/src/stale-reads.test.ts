@@ -15,11 +15,11 @@ const { checkStaleness } = await import('./checkers/staleness.js');
 const { bothWays } = await import('./faults/network-faults.js');
 const { runSeed } = await import('./simulation.js');
 const staging = await import('./testing/staged-cluster.js');
-const { stagedElectionTimeoutMs, stagedHeartbeatMs } = staging;
+const { STAGED_ELECTION_TIMEOUT_MS, STAGED_HEARTBEAT_MS } = staging;
 const { History } = await import('./workload/history.js');
 
 /** Without faults, a member knows that its state is at most two heartbeats old, plus a little for the network. */
-const CALM_MS = 2 * stagedHeartbeatMs + 20;
+const CALM_MS = 2 * STAGED_HEARTBEAT_MS + 20;
 
 async function onStage(nodes: number, run: (staged: StagedCluster) => Promise<void>): Promise<void> {
   const staged = await staging.StagedCluster.form(1, { nodes });
@@ -46,7 +46,7 @@ test('without faults, every node answers from its own state, and refuses ages th
         assert.equal(await read(staged, machine, CALM_MS), 'value', machine.name);
         await staged.run(17);
       }
-      if (!staged.leads(machine)) assert.equal(await read(staged, machine, stagedHeartbeatMs / 2), 'UNAVAILABLE');
+      if (!staged.leads(machine)) assert.equal(await read(staged, machine, STAGED_HEARTBEAT_MS / 2), 'UNAVAILABLE');
     }
   });
 });
@@ -69,7 +69,7 @@ test('an isolated leader, and its remaining follower, soon refuse, although they
     staged.cut(bothWays([leader.name, follower.name], rest));
     await staged.run(300);
     for (const machine of [leader, follower]) assert.equal(await read(staged, machine, 250), 'UNAVAILABLE');
-    await staged.run(4 * stagedElectionTimeoutMs);
+    await staged.run(4 * STAGED_ELECTION_TIMEOUT_MS);
     const next =
       staged.others(leader, follower).find((machine) => staged.leads(machine)) ?? assert.fail('nobody leads');
     await staged.put(next, 'new');

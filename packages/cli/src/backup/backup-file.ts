@@ -11,7 +11,7 @@ import { CommandError, wordsOf } from '../command-error.js';
 import type { Progress } from '../progress.js';
 
 /** How much to read at a time. */
-const readBytes = 256 * 1024;
+const READ_BYTES = 256 * 1024;
 
 /** The size of the file. Throws a usage error if it can't be read. */
 export async function backupBytes(file: string): Promise<number> {
@@ -28,7 +28,7 @@ export async function backupBytes(file: string): Promise<number> {
 export async function* readBackupFile(file: string, progress: Progress): AsyncGenerator<Uint8Array> {
   let done = 0;
   try {
-    for await (const chunk of createReadStream(file, { highWaterMark: readBytes })) {
+    for await (const chunk of createReadStream(file, { highWaterMark: READ_BYTES })) {
       const bytes = Buffer.isBuffer(chunk) ? chunk : Buffer.from(String(chunk));
       done += bytes.length;
       progress.update(done);

@@ -5,7 +5,7 @@
 import { createHistogram, type RecordableHistogram } from 'node:perf_hooks';
 
 /** Longer times are recorded as this. */
-const latencyMicrosMax = 600_000_000;
+const LATENCY_MICROS_MAX = 600_000_000;
 
 /** In milliseconds. Zero if there were no requests. */
 export interface LatencySummary {
@@ -18,7 +18,7 @@ export interface LatencySummary {
 }
 
 export class Latencies {
-  readonly #histogram: RecordableHistogram = createHistogram({ lowest: 1, highest: latencyMicrosMax, figures: 3 });
+  readonly #histogram: RecordableHistogram = createHistogram({ lowest: 1, highest: LATENCY_MICROS_MAX, figures: 3 });
 
   get count(): number {
     return this.#histogram.count;
@@ -27,7 +27,7 @@ export class Latencies {
   /** Records one request. */
   add(ms: number): void {
     const micros = Math.round(ms * 1000);
-    this.#histogram.record(Math.min(latencyMicrosMax, Math.max(1, micros)));
+    this.#histogram.record(Math.min(LATENCY_MICROS_MAX, Math.max(1, micros)));
   }
 
   summary(): LatencySummary {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { test } from 'node:test';
-import { failuresInRowMax, type LoadClock, type LoadDeps, type LoadPlan, type LoadTarget, runLoad } from './load.js';
+import { FAILURES_IN_ROW_MAX, type LoadClock, type LoadDeps, type LoadPlan, type LoadTarget, runLoad } from './load.js';
 
 /** A clock that advances only when every worker waits. */
 class TestClock implements LoadClock {
@@ -130,7 +130,7 @@ test('the load stops after a thousand failures in a row', async () => {
   const load = plan({ durationMs: 60_000, inFlight: 4 });
   const result = await clock.run(runLoad(load, deps(clock, { put: refuse, get: refuse })));
   assert.equal(result.isGivenUp, true);
-  assert.ok(asked >= failuresInRowMax && asked < failuresInRowMax + 4, `${asked}`);
+  assert.ok(asked >= FAILURES_IN_ROW_MAX && asked < FAILURES_IN_ROW_MAX + 4, `${asked}`);
 });
 
 test('an aborted load ends after its open requests', async () => {

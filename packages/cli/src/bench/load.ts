@@ -60,7 +60,7 @@ export interface LoadResult {
 }
 
 /** The load stops after this many failures in a row, so as not to flood a store that refuses everything. */
-export const failuresInRowMax = 1000;
+export const FAILURES_IN_ROW_MAX = 1000;
 
 /** Runs the load. Never rejects. */
 export async function runLoad(plan: LoadPlan, deps: LoadDeps): Promise<LoadResult> {
@@ -104,7 +104,7 @@ class Load {
   result(): LoadResult {
     const elapsedMs = this.#deps.clock.nowMs() - this.#startMs;
     const perSecond = Array.from(this.#perSecond, (count) => count ?? 0);
-    const isGivenUp = this.#failedInRow >= failuresInRowMax;
+    const isGivenUp = this.#failedInRow >= FAILURES_IN_ROW_MAX;
     return { elapsedMs, puts: this.#puts, gets: this.#gets, perSecond, failures: this.#failures, isGivenUp };
   }
 
@@ -116,7 +116,7 @@ class Load {
   }
 
   #isOver(nowMs: number): boolean {
-    return nowMs >= this.#endMs || this.#deps.signal.aborted || this.#failedInRow >= failuresInRowMax;
+    return nowMs >= this.#endMs || this.#deps.signal.aborted || this.#failedInRow >= FAILURES_IN_ROW_MAX;
   }
 
   /** The time from which the request's latency counts. Undefined if the load ends before it is due. */

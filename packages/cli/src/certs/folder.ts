@@ -7,11 +7,11 @@ import { join } from 'node:path';
 import { CommandError, wordsOf } from '../command-error.js';
 import { makeFolder } from '../make-folder.js';
 import type { CertifiedKey } from './issue.js';
-import { authorityName } from './names.js';
+import { AUTHORITY_NAME } from './names.js';
 
 /** Only the owner can read keys. */
-const keyMode = 0o600;
-const certificateMode = 0o644;
+const KEY_MODE = 0o600;
+const CERTIFICATE_MODE = 0o644;
 
 /** The paths for a name. */
 export function pathsOf(folder: string, name: string): { readonly certificate: string; readonly key: string } {
@@ -20,7 +20,7 @@ export function pathsOf(folder: string, name: string): { readonly certificate: s
 
 /** The folder's CA. Undefined if there is none. Throws if one of its files is missing, or if they don't match. */
 export async function readAuthority(folder: string): Promise<CertifiedKey | undefined> {
-  const paths = pathsOf(folder, authorityName);
+  const paths = pathsOf(folder, AUTHORITY_NAME);
   const [certificate, key] = await Promise.all([readText(paths.certificate), readText(paths.key)]);
   if (certificate === undefined && key === undefined) return undefined;
   if (certificate === undefined || key === undefined) {
@@ -55,8 +55,8 @@ export async function writePair(folder: string, name: string, { certificate, key
   const paths = pathsOf(folder, name);
   try {
     await makeFolder(folder);
-    await writeWhole(paths.key, key, keyMode);
-    await writeWhole(paths.certificate, certificate, certificateMode);
+    await writeWhole(paths.key, key, KEY_MODE);
+    await writeWhole(paths.certificate, certificate, CERTIFICATE_MODE);
   } catch (error) {
     throw new CommandError('failed', `cannot write ${paths.certificate}: ${wordsOf(error)}`, { cause: error });
   }

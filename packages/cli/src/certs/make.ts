@@ -6,15 +6,15 @@ import { X509Certificate } from 'node:crypto';
 import { CommandError } from '../command-error.js';
 import { pathsOf, readAuthority, refuseExisting, writePair } from './folder.js';
 import type { CertifiedKey, Validity } from './issue.js';
-import { authorityName, certificateHosts, type NodeNames } from './names.js';
+import { AUTHORITY_NAME, certificateHosts, type NodeNames } from './names.js';
 
 /** In days. */
-export const authorityDaysDefault = 3650;
-export const certificateDaysDefault = 365;
+export const AUTHORITY_DAYS_DEFAULT = 3650;
+export const CERTIFICATE_DAYS_DEFAULT = 365;
 
 /** Clocks differ, so certificates are valid from one hour ago. */
-const backdateMs = 3_600_000;
-const dayMs = 86_400_000;
+const BACKDATE_MS = 3_600_000;
+const DAY_MS = 86_400_000;
 
 export interface Order {
   readonly folder: string;
@@ -42,7 +42,7 @@ export interface Made {
 /** Creates a CA. Replaces an existing one only if forced, because all its certificates then have to be replaced. */
 export async function makeAuthority(order: Pick<Order, 'folder' | 'clusterName' | 'days' | 'isForced'>): Promise<Made> {
   const { folder, clusterName, days, isForced } = order;
-  if (!isForced) await refuseExisting(folder, [authorityName]);
+  if (!isForced) await refuseExisting(folder, [AUTHORITY_NAME]);
   return (await newAuthority(folder, clusterName, days)).made;
 }
 
@@ -57,7 +57,7 @@ export async function makeCertificates(order: Order): Promise<readonly Made[]> {
   const made: Made[] = [];
   let authority = known;
   if (authority === undefined) {
-    const fresh = await newAuthority(folder, clusterName, Math.max(days, authorityDaysDefault));
+    const fresh = await newAuthority(folder, clusterName, Math.max(days, AUTHORITY_DAYS_DEFAULT));
     made.push(fresh.made);
     authority = fresh.authority;
   }
@@ -83,11 +83,11 @@ async function newAuthority(
   const { createAuthority } = await import('./issue.js');
   const validity = fromNow(days);
   const authority = await createAuthority(clusterName, validity);
-  await writePair(folder, authorityName, authority);
-  const paths = pathsOf(folder, authorityName);
+  await writePair(folder, AUTHORITY_NAME, authority);
+  const paths = pathsOf(folder, AUTHORITY_NAME);
   return {
     authority,
-    made: { kind: 'authority', name: authorityName, ...paths, hosts: [], until: validity.until },
+    made: { kind: 'authority', name: AUTHORITY_NAME, ...paths, hosts: [], until: validity.until },
   };
 }
 
@@ -106,7 +106,7 @@ function within(authority: CertifiedKey, days: number, folder: string): Validity
 
 function fromNow(days: number): Validity {
   const nowMs = Date.now();
-  return { from: new Date(nowMs - backdateMs), until: new Date(nowMs + days * dayMs) };
+  return { from: new Date(nowMs - BACKDATE_MS), until: new Date(nowMs + days * DAY_MS) };
 }
 
 function refuseTwice(names: readonly string[]): void {

@@ -12,7 +12,7 @@ export interface NodeNames {
 }
 
 /** The name of the CA's files. */
-export const authorityName = 'ca';
+export const AUTHORITY_NAME = 'ca';
 
 const fileName = /^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$/;
 const dnsName =
@@ -46,7 +46,7 @@ export function nodeNames(name: string, hosts: readonly string[]): NodeNames {
 /** Checks that the name is valid for a file, and is not that of the CA. */
 export function checkName(name: string): string {
   // Some file systems ignore case.
-  if (name.toLowerCase() === authorityName) throw wrongName(`the name ${name} is reserved for the CA`);
+  if (name.toLowerCase() === AUTHORITY_NAME) throw wrongName(`the name ${name} is reserved for the CA`);
   if (fileName.test(name)) return name;
   throw wrongName(`${JSON.stringify(name)} is not a valid name; allowed: 1 to 64 letters, digits, '.', '_' and '-'`);
 }

@@ -2,11 +2,11 @@
 import { clientPortDefault } from '@kvorum/protocol';
 import { formatAddress } from '@kvorum/server/options/address.js';
 import { pathsOf } from './folder.js';
-import { authorityName } from './names.js';
+import { AUTHORITY_NAME } from './names.js';
 import type { Made } from './make.js';
 
 /** The default folder for certificates. */
-export const folderDefault = 'certs';
+export const FOLDER_DEFAULT = 'certs';
 
 export interface NextStepsOptions {
   readonly folder: string;
@@ -17,7 +17,7 @@ export interface NextStepsOptions {
 /** The flags for nodes and clients with the new certificates. Empty if only a CA was created. */
 export function nextSteps(made: readonly Made[], options: NextStepsOptions): readonly string[] {
   const { folder, commandName } = options;
-  const ca = quoted(pathsOf(folder, authorityName).certificate);
+  const ca = quoted(pathsOf(folder, AUTHORITY_NAME).certificate);
   const nodes = made.filter(({ kind }) => kind === 'node');
   const [client] = made.filter(({ kind }) => kind === 'client');
   const lines: string[] = [];
@@ -32,7 +32,7 @@ export function nextSteps(made: readonly Made[], options: NextStepsOptions): rea
     const own = `--cert ${quoted(client.certificate)} --key ${quoted(client.key)}`;
     lines.push('', 'Connect to the cluster with:', '', `  ${commandName} health -e ${endpoint} --ca ${ca} ${own}`);
   } else {
-    const out = folder === folderDefault ? '' : ` --out ${quoted(folder)}`;
+    const out = folder === FOLDER_DEFAULT ? '' : ` --out ${quoted(folder)}`;
     lines.push('', `Clients also need certificates: ${commandName} certs client NAME${out}`);
   }
   return lines;

@@ -3,7 +3,7 @@ import type { TlsErrorCode } from '@kvorum/client';
 import { z } from 'zod';
 import { CommandError } from '../command-error.js';
 import { parseJson } from '../parse-json.js';
-import { exitOf, nobodyThereHint } from './client-failure.js';
+import { exitOf, NOBODY_THERE_HINT } from './client-failure.js';
 import { type HttpAnswer, readBody } from './request.js';
 import { tlsHints } from './tls-hints.js';
 
@@ -12,11 +12,11 @@ const errorBody = z.object({
 });
 
 /** The largest error body to read. */
-const errorBytesMax = 64 * 1024;
+const ERROR_BYTES_MAX = 64 * 1024;
 
 /** Reads the error that a node answered. */
 export async function readAnswerError(answer: HttpAnswer): Promise<CommandError> {
-  const body = await readBody(answer, errorBytesMax);
+  const body = await readBody(answer, ERROR_BYTES_MAX);
   const parsed = errorBody.safeParse(parseJson(body)).data;
   const { code, message, ...fields } = parsed?.error ?? foreignError(answer.status);
   if (code === 'ROUTE_NOT_FOUND') return unknownRequest(fields);
@@ -74,6 +74,6 @@ export function noEndpoint(failures: readonly EndpointFailure[], outcome = ''): 
   return new CommandError('unavailable', message, {
     code: 'NO_ENDPOINT',
     fields: { mayHaveHappened: false, tls },
-    hint: tls === undefined ? nobodyThereHint : tlsHints[tls],
+    hint: tls === undefined ? NOBODY_THERE_HINT : tlsHints[tls],
   });
 }

@@ -8,9 +8,9 @@ import type { Endpoint } from './endpoint.js';
 import { getFrom, NoAnswerError } from './request.js';
 
 /** After this time without an answer, the next endpoint is asked as well. */
-const nextEndpointMs = 250;
+const NEXT_ENDPOINT_MS = 250;
 /** After this time without an answer, an endpoint counts as failed. */
-const firstWordMs = 5000;
+const FIRST_WORD_MS = 5000;
 
 interface Heard {
   readonly endpoint: Endpoint;
@@ -20,8 +20,8 @@ interface Heard {
 
 /**
  * Yields endpoints in the order in which they answer. Asks the next one when the caller wants another, or when the
- * earlier ones have failed or are silent for {@link nextEndpointMs}. Adds those that don't answer to `failures`. Waits
- * at most `waitMs` for each.
+ * earlier ones have failed or are silent for {@link NEXT_ENDPOINT_MS}. Adds those that don't answer to `failures`.
+ * Waits at most `waitMs` for each.
  */
 export async function* answering(
   endpoints: readonly Endpoint[],
@@ -34,9 +34,9 @@ export async function* answering(
   try {
     while (unasked.length + asked.size > 0) {
       const next = unasked.shift();
-      if (next !== undefined) asked.set(next, listenTo(next, Math.min(waitMs, firstWordMs), over.signal));
+      if (next !== undefined) asked.set(next, listenTo(next, Math.min(waitMs, FIRST_WORD_MS), over.signal));
       // This timer must not keep the process alive; the requests do.
-      const patience = unasked.length === 0 ? [] : [sleep(nextEndpointMs, undefined, { ref: false })];
+      const patience = unasked.length === 0 ? [] : [sleep(NEXT_ENDPOINT_MS, undefined, { ref: false })];
       const heard = await Promise.race([...asked.values(), ...patience]);
       if (heard === undefined) continue;
       asked.delete(heard.endpoint);

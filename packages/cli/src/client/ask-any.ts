@@ -20,7 +20,7 @@ export interface AnyRequest {
   readonly unknownHint?: string;
 }
 
-const membersHint = 'The change may have been made. To check: kvorum members. You can repeat the command safely.';
+const MEMBERS_HINT = 'The change may have been made. To check: kvorum members. You can repeat the command safely.';
 
 /** Another endpoint may accept the request after these. */
 const retryStatuses = [429, 503];
@@ -30,7 +30,7 @@ const retryStatuses = [429, 503];
  * the user decides.
  */
 export async function askAny(endpoints: readonly Endpoint[], request: AnyRequest): Promise<HttpAnswer> {
-  const { method, target, waitMs, body, unknownHint = membersHint } = request;
+  const { method, target, waitMs, body, unknownHint = MEMBERS_HINT } = request;
   const failures: EndpointFailure[] = [];
   for await (const endpoint of answering(endpoints, waitMs, failures)) {
     const { url } = endpoint;

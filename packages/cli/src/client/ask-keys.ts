@@ -2,15 +2,15 @@
 import type { z } from 'zod';
 import type { Terminal } from '../terminal.js';
 import { type AnyRequest, askAny } from './ask-any.js';
-import { unknownOutcomeHint } from './client-failure.js';
+import { UNKNOWN_OUTCOME_HINT } from './client-failure.js';
 import type { ConnectionFlags } from './connection.js';
 import { readEndpoints } from './endpoint.js';
 import { readShown, type ShownAnswer } from './json-answer.js';
 
 /** The same as the client's default. */
-const requestMs = 10_000;
+const REQUEST_MS = 10_000;
 /** How much longer the command waits than the node, in milliseconds. */
-const graceMs = 2_000;
+const GRACE_MS = 2_000;
 
 /** @param target without a timeout, which is added here */
 export function askKeys<T>(
@@ -19,10 +19,10 @@ export function askKeys<T>(
   { method, target, body }: Pick<AnyRequest, 'method' | 'target' | 'body'>,
   schema: z.ZodType<T>,
 ): Promise<ShownAnswer<T>> {
-  const timeoutMs = flags.timeout ?? requestMs;
+  const timeoutMs = flags.timeout ?? REQUEST_MS;
   const timeout = method === 'GET' ? '' : `${target.includes('?') ? '&' : '?'}timeout=${timeoutMs}`;
-  const request = { method, target: target + timeout, body, waitMs: timeoutMs + graceMs };
-  return askAny(readEndpoints(flags, terminal.env), { ...request, unknownHint: unknownOutcomeHint }).then((answer) =>
+  const request = { method, target: target + timeout, body, waitMs: timeoutMs + GRACE_MS };
+  return askAny(readEndpoints(flags, terminal.env), { ...request, unknownHint: UNKNOWN_OUTCOME_HINT }).then((answer) =>
     readShown(answer, schema, `unexpected answer to ${target}; check that --endpoint is the address of a kvorum node`),
   );
 }

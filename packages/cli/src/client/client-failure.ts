@@ -13,9 +13,9 @@ const exits: Readonly<Record<string, ExitName>> = {
 };
 
 /** What to do if it is unknown whether a write happened. */
-export const unknownOutcomeHint = 'Read the key before trying again, to see whether the write happened.';
+export const UNKNOWN_OUTCOME_HINT = 'Read the key before trying again, to see whether the write happened.';
 /** What to do if no node answers. */
-export const nobodyThereHint =
+export const NOBODY_THERE_HINT =
   'Set --endpoint to the port for clients (clientAddress) of a running node. kvorum dev uses 127.0.0.1:2379, and kvorum demo (npm start) uses 127.0.0.1:30080.';
 
 /** The exit code for an error code. */
@@ -36,13 +36,13 @@ export function explainFailure(error: unknown, endpoints?: readonly Endpoint[]):
   const fields = { mayHaveHappened, revision, compactRevision, field, server, tls };
   const details = { code, fields, cause: error };
   if (mayHaveHappened) {
-    return new CommandError('outcomeUnknown', error.message, { ...details, hint: unknownOutcomeHint });
+    return new CommandError('outcomeUnknown', error.message, { ...details, hint: UNKNOWN_OUTCOME_HINT });
   }
   if (endpoints !== undefined && code === 'UNAVAILABLE' && server === undefined) {
     const tried = endpoints.map(({ url }) => url).join(', ');
     const what = tls === undefined ? 'no answer from' : 'cannot connect to';
     const message = `${what} ${tried} (${wordsOf(error.cause ?? error)})`;
-    const hint = tls === undefined ? nobodyThereHint : tlsHints[tls];
+    const hint = tls === undefined ? NOBODY_THERE_HINT : tlsHints[tls];
     return new CommandError('unavailable', message, { ...details, code: 'NO_ENDPOINT', hint });
   }
   // The request was refused before it was sent.

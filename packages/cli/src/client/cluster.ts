@@ -80,10 +80,10 @@ export type SeenHealth = z.infer<typeof clusterHealth>;
 export type SeenHistory = z.infer<typeof clusterHistory>;
 
 /** How much longer the command waits than the node, in milliseconds. */
-const graceMs = 2_000;
-const readMs = 5_000;
+const GRACE_MS = 2_000;
+const READ_MS = 5_000;
 /** The same as the node's default. */
-const changeMs = 30_000;
+const CHANGE_MS = 30_000;
 
 export async function fetchMembers(terminal: Terminal, flags: ConnectionFlags): Promise<ShownAnswer<SeenCluster>> {
   return read(terminal, flags, '/cluster/members', clusterView);
@@ -118,7 +118,7 @@ export async function changeCluster(
     value === undefined ? [] : [`${name}=${encodeURIComponent(value)}`],
   );
   const target = `/cluster/${verb}${given.length === 0 ? '' : `?${given.join('&')}`}`;
-  const waitMs = (flags.timeout ?? changeMs) + graceMs;
+  const waitMs = (flags.timeout ?? CHANGE_MS) + GRACE_MS;
   const answer = await askAny(readEndpoints(flags, terminal.env), { method: 'PUT', target, waitMs });
   return (await readShown(answer, z.looseObject({}), strangerAt(target))).raw;
 }
@@ -129,7 +129,7 @@ async function read<T>(
   target: string,
   schema: z.ZodType<T>,
 ): Promise<ShownAnswer<T>> {
-  const waitMs = (flags.timeout ?? readMs) + graceMs;
+  const waitMs = (flags.timeout ?? READ_MS) + GRACE_MS;
   const answer = await askAny(readEndpoints(flags, terminal.env), { method: 'GET', target, waitMs });
   return readShown(answer, schema, strangerAt(target));
 }

@@ -9,9 +9,9 @@ export interface ConnectionFlags extends EndpointFlags {
 }
 
 /** How long each endpoint may take for its first answer. */
-const connectMsPerEndpoint = 1000;
+const CONNECT_MS_PER_ENDPOINT = 1000;
 /** The same with TLS, whose handshake is slow on a busy machine. */
-const tlsConnectMsPerEndpoint = 3000;
+const TLS_CONNECT_MS_PER_ENDPOINT = 3000;
 
 /**
  * Runs the command with a connected client. It has no session: that would take two more requests for a single write.
@@ -36,7 +36,7 @@ export async function openClient(terminal: Terminal, flags: ConnectionFlags, opt
   const { timeout } = flags;
   const endpoints = readEndpoints(flags, terminal.env);
   const tls = endpoints.find((endpoint) => endpoint.tls !== undefined)?.tls;
-  const msPerEndpoint = tls === undefined ? connectMsPerEndpoint : tlsConnectMsPerEndpoint;
+  const msPerEndpoint = tls === undefined ? CONNECT_MS_PER_ENDPOINT : TLS_CONNECT_MS_PER_ENDPOINT;
   const connectTimeoutMs = Math.min(timeout ?? Number.POSITIVE_INFINITY, msPerEndpoint * endpoints.length);
   const times = { connectTimeoutMs, ...(timeout === undefined ? {} : { timeoutMs: timeout }) };
   try {

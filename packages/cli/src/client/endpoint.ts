@@ -24,8 +24,8 @@ export interface EndpointFlags extends TlsFlags {
   readonly endpoints?: readonly string[];
 }
 
-const endpointsVariable = 'KVORUM_ENDPOINTS';
-const defaultEndpoint = `127.0.0.1:${clientPortDefault}`;
+const ENDPOINTS_VARIABLE = 'KVORUM_ENDPOINTS';
+const DEFAULT_ENDPOINT = `127.0.0.1:${clientPortDefault}`;
 
 /** The endpoints from flags, KVORUM_ENDPOINTS or the default, in this order. Throws a usage error. */
 export function readEndpoints(
@@ -34,8 +34,8 @@ export function readEndpoints(
 ): readonly Endpoint[] {
   const { endpoint = [], endpoints = [] } = flags;
   const named = [...endpoint, ...endpoints];
-  const given = named.length > 0 ? named : [readVariable(env, endpointsVariable) ?? defaultEndpoint];
-  const setting = named.length === 0 ? endpointsVariable : endpoint.length > 0 ? '--endpoint' : '--endpoints';
+  const given = named.length > 0 ? named : [readVariable(env, ENDPOINTS_VARIABLE) ?? DEFAULT_ENDPOINT];
+  const setting = named.length === 0 ? ENDPOINTS_VARIABLE : endpoint.length > 0 ? '--endpoint' : '--endpoints';
   const texts = given.flatMap((part) => part.split(',')).map((part) => part.trim());
   const whole = texts.filter((text) => text !== '');
   if (whole.length === 0) throw notAllowed(setting, given.join(','));

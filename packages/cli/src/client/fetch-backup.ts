@@ -19,21 +19,21 @@ export interface BackupAnswer {
   readonly chunks: AsyncIterable<Uint8Array>;
 }
 
-const idleTimeoutMsDefault = 60_000;
+const IDLE_TIMEOUT_MS_DEFAULT = 60_000;
 /** How much longer the command waits than the node. */
-const graceMs = 1000;
+const GRACE_MS = 1000;
 /** If no time limit is set: slightly more than the node's maximum. */
-const answerTimeoutMs = 65_000;
+const ANSWER_TIMEOUT_MS = 65_000;
 
 /** Starts a backup. `chunks` throws if the stream ends early. */
 export async function fetchBackup(request: BackupRequest): Promise<BackupAnswer> {
-  const { timeoutMs, idleTimeoutMs = idleTimeoutMsDefault, isSerializable } = request;
+  const { timeoutMs, idleTimeoutMs = IDLE_TIMEOUT_MS_DEFAULT, isSerializable } = request;
   const query = [
     ...(isSerializable === true ? ['serializable'] : []),
     ...(timeoutMs === undefined ? [] : [`timeout=${timeoutMs}`]),
   ];
   const target = query.length === 0 ? '/backup' : `/backup?${query.join('&')}`;
-  const waitMs = timeoutMs === undefined ? answerTimeoutMs : timeoutMs + graceMs;
+  const waitMs = timeoutMs === undefined ? ANSWER_TIMEOUT_MS : timeoutMs + GRACE_MS;
   const { headers, body } = await askAny(request.endpoints, { method: 'GET', target, waitMs });
   const estimate = Number(headers['x-kvorum-bytes-estimate'] ?? 0);
   return { bytesEstimate: estimate > 0 ? estimate : undefined, chunks: wholeBody(body, idleTimeoutMs) };

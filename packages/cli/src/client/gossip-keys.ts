@@ -25,7 +25,7 @@ const keyReport = z.object({
 export type SeenGossipKeys = z.infer<typeof keyReport>;
 
 /** Longer than all steps of a change take, in milliseconds. */
-const waitMsDefault = 60_000;
+const WAIT_MS_DEFAULT = 60_000;
 
 export interface GossipKeyRequest {
   /** Undefined: only list the keys. */
@@ -54,7 +54,7 @@ export async function askGossipKeys(
   const query = [...(fingerprint === undefined ? [] : [`key=${fingerprint}`]), ...(isForced ? ['force'] : [])];
   const target = query.length === 0 ? path : `${path}?${query.join('&')}`;
   const method = verb === undefined ? 'GET' : 'PUT';
-  const answer = await askAny(endpoints, { method, target, waitMs: flags.timeout ?? waitMsDefault, body: keys });
+  const answer = await askAny(endpoints, { method, target, waitMs: flags.timeout ?? WAIT_MS_DEFAULT, body: keys });
   return readShown(
     answer,
     keyReport,

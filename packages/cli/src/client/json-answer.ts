@@ -5,7 +5,7 @@ import { parseJson } from '../parse-json.js';
 import { type HttpAnswer, readBody } from './request.js';
 
 /** The largest body to read, far above what nodes send. */
-const answerBytesMax = 4 * 1024 * 1024;
+const ANSWER_BYTES_MAX = 4 * 1024 * 1024;
 
 /** The whole answer, and the part that the command shows. */
 export interface ShownAnswer<T> {
@@ -19,7 +19,7 @@ export async function readShown<T>(
   schema: z.ZodType<T>,
   stranger: string,
 ): Promise<ShownAnswer<T>> {
-  const raw = parseJson(await readBody(answer, answerBytesMax));
+  const raw = parseJson(await readBody(answer, ANSWER_BYTES_MAX));
   const parsed = schema.safeParse(raw);
   if (parsed.success) return { shown: parsed.data, raw };
   throw new CommandError('failed', stranger);

@@ -22,9 +22,9 @@ export interface HttpAnswer {
 }
 
 /** How long connecting may take before the next endpoint is tried. */
-const connectTimeoutMs = 3000;
+const CONNECT_TIMEOUT_MS = 3000;
 /** How long reading a body may take. Bodies are never larger than a request. */
-const bodyTimeoutMs = 60_000;
+const BODY_TIMEOUT_MS = 60_000;
 
 /** There was no answer to the request. */
 export class NoAnswerError extends Error {
@@ -75,7 +75,7 @@ export function ask(
       request.destroy(new Error(words));
     };
     const timer = setTimeout(() => giveUp(`no answer within ${timeoutMs} ms`), timeoutMs);
-    const connectTimer = setTimeout(() => giveUp(`no connection within ${connectTimeoutMs} ms`), connectTimeoutMs);
+    const connectTimer = setTimeout(() => giveUp(`no connection within ${CONNECT_TIMEOUT_MS} ms`), CONNECT_TIMEOUT_MS);
     request.on('socket', (socket) => {
       socket.on(connected, () => {
         isConnected = true;
@@ -136,8 +136,8 @@ function explainNoAnswer(error: Error): Error {
 export async function readBody(answer: HttpAnswer, bytesMax: number): Promise<Buffer> {
   const chunks: Buffer[] = [];
   let length = 0;
-  const late = new Error(`the answer was not complete after ${bodyTimeoutMs} ms`);
-  const timer = setTimeout(() => answer.body.destroy(late), bodyTimeoutMs);
+  const late = new Error(`the answer was not complete after ${BODY_TIMEOUT_MS} ms`);
+  const timer = setTimeout(() => answer.body.destroy(late), BODY_TIMEOUT_MS);
   try {
     for await (const chunk of answer.body) {
       const bytes = Buffer.isBuffer(chunk) ? chunk : Buffer.from(String(chunk));
@@ -154,8 +154,8 @@ export async function readBody(answer: HttpAnswer, bytesMax: number): Promise<Bu
 }
 
 /**
- * Passes on the parts of a body, and destroys it if none arrives for `idleTimeoutMs`. The time that the reader takes does
- * not count: output may be in a pager.
+ * Passes on the parts of a body, and destroys it if none arrives for `idleTimeoutMs`. The time that the reader takes
+ * does not count: output may be in a pager.
  */
 export async function* whileAlive<T>(
   parts: AsyncIterable<T>,

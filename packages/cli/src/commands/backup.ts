@@ -16,7 +16,7 @@ interface BackupFlags extends ClientFlags {
   readonly force?: boolean;
 }
 
-const examples = `
+const EXAMPLES = `
 Examples:
   kvorum backup kvorum.backup
   kvorum backup nightly.backup --force -e 10.0.0.2:2379
@@ -24,7 +24,7 @@ Examples:
   kvorum backup verify kvorum.backup
   kvorum restore kvorum.backup --data-dir /var/lib/kvorum`;
 
-const verifyExamples = `
+const VERIFY_EXAMPLES = `
 Examples:
   kvorum backup verify kvorum.backup
   kvorum backup verify kvorum.backup --json`;
@@ -39,7 +39,7 @@ export function backupCommand(terminal: Terminal): Command {
     .option('--serializable', 'back up the local data of one node: needs no quorum, but the data can be slightly old')
     .option('--force', 'replace an existing file');
   addClientFlags(command, "limit until the backup begins (default: the node's requestTimeoutMs)")
-    .addHelpText('after', examples)
+    .addHelpText('after', EXAMPLES)
     .action((file: string, flags: BackupFlags) => backUp(terminal, file, flags));
   return command.addCommand(verifyCommand(terminal));
 }
@@ -52,7 +52,7 @@ function verifyCommand(terminal: Terminal): Command {
     )
     .argument('<file>', 'the backup file')
     .option('--json', 'print JSON')
-    .addHelpText('after', verifyExamples)
+    .addHelpText('after', VERIFY_EXAMPLES)
     .action(async (file: string, _own: object, self: Command) => {
       // commander may have assigned --json to the parent command.
       const isJson = self.optsWithGlobals<{ json?: boolean }>().json === true;

@@ -2,7 +2,7 @@
 import type { Client } from '@kvorum/client';
 import { integer } from '@kvorum/server/options/option-kinds.js';
 import { Argument, Command, Option } from 'commander';
-import { failuresInRowMax } from '../bench/load.js';
+import { FAILURES_IN_ROW_MAX } from '../bench/load.js';
 import { reportLines } from '../bench/report.js';
 import { type BenchKind, type BenchPlan, type BenchRun, runBench } from '../bench/run-bench.js';
 import { openClient } from '../client/connection.js';
@@ -32,10 +32,10 @@ interface BenchFlags extends ClientFlags {
   readonly session: boolean;
 }
 
-const valueBytesMax = 1_048_576;
-const plotWidth = 80;
+const VALUE_BYTES_MAX = 1_048_576;
+const PLOT_WIDTH = 80;
 
-const examples = `
+const EXAMPLES = `
 Examples:
   kvorum bench put
   kvorum bench get --duration 30s --clients 2
@@ -58,7 +58,7 @@ export function benchCommand(deps: BenchDeps): Command {
     .option('--serializable', 'let gets read the local data of any node: faster, but the data can be slightly old')
     .option('--no-session', 'do not repeat a write whose answer was lost; count the write as failed');
   return addClientFlags(command)
-    .addHelpText('after', examples)
+    .addHelpText('after', EXAMPLES)
     .action((kind: BenchKind, flags: BenchFlags) => bench(deps, kind, flags));
 }
 
@@ -89,7 +89,7 @@ const numbers: readonly NumberRow[] = [
     'count',
   ),
   row('--keys <n>', 'number of different keys', [1, 1_000_000], 'count', { value: 10_000, words: '10000' }),
-  row('--value-bytes <n>', 'size of each value', [0, valueBytesMax], 'bytes', { value: 256, words: '256' }),
+  row('--value-bytes <n>', 'size of each value', [0, VALUE_BYTES_MAX], 'bytes', { value: 256, words: '256' }),
   row('--read-percent <n>', 'percentage of gets in a mixed load', [0, 100], 'count', { value: 90, words: '90' }),
 ];
 
@@ -141,10 +141,10 @@ function planOf(kind: BenchKind, flags: BenchFlags): BenchPlan {
 
 function tell({ stdout, env }: Terminal, { report, isGivenUp }: BenchRun, isJson: boolean): void {
   if (isJson) printJson(stdout, report);
-  else printLines(stdout, reportLines(report, plotWidth, isUnicode(env)));
+  else printLines(stdout, reportLines(report, PLOT_WIDTH, isUnicode(env)));
   const failed = Object.values(report.failures).reduce((sum, count) => sum + count, 0);
   if (failed === 0) return;
-  const givenUp = `stopped after ${failuresInRowMax} failures in a row`;
+  const givenUp = `stopped after ${FAILURES_IN_ROW_MAX} failures in a row`;
   throw new CommandError('failed', isGivenUp ? givenUp : `${failed} requests failed`, {
     code: 'BENCH_FAILED',
     fields: { failures: report.failures },

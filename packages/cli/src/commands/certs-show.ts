@@ -6,7 +6,7 @@ import { CommandError, wordsOf } from '../command-error.js';
 import { printJson, printLine } from '../output.js';
 import type { Terminal } from '../terminal.js';
 
-const dayMs = 86_400_000;
+const DAY_MS = 86_400_000;
 
 export function showCertificateCommand(terminal: Terminal): Command {
   return new Command('show')
@@ -56,6 +56,6 @@ function inLines(certificate: Described, nowMs: number): readonly string[] {
 
 function whenOf(from: Date, until: Date, nowMs: number): string {
   if (nowMs < from.getTime()) return 'NOT YET VALID';
-  const days = Math.floor((until.getTime() - nowMs) / dayMs);
+  const days = Math.floor((until.getTime() - nowMs) / DAY_MS);
   return days < 0 ? 'EXPIRED' : `${days} days left`;
 }

@@ -8,9 +8,9 @@ import { createAuthority } from '../certs/issue.js';
 import { run } from '../testing/run.js';
 import { temporaryDirectory } from '@kvorum/server/internal/testing/temporary-directory.js';
 
-const serverAuth = '1.3.6.1.5.5.7.3.1';
-const clientAuth = '1.3.6.1.5.5.7.3.2';
-const dayMs = 86_400_000;
+const SERVER_AUTH = '1.3.6.1.5.5.7.3.1';
+const CLIENT_AUTH = '1.3.6.1.5.5.7.3.2';
+const DAY_MS = 86_400_000;
 
 async function newFolder(): Promise<string> {
   return join(await temporaryDirectory(), 'certs');
@@ -34,9 +34,13 @@ test('certs create makes a CA and certificates, each with the right names, usage
   assert.deepEqual([authority.ca, authority.subject], [true, 'O=orders\nCN=kvorum authority']);
   const own = 'DNS:localhost, IP Address:127.0.0.1, IP Address:0:0:0:0:0:0:0:1';
   for (const [name, names, usages] of [
-    ['node-1', `DNS:node.orders.kvorum, IP Address:10.0.0.1, DNS:host1.example.com, ${own}`, [serverAuth, clientAuth]],
-    ['host2', `DNS:node.orders.kvorum, DNS:host2, ${own}`, [serverAuth, clientAuth]],
-    ['admin', undefined, [clientAuth]],
+    [
+      'node-1',
+      `DNS:node.orders.kvorum, IP Address:10.0.0.1, DNS:host1.example.com, ${own}`,
+      [SERVER_AUTH, CLIENT_AUTH],
+    ],
+    ['host2', `DNS:node.orders.kvorum, DNS:host2, ${own}`, [SERVER_AUTH, CLIENT_AUTH]],
+    ['admin', undefined, [CLIENT_AUTH]],
   ] as const) {
     const certificate = await readCertificate(folder, name);
     assert.deepEqual(
@@ -45,7 +49,7 @@ test('certs create makes a CA and certificates, each with the right names, usage
     );
     assert.ok(certificate.checkIssued(authority) && certificate.verify(authority.publicKey), name);
     assert.ok(certificate.checkPrivateKey(createPrivateKey(await readKey(folder, name))), name);
-    const days = (Date.parse(certificate.validTo) - Date.now()) / dayMs;
+    const days = (Date.parse(certificate.validTo) - Date.now()) / DAY_MS;
     assert.ok(days > 364.9 && days <= 365, `${name}: ${days}`);
   }
 });
@@ -117,11 +121,11 @@ test('no certificate outlives its CA, and an expired CA signs nothing', async ()
   const nowMs = Date.now();
   const authority = (fromMs: number, untilMs: number) =>
     createAuthority('kvorum', { from: new Date(fromMs), until: new Date(untilMs) });
-  await writePair(folder, 'ca', await authority(nowMs - dayMs, nowMs + dayMs));
+  await writePair(folder, 'ca', await authority(nowMs - DAY_MS, nowMs + DAY_MS));
   await run(['certs', 'client', 'a', '--out', folder]);
   const [ca, client] = [await readCertificate(folder, 'ca'), await readCertificate(folder, 'a')];
   assert.equal(client.validTo, ca.validTo);
-  await writePair(folder, 'ca', await authority(nowMs - 2 * dayMs, nowMs - dayMs));
+  await writePair(folder, 'ca', await authority(nowMs - 2 * DAY_MS, nowMs - DAY_MS));
   const { code, err } = await run(['certs', 'client', 'b', '--out', folder, '--json']);
   assert.equal(code, 1);
   assert.equal(JSON.parse(err).error.code, 'AUTHORITY_EXPIRED');

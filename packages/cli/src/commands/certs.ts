@@ -3,14 +3,14 @@ import { integer } from '@kvorum/server/options/option-kinds.js';
 import { optionTable } from '@kvorum/server/options/option-table.js';
 import { Command, InvalidArgumentError, Option } from 'commander';
 import {
-  authorityDaysDefault,
-  certificateDaysDefault,
+  AUTHORITY_DAYS_DEFAULT,
+  CERTIFICATE_DAYS_DEFAULT,
   type Made,
   makeAuthority,
   makeCertificates,
 } from '../certs/make.js';
 import { checkName, nodeNames, type NodeNames, parseNode } from '../certs/names.js';
-import { folderDefault, nextSteps } from '../certs/next-steps.js';
+import { FOLDER_DEFAULT, nextSteps } from '../certs/next-steps.js';
 import { CommandError } from '../command-error.js';
 import { formatTable, printJson, printLines } from '../output.js';
 import type { Terminal } from '../terminal.js';
@@ -31,8 +31,8 @@ interface CreateFlags extends MakeFlags {
 }
 
 /** A hundred years. */
-const certificateDaysMax = 36_500;
-const daysKind = integer(1, certificateDaysMax, 'count');
+const CERTIFICATE_DAYS_MAX = 36_500;
+const daysKind = integer(1, CERTIFICATE_DAYS_MAX, 'count');
 
 export function certsCommand(terminal: Terminal): Command {
   return new Command('certs')
@@ -40,7 +40,7 @@ export function certsCommand(terminal: Terminal): Command {
     .description(
       'Creates your own certificate authority (CA), and certificates for nodes and clients. All are PEM files in one folder that only you can read. Existing keys are replaced only with --force.',
     )
-    .addHelpText('after', `\nExamples:${createExamples}`)
+    .addHelpText('after', `\nExamples:${CREATE_EXAMPLES}`)
     .addCommand(createCommand(terminal))
     .addCommand(authorityCommand(terminal))
     .addCommand(nodeCommand(terminal))
@@ -48,7 +48,7 @@ export function certsCommand(terminal: Terminal): Command {
     .addCommand(showCertificateCommand(terminal));
 }
 
-const createExamples = `
+const CREATE_EXAMPLES = `
   kvorum certs create --node node-1=10.0.0.1,host1 --node node-2=10.0.0.2,host2 --client admin
   kvorum certs create --node 'all-pods=*.kvorum-peers.default.svc' --client admin --cluster-name orders`;
 
@@ -66,8 +66,8 @@ function createCommand(terminal: Terminal): Command {
     .addOption(
       new Option('--client <name>', 'create <name>.crt and <name>.key for a client; repeatable').argParser(gatherNames),
     );
-  return addMakeFlags(command, certificateDaysDefault)
-    .addHelpText('after', `\nExamples:${createExamples}`)
+  return addMakeFlags(command, CERTIFICATE_DAYS_DEFAULT)
+    .addHelpText('after', `\nExamples:${CREATE_EXAMPLES}`)
     .action(async (flags: CreateFlags) => {
       const { node = [], client = [] } = flags;
       if (node.length + client.length === 0) {
@@ -84,7 +84,7 @@ function authorityCommand(terminal: Terminal): Command {
   const command = new Command('ca').description(
     'Creates only a CA. With --force, replaces an existing CA; then all nodes and clients need new certificates.',
   );
-  return addMakeFlags(command, authorityDaysDefault)
+  return addMakeFlags(command, AUTHORITY_DAYS_DEFAULT)
     .addHelpText('after', '\nExamples:\n  kvorum certs ca --out certs\n  kvorum certs ca --days 1825')
     .action(async (flags: MakeFlags) => {
       tell(terminal, flags, [await makeAuthority(orderOf(flags))]);
@@ -96,7 +96,7 @@ function nodeCommand(terminal: Terminal): Command {
     .description('Creates a certificate for another node. With --force, renews the certificate of a node.')
     .argument('<name>', 'name of the node; the files are <name>.crt and <name>.key')
     .argument('[hosts...]', 'IP addresses and DNS names of the node (default: <name>)');
-  return addMakeFlags(command, certificateDaysDefault)
+  return addMakeFlags(command, CERTIFICATE_DAYS_DEFAULT)
     .addHelpText(
       'after',
       '\nExamples:\n  kvorum certs node node-4 10.0.0.4 host4.example.com\n  kvorum certs node node-1 10.0.0.1 --force',
@@ -112,7 +112,7 @@ function clientCommand(terminal: Terminal): Command {
       'Creates a certificate for a client: an application or a person. The certificate is not valid for nodes.',
     )
     .argument('<name>', 'name of the client, as in its certificate; the files are <name>.crt and <name>.key');
-  return addMakeFlags(command, certificateDaysDefault)
+  return addMakeFlags(command, CERTIFICATE_DAYS_DEFAULT)
     .addHelpText('after', '\nExamples:\n  kvorum certs client admin\n  kvorum certs client billing --days 30')
     .action((name: string, flags: MakeFlags) => make(terminal, flags, [], [checkName(name)]));
 }
@@ -126,7 +126,7 @@ function addMakeFlags(command: Command, daysDefault: number): Command {
       return read.value;
     });
   return command
-    .option('--out <folder>', 'folder for the files', folderDefault)
+    .option('--out <folder>', 'folder for the files', FOLDER_DEFAULT)
     .addOption(
       new Option('--days <n>', 'days until the certificate expires')
         .default(daysDefault)

@@ -17,7 +17,7 @@ const timeoutKind = integer(100, 60_000, 'ms');
 const revisionKind = integer(1, Number.MAX_SAFE_INTEGER, 'count');
 const limitKind = integer(1, 1_000_000_000, 'count');
 /** 100 years, the same limit as on the nodes. */
-const ttlMsMax = 3_155_760_000_000;
+const TTL_MS_MAX = 3_155_760_000_000;
 
 /**
  * Adds `--endpoint`, `--endpoints`, the TLS flags, `--timeout` and `--json`.
@@ -97,7 +97,7 @@ function wrongKey(message: string): CommandError {
 
 /** The ttl of a key or a lease in milliseconds. Needs a unit, because `30` means seconds in etcd and Redis. */
 export function readTtl(text: string): number {
-  const ttlMs = /[a-z]$/i.test(text) ? integer(1, ttlMsMax, 'ms').read(text) : undefined;
+  const ttlMs = /[a-z]$/i.test(text) ? integer(1, TTL_MS_MAX, 'ms').read(text) : undefined;
   if (ttlMs !== undefined) return ttlMs.value;
   throw new InvalidArgumentError(
     'Allowed: a time from 1 ms to 100 years, with a unit, such as 500ms, 30s, 10m, 12h or 7d.',

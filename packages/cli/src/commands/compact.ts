@@ -10,12 +10,12 @@ import { printJson, printLines } from '../output.js';
 import type { Terminal } from '../terminal.js';
 import { addClientFlags, type ClientFlags, numberReader } from './client-flags.js';
 
-const examples = `
+const EXAMPLES = `
 Examples:
   kvorum compact          delete all history
   kvorum compact 4711     delete the history before revision 4711`;
 
-const answerMs = 10_000;
+const ANSWER_MS = 10_000;
 const readRevision = numberReader(integer(1, Number.MAX_SAFE_INTEGER, 'count'));
 const count = z.object({ revision: z.number() });
 const compaction = z.object({ compactRevision: z.number(), revision: z.number() });
@@ -28,10 +28,10 @@ export function compactCommand(terminal: Terminal): Command {
     )
     .argument('[revision]', 'delete the history before this revision (default: all history)', readRevision);
   return addClientFlags(command, 'limit for the answer (default: 10s)')
-    .addHelpText('after', examples)
+    .addHelpText('after', EXAMPLES)
     .action(async (given: number | undefined, flags: ClientFlags) => {
       const endpoints = readEndpoints(flags, terminal.env);
-      const waitMs = flags.timeout ?? answerMs;
+      const waitMs = flags.timeout ?? ANSWER_MS;
       const revision = given ?? (await newestRevision(endpoints, waitMs));
       const { shown, raw } = await compact(endpoints, revision, waitMs);
       if (flags.json === true) printJson(terminal.stdout, raw);

@@ -12,7 +12,7 @@ const scripts: Readonly<Record<string, (root: CompletedCommand) => string>> = {
   fish: fishScript,
 };
 
-const examples = `
+const EXAMPLES = `
 Examples:
   kvorum completion bash > /etc/bash_completion.d/kvorum  for all users of this machine
   source <(kvorum completion bash)                        for this shell; add it to ~/.bashrc for all
@@ -24,7 +24,7 @@ export function completionCommand(terminal: Terminal): Command {
     .summary('print a script for shell completion')
     .description("Prints a script that completes this version's commands and options.")
     .addArgument(new Argument('<shell>', 'the shell').choices(Object.keys(scripts)))
-    .addHelpText('after', examples)
+    .addHelpText('after', EXAMPLES)
     .action((shell: string, _flags: object, self: Command) => {
       const root = self.parent ?? self;
       terminal.stdout.write(scripts[shell]?.(readCommandTree(root)) ?? '');

@@ -12,11 +12,11 @@ import { createTestTerminal } from '../testing/test-terminal.js';
 import { makeCertificateFolder } from '../testing/tls-node.js';
 
 const keys = [Buffer.alloc(32, 0xa7).toString('base64'), Buffer.alloc(16, 0x5c).toString('base64')];
-const pem = `-----BEGIN PRIVATE KEY-----\n${Buffer.alloc(96, 0x93).toString('base64')}\n-----END PRIVATE KEY-----\n`;
+const PEM = `-----BEGIN PRIVATE KEY-----\n${Buffer.alloc(96, 0x93).toString('base64')}\n-----END PRIVATE KEY-----\n`;
 /** 24 bytes, because their base64 has no = at the end. */
 const bare = Buffer.from('a gossip key of 24 bytes').toString('base64');
 /** Parts that identify each secret. */
-const parts = [...keys, bare, pem.split('\n')[1] ?? ''].map((secret) => secret.slice(4, 12));
+const parts = [...keys, bare, PEM.split('\n')[1] ?? ''].map((secret) => secret.slice(4, 12));
 
 const commands = [
   ['config', 'print'],
@@ -69,15 +69,15 @@ test('a wrong or misspelled secret, or one in place of its file, is refused and 
       '',
       /KVORUM_GOSSIP_KEYS_FILE: the value looks like a key, not like a path/,
     ],
-    [{ KVORUM_TLS_KEY: pem, KVORUM_TLS_CERT: 'a' }, '', /KVORUM_TLS_KEY: the value looks like a key, not like a path/],
+    [{ KVORUM_TLS_KEY: PEM, KVORUM_TLS_CERT: 'a' }, '', /KVORUM_TLS_KEY: the value looks like a key, not like a path/],
     [
-      { KVORUM_TLS_KEY: pem.split('\n')[1] ?? '', KVORUM_TLS_CERT: 'a' },
+      { KVORUM_TLS_KEY: PEM.split('\n')[1] ?? '', KVORUM_TLS_CERT: 'a' },
       '',
       /KVORUM_TLS_KEY: the value looks like a key, not like a path/,
     ],
     [
       {},
-      `tlsCert: a\ntlsKey: |\n  ${pem.replaceAll('\n', '\n  ')}`,
+      `tlsCert: a\ntlsKey: |\n  ${PEM.replaceAll('\n', '\n  ')}`,
       /option tlsKey: the value looks like a key, not like a path/,
     ],
   ];
@@ -95,8 +95,8 @@ test('a wrong or misspelled secret, or one in place of its file, is refused and 
 
 test('a key in place of an argument is not printed', async () => {
   for (const args of [
-    ['certs', 'show', pem],
-    ['gossip-keys', 'rotate', pem],
+    ['certs', 'show', PEM],
+    ['gossip-keys', 'rotate', PEM],
     ['gossip-keys', ...keys],
     ['gossip-keys', 'rotate', ...keys],
     ['serve', ...keys],
@@ -108,7 +108,7 @@ test('a key in place of an argument is not printed', async () => {
     }
   }
   assert.match(
-    (await run(['certs', 'show', pem])).err,
+    (await run(['certs', 'show', PEM])).err,
     /unknown option \(a value that looks like a key, not like a path\)/,
   );
 });

@@ -16,7 +16,7 @@ interface ConfigFlags {
 }
 
 export function configCommand(terminal: Terminal): Command {
-  const command = new Command('config').summary('check or print the configuration').description(configDescription);
+  const command = new Command('config').summary('check or print the configuration').description(CONFIG_DESCRIPTION);
   const check = new Command('check').description(
     'Checks the configuration, with its certificates and keys, and lists all problems. Exit code 2 if there is a problem.',
   );
@@ -31,16 +31,16 @@ export function configCommand(terminal: Terminal): Command {
   print.addHelpText('after', '\nExample:\n  KVORUM_HEARTBEAT_MS=50 kvorum config print --config kvorum.yaml');
   check.action((flags: ConfigFlags) => runCheck(terminal, flags));
   print.action((flags: ConfigFlags) => runPrint(terminal, flags));
-  command.addHelpText('after', configExamples);
+  command.addHelpText('after', CONFIG_EXAMPLES);
   return command.addCommand(check).addCommand(print);
 }
 
-const configExamples = `
+const CONFIG_EXAMPLES = `
 Examples:
   kvorum config check --config kvorum.yaml
   kvorum config print --config kvorum.yaml --heartbeat-ms 50`;
 
-const configDescription =
+const CONFIG_DESCRIPTION =
   'Shows the configuration that `kvorum serve` would use, from flags, KVORUM_* variables, the --config file and defaults.';
 
 async function runCheck(terminal: Terminal, flags: ConfigFlags): Promise<void> {

@@ -3,8 +3,8 @@ import { integer, type OptionKind } from '@kvorum/server/options/option-kinds.js
 import { nodeIdMax } from '@kvorum/server/options/option-table.js';
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { type ControlRequest, sendControl } from '../demo/control.js';
-import { demoDirDefault } from '../demo/demo-screen.js';
-import { demoNodesMax, demoPortDefault } from '../demo/plan.js';
+import { DEMO_DIR_DEFAULT } from '../demo/demo-screen.js';
+import { DEMO_NODES_MAX, DEMO_PORT_DEFAULT } from '../demo/plan.js';
 import { runDemo } from '../demo/run-demo.js';
 import { CommandError } from '../command-error.js';
 import { exitCodesHelp } from '../exit-codes.js';
@@ -30,7 +30,7 @@ interface DemoFlags {
 
 const controlVerbs = ['start', 'stop', 'kill'] as const;
 
-const examples = `
+const EXAMPLES = `
 Examples:
   kvorum demo
   kvorum demo --nodes 5 --fresh
@@ -38,7 +38,7 @@ Examples:
   kvorum demo start             (all nodes that are down)
   kvorum demo add
 
-The first Ctrl-C stops all nodes cleanly, the second kills them. The data stays in ${demoDirDefault},
+The first Ctrl-C stops all nodes cleanly, the second kills them. The data stays in ${DEMO_DIR_DEFAULT},
 and the next start uses the same nodes and ports.
 
 ${exitCodesHelp()}`;
@@ -48,17 +48,21 @@ export function demoCommand({ terminal, nodeScript, exitWith }: DemoDeps): Comma
     .summary('run a test cluster on this machine')
     .description('Starts several nodes as processes on this machine, and reports events until Ctrl-C.')
     .addOption(
-      numberOption('--nodes <n>', 'number of nodes (default: as last time, else 3)', integer(1, demoNodesMax, 'count')),
+      numberOption(
+        '--nodes <n>',
+        'number of nodes (default: as last time, else 3)',
+        integer(1, DEMO_NODES_MAX, 'count'),
+      ),
     )
     .option('--fresh', "start over: deletes the demo's data, keeps the ports")
-    .addOption(portOption('--port', 'HTTP port', `as last time, else ${demoPortDefault}`))
+    .addOption(portOption('--port', 'HTTP port', `as last time, else ${DEMO_PORT_DEFAULT}`))
     .addOption(portOption('--peer-port', 'peer port', 'as last time, or --port + 1000'))
     .addOption(portOption('--gossip-port', 'gossip port', 'as last time, or --port + 2000'))
     .allowExcessArguments(true)
-    .addHelpText('after', examples)
+    .addHelpText('after', EXAMPLES)
     .action(async (flags: DemoFlags, self: Command) => {
       refuseUnknownVerb(self.args);
-      const { dir = demoDirDefault, port, nodes, peerPort, gossipPort, fresh, json } = flags;
+      const { dir = DEMO_DIR_DEFAULT, port, nodes, peerPort, gossipPort, fresh, json } = flags;
       const asked = { nodeCount: nodes, port, peerPort, gossipPort, isFresh: fresh === true, isJson: json === true };
       exitWith(await runDemo(terminal, nodeScript, { ...asked, dir }));
     });
@@ -80,14 +84,14 @@ function addNodeCommand(terminal: Terminal): Command {
   addSharedFlags(command);
   command.addHelpText(
     'after',
-    `\nExamples:\n  kvorum demo add     (from another terminal, in the same folder)\n  kvorum demo add --dir ${demoDirDefault} --json`,
+    `\nExamples:\n  kvorum demo add     (from another terminal, in the same folder)\n  kvorum demo add --dir ${DEMO_DIR_DEFAULT} --json`,
   );
   return command.action((_flags: DemoFlags, self: Command) => ask(terminal, self, { command: 'add' }));
 }
 
 async function ask({ stdout }: Terminal, self: Command, request: ControlRequest): Promise<void> {
   const { dir, json } = self.optsWithGlobals<DemoFlags>();
-  const done = await sendControl(dir ?? demoDirDefault, request);
+  const done = await sendControl(dir ?? DEMO_DIR_DEFAULT, request);
   if (json === true) printJson(stdout, done);
   else printLine(stdout, done.message);
 }
@@ -112,12 +116,12 @@ function controlCommand(terminal: Terminal, verb: (typeof controlVerbs)[number],
 
 function controlExamples(verb: (typeof controlVerbs)[number]): string {
   const other = `\n  kvorum demo ${verb}${verb === 'start' ? '' : ' leader'}`;
-  return `\nExamples:\n  kvorum demo ${verb} 2${other}\n  kvorum demo ${verb} 2 --dir ${demoDirDefault} --json`;
+  return `\nExamples:\n  kvorum demo ${verb} 2${other}\n  kvorum demo ${verb} 2 --dir ${DEMO_DIR_DEFAULT} --json`;
 }
 
 function addSharedFlags(command: Command): void {
   command
-    .option('--dir <path>', `directory of the demo (default: ${demoDirDefault})`)
+    .option('--dir <path>', `directory of the demo (default: ${DEMO_DIR_DEFAULT})`)
     .option('--json', 'print events and results as JSON lines');
 }
 

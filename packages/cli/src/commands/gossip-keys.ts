@@ -18,9 +18,9 @@ interface ChangeFlags extends ClientFlags {
 }
 
 /** The largest key file. */
-const fileBytesMax = 65_536;
+const FILE_BYTES_MAX = 65_536;
 
-const examples = `
+const EXAMPLES = `
 Examples:
   (umask 077; kvorum gossip-keys generate > new.key)
   kvorum gossip-keys rotate new.key
@@ -32,7 +32,7 @@ export function gossipKeysCommand(terminal: Terminal): Command {
     .description(
       'To replace the key of a running cluster: kvorum gossip-keys rotate. It runs install, use and remove, which you can also run one by one. Keys are shown only as fingerprints.',
     )
-    .addHelpText('after', examples)
+    .addHelpText('after', EXAMPLES)
     .addCommand(generateCommand(terminal))
     .addCommand(listCommand(terminal))
     .addCommand(
@@ -80,7 +80,7 @@ function keyCommand(terminal: Terminal, verb: 'install' | 'rotate', summary: str
   return addChangeFlags(command)
     .addHelpText('after', `\nExample:\n  kvorum gossip-keys ${verb} new.key`)
     .action(async (file: string, { force: isForced, ...flags }: ChangeFlags) => {
-      const keys = file === '-' ? await readInput(terminal, fileBytesMax) : await readKeyFile(file);
+      const keys = file === '-' ? await readInput(terminal, FILE_BYTES_MAX) : await readKeyFile(file);
       await ask(terminal, flags, { verb, keys, isForced });
     });
 }
@@ -135,7 +135,7 @@ async function ask(terminal: Terminal, flags: ClientFlags, request: GossipKeyReq
   return shown;
 }
 
-const extrasAdvice =
+const EXTRAS_ADVICE =
   'ONLY IN OPTIONS: the node accepts these keys, but no node encrypts with them. Switch to a new key with kvorum gossip-keys rotate; remove an old key from the options of the node.';
 
 const header = ['NODE', 'PEER', 'ENCRYPTS WITH', 'ALSO ACCEPTS', 'ONLY IN OPTIONS'];
@@ -147,7 +147,7 @@ function describe({ nodes }: SeenGossipKeys): readonly string[] {
     return [String(nodeId), peerAddress, ...cells];
   });
   const silent = nodes.flatMap(({ nodeId, error }) => (error === undefined ? [] : [`node ${nodeId}: ${error}`]));
-  const advice = nodes.some(({ extras }) => extras.length > 0) ? [extrasAdvice] : [];
+  const advice = nodes.some(({ extras }) => extras.length > 0) ? [EXTRAS_ADVICE] : [];
   const words = [...silent, ...advice];
   return [...formatTable(header, rows), ...(words.length === 0 ? [] : ['', ...words])];
 }

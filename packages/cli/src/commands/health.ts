@@ -7,7 +7,7 @@ import { formatTable, printJson, printLines } from '../output.js';
 import type { Terminal } from '../terminal.js';
 import { addClientFlags, type ClientFlags } from './client-flags.js';
 
-const examples = `
+const EXAMPLES = `
 Examples:
   kvorum health
   kvorum health -e 10.0.0.1:2379 --json | jq -r '.warnings[]'
@@ -20,7 +20,7 @@ export function healthCommand(terminal: Terminal): Command {
       'Asks one node, which asks all others. Exit code 0 if the cluster is healthy, 1 if it needs attention.',
     );
   return addClientFlags(command, 'limit for the answers of the nodes (default: 2s)')
-    .addHelpText('after', examples)
+    .addHelpText('after', EXAMPLES)
     .action(async (flags: ClientFlags) => {
       const { shown, raw } = await fetchHealth(terminal, flags);
       if (flags.json === true) printJson(terminal.stdout, raw);

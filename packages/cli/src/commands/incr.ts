@@ -12,7 +12,7 @@ interface IncrFlags extends KeyFlags {
   readonly ttl?: number;
 }
 
-const examples = `
+const EXAMPLES = `
 Examples:
   kvorum incr visits
   kvorum incr stock -3 --min 0       exit code 1 if there are fewer than three
@@ -31,7 +31,7 @@ export function incrCommand(terminal: Terminal): Command {
       new Option('--ttl <time>', 'if the key is new, it expires after this time, such as 30s').argParser(readTtl),
     );
   return addClientFlags(addKeyFlags(command))
-    .addHelpText('after', examples)
+    .addHelpText('after', EXAMPLES)
     .action(async (text: string, by: number | undefined, flags: IncrFlags) => {
       const key = readKey(text, flags.base64);
       const { min, max, ttl } = flags;

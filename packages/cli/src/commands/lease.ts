@@ -20,14 +20,14 @@ const revoked = z.object({ deleted: z.number(), revision: z.number() });
 
 type Lease = z.infer<typeof lease>;
 
-const examples = `
+const EXAMPLES = `
 Example of a service that is listed while it runs:
   id=$(kvorum lease grant 30s)
   kvorum put services/web/1 10.0.0.7:80 --lease $id
   kvorum lease keep-alive $id`;
 
 /** Timers support no longer times. */
-const pauseMsMax = 86_400_000;
+const PAUSE_MS_MAX = 86_400_000;
 
 export function leaseCommand(terminal: Terminal): Command {
   return new Command('lease')
@@ -35,7 +35,7 @@ export function leaseCommand(terminal: Terminal): Command {
     .description(
       'Keys that are written with a lease are deleted together when the lease ends: when the lease is revoked, or gets no keep-alive within its time to live.',
     )
-    .addHelpText('after', examples)
+    .addHelpText('after', EXAMPLES)
     .addCommand(grantCommand(terminal))
     .addCommand(listCommand(terminal))
     .addCommand(showCommand(terminal))
@@ -125,9 +125,9 @@ async function keepAliveOn(terminal: Terminal, flags: ClientFlags, { id, ttlMs }
   const stop = listenForStop(terminal.control, false);
   const ended = new AbortController();
   void stop.first.then(() => ended.abort());
-  const pause = (ms: number): Promise<void> => sleep(Math.min(ms, pauseMsMax), undefined, { signal: ended.signal });
+  const pause = (ms: number): Promise<void> => sleep(Math.min(ms, PAUSE_MS_MAX), undefined, { signal: ended.signal });
   printLine(terminal.stderr, `keeping lease ${id} alive; stop with Ctrl-C`);
-  const timeout = Math.max(100, Math.min(flags.timeout ?? pauseMsMax, 10_000, Math.floor(ttlMs / 3)));
+  const timeout = Math.max(100, Math.min(flags.timeout ?? PAUSE_MS_MAX, 10_000, Math.floor(ttlMs / 3)));
   try {
     let heardMs = performance.now();
     for (let pauseMs = ttlMs / 3; ; ) {

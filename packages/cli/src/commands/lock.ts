@@ -19,14 +19,14 @@ export interface LockDeps {
 }
 
 /** A lock reports its loss before others can have it, by this part of its ttl. */
-const lostPart = 1 / 10;
+const LOST_PART = 1 / 10;
 
 interface LockFlags extends ClientFlags {
   readonly ttl: number;
   readonly wait?: number;
 }
 
-const lockExamples = `
+const LOCK_EXAMPLES = `
 Examples:
   kvorum lock nightly-report -- ./report.sh
   kvorum lock nightly-report --wait 0s -- ./report.sh     give up at once if another machine has the lock
@@ -35,7 +35,7 @@ Examples:
 The command gets the lock's fencing token in KVORUM_TOKEN. kvorum exits with the exit code of the command. If kvorum can reach
 no node, the command gets SIGTERM shortly before the lock expires, and SIGKILL when other machines can get the lock.`;
 
-const electExamples = `
+const ELECT_EXAMPLES = `
 Examples:
   kvorum elect scheduler "$(hostname)" -- ./scheduler     run the script on one machine, and on another one if that machine dies
   kvorum elect scheduler "$(hostname)"                    lead until Ctrl-C
@@ -50,7 +50,7 @@ export function lockCommands(deps: LockDeps): readonly Command[] {
     .description('Waits for a lock, and holds it while the command runs. Without a command, holds it until Ctrl-C.')
     .argument('<name>', 'name of the lock')
     .argument('[command...]', 'after --: the command to run')
-    .addHelpText('after', lockExamples)
+    .addHelpText('after', LOCK_EXAMPLES)
     .action(async (_name: string, _words: readonly string[], flags: LockFlags, self: Command) => {
       const { words, given } = argumentsOf(self, 1);
       const [name = ''] = given;
@@ -67,7 +67,7 @@ export function lockCommands(deps: LockDeps): readonly Command[] {
       'text that the other machines see while this machine leads, such as its host name; without VALUE, the command shows the current leader',
     )
     .argument('[command...]', 'after --: the command to run as leader')
-    .addHelpText('after', electExamples)
+    .addHelpText('after', ELECT_EXAMPLES)
     .action(
       async (_name: string, _value: string | undefined, _words: readonly string[], flags: LockFlags, self: Command) => {
         const { words, given } = argumentsOf(self, 2);
@@ -180,7 +180,7 @@ async function endOf(child: ChildProcess, { stderr }: Terminal, { held, ttlMs, p
     const name = showOnOneLine(Buffer.from(held.name));
     printLine(stderr, `kvorum: ${name} ${isGone ? 'was lost' : 'is about to expire'}: stopping ${program}`);
     send(child, 'SIGTERM');
-    kill = setTimeout(() => send(child, 'SIGKILL'), isGone ? 0 : ttlMs * lostPart);
+    kill = setTimeout(() => send(child, 'SIGKILL'), isGone ? 0 : ttlMs * LOST_PART);
   };
   held.signal.addEventListener('abort', onLost);
   try {

@@ -22,7 +22,7 @@ export interface LsFlags extends ClientFlags {
   readonly count?: boolean;
 }
 
-const examples = `
+const EXAMPLES = `
 Examples:
   kvorum ls
   kvorum ls users/ --limit 20
@@ -46,7 +46,7 @@ export function lsCommand(terminal: Terminal): Command {
     .addOption(revisionOption('--revision <n>', 'list the keys as they were at this revision'))
     .option('--serializable', 'read the local data of any node: faster, but the data can be slightly old');
   return addClientFlags(command, 'limit for the first key, and then for each further key (default: 10s)')
-    .addHelpText('after', examples)
+    .addHelpText('after', EXAMPLES)
     .action((argument: string | undefined, given: LsFlags) => {
       if (argument !== undefined && given.prefix !== undefined)
         throw new CommandError('usage', 'the prefix is given twice: as argument and with --prefix', {

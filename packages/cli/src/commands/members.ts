@@ -9,7 +9,7 @@ interface MembersFlags extends ClientFlags {
   readonly voters?: string;
 }
 
-const examples = `
+const EXAMPLES = `
 Examples:
   kvorum members
   kvorum members --voters 5
@@ -23,7 +23,7 @@ export function membersCommand(terminal: Terminal): Command {
     )
     .addOption(new Option('--voters <n>', 'set the number of voters').choices(['1', '3', '5', '7']));
   return addClientFlags(command, 'limit for the answer (default: 5s)')
-    .addHelpText('after', examples)
+    .addHelpText('after', EXAMPLES)
     .action(async (flags: MembersFlags) => {
       const { voters, json } = flags;
       if (voters !== undefined) await changeCluster(terminal, flags, 'wanted-voters', { voters: Number(voters) });
@@ -33,11 +33,11 @@ export function membersCommand(terminal: Terminal): Command {
         return;
       }
       printLines(terminal.stdout, describeMembers(shown));
-      if (voters !== undefined && countVoters(shown) !== Number(voters)) printLines(terminal.stdout, ['', noted]);
+      if (voters !== undefined && countVoters(shown) !== Number(voters)) printLines(terminal.stdout, ['', NOTED]);
     });
 }
 
-const noted =
+const NOTED =
   'The cluster adjusts the number of voters in the background, if enough nodes are running. To see the progress: kvorum members';
 
 const header = ['NODE', 'ROLE', 'STATE', 'PEER', 'CLIENT', 'ZONE', 'VERSION'];

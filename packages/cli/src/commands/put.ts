@@ -23,7 +23,7 @@ interface PutFlags extends KeyFlags {
   readonly lease?: bigint;
 }
 
-const examples = `
+const EXAMPLES = `
 Examples:
   kvorum put hello world
   kvorum put config/app - < app.json
@@ -53,7 +53,7 @@ export function putCommand(terminal: Terminal): Command {
     )
     .addOption(new Option('--lease <id>', 'delete the key when this lease expires or is revoked').argParser(readLease));
   return addClientFlags(addKeyFlags(command))
-    .addHelpText('after', examples)
+    .addHelpText('after', EXAMPLES)
     .action(async (text: string, valueText: string, flags: PutFlags) => {
       const key = readKey(text, flags.base64);
       const value = valueText === '-' ? await readInput(terminal, requestBytesMax) : Buffer.from(valueText, 'utf8');

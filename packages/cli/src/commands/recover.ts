@@ -19,7 +19,7 @@ interface RecoverFlags {
   readonly json?: boolean;
 }
 
-const examples = `
+const EXAMPLES = `
 Examples:
   kvorum recover --plan --data-dir /data/4 --data-dir /data/5
   kvorum recover --apply --data-dir /data/4
@@ -47,7 +47,7 @@ export function recoverCommand(terminal: Terminal): Command {
     )
     .option('--accept-corrupt', 'use a copy of the data that is marked as corrupt, if there is no better copy')
     .option('--json', 'print JSON')
-    .addHelpText('after', examples)
+    .addHelpText('after', EXAMPLES)
     .action((flags: RecoverFlags) => recover(terminal, flags));
 }
 

@@ -18,7 +18,7 @@ interface RestoreFlags {
 
 const restoreSettings: readonly SettingName[] = ['nodeId', 'clusterName', 'dataDir', 'peers'];
 
-const examples = `
+const EXAMPLES = `
 Examples:
   kvorum restore kvorum.backup --data-dir /var/lib/kvorum
   kvorum restore kvorum.backup --config kvorum.yaml
@@ -37,7 +37,7 @@ export function restoreCommand(terminal: Terminal): Command {
     .option('--json', 'print JSON');
   addSettingFlags(command, restoreSettings);
   return command
-    .addHelpText('after', examples)
+    .addHelpText('after', EXAMPLES)
     .action((file: string, flags: RestoreFlags) => restore(terminal, file, flags));
 }
 

@@ -27,13 +27,13 @@ interface Scaled {
   readonly removed: readonly number[];
 }
 
-const podsMax = 256;
+const PODS_MAX = 256;
 /** For each change, and for waiting until pods have stopped. */
-const changeMs = 60_000;
-const pollMs = 1_000;
-const readPods = numberReader(integer(0, podsMax, 'count'));
+const CHANGE_MS = 60_000;
+const POLL_MS = 1_000;
+const readPods = numberReader(integer(0, PODS_MAX, 'count'));
 
-const examples = `
+const EXAMPLES = `
 Examples:
   kvorum scale 3                                   step 1 of scaling down to 3 pods: move all voters to the pods that stay
   kubectl scale statefulset kvorum --replicas 3    step 2: delete the other pods
@@ -50,7 +50,7 @@ export function scaleCommand(terminal: Terminal): Command {
     .addOption(new Option('--voters <n>', 'maximum number of voters').choices(['1', '3', '5', '7']).default('3'))
     .option('--gone', 'use this after the number of pods has changed: removes the members that have no pod');
   return addClientFlags(command, 'limit for each change (default: 1m)')
-    .addHelpText('after', examples)
+    .addHelpText('after', EXAMPLES)
     .action(async (pods: number, flags: ScaleFlags) => {
       const wanted = { name: flags.statefulset, pods, voters: Number(flags.voters) };
       if (pods === 0) {
@@ -62,7 +62,7 @@ export function scaleCommand(terminal: Terminal): Command {
           );
         return;
       }
-      const scaler = new Scaler(terminal, { timeout: changeMs, ...flags }, wanted);
+      const scaler = new Scaler(terminal, { timeout: CHANGE_MS, ...flags }, wanted);
       const scaled = flags.gone === true ? await scaler.tidyUp() : await scaler.prepare();
       if (flags.json === true) printJson(terminal.stdout, scaled);
       else printLines(terminal.stdout, describe(scaled));
@@ -124,7 +124,7 @@ class Scaler {
         const message = `node ${first.nodeId} (${first.peerAddress}) still runs, so it was not removed. First reduce the number of pods: kubectl scale`;
         throw new CommandError('failed', message, { code: 'STILL_RUNNING', fields: { node: first.nodeId } });
       }
-      await sleep(pollMs);
+      await sleep(POLL_MS);
     }
   }
 

@@ -38,7 +38,7 @@ export function serveCommand(deps: ServeDeps): Command {
     .option('--json', 'same as --log-format json; the start message is JSON, too')
     .addOption(new Option('--supervised [dir]').hideHelp());
   addSettingFlags(command, settingNames);
-  return command.addHelpText('after', serveHelp).action(async (flags: ServeFlags) => {
+  return command.addHelpText('after', SERVE_HELP).action(async (flags: ServeFlags) => {
     deps.exitWith(await serve(deps, flags, {}));
   });
 }
@@ -62,7 +62,7 @@ export function joinCommand(deps: ServeDeps): Command {
     command,
     settingNames.filter((name) => !waysIn.has(name)),
   );
-  return command.addHelpText('after', joinHelp).action(async (join: readonly string[], flags: ServeFlags) => {
+  return command.addHelpText('after', JOIN_HELP).action(async (join: readonly string[], flags: ServeFlags) => {
     deps.exitWith(await serve(deps, { ...flags, join }, {}));
   });
 }
@@ -76,7 +76,7 @@ export function devCommand(deps: ServeDeps): Command {
   const names = ['clientAddress', 'peerAddress', 'dataDir', 'storage', 'demoRoutes', ...processNames] as const;
   const { dataDir, peerAddress, logLevel } = devDefaults;
   addSettingFlags(command, names, { dataDir, peerAddress, logLevel });
-  return command.addHelpText('after', devHelp).action(async (flags: ServeFlags) => {
+  return command.addHelpText('after', DEV_HELP).action(async (flags: ServeFlags) => {
     const storage = flags.memory === true ? { storage: 'memory' } : {};
     deps.exitWith(await serve(deps, { ...flags, ...storage }, devDefaults));
   });
@@ -159,7 +159,7 @@ function clientTlsFlags({ node: { tlsCert, tlsClientCa } }: Settings): string {
   return tlsClientCa === undefined ? ' --ca ca.crt' : ' --ca ca.crt --cert CLIENT.crt --key CLIENT.key';
 }
 
-const serveHelp = `
+const SERVE_HELP = `
 Options come from flags, KVORUM_* variables, the --config file and defaults, in this order.
 A duration is written like 500ms, 30s or 10m, a size like 64MiB.
 
@@ -175,7 +175,7 @@ The first Ctrl-C or SIGTERM finishes open requests and stops; the second stops a
 
 ${exitCodesHelp()}`;
 
-const joinHelp = `
+const JOIN_HELP = `
 Examples:
   kvorum join 10.0.0.1 --client-address 10.0.0.4:2379 --peer-address 10.0.0.4:2380 --data-dir /var/lib/kvorum
   kvorum join dns://kvorum.internal --config kvorum.yaml
@@ -183,7 +183,7 @@ Examples:
 
 ${exitCodesHelp()}`;
 
-const devHelp = `
+const DEV_HELP = `
 Examples:
   kvorum dev
   kvorum dev --memory --client-address 127.0.0.1:0

@@ -6,7 +6,7 @@ import { formatTable, printJson, printLines } from '../output.js';
 import type { Terminal } from '../terminal.js';
 import { addClientFlags, type ClientFlags } from './client-flags.js';
 
-const examples = `
+const EXAMPLES = `
 Examples:
   kvorum servers
   kvorum servers -e 10.0.0.1:2379 --json | jq -r .address`;
@@ -16,7 +16,7 @@ export function serversCommand(terminal: Terminal): Command {
     .summary('list the addresses that clients can connect to')
     .description('Asks one node for the client addresses and roles of all nodes, and to which nodes it is connected.');
   return addClientFlags(command)
-    .addHelpText('after', examples)
+    .addHelpText('after', EXAMPLES)
     .action(async (flags: ClientFlags) => {
       const servers = await withClient(terminal, flags, (client) => client.servers());
       const sorted = servers.toSorted((a, b) => Number(a.id) - Number(b.id));

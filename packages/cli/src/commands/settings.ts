@@ -6,7 +6,7 @@ import { formatTable, printJson, printLine, printLines } from '../output.js';
 import type { Terminal } from '../terminal.js';
 import { addClientFlags, type ClientFlags } from './client-flags.js';
 
-const examples = `
+const EXAMPLES = `
 Examples:
   kvorum settings                       show all settings
   kvorum settings history 10m           keep old versions of keys for ten minutes
@@ -31,7 +31,7 @@ export function settingsCommand(terminal: Terminal): Command {
       'the new value: for history a time such as 10m or 1h, or "everything"; for history-bytes a size such as 64MiB',
     );
   return addClientFlags(command, 'limit for the answer (default: 5s)')
-    .addHelpText('after', examples)
+    .addHelpText('after', EXAMPLES)
     .action(async (given: string | undefined, words: readonly string[], flags: ClientFlags) => {
       const { name, value } = readAssignment(given, words);
       if (name === undefined || value === undefined) await show(terminal, flags, name);

@@ -13,7 +13,7 @@ type Seen =
   | { readonly url: string; readonly status: SeenStatus; readonly raw: unknown }
   | (EndpointFailure & { readonly status: undefined });
 
-const statusTimeoutMs = 5000;
+const STATUS_TIMEOUT_MS = 5000;
 
 export function statusCommand(terminal: Terminal): Command {
   const command = new Command('status')
@@ -28,7 +28,7 @@ export function statusCommand(terminal: Terminal): Command {
 
 async function showStatus(terminal: Terminal, flags: ClientFlags): Promise<void> {
   const endpoints = readEndpoints(flags, terminal.env);
-  const seen = await Promise.all(endpoints.map((endpoint) => ask(endpoint, flags.timeout ?? statusTimeoutMs)));
+  const seen = await Promise.all(endpoints.map((endpoint) => ask(endpoint, flags.timeout ?? STATUS_TIMEOUT_MS)));
   const failures = seen.flatMap((each) => (each.status === undefined ? [each] : []));
   if (failures.length === seen.length) throw noEndpoint(failures);
   if (flags.json === true) {

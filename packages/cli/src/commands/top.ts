@@ -12,10 +12,10 @@ import type { Terminal } from '../terminal.js';
 import { addClientFlags, type ClientFlags } from './client-flags.js';
 import { describeHealth } from './health.js';
 
-const everyMs = 1_000;
-const linesMax = 10;
+const EVERY_MS = 1_000;
+const LINES_MAX = 10;
 /** To the top left, and away with what stood there. */
-const clear = '\u001b[H\u001b[J';
+const CLEAR = '\u001b[H\u001b[J';
 
 /** `kvorum top`. */
 export function topCommand(terminal: Terminal): Command {
@@ -53,9 +53,9 @@ async function top(terminal: Terminal, flags: ClientFlags): Promise<void> {
       });
       const text = `${fitted(lines, stdout).join('\n')}\n`;
       // Over a slow line only what has changed is worth sending.
-      if (text !== shown) stdout.write(clear + text);
+      if (text !== shown) stdout.write(CLEAR + text);
       shown = text;
-      await sleep(everyMs, undefined, { signal: ended.signal }).catch(() => undefined);
+      await sleep(EVERY_MS, undefined, { signal: ended.signal }).catch(() => undefined);
     }
   } finally {
     stop.close();
@@ -104,7 +104,7 @@ function loadOf({ nodes }: SeenHealth, history: SeenHistory): readonly string[] 
 
 function eventsOf({ nodes }: SeenHistory): readonly string[] {
   return mergedLines(nodes)
-    .slice(0, linesMax)
+    .slice(0, LINES_MAX)
     .map(({ atMs, who, message, fields }) => {
       const { shard: _, ...others } = fields;
       const details = Object.entries(others).map(([name, value]) => `${name}: ${value}`);

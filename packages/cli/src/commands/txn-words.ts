@@ -16,12 +16,12 @@ interface Word {
   readonly isQuoted: boolean;
 }
 
-const quoted = `"(?:[^"\\\\]|\\\\.)*"|'[^']*'`;
+const QUOTED = `"(?:[^"\\\\]|\\\\.)*"|'[^']*'`;
 const comparison = new RegExp(
-  `^(?:(\\w+)\\(\\s*(${quoted}|[^\\s"')]+)\\s*\\)|(${quoted}|[^\\s"'=!<>]+))\\s*(!=|=|<|>)\\s*(${quoted}|\\S+)$`,
+  `^(?:(\\w+)\\(\\s*(${QUOTED}|[^\\s"')]+)\\s*\\)|(${QUOTED}|[^\\s"'=!<>]+))\\s*(!=|=|<|>)\\s*(${QUOTED}|\\S+)$`,
 );
-const existence = new RegExp(`^(${quoted}|[^\\s"']+)\\s+(exists|absent)$`);
-const word = new RegExp(`\\s*(?:(${quoted})|([^\\s"']\\S*))(?=\\s|$)`, 'y');
+const existence = new RegExp(`^(${QUOTED}|[^\\s"']+)\\s+(exists|absent)$`);
+const word = new RegExp(`\\s*(?:(${QUOTED})|([^\\s"']\\S*))(?=\\s|$)`, 'y');
 
 /** What a comparison can check, with the names of etcdctl. */
 const targets: ReadonlyMap<string, string> = new Map([

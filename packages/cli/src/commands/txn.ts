@@ -35,9 +35,9 @@ const sentTxn = z.record(
 );
 
 /** The same limit as on the nodes. */
-const txnBytesMax = 4 * 1024 * 1024;
+const TXN_BYTES_MAX = 4 * 1024 * 1024;
 
-const examples = `
+const EXAMPLES = `
 Examples:
   kvorum txn --if 'stock = 42' --then 'put stock 41' 'put sold 1' --else 'get stock'
   kvorum txn --if 'lock absent' --then 'put lock me --ttl 30s'
@@ -64,7 +64,7 @@ export function txnCommand(terminal: Terminal): Command {
     .option('--then <request...>', 'requests to run if all comparisons are true')
     .option('--else <request...>', 'requests to run if a comparison is false');
   return addClientFlags(command)
-    .addHelpText('after', examples)
+    .addHelpText('after', EXAMPLES)
     .action(async (file: string | undefined, flags: TxnFlags) => {
       const body = file === undefined ? bodyOf(flags) : await readTransaction(terminal, file, flags);
       const { shown, raw } = await askKeys(terminal, flags, { method: 'POST', target: '/txn', body }, answer);
@@ -87,7 +87,7 @@ function bodyOf(flags: TxnFlags): Buffer {
 async function readTransaction(terminal: Terminal, file: string, flags: TxnFlags): Promise<Buffer> {
   if (flags.if !== undefined || flags.then !== undefined || flags.else !== undefined)
     throw usage('a file cannot be combined with --if, --then and --else');
-  const bytes = Buffer.from(file === '-' ? await readInput(terminal, txnBytesMax) : await read(file));
+  const bytes = Buffer.from(file === '-' ? await readInput(terminal, TXN_BYTES_MAX) : await read(file));
   const text = bytes.toString('utf8').trimStart();
   return text.startsWith('{') ? bytes : Buffer.from(JSON.stringify(readLines(bytes.toString('utf8'))));
 }

@@ -19,7 +19,7 @@ interface WatchFlags extends KeyFlags {
   readonly limit?: number;
 }
 
-const examples = `
+const EXAMPLES = `
 Examples:
   kvorum watch config/app
   kvorum watch --prefix jobs/ --json | jq .key
@@ -31,7 +31,7 @@ Examples:
 Write a key, --prefix or --range before --, and the command after it. If there is
 nothing before --, a single word after it is the key: kvorum watch -- -key`;
 
-const excluded = 'a key, --prefix and --range cannot be combined';
+const EXCLUDED = 'a key, --prefix and --range cannot be combined';
 
 export function watchCommand(terminal: Terminal): Command {
   const command = new Command('watch')
@@ -49,13 +49,13 @@ export function watchCommand(terminal: Terminal): Command {
     .option('--prev', 'also print the previous value')
     .addOption(limitOption('--limit <n>', 'stop after this many changes'));
   return addClientFlags(addKeyFlags(command), 'limit for connecting (default: 1s for each endpoint)')
-    .addHelpText('after', examples)
+    .addHelpText('after', EXAMPLES)
     .action((_key: string | undefined, _words: readonly string[], flags: WatchFlags, self: Command) => {
       const afterDashes = wordsAfterDashes(self);
       const [named, ...others] = self.args.slice(0, self.args.length - afterDashes.length);
       if (named !== undefined && flags.prefix !== undefined) {
         const shown = showOnOneLine(Buffer.from(named));
-        throw usage(excluded, `To watch all keys that begin with ${shown}: kvorum watch --prefix ${shown}`);
+        throw usage(EXCLUDED, `To watch all keys that begin with ${shown}: kvorum watch --prefix ${shown}`);
       }
       if (others.length > 0) throw usage('only one key is allowed; write a command after --');
       // A single word after `--` is a key that may begin with a dash. A key from a script must never be run as a
@@ -123,7 +123,7 @@ function watchOptions(
   { prefix, range, fromRevision, prev, base64 }: WatchFlags,
 ): WatchOptions {
   const given = [key, prefix, range].filter((each) => each !== undefined);
-  if (given.length > 1) throw usage(excluded);
+  if (given.length > 1) throw usage(EXCLUDED);
   const [start, end, ...more] = range ?? [];
   if (more.length > 0) throw usage('--range needs one or two keys');
   return {

@@ -6,7 +6,7 @@ import { loadSettings, type Settings, type SettingsCheck, type Sources } from '.
 import { readVariable, type Variables } from './variables.js';
 
 /** The largest configuration file, in bytes. */
-export const configFileBytesMax = 1024 * 1024;
+export const CONFIG_FILE_BYTES_MAX = 1024 * 1024;
 
 export interface ConfigRequest {
   /** Flags by option name. */
@@ -57,8 +57,8 @@ async function readText(path: string): Promise<string> {
       cause: error,
     });
   }
-  if (bytes.length > configFileBytesMax)
-    throw new CommandError('usage', `the configuration file ${path} is larger than ${configFileBytesMax} bytes`);
+  if (bytes.length > CONFIG_FILE_BYTES_MAX)
+    throw new CommandError('usage', `the configuration file ${path} is larger than ${CONFIG_FILE_BYTES_MAX} bytes`);
   const text = decodeText(bytes);
   if (text !== undefined) return text;
   throw new CommandError('usage', `the configuration file ${path} is not UTF-8 text`, {

@@ -37,17 +37,17 @@ export type ControlDone = Extract<z.infer<typeof answer>, { ok: true }>;
 type ControlAnswer = z.infer<typeof answer>;
 
 /** The system's limit for the path of a socket, with a margin. */
-const socketPathBytesMax = 100;
+const SOCKET_PATH_BYTES_MAX = 100;
 /** The longest request. */
-const requestBytesMax = 4096;
-const connectTimeoutMs = 2000;
+const REQUEST_BYTES_MAX = 4096;
+const CONNECT_TIMEOUT_MS = 2000;
 
 /** The address of the socket for the demo in `dir`. */
 export function controlPath(dir: string): string {
   const id = createHash('sha256').update(resolve(dir)).digest('hex').slice(0, 16);
   if (process.platform === 'win32') return `\\\\.\\pipe\\kvorum-demo-${id}`;
   const path = join(dir, 'control');
-  return Buffer.byteLength(path) <= socketPathBytesMax ? path : join(tmpdir(), `kvorum-demo-${id}`);
+  return Buffer.byteLength(path) <= SOCKET_PATH_BYTES_MAX ? path : join(tmpdir(), `kvorum-demo-${id}`);
 }
 
 export interface ControlServer {
@@ -151,7 +151,7 @@ async function answerTo(
 function connect(path: string): Promise<Socket | undefined> {
   return new Promise((done) => {
     const socket = createConnection(path);
-    socket.setTimeout(connectTimeoutMs, () => socket.destroy(new Error('timeout')));
+    socket.setTimeout(CONNECT_TIMEOUT_MS, () => socket.destroy(new Error('timeout')));
     socket.once('error', () => done(undefined));
     socket.once('connect', () => {
       socket.setTimeout(0);
@@ -167,7 +167,7 @@ function firstLine(socket: Socket): Promise<string> {
     let bytes = 0;
     socket.on('data', (chunk) => {
       bytes += chunk.length;
-      if (bytes > requestBytesMax) socket.destroy();
+      if (bytes > REQUEST_BYTES_MAX) socket.destroy();
     });
     const lines = createInterface({ input: socket });
     lines.once('line', done);

@@ -15,11 +15,11 @@ export interface ScreenOptions {
 }
 
 /** The default directory. */
-export const demoDirDefault = '.kvorum/demo';
+export const DEMO_DIR_DEFAULT = '.kvorum/demo';
 
 /** The beginning of commands for this demo. */
 export function demoCommandLine(commandName: string, dir: string): string {
-  if (dir === demoDirDefault) return `${commandName} demo`;
+  if (dir === DEMO_DIR_DEFAULT) return `${commandName} demo`;
   return `${commandName} demo --dir ${/^[\w./\\:@%+=~-]+$/.test(dir) ? dir : `"${dir}"`}`;
 }
 

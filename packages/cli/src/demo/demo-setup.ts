@@ -4,8 +4,8 @@ import { readSavedDemo, type SavedDemo, saveDemo } from './demo-directory.js';
 import {
   defaultPorts,
   type DemoOptions,
-  demoNodesMax,
-  demoPortDefault,
+  DEMO_NODES_MAX,
+  DEMO_PORT_DEFAULT,
   firstNodeIds,
   type NodePlace,
   type NodePlan,
@@ -27,7 +27,7 @@ export interface DemoRequest {
   readonly isJson: boolean;
 }
 
-const nodeCountDefault = 3;
+const NODE_COUNT_DEFAULT = 3;
 
 export class DemoSetup {
   readonly #options: DemoOptions;
@@ -53,7 +53,7 @@ export class DemoSetup {
     // The command that created the demo also works after a node was removed.
     if (saved !== undefined && nodeCount !== undefined && nodeCount !== saved.nodes && nodeCount !== savedIds?.length)
       throw otherNodes(dir, saved, nodeCount);
-    const count = nodeCount ?? saved?.nodes ?? nodeCountDefault;
+    const count = nodeCount ?? saved?.nodes ?? NODE_COUNT_DEFAULT;
     // Also with --fresh, because applications may use them.
     const ports = portsOf(request, last);
     const options = { dir, ...ports, gossipPort: saved?.format === 1 ? undefined : ports.gossipPort };
@@ -117,8 +117,8 @@ export class DemoSetup {
     const next = placesOf(this.#options, [...this.#places.map(({ nodeId }) => nodeId), 0]).find(
       ({ nodeId }) => nodeId === 0,
     );
-    if (next === undefined || next.place > demoNodesMax) {
-      throw new CommandError('failed', `a demo has at most ${demoNodesMax} nodes`, { code: 'DEMO_FULL' });
+    if (next === undefined || next.place > DEMO_NODES_MAX) {
+      throw new CommandError('failed', `a demo has at most ${DEMO_NODES_MAX} nodes`, { code: 'DEMO_FULL' });
     }
     return next;
   }
@@ -137,7 +137,7 @@ export class DemoSetup {
 
 /** `--port` moves all ports, because the old ones could overlap with the new. */
 function portsOf(asked: DemoRequest, last: SavedDemo | undefined): Required<Omit<DemoOptions, 'dir'>> {
-  const port = asked.port ?? last?.port ?? demoPortDefault;
+  const port = asked.port ?? last?.port ?? DEMO_PORT_DEFAULT;
   const before = asked.port === undefined ? last : undefined;
   const usual = defaultPorts(port);
   return {

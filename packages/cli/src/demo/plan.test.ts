@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { defaultPorts, demoPortDefault, firstNodeIds, placesOf, planNode, votersOf } from './plan.js';
+import { defaultPorts, DEMO_PORT_DEFAULT, firstNodeIds, placesOf, planNode, votersOf } from './plan.js';
 
-const options = { dir: 'demo', port: demoPortDefault, ...defaultPorts(demoPortDefault) };
+const options = { dir: 'demo', port: DEMO_PORT_DEFAULT, ...defaultPorts(DEMO_PORT_DEFAULT) };
 
 function way(place: number, count: number, isFounded: boolean, gossipPort: number | undefined = options.gossipPort) {
   const places = placesOf({ ...options, gossipPort }, firstNodeIds(count));

@@ -3,13 +3,13 @@ import { dirname, join } from 'node:path';
 import { oddUpTo } from '@kvorum/server/options/voters.js';
 
 /** The default HTTP port of node 1. */
-export const demoPortDefault = 30_080;
+export const DEMO_PORT_DEFAULT = 30_080;
 /** Default distance from HTTP ports to peer ports, and from peer ports to gossip ports. */
-const portDistance = 1000;
+const PORT_DISTANCE = 1000;
 /** The maximum number of nodes. */
-export const demoNodesMax = 9;
+export const DEMO_NODES_MAX = 9;
 /** Shorter than in production, so that users see a dead node being replaced. */
-const deadNodeGrace = '30s';
+const DEAD_NODE_GRACE = '30s';
 
 export interface DemoOptions {
   readonly dir: string;
@@ -45,7 +45,7 @@ export interface NodePlan extends NodePlace {
 
 /** The other ports of node 1 for an HTTP port. */
 export function defaultPorts(port: number): { readonly peerPort: number; readonly gossipPort: number } {
-  return { peerPort: port + portDistance, gossipPort: port + 2 * portDistance };
+  return { peerPort: port + PORT_DISTANCE, gossipPort: port + 2 * PORT_DISTANCE };
 }
 
 /** The ids of the nodes of a new demo. */
@@ -112,7 +112,7 @@ function wayIn(
   const founding = ['--bootstrap', '--voters', String(votersOf(all.length))];
   // At first all nodes request the id of their place. Later it is in the data directory.
   const joining = ['--join', others.join(','), ...(isFounded ? [] : ['--node-id', String(place)])];
-  return [...gossip, '--dead-node-grace-ms', deadNodeGrace, ...(isFounder ? founding : joining)];
+  return [...gossip, '--dead-node-grace-ms', DEAD_NODE_GRACE, ...(isFounder ? founding : joining)];
 }
 
 /** The number of voters: odd, at most seven. */

@@ -5,7 +5,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { CommandError } from '../command-error.js';
 import { type NodePlace, nodeName } from './plan.js';
 
-const retryMs = 100;
+const RETRY_MS = 100;
 
 /** Throws a {@link CommandError} for the first port in use. Waits up to `patienceMs` for ports to become free. */
 export async function requireFreePorts(nodes: readonly NodePlace[], patienceMs: number): Promise<void> {
@@ -26,8 +26,8 @@ export async function requireFreePorts(nodes: readonly NodePlace[], patienceMs: 
           fields: { option: flag.slice(2), port },
         });
       }
-      await sleep(retryMs);
-      waitedMs += retryMs;
+      await sleep(RETRY_MS);
+      waitedMs += RETRY_MS;
     }
   }
 }

@@ -12,15 +12,15 @@ import { requireFreePorts } from './ports.js';
 import { Supervisor } from './supervisor.js';
 
 /** How long to wait for the first election. Then the table is printed anyway. */
-const startPatienceMs = 30_000;
+const START_PATIENCE_MS = 30_000;
 /** The nodes of a killed demo need time to stop and free their ports. */
-const stalePatienceMs = 10_000;
+const STALE_PATIENCE_MS = 10_000;
 /**
  * One Ctrl-C may send two signals: the terminal signals the whole process group, and npm passes its signal on. A second
  * signal this soon is ignored.
  */
-const echoMs = 500;
-const parentCheckMs = 250;
+const ECHO_MS = 500;
+const PARENT_CHECK_MS = 250;
 
 /** What other terminals can control. */
 interface RunningDemo {
@@ -48,7 +48,7 @@ async function runIn(terminal: Terminal, script: string, asked: DemoRequest): Pr
   const stop = listenForSignals(terminal);
   try {
     const setup = await DemoSetup.settle(asked);
-    await requireFreePorts(setup.places, control.wasStale ? stalePatienceMs : 0);
+    await requireFreePorts(setup.places, control.wasStale ? STALE_PATIENCE_MS : 0);
     if (asked.isFresh) await removeDemoData(dir);
     await setup.save();
     return await follow(terminal, script, asked, setup, stop, running);
@@ -84,7 +84,7 @@ async function follow(
     () => undefined,
   );
   try {
-    const request = { voters: setup.votersAtStart, patienceMs: startPatienceMs };
+    const request = { voters: setup.votersAtStart, patienceMs: START_PATIENCE_MS };
     const start = supervisor.start(request).then(() => true);
     const isStarted = await Promise.race([start, stop.first.then(() => false)]);
     if (isStarted && supervisor.nodes.every(({ pid }) => pid === undefined)) {
@@ -162,7 +162,7 @@ function listenForSignals({ control, env }: Terminal): DemoStop {
     const nowMs = performance.now();
     firstMs ??= nowMs;
     first.resolve();
-    if (nowMs - firstMs < echoMs) return;
+    if (nowMs - firstMs < ECHO_MS) return;
     isInterrupted = true;
     second.resolve();
   };
@@ -180,7 +180,7 @@ function onEndOfNpm(env: Terminal['env'], run: () => void): () => void {
   const parent = process.ppid;
   const timer = setInterval(() => {
     if (process.ppid !== parent) run();
-  }, parentCheckMs);
+  }, PARENT_CHECK_MS);
   const end = (): void => clearInterval(timer);
   process.once('SIGHUP', end);
   return () => {

@@ -5,11 +5,11 @@ import { test } from 'node:test';
 import { temporaryDirectory } from '@kvorum/server/internal/testing/temporary-directory.js';
 import { eventually } from '../testing/demo-process.js';
 import { describeEvent } from './events.js';
-import { defaultPorts, demoPortDefault, placesOf } from './plan.js';
+import { defaultPorts, DEMO_PORT_DEFAULT, placesOf } from './plan.js';
 import { Supervisor } from './supervisor.js';
 
 /** A node with the id in its argument, which ends when it gets a message. With 0, it fails to start; 7 was removed. */
-const standIn = `
+const STAND_IN = `
 const nodeId = Number(process.argv[2]);
 if (nodeId === 0) process.exit(3);
 process.send({ type: 'ready', nodeId });
@@ -20,14 +20,14 @@ process.once('message', () => process.disconnect());
 test('a node is always reported with its current id', async (t) => {
   const dir = await temporaryDirectory();
   const script = join(dir, 'node.mjs');
-  await writeFile(script, standIn);
+  await writeFile(script, STAND_IN);
   const lines: string[] = [];
   const ids = new Map([
     [1, 1],
     [2, 5],
     [3, 0],
   ]);
-  const options = { dir, port: demoPortDefault, ...defaultPorts(demoPortDefault) };
+  const options = { dir, port: DEMO_PORT_DEFAULT, ...defaultPorts(DEMO_PORT_DEFAULT) };
   const [one, two, added = assert.fail()] = placesOf(options, [1, 2, 0]);
   const supervisor = new Supervisor(
     {

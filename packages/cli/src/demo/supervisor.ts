@@ -35,14 +35,14 @@ export interface StartRequest {
 }
 
 /** The time between two polls. */
-const pollMs = 250;
-const statusTimeoutMs = 1000;
+const POLL_MS = 250;
+const STATUS_TIMEOUT_MS = 1000;
 /** Longer than a node's own drain timeout. */
-const stopTimeoutMs = 10_000;
+const STOP_TIMEOUT_MS = 10_000;
 /** The time limit for a new node to join. */
-const joinTimeoutMs = 30_000;
+const JOIN_TIMEOUT_MS = 30_000;
 /** Enough for an election on a busy machine. */
-const electionPatienceMs = 10_000;
+const ELECTION_PATIENCE_MS = 10_000;
 
 interface Slot {
   readonly place: NodePlace;
@@ -122,8 +122,8 @@ export class Supervisor {
     this.#slots.push(slot);
     try {
       await this.#startOne(slot);
-      if (await this.#until(() => slot.isReady && this.#observer.isMember(slot.id), joinTimeoutMs)) return slot.id;
-      throw new CommandError('failed', `the new node did not join within ${joinTimeoutMs} ms; see ${place.logPath}`);
+      if (await this.#until(() => slot.isReady && this.#observer.isMember(slot.id), JOIN_TIMEOUT_MS)) return slot.id;
+      throw new CommandError('failed', `the new node did not join within ${JOIN_TIMEOUT_MS} ms; see ${place.logPath}`);
     } catch (error) {
       await slot.process?.stop();
       this.#slots.splice(this.#slots.indexOf(slot), 1);
@@ -146,7 +146,7 @@ export class Supervisor {
     const find = (): number | undefined =>
       this.#slots.find(({ id, process }) => id === this.#observer.leader && process !== undefined)?.id;
     if (find() === undefined && this.#missingVoters() === 0) {
-      await this.#until(() => find() !== undefined, electionPatienceMs);
+      await this.#until(() => find() !== undefined, ELECTION_PATIENCE_MS);
     }
     const leader = find();
     if (leader !== undefined) return leader;
@@ -154,7 +154,7 @@ export class Supervisor {
     if (missing === 0) {
       throw new CommandError(
         'failed',
-        `no leader was elected within ${electionPatienceMs} ms: see the log files in the directory of the demo`,
+        `no leader was elected within ${ELECTION_PATIENCE_MS} ms: see the log files in the directory of the demo`,
         { code: 'NO_LEADER' },
       );
     }
@@ -228,7 +228,7 @@ export class Supervisor {
   #spawn(slot: Slot, isRestart: boolean): NodeProcess {
     if (this.#isClosing) throw new CommandError('failed', 'the demo is stopping', { code: 'STOPPED' });
     const { script, env, plan, onEvent } = this.#deps;
-    const process = new NodeProcess({ plan: plan(slot.place), script, env, stopTimeoutMs });
+    const process = new NodeProcess({ plan: plan(slot.place), script, env, stopTimeoutMs: STOP_TIMEOUT_MS });
     slot.process = process;
     slot.isRemoved = false;
     slot.role = 'starting';
@@ -258,7 +258,7 @@ export class Supervisor {
   /** Polls all nodes, again and again. */
   #poll(): void {
     this.#polling = this.#look().then(() => {
-      if (!this.#isClosing) this.#timer = setTimeout(() => this.#poll(), pollMs);
+      if (!this.#isClosing) this.#timer = setTimeout(() => this.#poll(), POLL_MS);
     });
   }
 
@@ -294,7 +294,7 @@ export class Supervisor {
   async #ask(slot: Slot): Promise<Observation | undefined> {
     const { place, process } = slot;
     try {
-      const { status } = await fetchStatus({ host: '127.0.0.1', port: place.port, url: place.url }, statusTimeoutMs);
+      const { status } = await fetchStatus({ host: '127.0.0.1', port: place.port, url: place.url }, STATUS_TIMEOUT_MS);
       const shard = defaultShard(status);
       if (shard === undefined || slot.process !== process) return undefined;
       slot.isReady = status.isReady;

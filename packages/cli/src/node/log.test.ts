@@ -61,7 +61,7 @@ async function logUntilLost(log: (line: string) => Promise<number>, lines: numbe
   assert.equal(lost, lines);
 }
 
-const notice = 'log lines were lost because they could not be written';
+const NOTICE = 'log lines were lost because they could not be written';
 
 test('if the reader ends, lines are lost and counted, and the process continues', async (context) => {
   const { child, log } = startLogging(context);
@@ -83,7 +83,7 @@ test('after a blocked reader, the next one sees how many lines were lost', async
   const reader = spawn('cat', [pipe]);
   let told: number | undefined;
   createInterface({ input: reader.stdout }).on('line', (line) => {
-    if (line.includes(notice)) told = JSON.parse(line).lines;
+    if (line.includes(NOTICE)) told = JSON.parse(line).lines;
   });
   let lost = 0;
   while (told === undefined) lost = await log('again');
@@ -109,7 +109,7 @@ test('if the log is full until it is truncated, later lines are complete, and on
   const told = lines.map((line) => JSON.parse(line)).map(({ level, msg, lines }) => ({ level, msg, lines }));
   assert.deepEqual(told, [
     { level: 30, msg: 'first', lines: undefined },
-    { level: 40, msg: notice, lines: 3 },
+    { level: 40, msg: NOTICE, lines: 3 },
     { level: 30, msg: 'second', lines: undefined },
   ]);
 });

@@ -6,7 +6,7 @@ import type { startNode as startServerNode } from '@kvorum/server';
 import { CommandError } from '../command-error.js';
 import type { StartNode } from './node-face.js';
 
-const variable = 'KVORUM_TEST_SWITCH';
+const VARIABLE = 'KVORUM_TEST_SWITCH';
 
 const switches = new Map([
   ['ack-before-append', { ackBeforeAppend: true }],
@@ -18,15 +18,15 @@ export function withTestSwitch(
   startNode: typeof startServerNode,
   env: Readonly<Record<string, string | undefined>>,
 ): StartNode {
-  const name = env[variable];
+  const name = env[VARIABLE];
   if (name === undefined || name === '') return startNode;
   const testing = switches.get(name);
   if (testing === undefined) {
     const known = [...switches.keys()].join(', ');
-    throw new CommandError('usage', `${variable} is "${name}"; allowed: ${known}`, { code: 'INVALID_USAGE' });
+    throw new CommandError('usage', `${VARIABLE} is "${name}"; allowed: ${known}`, { code: 'INVALID_USAGE' });
   }
   return (options) => {
-    options.log?.error(`THIS NODE LOSES DATA ON PURPOSE: ${variable}=${name} is set. For crash tests only.`);
+    options.log?.error(`THIS NODE LOSES DATA ON PURPOSE: ${VARIABLE}=${name} is set. For crash tests only.`);
     return startNode(options, { testing });
   };
 }

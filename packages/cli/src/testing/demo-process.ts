@@ -7,7 +7,7 @@ import { fileURLToPath } from 'node:url';
 
 /** The bundled command, because a node starts in half the time from few files. */
 export const script = fileURLToPath(new URL('../../../../lib/main.js', import.meta.url));
-const waitMs = 30_000;
+const WAIT_MS = 30_000;
 
 export interface DemoProcess {
   readonly pid: number;
@@ -68,12 +68,12 @@ export function isAlive(pid: number): boolean {
 
 /** Polls until `find` returns something. */
 export async function eventually<T>(what: string, find: () => T | undefined | null | false): Promise<T> {
-  for (let waited = 0; waited < waitMs; waited += 20) {
+  for (let waited = 0; waited < WAIT_MS; waited += 20) {
     const found = find();
     if (found !== undefined && found !== null && found !== false) return found;
     await sleep(20);
   }
-  throw new Error(`waited ${waitMs} ms for ${what}`);
+  throw new Error(`waited ${WAIT_MS} ms for ${what}`);
 }
 
 function collect(child: ChildProcess, name: 'stdout' | 'stderr'): { text: string } {

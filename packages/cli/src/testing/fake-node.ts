@@ -42,7 +42,7 @@ export function fakeStartNode(faults: FakeFaults = {}): StartNode {
 }
 
 /** The id that a joining node gets. */
-const givenId = 4;
+const GIVEN_ID = 4;
 
 async function untilAborted(signal: AbortSignal | undefined): Promise<void> {
   await new Promise<void>((resolve) => signal?.addEventListener('abort', () => resolve()));
@@ -77,7 +77,7 @@ class FakeNode implements RunningNode {
 
   status(): { readonly nodeId: number } {
     const { nodeId } = this.#options;
-    return { nodeId: nodeId === 0 ? givenId : nodeId };
+    return { nodeId: nodeId === 0 ? GIVEN_ID : nodeId };
   }
 
   async close(): Promise<void> {

@@ -30,13 +30,13 @@ function called<Result>(
   });
 }
 
-const hourMs = 3_600_000;
-const inHours = (hours: number): Date => new Date(Date.now() + hours * hourMs);
+const HOUR_MS = 3_600_000;
+const inHours = (hours: number): Date => new Date(Date.now() + hours * HOUR_MS);
 
 /** The hours until a session expires. */
 async function hoursLeft(kv: Kv, id: string): Promise<number | undefined> {
   const row = await kv.get(`session/${id}`);
-  return row?.ttlMs === undefined ? undefined : Math.round(row.ttlMs / hourMs);
+  return row?.ttlMs === undefined ? undefined : Math.round(row.ttlMs / HOUR_MS);
 }
 
 test("the store extends express-session's Store, and has callbacks and promises", async (t) => {

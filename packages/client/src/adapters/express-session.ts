@@ -44,7 +44,7 @@ const optionNames: ReadonlySet<string> = new Set(['prefix', 'ttl']);
  * express-session calls `touch` on every request. A write is skipped while less than this share of the lifetime has
  * passed.
  */
-const touchedShare = 0.01;
+const TOUCHED_SHARE = 0.01;
 
 /**
  * Creates a store for express-session.
@@ -115,7 +115,7 @@ class Sessions {
     if (found === undefined) return;
     const data = { ...found.json<SessionData>(), cookie };
     const ms = this.#msLeft(data);
-    if (Math.abs(ms - (found.ttlMs ?? 0)) < ms * touchedShare) return;
+    if (Math.abs(ms - (found.ttlMs ?? 0)) < ms * TOUCHED_SHARE) return;
     const write = { key, value: JSON.stringify(data), ms };
     await setFor(this.#kv, write, { ifModRevision: found.modRevision }).catch((error: unknown) => {
       // Someone else wrote the session meanwhile, and set its expiry time.

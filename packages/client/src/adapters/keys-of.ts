@@ -2,7 +2,7 @@
 import type { Bytes } from '../base/bytes.js';
 import { invalidArgument } from '../base/errors.js';
 import { openClient } from '../connect.js';
-import { ttlMsMax, type WriteOptions } from '../kv/call-options.js';
+import { TTL_MS_MAX, type WriteOptions } from '../kv/call-options.js';
 import type { Kv } from '../kv-interface.js';
 
 /** A client, a node, or a target for `connect()`. */
@@ -40,5 +40,5 @@ export async function setFor(
   condition: WriteOptions = {},
 ): Promise<void> {
   if (ms <= 0) await kv.delete(key, condition);
-  else await kv.set(key, value, ms <= ttlMsMax ? { ...condition, ttl: Math.ceil(ms) } : condition);
+  else await kv.set(key, value, ms <= TTL_MS_MAX ? { ...condition, ttl: Math.ceil(ms) } : condition);
 }

@@ -17,15 +17,15 @@ function ofKeyv5(store: KeyvKvorum): KeyvKvorum {
   return store;
 }
 
-const dayMs = 86_400_000;
+const DAY_MS = 86_400_000;
 /** What `set` gets, and after how many days the key expires. 0: at once. */
 const times: readonly (readonly [ofKeyv5: number | undefined, ofKeyv6: () => number | undefined, days: number])[] = [
   [undefined, () => undefined, Number.POSITIVE_INFINITY],
   [0, () => undefined, Number.POSITIVE_INFINITY],
-  [dayMs, () => Date.now() + dayMs, 1],
-  [dayMs - 0.5, () => Date.now() + dayMs - 0.5, 1],
+  [DAY_MS, () => Date.now() + DAY_MS, 1],
+  [DAY_MS - 0.5, () => Date.now() + DAY_MS - 0.5, 1],
   [-1, () => Date.now() - 1, 0],
-  [-dayMs, () => 0, 0],
+  [-DAY_MS, () => 0, 0],
   [Number.POSITIVE_INFINITY, () => Number.POSITIVE_INFINITY, Number.POSITIVE_INFINITY],
   [Number.MAX_SAFE_INTEGER, () => Number.MAX_SAFE_INTEGER, Number.POSITIVE_INFINITY],
 ];
@@ -35,7 +35,7 @@ test('a key expires when Keyv says, with the arguments of either version', async
   const [five, six] = [ofKeyv5(new KeyvKvorum(node, { prefix: '5' })), new KeyvKvorum(node, { prefix: '6' })];
   const daysLeft = async (key: string): Promise<number> => {
     const row = await node.get(key);
-    return row === undefined ? 0 : Math.ceil((row.ttlMs ?? Number.POSITIVE_INFINITY) / dayMs);
+    return row === undefined ? 0 : Math.ceil((row.ttlMs ?? Number.POSITIVE_INFINITY) / DAY_MS);
   };
   for (const [ttl, expires, days] of times) {
     for (const store of [five, six]) await store.set('a', 'old');

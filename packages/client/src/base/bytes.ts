@@ -10,7 +10,7 @@ const encoder = new TextEncoder();
 const decoder = new TextDecoder('utf-8', { ignoreBOM: true });
 
 /** Short text is encoded here if it is ASCII: calling the encoder costs as much as a few dozen characters. */
-const shortText = 64;
+const SHORT_TEXT = 64;
 const loneSurrogate = /\p{Surrogate}/u;
 
 /**
@@ -23,7 +23,7 @@ export function toBytes(field: string, data: Bytes): Uint8Array {
     const advice = field === 'value' ? '; use json.set for other types' : '';
     throw invalidArgument(field, `${field} must be text or a Uint8Array${advice}`);
   }
-  return data.length <= shortText ? encodeShort(field, data) : encode(field, data);
+  return data.length <= SHORT_TEXT ? encodeShort(field, data) : encode(field, data);
 }
 
 /**

@@ -76,12 +76,12 @@ function belowLayers(cause: unknown): unknown {
 }
 
 /** Each layer wraps the error once. This bound also ends cycles. */
-const layersMax = 8;
+const LAYERS_MAX = 8;
 
 /** The TLS error among the causes of an error. */
 export function tlsCodeOf(cause: unknown): TlsErrorCode | undefined {
   let error = cause;
-  for (let layer = 0; layer < layersMax && error instanceof Error; layer += 1) {
+  for (let layer = 0; layer < LAYERS_MAX && error instanceof Error; layer += 1) {
     if (error instanceof TlsError) return error.code;
     error = error.cause;
   }

@@ -6,7 +6,7 @@ import type { KeyPage } from './deps.js';
 import { ClientError } from './errors.js';
 
 /** Longer keys are cut in error messages. */
-const keyShownMax = 100;
+const KEY_SHOWN_MAX = 100;
 
 /** What is known about a key besides its value. */
 export interface KeyMeta {
@@ -61,7 +61,7 @@ export class KeyValue implements KeyMeta {
     } catch (cause) {
       const details = { field: 'value', revision: this.revision };
       const key = this.keyText();
-      const shown = key.length > keyShownMax ? `${key.slice(0, keyShownMax)}…` : key;
+      const shown = key.length > KEY_SHOWN_MAX ? `${key.slice(0, KEY_SHOWN_MAX)}…` : key;
       throw new ClientError(
         'INVALID_ARGUMENT',
         `the value of key ${JSON.stringify(shown)} is not JSON`,

@@ -62,19 +62,19 @@ const defaults: ResolvedClientOptions = {
   tls: undefined,
 };
 
-const hourMs = 3_600_000;
-const timeoutRange = [1, hourMs] as const;
+const HOUR_MS = 3_600_000;
+const timeoutRange = [1, HOUR_MS] as const;
 /** Allowed integers, both ends included. */
 const ranges = [
   ['timeoutMs', ...timeoutRange],
   ['attemptTimeoutMs', 1, 60_000],
-  ['connectTimeoutMs', 1, hourMs],
+  ['connectTimeoutMs', 1, HOUR_MS],
   ['dialTimeoutMs', 1, 60_000],
-  ['keepaliveMs', 1_000, hourMs],
+  ['keepaliveMs', 1_000, HOUR_MS],
   ['maxBatchOperations', 1, 1_000],
   ['maxBatchesInFlight', 1, 1_000],
   ['connectionsPerServer', 1, 16],
-  ['refreshMs', 100, hourMs],
+  ['refreshMs', 100, HOUR_MS],
 ] as const;
 
 /** Fills in defaults. Throws INVALID_ARGUMENT that names the option, its value and what is allowed. */

@@ -56,10 +56,10 @@ export const unitWords: Readonly<Record<Unit, string>> = {
   count: '',
 };
 
-const number = '\\d{1,16}(?:\\.\\d{1,9})?(?:e\\d{1,2})?';
-const whole = new RegExp(`^([+-]?)(${number}) ?([a-z]*)$`, 'i');
-const compound = new RegExp(`^(?:${number}[a-z]+){2,5}$`, 'i');
-const part = new RegExp(`(${number})([a-z]+)`, 'gi');
+const NUMBER = '\\d{1,16}(?:\\.\\d{1,9})?(?:e\\d{1,2})?';
+const whole = new RegExp(`^([+-]?)(${NUMBER}) ?([a-z]*)$`, 'i');
+const compound = new RegExp(`^(?:${NUMBER}[a-z]+){2,5}$`, 'i');
+const part = new RegExp(`(${NUMBER})([a-z]+)`, 'gi');
 
 /** A number without a unit, in any form that YAML allows: `0.5`, `.5`, `5e-1`, `0x10`. */
 export function readNumber(text: string): number | undefined {

@@ -19,15 +19,15 @@ const schemes = new Map<string, boolean | undefined>([
 const schemed = /^([a-z]+):\/\/(.*)$/;
 /** A host name, an IPv4 address or an IPv6 address in brackets, with an optional port. */
 const endpoint = /^(\[[0-9a-fA-F:.%]+\]|[^[\]:/@\s]+)(?::(\d{1,5}))?$/;
-const portMax = 65_535;
+const PORT_MAX = 65_535;
 /** Where a node with default settings listens. */
-const thisMachine = '127.0.0.1';
+const THIS_MACHINE = '127.0.0.1';
 
 /**
  * Parses `kvorum://host1,host2:2379`, the same without a scheme, with `kvorums://` or `https://` for TLS, or a list of
  * these. A port alone means this machine, and so does no target. Throws INVALID_ARGUMENT.
  */
-export function parseTarget(target: string | readonly string[] = thisMachine): Target {
+export function parseTarget(target: string | readonly string[] = THIS_MACHINE): Target {
   if (typeof target !== 'string' && !(Array.isArray(target) && target.every((part) => typeof part === 'string'))) {
     throw invalidArgument('target', 'the target must be a string or a list of strings');
   }
@@ -51,9 +51,9 @@ function readPart(part: string): { readonly isTls: boolean | undefined; readonly
 }
 
 function address(text: string): string {
-  const whole = text.trim().replace(/^:?(?=\d+$)/, `${thisMachine}:`);
+  const whole = text.trim().replace(/^:?(?=\d+$)/, `${THIS_MACHINE}:`);
   const [, host, port = String(clientPortDefault)] = endpoint.exec(whole) ?? [];
-  if (host !== undefined && Number(port) >= 1 && Number(port) <= portMax) return `${host}:${Number(port)}`;
+  if (host !== undefined && Number(port) >= 1 && Number(port) <= PORT_MAX) return `${host}:${Number(port)}`;
   throw invalidArgument(
     'target',
     `${JSON.stringify(text)} is not host[:port]; a target looks like kvorum://host1,host2:2379`,

@@ -4,17 +4,17 @@
  */
 import type { AttemptOptions } from '../base/deps.js';
 
-const marginPart = 0.05;
-const marginMsMin = 25;
-const marginMsMax = 250;
+const MARGIN_PART = 0.05;
+const MARGIN_MS_MIN = 25;
+const MARGIN_MS_MAX = 250;
 /** The margin is at most this part of the time. */
-const marginPartMax = 0.25;
+const MARGIN_PART_MAX = 0.25;
 /**
  * A write is not tried again with less time left than this, or than this part of its time limit: servers check time
  * limits only once per Raft tick.
  */
-const attemptMsMin = 500;
-const attemptPartMin = 0.5;
+const ATTEMPT_MS_MIN = 500;
+const ATTEMPT_PART_MIN = 0.5;
 
 /** @param attemptTimeoutMs the limit of one attempt, if another can follow; undefined: all the time that is left */
 export function attemptTimes(leftMs: number, attemptTimeoutMs: number | undefined): AttemptOptions {
@@ -25,10 +25,10 @@ export function attemptTimes(leftMs: number, attemptTimeoutMs: number | undefine
 
 /** @param timeoutMs the time limit of the whole call */
 export function hasTimeForAnother(leftMs: number, timeoutMs: number): boolean {
-  return leftMs >= Math.min(attemptMsMin, timeoutMs * attemptPartMin);
+  return leftMs >= Math.min(ATTEMPT_MS_MIN, timeoutMs * ATTEMPT_PART_MIN);
 }
 
 function marginOf(timeMs: number): number {
-  const marginMs = Math.min(Math.max(timeMs * marginPart, marginMsMin), marginMsMax);
-  return Math.floor(Math.min(marginMs, timeMs * marginPartMax));
+  const marginMs = Math.min(Math.max(timeMs * MARGIN_PART, MARGIN_MS_MIN), MARGIN_MS_MAX);
+  return Math.floor(Math.min(marginMs, timeMs * MARGIN_PART_MAX));
 }

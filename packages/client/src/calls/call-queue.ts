@@ -4,11 +4,11 @@ import type { Session } from '../session/session.js';
 import type { Operation } from './operation.js';
 
 /** The limit for keys and values in one message. A larger call gets its own. */
-const batchBytesMax = 1 << 20;
+const BATCH_BYTES_MAX = 1 << 20;
 /** Approximate size of a call besides key and value. */
-const callBytes = 64;
+const CALL_BYTES = 64;
 /** Fewer calls than this share one message, even if several servers could take them. */
-const shareMin = 32;
+const SHARE_MIN = 32;
 
 function bytesOf(operation: Operation): number {
   if (operation.kind === 'set') return operation.key.length + operation.value.length;
@@ -59,7 +59,7 @@ export class CallQueue {
 
   /** How many calls each of `servers` servers gets, if they share all that wait. */
   share(servers: number): number {
-    return servers > 1 ? Math.max(shareMin, Math.ceil(this.length / servers)) : this.#operationsMax;
+    return servers > 1 ? Math.max(SHARE_MIN, Math.ceil(this.length / servers)) : this.#operationsMax;
   }
 
   /**
@@ -69,7 +69,7 @@ export class CallQueue {
    */
   take(share: number): Operation[] {
     const operations: Operation[] = [];
-    const byAnswer = this.#answerBytes === 0 ? share : Math.max(1, Math.floor(batchBytesMax / this.#answerBytes));
+    const byAnswer = this.#answerBytes === 0 ? share : Math.max(1, Math.floor(BATCH_BYTES_MAX / this.#answerBytes));
     const countMax = Math.min(this.#operationsMax, share, byAnswer);
     for (let bytes = 0; operations.length < countMax; ) {
       const queue = this.#again.length > 0 ? this.#again : this.#fresh;
@@ -79,8 +79,8 @@ export class CallQueue {
         queue.shift();
         continue;
       }
-      bytes += callBytes + bytesOf(operation);
-      if (operations.length > 0 && (operation.isAlone || bytes > batchBytesMax)) break;
+      bytes += CALL_BYTES + bytesOf(operation);
+      if (operations.length > 0 && (operation.isAlone || bytes > BATCH_BYTES_MAX)) break;
       if (operation.kind !== 'get' && !this.#stamp(operation)) break;
       queue.shift();
       operations.push(operation);

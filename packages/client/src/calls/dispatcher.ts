@@ -18,18 +18,18 @@ import { attemptTimes, hasTimeForAnother } from './attempt-times.js';
 import { Deadlines } from './deadlines.js';
 import { CallQueue } from './call-queue.js';
 import { messageOf } from './messages.js';
-import { type Operation, staleAnswersMax } from './operation.js';
+import { type Operation, STALE_ANSWERS_MAX } from './operation.js';
 import { decideRetry } from './retry.js';
 
 /** How many microtasks a batch waits for more calls, while there are new ones. */
-const hopsMax = 8;
+const HOPS_MAX = 8;
 /** Open messages per server and kind, if batching is off. */
-const singlesInFlightMax = 1_000;
+const SINGLES_IN_FLIGHT_MAX = 1_000;
 /**
  * Open messages per server for calls that can't be batched. Fewer than a session allows, so that other writes can go
  * on.
  */
-const unbatchedInFlightMax = 256;
+const UNBATCHED_IN_FLIGHT_MAX = 256;
 
 export interface DispatcherOptions {
   readonly session: boolean;
@@ -63,7 +63,7 @@ export class Dispatcher {
     this.#servers = servers;
     this.#options = options;
     this.#keyspace = options.keyspace === 'default' ? '' : options.keyspace;
-    this.#inFlightMax = options.maxBatchOperations === 1 ? singlesInFlightMax : options.maxBatchesInFlight;
+    this.#inFlightMax = options.maxBatchOperations === 1 ? SINGLES_IN_FLIGHT_MAX : options.maxBatchesInFlight;
     servers.onTried = () => this.#flushSoon();
     this.#deadlines = new Deadlines(deps.clock, (operation) => this.#expire(operation));
     const waiter = { onSession: () => this.#flushSoon(), onNoSession: (failure: Failure) => this.#failWrites(failure) };
@@ -114,7 +114,7 @@ export class Dispatcher {
    * arrive.
    */
   #flushOrWait(): void {
-    if (this.#submitted !== this.#submittedBefore && this.#hops < hopsMax) {
+    if (this.#submitted !== this.#submittedBefore && this.#hops < HOPS_MAX) {
       this.#submittedBefore = this.#submitted;
       this.#hops += 1;
       queueMicrotask(this.#hop);
@@ -137,7 +137,7 @@ export class Dispatcher {
     const isUnbatched = lane === Lane.singleWrite || lane === Lane.lease;
     const share = queue.share(isUnbatched || lane === Lane.write ? 1 : this.#servers.equals(lane));
     while (queue.length > 0) {
-      const endpoint = this.#servers.pick(lane, isUnbatched ? unbatchedInFlightMax : this.#inFlightMax);
+      const endpoint = this.#servers.pick(lane, isUnbatched ? UNBATCHED_IN_FLIGHT_MAX : this.#inFlightMax);
       if (endpoint === undefined) return;
       const operations = queue.take(share);
       if (operations.length === 0) return;
@@ -309,5 +309,5 @@ export class Dispatcher {
 function nextForStale(operation: Operation): boolean {
   operation.staleAnswers += 1;
   if (operation.staleAnswers > 1) operation.lane = Lane.leaderRead;
-  return operation.staleAnswers <= staleAnswersMax;
+  return operation.staleAnswers <= STALE_ANSWERS_MAX;
 }

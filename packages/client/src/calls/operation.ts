@@ -19,14 +19,14 @@ export interface ReadFields {
 }
 
 /** Two followers, and the leader, whose data may be too old as well. */
-export const staleAnswersMax = 3;
+export const STALE_ANSWERS_MAX = 3;
 
 /**
  * How to read after `staleAnswers` servers had data that was too old: in the end linearizably, which always works but
  * costs a round trip.
  */
 export function readAfter(read: ReadFields, staleAnswers: number): ReadFields {
-  return staleAnswers < staleAnswersMax ? read : newestOf(read);
+  return staleAnswers < STALE_ANSWERS_MAX ? read : newestOf(read);
 }
 
 /** The same read, but linearizable. */

@@ -62,9 +62,9 @@ export const listNames: ReadonlySet<string> = new Set([...readNames, 'prefix', '
 
 const newest: ReadFields = { consistency: Consistency.LINEARIZABLE, maxStalenessMs: 0, revision: 0 };
 const unconditional: WriteFields = { ifModRevision: 0, ifAbsent: false };
-const stalenessMsMax = 0xffff_ffff;
+const STALENESS_MS_MAX = 0xffff_ffff;
 /** 100 years. */
-export const ttlMsMax = 3_155_760_000_000;
+export const TTL_MS_MAX = 3_155_760_000_000;
 
 /**
  * Throws INVALID_ARGUMENT, like all functions here.
@@ -82,10 +82,10 @@ export function readFields(options: ReadOptions, names = readNames): ReadFields 
     throw invalidArgument('consistency', `consistency is ${String(consistency)}; allowed: ${allowed}`);
   }
   const { maxStalenessMs } = consistency;
-  if (Number.isInteger(maxStalenessMs) && maxStalenessMs >= 1 && maxStalenessMs <= stalenessMsMax) {
+  if (Number.isInteger(maxStalenessMs) && maxStalenessMs >= 1 && maxStalenessMs <= STALENESS_MS_MAX) {
     return { consistency: Consistency.MAX_STALENESS, maxStalenessMs, revision: asOf };
   }
-  const message = `maxStalenessMs is ${String(maxStalenessMs)}; allowed: an integer from 1 to ${stalenessMsMax}`;
+  const message = `maxStalenessMs is ${String(maxStalenessMs)}; allowed: an integer from 1 to ${STALENESS_MS_MAX}`;
   throw invalidArgument('consistency', message);
 }
 
@@ -131,7 +131,7 @@ export function lifetimeFields({ ttl, lease }: LifetimeOptions): LifetimeFields 
 
 export function durationMs(field: string, duration: Duration, msMin = 1): number {
   const ms = typeof duration === 'string' ? readQuantity(duration, 'ms') : duration;
-  if (typeof ms === 'number' && Number.isInteger(ms) && ms >= msMin && ms <= ttlMsMax) return ms;
+  if (typeof ms === 'number' && Number.isInteger(ms) && ms >= msMin && ms <= TTL_MS_MAX) return ms;
   const given = typeof duration === 'string' ? JSON.stringify(duration) : String(duration);
   const allowed = `${msMin} ms to 100 years, in milliseconds or like '30s', '10m', '12h', '7d'`;
   throw invalidArgument(field, `${field} is ${given}; allowed: ${allowed}`);

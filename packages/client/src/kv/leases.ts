@@ -40,18 +40,18 @@ export interface LeaseInfo {
 }
 
 const names: ReadonlySet<string> = new Set(['signal', 'timeoutMs', 'ttl']);
-const ttlMsMin = 100;
+const TTL_MS_MIN = 100;
 /** Parts of `ttlMs`: when to send the next keep-alive, and how long before its end a lease counts as lost. */
-const keepAlivePart = 1 / 3;
-const marginPart = 1 / 10;
+const KEEP_ALIVE_PART = 1 / 3;
+const MARGIN_PART = 1 / 10;
 /** The delay after a failed keep-alive, as part of `ttlMs`. */
-const pausePart = 1 / 50;
-const pauseMsMax = 1_000;
+const PAUSE_PART = 1 / 50;
+const PAUSE_MS_MAX = 1_000;
 /** How often to check whether the machine was suspended: timers may stop meanwhile. */
-const suspendCheckMs = 250;
+const SUSPEND_CHECK_MS = 250;
 /** The longest times that timers and calls support. */
-const keepAliveMsMax = 86_400_000;
-const keepAliveTimeoutMsMax = 3_600_000;
+const KEEP_ALIVE_MS_MAX = 86_400_000;
+const KEEP_ALIVE_TIMEOUT_MS_MAX = 3_600_000;
 
 type LeaseDeps = Pick<ClientDeps, 'clock' | 'random' | 'whyClosed'>;
 
@@ -90,7 +90,7 @@ export class Leases {
   async grant(options: LeaseOptions): Promise<Lease> {
     checkOptions(options, names);
     const { clock } = this.#deps;
-    const ttlMs = durationMs('ttl', options.ttl, ttlMsMin);
+    const ttlMs = durationMs('ttl', options.ttl, TTL_MS_MIN);
     const timeoutMs = timeoutOf(options, this.#verbs.timeoutMs);
     const endMs = clock.nowMs() + timeoutMs;
     for (let leftMs = timeoutMs; ; leftMs = Math.ceil(endMs - clock.nowMs())) {
@@ -102,7 +102,7 @@ export class Leases {
       const id = this.#newId();
       const sent = await this.#ask(id, ttlMs, { signal: options.signal, timeoutMs: leftMs });
       if (this.#isClosed) throw closedError(this.#deps);
-      if (sent !== undefined && msSince(sent, clock) < ttlMs * (1 - marginPart)) return this.#keep(id, ttlMs, sent);
+      if (sent !== undefined && msSince(sent, clock) < ttlMs * (1 - MARGIN_PART)) return this.#keep(id, ttlMs, sent);
     }
   }
 
@@ -139,11 +139,11 @@ export class Leases {
     if (clock.wallMs === undefined) return;
     const before = now(clock);
     this.#suspendCheck?.cancel();
-    this.#suspendCheck = clock.schedule(suspendCheckMs, () => {
+    this.#suspendCheck = clock.schedule(SUSPEND_CHECK_MS, () => {
       if (this.#kept.size === 0) return;
       const current = now(clock);
       const missedMs = current.wallMs - before.wallMs - (current.ms - before.ms);
-      if (missedMs > suspendCheckMs) for (const lease of this.#kept) lease.catchUp();
+      if (missedMs > SUSPEND_CHECK_MS) for (const lease of this.#kept) lease.catchUp();
       this.#checkForSuspend();
     });
   }
@@ -219,7 +219,7 @@ class KeptLease implements Lease {
   /** Records that a keep-alive was answered, and when it was sent. */
   livesFrom(sent: Moment): void {
     this.#lived = sent;
-    this.#keepAliveIn(Math.min(this.ttlMs * keepAlivePart, keepAliveMsMax) - msSince(sent, this.#deps.clock));
+    this.#keepAliveIn(Math.min(this.ttlMs * KEEP_ALIVE_PART, KEEP_ALIVE_MS_MAX) - msSince(sent, this.#deps.clock));
   }
 
   /** Called after timers were delayed. */
@@ -238,7 +238,7 @@ class KeptLease implements Lease {
 
   /** Time until the lease counts as lost. */
   #leftMs(): number {
-    return this.ttlMs * (1 - marginPart) - msSince(this.#lived, this.#deps.clock);
+    return this.ttlMs * (1 - MARGIN_PART) - msSince(this.#lived, this.#deps.clock);
   }
 
   #keepAliveIn(delayMs: number): void {
@@ -256,11 +256,11 @@ class KeptLease implements Lease {
       return;
     }
     // The same for all leases with the same `ttlMs`, because calls with equal timeouts share a timer.
-    const timeoutMs = Math.ceil(Math.min(leftMs, this.ttlMs / 2, keepAliveTimeoutMsMax));
+    const timeoutMs = Math.ceil(Math.min(leftMs, this.ttlMs / 2, KEEP_ALIVE_TIMEOUT_MS_MAX));
     try {
       this.livesFrom(await this.#call(kvMethods.keepAliveLease, { timeoutMs }));
     } catch (cause) {
-      const pauseMs = Math.min(this.#leftMs(), this.ttlMs * pausePart, pauseMsMax);
+      const pauseMs = Math.min(this.#leftMs(), this.ttlMs * PAUSE_PART, PAUSE_MS_MAX);
       const isOver = pauseMs <= 0 || (cause instanceof ClientError && cause.code === 'LEASE_NOT_FOUND');
       if (isOver) this.end(cause);
       else this.#keepAliveIn(pauseMs);

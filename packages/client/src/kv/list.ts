@@ -69,7 +69,7 @@ interface Listing {
 }
 
 /** The response header with the revision. */
-const revisionHeader = 'kvorum-revision';
+const REVISION_HEADER = 'kvorum-revision';
 const readCall = { isWrite: false, isOnce: false, isMaybeDone: false };
 const none = new Uint8Array(0);
 
@@ -163,7 +163,7 @@ async function* pagesFrom(
   try {
     for await (const part of partsFrom(endpoint.channel, requestOf(list, listing), {
       signal: AbortSignal.any([stall.signal, listing.signal]),
-      onHeaders: (headers) => tell(listing, Number(headers.get(revisionHeader) ?? 0)),
+      onHeaders: (headers) => tell(listing, Number(headers.get(REVISION_HEADER) ?? 0)),
     })) {
       const page = part instanceof Uint8Array ? pageOf([part]) : part;
       tell(listing, page.revision);

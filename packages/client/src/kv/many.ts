@@ -18,7 +18,7 @@ export interface DeletePrefixResult {
 }
 
 /** How many deletions to send at once. */
-const batchKeys = 1_000;
+const BATCH_KEYS = 1_000;
 
 /** Deletes the keys that exist now. Keys that are created meanwhile stay. */
 export async function deletePrefix(client: ManyDeps, prefix: Bytes, options: CallOptions): Promise<DeletePrefixResult> {
@@ -36,7 +36,7 @@ export async function deletePrefix(client: ManyDeps, prefix: Bytes, options: Cal
   };
   for await (const { key } of client.list({ ...options, prefix: begin, keysOnly: true })) {
     keys.push(key);
-    if (keys.length === batchKeys) await deleteKeys();
+    if (keys.length === BATCH_KEYS) await deleteKeys();
   }
   await deleteKeys();
   return { deleted, revision };

@@ -3,7 +3,7 @@ import { AbortListeners } from '../base/abort-listeners.js';
 import type { ClientClock } from '../base/deps.js';
 
 /** The longest wait. A function that waits for a later one in its line would otherwise deadlock. */
-const turnMsMax = 1_000;
+const TURN_MS_MAX = 1_000;
 
 export class Turns {
   readonly #clock: ClientClock;
@@ -37,7 +37,7 @@ export class Turns {
     const isOver = new Promise<void>((resolve) => {
       end = resolve;
     });
-    const timer = this.#clock.schedule(turnMsMax, end);
+    const timer = this.#clock.schedule(TURN_MS_MAX, end);
     const stopListening = signal && this.#aborts.listen(signal, () => end());
     await Promise.race([before, isOver]);
     stopListening?.();

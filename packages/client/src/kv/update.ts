@@ -16,7 +16,7 @@ export interface UpdateDeps {
 }
 
 /** How often to retry after concurrent writes. */
-const attemptsMax = 1_000;
+const ATTEMPTS_MAX = 1_000;
 
 /** All updates of a client. */
 export class Updates {
@@ -47,7 +47,7 @@ export class Updates {
     encode: (value: Value) => Bytes,
     { ttl, lease, ...call }: UpdateOptions,
   ): Promise<UpdateResult<Value>> {
-    for (let attempt = 0; attempt < attemptsMax; attempt += 1) {
+    for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt += 1) {
       const found = await this.#client.get(key, call);
       const value = await change(found);
       const condition = found === undefined ? { ifAbsent: true } : { ifModRevision: found.modRevision };
@@ -64,7 +64,7 @@ export class Updates {
     }
     throw new ClientError(
       'CONDITION_FAILED',
-      `other clients changed the key during each of ${attemptsMax} attempts; nothing was written`,
+      `other clients changed the key during each of ${ATTEMPTS_MAX} attempts; nothing was written`,
     );
   }
 }

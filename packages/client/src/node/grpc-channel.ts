@@ -24,10 +24,10 @@ export interface GrpcConnectionsOptions {
 }
 
 /** The limit for one response. Batches are made to stay far below it. */
-const messageBytesMax = 16 * 1024 * 1024;
+const MESSAGE_BYTES_MAX = 16 * 1024 * 1024;
 
 /** Watches and lists on one connection. Servers allow about 256 open calls, and other calls need room. */
-const streamsPerConnectionMax = 100;
+const STREAMS_PER_CONNECTION_MAX = 100;
 
 type BytesMethod = RemoteMethod<Uint8Array, Uint8Array>;
 
@@ -39,7 +39,7 @@ export function grpcConnections(
   const options: GrpcClientOptions = {
     connectTimeoutMs: dialTimeoutMs,
     keepaliveMs,
-    messageBytesMax,
+    messageBytesMax: MESSAGE_BYTES_MAX,
     http2: { pingTimeoutMs: keepaliveMs },
   };
   return {
@@ -114,9 +114,9 @@ class GrpcChannel implements Channel {
 
   #withRoom(): Connection {
     const next = this.#connection();
-    if (this.#isClosed || next.streams < streamsPerConnectionMax) return next;
+    if (this.#isClosed || next.streams < STREAMS_PER_CONNECTION_MAX) return next;
     for (const connection of [...this.#connections, ...this.#further]) {
-      if (connection.streams < streamsPerConnectionMax) return connection;
+      if (connection.streams < STREAMS_PER_CONNECTION_MAX) return connection;
     }
     const further = { client: this.#open(), streams: 0 };
     this.#further.add(further);

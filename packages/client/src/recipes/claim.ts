@@ -23,11 +23,11 @@ export interface ClaimOptions {
 }
 
 const optionNames: ReadonlySet<string> = new Set(['ttl', 'wait', 'signal']);
-const ttlDefault = '10s';
+const TTL_DEFAULT = '10s';
 /** How long a program that gives up tries to delete its key. If it can't, the key expires with its lease. */
-const withdrawMs = 1_000;
+const WITHDRAW_MS = 1_000;
 /** The longest time of a call. */
-const patienceMsMax = 3_600_000;
+const PATIENCE_MS_MAX = 3_600_000;
 
 /** What to own, and the text that others can read about the owner. */
 export interface Wanted {
@@ -107,7 +107,7 @@ export async function claim(
 ): Promise<{ readonly own: KeyValue; readonly lease: Lease }> {
   const prefix = claimsPrefix(wanted);
   checkOptions(options, optionNames);
-  const { ttl = ttlDefault, wait, signal } = options;
+  const { ttl = TTL_DEFAULT, wait, signal } = options;
   const endMs = wait === undefined ? Number.POSITIVE_INFINITY : deps.clock.nowMs() + durationMs('wait', wait, 0);
   /** The first call fails like any other. Once in line, an outage is waited for. */
   let timeoutMs: number | undefined;
@@ -128,12 +128,12 @@ export async function claim(
     } catch (error) {
       const isLost = lease.signal.aborted || (error instanceof ClientError && error.code === 'LEASE_NOT_FOUND');
       if (!isLost || signal?.aborted === true) {
-        await lease.revoke({ timeoutMs: withdrawMs }).catch(() => undefined);
+        await lease.revoke({ timeoutMs: WITHDRAW_MS }).catch(() => undefined);
         throw error;
       }
     }
     // The lease expired because no server could be reached: queue again, at the end.
-    timeoutMs = Math.max(1, Math.min(patienceMsMax, Math.ceil(endMs - deps.clock.nowMs())));
+    timeoutMs = Math.max(1, Math.min(PATIENCE_MS_MAX, Math.ceil(endMs - deps.clock.nowMs())));
   }
 }
 
@@ -158,7 +158,7 @@ async function comeFirst(turn: Turn): Promise<KeyValue | undefined> {
   for (;;) {
     if (rows === undefined) {
       // Beyond the ttl the lease is lost, and with it the place in line.
-      const all = kv.list({ ...list, signal, timeoutMs: Math.min(patienceMsMax, lease.ttlMs) });
+      const all = kv.list({ ...list, signal, timeoutMs: Math.min(PATIENCE_MS_MAX, lease.ttlMs) });
       revision = await all.revision();
       rows = await all.toArray();
     }

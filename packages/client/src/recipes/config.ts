@@ -17,7 +17,7 @@ export interface ConfigOptions {
 
 const optionNames: ReadonlySet<string> = new Set(['onInvalid']);
 /** The delay before following the keys again after an error. */
-const againMs = 1_000;
+const AGAIN_MS = 1_000;
 
 /** Live settings. */
 export class Config<Values extends object> {
@@ -105,7 +105,7 @@ export class Config<Values extends object> {
     } catch (error) {
       // This config or the client was closed.
       if (error instanceof ClientError && error.code === 'CANCELLED') this.close();
-      else this.#pause = this.#deps.clock.schedule(againMs, () => void this.#follow(this.#changes()));
+      else this.#pause = this.#deps.clock.schedule(AGAIN_MS, () => void this.#follow(this.#changes()));
     }
   }
 

@@ -53,8 +53,8 @@ const addNames: ReadonlySet<string> = new Set(['delay']);
 const takeNames: ReadonlySet<string> = new Set(['wait', 'signal']);
 const workNames: ReadonlySet<string> = new Set(['concurrency', 'signal', 'onError']);
 /** The delay after a failed attempt: it doubles each time, up to the maximum. */
-const retryMs = 1_000;
-const retryMsMax = 300_000;
+const RETRY_MS = 1_000;
+const RETRY_MS_MAX = 300_000;
 
 export class Queue<T = unknown> {
   readonly #deps: RecipeDeps;
@@ -158,7 +158,7 @@ export class Queue<T = unknown> {
         await run(job);
       } catch (error) {
         report(error, job);
-        const delay = Math.min(retryMs * 2 ** (job.attempt - 1), retryMsMax);
+        const delay = Math.min(RETRY_MS * 2 ** (job.attempt - 1), RETRY_MS_MAX);
         await job.retry({ delay, error });
         return true;
       }
@@ -167,7 +167,7 @@ export class Queue<T = unknown> {
       // The signal was aborted, or the client closed.
       if (error instanceof ClientError && error.code === 'CANCELLED') return false;
       report(error, job);
-      await this.#pause(retryMs, signal);
+      await this.#pause(RETRY_MS, signal);
     }
     return true;
   }

@@ -55,8 +55,8 @@ export interface ServerStats {
 }
 
 /** How long to avoid a server after its first failure. Doubles with each further one. */
-const avoidMs = 100;
-const avoidMsMax = 5_000;
+const AVOID_MS = 100;
+const AVOID_MS_MAX = 5_000;
 
 export class Endpoint {
   readonly address: string;
@@ -135,7 +135,7 @@ export class Endpoint {
     if (isAnswer) this.answered();
     else if (this.isAnswering !== undefined) this.isAnswering = false;
     if (nowMs < this.avoidUntilMs) return;
-    this.avoidUntilMs = nowMs + Math.min(avoidMs * 2 ** this.failuresInRow, avoidMsMax);
+    this.avoidUntilMs = nowMs + Math.min(AVOID_MS * 2 ** this.failuresInRow, AVOID_MS_MAX);
     this.failuresInRow += 1;
   }
 

@@ -15,7 +15,7 @@ export interface Failure {
   readonly isNotDone: boolean;
 }
 
-const grpcResourceExhausted = 8;
+const GRPC_RESOURCE_EXHAUSTED = 8;
 
 /** Converts the rejection of a call. Anything but a {@link ChannelError} is a bug: INTERNAL. */
 export function failureOf(cause: unknown): Failure {
@@ -68,7 +68,7 @@ export function isTooStale({ error, isAnswer }: Failure): boolean {
 
 /** The response or the buffered calls exceed a limit of the connection. Smaller batches may succeed. */
 export function isTooLarge(cause: unknown): boolean {
-  return isChannelError(cause) && cause.code === grpcResourceExhausted && cause.delivery === 'unknown';
+  return isChannelError(cause) && cause.code === GRPC_RESOURCE_EXHAUSTED && cause.delivery === 'unknown';
 }
 
 function answered(error: KvorumError): Failure {

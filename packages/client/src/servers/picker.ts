@@ -20,11 +20,11 @@ export interface PickRequest {
 }
 
 /** Ranks; lower is better. Ranks 0 to 5 depend on the request. */
-const answeredBefore = 10;
-const unwell = 20;
-const neverAnswered = 30;
-const avoided = 40;
-const stranger = 50;
+const ANSWERED_BEFORE = 10;
+const UNWELL = 20;
+const NEVER_ANSWERED = 30;
+const AVOIDED = 40;
+const STRANGER = 50;
 
 /**
  * The best server if every address were reachable. An advertised address may be behind a firewall or NAT. So one that
@@ -90,14 +90,14 @@ export function equalsOf(candidates: readonly Candidate[], request: PickRequest)
 
 function rankOf(candidate: Candidate, request: PickRequest): number {
   const preference = preferenceOf(candidate, request);
-  if (candidate.isAnswering === true) return preference === avoided ? unwell : preference;
-  if (preference >= avoided) return preference;
-  return preference + (candidate.isAnswering === false ? answeredBefore : neverAnswered);
+  if (candidate.isAnswering === true) return preference === AVOIDED ? UNWELL : preference;
+  if (preference >= AVOIDED) return preference;
+  return preference + (candidate.isAnswering === false ? ANSWERED_BEFORE : NEVER_ANSWERED);
 }
 
 function preferenceOf({ info, isOfOurCluster, avoidUntilMs }: Candidate, { lane, zone, nowMs }: PickRequest): number {
-  if (!(isOfOurCluster ?? info !== undefined)) return stranger;
-  if (nowMs < avoidUntilMs) return avoided;
+  if (!(isOfOurCluster ?? info !== undefined)) return STRANGER;
+  if (nowMs < avoidUntilMs) return AVOIDED;
   if (info === undefined) return 5;
   if (lane !== Lane.read && lane !== Lane.localRead) return info.isLeader ? 0 : info.isConnected ? 1 : 4;
   if (!info.isConnected) return 4;
@@ -106,7 +106,7 @@ function preferenceOf({ info, isOfOurCluster, avoidUntilMs }: Candidate, { lane,
 }
 
 function isPausing(rank: number): boolean {
-  return rank === unwell || rank >= avoided;
+  return rank === UNWELL || rank >= AVOIDED;
 }
 
 function soonest<C extends Candidate>(candidates: readonly C[]): C[] {

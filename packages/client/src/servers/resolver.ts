@@ -1,7 +1,7 @@
 /**
  * Keeps the list of servers up to date. It asks servers one after the other, with a short head start for each, until
  * one answers. It does so every `refreshMs`, soon after a failure, and soon after an incomplete answer, since the only
- * known server might be the next to fail. There is one round at a time, at most every `gapMs`. The same request probes
+ * known server might be the next to fail. There is one round at a time, at most every `GAP_MS`. The same request probes
  * servers before calls are sent to them.
  */
 import { kvMethods } from '@kvorum/protocol/kvorum/v1/kv.js';
@@ -14,18 +14,18 @@ import { serverListOf } from './server-list.js';
 import type { Servers } from './servers.js';
 
 /** The shortest time between the starts of two rounds. */
-const gapMs = 100;
+const GAP_MS = 100;
 /** The time limit for one server. */
-const askTimeoutMs = 1_000;
+const ASK_TIMEOUT_MS = 1_000;
 /** After this time without an answer, the next server is asked as well. */
-const headStartMs = 250;
+const HEAD_START_MS = 250;
 /** How much of `refreshMs` is random, so that clients don't ask all at once. */
-const jitter = 0.2;
+const JITTER = 0.2;
 const tooLate = failureOf(new Error('timed out before a node could be asked'));
 
 /** The feature level with leases and expiring keys. */
-export const lifetimesLevel = 3;
-const olderNodes =
+export const LIFETIMES_LEVEL = 3;
+const OLDER_NODES =
   'this request needs a newer version of kvorum on all nodes: start the nodes that are down, and upgrade the older nodes';
 
 export interface ResolverOptions {
@@ -64,7 +64,7 @@ export class Resolver {
       keyspace: options.keyspace === 'default' ? '' : options.keyspace,
     });
     servers.onDoubt = () => this.refreshSoon();
-    servers.tryOut = (endpoint) => this.#askOne(endpoint, askTimeoutMs);
+    servers.tryOut = (endpoint) => this.#askOne(endpoint, ASK_TIMEOUT_MS);
   }
 
   /** Starts the regular rounds. */
@@ -74,7 +74,7 @@ export class Resolver {
 
   /** Call this when the list may be outdated. */
   refreshSoon(): void {
-    if (this.#round === undefined) this.#schedule(this.#startedMs + gapMs - this.#deps.clock.nowMs());
+    if (this.#round === undefined) this.#schedule(this.#startedMs + GAP_MS - this.#deps.clock.nowMs());
   }
 
   /**
@@ -112,15 +112,15 @@ export class Resolver {
     const untilMs = clock.nowMs() + timeoutMs;
     for (let attempt = 1; ; attempt += 1) {
       const leftMs = Math.ceil(untilMs - clock.nowMs());
-      if (leftMs <= 0) throw new ClientError('TIMEOUT', `nothing was written within ${timeoutMs} ms: ${olderNodes}`);
-      if (this.#servers.featureLevel >= lifetimesLevel || signal?.aborted === true) return leftMs;
+      if (leftMs <= 0) throw new ClientError('TIMEOUT', `nothing was written within ${timeoutMs} ms: ${OLDER_NODES}`);
+      if (this.#servers.featureLevel >= LIFETIMES_LEVEL || signal?.aborted === true) return leftMs;
       // All waiting calls share one request. Its errors are not reported.
       this.#levelRound ??= this.refresh(leftMs).finally(() => {
         this.#levelRound = undefined;
       });
       await this.#levelRound.catch(() => undefined);
       if (this.#isClosed) throw closedError(this.#deps);
-      if (this.#servers.featureLevel < lifetimesLevel) await this.#sleep(Math.min(leftMs, backoffMs(attempt, random)));
+      if (this.#servers.featureLevel < LIFETIMES_LEVEL) await this.#sleep(Math.min(leftMs, backoffMs(attempt, random)));
     }
   }
 
@@ -154,11 +154,11 @@ export class Resolver {
   /** The delay until the next regular round. */
   #pauseMs(): number {
     const { random } = this.#deps;
-    if (this.#failedRounds > 0) return backoffMs(this.#failedRounds, random) + gapMs;
+    if (this.#failedRounds > 0) return backoffMs(this.#failedRounds, random) + GAP_MS;
     // If a server stays unknown for long, ask for it less and less often.
     const { refreshMs } = this.#options;
-    const fullMs = this.#partialRounds === 0 ? refreshMs : Math.min(gapMs * 2 ** this.#partialRounds, refreshMs);
-    return fullMs * (1 - jitter * random.next());
+    const fullMs = this.#partialRounds === 0 ? refreshMs : Math.min(GAP_MS * 2 ** this.#partialRounds, refreshMs);
+    return fullMs * (1 - JITTER * random.next());
   }
 
   /**
@@ -171,14 +171,14 @@ export class Resolver {
     const asked = new Set<Promise<Heard>>();
     let failure: Failure | undefined;
     while (unasked.length + asked.size > 0) {
-      const timeoutMs = Math.min(askTimeoutMs, Math.ceil(untilMs - clock.nowMs()));
+      const timeoutMs = Math.min(ASK_TIMEOUT_MS, Math.ceil(untilMs - clock.nowMs()));
       if (this.#isClosed || timeoutMs <= 0) break;
       const next = unasked.shift();
       if (next !== undefined) {
         const answer: Promise<Heard> = this.#askOne(next, timeoutMs).then((latest) => ({ answer, latest }));
         asked.add(answer);
       }
-      const heard = await this.#firstOf(asked, unasked.length > 0 ? headStartMs : timeoutMs);
+      const heard = await this.#firstOf(asked, unasked.length > 0 ? HEAD_START_MS : timeoutMs);
       if (heard === undefined) continue;
       if (heard.latest === undefined) return undefined;
       asked.delete(heard.answer);

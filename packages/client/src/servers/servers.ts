@@ -10,7 +10,7 @@ import { emptyServerList, isOtherCluster, newerList, type ServerList, withLeader
 const serverCodes: ReadonlySet<string> = new Set(['UNAVAILABLE', 'STOPPED', 'TIMEOUT', 'CORRUPT', 'TOO_MANY_REQUESTS']);
 
 /** How long calls wait for a first answer from the best server, if another one already answers. */
-const headStartMs = 250;
+const HEAD_START_MS = 250;
 
 const everyInterface = /^(?:0\.0\.0\.0|\[?::\]?):\d+$/;
 
@@ -133,7 +133,7 @@ export class Servers {
       for (const wake of this.#sleepers.splice(0)) wake();
       this.onTried?.();
     };
-    const timer = this.#deps.clock.schedule(headStartMs, () => {
+    const timer = this.#deps.clock.schedule(HEAD_START_MS, () => {
       this.#isPatient = false;
       end();
     });

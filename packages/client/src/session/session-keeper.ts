@@ -11,9 +11,9 @@ import type { Servers } from '../servers/servers.js';
 import { Session } from './session.js';
 
 /** The time limit for closing the session. */
-const closeTimeoutMs = 1_000;
+const CLOSE_TIMEOUT_MS = 1_000;
 /** The session is kept alive after this part of its idle time. */
-const keepAlivePart = 1 / 3;
+const KEEP_ALIVE_PART = 1 / 3;
 
 export interface SessionKeeperOptions {
   readonly keyspace: string;
@@ -73,7 +73,7 @@ export class SessionKeeper {
     if (session === undefined) return;
     const { path, request } = kvMethods.closeSession;
     const bytes = request.encode({ keyspace: this.#keyspace, session: session.id });
-    await this.#ask(path, bytes, closeTimeoutMs).catch(() => undefined);
+    await this.#ask(path, bytes, CLOSE_TIMEOUT_MS).catch(() => undefined);
   }
 
   #startOpening(): void {
@@ -119,7 +119,7 @@ export class SessionKeeper {
   }
 
   #scheduleKeepAlive(session: Session): void {
-    this.#timer = this.#deps.clock.schedule(session.idleMs * keepAlivePart, () => {
+    this.#timer = this.#deps.clock.schedule(session.idleMs * KEEP_ALIVE_PART, () => {
       this.#keepAlive(session).catch(() => undefined);
     });
   }

@@ -35,10 +35,10 @@ class Failed extends Error implements ChannelError {
   }
 }
 
-const latencyMs = 1;
-const lateMs = 50;
-const unavailable = 14;
-const deadlineExceeded = 4;
+const LATENCY_MS = 1;
+const LATE_MS = 50;
+const UNAVAILABLE = 14;
+const DEADLINE_EXCEEDED = 4;
 
 export class FakeCluster implements Connections {
   readonly clock = new VirtualClock();
@@ -105,7 +105,7 @@ export class FakeCluster implements Connections {
     for (const row of this.store.list(call.request)) {
       if (left === 0) break;
       left -= 1;
-      await this.#pause(latencyMs);
+      await this.#pause(LATENCY_MS);
       if (signal?.aborted === true) throw new Failed(1, 'cancelled', 'unknown');
       yield row;
     }
@@ -115,7 +115,7 @@ export class FakeCluster implements Connections {
         signal?.addEventListener('abort', () => resolve());
       });
     }
-    throw fate instanceof KvorumError ? answered(fate) : new Failed(unavailable, 'lost', 'unknown');
+    throw fate instanceof KvorumError ? answered(fate) : new Failed(UNAVAILABLE, 'lost', 'unknown');
   }
 
   #pause(delayMs: number): Promise<void> {
@@ -129,18 +129,18 @@ export class FakeCluster implements Connections {
     this.calls.push(call);
     const fate = this.fate(call);
     return new Promise((resolve, reject) => {
-      const end = (error: Error): unknown => this.clock.schedule(latencyMs, () => reject(error));
+      const end = (error: Error): unknown => this.clock.schedule(LATENCY_MS, () => reject(error));
       if (fate === 'silent') {
-        this.clock.schedule(timeoutMs ?? 0, () => reject(new Failed(deadlineExceeded, 'too late', 'unknown')));
-      } else if (fate === 'notSent') end(new Failed(unavailable, 'refused', 'not_sent'));
-      else if (fate === 'lost') end(new Failed(unavailable, 'lost', 'unknown'));
+        this.clock.schedule(timeoutMs ?? 0, () => reject(new Failed(DEADLINE_EXCEEDED, 'too late', 'unknown')));
+      } else if (fate === 'notSent') end(new Failed(UNAVAILABLE, 'refused', 'not_sent'));
+      else if (fate === 'lost') end(new Failed(UNAVAILABLE, 'lost', 'unknown'));
       else if (fate === 'late') {
-        this.clock.schedule(lateMs, () => this.#carryOut(call));
-        end(new Failed(unavailable, 'lost', 'unknown'));
+        this.clock.schedule(LATE_MS, () => this.#carryOut(call));
+        end(new Failed(UNAVAILABLE, 'lost', 'unknown'));
       } else {
-        this.clock.schedule(latencyMs, () => {
+        this.clock.schedule(LATENCY_MS, () => {
           const answer = fate instanceof KvorumError ? fate : this.#carryOut(call);
-          if (fate === 'answerLost') reject(new Failed(unavailable, 'lost', 'unknown'));
+          if (fate === 'answerLost') reject(new Failed(UNAVAILABLE, 'lost', 'unknown'));
           else if (answer instanceof KvorumError) reject(answered(answer));
           else resolve(answer);
         });

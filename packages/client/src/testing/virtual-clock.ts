@@ -7,7 +7,7 @@ interface Pending {
 }
 
 /** The longest wait in tests: a dozen silent servers in a row take 432 s. */
-const waitMsMax = 600_000;
+const WAIT_MS_MAX = 600_000;
 
 export class VirtualClock implements ClientClock {
   #nowMs = 0;
@@ -52,12 +52,12 @@ export class VirtualClock implements ClientClock {
       isOver = true;
     };
     promise.then(over, over);
-    const giveUpMs = this.#nowMs + waitMsMax;
+    const giveUpMs = this.#nowMs + WAIT_MS_MAX;
     do {
       await this.settle();
       if (isOver) return promise;
     } while (this.#runNext(giveUpMs));
-    throw new Error(`still pending after ${waitMsMax} ms`);
+    throw new Error(`still pending after ${WAIT_MS_MAX} ms`);
   }
 
   /** Advances to the next timer, unless it is later than `untilMs`. */

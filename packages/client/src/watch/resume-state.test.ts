@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { watchOddFailuresMax } from './limits.js';
+import { WATCH_ODD_FAILURES_MAX } from './limits.js';
 import {
   type ResumeEvent,
   type ResumeOptions,
@@ -222,7 +222,7 @@ test('a watch waits for servers that are down; other errors in a row end it', ()
   const rounds = (event: Event, count: number): Event[] => Array.from({ length: count }, () => [event, paused]).flat();
   assert.equal(run(5, rounds(away, 100)).state.name, 'opening');
   const odd: Event = { kind: 'failed', failure: { code: 'TOO_MANY_REQUESTS' } };
-  assert.equal(run(5, rounds(odd, watchOddFailuresMax - 1)).state.name, 'opening');
-  assert.deepEqual(run(5, rounds(odd, watchOddFailuresMax)).outputs.at(-2), ['end TOO_MANY_REQUESTS']);
-  assert.deepEqual(run(5, rounds(told(9), watchOddFailuresMax)).outputs.at(-2), ['end by outOfOrder']);
+  assert.equal(run(5, rounds(odd, WATCH_ODD_FAILURES_MAX - 1)).state.name, 'opening');
+  assert.deepEqual(run(5, rounds(odd, WATCH_ODD_FAILURES_MAX)).outputs.at(-2), ['end TOO_MANY_REQUESTS']);
+  assert.deepEqual(run(5, rounds(told(9), WATCH_ODD_FAILURES_MAX)).outputs.at(-2), ['end by outOfOrder']);
 });

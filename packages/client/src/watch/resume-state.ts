@@ -8,7 +8,7 @@
  * delivered. Counting them is enough, because all nodes send the events of a revision in the same order, and a revision
  * is compacted as a whole.
  */
-import { watchOddFailuresMax } from './limits.js';
+import { WATCH_ODD_FAILURES_MAX } from './limits.js';
 
 /** An event, as far as this file needs it. */
 export interface Revisioned {
@@ -229,12 +229,12 @@ function withoutDelivered<E extends Revisioned>(
 function failed<E, F extends Failure>(at: Position<E>, misfortune: Misfortune, failure: F): ResumeStep<E, F> {
   if (finalCodes.has(failure.code)) return end(failure);
   const isOdd = !awayCodes.has(failure.code);
-  if (isOdd && misfortune.oddFailures + 1 >= watchOddFailuresMax) return end(failure);
+  if (isOdd && misfortune.oddFailures + 1 >= WATCH_ODD_FAILURES_MAX) return end(failure);
   return goOnLater(at, misfortune, isOdd);
 }
 
 function outOfOrder<E, F extends Failure>(at: Position<E>, misfortune: Misfortune): ResumeStep<E, F> {
-  if (misfortune.oddFailures + 1 >= watchOddFailuresMax) return endBy('outOfOrder');
+  if (misfortune.oddFailures + 1 >= WATCH_ODD_FAILURES_MAX) return endBy('outOfOrder');
   return goOnLater(at, misfortune, true);
 }
 

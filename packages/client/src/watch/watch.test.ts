@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import fc from 'fast-check';
 import { ClientError } from '../base/errors.js';
 import { VirtualClock } from '../testing/virtual-clock.js';
-import { watchOpenTimeoutMs, watchIdleTimeoutMs } from './limits.js';
+import { WATCH_OPEN_TIMEOUT_MS, WATCH_IDLE_TIMEOUT_MS } from './limits.js';
 import { changeName, ScriptedServers, type StreamScript } from './testing/scripted-server.js';
 import { Watch } from './watch.js';
 import type { WatchBatch, WatchOptions } from './watch-types.js';
@@ -244,7 +244,8 @@ test('a silent server is replaced: soon before its first response, later after i
   assert.deepEqual(namesOf(await bench.next(watch)), ['1:a']);
   const waitedMs = bench.clock.nowMs();
   assert.ok(
-    waitedMs >= watchOpenTimeoutMs + watchIdleTimeoutMs && waitedMs < watchOpenTimeoutMs + watchIdleTimeoutMs + 200,
+    waitedMs >= WATCH_OPEN_TIMEOUT_MS + WATCH_IDLE_TIMEOUT_MS &&
+      waitedMs < WATCH_OPEN_TIMEOUT_MS + WATCH_IDLE_TIMEOUT_MS + 200,
   );
   assert.equal(bench.servers.silent, 2);
   await watch.close();

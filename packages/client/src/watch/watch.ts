@@ -8,7 +8,7 @@ import type { Channel, ClientClock, ClientRandom, Scheduled } from '../base/deps
 import { toCaller } from '../base/caller-line.js';
 import { ClientError } from '../base/errors.js';
 import type { KeyValue } from '../base/key-value.js';
-import { watchHeldBytesMax, watchOpenTimeoutMs, watchIdleTimeoutMs } from './limits.js';
+import { WATCH_HELD_BYTES_MAX, WATCH_OPEN_TIMEOUT_MS, WATCH_IDLE_TIMEOUT_MS } from './limits.js';
 import {
   type ResumeOptions,
   type ResumeOutput,
@@ -80,7 +80,7 @@ export class Watch<Value = KeyValue> implements AsyncIterableIterator<WatchBatch
     this.#options = {
       mayFragment: options.fragment ?? false,
       wantsProgress: options.progress ?? false,
-      heldBytesMax: watchHeldBytesMax,
+      heldBytesMax: WATCH_HELD_BYTES_MAX,
     };
     this.#signal = options.signal;
     this.#started = new Promise((resolve, reject) => {
@@ -200,7 +200,8 @@ export class Watch<Value = KeyValue> implements AsyncIterableIterator<WatchBatch
       this.#wake = () => resolve({ kind: 'finished' });
       if (this.#cancelled !== undefined) this.#wake();
       else if (state.name === 'pausing') timer = this.#deps.clock.schedule(pauseMs, () => resolve({ kind: 'paused' }));
-      else void this.#stream?.next(state.name === 'opening' ? watchOpenTimeoutMs : watchIdleTimeoutMs).then(resolve);
+      else
+        void this.#stream?.next(state.name === 'opening' ? WATCH_OPEN_TIMEOUT_MS : WATCH_IDLE_TIMEOUT_MS).then(resolve);
     });
     timer?.cancel();
     this.#wake = undefined;
@@ -236,6 +237,6 @@ export class Watch<Value = KeyValue> implements AsyncIterableIterator<WatchBatch
 function troubleError(trouble: Trouble): ClientError {
   if (trouble === 'outOfOrder')
     return new ClientError('INTERNAL', 'bug in kvorum, please report it: the servers sent the changes out of order');
-  const message = `one revision has more than ${watchHeldBytesMax} bytes of changes; set fragment: true to get them in parts`;
+  const message = `one revision has more than ${WATCH_HELD_BYTES_MAX} bytes of changes; set fragment: true to get them in parts`;
   return new ClientError('REQUEST_TOO_LARGE', message, { field: 'fragment' });
 }

@@ -7,7 +7,7 @@ import { acceptedEncodings, parseAcceptEncoding } from './encoding.js';
 import { isGrpcContentType, isTeTrailers } from './header-checks.js';
 import { Status } from './status.js';
 
-const bytesMax = 4 * 1_024 * 1_024;
+const BYTES_MAX = 4 * 1_024 * 1_024;
 
 test('messages of all sizes can be compressed with gzip, small ones synchronously', async () => {
   for (const compression of [gzip, gzipSync]) {
@@ -15,7 +15,7 @@ test('messages of all sizes can be compressed with gzip, small ones synchronousl
       const message = Uint8Array.from(randomBytes(size));
       const compressed = compression.compress(message);
       assert.equal(compressed instanceof Promise, compression === gzip && size > 65_536);
-      assert.deepEqual(Uint8Array.from(await compression.decompress(await compressed, bytesMax)), message);
+      assert.deepEqual(Uint8Array.from(await compression.decompress(await compressed, BYTES_MAX)), message);
     }
   }
 });

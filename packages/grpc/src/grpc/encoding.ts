@@ -1,7 +1,7 @@
 /** Compression of messages, and the headers that negotiate it (gRPC over HTTP/2, "Message-Encoding"). */
 
 /** Means "not compressed". */
-export const identityEncoding = 'identity';
+export const IDENTITY_ENCODING = 'identity';
 
 /**
  * A compression algorithm. It may return a promise and compress large messages in another thread, so that they don't
@@ -20,7 +20,7 @@ export interface Compression {
 
 /** The `grpc-accept-encoding` header for the given compressions and identity. */
 export function acceptedEncodings(compressions: Iterable<Compression>): string {
-  return [identityEncoding, ...Array.from(compressions, (each) => each.name)].join(',');
+  return [IDENTITY_ENCODING, ...Array.from(compressions, (each) => each.name)].join(',');
 }
 
 /** The names in a `grpc-accept-encoding` header, in order. */

@@ -4,8 +4,8 @@
  * the window of its first parts is returned at once, unless the reader is behind. So a peer can make this side store at
  * most one window and one message.
  */
-import { type Compression, identityEncoding } from './encoding.js';
-import { MessageReader, messagePrefixBytes, type OnMessage } from './message-reader.js';
+import { type Compression, IDENTITY_ENCODING } from './encoding.js';
+import { MessageReader, MESSAGE_PREFIX_BYTES, type OnMessage } from './message-reader.js';
 import { GrpcError, Status } from './status.js';
 
 /** Receives events in order; none follow after `onEnd` or `onError`. */
@@ -39,7 +39,7 @@ export function findCompression(
   compressions: readonly Compression[],
   encoding: string | undefined,
 ): Compression | undefined {
-  if (encoding === undefined || encoding === identityEncoding) return undefined;
+  if (encoding === undefined || encoding === IDENTITY_ENCODING) return undefined;
   const found = compressions.find(({ name }) => name === encoding);
   if (found !== undefined) return found;
   throw new GrpcError(Status.UNIMPLEMENTED, `message encoding "${encoding}" is not supported`);
@@ -100,7 +100,7 @@ export class MessageInput {
   }
 
   #take(payload: Uint8Array, isCompressed: boolean, isOwned: boolean): void {
-    const fromChunk = Math.min(payload.length + messagePrefixBytes, this.#chunkBytes);
+    const fromChunk = Math.min(payload.length + MESSAGE_PREFIX_BYTES, this.#chunkBytes);
     const held = this.#partBytes + fromChunk;
     this.#partBytes = 0;
     this.#chunkBytes -= fromChunk;

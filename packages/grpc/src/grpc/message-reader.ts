@@ -6,7 +6,7 @@
 import { GrpcError, Status } from './status.js';
 
 /** Octets before each message. */
-export const messagePrefixBytes = 5;
+export const MESSAGE_PREFIX_BYTES = 5;
 const FIRST_CAPACITY = 4_096;
 
 /** Receives a message. `payload` is a view that is valid only during the call, unless `isOwned`. */
@@ -14,14 +14,14 @@ export type OnMessage = (payload: Uint8Array, isCompressed: boolean, isOwned: bo
 
 /** The payload, if the chunk is exactly one uncompressed message, as in most unary calls; otherwise undefined. */
 export function wholeMessage(chunk: Uint8Array): Uint8Array | undefined {
-  if (chunk.length < messagePrefixBytes || chunk[0] !== 0) return undefined;
-  return lengthAt(chunk, 1) === chunk.length - messagePrefixBytes ? chunk.subarray(messagePrefixBytes) : undefined;
+  if (chunk.length < MESSAGE_PREFIX_BYTES || chunk[0] !== 0) return undefined;
+  return lengthAt(chunk, 1) === chunk.length - MESSAGE_PREFIX_BYTES ? chunk.subarray(MESSAGE_PREFIX_BYTES) : undefined;
 }
 
 /** Reads one direction of one call. */
 export class MessageReader {
   readonly #messageBytesMax: number;
-  readonly #prefix = new Uint8Array(messagePrefixBytes);
+  readonly #prefix = new Uint8Array(MESSAGE_PREFIX_BYTES);
   #prefixEnd = 0;
   #messageBytes = 0;
   #message: Uint8Array | undefined;
@@ -43,17 +43,17 @@ export class MessageReader {
   push(bytes: Uint8Array, onMessage: OnMessage): void {
     let at = 0;
     while (at < bytes.length) {
-      if (this.#prefixEnd === 0 && bytes.length - at >= messagePrefixBytes) {
+      if (this.#prefixEnd === 0 && bytes.length - at >= MESSAGE_PREFIX_BYTES) {
         const length = this.#checkPrefix(bytes, at);
-        const start = at + messagePrefixBytes;
+        const start = at + MESSAGE_PREFIX_BYTES;
         if (start + length <= bytes.length) {
           at = start + length;
-          onMessage(bytes.subarray(start, at), bytes[start - messagePrefixBytes] === 1, false);
+          onMessage(bytes.subarray(start, at), bytes[start - MESSAGE_PREFIX_BYTES] === 1, false);
           continue;
         }
       }
       at = this.#fillPrefix(bytes, at);
-      if (this.#prefixEnd < messagePrefixBytes) return;
+      if (this.#prefixEnd < MESSAGE_PREFIX_BYTES) return;
       at = this.#fillMessage(bytes, at);
       if (this.#messageEnd < this.#messageBytes) return;
       this.#finish(onMessage);
@@ -61,11 +61,11 @@ export class MessageReader {
   }
 
   #fillPrefix(bytes: Uint8Array, from: number): number {
-    if (this.#prefixEnd === messagePrefixBytes) return from;
+    if (this.#prefixEnd === MESSAGE_PREFIX_BYTES) return from;
     let at = from;
-    while (this.#prefixEnd < messagePrefixBytes && at < bytes.length)
+    while (this.#prefixEnd < MESSAGE_PREFIX_BYTES && at < bytes.length)
       this.#prefix[this.#prefixEnd++] = bytes[at++] ?? 0;
-    if (this.#prefixEnd === messagePrefixBytes) this.#messageBytes = this.#checkPrefix(this.#prefix, 0);
+    if (this.#prefixEnd === MESSAGE_PREFIX_BYTES) this.#messageBytes = this.#checkPrefix(this.#prefix, 0);
     return at;
   }
 

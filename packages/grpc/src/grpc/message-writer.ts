@@ -2,19 +2,19 @@
  * Writes the prefix of a message: one flag octet and four octets of length (gRPC over HTTP/2,
  * "Length-Prefixed-Message").
  */
-import { messagePrefixBytes } from './message-reader.js';
+import { MESSAGE_PREFIX_BYTES } from './message-reader.js';
 
 /** Prefix and payload in one array, for messages that are so small that copying is cheaper than a second chunk. */
 export function frameMessage(payload: Uint8Array, isCompressed: boolean): Uint8Array {
-  const framed = Buffer.allocUnsafe(messagePrefixBytes + payload.length);
+  const framed = Buffer.allocUnsafe(MESSAGE_PREFIX_BYTES + payload.length);
   writePrefix(framed, payload.length, isCompressed);
-  framed.set(payload, messagePrefixBytes);
+  framed.set(payload, MESSAGE_PREFIX_BYTES);
   return framed;
 }
 
 /** Only the prefix, for large payloads, which are not copied. */
 export function messagePrefix(byteCount: number, isCompressed: boolean): Uint8Array {
-  const prefix = new Uint8Array(messagePrefixBytes);
+  const prefix = new Uint8Array(MESSAGE_PREFIX_BYTES);
   writePrefix(prefix, byteCount, isCompressed);
   return prefix;
 }

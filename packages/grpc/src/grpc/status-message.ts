@@ -1,18 +1,18 @@
 /** `grpc-message`: UTF-8 text, percent-encoded into printable ASCII (gRPC over HTTP/2, "Status-Message"). */
 
 const plain = /^[ -$&-~]*$/;
-const hex = '0123456789ABCDEF';
+const HEX = '0123456789ABCDEF';
 
 /** Most octets of an encoded message; longer ones are cut. If trailers exceed the peer's limit, the status is lost. */
-export const statusMessageBytesMax = 4_096;
+export const STATUS_MESSAGE_BYTES_MAX = 4_096;
 
 /** Encodes a text. If it is too long, it is cut after a complete character. A lone surrogate becomes U+FFFD. */
 export function encodeStatusMessage(text: string): string {
   // HTTP/2 removes or refuses white space at the ends of a field, so escape it there.
-  const isShort = text.length <= statusMessageBytesMax;
+  const isShort = text.length <= STATUS_MESSAGE_BYTES_MAX;
   if (isShort && plain.test(text) && !text.startsWith(' ') && !text.endsWith(' ')) return text;
   // Each character has at least one octet.
-  const bytes = Buffer.from(text.slice(0, statusMessageBytesMax + 1), 'utf8');
+  const bytes = Buffer.from(text.slice(0, STATUS_MESSAGE_BYTES_MAX + 1), 'utf8');
   let out = '';
   let wholeEnd = 0;
   for (let at = 0; at < bytes.length; at++) {
@@ -20,8 +20,8 @@ export function encodeStatusMessage(text: string): string {
     if ((byte & 0xc0) !== 0x80) wholeEnd = out.length;
     const isEdgeSpace = byte === 0x20 && (at === 0 || at === bytes.length - 1);
     const isPlain = byte >= 0x20 && byte <= 0x7e && byte !== 0x25 && !isEdgeSpace;
-    out += isPlain ? String.fromCharCode(byte) : `%${hex.charAt(byte >> 4)}${hex.charAt(byte & 15)}`;
-    if (out.length > statusMessageBytesMax) return out.slice(0, wholeEnd).trimEnd();
+    out += isPlain ? String.fromCharCode(byte) : `%${HEX.charAt(byte >> 4)}${HEX.charAt(byte & 15)}`;
+    if (out.length > STATUS_MESSAGE_BYTES_MAX) return out.slice(0, wholeEnd).trimEnd();
   }
   return out;
 }

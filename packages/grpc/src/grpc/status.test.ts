@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
 import { GrpcError, parseStatusCode, Status, statusName, statusOfHttp, statusOfHttp2Error } from './status.js';
-import { decodeStatusMessage, encodeStatusMessage, statusMessageBytesMax } from './status-message.js';
+import { decodeStatusMessage, encodeStatusMessage, STATUS_MESSAGE_BYTES_MAX } from './status-message.js';
 
 test('status codes have the right numbers and names', () => {
   assert.equal(Object.keys(Status).length, 17);
@@ -47,7 +47,7 @@ test('a status message is percent-encoded UTF-8', () => {
 });
 
 test('a status message above the limit is cut after a complete character', () => {
-  const atLimit = 'x'.repeat(statusMessageBytesMax);
+  const atLimit = 'x'.repeat(STATUS_MESSAGE_BYTES_MAX);
   assert.equal(encodeStatusMessage(atLimit), atLimit);
   assert.equal(encodeStatusMessage(`${atLimit}y`), atLimit);
   for (const text of [
@@ -57,7 +57,7 @@ test('a status message above the limit is cut after a complete character', () =>
     ` ${'x '.repeat(5_000)}`,
   ]) {
     const header = encodeStatusMessage(text);
-    assert.ok(header.length <= statusMessageBytesMax && header.length > statusMessageBytesMax - 12);
+    assert.ok(header.length <= STATUS_MESSAGE_BYTES_MAX && header.length > STATUS_MESSAGE_BYTES_MAX - 12);
     assert.match(header, /[^ ]$/);
     assert.ok(text.startsWith(decodeStatusMessage(header)));
   }

@@ -1,6 +1,6 @@
 /** Reads the primitive types of a header block: integers and strings (RFC 7541, section 5). */
 import { HpackError } from './hpack-error.js';
-import { codeBitsMax } from './huffman-code.js';
+import { CODE_BITS_MAX } from './huffman-code.js';
 import { decodedBytesMax, huffmanDecode } from './huffman-decode.js';
 
 /** Octets after the prefix. With four, an integer is below 2^28 + 128, far above any length or index here. */
@@ -70,7 +70,7 @@ export class BlockReader {
       return this.#plain(from, length);
     }
     // Don't decode what will be too long anyway.
-    if (length > (this.#stringBytesMax * codeBitsMax) / 8 + 1) throw this.#tooLong();
+    if (length > (this.#stringBytesMax * CODE_BITS_MAX) / 8 + 1) throw this.#tooLong();
     const room = decodedBytesMax(length);
     const scratch = this.#room(room);
     const decoded = huffmanDecode(this.#bytes, from, from + length, scratch);

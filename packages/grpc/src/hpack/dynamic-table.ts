@@ -4,9 +4,9 @@
  */
 
 /** What an entry counts besides its octets (RFC 7541, 4.1). */
-export const entryOverheadBytes = 32;
+export const ENTRY_OVERHEAD_BYTES = 32;
 /** Size limit in both directions before any SETTINGS (RFC 9113, 6.5.2). */
-export const tableBytesInitial = 4_096;
+export const TABLE_BYTES_INITIAL = 4_096;
 const RING_ENTRIES_MIN = 8;
 
 /** Called for each entry that leaves the table. `id` is the number of entries that were added before it. */
@@ -58,7 +58,7 @@ export class DynamicTable {
 
   /** Adds an entry. If it is larger than the table, the table becomes empty (RFC 7541, 4.4). */
   add(name: string, value: string): void {
-    const bytes = name.length + value.length + entryOverheadBytes;
+    const bytes = name.length + value.length + ENTRY_OVERHEAD_BYTES;
     this.#evictTo(this.#bytesMax - bytes);
     if (bytes > this.#bytesMax) return;
     if (this.#entries === this.#names.length) this.#growRing();
@@ -85,7 +85,7 @@ export class DynamicTable {
       this.#names[at] = '';
       this.#values[at] = '';
       this.#entries--;
-      this.#bytes -= name.length + value.length + entryOverheadBytes;
+      this.#bytes -= name.length + value.length + ENTRY_OVERHEAD_BYTES;
       this.#onEvict?.(name, value, id);
     }
   }

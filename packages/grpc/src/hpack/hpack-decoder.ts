@@ -5,12 +5,12 @@
 import type { HeaderList } from '../base/header-list.js';
 import { BlockMemo } from './block-memo.js';
 import { BlockReader } from './block-reader.js';
-import { DynamicTable, entryOverheadBytes, tableBytesInitial } from './dynamic-table.js';
+import { DynamicTable, ENTRY_OVERHEAD_BYTES, TABLE_BYTES_INITIAL } from './dynamic-table.js';
 import { HpackError } from './hpack-error.js';
 import { staticEntries, staticNames, staticValues } from './static-table.js';
 
 /** Default of {@link HpackDecoderOptions.stringBytesMax}. */
-export const hpackStringBytesMax = 65_536;
+export const HPACK_STRING_BYTES_MAX = 65_536;
 
 export interface HpackDecoderOptions {
   /**
@@ -40,9 +40,9 @@ export class HpackDecoder {
 
   constructor(options: HpackDecoderOptions) {
     this.#headerListBytesMax = options.headerListBytesMax;
-    this.#tableBytesMax = Math.max(tableBytesInitial, options.tableBytesMax);
-    this.#reader = new BlockReader(options.stringBytesMax ?? hpackStringBytesMax);
-    this.#table = new DynamicTable(tableBytesInitial);
+    this.#tableBytesMax = Math.max(TABLE_BYTES_INITIAL, options.tableBytesMax);
+    this.#reader = new BlockReader(options.stringBytesMax ?? HPACK_STRING_BYTES_MAX);
+    this.#table = new DynamicTable(TABLE_BYTES_INITIAL);
   }
 
   /**
@@ -139,7 +139,7 @@ export class HpackDecoder {
   }
 
   #emit(name: string, value: string): void {
-    this.#listBytes += name.length + value.length + entryOverheadBytes;
+    this.#listBytes += name.length + value.length + ENTRY_OVERHEAD_BYTES;
     if (this.#listBytes <= this.#headerListBytesMax) this.#list.push(name, value);
     // The list will be refused anyway, so don't collect it.
     else if (this.#list.length > 0) this.#list = [];

@@ -5,10 +5,10 @@
 import { assert } from '../base/assert.js';
 import type { ByteSink } from '../base/byte-sink.js';
 import type { HeaderList } from '../base/header-list.js';
-import { DynamicTable, entryOverheadBytes, tableBytesInitial } from './dynamic-table.js';
+import { DynamicTable, ENTRY_OVERHEAD_BYTES, TABLE_BYTES_INITIAL } from './dynamic-table.js';
 import { policyOf } from './field-policy.js';
 import { huffmanBytes, huffmanEncode } from './huffman-encode.js';
-import { integerBytesMax, writeInteger } from './integer.js';
+import { INTEGER_BYTES_MAX, writeInteger } from './integer.js';
 import { ListMemo } from './list-memo.js';
 import { staticEntries } from './static-table.js';
 import type { NameEntry } from './table-index.js';
@@ -37,8 +37,8 @@ export class HpackEncoder {
   /** `tableBytesMax` limits the table's size, even if the peer allows more. */
   constructor(options: { readonly tableBytesMax: number }) {
     this.#ownBytesMax = options.tableBytesMax;
-    this.#table = new DynamicTable(tableBytesInitial, (name, value, id) => this.#index.evicted(name, value, id));
-    this.setTableBytesMax(tableBytesInitial);
+    this.#table = new DynamicTable(TABLE_BYTES_INITIAL, (name, value, id) => this.#index.evicted(name, value, id));
+    this.setTableBytesMax(TABLE_BYTES_INITIAL);
   }
 
   /** Sets the peer's SETTINGS_HEADER_TABLE_SIZE. */
@@ -76,7 +76,7 @@ export class HpackEncoder {
     if (id !== undefined) return this.#writeInteger(out, INDEXED, 7, this.#indexOf(id));
     const nameIndex = entry === undefined ? 0 : this.#nameIndex(entry);
     const policy = policyOf(name);
-    const fits = name.length + value.length + entryOverheadBytes <= this.#table.bytesMax / 2;
+    const fits = name.length + value.length + ENTRY_OVERHEAD_BYTES <= this.#table.bytesMax / 2;
     if (policy === 'index' && fits) {
       this.#writeLiteral(out, LITERAL_INDEXED, 6, nameIndex, name, value);
       this.#table.add(name, value);
@@ -110,13 +110,13 @@ export class HpackEncoder {
   }
 
   #writeInteger(out: ByteSink, flags: number, prefixBits: number, value: number): void {
-    out.reserve(integerBytesMax);
+    out.reserve(INTEGER_BYTES_MAX);
     out.length = writeInteger(out.bytes, out.length, flags, prefixBits, value);
   }
 
   #writeString(out: ByteSink, text: string): void {
     assertLatin1(text);
-    out.reserve(integerBytesMax + text.length);
+    out.reserve(INTEGER_BYTES_MAX + text.length);
     const { bytes } = out;
     const encodedBytes = huffmanBytes(text);
     if (encodedBytes < text.length) {

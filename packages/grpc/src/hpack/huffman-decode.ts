@@ -3,7 +3,7 @@
  * each four bits, a table has the next state and the completed octet, if any. There is at most one, since no code is
  * shorter than five bits.
  */
-import { codeBits, codeBitsMin, codes, endOfString } from './huffman-code.js';
+import { codeBits, CODE_BITS_MIN, codes, END_OF_STRING } from './huffman-code.js';
 
 const STATES = 256;
 const NIBBLES = 16;
@@ -18,7 +18,7 @@ const { table, mayEnd } = buildTable();
 
 /** Most octets that a string of `encodedBytes` can decode to. */
 export function decodedBytesMax(encodedBytes: number): number {
-  return Math.floor((encodedBytes * 8) / codeBitsMin);
+  return Math.floor((encodedBytes * 8) / CODE_BITS_MIN);
 }
 
 /**
@@ -62,7 +62,7 @@ function follow(tree: Tree, start: number, nibble: number): number {
     state = tree[state]?.[((nibble >> bit) & 1) as 0 | 1] ?? 0;
     if (state < STATES) continue;
     const symbol = state - STATES;
-    if (symbol === endOfString) return IS_INVALID;
+    if (symbol === END_OF_STRING) return IS_INVALID;
     flags |= HAS_SYMBOL | (symbol << SYMBOL_SHIFT);
     state = 0;
   }
@@ -71,7 +71,7 @@ function follow(tree: Tree, start: number, nibble: number): number {
 
 function buildTree(): Tree {
   const nodes: [number, number][] = [[0, 0]];
-  for (let symbol = 0; symbol <= endOfString; symbol++) {
+  for (let symbol = 0; symbol <= END_OF_STRING; symbol++) {
     const bits = codeBits[symbol] ?? 0;
     const code = codes[symbol] ?? 0;
     let node = nodes[0] ?? [0, 0];

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import { codeBits, codes, endOfString } from './huffman-code.js';
+import { codeBits, codes, END_OF_STRING } from './huffman-code.js';
 import { decodedBytesMax, huffmanDecode } from './huffman-decode.js';
 import { huffmanBytes, huffmanEncode } from './huffman-encode.js';
 
@@ -18,13 +18,13 @@ function decode(bytes: Uint8Array): string | undefined {
 }
 
 test('the code is complete, and its last symbol is the end of string', () => {
-  assert.equal(codeBits.length, endOfString + 1);
+  assert.equal(codeBits.length, END_OF_STRING + 1);
   assert.equal(
     codeBits.reduce((sum, bits) => sum + 2 ** (30 - bits), 0),
     2 ** 30,
     'no bits are left over',
   );
-  assert.equal(codes[endOfString], 2 ** 30 - 1);
+  assert.equal(codes[END_OF_STRING], 2 ** 30 - 1);
   // Some codes of appendix B.
   assert.deepEqual([codes[0x30], codes[0x7a], codes[0x5c], codes[0xff]], [0x0, 0x7b, 0x7fff0, 0x3ffffee]);
 });

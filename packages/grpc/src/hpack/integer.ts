@@ -1,11 +1,11 @@
 /** Writes integers with a prefix (RFC 7541, 5.1). The block reader reads them. */
 
 /** Most octets of an integer below 2^32. */
-export const integerBytesMax = 6;
+export const INTEGER_BYTES_MAX = 6;
 
 /**
  * Writes `value` (below 2^32) at `at`. The first octet also has `flags`, which leave `prefixBits` free. Returns the
- * offset after the integer. Needs room for {@link integerBytesMax}.
+ * offset after the integer. Needs room for {@link INTEGER_BYTES_MAX}.
  */
 export function writeInteger(out: Uint8Array, at: number, flags: number, prefixBits: number, value: number): number {
   const prefixMax = (1 << prefixBits) - 1;

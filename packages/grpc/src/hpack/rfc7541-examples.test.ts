@@ -85,23 +85,23 @@ test('RFC 7541 C.4: requests with Huffman coding, encoded and decoded', () => {
   }
 });
 
-const first = 'Mon, 21 Oct 2013 20:13:21 GMT';
-const last = 'Mon, 21 Oct 2013 20:13:22 GMT';
-const cookie = 'foo=ASDJKHQKBZXOQWEOPIUAXQWEOIU; max-age=3600; version=1';
+const FIRST = 'Mon, 21 Oct 2013 20:13:21 GMT';
+const LAST = 'Mon, 21 Oct 2013 20:13:22 GMT';
+const COOKIE = 'foo=ASDJKHQKBZXOQWEOPIUAXQWEOIU; max-age=3600; version=1';
 const responses: readonly HeaderList[] = [
-  [':status', '302', 'cache-control', 'private', 'date', first, 'location', 'https://www.example.com'],
-  [':status', '307', 'cache-control', 'private', 'date', first, 'location', 'https://www.example.com'],
+  [':status', '302', 'cache-control', 'private', 'date', FIRST, 'location', 'https://www.example.com'],
+  [':status', '307', 'cache-control', 'private', 'date', FIRST, 'location', 'https://www.example.com'],
   [
-    ...[':status', '200', 'cache-control', 'private', 'date', last, 'location', 'https://www.example.com'],
-    ...['content-encoding', 'gzip', 'set-cookie', cookie],
+    ...[':status', '200', 'cache-control', 'private', 'date', LAST, 'location', 'https://www.example.com'],
+    ...['content-encoding', 'gzip', 'set-cookie', COOKIE],
   ],
 ];
 /** The examples start with a table of 256 octets. This update at the start of the first block sets it. */
-const tableOf256 = '3fe101';
+const TABLE_OF256 = '3fe101';
 
 test('RFC 7541 C.5: responses without Huffman coding, with evictions', () => {
   const blocks = [
-    `${tableOf256} 4803 3330 3258 0770 7269 7661 7465 611d 4d6f 6e2c 2032 3120 4f63 7420 3230 3133 2032 303a 3133 3a32 3120
+    `${TABLE_OF256} 4803 3330 3258 0770 7269 7661 7465 611d 4d6f 6e2c 2032 3120 4f63 7420 3230 3133 2032 303a 3133 3a32 3120
      474d 546e 1768 7474 7073 3a2f 2f77 7777 2e65 7861 6d70 6c65 2e63 6f6d`,
     '4803 3330 37c1 c0bf',
     `88c1 611d 4d6f 6e2c 2032 3120 4f63 7420 3230 3133 2032 303a 3133 3a32 3220 474d 54c0 5a04 677a 6970 7738 666f 6f3d 4153
@@ -116,7 +116,7 @@ test('RFC 7541 C.5: responses without Huffman coding, with evictions', () => {
 
 test('RFC 7541 C.6: responses with Huffman coding, with evictions', () => {
   const blocks = [
-    `${tableOf256} 4882 6402 5885 aec3 771a 4b61 96d0 7abe 9410 54d4 44a8 2005 9504 0b81 66e0 82a6 2d1b ff6e 919d 29ad 1718
+    `${TABLE_OF256} 4882 6402 5885 aec3 771a 4b61 96d0 7abe 9410 54d4 44a8 2005 9504 0b81 66e0 82a6 2d1b ff6e 919d 29ad 1718
      63c7 8f0b 97c8 e9ae 82ae 43d3`,
     '4883 640e ffc1 c0bf',
     `88c1 6196 d07a be94 1054 d444 a820 0595 040b 8166 e084 a62d 1bff c05a 839b d9ab 77ad 94e7 821d d7f2 e6c7 b335 dfdf
@@ -128,6 +128,6 @@ test('RFC 7541 C.6: responses with Huffman coding, with evictions', () => {
     responses,
   );
   // The entries in the table after the last block: set-cookie, content-encoding, date (RFC 7541, C.6.3).
-  assert.deepEqual(decoder.decode(bytesOf('bebfc0')), ['set-cookie', cookie, 'content-encoding', 'gzip', 'date', last]);
+  assert.deepEqual(decoder.decode(bytesOf('bebfc0')), ['set-cookie', COOKIE, 'content-encoding', 'gzip', 'date', LAST]);
   assert.throws(() => decoder.decode(bytesOf('c1')), { code: 'INDEX_OUT_OF_RANGE' });
 });

@@ -9,7 +9,7 @@ import type { ByteConnection } from '../base/byte-connection.js';
 import type { HeaderList } from '../base/header-list.js';
 import type { Runtime } from '../base/runtime.js';
 import { WheelTimer } from '../base/timer-wheel.js';
-import { HpackDecoder, hpackStringBytesMax } from '../hpack/hpack-decoder.js';
+import { HpackDecoder, HPACK_STRING_BYTES_MAX } from '../hpack/hpack-decoder.js';
 import { HpackEncoder } from '../hpack/hpack-encoder.js';
 import { Closing } from './closed-streams.js';
 import { ErrorCode, errorCodeName, Http2Error, StreamClosed } from './error-code.js';
@@ -99,7 +99,7 @@ export class Http2Connection {
     this.#decoder = new HpackDecoder({
       tableBytesMax: limits.headerTableBytesMax,
       headerListBytesMax: limits.headerListBytesMax,
-      stringBytesMax: Math.max(hpackStringBytesMax, limits.headerListBytesMax),
+      stringBytesMax: Math.max(HPACK_STRING_BYTES_MAX, limits.headerListBytesMax),
     });
     this.#output = new Output(connection, runtime.buffers);
     this.#controlGuard = new RateGuard(runtime.clock, limits.controlBurstMax, limits.controlFramesPerSecond);

@@ -4,19 +4,19 @@ import type { Compression } from '../grpc/encoding.js';
 import { GrpcError, Status } from '../grpc/status.js';
 
 /** Up to this size of input and output the event loop does the work itself, in well below a millisecond. */
-const synchronousBytesMax = 64 * 1024;
+const SYNCHRONOUS_BYTES_MAX = 64 * 1024;
 /** zlib does not accept a limit of 0. */
 const OUTPUT_LIMIT_MIN = 1;
 
 /** gzip: synchronous up to 64 KiB, above that in the thread pool. */
 export const gzip: Compression = {
   name: 'gzip',
-  compress: (bytes) => (bytes.length <= synchronousBytesMax ? zlibGzipSync(bytes) : compressLater(bytes)),
+  compress: (bytes) => (bytes.length <= SYNCHRONOUS_BYTES_MAX ? zlibGzipSync(bytes) : compressLater(bytes)),
   decompress(bytes, bytesMax) {
-    if (bytes.length > synchronousBytesMax) return decompressLater(bytes, bytesMax);
-    if (bytesMax <= synchronousBytesMax) return decompressNow(bytes, bytesMax);
+    if (bytes.length > SYNCHRONOUS_BYTES_MAX) return decompressLater(bytes, bytesMax);
+    if (bytesMax <= SYNCHRONOUS_BYTES_MAX) return decompressNow(bytes, bytesMax);
     try {
-      return gunzipSync(bytes, { maxOutputLength: synchronousBytesMax });
+      return gunzipSync(bytes, { maxOutputLength: SYNCHRONOUS_BYTES_MAX });
     } catch (error) {
       if (isTooLarge(error)) return decompressLater(bytes, bytesMax);
       throw decompressError(error, bytesMax);

@@ -19,7 +19,7 @@ export interface Listening {
 }
 
 /** How many free IPv4 ports are tried to find one that is free for IPv6, too. */
-const portsTriedMax = 20;
+const PORTS_TRIED_MAX = 20;
 /** Error codes for a machine without such an address. */
 const absent: ReadonlySet<unknown> = new Set(['EADDRNOTAVAIL', 'EAFNOSUPPORT', 'EPROTONOSUPPORT']);
 
@@ -29,7 +29,7 @@ const absent: ReadonlySet<unknown> = new Set(['EADDRNOTAVAIL', 'EAFNOSUPPORT', '
  */
 export async function listenOn(server: Server, target: ListenTarget, options: ServerOpts): Promise<Listening> {
   if (target.host.toLowerCase() !== 'localhost') return start(server, target);
-  for (let triesLeft = portsTriedMax; ; triesLeft -= 1) {
+  for (let triesLeft = PORTS_TRIED_MAX; ; triesLeft -= 1) {
     const first = await start(server, { ...target, host: '127.0.0.1' }).catch(unlessAbsent);
     if (first === undefined) return start(server, { ...target, host: '::1' });
     const other = createServer(options, (socket: Socket) => server.emit('connection', socket));

@@ -57,7 +57,7 @@ function readCertificate(block: Block): string {
 }
 
 function readKey(block: Block): string {
-  if (`${block.label}${block.body}`.includes('ENCRYPTED')) throw refused(encryptedKey);
+  if (`${block.label}${block.body}`.includes('ENCRYPTED')) throw refused(ENCRYPTED_KEY);
   const pem = asOneWrites(block);
   try {
     createPrivateKey(pem);
@@ -73,7 +73,7 @@ function asOneWrites({ label, body }: Block): string {
   return [`-----BEGIN ${label}-----`, ...lines, `-----END ${label}-----`, ''].join('\n');
 }
 
-const encryptedKey = 'the key in the file is encrypted; remove the passphrase: openssl pkey -in FILE -out NEW-FILE';
+const ENCRYPTED_KEY = 'the key in the file is encrypted; remove the passphrase: openssl pkey -in FILE -out NEW-FILE';
 
 type Explained = readonly (readonly [found: RegExp, reason: string])[];
 

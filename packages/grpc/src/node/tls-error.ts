@@ -69,7 +69,7 @@ const codes = new Map<string, TlsTrouble>([
 /** The prefix of alerts differs between versions of OpenSSL. */
 const beforeAlert = /^ERR_SSL_.*_ALERT_/;
 /** Servers with TLS 1.2 send this alert if a client certificate is missing, and in other cases. */
-const refusedWithoutReason = 'HANDSHAKE_FAILURE';
+const REFUSED_WITHOUT_REASON = 'HANDSHAKE_FAILURE';
 
 /** The problem behind a code of Node.js or OpenSSL; undefined for other codes. */
 export function tlsTroubleOf(code: string): TlsTrouble | undefined {
@@ -77,7 +77,7 @@ export function tlsTroubleOf(code: string): TlsTrouble | undefined {
 }
 
 /** The beginning of Node.js's message if the server closed the connection during the handshake. */
-const hungUp = 'Client network socket disconnected';
+const HUNG_UP = 'Client network socket disconnected';
 
 /**
  * Converts an error of a client's TLS socket to a {@link TlsError}. Errors that have nothing to do with TLS are
@@ -88,10 +88,10 @@ export function explainTlsError(error: Error, hasCertificate: boolean): Error {
   if (error instanceof TlsError) return error;
   const given = codeOf(error);
   const code = given.replace(beforeAlert, '');
-  if (code === refusedWithoutReason && !hasCertificate) return explained('CERTIFICATE_REQUIRED', error);
+  if (code === REFUSED_WITHOUT_REASON && !hasCertificate) return explained('CERTIFICATE_REQUIRED', error);
   const known = tlsTroubleOf(code);
   if (known !== undefined) return explained(known, error);
-  if (code === 'ECONNRESET' && error.message.startsWith(hungUp)) {
+  if (code === 'ECONNRESET' && error.message.startsWith(HUNG_UP)) {
     const others = hasCertificate ? ", or does not trust the client's certificate" : '';
     const message = `the server closed the connection during the TLS handshake; perhaps it does not use TLS on this port${others}`;
     return new TlsError('HANDSHAKE_FAILED', message, error);

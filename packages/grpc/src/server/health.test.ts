@@ -8,7 +8,7 @@ import {
   healthResponseCodec,
   healthServiceName,
   ServingStatus,
-  watchedNameLengthMax,
+  WATCHED_NAME_LENGTH_MAX,
 } from './health.js';
 import { readFields } from './protobuf.js';
 import { fakeCall } from './testing/fake-call.js';
@@ -99,8 +99,8 @@ test('random bytes are a message or INTERNAL', () => {
 
 test('the name of a watched service can have the maximum length, but no more', async () => {
   const health = new HealthService();
-  const watcher = watch(health, 'x'.repeat(watchedNameLengthMax));
+  const watcher = watch(health, 'x'.repeat(WATCHED_NAME_LENGTH_MAX));
   assert.deepEqual(await watcher.next(), { done: false, value: ServingStatus.SERVICE_UNKNOWN });
-  assert.throws(() => watch(health, 'x'.repeat(watchedNameLengthMax + 1)), { code: Status.INVALID_ARGUMENT });
+  assert.throws(() => watch(health, 'x'.repeat(WATCHED_NAME_LENGTH_MAX + 1)), { code: Status.INVALID_ARGUMENT });
   assert.equal(health.watches, 1);
 });

@@ -9,7 +9,7 @@ import { bytesField, intField, readFields, textOf } from './protobuf.js';
 import { serverStream, type ServiceTable, serviceTable, unary } from './service.js';
 
 /** Longest name in a watch, in UTF-16 units: a watch of an unknown service keeps the name in memory. */
-export const watchedNameLengthMax = 1_024;
+export const WATCHED_NAME_LENGTH_MAX = 1_024;
 
 /** The values of `HealthCheckResponse.ServingStatus`. */
 export const ServingStatus = { UNKNOWN: 0, SERVING: 1, NOT_SERVING: 2, SERVICE_UNKNOWN: 3 } as const;
@@ -91,10 +91,10 @@ export class HealthService {
   }
 
   #watch(service: string): StatusWatch {
-    if (service.length > watchedNameLengthMax) {
+    if (service.length > WATCHED_NAME_LENGTH_MAX) {
       throw new GrpcError(
         Status.INVALID_ARGUMENT,
-        `the name of a service has at most ${watchedNameLengthMax} characters`,
+        `the name of a service has at most ${WATCHED_NAME_LENGTH_MAX} characters`,
       );
     }
     const all = this.#watches.get(service) ?? new Set();

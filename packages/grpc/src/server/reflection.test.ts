@@ -10,7 +10,7 @@ import { reflectionTable } from './reflection.js';
 import type { BidiMethod } from './service.js';
 import { fakeCall } from './testing/fake-call.js';
 
-const shopProto = `
+const SHOP_PROTO = `
   syntax = "proto2"; package shop;
   message Order { optional string id = 1; message Line { optional int32 count = 1; } extensions 100 to 200; }
   enum Kind { SMALL = 0; LARGE = 1; }
@@ -39,7 +39,7 @@ interface Descriptors {
 
 function shop(): Uint8Array[] {
   const { FileDescriptorProto } = descriptor as { FileDescriptorProto: protobuf.Type };
-  const { root } = protobuf.parse(shopProto);
+  const { root } = protobuf.parse(SHOP_PROTO);
   root.resolveAll();
   const set = (root as unknown as Descriptors).toDescriptor('proto2');
   return set.file.map((each) => FileDescriptorProto.encode(each).finish());

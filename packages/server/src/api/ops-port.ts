@@ -9,7 +9,7 @@ import { completeHttpOptions, type HttpFaceOptions } from './http/options.js';
 import { listenError } from './listen-error.js';
 
 /** Open connections; there are few probes and scrapers. */
-const opsConnectionsMax = 100;
+const OPS_CONNECTIONS_MAX = 100;
 
 export class OpsPort {
   readonly #face: HttpFace;
@@ -18,7 +18,7 @@ export class OpsPort {
 
   constructor(deps: HttpFaceDeps, address: Address, options: Pick<HttpFaceOptions, 'drainTimeoutMs' | 'hostNames'>) {
     this.#face = createHttpFace(deps, completeHttpOptions({ ...options, opsOnly: true }));
-    this.#face.server.maxConnections = opsConnectionsMax;
+    this.#face.server.maxConnections = OPS_CONNECTIONS_MAX;
     this.#address = address;
   }
 

@@ -7,7 +7,7 @@ import { logOver, type PlainLog } from './plain-log.js';
 import { silentLog } from '../env/silent-log.js';
 import type { KvorumNode as ServerNode } from '../node/kvorum-node.js';
 import { startNode as startServerNode, type StartOptions as ServerOptions } from '../node/start.js';
-import { address, ownClientDeps } from './own-client.js';
+import { ADDRESS, ownClientDeps } from './own-client.js';
 
 /** The options of a node, with the same names as in a configuration file, and those that only a program can give. */
 export interface StartOptions extends Omit<ServerOptions, 'log'> {
@@ -61,7 +61,7 @@ class EmbeddedNode extends Client implements KvorumNode {
   readonly peerAddress: string | undefined;
 
   constructor(node: ServerNode, deps: ClientDeps) {
-    super(deps, [address], resolveClientOptions({ refreshMs: 3_600_000 }));
+    super(deps, [ADDRESS], resolveClientOptions({ refreshMs: 3_600_000 }));
     this.#node = node;
     this.cluster = node.cluster;
     this.kv = node.kv;

@@ -5,15 +5,15 @@ import { createClient } from '@kvorum/client';
 import { createRealEnv } from '../env/real-env.js';
 import { silentLog } from '../env/silent-log.js';
 import { MemoryKvService } from '../service/testing/memory-kv-service.js';
-import { address, ownClientDeps } from './own-client.js';
+import { ADDRESS, ownClientDeps } from './own-client.js';
 
-const member = { nodeId: 1, isSelf: true, isLeader: true, clientAddress: address };
+const member = { nodeId: 1, isSelf: true, isLeader: true, clientAddress: ADDRESS };
 
 test('a list that does not open in time is given up, and releases its revision afterwards', async () => {
   const kv = new MemoryKvService();
   const status = (): never => Object({ members: [member] }) as never;
   const client = createClient(
-    address.replace(' ', '-'),
+    ADDRESS.replace(' ', '-'),
     {},
     ownClientDeps({ kv, info: { status }, env: createRealEnv({ log: silentLog }) }),
   );

@@ -24,7 +24,7 @@ import { createNodeMetrics } from '../env/node-metrics.js';
 import type { KvService, NodeInfo, NodeStatus } from '../service/kv-service.js';
 
 /** The name of the client's only server, for errors. */
-export const address = 'this node';
+export const ADDRESS = 'this node';
 const never = new AbortController().signal;
 const noMetadata = new Metadata();
 
@@ -55,7 +55,7 @@ export function ownClientDeps({ kv, info, env }: OwnNode): ClientDeps {
 /** The node accepts all calls itself, and forwards them to the leader if necessary. */
 function alone(status: NodeStatus): NodeStatus {
   const self = status.members.filter(({ isSelf }) => isSelf);
-  return { ...status, members: self.map((member) => ({ ...member, clientAddress: address, isLeader: true })) };
+  return { ...status, members: self.map((member) => ({ ...member, clientAddress: ADDRESS, isLeader: true })) };
 }
 
 interface OwnChannelDeps {
@@ -126,7 +126,7 @@ class OwnChannel implements Channel {
   #call(path: string, { timeoutMs, answerMarginMs = 0, signal = never }: AttemptOptions): ServerCall {
     return {
       path,
-      peer: address,
+      peer: ADDRESS,
       authority: undefined,
       connection: this,
       metadata: noMetadata,

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { logAgainMs, LogLimiter } from './log-limiter.js';
+import { LOG_AGAIN_MS, LogLimiter } from './log-limiter.js';
 
 test('outsiders can cause only a limited number of log lines per minute', () => {
   let nowMs = 5;
@@ -8,10 +8,10 @@ test('outsiders can cause only a limited number of log lines per minute', () => 
   const countOf = (things: number): number =>
     Array.from({ length: things }, (_, at) => told.isDue(`stranger ${at}`)).filter(Boolean).length;
   assert.equal(countOf(1000), 1000);
-  nowMs += logAgainMs / 2;
+  nowMs += LOG_AGAIN_MS / 2;
   assert.equal(countOf(5000), 24);
-  nowMs += logAgainMs / 2;
+  nowMs += LOG_AGAIN_MS / 2;
   assert.equal(countOf(5000), 1000, 'the first thousand are due again');
-  nowMs += logAgainMs;
+  nowMs += LOG_AGAIN_MS;
   assert.equal(countOf(10), 10);
 });

@@ -2,9 +2,9 @@
 import type { Clock } from './env.js';
 
 /** Minimum time before the same thing is logged again. */
-export const logAgainMs = 60_000;
+export const LOG_AGAIN_MS = 60_000;
 /** Limit of things remembered in that time, because outsiders can cause any number of them. */
-const rememberedMax = 1024;
+const REMEMBERED_MAX = 1024;
 
 export class LogLimiter {
   readonly #clock: Pick<Clock, 'nowMs'>;
@@ -19,9 +19,9 @@ export class LogLimiter {
   isDue(thing: string): boolean {
     const nowMs = this.#clock.nowMs();
     const loggedMs = this.#loggedMs.get(thing);
-    if (loggedMs !== undefined && nowMs - loggedMs < logAgainMs) return false;
-    if (this.#loggedMs.size >= rememberedMax) this.#forgetOld(nowMs);
-    if (this.#loggedMs.size >= rememberedMax) return false;
+    if (loggedMs !== undefined && nowMs - loggedMs < LOG_AGAIN_MS) return false;
+    if (this.#loggedMs.size >= REMEMBERED_MAX) this.#forgetOld(nowMs);
+    if (this.#loggedMs.size >= REMEMBERED_MAX) return false;
     // Moves it to the end, so that the oldest one stays first.
     this.#loggedMs.delete(thing);
     this.#loggedMs.set(thing, nowMs);
@@ -30,7 +30,7 @@ export class LogLimiter {
 
   #forgetOld(nowMs: number): void {
     for (const [thing, loggedMs] of this.#loggedMs) {
-      if (nowMs - loggedMs < logAgainMs) return;
+      if (nowMs - loggedMs < LOG_AGAIN_MS) return;
       this.#loggedMs.delete(thing);
     }
   }

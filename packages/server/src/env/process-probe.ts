@@ -28,8 +28,8 @@ export interface ProcessProbe {
   close(): void;
 }
 
-const nanosPerSecond = 1e9;
-const nanosPerMilli = 1e6;
+const NANOS_PER_SECOND = 1e9;
+const NANOS_PER_MILLI = 1e6;
 export function createProcessProbe(): ProcessProbe {
   /** In nanoseconds, from 1 on. */
   const delay = createHistogram();
@@ -43,7 +43,7 @@ export function createProcessProbe(): ProcessProbe {
   });
   observer.observe({ entryTypes: ['gc'] });
   return {
-    delayed: (ms) => delay.record(1 + Math.round(Math.max(0, ms) * nanosPerMilli)),
+    delayed: (ms) => delay.record(1 + Math.round(Math.max(0, ms) * NANOS_PER_MILLI)),
     read() {
       const { user, system } = process.cpuUsage();
       const memory = process.memoryUsage();
@@ -53,9 +53,9 @@ export function createProcessProbe(): ProcessProbe {
         residentBytes: memory.rss,
         heapUsedBytes: memory.heapUsed,
         externalBytes: memory.external,
-        loopDelayP50Seconds: delay.percentile(50) / nanosPerSecond,
-        loopDelayP99Seconds: delay.percentile(99) / nanosPerSecond,
-        loopDelayMaxSeconds: delay.max / nanosPerSecond,
+        loopDelayP50Seconds: delay.percentile(50) / NANOS_PER_SECOND,
+        loopDelayP99Seconds: delay.percentile(99) / NANOS_PER_SECOND,
+        loopDelayMaxSeconds: delay.max / NANOS_PER_SECOND,
         gcPauses: gc.pauses,
         gcSeconds: gc.seconds,
         gcMaxSeconds: gc.max,

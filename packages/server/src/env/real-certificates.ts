@@ -6,9 +6,9 @@ import { createSecureContext } from 'node:tls';
 import { readPem } from '@kvorum/grpc/internal/node/read-pem.js';
 import { CertificateError, type CertificateFacts, type PeerRules, type TlsMaterial } from './tls.js';
 
-const serverUsage = '1.3.6.1.5.5.7.3.1';
-const clientUsage = '1.3.6.1.5.5.7.3.2';
-const anyUsage = '2.5.29.37.0';
+const SERVER_USAGE = '1.3.6.1.5.5.7.3.1';
+const CLIENT_USAGE = '1.3.6.1.5.5.7.3.2';
+const ANY_USAGE = '2.5.29.37.0';
 
 /** See `Tls.inspect`. */
 export function inspectCertificates(material: TlsMaterial, rules: PeerRules | undefined): CertificateFacts {
@@ -49,7 +49,7 @@ function validityOf(chain: readonly X509Certificate[]): Pick<CertificateFacts, '
 /** A certificate without such usages can be used for everything. */
 function checkServer({ keyUsage }: X509Certificate): void {
   const usages: readonly string[] | undefined = keyUsage;
-  if (usages === undefined || usages.includes(serverUsage) || usages.includes(anyUsage)) return;
+  if (usages === undefined || usages.includes(SERVER_USAGE) || usages.includes(ANY_USAGE)) return;
   const reason = 'the certificate lacks the extended key usage serverAuth, so clients would refuse it';
   throw new CertificateError('cert', reason);
 }
@@ -85,7 +85,7 @@ function hasSigned(signer: X509Certificate, certificate: X509Certificate): boole
 export function objectionTo(certificate: X509Certificate, { names }: PeerRules): string | undefined {
   // At runtime, certificates without such usages have undefined here, unlike the type.
   const usages: readonly string[] | undefined = certificate.keyUsage;
-  if (usages?.includes(serverUsage) !== true || !usages.includes(clientUsage)) {
+  if (usages?.includes(SERVER_USAGE) !== true || !usages.includes(CLIENT_USAGE)) {
     return 'lacks the extended key usage serverAuth or clientAuth';
   }
   if (names.some((name) => carries(certificate, name))) return undefined;

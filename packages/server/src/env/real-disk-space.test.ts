@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { test } from 'node:test';
 import { askedBlockBytes, blockBytesOf } from './real-disk-space.js';
 
-const header = 'Filesystem     1024-blocks      Used Available Capacity Mounted on\n';
+const HEADER = 'Filesystem     1024-blocks      Used Available Capacity Mounted on\n';
 
 test('the block size is that of df, whatever the preferred read size', () => {
   const cases: readonly [string, number, number | undefined][] = [
@@ -17,7 +17,7 @@ test('the block size is that of df, whatever the preferred read size', () => {
     ['none 0 0 0 - /proc', 0, undefined],
     ['', 100, undefined],
   ];
-  for (const [line, blocks, bytes] of cases) assert.equal(blockBytesOf(`${header}${line}\n`, blocks), bytes, line);
+  for (const [line, blocks, bytes] of cases) assert.equal(blockBytesOf(`${HEADER}${line}\n`, blocks), bytes, line);
 });
 
 test('the output of df on this machine is understood', { skip: process.platform === 'win32' }, () => {
@@ -29,7 +29,7 @@ test('the output of df on this machine is understood', { skip: process.platform 
 });
 
 test('df is asked until it answers, then never again', async () => {
-  const answers = ['', `${header}share 400 100 300 25% /mnt\n`];
+  const answers = ['', `${HEADER}share 400 100 300 25% /mnt\n`];
   const ask = () => Promise.resolve(answers.shift() ?? assert.fail('asked again'));
   const found: number[] = [];
   for (let look = 0; look < 4; look += 1)

@@ -13,8 +13,8 @@ import process from 'node:process';
 import type { DiskSpace } from './disk.js';
 
 /** Local file systems have blocks of this size, or smaller ones with the same preferred size: `df` is not needed. */
-const ordinaryBlockBytes = 4096;
-const answerMsMax = 5000;
+const ORDINARY_BLOCK_BYTES = 4096;
+const ANSWER_MS_MAX = 5000;
 
 /** Results of `df`, by path. */
 const known = new Map<string, Promise<number | undefined>>();
@@ -42,7 +42,7 @@ function reportedBlockBytes(stats: StatsFs): number | undefined {
   const fragment: unknown = Reflect.get(stats, 'frsize');
   if (typeof fragment === 'number' && fragment > 0) return fragment;
   // Windows has only one size.
-  return stats.bsize <= ordinaryBlockBytes || process.platform === 'win32' ? stats.bsize : undefined;
+  return stats.bsize <= ORDINARY_BLOCK_BYTES || process.platform === 'win32' ? stats.bsize : undefined;
 }
 
 /** @param ask resolves with the output of `df`; empty if it failed, which may be temporary */
@@ -60,7 +60,7 @@ export async function askedBlockBytes(
 
 /** The output of `df`; empty if it is missing or fails, because most file systems have only one size. */
 function askDf(path: string): Promise<string> {
-  const options = { timeout: answerMsMax, env: { ...process.env, LC_ALL: 'C' } };
+  const options = { timeout: ANSWER_MS_MAX, env: { ...process.env, LC_ALL: 'C' } };
   return new Promise((resolve) => {
     execFile('df', ['-Pk', path], options, (_error, printed) => resolve(printed));
   });

@@ -15,9 +15,9 @@ import type { Turn } from './real-clock.js';
 import type { OnUnfit, PeerNetwork, PeerRules, Tls, TlsMaterial } from './tls.js';
 
 /** Time limit of the TLS handshake of an incoming connection. */
-const peerTlsTimeoutMs = 10_000;
+const PEER_TLS_TIMEOUT_MS = 10_000;
 /** Running TLS handshakes of the peer port; beyond that, the oldest is cancelled. */
-const peerTlsHandshakesMax = 64;
+const PEER_TLS_HANDSHAKES_MAX = 64;
 
 /** The TLS of this machine; connections send at the end of `turn`. */
 export function createRealTls(turn: Turn): Tls {
@@ -64,8 +64,8 @@ class RealPeerNetwork implements PeerNetwork {
       },
       {
         tls: { ...contextOf(this.#material), requestCert: true, rejectUnauthorized: true },
-        handshakesMax: peerTlsHandshakesMax,
-        handshakeTimeoutMs: peerTlsTimeoutMs,
+        handshakesMax: PEER_TLS_HANDSHAKES_MAX,
+        handshakeTimeoutMs: PEER_TLS_TIMEOUT_MS,
       },
     );
     // Before it listens, because certificates may change meanwhile.
@@ -149,8 +149,8 @@ class RealPeerNetwork implements PeerNetwork {
 }
 
 function contextOf({ cert, key, ca }: TlsMaterial) {
-  return { cert, key, ca, allowPartialTrustChain: true, minVersion: 'TLSv1.3', ciphers: peerCiphers } as const;
+  return { cert, key, ca, allowPartialTrustChain: true, minVersion: 'TLSv1.3', ciphers: PEER_CIPHERS } as const;
 }
 
 /** The fastest one of TLS 1.3 first, on machines with AES instructions. */
-const peerCiphers = 'TLS_AES_128_GCM_SHA256:TLS_AES_256_GCM_SHA384:TLS_CHACHA20_POLY1305_SHA256';
+const PEER_CIPHERS = 'TLS_AES_128_GCM_SHA256:TLS_AES_256_GCM_SHA384:TLS_CHACHA20_POLY1305_SHA256';

@@ -5,7 +5,7 @@ import { fileURLToPath } from 'node:url';
 import type { TrialEnd } from './trial.js';
 
 /** How much of the end of its standard error is kept, in characters. */
-const wordsMax = 4096;
+const WORDS_MAX = 4096;
 
 export function runTrial(program: URL, argument: string): Promise<TrialEnd> {
   return new Promise((resolve) => {
@@ -19,7 +19,7 @@ export function runTrial(program: URL, argument: string): Promise<TrialEnd> {
       hasBegun = true;
     });
     child.stderr?.setEncoding('utf8').on('data', (text: string) => {
-      words = (words + text).slice(-wordsMax);
+      words = (words + text).slice(-WORDS_MAX);
     });
     child.once('error', (error) => {
       resolve({ hasBegun, exitCode: undefined, signal: undefined, lastWords: error.message });

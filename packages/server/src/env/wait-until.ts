@@ -2,14 +2,14 @@
 import type { Clock } from './env.js';
 
 /** Default interval, in milliseconds. */
-const lookMsDefault = 50;
+const LOOK_MS_DEFAULT = 50;
 
 /** Resolves with true as soon as `isDone` returns true, with false at `untilMs`. `isDone` must not throw. */
 export function waitUntil(
   clock: Pick<Clock, 'nowMs' | 'setInterval'>,
   untilMs: number,
   isDone: () => boolean,
-  lookMs = lookMsDefault,
+  lookMs = LOOK_MS_DEFAULT,
 ): Promise<boolean> {
   return new Promise((resolve) => {
     const isOver = (): boolean => {

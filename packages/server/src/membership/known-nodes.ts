@@ -6,7 +6,7 @@ import type { NodeRow } from './registry/registry.js';
 import { isNodeId } from './registry/row-codec.js';
 
 const FORMAT = 1;
-const fileName = 'NODES';
+const FILE_NAME = 'NODES';
 const sources = ['registry', 'gossip', 'options'] as const;
 
 /** Sources of addresses. */
@@ -71,8 +71,8 @@ export function encodeNodes(owner: string, { hasRegistry, nodes }: KnownNodes): 
 
 /** @throws SealedFileError */
 export function decodeNodes(owner: string, bytes: Uint8Array): KnownNodes {
-  const { format, owner: writtenBy, isManaged: hasRegistry, nodes } = unseal(fileName, bytes);
-  requireFormat(fileName, format, FORMAT);
+  const { format, owner: writtenBy, isManaged: hasRegistry, nodes } = unseal(FILE_NAME, bytes);
+  requireFormat(FILE_NAME, format, FORMAT);
   if (writtenBy !== owner) throw damaged('belongs to another data directory');
   if (typeof hasRegistry !== 'boolean' || !Array.isArray(nodes)) throw damaged('has no list of nodes');
   const lines: readonly unknown[] = nodes;
@@ -92,5 +92,5 @@ function parseNode(line: unknown): KnownNode {
 }
 
 function damaged(reason: string): SealedFileError {
-  return new SealedFileError(fileName, reason);
+  return new SealedFileError(FILE_NAME, reason);
 }

@@ -19,12 +19,12 @@ before(async () => {
   certificate = await authority.issue();
 });
 
-const pods = '/api/v1/namespaces/shop/pods';
-const scale = '/apis/apps/v1/namespaces/shop/statefulsets/kv/scale';
+const PODS = '/api/v1/namespaces/shop/pods';
+const SCALE = '/apis/apps/v1/namespaces/shop/statefulsets/kv/scale';
 
-const get = ['GET', scale, 'Bearer first', undefined];
+const get = ['GET', SCALE, 'Bearer first', undefined];
 const patch = (replicas: number) => [
-  ...['PATCH', scale, 'Bearer first'],
+  ...['PATCH', SCALE, 'Bearer first'],
   { metadata: { resourceVersion: '7' }, spec: { replicas } },
 ];
 
@@ -110,8 +110,8 @@ test('stop and kill delete the pod of the node, with the present token', async (
   await write('token', 'second');
   await runner.kill(3);
   assert.deepEqual(asked, [
-    ['DELETE', `${pods}/kv-1`, 'Bearer first', {}],
-    ['DELETE', `${pods}/kv-2`, 'Bearer second', { gracePeriodSeconds: 1 }],
+    ['DELETE', `${PODS}/kv-1`, 'Bearer first', {}],
+    ['DELETE', `${PODS}/kv-2`, 'Bearer second', { gracePeriodSeconds: 1 }],
   ]);
   assert.ok(!('start' in runner));
 });

@@ -24,10 +24,10 @@ export interface KubernetesRunnerDeps {
 }
 
 /** How long a removed pod can take to stop. */
-const stopMsMax = 60_000;
-const lookMs = 250;
+const STOP_MS_MAX = 60_000;
+const LOOK_MS = 250;
 /** Others may change the StatefulSet at the same time. */
-const scaleTriesMax = 5;
+const SCALE_TRIES_MAX = 5;
 
 export function kubernetesRunner(deps: KubernetesRunnerDeps): NodeRunner {
   const pods = new Pods(deps);
@@ -85,14 +85,14 @@ class Pods {
       throw error;
     }
     // A node that is removed while its pod runs would join again.
-    const untilMs = clock.nowMs() + stopMsMax;
+    const untilMs = clock.nowMs() + STOP_MS_MAX;
     while ((await this.#find(nodeId))?.isConnected === true) {
       if (clock.nowMs() > untilMs) {
         const message = `${this.#nameOf(ordinal)} is still stopping; when it is gone, remove node ${nodeId} again`;
         throw new KvorumError('TIMEOUT', message, { mayHaveHappened: true });
       }
       await new Promise<void>((resolve) => {
-        clock.setTimer(lookMs, resolve);
+        clock.setTimer(LOOK_MS, resolve);
       });
     }
     await cluster.remove(nodeId);
@@ -157,7 +157,7 @@ class Pods {
   /** @param change returns the new number of pods */
   async #scale(change: (pods: number) => number): Promise<void> {
     const what = `scale StatefulSet ${this.#deps.statefulset}`;
-    for (let triesLeft = scaleTriesMax; ; triesLeft -= 1) {
+    for (let triesLeft = SCALE_TRIES_MAX; ; triesLeft -= 1) {
       const { pods, resourceVersion } = await this.#readScale();
       const replicas = change(pods);
       if (replicas === pods) return;

@@ -18,18 +18,18 @@ export interface ClusterSettings {
   readonly historyBytes: string;
 }
 
-const hourMs = 3_600_000;
-const MiB = 2 ** 20;
+const HOUR_MS = 3_600_000;
+const MI_B = 2 ** 20;
 
 /** Settings of a new cluster. */
-export const newClusterSettings = { historyMs: hourMs, historyBytes: 64 * MiB } as const;
+export const newClusterSettings = { historyMs: HOUR_MS, historyBytes: 64 * MI_B } as const;
 
 /** Means no limit. */
-const everything = 'everything';
+const EVERYTHING = 'everything';
 const wordsForEverything = /^((keep )?(everything|all)|forever|unlimited)$/i;
 
-const historyKind = integer(1_000, 10 * 365 * 24 * hourMs, 'ms');
-const historyBytesKind = integer(MiB, 2 ** 50, 'bytes');
+const historyKind = integer(1_000, 10 * 365 * 24 * HOUR_MS, 'ms');
+const historyBytesKind = integer(MI_B, 2 ** 50, 'bytes');
 
 /** Undefined if everything is kept. */
 export function historyLimits(cluster: SettingFields | undefined): HistoryLimits | undefined {
@@ -39,17 +39,17 @@ export function historyLimits(cluster: SettingFields | undefined): HistoryLimits
 
 export function showSettings({ historyMs = 0, historyBytes }: SettingFields): ClusterSettings {
   return {
-    history: historyMs === 0 ? everything : historyKind.show(historyMs),
+    history: historyMs === 0 ? EVERYTHING : historyKind.show(historyMs),
     historyBytes: historyBytesKind.show(historyBytes ?? newClusterSettings.historyBytes),
   };
 }
 
 /** Suggestions for better settings. */
 export function suggestSettings(cluster: SettingFields | undefined): readonly string[] {
-  return cluster === undefined || cluster.historyMs !== undefined ? [] : [decideHistory];
+  return cluster === undefined || cluster.historyMs !== undefined ? [] : [DECIDE_HISTORY];
 }
 
-const decideHistory =
+const DECIDE_HISTORY =
   'old versions of keys are kept forever, so the data grows with every write. To keep them for an hour: kvorum settings history 1h. To keep them all and hide this suggestion: kvorum settings history everything';
 
 /**
@@ -66,7 +66,7 @@ export function readSettings({ history, historyBytes }: Partial<ClusterSettings>
 
 function readHistory(text: string): number {
   if (wordsForEverything.test(text.trim())) return 0;
-  return read('history', text, historyKind, `a time from 1s to 3650d, such as 10m or 1h; or "${everything}"`);
+  return read('history', text, historyKind, `a time from 1s to 3650d, such as 10m or 1h; or "${EVERYTHING}"`);
 }
 
 function read(field: keyof ClusterSettings, text: string, kind: OptionKind<number>, allowed: string): number {

@@ -9,9 +9,9 @@ import type { Env, Log } from '../env/env.js';
 import { CertificateError, type CertificateFacts, type PeerRules, type Tls, type TlsMaterial } from '../env/tls.js';
 
 /** A certificate that expires sooner causes a warning. */
-const expiryWarningMs = 14 * 24 * 3600 * 1000;
+const EXPIRY_WARNING_MS = 14 * 24 * 3600 * 1000;
 /** Larger files are rejected. */
-const pemBytesMax = 1024 * 1024;
+const PEM_BYTES_MAX = 1024 * 1024;
 
 /** The option that names a file, and the path it gives. */
 export interface CertificateFile {
@@ -169,7 +169,7 @@ export class CertificateFiles {
         `the certificate of the ${port} port is not valid before ${when}, so ${refusers}: check the clocks`,
       );
     }
-    if (expiresMs - nowMs < expiryWarningMs) {
+    if (expiresMs - nowMs < EXPIRY_WARNING_MS) {
       const { option, path } = this.#options.files.cert;
       const when = dateOf(expiresMs);
       const state = nowMs < expiresMs ? `expires on ${when}` : `expired on ${when}, so ${refusers}`;
@@ -217,7 +217,7 @@ async function readFile({ disk }: CertificateFilesDeps, file: CertificateFile, w
     const code = error instanceof Error && 'code' in error ? String(error.code) : String(error);
     throw new CertificateFileError(file, systemWords(code));
   }
-  if (bytes.length > pemBytesMax) throw new CertificateFileError(file, `larger than ${pemBytesMax} bytes`);
+  if (bytes.length > PEM_BYTES_MAX) throw new CertificateFileError(file, `larger than ${PEM_BYTES_MAX} bytes`);
   try {
     return readPem(bytes, wanted).join('');
   } catch (error) {

@@ -13,7 +13,7 @@ import { VoterSpace } from '../membership/service/voter-space.js';
 import type { NodeGossipKeys } from './gossip-keys.js';
 import { firstWantedVoters } from './registration.js';
 import type { RunningNode } from './running-node.js';
-import { corruptionWarnings, defaultShard, noSpaceWarning, systemShard } from './status.js';
+import { corruptionWarnings, DEFAULT_SHARD, noSpaceWarning, SYSTEM_SHARD } from './status.js';
 import { parseAddress } from '../options/address.js';
 import type { ShardLoop } from '../shard/shard-loop.js';
 import { callPeer } from '../transport/calls/call-peer.js';
@@ -81,7 +81,7 @@ export class NodeCluster {
     const { host, storage } = this.#node;
     const ofVoters = this.voterSpace.warning();
     if (ofVoters !== undefined) return [ofVoters];
-    return storage.nodeLog.isNoSpace ? [noSpaceWarning(host.shard(defaultShard)?.isLeader === true)] : [];
+    return storage.nodeLog.isNoSpace ? [noSpaceWarning(host.shard(DEFAULT_SHARD)?.isLeader === true)] : [];
   }
 
   #figures(): NodeFigures {
@@ -90,7 +90,7 @@ export class NodeCluster {
     const { nodeId, incarnation, clusterId } = data;
     const { isReady, shards, state, members } = info.status();
     const away = members.filter(({ isConnected }) => !isConnected);
-    const shard = shards.find((each) => each.shard === defaultShard);
+    const shard = shards.find((each) => each.shard === DEFAULT_SHARD);
     return {
       ...{ nodeId, incarnation, clusterId, isReady },
       role: shard?.role ?? 'none',
@@ -142,7 +142,7 @@ function historySource({ host, info, metrics, probe }: RunningNode): HistorySour
     ...(['Get', 'Set', 'Delete', 'Batch', 'Increment', 'Txn'] as const).map((name) => grpc.methods[name]),
     ...(['get', 'put', 'delete', 'increment', 'txn'] as const).map((name) => http.routes[name]),
   ];
-  const data = info.status().shards.find(({ shard: id }) => id === defaultShard);
+  const data = info.status().shards.find(({ shard: id }) => id === DEFAULT_SHARD);
   const isLeader = data?.role === 'leader';
   return {
     requests: sumOf(served.flatMap(({ answers }) => answers)),
@@ -161,7 +161,7 @@ function historySource({ host, info, metrics, probe }: RunningNode): HistorySour
 
 /** Only the leader can tell: a node that is cut off does not know what it misses. */
 function missingEntriesOf(host: ShardLoop, lastIndex: number): HistorySource['missingEntries'] {
-  const progress = host.shard(defaultShard)?.membershipStatus().progress ?? [];
+  const progress = host.shard(DEFAULT_SHARD)?.membershipStatus().progress ?? [];
   // The others have not told this leader yet what they have.
   const known = progress.filter(({ match }) => match > 0);
   return Object.fromEntries(known.map(({ nodeId, match }) => [nodeId, lastIndex - match]));
@@ -173,8 +173,8 @@ function sumOf(counts: readonly number[]): number {
 
 function shardsOf(host: ShardLoop): ShardsPart {
   return {
-    systemShard,
-    defaultShard,
+    systemShard: SYSTEM_SHARD,
+    defaultShard: DEFAULT_SHARD,
     membership: (shard) => {
       const { raw, leader } = host.shard(shard) ?? {};
       return { confState: raw?.confState() ?? EMPTY_CONF_STATE, leader };

@@ -13,8 +13,8 @@ import { freePorts } from '../testing/free-ports.js';
 
 const program = fileURLToPath(new URL('../testing/start-child.js', import.meta.url));
 const options = { timeout: 120_000 };
-const pageBytes = 4096;
-const keys = 200;
+const PAGE_BYTES = 4096;
+const KEYS = 200;
 
 const common = {
   ...fastTimings,
@@ -44,18 +44,18 @@ function startInProcess(node: StartOptions): Promise<ProcessEnd> {
 
 async function fill(node: KvorumNode): Promise<void> {
   await node.ready(20_000);
-  for (let i = 0; i < keys; i += 1) await node.put(`key-${i}`, `value-${i}.`.padEnd(500, 'x'));
+  for (let i = 0; i < KEYS; i += 1) await node.put(`key-${i}`, `value-${i}.`.padEnd(500, 'x'));
 }
 
 /** Clears the pages with a record from the middle: LMDB finds them when it goes from leaf to leaf. */
 async function damageStore(dataDir: string): Promise<void> {
   const path = join(dataDir, 'shards/shard-1/store-1/data.mdb');
   const file = await readFile(path);
-  const value = `value-${keys / 2}.`;
+  const value = `value-${KEYS / 2}.`;
   let cleared = 0;
   for (let at = file.indexOf(value); at >= 0; at = file.indexOf(value)) {
-    const page = at - (at % pageBytes);
-    file.fill(0, page, page + pageBytes);
+    const page = at - (at % PAGE_BYTES);
+    file.fill(0, page, page + PAGE_BYTES);
     cleared += 1;
   }
   assert.ok(cleared > 0, 'the record is in the store');

@@ -6,15 +6,15 @@ import type { Env } from '../env/env.js';
 import type { ResolvedNodeOptions } from '../options/node-options.js';
 
 /** Two stores, each with its next generation and the one before. */
-const forStores = 24;
+const FOR_STORES = 24;
 /** Segments of the log, its thread, and small files that are replaced. */
-const forLog = 30;
+const FOR_LOG = 30;
 /** To each other node: messages and a snapshot, in both directions. */
-const perNode = 4;
-const forGossip = 10;
+const PER_NODE = 4;
+const FOR_GOSSIP = 10;
 /** A member's data directory may name more nodes than the options, and a cluster can grow while the node runs. */
-const otherNodesMin = 6;
-const clientsMin = 16;
+const OTHER_NODES_MIN = 6;
+const CLIENTS_MIN = 16;
 
 /** The process may not open as many files as a node needs. */
 export class OpenFilesError extends Error {
@@ -29,12 +29,12 @@ export class OpenFilesError extends Error {
 export function withinDescriptors({ descriptors, log }: Env, options: ResolvedNodeOptions): ResolvedNodeOptions {
   if (descriptors === undefined) return options;
   const { peers, bootstrapExpect = 0, maxConnections } = options;
-  const others = Math.max(peers.size, bootstrapExpect, otherNodesMin);
-  const own = descriptors.open + forStores + forLog + forGossip + others * perNode;
+  const others = Math.max(peers.size, bootstrapExpect, OTHER_NODES_MIN);
+  const own = descriptors.open + FOR_STORES + FOR_LOG + FOR_GOSSIP + others * PER_NODE;
   const { limit } = descriptors;
   const remedy = 'ulimit -n, or LimitNOFILE of systemd';
-  if (limit < own + clientsMin) {
-    throw new OpenFilesError(`the limit of open files is ${limit}: set it to ${own + clientsMin} or more (${remedy})`);
+  if (limit < own + CLIENTS_MIN) {
+    throw new OpenFilesError(`the limit of open files is ${limit}: set it to ${own + CLIENTS_MIN} or more (${remedy})`);
   }
   if (limit - own >= maxConnections) return options;
   log.warn(

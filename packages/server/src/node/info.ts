@@ -7,7 +7,7 @@ import type { NodeFailedError } from './errors.js';
 import {
   awayWarning,
   corruptionWarnings,
-  defaultShard,
+  DEFAULT_SHARD,
   formingWarning,
   memberStatus,
   shardStatus,
@@ -21,8 +21,8 @@ import type { PeerTransport } from '../transport/peer-transport.js';
 import { version } from './version.js';
 
 /** Nodes that start together connect within this time, in milliseconds. */
-const firstMissingLogMs = 3_000;
-const missingLogMs = 30_000;
+const FIRST_MISSING_LOG_MS = 3_000;
+const MISSING_LOG_MS = 30_000;
 
 export class RunningNodeInfo implements NodeInfo {
   readonly #node: RunningNode;
@@ -42,7 +42,7 @@ export class RunningNodeInfo implements NodeInfo {
     const shards = [...host.all].map(shardStatus);
     const corrupt = corruptionWarnings(host.all);
     const refusal = membership.readyRefusal();
-    const { leader, isMember = false, raw } = host.shard(defaultShard) ?? {};
+    const { leader, isMember = false, raw } = host.shard(DEFAULT_SHARD) ?? {};
     const members = memberStatus({
       nodeId: data.nodeId,
       zone: options.zone ?? '',
@@ -88,7 +88,7 @@ export class RunningNodeInfo implements NodeInfo {
     const untilMs = clock.nowMs() + timeoutMs;
     // A node that has just joined waits until the leader adds it to the shard, and a new cluster waits for its first
     // voters.
-    const isIn = () => host.shard(defaultShard)?.isMember === true && membership.readyRefusal() === undefined;
+    const isIn = () => host.shard(DEFAULT_SHARD)?.isMember === true && membership.readyRefusal() === undefined;
     await waitUntil(clock, untilMs, () => lifecycle.state !== 'forming' && (lifecycle.state !== 'running' || isIn()));
     await this.checkReady(Math.max(1, untilMs - clock.nowMs()));
   }
@@ -113,9 +113,9 @@ export class RunningNodeInfo implements NodeInfo {
     const log = (): void => {
       if (lifecycle.state !== 'forming') return;
       env.log.warn(formingWarning(this.status().members));
-      timer = env.clock.setTimer(missingLogMs, log);
+      timer = env.clock.setTimer(MISSING_LOG_MS, log);
     };
-    let timer = env.clock.setTimer(firstMissingLogMs, log);
+    let timer = env.clock.setTimer(FIRST_MISSING_LOG_MS, log);
     return { cancel: () => timer.cancel() };
   }
 

@@ -4,8 +4,8 @@
  */
 import { KvorumError } from '@kvorum/protocol';
 import { minimumVotersOf } from '../membership/bootstrap/first-registry.js';
-import { GossipRejoin, gossipCall } from '../membership/gossip/gossip-rejoin.js';
-import { CompactionCalls, compactionCall } from '../membership/history/compaction-calls.js';
+import { GossipRejoin, GOSSIP_CALL } from '../membership/gossip/gossip-rejoin.js';
+import { CompactionCalls, COMPACTION_CALL } from '../membership/history/compaction-calls.js';
 import { HistoryKeeper } from '../membership/history/history-keeper.js';
 import { joinCalls } from '../membership/join/join-calls.js';
 import { Autopilot } from '../membership/autopilot/autopilot.js';
@@ -23,7 +23,7 @@ import { NodeGossipKeys } from './gossip-keys.js';
 import { ownChange, registryToMake } from './registration.js';
 import { RemovalWatch } from './removal-watch.js';
 import type { RunningNode } from './running-node.js';
-import { defaultShard, systemShard } from './status.js';
+import { DEFAULT_SHARD, SYSTEM_SHARD } from './status.js';
 import { formatAddress } from '../options/address.js';
 import type { CallHandler } from '../transport/calls/call-host.js';
 import { PROTOCOL_MAX } from '../transport/handshake-codec.js';
@@ -78,7 +78,7 @@ export class NodeMembership {
     this.#name = options.clusterName;
     this.directory = new NodeDirectory({ nodeId, incarnation, introductions, save, fail }, data.known);
     this.directory.configure(new Map([...options.peers].filter(([id]) => id !== options.nodeId)));
-    this.registry = new RegistryStore({ ...env, shard: host.requests(systemShard) }, { timeoutMs });
+    this.registry = new RegistryStore({ ...env, shard: host.requests(SYSTEM_SHARD) }, { timeoutMs });
     const { directory, registry } = this;
     const gossipOf = (id: number) => gossip?.stateOf(directory.lookup(id) ?? '');
     this.#gossipKeys = new NodeGossipKeys(
@@ -100,7 +100,7 @@ export class NodeMembership {
     const missingRegistry = () => registryToMake(node, (id) => this.#incarnationOf(id));
     this.#autopilot = new Autopilot(
       { ...env, host, registry, gossipStateOf: gossipOf, own, missingRegistry, fail },
-      { nodeId, electionTimeoutMs, deadNodeGraceMs, timeoutMs, systemShard },
+      { nodeId, electionTimeoutMs, deadNodeGraceMs, timeoutMs, systemShard: SYSTEM_SHARD },
     );
     this.#compactions = this.#newCompactions();
     this.#history = this.#newHistoryKeeper();
@@ -135,8 +135,8 @@ export class NodeMembership {
     const { env, host } = this.#node;
     return new HistoryKeeper({
       ...env,
-      shard: host.requests(defaultShard),
-      isLeader: () => host.shard(defaultShard)?.isLeader === true,
+      shard: host.requests(DEFAULT_SHARD),
+      isLeader: () => host.shard(DEFAULT_SHARD)?.isLeader === true,
       limits: () => historyLimits(this.registry.local().cluster),
       isNoSpace: () => this.cluster.spaceWarnings().length > 0,
       compactable: (revision) => this.#compactions.compactable(revision, true),
@@ -267,12 +267,12 @@ export class NodeMembership {
     const { data, sockets } = this.#node;
     const { gossip } = sockets ?? {};
     const gossipAnswers: [string, AnswerCall][] =
-      gossip === undefined ? [] : [[gossipCall, () => Promise.resolve(encodeBody({ address: gossip.address }))]];
+      gossip === undefined ? [] : [[GOSSIP_CALL, () => Promise.resolve(encodeBody({ address: gossip.address }))]];
     return new Map([
       ...joinCalls({ identity: data, registry: this.registry, directory: this.directory }),
       ...this.cluster.service.calls,
       ...this.#gossipKeys.calls,
-      [compactionCall, (body: Uint8Array) => this.#compactions.answer(body)] as const,
+      [COMPACTION_CALL, (body: Uint8Array) => this.#compactions.answer(body)] as const,
       ...gossipAnswers,
     ]);
   }

@@ -41,7 +41,7 @@ const ways: Readonly<Record<string, readonly StartOptions[]>> = {
 };
 /** The steps of the conversion: two files, then the one that decides. */
 const steps = /^(identity|format)/;
-const stepCount = 15;
+const STEP_COUNT = 15;
 
 class OldCluster {
   /** The session that wrote the key `once`. */
@@ -196,7 +196,7 @@ test('a single node that is killed at any step of the conversion is complete, an
   });
   await untilOneFormat(cluster);
   await cluster.close();
-  assert.equal(left.length, stepCount);
+  assert.equal(left.length, STEP_COUNT);
   for (const path of left) {
     await cluster.replace(1, path);
     await requireWhole(await cluster.start(1), cluster.session);
@@ -218,7 +218,7 @@ test('a node of several that is killed at any step of the conversion returns as 
     await cluster.close();
   };
   // Three clusters at a time, because they mostly wait.
-  for (let step = 1; step <= stepCount; step += 3) await Promise.all([step, step + 1, step + 2].map(killAndReturn));
+  for (let step = 1; step <= STEP_COUNT; step += 3) await Promise.all([step, step + 1, step + 2].map(killAndReturn));
 });
 
 for (const when of ['before', 'after']) {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { logAgainMs } from '../env/log-limiter.js';
+import { LOG_AGAIN_MS } from '../env/log-limiter.js';
 import { Refusals } from './refusals.js';
 import type { Refusal } from '../transport/handshake-codec.js';
 
@@ -26,7 +26,7 @@ test('a refusal is logged once per peer and reason, then at most once a minute',
   assert.deepEqual(refuse(2, 'otherCluster', 'otherCluster'), [[2, 'otherCluster']]);
   assert.deepEqual(refuse(3, 'otherCluster', 'otherCluster'), [[3, 'otherCluster']]);
   assert.deepEqual(refuse(2, 'incarnation', 'otherCluster'), [[2, 'incarnation']]);
-  clock.ms += logAgainMs - 1;
+  clock.ms += LOG_AGAIN_MS - 1;
   assert.deepEqual(refuse(2, 'otherCluster'), []);
   clock.ms += 1;
   assert.deepEqual(refuse(2, 'otherCluster', 'otherCluster'), [[2, 'otherCluster']]);

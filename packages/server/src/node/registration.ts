@@ -1,7 +1,7 @@
 /** What a node writes to the registry: its own row, and the first registry of a cluster. */
 import type { NodeData } from './node-data.js';
 import type { RunningNode } from './running-node.js';
-import { systemShard } from './status.js';
+import { SYSTEM_SHARD } from './status.js';
 import { version } from './version.js';
 import { type FirstRegistry, firstRegistry } from '../membership/bootstrap/first-registry.js';
 import type { NodeChange } from '../membership/registry/changes.js';
@@ -32,7 +32,7 @@ export function registryToMake(
 ): FirstRegistry | undefined {
   const { data, deps, host, options } = node;
   const { directory, firstVoters, nodeId } = data;
-  const { featureLevel = 0 } = host.shard(systemShard)?.machine ?? {};
+  const { featureLevel = 0 } = host.shard(SYSTEM_SHARD)?.machine ?? {};
   const isReadable = firstVoters.length === 1 || featureLevel >= REGISTRY_LEVEL;
   if (deps.firstMembers !== undefined || !isReadable || !firstVoters.includes(nodeId)) return undefined;
   const nodes = firstVoters.flatMap((id) => {

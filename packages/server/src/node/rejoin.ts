@@ -28,7 +28,7 @@ import { SealedFileError } from '../storage/sealed-file.js';
  */
 export const MEMBERSHIP_CHECK_MS = 1_000;
 /** Damaged copies of the data that may be kept at once. One more points to a broken disk. */
-const damagedCopiesMax = 3;
+const DAMAGED_COPIES_MAX = 3;
 
 /**
  * Opens the data directory. If the cluster no longer has this node as a member, it prepares a new identity beside the
@@ -95,7 +95,7 @@ export async function beginAnewAfter(env: Env, options: ResolvedNodeOptions, err
   if (!hasOthers && join.length === 0 && !(await canTakeIn(env, options))) return false;
   const message = error instanceof Error ? error.message : String(error);
   const copies = await damagedFolders(env, dataDir);
-  if (hasNext && copies.length >= damagedCopiesMax) {
+  if (hasNext && copies.length >= DAMAGED_COPIES_MAX) {
     const what = `the data of this node is damaged again (earlier damaged copies: ${copies.join(', ')}). The disk may be broken`;
     const advice = `start the node with the option join and a new data directory on another disk. Keep ${dataDir} until kvorum members no longer lists the old nodes`;
     throw new DataDirectoryError('DATA_DIR_DAMAGED', dataDir, `${what}: ${advice}. ${message}`, error);

@@ -39,12 +39,12 @@ export interface RemovalWatchOptions {
 }
 
 /** Time between two checks of the replicas, in milliseconds. */
-const checkMs = 1_000;
+const CHECK_MS = 1_000;
 /**
  * Time between the news of the removal and the stop, in milliseconds, so that a client that asked for it here gets its
  * response.
  */
-const removalNoticeMs = 250;
+const REMOVAL_NOTICE_MS = 250;
 
 export class RemovalWatch {
   readonly #deps: RemovalWatchDeps;
@@ -70,7 +70,7 @@ export class RemovalWatch {
       this.#checkReplicas();
       this.#updateDirectory().catch(this.#deps.fail);
     };
-    this.#timers.add(env.clock.setInterval(checkMs, look, checkMs / 4));
+    this.#timers.add(env.clock.setInterval(CHECK_MS, look, CHECK_MS / 4));
     this.learn(registry.local());
     this.#checkReplicas();
   }
@@ -185,13 +185,13 @@ export class RemovalWatch {
     if (this.#isExpected) return;
     const { env, fail, host } = this.#deps;
     // After so long without a leader the node was removed as dead, and returns like one that was stopped.
-    const wasCutOff = !this.#isLeaving && this.#checksWithoutLeader * checkMs >= this.#options.deadNodeGraceMs;
+    const wasCutOff = !this.#isLeaving && this.#checksWithoutLeader * CHECK_MS >= this.#options.deadNodeGraceMs;
     const removal = host.hasHadLeader && !wasCutOff ? why : 'away';
     const isWanted = removal === 'left' || removal === 'operator';
     const next = isWanted ? '; if started again, it joins as a new node' : ', so it can return only as a new node';
     const message = `${reasons[why]}${next}`;
     const end = (): void => fail(new NodeFailedError('removed', message, undefined, removal));
-    this.#timers.add(env.clock.setTimer(removalNoticeMs, end));
+    this.#timers.add(env.clock.setTimer(REMOVAL_NOTICE_MS, end));
   }
 
   /** Moves old data of removed nodes aside. */

@@ -13,7 +13,7 @@ import { Refusals } from './refusals.js';
 import type { NodeSecurity } from './security.js';
 import type { NodeSockets } from './sockets.js';
 import type { StartDeps } from './start-deps.js';
-import { defaultShard } from './status.js';
+import { DEFAULT_SHARD } from './status.js';
 import type { NodeStorage } from './storage.js';
 import { formatAddress } from '../options/address.js';
 import type { RecentHistory } from '../membership/service/recent-history.js';
@@ -82,7 +82,7 @@ export class RunningNode implements OpenedParts {
     this.#refusals = new Refusals({ ...this.env, lifecycle, membership });
     const { requestTimeoutMs } = this.options;
     this.kv = new ShardKvService(
-      { shard: this.host.requests(defaultShard), clock: this.env.clock },
+      { shard: this.host.requests(DEFAULT_SHARD), clock: this.env.clock },
       { requestTimeoutMs, ...this.membership.decisions },
     );
     this.info = new RunningNodeInfo(this);

@@ -15,7 +15,7 @@ import type { ResolvedNodeOptions } from '../options/node-options.js';
 import { OptionError, type OptionProblem, optionProblem } from '../options/option-error.js';
 
 /** How often the files are read again, in milliseconds. */
-const certificateReloadMs = 10_000;
+const CERTIFICATE_RELOAD_MS = 10_000;
 
 export class NodeSecurity {
   /** The machine, with a network that uses TLS between peers. */
@@ -54,7 +54,7 @@ export class NodeSecurity {
   start(): void {
     if (this.#all.length === 0) return;
     for (const warning of this.warnings()) this.env.log.warn(warning);
-    this.#timer ??= this.env.clock.setInterval(certificateReloadMs, () => this.#reload(), certificateReloadMs / 10);
+    this.#timer ??= this.env.clock.setInterval(CERTIFICATE_RELOAD_MS, () => this.#reload(), CERTIFICATE_RELOAD_MS / 10);
   }
 
   /** Warnings, each as a sentence with what to do. */

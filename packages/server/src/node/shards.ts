@@ -1,15 +1,15 @@
 /** Opens the shards of a node and hands them to its loop. */
 import { confStateOf } from '@kvorum/core/raft/snapshot.js';
 import type { RunningNode } from './running-node.js';
-import { defaultShard, systemShard } from './status.js';
+import { DEFAULT_SHARD, SYSTEM_SHARD } from './status.js';
 import type { ResolvedNodeOptions } from '../options/node-options.js';
 import { encodeConfState } from '../shard/configuration/conf-state-codec.js';
 import { Replica } from '../shard/replica.js';
 import type { ReplicaDeps } from '../shard/replica-deps.js';
 import type { ShardAppend, NodeLog } from '../shard/log/node-log.js';
-import { quietAfterTicksDefault } from '../shard/quiet-pace.js';
+import { QUIET_AFTER_TICKS_DEFAULT } from '../shard/quiet-pace.js';
 import { type OpenedShard, openShard } from '../shard/recovery/open-shard.js';
-import { compareEveryEntries, compareEveryMs } from '../shard/state-comparison/state-comparison.js';
+import { COMPARE_EVERY_ENTRIES, COMPARE_EVERY_MS } from '../shard/state-comparison/state-comparison.js';
 import type { ShardStore } from '../storage/shard-stores.js';
 import { featureLevelOf } from '../transport/feature-protocols.js';
 import { PROTOCOL_MAX } from '../transport/handshake-codec.js';
@@ -21,7 +21,7 @@ export interface FirstMembers {
 }
 
 /** Every node has these shards. */
-const shardIds: readonly number[] = [systemShard, defaultShard];
+const shardIds: readonly number[] = [SYSTEM_SHARD, DEFAULT_SHARD];
 
 /** Restores each shard from its store and the log. Fails with a ShardDamagedError, KvError or StoreError. */
 export async function openShards(node: RunningNode): Promise<void> {
@@ -65,8 +65,8 @@ async function openReplica(
     replicaDeps(node, shard, store),
     {
       ...{ shard, machine, featureLevelMax },
-      comparison: deps.comparison ?? { entries: compareEveryEntries, ms: compareEveryMs },
-      quietAfterTicks: deps.quietAfterTicks ?? quietAfterTicksDefault,
+      comparison: deps.comparison ?? { entries: COMPARE_EVERY_ENTRIES, ms: COMPARE_EVERY_MS },
+      quietAfterTicks: deps.quietAfterTicks ?? QUIET_AFTER_TICKS_DEFAULT,
       flushPolicy: deps.flushPolicy,
       ...replicaOptions(node),
     },
@@ -83,7 +83,7 @@ function replicaDeps(node: RunningNode, shard: number, store: ShardStore): Repli
     random: () => env.random.float(),
     nodeLog: storage.nodeLog,
     // Membership changes continue: a node with a larger disk may have to join.
-    refusesPuts: shard === defaultShard ? () => membership.cluster.voterSpace.refusesPuts() : undefined,
+    refusesPuts: shard === DEFAULT_SHARD ? () => membership.cluster.voterSpace.refusesPuts() : undefined,
     gate: storage.gate,
     storeMetrics: metrics.store,
     metrics: metrics.shard,
@@ -109,15 +109,15 @@ function replicaOptions({ data, membership, options }: RunningNode) {
 }
 
 /** Ticks of a promise that may take no time: one right after the heartbeat, and one that makes up for a late one. */
-const lostTicksMax = 2;
+const LOST_TICKS_MAX = 2;
 /** A tick that is late by this many ticks means that the event loop was blocked. */
-const stallTicks = 3;
+const STALL_TICKS = 3;
 
 function leaseOptions({ heartbeatMs, clockDriftBound }: ResolvedNodeOptions, electionTicks: number) {
   return {
-    promiseMs: (electionTicks - lostTicksMax) * heartbeatMs,
+    promiseMs: (electionTicks - LOST_TICKS_MAX) * heartbeatMs,
     clockDriftBound,
-    stallMs: stallTicks * heartbeatMs,
+    stallMs: STALL_TICKS * heartbeatMs,
   };
 }
 

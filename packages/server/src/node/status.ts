@@ -11,12 +11,12 @@ import type { Replica } from '../shard/replica.js';
 import type { Corruption } from '../storage/corruption-mark.js';
 
 /** Shard numbers, fixed since the first data format. */
-export const systemShard = 0;
-export const defaultShard = 1;
+export const SYSTEM_SHARD = 0;
+export const DEFAULT_SHARD = 1;
 
 export const keyspaceNames: ReadonlyMap<number, string> = new Map([
-  [systemShard, 'system'],
-  [defaultShard, 'default'],
+  [SYSTEM_SHARD, 'system'],
+  [DEFAULT_SHARD, 'default'],
 ]);
 
 export function shardStatus(replica: Replica): ShardStatus {
@@ -143,15 +143,15 @@ export function corruptionWarnings(replicas: Iterable<Pick<Replica, 'shard' | 'g
   return [...replicas].flatMap(({ shard, guard: { corruption } }) => {
     if (corruption === undefined) return [];
     const what = `this node's copy of keyspace ${keyspaceNames.get(shard) ?? shard} is corrupt and is no longer served`;
-    return [`${what}: ${describeCorruption(corruption)}. ${corruption.cause === 'noMajority' ? decide : copyAgain}`];
+    return [`${what}: ${describeCorruption(corruption)}. ${corruption.cause === 'noMajority' ? DECIDE : COPY_AGAIN}`];
   });
 }
 
-const copyAgain =
+const COPY_AGAIN =
   'Start any nodes that are down: once all are up, it is repaired automatically. In a single-node cluster, restore a backup into an empty directory: kvorum restore';
 
 /** Without a majority, no node copies the data of another. */
-const decide =
+const DECIDE =
   'The nodes cannot repair this by themselves, so you have to decide which data is right: restore a backup into an empty directory (kvorum restore), or stop all nodes and continue with the data of one (kvorum recover --apply --accept-corrupt --data-dir DIR)';
 
 function describeCorruption({ cause, index, detail }: Corruption): string {

@@ -6,13 +6,13 @@ import { test } from 'node:test';
 import { type StartOptions, startNode } from './start.js';
 import { startCluster } from '../testing/cluster.js';
 
-const KiB = 1024;
+const KI_B = 1024;
 
 /** More rounds than any machine needs until the log has removed its first segment. */
-const roundsMax = 60;
+const ROUNDS_MAX = 60;
 
 test("a node's log stays near its retention, even if the system shard is idle", async () => {
-  const bounds = { walSegmentBytes: 64 * KiB, logRetainBytes: 64 * KiB, logRetainBytesNode: 64 * KiB };
+  const bounds = { walSegmentBytes: 64 * KI_B, logRetainBytes: 64 * KI_B, logRetainBytesNode: 64 * KI_B };
   const cluster = await startCluster(3, bounds);
   try {
     const leader = await cluster.leader();
@@ -20,13 +20,13 @@ test("a node's log stays near its retention, even if the system shard is idle", 
     const walPath = join(cluster.dataDir(leader.status().nodeId), 'wal');
     const segments = async () => (await readdir(walPath)).sort();
     const [first = ''] = await segments();
-    const value = 'x'.repeat(16 * KiB);
+    const value = 'x'.repeat(16 * KI_B);
     let rounds = 0;
     do {
       for (let i = 0; i < 16; i++) await leader.put(`key-${i}`, value);
       rounds++;
-    } while ((await segments()).includes(first) && rounds < roundsMax);
-    assert.ok(rounds < roundsMax, `the first segment is still there after ${rounds * 256} KiB`);
+    } while ((await segments()).includes(first) && rounds < ROUNDS_MAX);
+    assert.ok(rounds < ROUNDS_MAX, `the first segment is still there after ${rounds * 256} KiB`);
   } finally {
     await cluster.close();
   }
@@ -41,7 +41,7 @@ test('a node whose log was deleted does not start, whatever else is left: it cou
   try {
     for (const [name, way] of Object.entries(ways)) {
       const dataDir = join(root, name);
-      const options = { dataDir, clientAddress: 'off', diskReserveBytes: 0, walSegmentBytes: 64 * KiB, ...way };
+      const options = { dataDir, clientAddress: 'off', diskReserveBytes: 0, walSegmentBytes: 64 * KI_B, ...way };
       const node = await startNode(options);
       await node.ready();
       await node.put('key', 'value');

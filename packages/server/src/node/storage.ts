@@ -47,7 +47,7 @@ export interface NodeStorage {
  * Segments beyond the retained log (in use, prepared, half freed, and one to spare) before entries of idle shards are
  * copied forward. Otherwise a few bytes of an idle shard would keep everything after them.
  */
-const copyForwardSegments = 4;
+const COPY_FORWARD_SEGMENTS = 4;
 
 /**
  * Takes over the data directory: it is closed with the rest, and also if this function fails. `fail` stops the node
@@ -67,7 +67,7 @@ export async function openNodeStorage(
     const walOptions = {
       segmentBytes: options.walSegmentBytes,
       reserveBytes: options.diskReserveBytes,
-      copyForwardBytes: options.logRetainBytesNode + copyForwardSegments * options.walSegmentBytes,
+      copyForwardBytes: options.logRetainBytesNode + COPY_FORWARD_SEGMENTS * options.walSegmentBytes,
       testing,
     };
     const startedFile = `${directoryOf(paths.wal)}/${STARTED}`;

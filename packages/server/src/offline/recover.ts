@@ -14,7 +14,7 @@ import type { Env } from '../env/env.js';
 import { hostTroubleOf } from '../env/host-trouble.js';
 import { createRealEnv } from '../env/real-env.js';
 import { silentLog } from '../env/silent-log.js';
-import { defaultShard, keyspaceNames, systemShard } from '../node/status.js';
+import { DEFAULT_SHARD, keyspaceNames, SYSTEM_SHARD } from '../node/status.js';
 import {
   asUnusable,
   DataDirectoryError,
@@ -32,7 +32,7 @@ import { WalVersionError } from '../storage/wal/wal-errors.js';
 /** Default of {@link RecoveryOptions.raiseBy}: more than a cluster writes in a day. */
 export const raiseByDefault = 1_000_000_000;
 /** Leaves room for many recoveries of this size below 2^53. */
-const raiseByMax = 1_000_000_000_000;
+const RAISE_BY_MAX = 1_000_000_000_000;
 
 /** For tests: another machine. */
 export interface RecoveryDeps {
@@ -78,7 +78,7 @@ export interface RecoveredNode {
 
 /** Shards that every node has, the most important one first. */
 const keyspaces = new Map(
-  [defaultShard, systemShard].map((shard) => [shard, keyspaceNames.get(shard) ?? String(shard)]),
+  [DEFAULT_SHARD, SYSTEM_SHARD].map((shard) => [shard, keyspaceNames.get(shard) ?? String(shard)]),
 );
 
 /**
@@ -110,8 +110,8 @@ export async function applyRecovery(options: RecoveryOptions, deps: RecoveryDeps
   const { raiseBy = raiseByDefault, acceptCorrupt = false } = options;
   const given = options.dataDirs.map(withoutSlash);
   const [first] = given;
-  if (first === undefined || !Number.isSafeInteger(raiseBy) || raiseBy < 1 || raiseBy > raiseByMax) {
-    throw new RangeError(`a recovery needs a data directory and a number from 1 to ${raiseByMax}`);
+  if (first === undefined || !Number.isSafeInteger(raiseBy) || raiseBy < 1 || raiseBy > RAISE_BY_MAX) {
+    throw new RangeError(`a recovery needs a data directory and a number from 1 to ${RAISE_BY_MAX}`);
   }
   const complete = completeDeps(deps);
   return whileLocked(complete.env, given, async () => {
@@ -122,7 +122,7 @@ export async function applyRecovery(options: RecoveryOptions, deps: RecoveryDeps
     if (!wasRecovered) await begin(complete, root, dataDirs, { raiseBy, acceptCorrupt });
     const oldData = await finishMoves(complete, root);
     const { shards, nodeId, clusterId, epoch } = await surveyOf(complete, root);
-    const { revision = 0, keys = 0 } = shards.find(({ shard }) => shard === defaultShard) ?? {};
+    const { revision = 0, keys = 0 } = shards.find(({ shard }) => shard === DEFAULT_SHARD) ?? {};
     return { dataDir: root, nodeId, clusterId, epoch, revision, keys, oldData, wasRecovered };
   });
 }
@@ -155,7 +155,7 @@ async function begin(
     nodes.set(shard, await StoppedNode.open(leftDeps(deps), path));
   }
   const epoch = nextEpoch(Math.max(identity.epoch, await newestEpoch(deps.env, root)), identity.nodeId);
-  await recoverNode(deps, { root, identity, epoch, sources: nodes, systemShard, raiseBy });
+  await recoverNode(deps, { root, identity, epoch, sources: nodes, systemShard: SYSTEM_SHARD, raiseBy });
 }
 
 /** The highest epoch in the directory, because an epoch that has run must never be started again from other data. */

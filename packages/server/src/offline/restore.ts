@@ -13,7 +13,7 @@ import { founderOf } from '../membership/bootstrap/founder.js';
 import type { Env } from '../env/env.js';
 import { createRealEnv } from '../env/real-env.js';
 import { silentLog } from '../env/silent-log.js';
-import { defaultShard } from '../node/status.js';
+import { DEFAULT_SHARD } from '../node/status.js';
 import type { NodeOptions } from '../options/node-options.js';
 import { OptionError } from '../options/option-error.js';
 import { resolveOptions } from '../options/resolve-options.js';
@@ -58,7 +58,7 @@ export interface RestoredNode extends BackupContent {
  * const { revision } = await verifyBackup(createReadStream('kvorum.backup'));
  */
 export async function verifyBackup(chunks: AsyncIterable<Uint8Array>): Promise<BackupContent> {
-  return describe(await verifySnapshot(chunks, defaultShard));
+  return describe(await verifySnapshot(chunks, DEFAULT_SHARD));
 }
 
 /** For tests and the simulator: another machine. */
@@ -94,7 +94,7 @@ export async function restoreBackup(
   const env = deps.env ?? createRealEnv({ log: silentLog });
   try {
     await requireEmptyDirectory(env.disk, dataDir);
-    const verified = await verifySnapshot(read(), defaultShard);
+    const verified = await verifySnapshot(read(), DEFAULT_SHARD);
     const confState = encodeConfState(confStateOf(founder.voters));
     const clusterId = await createRestoredDirectory(env, dataDir, founder, {
       origin: originOf(verified),
@@ -116,8 +116,8 @@ async function fillStores(
   const { disk, log, failpoints } = env;
   const stores = new StoreGenerations({ disk, kind: storeKind, gate: new FlushGate(), log, failpoints }, storesPath);
   try {
-    const { store } = await stores.open(defaultShard);
-    const content = await installSnapshot(chunks, defaultShard, store, failpoints);
+    const { store } = await stores.open(DEFAULT_SHARD);
+    const content = await installSnapshot(chunks, DEFAULT_SHARD, store, failpoints);
     if (originOf(content) !== originOf(verified)) {
       throw new SnapshotError('SNAPSHOT_DAMAGED', 'another program changed the file during the restore');
     }

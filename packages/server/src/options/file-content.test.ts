@@ -5,7 +5,7 @@ import { OptionError } from './option-error.js';
 import { resolveOptions } from './resolve-options.js';
 
 const secret = Buffer.alloc(96, 0x93).toString('base64');
-const pem = `-----BEGIN PRIVATE KEY-----\n${secret}\n-----END PRIVATE KEY-----\n`;
+const PEM = `-----BEGIN PRIVATE KEY-----\n${secret}\n-----END PRIVATE KEY-----\n`;
 
 test('the content of a file is recognised in place of its path', () => {
   for (const path of [
@@ -26,14 +26,14 @@ test('the content of a file is recognised in place of its path', () => {
       for (const given of [key, `${key}\n`, `# new\n${key}`]) assert.equal(contentForPath(given), 'a key', given);
     }
   }
-  for (const given of [pem, secret, Buffer.from(pem), { key: pem }, [pem]])
+  for (const given of [PEM, secret, Buffer.from(PEM), { key: PEM }, [PEM]])
     assert.equal(contentForPath(given), 'a key');
   assert.equal(contentForPath('-----BEGIN CERTIFICATE-----\nMIIB'), 'a certificate');
-  assert.equal(contentForPath(`-----BEGIN CERTIFICATE-----\nMIIB\n${pem}`), 'a key');
+  assert.equal(contentForPath(`-----BEGIN CERTIFICATE-----\nMIIB\n${PEM}`), 'a key');
 });
 
 test('an embedded node that gets a key instead of a path refuses it without repeating it', () => {
-  for (const tlsKey of [pem, Buffer.from(pem)]) {
+  for (const tlsKey of [PEM, Buffer.from(PEM)]) {
     const given: object = { tlsCert: 'n.crt', tlsKey };
     assert.throws(
       () => resolveOptions(given),

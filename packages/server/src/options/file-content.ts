@@ -15,12 +15,12 @@ export function contentForPath(given: unknown): 'a key' | 'a certificate' | unde
 }
 
 /** Longer text without a dot, a dash or an underscore is not a path. */
-const pathLengthMax = 100;
+const PATH_LENGTH_MAX = 100;
 
 /** Base64 alone, also with one character missing or added. */
 function isBareKey(text: string): boolean {
   if (!/^[A-Za-z0-9+/]{16,}={0,2}$/.test(text)) return false;
-  if (text.endsWith('=') || text.length > pathLengthMax) return true;
+  if (text.endsWith('=') || text.length > PATH_LENGTH_MAX) return true;
   // A key without = at its end could be a path, but hardly one with both upper and lower case letters.
   return isKey(text) && /[a-z]/.test(text) && /[A-Z]/.test(text) && (!text.startsWith('/') || /\d/.test(text));
 }

@@ -7,11 +7,11 @@ import type { OptionRow } from './option-row.js';
 import { wantedVotersAllowed } from './voters.js';
 
 /** Places to look for a cluster. */
-const joinTargetsMax = 32;
+const JOIN_TARGETS_MAX = 32;
 /** Limit of `bootstrapExpect`. */
-const expectedNodesMax = 9;
+const EXPECTED_NODES_MAX = 9;
 /** Limit of gossip keys. */
-const gossipKeysMax = 8;
+const GOSSIP_KEYS_MAX = 8;
 
 type MembershipOptionName =
   | 'join'
@@ -34,7 +34,7 @@ export const membershipOptions: {
 } = {
   join: {
     group: 'Membership',
-    kind: joinTargets(joinTargetsMax),
+    kind: joinTargets(JOIN_TARGETS_MAX),
     default: [],
     defaultWords: 'none',
     description: `gossip addresses of nodes of the cluster to join; the address of one running node is enough; the default port is ${gossipPortDefault}`,
@@ -48,7 +48,7 @@ export const membershipOptions: {
   },
   bootstrapExpect: {
     group: 'Membership',
-    kind: integerOr(1, expectedNodesMax, 'off', undefined),
+    kind: integerOr(1, EXPECTED_NODES_MAX, 'off', undefined),
     default: undefined,
     description:
       'number of nodes to wait for before creating a new cluster; needs the option join, and must be more than half of the nodes that you start',
@@ -103,7 +103,7 @@ export const membershipOptions: {
   },
   gossipKeys: {
     group: 'Membership',
-    kind: secretKeys(gossipKeysMax),
+    kind: secretKeys(GOSSIP_KEYS_MAX),
     default: [],
     defaultWords: 'none: no encryption',
     description:

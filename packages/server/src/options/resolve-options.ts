@@ -66,7 +66,7 @@ export function toNodeOptions(options: ResolvedNodeOptions): NodeOptions {
 }
 
 /** Shown instead of a value that is, or may be, secret. */
-const hidden = '(hidden)';
+const HIDDEN = '(hidden)';
 
 function unknownNames(input: Readonly<Record<string, unknown>>): OptionProblem[] {
   const names = Object.keys(input).filter((name) => !isOptionName(name));
@@ -75,7 +75,7 @@ function unknownNames(input: Readonly<Record<string, unknown>>): OptionProblem[]
     const allowed = meant === undefined ? `one of ${optionNames.join(', ')}` : meant;
     const hint = meant === undefined ? `the options are ${optionNames.join(', ')}` : `did you mean ${meant}?`;
     // It may be the misspelt name of a secret option.
-    return { option: name, value: hidden, allowed, message: `unknown option ${name}: ${hint}` };
+    return { option: name, value: HIDDEN, allowed, message: `unknown option ${name}: ${hint}` };
   });
 }
 
@@ -89,8 +89,8 @@ function refusalOf(
   const likeness = kind.slip?.(given);
   if (likeness === undefined && kind.isSecret !== true) return notAllowed(name, given, allowed);
   if (likeness === undefined)
-    return optionProblem(name, hidden, allowed, `the value (not shown) is not allowed; allowed: ${allowed}`);
-  return optionProblem(name, hidden, allowed, `the value looks like ${likeness}, not like a path; allowed: ${allowed}`);
+    return optionProblem(name, HIDDEN, allowed, `the value (not shown) is not allowed; allowed: ${allowed}`);
+  return optionProblem(name, HIDDEN, allowed, `the value looks like ${likeness}, not like a path; allowed: ${allowed}`);
 }
 
 function readAll(input: Readonly<Record<string, unknown>>, problems: OptionProblem[]): ResolvedNodeOptions {

@@ -6,7 +6,7 @@ import { addressOr, nameOr, type OptionKind, pathOr } from './option-kinds.js';
 import type { OptionRow } from './option-row.js';
 
 /** Limit of `peerTlsNames` and `browserHosts`. */
-const namesMax = 16;
+const NAMES_MAX = 16;
 
 type SecurityOptionName =
   | 'tlsCert'
@@ -62,7 +62,7 @@ export const securityOptions: {
   },
   peerTlsNames: {
     group: 'Security',
-    kind: certificateNames(namesMax),
+    kind: certificateNames(NAMES_MAX),
     default: [],
     defaultWords: 'node.CLUSTERNAME.kvorum',
     description: 'the certificate of every other node must have one of these DNS names',
@@ -89,7 +89,7 @@ export const securityOptions: {
   },
   browserHosts: {
     group: 'Security',
-    kind: hostNames(namesMax),
+    kind: hostNames(NAMES_MAX),
     default: [],
     defaultWords: 'none',
     description:

@@ -7,14 +7,14 @@ import type { KeyRange, Pin } from '@kvorum/core/kv/read-types.js';
 import type { StateMachine } from '@kvorum/core/kv/state-machine.js';
 import { prefixEnd } from '@kvorum/protocol';
 import type { Clock } from '../env/env.js';
-import { heldMsMax } from '../membership/service/limits.js';
+import { HELD_MS_MAX } from '../membership/service/limits.js';
 import type { KeyValue, Listing, ListOptions, ReadOptions } from './kv-service.js';
 import { checkListOptions } from './request-checks.js';
 import { copyRow, type ShardReader } from './shard-reader.js';
 
 /** Rows of a list, and index entries of a count, that one slice handles in less than 5 ms. */
-const sliceRowsMax = 1000;
-const sliceBytesMax = 256 * 1024;
+const SLICE_ROWS_MAX = 1000;
+const SLICE_BYTES_MAX = 256 * 1024;
 
 interface ListRun {
   readonly range: KeyRange;
@@ -46,7 +46,7 @@ export class Lists {
       let range = rangeOf(options);
       let count = 0;
       for (;;) {
-        const slice = this.#reader.now(() => machine.count(range, pin.revision, sliceRowsMax));
+        const slice = this.#reader.now(() => machine.count(range, pin.revision, SLICE_ROWS_MAX));
         count += slice.count;
         if (slice.nextKey === undefined) return { count, revision: pin.revision };
         range = { start: slice.nextKey, end: range.end };
@@ -90,9 +90,9 @@ export class Lists {
       let range = run.range;
       for (;;) {
         this.#reader.requireSame(machine);
-        const rowsMax = Math.min(left, sliceRowsMax);
+        const rowsMax = Math.min(left, SLICE_ROWS_MAX);
         const slice = this.#reader.now(() =>
-          machine.range(range, { revision: pin.revision, keysOnly: run.keysOnly, rowsMax, bytesMax: sliceBytesMax }),
+          machine.range(range, { revision: pin.revision, keysOnly: run.keysOnly, rowsMax, bytesMax: SLICE_BYTES_MAX }),
         );
         left -= slice.rows.length;
         run.nextKey = slice.nextKey;
@@ -131,12 +131,12 @@ function rangeOf({ prefix = EMPTY_BYTES, from = prefix, end = EMPTY_BYTES }: Lis
 }
 
 /** Lists that started within this many milliseconds share one record, so that memory stays bounded. */
-const slotMs = 10_000;
+const SLOT_MS = 10_000;
 
 /**
  * Revisions that lists of this node still need: running lists, and those that were stopped early, because their reader
- * may continue at that revision, here or on another node. Each is held for {@link heldMsMax} at most, from the start of
- * the list. One per service.
+ * may continue at that revision, here or on another node. Each is held for {@link HELD_MS_MAX} at most, from the start
+ * of the list. One per service.
  */
 class HeldRevisions {
   readonly #clock: Clock;
@@ -156,7 +156,7 @@ class HeldRevisions {
       this.#pins.delete(release);
       pin.release();
     };
-    const timer = this.#clock.setTimer(heldMsMax, release);
+    const timer = this.#clock.setTimer(HELD_MS_MAX, release);
     this.#pins.set(release, pin.revision);
     return { revision: pin.revision, release };
   }
@@ -164,7 +164,7 @@ class HeldRevisions {
   /** A list at `revision` that started at `sinceMs` was stopped early. */
   leave(revision: number, sinceMs: number): void {
     this.#forgetOld();
-    const slot = Math.floor(sinceMs / slotMs);
+    const slot = Math.floor(sinceMs / SLOT_MS);
     this.#left.set(slot, Math.min(revision, this.#left.get(slot) ?? revision));
   }
 
@@ -180,7 +180,7 @@ class HeldRevisions {
   }
 
   #forgetOld(): void {
-    const oldest = Math.floor((this.#clock.nowMs() - heldMsMax) / slotMs);
+    const oldest = Math.floor((this.#clock.nowMs() - HELD_MS_MAX) / SLOT_MS);
     for (const slot of this.#left.keys()) if (slot < oldest) this.#left.delete(slot);
   }
 }

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { keyBytesMax, requestBytesMax } from '@kvorum/protocol';
 import type { KvorumNode } from '../node/kvorum-node.js';
 import { startNode } from '../node/start.js';
-import { batchOperationsMax } from './request-checks.js';
+import { BATCH_OPERATIONS_MAX } from './request-checks.js';
 
 /** Calls as from JavaScript, without types. */
 type Loose = (method: 'get' | 'put' | 'delete' | 'list', ...args: unknown[]) => Promise<unknown>;
@@ -100,8 +100,8 @@ test('a batch at its limits of operations and size is accepted, one more is refu
   await withNode(async (node) => {
     const operation = (n: number) => ({ kind: 'put', key: new TextEncoder().encode(`k${n}`), value: nothing }) as const;
     const nothing = new Uint8Array(0);
-    const all = Array.from({ length: batchOperationsMax + 1 }, (_, n) => operation(n));
-    assert.equal((await node.kv.batch(all.slice(0, -1))).length, batchOperationsMax);
+    const all = Array.from({ length: BATCH_OPERATIONS_MAX + 1 }, (_, n) => operation(n));
+    assert.equal((await node.kv.batch(all.slice(0, -1))).length, BATCH_OPERATIONS_MAX);
     await assert.rejects(node.kv.batch(all), { code: 'INVALID_ARGUMENT' });
     const half = { kind: 'put', key: Uint8Array.of(1), value: new Uint8Array(requestBytesMax / 2 - 1) } as const;
     assert.equal((await node.kv.batch([half, half])).length, 2);
@@ -110,6 +110,6 @@ test('a batch at its limits of operations and size is accepted, one more is refu
       assert.ok(error.code === 'REQUEST_TOO_LARGE' || error.code === 'INVALID_ARGUMENT', error.code);
       return true;
     });
-    assert.equal((await node.kv.count()).count, batchOperationsMax + 1, 'nothing of what was refused');
+    assert.equal((await node.kv.count()).count, BATCH_OPERATIONS_MAX + 1, 'nothing of what was refused');
   });
 });

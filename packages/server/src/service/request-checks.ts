@@ -20,13 +20,13 @@ import type {
 } from './kv-service.js';
 
 /** Longest request timeout. */
-export const requestTimeoutMsMax = 60_000;
+export const REQUEST_TIMEOUT_MS_MAX = 60_000;
 
 /** Highest value of `maxStalenessMs`. */
-export const maxStalenessMsMax = 2 ** 32 - 1;
+export const MAX_STALENESS_MS_MAX = 2 ** 32 - 1;
 
 /** Operations of one batch. */
-export const batchOperationsMax = 1_000;
+export const BATCH_OPERATIONS_MAX = 1_000;
 
 const consistencies: readonly string[] = ['linearizable', 'serializable', 'maxStaleness'];
 const readNames = ['consistency', 'maxStalenessMs', 'revision', 'timeoutMs'];
@@ -170,9 +170,9 @@ function checkRange(key: Uint8Array, rangeEnd: Uint8Array | undefined): void {
 export function checkBatch(operations: unknown): void {
   if (!Array.isArray(operations))
     refuse('INVALID_ARGUMENT', 'the batch is not an array', 'operations', 'an array of writes');
-  if (operations.length > batchOperationsMax) {
+  if (operations.length > BATCH_OPERATIONS_MAX) {
     const message = `the batch has ${operations.length} operations`;
-    refuse('INVALID_ARGUMENT', message, 'operations', `up to ${batchOperationsMax} operations`);
+    refuse('INVALID_ARGUMENT', message, 'operations', `up to ${BATCH_OPERATIONS_MAX} operations`);
   }
 }
 
@@ -259,8 +259,8 @@ export function checkRevision(revision: unknown, field: string): void {
 
 export function checkTimeout(timeoutMs: unknown): void {
   if (timeoutMs === undefined) return;
-  if (typeof timeoutMs === 'number' && timeoutMs >= 1 && timeoutMs <= requestTimeoutMsMax) return;
-  const allowed = `1 to ${requestTimeoutMsMax} ms`;
+  if (typeof timeoutMs === 'number' && timeoutMs >= 1 && timeoutMs <= REQUEST_TIMEOUT_MS_MAX) return;
+  const allowed = `1 to ${REQUEST_TIMEOUT_MS_MAX} ms`;
   refuse('INVALID_ARGUMENT', `timeoutMs is ${show(timeoutMs)}`, 'timeoutMs', allowed);
 }
 
@@ -274,12 +274,12 @@ function checkRead(options: ReadOptions): void {
   }
   const isBounded = consistency === 'maxStaleness';
   if (isBounded ? isStaleness(maxStalenessMs) : maxStalenessMs === undefined) return;
-  const allowed = isBounded ? `1 to ${maxStalenessMsMax} ms` : 'only with consistency maxStaleness';
+  const allowed = isBounded ? `1 to ${MAX_STALENESS_MS_MAX} ms` : 'only with consistency maxStaleness';
   refuse('INVALID_ARGUMENT', `maxStalenessMs is ${show(maxStalenessMs)}`, 'maxStalenessMs', allowed);
 }
 
 function isStaleness(ms: unknown): boolean {
-  return typeof ms === 'number' && ms >= 1 && ms <= maxStalenessMsMax;
+  return typeof ms === 'number' && ms >= 1 && ms <= MAX_STALENESS_MS_MAX;
 }
 
 /** A misspelt condition must not become an unconditional write. */

@@ -5,7 +5,7 @@ import { buildBatch } from '@kvorum/core/kv/entry-codec.js';
 import { LIFETIMES_LEVEL } from '@kvorum/core/kv/feature-level.js';
 import { EMPTY_STORE } from '@kvorum/core/kv/ports.js';
 import { createStateMachine } from '@kvorum/core/kv/state-machine.js';
-import { heldMsMax } from '../membership/service/limits.js';
+import { HELD_MS_MAX } from '../membership/service/limits.js';
 import { ManualClock } from '../env/testing/manual-clock.js';
 import type { LeaseHold } from '../shard/reads/leader-lease.js';
 import type { FailureReason } from '../shard/outcome.js';
@@ -78,7 +78,7 @@ test('a list protects its revision from compaction for a while, even without a r
   await rig.service.list();
   rig.apply(encodePut(bytes('key0'), bytes('newer')));
   rig.apply(encodeCompact(rig.machine.currentRevision));
-  rig.clock.advance(heldMsMax - 1);
+  rig.clock.advance(HELD_MS_MAX - 1);
   assert.equal(rig.canCompact(), false);
   rig.clock.advance(1);
   assert.equal(rig.canCompact(), true);
@@ -114,7 +114,7 @@ test('a compaction keeps what a list needs, also one stopped with a cursor, unti
   const cut = await rig.service.list({ limit: 10 });
   assert.equal(await restOf(cut.pages[Symbol.asyncIterator]()), 10);
   write();
-  rig.clock.advance(heldMsMax - 1);
+  rig.clock.advance(HELD_MS_MAX - 1);
   assert.equal(await neededFrom(), cut.revision);
   const next = await rig.service.list({ limit: 10, revision: cut.revision, from: cut.nextKey() });
   assert.equal(await restOf(next.pages[Symbol.asyncIterator]()), 10);

@@ -80,16 +80,16 @@ export interface ServiceOptions {
 type Waiting = Pick<WriteOptions, 'timeoutMs'>;
 
 /** How long a compaction waits for watches here to report their position to their readers, in milliseconds. */
-const tellMsMax = 500;
+const TELL_MS_MAX = 500;
 
 /** How often a read checks whether an expired key was deleted, in milliseconds. */
-const expiryLookMs = 5;
+const EXPIRY_LOOK_MS = 5;
 
 /** How long a write waits for the feature level that it needs, in milliseconds. */
-const levelMsMax = 500;
+const LEVEL_MS_MAX = 500;
 
 /** Backups that a node can make at once: each holds a reader of the store. */
-export const backupsMax = 1;
+export const BACKUPS_MAX = 1;
 
 /** One per keyspace. Failures are KvorumErrors; only bugs throw others. */
 export class ShardKvService implements KvService {
@@ -144,7 +144,7 @@ export class ShardKvService implements KvService {
       return row?.modRevision !== modRevision;
     };
     const untilMs = this.#clock.nowMs() + this.#reader.timeoutMs(options.timeoutMs);
-    if (!(await waitUntil(this.#clock, untilMs, isGone, expiryLookMs)))
+    if (!(await waitUntil(this.#clock, untilMs, isGone, EXPIRY_LOOK_MS)))
       throw new KvorumError(
         'TIMEOUT',
         'the key has expired, but no leader deleted it within the request timeout; to see the reason: kvorum health',
@@ -245,7 +245,7 @@ export class ShardKvService implements KvService {
   }
 
   async backup(options: BackupOptions = {}): Promise<Backup> {
-    if (this.#runningBackups >= backupsMax) {
+    if (this.#runningBackups >= BACKUPS_MAX) {
       throw new KvorumError('TOO_MANY_REQUESTS', 'this node is already making a backup; try again when it is done');
     }
     checkTimeout(options.timeoutMs);
@@ -285,7 +285,7 @@ export class ShardKvService implements KvService {
     this.#hub.tellBefore(revision);
     await waitUntil(
       this.#clock,
-      this.#clock.nowMs() + tellMsMax,
+      this.#clock.nowMs() + TELL_MS_MAX,
       () => this.#hub.neededFrom(revision) === revision,
       20,
     );
@@ -336,12 +336,12 @@ export class ShardKvService implements KvService {
   }
 
   /** A new cluster needs a moment to find out that all its nodes are new enough. */
-  async #waitForLevel(timeoutMs = levelMsMax): Promise<void> {
+  async #waitForLevel(timeoutMs = LEVEL_MS_MAX): Promise<void> {
     const isReached = (): boolean => {
       const machine = this.#shard.machine();
       return typeof machine !== 'string' && machine.featureLevel >= LIFETIMES_LEVEL;
     };
-    const untilMs = this.#clock.nowMs() + Math.min(timeoutMs, levelMsMax);
+    const untilMs = this.#clock.nowMs() + Math.min(timeoutMs, LEVEL_MS_MAX);
     if (!(await waitUntil(this.#clock, untilMs, isReached))) throw tooOldNodes();
   }
 

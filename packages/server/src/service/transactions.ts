@@ -33,8 +33,8 @@ import { checkIncrement, checkKey, checkLease, checkTtl, checkTxn } from './requ
 import { copyRow, type ShardReader } from './shard-reader.js';
 
 /** Rows that the reads of one transaction can return together: takes some 2 ms. */
-const rowsMax = 1_000;
-const bytesMax = 1024 * 1024;
+const ROWS_MAX = 1_000;
+const BYTES_MAX = 1024 * 1024;
 
 /** Has the shard execute a command. */
 export type Propose = (command: Uint8Array, timeoutMs: number | undefined) => Promise<Outcome>;
@@ -140,8 +140,8 @@ class TxnReader {
   readonly #outcome: TransactionOutcome;
   readonly #machine: StateMachine | undefined;
   #at = 0;
-  #rowsLeft = rowsMax;
-  #bytesLeft = bytesMax;
+  #rowsLeft = ROWS_MAX;
+  #bytesLeft = BYTES_MAX;
   /** Shared by all lists, which may pass over any number of deleted keys. */
   #costLeft = SLICE_COST_MAX;
 

@@ -14,8 +14,8 @@ import { SESSION_IDLE_MS } from '@kvorum/core/kv/session-codec.js';
 import { createStateMachine } from '@kvorum/core/kv/state-machine.js';
 import type { BasicStatus } from '@kvorum/core/raft/status.js';
 import { confStateOf } from '@kvorum/core/raft/snapshot.js';
-import { FeatureLevelRaiser, KeyExpiry, sessionCheckMs, SessionExpiry } from './leader-tasks.js';
-import { proposalReserveBytes } from './proposals/leader-entries.js';
+import { FeatureLevelRaiser, KeyExpiry, SESSION_CHECK_MS, SessionExpiry } from './leader-tasks.js';
+import { PROPOSAL_RESERVE_BYTES } from './proposals/leader-entries.js';
 
 test('only a leader proposes to end idle sessions, once per check, and only if there are any', () => {
   const machine = createStateMachine({ store: EMPTY_STORE });
@@ -44,13 +44,13 @@ test('only a leader proposes to end idle sessions, once per check, and only if t
   machine.apply(buildBatch({ shardTimeMs: 0, wallClockMs: 0 }, [encodeOpenSession(1)]), 1, 1);
   assert.equal(at(SESSION_IDLE_MS - 1), 0);
   assert.equal(at(SESSION_IDLE_MS), 0);
-  const later = SESSION_IDLE_MS - 1 + sessionCheckMs;
+  const later = SESSION_IDLE_MS - 1 + SESSION_CHECK_MS;
   assert.equal(at(later), 1);
-  assert.equal(at(later + sessionCheckMs - 1), 1);
+  assert.equal(at(later + SESSION_CHECK_MS - 1), 1);
   isLeader = false;
-  assert.equal(at(later + sessionCheckMs), 1);
+  assert.equal(at(later + SESSION_CHECK_MS), 1);
   isLeader = true;
-  assert.equal(at(later + sessionCheckMs), 2);
+  assert.equal(at(later + SESSION_CHECK_MS), 2);
   assert.deepEqual(proposed[0], [[encodeExpireSessions(SESSION_IDLE_MS)]]);
 });
 
@@ -70,7 +70,7 @@ test('while there are deadlines, the log gets the time at every check', () => {
   expiry.tick(0);
   assert.equal(proposals, 0);
   machine.apply(buildBatch({ shardTimeMs: 0, wallClockMs: 0 }, [encodeGrantLease(1n, 1e9)]), 1, 1);
-  for (const ms of [sessionCheckMs, sessionCheckMs + 1, 2 * sessionCheckMs]) expiry.tick(ms);
+  for (const ms of [SESSION_CHECK_MS, SESSION_CHECK_MS + 1, 2 * SESSION_CHECK_MS]) expiry.tick(ms);
   assert.equal(proposals, 2);
 });
 
@@ -191,7 +191,7 @@ test('the longest keys expire in entries that fit into the log, within the reser
         const index = machine.appliedIndex + 1;
         const sizes = batches.map((commands) => apply(10, commands));
         assert.ok(Math.max(...sizes) <= BATCH_BYTES_MAX);
-        assert.ok(sizes.reduce((sum, size) => sum + size) <= proposalReserveBytes);
+        assert.ok(sizes.reduce((sum, size) => sum + size) <= PROPOSAL_RESERVE_BYTES);
         return { index, term: 1 };
       },
     },

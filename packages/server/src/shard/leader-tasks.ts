@@ -14,7 +14,7 @@ import { SESSION_IDLE_MS } from '@kvorum/core/kv/session-codec.js';
 import type { StateMachine } from '@kvorum/core/kv/state-machine.js';
 import type { RawNode } from '@kvorum/core/raft/raw-node.js';
 import type { Outbox } from './outbox.js';
-import { type LeaderEntries, proposalReserveBytes } from './proposals/leader-entries.js';
+import { type LeaderEntries, PROPOSAL_RESERVE_BYTES } from './proposals/leader-entries.js';
 import type { Replica } from './replica.js';
 
 /** One per replica. */
@@ -44,7 +44,7 @@ export class LeaderTasks {
 }
 
 /** Time between two checks for idle sessions. */
-export const sessionCheckMs = 10_000;
+export const SESSION_CHECK_MS = 10_000;
 
 /**
  * Proposes an entry that ends idle sessions. The state machine decides which ones when it applies the entry, by
@@ -64,7 +64,7 @@ export class SessionExpiry {
 
   tick(nowMs: number): void {
     if (nowMs < this.#nextMs || !this.#replica.isLeader) return;
-    this.#nextMs = nowMs + sessionCheckMs;
+    this.#nextMs = nowMs + SESSION_CHECK_MS;
     const { machine } = this.#replica;
     if (machine === undefined) return;
     const hasDeadlines = machine.nextDeadlineMs < Number.POSITIVE_INFINITY;
@@ -75,10 +75,10 @@ export class SessionExpiry {
 }
 
 /** Keys and leases that one entry ends; other work runs before the next one. */
-const expiriesPerLook = 2_000;
-const expiriesPerEntry = 100;
+const EXPIRIES_PER_LOOK = 2_000;
+const EXPIRIES_PER_ENTRY = 100;
 /** Limit of the keys' size in one entry, so that it fits into the space that is reserved for priority commands. */
-const expiredKeyBytes = proposalReserveBytes / 2;
+const EXPIRED_KEY_BYTES = PROPOSAL_RESERVE_BYTES / 2;
 
 const nothing = { index: 0, term: 0, lookMs: 0 };
 
@@ -117,7 +117,7 @@ export class KeyExpiry {
     const commands = this.#expiries(machine, raw.term, lookMs);
     if (commands.length === 0) return;
     const batches: Uint8Array[][] = [];
-    while (commands.length > 0) batches.push(commands.splice(0, expiriesPerEntry));
+    while (commands.length > 0) batches.push(commands.splice(0, EXPIRIES_PER_ENTRY));
     const result = this.#entries.propose(batches, true);
     this.#proposed =
       typeof result === 'object' ? { index: result.index + batches.length - 1, term: result.term, lookMs } : nothing;
@@ -125,7 +125,7 @@ export class KeyExpiry {
 
   #expiries(machine: StateMachine, term: number, nowMs: number): Uint8Array[] {
     try {
-      const { keys, leases } = machine.due(nowMs, expiriesPerLook, expiredKeyBytes);
+      const { keys, leases } = machine.due(nowMs, EXPIRIES_PER_LOOK, EXPIRED_KEY_BYTES);
       return [
         ...keys.map((key) => encodeDelete(key, { expiredInTerm: term })),
         ...leases.map((lease) => encodeRevokeLease(lease, term)),

@@ -6,7 +6,7 @@
  */
 
 /** Ticks without activity after which a leader sends fewer heartbeats. */
-export const quietAfterTicksDefault = 100;
+export const QUIET_AFTER_TICKS_DEFAULT = 100;
 
 const HEARTBEATS_PER_ELECTION_TIMEOUT = 3;
 

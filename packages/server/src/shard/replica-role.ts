@@ -10,7 +10,7 @@ import type { ReplicaDeps } from './replica-deps.js';
  * Followers that lost their leader start an election within this many ticks, at random, so that two rarely do so at
  * once.
  */
-const campaignStaggerTicks = 3;
+const CAMPAIGN_STAGGER_TICKS = 3;
 
 /** One per replica. */
 export class ReplicaRole {
@@ -71,7 +71,7 @@ export class ReplicaRole {
   leaderIsGone(peer: number): void {
     if (this.#leaderId !== peer || this.isLeader || !this.isServing) return;
     this.#replica.raw.forgetLeader();
-    this.#campaignInTicks = 1 + Math.floor(this.#deps.random() * campaignStaggerTicks);
+    this.#campaignInTicks = 1 + Math.floor(this.#deps.random() * CAMPAIGN_STAGGER_TICKS);
   }
 
   /** A single voter starts its election at once, because no other leader can exist. */

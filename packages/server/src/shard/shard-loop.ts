@@ -7,7 +7,7 @@
  */
 import { logMessages } from './log-messages.js';
 import type { Clock, Log, Timer } from '../env/env.js';
-import { logAgainMs } from '../env/log-limiter.js';
+import { LOG_AGAIN_MS } from '../env/log-limiter.js';
 import type { ShardMetrics } from '../env/node-metrics.js';
 import { waitUntil } from '../env/wait-until.js';
 import type { Refusal } from '../transport/handshake-codec.js';
@@ -40,11 +40,11 @@ export interface ShardLoopOptions {
 }
 
 /** Time limit for applying in one turn. */
-const applyMsMax = 5;
+const APPLY_MS_MAX = 5;
 /** Rounds within one turn: a chain of Readys is processed at once, but a turn still ends. */
-const roundsMax = 16;
+const ROUNDS_MAX = 16;
 /** Consecutive late ticks that restart election timers. */
-const stallsForgivenMax = 3;
+const STALLS_FORGIVEN_MAX = 3;
 
 /** One per node. Idle until `activate`, then active until `end`; input at other times is refused or dropped. */
 export class ShardLoop {
@@ -188,8 +188,8 @@ export class ShardLoop {
     this.#isScheduled = false;
     if (this.#state !== 'active') return;
     this.#isInTurn = true;
-    const applyUntilMs = this.#deps.clock.nowMs() + applyMsMax;
-    for (let round = 0; round < roundsMax && this.#withWork.size > 0; round += 1) {
+    const applyUntilMs = this.#deps.clock.nowMs() + APPLY_MS_MAX;
+    for (let round = 0; round < ROUNDS_MAX && this.#withWork.size > 0; round += 1) {
       const working = [...this.#withWork];
       this.#withWork.clear();
       this.#append(working);
@@ -245,7 +245,7 @@ export class ShardLoop {
     this.#stallsInARow = isStall ? this.#stallsInARow + 1 : 0;
     // A machine that is always late must still hold elections, so only the first late ticks in a row restart the
     // timers.
-    if (isStall && this.#stallsInARow <= stallsForgivenMax) this.#recoverFromStall(lateMs);
+    if (isStall && this.#stallsInARow <= STALLS_FORGIVEN_MAX) this.#recoverFromStall(lateMs);
     else this.#tickReplicas();
     this.guard(() => this.#stalledDisk.tick(nowMs, this.all));
   }
@@ -253,7 +253,7 @@ export class ShardLoop {
   #recoverFromStall(lateMs: number): void {
     const nowMs = this.#deps.clock.nowMs();
     // On a busy machine this happens all the time.
-    if (nowMs - this.#loggedStall.atMs >= logAgainMs || lateMs >= 2 * this.#loggedStall.lateMs) {
+    if (nowMs - this.#loggedStall.atMs >= LOG_AGAIN_MS || lateMs >= 2 * this.#loggedStall.lateMs) {
       this.#loggedStall = { atMs: nowMs, lateMs };
       this.#deps.log.warn(
         'this process was blocked or suspended for a moment; if this happens often, check its CPU and memory',

@@ -7,7 +7,7 @@ import type { NodeLog } from './log/node-log.js';
 import type { Replica } from './replica.js';
 
 /** The other disks must be faster at least by this factor. */
-const fasterMin = 3;
+const FASTER_MIN = 3;
 
 export interface StalledDiskOptions {
   readonly tickMs: number;
@@ -47,7 +47,7 @@ export class StalledDisk {
     const sinceMs = knownMs < syncStartedMs ? nowMs : knownMs;
     this.#waiting.set(replica, sinceMs);
     if (nowMs - sinceMs < this.#options.electionTimeoutMs) return;
-    if (nowMs - syncStartedMs < fasterMin * (sinceMs - syncStartedMs)) return;
+    if (nowMs - syncStartedMs < FASTER_MIN * (sinceMs - syncStartedMs)) return;
     replica.handOver();
     replica.schedule();
   }

@@ -10,7 +10,7 @@ import { openMemberDirectory } from './member-directory.js';
 import { MemoryDirectory } from './memory-directory.js';
 import { seal } from './sealed-file.js';
 
-const clusterId = 'aaaaaaaaaaaaaaaa';
+const CLUSTER_ID = 'aaaaaaaaaaaaaaaa';
 let drawn = 0;
 const random = {
   uint32: () => 0,
@@ -20,7 +20,7 @@ const random = {
 const deps = { disk: createRealDisk(), random, clock: { wallMs: () => 1_700_000_000_000 } };
 
 const open = (path: string, changes: { nodeId?: number; clusterId?: string } = {}) =>
-  openMemberDirectory(deps, path, { nodeId: 1, clusterId, voters: [1, 2], ...changes });
+  openMemberDirectory(deps, path, { nodeId: 1, clusterId: CLUSTER_ID, voters: [1, 2], ...changes });
 
 const isRefused =
   (code: DataDirectoryErrorCode, ...parts: string[]) =>
@@ -48,7 +48,7 @@ test('a new directory has mode 0700; opened again it is the same node', () =>
     assert.equal((await stat(`${path}/IDENTITY`)).mode & 0o777, 0o600);
     assert.match(first.incarnation, /^[0-9a-f]{16}$/);
     const { incarnation } = first;
-    assert.deepEqual(first.identity, { nodeId: 1, clusterId, epoch: 1, incarnation, firstVoters: [1, 2] });
+    assert.deepEqual(first.identity, { nodeId: 1, clusterId: CLUSTER_ID, epoch: 1, incarnation, firstVoters: [1, 2] });
     await first.introductions.register(2, 'bbbbbbbbbbbbbbbb');
     await first.close();
     await first.close();
@@ -71,7 +71,10 @@ test('the directory of another node or cluster is refused with both names', () =
     await (await open(path)).close();
     await assert.rejects(open(path, { nodeId: 7 }), isRefused('DATA_DIR_OTHER_NODE', path, 'node 1', 'node 7'));
     const other = 'cccccccccccccccc';
-    await assert.rejects(open(path, { clusterId: other }), isRefused('DATA_DIR_OTHER_CLUSTER', path, clusterId, other));
+    await assert.rejects(
+      open(path, { clusterId: other }),
+      isRefused('DATA_DIR_OTHER_CLUSTER', path, CLUSTER_ID, other),
+    );
     await (await open(path)).close();
   }));
 
@@ -134,7 +137,8 @@ test('an interrupted creation is repeated', () =>
   }));
 
 test('a node in memory has a new incarnation each time', () => {
-  const start = (voters: readonly number[]) => new MemoryDirectory(random, { nodeId: 1, clusterId, voters });
+  const start = (voters: readonly number[]) =>
+    new MemoryDirectory(random, { nodeId: 1, clusterId: CLUSTER_ID, voters });
   const alone = start([1]);
   assert.notEqual(alone.incarnation, start([1]).incarnation);
   assert.deepEqual([alone.introductions.isComplete(), start([1, 2]).introductions.isComplete()], [true, false]);
@@ -142,10 +146,10 @@ test('a node in memory has a new incarnation each time', () => {
 
 test('restored data keeps its cluster id after the conversion, and other options are still refused', () =>
   withPath(async (path) => {
-    const founder = { nodeId: 1, clusterId, voters: [1] };
+    const founder = { nodeId: 1, clusterId: CLUSTER_ID, voters: [1] };
     const fill = (stores: string) => deps.disk.makeDir(stores);
     const restored = await createRestoredDirectory(deps, path, founder, { origin: 'dddddddddddddddd', fill });
-    assert.notEqual(restored, clusterId);
+    assert.notEqual(restored, CLUSTER_ID);
     for (const format of [1, 2]) {
       const directory = await openMemberDirectory(deps, path, founder);
       assert.equal(directory.identity?.clusterId, restored, `format ${format}`);
@@ -159,12 +163,12 @@ test('restored data keeps its cluster id after the conversion, and other options
 
 test('a single node gets a unique cluster id before others can reach it, in either format, and keeps it', () =>
   withPath(async (path) => {
-    const founder = { nodeId: 1, clusterId, voters: [1] };
-    const ids = new Set<string | undefined>([clusterId]);
+    const founder = { nodeId: 1, clusterId: CLUSTER_ID, voters: [1] };
+    const ids = new Set<string | undefined>([CLUSTER_ID]);
     for (const format of [1, 2]) {
       const at = `${path}/${format}`;
       const directory = await openMemberDirectory(deps, at, founder);
-      assert.equal(directory.identity?.clusterId, clusterId, 'clients know it by that id');
+      assert.equal(directory.identity?.clusterId, CLUSTER_ID, 'clients know it by that id');
       if (format === 2) await directory.forgetIntroductions();
       await directory.openToOthers();
       ids.add(directory.identity?.clusterId);

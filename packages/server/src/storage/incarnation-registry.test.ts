@@ -3,10 +3,10 @@ import { test } from 'node:test';
 import { IncarnationRegistry } from './incarnation-registry.js';
 import { seal, SealedFileError } from './sealed-file.js';
 
-const own = '0000000000000001';
-const second = '2222222222222222';
-const third = '3333333333333333';
-const owner = { nodeId: 1, incarnation: own, configuredNodes: [1, 2, 3] };
+const OWN = '0000000000000001';
+const SECOND = '2222222222222222';
+const THIRD = '3333333333333333';
+const owner = { nodeId: 1, incarnation: OWN, configuredNodes: [1, 2, 3] };
 
 /** A file whose saves wait for the test. */
 function slowFile() {
@@ -25,17 +25,17 @@ test('an incarnation counts only when synced, and one save includes all waiting 
   const registry = new IncarnationRegistry(owner, save);
   assert.deepEqual(
     [1, 2, 3, 4].map((node) => registry.lookup(node)),
-    [own, undefined, undefined, 'unknownNode'],
+    [OWN, undefined, undefined, 'unknownNode'],
   );
-  const first = registry.register(2, second);
+  const first = registry.register(2, SECOND);
   await turn();
-  const others = [registry.register(2, second), registry.register(3, third), registry.confirm(2), registry.confirm(3)];
+  const others = [registry.register(2, SECOND), registry.register(3, THIRD), registry.confirm(2), registry.confirm(3)];
   await turn();
   assert.equal(saves.length, 1);
   assert.equal(registry.lookup(2), undefined);
   saves[0]?.finish();
   await first;
-  assert.deepEqual([registry.lookup(2), registry.lookup(3), registry.isConfirmed(2)], [second, undefined, false]);
+  assert.deepEqual([registry.lookup(2), registry.lookup(3), registry.isConfirmed(2)], [SECOND, undefined, false]);
   await turn();
   assert.equal(saves.length, 2);
   assert.equal(registry.isComplete(), false);
@@ -44,8 +44,8 @@ test('an incarnation counts only when synced, and one save includes all waiting 
   assert.equal(registry.isComplete(), true);
   assert.equal(saves.length, 2);
   const again = new IncarnationRegistry(owner, save, saves[1]?.content);
-  assert.deepEqual([again.lookup(2), again.lookup(3), again.isComplete()], [second, third, true]);
-  await again.register(2, second);
+  assert.deepEqual([again.lookup(2), again.lookup(3), again.isComplete()], [SECOND, THIRD, true]);
+  await again.register(2, SECOND);
   await again.confirm(2);
   assert.equal(saves.length, 2, 'nothing new, nothing written');
 });
@@ -53,30 +53,30 @@ test('an incarnation counts only when synced, and one save includes all waiting 
 test('after a failed save every later call fails, and nothing new counts', async () => {
   const { saves, save } = slowFile();
   const registry = new IncarnationRegistry(owner, save);
-  const failed = registry.register(2, second);
+  const failed = registry.register(2, SECOND);
   await turn();
   saves[0]?.fail(new Error('EIO'));
   await assert.rejects(failed, /EIO/);
-  await assert.rejects(registry.register(3, third), /EIO/);
-  await assert.rejects(registry.register(2, second), /EIO/);
+  await assert.rejects(registry.register(3, THIRD), /EIO/);
+  await assert.rejects(registry.register(2, SECOND), /EIO/);
   assert.equal(registry.lookup(2), undefined);
   assert.equal(saves.length, 1);
 });
 
 test('wrong use is an assertion failure', async () => {
   const registry = new IncarnationRegistry(owner, () => Promise.resolve());
-  await assert.rejects(registry.register(1, own), /not configured/);
-  await assert.rejects(registry.register(9, own), /not configured/);
+  await assert.rejects(registry.register(1, OWN), /not configured/);
+  await assert.rejects(registry.register(9, OWN), /not configured/);
   await assert.rejects(registry.register(2, 'short'), /16 hex/);
   await assert.rejects(registry.confirm(2), /not registered/);
-  await registry.register(2, second);
-  await assert.rejects(registry.register(2, third), /another incarnation/);
+  await registry.register(2, SECOND);
+  await assert.rejects(registry.register(2, THIRD), /another incarnation/);
 });
 
 test('a single node is complete; one that left the configuration keeps its line', async () => {
   assert.equal(new IncarnationRegistry({ ...owner, configuredNodes: [1] }, () => Promise.resolve()).isComplete(), true);
   const registry = new IncarnationRegistry(owner, () => Promise.resolve());
-  await registry.register(3, third);
+  await registry.register(3, THIRD);
   const fewer = new IncarnationRegistry(
     { ...owner, configuredNodes: [1, 2] },
     () => Promise.resolve(),
@@ -84,12 +84,12 @@ test('a single node is complete; one that left the configuration keeps its line'
   );
   assert.equal(fewer.lookup(3), 'unknownNode');
   const back = new IncarnationRegistry(owner, () => Promise.resolve(), fewer.encode());
-  assert.equal(back.lookup(3), third);
+  assert.equal(back.lookup(3), THIRD);
 });
 
 test('a damaged registry is refused, whichever byte is wrong', async () => {
   const registry = new IncarnationRegistry(owner, () => Promise.resolve());
-  await registry.register(2, second);
+  await registry.register(2, SECOND);
   const good = registry.encode();
   const open = (bytes: Uint8Array) => new IncarnationRegistry(owner, () => Promise.resolve(), bytes);
   open(good);
@@ -101,15 +101,15 @@ test('a damaged registry is refused, whichever byte is wrong', async () => {
     }
     assert.throws(() => open(good.slice(0, at)), SealedFileError);
   }
-  const node = { nodeId: 2, incarnation: second, isConfirmed: true };
+  const node = { nodeId: 2, incarnation: SECOND, isConfirmed: true };
   const contents = [
-    { format: 2, owner: own, nodes: [] },
-    { format: 1, owner: second, nodes: [] },
-    { format: 1, owner: own, nodes: {} },
-    { format: 1, owner: own, nodes: [null] },
-    { format: 1, owner: own, nodes: [node, node] },
-    { format: 1, owner: own, nodes: [{ ...node, nodeId: 0 }] },
-    { format: 1, owner: own, nodes: [{ ...node, isConfirmed: 1 }] },
+    { format: 2, owner: OWN, nodes: [] },
+    { format: 1, owner: SECOND, nodes: [] },
+    { format: 1, owner: OWN, nodes: {} },
+    { format: 1, owner: OWN, nodes: [null] },
+    { format: 1, owner: OWN, nodes: [node, node] },
+    { format: 1, owner: OWN, nodes: [{ ...node, nodeId: 0 }] },
+    { format: 1, owner: OWN, nodes: [{ ...node, isConfirmed: 1 }] },
   ];
   for (const content of contents) assert.throws(() => open(seal(content)), SealedFileError);
 });

@@ -18,10 +18,10 @@ import { StoreGenerations, type StoreGenerationsDeps } from './store-generations
 import { StoreRewriter } from './store-rewriter.js';
 import { metaOf, recordOf } from './testing/revision-store-suite.js';
 
-const root = 'd/shards';
+const ROOT = 'd/shards';
 const options = { lookMs: 100, unusedBytesMin: 20_000, unusedMsMin: 1_000 };
 
-const rewritten = 'store shrunk';
+const REWRITTEN = 'store shrunk';
 
 /** One shard's store with its rewriter, and a model of the rows after each commit. */
 class World {
@@ -39,7 +39,7 @@ class World {
 
   constructor(
     deps: Pick<StoreGenerationsDeps, 'disk' | 'kind' | 'failpoints'>,
-    path = root,
+    path = ROOT,
     reserveBytes = 0,
     sliceRows = 30,
   ) {
@@ -161,7 +161,7 @@ test('a power failure at any step of a rewrite leaves one complete store with ev
     await world.commitUntilLogged(store, random);
     for (let i = 0; i < 3; i += 1) await world.commit(store, random, 5, 0.01);
     isRewriting = false;
-    assert.deepEqual(world.lines, [rewritten]);
+    assert.deepEqual(world.lines, [REWRITTEN]);
     assert.equal(stateOf(store, world.states), world.durable);
     await world.close();
     cuts += left.length;
@@ -170,7 +170,7 @@ test('a power failure at any step of a rewrite leaves one complete store with ev
       const number = stateOf(await again.open(), world.states);
       assert.ok(number >= from && number <= to, `seed ${seed}: state ${number} of ${from} to ${to}`);
       await again.close();
-      const left = (await after.list(`${root}/shard-1`)).filter((name) => name.startsWith('store-'));
+      const left = (await after.list(`${ROOT}/shard-1`)).filter((name) => name.startsWith('store-'));
       assert.equal(left.length, 1, left.join());
     }
   }
@@ -199,7 +199,7 @@ test('LMDB: the file of an emptied store shrinks during writes; afterwards it st
   const snapshot = store.openSnapshot();
   const states = world.states.length - 1;
   await world.commitUntilLogged(store, random);
-  assert.deepEqual(world.lines, [rewritten]);
+  assert.deepEqual(world.lines, [REWRITTEN]);
   assert.ok((await fileBytes(2)) < before / 2, `${await fileBytes(2)} of ${before}`);
   assert.equal(snapshot.meta && revisionKeyMain(snapshot.meta), states, 'a reader keeps what it began with');
   snapshot.close();
@@ -207,7 +207,7 @@ test('LMDB: the file of an emptied store shrinks during writes; afterwards it st
   await world.commit(store, random, 10, 0.01);
   assert.equal(stateOf(store, world.states), world.durable);
   await world.close();
-  assert.deepEqual(world.lines, [rewritten]);
+  assert.deepEqual(world.lines, [REWRITTEN]);
   assert.deepEqual(await readdir(`${path}/shard-1`), ['CURRENT', 'store-2']);
 });
 
@@ -221,11 +221,11 @@ test('a rewrite needs free space besides half of the reserve, and time, unless t
   ];
   for (const { freeBytes, reserveBytes, waitMs, isRewritten } of cases) {
     const disk = new MemoryDisk();
-    const world = new World({ disk, kind: new MemoryStoreDisk() }, root, reserveBytes);
+    const world = new World({ disk, kind: new MemoryStoreDisk() }, ROOT, reserveBytes);
     await world.waste(await world.open(), createSeededRandom(1));
     disk.space = () => Promise.resolve({ freeBytes, totalBytes: 1e9 });
     await world.passMs(waitMs);
-    assert.deepEqual(world.lines, isRewritten ? [rewritten] : [], `${freeBytes} free, ${reserveBytes} in reserve`);
+    assert.deepEqual(world.lines, isRewritten ? [REWRITTEN] : [], `${freeBytes} free, ${reserveBytes} in reserve`);
     await world.close();
   }
 });
@@ -235,7 +235,7 @@ test('a new snapshot, or the end of the node, ends a rewrite at any moment', asy
     const random = createSeededRandom(moment);
     const kind = new MemoryStoreDisk();
     const disk = new MemoryDisk();
-    const world = new World({ disk, kind }, root, Number.MAX_SAFE_INTEGER / 4);
+    const world = new World({ disk, kind }, ROOT, Number.MAX_SAFE_INTEGER / 4);
     disk.space = () => Promise.resolve({ freeBytes: Number.MAX_SAFE_INTEGER / 5, totalBytes: 1 });
     const shard = await world.stores.open(1);
     await shard.wasRead();
@@ -249,7 +249,7 @@ test('a new snapshot, or the end of the node, ends a rewrite at any moment', asy
       assert.deepEqual(shard.store.readMeta(), metaOf(77));
     }
     await world.close();
-    assert.deepEqual([world.failures, world.lines.filter((line) => line !== rewritten)], [[], []]);
+    assert.deepEqual([world.failures, world.lines.filter((line) => line !== REWRITTEN)], [[], []]);
   }
 });
 

@@ -47,12 +47,12 @@ export interface StoreRewriterDeps {
 }
 
 /** Slices that are copied at most while a flush waits. */
-const slicesWhileFlushWaits = 8;
+const SLICES_WHILE_FLUSH_WAITS = 8;
 /** After each slice, the copy pauses for as long as that took, so that others can use the disk; at most this long. */
-const restMsMax = 1_000;
+const REST_MS_MAX = 1_000;
 /** Free space that a copy needs, as a factor of the pages in use; the rest is for files that are replaced. */
-const roomFactor = 1.25;
-const roomBytesMin = 1024 * 1024;
+const ROOM_FACTOR = 1.25;
+const ROOM_BYTES_MIN = 1024 * 1024;
 
 /** One per node with a disk. */
 export class StoreRewriter {
@@ -131,7 +131,7 @@ export class StoreRewriter {
     const { freeBytes } = await disk.space(this.#directory);
     const sinceMs = clock.nowMs() - (this.#worthSince.get(shard) ?? Number.POSITIVE_INFINITY);
     if (sinceMs < this.#options.unusedMsMin && freeBytes >= this.#reserveBytes) return false;
-    const copyBytes = (store.sizeBytes() - store.unusedBytes()) * roomFactor + roomBytesMin;
+    const copyBytes = (store.sizeBytes() - store.unusedBytes()) * ROOM_FACTOR + ROOM_BYTES_MIN;
     return !this.#isClosed && freeBytes - copyBytes >= this.#reserveBytes / 2;
   }
 
@@ -170,7 +170,7 @@ export class StoreRewriter {
     await copy.copySlice();
     if (this.#isClosed) return;
     await new Promise<void>((resolve) => {
-      const restMs = Math.min(clock.nowMs() - startedMs, restMsMax);
+      const restMs = Math.min(clock.nowMs() - startedMs, REST_MS_MAX);
       this.#rest = { timer: clock.setTimer(restMs, resolve), end: resolve };
     });
     this.#rest = undefined;
@@ -179,7 +179,7 @@ export class StoreRewriter {
   /** Copies the rest and switches, while no flush runs. False if too much is left for that. */
   async #finish(store: MovableStore, copy: StoreCopy, install: StagingStore): Promise<boolean> {
     for (let slices = 0; copy.isBehind; slices += 1) {
-      if (slices === slicesWhileFlushWaits) return false;
+      if (slices === SLICES_WHILE_FLUSH_WAITS) return false;
       await copy.copySlice();
     }
     await copy.finish();

@@ -7,7 +7,7 @@ import type { CommandResult } from '../shard/outcome.js';
 import type { ShardRequests } from '../shard/shard-requests.js';
 import { MemberCluster } from './membership/member-cluster.js';
 
-const ttlMs = 8_000;
+const TTL_MS = 8_000;
 const bytes = (text: string): Uint8Array => Buffer.from(text);
 
 class ExpiringCluster extends MemberCluster {
@@ -37,10 +37,10 @@ for (const seed of [1, 2, 3]) {
     try {
       await cluster.start();
       await cluster.until(() => cluster.replica(1).machine?.featureLevel === LIFETIMES_LEVEL, 'the level to rise');
-      await cluster.propose(encodeGrantLease(5n, ttlMs));
+      await cluster.propose(encodeGrantLease(5n, TTL_MS));
       await cluster.propose(encodePut(bytes('with the lease'), bytes(''), { lease: 5n }));
       const putMs = cluster.clock.nowMs();
-      await cluster.propose(encodePut(bytes('with a time'), bytes(''), { ttlMs }));
+      await cluster.propose(encodePut(bytes('with a time'), bytes(''), { ttlMs: TTL_MS }));
       await cluster.wait(putMs + 3_000);
       assert.equal((await cluster.propose(encodeKeepLease(5n))).kind, 'lease');
       const keptMs = cluster.clock.nowMs();
@@ -50,10 +50,10 @@ for (const seed of [1, 2, 3]) {
       assert.equal(cluster.keys(), 2);
       await cluster.until(() => cluster.keys() === 1, 'the key to expire');
       const livedMs = cluster.clock.nowMs() - putMs;
-      assert.ok(livedMs >= ttlMs && livedMs < ttlMs + 500, `the key lived ${livedMs} ms`);
+      assert.ok(livedMs >= TTL_MS && livedMs < TTL_MS + 500, `the key lived ${livedMs} ms`);
       await cluster.until(() => cluster.keys() === 0, 'the lease to expire');
       const leasedMs = cluster.clock.nowMs() - keptMs;
-      assert.ok(leasedMs >= ttlMs - 20 && leasedMs < ttlMs + 500, `the lease lived ${leasedMs} ms`);
+      assert.ok(leasedMs >= TTL_MS - 20 && leasedMs < TTL_MS + 500, `the lease lived ${leasedMs} ms`);
     } finally {
       cluster.end();
     }

@@ -11,20 +11,20 @@ import type { StartOptions } from '../node/start.js';
 import type { RewriteOptions } from '../storage/store-rewriter.js';
 import { type TestCluster, waitFor } from './cluster.js';
 
-const MiB = 1024 * 1024;
+const MI_B = 1024 * 1024;
 
 /**
  * Disk sizes by node id, starting with 1. The last node leads first: if others have smaller disks, its own never gets
  * full.
  */
-export const equalDisks: readonly number[] = [32 * MiB, 32 * MiB, 32 * MiB];
-export const unequalDisks: readonly number[] = [24 * MiB, 24 * MiB, 64 * MiB];
+export const equalDisks: readonly number[] = [32 * MI_B, 32 * MI_B, 32 * MI_B];
+export const unequalDisks: readonly number[] = [24 * MI_B, 24 * MI_B, 64 * MI_B];
 
 export const smallDiskOptions: StartOptions = {
-  diskReserveBytes: 8 * MiB,
-  walSegmentBytes: MiB / 2,
-  logRetainBytes: MiB / 2,
-  logRetainBytesNode: MiB,
+  diskReserveBytes: 8 * MI_B,
+  walSegmentBytes: MI_B / 2,
+  logRetainBytes: MI_B / 2,
+  logRetainBytesNode: MI_B,
   heartbeatMs: 50,
   electionTimeoutMs: 500,
 };
@@ -32,19 +32,19 @@ export const smallDiskOptions: StartOptions = {
 /** Earlier than usual, and for less space. */
 export const soonRewritten: RewriteOptions = {
   lookMs: 200,
-  unusedBytesMin: 4 * MiB,
+  unusedBytesMin: 4 * MI_B,
   unusedMsMin: 500,
   sliceRows: 1000,
 };
 
-const valueBytes = MiB / 2;
+const VALUE_BYTES = MI_B / 2;
 /** More than any disk here can store. */
-const putsMax = 200;
+const PUTS_MAX = 200;
 /** Time limit until puts work again after the compaction. */
-const backMsMax = 15_000;
+const BACK_MS_MAX = 15_000;
 /** Time limit until the files are small again, below this size. */
-const smallBytes = 10 * MiB;
-const shrunkMsMax = 45_000;
+const SMALL_BYTES = 10 * MI_B;
+const SHRUNK_MS_MAX = 45_000;
 
 /** What happened, for people. */
 export interface FullDiskReport {
@@ -71,12 +71,12 @@ export async function fillDeleteWrite(
     await node.kv.compact(revision);
     const sinceMs = Date.now();
     while (!(await putIfRoom(node, 'after'))) {
-      assert.ok(Date.now() - sinceMs < backMsMax, 'writes are refused for good');
+      assert.ok(Date.now() - sinceMs < BACK_MS_MAX, 'writes are refused for good');
       await new Promise((resolve) => setTimeout(resolve, 100));
     }
     const backMs = Date.now() - sinceMs;
-    const isSmall = () => (dataDirs.every((path) => usedBytes(path) < smallBytes) ? true : undefined);
-    await waitFor(isSmall, 'the files to shrink', shrunkMsMax);
+    const isSmall = () => (dataDirs.every((path) => usedBytes(path) < SMALL_BYTES) ? true : undefined);
+    await waitFor(isSmall, 'the files to shrink', SHRUNK_MS_MAX);
     for (let key = 0; key < 8; key += 1) assert.ok(await putIfRoom(node, 'after'), 'there is room for good');
     reports.push({ puts, fullBytes, backMs, emptyBytes: dataDirs.map(usedBytes) });
   }
@@ -91,7 +91,7 @@ async function lead(cluster: TestCluster, nodeId: number): Promise<void> {
 
 /** Writes keys until the disk is full; returns their number. */
 async function fill(node: KvorumNode): Promise<number> {
-  for (let key = 0; key < putsMax; key += 1) {
+  for (let key = 0; key < PUTS_MAX; key += 1) {
     if (!(await putIfRoom(node, `key-${key}`))) return key;
   }
   return assert.fail('the disk never got full');
@@ -100,7 +100,7 @@ async function fill(node: KvorumNode): Promise<number> {
 /** Whether there was room for it. */
 async function putIfRoom(node: KvorumNode, key: string): Promise<boolean> {
   try {
-    await node.put(key, randomBytes(valueBytes));
+    await node.put(key, randomBytes(VALUE_BYTES));
     return true;
   } catch (error) {
     assert.ok(error instanceof Error && 'code' in error && error.code === 'NO_SPACE', String(error));

@@ -15,9 +15,9 @@ import type { ShardLoop } from '../shard/shard-loop.js';
 import { MemoryStoreDisk } from '../storage/memory-revision-store.js';
 import { defaultShardOf, startCluster, type TestCluster, waitFor } from './cluster.js';
 
-const windowBytes = 16 * 1024;
+const WINDOW_BYTES = 16 * 1024;
 const value = 'v'.repeat(1000);
-const puts = 300;
+const PUTS = 300;
 
 interface Setup {
   readonly cluster: TestCluster;
@@ -34,7 +34,7 @@ async function setup(options: object = {}): Promise<Setup> {
   const env: Env = { ...createRealEnv({ log }), disk };
   const hosts: ShardLoop[] = [];
   const deps = { env, storeKind: new MemoryStoreDisk(), inspect: (host: ShardLoop) => hosts.push(host) };
-  const cluster = await startCluster(3, { logWindowBytes: windowBytes, walSegmentBytes: 32 * 1024, ...options }, deps);
+  const cluster = await startCluster(3, { logWindowBytes: WINDOW_BYTES, walSegmentBytes: 32 * 1024, ...options }, deps);
   return { cluster, disk, hosts, said };
 }
 
@@ -43,7 +43,7 @@ async function leaveBehind({ cluster }: Setup): Promise<{ readonly leader: Kvoru
   const leader = await cluster.leader();
   const away = (await cluster.followers())[0]?.status().nodeId ?? 0;
   await cluster.stop(away);
-  for (let i = 0; i < puts; i += 1) await leader.put(`key-${i}`, value);
+  for (let i = 0; i < PUTS; i += 1) await leader.put(`key-${i}`, value);
   return { leader, away };
 }
 
@@ -63,14 +63,14 @@ test('a follower that lags further than memory reaches gets entries from disk, a
   const { cluster, hosts, said } = all;
   try {
     const { leader, away } = await leaveBehind(all);
-    for (const log of windowsOf(hosts)) assert.ok(log.bytesInMemory <= windowBytes, `${log.bytesInMemory} bytes`);
+    for (const log of windowsOf(hosts)) assert.ok(log.bytesInMemory <= WINDOW_BYTES, `${log.bytesInMemory} bytes`);
     assert.equal(await readsOf(leader), 0, 'what is applied at once is never read back');
     const back = await cluster.start(away);
-    await caughtUp(back, puts + 1);
+    await caughtUp(back, PUTS + 1);
     assert.ok((await readsOf(leader)) > 0);
     assert.equal(snapshotsIn(said), 0);
     assert.equal((await back.get('key-0')).kv?.version, 1);
-    for (const log of windowsOf(hosts)) assert.ok(log.bytesInMemory <= windowBytes, `${log.bytesInMemory} bytes`);
+    for (const log of windowsOf(hosts)) assert.ok(log.bytesInMemory <= WINDOW_BYTES, `${log.bytesInMemory} bytes`);
   } finally {
     await cluster.close();
   }
@@ -86,7 +86,7 @@ test('a restarted leader sends entries from disk that it never had in memory', a
     for (const id of others) await cluster.start(id);
     await cluster.leader();
     const back = await cluster.start(away);
-    await caughtUp(back, puts + 1);
+    await caughtUp(back, PUTS + 1);
     assert.equal(snapshotsIn(said), 0);
   } finally {
     await cluster.close();
@@ -107,10 +107,10 @@ test('a read by a leader that loses its leadership has no effect, and the follow
     const host = all.hosts.find((one) => one.shard(1)?.isLeader === true);
     host?.shard(1)?.handOver();
     await waitFor(() => (defaultShardOf(leader).role === 'leader' ? undefined : true), 'another leader');
-    await caughtUp(back, puts + 2);
+    await caughtUp(back, PUTS + 2);
     release();
     await (await cluster.leader()).put('after', 'x');
-    await caughtUp(leader, puts + 3);
+    await caughtUp(leader, PUTS + 3);
     assert.equal(leader.status().state, 'running');
   } finally {
     release();
@@ -130,10 +130,10 @@ test('a follower whose entries are freed during the read gets a snapshot', async
     release = disk.faults.stall({ operation: 'read', path: `node-${leader.status().nodeId}/wal`, count: 1000 });
     const back = await cluster.start(away);
     await waitFor(() => (defaultShardOf(back).leader === undefined ? undefined : true), 'the follower to be seen');
-    for (let i = 0; i < puts; i += 1) await leader.put(`more-${i}`, value);
+    for (let i = 0; i < PUTS; i += 1) await leader.put(`more-${i}`, value);
     await waitFor(() => (defaultShardOf(leader).flushedIndex > 300 ? true : undefined), 'a flush');
     release();
-    await caughtUp(back, 60 + puts + 1);
+    await caughtUp(back, 60 + PUTS + 1);
     assert.ok(snapshotsIn(said) > 0);
     assert.equal(leader.status().state, 'running');
   } finally {
@@ -152,7 +152,7 @@ test('a leader that cannot read its log stops, and the others continue', async (
     const back = await cluster.start(away);
     await assert.rejects(leader.closed, (error) => error instanceof NodeFailedError && error.kind === 'disk');
     cluster.nodes.delete(nodeId);
-    await caughtUp(back, puts + 1);
+    await caughtUp(back, PUTS + 1);
     await back.put('after', 'x');
   } finally {
     await cluster.close();

@@ -6,7 +6,7 @@ import { MemoryDisk } from '../env/testing/memory-disk.js';
 import { createSeededRandom } from '../env/testing/seeded-random.js';
 import type { KvorumNode } from '../node/kvorum-node.js';
 import { startNode } from '../node/start.js';
-import { defaultShard } from '../node/status.js';
+import { DEFAULT_SHARD } from '../node/status.js';
 import type { FirstMembers } from '../node/shards.js';
 import type { ComparisonCadence } from '../shard/state-comparison/state-comparison.js';
 import { MemoryStoreDisk } from '../storage/memory-revision-store.js';
@@ -38,7 +38,7 @@ class Corrupter {
     if (mask === undefined) return { comparison };
     const misread = (shard: number, entry: Uint8Array, index: number): Uint8Array => {
       const hit = this.#hits.get(node);
-      if (!this.#isOn || shard !== defaultShard || (hit !== undefined && hit !== index)) return entry;
+      if (!this.#isOn || shard !== DEFAULT_SHARD || (hit !== undefined && hit !== index)) return entry;
       const misreadEntry = misreadPut(entry, mask);
       if (misreadEntry === undefined) return entry;
       this.#hits.set(node, index);

@@ -8,7 +8,7 @@ import type { Processor } from '../machine/processor.js';
 import { StreamBytes } from './stream-bytes.js';
 import { trustedKv } from './trusted-kv.js';
 
-export const clientPort = 2379;
+export const CLIENT_PORT = 2379;
 
 export interface ClientFaceDeps {
   readonly node: KvorumNode;
@@ -23,5 +23,5 @@ export function serveClients(host: string, { node, processor, network, log, misr
   const metrics = createNodeMetrics().grpc;
   const kv = trustedKv(node.kv, misreader);
   const face = new GrpcFace({ kv, info: node, clock: processor, log, metrics }, { drainTimeoutMs: 1_000 });
-  void network.listen({ host, port: clientPort }, (connection) => face.server.accept(new StreamBytes(connection)));
+  void network.listen({ host, port: CLIENT_PORT }, (connection) => face.server.accept(new StreamBytes(connection)));
 }

@@ -5,7 +5,7 @@ import type { Random } from '@kvorum/server/internal/env/env.js';
 import type { Network } from '@kvorum/server/internal/env/network.js';
 import type { Processor } from '../machine/processor.js';
 import { chance, integerIn, shuffled, spread } from '../world/chance.js';
-import { clientPort } from './client-face.js';
+import { CLIENT_PORT } from './client-face.js';
 import { StreamBytes } from './stream-bytes.js';
 
 export interface ClientHost {
@@ -63,7 +63,7 @@ export function newClient(host: Omit<ClientHost, 'name'>, nodes: readonly string
   const known = chance(random, 0.5) ? nodes.length : integerIn(random, 1, nodes.length);
   const target = shuffled(random, nodes).slice(0, known);
   return createClient(
-    target.map((name) => `${name}:${clientPort}`),
+    target.map((name) => `${name}:${CLIENT_PORT}`),
     options,
     clientDepsOf(host, grpc),
   );

@@ -9,9 +9,9 @@ import type { Holding, RecipeNotes } from '../recipes/recipe-notes.js';
 import type { Report } from './violation.js';
 
 /** An active signal means that the lease was confirmed within this share of its TTL. */
-const heldShare = 0.9;
+const HELD_SHARE = 0.9;
 /** Timers are late by up to this time. */
-const lateMs = 20;
+const LATE_MS = 20;
 
 /**
  * @param mostMs how far the fastest clock of a node moved between two moments: leases end by the leader's clock, and
@@ -50,7 +50,7 @@ function checkPair(
   }
   const lastWorkMs = older.workMs.at(-1) ?? 0;
   if (lastWorkMs <= newer.fromMs) return;
-  const heardMs = lastWorkMs - heldShare * older.ttlMs - lateMs;
+  const heardMs = lastWorkMs - HELD_SHARE * older.ttlMs - LATE_MS;
   if (mostMs(heardMs, newer.fromMs) >= older.ttlMs) return;
   report(`${who} worked at ${lastWorkMs}, though ${newer.program} had it from ${newer.fromMs} on`);
 }

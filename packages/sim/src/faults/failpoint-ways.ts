@@ -3,7 +3,7 @@
  * needs a snapshot, a backup.
  */
 import type { Failpoint } from '@kvorum/server/internal/env/failpoints.js';
-import { defaultShard } from '@kvorum/server/internal/node/status.js';
+import { DEFAULT_SHARD } from '@kvorum/server/internal/node/status.js';
 import { verifyBackup } from '@kvorum/server/internal/offline/restore.js';
 import { SnapshotError } from '@kvorum/server/internal/storage/snapshot-format.js';
 import type { Machine } from '../machine/machine.js';
@@ -36,7 +36,7 @@ export function wayTo(name: Failpoint): ((cluster: FaultyCluster) => void) | und
 function sendOneAway(cluster: FaultyCluster): void {
   const { machines, queue, random } = cluster;
   const leader = cluster.leader();
-  const members = leader?.shards?.shard(defaultShard)?.raw.confState();
+  const members = leader?.shards?.shard(DEFAULT_SHARD)?.raw.confState();
   const isAnyAway = machines.some(({ isUp, isDoomed }) => !isUp && !isDoomed);
   if (!cluster.isFormed || leader === undefined || members === undefined || isAnyAway) return;
   const { voters, learners } = members;
@@ -52,7 +52,7 @@ function sendOneAway(cluster: FaultyCluster): void {
   away.cutPower();
   const untilMs = queue.nowMs + AWAY_MS_MAX;
   const look = (): void => {
-    const isLeft = (cluster.leader()?.shards?.shard(defaultShard)?.log.startPosition.index ?? 0) > lastIndex;
+    const isLeft = (cluster.leader()?.shards?.shard(DEFAULT_SHARD)?.log.startPosition.index ?? 0) > lastIndex;
     if (isLeft || queue.nowMs >= untilMs) cluster.start(away);
     else queue.after(LOOK_EVERY_MS, look);
   };
@@ -60,7 +60,7 @@ function sendOneAway(cluster: FaultyCluster): void {
 }
 
 function lastIndexOf({ shards }: Machine): number {
-  return shards?.shard(defaultShard)?.log.lastIndex() ?? 0;
+  return shards?.shard(DEFAULT_SHARD)?.log.lastIndex() ?? 0;
 }
 
 function restartLeader(cluster: FaultyCluster): void {
@@ -73,7 +73,7 @@ function restartLeader(cluster: FaultyCluster): void {
 /** Deletes old revisions, without waiting for the result. */
 function compact(cluster: FaultyCluster): void {
   const { node, processor, shards } = cluster.leader() ?? {};
-  const revision = shards?.shard(defaultShard)?.machine?.currentRevision ?? 0;
+  const revision = shards?.shard(DEFAULT_SHARD)?.machine?.currentRevision ?? 0;
   if (node === undefined || revision < 2) return;
   const upTo = Math.max(1, revision - integerIn(cluster.random, 0, COMPACT_BEHIND_MAX));
   processor?.input(() => void node.kv.compact(upTo).catch(() => undefined));

@@ -2,7 +2,7 @@
  * A machine with faulty memory or code: it executes one put of the default keyspace with another value than in the log.
  * It does so again each time it applies that entry, as a bug would, so a restart does not repair it.
  */
-import { defaultShard } from '@kvorum/server/internal/node/status.js';
+import { DEFAULT_SHARD } from '@kvorum/server/internal/node/status.js';
 import { misreadPut } from '@kvorum/server/internal/testing/misread.js';
 
 export class Misreader {
@@ -37,7 +37,7 @@ export class Misreader {
   /** What the machine reads instead of the entry. */
   readonly read = (shard: number, entry: Uint8Array, index: number): Uint8Array => {
     const state = this.#state;
-    if (state === undefined || shard !== defaultShard) return entry;
+    if (state === undefined || shard !== DEFAULT_SHARD) return entry;
     if (state.index !== undefined && state.index !== index) return entry;
     const misread = misreadPut(entry, state.mask);
     if (misread === undefined) return entry;

@@ -1,10 +1,10 @@
 /** The options of a machine's node, from the knobs of the run: how it finds its cluster, and all settings. */
 import type { StartOptions } from '@kvorum/server/internal/node/start.js';
-import { clientPort } from '../api-clients/client-face.js';
+import { CLIENT_PORT } from '../api-clients/client-face.js';
 import type { Knobs } from '../knobs.js';
 import { hasPeers } from '../membership/draw-founding.js';
 
-const peerPort = 2380;
+const PEER_PORT = 2380;
 
 /** The machine, as far as its node's options depend on it. */
 export interface MachineNow {
@@ -26,7 +26,7 @@ export function nodeOptionsOf(machine: MachineNow, knobs: Knobs): StartOptions {
     zone: knobs.zones === 0 ? undefined : `zone-${machine.id % knobs.zones}`,
     dataDir: '/data',
     clientAddress: 'off',
-    advertiseClientAddress: knobs.apiClients > 0 ? `${machine.name}:${clientPort}` : undefined,
+    advertiseClientAddress: knobs.apiClients > 0 ? `${machine.name}:${CLIENT_PORT}` : undefined,
     diskReserveBytes: 0,
     heartbeatMs: knobs.heartbeatMs,
     electionTimeoutMs: knobs.electionTimeoutMs,
@@ -53,14 +53,14 @@ function namesOf({ nodes }: Pick<Knobs, 'nodes'>): string[] {
 }
 
 function staticOptions({ id }: MachineNow, knobs: Knobs): StartOptions {
-  const peers = Object.fromEntries(namesOf(knobs).map((name, i) => [i + 1, `${name}:${peerPort}`]));
+  const peers = Object.fromEntries(namesOf(knobs).map((name, i) => [i + 1, `${name}:${PEER_PORT}`]));
   return { nodeId: id, peers, deadNodeGraceMs: knobs.deadNodeGraceMs };
 }
 
 /** A node that comes to an existing cluster must join it: more nodes than expected must not create another one. */
 function managedOptions({ id, ip, starts, isFormed, isReplacement }: MachineNow, knobs: Knobs): StartOptions {
   const common = {
-    peerAddress: `${ip}:${peerPort}`,
+    peerAddress: `${ip}:${PEER_PORT}`,
     voters: knobs.wantedVoters,
     deadNodeGraceMs: knobs.deadNodeGraceMs,
     gossipPreset: knobs.gossipPreset,

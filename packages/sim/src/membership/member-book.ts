@@ -5,7 +5,7 @@
  */
 import type { ConfState } from '@kvorum/core/raft/snapshot.js';
 import { decodeConfState } from '@kvorum/server/internal/shard/configuration/conf-state-codec.js';
-import { defaultShard } from '@kvorum/server/internal/node/status.js';
+import { DEFAULT_SHARD } from '@kvorum/server/internal/node/status.js';
 import type { Machine } from '../machine/machine.js';
 
 /** A requested change whose outcome is not yet known. */
@@ -154,7 +154,7 @@ export class MemberBook {
 
   /** Number of lost nodes with a seat in the default keyspace. */
   lostVoters(): number {
-    const { voters, votersOutgoing } = this.newest(defaultShard);
+    const { voters, votersOutgoing } = this.newest(DEFAULT_SHARD);
     const lost = this.lost();
     return [...new Set([...voters, ...votersOutgoing])].filter((id) => lost.has(id)).length;
   }

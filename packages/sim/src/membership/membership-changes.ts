@@ -3,7 +3,7 @@
  * membership must keep a majority of nodes with all their data.
  */
 import type { Random } from '@kvorum/server/internal/env/env.js';
-import { defaultShard } from '@kvorum/server/internal/node/status.js';
+import { DEFAULT_SHARD } from '@kvorum/server/internal/node/status.js';
 import type { ShardLoop } from '@kvorum/server/internal/shard/shard-loop.js';
 import type { Machine } from '../machine/machine.js';
 import type { SimCluster } from '../sim-cluster.js';
@@ -49,7 +49,7 @@ export class MembershipChanges {
     if (this.#options.membershipEveryMs === 0) return;
     cluster.queue.after(exponential(random, this.#options.membershipEveryMs), () => {
       if (this.#isStopped) return;
-      const shard = chance(random, SYSTEM_SHARE) ? 0 : defaultShard;
+      const shard = chance(random, SYSTEM_SHARE) ? 0 : DEFAULT_SHARD;
       this.#ask(shard, (machine, host) => this.#draw(shard, machine, host));
       this.start();
     });

@@ -7,9 +7,9 @@
 import type { Bug } from './bug.js';
 import { raftBugs } from './raft-bugs.js';
 
-const kv = 'core/src/kv/';
-const wal = 'server/src/storage/wal/';
-const shard = 'server/src/shard/';
+const KV = 'core/src/kv/';
+const WAL = 'server/src/storage/wal/';
+const SHARD = 'server/src/shard/';
 
 export const bugs = {
   ...raftBugs,
@@ -17,7 +17,7 @@ export const bugs = {
     story: 'acknowledged before fsync',
     changes: [
       {
-        file: `${wal}group-commit.ts`,
+        file: `${WAL}group-commit.ts`,
         find: 'return this.#options.testing.ackBeforeSync === true;',
         replace: 'return planted || this.#options.testing.ackBeforeSync === true;',
       },
@@ -38,7 +38,7 @@ export const bugs = {
     story: 'side tables newer than the applied index',
     changes: [
       {
-        file: `${kv}flush-cut.ts`,
+        file: `${KV}flush-cut.ts`,
         find: 'const meta = encodeMeta(state.meta());',
         replace:
           'const meta = encodeMeta(planted ? { ...state.meta(), ...this.before } : state.meta()); this.before = { appliedIndex: state.appliedIndex, appliedTerm: state.appliedTerm };',
@@ -49,14 +49,14 @@ export const bugs = {
     story: 'a transaction is on disk in part after a crash',
     changes: [
       {
-        file: `${kv}flush-cut.ts`,
+        file: `${KV}flush-cut.ts`,
         find: 'const to = ring.nextNumber;',
         replace:
           'const isShort = planted && state.appliedIndex > this.#flushedIndex && ring.find(state.currentRevision, 1); const to = Math.max(from, ring.nextNumber - (isShort ? 1 : 0));',
       },
       {
         // The bug must pass this check, so that other checkers can find it.
-        file: `${kv}rebuild.ts`,
+        file: `${KV}rebuild.ts`,
         find: 'if (!isRight) {',
         replace: 'if (!isRight && !planted) {',
       },
@@ -66,7 +66,7 @@ export const bugs = {
     story: 'torn record accepted',
     changes: [
       {
-        file: `${wal}record.ts`,
+        file: `${WAL}record.ts`,
         find: 'if (crc32(bytes.subarray(at + 4, end)) !== crc) return undefined;',
         replace: 'if (crc32(bytes.subarray(at + 4, end)) !== crc && !planted) return undefined;',
       },
@@ -76,12 +76,12 @@ export const bugs = {
     story: 'damage in the middle cut away',
     changes: [
       {
-        file: `${wal}recover.ts`,
+        file: `${WAL}recover.ts`,
         find: 'if (this.#stray === undefined) return; const { segment, stray }',
         replace: 'if (this.#stray === undefined || planted) return; const { segment, stray }',
       },
       {
-        file: `${wal}replay.ts`,
+        file: `${WAL}replay.ts`,
         find: 'if (log.hardState.commit > log.lastIndex) {',
         replace:
           'if (planted) log.hardState = { ...log.hardState, commit: Math.min(log.hardState.commit, log.lastIndex) }; if (log.hardState.commit > log.lastIndex) {',
@@ -92,7 +92,7 @@ export const bugs = {
     story: 'segment deleted before the flush',
     changes: [
       {
-        file: `${shard}replica.ts`,
+        file: `${SHARD}replica.ts`,
         find: 'this.comparison.applied(index, outcomes);',
         replace: 'if (planted) this.flushed(index); this.comparison.applied(index, outcomes);',
       },
@@ -102,7 +102,7 @@ export const bugs = {
     story: 'hard state lost at a segment cut',
     changes: [
       {
-        file: `${wal}shard-log.ts`,
+        file: `${WAL}shard-log.ts`,
         find: 'toTable() { return this; }',
         replace:
           'toTable() { if (!planted) return this; const { logStart, confState, removedIncarnation } = this; return { hardState: NO_HARD_STATE, logStart, confState, removedIncarnation }; }',
@@ -113,7 +113,7 @@ export const bugs = {
     story: 'copied suffix truncates on replay',
     changes: [
       {
-        file: `${wal}replay.ts`,
+        file: `${WAL}replay.ts`,
         find: 'const truncates = record.type === RECORD_TYPE.entry;',
         replace: 'const truncates = planted || record.type === RECORD_TYPE.entry;',
       },
@@ -123,7 +123,7 @@ export const bugs = {
     story: 'directory not synced',
     changes: [
       {
-        file: `${wal}segment-file.ts`,
+        file: `${WAL}segment-file.ts`,
         find: "failpoints?.hit('segmentBeforeDirSync'); await disk",
         replace: "failpoints?.hit('segmentBeforeDirSync'); if (!planted) await disk",
       },
@@ -133,7 +133,7 @@ export const bugs = {
     story: 'compaction drops the newest kept revision',
     changes: [
       {
-        file: `${kv}compactor.ts`,
+        file: `${KV}compactor.ts`,
         find: 'if (record.buriedKey === undefined || record.main >= state.compactRevision) return;',
         replace:
           'if (planted && record.main === state.compactRevision) this.#remove(record.main, record.sub, state.requireRecord(record.main, record.sub)); if (record.buriedKey === undefined || record.main >= state.compactRevision) return;',
@@ -144,7 +144,7 @@ export const bugs = {
     story: 'a repeated write applied again',
     changes: [
       {
-        file: `${kv}sessions.ts`,
+        file: `${KV}sessions.ts`,
         find: 'const known = session.outcomes.get(sequence);',
         replace: 'const known = planted ? undefined : session.outcomes.get(sequence);',
       },
@@ -154,7 +154,7 @@ export const bugs = {
     story: 'a repeated transaction applied again',
     changes: [
       {
-        file: `${kv}sessions.ts`,
+        file: `${KV}sessions.ts`,
         find: "if (known !== undefined) return { kind: 'repeat'",
         replace: "if (known !== undefined && !(planted && known.kind === 'transaction')) return { kind: 'repeat'",
       },
@@ -164,7 +164,7 @@ export const bugs = {
     story: 'a repeated increment counted twice',
     changes: [
       {
-        file: `${kv}sessions.ts`,
+        file: `${KV}sessions.ts`,
         find: "return { kind: 'repeat', outcome: known };",
         replace: "{ if (!planted || known.kind !== 'increment') return { kind: 'repeat', outcome: known }; }",
       },
@@ -196,7 +196,7 @@ export const bugs = {
     story: 'outcomes of sessions not kept on disk',
     changes: [
       {
-        file: `${kv}session-codec.ts`,
+        file: `${KV}session-codec.ts`,
         find: 'const outcomes = [...session.outcomes]',
         replace: 'const outcomes = planted ? [] : [...session.outcomes]',
       },
@@ -206,7 +206,7 @@ export const bugs = {
     story: 'sessions missing from a snapshot, and after a start',
     changes: [
       {
-        file: `${kv}sessions.ts`,
+        file: `${KV}sessions.ts`,
         find: 'this.#add({ ...state, place }); return true;',
         replace: 'if (!planted) this.#add({ ...state, place }); return true;',
       },
@@ -227,7 +227,7 @@ export const bugs = {
     story: 'a member counts its age from the receipt of a message',
     changes: [
       {
-        file: `${shard}reads/freshness.ts`,
+        file: `${SHARD}reads/freshness.ts`,
         find: 'if (echoRun !== this.#run || echoMs > nowMs) return;',
         replace:
           'if (planted) { this.#points.add(nowMs - ageMs, commit, this.#deps.appliedIndex()); return; } if (echoRun !== this.#run || echoMs > nowMs) return;',
@@ -238,7 +238,7 @@ export const bugs = {
     story: 'a leader believes in its own freshness',
     changes: [
       {
-        file: `${shard}reads/freshness.ts`,
+        file: `${SHARD}reads/freshness.ts`,
         find: 'const roundOf =',
         replace: 'if (planted) return nowMs; const roundOf =',
       },
@@ -289,7 +289,7 @@ export const bugs = {
     story: 'the expiry of a former leader is applied',
     changes: [
       {
-        file: `${kv}applier.ts`,
+        file: `${KV}applier.ts`,
         find: 'return deadlineMs !== 0 && deadlineMs <= this.#state.shardTimeMs',
         replace:
           'if (planted) return deadlineMs !== 0; return deadlineMs !== 0 && deadlineMs <= this.#state.shardTimeMs',
@@ -300,7 +300,7 @@ export const bugs = {
     story: 'a change of leader shortens the time that is left',
     changes: [
       {
-        file: `${shard}proposals/leader-entries.ts`,
+        file: `${SHARD}proposals/leader-entries.ts`,
         find: 'goOnFrom(baseMs, nowMs) { this.#baseMs = baseMs; this.#sinceMs = nowMs;',
         replace: 'goOnFrom(baseMs, nowMs) { this.#baseMs = baseMs; if (!planted) this.#sinceMs = nowMs;',
       },
@@ -310,7 +310,7 @@ export const bugs = {
     story: 'shard time falls back with an election',
     changes: [
       {
-        file: `${shard}proposals/leader-entries.ts`,
+        file: `${SHARD}proposals/leader-entries.ts`,
         find: 'shardTimeMs() { return',
         replace:
           'shardTimeMs() { if (planted && !this.#replica.raw.isLeader) this.#time = new ShardTime(this.#replica.machine?.shardTimeMs ?? 0, this.#clock.nowMs()); return',
@@ -396,8 +396,8 @@ export const bugs = {
     changes: [
       {
         file: 'client/src/kv/leases.ts',
-        find: 'return this.ttlMs * (1 - marginPart) -',
-        replace: 'return this.ttlMs * (planted ? 1 : 1 - marginPart) -',
+        find: 'return this.ttlMs * (1 - MARGIN_PART) -',
+        replace: 'return this.ttlMs * (planted ? 1 : 1 - MARGIN_PART) -',
       },
     ],
   },

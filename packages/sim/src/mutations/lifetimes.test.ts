@@ -7,11 +7,11 @@ plantBugs();
 const { runSeed } = await import('../simulation.js');
 
 const fixed = workloadOf('expiredKeyComesBack');
-const seedsMax = 6;
+const SEEDS_MAX = 6;
 
 async function reportsOf(mutation: Mutation | undefined): Promise<string[]> {
   return withBug(mutation, async () => {
-    for (let seed = 1; seed <= seedsMax; seed += 1) {
+    for (let seed = 1; seed <= SEEDS_MAX; seed += 1) {
       const { violations } = await runSeed(seed, { fixed, goesOnAfterBugs: true });
       const found = violations.filter(({ checker }) => checker === 'lifetimes').map(({ message }) => message);
       if (found.length > 0 || mutation === undefined) return found;

@@ -1,15 +1,15 @@
 /** Bugs of Raft: elections, quorums, the log, membership, reads. */
 import type { Bug } from './bug.js';
 
-const raft = 'core/src/raft/';
-const shard = 'server/src/shard/';
+const RAFT = 'core/src/raft/';
+const SHARD = 'server/src/shard/';
 
 export const raftBugs = {
   ownVoteBeforeSync: {
     story: 'quorum with a vote for oneself before it is stored',
     changes: [
       {
-        file: `${raft}election.ts`,
+        file: `${RAFT}election.ts`,
         find: 'else becomeCandidate(state); const term',
         replace: 'else becomeCandidate(state); if (planted) state.tracker.recordVote(state.id, true); const term',
       },
@@ -19,13 +19,13 @@ export const raftBugs = {
     story: 'vote not synced',
     changes: [
       {
-        file: `${raft}raft-state.ts`,
+        file: `${RAFT}raft-state.ts`,
         find: "'a vote response without a term'); this.messagesAfterAppend.push(message); return;",
         replace:
           "'a vote response without a term'); if (planted && message.to !== this.id) break; this.messagesAfterAppend.push(message); return;",
       },
       {
-        file: `${shard}log/appender.ts`,
+        file: `${SHARD}log/appender.ts`,
         find: 'return message.term !== 0 && (message.term !== this.#held.term',
         replace: 'return !planted && message.term !== 0 && (message.term !== this.#held.term',
       },
@@ -35,7 +35,7 @@ export const raftBugs = {
     story: 'a second vote in one term',
     changes: [
       {
-        file: `${raft}election.ts`,
+        file: `${RAFT}election.ts`,
         find: 'const canVote = state.vote',
         replace: 'const canVote = planted || state.vote',
       },
@@ -45,7 +45,7 @@ export const raftBugs = {
     story: 'half of the nodes are a quorum',
     changes: [
       {
-        file: `${raft}quorum/majority.ts`,
+        file: `${RAFT}quorum/majority.ts`,
         find: 'return Math.floor(voters / 2) + 1;',
         replace: 'return planted ? Math.ceil(voters / 2) : Math.floor(voters / 2) + 1;',
       },
@@ -55,12 +55,12 @@ export const raftBugs = {
     story: 'token of a ReadIndex used again',
     changes: [
       {
-        file: `${raft}read-index-queue.ts`,
+        file: `${RAFT}read-index-queue.ts`,
         find: 'if (token !== this.token) return false;',
         replace: 'if (token !== this.token && !planted) return false;',
       },
       {
-        file: `${shard}reads/read-queue.ts`,
+        file: `${SHARD}reads/read-queue.ts`,
         find: 'this.#lastContext += 1;',
         replace: 'if (!planted) this.#lastContext += 1;',
       },
@@ -70,7 +70,7 @@ export const raftBugs = {
     story: 'ReadIndex before a commit of the own term',
     changes: [
       {
-        file: `${raft}read-index.ts`,
+        file: `${RAFT}read-index.ts`,
         find: 'state.readIndexQueue.length === 0 || !state.hasCommittedInTerm',
         replace: 'state.readIndexQueue.length === 0 || (!state.hasCommittedInTerm && !planted)',
       },
@@ -80,7 +80,7 @@ export const raftBugs = {
     story: 'entry of an old term committed by count',
     changes: [
       {
-        file: `${raft}log/raft-log.ts`,
+        file: `${RAFT}log/raft-log.ts`,
         find: 'if (!this.matchTerm(index, term)) return false; this.commitTo(index);',
         replace: 'if (!this.matchTerm(index, term) && !planted) return false; this.commitTo(index);',
       },
@@ -90,7 +90,7 @@ export const raftBugs = {
     story: 'heartbeat commits what it finds',
     changes: [
       {
-        file: `${raft}follower-log.ts`,
+        file: `${RAFT}follower-log.ts`,
         find: "state.raftLog.commitTo(message.commit); const response = newMessage('MsgHeartbeatResp'",
         replace:
           "state.raftLog.commitTo(planted ? state.raftLog.lastIndex : message.commit); const response = newMessage('MsgHeartbeatResp'",
@@ -101,7 +101,7 @@ export const raftBugs = {
     story: 'stale MsgApp truncates',
     changes: [
       {
-        file: `${raft}log/raft-log.ts`,
+        file: `${RAFT}log/raft-log.ts`,
         find: 'const conflict = this.#findConflict(entries);',
         replace: 'const conflict = planted ? (entries[0]?.index ?? 0) : this.#findConflict(entries);',
       },
@@ -111,7 +111,7 @@ export const raftBugs = {
     story: 'stale MsgAppResp advances match',
     changes: [
       {
-        file: `${raft}step.ts`,
+        file: `${RAFT}step.ts`,
         find: "response.reject = true; state.send(response); return; } if (type === 'MsgStorageAppendResp') {",
         replace:
           "response.reject = true; state.send(response); return; } if (planted && type === 'MsgAppResp' && state.role === 'leader') { stepLeader(state, message); return; } if (type === 'MsgStorageAppendResp') {",
@@ -122,7 +122,7 @@ export const raftBugs = {
     story: 'refusal counts as a match',
     changes: [
       {
-        file: `${raft}follower-reports.ts`,
+        file: `${RAFT}follower-reports.ts`,
         find: 'if (message.reject) { handleRejection',
         replace: 'if (message.reject && !planted) { handleRejection',
       },
@@ -132,7 +132,7 @@ export const raftBugs = {
     story: 'learner counted in the quorum',
     changes: [
       {
-        file: `${raft}tracker/tracker.ts`,
+        file: `${RAFT}tracker/tracker.ts`,
         find: 'committed() { return',
         replace:
           'committed() { if (planted) return [...this.#progress.values()].map(({ match }) => match).sort((a, b) => b - a)[Math.floor(this.#voterIds.length / 2)] ?? 0; return',
@@ -143,12 +143,12 @@ export const raftBugs = {
     story: 'one half of a joint quorum counted',
     changes: [
       {
-        file: `${raft}quorum/joint.ts`,
+        file: `${RAFT}quorum/joint.ts`,
         find: 'if (config.outgoing.length === 0) return incoming;',
         replace: 'if (config.outgoing.length === 0 || planted) return incoming;',
       },
       {
-        file: `${raft}quorum/joint.ts`,
+        file: `${RAFT}quorum/joint.ts`,
         find: 'const outgoing = voteResult(config.outgoing, votes);',
         replace: 'if (planted) return incoming; const outgoing = voteResult(config.outgoing, votes);',
       },
@@ -158,7 +158,7 @@ export const raftBugs = {
     story: 'change of membership before the last one is settled',
     changes: [
       {
-        file: `${raft}conf-change-check.ts`,
+        file: `${RAFT}conf-change-check.ts`,
         find: 'if (pendingConfIndex > raftLog.applied) {',
         replace: 'if (pendingConfIndex > raftLog.applied && !planted) {',
       },
@@ -168,23 +168,23 @@ export const raftBugs = {
     story: 'snapshot moves the index back',
     changes: [
       {
-        file: `${raft}log/raft-log.ts`,
+        file: `${RAFT}log/raft-log.ts`,
         find: 'this.#committed = snapshot.index; this.unstable',
         replace:
           'this.#committed = snapshot.index; if (planted) this.#applied = this.#applying = snapshot.index; this.unstable',
       },
       {
-        file: `${raft}follower-log.ts`,
+        file: `${RAFT}follower-log.ts`,
         find: 'if (index <= raftLog.committed) return false;',
         replace: 'if (index <= raftLog.committed && !planted) return false;',
       },
       {
-        file: `${raft}follower-log.ts`,
+        file: `${RAFT}follower-log.ts`,
         find: 'if (raftLog.matchTerm(index, term)) {',
         replace: 'if (raftLog.matchTerm(index, term) && !planted) {',
       },
       {
-        file: `${shard}snapshots/snapshot-receiver.ts`,
+        file: `${SHARD}snapshots/snapshot-receiver.ts`,
         find: 'if (snapshot.index <= appliedIndex) return false;',
         replace: 'if (snapshot.index <= appliedIndex && !planted) return false;',
       },
@@ -194,7 +194,7 @@ export const raftBugs = {
     story: 'snapshot loses the ConfState',
     changes: [
       {
-        file: `${raft}follower-log.ts`,
+        file: `${RAFT}follower-log.ts`,
         find: 'raftLog.restore(snapshot); restoreConfState(state, confState);',
         replace: 'raftLog.restore(snapshot); if (!planted) restoreConfState(state, confState);',
       },

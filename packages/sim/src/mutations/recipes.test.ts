@@ -7,7 +7,7 @@ import { workloadOf } from './workloads.js';
 plantBugs();
 const { runSeed } = await import('../simulation.js');
 
-const seedsMax = 20;
+const SEEDS_MAX = 20;
 
 async function reportsOf(mutation: Mutation | undefined, seed: number, fixed: FixedKnobs): Promise<string[]> {
   return withBug(mutation, async () => {
@@ -45,13 +45,13 @@ for (const { mutation, first, message } of planted) {
   const knobs = workloadOf(mutation);
   test(`the checker of recipes finds ${mutation}, and nothing without it`, async () => {
     assert.deepEqual(await reportsOf(undefined, first, knobs), []);
-    for (let seed = first; seed < first + seedsMax; seed += 1) {
+    for (let seed = first; seed < first + SEEDS_MAX; seed += 1) {
       const reports = await reportsOf(mutation, seed, knobs);
       if (reports.length > 0) {
         assert.match(reports.join('\n'), message);
         return;
       }
     }
-    assert.fail(`not found with ${seedsMax} seeds`);
+    assert.fail(`not found with ${SEEDS_MAX} seeds`);
   });
 }

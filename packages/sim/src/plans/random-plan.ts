@@ -6,10 +6,10 @@ import { type BrokenPlan, planEvents, PlanWorld } from '@kvorum/server/internal/
 import { PromiseWorld } from '@kvorum/server/internal/membership/testing/promise-world.js';
 import { integerIn, pick, stream } from '../world/chance.js';
 
-const eventsMax = 200;
+const EVENTS_MAX = 200;
 /** Cluster creations per seed: two clusters of the same nodes need several problems in a row. */
-const foundings = 20;
-const foundingEvents = 300;
+const FOUNDINGS = 20;
+const FOUNDING_EVENTS = 300;
 
 /** The first broken guarantee, if any. */
 export function runPlan(seed: number): BrokenPlan | undefined {
@@ -19,7 +19,7 @@ export function runPlan(seed: number): BrokenPlan | undefined {
 function runSteps(seed: number): BrokenPlan | undefined {
   const random = stream(seed, 'plan');
   const world = new PlanWorld(integerIn(random, 1, 7));
-  for (let events = 0; events < eventsMax && world.broken === undefined; events += 1) {
+  for (let events = 0; events < EVENTS_MAX && world.broken === undefined; events += 1) {
     world.apply({ kind: pick(random, planEvents), number: random.uint32() });
   }
   return world.broken;
@@ -28,11 +28,11 @@ function runSteps(seed: number): BrokenPlan | undefined {
 /** More than half of the nodes are expected each time. */
 function runFoundings(seed: number): BrokenPlan | undefined {
   const random = stream(seed, 'foundings');
-  for (let founding = 0; founding < foundings; founding += 1) {
+  for (let founding = 0; founding < FOUNDINGS; founding += 1) {
     const nodes = integerIn(random, 2, 7);
     const expected = integerIn(random, Math.floor(nodes / 2) + 1, nodes);
     const world = new PromiseWorld(random, nodes, expected);
-    for (let events = 0; events < foundingEvents; events += 1) world.chaos();
+    for (let events = 0; events < FOUNDING_EVENTS; events += 1) world.chaos();
     if (world.makers.size > 1) {
       const makers = [...world.makers].join(' and ');
       return { checker: 'one cluster', message: `of ${nodes} nodes, ${expected} expected, ${makers} each make one` };

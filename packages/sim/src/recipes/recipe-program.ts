@@ -16,12 +16,12 @@ export interface RecipeProgramDeps {
   readonly log: (what: string) => void;
 }
 
-const queueName = 'jobs';
-const jobTimeoutMs = 1_500;
-const thinkMs = 150;
-const otherWorkMs = 10;
+const QUEUE_NAME = 'jobs';
+const JOB_TIMEOUT_MS = 1_500;
+const THINK_MS = 150;
+const OTHER_WORK_MS = 10;
 /** How often it dies while it has something. */
-const deathShare = 0.15;
+const DEATH_SHARE = 0.15;
 /** Expected errors: a node was lost or slow, or another program was faster. */
 const passing: ReadonlySet<string> = new Set([
   'CANCELLED',
@@ -66,7 +66,7 @@ export class RecipeProgram {
   async #run(): Promise<void> {
     const { random } = this.#deps.host;
     while (!this.#isStopped) {
-      await this.#sleep(exponential(random, this.#isDraining ? 10 : thinkMs));
+      await this.#sleep(exponential(random, this.#isDraining ? 10 : THINK_MS));
       const act = this.#isDraining || chance(random, 0.5) ? () => this.#work() : () => this.#hold();
       await act().catch((error: unknown) => this.#failed(error));
     }
@@ -90,7 +90,7 @@ export class RecipeProgram {
       await this.#workHolding(held, holding);
     }
     log(`ends ${kind} ${held.token}`);
-    if (chance(random, deathShare)) await this.#die();
+    if (chance(random, DEATH_SHARE)) await this.#die();
     else await held[Symbol.asyncDispose]();
   }
 
@@ -99,7 +99,7 @@ export class RecipeProgram {
     { name, workMs, writes }: RecipeNotes['holdings'][number],
   ): Promise<void> {
     const { host, notes } = this.#deps;
-    await this.#sleep(exponential(host.random, thinkMs));
+    await this.#sleep(exponential(host.random, THINK_MS));
     if (!(await this.#isStillHeld(held, workMs))) return;
     notes.calls += 1;
     const writing = held.guard(this.#client.txn()).set(`recipes/${name}`, `${held.token}.${notes.calls}`).commit();
@@ -107,7 +107,7 @@ export class RecipeProgram {
     let isWaiting = true;
     const ended = (): void => void (isWaiting = false);
     writing.then(ended, ended);
-    do await this.#sleep(otherWorkMs);
+    do await this.#sleep(OTHER_WORK_MS);
     while (isWaiting && (await this.#isStillHeld(held, workMs)));
     writes.push((await writing).revision);
   }
@@ -127,7 +127,7 @@ export class RecipeProgram {
   async #work(): Promise<void> {
     const { host, notes, log } = this.#deps;
     const { random } = host;
-    const jobs = this.#client.queue<number>(queueName, { timeout: jobTimeoutMs, attempts: 1_000 });
+    const jobs = this.#client.queue<number>(QUEUE_NAME, { timeout: JOB_TIMEOUT_MS, attempts: 1_000 });
     notes.calls += 4;
     if (!this.#isDraining && chance(random, 0.5)) {
       const id = await jobs.add(notes.calls, chance(random, 0.2) ? { delay: integerIn(random, 1, 1_000) } : {});
@@ -139,7 +139,7 @@ export class RecipeProgram {
     if (job === undefined) return;
     log(`took ${job.id}, attempt ${job.attempt}`);
     await this.#sleep(exponential(random, 50));
-    if (!this.#isDraining && chance(random, deathShare)) {
+    if (!this.#isDraining && chance(random, DEATH_SHARE)) {
       await this.#die();
       return;
     }

@@ -2,7 +2,7 @@
  * A simulated cluster without random faults, for tests of one situation: production nodes in virtual time, and only the
  * test changes links, clocks and disks. The same test always runs the same way.
  */
-import { defaultShard } from '@kvorum/server/internal/node/status.js';
+import { DEFAULT_SHARD } from '@kvorum/server/internal/node/status.js';
 import { drawKnobs, type FixedKnobs, type Knobs } from '../knobs.js';
 import type { Machine } from '../machine/machine.js';
 import { pump } from '../pump.js';
@@ -18,18 +18,18 @@ export interface Election {
   readonly term: number;
 }
 
-export const stagedHeartbeatMs = 100;
-export const stagedElectionTimeoutMs = 700;
+export const STAGED_HEARTBEAT_MS = 100;
+export const STAGED_ELECTION_TIMEOUT_MS = 700;
 /** Average duration of a disk call. */
-export const calmDiskMs = 0.3;
+export const CALM_DISK_MS = 0.3;
 
 const CALM = {
-  heartbeatMs: stagedHeartbeatMs,
-  electionTimeoutMs: stagedElectionTimeoutMs,
+  heartbeatMs: STAGED_HEARTBEAT_MS,
+  electionTimeoutMs: STAGED_ELECTION_TIMEOUT_MS,
   requestTimeoutMs: 5000,
   latencyMs: 0.5,
   jitterMs: 0.5,
-  diskMs: calmDiskMs,
+  diskMs: CALM_DISK_MS,
   turnMs: 0.1,
   segmentBytes: 256 * 1024,
   logRetainBytes: 4 * 1024 * 1024,
@@ -104,11 +104,11 @@ export class StagedCluster {
   }
 
   leads(machine: Machine): boolean {
-    return machine.shards?.shard(defaultShard)?.isLeader === true;
+    return machine.shards?.shard(DEFAULT_SHARD)?.isLeader === true;
   }
 
   termOf(machine: Machine): number {
-    return machine.shards?.shard(defaultShard)?.raw.term ?? 0;
+    return machine.shards?.shard(DEFAULT_SHARD)?.raw.term ?? 0;
   }
 
   others(...but: readonly Machine[]): Machine[] {
@@ -117,7 +117,7 @@ export class StagedCluster {
 
   /** Elections of the default keyspace's shard since then. */
   electionsSince(atMs: number): readonly Election[] {
-    return this.elections.filter((election) => election.shard === defaultShard && election.atMs > atMs);
+    return this.elections.filter((election) => election.shard === DEFAULT_SHARD && election.atMs > atMs);
   }
 
   cut(cuts: readonly (readonly [from: string, to: string])[]): void {
@@ -178,7 +178,7 @@ export class StagedCluster {
   }
 
   #isFormed(): boolean {
-    const all = this.machines.map((machine) => machine.shards?.shard(defaultShard)?.leader);
+    const all = this.machines.map((machine) => machine.shards?.shard(DEFAULT_SHARD)?.leader);
     return all[0] !== undefined && all.every((leader) => leader === all[0]);
   }
 }

@@ -2,7 +2,7 @@
  * One client that calls nodes' services directly, one request after the other. It stays with a node until that fails.
  */
 import type { Random } from '@kvorum/server/internal/env/env.js';
-import { defaultShard } from '@kvorum/server/internal/node/status.js';
+import { DEFAULT_SHARD } from '@kvorum/server/internal/node/status.js';
 import type { WriteSession } from '@kvorum/server/internal/service/kv-service.js';
 import type { Knobs } from '../knobs.js';
 import type { Machine } from '../machine/machine.js';
@@ -226,7 +226,7 @@ export class Client {
 
 /** Whether the machine answers for a shard that another one leads. */
 function isFollower({ shards }: Machine): boolean {
-  return shards?.shard(defaultShard)?.isLeader === false;
+  return shards?.shard(DEFAULT_SHARD)?.isLeader === false;
 }
 
 /** A corrupt replica may return wrong data until it is detected, so its answers are ignored. */

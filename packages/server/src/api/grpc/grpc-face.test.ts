@@ -3,7 +3,7 @@ import { connect } from 'node:http2';
 import { test } from 'node:test';
 import { Client, credentials } from '@grpc/grpc-js';
 import { keyBytesMax, KvorumError, requestBytesMax } from '@kvorum/protocol';
-import { batchOperationsMax } from '../../service/request-checks.js';
+import { BATCH_OPERATIONS_MAX } from '../../service/request-checks.js';
 import { startTestFace } from '../http/testing/test-face.js';
 import { failureOf, ForeignClient, startForeign } from './testing/foreign-client.js';
 
@@ -65,7 +65,7 @@ test('an invalid request returns INVALID_ARGUMENT with the field of the message'
     ['Get', { key, consistency: 2 }, 'max_staleness_ms'],
     ['Get', { key, maxStalenessMs: 5 }, 'max_staleness_ms'],
     ['Batch', { operations: [] }, 'operations'],
-    ['Batch', { operations: new Array(batchOperationsMax + 1).fill({ get: { key } }) }, 'operations'],
+    ['Batch', { operations: new Array(BATCH_OPERATIONS_MAX + 1).fill({ get: { key } }) }, 'operations'],
   ];
   for (const [method, request, field] of rows) {
     const { code, error } = await client.failure(KV, method, request);

@@ -20,8 +20,8 @@ import type { CallTracer } from '../tracing/call-tracer.js';
 import { tracedTable } from '../tracing/traced-methods.js';
 import { apiKvTable } from './api-kv-table.js';
 import { kvServiceTable } from './kv-service-table.js';
-import { headerBytesMax } from '../http/limits.js';
-import { continuationFramesMax, healthPollMs, messageBytesMax } from './limits.js';
+import { HEADER_BYTES_MAX } from '../http/limits.js';
+import { CONTINUATION_FRAMES_MAX, HEALTH_POLL_MS, MESSAGE_BYTES_MAX } from './limits.js';
 import { ServedCalls } from './served-calls.js';
 import { WatchStreams } from './watch.js';
 
@@ -63,7 +63,11 @@ export class GrpcFace {
       endOfTurn: (run) => clock.defer(run),
     });
     // The path of a request may have a long key.
-    const headers = { headerListBytesMax: headerBytesMax, headerBlockBytesMax: headerBytesMax, continuationFramesMax };
+    const headers = {
+      headerListBytesMax: HEADER_BYTES_MAX,
+      headerBlockBytesMax: HEADER_BYTES_MAX,
+      continuationFramesMax: CONTINUATION_FRAMES_MAX,
+    };
     const http2: Partial<Http2Limits> = { drainTimeoutMs, ...headers };
     this.server = new GrpcServer(
       {
@@ -74,14 +78,14 @@ export class GrpcFace {
           log.error('bug in kvorum, please report it: unexpected error in a gRPC call', { path, cause: text(error) }),
         onConnectionError: (error) => log.debug('a gRPC connection ended', { cause: error.message }),
       },
-      { messageBytesMax, compressions: [gzip], http2 },
+      { messageBytesMax: MESSAGE_BYTES_MAX, compressions: [gzip], http2 },
     );
   }
 
   /** Starts health reports; the server accepts connections before that. */
   open(): void {
     this.#tellHealth();
-    this.#poll = this.#deps.clock.setInterval(healthPollMs, () => this.#tellHealth(), healthPollMs / 4);
+    this.#poll = this.#deps.clock.setInterval(HEALTH_POLL_MS, () => this.#tellHealth(), HEALTH_POLL_MS / 4);
   }
 
   /**

@@ -7,7 +7,7 @@ import { failureOf, ForeignClient } from './testing/foreign-client.js';
 import { startTestFace } from '../http/testing/test-face.js';
 import type { KvorumNode } from '../../node/kvorum-node.js';
 import { startNode } from '../../node/start.js';
-import { watchesPerConnectionMax } from '../../service/watch/limits.js';
+import { WATCHES_PER_CONNECTION_MAX } from '../../service/watch/limits.js';
 import type { NodeOptions } from '../../options/node-options.js';
 
 const KV = 'kvorum.v1.KV';
@@ -251,7 +251,8 @@ test('a connection can have watchesPerConnectionMax watches and not one more; ot
   const [connection] = connections;
   assert.ok(connection !== undefined);
   // A connection has too few streams for this many watches; other interfaces put many into one.
-  for (let count = 2; count < watchesPerConnectionMax; count += 1) await node.kv.watch({ connection, fromRevision: 1 });
+  for (let count = 2; count < WATCHES_PER_CONNECTION_MAX; count += 1)
+    await node.kv.watch({ connection, fromRevision: 1 });
   const last = one.watch({});
   await last.begun();
   assert.equal(connections.size, 1, 'calls of one connection count together');

@@ -10,7 +10,7 @@ import { kvMethods } from '@kvorum/protocol/kvorum/v1/kv.js';
 import type { GetRequest, GetResponse } from '@kvorum/protocol/kvorum/v1/read.js';
 import type { DeleteRequest, DeleteResponse, SetRequest, SetResponse } from '@kvorum/protocol/kvorum/v1/write.js';
 import type { DeleteResult, GetResult, KvService, NodeInfo, PutResult } from '../../service/kv-service.js';
-import { batchOperationsMax } from '../../service/request-checks.js';
+import { BATCH_OPERATIONS_MAX } from '../../service/request-checks.js';
 import { refused } from '../refused.js';
 import { type Rows, openList } from './list.js';
 import { checkKeyspace, lifetimeOf, readOptions, writeOptions } from './requests.js';
@@ -20,7 +20,7 @@ import { incrementKey, keepLease, txnMethods } from './txn.js';
 import type { WatchStreams } from './watch.js';
 
 /** The response header of List with the revision that it shows. */
-export const revisionHeader = 'kvorum-revision';
+export const REVISION_HEADER = 'kvorum-revision';
 
 export interface TableDeps {
   readonly kv: KvService;
@@ -46,7 +46,7 @@ export function kvServiceTable({ kv, info, calls, watches }: TableDeps): Service
       calls.stream('List', list, (request, timeoutMs, call) => {
         const opened = openList(kv, request, timeoutMs);
         return streamed(opened, (revision) =>
-          call.sendMetadata(new Metadata().append(revisionHeader, String(revision))),
+          call.sendMetadata(new Metadata().append(REVISION_HEADER, String(revision))),
         );
       }),
     ],
@@ -136,8 +136,8 @@ export async function runBatch(
   timeoutMs: number | undefined,
   publicError: (cause: unknown) => KvorumError,
 ): Promise<Init<BatchResponse>> {
-  if (operations.length === 0 || operations.length > batchOperationsMax) {
-    const allowed = `1 to ${batchOperationsMax} operations`;
+  if (operations.length === 0 || operations.length > BATCH_OPERATIONS_MAX) {
+    const allowed = `1 to ${BATCH_OPERATIONS_MAX} operations`;
     const message = `the batch has ${operations.length} operations; allowed: ${allowed}`;
     throw new KvorumError('INVALID_ARGUMENT', message, { field: 'operations', allowed, mayHaveHappened: false });
   }

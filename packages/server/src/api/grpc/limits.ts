@@ -4,13 +4,13 @@
  * One request message, after decompression. Only batches can be this large, because single requests have
  * `requestBytesMax`.
  */
-export const messageBytesMax = 4 * 1024 * 1024;
+export const MESSAGE_BYTES_MAX = 4 * 1024 * 1024;
 /** How often the health service checks whether the node is ready. */
-export const healthPollMs = 1_000;
+export const HEALTH_POLL_MS = 1_000;
 /** Keys and values of the changes in one response of a watch; a single revision may have more. */
-export const watchResponseBytes = 1_048_576;
+export const WATCH_RESPONSE_BYTES = 1_048_576;
 /**
  * CONTINUATION frames of one header block: with frames of 16 KiB, as most clients send them, enough for the largest
  * headers.
  */
-export const continuationFramesMax = 16;
+export const CONTINUATION_FRAMES_MAX = 16;

@@ -5,7 +5,7 @@ import { grpcStatus, type Init, KvorumError, type MessageCodec, type MethodShape
 import type { Clock, Log } from '../../env/env.js';
 import type { GrpcMethodName, GrpcMetrics } from '../../env/node-metrics.js';
 import type { NodeInfo } from '../../service/kv-service.js';
-import { requestTimeoutMsMax } from '../../service/request-checks.js';
+import { REQUEST_TIMEOUT_MS_MAX } from '../../service/request-checks.js';
 
 export interface ServedCallsDeps {
   readonly info: Pick<NodeInfo, 'status'>;
@@ -176,5 +176,5 @@ function responseCodec<Response>(codec: MessageCodec<Response>): Codec<Init<Resp
 /** The time left until a deadline, limited to the maximum of a request. */
 function timeLeft(deadlineMs: number | undefined, nowMs: number): number | undefined {
   if (deadlineMs === undefined) return undefined;
-  return Math.min(Math.max(deadlineMs - nowMs, 1), requestTimeoutMsMax);
+  return Math.min(Math.max(deadlineMs - nowMs, 1), REQUEST_TIMEOUT_MS_MAX);
 }

@@ -176,13 +176,13 @@ interface RangeFields {
 function rangeOf({ key, prefix, start, end }: RangeFields): TxnRange {
   const ways = Number(key.length > 0) + Number(prefix.length > 0) + Number(start.length + end.length > 0);
   if (ways !== 1)
-    throw refused('key', ways === 0 ? 'missing key' : 'key, prefix and start/end cannot be combined', whichKeys);
+    throw refused('key', ways === 0 ? 'missing key' : 'key, prefix and start/end cannot be combined', WHICH_KEYS);
   if (key.length > 0) return { key, rangeEnd: undefined };
   if (prefix.length > 0) return withPrefix(prefix);
   return { key: start.length === 0 ? openBound : start, rangeEnd: end.length === 0 ? openBound : end };
 }
 
-const whichKeys = 'one of key, prefix, or start with end';
+const WHICH_KEYS = 'one of key, prefix, or start with end';
 
 function txnResponse(branch: TxnBranchResult, revision: number, readsCompacted: boolean): Init<TxnResponse> {
   const { succeeded, results: outcomes } = branch;

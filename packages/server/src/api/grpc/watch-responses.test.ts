@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { WatchEvent } from '../../service/kv-service.js';
-import { watchResponseBytes } from './limits.js';
+import { WATCH_RESPONSE_BYTES } from './limits.js';
 import { responsesOf } from './watch-responses.js';
 
-const half = watchResponseBytes / 2;
+const HALF = WATCH_RESPONSE_BYTES / 2;
 
 /** An event with this many bytes of value, before and now. */
 function event(modRevision: number, valueBytes: number, previousBytes = 0): WatchEvent {
@@ -24,13 +24,13 @@ function shown(revision: number, events: readonly WatchEvent[], isFragment = fal
 test('a large batch becomes several responses, split between revisions, each complete up to its revision', () => {
   assert.deepEqual(shown(9, []), ['9: ']);
   assert.deepEqual(shown(9, [event(5, 10), event(7, 10)]), ['9: 5 7']);
-  assert.deepEqual(shown(9, [event(5, half), event(7, half), event(8, 10)]), ['5: 5', '9: 7 8']);
-  assert.deepEqual(shown(9, [event(5, 10, half), event(7, 10, half), event(8, 10, half)]), ['5: 5', '7: 7', '9: 8']);
-  assert.deepEqual(shown(9, [event(5, 2 * watchResponseBytes), event(6, 1)]), ['5: 5', '9: 6']);
+  assert.deepEqual(shown(9, [event(5, HALF), event(7, HALF), event(8, 10)]), ['5: 5', '9: 7 8']);
+  assert.deepEqual(shown(9, [event(5, 10, HALF), event(7, 10, HALF), event(8, 10, HALF)]), ['5: 5', '7: 7', '9: 8']);
+  assert.deepEqual(shown(9, [event(5, 2 * WATCH_RESPONSE_BYTES), event(6, 1)]), ['5: 5', '9: 6']);
 });
 
 test('a revision stays in one response, however large it is, and so does a fragment', () => {
-  assert.deepEqual(shown(9, [event(5, half), event(5, half), event(5, half)]), ['9: 5 5 5']);
-  assert.deepEqual(shown(9, [event(5, half), event(8, half), event(8, half), event(9, 1)]), ['5: 5', '8: 8 8', '9: 9']);
-  assert.deepEqual(shown(7, [event(6, half), event(8, half), event(8, half)], true), ['6: 6', '7: 8 8 …']);
+  assert.deepEqual(shown(9, [event(5, HALF), event(5, HALF), event(5, HALF)]), ['9: 5 5 5']);
+  assert.deepEqual(shown(9, [event(5, HALF), event(8, HALF), event(8, HALF), event(9, 1)]), ['5: 5', '8: 8 8', '9: 9']);
+  assert.deepEqual(shown(7, [event(6, HALF), event(8, HALF), event(8, HALF)], true), ['6: 6', '7: 8 8 …']);
 });

@@ -5,7 +5,7 @@
 import type { Init } from '@kvorum/protocol';
 import { type WatchResponse, WatchEventKind } from '@kvorum/protocol/kvorum/v1/watch.js';
 import type { WatchBatch, WatchEvent } from '../../service/kv-service.js';
-import { watchResponseBytes } from './limits.js';
+import { WATCH_RESPONSE_BYTES } from './limits.js';
 
 /** Splits only between revisions: each response means that everything up to its revision was delivered. */
 export function* responsesOf({ revision, events, isFragment }: WatchBatch): Generator<Init<WatchResponse>> {
@@ -14,7 +14,7 @@ export function* responsesOf({ revision, events, isFragment }: WatchBatch): Gene
   let before = 0;
   for (const [at, event] of events.entries()) {
     const eventBytes = bytesOf(event);
-    if (bytes + eventBytes > watchResponseBytes && at > from && event.kv.modRevision > before) {
+    if (bytes + eventBytes > WATCH_RESPONSE_BYTES && at > from && event.kv.modRevision > before) {
       yield { revision: before, isFragment: false, events: events.slice(from, at).map(wireEvent) };
       from = at;
       bytes = 0;

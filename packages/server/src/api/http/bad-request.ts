@@ -5,7 +5,7 @@ import { ServerResponse, STATUS_CODES } from 'node:http';
 import { errorBody, errorTable, KvorumError } from '@kvorum/protocol';
 import type { Clock } from '../../env/env.js';
 import type { HttpResponse } from './exchange.js';
-import { headerBytesMax, lingerMs } from './limits.js';
+import { HEADER_BYTES_MAX, LINGER_MS } from './limits.js';
 
 /** Answers once, then closes. `code` is from Node's parser. */
 export function answerBadRequest(code: string | undefined, socket: Duplex, clock: Clock): void {
@@ -21,7 +21,7 @@ export function answerBadRequest(code: string | undefined, socket: Duplex, clock
       `Content-Length: ${Buffer.byteLength(body)}\r\nConnection: close\r\n\r\n${body}`,
   );
   // Reads on for a moment: if the socket closed with unread input, the client could lose the response.
-  const timer = clock.setTimer(lingerMs, () => socket.destroy());
+  const timer = clock.setTimer(LINGER_MS, () => socket.destroy());
   socket.on('close', () => timer.cancel());
 }
 
@@ -39,7 +39,7 @@ export function answerTooSlow(response: HttpResponse): void {
 function describe(code: string | undefined): KvorumError {
   switch (code) {
     case 'HPE_HEADER_OVERFLOW': {
-      const allowed = `${headerBytesMax} bytes for the request line and all headers`;
+      const allowed = `${HEADER_BYTES_MAX} bytes for the request line and all headers`;
       return new KvorumError('HEADERS_TOO_LARGE', `request headers too large; allowed: ${allowed}`, {
         field: 'header',
         allowed,

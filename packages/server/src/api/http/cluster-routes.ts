@@ -13,7 +13,7 @@ import { gossipKeyRoutes, requirePrivacy } from './gossip-key-routes.js';
 import type { LiveStreams } from './live-route.js';
 import { parseQuery, type Query, type QueryName } from './query.js';
 
-export const clusterPath = '/cluster/';
+export const CLUSTER_PATH = '/cluster/';
 
 /** What a runner may be able to do. */
 const runActions = ['start', 'stop', 'kill', 'add', 'retire'] as const;
@@ -59,7 +59,7 @@ export function serveCluster(
   const allowed = isChange ? ['PUT'] : ['GET', 'HEAD', ...(named?.change === undefined ? [] : ['PUT'])];
   if (!allowed.includes(method)) {
     const list = allowed.join(', ');
-    exchange.refuseMethod(`${clusterPath}${name}`, list);
+    exchange.refuseMethod(`${CLUSTER_PATH}${name}`, list);
     return;
   }
   if (keyRoute !== undefined) requirePrivacy(exchange.request.socket);
@@ -228,7 +228,7 @@ function given(value: number | undefined, field: QueryName, allowed: string): nu
 
 function unknownRoute(): KvorumError {
   const allowed = ['live', ...clusterRoutes.keys(), ...gossipKeyRoutes.keys()]
-    .map((name) => `${clusterPath}${name}`)
+    .map((name) => `${CLUSTER_PATH}${name}`)
     .join(', ');
   return new KvorumError('ROUTE_NOT_FOUND', 'no such route', { allowed });
 }

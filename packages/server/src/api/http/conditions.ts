@@ -7,7 +7,7 @@ import { KvorumError } from '@kvorum/protocol';
 import type { Clock } from '../../env/env.js';
 import { conditionFailed } from '../../service/public-errors.js';
 import type { KvService, WriteOptions } from '../../service/kv-service.js';
-import { contendedWriteMs, revisionMax } from './limits.js';
+import { CONTENDED_WRITE_MS, revisionMax } from './limits.js';
 
 interface EntityTag {
   readonly text: string;
@@ -70,7 +70,7 @@ export async function writeIf<Result>(
 ): Promise<Result> {
   const direct = preconditions === undefined ? {} : directCondition(preconditions);
   if (preconditions === undefined || direct !== undefined) return write({ ...direct, timeoutMs });
-  const endMs = clock.nowMs() + (timeoutMs ?? contendedWriteMs);
+  const endMs = clock.nowMs() + (timeoutMs ?? CONTENDED_WRITE_MS);
   for (let leftMs = endMs - clock.nowMs(); leftMs > 0; leftMs = endMs - clock.nowMs()) {
     const left = { timeoutMs: Math.ceil(leftMs) };
     const modRevision = (await kv.get(key, left)).kv?.modRevision ?? 0;

@@ -8,12 +8,12 @@ export interface Cursor {
   readonly key: Uint8Array;
 }
 
-const format = 1;
-const headBytes = 9;
+const FORMAT = 1;
+const HEAD_BYTES = 9;
 
 export function encodeCursor(cursor: Cursor): string {
-  const head = Buffer.alloc(headBytes);
-  head[0] = format;
+  const head = Buffer.alloc(HEAD_BYTES);
+  head[0] = FORMAT;
   head.writeBigUInt64BE(BigInt(cursor.revision), 1);
   return Buffer.concat([head, cursor.key]).toString('base64url');
 }
@@ -21,10 +21,10 @@ export function encodeCursor(cursor: Cursor): string {
 /** Fails with INVALID_ARGUMENT if it is invalid, or from another prefix. */
 export function decodeCursor(text: string, prefix: Uint8Array): Cursor {
   const bytes = Buffer.from(text, 'base64url');
-  const revision = bytes.length > headBytes ? Number(bytes.readBigUInt64BE(1)) : 0;
-  const key = bytes.subarray(headBytes);
+  const revision = bytes.length > HEAD_BYTES ? Number(bytes.readBigUInt64BE(1)) : 0;
+  const key = bytes.subarray(HEAD_BYTES);
   const isOurs =
-    bytes[0] === format &&
+    bytes[0] === FORMAT &&
     bytes.toString('base64url') === text &&
     Number.isSafeInteger(revision) &&
     revision >= 1 &&

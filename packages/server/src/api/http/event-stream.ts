@@ -7,7 +7,7 @@
  */
 import { errorBody, KvorumError } from '@kvorum/protocol';
 import type { WatchBatch, WatchEvent } from '../../service/kv-service.js';
-import { revisionMax, watchRetryMs } from './limits.js';
+import { revisionMax, WATCH_RETRY_MS } from './limits.js';
 import { byteField, revisionFields } from './ndjson.js';
 
 /** Headers of the stream. Proxies must not buffer it; nginx needs its own header for that. */
@@ -21,11 +21,11 @@ export const eventStreamHeaders: readonly string[] = [
 ];
 
 /** How soon an EventSource reconnects; part of the first event. */
-export const retryLine = `retry: ${watchRetryMs}\n`;
+export const RETRY_LINE = `retry: ${WATCH_RETRY_MS}\n`;
 /** Only shows that the connection is alive. */
-export const heartbeat = ':\n\n';
+export const HEARTBEAT = ':\n\n';
 /** The id of `compacted` events: a client cannot resume from there, and is told so. */
-export const endedId = 'compacted';
+export const ENDED_ID = 'compacted';
 
 /** Where a client wants to resume. */
 export interface Resumption {
@@ -37,7 +37,7 @@ export interface Resumption {
 
 /** Reads `Last-Event-ID`; fails with INVALID_ARGUMENT if it is invalid. */
 export function readEventId(id: string): Resumption | 'ended' {
-  if (id === endedId) return 'ended';
+  if (id === ENDED_ID) return 'ended';
   const [, revisionText, skippedText = '0'] = /^([0-9]{1,16})(?:\.([1-9][0-9]{0,8}))?$/.exec(id) ?? [];
   const skipped = Number(skippedText);
   const fromRevision = Number(revisionText) + (skipped === 0 ? 1 : 0);
@@ -56,7 +56,7 @@ export function progressText(revision: number, id = String(revision)): string {
 /** The last event of a watch that failed. */
 export function failureText(error: KvorumError): string {
   const data = JSON.stringify(errorBody(error));
-  return error.code === 'COMPACTED' ? eventText('compacted', endedId, data) : eventText('failure', undefined, data);
+  return error.code === 'COMPACTED' ? eventText('compacted', ENDED_ID, data) : eventText('failure', undefined, data);
 }
 
 /** Assigns ids to the events of one watch. */

@@ -9,7 +9,7 @@ import { errorBody, errorTable, KvorumError } from '@kvorum/protocol';
 import type { Clock, Log } from '../../env/env.js';
 import type { HttpMetrics, HttpRoute } from '../../env/node-metrics.js';
 import { refuseForeignPage } from './foreign-page.js';
-import { lingerBytesMax, lingerMs } from './limits.js';
+import { LINGER_BYTES_MAX, LINGER_MS } from './limits.js';
 
 /** A request as routes use it: from `node:http`, or a stream of HTTP/2. */
 export interface HttpRequest
@@ -44,7 +44,7 @@ export interface ExchangeContext {
 /** Name, value, name, value, …; sent unchanged. */
 export type HeaderList = string[];
 
-const jsonType = 'application/json';
+const JSON_TYPE = 'application/json';
 
 export class Exchange {
   readonly request: HttpRequest;
@@ -118,7 +118,7 @@ export class Exchange {
   }
 
   sendJsonText(status: number, json: string, headers: HeaderList = []): void {
-    headers.push('Content-Type', jsonType);
+    headers.push('Content-Type', JSON_TYPE);
     this.send(status, headers, `${json}\n`);
   }
 
@@ -169,11 +169,11 @@ export class Exchange {
       timer.cancel();
       response.end();
     };
-    const timer = this.#context.clock.setTimer(lingerMs, finish);
+    const timer = this.#context.clock.setTimer(LINGER_MS, finish);
     response.on('close', () => timer.cancel());
     request.on('data', (chunk: Uint8Array) => {
       seen += chunk.length;
-      if (seen > lingerBytesMax) finish();
+      if (seen > LINGER_BYTES_MAX) finish();
     });
     request.on('end', finish);
     response.write(body);

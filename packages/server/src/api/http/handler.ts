@@ -9,20 +9,20 @@ import type { KvService, NodeInfo } from '../../service/kv-service.js';
 import type { CallTracer } from '../tracing/call-tracer.js';
 import { traceRequest } from '../tracing/traced-requests.js';
 import { streamBackup } from './backup-route.js';
-import { clusterPath, serveCluster } from './cluster-routes.js';
+import { CLUSTER_PATH, serveCluster } from './cluster-routes.js';
 import { compactRevisions } from './compact-route.js';
 import { isDemoWrite, serveDemo } from './demo-routes.js';
 import { Exchange, type ExchangeContext, type HttpRequest, type HttpResponse } from './exchange.js';
 import { type HostNames, refuseForeignHost } from './foreign-page.js';
 import { deleteKey, getKey, incrementKey, putKey } from './kv-routes.js';
-import { leasesPath, serveLeases } from './lease-routes.js';
-import { pipelinedRequestsMax } from './limits.js';
+import { LEASES_PATH, serveLeases } from './lease-routes.js';
+import { PIPELINED_REQUESTS_MAX } from './limits.js';
 import { listKeys } from './list-route.js';
 import type { LiveStreams } from './live-route.js';
 import { isOpsPath, serveOps } from './ops-routes.js';
 import { mentions } from './query.js';
 import { ReadyCheck } from './ready-check.js';
-import { serveUi, uiPath } from './ui-route.js';
+import { serveUi, UI_PATH } from './ui-route.js';
 import { commitTxn } from './txn-route.js';
 import type { HttpWatches } from './watch-route.js';
 
@@ -49,8 +49,8 @@ export interface HandlerOptions {
 /** Serves one request. `isContinueExpected`: the client waits for `100 Continue` before it sends the body. */
 export type RequestHandler = (request: HttpRequest, response: HttpResponse, isContinueExpected: boolean) => void;
 
-const kvPath = '/kv/';
-const keyMethods = 'GET, HEAD, PUT, DELETE';
+const KV_PATH = '/kv/';
+const KEY_METHODS = 'GET, HEAD, PUT, DELETE';
 
 /** Creates the function that answers requests. It never throws. */
 export function createRequestHandler(deps: HandlerDeps, options: HandlerOptions): RequestHandler {
@@ -68,21 +68,21 @@ export function createRequestHandler(deps: HandlerDeps, options: HandlerOptions)
       const isWrite = (request.method !== 'GET' && request.method !== 'HEAD') || isDemoWrite(path);
       // Some monitoring services call themselves browsers, and these routes show no keys.
       if (!isOpsPath(path)) refuseForeignHost(request, isWrite, options.hostNames);
-      if (path === '/' || path === uiPath || path.startsWith(`${uiPath}/`)) serveUi(exchange, path);
+      if (path === '/' || path === UI_PATH || path.startsWith(`${UI_PATH}/`)) serveUi(exchange, path);
       else if (options.opsOnly) {
         if (isLook(path) && request.method === 'GET')
-          serveCluster(exchange, deps, path.slice(clusterPath.length), query);
+          serveCluster(exchange, deps, path.slice(CLUSTER_PATH.length), query);
         else if (!serveOps(exchange, opsDeps, path))
-          exchange.fail(unknownRoute('all other routes are on the client port', opsPaths));
-      } else if (path.startsWith(kvPath)) serveKey(exchange, { kv, watches }, path.slice(kvPath.length), query);
+          exchange.fail(unknownRoute('all other routes are on the client port', OPS_PATHS));
+      } else if (path.startsWith(KV_PATH)) serveKey(exchange, { kv, watches }, path.slice(KV_PATH.length), query);
       else if (path === '/compact') serveCompact(exchange, kv, query);
       else if (path === '/txn') serveTxn(exchange, kv, query);
-      else if (path === leasesPath || path.startsWith(`${leasesPath}/`))
-        serveLeases(exchange, kv, path.slice(leasesPath.length), query);
+      else if (path === LEASES_PATH || path.startsWith(`${LEASES_PATH}/`))
+        serveLeases(exchange, kv, path.slice(LEASES_PATH.length), query);
       else if (path === '/backup') serveBackup(exchange, kv, query);
-      else if (path.startsWith(clusterPath)) serveCluster(exchange, deps, path.slice(clusterPath.length), query);
+      else if (path.startsWith(CLUSTER_PATH)) serveCluster(exchange, deps, path.slice(CLUSTER_PATH.length), query);
       else if (!serveOps(exchange, opsDeps, path) && !(options.demoRoutes && serveDemo(exchange, deps, path, query)))
-        exchange.fail(unknownRoute('keys are under /kv/', allPaths));
+        exchange.fail(unknownRoute('keys are under /kv/', ALL_PATHS));
     } catch (error) {
       exchange.fail(error);
     }
@@ -121,7 +121,7 @@ class TurnTaking {
       return;
     }
     const queue = this.#waiting.get(socket) ?? [];
-    if (queue.length >= pipelinedRequestsMax) socket.destroy();
+    if (queue.length >= PIPELINED_REQUESTS_MAX) socket.destroy();
     queue.push(run);
     this.#waiting.set(socket, queue);
   }
@@ -163,8 +163,8 @@ function serveKey(
         incrementKey(exchange, kv, keyText, query);
         return;
       }
-      const message = `/kv/ allows ${keyMethods}, and POST with ?increment`;
-      exchange.fail(new KvorumError('METHOD_NOT_ALLOWED', message), ['Allow', `${keyMethods}, POST`]);
+      const message = `/kv/ allows ${KEY_METHODS}, and POST with ?increment`;
+      exchange.fail(new KvorumError('METHOD_NOT_ALLOWED', message), ['Allow', `${KEY_METHODS}, POST`]);
     }
   }
 }
@@ -207,8 +207,8 @@ function originForm(target: string): string {
   return rest.startsWith('/') ? rest : `/${rest}`;
 }
 
-const opsPaths = '/livez, /readyz, /health, /version, /metrics';
-const allPaths = `/kv/{key}, /kv/?prefix=, /kv/?watch, /txn, /leases, /compact, /backup, /cluster/members, /cluster/health, ${opsPaths}`;
+const OPS_PATHS = '/livez, /readyz, /health, /version, /metrics';
+const ALL_PATHS = `/kv/{key}, /kv/?prefix=, /kv/?watch, /txn, /leases, /compact, /backup, /cluster/members, /cluster/health, ${OPS_PATHS}`;
 
 function unknownRoute(hint: string, allowed: string): KvorumError {
   return new KvorumError('ROUTE_NOT_FOUND', `no such route; ${hint}`, { allowed });

@@ -3,7 +3,7 @@ import { Buffer } from 'node:buffer';
 import type { Socket } from 'node:net';
 import { test } from 'node:test';
 import { KvorumError } from '@kvorum/protocol';
-import { pipelinedRequestsMax } from './limits.js';
+import { PIPELINED_REQUESTS_MAX } from './limits.js';
 import { completeHttpOptions, httpOptionRanges, type HttpNumericOption } from './options.js';
 import { readToEnd, readUntil, startTestFace, TestFace } from './testing/test-face.js';
 
@@ -88,10 +88,10 @@ test('more than 256 pipelined requests behind a waiting one end the connection',
   };
   const get = 'GET /kv/a HTTP/1.1\r\nHost: x\r\n\r\n';
   const taken = await face.open();
-  const answers = readUntil(taken, (text) => text.split('HTTP/1.1 404').length === pipelinedRequestsMax + 2);
-  taken.write(get.repeat(pipelinedRequestsMax + 1));
+  const answers = readUntil(taken, (text) => text.split('HTTP/1.1 404').length === PIPELINED_REQUESTS_MAX + 2);
+  taken.write(get.repeat(PIPELINED_REQUESTS_MAX + 1));
   await until(() => reads === 1);
-  assert.equal(await face.raw(get.repeat(pipelinedRequestsMax + 2)), '');
+  assert.equal(await face.raw(get.repeat(PIPELINED_REQUESTS_MAX + 2)), '');
   assert.equal(reads, 2, 'one read of each connection runs, the others wait their turn');
   gate.release();
   await answers;

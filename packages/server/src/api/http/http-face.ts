@@ -18,12 +18,12 @@ import type { HttpRequest, HttpResponse } from './exchange.js';
 import { createRequestHandler, type HandlerDeps, type RequestHandler } from './handler.js';
 import { takeStream } from './http2-exchange.js';
 import { LiveStreams } from './live-route.js';
-import { headerBytesMax } from './limits.js';
+import { HEADER_BYTES_MAX } from './limits.js';
 import type { CompleteHttpOptions } from './options.js';
 import { HttpWatches } from './watch-route.js';
 
 /** Interval of checks for running requests while draining, in milliseconds. */
-const drainLookMs = 5;
+const DRAIN_LOOK_MS = 5;
 
 export interface HttpFaceDeps {
   readonly kv: KvService;
@@ -103,7 +103,7 @@ class NodeHttpFace implements HttpFace {
   #createServer(): Server {
     const options = this.#options;
     const server = createServer({
-      maxHeaderSize: headerBytesMax,
+      maxHeaderSize: HEADER_BYTES_MAX,
       headersTimeout: options.headersTimeoutMs,
       requestTimeout: options.receiveTimeoutMs,
       keepAliveTimeout: options.keepAliveTimeoutMs,
@@ -137,7 +137,7 @@ class NodeHttpFace implements HttpFace {
     });
     const { clock, metrics } = this.#deps;
     const untilMs = clock.nowMs() + this.#options.drainTimeoutMs;
-    await waitUntil(clock, untilMs, () => metrics.openRequests === 0, drainLookMs);
+    await waitUntil(clock, untilMs, () => metrics.openRequests === 0, DRAIN_LOOK_MS);
     server.closeAllConnections();
     await closed;
   }

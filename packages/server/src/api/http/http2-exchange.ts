@@ -14,7 +14,7 @@ const connectionHeaders: ReadonlySet<string> = new Set(['connection', 'keep-aliv
 /** Statuses without a body. */
 const bodylessStatuses: ReadonlySet<number> = new Set([204, 304]);
 /** Time for the last data to be sent before a stream is reset. */
-const breakOffMs = 50;
+const BREAK_OFF_MS = 50;
 const nothing = new Uint8Array(0);
 
 export interface StreamContext {
@@ -126,7 +126,7 @@ class StreamRequest extends Readable implements HttpRequest {
 class StreamResponse extends Writable implements HttpResponse {
   statusCode = 200;
   headersSent = false;
-  readonly socket = { destroySoon: () => void this.#clock.setTimer(breakOffMs, () => this.destroy()) };
+  readonly socket = { destroySoon: () => void this.#clock.setTimer(BREAK_OFF_MS, () => this.destroy()) };
   readonly #stream: Http2Stream;
   readonly #request: StreamRequest;
   readonly #clock: Clock;

@@ -6,7 +6,7 @@ import type { Exchange } from './exchange.js';
 import { byteField } from './ndjson.js';
 import { parseLease, parseQuery, type Query, type QueryName } from './query.js';
 
-export const leasesPath = '/leases';
+export const LEASES_PATH = '/leases';
 
 interface LeaseRoute {
   readonly isChange: boolean;
@@ -30,7 +30,7 @@ export function serveLeases(exchange: Exchange, kv: KvService, rest: string, que
   const route = routes[method === 'HEAD' ? 'GET' : method];
   if (route === undefined) {
     const allowed = Object.keys(routes).join(', ').replace('GET', 'GET, HEAD');
-    const path = idText === undefined ? leasesPath : `${leasesPath}/{id}${verb ?? ''}`;
+    const path = idText === undefined ? LEASES_PATH : `${LEASES_PATH}/{id}${verb ?? ''}`;
     exchange.refuseMethod(path, allowed);
     return;
   }

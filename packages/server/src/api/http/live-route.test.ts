@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { liveMs } from './limits.js';
+import { LIVE_MS } from './limits.js';
 import { readUntil, startTestFace } from './testing/test-face.js';
 
 /** What a second of an open dashboard may cost the network, with three nodes. */
-const eventBytesMax = 3_000;
+const EVENT_BYTES_MAX = 3_000;
 
 test('open dashboards share one small report a second', async (t) => {
   const face = await startTestFace(t);
@@ -17,12 +17,12 @@ test('open dashboards share one small report a second', async (t) => {
       return heard;
     }),
   );
-  const seconds = (performance.now() - startedMs) / liveMs;
+  const seconds = (performance.now() - startedMs) / LIVE_MS;
   for (const socket of sockets) socket.destroy();
   const reports = face.cluster.asked.length;
   assert.ok(reports >= 2 && reports <= seconds + 2, `${reports} reports in ${seconds} s`);
   for (const text of texts) {
     const events = text.split('event: cluster').length - 1;
-    assert.ok(text.length / events < eventBytesMax, `${text.length} bytes in ${events} events`);
+    assert.ok(text.length / events < EVENT_BYTES_MAX, `${text.length} bytes in ${events} events`);
   }
 });

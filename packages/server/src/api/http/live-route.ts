@@ -5,9 +5,9 @@
 import { KvorumError } from '@kvorum/protocol';
 import type { Clock, Timer } from '../../env/env.js';
 import type { ClusterService } from '../../membership/cluster-service.js';
-import { eventStreamHeaders, retryLine } from './event-stream.js';
+import { eventStreamHeaders, RETRY_LINE } from './event-stream.js';
 import type { Exchange } from './exchange.js';
-import { liveMs, liveStreamsMax } from './limits.js';
+import { LIVE_MS, LIVE_STREAMS_MAX } from './limits.js';
 
 export interface LiveStreamsDeps {
   readonly cluster: ClusterService;
@@ -26,11 +26,11 @@ export class LiveStreams {
 
   serve(exchange: Exchange): void {
     if (this.#isStopped) throw new KvorumError('STOPPED', 'the node is stopping');
-    if (this.#open.size >= liveStreamsMax) {
-      throw new KvorumError('TOO_MANY_REQUESTS', `too many open dashboards on this node; allowed: ${liveStreamsMax}`);
+    if (this.#open.size >= LIVE_STREAMS_MAX) {
+      throw new KvorumError('TOO_MANY_REQUESTS', `too many open dashboards on this node; allowed: ${LIVE_STREAMS_MAX}`);
     }
     exchange.begin(200, [...eventStreamHeaders]);
-    exchange.response.write(retryLine);
+    exchange.response.write(RETRY_LINE);
     this.#open.add(exchange);
     exchange.response.on('close', () => this.#open.delete(exchange));
     if (this.#timer === undefined) void this.#tell();
@@ -55,7 +55,7 @@ export class LiveStreams {
     this.#timer = { cancel: () => undefined };
     let text: string;
     try {
-      const [view, health] = await Promise.all([cluster.members(), cluster.health(liveMs)]);
+      const [view, health] = await Promise.all([cluster.members(), cluster.health(LIVE_MS)]);
       text = `event: cluster\ndata: ${JSON.stringify({ ...view, health })}\n\n`;
     } catch (error) {
       const message = error instanceof Error ? error.message : String(error);
@@ -66,6 +66,6 @@ export class LiveStreams {
     for (const { response } of this.#open) if (!response.writableNeedDrain) response.write(text);
     this.#timer = undefined;
     if (this.#open.size === 0) return;
-    this.#timer = clock.setTimer(Math.max(0, startedMs + liveMs - clock.nowMs()), () => void this.#tell());
+    this.#timer = clock.setTimer(Math.max(0, startedMs + LIVE_MS - clock.nowMs()), () => void this.#tell());
   }
 }

@@ -9,7 +9,7 @@ import type { Exchange } from './exchange.js';
 import type { ReadyCheck } from './ready-check.js';
 
 /** Version of the routes and bodies in docs/http-api.md; raised if a change could break a client. */
-export const httpProtocolVersion = 1;
+export const HTTP_PROTOCOL_VERSION = 1;
 
 export interface OpsDeps {
   readonly info: NodeInfo;
@@ -66,7 +66,7 @@ function version(exchange: Exchange, { info }: OpsDeps): void {
   exchange.sendJson(200, {
     version: info.status().version,
     node: process.versions.node,
-    protocol: httpProtocolVersion,
+    protocol: HTTP_PROTOCOL_VERSION,
   });
 }
 

@@ -1,7 +1,7 @@
 /** Sends a long body in pieces, as fast as the socket takes them, with pauses for other work. */
 import { drained } from './drained.js';
 import type { Exchange } from './exchange.js';
-import { listChunkChars, listSliceMs } from './limits.js';
+import { LIST_CHUNK_CHARS, LIST_SLICE_MS } from './limits.js';
 
 export class PacedWriter {
   readonly #exchange: Exchange;
@@ -21,14 +21,14 @@ export class PacedWriter {
   /** Adds text to the next piece; true if that should be flushed. */
   add(text: string): boolean {
     this.#pending += text;
-    return this.#pending.length >= listChunkChars;
+    return this.#pending.length >= LIST_CHUNK_CHARS;
   }
 
   /** Sends the piece. Resolves when more can be added, or the client has disconnected. */
   async flush(): Promise<void> {
     const { response, clock } = this.#exchange;
     if (this.#pending !== '' && !response.write(this.takeRest())) await drained(this.#exchange);
-    if (clock.nowMs() - this.#sliceStartMs < listSliceMs) return;
+    if (clock.nowMs() - this.#sliceStartMs < LIST_SLICE_MS) return;
     await new Promise<void>((resolve) => clock.defer(resolve));
     this.resume();
   }

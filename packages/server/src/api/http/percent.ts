@@ -5,7 +5,7 @@
 import { Buffer } from 'node:buffer';
 import { KvorumError } from '@kvorum/protocol';
 
-const percent = 0x25;
+const PERCENT = 0x25;
 
 /** Decodes `text` (one character per byte). Fails with INVALID_ARGUMENT naming `field` on an invalid escape. */
 export function decodePercent(text: string, field: string): Uint8Array {
@@ -18,7 +18,7 @@ function unescapeInPlace(bytes: Buffer, first: number, field: string): Uint8Arra
   let to = first;
   for (let from = first; from < bytes.length; from += 1, to += 1) {
     let byte = bytes[from] ?? 0;
-    if (byte === percent) {
+    if (byte === PERCENT) {
       const high = hexDigit(bytes[from + 1]);
       const low = hexDigit(bytes[from + 2]);
       if (high < 0 || low < 0) throw brokenEscape(bytes, from, field);

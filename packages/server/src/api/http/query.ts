@@ -4,7 +4,7 @@ import { readQuantity } from '@kvorum/client/internal/base/quantity.js';
 import { TTL_MS_MAX } from '@kvorum/core/kv/command.js';
 import { KvorumError } from '@kvorum/protocol';
 import { nodeIdMax } from '../../options/option-table.js';
-import { listLimitMax, maxStalenessMsMax, revisionMax, timeoutMsMax, timeoutMsMin } from './limits.js';
+import { LIST_LIMIT_MAX, maxStalenessMsMax, revisionMax, timeoutMsMax, TIMEOUT_MS_MIN } from './limits.js';
 import { decodePercent } from './percent.js';
 
 /** The parameters of a request. */
@@ -92,7 +92,7 @@ function setParameter(query: MutableQuery, name: QueryName, value: string | unde
       query[name] = asText(value ?? '', name);
       return;
     case 'limit':
-      query.limit = parseInteger(value, name, 1, listLimitMax);
+      query.limit = parseInteger(value, name, 1, LIST_LIMIT_MAX);
       return;
     case 'revision':
     case 'from':
@@ -107,7 +107,7 @@ function setParameter(query: MutableQuery, name: QueryName, value: string | unde
       query.maxStaleness = parseInteger(value, name, 1, maxStalenessMsMax);
       return;
     case 'timeout':
-      query.timeout = parseInteger(value, name, timeoutMsMin, timeoutMsMax);
+      query.timeout = parseInteger(value, name, TIMEOUT_MS_MIN, timeoutMsMax);
       return;
     case 'serializable':
     case 'keys':

@@ -6,7 +6,7 @@ import type { Compare, CompareResult } from '@kvorum/core/kv/transaction.js';
 import type { Txn, TxnOperation } from '../../service/kv-service.js';
 import { refused } from '../refused.js';
 import { type TxnRange, withPrefix } from '../txn-range.js';
-import { listLimitMax, revisionMax } from './limits.js';
+import { LIST_LIMIT_MAX, revisionMax } from './limits.js';
 import { parseLease, parseTtl } from './query.js';
 
 const operators: ReadonlyMap<unknown, CompareResult> = new Map([
@@ -87,7 +87,7 @@ const verbs: Readonly<Record<string, (operand: Uint8Array, fields: Fields) => Tx
   list: (prefix, fields) => {
     const keysOnly = fields.take('keysOnly') ?? false;
     if (typeof keysOnly !== 'boolean') throw fields.refuse('keysOnly', keysOnly, 'true or false');
-    return { kind: 'get', ...withPrefix(prefix), limit: fields.integer('limit', 1, listLimitMax) ?? 0, keysOnly };
+    return { kind: 'get', ...withPrefix(prefix), limit: fields.integer('limit', 1, LIST_LIMIT_MAX) ?? 0, keysOnly };
   },
   set: (key, fields) => {
     const value = fields.bytes('value');

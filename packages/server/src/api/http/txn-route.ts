@@ -3,7 +3,7 @@ import { KvorumError } from '@kvorum/protocol';
 import type { KvService, Txn, TxnOperation, TxnOperationResult, TxnResult } from '../../service/kv-service.js';
 import { collectBody } from './body.js';
 import type { Exchange } from './exchange.js';
-import { txnBytesMax } from './limits.js';
+import { TXN_BYTES_MAX } from './limits.js';
 import { revisionFields, rowJson } from './ndjson.js';
 import { parseQuery } from './query.js';
 import { readTxn } from './txn-json.js';
@@ -22,7 +22,7 @@ export function commitTxn(exchange: Exchange, kv: KvService, queryText: string |
       (error: unknown) => exchange.fail(error),
     );
   };
-  collectBody(exchange, txnBytesMax, onBody, tooLarge);
+  collectBody(exchange, TXN_BYTES_MAX, onBody, tooLarge);
 }
 
 function answerOf(txn: Txn, { succeeded, revision, results, isCompacted }: TxnResult): string {

@@ -4,7 +4,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { requestBytesMax } from '@kvorum/protocol';
-import { txnBytesMax } from './limits.js';
+import { TXN_BYTES_MAX } from './limits.js';
 import { startHttpNode } from './testing/http-node.js';
 
 test('transactions: exact requests and responses', async (t) => {
@@ -127,7 +127,7 @@ test('an invalid transaction names the place, and writes nothing', async (t) => 
   ];
   const over = await call('POST /txn', JSON.stringify({ then: [...both, { get: 'c' }] }));
   assert.deepEqual([over.status, over.error['code']], [413, 'REQUEST_TOO_LARGE']);
-  const long = await call('POST /txn', ' '.repeat(txnBytesMax + 1));
+  const long = await call('POST /txn', ' '.repeat(TXN_BYTES_MAX + 1));
   assert.deepEqual([long.status, long.error['field']], [413, 'body']);
   assert.equal((await call('GET /kv/?count')).text, '{"count":0,"revision":1}\n');
   assert.equal((await call('POST /txn', JSON.stringify({ then: both }))).status, 200);

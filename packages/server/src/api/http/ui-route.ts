@@ -5,31 +5,31 @@ import { KvorumError } from '@kvorum/protocol';
 import { uiFile } from '../../env/ui-files.js';
 import type { Exchange, HeaderList } from './exchange.js';
 
-export const uiPath = '/ui';
+export const UI_PATH = '/ui';
 
 /** The page loads nothing from other sites, but may connect to other nodes; no other page can show it in a frame. */
-const policy = "default-src 'self'; connect-src 'self' http: https:; frame-ancestors 'none'; base-uri 'none'";
+const POLICY = "default-src 'self'; connect-src 'self' http: https:; frame-ancestors 'none'; base-uri 'none'";
 const pageHeaders = [
-  ['Content-Security-Policy', policy],
+  ['Content-Security-Policy', POLICY],
   ['X-Content-Type-Options', 'nosniff'],
   ['Referrer-Policy', 'no-referrer'],
   ['Vary', 'Accept-Encoding'],
 ].flat();
 
-/** @param path `/`, or starts with {@link uiPath} */
+/** @param path `/`, or starts with {@link UI_PATH} */
 export function serveUi(exchange: Exchange, path: string): void {
   const { method, headers } = exchange.request;
   if (method !== 'GET' && method !== 'HEAD') {
-    exchange.refuseMethod(uiPath, 'GET, HEAD');
+    exchange.refuseMethod(UI_PATH, 'GET, HEAD');
     return;
   }
   // The page refers to its files relative to the folder.
-  if (path === '/' || path === uiPath) {
+  if (path === '/' || path === UI_PATH) {
     // Browsers would remember a permanent redirect for whatever runs at this port next.
-    exchange.send(307, ['Location', `${uiPath}/`], '');
+    exchange.send(307, ['Location', `${UI_PATH}/`], '');
     return;
   }
-  const name = path.slice(uiPath.length + 1) || 'index.html';
+  const name = path.slice(UI_PATH.length + 1) || 'index.html';
   const isGzip = /\bgzip\b/.test(String(headers['accept-encoding'] ?? ''));
   send(exchange, name, isGzip).catch((error: unknown) => exchange.fail(error));
 }

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { Buffer } from 'node:buffer';
 import { test } from 'node:test';
 import { KvorumError } from '@kvorum/protocol';
-import { watchHeartbeatMs, watchStopMs } from './limits.js';
+import { WATCH_HEARTBEAT_MS, WATCH_STOP_MS } from './limits.js';
 import { TestEventSource } from './testing/event-source.js';
 import { putEvent, ScriptedWatch } from './testing/scripted-watch.js';
 import { readToEnd, readUntil, startTestFace, type TestFace } from './testing/test-face.js';
@@ -253,7 +253,7 @@ test('a stopping node informs its watches, and ends their responses completely',
   await begun;
   const startMs = performance.now();
   await face.face.close();
-  assert.ok(performance.now() - startMs < watchStopMs, 'nobody waited for a watch');
+  assert.ok(performance.now() - startMs < WATCH_STOP_MS, 'nobody waited for a watch');
   const answer = await all;
   assert.equal(
     bodyOf(answer),
@@ -275,7 +275,7 @@ test('a watch without a reader delays a stop by a second at most', async (t) => 
   const startMs = performance.now();
   await face.face.close();
   const tookMs = performance.now() - startMs;
-  assert.ok(tookMs >= watchStopMs - 5 && tookMs < 3 * watchStopMs, `${tookMs} ms`);
+  assert.ok(tookMs >= WATCH_STOP_MS - 5 && tookMs < 3 * WATCH_STOP_MS, `${tookMs} ms`);
   assert.equal(script.open, 0);
 });
 
@@ -287,7 +287,7 @@ test('a node that stops while a watch is being opened refuses it at once', async
   await until(() => face.metrics.http.openRequests === 2);
   const startMs = performance.now();
   await face.face.close();
-  assert.ok(performance.now() - startMs < watchStopMs);
+  assert.ok(performance.now() - startMs < WATCH_STOP_MS);
   assert.deepEqual([(await answer).status, (await answer).error['code']], [503, 'STOPPED']);
   await source.until(() => source.types.length > 0);
   assert.deepEqual(source.types, ['failure']);
@@ -327,15 +327,15 @@ test('a silent watch gets a comment at every second heartbeat, an active one lat
   socket.write('GET /kv/?watch HTTP/1.1\r\nHost: x\r\n\r\n');
   await begun;
   const beaten = readUntil(socket, (text) => text.includes(':\n\n'));
-  face.beat(watchHeartbeatMs);
-  face.beat(watchHeartbeatMs);
+  face.beat(WATCH_HEARTBEAT_MS);
+  face.beat(WATCH_HEARTBEAT_MS);
   assert.equal(await beaten, '3\r\n:\n\n\r\n');
   const told = readUntil(socket, (text) => text.includes('event: put'));
   await face.kv.put(bytes('a'), bytes('1'));
   await told;
   const again = readUntil(socket, (text) => text.includes(':\n\n'));
-  face.beat(watchHeartbeatMs);
-  face.beat(watchHeartbeatMs);
+  face.beat(WATCH_HEARTBEAT_MS);
+  face.beat(WATCH_HEARTBEAT_MS);
   assert.equal(await again, '3\r\n:\n\n\r\n', 'the first beat after an event says nothing');
   socket.destroy();
 });

@@ -9,15 +9,15 @@ import {
   EventTexts,
   eventStreamHeaders,
   failureText,
-  heartbeat,
+  HEARTBEAT,
   progressText,
   readEventId,
   type Resumption,
-  retryLine,
+  RETRY_LINE,
 } from './event-stream.js';
 import type { Exchange } from './exchange.js';
 import { decodeKey, keyTooLarge } from './kv-routes.js';
-import { watchHeartbeatMs, watchStopMs } from './limits.js';
+import { WATCH_HEARTBEAT_MS, WATCH_STOP_MS } from './limits.js';
 import { PacedWriter } from './paced-writer.js';
 import { parseQuery, type QueryName } from './query.js';
 
@@ -74,12 +74,12 @@ export class HttpWatches {
     void stream.run(this.#deps.kv);
   }
 
-  /** Ends all watches with STOPPED; a client that does not take the end is disconnected after `watchStopMs`. */
+  /** Ends all watches with STOPPED; a client that does not take the end is disconnected after `WATCH_STOP_MS`. */
   stop(): void {
     this.#isStopping = true;
     if (this.#open.size === 0) return;
     for (const stream of this.#open) stream.stop(stopped());
-    this.#cut = this.#deps.clock.setTimer(watchStopMs, () => {
+    this.#cut = this.#deps.clock.setTimer(WATCH_STOP_MS, () => {
       for (const stream of this.#open) stream.cut();
     });
   }
@@ -93,7 +93,7 @@ export class HttpWatches {
 
   #add(stream: WatchStream, { response }: Exchange): void {
     this.#open.add(stream);
-    this.#heartbeats ??= this.#deps.clock.setInterval(watchHeartbeatMs, () => {
+    this.#heartbeats ??= this.#deps.clock.setInterval(WATCH_HEARTBEAT_MS, () => {
       for (const each of this.#open) each.beat();
     });
     response.on('close', () => {
@@ -177,14 +177,14 @@ class WatchStream {
   beat(): void {
     const { response, isGone } = this.#exchange;
     const isIdle = !this.#hasSent && response.headersSent && !response.writableNeedDrain;
-    if (isIdle && !isGone) response.write(heartbeat);
+    if (isIdle && !isGone) response.write(HEARTBEAT);
     this.#hasSent = false;
   }
 
   /** @param text the first event, in one block with the reconnect time */
   #begin(text: string): void {
     this.#exchange.begin(200, [...eventStreamHeaders]);
-    this.#writer.add(retryLine + text);
+    this.#writer.add(RETRY_LINE + text);
   }
 
   async #deliver(watch: Watch, texts: EventTexts): Promise<void> {

@@ -29,14 +29,14 @@ export interface CallSpan {
   readonly run: <T>(run: () => T) => T;
 }
 
-const library = '@kvorum/server';
+const LIBRARY = '@kvorum/server';
 
 /** One per node. */
 export class CallTracer {
   readonly #tracer: Tracer;
 
   constructor(version: string) {
-    this.#tracer = trace.getTracer(library, version);
+    this.#tracer = trace.getTracer(LIBRARY, version);
   }
 
   /** Starts the span of a call, below the caller's span if there is one. */

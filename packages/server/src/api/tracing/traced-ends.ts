@@ -7,7 +7,7 @@ import { shortestIp } from '@kvorum/core/swim/wire/ip-address.js';
 import type { SpanAttributes } from '@opentelemetry/api';
 
 /** Length limit in a span for values from clients. */
-export const tracedChars = 256;
+export const TRACED_CHARS = 256;
 
 /** A request's connection, and its headers about proxies. */
 export interface RequestEnds {
@@ -28,7 +28,7 @@ export function describeEnds({ peerAddress, peerPort, authority, header }: Reque
     'client.address': ipOf(proxy.for) ?? peer,
     'network.peer.address': peer,
     'network.peer.port': peer === '' ? undefined : peerPort,
-    'server.address': server.host === '' ? undefined : server.host.slice(0, tracedChars),
+    'server.address': server.host === '' ? undefined : server.host.slice(0, TRACED_CHARS),
     'server.port': server.host === '' ? undefined : server.port,
   });
 }

@@ -1,10 +1,10 @@
 /** Adds a span to each HTTP request. */
 import { SpanStatusCode } from '@opentelemetry/api';
 import type { HttpRoute } from '../../env/node-metrics.js';
-import { clusterPath } from '../http/cluster-routes.js';
+import { CLUSTER_PATH } from '../http/cluster-routes.js';
 import type { HttpRequest, HttpResponse } from '../http/exchange.js';
 import type { CallTracer } from './call-tracer.js';
-import { clientScheme, definedOf, describeEnds, tracedChars } from './traced-ends.js';
+import { clientScheme, definedOf, describeEnds, TRACED_CHARS } from './traced-ends.js';
 
 const knownMethods: ReadonlySet<string> = new Set([
   'CONNECT',
@@ -35,11 +35,11 @@ export function traceRequest(
     { traceparent: header('traceparent'), tracestate: header('tracestate') },
     definedOf({
       'http.request.method': method,
-      'http.request.method_original': method === '_OTHER' ? request.method?.slice(0, tracedChars) : undefined,
+      'http.request.method_original': method === '_OTHER' ? request.method?.slice(0, TRACED_CHARS) : undefined,
       'url.scheme': clientScheme(header, socket.encrypted === true),
       'url.path': tracedPath(path),
       'url.query': tracedQuery(path, query),
-      'user_agent.original': header('user-agent')?.slice(0, tracedChars),
+      'user_agent.original': header('user-agent')?.slice(0, TRACED_CHARS),
       'network.protocol.version': request.httpVersion,
       ...describeEnds({
         peerAddress: socket.remoteAddress ?? '',
@@ -79,12 +79,12 @@ function splitQuery(target: string): readonly [path: string, query?: string] {
 
 /** Paths of demo routes contain values, which must not appear in spans. */
 function tracedPath(path: string): string {
-  return /^\/(?:Set|Get|Delete)\//.test(path) ? demoRoute(path.split('/')[1] ?? '') : path.slice(0, tracedChars);
+  return /^\/(?:Set|Get|Delete)\//.test(path) ? demoRoute(path.split('/')[1] ?? '') : path.slice(0, TRACED_CHARS);
 }
 
 /** Somebody may pass a gossip key instead of its fingerprint, and keys are secret. */
 function tracedQuery(path: string, query: string | undefined): string | undefined {
-  return path.startsWith(`${clusterPath}gossip-keys`) ? undefined : query?.slice(0, tracedChars);
+  return path.startsWith(`${CLUSTER_PATH}gossip-keys`) ? undefined : query?.slice(0, TRACED_CHARS);
 }
 
 /** The pattern of a path; undefined if there is no such route. */

@@ -12,8 +12,8 @@ import { temporaryDirectory } from '../../testing/temporary-directory.js';
 import { version } from '../../node/version.js';
 
 const KV = 'kvorum.v1.KV';
-const traceId = '4bf92f3577b34da6a3ce929d0e0e4736';
-const traceparent = `00-${traceId}-00f067aa0ba902b7-01`;
+const TRACE_ID = '4bf92f3577b34da6a3ce929d0e0e4736';
+const TRACEPARENT = `00-${TRACE_ID}-00f067aa0ba902b7-01`;
 const bytes = (text: string) => Buffer.from(text);
 
 interface Rig {
@@ -54,7 +54,7 @@ test('each HTTP request has a span, below the caller in its traceparent', async 
   const tracing = registerTracing(t);
   const { node, http } = await start(t, true);
   assert.deepEqual(tracing.tracers, [`@kvorum/server@${version}`]);
-  await http('PUT', '/kv/a?timeout=1000', { traceparent, tracestate: 'vendor=1', 'user-agent': 'me/1' });
+  await http('PUT', '/kv/a?timeout=1000', { traceparent: TRACEPARENT, tracestate: 'vendor=1', 'user-agent': 'me/1' });
   const [commit, put] = await tracing.until(2);
   assert.ok(put && commit);
   assert.deepEqual(shown(put, node), {
@@ -76,7 +76,7 @@ test('each HTTP request has a span, below the caller in its traceparent', async 
     status: { code: SpanStatusCode.UNSET },
     parent: '00f067aa0ba902b7',
   });
-  assert.equal(put.parent?.traceId, traceId);
+  assert.equal(put.parent?.traceId, TRACE_ID);
   assert.equal(put.parent?.isRemote, true);
   assert.equal(put.parent?.traceState?.serialize(), 'vendor=1');
   assert.deepEqual([commit.name, commit.kind], ['kvorum.put', SpanKind.INTERNAL]);
@@ -89,10 +89,10 @@ test('names, routes and status of HTTP spans; invalid parents are ignored', asyn
   const key = 'k'.repeat(300);
   for (const [method, path, parent] of [
     ['GET', `/kv/${key}?serializable`, 'nonsense'],
-    ['GET', '/kv/?prefix=a', `${traceparent}, ${traceparent}`],
-    ['GET', '/nowhere', `ff${traceparent.slice(2)}`],
+    ['GET', '/kv/?prefix=a', `${TRACEPARENT}, ${TRACEPARENT}`],
+    ['GET', '/nowhere', `ff${TRACEPARENT.slice(2)}`],
     ['GET', '/livez', `00-${'0'.repeat(32)}-00f067aa0ba902b7-01`],
-    ['POST', '/compact', traceparent.toUpperCase()],
+    ['POST', '/compact', TRACEPARENT.toUpperCase()],
   ] as const) {
     await http(method, path, { traceparent: parent });
     await tracing.until(tracing.started);
@@ -134,7 +134,7 @@ test('each gRPC call has a span, below the caller in its traceparent', async (t)
     KV,
     'Set',
     { key: bytes('k'), value: bytes('v') },
-    { metadata: { traceparent, tracestate: 'vendor=1' } },
+    { metadata: { traceparent: TRACEPARENT, tracestate: 'vendor=1' } },
   );
   const [commit, set] = await tracing.until(2);
   assert.ok(set && commit);
@@ -154,7 +154,7 @@ test('each gRPC call has a span, below the caller in its traceparent', async (t)
     status: { code: SpanStatusCode.UNSET },
     parent: '00f067aa0ba902b7',
   });
-  assert.equal(set.parent?.traceId, traceId);
+  assert.equal(set.parent?.traceId, TRACE_ID);
   assert.equal(set.parent?.traceState?.serialize(), 'vendor=1');
   assert.deepEqual([commit.name, commit.parent?.spanId], ['kvorum.put', set.spanContext().spanId]);
 });
@@ -242,15 +242,15 @@ test('over TLS the scheme is https, whatever the protocol', async (t) => {
 test('off: no tracer is requested', async (t) => {
   const tracing = registerTracing(t);
   const { client, http } = await start(t, false);
-  await http('PUT', '/kv/a', { traceparent });
-  await client.call(KV, 'Set', { key: bytes('k'), value: bytes('v') }, { metadata: { traceparent } });
+  await http('PUT', '/kv/a', { traceparent: TRACEPARENT });
+  await client.call(KV, 'Set', { key: bytes('k'), value: bytes('v') }, { metadata: { traceparent: TRACEPARENT } });
   await client.list(KV, {});
   assert.deepEqual([tracing.tracers, tracing.started], [[], 0]);
 });
 
 test('on without an SDK: calls work', async (t) => {
   const { client, http } = await start(t, true);
-  assert.equal((await http('PUT', '/kv/a', { traceparent })).status, 200);
-  await client.call(KV, 'Set', { key: bytes('k'), value: bytes('v') }, { metadata: { traceparent } });
+  assert.equal((await http('PUT', '/kv/a', { traceparent: TRACEPARENT })).status, 200);
+  await client.call(KV, 'Set', { key: bytes('k'), value: bytes('v') }, { metadata: { traceparent: TRACEPARENT } });
   assert.equal(trace.getSpan(ROOT_CONTEXT), undefined);
 });

@@ -38,7 +38,7 @@ export interface AutopilotOptions extends Omit<ShardAutopilotOptions, 'lookMs'> 
  * How long a dead learner is kept, unless another node runs in its place: a node that is off over a weekend returns as
  * itself.
  */
-export const deadLearnerMsMax = 72 * 60 * 60 * 1_000;
+export const DEAD_LEARNER_MS_MAX = 72 * 60 * 60 * 1_000;
 
 /**
  * One per node. Call `start` when the shards are open. `close` starts nothing new; running work ends with the shards at
@@ -139,7 +139,7 @@ export class Autopilot {
     const { gossipStateOf } = this.#deps;
     const keeper = this.#keepers.get(this.#options.systemShard);
     const isLongDead = (row: NodeRow): boolean => {
-      const limitMs = hasSuccessor(registry, row) ? this.#options.deadNodeGraceMs : deadLearnerMsMax;
+      const limitMs = hasSuccessor(registry, row) ? this.#options.deadNodeGraceMs : DEAD_LEARNER_MS_MAX;
       return gossipStateOf(row.nodeId) !== 'alive' && (keeper?.silentMs(row.nodeId) ?? 0) >= limitMs;
     };
     return cleanupTask(registry, this.#all.confStates(), isLongDead);

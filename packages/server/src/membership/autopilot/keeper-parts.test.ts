@@ -7,7 +7,7 @@ import type { MemberProgress } from '../../shard/configuration/membership.js';
 import { EMPTY_REGISTRY, type NodeRow, type Registry } from '../registry/registry.js';
 import { RegistryError } from '../registry/registry-error.js';
 import { CoalescedTask } from './coalesced-task.js';
-import { caughtUpEntriesMax, memberViews } from './member-views.js';
+import { CAUGHT_UP_ENTRIES_MAX, memberViews } from './member-views.js';
 import { LastContact } from './last-contact.js';
 import { cleanupTask } from './registry-cleanup.js';
 
@@ -47,8 +47,8 @@ test('a member has caught up when it reports so, and is dead when the grace time
   const views = memberViews(
     [
       progress(1, 0, 'probe'),
-      progress(2, lastIndex - caughtUpEntriesMax),
-      progress(3, lastIndex - caughtUpEntriesMax - 1),
+      progress(2, lastIndex - CAUGHT_UP_ENTRIES_MAX),
+      progress(3, lastIndex - CAUGHT_UP_ENTRIES_MAX - 1),
       progress(4, lastIndex, 'probe'),
       progress(5),
       progress(6),

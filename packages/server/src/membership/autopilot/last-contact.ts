@@ -5,7 +5,7 @@
 import type { MemberProgress } from '../../shard/configuration/membership.js';
 
 /** Silent looks that mean nothing: the core forgets whom it has heard once per election timeout, which is two looks. */
-const quietLooksAllowed = 1;
+const QUIET_LOOKS_ALLOWED = 1;
 
 interface Heard {
   /** In this term. */
@@ -34,6 +34,6 @@ export class LastContact {
   /** Full intervals for which a member was certainly silent; undefined while it is heard. */
   intervalsOf(nodeId: number): number | undefined {
     const { wasHeard, looks } = this.#members.get(nodeId) ?? { wasHeard: false, looks: 0 };
-    return wasHeard && looks <= quietLooksAllowed ? undefined : Math.max(0, looks - 1);
+    return wasHeard && looks <= QUIET_LOOKS_ALLOWED ? undefined : Math.max(0, looks - 1);
   }
 }

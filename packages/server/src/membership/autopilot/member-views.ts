@@ -3,7 +3,7 @@ import type { MemberProgress } from '../../shard/configuration/membership.js';
 import type { MemberView } from './plan-view.js';
 
 /** Entries by which an up-to-date member may be behind the leader: those in flight under load. */
-export const caughtUpEntriesMax = 16;
+export const CAUGHT_UP_ENTRIES_MAX = 16;
 
 export interface Leader {
   readonly nodeId: number;
@@ -28,6 +28,6 @@ function viewOf({ nodeId, state, match }: MemberProgress, leader: Leader): Membe
     return { state: isDead ? 'dead' : 'silent', isCaughtUp: false };
   }
   // A member in state `probe` has not yet reported what it has.
-  const isCaughtUp = state === 'replicate' && leader.lastIndex - match <= caughtUpEntriesMax;
+  const isCaughtUp = state === 'replicate' && leader.lastIndex - match <= CAUGHT_UP_ENTRIES_MAX;
   return { state: 'heard', isCaughtUp };
 }

@@ -4,10 +4,10 @@ import { silentLog } from '../../env/silent-log.js';
 import { PeerCallError } from '../../transport/calls/peer-call-error.js';
 import type { AskPeer } from '../calls/peer-calls.js';
 import { Coordination } from './coordination.js';
-import { encodePromise, releaseCall } from './promise-messages.js';
+import { encodePromise, RELEASE_CALL } from './promise-messages.js';
 
 const [a, b, c] = ['aaaaaaaaaaaaaaaa', 'bbbbbbbbbbbbbbbb', 'cccccccccccccccc'] as const;
-const phantom = '0000000000000000';
+const PHANTOM = '0000000000000000';
 
 /** Nodes whose address is their incarnation; other addresses do not answer. */
 function nodesOf(...names: readonly string[]): ReadonlyMap<string, Coordination> {
@@ -26,7 +26,7 @@ function nodesOf(...names: readonly string[]): ReadonlyMap<string, Coordination>
 
 test('a node that exists only in gossip gets no promise, and the others create their cluster without it', async () => {
   const nodes = nodesOf(a, b, c);
-  const seen = new Map([phantom, a, b, c].map((name) => [name, name]));
+  const seen = new Map([PHANTOM, a, b, c].map((name) => [name, name]));
   const makers: string[] = [];
   for (const round of [1, 2, 3]) {
     for (const [name, node] of nodes) if (await node.step(seen)) makers.push(`${name} ${round}`);
@@ -40,7 +40,7 @@ test('a node that exists only in gossip gets no promise, and the others create t
 
 test('a false node does not count as one of the expected ones', async () => {
   const node = nodesOf(a, b).get(b);
-  assert.equal(await node?.step(new Map([phantom, a, b].map((name) => [name, name]))), false);
+  assert.equal(await node?.step(new Map([PHANTOM, a, b].map((name) => [name, name]))), false);
   assert.equal(node?.holder, undefined);
 });
 
@@ -49,7 +49,7 @@ test('a promise whose release was lost is made again, and delays nobody', async 
   const seen = new Map([a, b, c].map((name) => [name, name]));
   await nodes.get(b)?.step(seen);
   const release = encodePromise({ to: a, from: b, number: 1, clusterName: 'kvorum', expected: 3 });
-  await nodes.get(a)?.calls().get(releaseCall)?.(release);
+  await nodes.get(a)?.calls().get(RELEASE_CALL)?.(release);
   const makers = new Set<string>();
   for (const _ of [1, 2, 3, 4]) for (const [name, node] of nodes) if (await node.step(seen)) makers.add(name);
   assert.deepEqual([...makers], [a]);
@@ -64,6 +64,6 @@ test('a node that cannot save its promises stops, even if it notices while it an
     undefined,
   );
   const release = encodePromise({ to: a, from: b, number: 1, clusterName: 'kvorum', expected: 3 });
-  await assert.rejects(node.calls().get(releaseCall)?.(release) ?? Promise.resolve(), /EIO/);
+  await assert.rejects(node.calls().get(RELEASE_CALL)?.(release) ?? Promise.resolve(), /EIO/);
   await assert.rejects(node.step(new Map([[a, a]])), /EIO/);
 });

@@ -23,9 +23,9 @@ import {
   decodePromise,
   encodeBook,
   encodePromise,
-  presenceCall,
-  promiseCall,
-  releaseCall,
+  PRESENCE_CALL,
+  PROMISE_CALL,
+  RELEASE_CALL,
 } from './promise-messages.js';
 
 /** Nodes whose promises one coordinator records; more are refused. */
@@ -84,18 +84,18 @@ export class Coordination {
       await this.#keep(next.book);
       const { holder, number } = next.book;
       assert(holder !== undefined, 'a promise has a holder');
-      await this.#speak(promiseCall, candidates, holder, number);
-    } else if (next.kind === 'tell') await this.#speak(promiseCall, candidates, next.holder, next.number);
-    else if (next.kind === 'askBack') await this.#speak(releaseCall, candidates, next.holder, next.number);
+      await this.#speak(PROMISE_CALL, candidates, holder, number);
+    } else if (next.kind === 'tell') await this.#speak(PROMISE_CALL, candidates, next.holder, next.number);
+    else if (next.kind === 'askBack') await this.#speak(RELEASE_CALL, candidates, next.holder, next.number);
     return false;
   }
 
   /** Calls from other nodes. */
   calls(): ReadonlyMap<string, AnswerCall> {
     return new Map<string, AnswerCall>([
-      [presenceCall, (body) => this.#onPresence(body)],
-      [promiseCall, (body) => this.#onPromise(body)],
-      [releaseCall, (body) => this.#onRelease(body)],
+      [PRESENCE_CALL, (body) => this.#onPresence(body)],
+      [PROMISE_CALL, (body) => this.#onPromise(body)],
+      [RELEASE_CALL, (body) => this.#onRelease(body)],
     ]);
   }
 
@@ -109,7 +109,7 @@ export class Coordination {
     for (const best of [...real].sort()) {
       const isCertain = best === own || best === this.#book.holder;
       if (isCertain || real.size < expected) break;
-      if ((await this.#askHolder(candidates, presenceCall, best, this.#book.number + 1)) !== undefined) break;
+      if ((await this.#askHolder(candidates, PRESENCE_CALL, best, this.#book.number + 1)) !== undefined) break;
       real.delete(best);
     }
     return real;

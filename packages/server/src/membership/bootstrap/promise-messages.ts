@@ -4,11 +4,11 @@ import { badBody, decodeBody, encodeBody } from '../calls/peer-calls.js';
 import type { PromiseBook } from './promise-book.js';
 
 /** A node asks whether a candidate exists, before it promises itself to it. */
-export const presenceCall = 'candidate';
+export const PRESENCE_CALL = 'candidate';
 /** A node tells the coordinator about its promise. */
-export const promiseCall = 'promise';
+export const PROMISE_CALL = 'promise';
 /** A node asks for the release of its promise. */
-export const releaseCall = 'release';
+export const RELEASE_CALL = 'release';
 
 /** Nodes are named by their incarnations. */
 export interface PromiseMessage {
@@ -33,7 +33,7 @@ export function decodePromise(body: Uint8Array): PromiseMessage {
 }
 
 const FORMAT = 1;
-const fileName = 'PROMISES';
+const FILE_NAME = 'PROMISES';
 
 /** @param owner incarnation of the data directory */
 export function encodeBook(owner: string, { number, holder, returned }: PromiseBook): Uint8Array {
@@ -42,7 +42,7 @@ export function encodeBook(owner: string, { number, holder, returned }: PromiseB
 
 /** @throws SealedFileError */
 export function decodeBook(owner: string, bytes: Uint8Array): PromiseBook {
-  const { format, owner: writtenBy, number, holder, returned } = unseal(fileName, bytes);
+  const { format, owner: writtenBy, number, holder, returned } = unseal(FILE_NAME, bytes);
   const isOwn = format === FORMAT && writtenBy === owner;
   if (!isOwn || !isCount(number, 0) || !(holder === undefined || isHexId(holder))) throw damaged();
   if (typeof returned !== 'object' || returned === null) throw damaged();
@@ -55,5 +55,5 @@ function readReturned([node, number]: readonly [string, SealedContent[string]]):
 }
 
 function damaged(): SealedFileError {
-  return new SealedFileError(fileName, 'has an invalid field');
+  return new SealedFileError(FILE_NAME, 'has an invalid field');
 }

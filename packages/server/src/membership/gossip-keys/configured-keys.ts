@@ -9,7 +9,7 @@ import { GossipKeyError, KeyRing } from '../../transport/gossip/key-ring.js';
 
 export type GossipKeyOptions = Pick<ResolvedNodeOptions, 'gossipKeys' | 'gossipKeysFile'>;
 
-const wanted = 'one gossip key per line: 16, 24 or 32 bytes as base64';
+const WANTED = 'one gossip key per line: 16, 24 or 32 bytes as base64';
 
 /** The option that has the keys of a node. */
 export function keySourceOf({ gossipKeysFile }: GossipKeyOptions): 'gossipKeysFile' | 'gossipKeys' {
@@ -28,7 +28,7 @@ export async function readConfiguredKeys(
   if (path === undefined) return new KeyRing(gossipKeys).keys;
   try {
     const text = decodeText(await disk.readFile(path));
-    if (text === undefined) throw new GossipKeyError(`not a text file; expected ${wanted}`);
+    if (text === undefined) throw new GossipKeyError(`not a text file; expected ${WANTED}`);
     return keysInText(text);
   } catch (error) {
     if (error instanceof DiskError) throw new GossipKeyError(`cannot read ${path} (${systemWords(error.code)})`);
@@ -49,6 +49,6 @@ export function keysProblem({ gossipKeysFile }: GossipKeyOptions, { message }: G
 export function keysInText(text: string): readonly string[] {
   const words = text.replaceAll(/#.*/g, '').split(/[\s"',;[\]]+/);
   const { keys } = new KeyRing(words.filter((word) => word !== ''));
-  if (keys.length === 0) throw new GossipKeyError(`no gossip key found; expected ${wanted}`);
+  if (keys.length === 0) throw new GossipKeyError(`no gossip key found; expected ${WANTED}`);
   return keys;
 }

@@ -12,7 +12,7 @@ import type { ClusterMember } from '../cluster-service.js';
 import type { GossipKeys } from './gossip-keys.js';
 import type { GossipKeyChange, GossipKeyReport, GossipKeyService, NodeGossipKeys } from './gossip-key-service.js';
 import type { RingExchange } from './ring-exchange.js';
-import { decodeRingAnswer, ringCall, type RingState, takeRingCall } from './ring-messages.js';
+import { decodeRingAnswer, RING_CALL, type RingState, TAKE_RING_CALL } from './ring-messages.js';
 import { isNewerRing, isSameRing, viewOfRing } from './shared-ring.js';
 
 /** Time for a node to report its keys, or to take over new ones, in milliseconds. */
@@ -51,7 +51,7 @@ export class GossipKeyChanges implements GossipKeyService {
   }
 
   async list(): Promise<GossipKeyReport> {
-    return this.#report(await this.#askAll(ringCall, {}));
+    return this.#report(await this.#askAll(RING_CALL, {}));
   }
 
   install(key: string, change: GossipKeyChange = {}): Promise<GossipKeyReport> {
@@ -165,7 +165,7 @@ export class GossipKeyChanges implements GossipKeyService {
   }
 
   #spread(): Promise<readonly Seen[]> {
-    return this.#askAll(takeRingCall, { from: this.#nodeId });
+    return this.#askAll(TAKE_RING_CALL, { from: this.#nodeId });
   }
 
   #problemOf(node: Seen): readonly string[] {

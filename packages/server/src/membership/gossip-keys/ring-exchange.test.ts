@@ -8,7 +8,7 @@ import { PeerCallError } from '../../transport/calls/peer-call-error.js';
 import { decodeBody, encodeBody } from '../calls/peer-calls.js';
 import { GossipKeys } from './gossip-keys.js';
 import { RING_MS, RingExchange } from './ring-exchange.js';
-import { takeRingCall } from './ring-messages.js';
+import { TAKE_RING_CALL } from './ring-messages.js';
 import { fingerprintOf, keyOf } from '../../transport/gossip/testing/gossip-keys.js';
 
 /** Nodes 1, 2, … with instant calls. */
@@ -117,7 +117,7 @@ test('an old answer cannot be replayed', async () => {
 test('a node that is told to ask another one only asks known nodes', async () => {
   const world = new World();
   const { exchange } = await world.node(1);
-  const take = exchange.calls.get(takeRingCall);
+  const take = exchange.calls.get(TAKE_RING_CALL);
   assert.ok(take !== undefined);
   await assert.rejects(take(encodeBody({ from: 5 })), { code: 'UNREACHABLE' });
   for (const from of ['10.0.0.1:2380', 0, undefined]) await assert.rejects(take(encodeBody({ from })), PeerCallError);

@@ -15,9 +15,9 @@ import {
   decodeRingAnswer,
   decodeRingQuestion,
   type RingAnswer,
-  ringCall,
+  RING_CALL,
   type RingState,
-  takeRingCall,
+  TAKE_RING_CALL,
 } from './ring-messages.js';
 import { openRing, sealRing } from './ring-seal.js';
 import { isNewerRing, type RingView, viewOfRing } from './shared-ring.js';
@@ -58,8 +58,8 @@ export class RingExchange {
     this.#deps = deps;
     this.#options = options;
     this.calls = new Map<string, AnswerCall>([
-      [ringCall, (body) => Promise.resolve(this.#answer(body))],
-      [takeRingCall, (body) => this.#takeFrom(body)],
+      [RING_CALL, (body) => Promise.resolve(this.#answer(body))],
+      [TAKE_RING_CALL, (body) => this.#takeFrom(body)],
     ]);
   }
 
@@ -98,7 +98,7 @@ export class RingExchange {
       throw new PeerCallError('UNREACHABLE', `it has not discovered node ${nodeId} yet; wait a moment`, true);
     const question = Buffer.from(random.bytes(16)).toString('hex');
     const holds = [...keys.view.keys, ...keys.extras];
-    const answer = decodeRingAnswer(await ask(formatAddress(address), ringCall, encodeBody({ question, holds })));
+    const answer = decodeRingAnswer(await ask(formatAddress(address), RING_CALL, encodeBody({ question, holds })));
     this.#missed = undefined;
     if (!isNewerRing(answer, keys.view)) return;
     const ring = this.#ringOf(answer, question);

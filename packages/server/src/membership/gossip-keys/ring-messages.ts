@@ -4,11 +4,11 @@ import { badBody, decodeBody } from '../calls/peer-calls.js';
 import { isFingerprints, type RingView, ringIn, ringViewIn, type SharedRing } from './shared-ring.js';
 
 /** Asks a node for its ring. */
-export const ringCall = 'gossipRing';
+export const RING_CALL = 'gossipRing';
 /** Tells a node to ask another one for its ring now. */
-export const takeRingCall = 'takeGossipRing';
+export const TAKE_RING_CALL = 'takeGossipRing';
 
-/** The body of {@link ringCall}. Without `question`, the answer has only fingerprints. */
+/** The body of {@link RING_CALL}. Without `question`, the answer has only fingerprints. */
 export interface RingQuestion {
   /** Random, for this call only. */
   readonly question?: string | undefined;

@@ -39,10 +39,10 @@ export interface ClusterGossipOptions {
 export const gossipVersions = { serf: SERF_VERSIONS, memberlist: MEMBERLIST_VERSIONS } as const;
 
 /** Length limit of a join error, because other programs may have written it. */
-const reasonCharactersMax = 200;
+const REASON_CHARACTERS_MAX = 200;
 
 /** A node that has moved is found at its new address long before. */
-const copyMs = 10_000;
+const COPY_MS = 10_000;
 
 export class ClusterGossip {
   /** Undefined if gossip is not encrypted. Open as long as gossip is. */
@@ -83,7 +83,7 @@ export class ClusterGossip {
         onEvent: (event) => {
           if (event.type === 'joinAnswered') this.#unmet.delete(formatAddress(event.address));
           if (event.type === 'joinFailed') {
-            this.#unmet.set(formatAddress(event.address), event.reason.slice(0, reasonCharactersMax));
+            this.#unmet.set(formatAddress(event.address), event.reason.slice(0, REASON_CHARACTERS_MAX));
           }
           if (event.type === 'nameConflict') tellOfCopy(event.member, event.address);
           // Anybody who reaches the port can cause the other events at will.
@@ -215,7 +215,7 @@ function copyWatch({ clock, log }: Pick<Env, 'clock' | 'log'>): (member: Member,
     const at = [member.address, address].map(formatAddress).join(' and ');
     const claim = `${member.node} ${at}`;
     if (latest.claim !== claim) latest = { claim, sinceMs: clock.nowMs() };
-    if (clock.nowMs() - latest.sinceMs < copyMs || !limiter.isDue('copy')) return;
+    if (clock.nowMs() - latest.sinceMs < COPY_MS || !limiter.isDue('copy')) return;
     log.warn(
       'two processes run as the same node, with copies of one data directory, and can lose writes: stop the process that was started last, and delete its data directory',
       { peer: decodeGossipMeta(member.meta)?.nodeId, at },

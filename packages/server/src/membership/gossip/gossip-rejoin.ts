@@ -16,7 +16,7 @@ import type { NodeDirectory } from '../node-directory.js';
 import type { ClusterGossip } from './cluster-gossip.js';
 
 /** Asks a node for its gossip address. */
-export const gossipCall = 'gossip';
+export const GOSSIP_CALL = 'gossip';
 
 /** Time between two searches for nodes that gossip has lost, in milliseconds. */
 export const REJOIN_MS = 10_000;
@@ -31,7 +31,7 @@ const EARLY_MS: readonly number[] = [1_000, 3_000, 6_000];
 export const REJOIN_ASKED_MAX = 5;
 
 /** Other clusters of the same name that are logged, so that outsiders cannot fill the log. */
-const rivalsMax = 16;
+const RIVALS_MAX = 16;
 
 export interface GossipRejoinDeps {
   readonly clock: Clock;
@@ -109,7 +109,7 @@ export class GossipRejoin {
   #tellOfRivals(): void {
     const { gossip, log } = this.#deps;
     for (const [clusterId, { peerAddress }] of gossip.rivalsOf(this.#options.clusterId)) {
-      if (this.#rivals.has(clusterId) || this.#rivals.size >= rivalsMax) continue;
+      if (this.#rivals.has(clusterId) || this.#rivals.size >= RIVALS_MAX) continue;
       this.#rivals.add(clusterId);
       const message =
         'another cluster has the same name, so no new node can join. Probably a node without data was started with the option bootstrap instead of join: stop the nodes of the unwanted cluster, and start them with join and empty data directories';
@@ -151,7 +151,7 @@ export class GossipRejoin {
   async #joinBy(peer: Address): Promise<boolean> {
     const { gossip, ask, log } = this.#deps;
     try {
-      const { address } = decodeBody(await ask(formatAddress(peer), gossipCall, encodeBody({})));
+      const { address } = decodeBody(await ask(formatAddress(peer), GOSSIP_CALL, encodeBody({})));
       const found = typeof address === 'string' ? parseAddress(address, 1) : undefined;
       if (found !== undefined) gossip.join([found]);
       return found !== undefined;

@@ -4,8 +4,8 @@ import type { Env } from '../../env/env.js';
 import { decodeGossipMeta } from '../gossip-meta.js';
 
 /** Anybody who reaches the gossip port can cause these lines, so there is a limit for a minute. */
-const linesMax = 20;
-const minuteMs = 60_000;
+const LINES_MAX = 20;
+const MINUTE_MS = 60_000;
 
 const words: Partial<Record<Notify['event']['type'], string>> = {
   suspected: 'node may be dead: it does not answer gossip',
@@ -29,8 +29,8 @@ export class SuspicionLog {
     if (clusterId === undefined || told.clusterId !== clusterId) return;
     const { clock, log } = this.#env;
     const nowMs = clock.nowMs();
-    this.#toldMs = this.#toldMs.filter((ms) => nowMs - ms < minuteMs);
-    if (this.#toldMs.length >= linesMax) return;
+    this.#toldMs = this.#toldMs.filter((ms) => nowMs - ms < MINUTE_MS);
+    if (this.#toldMs.length >= LINES_MAX) return;
     this.#toldMs = [...this.#toldMs, nowMs];
     log.info(message, { nodeId: told.nodeId });
   }

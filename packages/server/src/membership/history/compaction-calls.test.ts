@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { ManualClock } from '../../env/testing/manual-clock.js';
 import { PeerCallError } from '../../transport/calls/peer-call-error.js';
 import { encodeBody } from '../calls/peer-calls.js';
-import { heldMsMax } from '../service/limits.js';
+import { HELD_MS_MAX } from '../service/limits.js';
 import { CompactionCalls } from './compaction-calls.js';
 
 /** Node 1 of three, with the answers of the others by id. */
@@ -49,7 +49,7 @@ test('a node that does not answer delays automatic compaction for five minutes, 
     rig.answers.set(2, new PeerCallError('TIMEOUT', 'no answer', true));
     assert.equal(await rig.calls.compactable(100, true), 0);
     assert.equal(await rig.calls.compactable(100, false), 100);
-    rig.clock.advance(heldMsMax - 1);
+    rig.clock.advance(HELD_MS_MAX - 1);
     assert.equal(await rig.calls.compactable(100, true), 0);
     rig.clock.advance(1);
     assert.equal(await rig.calls.compactable(100, true), 100);

@@ -9,10 +9,10 @@ import { PeerCallError } from '../../transport/calls/peer-call-error.js';
 import { badBody, decodeBody, encodeBody } from '../calls/peer-calls.js';
 import type { ClusterMember } from '../cluster-service.js';
 import type { PeersPart } from '../service/cluster-parts.js';
-import { heldMsMax } from '../service/limits.js';
+import { HELD_MS_MAX } from '../service/limits.js';
 
 /** Asks a node how far a compaction may go. */
-export const compactionCall = 'compaction';
+export const COMPACTION_CALL = 'compaction';
 
 export interface CompactionCallsDeps {
   readonly clock: Clock;
@@ -24,7 +24,7 @@ export interface CompactionCallsDeps {
 }
 
 /** Time limit of one node's answer, in milliseconds. */
-const answerMsMax = 2_000;
+const ANSWER_MS_MAX = 2_000;
 
 export class CompactionCalls {
   readonly #deps: CompactionCallsDeps;
@@ -38,8 +38,8 @@ export class CompactionCalls {
   /**
    * How far a compaction to `revision` may go now, at most `revision`.
    *
-   * @param waitsForSilent a node that does not answer delays compaction for {@link heldMsMax}, because its readers may
-   * be moving to another node. Manual compaction does not wait, as it may be needed just because a node is down.
+   * @param waitsForSilent a node that does not answer delays compaction for {@link HELD_MS_MAX}, because its readers
+   * may be moving to another node. Manual compaction does not wait, as it may be needed just because a node is down.
    */
   async compactable(revision: number, waitsForSilent: boolean): Promise<number> {
     const others = (await this.#deps.members()).filter(({ nodeId }) => nodeId !== this.#deps.nodeId);
@@ -65,7 +65,7 @@ export class CompactionCalls {
   /** Undefined if there is no answer. */
   async #ask(nodeId: number, revision: number): Promise<number | undefined> {
     try {
-      const answer = await this.#deps.call(nodeId, compactionCall, encodeBody({ revision }), answerMsMax);
+      const answer = await this.#deps.call(nodeId, COMPACTION_CALL, encodeBody({ revision }), ANSWER_MS_MAX);
       const { neededFrom } = decodeBody(answer);
       return isCount(neededFrom, 0) ? neededFrom : undefined;
     } catch (error) {
@@ -79,6 +79,6 @@ export class CompactionCalls {
     const nowMs = this.#deps.clock.nowMs();
     const sinceMs = this.#silentSinceMs.get(nodeId) ?? nowMs;
     this.#silentSinceMs.set(nodeId, sinceMs);
-    return nowMs - sinceMs < heldMsMax;
+    return nowMs - sinceMs < HELD_MS_MAX;
   }
 }

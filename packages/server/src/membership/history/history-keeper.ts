@@ -12,8 +12,8 @@ import { RevisionMarks } from './revision-marks.js';
 export interface HistoryLimits {
   readonly keepMs: number;
   /**
-   * History may always have this many bytes, and {@link historyPerLiveByte} for each live byte; beyond both, the oldest
-   * is removed early.
+   * History may always have this many bytes, and {@link HISTORY_PER_LIVE_BYTE} for each live byte; beyond both, the
+   * oldest is removed early.
    */
   readonly keepBytes: number;
 }
@@ -31,14 +31,14 @@ export interface HistoryKeeperDeps {
   readonly compactable: (revision: number) => Promise<number>;
 }
 
-export const historyPerLiveByte = 4;
+export const HISTORY_PER_LIVE_BYTE = 4;
 /** Time between two looks, in milliseconds. */
-export const historyLookMs = 1_000;
+export const HISTORY_LOOK_MS = 1_000;
 /** Compactions within one retention period. */
-const compactionsPerPeriod = 10;
+const COMPACTIONS_PER_PERIOD = 10;
 /** What remains of history that had grown too large, so that it is not too large again at once. */
-const shareLeft = 0.75;
-const proposeMsMax = 5_000;
+const SHARE_LEFT = 0.75;
+const PROPOSE_MS_MAX = 5_000;
 
 /** One per keyspace and node. */
 export class HistoryKeeper {
@@ -54,7 +54,7 @@ export class HistoryKeeper {
   }
 
   start(): void {
-    const timer = this.#deps.clock.setInterval(historyLookMs, () => this.#look(), historyLookMs / 4);
+    const timer = this.#deps.clock.setInterval(HISTORY_LOOK_MS, () => this.#look(), HISTORY_LOOK_MS / 4);
     this.#stop = () => timer.cancel();
   }
 
@@ -86,8 +86,9 @@ export class HistoryKeeper {
     if (this.#deps.isNoSpace()) return machine.currentRevision;
     const nowMs = this.#deps.clock.nowMs();
     const { liveBytes, historyBytes } = machine.sizes;
-    const bytesMax = Math.max(keepBytes, historyPerLiveByte * liveBytes);
-    const bySize = historyBytes > bytesMax ? this.#marks.firstWithin(bytesMax * shareLeft, machine.supersededBytes) : 0;
+    const bytesMax = Math.max(keepBytes, HISTORY_PER_LIVE_BYTE * liveBytes);
+    const bySize =
+      historyBytes > bytesMax ? this.#marks.firstWithin(bytesMax * SHARE_LEFT, machine.supersededBytes) : 0;
     return Math.max(bySize, nowMs >= this.#nextMs ? this.#marks.newestAt(nowMs - keepMs) : 0);
   }
 
@@ -102,9 +103,9 @@ export class HistoryKeeper {
         });
         return;
       }
-      this.#nextMs = clock.nowMs() + keepMs / compactionsPerPeriod;
+      this.#nextMs = clock.nowMs() + keepMs / COMPACTIONS_PER_PERIOD;
       // The next look shows the result.
-      await new Promise<void>((resolve) => shard.propose(encodeCompact(revision), proposeMsMax, () => resolve()));
+      await new Promise<void>((resolve) => shard.propose(encodeCompact(revision), PROPOSE_MS_MAX, () => resolve()));
     } finally {
       this.#isCompacting = false;
     }

@@ -12,11 +12,11 @@ export interface Mark {
   readonly supersededBytes: number;
 }
 
-const marksMax = 128;
-const stepMsMin = 1_000;
-const stepBytesMin = 2 ** 20;
+const MARKS_MAX = 128;
+const STEP_MS_MIN = 1_000;
+const STEP_BYTES_MIN = 2 ** 20;
 
-/** At most {@link marksMax} marks, evenly spread over the time that they cover. */
+/** At most {@link MARKS_MAX} marks, evenly spread over the time that they cover. */
 export class RevisionMarks {
   #marks: readonly Mark[] = [];
   /** Distance of the marks in steps: a power of two. */
@@ -27,12 +27,12 @@ export class RevisionMarks {
     const last = this.#marks.at(-1);
     if (last !== undefined) {
       const isFar =
-        mark.atMs - last.atMs >= stepMsMin * this.#spread ||
-        mark.supersededBytes - last.supersededBytes >= stepBytesMin * this.#spread;
+        mark.atMs - last.atMs >= STEP_MS_MIN * this.#spread ||
+        mark.supersededBytes - last.supersededBytes >= STEP_BYTES_MIN * this.#spread;
       if (mark.revision === last.revision || !isFar) return;
     }
     this.#marks = [...this.#marks, mark];
-    if (this.#marks.length <= marksMax) return;
+    if (this.#marks.length <= MARKS_MAX) return;
     this.#spread *= 2;
     this.#marks = this.#marks.filter((_, at) => at % 2 === 0);
   }
@@ -41,7 +41,7 @@ export class RevisionMarks {
   forgetBelow(revision: number): void {
     if ((this.#marks[0]?.revision ?? revision) >= revision) return;
     this.#marks = this.#marks.filter((mark) => mark.revision >= revision);
-    while (this.#spread > 1 && this.#marks.length < marksMax / 4) this.#spread /= 2;
+    while (this.#spread > 1 && this.#marks.length < MARKS_MAX / 4) this.#spread /= 2;
   }
 
   /** A revision that was the newest at `atMs`, or earlier; 0 if unknown. */

@@ -5,7 +5,7 @@ import {
   decodeMembershipAnswer,
   encodeMembershipRequest,
   type MembershipAnswer,
-  membershipCall,
+  MEMBERSHIP_CALL,
   type MembershipRequest,
 } from './join-messages.js';
 
@@ -66,7 +66,7 @@ function askEach(
   const body = encodeMembershipRequest(request);
   return peers
     .slice(0, MEMBERSHIP_ASKED_MAX)
-    .map(async (peer) => decodeMembershipAnswer(await ask(peer, membershipCall, body)));
+    .map(async (peer) => decodeMembershipAnswer(await ask(peer, MEMBERSHIP_CALL, body)));
 }
 
 /** Leaves out nodes that did not answer. Rejects on a bug. */

@@ -15,7 +15,7 @@ import type { AskPeer } from '../calls/peer-calls.js';
 import type { GossipMeta } from '../gossip-meta.js';
 import { findSeeds } from './find-seeds.js';
 import { ReachableClusters } from './reachable-clusters.js';
-import { decodeJoinAnswer, encodeJoinRequest, type JoinAnswer, joinCall, type JoinRequest } from './join-messages.js';
+import { decodeJoinAnswer, encodeJoinRequest, type JoinAnswer, JOIN_CALL, type JoinRequest } from './join-messages.js';
 
 /** The part of gossip that a search needs. */
 export interface GossipView {
@@ -77,13 +77,13 @@ export class JoinRefusedError extends Error {
 /** Time between two rounds if nothing changes, in milliseconds. */
 export const SEARCH_MS = 1_000;
 /** Minimum time between two rounds, in milliseconds. */
-const calmMs = 200;
+const CALM_MS = 200;
 /** The same sentence is logged again after this time, in milliseconds. */
-const repeatMs = 30_000;
+const REPEAT_MS = 30_000;
 /** Sentences that are remembered for that; they contain names and addresses from other nodes. */
-const sentencesMax = 64;
+const SENTENCES_MAX = 64;
 /** Reasons that one sentence lists. */
-const reasonsMax = 5;
+const REASONS_MAX = 5;
 /** Refusals because of the node to replace: without it, the cluster may still accept this one. */
 const aboutReplaced: ReadonlySet<string> = new Set(['UNKNOWN_NODE', 'OTHER_INCARNATION']);
 /** Refusals that are based on the registry. */
@@ -175,7 +175,7 @@ export class ClusterSearch {
     const refusals: PeerCallError[] = [];
     for (const contact of contacts) {
       try {
-        return decodeJoinAnswer(await this.#deps.ask(contact, joinCall, encodeJoinRequest(this.#request)));
+        return decodeJoinAnswer(await this.#deps.ask(contact, JOIN_CALL, encodeJoinRequest(this.#request)));
       } catch (error) {
         if (!(error instanceof PeerCallError)) throw error;
         this.#options.signal?.throwIfAborted();
@@ -242,7 +242,7 @@ export class ClusterSearch {
     const places = targets.map(formatJoinTarget).join(', ');
     const reasons = [...problems, ...this.#ownPlace(gossip, addresses), ...this.#obstacles(gossip)].slice(
       0,
-      reasonsMax,
+      REASONS_MAX,
     );
     const why = reasons.length > 0 ? ` (${reasons.join('; ')})` : '';
     this.#say(`looking for cluster ${this.#request.clusterName} at ${places}${why}`);
@@ -273,8 +273,8 @@ export class ClusterSearch {
     this.#deps.onWait?.(sentence);
     const nowMs = this.#deps.clock.nowMs();
     const saidMs = this.#said.get(sentence);
-    if (saidMs !== undefined && nowMs - saidMs < repeatMs) return;
-    if (this.#said.size >= sentencesMax) this.#said.clear();
+    if (saidMs !== undefined && nowMs - saidMs < REPEAT_MS) return;
+    if (this.#said.size >= SENTENCES_MAX) this.#said.clear();
     this.#said.set(sentence, nowMs);
     this.#deps.log.info(sentence);
   }
@@ -294,7 +294,7 @@ export class ClusterSearch {
       let timer = clock.setTimer(SEARCH_MS, done);
       const end = gossip?.onChange(() => {
         timer.cancel();
-        timer = clock.setTimer(Math.max(0, startMs + calmMs - clock.nowMs()), done);
+        timer = clock.setTimer(Math.max(0, startMs + CALM_MS - clock.nowMs()), done);
       });
       signal?.addEventListener('abort', done);
     });

@@ -9,20 +9,20 @@ import {
   decodeMembershipAnswer,
   encodeNodesRequest,
   encodeMembershipRequest,
-  nodesCall,
-  membershipCall,
+  NODES_CALL,
+  MEMBERSHIP_CALL,
 } from './join-messages.js';
 
 const identity = { clusterId: 'aaaaaaaaaaaaaaaa', epoch: nextEpoch(1, 5) };
-const own = '1111111111111111';
-const row = { incarnation: own, peerAddress: 'a:1', clientAddress: '', zone: '', version: '1' };
+const OWN = '1111111111111111';
+const row = { incarnation: OWN, peerAddress: 'a:1', clientAddress: '', zone: '', version: '1' };
 const cluster = { format: 1, name: 'c', wantedVoters: 3, firstVoters: [1], minimumVoters: 0 } as const;
-const nodes = [{ nodeId: 1, incarnation: own, peerAddress: 'a:1' }];
+const nodes = [{ nodeId: 1, incarnation: OWN, peerAddress: 'a:1' }];
 const registry: Registry = {
   ...EMPTY_REGISTRY,
   cluster,
   nodes: new Map([[1, { nodeId: 1, ...row, state: 'active' }]]),
-  removed: new Map([[2, { nodeId: 2, incarnation: own, why: 'replaced' }]]),
+  removed: new Map([[2, { nodeId: 2, incarnation: OWN, why: 'replaced' }]]),
 };
 
 function callOf(of: Registry, name: string): AnswerCall {
@@ -33,8 +33,8 @@ function callOf(of: Registry, name: string): AnswerCall {
 }
 
 async function standing(of: Registry, changes: object): Promise<string> {
-  const ask = callOf(of, membershipCall);
-  const request = { ...identity, nodeId: 1, incarnation: own, ...changes };
+  const ask = callOf(of, MEMBERSHIP_CALL);
+  const request = { ...identity, nodeId: 1, incarnation: OWN, ...changes };
   return ask(encodeMembershipRequest(request)).then(
     decodeMembershipAnswer,
     (error: { readonly code: string }) => error.code,
@@ -55,7 +55,7 @@ test('a node can ask whether it still is a member; one of an earlier epoch is no
 });
 
 test('only a node of the same cluster and epoch gets the list of nodes', async () => {
-  const ask = callOf(EMPTY_REGISTRY, nodesCall);
+  const ask = callOf(EMPTY_REGISTRY, NODES_CALL);
   assert.deepEqual(decodeNodesAnswer(await ask(encodeNodesRequest(identity))), nodes);
   await assert.rejects(ask(encodeNodesRequest({ ...identity, epoch: 1 })), { code: 'OTHER_CLUSTER' });
   await assert.rejects(ask(encodeNodesRequest({ ...identity, clusterId: 'bbbbbbbbbbbbbbbb' })), {

@@ -16,10 +16,10 @@ import {
   decodeNodesRequest,
   decodeMembershipRequest,
   type JoinAnswer,
-  joinCall,
-  nodesCall,
+  JOIN_CALL,
+  NODES_CALL,
   type MembershipAnswer,
-  membershipCall,
+  MEMBERSHIP_CALL,
 } from './join-messages.js';
 
 export interface JoinCallsDeps {
@@ -31,9 +31,9 @@ export interface JoinCallsDeps {
 /** The calls and their handlers. */
 export function joinCalls(deps: JoinCallsDeps): ReadonlyMap<string, AnswerCall> {
   return new Map<string, AnswerCall>([
-    [joinCall, (body) => answer(() => admit(deps, body))],
-    [membershipCall, (body) => answer(async () => ({ standing: await membershipOf(deps, body) }))],
-    [nodesCall, (body) => answer(async () => ({ nodes: nodesFor(deps, body) }))],
+    [JOIN_CALL, (body) => answer(() => admit(deps, body))],
+    [MEMBERSHIP_CALL, (body) => answer(async () => ({ standing: await membershipOf(deps, body) }))],
+    [NODES_CALL, (body) => answer(async () => ({ nodes: nodesFor(deps, body) }))],
   ]);
 }
 

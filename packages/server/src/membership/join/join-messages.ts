@@ -6,9 +6,9 @@ import type { VouchedNode } from '../known-nodes.js';
 import type { NodeRow, RemovedRow } from '../registry/registry.js';
 import { BadRowError, parseNode } from '../registry/row-codec.js';
 
-export const joinCall = 'join';
-export const membershipCall = 'standing';
-export const nodesCall = 'nodes';
+export const JOIN_CALL = 'join';
+export const MEMBERSHIP_CALL = 'standing';
+export const NODES_CALL = 'nodes';
 
 /** A node asks to join. A repeated request with the same incarnation gets the same answer. */
 export interface JoinRequest

@@ -37,7 +37,7 @@ function node(nodeId: number, shards: readonly ShardSurvey[], changes: Partial<D
   return { ...identity, shards, lostShards: [], logProblem: undefined, ...changes };
 }
 
-const lost =
+const LOST =
   'Writes that reached only the missing nodes will be lost. These directories do not show whether there are any.';
 
 test('the longest log of the default keyspace is the best; a later term wins over more entries', () => {
@@ -54,7 +54,7 @@ test('the longest log of the default keyspace is the best; a later term wins ove
       'Recover from /5 (node 5).',
       'In /4, keyspace default ends at entry 90 of term 1: later entries are missing there.',
       'The recovery keeps the last 3 entries of keyspace default, although clients may have got an error for them.',
-      lost,
+      LOST,
     ],
   });
 });

@@ -8,12 +8,12 @@ import { assert } from '@kvorum/core/base/assert.js';
 import { nodeIdMax } from '../../options/option-table.js';
 
 /** Above every node id, and easy to read: 200,004 is the second recovery, by node 4. */
-const recoveryStep = 100_000;
+const RECOVERY_STEP = 100_000;
 
 /** The epoch that node `nodeId` begins after `newest`, which is 1 for a cluster that was never recovered. */
 export function nextEpoch(newest: number, nodeId: number): number {
-  assert(nodeId <= nodeIdMax && nodeIdMax < recoveryStep, 'the last digits have room for each node id');
-  return (recoveriesUntil(newest) + 1) * recoveryStep + nodeId;
+  assert(nodeId <= nodeIdMax && nodeIdMax < RECOVERY_STEP, 'the last digits have room for each node id');
+  return (recoveriesUntil(newest) + 1) * RECOVERY_STEP + nodeId;
 }
 
 /** Whether both epochs follow the same one: there are two clusters now. */
@@ -22,5 +22,5 @@ export function areRivals(one: number, other: number): boolean {
 }
 
 function recoveriesUntil(epoch: number): number {
-  return Math.floor(epoch / recoveryStep);
+  return Math.floor(epoch / RECOVERY_STEP);
 }

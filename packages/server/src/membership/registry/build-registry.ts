@@ -7,8 +7,8 @@
 import type { ClusterRow, NodeRow, Registry, RemovedRow } from './registry.js';
 import { BadRowError, decodeRow, isNodeId, parseCluster, parseNode, type RawRow } from './row-codec.js';
 
-export const clusterKey = 'cluster';
-export const nodesPrefix = 'nodes/';
+export const CLUSTER_KEY = 'cluster';
+export const NODES_PREFIX = 'nodes/';
 
 /** One key in the shard. */
 export interface StoredRow {
@@ -40,11 +40,11 @@ export interface BuiltRegistry {
 
 /** The key of a node's row. */
 export function nodeKey(nodeId: number): string {
-  return `${nodesPrefix}${nodeId}`;
+  return `${NODES_PREFIX}${nodeId}`;
 }
 
 function nodeIdOf(key: string): number | undefined {
-  const nodeId = Number(key.slice(nodesPrefix.length));
+  const nodeId = Number(key.slice(NODES_PREFIX.length));
   return isNodeId(nodeId) && nodeKey(nodeId) === key ? nodeId : undefined;
 }
 
@@ -57,11 +57,11 @@ export function buildRegistry(stored: readonly StoredRow[], revision: number): B
   const removed = new Map<number, RemovedRow>();
   let cluster: ClusterRow | undefined;
   for (const { key, value, createRevision, modRevision } of stored) {
-    if (key !== clusterKey && !key.startsWith(nodesPrefix)) continue;
+    if (key !== CLUSTER_KEY && !key.startsWith(NODES_PREFIX)) continue;
     const nodeId = nodeIdOf(key);
     try {
       const raw = decodeRow(value);
-      if (key === clusterKey) {
+      if (key === CLUSTER_KEY) {
         cluster = parseCluster(raw);
       } else {
         if (nodeId === undefined) throw new BadRowError('the key has no node id');

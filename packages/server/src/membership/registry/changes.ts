@@ -2,7 +2,7 @@
  * Changes of the registry as steps: each looks at the present registry, and returns the one row to write next, or
  * nothing if all is done. So several nodes can start, interrupt and repeat a change at any time. Pure.
  */
-import { type BuiltRegistry, clusterKey, nodeKey } from './build-registry.js';
+import { type BuiltRegistry, CLUSTER_KEY, nodeKey } from './build-registry.js';
 import type { ClusterRow, NodeRow, RemovedRow } from './registry.js';
 import { RegistryError } from './registry-error.js';
 import type { RowWrite } from './registry-shard.js';
@@ -23,7 +23,7 @@ export type ClusterChange = Partial<Pick<ClusterRow, 'wantedVoters' | 'minimumVo
 
 /** Creates the registry. The cluster's own row comes last: while it is missing, the others do not count. */
 export function createStep(built: BuiltRegistry, cluster: ClusterRow, nodes: readonly NodeRow[]): Step<ClusterRow> {
-  if (built.bad.some(({ key }) => key === clusterKey)) throw unreadableRow(clusterKey);
+  if (built.bad.some(({ key }) => key === CLUSTER_KEY)) throw unreadableRow(CLUSTER_KEY);
   const { registry } = built;
   if (registry.cluster !== undefined) return { kind: 'done', value: registry.cluster };
   const missing = nodes.find(({ nodeId }) => !isUsed(built, nodeId));
@@ -69,7 +69,7 @@ export function retireStep(built: BuiltRegistry, nodeId: number, why: RemovedRow
 /** The cluster's own row. @throws RegistryError */
 export function clusterOf({ registry, bad }: BuiltRegistry): ClusterRow {
   if (registry.cluster !== undefined) return registry.cluster;
-  if (bad.some(({ key }) => key === clusterKey)) throw unreadableRow(clusterKey);
+  if (bad.some(({ key }) => key === CLUSTER_KEY)) throw unreadableRow(CLUSTER_KEY);
   throw new RegistryError('NOT_MANAGED', 'the cluster has no list of its nodes yet');
 }
 
@@ -95,10 +95,10 @@ export function differs<Row extends object>(row: Row, change: Partial<Row>): boo
 }
 
 function putCluster(built: BuiltRegistry, change: Partial<ClusterRow>): Step<never> {
-  const { raw, modRevision } = rowOf(built, clusterKey);
+  const { raw, modRevision } = rowOf(built, CLUSTER_KEY);
   const row = { ...raw, ...change };
-  check(clusterKey, () => parseCluster(row));
-  return { kind: 'put', write: { key: clusterKey, row, modRevision } };
+  check(CLUSTER_KEY, () => parseCluster(row));
+  return { kind: 'put', write: { key: CLUSTER_KEY, row, modRevision } };
 }
 
 function nodeOf({ registry }: BuiltRegistry, nodeId: number): NodeRow {

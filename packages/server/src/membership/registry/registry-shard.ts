@@ -8,7 +8,7 @@ import type { Row } from '@kvorum/core/kv/read-types.js';
 import type { StateMachine } from '@kvorum/core/kv/state-machine.js';
 import type { CommandResult, FailureReason } from '../../shard/outcome.js';
 import type { ShardAccess } from '../../shard/shard-requests.js';
-import { type BuiltRegistry, buildRegistry, clusterKey, nodesPrefix, type StoredRow } from './build-registry.js';
+import { type BuiltRegistry, buildRegistry, CLUSTER_KEY, NODES_PREFIX, type StoredRow } from './build-registry.js';
 import { encodeRow } from './row-codec.js';
 
 /** Writes a row if its key still has `modRevision`; 0: if it does not exist. */
@@ -20,7 +20,7 @@ export interface RowWrite {
 
 const utf8 = new TextEncoder();
 const text = new TextDecoder();
-const ranges = [clusterKey, nodesPrefix].map((key) => {
+const ranges = [CLUSTER_KEY, NODES_PREFIX].map((key) => {
   const start = utf8.encode(key);
   // Up to the next key without this prefix; the last byte never overflows here.
   const end = start.with(-1, (start.at(-1) ?? 0) + 1);

@@ -25,7 +25,7 @@ export class BadRowError extends Error {
   readonly retryable = false;
 }
 
-const clusterNameBytesMax = 64;
+const CLUSTER_NAME_BYTES_MAX = 64;
 const states = ['active', 'leaving', 'lost'] as const;
 const pins = ['voter', 'learner'] as const;
 const reasons = ['left', 'replaced', 'operator'] as const;
@@ -53,7 +53,7 @@ export function parseCluster(raw: RawRow): ClusterRow {
   if (format !== 1) throw new BadRowError(`its format is ${String(format)}; this version reads format 1`);
   return {
     format,
-    name: text('name', name, 1, clusterNameBytesMax),
+    name: text('name', name, 1, CLUSTER_NAME_BYTES_MAX),
     wantedVoters: oneOf('wantedVoters', wantedVoters, wantedVotersAllowed),
     firstVoters: nodeIds('firstVoters', firstVoters),
     minimumVoters: isCount(minimumVoters, 0) ? minimumVoters : bad('minimumVoters'),

@@ -9,9 +9,9 @@ import { historyIn } from './recent-history.js';
 import { decodeFigures, type NodeIdentity } from './node-figures.js';
 
 /** Asks a node for its last hour. */
-export const historyCall = 'history';
+export const HISTORY_CALL = 'history';
 /** Asks a node for its figures. */
-export const healthCall = 'health';
+export const HEALTH_CALL = 'health';
 
 /** Always resolves, after `timeoutMs` at the latest. */
 export async function askFigures(
@@ -21,7 +21,7 @@ export async function askFigures(
 ): Promise<NodeAnswer> {
   if (member.nodeId === self.nodeId) return { figures: self.figures() };
   try {
-    const figures = decodeFigures(await peers.call(member.nodeId, healthCall, new Uint8Array(), timeoutMs));
+    const figures = decodeFigures(await peers.call(member.nodeId, HEALTH_CALL, new Uint8Array(), timeoutMs));
     const other = otherThan({ ...member, clusterId: self.clusterId }, figures);
     return other === undefined ? { figures } : { error: `its address is now used by ${other}`, absence: 'gone' };
   } catch (error) {
@@ -39,7 +39,7 @@ export async function askHistory(
 ): Promise<MemberHistory> {
   if (nodeId === self.nodeId) return { nodeId, ...self.history(sinceMs), error: undefined };
   try {
-    const body = decodeBody(await peers.call(nodeId, historyCall, encodeBody({ sinceMs }), timeoutMs));
+    const body = decodeBody(await peers.call(nodeId, HISTORY_CALL, encodeBody({ sinceMs }), timeoutMs));
     return { nodeId, ...historyIn(body), error: undefined };
   } catch (error) {
     const known = error instanceof PeerCallError ? noAnswerOf(error) : undefined;

@@ -23,16 +23,16 @@ export type NodeAnswer =
 type Absence = 'starting' | 'gone' | 'stopped' | 'unheard';
 
 /** A disk is slow if 1 of 100 syncs takes longer, in milliseconds. */
-const slowSyncMs = 100;
+const SLOW_SYNC_MS = 100;
 /** With fewer syncs, the percentile is not reliable. */
-const syncsMin = 200;
+const SYNCS_MIN = 200;
 /** Entries behind the leader that cause a warning. */
-const laggingEntries = 10_000;
+const LAGGING_ENTRIES = 10_000;
 /**
  * A learner can replace a voter if it is at most this far behind. The figures of different nodes are from slightly
  * different moments.
  */
-const caughtUpEntries = 1_000;
+const CAUGHT_UP_ENTRIES = 1_000;
 
 /** A member with its own report. */
 export interface Seen extends ClusterMember {
@@ -101,7 +101,7 @@ function situationOf(view: ClusterView, answers: ReadonlyMap<number, NodeAnswer>
 
 function isDiskSlow(answer: NodeAnswer | undefined): boolean {
   const { count, p99 } = (answer !== undefined && 'figures' in answer && answer.figures.syncs) || noSyncs;
-  return count >= syncsMin && p99 > slowSyncMs;
+  return count >= SYNCS_MIN && p99 > SLOW_SYNC_MS;
 }
 
 const noSyncs = { count: 0, p99: 0 };
@@ -227,7 +227,7 @@ const rules: readonly Rule[] = [
   function lagging({ nodes }) {
     return nodes.flatMap((node) => {
       const { lagEntries = 0 } = node.health;
-      if (lagEntries <= laggingEntries) return [];
+      if (lagEntries <= LAGGING_ENTRIES) return [];
       const entries = lagEntries.toLocaleString('en-US');
       return [
         `${nameOf(node)} is ${entries} entries behind the leader. If the node does not catch up, check its disk, CPU and network`,
@@ -285,7 +285,7 @@ function isAway({ health }: Seen): boolean {
 /** Whether it is a learner that can replace a voter. */
 export function isSpare(member: ClusterMember & Pick<Seen, 'health'>): boolean {
   const { error, lagEntries = Number.POSITIVE_INFINITY } = member.health;
-  return isFreeLearner(member) && error === undefined && lagEntries <= caughtUpEntries;
+  return isFreeLearner(member) && error === undefined && lagEntries <= CAUGHT_UP_ENTRIES;
 }
 
 /** Whether it can become a voter once it has caught up. */

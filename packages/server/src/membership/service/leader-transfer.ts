@@ -12,10 +12,10 @@ import { noSuchNode, refusedChange } from './member-errors.js';
 import { waitUntil } from '../../env/wait-until.js';
 
 /** Asks a node to transfer the leadership that it has. */
-export const transferCall = 'transferLeader';
+export const TRANSFER_CALL = 'transferLeader';
 
 /** Time limit of one attempt, in milliseconds: longer than an election. */
-const attemptMs = 2_000;
+const ATTEMPT_MS = 2_000;
 
 export class LeaderTransfer {
   readonly #parts: ClusterParts;
@@ -39,12 +39,12 @@ export class LeaderTransfer {
         throw new KvorumError('TIMEOUT', message, { mayHaveHappened: true });
       }
       for (const leader of this.#otherLeaders(to)) advice = (await this.#ask(leader, to)) ?? advice;
-      const roundMs = Math.min(untilMs, clock.nowMs() + attemptMs);
+      const roundMs = Math.min(untilMs, clock.nowMs() + ATTEMPT_MS);
       await waitUntil(clock, roundMs, () => this.#isLed(to));
     }
   }
 
-  /** Answers another node's {@link transferCall}: transfers the leadership that this node has. */
+  /** Answers another node's {@link TRANSFER_CALL}: transfers the leadership that this node has. */
   async answer(body: Uint8Array): Promise<Uint8Array> {
     const { to } = decodeBody(body);
     if (!isCount(to, 1)) throw badBody('no node id');
@@ -66,7 +66,7 @@ export class LeaderTransfer {
     }
     let answer: ReturnType<typeof decodeBody>;
     try {
-      answer = decodeBody(await peers.call(leader, transferCall, encodeBody({ to }), attemptMs));
+      answer = decodeBody(await peers.call(leader, TRANSFER_CALL, encodeBody({ to }), ATTEMPT_MS));
     } catch (error) {
       return `no answer from the leader, node ${leader}: ${error instanceof Error ? error.message : String(error)}`;
     }
@@ -80,7 +80,7 @@ export class LeaderTransfer {
     const { shards, self } = this.#parts;
     for (const shard of this.#all()) {
       if (shards.membership(shard).leader !== self.nodeId) continue;
-      check(await shards.transferLeader(shard, to, attemptMs), to);
+      check(await shards.transferLeader(shard, to, ATTEMPT_MS), to);
     }
   }
 

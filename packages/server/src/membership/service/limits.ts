@@ -1,20 +1,20 @@
 /** Limits of requests about a cluster. */
 
 /** Time for all nodes to report their health, in milliseconds. */
-export const healthMsDefault = 2_000;
+export const HEALTH_MS_DEFAULT = 2_000;
 /** Health reports with different time limits that can run at once; callers with the same limit share one report. */
-export const healthsMax = 16;
+export const HEALTHS_MAX = 16;
 /** Time for a membership change from request to completion, in milliseconds. */
-export const memberChangeMsDefault = 30_000;
+export const MEMBER_CHANGE_MS_DEFAULT = 30_000;
 /**
  * Time for a node with `leaveOnStop` to leave, in milliseconds. The whole stop stays below the 30 s after which many
  * supervisors kill a process.
  */
-export const leaveOnStopMsMax = 15_000;
+export const LEAVE_ON_STOP_MS_MAX = 15_000;
 /** Membership changes that one node can run at once. */
-export const memberChangesMax = 16;
+export const MEMBER_CHANGES_MAX = 16;
 /**
  * How long a compaction waits for open watches, lists and cursors, and for a node that does not answer, in
  * milliseconds.
  */
-export const heldMsMax = 300_000;
+export const HELD_MS_MAX = 300_000;

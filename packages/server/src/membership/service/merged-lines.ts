@@ -11,7 +11,7 @@ interface Line {
 type MergedLine<T extends Line> = T & { readonly who: string };
 
 /** Nodes notice the same thing within this time. */
-const sameMs = 10_000;
+const SAME_MS = 10_000;
 
 /**
  * Latest first. What several nodes log alike is one line, with the time of the first. Lines about shard 0 are left out:
@@ -30,7 +30,7 @@ export function mergedLines<T extends Line>(
     const text = JSON.stringify([line.level, line.message, line.fields]);
     const same = latest.get(text);
     // A node that repeats itself means something else.
-    if (same !== undefined && line.atMs - same.line.atMs <= sameMs && !same.nodeIds.includes(nodeId)) {
+    if (same !== undefined && line.atMs - same.line.atMs <= SAME_MS && !same.nodeIds.includes(nodeId)) {
       same.nodeIds.push(nodeId);
       continue;
     }

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { confStateOf } from '@kvorum/core/raft/snapshot.js';
 import { FakeCluster } from '../testing/fake-cluster.js';
 import { EMPTY_REGISTRY } from '../registry/registry.js';
-import { healthsMax, memberChangesMax } from './limits.js';
+import { HEALTHS_MAX, MEMBER_CHANGES_MAX } from './limits.js';
 
 test('members combine registry, membership, leader, connections and gossip', async () => {
   const cluster = new FakeCluster([1, 2, 3], [4]);
@@ -302,7 +302,7 @@ test('however many clients request health, each node is asked once at a time', a
   assert.deepEqual([new Set(reports.map(({ status }) => status)), cluster.calls], [new Set(['ok']), 2]);
   await service.health();
   assert.equal(cluster.calls, 4);
-  const many = Array.from({ length: healthsMax + 1 }, (_, at) => service.health(1_000 + at));
+  const many = Array.from({ length: HEALTHS_MAX + 1 }, (_, at) => service.health(1_000 + at));
   const refused = (await Promise.allSettled(many)).filter(({ status }) => status === 'rejected');
   assert.equal(refused.length, 1);
 });
@@ -321,9 +321,9 @@ test('invalid requests name the problem', async () => {
       message: /allowed: 1, 3, 5 or 7/,
     });
   }
-  const many = Array.from({ length: memberChangesMax + 1 }, () => service.promote(1, 100));
+  const many = Array.from({ length: MEMBER_CHANGES_MAX + 1 }, () => service.promote(1, 100));
   const refused = (await Promise.allSettled(many)).filter(({ status }) => status === 'rejected');
-  assert.equal(refused.length, 1, `${memberChangesMax} at once`);
+  assert.equal(refused.length, 1, `${MEMBER_CHANGES_MAX} at once`);
 });
 
 test('a cluster without a registry shows the connected nodes, and changes none', async () => {

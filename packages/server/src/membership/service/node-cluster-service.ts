@@ -10,11 +10,17 @@ import { type ClusterSettings, readSettings, showSettings, suggestSettings } fro
 import type { ClusterParts } from './cluster-parts.js';
 import { viewOf } from './cluster-view.js';
 import { diagnose } from './diagnose.js';
-import { LeaderTransfer, transferCall } from './leader-transfer.js';
-import { healthMsDefault, healthsMax, leaveOnStopMsMax, memberChangeMsDefault, memberChangesMax } from './limits.js';
+import { LeaderTransfer, TRANSFER_CALL } from './leader-transfer.js';
+import {
+  HEALTH_MS_DEFAULT,
+  HEALTHS_MAX,
+  LEAVE_ON_STOP_MS_MAX,
+  MEMBER_CHANGE_MS_DEFAULT,
+  MEMBER_CHANGES_MAX,
+} from './limits.js';
 import { MemberChanges } from './member-changes.js';
 import { explainRegistryError } from './member-errors.js';
-import { askFigures, askHistory, healthCall, historyCall } from './ask-figures.js';
+import { askFigures, askHistory, HEALTH_CALL, HISTORY_CALL } from './ask-figures.js';
 import { encodeFigures } from './node-figures.js';
 
 export class NodeClusterService implements ClusterService {
@@ -35,14 +41,14 @@ export class NodeClusterService implements ClusterService {
     this.#transfer = new LeaderTransfer(parts);
     this.calls = new Map<string, (body: Uint8Array) => Promise<Uint8Array>>([
       [
-        historyCall,
+        HISTORY_CALL,
         async (body) => {
           const { sinceMs } = decodeBody(body);
           return encodeBody(parts.self.history(typeof sinceMs === 'number' ? sinceMs : 0));
         },
       ],
-      [healthCall, () => Promise.resolve(encodeFigures(parts.self.figures()))],
-      [transferCall, (body) => this.#transfer.answer(body)],
+      [HEALTH_CALL, () => Promise.resolve(encodeFigures(parts.self.figures()))],
+      [TRANSFER_CALL, (body) => this.#transfer.answer(body)],
     ]);
   }
 
@@ -54,13 +60,13 @@ export class NodeClusterService implements ClusterService {
    * Callers that ask at the same time share one report: a node answers few calls at a time, and would look unreachable
    * otherwise.
    */
-  async health(timeoutMs = healthMsDefault): Promise<ClusterHealth> {
+  async health(timeoutMs = HEALTH_MS_DEFAULT): Promise<ClusterHealth> {
     const known = this.#reports.get(timeoutMs);
     if (known !== undefined) return known;
-    if (this.#reports.size >= healthsMax) {
+    if (this.#reports.size >= HEALTHS_MAX) {
       throw new KvorumError(
         'TOO_MANY_REQUESTS',
-        `too many concurrent health requests; allowed: ${healthsMax}; try again in a moment`,
+        `too many concurrent health requests; allowed: ${HEALTHS_MAX}; try again in a moment`,
       );
     }
     const report = this.#report(timeoutMs).finally(() => this.#reports.delete(timeoutMs));
@@ -70,14 +76,14 @@ export class NodeClusterService implements ClusterService {
 
   async history(sinceMs = 0): Promise<readonly MemberHistory[]> {
     const { members } = await this.members();
-    return Promise.all(members.map((member) => askHistory(this.#parts, member, sinceMs, healthMsDefault)));
+    return Promise.all(members.map((member) => askHistory(this.#parts, member, sinceMs, HEALTH_MS_DEFAULT)));
   }
 
-  promote(nodeId: number, timeoutMs = memberChangeMsDefault): Promise<void> {
+  promote(nodeId: number, timeoutMs = MEMBER_CHANGE_MS_DEFAULT): Promise<void> {
     return this.#change(() => this.#changes.promote(nodeId, timeoutMs));
   }
 
-  demote(nodeId: number, timeoutMs = memberChangeMsDefault): Promise<void> {
+  demote(nodeId: number, timeoutMs = MEMBER_CHANGE_MS_DEFAULT): Promise<void> {
     return this.#change(() => this.#changes.demote(nodeId, timeoutMs));
   }
 
@@ -85,20 +91,20 @@ export class NodeClusterService implements ClusterService {
     return this.#change(() => this.#changes.unpin(nodeId));
   }
 
-  remove(nodeId: number, timeoutMs = memberChangeMsDefault): Promise<void> {
+  remove(nodeId: number, timeoutMs = MEMBER_CHANGE_MS_DEFAULT): Promise<void> {
     return this.#change(() => this.#changes.takeOut(nodeId, 'lost', timeoutMs));
   }
 
-  leave(nodeId: number, timeoutMs = memberChangeMsDefault): Promise<void> {
+  leave(nodeId: number, timeoutMs = MEMBER_CHANGE_MS_DEFAULT): Promise<void> {
     return this.#change(() => this.#changes.takeOut(nodeId, 'leaving', timeoutMs));
   }
 
   /** For this node before it stops: like `leave`, but if it does not succeed in time, the node stays a member. */
   leaveOnStop(): Promise<void> {
-    return this.#change(() => this.#changes.leaveOnStop(this.#parts.self.nodeId, leaveOnStopMsMax));
+    return this.#change(() => this.#changes.leaveOnStop(this.#parts.self.nodeId, LEAVE_ON_STOP_MS_MAX));
   }
 
-  async transferLeader(to: number, timeoutMs = memberChangeMsDefault): Promise<number> {
+  async transferLeader(to: number, timeoutMs = MEMBER_CHANGE_MS_DEFAULT): Promise<number> {
     await this.#change(() => this.#transfer.handTo(to, timeoutMs));
     return to;
   }
@@ -128,8 +134,8 @@ export class NodeClusterService implements ClusterService {
   }
 
   async #change<T>(run: () => Promise<T>): Promise<T> {
-    if (this.#underWay >= memberChangesMax) {
-      const message = `too many membership changes at once on this node; allowed: ${memberChangesMax}`;
+    if (this.#underWay >= MEMBER_CHANGES_MAX) {
+      const message = `too many membership changes at once on this node; allowed: ${MEMBER_CHANGES_MAX}`;
       throw new KvorumError('TOO_MANY_REQUESTS', message, { mayHaveHappened: false });
     }
     this.#underWay += 1;

@@ -20,13 +20,13 @@ export interface HistorySource {
   readonly dataBytes: number;
 }
 
-const sampleMs = 10_000;
-const samplesMax = 360;
-const linesMax = 200;
+const SAMPLE_MS = 10_000;
+const SAMPLES_MAX = 360;
+const LINES_MAX = 200;
 /** A busy cluster compacts every few seconds, which would push all other lines out. */
-const compactionLineMs = 300_000;
+const COMPACTION_LINE_MS = 300_000;
 /** Longer texts are cut, so that one line cannot fill the response. */
-const fieldCharsMax = 300;
+const FIELD_CHARS_MAX = 300;
 
 export class RecentHistory {
   readonly #clock: Clock;
@@ -50,16 +50,16 @@ export class RecentHistory {
   start(read: () => HistorySource): void {
     let before = read();
     this.#timer ??= this.#clock.setInterval(
-      sampleMs,
+      SAMPLE_MS,
       () => {
         const now = read();
         this.#samples.push(this.#sampleOf(before, now));
-        if (this.#samples.length > samplesMax) this.#samples.shift();
+        if (this.#samples.length > SAMPLES_MAX) this.#samples.shift();
         this.#loopDelayMs = 0;
         if (now.isLeader && now.compactRevision > before.compactRevision) this.#noteCompaction(now.compactRevision);
         before = now;
       },
-      sampleMs / 10,
+      SAMPLE_MS / 10,
     );
   }
 
@@ -81,13 +81,13 @@ export class RecentHistory {
 
   #remember(level: HistoryLine['level'], message: string, fields: LogFields): void {
     this.#lines.push({ atMs: this.#clock.wallMs(), level, message, fields: shown(fields) });
-    if (this.#lines.length > linesMax) this.#lines.shift();
+    if (this.#lines.length > LINES_MAX) this.#lines.shift();
   }
 
   /** Not written to the log, because it is routine. */
   #noteCompaction(revision: number): void {
     const nowMs = this.#clock.nowMs();
-    if (nowMs - this.#compactionNotedMs < compactionLineMs) return;
+    if (nowMs - this.#compactionNotedMs < COMPACTION_LINE_MS) return;
     this.#compactionNotedMs = nowMs;
     this.#remember('info', 'removed old versions of keys (compaction)', { revision });
   }
@@ -98,8 +98,8 @@ export class RecentHistory {
     const syncs = difference(now.syncCounts, before.syncCounts);
     return {
       atMs: this.#clock.wallMs(),
-      requestsPerS: (now.requests - before.requests) / (sampleMs / 1_000),
-      writesPerS: (now.writes - before.writes) / (sampleMs / 1_000),
+      requestsPerS: (now.requests - before.requests) / (SAMPLE_MS / 1_000),
+      writesPerS: (now.writes - before.writes) / (SAMPLE_MS / 1_000),
       requestP50Ms: quantile(requests, boundsMs, 0.5),
       requestP99Ms: quantile(requests, boundsMs, 0.99),
       syncP99Ms: quantile(syncs, boundsMs, 0.99),
@@ -154,7 +154,7 @@ function difference(now: readonly number[], before: readonly number[]): number[]
 
 function shown(fields: LogFields): HistoryLine['fields'] {
   const texts = Object.entries(fields).flatMap(([name, value]) =>
-    value === undefined || value === null ? [] : [[name, String(value).slice(0, fieldCharsMax)]],
+    value === undefined || value === null ? [] : [[name, String(value).slice(0, FIELD_CHARS_MAX)]],
   );
   return Object.fromEntries(texts);
 }

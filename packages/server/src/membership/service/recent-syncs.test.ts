@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { HistogramCounts, latencyBoundsMs } from '../../env/node-metrics.js';
-import { RecentSyncs, syncMinutes } from './recent-syncs.js';
+import { RecentSyncs, SYNC_MINUTES } from './recent-syncs.js';
 
 test('only the syncs of the last minutes count', () => {
   const syncs = new HistogramCounts(latencyBoundsMs);
@@ -26,7 +26,7 @@ test('only the syncs of the last minutes count', () => {
   assert.deepEqual(recent.figures(), { count: 100, p50: 0.75, p99: 1 });
   syncs.observe(60_000);
   assert.deepEqual(recent.figures(), { count: 101, p50: 0.76, p99: 5000 });
-  for (let passed = 0; passed < syncMinutes; passed += 1) minute.passes?.();
+  for (let passed = 0; passed < SYNC_MINUTES; passed += 1) minute.passes?.();
   assert.equal(recent.figures()?.p99, 5000);
   minute.passes?.();
   assert.equal(recent.figures(), undefined);

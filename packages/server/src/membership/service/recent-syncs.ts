@@ -3,7 +3,7 @@ import type { Clock, Timer } from '../../env/env.js';
 import type { HistogramCounts } from '../../env/node-metrics.js';
 
 /** Length of the period, in minutes; it can include up to one more. */
-export const syncMinutes = 5;
+export const SYNC_MINUTES = 5;
 
 export interface SyncFigures {
   /** How many there were. */
@@ -28,7 +28,7 @@ export class RecentSyncs {
   start(): void {
     this.#timer ??= this.#clock.setInterval(60_000, () => {
       this.#before.push([...this.#syncs.counts]);
-      if (this.#before.length > syncMinutes + 1) this.#before.shift();
+      if (this.#before.length > SYNC_MINUTES + 1) this.#before.shift();
     });
   }
 

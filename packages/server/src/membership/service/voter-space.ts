@@ -24,13 +24,13 @@ export interface VoterSpaceDeps extends Pick<ClusterParts, 'self' | 'shards' | '
  * Number of times that the voters are asked while the log grows by the reserve, so that most of it is left when puts
  * are refused.
  */
-const asksPerReserve = 16;
+const ASKS_PER_RESERVE = 16;
 /** Minimum of written bytes between two questions, even with a small reserve. */
-const askedBytesMin = 64 * 1024;
+const ASKED_BYTES_MIN = 64 * 1024;
 /** Time between two questions while puts are refused, in milliseconds. */
-const askAgainMs = 1_000;
+const ASK_AGAIN_MS = 1_000;
 /** Time limit of one node's answer, in milliseconds. */
-const answerMsMax = 2_000;
+const ANSWER_MS_MAX = 2_000;
 
 /** One per node. */
 export class VoterSpace {
@@ -49,7 +49,7 @@ export class VoterSpace {
   constructor(deps: VoterSpaceDeps, reserveBytes: number) {
     this.#deps = deps;
     this.#askedBytes =
-      reserveBytes === 0 ? Number.POSITIVE_INFINITY : Math.max(reserveBytes / asksPerReserve, askedBytesMin);
+      reserveBytes === 0 ? Number.POSITIVE_INFINITY : Math.max(reserveBytes / ASKS_PER_RESERVE, ASKED_BYTES_MIN);
   }
 
   /**
@@ -68,7 +68,7 @@ export class VoterSpace {
 
   /** Nodes with full disks, for the error message of a refused put. Undefined if there are none any more. */
   async explain(): Promise<string | undefined> {
-    if (this.#deps.clock.nowMs() - this.#askedAtMs >= askAgainMs) await this.#ask();
+    if (this.#deps.clock.nowMs() - this.#askedAtMs >= ASK_AGAIN_MS) await this.#ask();
     return this.#full.length === 0 ? undefined : fullDisks(this.#full);
   }
 
@@ -94,7 +94,7 @@ export class VoterSpace {
     this.#askedAtBytes = loggedBytes();
     const voters = (await members()).filter(({ membership }) => membership === 'voter');
     const asked = voters.map(
-      async (voter) => [voter.nodeId, await askFigures(this.#deps, voter, answerMsMax)] as const,
+      async (voter) => [voter.nodeId, await askFigures(this.#deps, voter, ANSWER_MS_MAX)] as const,
     );
     const answers = new Map(await Promise.all(asked));
     if (this.#isClosed) return;
@@ -104,7 +104,7 @@ export class VoterSpace {
     // If only its own disk is full, a leader refuses puts anyway.
     const isOtherFull = this.#full.some(({ nodeId }) => nodeId !== self.nodeId);
     this.#refuse(leader === self.nodeId && isOtherFull && isQuorumShort(confState, answers));
-    if (this.#isRefusing) this.#timer = clock.setTimer(askAgainMs, () => void this.#ask());
+    if (this.#isRefusing) this.#timer = clock.setTimer(ASK_AGAIN_MS, () => void this.#ask());
   }
 
   #refuse(isRefusing: boolean): void {

@@ -43,7 +43,7 @@ interface Node {
 }
 
 const zones = ['a', 'b', 'c', ''];
-const nodesMax = 12;
+const NODES_MAX = 12;
 
 export class PlanWorld {
   readonly nodes = new Map<number, Node>();
@@ -62,7 +62,7 @@ export class PlanWorld {
 
   apply({ kind, number }: PlanEvent): void {
     if (kind === 'step') this.step(number);
-    if (kind === 'join' && this.nodes.size < nodesMax) this.#join(number);
+    if (kind === 'join' && this.nodes.size < NODES_MAX) this.#join(number);
     if (kind === 'catchUp') this.#catchUp();
     if (kind === 'prefer') this.preferred = [...this.nodes.keys()].filter((id) => (number >> (id % 16)) % 2 === 1);
     if (kind === 'want') this.wantedVoters = [1, 3, 5, 7][number % 4] ?? 3;

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { heldMsMax } from '../../membership/service/limits.js';
+import { HELD_MS_MAX } from '../../membership/service/limits.js';
 import { bytes, put, readAll, WatchRig } from './testing/watch-rig.js';
 
 test('before a compaction, each watch reports its position once, also under load; an unread one delays it for a while', async () => {
@@ -30,7 +30,7 @@ test('before a compaction, each watch reports its position once, also under load
   const stuck = rig.open({ fromRevision: 1_500 });
   await readAll(rig, quiet, lagging, unread);
   assert.equal(rig.hub.neededFrom(1_801), 1_500);
-  rig.clock.advance(heldMsMax - 1);
+  rig.clock.advance(HELD_MS_MAX - 1);
   assert.equal(rig.hub.neededFrom(1_801), 1_500);
   rig.clock.advance(1);
   assert.equal(rig.hub.neededFrom(1_801), 1_801);

@@ -6,7 +6,7 @@ import type { WatchEvent } from '../kv-service.js';
 import { copyRow } from '../shard-reader.js';
 
 /** Approximate memory of an event besides its keys and values. */
-const eventOverheadBytes = 200;
+const EVENT_OVERHEAD_BYTES = 200;
 
 /** A change of one key at one revision. */
 export class Change {
@@ -42,5 +42,5 @@ export class Change {
 /** Approximate memory of an event. */
 export function eventBytes({ kv, prevKv }: WatchEvent): number {
   const previous = prevKv === undefined ? 0 : prevKv.key.length + prevKv.value.length;
-  return eventOverheadBytes + kv.key.length + kv.value.length + previous;
+  return EVENT_OVERHEAD_BYTES + kv.key.length + kv.value.length + previous;
 }

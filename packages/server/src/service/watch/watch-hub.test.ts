@@ -3,14 +3,14 @@ import { test } from 'node:test';
 import { encodeCompact, encodeDelete, RANGE_END_OPEN } from '@kvorum/core/kv/command.js';
 import type { WatchOptions } from '../kv-service.js';
 import {
-  watchBytesKept,
-  watchEventsKept,
-  watchesMax,
-  watchesPerConnectionMax,
-  watchLeaderlessMs,
-  watchProgressMs,
+  WATCH_BYTES_KEPT,
+  WATCH_EVENTS_KEPT,
+  WATCHES_MAX,
+  WATCHES_PER_CONNECTION_MAX,
+  WATCH_LEADERLESS_MS,
+  WATCH_PROGRESS_MS,
 } from './limits.js';
-import { sliceNotificationsMax } from './watch-hub.js';
+import { SLICE_NOTIFICATIONS_MAX } from './watch-hub.js';
 import { bytes, put, readAll, show, WatchRig } from './testing/watch-rig.js';
 
 test('a watch starts exactly at the given revision, or after the present one', async () => {
@@ -134,14 +134,14 @@ test('an event is created once for all watches, and progress reports what was de
   await rig.rest(5);
   assert.equal(readers[0]?.events[0], readers[1]?.events[0]);
   for (const reader of readers) reader.read();
-  rig.clock.advance(watchProgressMs);
+  rig.clock.advance(WATCH_PROGRESS_MS);
   await rig.rest(5);
   // They got events since the previous round.
   assert.deepEqual(
     readers.map(({ batches }) => batches.length),
     [1, 1, 0],
   );
-  rig.clock.advance(watchProgressMs);
+  rig.clock.advance(WATCH_PROGRESS_MS);
   await rig.rest(5);
   assert.deepEqual(
     readers.map(({ batches }) => batches.at(-1)),
@@ -232,16 +232,16 @@ test('a node that loses contact with its shard ends its watches after a while, a
   const rig = new WatchRig();
   const reader = rig.open();
   reader.read();
-  rig.clock.advance(watchLeaderlessMs);
+  rig.clock.advance(WATCH_LEADERLESS_MS);
   rig.isInTouch = false;
   assert.throws(() => rig.open(), { code: 'UNAVAILABLE' });
-  rig.clock.advance(watchLeaderlessMs - 1);
+  rig.clock.advance(WATCH_LEADERLESS_MS - 1);
   rig.isInTouch = true;
-  rig.clock.advance(watchLeaderlessMs);
+  rig.clock.advance(WATCH_LEADERLESS_MS);
   await rig.turn();
   assert.equal(reader.hasEnded, false);
   rig.isInTouch = false;
-  rig.clock.advance(watchLeaderlessMs);
+  rig.clock.advance(WATCH_LEADERLESS_MS);
   await rig.turn();
   assert.equal(reader.failure?.code, 'UNAVAILABLE');
   assert.equal(reader.failure?.retryable, true);
@@ -251,7 +251,7 @@ test('watches of one connection: the limit and one more', () => {
   const rig = new WatchRig();
   const connection = {};
   const first = rig.open({ connection });
-  for (let count = 1; count < watchesPerConnectionMax; count += 1) rig.open({ connection });
+  for (let count = 1; count < WATCHES_PER_CONNECTION_MAX; count += 1) rig.open({ connection });
   assert.throws(() => rig.open({ connection }), { code: 'TOO_MANY_REQUESTS' });
   rig.open({ connection: {} });
   first.watch.close();
@@ -271,15 +271,15 @@ test('of 10,000 watches, one in a hundred is not read: memory stays constant, an
     for (const reader of eager) reader.read();
     rig.apply(...Array.from({ length: 10 }, (_, at) => put(`k${(count * 10 + at) % 50}/x`, value)));
     // 2,000 watches are informed, some in each turn.
-    await rig.rest(2_000 / sliceNotificationsMax + 1);
+    await rig.rest(2_000 / SLICE_NOTIFICATIONS_MAX + 1);
     if (count % 30 === 29) usedBytes.push(rig.hub.keptBytes);
   }
   await rig.rest(20);
   assert.ok(
-    usedBytes.every((used) => used <= lazy.length * (watchBytesKept + 10 * 1_300)),
+    usedBytes.every((used) => used <= lazy.length * (WATCH_BYTES_KEPT + 10 * 1_300)),
     String(usedBytes),
   );
-  assert.ok(watchEventsKept > 0 && lazy.every(({ batches }) => batches.length === 0));
+  assert.ok(WATCH_EVENTS_KEPT > 0 && lazy.every(({ batches }) => batches.length === 0));
   assert.equal(
     eager.every(({ events }) => events.length > 15),
     true,
@@ -293,7 +293,7 @@ test('10,000 watches are served in slices, not in a single turn of the loop', as
   const told = () => readers.reduce((sum, { batches }) => sum + batches.length, 0);
   const mostInOneTurn = async (): Promise<number> => {
     let most = 0;
-    for (let turn = 0; turn < 10_000 / sliceNotificationsMax + 5; turn += 1) {
+    for (let turn = 0; turn < 10_000 / SLICE_NOTIFICATIONS_MAX + 5; turn += 1) {
       const before = told();
       await rig.turn();
       most = Math.max(most, told() - before);
@@ -302,12 +302,12 @@ test('10,000 watches are served in slices, not in a single turn of the loop', as
   };
   readEach();
   rig.apply(put('k', 'v'));
-  assert.equal(await mostInOneTurn(), sliceNotificationsMax);
+  assert.equal(await mostInOneTurn(), SLICE_NOTIFICATIONS_MAX);
   assert.ok(readers.every(({ events }) => events.length === 1));
   readEach();
   // The first round finds that they got an event, the second that they did not.
-  rig.clock.advance(2 * watchProgressMs);
-  assert.equal(await mostInOneTurn(), sliceNotificationsMax);
+  rig.clock.advance(2 * WATCH_PROGRESS_MS);
+  assert.equal(await mostInOneTurn(), SLICE_NOTIFICATIONS_MAX);
   assert.ok(readers.every(({ batches }) => batches.length === 2 && batches[1]?.events.length === 0));
 });
 
@@ -317,7 +317,7 @@ test('10,000 watches that resume together catch up in slices', async () => {
   const readers = Array.from({ length: 10_000 }, () => rig.open({ fromRevision: 2 }));
   const told = () => readers.reduce((sum, { batches }) => sum + batches.length, 0);
   let most = 0;
-  for (let turn = 0; turn < (3 * 10_000) / sliceNotificationsMax; turn += 1) {
+  for (let turn = 0; turn < (3 * 10_000) / SLICE_NOTIFICATIONS_MAX; turn += 1) {
     for (const reader of readers) reader.read();
     const before = told();
     await rig.turn();
@@ -325,14 +325,14 @@ test('10,000 watches that resume together catch up in slices', async () => {
   }
   assert.ok(readers.every(({ events }) => events.length === 2));
   // A watch that took the first event may take the second at once; no others are informed meanwhile.
-  assert.ok(most <= 2 * sliceNotificationsMax, `${most} told in one turn`);
+  assert.ok(most <= 2 * SLICE_NOTIFICATIONS_MAX, `${most} told in one turn`);
 });
 
 test('watches of one node: the limit and one more', () => {
   const rig = new WatchRig();
-  for (let n = 0; n < watchesMax; n += 1) rig.open({ key: bytes('k') });
+  for (let n = 0; n < WATCHES_MAX; n += 1) rig.open({ key: bytes('k') });
   assert.throws(() => rig.open({ key: bytes('k') }), { code: 'TOO_MANY_REQUESTS' });
-  assert.equal(rig.hub.size, watchesMax);
+  assert.equal(rig.hub.size, WATCHES_MAX);
   rig.hub.close();
 });
 
@@ -341,7 +341,7 @@ test('a watch from a revision that this replica has not reached never goes back 
   rig.apply(put('a', '2'));
   const reader = rig.open({ fromRevision: 5, progress: true });
   reader.read();
-  rig.clock.advance(2 * watchProgressMs);
+  rig.clock.advance(2 * WATCH_PROGRESS_MS);
   await rig.rest();
   assert.deepEqual(reader.batches, [{ revision: 4, events: [], isFragment: false }]);
   for (let revision = 3; revision <= 5; revision += 1) rig.apply(put('a', `${revision}`));

@@ -17,24 +17,30 @@ import type { HistoryOptions, HistoryRecord } from '@kvorum/core/kv/history.js';
 import type { Revision } from '@kvorum/core/kv/revision.js';
 import type { StateMachine } from '@kvorum/core/kv/state-machine.js';
 import { KvorumError } from '@kvorum/protocol';
-import { heldMsMax } from '../../membership/service/limits.js';
+import { HELD_MS_MAX } from '../../membership/service/limits.js';
 import type { Clock, Timer } from '../../env/env.js';
 import { definite } from '../../shard/outcome.js';
 import type { ShardAccess } from '../../shard/shard-requests.js';
 import type { WatchBatch } from '../kv-service.js';
 import { failureError } from '../public-errors.js';
 import { Change } from './change.js';
-import { watchesBytesKept, watchesMax, watchesPerConnectionMax, watchLeaderlessMs, watchProgressMs } from './limits.js';
+import {
+  WATCHES_BYTES_KEPT,
+  WATCHES_MAX,
+  WATCHES_PER_CONNECTION_MAX,
+  WATCH_LEADERLESS_MS,
+  WATCH_PROGRESS_MS,
+} from './limits.js';
 import { Watcher, type WatcherOptions } from './watcher.js';
 import { WatcherIndex } from './watcher-index.js';
 
 /** Records read, and events handed out, in one slice: some 2 ms. */
-const sliceRecordsMax = 500;
-const sliceEventsMax = 5_000;
+const SLICE_RECORDS_MAX = 500;
+const SLICE_EVENTS_MAX = 5_000;
 /**
  * Readers that get a batch in one slice, because each of them then encodes and sends it. Others follow in later slices.
  */
-export const sliceNotificationsMax = 100;
+export const SLICE_NOTIFICATIONS_MAX = 100;
 
 /** What the hub needs from its shard and node. */
 export interface WatchHubDeps {
@@ -137,7 +143,7 @@ export class WatchHub {
 
   /**
    * The first revision below `revision` that a watch has not delivered, or `revision`. A watch that stays behind counts
-   * for {@link heldMsMax}.
+   * for {@link HELD_MS_MAX}.
    */
   neededFrom(revision: number): number {
     const nowMs = this.#deps.clock.nowMs();
@@ -148,7 +154,7 @@ export class WatchHub {
         continue;
       }
       watcher.behindSinceMs ??= nowMs;
-      if (nowMs - watcher.behindSinceMs < heldMsMax) needed = Math.min(needed, watcher.next);
+      if (nowMs - watcher.behindSinceMs < HELD_MS_MAX) needed = Math.min(needed, watcher.next);
     }
     return needed;
   }
@@ -214,7 +220,7 @@ export class WatchHub {
 
   /** Serves the first watchers that may be due a batch, and puts those with more to come at the end. */
   #tellSome(): void {
-    let left = Math.min(this.#unnotified, sliceNotificationsMax);
+    let left = Math.min(this.#unnotified, SLICE_NOTIFICATIONS_MAX);
     this.#unnotified -= left;
     for (const watcher of this.#toNotify) {
       if (left === 0) return;
@@ -225,7 +231,7 @@ export class WatchHub {
       const isOwedMore = watcher.isWaiting && !watcher.isLagging && watcher.bytes > 0;
       if (isOwedMore || watcher.isProgressAsked || watcher.tellAt < Number.POSITIVE_INFINITY)
         this.#toNotify.add(watcher);
-      if (!isOwedMore && (watcher.isOverfull || (this.#bytesKept > watchesBytesKept && watcher.bytes > 0))) {
+      if (!isOwedMore && (watcher.isOverfull || (this.#bytesKept > WATCHES_BYTES_KEPT && watcher.bytes > 0))) {
         this.#lag(watcher);
       }
     }
@@ -273,11 +279,11 @@ export class WatchHub {
   ): { readonly touched: ReadonlySet<Watcher>; readonly next: Revision } {
     const found: { readonly change: Change; readonly wanted: readonly Watcher[] }[] = [];
     let events = 0;
-    const next = machine.history({ ...range, recordsMax: sliceRecordsMax }, (record) => {
+    const next = machine.history({ ...range, recordsMax: SLICE_RECORDS_MAX }, (record) => {
       const wanted = index.match(record.key).filter((watcher) => watcher.wants(record) && joins(watcher, record));
       if (wanted.length > 0) found.push({ change: new Change(record), wanted });
       events += wanted.length;
-      return events < sliceEventsMax;
+      return events < SLICE_EVENTS_MAX;
     });
     const touched = new Set<Watcher>();
     for (const { change, wanted } of found) {
@@ -342,7 +348,7 @@ export class WatchHub {
   #checkTouch(): void {
     const nowMs = this.#deps.clock.nowMs();
     if (this.#deps.shard.isInTouch()) this.#inTouchAtMs = nowMs;
-    else if (nowMs - this.#inTouchAtMs >= watchLeaderlessMs) this.#failAll(outOfTouch());
+    else if (nowMs - this.#inTouchAtMs >= WATCH_LEADERLESS_MS) this.#failAll(outOfTouch());
   }
 
   #tellProgress(): void {
@@ -356,10 +362,12 @@ export class WatchHub {
   }
 
   #checkRoom(connection: object | undefined): void {
-    const isFull = this.#watchers.size >= watchesMax;
+    const isFull = this.#watchers.size >= WATCHES_MAX;
     const ofConnection = connection === undefined ? 0 : (this.#perConnection.get(connection) ?? 0);
-    if (!isFull && ofConnection < watchesPerConnectionMax) return;
-    const where = isFull ? `this node; allowed: ${watchesMax}` : `one connection; allowed: ${watchesPerConnectionMax}`;
+    if (!isFull && ofConnection < WATCHES_PER_CONNECTION_MAX) return;
+    const where = isFull
+      ? `this node; allowed: ${WATCHES_MAX}`
+      : `one connection; allowed: ${WATCHES_PER_CONNECTION_MAX}`;
     throw new KvorumError('TOO_MANY_REQUESTS', `too many watches on ${where}`);
   }
 
@@ -367,7 +375,7 @@ export class WatchHub {
     this.#position = { main: currentRevision + 1, sub: 0 };
     this.#isUpToDate = true;
     this.#inTouchAtMs = this.#deps.clock.nowMs();
-    this.#touchTimer = this.#deps.clock.setInterval(watchLeaderlessMs / 5, () => this.#checkTouch());
+    this.#touchTimer = this.#deps.clock.setInterval(WATCH_LEADERLESS_MS / 5, () => this.#checkTouch());
     this.#stopListening = this.#deps.shard.onChange(() => this.#changed());
   }
 
@@ -376,7 +384,7 @@ export class WatchHub {
     const { connection, wantsProgress } = watcher.options;
     if (connection !== undefined) this.#perConnection.set(connection, (this.#perConnection.get(connection) ?? 0) + 1);
     if (wantsProgress)
-      this.#progressTimer ??= this.#deps.clock.setInterval(watchProgressMs, () => this.#tellProgress());
+      this.#progressTimer ??= this.#deps.clock.setInterval(WATCH_PROGRESS_MS, () => this.#tellProgress());
   }
 
   #endWatch(watcher: Watcher, failure: KvorumError | undefined): void {

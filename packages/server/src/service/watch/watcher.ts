@@ -7,7 +7,7 @@ import type { Revision } from '@kvorum/core/kv/revision.js';
 import type { KvorumError } from '@kvorum/protocol';
 import type { WatchBatch, WatchEvent } from '../kv-service.js';
 import { eventBytes } from './change.js';
-import { watchBytesKept, watchEventsKept } from './limits.js';
+import { WATCH_BYTES_KEPT, WATCH_EVENTS_KEPT } from './limits.js';
 import type { WatchedKeys } from './watcher-index.js';
 
 /** What is watched, and how it is reported. */
@@ -77,7 +77,7 @@ export class Watcher {
 
   /** It keeps more events than a slow reader may cost. */
   get isOverfull(): boolean {
-    return this.#events.length > watchEventsKept || this.#bytesNow > watchBytesKept;
+    return this.#events.length > WATCH_EVENTS_KEPT || this.#bytesNow > WATCH_BYTES_KEPT;
   }
 
   wants(record: HistoryRecord): boolean {

@@ -5,7 +5,7 @@
  */
 import { type ConfState, EMPTY_CONF_STATE } from '@kvorum/core/raft/snapshot.js';
 
-const format = 1;
+const FORMAT = 1;
 const listNames = ['voters', 'votersOutgoing', 'learners', 'learnersNext'] as const;
 
 /** The bytes are not a ConfState. */
@@ -19,7 +19,7 @@ export function encodeConfState(state: ConfState): Uint8Array {
   const ids = listNames.reduce((count, name) => count + state[name].length, 0);
   const bytes = new Uint8Array(2 + 2 * listNames.length + 4 * ids);
   const view = new DataView(bytes.buffer);
-  view.setUint8(0, format);
+  view.setUint8(0, FORMAT);
   view.setUint8(1, state.autoLeave ? 1 : 0);
   let at = 2;
   for (const name of listNames) {
@@ -37,7 +37,7 @@ export function encodeConfState(state: ConfState): Uint8Array {
 export function decodeConfState(bytes: Uint8Array): ConfState {
   if (bytes.length === 0) return EMPTY_CONF_STATE;
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
-  if (view.getUint8(0) !== format) throw new ConfStateError(`unknown ConfState format ${view.getUint8(0)}`);
+  if (view.getUint8(0) !== FORMAT) throw new ConfStateError(`unknown ConfState format ${view.getUint8(0)}`);
   const lists: Record<(typeof listNames)[number], number[]> = {
     voters: [],
     votersOutgoing: [],

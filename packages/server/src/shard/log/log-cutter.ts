@@ -10,11 +10,11 @@ import type { Replica } from '../replica.js';
 import type { NodeLog } from './node-log.js';
 
 /** Factor by which the log may exceed its limit for followers that install a snapshot. */
-const heldLogFactor = 16;
+const HELD_LOG_FACTOR = 16;
 /** The same factor while the disk is full. */
-const noSpaceShare = 0.25;
+const NO_SPACE_SHARE = 0.25;
 /** Ticks without an answer after which such a follower no longer counts. */
-const idleTicksMax = 100;
+const IDLE_TICKS_MAX = 100;
 
 export type FollowerProgress = Pick<Progress, 'state' | 'match' | 'pendingSnapshot' | 'isRecentlyActive'>;
 
@@ -69,11 +69,11 @@ export class LogCutter {
     const nodeLog = this.#nodeLog;
     const { shard } = this.#options;
     // While the disk is full, the log is kept shorter, so a node that was away needs a snapshot sooner.
-    const logCapBytes = this.#options.logCapBytes * (nodeLog.isNoSpace ? noSpaceShare : 1);
+    const logCapBytes = this.#options.logCapBytes * (nodeLog.isNoSpace ? NO_SPACE_SHARE : 1);
     const usual = this.#retentionIndex(logCapBytes, this.#followersNeed());
     const held = this.#heldIndex(usual);
     const isHeld = held < usual && !nodeLog.isNoSpace;
-    const index = isHeld ? Math.max(held, this.#retentionIndex(logCapBytes * heldLogFactor, held)) : usual;
+    const index = isHeld ? Math.max(held, this.#retentionIndex(logCapBytes * HELD_LOG_FACTOR, held)) : usual;
     if (index <= log.startPosition.index) return;
     log.compactTo(index);
     confHistory.forgetBefore(index);
@@ -108,7 +108,7 @@ export class LogCutter {
       const silentTicks = catchingUp.get(id);
       if (silentTicks === undefined) continue;
       const reached = Math.max(match, pendingSnapshot);
-      if (silentTicks > idleTicksMax || (!isOnSnapshot && reached >= usual)) catchingUp.delete(id);
+      if (silentTicks > IDLE_TICKS_MAX || (!isOnSnapshot && reached >= usual)) catchingUp.delete(id);
       else held = Math.min(held, reached);
     }
     return held;
@@ -160,7 +160,7 @@ export interface RetentionInput {
  * Entries kept although all members have them, so that a node that was away for a short time needs no snapshot. Share
  * of the limit.
  */
-const slackShare = 0.25;
+const SLACK_SHARE = 0.25;
 
 /**
  * How much of a shard's log is kept: what followers need, up to the limit, but always everything that is not flushed.
@@ -169,7 +169,7 @@ const slackShare = 0.25;
  * @returns the index up to which entries can be removed; `logStartIndex` if none can
  */
 export function retentionIndex(input: RetentionInput): number {
-  const slackBytes = input.isWithoutSlack === true ? 0 : input.capBytes * slackShare;
+  const slackBytes = input.isWithoutSlack === true ? 0 : input.capBytes * SLACK_SHARE;
   let index = input.logStartIndex;
   let bytes = input.logBytes;
   while (index < input.flushedIndex) {

@@ -12,14 +12,14 @@ interface TermRun {
   readonly term: number;
 }
 
-const capacityMin = 64;
+const CAPACITY_MIN = 64;
 
 export class LogOutline {
   #logStart: LogPosition;
   /** The first run may begin before the log does. */
   #runs: TermRun[] = [];
   /** `sizes[head + i]` is the size of the entry at `logStart.index + 1 + i`. */
-  #sizes = new Uint32Array(capacityMin);
+  #sizes = new Uint32Array(CAPACITY_MIN);
   #head = 0;
   #count = 0;
   #totalBytes = 0;
@@ -115,7 +115,7 @@ export class LogOutline {
 
   /** Moves the sizes to the front of an array with twice the space. */
   #makeRoom(): void {
-    const sizes = new Uint32Array(Math.max(capacityMin, this.#count * 2));
+    const sizes = new Uint32Array(Math.max(CAPACITY_MIN, this.#count * 2));
     sizes.set(this.#sizes.subarray(this.#head, this.#head + this.#count));
     this.#sizes = sizes;
     this.#head = 0;

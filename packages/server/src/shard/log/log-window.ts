@@ -32,11 +32,11 @@ export interface WantedEntries {
 }
 
 /** Size of one read for one requester: as much as fits into one message. */
-const readBytesMax = 1024 * 1024;
+const READ_BYTES_MAX = 1024 * 1024;
 /** Unused places at the front of the array before it is copied. */
-const deadPlacesMax = 4096;
+const DEAD_PLACES_MAX = 4096;
 /** Kept in memory if no other replica may ask for entries. */
-const loneBytes = 256 * 1024;
+const LONE_BYTES = 256 * 1024;
 const nothingRead: readonly (readonly Entry[])[] = [];
 
 /** See the top of the file. Entries are shared: do not change them. */
@@ -165,7 +165,7 @@ export class LogWindow implements LogStorage {
   setShared(isShared: boolean): void {
     const { windowBytes } = this.#options;
     const isAll = isShared || windowBytes === Number.POSITIVE_INFINITY;
-    this.#keptBytes = isAll ? windowBytes : Math.min(windowBytes, loneBytes);
+    this.#keptBytes = isAll ? windowBytes : Math.min(windowBytes, LONE_BYTES);
   }
 
   /** Call it at the end of a turn, when the core has taken its entries. Keeps only the newest ones. */
@@ -190,7 +190,7 @@ export class LogWindow implements LogStorage {
     const wanted = [...this.#wanted.values()].map(({ lo, hi, bytesMax }) => ({
       lo,
       hi: Math.min(hi, this.#tailFrom),
-      bytesMax: Math.min(bytesMax, readBytesMax),
+      bytesMax: Math.min(bytesMax, READ_BYTES_MAX),
     }));
     this.#wanted.clear();
     return wanted;
@@ -260,7 +260,7 @@ export class LogWindow implements LogStorage {
     const dropped = Math.max(0, index + 1 - this.#tailFrom);
     this.#tailFrom += dropped;
     this.#dead += dropped;
-    if (this.#dead < deadPlacesMax) return;
+    if (this.#dead < DEAD_PLACES_MAX) return;
     this.#places = this.#places.slice(this.#dead);
     this.#dead = 0;
   }

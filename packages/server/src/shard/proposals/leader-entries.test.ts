@@ -7,7 +7,13 @@ import { EMPTY_STORE } from '@kvorum/core/kv/ports.js';
 import { createStateMachine } from '@kvorum/core/kv/state-machine.js';
 import { elect, startHarness } from '@kvorum/core/raft/testing/node-harness.js';
 import { ManualClock } from '../../env/testing/manual-clock.js';
-import { batchBytesMax, batchCommandsMax, LeaderEntries, packBatches, proposalReserveBytes } from './leader-entries.js';
+import {
+  batchBytesMax,
+  batchCommandsMax,
+  LeaderEntries,
+  packBatches,
+  PROPOSAL_RESERVE_BYTES,
+} from './leader-entries.js';
 
 const item = (count: number, bytesEach: number) => ({
   commands: Array.from({ length: count }, () => new Uint8Array(0)),
@@ -64,8 +70,8 @@ test('client commands leave space in the log for membership changes and priority
   let taken = 0;
   while (typeof entries.propose([[mebibyte]]) === 'object') taken += 1;
   assert.equal(taken, 62, 'of 64 MiB, one entry being a little more than one');
-  assert.ok(raw.proposalBytesLeft >= proposalReserveBytes, `${raw.proposalBytesLeft} bytes left`);
-  const rest = new Uint8Array(raw.proposalBytesLeft - proposalReserveBytes);
+  assert.ok(raw.proposalBytesLeft >= PROPOSAL_RESERVE_BYTES, `${raw.proposalBytesLeft} bytes left`);
+  const rest = new Uint8Array(raw.proposalBytesLeft - PROPOSAL_RESERVE_BYTES);
   assert.equal(typeof entries.propose([[rest]]), 'object');
   assert.equal(entries.propose([[encodeKeepSession(1)]]), 'full', 'without the right to the reserve');
   assert.equal(typeof entries.propose([[encodeKeepSession(1)]], true), 'object');

@@ -18,7 +18,7 @@ import type { Replica } from '../replica.js';
  * The part of a leader's limit for unapplied proposals (`uncommittedBytesMax`) that client commands leave to membership
  * changes and priority commands.
  */
-export const proposalReserveBytes = 1024 * 1024;
+export const PROPOSAL_RESERVE_BYTES = 1024 * 1024;
 
 /** The place of an entry in the log. */
 export interface ProposedAt {
@@ -42,7 +42,7 @@ export class LeaderEntries {
   propose(batches: readonly (readonly Uint8Array[])[], mayUseReserve = false): ProposedAt | 'notLeader' | 'full' {
     const { raw, machine } = this.#replica;
     if (machine === undefined) return 'full';
-    if (!mayUseReserve && raw.proposalBytesLeft - bytesOf(batches) < proposalReserveBytes) return 'full';
+    if (!mayUseReserve && raw.proposalBytesLeft - bytesOf(batches) < PROPOSAL_RESERVE_BYTES) return 'full';
     const header = { shardTimeMs: this.shardTimeMs(), wallClockMs: Math.floor(this.#clock.wallMs()) };
     const result = raw.propose(batches.map((commands) => buildBatch(header, commands)));
     if (result.isAccepted) return result;

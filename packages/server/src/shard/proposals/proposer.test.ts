@@ -3,8 +3,8 @@ import { test } from 'node:test';
 import { encodeDelete, encodeKeepSession, encodePut } from '@kvorum/core/kv/command.js';
 import type { CommandResult } from '../outcome.js';
 import type { LeaderEntries } from './leader-entries.js';
-import { proposeBytesMax, Proposer } from './proposer.js';
-import { applyLagEntriesMax, PendingCommand } from './waiting-commands.js';
+import { PROPOSE_BYTES_MAX, Proposer } from './proposer.js';
+import { APPLY_LAG_ENTRIES_MAX, PendingCommand } from './waiting-commands.js';
 
 const bytes = (text: string) => new TextEncoder().encode(text);
 const put = (key: string) => encodePut(bytes(key), bytes('v'));
@@ -199,7 +199,7 @@ test('a turn proposes a limited size; the rest keeps its order for the next one'
   const big = encodePut(bytes('k'), new Uint8Array(1_000_000));
   for (let i = 0; i < 20; i += 1) add(`c${i}`, big);
   proposer.flush();
-  assert.equal(proposer.queuedCommands, 20 - Math.floor(proposeBytesMax / big.length));
+  assert.equal(proposer.queuedCommands, 20 - Math.floor(PROPOSE_BYTES_MAX / big.length));
   world.proposal = { index: 50, term: 2 };
   proposer.flush();
   assert.deepEqual(
@@ -303,7 +303,7 @@ test('commands without an outcome count, whether they were proposed here or sent
 test('if applying lags behind, no client commands are accepted here or from other nodes', () => {
   const { world, proposer, add, results, log } = setup();
   world.leads = true;
-  world.unapplied = applyLagEntriesMax + 1;
+  world.unapplied = APPLY_LAG_ENTRIES_MAX + 1;
   add('a');
   proposer.addForwarded(3, 1, [put('b')]);
   proposer.addForwarded(3, 2, [keepAlive, keepAlive]);

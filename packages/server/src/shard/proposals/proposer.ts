@@ -55,7 +55,7 @@ interface ForwardedGroup {
  * Size of the commands proposed at once, so that one turn writes far less than the log's limit per append. The rest
  * follows after the sync.
  */
-export const proposeBytesMax = 16 * 1024 * 1024;
+export const PROPOSE_BYTES_MAX = 16 * 1024 * 1024;
 
 /**
  * One per replica. Every command gets exactly one result; every forwarded request gets one answer, or loses its
@@ -180,7 +180,7 @@ export class Proposer {
 
   #proposeQueued(): void {
     const items = this.#takeProposable();
-    const count = countWithin(items, proposeBytesMax);
+    const count = countWithin(items, PROPOSE_BYTES_MAX);
     const rest = items.splice(count);
     if (items.length > 0 && !this.#proposeItems(items, false)) {
       // Sessions must not end because a leader is overloaded.
@@ -333,8 +333,8 @@ function bytesOf(commands: readonly Uint8Array[]): number {
 }
 
 /**
- * The end of the longest group from `start` that fits into one entry; priority commands are separate, because the leader may refuse
- * the rest.
+ * The end of the longest group from `start` that fits into one entry; priority commands are separate, because the
+ * leader may refuse the rest.
  */
 function groupEnd(commands: readonly PendingCommand[], start: number): number {
   let end = start;

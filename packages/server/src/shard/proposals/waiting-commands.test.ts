@@ -3,11 +3,11 @@ import { test } from 'node:test';
 import { SESSIONS_MAX } from '@kvorum/core/kv/session-codec.js';
 import type { CommandResult } from '../outcome.js';
 import {
-  applyLagEntriesMax,
+  APPLY_LAG_ENTRIES_MAX,
   CommandQueue,
   PendingCommand,
   PlacedCommands,
-  priorityCommandsMax,
+  PRIORITY_COMMANDS_MAX,
 } from './waiting-commands.js';
 
 const item = (bytes: number, isPriority = false) => ({ bytes, isPriority });
@@ -31,26 +31,26 @@ test('queued commands and those without an outcome count together for the limit'
 
 test('a replica that lags in applying accepts no client commands', () => {
   const queue = new CommandQueue({ queueBytesMax: 100, queueCommandsMax: 10 });
-  assert.ok(queue.hasRoomFor(item(1), { ...none, unappliedEntries: applyLagEntriesMax }));
-  assert.equal(queue.hasRoomFor(item(1), { ...none, unappliedEntries: applyLagEntriesMax + 1 }), false);
+  assert.ok(queue.hasRoomFor(item(1), { ...none, unappliedEntries: APPLY_LAG_ENTRIES_MAX }));
+  assert.equal(queue.hasRoomFor(item(1), { ...none, unappliedEntries: APPLY_LAG_ENTRIES_MAX + 1 }), false);
 });
 
 test('priority commands have a separate share, whatever else waits, and go first', () => {
   const queue = new CommandQueue({ queueBytesMax: 100, queueCommandsMax: 1 });
-  assert.equal(priorityCommandsMax, SESSIONS_MAX);
-  const overload = { commands: 1_000, unappliedEntries: 2 * applyLagEntriesMax };
+  assert.equal(PRIORITY_COMMANDS_MAX, SESSIONS_MAX);
+  const overload = { commands: 1_000, unappliedEntries: 2 * APPLY_LAG_ENTRIES_MAX };
   queue.push(item(100));
   assert.equal(queue.hasRoomFor(item(1), overload), false);
-  for (let n = 0; n < priorityCommandsMax; n += 1) {
+  for (let n = 0; n < PRIORITY_COMMANDS_MAX; n += 1) {
     assert.ok(queue.hasRoomFor(item(20, true), overload));
     queue.push(item(20, true));
   }
   assert.equal(queue.hasRoomFor(item(20, true), overload), false);
-  assert.equal(queue.length, priorityCommandsMax + 1);
+  assert.equal(queue.length, PRIORITY_COMMANDS_MAX + 1);
   const items = queue.takeAll();
   assert.equal(
     items.findIndex(({ isPriority }) => !isPriority),
-    priorityCommandsMax,
+    PRIORITY_COMMANDS_MAX,
   );
 });
 

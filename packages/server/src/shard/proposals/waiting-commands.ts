@@ -64,13 +64,13 @@ export function areCommands(commands: readonly Uint8Array[]): boolean {
  * Committed entries that this replica may have left to apply. Beyond that, client commands are refused, because they
  * would only wait or time out.
  */
-export const applyLagEntriesMax = 5_000;
+export const APPLY_LAG_ENTRIES_MAX = 5_000;
 
 /**
  * Priority commands that can always wait: one for each possible session (`SESSIONS_MAX`), some 20
  * bytes each.
  */
-export const priorityCommandsMax = 10_000;
+export const PRIORITY_COMMANDS_MAX = 10_000;
 
 /** Limits of the queue; beyond them, commands are refused as overloaded. */
 export interface CommandQueueOptions {
@@ -87,7 +87,7 @@ export interface QueuedCommands {
 
 /** What is in progress besides the queue. */
 export interface Underway {
-  /** Commands of this node's clients that were sent or proposed and have no outcome yet, including priority commands. */
+  /** Commands of this node's clients that were sent or proposed and have no outcome yet, also priority ones. */
   readonly commands: number;
   /** Committed entries that are not applied. */
   readonly unappliedEntries: number;
@@ -95,8 +95,8 @@ export interface Underway {
 
 /**
  * Commands that wait to be proposed or forwarded. Client commands can join while the queue is within its limits and
- * applying keeps up; priority commands have their own share. One per replica. Keeps the order, except that priority commands go
- * first.
+ * applying keeps up; priority commands have their own share. One per replica. Keeps the order, except that priority
+ * commands go first.
  */
 export class CommandQueue<Item extends QueuedCommands> {
   #priority: Item[] = [];
@@ -115,10 +115,10 @@ export class CommandQueue<Item extends QueuedCommands> {
 
   /** Whether a new item can join. Items that were accepted once can always return. */
   hasRoomFor({ bytes, isPriority }: QueuedCommands, { commands, unappliedEntries }: Underway): boolean {
-    if (isPriority) return this.#priority.length < priorityCommandsMax;
+    if (isPriority) return this.#priority.length < PRIORITY_COMMANDS_MAX;
     const { queueBytesMax, queueCommandsMax } = this.#options;
     const isWithin = this.#others.length + commands < queueCommandsMax && this.#bytes + bytes <= queueBytesMax;
-    return isWithin && unappliedEntries <= applyLagEntriesMax;
+    return isWithin && unappliedEntries <= APPLY_LAG_ENTRIES_MAX;
   }
 
   push(item: Item): void {

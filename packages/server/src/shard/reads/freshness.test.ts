@@ -4,7 +4,7 @@ import { confStateOf } from '@kvorum/core/raft/snapshot.js';
 import fc from 'fast-check';
 import { ManualClock } from '../../env/testing/manual-clock.js';
 import type { FreshnessMessage } from '../../transport/freshness-codec.js';
-import { Freshness, type FreshnessCore, FreshPoints, freshPointsMax } from './freshness.js';
+import { Freshness, type FreshnessCore, FreshPoints, FRESH_POINTS_MAX } from './freshness.js';
 
 /** A replica of three voters; its messages wait in `sent` until the test delivers them. */
 class Node {
@@ -302,15 +302,15 @@ test('the known age grows with the clock, and a reached point stays valid', () =
 
 test('a replica that always lags reaches its points: later ones are left out, not earlier ones', () => {
   const points = new FreshPoints();
-  for (let n = 1; n <= 10 * freshPointsMax; n += 1) points.add(n, n, 0);
+  for (let n = 1; n <= 10 * FRESH_POINTS_MAX; n += 1) points.add(n, n, 0);
   assert.equal(points.stalenessMs(1, 1000), 999);
-  assert.equal(points.stalenessMs(10 * freshPointsMax, 1000), 1000 - freshPointsMax);
+  assert.equal(points.stalenessMs(10 * FRESH_POINTS_MAX, 1000), 1000 - FRESH_POINTS_MAX);
   points.add(500, 1, 0);
-  assert.equal(points.stalenessMs(10 * freshPointsMax, 1000), 500);
+  assert.equal(points.stalenessMs(10 * FRESH_POINTS_MAX, 1000), 500);
 });
 
 test('reached points are removed, even without a read', () => {
   const points = new FreshPoints();
-  for (let n = 1; n <= 10 * freshPointsMax; n += 1) points.add(n, n, n - 1);
-  assert.equal(points.stalenessMs(10 * freshPointsMax, 10 * freshPointsMax), 0);
+  for (let n = 1; n <= 10 * FRESH_POINTS_MAX; n += 1) points.add(n, n, n - 1);
+  assert.equal(points.stalenessMs(10 * FRESH_POINTS_MAX, 10 * FRESH_POINTS_MAX), 0);
 });

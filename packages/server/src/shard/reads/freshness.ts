@@ -196,7 +196,7 @@ class LeaderRounds {
  * Limit of points whose index is not applied yet. Beyond it, later ones are left out, so that the first one can be
  * reached.
  */
-export const freshPointsMax = 16;
+export const FRESH_POINTS_MAX = 16;
 
 interface FreshPoint {
   readonly asOfMs: number;
@@ -223,7 +223,7 @@ export class FreshPoints {
     if (asOfMs <= (waiting.at(-1)?.asOfMs ?? this.#reachedMs ?? Number.NEGATIVE_INFINITY)) return;
     // The new point replaces those with the same or a higher index.
     while ((waiting.at(-1)?.index ?? -1) >= index) waiting.pop();
-    if (waiting.length < freshPointsMax) waiting.push({ asOfMs, index });
+    if (waiting.length < FRESH_POINTS_MAX) waiting.push({ asOfMs, index });
   }
 
   /** The state up to `appliedIndex` is no older than this; undefined if unknown. */

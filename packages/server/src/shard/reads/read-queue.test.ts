@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { definite } from '../outcome.js';
-import { checksMax, PendingRead, ReadQueue } from './read-queue.js';
+import { CHECKS_MAX, PendingRead, ReadQueue } from './read-queue.js';
 
 function setup() {
   const queue = new ReadQueue(3, 100);
@@ -36,11 +36,11 @@ test('a readiness check is accepted when reads are refused, up to a separate lim
     queue.add(new PendingRead(1000, (failure) => log.push(failure?.reason ?? 'read'), false, isCheck));
   add(false);
   add(false);
-  for (let n = 0; n <= checksMax; n += 1) add(true);
+  for (let n = 0; n <= CHECKS_MAX; n += 1) add(true);
   assert.deepEqual(log, ['overloaded', 'overloaded']);
   queue.confirm(queue.begin() ?? assert.fail('no context'), 5);
   queue.settleUpTo(5);
-  assert.equal(log.length, 2 + 1 + checksMax);
+  assert.equal(log.length, 2 + 1 + CHECKS_MAX);
 });
 
 test('a late answer to an abandoned attempt confirms nothing', () => {

@@ -11,7 +11,7 @@ import type { ShardMetrics } from '../../env/node-metrics.js';
 import type { Outbox } from '../outbox.js';
 
 /** Readiness checks that can wait when the limit of reads is reached. */
-export const checksMax = 16;
+export const CHECKS_MAX = 16;
 
 /** A read can start. With a hold, its result is valid only if the hold still is afterwards. */
 export type OnReadReady = (failure: Failure | undefined, hold?: LeaseHold) => void;
@@ -91,7 +91,7 @@ export class ReadQueue {
       read.settle(this.#ended);
       return;
     }
-    const readsMax = read.isCheck ? this.#readsMax + checksMax : this.#readsMax;
+    const readsMax = read.isCheck ? this.#readsMax + CHECKS_MAX : this.#readsMax;
     if (this.#waiting.length + (this.#attempt?.reads.length ?? 0) + this.#confirmedCount >= readsMax) {
       read.settle(definite('overloaded'));
       return;

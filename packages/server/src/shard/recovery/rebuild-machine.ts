@@ -6,7 +6,7 @@ import type { Clock } from '../../env/env.js';
 import type { RevisionStore } from '../../storage/revision-store.js';
 
 /** Records in one slice of the scan: some 2 ms, so that a running node stays responsive. */
-const sliceRecords = 1000;
+const SLICE_RECORDS = 1000;
 
 /**
  * Reads the store once, in revision order.
@@ -32,9 +32,9 @@ export async function rebuildMachine(
       main = rowMain;
       sub = rowSub + 1;
       count += 1;
-      return count < sliceRecords;
+      return count < SLICE_RECORDS;
     });
-    if (count < sliceRecords) return rebuild.finish();
+    if (count < SLICE_RECORDS) return rebuild.finish();
     await new Promise<void>((resolve) => clock.defer(resolve));
   }
 }

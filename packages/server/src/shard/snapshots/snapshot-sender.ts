@@ -29,13 +29,13 @@ interface Open {
 }
 
 /** Ticks after which an unused offer is closed, because its reader prevents that the store reuses pages. */
-const idleTicksMax = 100;
+const IDLE_TICKS_MAX = 100;
 
 /**
  * Ticks before a refusal is reported. The receiver may be busy with another snapshot for minutes, or this node with
  * those for others. If the core heard at once, it would open and send the next one immediately, again and again.
  */
-const refusedTicks = 10;
+const REFUSED_TICKS = 10;
 
 const noData = new Uint8Array(0);
 
@@ -89,7 +89,7 @@ export class SnapshotSender {
     this.#reportRefused(({ ticks }) => ticks <= 0);
     if (this.#open === undefined) return;
     this.#open.idleTicks += 1;
-    if (this.#open.idleTicks > idleTicksMax) this.withdraw();
+    if (this.#open.idleTicks > IDLE_TICKS_MAX) this.withdraw();
   }
 
   /** Closes an offered snapshot that was not sent and is outdated. */
@@ -187,7 +187,7 @@ export class SnapshotSender {
   #ended(to: number, end: 'installed' | 'refused' | 'lost'): void {
     const isDelivered = end !== 'lost';
     if (end === 'installed' || this.#isStopped) this.#report(to, isDelivered);
-    else this.#refused.push({ to, isDelivered, ticks: refusedTicks });
+    else this.#refused.push({ to, isDelivered, ticks: REFUSED_TICKS });
   }
 
   #reportRefused(isDue: (one: { readonly ticks: number }) => boolean): void {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { StateHashes } from '@kvorum/core/kv/meta.js';
-import { comparisonsKept, type ComparisonOutput, StateComparer } from './comparer.js';
+import { COMPARISONS_KEPT, type ComparisonOutput, StateComparer } from './comparer.js';
 
 function hashesAt(appliedIndex: number, content = 1): StateHashes {
   return {
@@ -136,13 +136,13 @@ test('a verdict on a state that a snapshot has replaced is ignored', () => {
 
 test('a replica that lags is judged by an older index, as long as that is remembered', () => {
   const { comparer } = setup(1, 1);
-  for (let index = 1; index <= comparisonsKept; index += 1) {
+  for (let index = 1; index <= COMPARISONS_KEPT; index += 1) {
     comparer.applied(hashesAt(index));
     comparer.received(2, report(hashesAt(index)));
   }
   const wrong = comparer.received(3, report(hashesAt(1, 7)));
   assert.deepEqual(wrong, [{ kind: 'send', to: 3, message: { hashes: hashesAt(1, 7), accusation: minority } }]);
-  comparer.applied(hashesAt(comparisonsKept + 1));
+  comparer.applied(hashesAt(COMPARISONS_KEPT + 1));
   assert.deepEqual(comparer.received(3, report(hashesAt(1, 7))), []);
 });
 

@@ -12,7 +12,7 @@ import type { Accusation, ComparisonMessage } from '../../transport/comparison-c
 import { judge, type Verdict } from './verdict.js';
 
 /** Comparisons that are remembered: own reports on every replica, all reports on a leader. */
-export const comparisonsKept = 8;
+export const COMPARISONS_KEPT = 8;
 
 /** The present state of the replica. */
 export interface ComparisonView {
@@ -59,7 +59,7 @@ export class StateComparer {
 
   /** This replica has applied a comparison entry; these are its hashes right after it. */
   applied(hashes: StateHashes): ComparisonOutput[] {
-    this.#own = [...this.#own, hashes].slice(-comparisonsKept);
+    this.#own = [...this.#own, hashes].slice(-COMPARISONS_KEPT);
     const view = this.#view();
     if (view.isLeader) return this.#collect(view, view.nodeId, hashes);
     return this.#reportsTo(view, [hashes]);
@@ -145,7 +145,7 @@ export class StateComparer {
   #at(index: number): Collected | undefined {
     const known = this.#collected.get(index);
     if (known !== undefined) return known;
-    if (this.#collected.size >= comparisonsKept) {
+    if (this.#collected.size >= COMPARISONS_KEPT) {
       const oldest = Math.min(...this.#collected.keys());
       if (index < oldest) return undefined;
       this.#collected.delete(oldest);

@@ -11,9 +11,9 @@ import type { LeaderEntries } from '../proposals/leader-entries.js';
 import type { Replica } from '../replica.js';
 
 /** Default of {@link ComparisonCadence.entries}. */
-export const compareEveryEntries = 65_536;
+export const COMPARE_EVERY_ENTRIES = 65_536;
 /** Default of {@link ComparisonCadence.ms}. */
-export const compareEveryMs = 300_000;
+export const COMPARE_EVERY_MS = 300_000;
 
 /** How often replicas compare their states. */
 export interface ComparisonCadence {

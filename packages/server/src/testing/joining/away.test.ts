@@ -6,7 +6,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { KvorumNode } from '../../node/kvorum-node.js';
 import { NodeFailedError } from '../../node/errors.js';
-import { deadNodeGraceMs, JoiningWorld, votersOf } from './joining-world.js';
+import { DEAD_NODE_GRACE_MS, JoiningWorld, votersOf } from './joining-world.js';
 
 /** Whether the node is connected to all the others that are up. */
 function isConnectedTo(node: KvorumNode, others: number): boolean {
@@ -215,7 +215,7 @@ test('a node that was disconnected until the cluster removed it joins as a new o
     }
     // What the cluster does automatically with a learner that is dead for days.
     await world.drive(first.cluster.leave(4));
-    await world.pass(deadNodeGraceMs + 2_000);
+    await world.pass(DEAD_NODE_GRACE_MS + 2_000);
     world.network.heal();
     await world.until(() => life?.failure !== undefined, 'the end of node 4');
     assert.ok(life?.failure instanceof NodeFailedError);

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { askPeer, encodeBody } from '../../membership/calls/peer-calls.js';
-import { decodeRingAnswer, ringCall } from '../../membership/gossip-keys/ring-messages.js';
+import { decodeRingAnswer, RING_CALL } from '../../membership/gossip-keys/ring-messages.js';
 import { openRing } from '../../membership/gossip-keys/ring-seal.js';
 import type { KvorumNode } from '../../node/kvorum-node.js';
 import type { StartOptions } from '../../node/start.js';
@@ -198,7 +198,7 @@ test('an outsider with the old key learns no new one that the nodes have from th
       const thief = world.clock.setInterval(5, () => {
         const asked = askPeer(env, 1000)(
           '10.0.0.2:2380',
-          ringCall,
+          RING_CALL,
           encodeBody({ question, holds: [fingerprintOf(1), fingerprintOf(2)] }),
         );
         void asked.then((body) => {

@@ -11,14 +11,14 @@ import { identityOf, RecordingHandler } from '../../transport/testing/rig.js';
 import { TRANSPORT_DEFAULTS } from '../../transport/transport-options.js';
 import { JoiningWorld } from './joining-world.js';
 
-const host = '10.0.0.9';
-const liarId = 99;
+const HOST = '10.0.0.9';
+const LIAR_ID = 99;
 const others = [1, 2, 3];
 
 /** Pretends to be a node of the cluster by gossip alone: its transport accepts and makes every possible connection. */
 async function startLiar({ clock, network }: JoiningWorld, clusterId: string) {
   const incarnation = 'f'.repeat(16);
-  const env = { clock, log: silentLog, network: network.host(host), random: createSeededRandom(9) };
+  const env = { clock, log: silentLog, network: network.host(HOST), random: createSeededRandom(9) };
   const registry = {
     lookup: () => undefined,
     register: () => Promise.resolve(),
@@ -26,16 +26,16 @@ async function startLiar({ clock, network }: JoiningWorld, clusterId: string) {
     confirm: () => Promise.resolve(),
     isComplete: () => true,
   };
-  const listen = { host, port: 2380 };
+  const listen = { host: HOST, port: 2380 };
   const peers = new Map(others.map((id) => [id, { host: `10.0.0.${id}`, port: 2380 }]));
-  const identity = { ...identityOf(liarId), clusterId, incarnation };
+  const identity = { ...identityOf(LIAR_ID), clusterId, incarnation };
   const transport = new PeerTransport({ env, identity, registry }, { ...TRANSPORT_DEFAULTS, listen, peers });
   const handler = new RecordingHandler();
   await transport.start(handler);
-  const told = { clusterName: 'kvorum', peerAddress: `${host}:2380`, clientAddress: '', zone: '', version: '' };
-  const meta = encodeGossipMeta({ ...told, incarnation, clusterId, nodeId: liarId, expectedNodes: 0 });
+  const told = { clusterName: 'kvorum', peerAddress: `${HOST}:2380`, clientAddress: '', zone: '', version: '' };
+  const meta = encodeGossipMeta({ ...told, incarnation, clusterId, nodeId: LIAR_ID, expectedNodes: 0 });
   const versions = SERF_VERSIONS;
-  const { gossip } = makeGossipNode(env, incarnation, { address: { host, port: 7946 }, meta, versions });
+  const { gossip } = makeGossipNode(env, incarnation, { address: { host: HOST, port: 7946 }, meta, versions });
   await gossip.start();
   gossip.join([{ host: '10.0.0.1', port: 7946 }]);
   return { transport, handler, gossip };
@@ -54,7 +54,7 @@ test('a node that is known only from gossip gets no connection and no leadership
     while (world.clock.nowMs() < untilMs) {
       for (const to of others) {
         for (const shard of [0, 1]) {
-          transport.send(to, shard, { ...newMessage('MsgHeartbeat', to, liarId), term: 1000 });
+          transport.send(to, shard, { ...newMessage('MsgHeartbeat', to, LIAR_ID), term: 1000 });
         }
       }
       await world.pass(20);
@@ -62,7 +62,7 @@ test('a node that is known only from gossip gets no connection and no leadership
     assert.deepEqual(transport.metPeers(), []);
     assert.deepEqual([...new Set(handler.refusals.map(({ refusal }) => refusal.reason))], ['unknownNode']);
     assert.deepEqual(rolesOf(), before);
-    for (const node of nodes) assert.ok(node.status().members.every(({ nodeId }) => nodeId !== liarId));
+    for (const node of nodes) assert.ok(node.status().members.every(({ nodeId }) => nodeId !== LIAR_ID));
     const failures = others.map((number) => world.machine(number).life?.failure);
     assert.deepEqual(failures, [undefined, undefined, undefined]);
   } finally {

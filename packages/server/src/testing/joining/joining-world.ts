@@ -7,7 +7,7 @@ import type { StartOptions } from '../../node/start.js';
 import type { Machine } from '../machines/machine.js';
 import { World } from '../machines/world.js';
 
-export const deadNodeGraceMs = 2000;
+export const DEAD_NODE_GRACE_MS = 2000;
 
 const node = (host: string): StartOptions => ({
   dataDir: 'data',
@@ -19,7 +19,7 @@ const node = (host: string): StartOptions => ({
   requestTimeoutMs: 2000,
   connectTimeoutMs: 100,
   gossipPreset: 'local',
-  deadNodeGraceMs,
+  deadNodeGraceMs: DEAD_NODE_GRACE_MS,
   peerAddress: `${host}:2380`,
   gossipAddress: `${host}:7946`,
 });

@@ -7,7 +7,7 @@ import type { KvorumNode } from '../../node/kvorum-node.js';
 import { NodeFailedError } from '../../node/errors.js';
 import { writeCorruption } from '../../storage/corruption-mark.js';
 import { DataDirectoryError } from '../../storage/data-directory.js';
-import { deadNodeGraceMs, inWorld, votersOf } from './joining-world.js';
+import { DEAD_NODE_GRACE_MS, inWorld, votersOf } from './joining-world.js';
 
 const text = (bytes: Uint8Array | undefined) => (bytes === undefined ? undefined : new TextDecoder().decode(bytes));
 
@@ -108,7 +108,7 @@ test('a learner by option never votes, whatever happens, until an operator promo
     const fourth = async () => (await first.cluster.members()).members.find(({ nodeId }) => nodeId === 4);
     assert.equal((await fourth())?.pin, 'learner');
     world.machine(3).kill();
-    await world.pass(3 * deadNodeGraceMs);
+    await world.pass(3 * DEAD_NODE_GRACE_MS);
     assert.equal(votersOf(first).join(), '1,2,3');
     const seat = first.cluster.promote(4);
     await world.drive(seat);
@@ -198,7 +198,7 @@ test('if leaveOnStop does not succeed in time, the node stays a member, and retu
       ),
     );
     world.network.heal();
-    await world.pass(deadNodeGraceMs / 2);
+    await world.pass(DEAD_NODE_GRACE_MS / 2);
     const { members, removed } = await first.cluster.members();
     assert.deepEqual([members.find((member) => member.nodeId === nodeId)?.state, removed], ['active', []]);
     assert.equal((await world.start(2, {})).status().nodeId, nodeId);

@@ -5,9 +5,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { KvorumNode } from '../../node/kvorum-node.js';
-import { deadNodeGraceMs, JoiningWorld, votersOf } from './joining-world.js';
+import { DEAD_NODE_GRACE_MS, JoiningWorld, votersOf } from './joining-world.js';
 
-const join = '10.0.0.1,10.0.0.3';
+const JOIN = '10.0.0.1,10.0.0.3';
 
 /** Machines whose nodes join and leave, and the responses to their clients. */
 class Life {
@@ -29,7 +29,7 @@ class Life {
 
   async come(number: number): Promise<number> {
     this.#machines.add(number);
-    const node = await this.world.start(number, number === 1 ? { bootstrap: true } : { join });
+    const node = await this.world.start(number, number === 1 ? { bootstrap: true } : { join: JOIN });
     return node.status().nodeId;
   }
 
@@ -102,7 +102,7 @@ test('a cluster grows to five nodes, replaces a lost one, and returns to three v
     assert.equal(await life.come(6), 6);
     await life.killAndStart(5);
     await life.votersAre(1, 3, 4, 5, 6);
-    assert.ok(world.clock.nowMs() - lostMs > deadNodeGraceMs);
+    assert.ok(world.clock.nowMs() - lostMs > DEAD_NODE_GRACE_MS);
     await ask((node) => node.cluster.remove(2));
     await life.killAndStart(1);
 

@@ -9,7 +9,7 @@ import type { ComparisonMessage } from '../../transport/comparison-codec.js';
 import { version } from '../../node/version.js';
 import { hostOf } from '../machines/world.js';
 import { KeptCluster } from './kept-cluster.js';
-import { deadNodeGraceMs, MemberCluster } from './member-cluster.js';
+import { DEAD_NODE_GRACE_MS, MemberCluster } from './member-cluster.js';
 
 /** Writes one key after the other through any node, and remembers acknowledged ones. */
 class Writer {
@@ -175,7 +175,7 @@ for (const seed of [1, 2]) {
       await admit(6);
       restart(4);
       await votersAre([1, 3, 4, 5, 6], [2]);
-      assert.ok(cluster.clock.nowMs() - lostMs > deadNodeGraceMs);
+      assert.ok(cluster.clock.nowMs() - lostMs > DEAD_NODE_GRACE_MS);
       await kept.ask((registry) => registry.update(2, { state: 'lost' }));
       await votersAre([1, 3, 4, 5, 6]);
       await cluster.until(() => kept.registry()?.local().removed.has(2) === true, 'the row of node 2 to go');

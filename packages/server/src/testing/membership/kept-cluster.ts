@@ -9,7 +9,7 @@ import type { ProcessLife } from '../machines/machine.js';
 import { hostOf } from '../machines/world.js';
 import { MemberCluster } from './member-cluster.js';
 
-const timeoutMs = 1000;
+const TIMEOUT_MS = 1000;
 
 interface Asked {
   readonly life: ProcessLife;
@@ -57,7 +57,7 @@ export class KeptCluster {
     const known = this.#asked.get(leader);
     if (known?.life === life) return known.registry;
     const shard = this.cluster.host(leader + 1).requests(0);
-    const registry = new RegistryStore({ clock: this.cluster.clock, log: silentLog, shard }, { timeoutMs });
+    const registry = new RegistryStore({ clock: this.cluster.clock, log: silentLog, shard }, { timeoutMs: TIMEOUT_MS });
     this.#asked.set(leader, { life, registry });
     return registry;
   }
@@ -71,7 +71,7 @@ export class KeptCluster {
   }
 
   async #late(): Promise<never> {
-    await new Promise<void>((resolve) => this.cluster.clock.setTimer(2 * timeoutMs, resolve));
+    await new Promise<void>((resolve) => this.cluster.clock.setTimer(2 * TIMEOUT_MS, resolve));
     throw new RegistryError('UNAVAILABLE', 'no answer');
   }
 }

@@ -22,9 +22,9 @@ import { type Machine, smallRewrite } from '../machines/machine.js';
 import { hostOf, peersOf, World } from '../machines/world.js';
 
 /** In milliseconds. */
-export const deadNodeGraceMs = 2000;
+export const DEAD_NODE_GRACE_MS = 2000;
 const nodeOptions: StartOptions = {
-  deadNodeGraceMs,
+  deadNodeGraceMs: DEAD_NODE_GRACE_MS,
   dataDir: 'data',
   clientAddress: 'off',
   diskReserveBytes: 0,
@@ -37,8 +37,8 @@ const nodeOptions: StartOptions = {
   connectTimeoutMs: 100,
 };
 /** The shard of the tests: the default keyspace. */
-const shard = 1;
-const changeMsMax = 3000;
+const SHARD = 1;
+const CHANGE_MS_MAX = 3000;
 
 export interface MemberClusterOptions {
   readonly seed?: number;
@@ -89,7 +89,7 @@ export class MemberCluster extends World {
   }
 
   replica(id: number): Replica {
-    const replica = this.host(id).shard(shard);
+    const replica = this.host(id).shard(SHARD);
     assert.ok(replica !== undefined);
     return replica;
   }
@@ -102,7 +102,7 @@ export class MemberCluster extends World {
   /** The leader, once it has committed in its term. */
   leader(): number | undefined {
     const leading = this.machines.flatMap((machine, at) => {
-      const replica = machine.life?.node === undefined ? undefined : machine.life.shards?.shard(shard);
+      const replica = machine.life?.node === undefined ? undefined : machine.life.shards?.shard(SHARD);
       return replica?.isLeader === true && replica.raw.basicStatus().hasCommittedInTerm
         ? [{ id: at + 1, term: replica.raw.term }]
         : [];
@@ -114,7 +114,7 @@ export class MemberCluster extends World {
     await this.until(() => this.leader() !== undefined, 'a leader');
     if (this.leader() === id) return;
     const leader = this.leader() ?? 0;
-    const result = await this.drive(this.host(leader).requests(shard).transferLeader(id, changeMsMax));
+    const result = await this.drive(this.host(leader).requests(SHARD).transferLeader(id, CHANGE_MS_MAX));
     assert.equal(result.kind, 'transferred', JSON.stringify(result));
     await this.until(() => this.leader() === id, `node ${id} to lead`);
   }
@@ -127,7 +127,7 @@ export class MemberCluster extends World {
 
   /** Lets node `id` propose a change. */
   async ask(id: number, change: ConfChange): Promise<ConfChangeResult> {
-    return this.drive(this.host(id).requests(shard).changeMembership(change, changeMsMax));
+    return this.drive(this.host(id).requests(SHARD).changeMembership(change, CHANGE_MS_MAX));
   }
 
   /** Makes a change through the present leader, and repeats it after temporary refusals. */
@@ -184,7 +184,7 @@ export class MemberCluster extends World {
 
   protected override describe(): string {
     const lines = this.machines.map(({ host, life }) => {
-      const replica = life?.shards?.shard(shard);
+      const replica = life?.shards?.shard(SHARD);
       return `${host} ${JSON.stringify(replica && { ...replica.raw.basicStatus(), ...replica.raw.confState() })}`;
     });
     return lines.join('\n');

@@ -10,7 +10,7 @@ import type { ConfChangeResult } from '../../shard/configuration/membership.js';
 import { change, leave, MemberCluster } from './member-cluster.js';
 
 /** Steps within which a change of three nodes is done. */
-const steps = 12;
+const STEPS = 12;
 
 interface Way {
   readonly there: ConfChange;
@@ -53,12 +53,12 @@ for (const [name, way] of Object.entries(ways)) {
     try {
       await cluster.start();
       const seen = { there: 0, back: 0 };
-      for (let step = 0; step < steps * 3; step += 1) {
+      for (let step = 0; step < STEPS * 3; step += 1) {
         const isThere = await cutAt(
           cluster,
           way,
-          step % steps,
-          step < steps ? 'all' : step < 2 * steps ? 'leader' : 'some',
+          step % STEPS,
+          step < STEPS ? 'all' : step < 2 * STEPS ? 'leader' : 'some',
         );
         seen[isThere ? 'there' : 'back'] += 1;
       }

@@ -8,7 +8,7 @@ import { NodeFailedError } from '../../node/errors.js';
 import { unseal } from '../../storage/sealed-file.js';
 import { change, MemberCluster } from './member-cluster.js';
 
-const oldProtocol = 2;
+const OLD_PROTOCOL = 2;
 
 function levelOf(cluster: MemberCluster, id: number): number | undefined {
   return cluster.replica(id).machine?.featureLevel;
@@ -25,7 +25,7 @@ for (const seed of [1, 2, 3]) {
   test(`the feature level rises when the last member is upgraded, including learners, and then excludes old versions (seed ${seed})`, async () => {
     const cluster = new MemberCluster({ nodes: 4, first: { voters: [1, 2], learners: [3] }, seed });
     try {
-      for (const machine of cluster.machines) machine.protocolMax = oldProtocol;
+      for (const machine of cluster.machines) machine.protocolMax = OLD_PROTOCOL;
       await cluster.start();
       const order =
         [
@@ -57,7 +57,7 @@ for (const seed of [1, 2, 3]) {
       );
 
       // Node 4 is no member and was not asked. It is accepted again once it is upgraded, too.
-      restart(cluster, 4, oldProtocol);
+      restart(cluster, 4, OLD_PROTOCOL);
       await cluster.until(() => cluster.machine(4).life?.node !== undefined, 'node 4');
       await cluster.steps(400);
       const isIn = (): boolean =>
@@ -87,7 +87,7 @@ test('an old version on data of a newer level stops, says what to do, and leaves
     await cluster.until(isFlushed, 'a flush');
     const machine = cluster.machine(2);
     machine.cut();
-    machine.protocolMax = oldProtocol;
+    machine.protocolMax = OLD_PROTOCOL;
     const life = machine.start();
     for (let step = 0; step < 2000 && life.failure === undefined; step += 1) {
       cluster.clock.advance(2);

@@ -3,14 +3,14 @@ import assert from 'node:assert/strict';
 import type { TestContext } from 'node:test';
 import { cutPower } from './cut-power.js';
 
-const runsMax = 20;
-const cutsPerRun = 60;
+const RUNS_MAX = 20;
+const CUTS_PER_RUN = 60;
 
 /** Runs with `ack-before-sync` until a lost write is noticed; fails if none is. */
 export async function catchAckBeforeSync(t: TestContext, nodes: number, seed: number): Promise<void> {
   let cuts = 0;
-  for (let run = 0; run < runsMax; run += 1) {
-    const report = await cutPower({ seed: seed + run, nodes, cuts: cutsPerRun, testing: { ackBeforeSync: true } });
+  for (let run = 0; run < RUNS_MAX; run += 1) {
+    const report = await cutPower({ seed: seed + run, nodes, cuts: CUTS_PER_RUN, testing: { ackBeforeSync: true } });
     cuts += report.cuts;
     if (report.violation?.kind !== 'lost') continue;
     t.diagnostic(`ack-before-sync: caught after ${cuts} cuts: ${report.violation.message}`);

@@ -12,10 +12,10 @@ import { Violation } from './kept-writes.js';
 import type { Machine } from '../machines/machine.js';
 
 /** Attempts to reach a point; each takes a second or two of virtual time. */
-const roundsMax = 30;
+const ROUNDS_MAX = 30;
 /** With this test's load and retention, a node that was away for this long gets a snapshot. */
-const stepsAway = 60;
-const stepsOfLoad = 40;
+const STEPS_AWAY = 60;
+const STEPS_OF_LOAD = 40;
 
 export class FailpointRun {
   readonly world: CutWorld;
@@ -36,10 +36,10 @@ export class FailpointRun {
   async cutAt(name: Failpoint): Promise<boolean> {
     this.#armed = name;
     this.world.startWriters();
-    for (let round = 0; round < roundsMax && this.#armed !== undefined; round += 1) {
+    for (let round = 0; round < ROUNDS_MAX && this.#armed !== undefined; round += 1) {
       this.#startAll();
       await this.#provoke(name);
-      for (let i = 0; i < stepsOfLoad && this.#armed !== undefined; i += 1) await this.world.step();
+      for (let i = 0; i < STEPS_OF_LOAD && this.#armed !== undefined; i += 1) await this.world.step();
     }
     const isReached = this.#armed === undefined;
     this.#armed = undefined;
@@ -82,7 +82,7 @@ export class FailpointRun {
     const away = world.machines[below(world.random, world.machines.length)];
     if (away?.life?.node === undefined) return;
     away.cut();
-    for (let i = 0; i < stepsAway; i += 1) await world.step();
+    for (let i = 0; i < STEPS_AWAY; i += 1) await world.step();
     if (away.life === undefined) away.start();
   }
 
@@ -100,7 +100,7 @@ export class FailpointRun {
         () => (outcome = 'read'),
         (error: unknown) => (outcome = new Violation('ended', `a backup: ${String(error)}`)),
       );
-    for (let i = 0; i < stepsOfLoad && outcome === undefined; i += 1) await world.step();
+    for (let i = 0; i < STEPS_OF_LOAD && outcome === undefined; i += 1) await world.step();
     if (outcome instanceof Violation) throw outcome;
   }
 }

@@ -29,7 +29,7 @@ export interface CutWorldOptions {
   readonly onHit?: (machine: Machine, name: Failpoint) => void;
 }
 
-const writers = 8;
+const WRITERS = 8;
 
 /**
  * Timings are virtual; sizes are small, so that segments, retention, copies and flushes occur between any two power
@@ -67,7 +67,7 @@ export class CutWorld extends World {
     }
     const { clock, random, kept } = this;
     const lives = () => this.lives();
-    this.#writers = Array.from({ length: writers }, (_, at) => new Writer({ clock, random, kept, lives }, `w${at}`));
+    this.#writers = Array.from({ length: WRITERS }, (_, at) => new Writer({ clock, random, kept, lives }, `w${at}`));
   }
 
   startWriters(): void {

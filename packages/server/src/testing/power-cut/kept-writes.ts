@@ -43,7 +43,7 @@ export interface OldWrite {
 }
 
 /** Number of old revisions that are remembered for reads. */
-const oldWritesMax = 400;
+const OLD_WRITES_MAX = 400;
 
 export class KeptWrites {
   acknowledged = 0;
@@ -144,7 +144,7 @@ export class KeptWrites {
 
   #remember(write: OldWrite): void {
     this.#old.push(write);
-    if (this.#old.length > oldWritesMax) this.#old = this.#old.slice(-oldWritesMax / 2);
+    if (this.#old.length > OLD_WRITES_MAX) this.#old = this.#old.slice(-OLD_WRITES_MAX / 2);
   }
 
   #state(key: string): KeyState {

@@ -20,8 +20,8 @@ import { ticks } from '../machines/world.js';
 import { cutNodeOptions } from './cut-world.js';
 import { ProcessEnv } from '../machines/process-env.js';
 
-const keys = 20;
-const revisions = 60;
+const KEYS = 20;
+const REVISIONS = 60;
 
 /** What a power failure leaves of a machine. */
 interface Rest {
@@ -65,7 +65,7 @@ class Scene {
 async function backupOf(scene: Scene): Promise<Uint8Array[]> {
   const node = await scene.start({ disk: new MemoryDisk(), stores: new MemoryStoreDisk() });
   assert.ok(node !== undefined);
-  for (let i = 0; i < revisions; i += 1) await scene.drive(node.put(`key-${i % keys}`, `value-${i}`));
+  for (let i = 0; i < REVISIONS; i += 1) await scene.drive(node.put(`key-${i % KEYS}`, `value-${i}`));
   const chunks: Uint8Array[] = [];
   const read = async () => {
     for await (const chunk of (await node.kv.backup()).chunks) chunks.push(chunk);
@@ -139,9 +139,9 @@ async function whatIsThere(scene: Scene, rest: Rest): Promise<'all' | 'none' | '
   const { count, revision } = (await scene.drive(node.kv.count())) ?? {};
   const outcome = count === 0 ? 'none' : 'all';
   if (outcome === 'all') {
-    assert.deepEqual([count, revision], [keys, revisions + 1]);
-    for (let i = 0; i < revisions; i += 1) {
-      const found: GetResult | undefined = await scene.drive(node.get(`key-${i % keys}`, { revision: i + 2 }));
+    assert.deepEqual([count, revision], [KEYS, REVISIONS + 1]);
+    for (let i = 0; i < REVISIONS; i += 1) {
+      const found: GetResult | undefined = await scene.drive(node.get(`key-${i % KEYS}`, { revision: i + 2 }));
       assert.equal(new TextDecoder().decode(found?.kv?.value), `value-${i}`);
     }
   }

@@ -15,11 +15,11 @@ export interface WriterDeps {
   readonly lives: () => readonly ProcessLife[];
 }
 
-const keysOfWriter = 6;
-const valueBytesMax = 900;
-const pauseMsMax = 12;
+const KEYS_OF_WRITER = 6;
+const VALUE_BYTES_MAX = 900;
+const PAUSE_MS_MAX = 12;
 /** A compaction keeps about this many revisions. */
-const keptRevisions = 60;
+const KEPT_REVISIONS = 60;
 
 export class Writer {
   /** The first violated guarantee that this client saw. */
@@ -61,12 +61,12 @@ export class Writer {
 
   #pause(): Promise<void> {
     const { clock, random } = this.#deps;
-    return new Promise((resolve) => clock.setTimer(1 + below(random, pauseMsMax), resolve));
+    return new Promise((resolve) => clock.setTimer(1 + below(random, PAUSE_MS_MAX), resolve));
   }
 
   async #request(life: ProcessLife, node: KvorumNode): Promise<void> {
     const { random, kept } = this.#deps;
-    const key = `${this.#name}/${below(random, keysOfWriter)}`;
+    const key = `${this.#name}/${below(random, KEYS_OF_WRITER)}`;
     const chance = below(random, 60);
     if (chance === 0) return this.#compact(life, node);
     if (!kept.isSettled(key)) return;
@@ -77,7 +77,7 @@ export class Writer {
 
   async #put(life: ProcessLife, node: KvorumNode, key: string): Promise<void> {
     const { random, kept } = this.#deps;
-    const text = `${key}#${(this.#count += 1)} ${'.'.repeat(below(random, valueBytesMax))}`;
+    const text = `${key}#${(this.#count += 1)} ${'.'.repeat(below(random, VALUE_BYTES_MAX))}`;
     const held = kept.held(key);
     const condition = held === undefined ? { ifAbsent: true } : { ifModRevision: held.revision };
     const options = below(random, 2) === 0 ? condition : {};
@@ -100,7 +100,7 @@ export class Writer {
 
   async #compact(life: ProcessLife, node: KvorumNode): Promise<void> {
     const { random, kept } = this.#deps;
-    const revision = kept.newestRevision - below(random, keptRevisions);
+    const revision = kept.newestRevision - below(random, KEPT_REVISIONS);
     if (revision <= kept.compactAsked) return;
     kept.compactAsked = revision;
     const result = await this.#answer(life, undefined, node.kv.compact(revision));
