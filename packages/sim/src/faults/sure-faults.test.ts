@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { drawKnobs, faultKinds } from '../knobs.js';
 import { runSeed } from '../simulation.js';
-import { fewFeatures } from '../testing/few-features.js';
+import { fewFeatures } from '../few-features.js';
 import { dealSureFaults, sureFaultKinds } from './sure-deal.js';
 
 test('any fifty consecutive seeds must have every rare kind of fault several times', () => {

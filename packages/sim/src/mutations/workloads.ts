@@ -1,6 +1,6 @@
 /** Knobs for planted bugs that random runs find rarely or never. They choose load and faults; checkers stay the same. */
 import type { FixedKnobs } from '../knobs.js';
-import { fewFeatures } from '../testing/few-features.js';
+import { fewFeatures } from '../few-features.js';
 import type { Mutation } from './plant.js';
 
 const three: FixedKnobs = { nodes: 3, founding: 'static', firstVoters: 3, membershipEveryMs: 0, failpoints: [] };

@@ -1,5 +1,5 @@
-/** For tests of one fault: a cluster with fixed members, in which only simulated clients read and write. */
-import type { FixedKnobs } from '../knobs.js';
+/** For runs with one fault: a cluster with fixed members, in which only simulated clients read and write. */
+import type { FixedKnobs } from './knobs.js';
 
 export const fewFeatures: FixedKnobs = {
   ...{ founding: 'static', membershipEveryMs: 0, apiClients: 0 },
