@@ -4,7 +4,7 @@ import { z } from 'zod';
 import { CommandError } from '../command-error.js';
 import { parseJson } from '../parse-json.js';
 import { exitOf, NOBODY_THERE_HINT } from './client-failure.js';
-import { type HttpAnswer, readBody } from './request.js';
+import { BODY_FAILED, type HttpAnswer, readBody } from './request.js';
 import { tlsHints } from './tls-hints.js';
 
 const errorBody = z.object({
@@ -31,7 +31,7 @@ function unknownRequest(fields: Readonly<Record<string, unknown>>): CommandError
   return new CommandError('failed', 'the node does not support this request', {
     code: 'ROUTE_NOT_FOUND',
     fields,
-    hint: 'Check that --endpoint is the client port (clientAddress), not the probe port (opsAddress). If so, the node runs an older version of kvorum: upgrade it.',
+    hint: 'Check that --endpoint is the client port (clientAddress), not the probe port (opsAddress). If the port is right, the node runs an older version of kvorum: upgrade it.',
   });
 }
 
@@ -62,11 +62,18 @@ export function noEndpoint(failures: readonly EndpointFailure[], outcome = ''): 
   const answered = failures.find(({ error }) => error !== undefined)?.error;
   if (answered !== undefined) {
     if (failures.length === 1) return answered;
-    const message = [`all endpoints refused the request${outcome}:`, ...reasons].join('\n');
+    const message = [`no endpoint accepted the request${outcome}:`, ...reasons].join('\n');
     return new CommandError('unavailable', message, { code: answered.code, fields: { mayHaveHappened: false } });
   }
-  const [only] = reasons;
   const tls = failures.find((failure) => failure.tls !== undefined)?.tls;
+  if (failures.some(({ reason }) => reason.startsWith(BODY_FAILED))) {
+    return new CommandError('unavailable', `no complete answer from ${reasons.join(', ')}${outcome}`, {
+      code: 'NO_ENDPOINT',
+      fields: { mayHaveHappened: false, tls },
+      hint: "Try again. If it keeps failing, check the network and the node's log.",
+    });
+  }
+  const [only] = reasons;
   const isForeign = failures.every((failure) => failure.isForeign === true);
   const what = isForeign ? 'no kvorum node at' : tls === undefined ? 'no answer from' : 'cannot connect to';
   const message =

@@ -26,6 +26,9 @@ const CONNECT_TIMEOUT_MS = 3000;
 /** How long reading a body may take. Bodies are never larger than a request. */
 const BODY_TIMEOUT_MS = 60_000;
 
+/** Begins the message if the headers of an answer arrived, but not its whole body. */
+export const BODY_FAILED = 'cannot read the body';
+
 /** There was no answer to the request. */
 export class NoAnswerError extends Error {
   override readonly name = 'NoAnswerError';
@@ -136,17 +139,17 @@ function explainNoAnswer(error: Error): Error {
 export async function readBody(answer: HttpAnswer, bytesMax: number): Promise<Buffer> {
   const chunks: Buffer[] = [];
   let length = 0;
-  const late = new Error(`the answer was not complete after ${BODY_TIMEOUT_MS} ms`);
+  const late = new Error(`timed out after ${BODY_TIMEOUT_MS} ms`);
   const timer = setTimeout(() => answer.body.destroy(late), BODY_TIMEOUT_MS);
   try {
     for await (const chunk of answer.body) {
       const bytes = Buffer.isBuffer(chunk) ? chunk : Buffer.from(String(chunk));
       length += bytes.length;
-      if (length > bytesMax) throw new Error(`the answer is larger than ${bytesMax} bytes`);
+      if (length > bytesMax) throw new Error(`it is larger than ${bytesMax} bytes`);
       chunks.push(bytes);
     }
   } catch (error) {
-    throw new NoAnswerError(`the answer ended early: ${wordsOf(error)}`, error);
+    throw new NoAnswerError(`${BODY_FAILED}: ${wordsOf(error)}`, error);
   } finally {
     clearTimeout(timer);
   }

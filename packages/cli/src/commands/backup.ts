@@ -106,5 +106,5 @@ function describe(
   { revision, records }: { readonly revision: number; readonly records: number },
   bytes: number,
 ): string {
-  return `revision ${revision}, ${records} records, ${showBytes(bytes)}, verified`;
+  return `revision ${revision}, ${records} ${records === 1 ? 'record' : 'records'}, ${showBytes(bytes)}, verified`;
 }

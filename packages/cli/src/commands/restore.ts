@@ -65,7 +65,10 @@ async function restore(terminal: Terminal, file: string, flags: RestoreFlags): P
   }
   const { nodeId, dataDir, clusterId, revision, records } = restored;
   printLine(terminal.stdout, `ok, restored node ${nodeId} of the new cluster ${clusterId} in ${dataDir}`);
-  printLine(terminal.stdout, `The data has ${records} records, up to revision ${revision}.`);
+  printLine(
+    terminal.stdout,
+    `The data has ${records} ${records === 1 ? 'record' : 'records'}, up to revision ${revision}.`,
+  );
   const others = [...settings.node.peers.keys()].filter((id) => id !== nodeId);
   if (others.length > 0) {
     printLine(terminal.stdout, `Restore the same file on node ${others.join(', ')}, then start all nodes.`);

@@ -42,14 +42,14 @@ const failureExits: Readonly<Record<string, ExitName>> = {
 };
 
 const hints: Readonly<Record<string, string>> = {
-  EACCES: 'Check the permissions of the data directory. If a port is below 1024, choose a higher port.',
+  EACCES: 'Choose a port above 1023, or give kvorum the capability CAP_NET_BIND_SERVICE.',
   DATA_DIR_LOCKED: 'Stop the process that uses the directory, or choose another directory with --data-dir.',
   DATA_DIR_NEWER_FORMAT: 'Start the newer version of kvorum that wrote the data.',
   WAL_VERSION: 'Start the newer version of kvorum that wrote the data.',
   DATA_DIR_OTHER_NODE: 'Start the node with the --node-id that the directory belongs to, or choose another --data-dir.',
   DATA_DIR_OTHER_CLUSTER: 'Check --cluster-name and --peers, or choose another --data-dir.',
   dataDamaged:
-    'Leave the damaged data where it is. Start the node again with --join HOST, the address of another node: the node copies the data from there. A node with --peers needs no --join. If there is no other node, restore a backup into an empty directory: kvorum restore FILE --data-dir DIR.',
+    'Leave the damaged data where it is. Start the node again with --join HOST, the address of another node: the node copies the data from there. A node with --peers needs no --join. If the disk may be broken, use a new --data-dir on another disk. If there is no other node, restore a backup into an empty directory: kvorum restore FILE --data-dir DIR.',
   identityRefused:
     'Start the node again: it joins as a new node. If the cluster has a fixed list of nodes (--peers), restore a copy of the data directory from when the node last stopped. Or create a new cluster from a backup: kvorum backup on a running node, then kvorum restore into new directories.',
   tooOld: 'Start the version of kvorum that the other nodes run. The data is intact.',

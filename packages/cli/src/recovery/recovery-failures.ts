@@ -21,7 +21,7 @@ export function explainRecoveryFailure(error: unknown): unknown {
   const code = 'code' in error && typeof error.code === 'string' ? error.code : '';
   if (error.name === 'DiskError' || error.name === 'StoreError') {
     const isFull = isDiskFull(error) || isDiskFull(error.cause);
-    const hint = `The old data was not changed.${isFull ? ' The disk also needs space for a second copy of it.' : ''}`;
+    const hint = `The old data was not changed.${isFull ? ' Recovery needs disk space for a second copy of the data.' : ''}`;
     return new CommandError('diskFailed', `the node was not recovered: ${error.message}`, { code, hint, cause: error });
   }
   const ending = endings[code];

@@ -56,6 +56,8 @@ function address(text: string): string {
   if (host !== undefined && Number(port) >= 1 && Number(port) <= PORT_MAX) return `${host}:${Number(port)}`;
   throw invalidArgument(
     'target',
-    `${JSON.stringify(text)} is not host[:port]; a target looks like kvorum://host1,host2:2379`,
+    host === undefined
+      ? `${JSON.stringify(text)} is not host[:port]; a target looks like kvorum://host1,host2:2379`
+      : `${JSON.stringify(text)} has an invalid port; allowed: 1 to ${PORT_MAX}`,
   );
 }

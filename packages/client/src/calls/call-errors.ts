@@ -22,8 +22,14 @@ export function timeoutError(operation: Operation, last: KvorumError | undefined
     kind === 'get' || isMaybeDone
       ? `no answer within ${timeoutMs} ms${isMaybeDone ? ', so the request may have been carried out' : ''}`
       : `nothing was changed: no attempt succeeded within ${timeoutMs} ms`;
-  const reason = last === undefined ? '' : `; last error: ${last.message}`;
+  const reason = last === undefined ? '' : describeLast(last, isMaybeDone);
   return new ClientError('TIMEOUT', `${what}${reason}`, { mayHaveHappened: isMaybeDone }, last);
+}
+
+/** The server's words are about one attempt. If another may have succeeded, its advice to repeat the write is unsafe. */
+function describeLast({ message }: KvorumError, isMaybeDone: boolean): string {
+  if (!isMaybeDone) return `; last error: ${message}`;
+  return `; one attempt failed with: ${message.replace(/; (send the request|try again).*$/, '')}`;
 }
 
 /** For a call whose signal was aborted, or whose client was closed. */

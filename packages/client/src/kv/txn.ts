@@ -262,10 +262,14 @@ function resultOf(
   steps: readonly Step[],
 ): TxnResult<never, never> {
   const lost = (code: 'COMPACTED' | 'REQUEST_TOO_LARGE', why: string): ClientError =>
-    new ClientError(code, `the transaction was committed at revision ${revision}, but its reads failed: ${why}`, {
-      mayHaveHappened: true,
-      revision,
-    });
+    new ClientError(
+      code,
+      `the transaction was committed at revision ${revision}, but its reads failed: ${why}. Do not send it again; read the keys separately`,
+      {
+        mayHaveHappened: true,
+        revision,
+      },
+    );
   if (readsCompacted) throw lost('COMPACTED', 'compaction has deleted this revision in the meantime');
   if (results.length !== steps.length) throw unfitting();
   const shown = steps.map((step, at) => {

@@ -89,7 +89,8 @@ export class SessionKeeper {
     const { path, request, response } = kvMethods.openSession;
     const bytes = await this.#ask(path, request.encode({ keyspace: this.#keyspace }), this.#options.attemptTimeoutMs);
     const { session, idleMs, window } = response.decode(bytes);
-    if (session === 0 || idleMs === 0 || window === 0) throw new Error('the server did not open a session');
+    if (session === 0 || idleMs === 0 || window === 0)
+      throw new Error('invalid answer to OpenSession; check that the address belongs to a kvorum node');
     return new Session(session, idleMs, window);
   }
 

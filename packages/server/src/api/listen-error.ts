@@ -1,5 +1,5 @@
 /** Why a port could not be opened, as an error that says what to change. */
-import { KvorumError } from '@kvorum/protocol';
+import { KvorumError, systemWords } from '@kvorum/protocol';
 import type { Address } from '../env/network.js';
 
 /** `name` is the name of the port, such as `client port`. Other errors are returned unchanged. */
@@ -13,7 +13,7 @@ export function listenError(error: unknown, name: string, { host, port }: Addres
     case 'EACCES':
       return optionError('port', `no permission to listen on ${name} ${at}`, 'a port above 1023', error);
     default:
-      return optionError('host', `cannot listen on ${at} (${code})`, 'an address of this machine', error);
+      return optionError('host', `cannot listen on ${at} (${systemWords(code)})`, 'an address of this machine', error);
   }
 }
 

@@ -3,6 +3,7 @@ import { KvorumError } from '@kvorum/protocol';
 import type { Timer } from '../env/env.js';
 import type { TransportMetrics } from '../env/node-metrics.js';
 import { waitUntil } from '../env/wait-until.js';
+import { withoutAdvice } from '../service/public-errors.js';
 import type { NodeFailedError } from './errors.js';
 import {
   awayWarning,
@@ -141,7 +142,7 @@ function withAway(error: unknown, members: readonly MemberStatus[]): unknown {
   const away = awayWarning(members);
   const isOfQuorum = error instanceof KvorumError && (error.code === 'UNAVAILABLE' || error.code === 'TIMEOUT');
   if (!isOfQuorum || away === undefined) return error;
-  return new KvorumError(error.code, `${error.message}; ${away}`, error.details, error);
+  return new KvorumError(error.code, `${withoutAdvice(error.message)}; ${away}`, error.details, error);
 }
 
 function stoppedError(cause: NodeFailedError | undefined): KvorumError {

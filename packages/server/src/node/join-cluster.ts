@@ -158,7 +158,7 @@ async function refuseWhenPromised(directory: MemberData, { dataDir }: ResolvedNo
   const saved = await directory.read('PROMISES');
   const { holder } = saved === undefined ? EMPTY_BOOK : decodeBook(directory.incarnation, saved);
   if (holder === undefined || holder === directory.incarnation) return;
-  const message = `this node was stopped while creating a cluster with others (id of the first data directory: ${holder}): start it with the option join again, or delete the content of ${dataDir} if you do not want that cluster`;
+  const message = `this node was stopped while creating a cluster with other nodes, and that cluster may exist. To join it, set the option join instead of bootstrap. To start over, empty ${dataDir} (data directory id of the node that was creating the cluster: ${holder})`;
   throw new KvorumError('INVALID_ARGUMENT', message);
 }
 

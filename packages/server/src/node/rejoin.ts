@@ -98,7 +98,7 @@ export async function beginAnewAfter(env: Env, options: ResolvedNodeOptions, err
   if (hasNext && copies.length >= DAMAGED_COPIES_MAX) {
     const what = `the data of this node is damaged again (earlier damaged copies: ${copies.join(', ')}). The disk may be broken`;
     const advice = `start the node with the option join and a new data directory on another disk. Keep ${dataDir} until kvorum members no longer lists the old nodes`;
-    throw new DataDirectoryError('DATA_DIR_DAMAGED', dataDir, `${what}: ${advice}. ${message}`, error);
+    throw new DataDirectoryError('DATA_DIR_DAMAGED', dataDir, `${what}: ${advice}. Latest damage: ${message}`, error);
   }
   env.log.error(
     'the data of this node is damaged, so it joins the cluster as a new node; the old data stays in the data directory',

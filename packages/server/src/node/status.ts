@@ -119,7 +119,9 @@ export function formingWarning(members: readonly MemberStatus[]): string {
 /** Undefined when all are connected. */
 export function awayWarning(members: readonly MemberStatus[]): string | undefined {
   const names = awayNames(members);
-  return names === '' ? undefined : `no connection to ${names}: start the nodes that are down, or check the network`;
+  return names === ''
+    ? undefined
+    : `no connection to ${names}: start the nodes that are down; if they are running, check their addresses, their peer TLS options and the network`;
 }
 
 /** With address and reason. */
@@ -148,7 +150,7 @@ export function corruptionWarnings(replicas: Iterable<Pick<Replica, 'shard' | 'g
 }
 
 const COPY_AGAIN =
-  'Start any nodes that are down: once all are up, it is repaired automatically. In a single-node cluster, restore a backup into an empty directory: kvorum restore';
+  'Start any nodes that are down: once all are up, the copy is repaired automatically. In a single-node cluster, restore a backup into an empty directory: kvorum restore';
 
 /** Without a majority, no node copies the data of another. */
 const DECIDE =

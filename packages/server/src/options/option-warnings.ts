@@ -38,7 +38,7 @@ function unreachable(options: ResolvedNodeOptions): readonly string[] {
     if (!isLoopback(bound.host) || isLoopback(advertised.host)) return [];
     const where = formatAddress(advertised);
     return [
-      `the option ${advertiseOption} tells others to use ${where}, but ${name} ${formatAddress(bound)} accepts connections only from this machine: set ${name} to ${where} too, unless a proxy or a NAT forwards connections`,
+      `the option ${advertiseOption} advertises ${where}, but ${name} ${formatAddress(bound)} accepts connections only from this machine: set ${name} to ${where} too, unless a proxy or a NAT forwards connections`,
     ];
   });
   const elsewhere = join.find(({ host }) => !isLoopback(host));
@@ -54,11 +54,11 @@ function unreachable(options: ResolvedNodeOptions): readonly string[] {
 /** Ports without access control, and what they lack. */
 function openListeners(options: ResolvedNodeOptions): readonly OpenListener[] {
   const { clientAddress, peerAddress, gossipAddress, tlsCert, tlsClientCa, peerTlsCert } = options;
-  const lack = 'without encryption or passwords';
+  const lack = 'without encryption or authentication';
   const listeners: OpenListener[] = [];
   if (tlsCert === undefined) listeners.push({ name: 'clientAddress', address: clientAddress, lack });
   else if (tlsClientCa === undefined) {
-    listeners.push({ name: 'clientAddress', address: clientAddress, lack: 'without passwords or tlsClientCa' });
+    listeners.push({ name: 'clientAddress', address: clientAddress, lack: 'without authentication (tlsClientCa)' });
   }
   if (peerTlsCert === undefined) listeners.push({ name: 'peerAddress', address: peerAddress, lack });
   if (!hasGossipKeys(options)) listeners.push({ name: 'gossipAddress', address: gossipAddress, lack });

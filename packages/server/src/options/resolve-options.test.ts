@@ -245,19 +245,19 @@ test('an advertised address that others cannot reach causes a warning', () => {
     [
       { bootstrap: true, advertisePeerAddress: '10.0.0.1:2380' },
       [
-        'the option advertisePeerAddress tells others to use 10.0.0.1:2380, but peerAddress 127.0.0.1:2380 accepts connections only from this machine: set peerAddress to 10.0.0.1:2380 too, unless a proxy or a NAT forwards connections',
+        'the option advertisePeerAddress advertises 10.0.0.1:2380, but peerAddress 127.0.0.1:2380 accepts connections only from this machine: set peerAddress to 10.0.0.1:2380 too, unless a proxy or a NAT forwards connections',
       ],
     ],
     [
       { peers: { 1: '10.0.0.1:2380', 2: '10.0.0.2:2380', 3: '10.0.0.3:2380' }, peerAddress: '127.0.0.1:2380' },
       [
-        'the option peers tells others to use 10.0.0.1:2380, but peerAddress 127.0.0.1:2380 accepts connections only from this machine: set peerAddress to 10.0.0.1:2380 too, unless a proxy or a NAT forwards connections',
+        'the option peers advertises 10.0.0.1:2380, but peerAddress 127.0.0.1:2380 accepts connections only from this machine: set peerAddress to 10.0.0.1:2380 too, unless a proxy or a NAT forwards connections',
       ],
     ],
     [
       { advertiseClientAddress: 'db.example:2379' },
       [
-        'the option advertiseClientAddress tells others to use db.example:2379, but clientAddress 127.0.0.1:2379 accepts connections only from this machine: set clientAddress to db.example:2379 too, unless a proxy or a NAT forwards connections',
+        'the option advertiseClientAddress advertises db.example:2379, but clientAddress 127.0.0.1:2379 accepts connections only from this machine: set clientAddress to db.example:2379 too, unless a proxy or a NAT forwards connections',
       ],
     ],
     [

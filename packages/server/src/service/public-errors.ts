@@ -5,6 +5,7 @@ import { SESSION_WINDOW, SESSIONS_MAX } from '@kvorum/core/kv/session-codec.js';
 import { type ErrorCode, KvorumError } from '@kvorum/protocol';
 import type { Failure, FailureReason } from '../shard/outcome.js';
 
+/** Advice comes after a semicolon, so that {@link withoutAdvice} can remove it. */
 const failureTable: Record<FailureReason, { readonly code: ErrorCode; readonly message: string }> = {
   noLeader: {
     code: 'UNAVAILABLE',
@@ -34,17 +35,26 @@ const failureTable: Record<FailureReason, { readonly code: ErrorCode; readonly m
   notMember: { code: 'UNAVAILABLE', message: 'this node has no copy of the data; send the request to another node' },
   failed: {
     code: 'STOPPED',
-    message: 'this node has stopped after an error: see the log of this node, and send the request to another node',
+    message: 'this node has stopped after an error (see its log); send the request to another node',
   },
   corrupt: { code: 'CORRUPT', message: "this node's data is corrupt; send the request to another node" },
 };
+
+/** The cause alone, for a message that quotes it and gives its own advice. */
+export function withoutAdvice(message: string): string {
+  return message.replace(/; (send the request|try again|to see the reason).*$/, '');
+}
 
 /**
  * A failed command or read. `mayHaveHappened` is set for writes only. `fullDisks` names the disks behind a `noSpace`,
  * if known.
  */
 export function failureError(failure: Failure, isWrite: boolean, fullDisks?: string): KvorumError {
-  const { code, message: usual } = failureTable[failure.reason];
+  const { code, message: plain } = failureTable[failure.reason];
+  const usual =
+    isWrite && failure.mayHaveHappened
+      ? plain.replace('; send the request', '; the write may have happened, so check before you send it')
+      : plain;
   const message = fullDisks === undefined ? usual : `${fullDisks}; deletes and compaction still work`;
   return new KvorumError(code, message, isWrite ? { mayHaveHappened: failure.mayHaveHappened } : {});
 }

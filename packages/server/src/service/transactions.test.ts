@@ -21,7 +21,7 @@ const reads = {
 test('an executed transaction says so, whatever prevents its reads', async () => {
   const reader = {
     machine: () => {
-      throw new KvorumError('UNAVAILABLE', 'a snapshot is being installed');
+      throw new KvorumError('UNAVAILABLE', 'a snapshot is being installed; send the request to another node');
     },
   };
   const outcome = { kind: 'transaction', revision: 7, succeeded: true, results: [0] } as const;
@@ -32,7 +32,8 @@ test('an executed transaction says so, whatever prevents its reads', async () =>
   );
   await assert.rejects(transactions.txn(reads, {}), {
     code: 'UNAVAILABLE',
-    message: /was committed at revision 7, but .*: a snapshot is being installed$/,
+    message:
+      /was committed at revision 7, but .*: a snapshot is being installed\. Do not send it again; read the keys separately$/,
     details: { mayHaveHappened: true },
   });
 });

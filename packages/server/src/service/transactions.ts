@@ -28,7 +28,7 @@ import type {
   WriteOptions,
   WriteSession,
 } from './kv-service.js';
-import { leaseNotFound, outcomeError, sequenceReused } from './public-errors.js';
+import { leaseNotFound, outcomeError, sequenceReused, withoutAdvice } from './public-errors.js';
 import { checkIncrement, checkKey, checkLease, checkTtl, checkTxn } from './request-checks.js';
 import { copyRow, type ShardReader } from './shard-reader.js';
 
@@ -81,7 +81,7 @@ export class Transactions {
       });
     } catch (error) {
       if (!(error instanceof KvorumError)) throw error;
-      const message = `the transaction was committed at revision ${revision}, but its reads failed: ${error.message}`;
+      const message = `the transaction was committed at revision ${revision}, but its reads failed: ${withoutAdvice(error.message)}. Do not send it again; read the keys separately`;
       throw new KvorumError(error.code, message, { ...error.details, mayHaveHappened: true }, error);
     }
   }

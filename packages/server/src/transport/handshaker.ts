@@ -92,7 +92,7 @@ export class Handshaker implements FrameLinkHandler {
       () => {
         if (!this.#link.isClosing) this.#do(this.#handshake.onRegistered());
       },
-      (error: unknown) => this.#link.destroy(`cannot save node ${nodeId}: ${String(error)}`),
+      (error: unknown) => this.#link.destroy(`cannot save the identity of node ${nodeId} to disk: ${String(error)}`),
     );
   }
 }

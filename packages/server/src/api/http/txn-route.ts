@@ -44,7 +44,7 @@ function resultOf(operation: TxnOperation | undefined, result: TxnOperationResul
 }
 
 function lostReads(code: 'COMPACTED' | 'REQUEST_TOO_LARGE', currentRevision: number, why: string): KvorumError {
-  const message = `the transaction was committed at revision ${currentRevision}, but its reads failed: ${why}`;
+  const message = `the transaction was committed at revision ${currentRevision}, but its reads failed: ${why}. Do not send it again; read the keys separately`;
   return new KvorumError(code, message, { currentRevision, mayHaveHappened: true });
 }
 

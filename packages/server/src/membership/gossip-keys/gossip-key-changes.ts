@@ -160,7 +160,7 @@ export class GossipKeyChanges implements GossipKeyService {
     const apart = seen.flatMap((node) => this.#problemOf(node));
     if (apart.length === 0 || isForced) return seen;
     const advice =
-      'Run the command again when these nodes are ready, or skip them with --force. A skipped node needs the active key in its gossipKeysFile to rejoin';
+      'Run the command again when all nodes are ready, or skip the failing nodes with --force. A skipped node needs the active key in its gossipKeysFile to rejoin';
     throw new KvorumError('MEMBERSHIP_REFUSED', `${unfinished}: ${apart.join('; ')}. ${advice}`);
   }
 

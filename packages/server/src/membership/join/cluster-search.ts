@@ -223,7 +223,7 @@ export class ClusterSearch {
       );
     } else
       this.#say(
-        `${candidates.size} nodes are creating a cluster${holder === undefined ? '' : ` (id of the first data directory: ${holder})`}`,
+        `${candidates.size} nodes are creating a cluster${holder === undefined ? '' : ` (led by the node with data directory id ${holder})`}`,
       );
     return false;
   }

@@ -125,6 +125,6 @@ function check(key: string, parse: () => unknown): void {
 }
 
 function unreadableRow(key: string): RegistryError {
-  const message = `cannot read the entry ${key} in the list of nodes: if the nodes run different versions of kvorum, upgrade the older ones. Otherwise the entry is damaged: create a new cluster from a backup (kvorum restore)`;
+  const message = `cannot read the entry ${key} in the list of nodes: if the nodes run different versions of kvorum, upgrade all to the newest version. Otherwise the entry is damaged: create a new cluster from a backup (kvorum restore)`;
   return new RegistryError('UNREADABLE', message);
 }

@@ -147,10 +147,25 @@ export class RegistryStore {
   }
 }
 
+const causes: Record<FailureReason, string> = {
+  noLeader: 'there is no leader',
+  overloaded: 'too many requests are waiting',
+  noSpace: 'a disk is full',
+  stopping: 'the node is stopping',
+  superseded: 'the leader changed',
+  timeout: 'no quorum answered in time',
+  disconnected: 'the connection to the leader was lost',
+  snapshotInstalled: 'the node fell behind the leader',
+  catchingUp: 'the node is still copying its data',
+  notMember: 'the node has no copy of the list',
+  failed: 'the node has stopped after an error',
+  corrupt: "the node's data is corrupt",
+};
+
 function unavailable(reason: FailureReason, mayHaveHappened: boolean): RegistryError {
   return new RegistryError(
     'UNAVAILABLE',
-    `the cluster cannot read or change its list of nodes now (${reason})`,
+    `the cluster cannot read or change its list of nodes now: ${causes[reason]}`,
     mayHaveHappened,
   );
 }

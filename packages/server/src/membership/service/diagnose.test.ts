@@ -52,7 +52,7 @@ const cases: readonly Case[] = [
     status: 'down',
     tolerated: 0,
     warnings: [
-      'the new cluster starts when all its nodes have connected once; still missing: node 3 (10.0.0.3:2380), connection refused. Start the nodes that are down, or check the network',
+      'the new cluster starts when all its nodes have connected once; still missing: node 3 (10.0.0.3:2380), connection refused. Start the nodes that are down; if they are running, check their addresses, their peer TLS options and the network',
     ],
   },
   {

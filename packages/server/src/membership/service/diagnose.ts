@@ -259,7 +259,9 @@ const rules: readonly Rule[] = [
 /** What a new cluster of fixed peers waits for; `missing` are the nodes, each with its address and reason. */
 export function waitingToStart(missing: string): string {
   const rest =
-    missing === '' ? 'wait a moment' : `still missing: ${missing}. Start the nodes that are down, or check the network`;
+    missing === ''
+      ? 'wait a moment'
+      : `still missing: ${missing}. Start the nodes that are down; if they are running, check their addresses, their peer TLS options and the network`;
   return `the new cluster starts when all its nodes have connected once; ${rest}`;
 }
 

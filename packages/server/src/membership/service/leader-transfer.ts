@@ -68,7 +68,7 @@ export class LeaderTransfer {
     try {
       answer = decodeBody(await peers.call(leader, TRANSFER_CALL, encodeBody({ to }), ATTEMPT_MS));
     } catch (error) {
-      return `no answer from the leader, node ${leader}: ${error instanceof Error ? error.message : String(error)}`;
+      return `the request to the current leader, node ${leader}, failed: ${error instanceof Error ? error.message : String(error)}`;
     }
     const { code, message } = answer;
     if (code === undefined) return undefined;

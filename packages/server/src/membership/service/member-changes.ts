@@ -118,7 +118,7 @@ export class MemberChanges {
     if (registry.cluster !== undefined) return registry;
     if (this.#parts.self.hasRegistry()) throw membersUnwritten();
     throw refusedChange(
-      'members cannot be changed yet: first start all nodes of the new cluster, and upgrade the older ones',
+      'members cannot be changed yet: every node in the option peers must first run a version of kvorum that supports this. Start the nodes that are down, and upgrade any that run an older version',
     );
   }
 

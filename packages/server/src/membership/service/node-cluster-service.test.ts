@@ -90,7 +90,7 @@ test('without a registry changes are refused; temporarily if it is about to arri
       {
         code: 'MEMBERSHIP_REFUSED',
         retryable: false,
-        message: /first start all nodes of the new cluster/,
+        message: /every node in the option peers must first run a version/,
       },
     ],
     [true, { code: 'UNAVAILABLE', retryable: true, message: /list of the members yet/ }],
@@ -333,7 +333,7 @@ test('a cluster without a registry shows the connected nodes, and changes none',
   assert.deepEqual([members.length, wantedVoters], [3, 3]);
   await assert.rejects(cluster.service(1).remove(3), {
     code: 'MEMBERSHIP_REFUSED',
-    message: /first start all nodes of the new cluster/,
+    message: /every node in the option peers must first run a version/,
   });
   await assert.rejects(cluster.service(1).setWantedVoters(5), { code: 'MEMBERSHIP_REFUSED' });
 });

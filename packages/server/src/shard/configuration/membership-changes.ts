@@ -209,7 +209,7 @@ export class MembershipChanges {
     const leaderRefusal = this.#leaderRefusal();
     if (leaderRefusal !== undefined) return leaderRefusal;
     const stranger = nodesOf(change).find((id) => !this.#options.isKnownNode(id));
-    if (stranger !== undefined) return refused('unknownNode', `the cluster does not know node ${stranger}`);
+    if (stranger !== undefined) return refused('unknownNode', `the leader has no address for node ${stranger}`);
     const { leadTransferee, hasCommittedInTerm } = this.#raw.basicStatus();
     if (leadTransferee !== 0) return refused('handingOver', 'another node is becoming the leader', leadTransferee);
     if (!hasCommittedInTerm) return refused('pending', 'the new leader has not committed an entry in its term yet');
