@@ -112,7 +112,8 @@ async function measureKeepAlives(folder) {
     await inParallel(ROUNDS * batches.length, 4, renew);
     const count = ROUNDS * LEASES;
     const name = 'three nodes, keep-alives of 100,000 leases in batches';
-    figure(name, (count * 1_000) / (performance.now() - before.ms), 'per second', { least: 100_000 });
+    const rate = (count * 1_000) / (performance.now() - before.ms);
+    figure(`${name}, renewed`, rate, '/s', { least: 100_000 });
     figure(`${name}, leader`, (cpuMicrosOf(child.pid) - before.micros) / count, 'µs CPU', { most: 10 });
     await client.close();
   } finally {

@@ -17,6 +17,8 @@ const ON_THE_CLOCK = [
   ['WAL: durable append, one writer, p50', 'a ratio to the bare disk, measured in turns with it'],
   ['cluster of three over gRPC, ', 'users compare the rate; the CPU time of all nodes has its own target'],
   [', until a linearizable read passes', 'how long the node can’t answer; its CPU time has its own target'],
+  [', renewed', 'users compare the rate of keep-alives; the CPU time of the leader has its own target'],
+  ['first paint with content', 'how long a person waits for the dashboard'],
 ];
 
 /** The names of figures with a target for elapsed time, or for something per elapsed time. */

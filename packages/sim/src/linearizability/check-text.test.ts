@@ -20,12 +20,13 @@ function checkVerdicts(folder: string, isWhole: (name: string) => boolean): numb
   for (const line of lines) {
     const [name = '', expected] = line.split(' ');
     const text = readFileSync(join(folder, name), 'utf8');
-    const started = performance.now();
+    const before = process.cpuUsage();
     const { verdict, reason } = checkText(text);
     assert.equal(verdict, expected, `${name}: ${reason}`);
     if (isWhole(name)) assert.equal(checkText(text, { isWhole: true }).verdict, expected, `${name} as a whole`);
-    const seconds = (performance.now() - started) / 1000;
-    assert.ok(seconds <= FILE_SECONDS_MAX, `${name} took ${seconds} s`);
+    const { user, system } = process.cpuUsage(before);
+    const seconds = (user + system) / 1e6;
+    assert.ok(seconds <= FILE_SECONDS_MAX, `${name} took ${seconds} s of CPU`);
   }
   return lines.length;
 }
