@@ -6,7 +6,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Machine } from './machine/machine.js';
 import { plantBugs, withBug } from './mutations/plant.js';
-import { workloadOf } from './mutations/workloads.js';
+import { knobsFor } from './mutations/workloads.js';
 import type { StagedCluster } from './testing/staged-cluster.js';
 import type { Request } from './workload/history.js';
 
@@ -138,7 +138,7 @@ test('the checker of ages finds stalenessEchoUnchecked, and reports nothing with
 });
 
 test('the checker of ages finds stalenessWithoutQuorum within a few seeds', async () => {
-  const fixed = workloadOf('stalenessWithoutQuorum');
+  const fixed = knobsFor('stalenessWithoutQuorum');
   const named = new Set<string>();
   await withBug('stalenessWithoutQuorum', async () => {
     // It needs a read at the moment when a leader is isolated. A third of the seeds have one, and the first ones do not.

@@ -3,7 +3,7 @@ import { createRealEnv } from '../../../packages/server/dist/env/real-env.js';
 import { silentLog } from '../../../packages/server/dist/env/silent-log.js';
 import { GossipStreams } from '../../../packages/server/dist/transport/gossip/gossip-streams.js';
 import { KeyRing } from '../../../packages/server/dist/transport/gossip/key-ring.js';
-import { Refusals } from '../../../packages/server/dist/transport/gossip/refusals.js';
+import { GossipRefusals } from '../../../packages/server/dist/transport/gossip/refusals.js';
 import { Seal } from '../../../packages/server/dist/transport/gossip/seal.js';
 
 const QUESTION = { type: 'pushPull', isJoin: false, members: [], userState: new Uint8Array(0) };
@@ -12,7 +12,7 @@ const QUESTION = { type: 'pushPull', isJoin: false, members: [], userState: new 
 export async function membersAt(port, { keys = [], label = '' }) {
   const { clock, network, random } = createRealEnv({ log: silentLog });
   const seal = new Seal({ random, keyRing: new KeyRing(keys) }, { label, verifyIncoming: true, verifyOutgoing: true });
-  const refusals = new Refusals({ clock, log: silentLog });
+  const refusals = new GossipRefusals({ clock, log: silentLog });
   const streams = new GossipStreams({ clock, network, seal, refusals, answer: () => undefined });
   const { members } = await streams.ask({ host: '127.0.0.1', port }, QUESTION, 10_000);
   return new Map(members.map((member) => [member.node, member]));

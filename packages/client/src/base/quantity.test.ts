@@ -2,15 +2,15 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { readQuantity, showQuantity, type Unit } from './quantity.js';
 
-const MI_B = 1024 ** 2;
+const MIB = 1024 ** 2;
 
 test('sizes and times are parsed in the formats of other tools', () => {
   const cases: [string, Unit, number | undefined][] = [
-    ['64MiB', 'bytes', 64 * MI_B],
-    ['64 mib', 'bytes', 64 * MI_B],
-    ['64Mi', 'bytes', 64 * MI_B],
+    ['64MiB', 'bytes', 64 * MIB],
+    ['64 mib', 'bytes', 64 * MIB],
+    ['64Mi', 'bytes', 64 * MIB],
     ['64MB', 'bytes', 64_000_000],
-    ['1.5GiB', 'bytes', 1536 * MI_B],
+    ['1.5GiB', 'bytes', 1536 * MIB],
     ['4096', 'bytes', 4096],
     ['4096B', 'bytes', 4096],
     ['1e3', 'bytes', 1000],

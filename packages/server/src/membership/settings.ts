@@ -19,17 +19,17 @@ export interface ClusterSettings {
 }
 
 const HOUR_MS = 3_600_000;
-const MI_B = 2 ** 20;
+const MIB = 2 ** 20;
 
 /** Settings of a new cluster. */
-export const newClusterSettings = { historyMs: HOUR_MS, historyBytes: 64 * MI_B } as const;
+export const newClusterSettings = { historyMs: HOUR_MS, historyBytes: 64 * MIB } as const;
 
 /** Means no limit. */
 const EVERYTHING = 'everything';
 const wordsForEverything = /^((keep )?(everything|all)|forever|unlimited)$/i;
 
 const historyKind = integer(1_000, 10 * 365 * 24 * HOUR_MS, 'ms');
-const historyBytesKind = integer(MI_B, 2 ** 50, 'bytes');
+const historyBytesKind = integer(MIB, 2 ** 50, 'bytes');
 
 /** Undefined if everything is kept. */
 export function historyLimits(cluster: SettingFields | undefined): HistoryLimits | undefined {

@@ -18,7 +18,7 @@ import { MemoryStoreDisk } from '../storage/memory-revision-store.js';
 import { fastTimings } from '../testing/cluster.js';
 import { temporaryDirectory } from '../testing/temporary-directory.js';
 
-const KI_B = 1024;
+const KIB = 1024;
 const codes = Object.entries({
   EACCES: /no permission to /,
   EPERM: /no permission to /,
@@ -47,9 +47,9 @@ class Host {
   constructor(way: StartOptions) {
     const limits = {
       diskReserveBytes: 0,
-      walSegmentBytes: 16 * KI_B,
-      logRetainBytes: 16 * KI_B,
-      logRetainBytesNode: 16 * KI_B,
+      walSegmentBytes: 16 * KIB,
+      logRetainBytes: 16 * KIB,
+      logRetainBytesNode: 16 * KIB,
     };
     this.#options = { dataDir: 'data', clientAddress: 'off', ...fastTimings, ...limits, ...way };
   }
@@ -120,7 +120,7 @@ for (const [name, way] of Object.entries(ways)) {
       const node = await host.start();
       await node.ready();
       host.trouble(code, 1 + 5 * at);
-      const value = 'x'.repeat(KI_B);
+      const value = 'x'.repeat(KIB);
       await assert.rejects(async () => {
         for (;;) {
           await node.put(`key-${written}`, value);
@@ -150,7 +150,7 @@ test('a read-only file system is reported at the start, and the next start works
 }, async () => {
   const dataDir = await temporaryDirectory();
   const child = fileURLToPath(new URL('../testing/start-child.js', import.meta.url));
-  const options = { dataDir, clientAddress: 'off', diskReserveBytes: 0, walSegmentBytes: 64 * KI_B };
+  const options = { dataDir, clientAddress: 'off', diskReserveBytes: 0, walSegmentBytes: 64 * KIB };
   const start = `'${process.execPath}' '${child}' '${JSON.stringify(options)}'`;
   const remount = (way: string) => `mount -o remount,${way} '${dataDir}'`;
   const steps = [`mount -t tmpfs tmpfs '${dataDir}'`, start, remount('ro'), start, remount('rw'), start];

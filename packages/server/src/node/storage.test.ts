@@ -6,13 +6,13 @@ import { test } from 'node:test';
 import { type StartOptions, startNode } from './start.js';
 import { startCluster } from '../testing/cluster.js';
 
-const KI_B = 1024;
+const KIB = 1024;
 
 /** More rounds than any machine needs until the log has removed its first segment. */
 const ROUNDS_MAX = 60;
 
 test("a node's log stays near its retention, even if the system shard is idle", async () => {
-  const bounds = { walSegmentBytes: 64 * KI_B, logRetainBytes: 64 * KI_B, logRetainBytesNode: 64 * KI_B };
+  const bounds = { walSegmentBytes: 64 * KIB, logRetainBytes: 64 * KIB, logRetainBytesNode: 64 * KIB };
   const cluster = await startCluster(3, bounds);
   try {
     const leader = await cluster.leader();
@@ -20,7 +20,7 @@ test("a node's log stays near its retention, even if the system shard is idle", 
     const walPath = join(cluster.dataDir(leader.status().nodeId), 'wal');
     const segments = async () => (await readdir(walPath)).sort();
     const [first = ''] = await segments();
-    const value = 'x'.repeat(16 * KI_B);
+    const value = 'x'.repeat(16 * KIB);
     let rounds = 0;
     do {
       for (let i = 0; i < 16; i++) await leader.put(`key-${i}`, value);
@@ -41,7 +41,7 @@ test('a node whose log was deleted does not start, whatever else is left: it cou
   try {
     for (const [name, way] of Object.entries(ways)) {
       const dataDir = join(root, name);
-      const options = { dataDir, clientAddress: 'off', diskReserveBytes: 0, walSegmentBytes: 64 * KI_B, ...way };
+      const options = { dataDir, clientAddress: 'off', diskReserveBytes: 0, walSegmentBytes: 64 * KIB, ...way };
       const node = await startNode(options);
       await node.ready();
       await node.put('key', 'value');

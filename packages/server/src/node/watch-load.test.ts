@@ -10,7 +10,7 @@ import type { KvorumNode } from './kvorum-node.js';
 import { startNode } from './start.js';
 
 const KV = 'kvorum.v1.KV';
-const MI_B = 1 << 20;
+const MIB = 1 << 20;
 const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
 async function start(t: TestContext): Promise<{ node: KvorumNode; client: ForeignClient; port: number }> {
@@ -36,7 +36,7 @@ function p99(delays: readonly number[]): number {
 
 test('while responses of 1 MiB fill its connection, a watch gets each write in less than a second', async (t) => {
   const { node, client } = await start(t);
-  await node.put('large', Buffer.alloc(MI_B, 'v'));
+  await node.put('large', Buffer.alloc(MIB, 'v'));
   const watch = client.watch({ key: Buffer.from('k') });
   await watch.begun();
   let answers = 0;
@@ -45,7 +45,7 @@ test('while responses of 1 MiB fill its connection, a watch gets each write in l
   const load = Array.from({ length: 8 }, async () => {
     while (!isOver) {
       const { value } = await client.call(KV, 'Get', { key: Buffer.from('large'), consistency: 1 });
-      assert.ok(value instanceof Uint8Array && value.length === MI_B);
+      assert.ok(value instanceof Uint8Array && value.length === MIB);
       answers += 1;
     }
   });
@@ -105,7 +105,7 @@ test('a compaction waits for a slow EventSource, which then gets every change', 
   assert.equal((await node.kv.compact(last)).compactRevision, last);
 });
 
-const value = 'v'.repeat(MI_B / 4);
+const value = 'v'.repeat(MIB / 4);
 
 /** More than all windows and buffers can take. Resolves with the last revision. */
 async function writeMore(node: KvorumNode): Promise<number> {

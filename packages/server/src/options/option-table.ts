@@ -21,10 +21,10 @@ import {
 import type { OptionRow } from './option-row.js';
 import { securityOptions } from './security-options.js';
 
-const KI_B = 1024;
-const MI_B = 1024 * KI_B;
-const GI_B = 1024 * MI_B;
-const TI_B = 1024 * GI_B;
+const KIB = 1024;
+const MIB = 1024 * KIB;
+const GIB = 1024 * MIB;
+const TIB = 1024 * GIB;
 
 /** The largest node id. */
 export const nodeIdMax = 65_535;
@@ -155,40 +155,40 @@ export const optionTable: OptionTable = {
   },
   walSegmentBytes: {
     group: 'Storage',
-    kind: integer(4 * KI_B, GI_B, 'bytes'),
-    default: 16 * MI_B,
+    kind: integer(4 * KIB, GIB, 'bytes'),
+    default: 16 * MIB,
     description: 'size of one file of the write-ahead log',
   },
   logRetainBytes: {
     group: 'Storage',
-    kind: integer(4 * KI_B, 64 * GI_B, 'bytes'),
-    default: 64 * MI_B,
+    kind: integer(4 * KIB, 64 * GIB, 'bytes'),
+    default: 64 * MIB,
     description:
       'how much of the log a node keeps for slow followers, for each shard; a follower that is further behind gets a snapshot',
   },
   logRetainBytesNode: {
     group: 'Storage',
-    kind: integer(4 * KI_B, TI_B, 'bytes'),
-    default: 256 * MI_B,
+    kind: integer(4 * KIB, TIB, 'bytes'),
+    default: 256 * MIB,
     description:
       'how much of the log a node keeps for slow followers, for all shards together; must not be less than logRetainBytes, the limit for each shard',
   },
   logWindowBytes: {
     group: 'Storage',
-    kind: integer(0, 16 * GI_B, 'bytes'),
-    default: 16 * MI_B,
+    kind: integer(0, 16 * GIB, 'bytes'),
+    default: 16 * MIB,
     description: 'how much of the newest part of the log is also kept in memory, for each shard',
   },
   ringBytes: {
     group: 'Storage',
-    kind: integer(4 * MI_B, 16 * GI_B, 'bytes'),
-    default: 64 * MI_B,
+    kind: integer(4 * MIB, 16 * GIB, 'bytes'),
+    default: 64 * MIB,
     description: 'memory for recent writes, for each shard; this includes writes that are not yet in the store on disk',
   },
   diskReserveBytes: {
     group: 'Storage',
-    kind: integer(0, TI_B, 'bytes'),
-    default: 256 * MI_B,
+    kind: integer(0, TIB, 'bytes'),
+    default: 256 * MIB,
     description:
       'disk space to keep free; if the leader or too many voters have less free space, writes fail with NO_SPACE, but deletes work',
   },
@@ -200,20 +200,20 @@ export const optionTable: OptionTable = {
   },
   maxInflightBytes: {
     group: 'Limits',
-    kind: integer(64 * KI_B, GI_B, 'bytes'),
-    default: 8 * MI_B,
+    kind: integer(64 * KIB, GIB, 'bytes'),
+    default: 8 * MIB,
     description: 'how much log data the leader sends to a follower without waiting for answers',
   },
   peerQueueBytes: {
     group: 'Limits',
-    kind: integer(4 * MI_B, 4 * GI_B, 'bytes'),
-    default: 64 * MI_B,
+    kind: integer(4 * MIB, 4 * GIB, 'bytes'),
+    default: 64 * MIB,
     description: 'size of the queue of messages to one other node; if the queue is full, messages are dropped',
   },
   requestQueueBytes: {
     group: 'Limits',
-    kind: integer(2 * MI_B, 4 * GI_B, 'bytes'),
-    default: 64 * MI_B,
+    kind: integer(2 * MIB, 4 * GIB, 'bytes'),
+    default: 64 * MIB,
     description: 'maximum total size of waiting requests; further requests are refused with TOO_MANY_REQUESTS',
   },
   requestQueueCount: {
@@ -230,10 +230,10 @@ export const optionTable: OptionTable = {
   },
   snapshotBytesPerSecond: {
     group: 'Limits',
-    kind: integer(0, 64 * GI_B, 'bytesPerSecond'),
+    kind: integer(0, 64 * GIB, 'bytesPerSecond'),
     // The leader's loop needs 4 ms per MB: an eighth of its time at this rate. For the effect on puts, see
     // bench/snapshot.mjs.
-    default: 32 * MI_B,
+    default: 32 * MIB,
     description:
       'speed limit for copies of all data (snapshots) that a node sends; large copies slower than 4 MiB per second are cancelled; 0 means no limit',
   },

@@ -230,11 +230,11 @@ export interface WatchOptions {
   readonly prevKv?: boolean | undefined;
   /** Only these events. */
   readonly only?: 'put' | 'delete' | undefined;
-  /** Sends an empty batch every `watchProgressMs` while idle. Without it, only before a compaction. */
+  /** Sends an empty batch every `WATCH_PROGRESS_MS` while idle. Without it, only before a compaction. */
   readonly progress?: boolean | undefined;
   /** A revision with very many events may be split into several batches. */
   readonly fragment?: boolean | undefined;
-  /** An object that identifies the caller's connection, for the limit `watchesPerConnectionMax`. */
+  /** An object that identifies the caller's connection, for the limit `WATCHES_PER_CONNECTION_MAX`. */
   readonly connection?: object | undefined;
   /** Time limit until the watch has started. */
   readonly timeoutMs?: number | undefined;
@@ -286,7 +286,7 @@ export interface KvService {
   getLease(id: bigint, wantsKeys?: boolean): Promise<LeaseInfo & { readonly keys: readonly Uint8Array[] }>;
   leases(): Promise<readonly LeaseInfo[]>;
   /**
-   * Many independent writes in one request, up to `batchOperationsMax`. Not atomic: each has its own result and
+   * Many independent writes in one request, up to `BATCH_OPERATIONS_MAX`. Not atomic: each has its own result and
    * revision, and others see them one by one. They run in this order unless some fail. Rejects only if an operation is
    * invalid; then nothing was written.
    */

@@ -9,7 +9,7 @@ import process from 'node:process';
 import { silentLog } from '../env/silent-log.js';
 import { startNode } from '../node/start.js';
 
-const KI_B = 1024;
+const KIB = 1024;
 const warnings: string[] = [];
 const errors: string[] = [];
 const log = {
@@ -19,9 +19,9 @@ const log = {
   child: () => log,
 };
 const limits = {
-  walSegmentBytes: 64 * KI_B,
-  logRetainBytes: 64 * KI_B,
-  logRetainBytesNode: 64 * KI_B,
+  walSegmentBytes: 64 * KIB,
+  logRetainBytes: 64 * KIB,
+  logRetainBytesNode: 64 * KIB,
   diskReserveBytes: 0,
 };
 const node = await startNode({ dataDir: process.argv[2] ?? '', clientAddress: '127.0.0.1:0', ...limits, log });
@@ -53,7 +53,7 @@ takeAll();
 for (const descriptor of held.splice(0, 1)) closeSync(descriptor);
 const isTakenWithout = await isTaken();
 takeAll();
-const value = 'x'.repeat(8 * KI_B);
+const value = 'x'.repeat(8 * KIB);
 for (let i = 0; i < 60; i += 1) await node.put(`key-${i}`, value);
 for (const descriptor of held) closeSync(descriptor);
 const isTakenAfter = await isTaken();

@@ -11,20 +11,20 @@ import type { StartOptions } from '../node/start.js';
 import type { RewriteOptions } from '../storage/store-rewriter.js';
 import { type TestCluster, waitFor } from './cluster.js';
 
-const MI_B = 1024 * 1024;
+const MIB = 1024 * 1024;
 
 /**
  * Disk sizes by node id, starting with 1. The last node leads first: if others have smaller disks, its own never gets
  * full.
  */
-export const equalDisks: readonly number[] = [32 * MI_B, 32 * MI_B, 32 * MI_B];
-export const unequalDisks: readonly number[] = [24 * MI_B, 24 * MI_B, 64 * MI_B];
+export const equalDisks: readonly number[] = [32 * MIB, 32 * MIB, 32 * MIB];
+export const unequalDisks: readonly number[] = [24 * MIB, 24 * MIB, 64 * MIB];
 
 export const smallDiskOptions: StartOptions = {
-  diskReserveBytes: 8 * MI_B,
-  walSegmentBytes: MI_B / 2,
-  logRetainBytes: MI_B / 2,
-  logRetainBytesNode: MI_B,
+  diskReserveBytes: 8 * MIB,
+  walSegmentBytes: MIB / 2,
+  logRetainBytes: MIB / 2,
+  logRetainBytesNode: MIB,
   heartbeatMs: 50,
   electionTimeoutMs: 500,
 };
@@ -32,18 +32,18 @@ export const smallDiskOptions: StartOptions = {
 /** Earlier than usual, and for less space. */
 export const soonRewritten: RewriteOptions = {
   lookMs: 200,
-  unusedBytesMin: 4 * MI_B,
+  unusedBytesMin: 4 * MIB,
   unusedMsMin: 500,
   sliceRows: 1000,
 };
 
-const VALUE_BYTES = MI_B / 2;
+const VALUE_BYTES = MIB / 2;
 /** More than any disk here can store. */
 const PUTS_MAX = 200;
 /** Time limit until puts work again after the compaction. */
 const BACK_MS_MAX = 15_000;
 /** Time limit until the files are small again, below this size. */
-const SMALL_BYTES = 10 * MI_B;
+const SMALL_BYTES = 10 * MIB;
 const SHRUNK_MS_MAX = 45_000;
 
 /** What happened, for people. */

@@ -5,17 +5,17 @@ import { silentLog } from '../env/silent-log.js';
 import type { KvorumNode } from '../node/kvorum-node.js';
 import { startCluster } from './cluster.js';
 
-const MI_B = 1024 * 1024;
-const value = new Uint8Array(MI_B / 4);
+const MIB = 1024 * 1024;
+const value = new Uint8Array(MIB / 4);
 
 test('the leader refuses puts while too few voters have disk space, names the full ones, and accepts puts again automatically', async () => {
   const full = new Set<number>();
   const env = createRealEnv({ log: silentLog });
   const depsOf = (id: number) => {
-    const space = () => Promise.resolve({ freeBytes: full.has(id) ? 3 * MI_B : 100 * MI_B, totalBytes: 100 * MI_B });
+    const space = () => Promise.resolve({ freeBytes: full.has(id) ? 3 * MIB : 100 * MIB, totalBytes: 100 * MIB });
     return { env: { ...env, disk: { ...env.disk, space } } };
   };
-  const cluster = await startCluster(3, { diskReserveBytes: 8 * MI_B, electionTimeoutMs: 1000 }, depsOf);
+  const cluster = await startCluster(3, { diskReserveBytes: 8 * MIB, electionTimeoutMs: 1000 }, depsOf);
   try {
     const leader = await cluster.leader();
     const [second, third] = await cluster.followers();

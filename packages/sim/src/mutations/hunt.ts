@@ -7,7 +7,7 @@ import { type Mutation, withBug } from './plant.js';
 import type { Violation } from '../checkers/violation.js';
 import { runSeed } from '../simulation.js';
 import { bugs as allBugs } from './bugs.js';
-import { workloadOf } from './workloads.js';
+import { knobsFor } from './workloads.js';
 import { runGroup } from '../groups/random-group.js';
 import { runPlan } from '../plans/random-plan.js';
 import { groupsOf } from '../groups/seed-groups.js';
@@ -94,7 +94,7 @@ async function runAll(seed: number, mutation: Mutation): Promise<HuntedRun> {
   if (broken !== undefined) return { found: { simulator: 'plan', number: seed, ...broken }, bugs: 0 };
   const groups = runGroups(seed);
   if (groups.found !== undefined) return groups;
-  const { violations, endedByBug } = await runSeed(seed, { fixed: workloadOf(mutation), goesOnAfterBugs: true });
+  const { violations, endedByBug } = await runSeed(seed, { fixed: knobsFor(mutation), goesOnAfterBugs: true });
   const bugs = groups.bugs + endedByBug + violations.filter(({ checker }) => mereEnds.has(checker)).length;
   const violation = violations.find(({ checker }) => !mereEnds.has(checker) && !standstills.has(checker));
   return { found: violation && { simulator: 'cluster', number: seed, ...violation }, bugs };

@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type Mutation, plantBugs, withBug } from './plant.js';
-import { workloadOf } from './workloads.js';
+import { knobsFor } from './workloads.js';
 
 plantBugs();
 const { runSeed } = await import('../simulation.js');
 
-const fixed = workloadOf('expiredKeyComesBack');
+const fixed = knobsFor('expiredKeyComesBack');
 const SEEDS_MAX = 6;
 
 async function reportsOf(mutation: Mutation | undefined): Promise<string[]> {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type Mutation, plantBugs, withBug } from './plant.js';
-import { workloadOf } from './workloads.js';
+import { knobsFor } from './workloads.js';
 
 plantBugs();
 const { runSeed } = await import('../simulation.js');
@@ -46,7 +46,7 @@ test('a node that cuts damaged entries away is found when they are needed', asyn
   const named: string[] = [];
   await withBug('damageInMiddleCut', async () => {
     for (let seed = 1; seed <= 12 && named.length === 0; seed += 1) {
-      const fixed = workloadOf('damageInMiddleCut');
+      const fixed = knobsFor('damageInMiddleCut');
       const { violations } = await runSeed(seed, { fixed, goesOnAfterBugs: true });
       named.push(...violations.map(({ checker }) => checker));
     }

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { FixedKnobs } from '../knobs.js';
 import { type Mutation, plantBugs, withBug } from './plant.js';
-import { workloadOf } from './workloads.js';
+import { knobsFor } from './workloads.js';
 
 plantBugs();
 const { runSeed } = await import('../simulation.js');
@@ -42,7 +42,7 @@ const planted: readonly Planted[] = [
 ];
 
 for (const { mutation, first, message } of planted) {
-  const knobs = workloadOf(mutation);
+  const knobs = knobsFor(mutation);
   test(`the checker of recipes finds ${mutation}, and nothing without it`, async () => {
     assert.deepEqual(await reportsOf(undefined, first, knobs), []);
     for (let seed = first; seed < first + SEEDS_MAX; seed += 1) {

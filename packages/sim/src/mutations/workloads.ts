@@ -42,6 +42,6 @@ const workloads: { readonly [Name in Mutation]?: FixedKnobs } = {
 };
 
 /** Empty for most bugs: the seed chooses everything. */
-export function workloadOf(mutation: Mutation): FixedKnobs {
+export function knobsFor(mutation: Mutation): FixedKnobs {
   return workloads[mutation] ?? {};
 }
