@@ -31,8 +31,9 @@ export async function openRange(
   timeoutMs: number | undefined,
 ): Promise<Listing> {
   const options = readOptions(request, timeoutMs);
-  // The service knows it as `from`, and checks the rest.
+  // Empty fields are left out.
   checkBound(request.start, 'start');
+  checkBound(request.end, 'end');
   const [prefix, from, end] = [request.prefix.slice(), request.start.slice(), request.end.slice()];
   return kv.list({ ...options, prefix, from, end, limit: request.limit, keysOnly: request.keysOnly });
 }

@@ -33,8 +33,8 @@ export function listKeys(exchange: Exchange, kv: KvService, queryText: string | 
   const prefix = query.prefix ?? allKeys;
   if (prefix.length > keyBytesMax) throw keyTooLarge(prefix.length, 'prefix');
   if (query.prefix !== undefined) refuseBeside(query, 'prefix', ['start', 'end']);
-  // The service knows it as `from`, and checks the rest.
   if (query.start !== undefined) checkBound(query.start, 'start');
+  if (query.end !== undefined) checkBound(query.end, 'end');
   if (query.count === true) countKeys(exchange, kv, query, prefix);
   else openListing(exchange, kv, query, prefix);
 }
