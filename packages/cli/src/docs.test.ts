@@ -85,9 +85,12 @@ test('docs/cli.md has every command and, with docs/configuration.md, every optio
   }
 });
 
-test('the commands in the help start nodes that others can reach', async () => {
-  const commands = (await run(['serve', '--help'])).out.match(/^ *kvorum serve .*$/gm) ?? [];
-  assert.ok(commands.some((command) => command.includes('--bootstrap-expect 3')));
+test('the commands in the docs start nodes that others can reach', async () => {
+  const pages = (await readdir(docs)).filter((name) => name.endsWith('.md'));
+  const texts = await Promise.all(pages.map((name) => readFile(new URL(name, docs), 'utf8')));
+  const help = (await run(['serve', '--help'])).out;
+  const commands = [...texts, help].flatMap((text) => text.match(/^ *kvorum serve .*$/gm) ?? []);
+  assert.ok(commands.filter((command) => command.includes('--bootstrap-expect 3')).length >= 4);
   for (const command of commands) {
     const [, flags = ''] = /serve (.*?)(?: +#.*)?$/.exec(command) ?? [];
     const { err } = await run(['config', 'check', ...flags.split(' ')]);
@@ -96,10 +99,12 @@ test('the commands in the help start nodes that others can reach', async () => {
   }
 });
 
-/** The lines that run `kvorum` in the pages of the examples. `test/docs` runs those of the docs. */
-async function commandsOfExamples(): Promise<readonly string[]> {
-  const root = new URL('../../../examples/', import.meta.url);
-  const texts = (await readdir(root, { recursive: true }))
+/** All lines in code blocks that run `kvorum`, by page. */
+async function commandsInDocs(): Promise<readonly string[]> {
+  const root = new URL('../../../', import.meta.url);
+  const pages = ['README.md', ...(await readdir(new URL('docs/', root))).map((name) => `docs/${name}`)];
+  for (const name of await readdir(new URL('examples/', root), { recursive: true })) pages.push(`examples/${name}`);
+  const texts = pages
     .filter((name) => name.endsWith('.md') && !name.includes('node_modules'))
     .map((name) => readFile(new URL(name, root), 'utf8'));
   return (await Promise.all(texts))
@@ -132,7 +137,7 @@ async function readByShell(lines: readonly string[]): Promise<string[][]> {
   return commands.map((words) => words.split('\0').slice(0, -1));
 }
 
-test('every command line in the examples and in the help is accepted', async () => {
+test('every command line in the docs and in the help is accepted', async () => {
   const root = await program();
   const all = (command: Command): Command[] => [command, ...command.commands.flatMap(all)];
   const ran: string[] = [];
@@ -143,7 +148,7 @@ test('every command line in the examples and in the help is accepted', async () 
     // An explanation may follow after two spaces.
     for (const [, line = ''] of out.matchAll(/^ {2}(kvorum .*?)(?: {2}.*)?$/gm)) examples.push(line);
   }
-  const lines = [...new Set([...(await commandsOfExamples()), ...examples])];
+  const lines = [...new Set([...(await commandsInDocs()), ...examples])];
   assert.ok(lines.length > 60, String(lines.length));
   for (const [at, args] of (await readByShell(lines)).entries()) {
     await assert.doesNotReject(root.parseAsync([...inOrder(args)], { from: 'user' }), args.join(' '));
