@@ -166,7 +166,12 @@ export function Confirm({ action, nodes, runner, onClose }: ConfirmProps): JSX.E
     }
   };
   return (
-    <dialog ref={dialog} onClose={onClose} aria-labelledby="action-title">
+    <dialog
+      ref={dialog}
+      onClose={onClose}
+      onCancel={(event) => state.isBusy && event.preventDefault()}
+      aria-labelledby="action-title"
+    >
       <form
         method="dialog"
         onSubmit={(event) => {
@@ -192,7 +197,7 @@ export function Confirm({ action, nodes, runner, onClose }: ConfirmProps): JSX.E
           </p>
         )}
         <div class="buttons">
-          <button type="button" onClick={close}>
+          <button type="button" disabled={state.isBusy} onClick={close}>
             {isPossible && !state.isBusy ? 'Cancel' : 'Close'}
           </button>
           <button
