@@ -95,17 +95,13 @@ class OldCluster {
   async killAt(id: number, count: number): Promise<void> {
     const rest = `${this.pathOf(id)}-${count}`;
     let hits = 0;
-    const killed = new Promise<void>((resolve) => {
-      const onStep = (): void => {
-        hits += 1;
-        if (hits !== count) return;
-        copy(this.pathOf(id), rest);
-        this.#network.stopHost(`10.0.0.${id}`);
-        resolve();
-      };
-      void this.start(id, onStep);
+    await this.start(id, () => {
+      hits += 1;
+      if (hits !== count) return;
+      copy(this.pathOf(id), rest);
+      this.#network.stopHost(`10.0.0.${id}`);
     });
-    await killed;
+    await waitFor(() => hits >= count || undefined, `step ${count} of the conversion`, 60_000);
     await this.close(id);
     await this.replace(id, rest);
   }
