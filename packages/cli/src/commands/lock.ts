@@ -90,7 +90,7 @@ export function lockCommands(deps: LockDeps): readonly Command[] {
           readWait,
         ),
       );
-    addClientFlags(command, 'limit for each answer (default: 10s)');
+    addClientFlags(command, 'limit for each request to a node; see also --wait (default: 10s)');
   }
   return [lock, elect];
 }

@@ -145,7 +145,7 @@ test('a watch continues if any node fails, with each change once', async (contex
 
 test('exit 2: wrong arguments are refused before anything is sent', async () => {
   const cases: [string[], RegExp][] = [
-    [['k', '--prefix', 'a'], /a key, --prefix and --range cannot be combined/],
+    [['k', '--prefix', 'a'], /give only one of these: a key, --prefix or --range/],
     [['--range', 'a', 'b', 'c'], /--range needs one or two keys/],
     [['--from-revision', '0'], /Allowed: an integer from 1/],
     [[''], /the key is empty/],

@@ -31,7 +31,7 @@ Examples:
 Write a key, --prefix or --range before --, and the command after it. If there is
 nothing before --, a single word after it is the key: kvorum watch -- -key`;
 
-const EXCLUDED = 'a key, --prefix and --range cannot be combined';
+const EXCLUDED = 'give only one of these: a key, --prefix or --range';
 
 export function watchCommand(terminal: Terminal): Command {
   const command = new Command('watch')

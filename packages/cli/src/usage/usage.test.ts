@@ -26,7 +26,7 @@ const typed: readonly (readonly [args: string, problem: string, hint: string])[]
   ['watch a/ --prefix', "option '--prefix <text>' argument missing", 'Usage: kvorum watch --prefix <text>'],
   [
     'watch a/ --prefix -e 1',
-    'a key, --prefix and --range cannot be combined',
+    'give only one of these: a key, --prefix or --range',
     'To watch all keys that begin with a/: kvorum watch --prefix a/',
   ],
   ['get a -e', "option '-e, --endpoint <url>' argument missing", 'Usage: kvorum get --endpoint <url>'],

@@ -158,7 +158,7 @@ async function refuseWhenPromised(directory: MemberData, { dataDir }: ResolvedNo
   const saved = await directory.read('PROMISES');
   const { holder } = saved === undefined ? EMPTY_BOOK : decodeBook(directory.incarnation, saved);
   if (holder === undefined || holder === directory.incarnation) return;
-  const message = `this node was stopped while creating a cluster with other nodes, and that cluster may exist. To join it, set the option join instead of bootstrap. To start over, empty ${dataDir} (data directory id of the node that was creating the cluster: ${holder})`;
+  const message = `this node has already agreed to form a cluster with another node (data directory id ${holder}), and that cluster may exist. To join it, set the option join instead of bootstrap. To start over, empty ${dataDir}`;
   throw new KvorumError('INVALID_ARGUMENT', message);
 }
 

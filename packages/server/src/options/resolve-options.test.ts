@@ -144,7 +144,7 @@ test('peers out of range are refused', () => {
   );
   assert.match(
     checkOptions({ peers: { 2: '127.0.0.1:2380' } }).problems[0]?.message ?? '',
-    /option peerAddress: "127.0.0.1:2380" .* an address other than that of node 2 in peers/,
+    /option peerAddress: "127.0.0.1:2380" .* in peers, the given one belongs to node 2/,
   );
 });
 

@@ -217,7 +217,7 @@ function settlePeers(
   const peers = sortById(new Map([...given.peers, [nodeId, self ?? peerAddress]]));
   const twin = [...peers].find(([id, peer]) => id !== nodeId && formatAddress(peer) === formatAddress(peerAddress));
   if (twin !== undefined && areGood('nodeId', 'peerAddress')) {
-    const allowed = `an address other than that of node ${twin[0]} in peers`;
+    const allowed = `the address of this node (node ${nodeId}); in peers, the given one belongs to node ${twin[0]}`;
     problems.push(notAllowed('peerAddress', formatAddress(peerAddress), allowed));
   }
   if (peers.size > votersMax && areGood('nodeId')) {

@@ -93,7 +93,7 @@ export const securityOptions: {
     default: [],
     defaultWords: 'none',
     description:
-      'host names through which browsers can write, such as that of an Ingress; if set, reads need them, too; localhost, IP addresses and the host of advertiseClientAddress always work',
+      'host names that browsers may use, such as that of an Ingress. Other names are refused if this is set, and read-only if not; localhost, IP addresses and the host of advertiseClientAddress always work',
   },
 };
 
