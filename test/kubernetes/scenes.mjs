@@ -174,10 +174,10 @@ export const scenes = [
       const { nodeId } = (await story.members()).get(1);
       const uid = "kubectl get pod kvorum-1 -o jsonpath='{.metadata.uid}'";
       const before = await story.shell(uid);
-      const refused = await story.shell(
-        `! curl -sS --cacert certs/ca.crt ${ACTION} '${NODE}/cluster/kill?node=${nodeId}'`,
+      // With TLS 1.3, curl sometimes notices the closed connection before it reads the reason.
+      await story.until(`! curl -sS --cacert certs/ca.crt ${ACTION} '${NODE}/cluster/kill?node=${nodeId}'`, (output) =>
+        output.includes('certificate required'),
       );
-      assert.match(refused, /certificate required/);
       assert.equal(await story.shell(uid), before);
       await act(story, `kill?node=${nodeId}`);
       await story.until(uid, (after) => after !== before);
