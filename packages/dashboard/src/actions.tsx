@@ -29,6 +29,10 @@ const labels: Readonly<Record<ActionName, string>> = {
   add: 'Add a node',
 };
 
+export function hasLeader(nodes: readonly Node[]): boolean {
+  return nodes.some(({ isLeader, isAlive }) => isLeader && isAlive);
+}
+
 /** What can be done to a node now. Without a leader, the members can't change. */
 export function actionsFor(
   { isAlive, isLeader, membership }: Node,
@@ -37,7 +41,7 @@ export function actionsFor(
 ): readonly ActionName[] {
   const fitting: readonly ActionName[] = isAlive ? ['stop', 'kill', 'retire'] : ['start'];
   const ofRunner = actions.filter((name) => fitting.includes(name));
-  if (!nodes.some((node) => node.isLeader && node.isAlive)) return ofRunner.filter((name) => name !== 'retire');
+  if (!hasLeader(nodes)) return ofRunner.filter((name) => name !== 'retire');
   return [
     ...(isAlive && !isLeader && membership === 'voter' ? (['transfer-leader'] as const) : []),
     ...ofRunner,
@@ -148,7 +152,8 @@ export function Confirm({ action, nodes, runner, onClose }: ConfirmProps): JSX.E
   const [state, setState] = useState<{ readonly isBusy: boolean; readonly problem?: string }>({ isBusy: false });
   const { name, node } = action;
   const now = nodes.find(({ nodeId }) => nodeId === node?.nodeId);
-  const isPossible = node === undefined || (now !== undefined && actionsFor(now, nodes, runner).includes(name));
+  const isPossible =
+    node === undefined ? hasLeader(nodes) : now !== undefined && actionsFor(now, nodes, runner).includes(name);
   const { text, isFatal } = consequenceOf({ name, node: now ?? node }, nodes, runner);
   const nodeName = `node ${node?.nodeId}`;
   useEffect(() => dialog.current?.showModal(), []);
@@ -166,12 +171,7 @@ export function Confirm({ action, nodes, runner, onClose }: ConfirmProps): JSX.E
     }
   };
   return (
-    <dialog
-      ref={dialog}
-      onClose={onClose}
-      onCancel={(event) => state.isBusy && event.preventDefault()}
-      aria-labelledby="action-title"
-    >
+    <dialog ref={dialog} onClose={onClose} aria-labelledby="action-title">
       <form
         method="dialog"
         onSubmit={(event) => {
@@ -197,7 +197,7 @@ export function Confirm({ action, nodes, runner, onClose }: ConfirmProps): JSX.E
           </p>
         )}
         <div class="buttons">
-          <button type="button" disabled={state.isBusy} onClick={close}>
+          <button type="button" onClick={close}>
             {isPossible && !state.isBusy ? 'Cancel' : 'Close'}
           </button>
           <button

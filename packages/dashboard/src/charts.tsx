@@ -170,8 +170,9 @@ function optionsOf(
   marks: () => readonly Mark[],
   point: (values: Pointed | undefined) => void,
 ): uPlot.Options {
-  const { color } = getComputedStyle(document.body);
-  const axis = { stroke: color, grid: { stroke: `color-mix(in srgb, ${color} 15%, transparent)`, width: 1 } };
+  // Read for each drawing, because the theme can change.
+  const color = (): string => getComputedStyle(document.body).color;
+  const axis = { stroke: color, grid: { stroke: () => `color-mix(in srgb, ${color()} 15%, transparent)`, width: 1 } };
   return {
     width,
     height: CHART_HEIGHT,

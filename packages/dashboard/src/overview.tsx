@@ -1,7 +1,7 @@
 /** The first page: how the cluster is, and what to do. */
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
-import { type Action, ActionButton, type ActionName, actionsFor, Confirm, type Runner } from './actions.js';
+import { type Action, ActionButton, type ActionName, actionsFor, Confirm, type Runner, hasLeader } from './actions.js';
 import { type Cluster, type Node, nodesOf } from './cluster.js';
 import { bytes, count, duration, milliseconds } from './format.js';
 import { useHistory } from './history.js';
@@ -33,7 +33,7 @@ export function Overview({ cluster, runner }: Props): JSX.Element {
           />
         ))}
       </section>
-      {runner?.actions.includes('add') && (
+      {runner?.actions.includes('add') && hasLeader(nodes) && (
         <p>
           <ActionButton action={{ name: 'add', node: undefined }} onChoose={choose} />
         </p>

@@ -158,8 +158,8 @@ test('a node that is suspected, declared dead and back is logged', async (t) => 
   again.join([addressOf(1)]);
   while (one.stateOf(incarnation) !== 'alive') await world.pass(50);
   assert.deepEqual(world.news, [
-    '1: node may be dead: it does not answer gossip (2)',
-    '1: node seems dead: it has not answered gossip for too long (2)',
-    '1: node answers gossip again (2)',
+    '1: node 2 may be dead: it does not answer gossip (2)',
+    '1: node 2 seems dead: it has not answered gossip for too long (2)',
+    '1: node 2 answers gossip again (2)',
   ]);
 });

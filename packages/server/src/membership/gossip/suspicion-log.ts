@@ -8,14 +8,14 @@ const LINES_MAX = 20;
 const MINUTE_MS = 60_000;
 
 const words: Partial<Record<Notify['event']['type'], string>> = {
-  suspected: 'node may be dead: it does not answer gossip',
-  recovered: 'node answers gossip again',
-  died: 'node seems dead: it has not answered gossip for too long',
+  suspected: 'may be dead: it does not answer gossip',
+  recovered: 'answers gossip again',
+  died: 'seems dead: it has not answered gossip for too long',
 };
 
 export class SuspicionLog {
   readonly #env: Pick<Env, 'clock' | 'log'>;
-  #toldMs: readonly number[] = [];
+  #loggedMs: readonly number[] = [];
 
   constructor(env: Pick<Env, 'clock' | 'log'>) {
     this.#env = env;
@@ -24,14 +24,14 @@ export class SuspicionLog {
   /** @param clusterId of this node; nodes of other clusters are left out */
   tell(type: Notify['event']['type'], member: Member, clusterId: string | undefined): void {
     const message = words[type];
-    const told = message === undefined ? undefined : decodeGossipMeta(member.meta);
-    if (message === undefined || told === undefined || told.incarnation !== member.node || told.nodeId === 0) return;
-    if (clusterId === undefined || told.clusterId !== clusterId) return;
+    const meta = message === undefined ? undefined : decodeGossipMeta(member.meta);
+    if (message === undefined || meta === undefined || meta.incarnation !== member.node || meta.nodeId === 0) return;
+    if (clusterId === undefined || meta.clusterId !== clusterId) return;
     const { clock, log } = this.#env;
     const nowMs = clock.nowMs();
-    this.#toldMs = this.#toldMs.filter((ms) => nowMs - ms < MINUTE_MS);
-    if (this.#toldMs.length >= LINES_MAX) return;
-    this.#toldMs = [...this.#toldMs, nowMs];
-    log.info(message, { nodeId: told.nodeId });
+    this.#loggedMs = this.#loggedMs.filter((ms) => nowMs - ms < MINUTE_MS);
+    if (this.#loggedMs.length >= LINES_MAX) return;
+    this.#loggedMs = [...this.#loggedMs, nowMs];
+    log.info(`node ${meta.nodeId} ${message}`, { nodeId: meta.nodeId });
   }
 }
