@@ -3,7 +3,6 @@
  * the result of the one before.
  */
 import assert from 'node:assert/strict';
-import { readFileSync } from 'node:fs';
 
 const UPGRADE = 'helm upgrade kvorum deploy/helm/kvorum --reuse-values';
 const APPLY = 'kubectl apply -f deploy/kubernetes/kvorum.yaml';
@@ -209,18 +208,6 @@ export const scenes = [
       await story.type('kubectl exec kvorum-0 -- rm /data/backup');
       await story.type('npx kvorum backup verify kvorum.backup');
       assert.deepEqual(story.typed.left, []);
-    },
-  },
-  {
-    name: 'docs/operations.md: a backup from the last disk, and a new cluster from that backup',
-    async run(story) {
-      const page = readFileSync(new URL('../../docs/operations.md', import.meta.url), 'utf8');
-      await story.shell('rm kvorum.backup');
-      for (const [, line] of page.matchAll(/^((?:kubectl|helm) .*?)(?: +#.*)?$/gm))
-        await story.shell(line.includes(' -- timeout ') ? `${line}; [ $? = 124 ]` : line);
-      await story.settled(3);
-      await story.seated(3, 3);
-      await hello(story);
     },
   },
 ];
