@@ -1,11 +1,9 @@
 // The codecs of put and get over gRPC, compared with protobufjs, in nanoseconds of CPU. Keys have 8 bytes, values 256.
 // `node bench/protocol.mjs`; build first.
-import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
-import protobuf from 'protobufjs';
 import { decodeBatchRequest, encodeBatchRequest } from '../packages/protocol/dist/kvorum/v1/batch.js';
 import { encodeGetResponse } from '../packages/protocol/dist/kvorum/v1/read.js';
 import { decodeSetRequest, encodeSetRequest } from '../packages/protocol/dist/kvorum/v1/write.js';
+import { schema } from '../packages/protocol/dist/testing/schema.js';
 import { usedBy } from './lib/cpu.mjs';
 import { figure, median } from './lib/report.mjs';
 
@@ -13,11 +11,6 @@ const OPERATIONS = 500_000;
 const BATCH = 100;
 const ROUNDS = 5;
 
-const schema = new protobuf.Root();
-for (const name of ['error', 'read', 'write', 'batch']) {
-  const path = join(import.meta.dirname, '..', 'packages', 'protocol', 'proto', 'kvorum', 'v1', `${name}.proto`);
-  protobuf.parse(readFileSync(path, 'utf8'), schema);
-}
 const [SetRequest, GetResponse, BatchRequest] = ['SetRequest', 'GetResponse', 'BatchRequest'].map((name) =>
   schema.lookupType(`kvorum.v1.${name}`),
 );
