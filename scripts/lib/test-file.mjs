@@ -68,8 +68,8 @@ class Results {
     const isWhole = this.ended === this.#paths.length;
     const at = isWhole ? this.ended - 1 : Math.max(0, this.ended);
     const { tests } = this.#file;
-    const isTold = tests.some(({ state }) => state === 'failed') || (isWhole && this.#hasFailed);
-    if (how !== undefined && !isTold) tests.push({ name: 'the file itself', state: 'failed', error: how });
+    const isReported = tests.some(({ state }) => state === 'failed') || (isWhole && this.#hasFailed);
+    if (how !== undefined && !isReported) tests.push({ name: 'the file itself', state: 'failed', error: how });
     this.#tell(at);
     return this.#paths.slice(at + 1);
   }

@@ -37,9 +37,9 @@ async function runOne({ scenario, seed, network, versions, onLab }) {
   const signal = AbortSignal.timeout(scenario.limitMs);
   const lab = new Lab({ chance: createChance(seed), network, signal });
   onLab(lab);
-  let told = '';
+  let printed = '';
   try {
-    told = await Promise.race([scenario.run(lab, versions), overdue(signal, scenario.limitMs)]);
+    printed = await Promise.race([scenario.run(lab, versions), overdue(signal, scenario.limitMs)]);
   } catch (error) {
     lab.problems.report('failed', error.name === 'AssertionError' ? error.message : error.stack);
   }
@@ -48,8 +48,8 @@ async function runOne({ scenario, seed, network, versions, onLab }) {
   await lab.close({ keepsData: !isGood });
   onLab(undefined);
   const where = `  data and logs of the nodes, until the next run: ${lab.root}`;
-  if (!isGood) return { mark: 'FAILED', lines: [told.short ?? told, ...lines, where] };
-  return told.short === undefined ? { mark: 'ok', lines: [told] } : { mark: 'short', lines: [told.short] };
+  if (!isGood) return { mark: 'FAILED', lines: [printed.short ?? printed, ...lines, where] };
+  return printed.short === undefined ? { mark: 'ok', lines: [printed] } : { mark: 'short', lines: [printed.short] };
 }
 
 function overdue(signal, limitMs) {

@@ -59,12 +59,12 @@ function ask() {
 
 test('the programs that read the files of deploy know everything in them', { skip }, (t) => {
   const expected = new Set(refused.map(({ name }) => name));
-  const told = Object.entries(problems).filter(([name]) => !expected.has(name));
+  const unexpected = Object.entries(problems).filter(([name]) => !expected.has(name));
   assert.deepEqual(
-    told.filter(([, list]) => list.length > 0),
+    unexpected.filter(([, list]) => list.length > 0),
     [],
   );
-  t.diagnostic(`read without a problem: ${told.map(([name]) => name).join(', ')}`);
+  t.diagnostic(`read without a problem: ${unexpected.map(([name]) => name).join(', ')}`);
 });
 
 test('the chart refuses dangerous values', { skip }, () => {

@@ -28,8 +28,8 @@ const ASIDE_MS = 2_000;
 async function play(scene, story) {
   const { problems } = story.lab;
   const running = scene.run(story).catch((error) => problems.report('failed', error.stack));
-  const told = await Promise.race([running, problems.reported.then(() => sleep(ASIDE_MS))]);
-  if (problems.isClean) return { told };
+  const summary = await Promise.race([running, problems.reported.then(() => sleep(ASIDE_MS))]);
+  if (problems.isClean) return { summary };
   return { problems: [...problems.lines, `  logs of the nodes: ${story.lab.root}`].join('\n') };
 }
 

@@ -45,10 +45,10 @@ if (problem !== undefined) {
   for (const { name } of scenes) {
     test(`pods: ${name}`, async (t) => {
       if (isOver) return t.skip('an earlier scene failed');
-      const { told, problems = 'it ended before this scene' } = (await playing.next()) ?? {};
-      isOver = told === undefined;
+      const { summary, problems = 'it ended before this scene' } = (await playing.next()) ?? {};
+      isOver = summary === undefined;
       assert.ok(!isOver, `seed ${seed}:\n${problems}`);
-      t.diagnostic(`${name}: ${told}`);
+      t.diagnostic(`${name}: ${summary}`);
     });
   }
   after(() => playing.end());

@@ -30,21 +30,21 @@ class Taker extends Writable {
 
 function lossy() {
   const taker = new Taker();
-  const told: number[] = [];
+  const losses: number[] = [];
   const output = new LossyOutput(taker, (lines) => {
-    told.push(lines);
+    losses.push(lines);
     output.write(`${lines} lost\n`);
   });
-  return { taker, told, output };
+  return { taker, losses, output };
 }
 
 test('the buffer for a slow reader is limited, and the log then has one gap with the number of lost lines', async () => {
-  const { taker, told, output } = lossy();
+  const { taker, losses, output } = lossy();
   const line = `${'x'.repeat(1023)}\n`;
   for (let count = 0; count < 3000; count += 1) output.write(line);
   assert.equal(taker.writableLength, 1025 * 1024);
   await taker.settle();
-  assert.deepEqual([taker.taken.length, taker.taken.at(-1), told], [1026, '1975 lost\n', [1975]]);
+  assert.deepEqual([taker.taken.length, taker.taken.at(-1), losses], [1026, '1975 lost\n', [1975]]);
   output.write('more\n');
   await taker.settle();
   assert.deepEqual([taker.taken.at(-1), output.lostLines], ['more\n', 1975]);

@@ -67,10 +67,10 @@ test('a node whose data directory is moved away stops with the reason, and start
   const onDisk = [script, 'serve', '--json', '--data-dir', data, '--client-address', '127.0.0.1:0'];
   const args = [...onDisk, '--peer-address', '127.0.0.1:0', '--disk-reserve-bytes', '0', '--log-level', 'silent'];
   const { child } = await startNode(context, process.execPath, args);
-  const told = text(child.stderr);
+  const errorOutput = text(child.stderr);
   await rename(data, `${data}-moved`);
   assert.deepEqual(await once(child, 'exit'), [exitCodes.diskFailed.code, null]);
-  const { error } = JSON.parse(await told);
+  const { error } = JSON.parse(await errorOutput);
   assert.match(
     error.message,
     /^the node stopped: \S+\/data\S* is gone: while the node ran, it was moved or deleted, or its disk /,

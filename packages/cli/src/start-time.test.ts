@@ -19,8 +19,8 @@ const noteLoads = asData(`import { register } from 'node:module'; register(${JSO
 /** What the command loads: folders in `packages`, or names of other packages. */
 async function loadedBy(args: readonly string[]): Promise<{ out: string; places: readonly string[]; urls: string[] }> {
   const child = spawn(process.execPath, ['--import', noteLoads, script, ...args]);
-  const [out, told] = await Promise.all([text(child.stdout), text(child.stderr)]);
-  const urls = told.split('\n').filter((line) => line.startsWith('file:'));
+  const [out, errorOutput] = await Promise.all([text(child.stdout), text(child.stderr)]);
+  const urls = errorOutput.split('\n').filter((line) => line.startsWith('file:'));
   const place = (url: string): string =>
     /\/node_modules\/((?:@[^/]+\/)?[^/]+)/.exec(url)?.[1] ??
     url.replace(/^.*\/packages\/(server\/dist\/(?:node\/)?[^/]+|[^/]+).*$/, '$1');

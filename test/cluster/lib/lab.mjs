@@ -171,8 +171,8 @@ export class Lab {
       const isWell = seated.every(({ nodeId, isConnected }) => wanted.has(nodeId) && isConnected);
       return seated.length === voters && isWell && known.length === ids.length ? true : undefined;
     });
-    const told = view?.members.map(({ nodeId, membership, state }) => `${nodeId} ${membership} ${state}`).join(', ');
-    assert.ok(isSo, `not ${voters} voters among processes ${ids.join(', ')} within ${timeoutMs} ms: ${told}`);
+    const listed = view?.members.map(({ nodeId, membership, state }) => `${nodeId} ${membership} ${state}`).join(', ');
+    assert.ok(isSo, `not ${voters} voters among processes ${ids.join(', ')} within ${timeoutMs} ms: ${listed}`);
     return view;
   }
 

@@ -161,12 +161,12 @@ export const move = {
     assert.deepEqual(after.members.map(identity), before.members.map(identity));
     // Each node updates its own entry.
     const wanted = places.map(({ host, ports }) => `${host}:${ports.peer}`).sort();
-    const told = await until(ROWS_MS, async () => {
+    const summary = await until(ROWS_MS, async () => {
       const addresses = (await lab.view())?.members.map(({ peerAddress }) => peerAddress);
       return addresses?.sort().join() === wanted.join() ? performance.now() - startedMs : undefined;
     });
-    assert.ok(told !== undefined, `the registry does not have the new addresses after ${ROWS_MS} ms`);
-    return `the same cluster with the same data ${seconds(tookMs)} after the start, its registry correct after ${seconds(told)}; ${first}`;
+    assert.ok(summary !== undefined, `the registry does not have the new addresses after ${ROWS_MS} ms`);
+    return `the same cluster with the same data ${seconds(tookMs)} after the start, its registry correct after ${seconds(summary)}; ${first}`;
   },
 };
 

@@ -54,11 +54,11 @@ export const upgradeManaged = {
       node.change({ script: undefined });
       upgraded.push(...older.splice(older.indexOf(node), 1));
     };
-    const told = await rollOver(lab, load, change, async () => {
+    const summary = await rollOver(lab, load, change, async () => {
       worksMs = await check();
       await requireGossip(lab);
     });
-    return `${told}; gossip kept all nodes together; transactions, leases, times to live and counters were refused until the last node was upgraded, and worked ${seconds(worksMs)} later`;
+    return `${summary}; gossip kept all nodes together; transactions, leases, times to live and counters were refused until the last node was upgraded, and worked ${seconds(worksMs)} later`;
   },
 };
 

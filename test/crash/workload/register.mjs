@@ -61,10 +61,11 @@ export class Register {
     this.#floor = Math.max(this.#floor, number);
     const isAsExpected = value === undefined ? deleted === 1 : version === operation.version;
     if (isAsExpected) return;
-    const told = value === undefined ? `deleted ${deleted}` : `version ${version} instead of ${operation.version}`;
+    const difference =
+      value === undefined ? `deleted ${deleted}` : `version ${version} instead of ${operation.version}`;
     this.#ledger.lose(
       [this.#operations[number - 1].write].filter(Boolean),
-      `${this.key}: operation ${number} returned ${told}`,
+      `${this.key}: operation ${number} returned ${difference}`,
     );
   }
 

@@ -51,9 +51,12 @@ test('backup, verify, restore on three nodes: keys, old revisions and the next r
     const flags = ['--node-id', String(id), '--data-dir', dirOf(id), ...peerFlags];
     const { code, out, err } = await run(['restore', file, ...flags, '--json']);
     assert.deepEqual([code, err], [0, '']);
-    const told: Record<string, unknown> = JSON.parse(out);
-    assert.deepEqual([told['nodeId'], told['revision'], told['records'], told['dataDir']], [id, 51, 50, dirOf(id)]);
-    clusterIds.add(told['clusterId']);
+    const reported: Record<string, unknown> = JSON.parse(out);
+    assert.deepEqual(
+      [reported['nodeId'], reported['revision'], reported['records'], reported['dataDir']],
+      [id, 51, 50, dirOf(id)],
+    );
+    clusterIds.add(reported['clusterId']);
   }
   assert.equal(clusterIds.size, 1);
   const nodes = await Promise.all(

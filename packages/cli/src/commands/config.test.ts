@@ -40,7 +40,7 @@ test('kvorum config shows that there are keys and where they come from, but not 
       for (const part of parts) assert.ok(!`${out}${err}`.includes(part), `${command.join(' ')}: ${out}${err}`);
       if (command.includes('check')) continue;
       assert.match(out, /2 hidden/);
-      for (const told of [origin, node.key]) assert.ok(out.includes(told), out);
+      for (const shown of [origin, node.key]) assert.ok(out.includes(shown), out);
     }
   }
 });
@@ -87,8 +87,8 @@ test('a wrong or misspelled secret, or one in place of its file, is refused and 
       const { code, out, err } = await run([...command, '--config', broken], { env });
       assert.equal(code, exitCodes.usage.code, `${out}${err}`);
       for (const part of parts) assert.ok(!`${out}${err}`.includes(part), `${command.join(' ')}: ${out}${err}`);
-      const told: unknown = command.includes('--json') ? JSON.parse(err).error.message : err;
-      assert.match(String(told), words);
+      const shown: unknown = command.includes('--json') ? JSON.parse(err).error.message : err;
+      assert.match(String(shown), words);
     }
   }
 });
@@ -147,7 +147,7 @@ test('config check refuses the same files as serve, with the same message and ex
     const ports = flags.includes('--bootstrap') ? ['--gossip-address', '127.0.0.1:0'] : [];
     const deps = { terminal: serve.terminal, loadStartNode: () => Promise.resolve(startNode), nodeScript: 'unused' };
     assert.equal(await runProgram(['serve', ...where, ...ports, ...flags], deps), exitCodes.usage.code, serve.err());
-    const [told = ''] = check.err.split('\n').filter((line) => line.startsWith('kvorum: '));
-    assert.ok(serve.err().includes(told), `${serve.err()} has not ${told}`);
+    const [shown = ''] = check.err.split('\n').filter((line) => line.startsWith('kvorum: '));
+    assert.ok(serve.err().includes(shown), `${serve.err()} has not ${shown}`);
   }
 });

@@ -27,7 +27,7 @@ test('top shows load and events once in a file, and live in a terminal', async (
   const line = (after: number, fields: Record<string, string>) =>
     ({ atMs: atMs + after, level: 'info', message: 'role changed', fields }) as const;
   const lines = [line(0, { shard: '0' }), line(1_000, { shard: '1', role: 'a\nb' }), line(2_000, {})];
-  face.cluster.told = [{ nodeId: 1, startedMs: 1, samples: [sample], lines, error: undefined }];
+  face.cluster.histories = [{ nodeId: 1, startedMs: 1, samples: [sample], lines, error: undefined }];
   const at = ['-e', `127.0.0.1:${face.port}`];
   const { code, out } = await run(['top', ...at]);
   assert.equal(code, 0);
@@ -57,7 +57,7 @@ test('in a small terminal, top cuts events and leaves out the oldest', async (t)
     ...{ atMs: at * 1_000, level: 'info' as const, message: `event ${at}` },
     fields: { reason: 'long '.repeat(30) },
   }));
-  face.cluster.told = [{ nodeId: 1, startedMs: 1, samples: [sample], lines, error: undefined }];
+  face.cluster.histories = [{ nodeId: 1, startedMs: 1, samples: [sample], lines, error: undefined }];
   const terminal = createTestTerminal({ isTty: true });
   Object.assign(terminal.terminal.stdout, { columns: 60, rows: 16 });
   const running = start(['top', '-e', `127.0.0.1:${face.port}`], terminal);

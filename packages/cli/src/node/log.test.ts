@@ -81,14 +81,14 @@ test('after a blocked reader, the next one sees how many lines were lost', async
   idle.kill();
   await once(idle, 'exit');
   const reader = spawn('cat', [pipe]);
-  let told: number | undefined;
+  let reported: number | undefined;
   createInterface({ input: reader.stdout }).on('line', (line) => {
-    if (line.includes(NOTICE)) told = JSON.parse(line).lines;
+    if (line.includes(NOTICE)) reported = JSON.parse(line).lines;
   });
   let lost = 0;
-  while (told === undefined) lost = await log('again');
+  while (reported === undefined) lost = await log('again');
   assert.ok(lost > 3);
-  assert.equal(told, lost);
+  assert.equal(reported, lost);
   child.stdin.end();
   assert.deepEqual(await once(child, 'close'), [0, null]);
 });
@@ -106,8 +106,8 @@ test('if the log is full until it is truncated, later lines are complete, and on
     .split('\n')
     .slice(2)
     .filter((line) => line !== '');
-  const told = lines.map((line) => JSON.parse(line)).map(({ level, msg, lines }) => ({ level, msg, lines }));
-  assert.deepEqual(told, [
+  const reported = lines.map((line) => JSON.parse(line)).map(({ level, msg, lines }) => ({ level, msg, lines }));
+  assert.deepEqual(reported, [
     { level: 30, msg: 'first', lines: undefined },
     { level: 40, msg: NOTICE, lines: 3 },
     { level: 30, msg: 'second', lines: undefined },

@@ -41,8 +41,8 @@ test('recover: shows a damaged single node, recovers it, and shows it again', as
     /^ok: the recovered cluster begins with node 1, which has 10 keys at revision 1011\nThe old data is in /,
   );
   const again = await run(['recover', '--apply', '--data-dir', dataDir, '--json']);
-  const told: Record<string, unknown> = JSON.parse(again.out);
-  assert.deepEqual([told['epoch'], told['revision'], told['wasRecovered']], [100_001, 1011, true]);
+  const reported: Record<string, unknown> = JSON.parse(again.out);
+  assert.deepEqual([reported['epoch'], reported['revision'], reported['wasRecovered']], [100_001, 1011, true]);
 });
 
 test('recover: errors say what to do', async (t) => {

@@ -30,13 +30,13 @@ export interface FakeKv {
 /** Starts it. Resolves with its address. */
 export async function startFakeKv(context: TestContext, answers: FakeKv): Promise<string> {
   const runtime = createRuntime(createRealClock());
-  const told = { address: '' };
+  const advertised = { address: '' };
   const { get, set, list, watch, getServers } = kvMethods;
   const services = new Map<string, Method>([
     [
       getServers.path,
       unary(getServers.request, getServers.response, () => {
-        const server = { rpcAddr: told.address, isLeader: true, role: ServerRole.LEADER, isConnected: true };
+        const server = { rpcAddr: advertised.address, isLeader: true, role: ServerRole.LEADER, isConnected: true };
         return getServers.response.decode(getServers.response.encode({ servers: [{ id: '1', ...server }], term: 1 }));
       }),
     ],
@@ -55,8 +55,8 @@ export async function startFakeKv(context: TestContext, answers: FakeKv): Promis
   };
   context.after(cut);
   const { host, port } = await listener.start();
-  told.address = `${host}:${port}`;
-  return told.address;
+  advertised.address = `${host}:${port}`;
+  return advertised.address;
 
   async function fail(answer: FakeAnswer | undefined): Promise<never> {
     if (answer instanceof Error) throw statusOf(answer);

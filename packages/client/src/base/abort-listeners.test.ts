@@ -10,16 +10,16 @@ test('listeners on one signal share it, are each called once, and are removed', 
   const listeners = new AbortListeners();
   const controller = new AbortController();
   const { signal } = controller;
-  const told: number[] = [];
-  const ends = Array.from({ length: 20 }, (_, at) => listeners.listen(signal, () => told.push(at)));
+  const notified: number[] = [];
+  const ends = Array.from({ length: 20 }, (_, at) => listeners.listen(signal, () => notified.push(at)));
   assert.equal(getEventListeners(signal, 'abort').length, 1);
   for (const end of ends) end();
   assert.equal(getEventListeners(signal, 'abort').length, 0);
-  for (const at of [1, 2]) listeners.listen(signal, () => told.push(at));
+  for (const at of [1, 2]) listeners.listen(signal, () => notified.push(at));
   ends[0]?.();
   controller.abort();
-  listeners.listen(signal, () => told.push(3));
-  assert.deepEqual(told, [1, 2, 3]);
+  listeners.listen(signal, () => notified.push(3));
+  assert.deepEqual(notified, [1, 2, 3]);
 });
 
 test('many calls and lists add only one listener each to a signal, and end with it', async () => {

@@ -145,12 +145,12 @@ test('docs/client.md has the options, defaults and ranges of the code', () => {
   const page = readFileSync(new URL('../../../../docs/client.md', import.meta.url), 'utf8');
   const rows = [...page.matchAll(/^\| `(\w+)` \| (\S*?) ?\| (?:(\d+) – (\d+))? ?\|/gm)];
   const defaults = resolveClientOptions({});
-  const told = rows.map(([, name = '', otherwise = '']) => [name, otherwise.replaceAll('`', '')]);
+  const documented = rows.map(([, name = '', otherwise = '']) => [name, otherwise.replaceAll('`', '')]);
   const inCode = Object.entries(defaults).map(([name, value]) => [
     name,
     JSON.stringify(value ?? '').replaceAll('"', ''),
   ]);
-  assert.deepEqual(Object.fromEntries(told), Object.fromEntries(inCode));
+  assert.deepEqual(Object.fromEntries(documented), Object.fromEntries(inCode));
   for (const [, name = '', , min, max] of rows) {
     if (min === undefined) continue;
     for (const value of [Number(min) - 1, Number(max) + 1]) {

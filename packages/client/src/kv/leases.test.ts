@@ -32,9 +32,9 @@ async function start(): Promise<Rig> {
     cluster,
     client,
     seen() {
-      const told = calls.splice(0).map(({ atMs, what }) => `${Math.round(atMs - sinceMs)} ${what}`);
+      const reported = calls.splice(0).map(({ atMs, what }) => `${Math.round(atMs - sinceMs)} ${what}`);
       sinceMs = clock.nowMs();
-      return told;
+      return reported;
     },
     fate: () => 'ok',
   };

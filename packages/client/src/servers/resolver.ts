@@ -191,10 +191,10 @@ export class Resolver {
   /** Undefined if nobody answers within `waitMs`. */
   async #firstOf(asked: ReadonlySet<Promise<Heard>>, waitMs: number): Promise<Heard | undefined> {
     let timer: Scheduled | undefined;
-    const silence = new Promise<undefined>((resolve) => {
+    const timedOut = new Promise<undefined>((resolve) => {
       timer = this.#deps.clock.schedule(waitMs, () => resolve(undefined));
     });
-    const heard = await Promise.race([...asked, silence]);
+    const heard = await Promise.race([...asked, timedOut]);
     timer?.cancel();
     return heard;
   }

@@ -12,7 +12,7 @@ function list(term: number, leader: string, names = 'abc', clusterId = 1n): Serv
   return { servers, unmet: [], clusterId, term };
 }
 
-const told = ({ servers, term }: ServerList) =>
+const summaryOf = ({ servers, term }: ServerList) =>
   `${servers.map(({ address, isLeader }) => (isLeader ? address.toUpperCase() : address)).join('')}@${term}`;
 
 test('the answer with the higher term is newer; within a term a leader stays known', () => {
@@ -27,7 +27,7 @@ test('the answer with the higher term is newer; within a term a leader stays kno
     [list(4, 'b'), list(9, 'x', 'xyz', 2n), 'aBc@4'],
     [list(4, 'b'), list(9, '', ''), 'aBc@4'],
   ];
-  for (const [known, answer, expected] of rows) assert.equal(told(newerList(known, answer)), expected);
+  for (const [known, answer, expected] of rows) assert.equal(summaryOf(newerList(known, answer)), expected);
 });
 
 test('a server that has just started, or lost its connections, does not remove known addresses', () => {
@@ -42,7 +42,7 @@ test('a server that has just started, or lost its connections, does not remove k
   ];
   for (const [known, answer, expected, unmet] of rows) {
     const newer = newerList(known, answer);
-    assert.deepEqual([told(newer), newer.unmet.join('')], [expected, unmet]);
+    assert.deepEqual([summaryOf(newer), newer.unmet.join('')], [expected, unmet]);
   }
   const { servers } = newerList(list(4, 'b'), alone(4, 'bc'));
   assert.deepEqual(
@@ -52,8 +52,8 @@ test('a server that has just started, or lost its connections, does not remove k
 });
 
 test('a leader named in an error counts only if it is on the list', () => {
-  assert.equal(told(withLeader(list(4, 'b'), 'c')), 'abC@4');
-  assert.equal(told(withLeader(list(4, 'b'), 'nobody')), 'aBc@4');
+  assert.equal(summaryOf(withLeader(list(4, 'b'), 'c')), 'abC@4');
+  assert.equal(summaryOf(withLeader(list(4, 'b'), 'nobody')), 'aBc@4');
 });
 
 test('servers without an address are left out; unmet ones may have one', () => {

@@ -53,8 +53,11 @@ async function picked(servers: Servers, lane: 0 | 1 | 2): Promise<string[]> {
 
 test('servers that share an address share a connection, however often the list is fetched', () => {
   const { servers, open } = start('seed:1');
-  const told = list(['lb:1', 'lb:1', 'lb:1'], { leader: 'nobody' });
-  const withLeader = { ...told, servers: told.servers.map((each) => ({ ...each, isLeader: each.id === '2' })) };
+  const advertised = list(['lb:1', 'lb:1', 'lb:1'], { leader: 'nobody' });
+  const withLeader = {
+    ...advertised,
+    servers: advertised.servers.map((each) => ({ ...each, isLeader: each.id === '2' })),
+  };
   for (let round = 0; round < 5; round += 1) {
     servers.update({ ...withLeader, term: round }, at(servers, 'seed:1'));
     for (const endpoint of servers.endpoints) void endpoint.channel;

@@ -11,7 +11,7 @@ export interface TlsServerOptions {
   /** Default 0: any free port. */
   readonly port?: number;
   /** The address that it advertises. Default: its real one. */
-  readonly told?: (port: number) => string;
+  readonly advertise?: (port: number) => string;
 }
 
 export interface TlsServer {
@@ -21,12 +21,18 @@ export interface TlsServer {
 }
 
 export async function startTlsServer(context: TestContext, options: TlsServerOptions = {}): Promise<TlsServer> {
-  const { tls, told = (port) => `127.0.0.1:${port}` } = options;
+  const { tls, advertise = (port) => `127.0.0.1:${port}` } = options;
   const runtime = createRuntime(createRealClock());
   const bound = { port: 0 };
   const { path, request, response } = kvMethods.getServers;
   const answer = unary(request, response, () => {
-    const server = { id: '1', rpcAddr: told(bound.port), isLeader: true, role: ServerRole.LEADER, isConnected: true };
+    const server = {
+      id: '1',
+      rpcAddr: advertise(bound.port),
+      isLeader: true,
+      role: ServerRole.LEADER,
+      isConnected: true,
+    };
     return response.decode(response.encode({ servers: [server], term: 1 }));
   });
   const server = new GrpcServer({ runtime, services: new Map<string, Method>([[path, answer]]) });

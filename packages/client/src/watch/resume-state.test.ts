@@ -29,7 +29,7 @@ const silent: Event = { kind: 'silent' };
 const paused: Event = { kind: 'paused' };
 
 /** Parses `5a 5b 6a` as events in a response of 10 bytes. */
-function told(revision: number, events = '', isFragment = false): Event {
+function update(revision: number, events = '', isFragment = false): Event {
   const changes = events.split(' ').filter((text) => text !== '');
   return {
     kind: 'response',
@@ -81,15 +81,15 @@ function run(
 
 const states: Readonly<Record<State['name'], readonly Event[]>> = {
   opening: [],
-  following: [told(4)],
-  pausing: [told(4), away],
+  following: [update(4)],
+  pausing: [update(4), away],
   ended: [cancelled],
 };
 
 /** For each event in each state: the next state and the outputs. The watch started at revision 5. */
 const table: readonly (readonly [State['name'], Event, State['name'], readonly string[]])[] = [
-  ['opening', told(4), 'following', ['started 5']],
-  ['opening', told(9), 'pausing', ['leave', 'pause 1']],
+  ['opening', update(4), 'following', ['started 5']],
+  ['opening', update(9), 'pausing', ['leave', 'pause 1']],
   ['opening', away, 'pausing', ['leave', 'pause 1']],
   ['opening', { kind: 'failed', failure: { code: 'COMPACTED' } }, 'ended', ['end COMPACTED']],
   ['opening', { kind: 'failed', failure: { code: 'INTERNAL' } }, 'pausing', ['leave', 'pause 1']],
@@ -97,23 +97,23 @@ const table: readonly (readonly [State['name'], Event, State['name'], readonly s
   ['opening', silent, 'pausing', ['leave', 'pause 1']],
   ['opening', paused, 'opening', []],
   ['opening', cancelled, 'ended', ['end CANCELLED']],
-  ['following', told(6, '5a 6a'), 'following', ['6: 5a 6a']],
-  ['following', told(6), 'following', []],
-  ['following', told(3), 'following', []],
-  ['following', told(6, '6a 5a'), 'pausing', ['leave', 'pause 1']],
+  ['following', update(6, '5a 6a'), 'following', ['6: 5a 6a']],
+  ['following', update(6), 'following', []],
+  ['following', update(3), 'following', []],
+  ['following', update(6, '6a 5a'), 'pausing', ['leave', 'pause 1']],
   ['following', away, 'pausing', ['leave', 'pause 1']],
   ['following', { kind: 'failed', failure: { code: 'COMPACTED' } }, 'ended', ['end COMPACTED']],
   ['following', finished, 'pausing', ['leave', 'pause 1']],
   ['following', silent, 'pausing', ['leave', 'pause 1']],
   ['following', paused, 'following', []],
   ['following', cancelled, 'ended', ['end CANCELLED']],
-  ['pausing', told(9, '9a'), 'pausing', []],
+  ['pausing', update(9, '9a'), 'pausing', []],
   ['pausing', away, 'pausing', []],
   ['pausing', finished, 'pausing', []],
   ['pausing', silent, 'pausing', []],
   ['pausing', paused, 'opening', ['open 5']],
   ['pausing', cancelled, 'ended', ['end CANCELLED']],
-  ['ended', told(9, '9a'), 'ended', []],
+  ['ended', update(9, '9a'), 'ended', []],
   ['ended', away, 'ended', []],
   ['ended', finished, 'ended', []],
   ['ended', silent, 'ended', []],
@@ -133,7 +133,7 @@ test('every event in every state of a watch', () => {
 
 test('a watch of new changes begins where its first response says, and resumes there after a loss without events', () => {
   assert.deepEqual(words(startWatch<Change, Fault>(0).outputs), ['open 0']);
-  const { outputs } = run(0, [told(41), away, paused, told(41), told(43, '42a 43a'), away, paused]);
+  const { outputs } = run(0, [update(41), away, paused, update(41), update(43, '42a 43a'), away, paused]);
   assert.deepEqual(outputs, [
     ['started 42'],
     ['leave', 'pause 1'],
@@ -146,13 +146,13 @@ test('a watch of new changes begins where its first response says, and resumes t
 });
 
 test('a loss before the first response starts the watch again', () => {
-  assert.deepEqual(run(0, [away, paused, told(7)]).outputs, [['leave', 'pause 1'], ['open 0'], ['started 8']]);
+  assert.deepEqual(run(0, [away, paused, update(7)]).outputs, [['leave', 'pause 1'], ['open 0'], ['started 8']]);
 });
 
 test('repeated events are skipped, and a node that lags does not move the watch back', () => {
   const { outputs } = run(
     5,
-    [told(4), told(7, '5a 7a'), away, paused, told(3), told(6, '4a 5a'), told(8, '7a 8a'), told(6)],
+    [update(4), update(7, '5a 7a'), away, paused, update(3), update(6, '4a 5a'), update(8, '7a 8a'), update(6)],
     {
       wantsProgress: true,
     },
@@ -161,20 +161,25 @@ test('repeated events are skipped, and a node that lags does not move the watch 
 });
 
 test('a revision in parts is buffered until it is complete, also across a loss', () => {
-  const parts = [told(4), told(5, '5a 6a 6b', true), told(5, '6c', true)];
-  assert.deepEqual(run(5, [...parts, told(7, '6d 7a')]).outputs, [['started 5'], ['5: 5a'], [], ['7: 6a 6b 6c 6d 7a']]);
-  const { outputs } = run(5, [...parts, away, paused, told(5), told(5, '6a 6b 6c', true), told(6, '6d')]);
+  const parts = [update(4), update(5, '5a 6a 6b', true), update(5, '6c', true)];
+  assert.deepEqual(run(5, [...parts, update(7, '6d 7a')]).outputs, [
+    ['started 5'],
+    ['5: 5a'],
+    [],
+    ['7: 6a 6b 6c 6d 7a'],
+  ]);
+  const { outputs } = run(5, [...parts, away, paused, update(5), update(5, '6a 6b 6c', true), update(6, '6d')]);
   assert.deepEqual(outputs.slice(2), [[], ['leave', 'pause 1'], ['open 6'], [], [], ['6: 6a 6b 6c 6d']]);
 });
 
 test('fragments are delivered once each, even if the next node splits the revision differently', () => {
-  const parts = [told(4), told(5, '5a 6a 6b', true), told(5, '6c', true), away, paused, told(5)];
+  const parts = [update(4), update(5, '5a 6a 6b', true), update(5, '6c', true), away, paused, update(5)];
   const before = [['started 5'], ['5: 5a 6a 6b …'], ['5: 6c …'], ['leave', 'pause 1'], ['open 6'], []];
   const mayFragment = { mayFragment: true };
-  assert.deepEqual(run(5, [...parts, told(7, '6a 6b 6c 6d 7a')], mayFragment).outputs, [...before, ['7: 6d 7a']]);
-  const smaller = [told(5, '6a', true), told(5, '6b', true), told(5, '6c 6d', true), told(6, '6e')];
+  assert.deepEqual(run(5, [...parts, update(7, '6a 6b 6c 6d 7a')], mayFragment).outputs, [...before, ['7: 6d 7a']]);
+  const smaller = [update(5, '6a', true), update(5, '6b', true), update(5, '6c 6d', true), update(6, '6e')];
   assert.deepEqual(run(5, [...parts, ...smaller], mayFragment).outputs, [...before, [], [], ['5: 6d …'], ['6: 6e']]);
-  const again = [told(5, '6a 6b', true), away, paused, told(5), told(6, '6a 6b 6c 6d')];
+  const again = [update(5, '6a 6b', true), away, paused, update(5), update(6, '6a 6b 6c 6d')];
   assert.deepEqual(run(5, [...parts, ...again], mayFragment).outputs, [
     ...before,
     ...[[], ['leave', 'pause 1'], ['open 6'], [], ['6: 6d']],
@@ -182,11 +187,11 @@ test('fragments are delivered once each, even if the next node splits the revisi
 });
 
 test("a revision above the buffer limit ends the watch; earlier revisions don't count", () => {
-  const held = [told(4), told(4, '5a', true), told(4, '5b', true)];
-  assert.deepEqual(run(5, [...held, told(4, '5c', true)], { heldBytesMax: 29 }).outputs.at(-1), [
+  const held = [update(4), update(4, '5a', true), update(4, '5b', true)];
+  assert.deepEqual(run(5, [...held, update(4, '5c', true)], { heldBytesMax: 29 }).outputs.at(-1), [
     'end by tooLargeRevision',
   ]);
-  const next = [told(5, '5c 6a', true), told(5, '6b', true), told(6, '6c')];
+  const next = [update(5, '5c 6a', true), update(5, '6b', true), update(6, '6c')];
   assert.deepEqual(run(5, [...held, ...next], { heldBytesMax: 29 }).outputs.slice(3), [
     ['5: 5a 5b 5c'],
     [],
@@ -195,9 +200,13 @@ test("a revision above the buffer limit ends the watch; earlier revisions don't 
 });
 
 test('progress means that everything up to it was delivered', () => {
-  const { outputs } = run(0, [told(9), told(9), told(12), told(11), told(12, '13a', true), told(12), told(13, '13b')], {
-    wantsProgress: true,
-  });
+  const { outputs } = run(
+    0,
+    [update(9), update(9), update(12), update(11), update(12, '13a', true), update(12), update(13, '13b')],
+    {
+      wantsProgress: true,
+    },
+  );
   assert.deepEqual(outputs, [['started 10', '9:'], ['9:'], ['12:'], [], [], ['12:'], ['13: 13a 13b']]);
 });
 
@@ -205,15 +214,15 @@ test('no progress is reported between the parts of a revision', () => {
   const options = { wantsProgress: true, mayFragment: true };
   const { outputs } = run(
     5,
-    [told(4), told(4, '5a', true), away, paused, told(4), told(4), told(6, '5a 5b'), told(6)],
+    [update(4), update(4, '5a', true), away, paused, update(4), update(4), update(6, '5a 5b'), update(6)],
     options,
   );
   assert.deepEqual(outputs.slice(4), [[], [], ['6: 5b'], ['6:']]);
 });
 
 test('delays grow until a stream has delivered something, not just started', () => {
-  const again = [paused, told(4), away];
-  const { outputs } = run(5, [away, ...again, ...again, paused, told(4), told(5), away]);
+  const again = [paused, update(4), away];
+  const { outputs } = run(5, [away, ...again, ...again, paused, update(4), update(5), away]);
   const pauses = outputs.flat().filter((word) => word.startsWith('pause'));
   assert.deepEqual(pauses, ['pause 1', 'pause 2', 'pause 3', 'pause 1']);
 });
@@ -224,5 +233,5 @@ test('a watch waits for servers that are down; other errors in a row end it', ()
   const odd: Event = { kind: 'failed', failure: { code: 'TOO_MANY_REQUESTS' } };
   assert.equal(run(5, rounds(odd, WATCH_ODD_FAILURES_MAX - 1)).state.name, 'opening');
   assert.deepEqual(run(5, rounds(odd, WATCH_ODD_FAILURES_MAX)).outputs.at(-2), ['end TOO_MANY_REQUESTS']);
-  assert.deepEqual(run(5, rounds(told(9), WATCH_ODD_FAILURES_MAX)).outputs.at(-2), ['end by outOfOrder']);
+  assert.deepEqual(run(5, rounds(update(9), WATCH_ODD_FAILURES_MAX)).outputs.at(-2), ['end by outOfOrder']);
 });

@@ -24,8 +24,8 @@ test('short and long records and entries have the same hashes as in earlier vers
       bytes.fill(0, 40, 48);
       const contentHash = new ContentHash({ low: 1, high: 2 });
       contentHash.add(5, 1, bytes, 0, length);
-      const told = [contentHash, chainHash].map(({ value: { low, high } }) => `${low} ${high}`);
-      assert.deepEqual(told, [content, chain], `${length} bytes at ${offset}`);
+      const reported = [contentHash, chainHash].map(({ value: { low, high } }) => `${low} ${high}`);
+      assert.deepEqual(reported, [content, chain], `${length} bytes at ${offset}`);
     }
   }
 });

@@ -232,13 +232,17 @@ test('thesis 4.2.2: a leader that removed itself reports the commit when it refu
     1,
     'untold it needs a vote that it never gets',
   );
-  const told = candidate(refusal);
-  assert.deepEqual([told.node.role, commitOf(told)], ['follower', 2], 'it counted in a configuration that is over');
-  told.node.applyConfChange(one('remove', 2));
-  told.settle();
-  told.node.campaign();
-  told.settle();
-  assert.equal(told.node.role, 'leader');
+  const informed = candidate(refusal);
+  assert.deepEqual(
+    [informed.node.role, commitOf(informed)],
+    ['follower', 2],
+    'it counted in a configuration that is over',
+  );
+  informed.node.applyConfChange(one('remove', 2));
+  informed.settle();
+  informed.node.campaign();
+  informed.settle();
+  assert.equal(informed.node.role, 'leader');
 });
 
 test('thesis 4.2.2: a refused vote commits nothing if the candidate does not have the reported entry', () => {

@@ -66,15 +66,15 @@ test('each message is sent exactly as often as the limit says, and no packet is 
     fc.property(sizes, fc.integer({ min: 62, max: 200 }), fc.integer({ min: 1, max: 9 }), (lengths, room, limit) => {
       const queue = new BroadcastQueue();
       for (const [at, length] of lengths.entries()) queue.add(`${at}`, message(at, length));
-      const told = new Map<number | undefined, number>();
+      const sendCounts = new Map<number | undefined, number>();
       while (queue.size > 0) {
         const taken = queue.take(room, ALL, limit);
         assert.ok(taken.length > 0);
         assert.ok(taken.reduce((sum, bytes) => sum + bytes.length + PART_BYTES, 0) <= room);
-        for (const [mark] of taken) told.set(mark, (told.get(mark) ?? 0) + 1);
+        for (const [mark] of taken) sendCounts.set(mark, (sendCounts.get(mark) ?? 0) + 1);
       }
       assert.deepEqual(
-        [...told.values()],
+        [...sendCounts.values()],
         lengths.map(() => limit),
       );
     }),

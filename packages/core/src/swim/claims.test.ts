@@ -20,7 +20,7 @@ const dead = (node: string, incarnation: number, from = 'x'): PacketMessage => (
 });
 
 /** What `me` tells `b` within one gossip interval. */
-function told(engine: EngineHarness): readonly PacketMessage[] {
+function gossiped(engine: EngineHarness): readonly PacketMessage[] {
   engine.said();
   const [packet] = engine
     .pass(200)
@@ -89,7 +89,7 @@ for (const [before, message, after, at, news] of rules) {
     assert.deepEqual(engine.news(), news);
     assert.equal(engine.stateOf('a'), after);
     assert.equal(engine.incarnationOf('a'), at);
-    const isPassedOn = told(engine).some((one) => isDeepStrictEqual(one, message));
+    const isPassedOn = gossiped(engine).some((one) => isDeepStrictEqual(one, message));
     assert.equal(
       isPassedOn,
       (news.length > 0 && news[0] !== 'nameConflict a') || (before === 'alive' && at === 6),
@@ -122,7 +122,9 @@ test('a member moves to the address that others report if nobody answers at its 
     news.map(({ type }) => type),
     ['joined'],
   );
-  assert.ok(told(engine.hear()).some((one) => isDeepStrictEqual(one, alive('a', 6, { address: addressOf('new') }))));
+  assert.ok(
+    gossiped(engine.hear()).some((one) => isDeepStrictEqual(one, alive('a', 6, { address: addressOf('new') }))),
+  );
 });
 
 test('a member that answers at its address keeps its name, even if another address claims it', () => {
@@ -149,7 +151,7 @@ test('a node refutes accusations with a higher incarnation, ignores old ones, an
   engine.hear(dead('me', 9));
   assert.deepEqual([engine.incarnationOf('me'), engine.swim.healthScore], [10, 2]);
   assert.equal(engine.stateOf('me'), 'alive');
-  assert.ok(told(engine).some((one) => isDeepStrictEqual(one, alive('me', 10))));
+  assert.ok(gossiped(engine).some((one) => isDeepStrictEqual(one, alive('me', 10))));
 });
 
 test('a node ignores echoes of itself, and contradicts its earlier life and another node with its name', () => {
@@ -207,7 +209,7 @@ test('nobody believes a forged highest incarnation, and the next real accusation
 test('an IPv4 address in 16 bytes is passed on in 16 bytes, and equals the same address in 4', () => {
   const address = { ...addressOf('a'), isMapped: true };
   const engine = new EngineHarness().hear(alive('b'));
-  const news = told(engine.hear(alive('a', 5, { address })));
+  const news = gossiped(engine.hear(alive('a', 5, { address })));
   assert.deepEqual(
     news.find((message) => message.type === 'alive' && message.node === 'a'),
     alive('a', 5, { address }),

@@ -52,11 +52,11 @@ test('a node that was alone does not repeat what it learned when it joined, but 
   const engine = new EngineHarness();
   engine.do((nowMs) => engine.swim.join(nowMs, [addressOf('a')]));
   engine.answer(engine.said().streams[0]?.id ?? 0, list(true, pushed('a'), pushed('x'), pushed('y')));
-  const told = engine
+  const gossiped = engine
     .pass(1_000)
     .said()
     .packets.flatMap(({ messages }) => messages);
-  assert.deepEqual(new Set(told.flatMap((one) => (one.type === 'alive' ? [one.node] : []))), new Set(['me']));
+  assert.deepEqual(new Set(gossiped.flatMap((one) => (one.type === 'alive' ? [one.node] : []))), new Set(['me']));
 });
 
 test('from another list, living members are added as alive, those that left as left, and dead ones as suspected', () => {

@@ -25,11 +25,11 @@ test('messages of the application are sent as often as claims, and refused if th
     assert.equal(engine.swim.broadcastUser(nowMs, new Uint8Array(1_384)), true);
     assert.equal(engine.swim.broadcastUser(nowMs, new Uint8Array(1_400)), false);
   });
-  const told = engine
+  const gossiped = engine
     .pass(5_000)
     .said()
     .packets.flatMap(({ messages }) => messages);
-  assert.equal(told.filter(({ type }) => type === 'user').length, 4);
+  assert.equal(gossiped.filter(({ type }) => type === 'user').length, 4);
   const payload = Uint8Array.of(7);
   assert.deepEqual(engine.hear({ type: 'user', payload }).said().news, [{ type: 'user', payload }]);
 });
@@ -100,9 +100,9 @@ test('for any input, packets stay within their size, a node never declares itsel
       let incarnation = 4;
       for (const { messages, ms } of steps) {
         engine.hear(...messages).do((nowMs) => engine.swim.broadcastUser(nowMs, new Uint8Array(ms % 1_300)));
-        for (const { bytes, messages: told } of engine.pass(ms).said().packets) {
+        for (const { bytes, messages: gossiped } of engine.pass(ms).said().packets) {
           assert.ok(bytes <= packetBytesMax);
-          for (const one of told) assert.ok(one.type !== 'dead' || one.node !== 'me');
+          for (const one of gossiped) assert.ok(one.type !== 'dead' || one.node !== 'me');
         }
         const own = engine.incarnationOf('me') ?? 0;
         assert.ok(own >= incarnation && engine.stateOf('me') === 'alive');

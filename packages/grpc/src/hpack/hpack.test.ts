@@ -122,10 +122,10 @@ test('RFC 7541 4.2: the decoder accepts size updates only at the start of a bloc
   const lowered = newDecoder();
   lowered.setTableBytesMax(1_000);
   assert.throws(() => lowered.decode(bytesOf('82')), { code: 'BAD_TABLE_SIZE_UPDATE' }, 'no update');
-  const told = newDecoder();
-  told.setTableBytesMax(1_000);
-  assert.deepEqual(told.decode(bytesOf('3fc907 82')), [':method', 'GET']);
-  assert.deepEqual(told.decode(bytesOf('82')), [':method', 'GET']);
+  const resized = newDecoder();
+  resized.setTableBytesMax(1_000);
+  assert.deepEqual(resized.decode(bytesOf('3fc907 82')), [':method', 'GET']);
+  assert.deepEqual(resized.decode(bytesOf('82')), [':method', 'GET']);
 });
 
 test('a list above the limit is refused, and the table is still correct', () => {

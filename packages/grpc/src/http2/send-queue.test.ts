@@ -19,11 +19,11 @@ function asClient(limits: Partial<Http2Limits>) {
 function openWaiting(
   client: Http2Connection,
   count: number,
-): { readonly id: number; readonly call: Call; told: number }[] {
+): { readonly id: number; readonly call: Call; notified: number }[] {
   return Array.from({ length: count }, (_, at) => {
-    const waiting = { id: 1 + 2 * at, call: new Call(), told: 0 };
+    const waiting = { id: 1 + 2 * at, call: new Call(), notified: 0 };
     waiting.call.onWritable = () => {
-      waiting.told += 1;
+      waiting.notified += 1;
     };
     waiting.call.stream = client.openStream(REQUEST, false, waiting.call);
     return waiting;
@@ -38,10 +38,10 @@ test('a stream that has sent all its data can continue, even if others keep the 
   for (let round = 1; round <= 3; round += 1) {
     assert.equal(small.call.stream?.sendData(new Uint8Array(10), false), false);
     clock.settle();
-    assert.equal(small.told, round - 1, 'not while its own data waits');
+    assert.equal(small.notified, round - 1, 'not while its own data waits');
     peer.send(frame(FrameType.windowUpdate, 0, small.id, u32(10)));
     clock.settle();
-    assert.deepEqual([small.told, large.told], [round, 0]);
+    assert.deepEqual([small.notified, large.notified], [round, 0]);
   }
 });
 
@@ -52,14 +52,14 @@ test('near the limit of a connection, streams continue one at a time', () => {
   large.call.stream?.sendData(new Uint8Array(50_000), false);
   for (const { call } of others) assert.equal(call.stream?.sendData(new Uint8Array(10), false), false);
   peer.send(...others.map(({ id }) => frame(FrameType.windowUpdate, 0, id, u32(10))));
-  const told = (): number[] => others.map((each) => each.told);
-  assert.deepEqual(told(), [1, 0, 0]);
+  const notified = (): number[] => others.map((each) => each.notified);
+  assert.deepEqual(notified(), [1, 0, 0]);
   for (const wanted of [
     [1, 1, 0],
     [1, 1, 1],
   ]) {
     peer.send(frame(FrameType.windowUpdate, 0, large.id, u32(10)));
     clock.settle();
-    assert.deepEqual(told(), wanted);
+    assert.deepEqual(notified(), wanted);
   }
 });

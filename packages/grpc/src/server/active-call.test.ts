@@ -99,12 +99,12 @@ test('errors become a status without other headers: a GrpcError keeps its code, 
     [() => raise(bug), 'grpc-status=2 grpc-message=the handler failed unexpectedly', 1],
     [() => Promise.reject(bug), 'grpc-status=2 grpc-message=the handler failed unexpectedly', 1],
   ];
-  for (const [handle, expected, told] of cases) {
+  for (const [handle, expected, logged] of cases) {
     const { call, log, errors } = callOf(unary(text, text, handle));
     call.onData(message('hi'), true);
     await turn();
     assert.deepEqual(log, [`${HEADERS} ${expected} end`]);
-    assert.equal(errors.length, told);
+    assert.equal(errors.length, logged);
   }
 });
 

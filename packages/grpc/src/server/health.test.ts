@@ -62,11 +62,11 @@ test('a server that shuts down tells watchers, ends their watches and stays NOT_
   const waiting = waits.next();
   health.shutDown();
   health.setStatus('', ServingStatus.SERVING);
-  const told = { done: false, value: ServingStatus.NOT_SERVING };
-  assert.deepEqual(await waiting, told);
-  assert.deepEqual(await reads.next(), told);
+  const notServing = { done: false, value: ServingStatus.NOT_SERVING };
+  assert.deepEqual(await waiting, notServing);
+  assert.deepEqual(await reads.next(), notServing);
   const late = watch(health, '');
-  assert.deepEqual(await late.next(), told);
+  assert.deepEqual(await late.next(), notServing);
   for (const watcher of [waits, reads, knows, unknown, late]) {
     assert.deepEqual(await watcher.next(), { done: true, value: undefined });
   }

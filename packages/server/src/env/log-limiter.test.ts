@@ -4,9 +4,9 @@ import { LOG_AGAIN_MS, LogLimiter } from './log-limiter.js';
 
 test('outsiders can cause only a limited number of log lines per minute', () => {
   let nowMs = 5;
-  const told = new LogLimiter({ nowMs: () => nowMs });
+  const limiter = new LogLimiter({ nowMs: () => nowMs });
   const countOf = (things: number): number =>
-    Array.from({ length: things }, (_, at) => told.isDue(`stranger ${at}`)).filter(Boolean).length;
+    Array.from({ length: things }, (_, at) => limiter.isDue(`stranger ${at}`)).filter(Boolean).length;
   assert.equal(countOf(1000), 1000);
   nowMs += LOG_AGAIN_MS / 2;
   assert.equal(countOf(5000), 24);

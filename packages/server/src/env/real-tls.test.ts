@@ -26,9 +26,12 @@ function materialOf(pair: KeyPair, { cert: ca } = authority): TlsMaterial {
 }
 
 /** A node's end, with its log about others. */
-function endOf(material: TlsMaterial): { readonly network: PeerNetwork; readonly told: string[] } {
-  const told: string[] = [];
-  return { network: tls.createPeerNetwork(material, rules, (reason, host) => told.push(`${host}: ${reason}`)), told };
+function endOf(material: TlsMaterial): { readonly network: PeerNetwork; readonly logged: string[] } {
+  const logged: string[] = [];
+  return {
+    network: tls.createPeerNetwork(material, rules, (reason, host) => logged.push(`${host}: ${reason}`)),
+    logged,
+  };
 }
 
 /** Listens and answers each connection with one byte. */
@@ -108,12 +111,12 @@ test('both ends check whether the other certificate belongs to a node', async (t
     const connecting = fine.network.connect(dialing.address, 5000);
     if (reason === undefined) {
       assert.equal(await connecting.then(outcome), 'taken', `${name} is dialed`);
-      assert.deepEqual(fine.told, []);
+      assert.deepEqual(fine.logged, []);
       continue;
     }
     await assert.rejects(connecting, { name: 'NetworkError' }, `${name} is dialed`);
-    assert.equal(fine.told.length, 2, `${name}: ${fine.told.join('; ')}`);
-    for (const line of fine.told) assert.ok(line.startsWith(`127.0.0.1: ${reason}`), `${name}: ${line}`);
+    assert.equal(fine.logged.length, 2, `${name}: ${fine.logged.join('; ')}`);
+    for (const line of fine.logged) assert.ok(line.startsWith(`127.0.0.1: ${reason}`), `${name}: ${line}`);
   }
 });
 
@@ -158,30 +161,30 @@ test('an intermediate authority is trusted without its root, and no other one; c
 });
 
 test('a client certificate of the same authority is refused for a node', async (t) => {
-  const { network, told } = endOf(good);
+  const { network, logged } = endOf(good);
   const { address, accepted } = await listen(t, network);
   const client = endOf(materialOf(await authority.issueForClient()));
   assert.equal(await client.network.connect(address, 5000).then(outcome), 'closed');
   assert.equal(accepted.length, 0);
-  assert.match(told.join(), /^127.0.0.1: the certificate of the other node lacks the extended key usage/);
+  assert.match(logged.join(), /^127.0.0.1: the certificate of the other node lacks the extended key usage/);
 });
 
 test('if only one end uses TLS there is no connection, and the other end says why', async (t) => {
-  const { network, told } = endOf(good);
+  const { network, logged } = endOf(good);
   const { address, accepted } = await listen(t, network);
   const socket = connect(address.port, address.host);
   socket.on('error', () => {});
   socket.write(Buffer.alloc(64, 7));
   await once(socket, 'close');
   assert.equal(accepted.length, 0);
-  assert.deepEqual(told, ['127.0.0.1: the other side does not use TLS']);
+  assert.deepEqual(logged, ['127.0.0.1: the other side does not use TLS']);
 
   const plain = await createRealNetwork(turn).listen({ host: '127.0.0.1', port: 0 }, (connection) =>
     connection.destroy(),
   );
   t.after(() => plain.close());
   await assert.rejects(network.connect(plain.address, 5000), { name: 'NetworkError', code: 'ECONNRESET' });
-  assert.match(told[1] ?? '', /check that it uses TLS \(peerTlsCert\)$/);
+  assert.match(logged[1] ?? '', /check that it uses TLS \(peerTlsCert\)$/);
 });
 
 test('new certificates apply to new connections, and open ones stay', async (t) => {

@@ -19,7 +19,7 @@ export interface KnownNode {
   /** The latest address from any source; empty for none. */
   readonly peerAddress: string;
   /** The last address from each source: only a different one is news. */
-  readonly told: Readonly<Partial<Record<NewsSource, string>>>;
+  readonly addressFrom: Readonly<Partial<Record<NewsSource, string>>>;
 }
 
 /** A node, as reported by one that is certain of it. */
@@ -37,20 +37,20 @@ export interface KnownNodes {
  */
 export function witnessesOf(nodes: Iterable<KnownNode>, own: number | undefined): readonly string[] {
   const others = [...nodes].filter(({ nodeId }) => nodeId !== own);
-  const told = others.flatMap(({ peerAddress, told: { registry, options } }) =>
+  const certain = others.flatMap(({ peerAddress, addressFrom: { registry, options } }) =>
     [registry, options].flatMap((address) =>
       address === undefined ? [] : { address, isLatest: address === peerAddress },
     ),
   );
   // Callers may stop before the end of the list.
-  const inTurn = [...told.filter(({ isLatest }) => isLatest), ...told];
+  const inTurn = [...certain.filter(({ isLatest }) => isLatest), ...certain];
   return [...new Set(inTurn.map(({ address }) => address))];
 }
 
 /** Nodes from the registry, a join answer or another member. */
 export function nodesOfRows(rows: Iterable<VouchedNode>): KnownNodes {
   const nodes = [...rows].map(({ nodeId, incarnation, peerAddress }) => {
-    return { nodeId, incarnation, peerAddress, told: { registry: peerAddress } };
+    return { nodeId, incarnation, peerAddress, addressFrom: { registry: peerAddress } };
   });
   return { hasRegistry: true, nodes };
 }
@@ -59,14 +59,16 @@ export function nodesOfRows(rows: Iterable<VouchedNode>): KnownNodes {
 export function nodesOfPeers(peers: ReadonlyMap<number, Address>): KnownNodes {
   const nodes = [...peers].map(([nodeId, address]) => {
     const peerAddress = formatAddress(address);
-    return { nodeId, peerAddress, told: { options: peerAddress } };
+    return { nodeId, peerAddress, addressFrom: { options: peerAddress } };
   });
   return { hasRegistry: false, nodes };
 }
 
 /** @param owner incarnation of the data directory */
 export function encodeNodes(owner: string, { hasRegistry, nodes }: KnownNodes): Uint8Array {
-  return seal({ format: FORMAT, owner, isManaged: hasRegistry, nodes: [...nodes].sort((a, b) => a.nodeId - b.nodeId) });
+  // `isManaged` and `told` are the names in the file, which older versions read, too.
+  const lines = nodes.map(({ addressFrom, ...node }) => ({ ...node, told: addressFrom }));
+  return seal({ format: FORMAT, owner, isManaged: hasRegistry, nodes: lines.sort((a, b) => a.nodeId - b.nodeId) });
 }
 
 /** @throws SealedFileError */
@@ -80,15 +82,15 @@ export function decodeNodes(owner: string, bytes: Uint8Array): KnownNodes {
 }
 
 function parseNode(line: unknown): KnownNode {
-  const { nodeId, incarnation, peerAddress, told } = isObject(line) ? line : {};
+  const { nodeId, incarnation, peerAddress, told: addressFrom } = isObject(line) ? line : {};
   const isWhole =
     isNodeId(nodeId) && (incarnation === undefined || isHexId(incarnation)) && typeof peerAddress === 'string';
-  if (!isWhole || !isObject(told)) throw damaged('has an invalid line');
-  const words = sources.flatMap((source) => {
-    const word = told[source];
-    return typeof word === 'string' ? [[source, word] as const] : [];
+  if (!isWhole || !isObject(addressFrom)) throw damaged('has an invalid line');
+  const addresses = sources.flatMap((source) => {
+    const address = addressFrom[source];
+    return typeof address === 'string' ? [[source, address] as const] : [];
   });
-  return { nodeId, incarnation, peerAddress, told: Object.fromEntries(words) };
+  return { nodeId, incarnation, peerAddress, addressFrom: Object.fromEntries(addresses) };
 }
 
 function damaged(reason: string): SealedFileError {

@@ -4,7 +4,7 @@ import { formatAddress } from '../options/address.js';
 import { IncarnationRegistry } from '../storage/incarnation-registry.js';
 import { nobodyToMeet } from '../storage/member-directory.js';
 import { seal, SealedFileError } from '../storage/sealed-file.js';
-import { decodeNodes, type KnownNodes, nodesOfPeers, nodesOfRows } from './known-nodes.js';
+import { decodeNodes, encodeNodes, type KnownNodes, nodesOfPeers, nodesOfRows } from './known-nodes.js';
 import { NodeDirectory } from './node-directory.js';
 import { EMPTY_REGISTRY, type NodeRow, type Registry } from './registry/registry.js';
 
@@ -115,8 +115,8 @@ test('a node becomes known from the registry or a reliable member, never from go
   assert.deepEqual([directory.lookup(4), addresses()], ['unknownNode', ['2=n2:2380']]);
   await assert.rejects(directory.register(4, incarnation(4)), /not configured/);
   directory.learn(registry([rowOf(1), rowOf(2)], [3]));
-  const told = [rowOf(1, 'x:1'), { ...rowOf(2, 'x:1'), incarnation: incarnation(9) }, rowOf(3), rowOf(4)];
-  directory.meet(told);
+  const introduced = [rowOf(1, 'x:1'), { ...rowOf(2, 'x:1'), incarnation: incarnation(9) }, rowOf(3), rowOf(4)];
+  directory.meet(introduced);
   assert.deepEqual(addresses(), ['2=n2:2380', '4=n4:2380']);
   assert.deepEqual(
     [1, 2, 3, 4].map((id) => directory.lookup(id)),
@@ -171,9 +171,14 @@ test('nodes in the options become known when they connect; others from the regis
 
 test('a file of another directory, with another format or an invalid line is refused', () => {
   const owner = incarnation(1);
-  const whole = { format: 1, owner, isManaged: true, nodes: [{ nodeId: 2, peerAddress: 'a:1', told: { other: 'x' } }] };
+  const whole = {
+    format: 1,
+    owner,
+    isManaged: true,
+    nodes: [{ nodeId: 2, peerAddress: 'a:1', told: { other: 'x' } }],
+  };
   assert.deepEqual(decodeNodes(owner, seal(whole)).nodes, [
-    { nodeId: 2, incarnation: undefined, peerAddress: 'a:1', told: {} },
+    { nodeId: 2, incarnation: undefined, peerAddress: 'a:1', addressFrom: {} },
   ]);
   const wrong = [
     { ...whole, format: 2 },
@@ -183,4 +188,14 @@ test('a file of another directory, with another format or an invalid line is ref
     { ...whole, nodes: [{ nodeId: 2, peerAddress: 'a:1' }] },
   ];
   for (const content of wrong) assert.throws(() => decodeNodes(owner, seal(content)), SealedFileError);
+});
+
+test('the file keeps the names of its fields, which older versions read', () => {
+  const owner = incarnation(1);
+  const nodes = [{ nodeId: 2, peerAddress: 'a:1', addressFrom: { gossip: 'a:1' } }];
+  const stored = [{ nodeId: 2, peerAddress: 'a:1', told: { gossip: 'a:1' } }];
+  assert.deepEqual(
+    encodeNodes(owner, { hasRegistry: true, nodes }),
+    seal({ format: 1, owner, isManaged: true, nodes: stored }),
+  );
 });

@@ -71,8 +71,8 @@ export class NodeDirectory implements IncarnationRegistry {
 
   /** The nodes that this one is certain of, for other nodes that ask; without addresses that only gossip claims. */
   vouched(): readonly VouchedNode[] {
-    return [...this.#nodes.values()].flatMap(({ nodeId, incarnation, told }) => {
-      const peerAddress = told.registry ?? told.options;
+    return [...this.#nodes.values()].flatMap(({ nodeId, incarnation, addressFrom }) => {
+      const peerAddress = addressFrom.registry ?? addressFrom.options;
       return incarnation === undefined || peerAddress === undefined ? [] : [{ nodeId, incarnation, peerAddress }];
     });
   }
@@ -157,14 +157,14 @@ export class NodeDirectory implements IncarnationRegistry {
     const entry = this.#entry(nodeId);
     const vain = formatAddress(address);
     if (entry.peerAddress !== vain) return;
-    const others = Object.values(entry.told).filter((told) => told !== vain);
+    const others = Object.values(entry.addressFrom).filter((other) => other !== vain);
     const tried = this.#vain.get(nodeId) ?? new Set();
-    const untried = others.find((told) => !tried.has(told));
+    const untried = others.find((other) => !tried.has(other));
     const next = untried ?? others[0];
     if (next === undefined) return;
     this.#vain.set(nodeId, new Set(untried === undefined ? [vain] : [...tried, vain]));
     this.#nodes.set(nodeId, { ...entry, peerAddress: next });
-    this.#tell();
+    this.#notify();
   }
 
   /**
@@ -198,7 +198,7 @@ export class NodeDirectory implements IncarnationRegistry {
   }
 
   #entry(nodeId: number): KnownNode {
-    return this.#nodes.get(nodeId) ?? { nodeId, peerAddress: '', told: {} };
+    return this.#nodes.get(nodeId) ?? { nodeId, peerAddress: '', addressFrom: {} };
   }
 
   /** Returns whether it is news. */
@@ -207,9 +207,9 @@ export class NodeDirectory implements IncarnationRegistry {
     // A live member reports its present address; a registry that catches up reports former ones.
     const isThere =
       source !== 'gossip' || entry.peerAddress === peerAddress || this.#vain.get(nodeId)?.has(peerAddress);
-    const isKnown = entry.told[source] === peerAddress && isThere === true;
+    const isKnown = entry.addressFrom[source] === peerAddress && isThere === true;
     if (isKnown || parseAddress(peerAddress, 1) === undefined) return false;
-    this.#nodes.set(nodeId, { ...entry, peerAddress, told: { ...entry.told, [source]: peerAddress } });
+    this.#nodes.set(nodeId, { ...entry, peerAddress, addressFrom: { ...entry.addressFrom, [source]: peerAddress } });
     return true;
   }
 
@@ -218,10 +218,10 @@ export class NodeDirectory implements IncarnationRegistry {
       // A single node can do without the file. Once it has peers, the failure counts: no later save succeeds.
       if (!isDiskFull(error) || this.peers().size > 0) this.#deps.fail(error);
     });
-    this.#tell();
+    this.#notify();
   }
 
-  #tell(): void {
+  #notify(): void {
     for (const listener of this.#listeners) listener();
   }
 

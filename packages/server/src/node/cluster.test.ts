@@ -28,9 +28,9 @@ test('nodes of a real cluster report their health to each other, and transfer le
   const { status, toleratedFailures, warnings } = await asked.cluster.health();
   assert.deepEqual([status, toleratedFailures], ['degraded', 0]);
   // A busy machine may also report slow disks.
-  const told = new RegExp(`^node ${gone} \\(127\\.0\\.0\\.1:\\d+\\) does not answer \\(connection refused\\)`);
+  const expectedText = new RegExp(`^node ${gone} \\(127\\.0\\.0\\.1:\\d+\\) does not answer \\(connection refused\\)`);
   assert.ok(
-    warnings.some((warning) => told.test(warning)),
+    warnings.some((warning) => expectedText.test(warning)),
     warnings.join('\n'),
   );
 });

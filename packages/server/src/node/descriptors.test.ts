@@ -45,8 +45,8 @@ test('a node without free file descriptors refuses clients, continues to write, 
     encoding: 'utf8',
   });
   assert.equal(stderr, '');
-  const { warnings, ...told }: { warnings: string[] } = JSON.parse(stdout);
-  assert.deepEqual(told, {
+  const { warnings, ...reported }: { warnings: string[] } = JSON.parse(stdout);
+  assert.deepEqual(reported, {
     isTakenBefore: true,
     isTakenWithout: false,
     isTakenAfter: true,

@@ -155,8 +155,8 @@ test('a read-only file system is reported at the start, and the next start works
   const remount = (way: string) => `mount -o remount,${way} '${dataDir}'`;
   const steps = [`mount -t tmpfs tmpfs '${dataDir}'`, start, remount('ro'), start, remount('rw'), start];
   const { stdout } = spawnSync('unshare', ['-m', 'sh', '-c', steps.join('; ')], { encoding: 'utf8' });
-  const told = `the file system is read-only: cannot write ${dataDir} (EROFS). Mount the file system for writing.`;
+  const expectedText = `the file system is read-only: cannot write ${dataDir} (EROFS). Mount the file system for writing.`;
   const [first, second, third] = stdout.split('\n');
   assert.deepEqual([first, third], ['node 1', 'node 1']);
-  assert.ok(second?.startsWith(`other: DataDirectoryError: ${told}`), second);
+  assert.ok(second?.startsWith(`other: DataDirectoryError: ${expectedText}`), second);
 });

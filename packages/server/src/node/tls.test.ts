@@ -129,12 +129,12 @@ test('three nodes with TLS change authority and certificates under load without 
   await cluster.leader();
   await cluster.nodes.get(1)?.put('a', 'b');
 
-  const told = [...lines, ...(await expiry()), JSON.stringify(await nodes[1]?.cluster.health())].join('\n');
-  assert.match(told, /^kvorum_certificate_expiry_timestamp_seconds\{port="client"\} 1\.?\d+/m);
-  assert.match(told, /^kvorum_certificate_expiry_timestamp_seconds\{port="peer"\} 1\.?\d+/m);
-  assert.ok(!told.includes('PRIVATE KEY') && !told.includes('BEGIN CERT'));
+  const output = [...lines, ...(await expiry()), JSON.stringify(await nodes[1]?.cluster.health())].join('\n');
+  assert.match(output, /^kvorum_certificate_expiry_timestamp_seconds\{port="client"\} 1\.?\d+/m);
+  assert.match(output, /^kvorum_certificate_expiry_timestamp_seconds\{port="peer"\} 1\.?\d+/m);
+  assert.ok(!output.includes('PRIVATE KEY') && !output.includes('BEGIN CERT'));
   for (const line of [...pair.key.split('\n'), ...renewed.key.split('\n')].filter((part) => part.length > 20)) {
-    assert.ok(!told.includes(line), 'a line of a key');
+    assert.ok(!output.includes(line), 'a line of a key');
   }
 });
 
@@ -156,9 +156,9 @@ test('a node with TLS and one without report that once', async () => {
       withTls === 2
         ? /"cause":"the other side does not use TLS"/
         : /"cause":"the other node uses TLS, and this node does not/;
-    const told = () => logs[1].lines.filter((line) => wanted.test(line));
-    await waitFor(() => (told().length > 3 ? true : undefined), 'further dials');
-    assert.equal(told().filter((line) => line.startsWith('warn')).length, 1);
+    const output = () => logs[1].lines.filter((line) => wanted.test(line));
+    await waitFor(() => (output().length > 3 ? true : undefined), 'further dials');
+    assert.equal(output().filter((line) => line.startsWith('warn')).length, 1);
     await cluster.close();
   }
 });
@@ -188,8 +188,8 @@ test('an expired certificate is logged when a node starts', async () => {
     ['client', 'clients'],
     ['peer', 'other nodes'],
   ]) {
-    const told = `warn the certificate of the ${port} port expired on 2020-01-01, so ${others} refuse it: put a new certificate`;
-    assert.equal(lines.filter((line) => line.startsWith(told)).length, 1, lines.join('\n'));
+    const output = `warn the certificate of the ${port} port expired on 2020-01-01, so ${others} refuse it: put a new certificate`;
+    assert.equal(lines.filter((line) => line.startsWith(output)).length, 1, lines.join('\n'));
   }
 });
 
@@ -209,16 +209,16 @@ test('a client without TLS, without a certificate or with an unknown authority i
     await assert.rejects(put(clientOf(node, { ca, ...(await other.issueForClient()) }), 'k'));
     await new Promise((resolve) => get({ port: portOf(node.clientAddress), host: '127.0.0.1' }).on('error', resolve));
   }
-  const told = lines.filter((line) => line.startsWith('warn client connection failed'));
+  const output = lines.filter((line) => line.startsWith('warn client connection failed'));
   assert.deepEqual(
-    told.map((line) => /"cause":"([^"]+)"/.exec(line)?.[1] ?? '').sort((a, b) => (a < b ? -1 : 1)),
+    output.map((line) => /"cause":"([^"]+)"/.exec(line)?.[1] ?? '').sort((a, b) => (a < b ? -1 : 1)),
     [
       'the certificate of the other side is signed by an unknown authority',
       'the other side does not use TLS',
       'the other side sent no certificate',
     ],
   );
-  for (const line of told) assert.match(line, /"host":"127.0.0.1"/);
+  for (const line of output) assert.match(line, /"host":"127.0.0.1"/);
 });
 
 test('probes and Prometheus need no certificate on the ops port, which has no keys and no logs', async (t) => {

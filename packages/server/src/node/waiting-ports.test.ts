@@ -64,8 +64,8 @@ test('until a node is in a cluster, its ports say why it is not ready, and other
     return [answer.status, await answer.text()];
   };
   await isSaid;
-  const [, told] = await ask(client, '/readyz');
-  const { error } = JSON.parse(told);
+  const [, answerText] = await ask(client, '/readyz');
+  const { error } = JSON.parse(answerText);
   assert.deepEqual([error.code, error.mayHaveHappened], ['UNAVAILABLE', false]);
   assert.match(error.message, reason);
   for (const port of [client, ops]) {

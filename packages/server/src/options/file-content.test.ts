@@ -40,8 +40,8 @@ test('an embedded node that gets a key instead of a path refuses it without repe
       (error) => {
         assert.ok(error instanceof OptionError);
         assert.match(error.message, /^option tlsKey: the value looks like a key, not like a path; allowed: /);
-        const told = `${error.stack} ${JSON.stringify(error)}`;
-        for (const part of [secret.slice(0, 8), '45,45,45']) assert.ok(!told.includes(part), told);
+        const errorText = `${error.stack} ${JSON.stringify(error)}`;
+        for (const part of [secret.slice(0, 8), '45,45,45']) assert.ok(!errorText.includes(part), errorText);
         return true;
       },
     );

@@ -165,11 +165,11 @@ test('clientAddress must not be the peer address of the same node', () => {
 });
 
 test('a rule between options is skipped if one of them is invalid itself', () => {
-  const told = (input: Record<string, unknown>) => checkOptions(input).problems.map(({ option }) => option);
-  assert.deepEqual(told({ heartbeatMs: '5s', electionTimeoutMs: 10 }), ['electionTimeoutMs']);
-  assert.deepEqual(told({ logRetainBytes: '60GiB', logRetainBytesNode: 'x' }), ['logRetainBytesNode']);
-  assert.deepEqual(told({ peerAddress: '127.0.0.1', clientAddress: '127.0.0.1:2380' }), ['peerAddress']);
-  assert.deepEqual(told({ heartbeatMs: '5s' }), ['electionTimeoutMs'], 'a default can break the rule');
+  const messages = (input: Record<string, unknown>) => checkOptions(input).problems.map(({ option }) => option);
+  assert.deepEqual(messages({ heartbeatMs: '5s', electionTimeoutMs: 10 }), ['electionTimeoutMs']);
+  assert.deepEqual(messages({ logRetainBytes: '60GiB', logRetainBytesNode: 'x' }), ['logRetainBytesNode']);
+  assert.deepEqual(messages({ peerAddress: '127.0.0.1', clientAddress: '127.0.0.1:2380' }), ['peerAddress']);
+  assert.deepEqual(messages({ heartbeatMs: '5s' }), ['electionTimeoutMs'], 'a default can break the rule');
 });
 
 test('a boolean is accepted only in the documented forms', () => {
@@ -267,9 +267,9 @@ test('an advertised address that others cannot reach causes a warning', () => {
       ],
     ],
   ] as const) {
-    const told = optionWarnings(resolveOptions(options));
+    const messages = optionWarnings(resolveOptions(options));
     assert.deepEqual(
-      told.filter((warning) => warning.includes('accepts connections only from this machine')),
+      messages.filter((warning) => warning.includes('accepts connections only from this machine')),
       expected,
     );
   }

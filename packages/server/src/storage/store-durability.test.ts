@@ -49,8 +49,8 @@ function stepsOf(trace: string): string[] {
     if (opened !== null) syncedFile = opened[1];
     if (/fdatasync(\(\d+\)| resumed>\)) += 0$/.test(line)) steps.push('sync');
     if (new RegExp(`pwrite64\\(${syncedFile},.*= \\d+$`).test(line)) steps.push('syncedWrite');
-    const told = /write\(1, "(called|resolved) /.exec(line);
-    if (told?.[1] !== undefined) steps.push(told[1]);
+    const printed = /write\(1, "(called|resolved) /.exec(line);
+    if (printed?.[1] !== undefined) steps.push(printed[1]);
   }
   return steps;
 }
@@ -74,11 +74,11 @@ test('a process killed at any moment leaves every resolved commit complete', () 
 /** Kills the child as soon as it has reported this many resolved commits; returns how many it reported in the end. */
 async function killAfter(path: string, commits: number): Promise<number> {
   const process_ = spawn(process.execPath, [child, path, '100000'], { stdio: ['ignore', 'pipe', 'inherit'] });
-  let told = '';
+  let printed = '';
   process_.stdout.on('data', (data: Buffer) => {
-    told += data.toString();
-    if (told.includes(`resolved ${commits}\n`)) process_.kill('SIGKILL');
+    printed += data.toString();
+    if (printed.includes(`resolved ${commits}\n`)) process_.kill('SIGKILL');
   });
   await new Promise((resolve) => process_.once('close', resolve));
-  return Number(/resolved (\d+)\n(called \d+\n)?$/.exec(told)?.[1] ?? 0);
+  return Number(/resolved (\d+)\n(called \d+\n)?$/.exec(printed)?.[1] ?? 0);
 }

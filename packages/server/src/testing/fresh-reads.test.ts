@@ -21,8 +21,8 @@ test('every node of a cluster learns to answer reads with maxStaleness from its 
       }
     }
     for (const node of cluster.nodes.values()) {
-      const told = node.status().members.map(({ zone, version: of, membership }) => [zone, of, membership]);
-      assert.deepEqual(told, new Array(3).fill(['here', version, 'voter']));
+      const reported = node.status().members.map(({ zone, version: of, membership }) => [zone, of, membership]);
+      assert.deepEqual(reported, new Array(3).fill(['here', version, 'voter']));
     }
   } finally {
     await cluster.close();

@@ -62,8 +62,8 @@ test('a removed peer gets what was queued, is reported as disconnected at once, 
   assert.ok(two.transport.isConnected(1) && !three.transport.isConnected(1) && !three.transport.isConnected(2));
   // Nobody connects to it any more, and it has the highest id, so it must ask.
   await cluster.pass(5000);
-  const told = three.handler.refusals.map(({ peer, refusal }) => `${peer} ${refusal.reason}`);
-  assert.deepEqual(told.sort(), ['1 removed', '2 removed']);
+  const refusalTexts = three.handler.refusals.map(({ peer, refusal }) => `${peer} ${refusal.reason}`);
+  assert.deepEqual(refusalTexts.sort(), ['1 removed', '2 removed']);
 });
 
 test('a node that gets no connection asks why, and hears nothing if all is well', async () => {

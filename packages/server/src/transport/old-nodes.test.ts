@@ -83,7 +83,7 @@ test('a node with version 1 only, without zone and version, is accepted in its v
 });
 
 test('the refusal `removed` is sent only to nodes that know it', async () => {
-  const told = async (hello: string) => {
+  const answerTo = async (hello: string) => {
     const cluster = new Cluster(2);
     const two = await cluster.start(2);
     two.registry.remove(1);
@@ -94,7 +94,7 @@ test('the refusal `removed` is sent only to nodes that know it', async () => {
     assert.equal(frame[FRAME_HEADER_BYTES - 1], FrameType.refusal);
     return { number: frame[FRAME_HEADER_BYTES], ...decodeRefusal(frame.subarray(FRAME_HEADER_BYTES)) };
   };
-  const [old, current] = [await told(OLD_HELLOS[0]), await told(withProtocolMax(OLD_HELLOS[0], PROTOCOL_MAX))];
+  const [old, current] = [await answerTo(OLD_HELLOS[0]), await answerTo(withProtocolMax(OLD_HELLOS[0], PROTOCOL_MAX))];
   assert.deepEqual([old.number, old.reason], [4, 'unknownNode']);
   assert.deepEqual([current.number, current.reason], [11, 'removed']);
   assert.match(old.message, /node 1 was removed from the cluster/);

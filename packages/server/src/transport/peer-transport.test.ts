@@ -25,13 +25,13 @@ test('three nodes connect, each pair with one connection, and report their clien
     assert.ok(transport.isFormed);
     for (const other of others) {
       assert.ok(transport.isConnected(other));
-      const told = {
+      const reported = {
         clientAddress: `client-${other}:2379`,
         zone: `zone-${other}`,
         version: '1.2.3',
         protocolMax: PROTOCOL_MAX,
       };
-      assert.deepEqual(transport.introductionOf(other), told);
+      assert.deepEqual(transport.introductionOf(other), reported);
       assert.equal(registry.lookup(other), incarnationOf(other));
       assert.equal(transport.countersOf(other)?.connections, 1);
     }

@@ -107,7 +107,7 @@ export class ApiWatch {
       value: event.type === 'put' ? event.kv?.text() : undefined,
       isExpired: event.expired,
     }));
-    this.#notes.told(revision, seen, this.#deps.queue.nowMs);
+    this.#notes.received(revision, seen, this.#deps.queue.nowMs);
   }
 
   #failed(error: unknown): void {

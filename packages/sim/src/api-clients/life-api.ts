@@ -31,8 +31,10 @@ export class LifeApi implements LifeClient {
     const { log } = this.#deps;
     log(`ask ${id} ${JSON.stringify(request)}`);
     const answer = await this.#call(request, id).catch((error: unknown): LifeAnswer => {
-      const told = failure(error, request.kind !== 'get');
-      return told.kind === 'refused' || told.kind === 'unknown' ? told : { kind: 'refused', code: 'BUG: a condition' };
+      const failed = failure(error, request.kind !== 'get');
+      return failed.kind === 'refused' || failed.kind === 'unknown'
+        ? failed
+        : { kind: 'refused', code: 'BUG: a condition' };
     });
     log(`told ${id} ${JSON.stringify(answer)}`);
     return answer;

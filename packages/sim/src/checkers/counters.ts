@@ -29,7 +29,7 @@ interface Value {
 }
 
 /** Values from other sources than the answers. */
-interface Told {
+interface Observed {
   readonly events: readonly SeenEvent[];
   readonly watches: readonly WatchRecord[];
   readonly final: FinalState | undefined;
@@ -52,10 +52,10 @@ export function checkCounters(
   }
   const newestAt = newestAnswered(operations, ({ answeredAt }) => answeredAt);
   const events = watches.flatMap(({ steps }) => steps.flatMap((step) => (step.kind === 'batch' ? step.events : [])));
-  const told: Told = { events, watches, final };
+  const reported: Observed = { events, watches, final };
   let checked = 0;
   for (const [key, increments] of byKey) {
-    const values = valuesOf(key, increments, told, report);
+    const values = valuesOf(key, increments, reported, report);
     checkChanges(key, values, increments, newestAt, report);
     checked += values.filter(({ increment }) => increment !== undefined).length;
     checked += checkRefusals(values, increments, newestAt, report);
@@ -67,7 +67,7 @@ export function checkCounters(
 function valuesOf(
   key: string,
   increments: readonly Increment[],
-  { events, watches, final }: Told,
+  { events, watches, final }: Observed,
   report: Report,
 ): readonly Value[] {
   const known = new Map([[1, 0]]);
@@ -136,8 +136,8 @@ function checkRefusals(
     if (operation.answer.kind !== 'outOfBounds') continue;
     checked += 1;
     // In the order of the requests, so it never decreases.
-    const told = newestAt(operation.invokedAt);
-    while ((values[first + 1]?.revision ?? Number.POSITIVE_INFINITY) <= told) first += 1;
+    const reported = newestAt(operation.invokedAt);
+    while ((values[first + 1]?.revision ?? Number.POSITIVE_INFINITY) <= reported) first += 1;
     let isExplained = false;
     for (let at = first; at < values.length && !isExplained; at += 1) {
       const { value, increment, hasGap } = values[at] ?? { value: 0, increment: undefined, hasGap: true };

@@ -9,7 +9,7 @@ import { reportsOf } from './testing/script.js';
 type Step = readonly [askedMs: number, answeredMs: number, request: LifeRequest, answer: LifeAnswer];
 
 /** When a watch reported it, at which revision, the key, and how it ended. */
-type End = readonly [toldMs: number, revision: number, key: string, how: 'expired' | 'deleted'];
+type End = readonly [receivedMs: number, revision: number, key: string, how: 'expired' | 'deleted'];
 
 interface Case {
   readonly steps: readonly Step[];
@@ -227,9 +227,9 @@ function reportsOn({ steps, ends = [], rate = 1, calmMs = 0 }: Case): string[] {
   const history = new LifeHistory();
   for (const [askedMs, answeredMs, request, answer] of steps)
     history.answer(history.ask(request, askedMs), answer, answeredMs);
-  const batches = ends.map(([toldMs, revision, key, how]) => {
+  const batches = ends.map(([receivedMs, revision, key, how]) => {
     const event: SeenEvent = { revision, key, value: undefined, isExpired: how === 'expired' };
-    return { kind: 'batch', revision, events: [event], toldMs } as const;
+    return { kind: 'batch', revision, events: [event], receivedMs } as const;
   });
   const watches: WatchRecord[] = [{ prefix: '', fromRevision: 1, steps: batches }];
   const mostMs = (fromMs: number, toMs: number): number => rate * Math.max(0, toMs - fromMs);

@@ -27,8 +27,8 @@ export function checkLifetimes(lifetimes: Lifetimes, report: Report): number {
       life.next(operation);
     }
   }
-  const told = new ToldEnds(watches, bounds, report);
-  for (const life of keys.values()) told.compare(life);
+  const watched = new WatchedEnds(watches, bounds, report);
+  for (const life of keys.values()) watched.compare(life);
   return [...keys.values()].reduce((sum, { expired }) => sum + expired.length, 0);
 }
 
@@ -122,13 +122,13 @@ class KeyLife {
 }
 
 /** A deletion as the first watch reported it. */
-type ToldEnd = SeenEvent & { readonly toldMs: number };
+type WatchedEnd = SeenEvent & { readonly receivedMs: number };
 
 /** What watches reported about the ends of keys. */
-class ToldEnds {
-  readonly #byKey = new Map<string, Map<number, ToldEnd>>();
+class WatchedEnds {
+  readonly #byKey = new Map<string, Map<number, WatchedEnd>>();
   /** By lease, the revision at which its first key expired. */
-  readonly #leaseEnds = new Map<string, ToldEnd>();
+  readonly #leaseEnds = new Map<string, WatchedEnd>();
   readonly #watches: readonly WatchRecord[];
   readonly #bounds: LifetimeBounds;
   readonly #report: Report;
@@ -139,13 +139,13 @@ class ToldEnds {
     this.#report = report;
     for (const { steps } of watches) {
       for (const step of steps)
-        if (step.kind === 'batch') for (const event of step.events) this.#add(event, step.toldMs);
+        if (step.kind === 'batch') for (const event of step.events) this.#add(event, step.receivedMs);
     }
   }
 
   compare(life: KeyLife): void {
     if (life.isOpen) return;
-    const ends = this.#byKey.get(life.key) ?? new Map<number, ToldEnd>();
+    const ends = this.#byKey.get(life.key) ?? new Map<number, WatchedEnd>();
     for (const end of ends.values()) {
       const version = life.versions.findLast(({ revision }) => revision < end.revision);
       if (version === undefined) continue;
@@ -153,27 +153,27 @@ class ToldEnds {
       this.#compareEnd(end, version, isDeleted ? 'certain' : this.#bounds.revocation(version, end.revision));
     }
     for (const { version, by } of life.expired) {
-      const isTold = [...ends.keys()].some((revision) => revision > version.revision);
-      if (!isTold && this.#watches.some((watch) => isWhole(watch, life.key, version, by)))
+      const isReported = [...ends.keys()].some((revision) => revision > version.revision);
+      if (!isReported && this.#watches.some((watch) => isWhole(watch, life.key, version, by)))
         this.#report(`no watch was told that ${life.key} ended, which operation ${by.id} did not find`);
     }
   }
 
-  #add(event: SeenEvent, toldMs: number): void {
+  #add(event: SeenEvent, receivedMs: number): void {
     if (event.value !== undefined) return;
-    const ends = this.#byKey.get(event.key) ?? new Map<number, ToldEnd>();
+    const ends = this.#byKey.get(event.key) ?? new Map<number, WatchedEnd>();
     this.#byKey.set(event.key, ends);
-    if (toldMs < (ends.get(event.revision)?.toldMs ?? Number.POSITIVE_INFINITY))
-      ends.set(event.revision, { ...event, toldMs });
+    if (receivedMs < (ends.get(event.revision)?.receivedMs ?? Number.POSITIVE_INFINITY))
+      ends.set(event.revision, { ...event, receivedMs });
   }
 
-  #compareEnd(end: ToldEnd, version: Version, deletion: Deletion): void {
-    const { key, revision, isExpired, toldMs } = end;
+  #compareEnd(end: WatchedEnd, version: Version, deletion: Deletion): void {
+    const { key, revision, isExpired, receivedMs } = end;
     if (isExpired && deletion === 'certain')
       this.#report(`${key} was told as expired at revision ${revision}, but it was deleted`);
     if (!isExpired && deletion === 'none')
       this.#report(`${key} was told as deleted at revision ${revision}, but nobody did that`);
-    const why = deletion === 'none' ? this.#bounds.whyThere(version, toldMs) : undefined;
+    const why = deletion === 'none' ? this.#bounds.whyThere(version, receivedMs) : undefined;
     if (why !== undefined) this.#report(`${key} was told as expired at revision ${revision}: ${why}`);
     if (typeof version.life === 'string' || !('lease' in version.life)) return;
     const { lease } = version.life;

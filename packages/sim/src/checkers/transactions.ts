@@ -79,9 +79,9 @@ function checkOrder(
   }
   for (const { operation, revision, isWriter } of ordered) {
     const { id, invokedAt } = operation;
-    const told = newestAt(invokedAt);
-    if (revision < told + (isWriter ? 1 : 0))
-      report(`operation ${id} stands at revision ${revision}, though ${told} was told before it was asked`);
+    const reported = newestAt(invokedAt);
+    if (revision < reported + (isWriter ? 1 : 0))
+      report(`operation ${id} stands at revision ${revision}, though ${reported} was told before it was asked`);
     if (!isWriter) continue;
     const other = writers.get(revision);
     if (other !== undefined) report(`operations ${other} and ${id} both wrote revision ${revision}`);
@@ -99,8 +99,8 @@ function isExplained(
   const { id, answer } = operation;
   const failed = request.compares.find((compare) => !model.holds(compare));
   const succeeded = failed === undefined;
-  const told = answer.kind === 'committed' ? answer : undefined;
-  if (told !== undefined && told.succeeded !== succeeded) {
+  const reported = answer.kind === 'committed' ? answer : undefined;
+  if (reported !== undefined && reported.succeeded !== succeeded) {
     const why = failed === undefined ? 'all of its comparisons hold' : `${JSON.stringify(failed)} does not hold`;
     report(`operation ${id} took the wrong branch at revision ${revision}: ${why}`);
     return false;
@@ -108,8 +108,8 @@ function isExplained(
   const steps = succeeded ? request.success : request.failure;
   for (const [at, step] of steps.entries()) {
     const expected = model.step(step, revision);
-    const result = told?.results[at];
-    if (told === undefined || (result?.kind === 'rows' && result.rows === undefined)) continue;
+    const result = reported?.results[at];
+    if (reported === undefined || (result?.kind === 'rows' && result.rows === undefined)) continue;
     if (isDeepStrictEqual(result, expected)) continue;
     report(`operation ${id} at revision ${revision}: ${differenceOf(result, expected, seen)}`);
     return false;
@@ -117,12 +117,12 @@ function isExplained(
   return true;
 }
 
-function differenceOf(told: TxnResult | undefined, expected: TxnResult, seen: SeenTxns): string {
-  const [rows, others] = [rowsOf(told), rowsOf(expected)];
+function differenceOf(reported: TxnResult | undefined, expected: TxnResult, seen: SeenTxns): string {
+  const [rows, others] = [rowsOf(reported), rowsOf(expected)];
   for (const key of new Set([...others.keys(), ...rows.keys()])) {
     if (!isDeepStrictEqual(rows.get(key), others.get(key))) return seen.difference(key, rows.get(key), others.get(key));
   }
-  return `it was told ${JSON.stringify(told)}, not ${JSON.stringify(expected)}`;
+  return `it was told ${JSON.stringify(reported)}, not ${JSON.stringify(expected)}`;
 }
 
 function rowsOf(result: TxnResult | undefined): ReadonlyMap<string, SeenKey> {

@@ -21,10 +21,10 @@ export function checkUpdates(operations: readonly Operation[], final: FinalState
   }
   let checked = 0;
   for (const [key, updates] of byKey) {
-    const told = updates.flatMap(reportedWrites);
-    checked += told.length;
+    const reported = updates.flatMap(reportedWrites);
+    checked += reported.length;
     const last = final?.get(key, final.revision);
-    const values = [...told, ...(last === undefined ? [] : [{ value: last.value, revision: last.modRevision }])];
+    const values = [...reported, ...(last === undefined ? [] : [{ value: last.value, revision: last.modRevision }])];
     values.sort((a, b) => a.revision - b.revision);
     let before = '';
     for (const { value = '', revision } of values) {

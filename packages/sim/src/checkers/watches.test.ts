@@ -10,7 +10,7 @@ const batch = (revision: number, ...revisions: readonly number[]): WatchStep => 
   kind: 'batch',
   revision,
   events: revisions.map((at) => put(at, 'a', `v${at}`)),
-  toldMs: 0,
+  receivedMs: 0,
 });
 
 /** What is reported for a watch from revision 2 on, when revisions 2 to 6 were written. */
@@ -30,11 +30,16 @@ test('watches: finds gaps, repetitions, wrong orders and wrong events; accepts g
   assert.ok(reports(batch(4, 3, 2, 4)) > 0);
   assert.ok(reports(batch(3, 2, 3, 4)) > 0);
   assert.ok(reports(batch(3, 2, 3), { kind: 'missed', compactRevision: 3 }, batch(6, 4, 5, 6)) > 0);
-  const told = (...events: readonly SeenEvent[]): WatchStep => ({ kind: 'batch', revision: 2, events, toldMs: 0 });
-  assert.ok(reports(told(put(2, 'a', 'other'))) > 0);
-  assert.equal(reports(told(put(2, 'a', 'v2'), put(2, 'b', ''))), 0, 'two keys of one revision');
-  assert.ok(reports(told(put(2, 'a', 'v2'), put(2, 'a', 'v2'))) > 0);
-  assert.ok(reports(told(put(2, 'a', 'v2')), told(put(2, 'b', ''))) > 0, 'a revision in two batches');
+  const batchOf = (...events: readonly SeenEvent[]): WatchStep => ({
+    kind: 'batch',
+    revision: 2,
+    events,
+    receivedMs: 0,
+  });
+  assert.ok(reports(batchOf(put(2, 'a', 'other'))) > 0);
+  assert.equal(reports(batchOf(put(2, 'a', 'v2'), put(2, 'b', ''))), 0, 'two keys of one revision');
+  assert.ok(reports(batchOf(put(2, 'a', 'v2'), put(2, 'a', 'v2'))) > 0);
+  assert.ok(reports(batchOf(put(2, 'a', 'v2')), batchOf(put(2, 'b', ''))) > 0, 'a revision in two batches');
 });
 
 test('watches: a transaction arrives complete', () => {
@@ -50,7 +55,7 @@ test('watches: a transaction arrives complete', () => {
     ],
   ]);
   const on = (...events: readonly SeenEvent[]) => {
-    const steps = [{ kind: 'batch', revision: 2, events, toldMs: 0 }] as const;
+    const steps = [{ kind: 'batch', revision: 2, events, receivedMs: 0 }] as const;
     const records = new Map([['w', { prefix: '', fromRevision: 2, steps }]]);
     return reportsOf((report) => checkWatches(records, script.operations, report));
   };

@@ -14,7 +14,7 @@ export function checkWatches(
   operations: readonly Operation[],
   report: Report,
 ): number {
-  const told = new Map<string, SeenEvent>();
+  const reported = new Map<string, SeenEvent>();
   const puts = new Map<string, number>();
   // A counter can have the same value again.
   const counters = new Set(operations.flatMap(({ request }) => (request.kind === 'increment' ? [request.key] : [])));
@@ -22,7 +22,7 @@ export function checkWatches(
   for (const [name, watch] of watches) {
     const { events, isCovered } = readSteps(name, watch, report);
     for (const event of events.values()) {
-      compare(name, event, told, report);
+      compare(name, event, reported, report);
       if (!counters.has(event.key) && !isOfRecipe(event.key)) checkOnce(name, event, puts, report);
     }
     found += checkWrites(name, watch, { events, isCovered }, operations, report);
@@ -35,14 +35,14 @@ function isOfRecipe(key: string): boolean {
   return /^(locks|elections|queues)\//.test(key);
 }
 
-interface Told {
+interface Received {
   /** By {@link nameOf}. */
   readonly events: ReadonlyMap<string, SeenEvent>;
   /** Whether a revision is in a range that the client was told is complete. */
   readonly isCovered: ReturnType<typeof coverageOf>;
 }
 
-function readSteps(name: string, watch: WatchRecord, report: Report): Told {
+function readSteps(name: string, watch: WatchRecord, report: Report): Received {
   const { fromRevision, steps } = watch;
   const events = new Map<string, SeenEvent>();
   let next = fromRevision;
@@ -85,9 +85,9 @@ function nameOf({ revision, key }: Pick<SeenEvent, 'revision' | 'key'>): string 
   return `${revision} ${key}`;
 }
 
-function compare(name: string, event: SeenEvent, told: Map<string, SeenEvent>, report: Report): void {
-  const other = told.get(nameOf(event));
-  if (other === undefined) told.set(nameOf(event), event);
+function compare(name: string, event: SeenEvent, reported: Map<string, SeenEvent>, report: Report): void {
+  const other = reported.get(nameOf(event));
+  if (other === undefined) reported.set(nameOf(event), event);
   else if (other.value !== event.value || other.isExpired !== event.isExpired)
     report(`${name} was told another change of ${event.key} at revision ${event.revision} than another watch`);
 }
@@ -105,7 +105,7 @@ function checkOnce(name: string, { key, value, revision }: SeenEvent, puts: Map<
 function checkWrites(
   name: string,
   { prefix }: WatchRecord,
-  { events, isCovered }: Told,
+  { events, isCovered }: Received,
   operations: readonly Operation[],
   report: Report,
 ): number {

@@ -39,7 +39,7 @@ export const lies: Readonly<Record<string, Lie>> = {
 /** Sends `count` lies of these kinds, one per 10 ms. */
 export function lie(world: GossipWorld, seed: number, kinds: readonly Lie[], count: number): void {
   const random = stream(seed, 'gossip lies');
-  for (let told = 0; told < count; told += 1) {
+  for (let sent = 0; sent < count; sent += 1) {
     const messages = pick(random, kinds)(random, pick(random, world.nodes));
     // One packet each, because a node handles the messages of one packet in its own order.
     for (const message of messages) world.forge(pick(random, world.nodes), NOWHERE, [message]);

@@ -3,19 +3,27 @@ import { test } from 'node:test';
 import type { ClusterMember } from '@kvorum/server/internal/membership/cluster-service.js';
 import { unsettled } from './unsettled.js';
 
-type Told = Pick<ClusterMember, 'nodeId' | 'membership'> & Partial<Pick<ClusterMember, 'state' | 'pin'>>;
+type MemberView = Pick<ClusterMember, 'nodeId' | 'membership'> & Partial<Pick<ClusterMember, 'state' | 'pin'>>;
 
-const voter = (nodeId: number, more: Partial<Told> = {}): Told => ({ nodeId, membership: 'voter', ...more });
-const learner = (nodeId: number, more: Partial<Told> = {}): Told => ({ nodeId, membership: 'learner', ...more });
+const voter = (nodeId: number, more: Partial<MemberView> = {}): MemberView => ({
+  nodeId,
+  membership: 'voter',
+  ...more,
+});
+const learner = (nodeId: number, more: Partial<MemberView> = {}): MemberView => ({
+  nodeId,
+  membership: 'learner',
+  ...more,
+});
 
 /** What is missing with these members, this number of wanted voters, and these running nodes. */
 function missing(
-  told: readonly Told[],
+  views: readonly MemberView[],
   wantedVoters: number,
   running: readonly number[],
   systemLearners = running,
 ): string | undefined {
-  const members = told.map((one): ClusterMember => {
+  const members = views.map((one): ClusterMember => {
     const row = {
       incarnation: '',
       peerAddress: '',

@@ -149,9 +149,9 @@ export class Client {
     if (answer.kind === 'refused' && answer.code === 'SESSION_EXPIRED') this.#sessionId = undefined;
     if (!isUnheard) {
       // The refusal of one attempt says nothing about earlier ones.
-      const told: Answer =
+      const outcome: Answer =
         answer.kind === 'refused' && asked.mayHaveHappened ? { kind: 'unknown', code: answer.code } : answer;
-      this.#deps.history.answer(operation, told, this.#deps.queue.nowMs);
+      this.#deps.history.answer(operation, outcome, this.#deps.queue.nowMs);
       this.#requests.learn(operation);
     }
     if (!isFailed) this.#count(kind, asked, isFollower);

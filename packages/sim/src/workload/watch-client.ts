@@ -143,7 +143,7 @@ export class WatchClient {
       value: type === 'put' ? decoder.decode(kv.value) : undefined,
       isExpired,
     }));
-    this.#notes.told(revision, seen, this.#deps.queue.nowMs);
+    this.#notes.received(revision, seen, this.#deps.queue.nowMs);
   }
 
   #failed(error: unknown): void {

@@ -24,7 +24,7 @@ export type WatchStep =
       readonly kind: 'batch';
       readonly revision: number;
       readonly events: readonly SeenEvent[];
-      readonly toldMs: number;
+      readonly receivedMs: number;
     }
   /** It was told that it missed everything below this revision. */
   | { readonly kind: 'missed'; readonly compactRevision: number };
@@ -60,8 +60,8 @@ export class WatchNotes {
     this.#next = fromRevision;
   }
 
-  told(revision: number, events: readonly SeenEvent[], toldMs: number): void {
-    this.#steps.push({ kind: 'batch', revision, events, toldMs });
+  received(revision: number, events: readonly SeenEvent[], receivedMs: number): void {
+    this.#steps.push({ kind: 'batch', revision, events, receivedMs });
     this.#next = Math.max(this.#next, revision + 1);
     this.#log(`told ${revision} ${events.map((event) => event.revision).join(',')}`);
   }

@@ -32,7 +32,7 @@ const calm: StreamScript = {
   isRefused: false,
 };
 
-interface Told {
+interface Update {
   readonly revision: number;
   readonly events: readonly { readonly revision: number; readonly name: string }[];
   readonly isFragment: boolean;
@@ -108,11 +108,11 @@ export class ScriptedServers {
           await this.#change(signal);
           continue;
         }
-        for (const told of this.#tell(next, known(), script)) {
+        for (const update of this.#tell(next, known(), script)) {
           count += 1;
           if (count > script.messages) break;
-          yield this.#message(told);
-          next = told.revision + 1;
+          yield this.#message(update);
+          next = update.revision + 1;
         }
       }
       if (script.end === 'silent') await aborted(signal);
@@ -122,13 +122,13 @@ export class ScriptedServers {
     }
   }
 
-  #message(told: Told): Uint8Array {
+  #message(update: Update): Uint8Array {
     this.onMessage();
     this.messagesRead += 1;
     return encodeWatchResponse({
-      revision: told.revision,
-      isFragment: told.isFragment,
-      events: told.events.map(({ revision, name }) => ({
+      revision: update.revision,
+      isFragment: update.isFragment,
+      events: update.events.map(({ revision, name }) => ({
         kind: name.startsWith('-') ? WatchEventKind.DELETE : WatchEventKind.PUT,
         kv: { key: Buffer.from(name), value: Buffer.from(name), createRevision: 1, modRevision: revision, version: 1 },
       })),
@@ -136,8 +136,8 @@ export class ScriptedServers {
   }
 
   /** The next revisions that fit into a message, or parts of one. */
-  *#tell(from: number, known: number, { eventsMax, fragments }: StreamScript): Generator<Told> {
-    const named = (revision: number): Told['events'] =>
+  *#tell(from: number, known: number, { eventsMax, fragments }: StreamScript): Generator<Update> {
+    const named = (revision: number): Update['events'] =>
       (this.history[revision - 1] ?? []).map((name) => ({ revision, name }));
     const first = named(from);
     if (fragments && first.length > eventsMax) {

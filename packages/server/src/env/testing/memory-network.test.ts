@@ -14,13 +14,13 @@ test('a connection lost before it has a handler still reports the end, once', as
   const connection = await connecting;
   network.stopHost('b');
   clock.advance(10);
-  const told: (string | undefined)[] = [];
+  const reported: (string | undefined)[] = [];
   connection.setHandler({
     onData: () => undefined,
     onDrain: () => undefined,
-    onClose: (error) => told.push(error?.code),
+    onClose: (error) => reported.push(error?.code),
   });
   connection.destroy();
   clock.advance(10);
-  assert.deepEqual(told, ['ECONNRESET']);
+  assert.deepEqual(reported, ['ECONNRESET']);
 });

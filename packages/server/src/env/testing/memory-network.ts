@@ -206,7 +206,7 @@ export class MemoryConnection implements Connection {
   #isPaused = false;
   #isClosed = false;
   #closeError: NetworkError | undefined;
-  #isCloseTold = false;
+  #isCloseReported = false;
 
   constructor(local: string, remote: Address, around: Surroundings) {
     this.local = local;
@@ -358,8 +358,8 @@ export class MemoryConnection implements Connection {
   /** Tells the handler that the connection is closed: once, and not before there is one. */
   #tellClosedLater(): void {
     this.#around.timing.later(this.local, 0, () => {
-      if (this.#handler === undefined || this.#isCloseTold) return;
-      this.#isCloseTold = true;
+      if (this.#handler === undefined || this.#isCloseReported) return;
+      this.#isCloseReported = true;
       this.#handler.onClose(this.#closeError);
     });
   }

@@ -12,10 +12,10 @@ import { LastContact } from './last-contact.js';
 import { cleanupTask } from './registry-cleanup.js';
 
 test('a member is silent after two looks without an answer, for as long as that is certain; a new term starts again', () => {
-  const silence = new LastContact();
+  const lastContact = new LastContact();
   const look = (term: number, isRecentlyActive: boolean): number | undefined => {
-    silence.look(term, [{ nodeId: 2, isRecentlyActive }]);
-    return silence.intervalsOf(2);
+    lastContact.look(term, [{ nodeId: 2, isRecentlyActive }]);
+    return lastContact.intervalsOf(2);
   };
   const looks: readonly (readonly [term: number, isActive: boolean, silent: number | undefined])[] = [
     [1, false, 0],
@@ -30,8 +30,8 @@ test('a member is silent after two looks without an answer, for as long as that 
     [2, true, undefined],
   ];
   for (const [term, isActive, silent] of looks) assert.equal(look(term, isActive), silent);
-  silence.look(2, []);
-  assert.equal(silence.intervalsOf(2), 0, 'no member');
+  lastContact.look(2, []);
+  assert.equal(lastContact.intervalsOf(2), 0, 'no member');
 });
 
 test('a member has caught up when it reports so, and is dead when the grace time is over and gossip does not say that it is alive', () => {

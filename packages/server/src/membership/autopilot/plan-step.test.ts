@@ -54,7 +54,7 @@ function prefer(preferred: readonly number[], of: PlanView): PlanView {
 
 const signs = { addVoter: '+', addLearner: '~', remove: '-', update: '=' } as const;
 
-function told(of: PlanView): string {
+function stepText(of: PlanView): string {
   const step = planStep(of);
   if (step === undefined) return 'nothing';
   const changes = step.changes.map(({ type, nodeId }) => `${signs[type]}${nodeId}`);
@@ -132,11 +132,11 @@ const cases: readonly (readonly [what: string, of: PlanView, expected: string])[
   ['no quorum would be alive afterwards', view('V1 V2 V3s V4s V5 L6v', 5), 'pin +6 ~4'],
 ];
 
-for (const [what, of, expected] of cases) test(`plan: ${what}`, () => assert.equal(told(of), expected));
+for (const [what, of, expected] of cases) test(`plan: ${what}`, () => assert.equal(stepText(of), expected));
 
 test('without a registry there is no plan', () => {
   const of = view('V1 V2 V3 -4');
-  assert.equal(told({ ...of, registry: { ...of.registry, cluster: undefined } }), 'nothing');
+  assert.equal(stepText({ ...of, registry: { ...of.registry, cluster: undefined } }), 'nothing');
 });
 
 const events = fc.array(fc.record({ kind: fc.constantFrom(...planEvents), number: fc.nat(1000) }), {

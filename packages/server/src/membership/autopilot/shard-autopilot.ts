@@ -55,7 +55,7 @@ const passing: ReadonlySet<MembershipRefusal> = new Set([
 export class ShardAutopilot {
   readonly #deps: ShardAutopilotDeps;
   readonly #options: ShardAutopilotOptions;
-  readonly #silence = new LastContact();
+  readonly #lastContact = new LastContact();
   readonly #task: CoalescedTask;
   #lastRefusal = '';
 
@@ -69,7 +69,7 @@ export class ShardAutopilot {
   look(): void {
     const { shard: replica } = this.#deps;
     if (!replica.isLeader) return;
-    this.#silence.look(replica.raw.term, replica.membershipStatus().progress);
+    this.#lastContact.look(replica.raw.term, replica.membershipStatus().progress);
     this.#task.ask();
   }
 
@@ -80,7 +80,7 @@ export class ShardAutopilot {
 
   /** How long this leader has not heard from a member; undefined while it is heard. */
   silentMs(nodeId: number): number | undefined {
-    const intervals = this.#silence.intervalsOf(nodeId);
+    const intervals = this.#lastContact.intervalsOf(nodeId);
     return intervals === undefined ? undefined : intervals * this.#options.lookMs;
   }
 
@@ -99,7 +99,7 @@ export class ShardAutopilot {
     }
     if (step === undefined) return;
     const result = await requests.changeMembership(changeOf(step), this.#options.timeoutMs);
-    this.#tell(step, result);
+    this.#logResult(step, result);
     if (result.kind === 'applied') this.#task.ask();
   }
 
@@ -120,7 +120,7 @@ export class ShardAutopilot {
     return planStep(view);
   }
 
-  #tell({ reason, changes }: MembershipStep, result: ConfChangeResult): void {
+  #logResult({ reason, changes }: MembershipStep, result: ConfChangeResult): void {
     const { log } = this.#deps;
     const { shard } = this.#deps.shard;
     const fields = { shard, reason, changes: changes.map(({ type, nodeId }) => `${type} ${nodeId}`).join(', ') };

@@ -4,8 +4,8 @@ import { wantedVotersFor } from '../../options/voters.js';
 import { firstRegistry, minimumVotersOf } from './first-registry.js';
 
 const rowOf = (nodeId: number) => {
-  const told = { peerAddress: `n${nodeId}:2380`, clientAddress: '', zone: '', version: '1' };
-  return { nodeId, incarnation: `${nodeId}`.padStart(16, '0'), ...told };
+  const introduction = { peerAddress: `n${nodeId}:2380`, clientAddress: '', zone: '', version: '1' };
+  return { nodeId, incarnation: `${nodeId}`.padStart(16, '0'), ...introduction };
 };
 
 test('the first registry has all initial nodes, which are its first voters', () => {

@@ -139,8 +139,8 @@ export class ClusterGossip {
    */
   living(): readonly GossipMeta[] {
     return this.members().flatMap(({ node, state, meta }) => {
-      const told = state === 'alive' ? decodeGossipMeta(meta) : undefined;
-      return told?.incarnation === node ? [told] : [];
+      const peerMeta = state === 'alive' ? decodeGossipMeta(meta) : undefined;
+      return peerMeta?.incarnation === node ? [peerMeta] : [];
     });
   }
 
@@ -155,16 +155,16 @@ export class ClusterGossip {
 
   /** Live members of one cluster, without this node. */
   peersOf(clusterId: string): readonly GossipMeta[] {
-    const isPeer = (told: GossipMeta): boolean => told.clusterId === clusterId && told.nodeId > 0;
-    return this.living().filter((told) => isPeer(told) && told.incarnation !== this.#meta.incarnation);
+    const isPeer = (peerMeta: GossipMeta): boolean => peerMeta.clusterId === clusterId && peerMeta.nodeId > 0;
+    return this.living().filter((peerMeta) => isPeer(peerMeta) && peerMeta.incarnation !== this.#meta.incarnation);
   }
 
   /** Live nodes of other clusters with the same name, one per cluster. */
   rivalsOf(clusterId: string): ReadonlyMap<string, GossipMeta> {
     const { clusterName } = this.#meta;
-    const rivals = this.living().flatMap((told) => {
-      const isRival = told.clusterName === clusterName && told.clusterId !== clusterId && told.nodeId > 0;
-      return isRival && told.clusterId !== undefined ? [[told.clusterId, told] as const] : [];
+    const rivals = this.living().flatMap((peerMeta) => {
+      const isRival = peerMeta.clusterName === clusterName && peerMeta.clusterId !== clusterId && peerMeta.nodeId > 0;
+      return isRival && peerMeta.clusterId !== undefined ? [[peerMeta.clusterId, peerMeta] as const] : [];
     });
     return new Map(rivals);
   }

@@ -11,7 +11,7 @@ import { GossipRejoin, REJOIN_ASKED_MAX, REJOIN_MS } from './gossip-rejoin.js';
 const incarnation = 'b'.repeat(16);
 const clusterId = 'a'.repeat(16);
 
-function toldBy(nodeId: number): GossipMeta {
+function metaOf(nodeId: number): GossipMeta {
   const rest = { clusterName: '', clientAddress: '', zone: '', version: '', expectedNodes: 0 };
   return { nodeId, clusterId, incarnation, peerAddress: `n${nodeId}:2380`, ...rest };
 }
@@ -40,7 +40,7 @@ async function look(
       gossip: {
         join: (addresses) => void joined.push(...addresses.map(formatAddress)),
         onChange: nothing,
-        peersOf: () => alive.map(toldBy),
+        peersOf: () => alive.map(metaOf),
         rivalsOf: () => new Map(),
       },
       directory: {

@@ -97,9 +97,9 @@ export class GossipRejoin {
       this.#isDue = false;
       if (this.#endings.length === 0) return;
       const { gossip, directory, onStranger } = this.#deps;
-      const told = gossip.peersOf(this.#options.clusterId);
-      for (const { nodeId, incarnation, peerAddress } of told) directory.hint(nodeId, incarnation, peerAddress);
-      if (told.some(({ nodeId }) => directory.lookup(nodeId) === 'unknownNode')) onStranger();
+      const living = gossip.peersOf(this.#options.clusterId);
+      for (const { nodeId, incarnation, peerAddress } of living) directory.hint(nodeId, incarnation, peerAddress);
+      if (living.some(({ nodeId }) => directory.lookup(nodeId) === 'unknownNode')) onStranger();
     });
   }
 

@@ -32,7 +32,7 @@ function callOf(of: Registry, name: string): AnswerCall {
   return ask;
 }
 
-async function standing(of: Registry, changes: object): Promise<string> {
+async function membershipIn(of: Registry, changes: object): Promise<string> {
   const ask = callOf(of, MEMBERSHIP_CALL);
   const request = { ...identity, nodeId: 1, incarnation: OWN, ...changes };
   return ask(encodeMembershipRequest(request)).then(
@@ -42,16 +42,16 @@ async function standing(of: Registry, changes: object): Promise<string> {
 }
 
 test('a node can ask whether it still is a member; one of an earlier epoch is not', async () => {
-  assert.equal(await standing(registry, {}), 'member');
-  assert.equal(await standing(registry, { nodeId: 2 }), 'replaced');
-  assert.equal(await standing(registry, { nodeId: 3 }), 'unknown');
-  assert.equal(await standing(registry, { incarnation: '2222222222222222' }), 'unknown');
-  assert.equal(await standing(registry, { epoch: 1 }), 'operator');
+  assert.equal(await membershipIn(registry, {}), 'member');
+  assert.equal(await membershipIn(registry, { nodeId: 2 }), 'replaced');
+  assert.equal(await membershipIn(registry, { nodeId: 3 }), 'unknown');
+  assert.equal(await membershipIn(registry, { incarnation: '2222222222222222' }), 'unknown');
+  assert.equal(await membershipIn(registry, { epoch: 1 }), 'operator');
   // Recovered separately from this one by mistake: a person decides which one continues.
-  assert.equal(await standing(registry, { epoch: nextEpoch(1, 4) }), 'OTHER_CLUSTER');
-  assert.equal(await standing(registry, { epoch: nextEpoch(identity.epoch, 5) }), 'OTHER_CLUSTER');
-  assert.equal(await standing(registry, { clusterId: 'bbbbbbbbbbbbbbbb', epoch: 1 }), 'OTHER_CLUSTER');
-  assert.equal(await standing(EMPTY_REGISTRY, {}), 'NOT_MANAGED');
+  assert.equal(await membershipIn(registry, { epoch: nextEpoch(1, 4) }), 'OTHER_CLUSTER');
+  assert.equal(await membershipIn(registry, { epoch: nextEpoch(identity.epoch, 5) }), 'OTHER_CLUSTER');
+  assert.equal(await membershipIn(registry, { clusterId: 'bbbbbbbbbbbbbbbb', epoch: 1 }), 'OTHER_CLUSTER');
+  assert.equal(await membershipIn(EMPTY_REGISTRY, {}), 'NOT_MANAGED');
 });
 
 test('only a node of the same cluster and epoch gets the list of nodes', async () => {

@@ -10,7 +10,7 @@ import { INQUIRY_ASKED_MAX, INQUIRY_MS, NodeInquiry } from './node-inquiry.js';
 
 const incarnation = 'b'.repeat(16);
 const nodes = [{ nodeId: 7, incarnation, peerAddress: 'n7:2380' }];
-const toldBy = (peerAddress: string): GossipMeta => {
+const metaOf = (peerAddress: string): GossipMeta => {
   const rest = { clusterName: '', clientAddress: '', zone: '', version: '', expectedNodes: 0 };
   return { nodeId: 7, clusterId: 'a'.repeat(16), incarnation, peerAddress, ...rest };
 };
@@ -21,7 +21,7 @@ function rig(known: readonly string[], answering: readonly string[]) {
   const asked: string[] = [];
   const warnings: string[] = [];
   const met: unknown[] = [];
-  const gossip = { peersOf: () => [toldBy('liar:2380'), toldBy('named:2380')] };
+  const gossip = { peersOf: () => [metaOf('liar:2380'), metaOf('named:2380')] };
   const targets = [{ kind: 'host', host: 'named', port: 7946 }] as const;
   const deps = {
     clock,

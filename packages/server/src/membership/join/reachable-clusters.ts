@@ -14,7 +14,7 @@ export const UNREACHED_MS = 10_000;
 export const CLUSTERS_ASKED_MAX = 8;
 
 /** Errors of a call that may not have reached anybody. */
-const silence: ReadonlySet<string> = new Set(['UNREACHABLE', 'TIMEOUT', 'CONNECTION_LOST']);
+const noAnswerCodes: ReadonlySet<string> = new Set(['UNREACHABLE', 'TIMEOUT', 'CONNECTION_LOST']);
 
 export interface ReachableClustersDeps {
   readonly clock: Pick<Clock, 'nowMs'>;
@@ -64,7 +64,7 @@ export class ReachableClusters {
     } catch (error) {
       if (!(error instanceof PeerCallError)) throw error;
       // A node that refuses the call, for example because of a later epoch, does exist.
-      return !silence.has(error.code);
+      return !noAnswerCodes.has(error.code);
     }
   }
 }

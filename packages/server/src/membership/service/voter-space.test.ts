@@ -39,8 +39,8 @@ test("puts are refused if one voter's disk is full and fewer than a quorum have 
   for (const [voters, isShort] of cases) {
     const halves = voters.split(' / ').map((half) => half.split(' '));
     const ids = halves.map((half, at) => half.map((_, i) => at * 10 + i));
-    const told = halves.flatMap((half, at) => half.map((kind, i) => [at * 10 + i, answers[kind]] as const));
-    const map = new Map(told.flatMap(([id, answer]) => (answer === undefined ? [] : [[id, answer] as const])));
+    const reported = halves.flatMap((half, at) => half.map((kind, i) => [at * 10 + i, answers[kind]] as const));
+    const map = new Map(reported.flatMap(([id, answer]) => (answer === undefined ? [] : [[id, answer] as const])));
     assert.equal(isQuorumShort({ voters: ids[0] ?? [], votersOutgoing: ids[1] ?? [] }, map), isShort, voters);
   }
 });

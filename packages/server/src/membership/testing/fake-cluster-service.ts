@@ -30,7 +30,7 @@ export class FakeClusterService implements ClusterService {
     warnings: [],
     suggestions: [],
   };
-  told: readonly MemberHistory[] = [];
+  histories: readonly MemberHistory[] = [];
   now: ClusterSettings = { history: '1h', historyBytes: '64MiB' };
   /** Requests so far, with their timeouts. */
   readonly asked: (readonly unknown[])[] = [];
@@ -48,7 +48,7 @@ export class FakeClusterService implements ClusterService {
 
   history(sinceMs?: number): Promise<readonly MemberHistory[]> {
     this.asked.push(['history', sinceMs]);
-    return Promise.resolve(this.told);
+    return Promise.resolve(this.histories);
   }
 
   promote(nodeId: number, timeoutMs?: number): Promise<void> {

@@ -144,8 +144,11 @@ export class PlanWorld {
   }
 
   #check({ reason, changes }: MembershipStep, before: readonly number[]): BrokenPlan | undefined {
-    const told = `${reason} ${changes.map(({ type, nodeId }) => `${type} ${nodeId}`).join(', ')}: ${this.describe()}`;
-    const broken = (checker: string): BrokenPlan => ({ checker, message: `${told}, voters before ${before.join()}` });
+    const description = `${reason} ${changes.map(({ type, nodeId }) => `${type} ${nodeId}`).join(', ')}: ${this.describe()}`;
+    const broken = (checker: string): BrokenPlan => ({
+      checker,
+      message: `${description}, voters before ${before.join()}`,
+    });
     const after = this.voters;
     for (const half of [before, after]) {
       if (half.filter((id) => this.#isHeard(id)).length * 2 <= half.length) return broken('live quorum');

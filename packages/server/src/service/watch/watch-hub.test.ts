@@ -290,13 +290,13 @@ test('10,000 watches are served in slices, not in a single turn of the loop', as
   const rig = new WatchRig();
   const readers = Array.from({ length: 10_000 }, () => rig.open({ progress: true }));
   const readEach = () => readers.forEach((reader) => reader.read());
-  const told = () => readers.reduce((sum, { batches }) => sum + batches.length, 0);
+  const delivered = () => readers.reduce((sum, { batches }) => sum + batches.length, 0);
   const mostInOneTurn = async (): Promise<number> => {
     let most = 0;
     for (let turn = 0; turn < 10_000 / SLICE_NOTIFICATIONS_MAX + 5; turn += 1) {
-      const before = told();
+      const before = delivered();
       await rig.turn();
-      most = Math.max(most, told() - before);
+      most = Math.max(most, delivered() - before);
     }
     return most;
   };
@@ -315,13 +315,13 @@ test('10,000 watches that resume together catch up in slices', async () => {
   const rig = new WatchRig();
   for (const key of ['k1', 'k2']) rig.apply(put(key, 'v'));
   const readers = Array.from({ length: 10_000 }, () => rig.open({ fromRevision: 2 }));
-  const told = () => readers.reduce((sum, { batches }) => sum + batches.length, 0);
+  const delivered = () => readers.reduce((sum, { batches }) => sum + batches.length, 0);
   let most = 0;
   for (let turn = 0; turn < (3 * 10_000) / SLICE_NOTIFICATIONS_MAX; turn += 1) {
     for (const reader of readers) reader.read();
-    const before = told();
+    const before = delivered();
     await rig.turn();
-    most = Math.max(most, told() - before);
+    most = Math.max(most, delivered() - before);
   }
   assert.ok(readers.every(({ events }) => events.length === 2));
   // A watch that took the first event may take the second at once; no others are informed meanwhile.

@@ -225,7 +225,7 @@ export class WatchHub {
     for (const watcher of this.#toNotify) {
       if (left === 0) return;
       left -= 1;
-      this.#tell(watcher);
+      this.#deliver(watcher);
       this.#toNotify.delete(watcher);
       // A waiting reader gets the rest of its revision in the next slices.
       const isOwedMore = watcher.isWaiting && !watcher.isLagging && watcher.bytes > 0;
@@ -297,7 +297,7 @@ export class WatchHub {
   }
 
   /** Gives a waiting reader its batch, if there is one. */
-  #tell(watcher: Watcher): void {
+  #deliver(watcher: Watcher): void {
     if (!watcher.isWaiting) return;
     const batch = this.#take(watcher);
     if (batch === undefined) return;

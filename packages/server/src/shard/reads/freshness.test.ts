@@ -211,12 +211,12 @@ test('with any delays, no reported age is below the true one, up to the drift of
         for (const [node, index] of applied) {
           if (kind === 'apply') applied.set(node, Math.min(committedMs.length, index + ms));
           node.applied = index;
-          const told = node.freshness.stalenessMs(index);
-          if (told === undefined) continue;
+          const ageMs = node.freshness.stalenessMs(index);
+          if (ageMs === undefined) continue;
           known += 1;
           // The first missing write is no older than the reported age.
           const lackedMs = committedMs[index] ?? trueMs;
-          assert.ok(trueMs - lackedMs <= told / Math.min(leaderRate, memberRate, 1) + ROUNDED_MS);
+          assert.ok(trueMs - lackedMs <= ageMs / Math.min(leaderRate, memberRate, 1) + ROUNDED_MS);
         }
       }
     }),

@@ -6,9 +6,9 @@ import fc from 'fast-check';
 import { judge } from './verdict.js';
 
 /** A replica's report: the log's part as a number, then the content's, undefined during compaction. */
-type Told = readonly [log: number, content: number | undefined];
+type HashPair = readonly [log: number, content: number | undefined];
 
-function hashesOf([log, content]: Told): StateHashes {
+function hashesOf([log, content]: HashPair): StateHashes {
   return {
     appliedIndex: 100,
     appliedTerm: 3,
@@ -20,8 +20,8 @@ function hashesOf([log, content]: Told): StateHashes {
   };
 }
 
-function verdictOn(told: Readonly<Record<number, Told>>, voters: JointConfig) {
-  const reports = new Map(Object.entries(told).map(([node, one]) => [Number(node), hashesOf(one)]));
+function verdictOn(reported: Readonly<Record<number, HashPair>>, voters: JointConfig) {
+  const reports = new Map(Object.entries(reported).map(([node, one]) => [Number(node), hashesOf(one)]));
   const { state, accused } = judge(reports, voters);
   const words = [...accused].map(([node, { cause, differsIn }]) => `${node} ${cause} ${differsIn}`);
   return [state, ...words.sort()];
@@ -33,14 +33,14 @@ const pair: JointConfig = { incoming: [1, 2], outgoing: [] };
 const four: JointConfig = { incoming: [1, 2, 3, 4], outgoing: [] };
 const joint: JointConfig = { incoming: [1, 2, 3], outgoing: [3, 4, 5] };
 
-const same: Told = [1, 1];
-const otherLog: Told = [2, 1];
-const otherContent: Told = [1, 2];
-const compacting: Told = [1, undefined];
+const same: HashPair = [1, 1];
+const otherLog: HashPair = [2, 1];
+const otherContent: HashPair = [1, 2];
+const compacting: HashPair = [1, undefined];
 
 const cases: readonly (readonly [
   name: string,
-  told: Readonly<Record<number, Told>>,
+  reported: Readonly<Record<number, HashPair>>,
   voters: JointConfig,
   verdict: readonly string[],
 ])[] = [
@@ -92,8 +92,8 @@ const cases: readonly (readonly [
   ],
 ];
 
-for (const [name, told, voters, verdict] of cases) {
-  test(`${name}`, () => assert.deepEqual(verdictOn(told, voters), verdict));
+for (const [name, reported, voters, verdict] of cases) {
+  test(`${name}`, () => assert.deepEqual(verdictOn(reported, voters), verdict));
 }
 
 test('another revision or compactRevision at the same index is another state', () => {
@@ -113,14 +113,17 @@ function majorityOf(values: ReadonlyMap<number, string>, { incoming, outgoing }:
 }
 
 /** Every possible report of the silent voters: like one of the others, or different. */
-function* completions(told: ReadonlyMap<number, string>, voters: readonly number[]): Generator<Map<number, string>> {
+function* completions(
+  reported: ReadonlyMap<number, string>,
+  voters: readonly number[],
+): Generator<Map<number, string>> {
   const [next, ...rest] = voters;
   if (next === undefined) {
-    yield new Map(told);
+    yield new Map(reported);
     return;
   }
-  const candidates = told.has(next) ? [told.get(next) ?? ''] : [...new Set(told.values()), 'fresh'];
-  for (const value of candidates) yield* completions(new Map([...told, [next, value]]), rest);
+  const candidates = reported.has(next) ? [reported.get(next) ?? ''] : [...new Set(reported.values()), 'fresh'];
+  for (const value of candidates) yield* completions(new Map([...reported, [next, value]]), rest);
 }
 
 test('the verdict is correct for every possible report of the silent voters', () => {
@@ -128,13 +131,13 @@ test('the verdict is correct for every possible report of the silent voters', ()
   const config = fc.record({ incoming: nodes, outgoing: fc.oneof(fc.constant([]), nodes) });
   const reports = fc.dictionary(fc.integer({ min: 1, max: 7 }).map(String), fc.integer({ min: 1, max: 3 }));
   fc.assert(
-    fc.property(config, reports, fc.boolean(), (voters, told, isContent) => {
-      const hashes = Object.entries(told).map(([node, value]): [number, Told] => [
+    fc.property(config, reports, fc.boolean(), (voters, reported, isContent) => {
+      const hashes = Object.entries(reported).map(([node, value]): [number, HashPair] => [
         Number(node),
         isContent ? [1, value] : [value, 1],
       ]);
       const { accused } = judge(new Map(hashes.map(([node, one]) => [node, hashesOf(one)])), voters);
-      const values = new Map(Object.entries(told).map(([node, value]) => [Number(node), `${value}`]));
+      const values = new Map(Object.entries(reported).map(([node, value]) => [Number(node), `${value}`]));
       // Contents are compared only when the log's part is decided.
       const isSettled = !isContent || majorityOf(new Map([...values.keys()].map((node) => [node, 'same'])), voters);
       if (isSettled === undefined) {
@@ -147,7 +150,7 @@ test('the verdict is correct for every possible report of the silent voters', ()
         const isWrong = majorities.every((majority) => majority !== undefined && majority !== value);
         const isInDoubt = majorities.every((majority) => majority === undefined);
         const cause = isWrong ? 'minority' : isInDoubt ? 'noMajority' : undefined;
-        assert.equal(accused.get(node)?.cause, cause, `node ${node} of ${JSON.stringify({ voters, told })}`);
+        assert.equal(accused.get(node)?.cause, cause, `node ${node} of ${JSON.stringify({ voters, reported })}`);
       }
     }),
     { numRuns: 2000 },

@@ -51,14 +51,14 @@ function contest(
   values: ReadonlyMap<NodeId, string>,
   voters: JointConfig,
 ): { readonly value: string } | 'open' | 'none' {
-  const standing = (value: string | undefined): VoteResult =>
+  const voteFor = (value: string | undefined): VoteResult =>
     jointVoteResult(voters, {
       vote: (node) => (values.has(node) ? values.get(node) === value : undefined),
     });
-  for (const value of new Set(values.values())) if (standing(value) === 'won') return { value };
+  for (const value of new Set(values.values())) if (voteFor(value) === 'won') return { value };
   // Replicas without a report may all have a value that nobody has reported yet.
   const candidates = [undefined, ...new Set(values.values())];
-  return candidates.some((value) => standing(value) === 'pending') ? 'open' : 'none';
+  return candidates.some((value) => voteFor(value) === 'pending') ? 'open' : 'none';
 }
 
 function unsettled(

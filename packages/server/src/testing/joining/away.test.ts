@@ -73,9 +73,9 @@ test('without addresses in its options, it says what to do, and trusts nobody', 
   try {
     await replaceAllBut3(world);
     const third = await world.start(3, {});
-    const isTold = () =>
+    const isReported = () =>
       world.lines.some((line) => line.includes('restart this node with the option join set to one of them'));
-    await world.until(isTold, 'a warning');
+    await world.until(isReported, 'a warning');
     await world.pass(10_000);
     assert.ok(isConnectedTo(third, 0));
     assert.equal(third.status().isReady, false);

@@ -182,8 +182,8 @@ test('a full disk does not stop a node whose data directory is to be converted: 
     await world.pass(10_000);
     assert.equal(lives[1]?.failure, undefined);
     assert.equal(unseal('FORMAT', await world.machine(2).disk.readFile('data/FORMAT'))['format'], 1);
-    const told = world.lines.filter((line) => line.startsWith('10.0.0.2') && line.includes('disk is full'));
-    assert.equal(told.length, 1);
+    const logged = world.lines.filter((line) => line.startsWith('10.0.0.2') && line.includes('disk is full'));
+    assert.equal(logged.length, 1);
     isFull = false;
     await untilOneFormat(world, 2);
   }));

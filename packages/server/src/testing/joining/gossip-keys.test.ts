@@ -137,12 +137,12 @@ test('a node that was down during a forced rotation says which key it lacks, and
     await world.drive(stale.ready(20_000));
     await world.pass(1000);
     assert.deepEqual(await ringsOf(world, first), [fingerprintOf(2), fingerprintOf(2), fingerprintOf(1)]);
-    const told = await warningsOf(world, first);
+    const warned = await warningsOf(world, first);
     assert.match(
-      told,
+      warned,
       new RegExp(`node 3 .*: other nodes use a gossip key .* ${fingerprintOf(2)} to gossipKeys, and restart the node`),
     );
-    assert.match(told, /node 3 \S+ and node 1 \S+ have different gossip keys/);
+    assert.match(warned, /node 3 \S+ and node 1 \S+ have different gossip keys/);
     await world.machine(3).stop();
     const back = await world.start(3, { ...old, gossipKeys: [keyOf(2)] });
     await inGossip(world, [first, second, back]);

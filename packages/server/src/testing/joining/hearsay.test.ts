@@ -32,8 +32,8 @@ async function startLiar({ clock, network }: JoiningWorld, clusterId: string) {
   const transport = new PeerTransport({ env, identity, registry }, { ...TRANSPORT_DEFAULTS, listen, peers });
   const handler = new RecordingHandler();
   await transport.start(handler);
-  const told = { clusterName: 'kvorum', peerAddress: `${HOST}:2380`, clientAddress: '', zone: '', version: '' };
-  const meta = encodeGossipMeta({ ...told, incarnation, clusterId, nodeId: LIAR_ID, expectedNodes: 0 });
+  const claim = { clusterName: 'kvorum', peerAddress: `${HOST}:2380`, clientAddress: '', zone: '', version: '' };
+  const meta = encodeGossipMeta({ ...claim, incarnation, clusterId, nodeId: LIAR_ID, expectedNodes: 0 });
   const versions = SERF_VERSIONS;
   const { gossip } = makeGossipNode(env, incarnation, { address: { host: HOST, port: 7946 }, meta, versions });
   await gossip.start();

@@ -40,8 +40,8 @@ test('a node joins the cluster behind its configured name, even if gossip has he
     await world.machine(5).stop();
     // It searches at its configured addresses, like every node without contacts.
     await world.start(5, { join: '10.0.0.1' });
-    const isTold = (line: string): boolean => line.startsWith('10.0.0.2: another cluster has the same name');
-    await world.until(() => world.lines.some(isTold), 'gossip to know both');
+    const isReported = (line: string): boolean => line.startsWith('10.0.0.2: another cluster has the same name');
+    await world.until(() => world.lines.some(isReported), 'gossip to know both');
     const fourth = await world.start(4, { join: 'dns://10.0.0.2' });
     assert.equal(fourth.status().clusterId, first.status().clusterId);
   } finally {

@@ -72,10 +72,10 @@ test('a wiped voter does not count, even if a new node answers at its address', 
     await world.drive(again.ready(20_000));
     const { toleratedFailures, warnings } = await world.drive(first.cluster.health());
     assert.equal(toleratedFailures, 0);
-    const told =
+    const expectedText =
       /^node 2 \(10\.0\.0\.2:2380\) is gone: its address is now used by node 4; the cluster replaces node 2 after .* kvorum remove 2$/;
     assert.ok(
-      warnings.some((warning) => told.test(warning)),
+      warnings.some((warning) => expectedText.test(warning)),
       warnings.join('\n'),
     );
     await world.drive(first.cluster.remove(2));

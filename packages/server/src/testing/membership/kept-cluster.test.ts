@@ -105,7 +105,7 @@ test('a leader that found a node corrupt in one keyspace makes it a voter in non
   const kept = new KeptCluster(2, 1);
   const { cluster } = kept;
   const votersOf = (shard: number): string | undefined => cluster.host(1).shard(shard)?.raw.confState().voters.join();
-  const told = (appliedIndex: number, low: number): ComparisonMessage => {
+  const hashReport = (appliedIndex: number, low: number): ComparisonMessage => {
     const hash = { low, high: 0 };
     const state = { appliedTerm: 1, currentRevision: 1, compactRevision: 0, isCompacting: false, chainHash: hash };
     return { hashes: { appliedIndex, ...state, contentHash: hash }, accusation: undefined };
@@ -116,13 +116,13 @@ test('a leader that found a node corrupt in one keyspace makes it a voter in non
     await kept.ask((registry) => registry.admit({ ...introduction, nodeId: 2 }));
     await cluster.until(() => cluster.isSettled() && cluster.confState(1).learners.length === 1, 'a learner');
     const { comparison } = cluster.replica(1);
-    comparison.received(1, told(1000, 1));
-    comparison.received(2, told(1000, 2));
+    comparison.received(1, hashReport(1000, 1));
+    comparison.received(2, hashReport(1000, 2));
     await kept.ask((registry) => registry.update(2, { pin: 'voter' }));
     await cluster.steps(500);
     assert.deepEqual([votersOf(0), votersOf(1)], ['1', '1']);
-    comparison.received(1, told(1001, 1));
-    comparison.received(2, told(1001, 1));
+    comparison.received(1, hashReport(1001, 1));
+    comparison.received(2, hashReport(1001, 1));
     await cluster.until(() => votersOf(0) === '2' && votersOf(1) === '2', 'both seats to go over');
   } finally {
     cluster.end();

@@ -16,12 +16,12 @@ import { CallListener } from './call-listener.js';
 import { callPeer } from './call-peer.js';
 import { PeerCallError } from './peer-call-error.js';
 
-const N2 = { host: 'n2', port: 2380 };
+const SECOND_NODE = { host: 'n2', port: 2380 };
 const echo: CallHandler = (name, body) => Promise.resolve(Buffer.concat([Buffer.from(`${name}:`), body]));
 
 /** A process at n2 that answers calls and is not a node yet. */
 async function listen(cluster: Cluster, onCall: CallHandler, log: Log = silentLog) {
-  const port = await PeerPort.open(cluster.network.host('n2'), N2);
+  const port = await PeerPort.open(cluster.network.host('n2'), SECOND_NODE);
   return { port, listener: new CallListener({ env: { clock: cluster.clock, log }, port, onCall }) };
 }
 
@@ -29,7 +29,7 @@ async function listen(cluster: Cluster, onCall: CallHandler, log: Log = silentLo
 function call(cluster: Cluster, name: string, body = new Uint8Array(0), timeoutMs = 1000) {
   const env = { clock: cluster.clock, network: cluster.network.host('n1') };
   const state: { outcome?: string; error?: PeerCallError } = {};
-  callPeer(env, N2, { name, body }, timeoutMs).then(
+  callPeer(env, SECOND_NODE, { name, body }, timeoutMs).then(
     (answer) => {
       state.outcome = Buffer.from(answer).toString();
     },
@@ -79,7 +79,7 @@ test('the port passes from a listener to the transport without a gap', async () 
     identityOf(2),
     undefined,
     {},
-    { port, onCall: (name) => echo(`transport ${name}`, N0, '') },
+    { port, onCall: (name) => echo(`transport ${name}`, NO_BYTES, '') },
   );
   await two.transport.start(two.handler);
   const closing = listener.close();
@@ -139,7 +139,7 @@ test("the transport's own errors of a call", async () => {
   assert.equal((await passed(cluster, call(cluster, 'x'))).outcome, 'UNKNOWN_CALL');
   await cluster.kill(2, two);
   // Like a process of a release without calls, which does not know the first frame.
-  const old = await cluster.network.host('n2').listen(N2, (connection) => connection.destroy());
+  const old = await cluster.network.host('n2').listen(SECOND_NODE, (connection) => connection.destroy());
   assert.equal((await passed(cluster, call(cluster, 'x'))).outcome, 'CONNECTION_LOST');
   await old.close();
   const waiting: (() => void)[] = [];
@@ -169,11 +169,11 @@ test('a long call works while both ends live, and ends soon when one is gone', a
     await new Promise<void>((resolve) => (answer = resolve));
     return Buffer.from('done');
   });
-  const long = call(cluster, 'x', N0, 60_000);
+  const long = call(cluster, 'x', NO_BYTES, 60_000);
   await cluster.pass(20_000);
   answer();
   assert.equal((await passed(cluster, long)).outcome, 'done');
-  const lost = call(cluster, 'x', N0, 60_000);
+  const lost = call(cluster, 'x', NO_BYTES, 60_000);
   await cluster.pass(100);
   cluster.network.cut('n2', 'n1');
   await cluster.pass(3300);
@@ -249,10 +249,10 @@ test('the frames of a call, changed, cut or random, end in a value or a Protocol
   }
 });
 
-const N0 = new Uint8Array(0);
+const NO_BYTES = new Uint8Array(0);
 
 function dial(cluster: Cluster) {
-  return cluster.network.host('n1').connect(N2, 1000);
+  return cluster.network.host('n1').connect(SECOND_NODE, 1000);
 }
 
 async function passed<T>(cluster: Cluster, state: T): Promise<T> {

@@ -62,7 +62,7 @@ export class GossipNode {
       network: env.network,
       seal: this.#seal,
       refusals: this.#refusals,
-      answer: (message) => this.#tell((engine, nowMs) => engine.answerStream(nowMs, message)),
+      answer: (message) => this.#step((engine, nowMs) => engine.answerStream(nowMs, message)),
     });
   }
 
@@ -90,7 +90,7 @@ export class GossipNode {
     const own = { host, port: advertisedAddress?.port ?? sockets.listener.address.port };
     const engine = this.#deps.createEngine(own, datagramBytesMax - this.#seal.packetOverheadBytes);
     this.#running = { engine, sockets };
-    this.#tell((_engine, nowMs) => engine.start(nowMs));
+    this.#step((_engine, nowMs) => engine.start(nowMs));
     return own;
   }
 
@@ -119,17 +119,17 @@ export class GossipNode {
 
   /** Contacts these addresses to join their cluster; reports each as `joinAnswered` or `joinFailed`. */
   join(addresses: readonly GossipAddress[]): void {
-    this.#tell((engine, nowMs) => engine.join(nowMs, addresses));
+    this.#step((engine, nowMs) => engine.join(nowMs, addresses));
   }
 
   /** Changes this node's metadata, at most 512 bytes. */
   setMeta(meta: Uint8Array): void {
-    this.#tell((engine, nowMs) => engine.setMeta(nowMs, meta));
+    this.#step((engine, nowMs) => engine.setMeta(nowMs, meta));
   }
 
   /** Sends bytes to nearby members; false if they do not fit into a packet, or gossip is not running. */
   broadcastUser(payload: Uint8Array): boolean {
-    return this.#tell((engine, nowMs) => engine.broadcastUser(nowMs, payload)) ?? false;
+    return this.#step((engine, nowMs) => engine.broadcastUser(nowMs, payload)) ?? false;
   }
 
   /** Announces that this node leaves for good, and resolves when others know. To stop without leaving, only close. */
@@ -139,7 +139,7 @@ export class GossipNode {
       let resolve = (): void => undefined;
       const done = new Promise<void>((settle) => (resolve = settle));
       this.#leaving = { done, resolve };
-      this.#tell((engine, nowMs) => engine.leave(nowMs));
+      this.#step((engine, nowMs) => engine.leave(nowMs));
     }
     return this.#leaving.done;
   }
@@ -176,11 +176,11 @@ export class GossipNode {
     }
     const { messages, refused } = decodePacket(inner, crc32);
     for (const { reason, message } of refused) this.#refusals.add(reason, from.host, message);
-    if (messages.length > 0) this.#tell((engine, nowMs) => engine.receivePacket(nowMs, from, messages));
+    if (messages.length > 0) this.#step((engine, nowMs) => engine.receivePacket(nowMs, from, messages));
   }
 
   /** Calls the engine, if it runs, and carries out its output. */
-  #tell<T>(call: (engine: GossipEngine, nowMs: number) => T): T | undefined {
+  #step<T>(call: (engine: GossipEngine, nowMs: number) => T): T | undefined {
     const engine = this.#running?.engine;
     if (engine === undefined) return undefined;
     const result = call(engine, this.#deps.env.clock.nowMs());
@@ -231,17 +231,17 @@ export class GossipNode {
       answer = await this.#streams.ask(to, message, timeoutMs);
     } catch (error) {
       const reason = failureOf(error);
-      this.#tell((engine, nowMs) => engine.streamFailed(nowMs, id, reason));
+      this.#step((engine, nowMs) => engine.streamFailed(nowMs, id, reason));
       return;
     }
-    this.#tell((engine, nowMs) => engine.streamAnswered(nowMs, id, answer));
+    this.#step((engine, nowMs) => engine.streamAnswered(nowMs, id, answer));
   }
 
   #schedule(atMs: number): void {
     const { clock } = this.#deps.env;
     this.#timer?.cancel();
     this.#timer = clock.setTimer(Math.max(0, atMs - clock.nowMs()), () => {
-      this.#tell((engine, nowMs) => engine.wake(nowMs));
+      this.#step((engine, nowMs) => engine.wake(nowMs));
     });
   }
 
