@@ -232,7 +232,7 @@ export function createClient(target: string | readonly string[], options: Client
   if (tlsOf(parsed, resolved.tls) !== undefined) {
     throw invalidArgument(
       'tls',
-      'createClient opens no TLS connections itself: begin the address with http://, omit the option tls, and let deps.connections open TLS connections',
+      'createClient does not handle TLS itself: use an http:// address without the option tls, and set up TLS in deps.connections',
     );
   }
   return new Client(deps, parsed.addresses, resolved);

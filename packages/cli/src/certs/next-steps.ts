@@ -25,7 +25,7 @@ export function nextSteps(made: readonly Made[], options: NextStepsOptions): rea
     const several = nodes.length > 1 ? ', each with its own certificate' : '';
     lines.push('', `Add these flags when you start the ${nodes.length > 1 ? 'nodes' : 'node'}${several}:`, '');
     for (const node of nodes) lines.push(...serveLines(node, ca, options));
-    lines.push('', `Copy to each node its own .crt and .key, and ca.crt. Never copy ca.key.`);
+    lines.push('', `Give each node ca.crt and its own .crt and .key files. Never copy ca.key.`);
   }
   if (client !== undefined) {
     const endpoint = `https://${formatAddress({ host: nodes[0]?.hosts[1] ?? 'HOST', port: clientPortDefault })}`;

@@ -38,7 +38,7 @@ export function backupCommand(terminal: Terminal): Command {
     .argument('<file>', 'the file to write, or "-" for standard output')
     .option('--serializable', 'back up the local data of one node: needs no quorum, but the data can be slightly old')
     .option('--force', 'replace an existing file');
-  addClientFlags(command, "limit until the backup begins (default: the node's requestTimeoutMs)")
+  addClientFlags(command, "limit for the backup to start (default: the node's requestTimeoutMs)")
     .addHelpText('after', EXAMPLES)
     .action((file: string, flags: BackupFlags) => backUp(terminal, file, flags));
   return command.addCommand(verifyCommand(terminal));

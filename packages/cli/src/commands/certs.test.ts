@@ -105,7 +105,7 @@ test('certs prints the next commands', async () => {
   kvorum serve --cluster-name x --tls-cert ${of('n.crt')} --tls-key ${of('n.key')} --tls-client-ca ${of('ca.crt')} \\
     --peer-tls-cert ${of('n.crt')} --peer-tls-key ${of('n.key')} --peer-tls-ca ${of('ca.crt')}
 
-Copy to each node its own .crt and .key, and ca.crt. Never copy ca.key.
+Give each node ca.crt and its own .crt and .key files. Never copy ca.key.
 
 Connect to the cluster with:
 

@@ -69,7 +69,7 @@ test('list shows where nodes differ, and then ends with exit code 1', async (t) 
 3     10.0.0.3:2380  no answer
 
 node 3: nobody was reached
-ONLY IN OPTIONS: the node accepts these keys, but no node encrypts with them. Switch to a new key with kvorum gossip-keys rotate; remove an old key from the options of the node.
+ONLY IN OPTIONS: the node accepts these keys because they are in its options, but no node encrypts with them. If a key is new, switch to it with kvorum gossip-keys rotate. If it is old, remove it from the options.
 `,
   );
 });

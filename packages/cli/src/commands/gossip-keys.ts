@@ -63,7 +63,9 @@ function generateCommand(terminal: Terminal): Command {
 function listCommand(terminal: Terminal): Command {
   const command = new Command('list')
     .summary("list each node's keys")
-    .description('Exit code 1 if a node does not answer, or if the nodes have different keys.');
+    .description(
+      'Lists the fingerprints of the gossip keys on each node. Exit code 1 if a node does not answer, or if the nodes have different keys.',
+    );
   return addClientFlags(command, 'limit for the answers of the nodes')
     .addHelpText('after', '\nExample:\n  kvorum gossip-keys list')
     .action(async (flags: ClientFlags) => {
@@ -136,7 +138,7 @@ async function ask(terminal: Terminal, flags: ClientFlags, request: GossipKeyReq
 }
 
 const EXTRAS_ADVICE =
-  'ONLY IN OPTIONS: the node accepts these keys, but no node encrypts with them. Switch to a new key with kvorum gossip-keys rotate; remove an old key from the options of the node.';
+  'ONLY IN OPTIONS: the node accepts these keys because they are in its options, but no node encrypts with them. If a key is new, switch to it with kvorum gossip-keys rotate. If it is old, remove it from the options.';
 
 const header = ['NODE', 'PEER', 'ENCRYPTS WITH', 'ALSO ACCEPTS', 'ONLY IN OPTIONS'];
 

@@ -90,7 +90,9 @@ function showCommand(terminal: Terminal): Command {
 
 function keepAliveCommand(terminal: Terminal): Command {
   const command = idCommand('keep-alive', 'keep a lease alive until Ctrl-C')
-    .description('Exit code 1 if the lease expires or is revoked. If a node fails, continues on another.')
+    .description(
+      'Renews the lease until Ctrl-C, through another node if one fails. Exit code 1 if the lease expires or is revoked.',
+    )
     .option('--once', 'send one keep-alive and exit');
   return addClientFlags(command, 'limit for each answer (default: 10s)')
     .addHelpText('after', '\nExample:\n  kvorum lease keep-alive 7')

@@ -110,7 +110,10 @@ test('txn -: accepts the JSON of POST /txn and the format of etcdctl', async (co
     assert.deepEqual(await run(['txn', '-', ...at], { stdin }), { code: 0, out, err: '' }, stdin);
   }
   const four = await run(['txn', '-', ...at], { stdin: 'a = 1\n\nget a\n\nget b\n\nget c' });
-  assert.deepEqual([four.code, /cannot parse "get c": only three parts are allowed/.test(four.err)], [2, true]);
+  assert.deepEqual(
+    [four.code, /cannot parse "get c": too many sections; a transaction has at most three/.test(four.err)],
+    [2, true],
+  );
 });
 
 test('exit 2: an invalid transaction is refused before anything is sent', async () => {
@@ -123,7 +126,7 @@ test('exit 2: an invalid transaction is refused before anything is sent', async 
     [['--if', 'a <= 1', '--then', 'get a'], /a comparison looks like/],
     [['--if', 'size(a) = 1', '--then', 'get a'], /a comparison looks like/],
     [['--if', 'version(a) = x', '--then', 'get a'], /version must be compared with a whole number/],
-    [['--then', 'incr a'], /allowed are put KEY VALUE/],
+    [['--then', 'incr a'], /a request must be put KEY VALUE/],
     [['--then', 'get'], /get needs one key/],
     [['--then', 'put a b c'], /a key and a value; text with spaces must be in quotes/],
     [['--then', 'put a "b'], /a closing quote, or the space after it, is missing/],

@@ -40,12 +40,15 @@ export function lsCommand(terminal: Terminal): Command {
     .argument('[prefix]', 'list only keys that begin with PREFIX')
     .option('--prefix <text>', 'the same as the argument PREFIX')
     .addOption(limitOption('--limit <n>', 'list at most this many keys'))
-    .option('--cursor <text>', 'fetch the next page after --limit; the cursor is in the last line of kvorum ls --json')
+    .option(
+      '--cursor <text>',
+      'continue a list that --limit cut off; take the cursor from the last line of kvorum ls --json',
+    )
     .option('--keys-only', 'omit values')
     .option('--count', 'print only the number of keys')
     .addOption(revisionOption('--revision <n>', 'list the keys as they were at this revision'))
     .option('--serializable', 'read the local data of any node: faster, but the data can be slightly old');
-  return addClientFlags(command, 'limit for the first key, and then for each further key (default: 10s)')
+  return addClientFlags(command, 'limit for receiving each key, not for the whole list (default: 10s)')
     .addHelpText('after', EXAMPLES)
     .action((argument: string | undefined, given: LsFlags) => {
       if (argument !== undefined && given.prefix !== undefined)

@@ -57,7 +57,7 @@ const verbs: readonly Verb[] = [
     name: 'leave',
     summary: 'remove a running node gracefully and permanently',
     description:
-      'The node hands over its roles, then leaves the cluster. To stop a node only for a while, end its process instead (Ctrl-C or SIGTERM). Without NODE, the node at --endpoint leaves.',
+      'Other nodes take over as leader and voter if needed, then the node leaves the cluster. To stop a node only for a while, end its process instead (Ctrl-C or SIGTERM). Without NODE, the node at --endpoint leaves.',
     isNodeOptional: true,
     done: (node) => `${node} has left`,
     examples: ['leave 3', 'leave -e 10.0.0.3:2379'],

@@ -92,7 +92,7 @@ function showRecovered({ stdout }: Terminal, { json }: RecoverFlags, recovered: 
   );
   printLine(
     stdout,
-    'Then start the other nodes with --join. They join as new nodes and set their old data aside. If a node is refused, give it an empty data directory.',
+    'Then start the other nodes with --join. They join as new nodes; their old data is kept, but not used. If a node is refused, give it an empty data directory.',
   );
 }
 

@@ -160,7 +160,7 @@ function clientTlsFlags({ node: { tlsCert, tlsClientCa } }: Settings): string {
 }
 
 const SERVE_HELP = `
-Options come from flags, KVORUM_* variables, the --config file and defaults, in this order.
+Options come from flags, KVORUM_* variables, the --config file and defaults; the first that sets an option wins.
 A duration is written like 500ms, 30s or 10m, a size like 64MiB.
 
 Examples:

@@ -61,7 +61,7 @@ export function readRequest(given: string): TxnEntry {
   const isPrefix = options.get('prefix') !== undefined;
   const [key = '', value = ''] = operands;
   const entry = entryOf(verb, isPrefix, key);
-  if (entry === undefined) throw wrong(text, 'allowed are put KEY VALUE, get KEY, ls PREFIX and del KEY');
+  if (entry === undefined) throw wrong(text, 'a request must be put KEY VALUE, get KEY, ls PREFIX or del KEY');
   const isPut = verb === 'put' || verb === 'set';
   const wanted = isPut ? 2 : 1;
   if (operands.length !== wanted && !(entry['list'] === '' && operands.length === 0)) {
@@ -163,7 +163,7 @@ export function readLines(text: string): TxnBody {
   if (more.length > 0) {
     throw wrong(
       more.flat()[0] ?? '',
-      'only three parts are allowed, with an empty line between them: the comparisons, the requests if all comparisons are true, and the requests if not',
+      'too many sections; a transaction has at most three, separated by empty lines: the comparisons, the requests if all comparisons are true, and the requests if not',
     );
   }
   return txnBody(comparisons, success, failure);

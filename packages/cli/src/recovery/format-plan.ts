@@ -15,7 +15,7 @@ export function formatPlan({
 }: RecoveryPlan): readonly string[] {
   const lines: string[] = [];
   for (const { path, nodeId, clusterId, epoch, shards, lostShards, logProblem } of directories) {
-    lines.push(`${path}: node ${nodeId} of cluster ${clusterId}, epoch ${epoch}`);
+    lines.push(`${path}: node ${nodeId} of cluster ${clusterId}, epoch ${epoch} (changes with each recovery)`);
     const rows = shards.map((shard) => [
       shard.keyspace,
       ...[shard.lastIndex, shard.lastTerm, shard.commitIndex, shard.flushedIndex, shard.revision, shard.keys].map(

@@ -59,7 +59,7 @@ export function kvorumStore<Store extends object>(
   options: KvorumStoreOptions = {},
 ): Store & KvorumSessions {
   if (typeof session?.Store !== 'function') {
-    throw invalidArgument('session', 'session must be the express-session module: kvorumStore(session, …)');
+    throw invalidArgument('session', 'the first argument must be the express-session module: kvorumStore(session, …)');
   }
   checkOptions(options, optionNames);
   const ttlMs = durationMs('ttl', options.ttl ?? '1d');

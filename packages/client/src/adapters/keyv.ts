@@ -91,7 +91,7 @@ export class KeyvKvorum extends EventEmitter {
     if (typeof value !== 'string') {
       throw invalidArgument(
         'value',
-        `Keyv passed a value of type ${typeof value} instead of text; do not turn the serialization of Keyv off`,
+        `Keyv passed a value of type ${typeof value} instead of text; leave serialization turned on in Keyv`,
       );
     }
     await setFor(this.#kv, { key: this.#place(key), value, ms: this.#msLeft(time) });

@@ -138,7 +138,7 @@ test('a watch continues after a compaction, and warns when it fails', async () =
   const warned = once(process, 'warning');
   const seen: string[] = [];
   await kvorumDriver({ kv: kv as never }).watch((event, key) => seen.push(`${event} ${key}`));
-  assert.match(String((await warned)[0]), /a watch of unstorage failed: ClientError: broken/);
+  assert.match(String((await warned)[0]), /a watch in the unstorage driver failed: ClientError: broken/);
   assert.deepEqual(seen, ['update 2', 'update 1']);
 });
 

@@ -109,7 +109,7 @@ function rawOf(value: unknown): string | Uint8Array {
   if (ArrayBuffer.isView(value)) return bytesOf(value);
   const json: unknown = JSON.stringify(value);
   if (typeof json === 'string' && (json !== '{}' || Object.getPrototypeOf(value) === Object.prototype)) return json;
-  throw invalidArgument('value', 'value must be text, bytes, or valid as JSON');
+  throw invalidArgument('value', 'value must be text, bytes, or serializable as JSON');
 }
 
 function bytesOf({ buffer, byteOffset, byteLength }: ArrayBufferView): Buffer {
@@ -136,7 +136,7 @@ async function follow(kv: Kv, options: WatchOptions & { readonly prefix: string 
         const fromRevision = error instanceof ClientError ? error.compactRevision : undefined;
         return report(kv.watch({ ...options, fromRevision }));
       }
-      if (code !== 'CANCELLED') process.emitWarning(`kvorum: a watch of unstorage failed: ${String(error)}`);
+      if (code !== 'CANCELLED') process.emitWarning(`kvorum: a watch in the unstorage driver failed: ${String(error)}`);
     }
   }
 }

@@ -84,7 +84,10 @@ export class KeyList<Row = KeyValue> implements AsyncIterableIterator<Row, undef
     this.#hasBegun = true;
     this.#page = [];
     this.#revision.reject(
-      new ClientError('CANCELLED', 'the list has no revision: it was closed before its first key was read'),
+      new ClientError(
+        'CANCELLED',
+        'the revision of the list is unknown, because the list was closed before its first key was read',
+      ),
     );
     await this.#pages.return(undefined);
     // A page may have arrived meanwhile.

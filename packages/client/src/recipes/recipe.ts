@@ -14,11 +14,14 @@ export interface RecipeDeps {
 /** Throws INVALID_ARGUMENT unless `name` is a non-empty string. The limit for keys also limits its length. */
 export function checkName(name: string): string {
   if (typeof name === 'string' && name !== '') return name;
-  throw invalidArgument('name', `name is ${name === '' ? 'empty' : `of type ${typeof name}`}; allowed: text`);
+  throw invalidArgument(
+    'name',
+    `name is ${name === '' ? 'empty' : `of type ${typeof name}`}; allowed: a non-empty string`,
+  );
 }
 
 /** Throws INVALID_ARGUMENT unless `count` is an integer from 1. */
 export function checkCount(name: string, count: number): number {
   if (Number.isSafeInteger(count) && count >= 1) return count;
-  throw invalidArgument(name, `${name} is ${String(count)}; allowed: an integer from 1`);
+  throw invalidArgument(name, `${name} is ${String(count)}; allowed: a positive integer`);
 }

@@ -21,7 +21,7 @@ const ASK_TIMEOUT_MS = 1_000;
 const HEAD_START_MS = 250;
 /** How much of `refreshMs` is random, so that clients don't ask all at once. */
 const JITTER = 0.2;
-const tooLate = failureOf(new Error('timed out before a node could be asked'));
+const tooLate = failureOf(new Error('timed out before a request could be sent to any node'));
 
 /** The feature level with leases and expiring keys. */
 export const LIFETIMES_LEVEL = 3;

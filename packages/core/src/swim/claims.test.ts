@@ -266,13 +266,13 @@ test('malformed claims, other protocols, refused members and too many members do
   );
   assert.equal(
     reasonOf('a', { versions: { ...VERSIONS, delegateCurrent: 1, delegateMax: 1 } }),
-    'versions: one node uses the gossip protocol of serf, the other that of memberlist: gossipProtocol must be the same on all nodes',
+    'versions: one node uses the gossip protocol "serf", and the other uses "memberlist": gossipProtocol must be the same on all nodes',
   );
   assert.equal(reasonOf('a', { meta: Uint8Array.of(9) }), 'foreign: cluster 9');
   engine.hear(alive('a')).hear(alive('b'));
   assert.equal(
     reasonOf('c', {}),
-    'full: this node knows 3 other nodes already, and accepts no more: check why gossip has so many',
+    'full: gossip member limit reached (3 other nodes): check whether nodes from outside this cluster have joined its gossip',
   );
   const accused = engine.hear(suspect('a', 1, long)).said().news;
   assert.deepEqual(accused, [

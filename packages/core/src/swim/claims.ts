@@ -147,7 +147,7 @@ function refusalOf(
     if (members.size >= options.membersMax)
       return {
         reason: 'full',
-        detail: `this node knows ${members.size} other nodes already, and accepts no more: check why gossip has so many`,
+        detail: `gossip member limit reached (${members.size} other nodes): check whether nodes from outside this cluster have joined its gossip`,
       };
   }
   if (former !== undefined && !isGone(former) && compareBytes(former.meta, claim.meta) === 0) return undefined;

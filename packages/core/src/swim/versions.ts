@@ -31,7 +31,7 @@ export const STREAM_PING_PROTOCOL = 3;
 /** These texts are the same on both sides. */
 const SAME_VERSION = 'run the same version of the program on all nodes';
 const KINDS_DIFFER =
-  'one node uses the gossip protocol of serf, the other that of memberlist: gossipProtocol must be the same on all nodes';
+  'one node uses the gossip protocol "serf", and the other uses "memberlist": gossipProtocol must be the same on all nodes';
 
 /**
  * Why two living members are incompatible; undefined if they are compatible. memberlist compares all members of two

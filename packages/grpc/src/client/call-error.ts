@@ -2,7 +2,7 @@
 import { GrpcError, type GrpcErrorOptions, Status, type StatusCode, statusOfHttp2Error } from '../grpc/status.js';
 import { ErrorCode, type StreamClosed } from '../http2/error-code.js';
 
-export const NO_STATUS = 'the answer ended early, without a gRPC status: the call may have happened';
+export const NO_STATUS = 'the answer ended early, without a gRPC status: the call may have been executed';
 
 /**
  * `not_sent`: the server has certainly not processed the request, so it is safe to send it again. `unknown`: it may

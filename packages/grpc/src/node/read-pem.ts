@@ -88,19 +88,19 @@ const explained: Readonly<Record<PemPart, Explained>> = {
     ...ofBoth,
     [
       /^DER CERTIFICATE/,
-      'the file has the format DER, not PEM; convert the file: openssl x509 -inform DER -in FILE -out NEW-FILE',
+      'the file is in DER format, not PEM; convert the file: openssl x509 -inform DER -in FILE -out NEW-FILE',
     ],
     [
       /^DER PKCS12/,
-      `the file has the format PKCS#12, not PEM; convert the file: openssl pkcs12 -in FILE -nokeys -nodes -out NEW-FILE`,
+      `the file is in PKCS#12 format, not PEM; convert the file: openssl pkcs12 -in FILE -nokeys -nodes -out NEW-FILE`,
     ],
     [
       /^DER PKCS7/,
-      'the file has the format PKCS#7, not PEM; convert the file: openssl pkcs7 -inform DER -in FILE -print_certs -out NEW-FILE',
+      'the file is in PKCS#7 format, not PEM; convert the file: openssl pkcs7 -inform DER -in FILE -print_certs -out NEW-FILE',
     ],
     [
       /^PKCS7/,
-      'the file has the format PKCS#7; extract the certificates: openssl pkcs7 -in FILE -print_certs -out NEW-FILE',
+      'the file is a PKCS#7 bundle; extract the certificates: openssl pkcs7 -in FILE -print_certs -out NEW-FILE',
     ],
     [
       /PRIVATE KEY/,
@@ -116,11 +116,11 @@ const explained: Readonly<Record<PemPart, Explained>> = {
     ...ofBoth,
     [
       /^DER .*KEY/,
-      'the file has the format DER, not PEM; convert the file: openssl pkey -inform DER -in FILE -out NEW-FILE',
+      'the file is in DER format, not PEM; convert the file: openssl pkey -inform DER -in FILE -out NEW-FILE',
     ],
     [
       /^DER PKCS12/,
-      'the file has the format PKCS#12, not PEM; convert the file: openssl pkcs12 -in FILE -nocerts -nodes -out NEW-FILE',
+      'the file is in PKCS#12 format, not PEM; convert the file: openssl pkcs12 -in FILE -nocerts -nodes -out NEW-FILE',
     ],
     [
       /CERTIFICATE|PKCS7/,

@@ -33,7 +33,7 @@ const words = {
   UNKNOWN_AUTHORITY: "the server's certificate is signed by an unknown authority",
   EXPIRED: "the server's certificate has expired",
   NOT_YET_VALID: "the server's certificate is not valid yet; check the clocks",
-  WRONG_PURPOSE: "the server's certificate is not valid for servers",
+  WRONG_PURPOSE: "the server's certificate is not valid for servers; it needs the extended key usage serverAuth",
   CERTIFICATE_REQUIRED: 'the server requires a client certificate',
   CERTIFICATE_REFUSED: "the server refused the client's certificate",
   NO_TLS: 'the server does not use TLS on this port',

@@ -122,7 +122,7 @@ test('only the pod of a running node is deleted: a stopped one may have left its
   assert.ok(first && second);
   const foreign = fakeMember(8, { peerAddress: '10.0.0.8:2380' });
   cluster.view = { ...cluster.view, members: [first, { ...second, isConnected: false }, ...others, foreign] };
-  await assert.rejects(runner.kill(2), { code: 'MEMBERSHIP_REFUSED', message: /node 2 does not run/ });
+  await assert.rejects(runner.kill(2), { code: 'MEMBERSHIP_REFUSED', message: /node 2 is not running/ });
   await assert.rejects(runner.kill(8), {
     code: 'MEMBERSHIP_REFUSED',
     message: /10\.0\.0\.8:2380\) does not run in a pod of/,

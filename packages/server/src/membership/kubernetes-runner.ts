@@ -146,7 +146,7 @@ class Pods {
       throw new KvorumError('NODE_NOT_FOUND', message, { field: 'node', mayHaveHappened: false });
     }
     // After its disk was replaced, a pod has another node.
-    if (!member.isConnected) throw refused(`node ${nodeId} does not run; see kubectl get pods`);
+    if (!member.isConnected) throw refused(`node ${nodeId} is not running; see kubectl get pods`);
     const ordinal = ordinalOf(member, this.#deps.statefulset);
     if (ordinal !== undefined) return { ordinal, pin: member.pin };
     throw refused(
@@ -199,7 +199,9 @@ class Pods {
     const said = field(body, 'message');
     const reason = `cannot ${what}: Kubernetes answered ${status}, ${typeof said === 'string' ? said : 'without a reason'}`;
     if (status === 401 || status === 403) {
-      throw refused(`${reason}. The pod's account needs the Role that the Helm chart creates with dashboard.actions`);
+      throw refused(
+        `${reason}. The pod's service account needs the Role that the Helm chart creates with dashboard.actions`,
+      );
     }
     if (status === 404) throw new KvorumError('NODE_NOT_FOUND', reason, { mayHaveHappened: false });
     throw new KvorumError('UNAVAILABLE', reason, { mayHaveHappened: mayHaveHappened && status >= 500 });

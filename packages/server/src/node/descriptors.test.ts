@@ -24,11 +24,11 @@ test('clients get the file descriptors that the node does not need, and a limit 
   assert.deepEqual(lines, []);
   assert.equal(clients(1024), 916);
   assert.deepEqual(lines, [
-    'only 916 clients can connect, because the limit of open files is 1024, and the node itself needs 108: for all 10000 clients, set the limit to 10108 (ulimit -n, or LimitNOFILE of systemd)',
+    'only 916 clients can connect, because the open file limit is 1024 and the node itself needs 108: to allow 10000 clients (maxConnections), raise the limit to 10108 (ulimit -n, or LimitNOFILE in systemd)',
   ]);
   assert.equal(clients(1024, { nodeId: 1, peers }), 904, 'more nodes need more');
   assert.equal(clients(124), 16);
-  const refusal = { code: 'OPEN_FILES_LIMIT', message: /is 123: set it to 124 or more \(ulimit -n/ };
+  const refusal = { code: 'OPEN_FILES_LIMIT', message: /of 123 is too low: raise it to 124 or more \(ulimit -n/ };
   assert.throws(() => clients(123), refusal);
   assert.equal(withinDescriptors({ ...env, descriptors: undefined }, resolveOptions({})).maxConnections, 10_000);
 });
@@ -53,5 +53,5 @@ test('a node without free file descriptors refuses clients, continues to write, 
     state: 'running',
     errors: [],
   });
-  assert.match(warnings.join(), /^only \d+ clients can connect, because the limit of open files is 256/);
+  assert.match(warnings.join(), /^only \d+ clients can connect, because the open file limit is 256/);
 });

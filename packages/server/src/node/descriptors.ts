@@ -32,13 +32,15 @@ export function withinDescriptors({ descriptors, log }: Env, options: ResolvedNo
   const others = Math.max(peers.size, bootstrapExpect, OTHER_NODES_MIN);
   const own = descriptors.open + FOR_STORES + FOR_LOG + FOR_GOSSIP + others * PER_NODE;
   const { limit } = descriptors;
-  const remedy = 'ulimit -n, or LimitNOFILE of systemd';
+  const remedy = 'ulimit -n, or LimitNOFILE in systemd';
   if (limit < own + CLIENTS_MIN) {
-    throw new OpenFilesError(`the limit of open files is ${limit}: set it to ${own + CLIENTS_MIN} or more (${remedy})`);
+    throw new OpenFilesError(
+      `the open file limit of ${limit} is too low: raise it to ${own + CLIENTS_MIN} or more (${remedy})`,
+    );
   }
   if (limit - own >= maxConnections) return options;
   log.warn(
-    `only ${limit - own} clients can connect, because the limit of open files is ${limit}, and the node itself needs ${own}: for all ${maxConnections} clients, set the limit to ${own + maxConnections} (${remedy})`,
+    `only ${limit - own} clients can connect, because the open file limit is ${limit} and the node itself needs ${own}: to allow ${maxConnections} clients (maxConnections), raise the limit to ${own + maxConnections} (${remedy})`,
     { maxConnections },
   );
   return { ...options, maxConnections: limit - own };

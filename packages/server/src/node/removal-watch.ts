@@ -137,7 +137,7 @@ export class RemovalWatch {
       const { corruption } = guard;
       // Without a majority, nobody knows which data is right.
       if (corruption === undefined || corruption.cause === 'noMajority') continue;
-      const message = `this node's data of shard ${shard} is corrupt (${corruption.detail}), so the node has to join the cluster again as a new node`;
+      const message = `this node's copy of shard ${shard} is corrupt (${corruption.detail}), so the node has to join the cluster again as a new node`;
       fail(new NodeFailedError('corrupt', message));
     }
     // A node outside all shards gets no updates of the registry, so it has to ask.

@@ -136,7 +136,7 @@ function awayNames(members: readonly MemberStatus[]): string {
 
 /** A follower with a full disk does not stop writes: the node stops when nothing is left. */
 export function noSpaceWarning(isLeader: boolean): string {
-  const effect = isLeader ? 'writes are refused' : 'the node stops when no space is left';
+  const effect = isLeader ? 'writes are refused' : 'the node will stop if the space runs out';
   return `the disk is full: less than diskReserveBytes is free, and ${effect}; delete keys, free space on the disk, or use a larger one`;
 }
 
@@ -159,10 +159,10 @@ const DECIDE =
 function describeCorruption({ cause, index, detail }: Corruption): string {
   switch (cause) {
     case 'minority':
-      return `at index ${index}, it differs from the majority (${detail})`;
+      return `at log index ${index}, it differs from the majority (${detail})`;
     case 'noMajority':
-      return `at index ${index}, the replicas differ, and no majority has the same data (${detail})`;
+      return `at log index ${index}, the replicas differ, and no majority has the same data (${detail})`;
     case 'record':
-      return `a read near index ${index} found inconsistent data (${detail})`;
+      return `a read found inconsistent data near log index ${index} (${detail})`;
   }
 }

@@ -221,7 +221,7 @@ test('a corrupt copy is shown as such, and used only if accepted', async () => {
   await writeCorruption(createRealEnv({ log: silentLog }), join(dataDir, 'shards/shard-1/CORRUPT'), 1, corruption);
   const { directories, words, hasQuorum } = await planRecovery([dataDir], { env: quickEnv });
   assert.equal(hasQuorum, false);
-  assert.deepEqual(directories[0]?.shards[0]?.problems, ['marked as corrupt at index 2 (as node 2 says)']);
+  assert.deepEqual(directories[0]?.shards[0]?.problems, ['marked as corrupt at log index 2 (as node 2 says)']);
   assert.ok(words.some((line) => /is marked as corrupt\. --accept-corrupt uses one anyway/.test(line)));
   await assert.rejects(applyRecovery({ dataDirs: [dataDir] }, { env: quickEnv }), { code: 'DATA_DIR_DAMAGED' });
   assert.equal((await applyRecovery({ dataDirs: [dataDir], acceptCorrupt: true }, { env: quickEnv })).keys, 1);

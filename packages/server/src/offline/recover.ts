@@ -111,7 +111,9 @@ export async function applyRecovery(options: RecoveryOptions, deps: RecoveryDeps
   const given = options.dataDirs.map(withoutSlash);
   const [first] = given;
   if (first === undefined || !Number.isSafeInteger(raiseBy) || raiseBy < 1 || raiseBy > RAISE_BY_MAX) {
-    throw new RangeError(`a recovery needs a data directory and a number from 1 to ${RAISE_BY_MAX}`);
+    throw new RangeError(
+      `a recovery needs at least one data directory, and raiseBy (--bump-revision) must be from 1 to ${RAISE_BY_MAX}`,
+    );
   }
   const complete = completeDeps(deps);
   return whileLocked(complete.env, given, async () => {

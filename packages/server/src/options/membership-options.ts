@@ -58,14 +58,14 @@ export const membershipOptions: {
     kind: oneOfNumbers(wantedVotersAllowed),
     default: 3,
     description:
-      'number of voters in a new cluster; further nodes only copy the data, serve requests, and replace voters that fail',
+      'number of voters in a new cluster; any other nodes are learners, which copy the data, serve requests, and replace voters that fail',
   },
   role: {
     group: 'Membership',
     kind: oneOf(['voter', 'learner']),
     default: 'voter',
     description:
-      'together with the option join: a learner only copies the data and serves requests; it never votes, unless kvorum promote makes it a voter',
+      'role of a node that joins a cluster; a learner copies the data and serves requests, but never votes unless kvorum promote makes it a voter',
   },
   deadNodeGraceMs: {
     group: 'Membership',
@@ -90,7 +90,7 @@ export const membershipOptions: {
     group: 'Membership',
     kind: addressOr(0, 'off'),
     default: undefined,
-    defaultWords: `the host of peerAddress and port ${gossipPortDefault} with join, bootstrap or bootstrapExpect, otherwise off`,
+    defaultWords: `port ${gossipPortDefault} on the host of peerAddress if join, bootstrap or bootstrapExpect is set, otherwise off`,
     description:
       'address on which this node accepts gossip, over UDP and TCP; nodes use gossip to find each other and detect failures',
   },

@@ -48,13 +48,13 @@ export function brokenMembershipRules(options: ResolvedNodeOptions, isGiven: Giv
     grows && isGiven('peers'),
     'peers',
     `none with ${way}`,
-    `options peers and ${way} cannot be combined: if the cluster has a fixed list of nodes, remove the option ${way}, otherwise the option peers`,
+    `options peers and ${way} cannot be combined: if the cluster has a fixed list of nodes, remove the option ${way}; otherwise remove the option peers`,
   );
   refuse(
     bootstrap && bootstrapExpect !== undefined,
     'bootstrap',
     'false with bootstrapExpect',
-    'options bootstrap and bootstrapExpect cannot be combined: set only bootstrap if one node creates the cluster, only bootstrapExpect if several create it together',
+    'options bootstrap and bootstrapExpect cannot be combined: use bootstrap if one node creates the cluster, or bootstrapExpect if several nodes create it together',
   );
   refuse(
     bootstrap && join.length > 0,

@@ -154,7 +154,7 @@ export function path(): OptionKind<string> {
   return {
     name: 'path',
     allowed:
-      'a path, such as /srv/kvorum: kvorum does not replace ~, $VARIABLES or quotation marks (a folder that is named ~ is ./~)',
+      'a path, such as /srv/kvorum: kvorum does not expand ~ or $VARIABLES, and does not remove quotes (for a folder named ~, write ./~)',
     placeholder: 'path',
     read(given) {
       const isPath =

@@ -57,7 +57,7 @@ export const optionTable: OptionTable = {
     group: 'Storage',
     kind: path(),
     default: './kvorum-data',
-    description: 'directory of the data; created if missing, used by one process at a time',
+    description: 'directory for the data of this node; created if missing, used by one process at a time',
   },
   storage: {
     group: 'Storage',
@@ -126,14 +126,14 @@ export const optionTable: OptionTable = {
     kind: oneOf(['readIndex', 'lease']),
     default: 'readIndex',
     description:
-      'how the leader makes sure that reads are up to date: readIndex asks a majority of the nodes; lease is faster, but a majority needs accurate clocks (clockDriftBound)',
+      'how the leader makes sure that reads are up to date: readIndex asks a majority of the nodes; lease is faster, but needs accurate clocks on a majority of the nodes (clockDriftBound)',
   },
   clockDriftBound: {
     group: 'Timing',
     kind: fraction(0.001, 0.5),
     default: 0.05,
     description:
-      'with linearizableReads lease: maximum clock drift of a node; with more drift, reads can return stale data',
+      'maximum clock drift of a node, if linearizableReads is lease; with more drift, reads can return stale data',
   },
   requestTimeoutMs: {
     group: 'Timing',
@@ -164,26 +164,27 @@ export const optionTable: OptionTable = {
     kind: integer(4 * KIB, 64 * GIB, 'bytes'),
     default: 64 * MIB,
     description:
-      'how much of the log a node keeps for slow followers, for each shard; a follower that is further behind gets a snapshot',
+      'how much of the Raft log a node keeps for slow followers, per shard (Raft group); a follower that is further behind gets a snapshot',
   },
   logRetainBytesNode: {
     group: 'Storage',
     kind: integer(4 * KIB, TIB, 'bytes'),
     default: 256 * MIB,
     description:
-      'how much of the log a node keeps for slow followers, for all shards together; must not be less than logRetainBytes, the limit for each shard',
+      'how much of the Raft log a node keeps for slow followers, for all shards (Raft groups) together; must not be less than logRetainBytes, the limit for each shard',
   },
   logWindowBytes: {
     group: 'Storage',
     kind: integer(0, 16 * GIB, 'bytes'),
     default: 16 * MIB,
-    description: 'how much of the newest part of the log is also kept in memory, for each shard',
+    description: 'memory for caching the newest Raft log entries, per shard (Raft group)',
   },
   ringBytes: {
     group: 'Storage',
     kind: integer(4 * MIB, 16 * GIB, 'bytes'),
     default: 64 * MIB,
-    description: 'memory for recent writes, for each shard; this includes writes that are not yet in the store on disk',
+    description:
+      'memory for recent writes, per shard (Raft group); this includes writes that are not yet in the store on disk',
   },
   diskReserveBytes: {
     group: 'Storage',

@@ -9,7 +9,7 @@ export function optionWarnings(options: ResolvedNodeOptions): readonly string[] 
   const warnings: string[] = [];
   const voters = options.peers.size;
   if (voters > 0 && voters % 2 === 0) {
-    warnings.push(`${voters} voters tolerate no more failures than ${voters - 1}: use an odd number of peers`);
+    warnings.push(`${voters} voters tolerate only as many failures as ${voters - 1}: use an odd number of peers`);
   }
   if (hasGossipKeys(options) && options.gossipAddress === undefined) {
     warnings.push(

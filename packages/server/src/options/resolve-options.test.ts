@@ -140,11 +140,11 @@ test('peers out of range are refused', () => {
   }
   assert.match(
     checkOptions({ nodeId: 10, peers: nine }).problems[0]?.message ?? '',
-    /at most 9 nodes, together with this node \(nodeId 10\), which is missing/,
+    /at most 9 nodes; this node \(nodeId 10\) is not in the list/,
   );
   assert.match(
     checkOptions({ peers: { 2: '127.0.0.1:2380' } }).problems[0]?.message ?? '',
-    /option peerAddress: "127.0.0.1:2380" .* in peers, the given one belongs to node 2/,
+    /option peerAddress: "127.0.0.1:2380" .* the option peers lists the given address for node 2/,
   );
 });
 

@@ -217,11 +217,11 @@ function settlePeers(
   const peers = sortById(new Map([...given.peers, [nodeId, self ?? peerAddress]]));
   const twin = [...peers].find(([id, peer]) => id !== nodeId && formatAddress(peer) === formatAddress(peerAddress));
   if (twin !== undefined && areGood('nodeId', 'peerAddress')) {
-    const allowed = `the address of this node (node ${nodeId}); in peers, the given one belongs to node ${twin[0]}`;
+    const allowed = `the address of this node (node ${nodeId}); the option peers lists the given address for node ${twin[0]}`;
     problems.push(notAllowed('peerAddress', formatAddress(peerAddress), allowed));
   }
   if (peers.size > votersMax && areGood('nodeId')) {
-    const allowed = `at most ${votersMax} nodes, together with this node (nodeId ${nodeId}), which is missing from the list`;
+    const allowed = `at most ${votersMax} nodes; this node (nodeId ${nodeId}) is not in the list, but counts too`;
     problems.push(notAllowed('peers', input['peers'], allowed));
   }
   return { ...given, nodeId, peerAddress, peers };

@@ -85,7 +85,7 @@ export const securityOptions: {
     kind: nameOr(63, 'none'),
     default: undefined,
     description:
-      'on Kubernetes: the StatefulSet whose pods people can stop, add and remove in the dashboard; needs tlsClientCa',
+      'on Kubernetes: name of the StatefulSet of this cluster, so that dashboard users can stop, add and remove its pods; needs tlsClientCa',
   },
   browserHosts: {
     group: 'Security',
@@ -93,7 +93,7 @@ export const securityOptions: {
     default: [],
     defaultWords: 'none',
     description:
-      'host names that browsers may use, such as that of an Ingress. Other names are refused if this is set, and read-only if not; localhost, IP addresses and the host of advertiseClientAddress always work',
+      'host names that browsers may use, such as that of an Ingress. If this is set, other names are refused; if not, they get read-only access. localhost, IP addresses and the host of advertiseClientAddress always work',
   },
 };
 

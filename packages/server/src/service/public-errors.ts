@@ -26,7 +26,7 @@ const failureTable: Record<FailureReason, { readonly code: ErrorCode; readonly m
   snapshotInstalled: {
     code: 'UNAVAILABLE',
     message:
-      'it is not known whether the request was executed, because this node fell behind and copied the data from another node',
+      'the request may have been executed: this node fell behind and caught up from a snapshot, so it does not know the result',
   },
   catchingUp: {
     code: 'UNAVAILABLE',

@@ -126,7 +126,7 @@ const problems = {
   tooDeep: ['is nested too deeply', `up to ${TRANSACTION_DEPTH_MAX} levels`],
   tooManyOperations: [
     'is too large',
-    `up to ${TRANSACTION_OPERATIONS_MAX} comparisons, ${TRANSACTION_OPERATIONS_MAX} operations if they are true, and ${TRANSACTION_OPERATIONS_MAX} if not`,
+    `up to ${TRANSACTION_OPERATIONS_MAX} comparisons, and up to ${TRANSACTION_OPERATIONS_MAX} operations in each of the two branches`,
   ],
 } as const;
 

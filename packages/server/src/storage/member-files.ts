@@ -171,7 +171,7 @@ async function readFounder(
   founder: Founder | undefined,
 ): Promise<Omit<MemberContent, 'path' | 'oldData'>> {
   if (founder === undefined) {
-    const what = `the data directory ${path} belongs to a cluster created with peers, or to a single node`;
+    const what = `the data directory ${path} was created for a single node, or for a fixed list of nodes (option peers)`;
     const advice = 'start the node with its previous options, or choose another data directory';
     throw new DataDirectoryError('DATA_DIR_OTHER_CLUSTER', path, `${what}: ${advice}`);
   }

@@ -107,7 +107,7 @@ export class Greeter {
         peer: nodeId,
         error: String(error),
       });
-      link.destroy('cannot save the peer');
+      link.destroy('cannot save the identity of the peer to disk');
     });
   }
 

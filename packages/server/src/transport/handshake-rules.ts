@@ -24,7 +24,7 @@ export function judgeHello(
   if (hello.clusterId !== own.clusterId) {
     return refuse(
       'otherCluster',
-      `node ${nodeId} belongs to cluster ${hello.clusterId}, node ${own.nodeId} to cluster ${own.clusterId}: check the option peers and the data directory on both nodes`,
+      `node ${nodeId} belongs to cluster ${hello.clusterId}, but node ${own.nodeId} belongs to cluster ${own.clusterId}: check the option peers and the data directory on both nodes`,
     );
   }
   if (hello.epoch !== own.epoch) {
@@ -52,7 +52,7 @@ export function judgeHello(
   if (expected !== undefined && nodeId !== expected) {
     return refuse(
       'wrongNode',
-      `node ${own.nodeId} looked for node ${expected}, but found node ${nodeId} at that address. If you use the option peers, correct the list of node ${own.nodeId}; otherwise, there is nothing to do`,
+      `node ${own.nodeId} tried to connect to node ${expected}, but found node ${nodeId} at that address. If you use the option peers, correct the list of node ${own.nodeId}; otherwise, there is nothing to do`,
     );
   }
   if (registered !== undefined && registered !== hello.incarnation) return wiped(own, hello, registered);
@@ -63,15 +63,15 @@ function protocolsDiffer(own: Identity, { nodeId, protocolMin, protocolMax, vers
   const theirs = `node ${nodeId} supports peer protocol ${range(protocolMin, protocolMax)}`;
   if (protocolMax >= PROTOCOL_MIN && protocolMax < own.protocolMin) {
     const program = version === '' ? '' : ` (kvorum ${version})`;
-    return `${theirs}${program}, but all other nodes have been upgraded, and the cluster needs version ${own.protocolMin}: start node ${nodeId} with the kvorum version of node ${own.nodeId} (${own.version}); its data stays as it is`;
+    return `${theirs}${program}, but all other nodes have been upgraded, and the cluster needs version ${own.protocolMin}: upgrade node ${nodeId} to the kvorum version of node ${own.nodeId} (${own.version}); it keeps its data`;
   }
-  return `${theirs}, node ${own.nodeId} supports ${range(own.protocolMin, own.protocolMax)}: upgrade the older of the two`;
+  return `${theirs}, but node ${own.nodeId} supports ${range(own.protocolMin, own.protocolMax)}: upgrade the older of the two`;
 }
 
 function wiped(own: Identity, hello: Hello, registered: string): Refusal {
   return refuse(
     'incarnation',
-    `the data directory of node ${hello.nodeId} was wiped or replaced (node ${own.nodeId} knows it with id ${registered}, not ${hello.incarnation}). Without its old data, node ${hello.nodeId} could make the cluster lose confirmed writes, so the other nodes continue without it. Stop node ${hello.nodeId}, and restore its original data directory`,
+    `the data directory of node ${hello.nodeId} was wiped or replaced (node ${own.nodeId} expects the directory id ${registered}, not ${hello.incarnation}). Without its old data, node ${hello.nodeId} could make the cluster lose confirmed writes, so the other nodes continue without it. Stop node ${hello.nodeId}, and restore its original data directory`,
   );
 }
 

@@ -67,18 +67,18 @@ const REFUSALS: readonly (Setup & { readonly hello: Hello; readonly reason: stri
   {
     hello: helloOf(identityOf(1), { protocolMin: 5, protocolMax: 6 }),
     reason: 'protocolVersion',
-    says: /node 1 supports peer protocol versions 5 to 6, node 2 supports versions 1 to 4: upgrade/,
+    says: /node 1 supports peer protocol versions 5 to 6, but node 2 supports versions 1 to 4: upgrade/,
   },
   {
     own: { ...identityOf(2), protocolMin: 3 },
     hello: helloOf(identityOf(1), { protocolMax: 2, version: '0.0.9' }),
     reason: 'protocolVersion',
-    says: /node 1 supports peer protocol versions 1 to 2 \(kvorum 0.0.9\), .* needs version 3: start node 1 with the kvorum version of node 2 \(1.2.3\)/,
+    says: /node 1 supports peer protocol versions 1 to 2 \(kvorum 0.0.9\), .* needs version 3: upgrade node 1 to the kvorum version of node 2 \(1.2.3\)/,
   },
   {
     hello: helloOf(identityOf(1), { clusterId: 'ffffffffffffffff' }),
     reason: 'otherCluster',
-    says: new RegExp(`node 1 belongs to cluster ffffffffffffffff, node 2 to cluster ${CLUSTER}`),
+    says: new RegExp(`node 1 belongs to cluster ffffffffffffffff, but node 2 belongs to cluster ${CLUSTER}`),
   },
   {
     hello: helloOf(identityOf(1), { epoch: 2 }),
@@ -102,7 +102,7 @@ const REFUSALS: readonly (Setup & { readonly hello: Hello; readonly reason: stri
     role: DIALER,
     hello: helloOf(identityOf(3)),
     reason: 'wrongNode',
-    says: /node 1 looked for node 2, but found node 3/,
+    says: /node 1 tried to connect to node 2, but found node 3/,
   },
   {
     hello: helloOf(identityOf(1, 2)),

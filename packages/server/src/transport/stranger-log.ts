@@ -17,6 +17,9 @@ export class StrangerLog {
 
   tell(reason: string, host: string): void {
     const level = reason === TLS_AT_ONE_END && this.#limiter.isDue(host) ? 'warn' : 'debug';
-    this.#log[level]('closed an unidentified connection to the peer port', { host, cause: reason });
+    this.#log[level]('closed a connection to the peer port that did not identify itself as a kvorum node', {
+      host,
+      cause: reason,
+    });
   }
 }

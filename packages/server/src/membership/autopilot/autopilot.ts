@@ -132,7 +132,7 @@ export class Autopilot {
     // If fewer voters are wanted by now, there is no need to wait for more.
     if (Math.min(...voters) < Math.min(minimumVoters, wantedVoters)) return;
     await this.#deps.registry.setCluster({ minimumVoters: 0 });
-    this.#deps.log.info('enough voters: the cluster accepts writes', { voters: minimumVoters });
+    this.#deps.log.info('the new cluster has enough voters and now accepts writes', { voters: minimumVoters });
   }
 
   #taskIn(registry: Registry): CleanupTask | undefined {

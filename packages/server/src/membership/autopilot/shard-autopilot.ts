@@ -145,7 +145,7 @@ export class ShardAutopilot {
 
 /** A step in words, with the verbs in the form that the sentence needs. */
 function describeStep(changes: MembershipStep['changes'], make: string, remove: string, finish: string): string {
-  if (changes.length === 0) return `${finish} the change of the voters`;
+  if (changes.length === 0) return `${finish} the membership change`;
   const parts = changes.map(({ type, nodeId }) =>
     type === 'remove'
       ? `${remove} node ${nodeId}`

@@ -143,7 +143,7 @@ export class Coordination {
     if (message.to !== own || message.clusterName !== clusterName || message.expected !== expected) {
       throw new PeerCallError(
         'OTHER_NODE',
-        'another node has this address now, or the two nodes have different options: clusterName and bootstrapExpect must be the same on all nodes',
+        'the address now belongs to a different node, or the two nodes are configured differently: clusterName and bootstrapExpect must be the same on all nodes',
         false,
       );
     }

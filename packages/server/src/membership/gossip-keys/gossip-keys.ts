@@ -132,7 +132,7 @@ export class GossipKeys {
     const other = extras.length === 0 ? '' : `, or start using ${extras.join(' or ')} with kvorum gossip-keys rotate`;
     return [
       ...warnings,
-      `nodes encrypt gossip with a key that is missing from ${source}: add the key with the fingerprint ${writing}, so that new nodes can join${other}`,
+      `the gossip key in use (fingerprint ${writing}) is missing from ${source}: add it there, so that new nodes can join${other}`,
     ];
   }
 

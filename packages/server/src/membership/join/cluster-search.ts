@@ -219,7 +219,7 @@ export class ClusterSearch {
       );
     } else if (holder !== undefined && !candidates.has(holder)) {
       this.#say(
-        `a node that is down may have created the cluster already (id of its data directory: ${holder}): start all nodes. If that node is gone for good, empty the data directories of the waiting nodes, which have no keys yet`,
+        `waiting for a node that is down, because it may have created the cluster already (its data directory has the id ${holder}): start all nodes. If that node is gone for good, empty the data directories of the waiting nodes; they hold no keys yet`,
       );
     } else
       this.#say(
@@ -254,7 +254,7 @@ export class ClusterSearch {
     // Nodes that create a cluster together may share one name, with no other node behind it yet.
     if (!isOwn || this.#deps.coordination !== undefined) return [];
     return [
-      'this is the address of this node itself: set the option join to another node, or start the first node with the option bootstrap',
+      'this node is trying to join itself: set the option join to the address of another node, or start the first node with the option bootstrap',
     ];
   }
 

@@ -49,13 +49,13 @@ async function admit({ identity, registry }: JoinCallsDeps, body: Uint8Array): P
   if (cluster !== undefined && cluster.name !== clusterName && wanted === undefined) {
     throw new PeerCallError(
       'OTHER_CLUSTER',
-      `the cluster there is named ${cluster.name}, not ${clusterName}: check the option clusterName`,
+      `the cluster at that address is named ${cluster.name}, not ${clusterName}: check the option clusterName`,
       false,
     );
   }
   if (protocolMin > PROTOCOL_MAX || protocolMax < PROTOCOL_MIN) {
     const own = `${PROTOCOL_MIN} to ${PROTOCOL_MAX}`;
-    const message = `the joining node supports peer protocol versions ${protocolMin} to ${protocolMax}, the cluster ${own}: start the joining node with the kvorum version of the cluster`;
+    const message = `the joining node supports peer protocol versions ${protocolMin} to ${protocolMax}, but the cluster supports ${own}: start the joining node with the kvorum version that the cluster runs`;
     throw new PeerCallError('PROTOCOL_VERSION', message, false);
   }
   const { nodeId } = await registry.admit(request);
@@ -91,7 +91,7 @@ function requireSame({ clusterId, epoch }: ClusterEpoch, asked: ClusterEpoch): v
   if (clusterId === asked.clusterId && epoch === asked.epoch) return;
   throw new PeerCallError(
     'OTHER_CLUSTER',
-    `the other node belongs to another cluster (${clusterId}, epoch ${epoch})`,
+    `the other node belongs to another cluster, or kvorum recover has separated the two nodes (cluster ${clusterId}, epoch ${epoch})`,
     false,
   );
 }

@@ -82,7 +82,7 @@ export class NodeInquiry {
     if (known.length === 0 || this.#hasWarned) return;
     this.#hasWarned = true;
     log.warn(
-      'no known member answers, but unknown nodes claim to belong to this cluster. If they are yours, restart this node with the option join set to one of them',
+      'this node cannot reach any member that it knows, but other nodes claim to belong to this cluster. If those nodes are yours, restart this node with the option join set to the address of one of them',
     );
   }
 

@@ -38,7 +38,7 @@ function node(nodeId: number, shards: readonly ShardSurvey[], changes: Partial<D
 }
 
 const LOST =
-  'Writes that reached only the missing nodes will be lost. These directories do not show whether there are any.';
+  'Writes that reached only the missing nodes will be lost. kvorum cannot tell whether there are such writes.';
 
 test('the longest log of the default keyspace is the best; a later term wins over more entries', () => {
   const behind = node(4, [shard(1, 90, { lastTerm: 1 }), shard(0, 7)]);
@@ -53,7 +53,7 @@ test('the longest log of the default keyspace is the best; a later term wins ove
     words: [
       'Recover from /5 (node 5).',
       'In /4, keyspace default ends at entry 90 of term 1: later entries are missing there.',
-      'The recovery keeps the last 3 entries of keyspace default, although clients may have got an error for them.',
+      'The recovery keeps the last 3 log entries of keyspace default, which may not have been committed: a write that returned an error can still take effect.',
       LOST,
     ],
   });
@@ -71,7 +71,9 @@ test('shards are taken from different directories if none has the longest log of
   ]);
   assert.ok(
     words.some((line) =>
-      /^\/4 has keyspace system up to entry 9 of term 2, \/5 only up to entry 8 .* pass both directories/.test(line),
+      /^\/4 has keyspace system up to entry 9 of term 2, but \/5 has it only up to entry 8 .* pass both directories/.test(
+        line,
+      ),
     ),
   );
 });

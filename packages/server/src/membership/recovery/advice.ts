@@ -42,7 +42,7 @@ export function advise(surveys: readonly DirectorySurvey[], keyspaces: Keyspaces
     .sort((a, b) => rank(b, furthest) - rank(a, furthest))[0];
   const obsolete = old.map(({ path, epoch: of }) =>
     areRivals(of, epoch)
-      ? `${path} belongs to another cluster, which was recovered separately from the same data (epoch ${of}). Only this directory has the later writes to that cluster.`
+      ? `${path} belongs to another cluster, which was recovered separately from the same data (epoch ${of}). Later writes to that cluster are not part of this recovery.`
       : `${path} has old data, from before the cluster was recovered (epoch ${of}): do not use it.`,
   );
   if (best === undefined || furthest.length < keyspaces.size) {
@@ -64,7 +64,7 @@ export function advise(surveys: readonly DirectorySurvey[], keyspaces: Keyspaces
   }
   const go = `Recover from ${best.path} (node ${best.nodeId}).`;
   const loss =
-    'Writes that reached only the missing nodes will be lost. These directories do not show whether there are any.';
+    'Writes that reached only the missing nodes will be lost. kvorum cannot tell whether there are such writes.';
   return { ...common, hasQuorum: false, words: [...obsolete, go, ...shards, loss] };
 }
 
@@ -101,9 +101,9 @@ function shardWords(
   const { lastIndex, lastTerm, commitIndex, shard, keyspace: name } = survey;
   const own = best.shards.find((one) => one.shard === shard);
   if (own === undefined || isFurther(survey, own)) {
-    const instead = own === undefined ? 'none of it' : `only up to entry ${own.lastIndex} of term ${own.lastTerm}`;
+    const instead = own === undefined ? 'none of it' : `it only up to entry ${own.lastIndex} of term ${own.lastTerm}`;
     words.push(
-      `${directory.path} has keyspace ${name} up to entry ${lastIndex} of term ${lastTerm}, ${best.path} ${instead}: pass both directories to use the longer copy.`,
+      `${directory.path} has keyspace ${name} up to entry ${lastIndex} of term ${lastTerm}, but ${best.path} has ${instead}: pass both directories to use the longer copy.`,
     );
   }
   for (const { path, shards } of all) {
@@ -115,14 +115,14 @@ function shardWords(
   }
   if (lastIndex > commitIndex) {
     const count = lastIndex - commitIndex;
-    const which = count === 1 ? 'the last entry' : `the last ${count} entries`;
+    const which = count === 1 ? 'the last log entry' : `the last ${count} log entries`;
     words.push(
-      `The recovery keeps ${which} of keyspace ${name}, although clients may have got an error for ${count === 1 ? 'it' : 'them'}.`,
+      `The recovery keeps ${which} of keyspace ${name}, which may not have been committed: a write that returned an error can still take effect.`,
     );
   }
   if (survey.isCorrupt)
     words.push(
-      `Every copy of keyspace ${name} is marked as corrupt. --accept-corrupt uses one anyway, but its data may be wrong: restore a backup instead, or compare the data with one afterwards.`,
+      `Every copy of keyspace ${name} is marked as corrupt. --accept-corrupt uses one anyway, but its data may be wrong: restore a backup instead, or compare the data with a backup afterwards.`,
     );
   return words;
 }

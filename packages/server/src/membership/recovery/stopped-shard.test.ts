@@ -40,8 +40,14 @@ test('the entries after a store are those that follow it, committed or not; othe
       '',
       undefined,
     ],
-    ['another log', log('0:0', '1:1 2:1 3:1', 3), '2:2', '', /entry 2 differs between log and store/],
-    ['a log that begins too late', log('5:1', '6:1', 6), '3:1', '', /entries 4 to 5 are missing: the store is too old/],
+    ['another log', log('0:0', '1:1 2:1 3:1', 3), '2:2', '', /the log and the store disagree about entry 2/],
+    [
+      'a log that begins too late',
+      log('5:1', '6:1', 6),
+      '3:1',
+      '',
+      /entries 4 to 5 are missing: the store ends before/,
+    ],
     ['a hole', log('0:0', '1:1 2:1 4:1', 4), '1:1', '2', /entry 3 is missing$/],
     [
       'an end that was lost',

@@ -24,13 +24,13 @@ export interface Tail {
 /** Pure. @param applied the position of the store */
 export function tailBehind({ logStart, entries, hardState }: RecoveredShard, applied: LogPosition): Tail {
   if (logStart.index > applied.index) {
-    return unusable(`${missingEntries(applied.index + 1, logStart.index)}: the store is too old for the log`);
+    return unusable(`${missingEntries(applied.index + 1, logStart.index)}: the store ends before the log begins`);
   }
   const known = applied.index === logStart.index ? logStart : entries.find(({ index }) => index === applied.index);
   if (known?.term !== applied.term) {
     // The node was killed after it installed a snapshot, but before the log recorded that: the store is all there is.
     if (hardState.commit <= applied.index) return { entries: [], problem: undefined };
-    return unusable(`entry ${applied.index} differs between log and store`);
+    return unusable(`the log and the store disagree about entry ${applied.index}`);
   }
   const tail = entries.filter(({ index }) => index > applied.index);
   const gap = tail.findIndex(({ index }, at) => index !== applied.index + 1 + at);

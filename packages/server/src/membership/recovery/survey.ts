@@ -79,7 +79,7 @@ async function surveyShard(clock: Clock, left: StoppedShard): Promise<ShardFacts
   try {
     const inMemory = { ringBytesMax: Number.MAX_SAFE_INTEGER };
     const replayed = await replayShard(clock, store, log, inMemory, () => Promise.resolve());
-    const marked = corruption && `marked as corrupt at index ${corruption.index} (${corruption.detail})`;
+    const marked = corruption && `marked as corrupt at log index ${corruption.index} (${corruption.detail})`;
     const problems = [marked, replayed.tail.problem].flatMap((problem) => problem ?? []);
     // Only committed entries get into a store.
     const commitIndex = Math.max(log.hardState.commit, replayed.flushed.index);

@@ -80,6 +80,6 @@ function replacedRow(
   const known = old ?? removed.get(nodeId);
   if (known === undefined) throw new RegistryError('UNKNOWN_NODE', `no node ${nodeId} to replace`);
   if (known.incarnation === incarnation && incarnation !== newcomer) return old;
-  const message = `the joining node has old data of node ${nodeId}, but the cluster knows node ${nodeId} with another data directory: start the joining node with an empty data directory`;
+  const message = `the joining node has old data of node ${nodeId}, but in this cluster, node ${nodeId} has a different data directory: start the joining node with an empty data directory`;
   throw new RegistryError('OTHER_INCARNATION', message);
 }

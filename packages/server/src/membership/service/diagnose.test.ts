@@ -81,7 +81,7 @@ const cases: readonly Case[] = [
     status: 'degraded',
     tolerated: 1,
     warnings: [
-      'node 5 (10.0.0.5:2380) does not answer (no answer within 2000 ms), and no learner can replace it: start it, or another node with --join',
+      'node 5 (10.0.0.5:2380) does not answer (no answer within 2000 ms), and no learner can replace it: start it, or start another node with --join',
     ],
   },
   {
@@ -143,7 +143,7 @@ const cases: readonly Case[] = [
     answers: [leads, well(), well(), well()],
     status: 'degraded',
     tolerated: 1,
-    warnings: ['4 voters tolerate no more failures than 3: use an odd number of voters'],
+    warnings: ['4 voters tolerate only as many failures as 3: use an odd number of voters'],
   },
   {
     what: 'a new cluster whose learners catch up',
@@ -152,7 +152,7 @@ const cases: readonly Case[] = [
     status: 'degraded',
     tolerated: 0,
     warnings: [
-      'the cluster has 1 of 3 wanted voters: 2 learners become voters after catching up; there is nothing to do',
+      'the cluster has 1 of 3 wanted voters: 2 learners will become voters after catching up; there is nothing to do',
     ],
   },
   {
@@ -210,7 +210,7 @@ const cases: readonly Case[] = [
     status: 'degraded',
     tolerated: 0,
     warnings: [
-      'node 3 (10.0.0.3:2380) does not answer (connection refused), and no learner can replace it: start it, or another node with --join',
+      'node 3 (10.0.0.3:2380) does not answer (connection refused), and no learner can replace it: start it, or start another node with --join',
       'node 4 (10.0.0.4:2380) does not answer (connection refused): start it, or remove it with kvorum remove 4',
     ],
   },

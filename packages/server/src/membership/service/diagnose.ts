@@ -203,7 +203,7 @@ const rules: readonly Rule[] = [
       const missing = wantedVoters - count - candidates;
       const what = `the cluster has ${count} of ${wantedVoters} wanted voters`;
       if (missing <= 0) {
-        const who = candidates === 1 ? '1 learner becomes a voter' : `${candidates} learners become voters`;
+        const who = candidates === 1 ? '1 learner will become a voter' : `${candidates} learners will become voters`;
         return [`${what}: ${who} after catching up; there is nothing to do`];
       }
       return [
@@ -211,7 +211,7 @@ const rules: readonly Rule[] = [
       ];
     }
     if (count % 2 === 1) return [];
-    return [`${count} voters tolerate no more failures than ${count - 1}: use an odd number of voters`];
+    return [`${count} voters tolerate only as many failures as ${count - 1}: use an odd number of voters`];
   },
   function ownWarnings({ nodes }) {
     return nodes.flatMap((node) => node.health.warnings.map((warning) => `${nameOf(node)}: ${warning}`));
@@ -267,7 +267,9 @@ export function waitingToStart(missing: string): string {
 
 /** Without gossip, no node can join, but a node of fixed peers that has lost its data returns as a new one. */
 function newNode({ gossip }: Seen): string {
-  return gossip === undefined ? 'with an empty data directory if its data is lost' : 'or another node with --join';
+  return gossip === undefined
+    ? 'with an empty data directory if its data is lost'
+    : 'or start another node with --join';
 }
 
 /** What happens to a member that will never answer again. */

@@ -106,7 +106,7 @@ export class MemberChanges {
   async setWantedVoters(wantedVoters: number): Promise<void> {
     if (!wantedVotersAllowed.some((count) => count === wantedVoters)) {
       const allowed = '1, 3, 5 or 7';
-      const message = `${wantedVoters} voters are not allowed; allowed: ${allowed}`;
+      const message = `the number of voters cannot be ${wantedVoters}; allowed: ${allowed}`;
       throw new KvorumError('INVALID_ARGUMENT', message, { field: 'voters', allowed, mayHaveHappened: false });
     }
     await this.#read();
@@ -167,12 +167,14 @@ function requireFreeSeat({ members, wantedVoters }: ClusterView, { nodeId, membe
   if (membership === 'voter' || pinned.length < wantedVoters) return;
   const [first] = pinned;
   const who = pinned.map((each) => each.nodeId).join(', ');
-  const advice = `unpin ${pinned.length === 1 ? 'this node' : 'one of them'}, so that the cluster can make it a learner (kvorum unpin ${first?.nodeId}), or raise the number of voters (kvorum members --voters N)`;
+  const advice = `unpin ${pinned.length === 1 ? `node ${who}` : 'one of them'}, so that the cluster can make it a learner (kvorum unpin ${first?.nodeId}), or raise the number of voters (kvorum members --voters N)`;
   const kept =
     pinned.length === 1
-      ? `node ${who} was made a voter with kvorum promote and stays a voter`
-      : `nodes ${who} were made voters with kvorum promote and stay voters`;
-  throw refusedChange(`node ${nodeId} cannot become a voter, because ${kept}: ${advice}`);
+      ? `node ${who} is pinned as a voter by kvorum promote`
+      : `nodes ${who} are pinned as voters by kvorum promote`;
+  throw refusedChange(
+    `node ${nodeId} cannot become a voter, because the number of voters is set to ${wantedVoters} and ${kept}: ${advice}`,
+  );
 }
 
 /** Whether the change may be in the registry despite this failure. */

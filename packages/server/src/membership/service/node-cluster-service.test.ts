@@ -158,7 +158,7 @@ test('a node cannot become a voter while all seats are pinned, unless one belong
   await assert.rejects(cluster.service(1).promote(4, 500), {
     code: 'MEMBERSHIP_REFUSED',
     message:
-      'node 4 cannot become a voter, because nodes 1, 2, 3 were made voters with kvorum promote and stay voters: unpin one of them, so that the cluster can make it a learner (kvorum unpin 1), or raise the number of voters (kvorum members --voters N)',
+      'node 4 cannot become a voter, because the number of voters is set to 3 and nodes 1, 2, 3 are pinned as voters by kvorum promote: unpin one of them, so that the cluster can make it a learner (kvorum unpin 1), or raise the number of voters (kvorum members --voters N)',
   });
   assert.equal(cluster.row(4)?.pin, undefined);
   await cluster.service(1).promote(3);
@@ -229,7 +229,7 @@ test('a node that is needed for the first voters cannot leave: a new cluster wou
   await cluster.service(1).setWantedVoters(3);
   const refused = (nodeId: number) => ({
     code: 'MEMBERSHIP_REFUSED',
-    message: `node ${nodeId} must stay, because without it the cluster could have only 1 of 3 wanted voters, instead of 3: start another node with --join and wait until it has caught up, or lower the number of voters first (kvorum members --voters 1)`,
+    message: `node ${nodeId} must stay, because without it the possible number of voters would drop from 3 to 1 (wanted: 3): start another node with --join and wait until it has caught up, or lower the number of voters first (kvorum members --voters 1)`,
   });
   for (const verb of ['leave', 'remove', 'demote'] as const) {
     for (const nodeId of [1, 2]) await assert.rejects(cluster.service(1)[verb](nodeId), refused(nodeId), verb);
@@ -252,7 +252,7 @@ test('a new cluster that waits for its third node keeps both of the first two', 
   for (const verb of ['leave', 'demote'] as const) {
     await assert.rejects(cluster.service(1)[verb](2), {
       code: 'MEMBERSHIP_REFUSED',
-      message: /^node 2 must stay, because without it the cluster could have only 1/,
+      message: /^node 2 must stay, because without it the possible number of voters would drop from 3 to 1/,
     });
   }
   await assert.rejects(cluster.service(2).demote(1), { code: 'MEMBERSHIP_REFUSED' });

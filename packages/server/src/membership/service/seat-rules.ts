@@ -47,7 +47,7 @@ export function whyNeeded(
   const now = oddUpTo(Math.min(wantedVoters, expected));
   const then = oddUpTo(Math.min(wantedVoters, expected - 1));
   if (then >= now) return undefined;
-  return `node ${nodeId} must stay, because without it the cluster could have only ${then} of ${wantedVoters} wanted voters, instead of ${now}: ${helpOf(others, now)}`;
+  return `node ${nodeId} must stay, because without it the possible number of voters would drop from ${now} to ${then} (wanted: ${wantedVoters}): ${helpOf(others, now)}`;
 }
 
 function helpOf(others: readonly Other[], voters: number): string {

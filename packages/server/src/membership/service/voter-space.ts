@@ -113,7 +113,9 @@ export class VoterSpace {
     const { log } = this.#deps;
     if (isRefusing) {
       const disks = fullDisks(this.#full);
-      log.warn(`writes refused: ${disks}, so too few voters have space`, { disks });
+      log.warn(`writes refused: ${disks}, which leaves too few voters with space; delete keys, or free disk space`, {
+        disks,
+      });
     } else log.info('writes accepted again: enough voters have free disk space');
   }
 }

@@ -54,7 +54,7 @@ test('a snapshot of a newer term raises the term without a vote', () => {
 test('a log that starts after the applied index is damaged', () => {
   assert.deepEqual(reconcile(log(), { index: 1, term: 1 }), {
     kind: 'damaged',
-    reason: 'entry 2 is missing: the store is too old for the log',
+    reason: 'entry 2 is missing: the store ends before the log begins',
   });
 });
 
@@ -68,7 +68,7 @@ test('a log that lost committed entries is damaged', () => {
 test('committed entries are never dropped because the store contradicts them', () => {
   assert.deepEqual(reconcile(log({ commit: 5 }), { index: 4, term: 3 }), {
     kind: 'damaged',
-    reason: 'entry 4 differs between log and store',
+    reason: 'the log and the store disagree about entry 4',
   });
 });
 

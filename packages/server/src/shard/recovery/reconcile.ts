@@ -40,7 +40,7 @@ export function reconcile<Entry extends LogPosition>(
   applied: LogPosition,
 ): StartState<Entry> | DamagedState {
   if (log.logStart.index > applied.index) {
-    return damaged(`${missingEntries(applied.index + 1, log.logStart.index)}: the store is too old for the log`);
+    return damaged(`${missingEntries(applied.index + 1, log.logStart.index)}: the store ends before the log begins`);
   }
   const lastIndex = log.logStart.index + log.entries.length;
   const keepsEntries = termAt(log, applied.index) === applied.term;
@@ -48,7 +48,7 @@ export function reconcile<Entry extends LogPosition>(
     return damaged(`${missingEntries(lastIndex + 1, log.commit)}: the end of the log is lost`);
   }
   if (!keepsEntries && log.commit > applied.index) {
-    return damaged(`entry ${applied.index} differs between log and store`);
+    return damaged(`the log and the store disagree about entry ${applied.index}`);
   }
   if (keepsEntries && applied.term > log.term) {
     return damaged(`the store is newer than the log (term ${applied.term}, not ${log.term})`);

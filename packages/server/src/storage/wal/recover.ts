@@ -192,7 +192,7 @@ class LogScan {
     throw new WalDamagedError(
       where.segment.path,
       where.offset,
-      `valid records follow the damage, so this node has lost writes that it had confirmed (next valid record: ${segment.path}, offset ${stray.offset}, batch ${stray.batch})`,
+      `the damage is in the middle of the log, so this node has lost writes that it had acknowledged (next valid record: ${segment.path}, offset ${stray.offset}, batch ${stray.batch})`,
     );
   }
 }

@@ -74,7 +74,9 @@ test('without addresses in its options, it says what to do, and trusts nobody', 
     await replaceAllBut3(world);
     const third = await world.start(3, {});
     const isReported = () =>
-      world.lines.some((line) => line.includes('restart this node with the option join set to one of them'));
+      world.lines.some((line) =>
+        line.includes('restart this node with the option join set to the address of one of them'),
+      );
     await world.until(isReported, 'a warning');
     await world.pass(10_000);
     assert.ok(isConnectedTo(third, 0));

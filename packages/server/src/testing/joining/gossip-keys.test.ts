@@ -81,9 +81,7 @@ test('one command gives three nodes a new key, and none of them is suspected mea
     }
     assert.match(
       await warningsOf(world, first),
-      new RegExp(
-        `node 3 .* a key that is missing from gossipKeys: add the key with the fingerprint ${fingerprintOf(2)}`,
-      ),
+      new RegExp(`node 3 .* key in use \\(fingerprint ${fingerprintOf(2)}\\) is missing from gossipKeys: add it there`),
     );
     const again = await world.drive(first.cluster.gossipKeys.rotate(keyOf(2)));
     assert.ok(again.isSame, 'what is done is not done again');

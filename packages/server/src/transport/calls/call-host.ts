@@ -47,7 +47,9 @@ export class CallHost {
     const name = decodeCall(body);
     if (this.#running >= CALLS_MAX) {
       link.write(
-        encodeCallFailure(new PeerCallError('BUSY', `busy with ${this.#running} requests from other nodes`, true)),
+        encodeCallFailure(
+          new PeerCallError('BUSY', `the node is busy with ${this.#running} requests from other nodes`, true),
+        ),
       );
       link.end('too many calls');
       return;
