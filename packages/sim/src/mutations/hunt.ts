@@ -68,8 +68,10 @@ export async function hunt({ mutation, baseSeed, seedsMax }: HuntOrder): Promise
   const cpuAtStart = process.cpuUsage();
   const isInRaft = allBugs[mutation].changes.some(({ file }) => file.startsWith('core/src/raft/'));
   const result = await withBug(mutation, async () => {
-    const inGroups = await search(baseSeed, isInRaft ? Math.min(seedsMax, GROUP_SEEDS_FIRST) : 0, runGroups);
-    return inGroups.found === undefined ? search(baseSeed, seedsMax, (seed) => runAll(seed, mutation)) : inGroups;
+    const groupSeeds = isInRaft ? Math.min(seedsMax, GROUP_SEEDS_FIRST) : 0;
+    const inGroups = await search(baseSeed, groupSeeds, runGroups);
+    if (inGroups.found !== undefined) return inGroups;
+    return search(baseSeed, seedsMax, (seed) => runAll(seed, mutation, seed >= baseSeed + groupSeeds));
   });
   const { user, system } = process.cpuUsage(cpuAtStart);
   return { mutation, ...result, cpuSeconds: (user + system) / 1e6 };
@@ -89,10 +91,10 @@ async function search(
   return { seeds: seedsMax, found: undefined, merelyEnded };
 }
 
-async function runAll(seed: number, mutation: Mutation): Promise<HuntedRun> {
+async function runAll(seed: number, mutation: Mutation, hasGroups: boolean): Promise<HuntedRun> {
   const broken = runPlan(seed);
   if (broken !== undefined) return { found: { simulator: 'plan', number: seed, ...broken }, bugs: 0 };
-  const groups = runGroups(seed);
+  const groups = hasGroups ? runGroups(seed) : { found: undefined, bugs: 0 };
   if (groups.found !== undefined) return groups;
   const { violations, endedByBug } = await runSeed(seed, { fixed: knobsFor(mutation), goesOnAfterBugs: true });
   const bugs = groups.bugs + endedByBug + violations.filter(({ checker }) => mereEnds.has(checker)).length;
