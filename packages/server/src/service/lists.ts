@@ -10,11 +10,16 @@ import type { Clock } from '../env/env.js';
 import { HELD_MS_MAX } from '../membership/service/limits.js';
 import type { KeyValue, Listing, ListOptions, ReadOptions } from './kv-service.js';
 import { checkListOptions } from './request-checks.js';
-import { copyRow, type ShardReader } from './shard-reader.js';
+import { copyRow, isLinearizable, type ShardReader } from './shard-reader.js';
 
 /** Rows of a list, and index entries of a count, that one slice handles in less than 5 ms. */
 const SLICE_ROWS_MAX = 1000;
 const SLICE_BYTES_MAX = 256 * 1024;
+
+interface Pinned {
+  readonly machine: StateMachine;
+  readonly pin: Pin;
+}
 
 interface ListRun {
   readonly range: KeyRange;
@@ -113,10 +118,30 @@ export class Lists {
     return new Promise((resolve) => this.#clock.defer(resolve));
   }
 
-  /** The replica's state with the revision to read, pinned. */
-  #pinned(options: ReadOptions): Promise<{ readonly machine: StateMachine; readonly pin: Pin }> {
-    const pinIn = (machine: StateMachine) => ({ machine, pin: this.#pin(machine, options.revision) });
-    return this.#reader.read(options, pinIn, ({ pin }) => pin.release());
+  /** The replica's state with the revision to read, pinned. Waits for the deletion of expired keys in the range. */
+  async #pinned(options: ListOptions): Promise<Pinned> {
+    const pinIn = (machine: StateMachine): Pinned => ({ machine, pin: this.#pin(machine, options.revision) });
+    const pinUnlessExpired = (machine: StateMachine) => this.#expiredByMs(machine, options) ?? pinIn(machine);
+    const drop = (found: Pinned | number): void => {
+      if (typeof found === 'object') found.pin.release();
+    };
+    const found = await this.#reader.read(options, pinUnlessExpired, drop);
+    if (typeof found === 'object') return found;
+    await this.#reader.untilExpired(({ nextDeadlineMs }) => nextDeadlineMs > found, options.timeoutMs);
+    return this.#reader.read(options, pinIn, drop);
+  }
+
+  /** The present shard time, if the read must not show keys that have expired by then, and would. */
+  #expiredByMs(machine: StateMachine, options: ListOptions): number | undefined {
+    const hasDeadlines = machine.nextDeadlineMs < Number.POSITIVE_INFINITY;
+    if (!hasDeadlines || options.revision !== undefined || !isLinearizable(options)) return undefined;
+    const nowMs = this.#reader.shardTimeMs();
+    const { start, end } = rangeOf(options);
+    const { keys, leases } = this.#reader.now(() => machine.due(nowMs, SLICE_ROWS_MAX, SLICE_BYTES_MAX));
+    const expired = [...keys, ...leases.flatMap((lease) => machine.leaseKeys(lease, start, 1))];
+    const isListed = (key: Uint8Array): boolean =>
+      compareBytes(key, start) >= 0 && (end === undefined || compareBytes(key, end) < 0);
+    return expired.some(isListed) ? nowMs : undefined;
   }
 
   #pin(machine: StateMachine, revision: number | undefined): Pin {

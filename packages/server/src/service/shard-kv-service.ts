@@ -61,7 +61,7 @@ import {
   checkPutOptions,
   checkWriteOptions,
 } from './request-checks.js';
-import { copyRow, ShardReader } from './shard-reader.js';
+import { copyRow, isLinearizable, ShardReader } from './shard-reader.js';
 import { stampOf, Transactions } from './transactions.js';
 import { openWatch } from './watch/open-watch.js';
 import { WatchHub } from './watch/watch-hub.js';
@@ -81,9 +81,6 @@ type Waiting = Pick<WriteOptions, 'timeoutMs'>;
 
 /** How long a compaction waits for watches here to report their position to their readers, in milliseconds. */
 const TELL_MS_MAX = 500;
-
-/** How often a read checks whether an expired key was deleted, in milliseconds. */
-const EXPIRY_LOOK_MS = 5;
 
 /** How long a write waits for the feature level that it needs, in milliseconds. */
 const LEVEL_MS_MAX = 500;
@@ -134,21 +131,14 @@ export class ShardKvService implements KvService {
         return { result: { ...result, ...lifetime }, leftMs };
       });
     const { result, leftMs } = await look();
-    if (leftMs > 0 || options.consistency === 'serializable' || options.consistency === 'maxStaleness') return result;
+    if (leftMs > 0 || !isLinearizable(options)) return result;
     // The key has expired, but the log does not say so yet. It must not reappear in a later read, so this one waits.
     const { modRevision } = result.kv ?? {};
-    const isGone = (): boolean => {
-      const machine = this.#shard.machine();
-      if (typeof machine === 'string') return true;
-      const [row] = machine.range({ start: key, end: keyAfter(key) }, { keysOnly: true }).rows;
-      return row?.modRevision !== modRevision;
-    };
-    const untilMs = this.#clock.nowMs() + this.#reader.timeoutMs(options.timeoutMs);
-    if (!(await waitUntil(this.#clock, untilMs, isGone, EXPIRY_LOOK_MS)))
-      throw new KvorumError(
-        'TIMEOUT',
-        'the key has expired, but no leader deleted it within the request timeout; to see the reason: kvorum health',
-      );
+    const range = { start: key, end: keyAfter(key) };
+    await this.#reader.untilExpired(
+      (machine) => machine.range(range, { keysOnly: true }).rows[0]?.modRevision !== modRevision,
+      options.timeoutMs,
+    );
     return (await look()).result;
   }
 

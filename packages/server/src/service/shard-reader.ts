@@ -4,7 +4,9 @@
 import { CorruptError } from '@kvorum/core/kv/errors.js';
 import type { Row } from '@kvorum/core/kv/read-types.js';
 import type { StateMachine } from '@kvorum/core/kv/state-machine.js';
+import { KvorumError } from '@kvorum/protocol';
 import type { Clock } from '../env/env.js';
+import { waitUntil } from '../env/wait-until.js';
 import { definite } from '../shard/outcome.js';
 import type { LeaseHold } from '../shard/reads/leader-lease.js';
 import type { OnReadReady } from '../shard/reads/read-queue.js';
@@ -12,6 +14,9 @@ import type { ShardAccess } from '../shard/shard-requests.js';
 import type { KeyValue, ReadOptions } from './kv-service.js';
 import { failureError, readError, staleError } from './public-errors.js';
 import { checkTimeout } from './request-checks.js';
+
+/** How often a read checks whether an expired key was deleted, in milliseconds. */
+const EXPIRY_LOOK_MS = 5;
 
 /** One per service. */
 export class ShardReader {
@@ -62,6 +67,20 @@ export class ShardReader {
    */
   async barrier(timeoutMs: number | undefined, isCheck = false): Promise<void> {
     await this.#allowed(this.timeoutMs(timeoutMs), false, isCheck);
+  }
+
+  /** Waits until the log has deleted expired keys. Also resolves if the state can't be read: the next read says why. */
+  async untilExpired(areDeleted: (machine: StateMachine) => boolean, timeoutMs: number | undefined): Promise<void> {
+    const isDone = (): boolean => {
+      const machine = this.#shard.machine();
+      return typeof machine === 'string' || areDeleted(machine);
+    };
+    const untilMs = this.#clock.nowMs() + this.timeoutMs(timeoutMs);
+    if (await waitUntil(this.#clock, untilMs, isDone, EXPIRY_LOOK_MS)) return;
+    throw new KvorumError(
+      'TIMEOUT',
+      'a key has expired, but no leader deleted it within the request timeout; to see the reason: kvorum health',
+    );
   }
 
   /** The time that decides when keys and leases expire. */
@@ -119,6 +138,10 @@ export class ShardReader {
       this.#shard.readBarrier(timeoutMs, onReady, mayUseLease, isCheck);
     });
   }
+}
+
+export function isLinearizable({ consistency }: ReadOptions): boolean {
+  return consistency !== 'serializable' && consistency !== 'maxStaleness';
 }
 
 /** A row whose bytes belong to the caller. */

@@ -3,6 +3,8 @@ import { test } from 'node:test';
 import { encodeGrantLease, encodeKeepLease, encodePut } from '@kvorum/core/kv/command.js';
 import { LIFETIMES_LEVEL } from '@kvorum/core/kv/feature-level.js';
 import type { Outcome } from '@kvorum/core/kv/outcome.js';
+import type { KvService, ReadOptions } from '../service/kv-service.js';
+import { KeyExpiry } from '../shard/leader-tasks.js';
 import type { CommandResult } from '../shard/outcome.js';
 import type { ShardRequests } from '../shard/shard-requests.js';
 import { MemberCluster } from './membership/member-cluster.js';
@@ -58,4 +60,42 @@ for (const seed of [1, 2, 3]) {
       cluster.end();
     }
   });
+}
+
+const reads: Readonly<Record<string, (kv: KvService, key: Uint8Array, options?: ReadOptions) => Promise<number>>> = {
+  get: async (kv, key, options) => ((await kv.get(key, options)).kv === undefined ? 0 : 1),
+  count: async (kv, prefix, options) => (await kv.count({ prefix, ...options })).count,
+  list: async (kv, prefix, options) => {
+    let rows = 0;
+    for await (const page of (await kv.list({ prefix, keysOnly: true, ...options })).pages) rows += page.length;
+    return rows;
+  },
+};
+
+for (const [name, read] of Object.entries(reads)) {
+  for (const lifetime of [{ ttlMs: 500 }, { lease: 5n }]) {
+    test(`${name} waits until an expired key is deleted, unless it is another key or the read may be old (${Object.keys(lifetime).join()})`, async (t) => {
+      const cluster = new ExpiringCluster({ nodes: 3, first: { voters: [1, 2, 3] } });
+      t.after(() => cluster.end());
+      await cluster.start();
+      await cluster.until(() => cluster.replica(1).machine?.featureLevel === LIFETIMES_LEVEL, 'the level to rise');
+      const leader = cluster.leader() ?? 0;
+      const { kv } = cluster.node(leader);
+      if ('lease' in lifetime) await cluster.drive(kv.grantLease(500, lifetime.lease));
+      for (const other of ['a', 'c']) await cluster.put(leader, other, '');
+      const { revision } = await cluster.drive(kv.put(bytes('b'), bytes(''), lifetime));
+      // The leader confirms reads, but deletes nothing.
+      const proposals = t.mock.method(KeyExpiry.prototype, 'tick', () => undefined);
+      await cluster.pass(600);
+
+      const found = (key: string, options?: ReadOptions) => cluster.drive(read(kv, bytes(key), options));
+      assert.deepEqual([await found('a'), await found('c')], [1, 1]);
+      assert.deepEqual([await found('b', { consistency: 'serializable' }), await found('b', { revision })], [1, 1]);
+      await assert.rejects(found('b', { timeoutMs: 200 }), { code: 'TIMEOUT', message: /^a key has expired, but no/ });
+      const waiting = read(kv, bytes('b'));
+      await cluster.pass(100);
+      proposals.mock.restore();
+      assert.equal(await cluster.drive(waiting), 0);
+    });
+  }
 }
