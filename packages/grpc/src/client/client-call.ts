@@ -214,9 +214,14 @@ export class ClientCall<Request, Response> implements StreamHandler, Expiring, O
 
   onSourceError(error: unknown): void {
     this.fail(
-      new CallError(Status.CANCELLED, 'reading or encoding the requests failed', this.#deliverySoFar(), {
-        cause: error,
-      }),
+      new CallError(
+        Status.CANCELLED,
+        'the call was cancelled, because the code that produces or encodes its requests threw an error',
+        this.#deliverySoFar(),
+        {
+          cause: error,
+        },
+      ),
     );
   }
 

@@ -195,7 +195,7 @@ export class ProtoReader {
     this.#low = (low | (byte << 28)) >>> 0;
     let high = (byte & 0x7f) >> 4;
     for (let shift = 3; byte >= 0x80; shift += 7) {
-      if (shift > 31) throw new ProtoError('number longer than ten bytes');
+      if (shift > 31) throw new ProtoError('a varint is longer than 10 bytes');
       byte = this.#byte();
       high |= (byte & 0x7f) << shift;
     }

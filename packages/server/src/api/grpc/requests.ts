@@ -81,7 +81,7 @@ function checkStaleness({ consistency, maxStalenessMs }: ReadFields): void {
     maxStalenessMs > 0
       ? 'max_staleness_ms works only with the consistency MAX_STALENESS'
       : 'the consistency MAX_STALENESS needs max_staleness_ms',
-    'at least 1 with MAX_STALENESS, otherwise 0',
+    '1 or more if the consistency is MAX_STALENESS, otherwise 0',
   );
 }
 

@@ -70,7 +70,10 @@ export function retireStep(built: BuiltRegistry, nodeId: number, why: RemovedRow
 export function clusterOf({ registry, bad }: BuiltRegistry): ClusterRow {
   if (registry.cluster !== undefined) return registry.cluster;
   if (bad.some(({ key }) => key === CLUSTER_KEY)) throw unreadableRow(CLUSTER_KEY);
-  throw new RegistryError('NOT_MANAGED', 'the cluster has no list of its nodes yet');
+  throw new RegistryError(
+    'NOT_MANAGED',
+    'the cluster is still starting, or being upgraded, and has no list of its members yet',
+  );
 }
 
 /** Whether the id was ever assigned. */

@@ -143,7 +143,11 @@ export class FakeCluster {
 
   async #setCluster(change: ClusterChange) {
     const { cluster } = this.registry;
-    if (cluster === undefined) throw new RegistryError('NOT_MANAGED', 'the cluster has no list of its nodes yet');
+    if (cluster === undefined)
+      throw new RegistryError(
+        'NOT_MANAGED',
+        'the cluster is still starting, or being upgraded, and has no list of its members yet',
+      );
     const changed = { ...cluster, ...change };
     this.registry = { ...this.registry, cluster: changed };
     return changed;

@@ -41,13 +41,14 @@ export class StreamExchange {
     this.heard = new Promise((resolve, reject) => {
       let isHeard = false;
       const timer = clock.setTimer(timeoutMs, () => {
-        reject(new ExchangeError('silence', 'sent no complete message in time'));
+        reject(new ExchangeError('silence', 'did not send a complete message in time'));
         connection.destroy();
       });
       const read = (chunk: Uint8Array): void => {
         if (isHeard) return;
         try {
-          if (!deps.takes(chunk.length)) throw new ExchangeError('streams', 'sends too much gossip at once');
+          if (!deps.takes(chunk.length))
+            throw new ExchangeError('streams', 'sent more gossip data than this node accepts at once');
           const message = opener.push(chunk);
           if (message === undefined) return;
           resolve(message);
