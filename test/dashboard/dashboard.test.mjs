@@ -38,6 +38,9 @@ test('the leader is killed, restarted, and becomes leader again', { skip }, asyn
     const elections = [...document.body.innerText.matchAll(/role changed\s+role: leader, leader: \d, term: (\d+)/g)];
     return elections.some((found) => Number(found[1]) > term);
   }, termBefore);
+  await page.getByLabel('only warnings and errors').check();
+  await page.getByText(`node ${leader} seems dead`).first().waitFor({ timeout: 60_000 });
+  assert.equal(await page.getByText('role changed').count(), 0);
   await page.getByRole('link', { name: 'Overview' }).click();
 
   // Stopping another node would stop all writes, so this must be confirmed.

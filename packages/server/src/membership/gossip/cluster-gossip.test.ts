@@ -159,7 +159,7 @@ test('a node that is suspected, declared dead and back is logged', async (t) => 
   while (one.stateOf(incarnation) !== 'alive') await world.pass(50);
   assert.deepEqual(world.news, [
     '1: node 2 may be dead: it does not answer gossip (2)',
-    '1: node 2 seems dead: it has not answered gossip for too long (2)',
     '1: node 2 answers gossip again (2)',
   ]);
+  assert.deepEqual(world.warnings, [[1, 'node 2 seems dead: it has not answered gossip for too long', { nodeId: 2 }]]);
 });

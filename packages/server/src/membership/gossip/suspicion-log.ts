@@ -32,6 +32,7 @@ export class SuspicionLog {
     this.#loggedMs = this.#loggedMs.filter((ms) => nowMs - ms < MINUTE_MS);
     if (this.#loggedMs.length >= LINES_MAX) return;
     this.#loggedMs = [...this.#loggedMs, nowMs];
-    log.info(`node ${meta.nodeId} ${message}`, { nodeId: meta.nodeId });
+    // A suspicion often ends by itself; a dead node needs attention.
+    log[type === 'died' ? 'warn' : 'info'](`node ${meta.nodeId} ${message}`, { nodeId: meta.nodeId });
   }
 }
