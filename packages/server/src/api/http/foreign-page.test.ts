@@ -67,6 +67,21 @@ test('without browserHosts, a browser can read at any host name, but not write',
     assert.match((await face.call('GET', path, { headers })).text, /before/, path);
 });
 
+test('a foreign host name is refused for a write before the route is looked up', async (t) => {
+  const headers = { host: 'kv.example', 'user-agent': 'Mozilla/5.0 (X11)' };
+  for (const trusted of [[], ['db.example']]) {
+    const face = await startTestFace(t, { hostNames: { own: [], trusted } });
+    for (const [method, path] of [
+      ['PUT', '/kv/a'],
+      ['PUT', '/unknown'],
+      ['POST', '/kv/a'],
+    ] as const) {
+      const { status, text } = await face.call(method, path, { headers });
+      assert.deepEqual([status, /not allowed to change/.test(text)], [400, true], `${method} ${path}`);
+    }
+  }
+});
+
 test('with browserHosts, a browser gets nothing at another host name, but programs do', async (t) => {
   const face = await startTestFace(t, { demoRoutes: true, hostNames: { own: [], trusted: ['db.example'] } });
   const host = 'rebound.example:2379';

@@ -65,9 +65,11 @@ export function createRequestHandler(deps: HandlerDeps, options: HandlerOptions)
       const mark = target.indexOf('?');
       const path = mark < 0 ? target : target.slice(0, mark);
       const query = mark < 0 ? undefined : target.slice(mark + 1);
-      const isWrite = (request.method !== 'GET' && request.method !== 'HEAD') || isDemoWrite(path);
+      // Decided before routing, not in `Exchange.beginWrite`: a foreign host name gets one refusal for all that may
+      // write, also where the route or the method is unknown.
+      const mayWrite = (request.method !== 'GET' && request.method !== 'HEAD') || isDemoWrite(path);
       // Some monitoring services call themselves browsers, and these routes show no keys.
-      if (!isOpsPath(path)) refuseForeignHost(request, isWrite, options.hostNames);
+      if (!isOpsPath(path)) refuseForeignHost(request, mayWrite, options.hostNames);
       if (path === '/' || path === UI_PATH || path.startsWith(`${UI_PATH}/`)) serveUi(exchange, path);
       else if (options.opsOnly) {
         if (isLook(path) && request.method === 'GET')
