@@ -5,7 +5,7 @@ import { createServer } from 'node:http';
 import { test } from 'node:test';
 import { fakeHealth, fakeMember } from '../../packages/server/dist/membership/testing/fake-cluster-service.js';
 import { freePorts } from '../../packages/server/dist/testing/free-ports.js';
-import { newPage, node, skip, useNode } from './browser.mjs';
+import { newPage, node, press, skip, useNode } from './browser.mjs';
 
 let actions = 0;
 const act = async () => void (actions += 1);
@@ -38,7 +38,8 @@ test('a page of another origin cannot act', { skip }, async (t) => {
   assert.deepEqual(await tryAt(`http://${node.clientAddress}/ui/`), { actions: 1, counter: '1' });
 });
 
-test('a removal that fails after its pod has stopped says why', { skip }, async (t) => {
+/** Opens the overview of three made-up nodes, of which the first leads. The page follows changes of the result. */
+async function openThreeNodes(t) {
   const page = await newPage(t);
   const members = [1, 2, 3].map((nodeId) => fakeMember(nodeId, { isLeader: nodeId === 1, clientAddress: '' }));
   const health = { ...(await node.cluster.health()), nodes: [1, 2, 3].map((nodeId) => fakeHealth(nodeId)) };
@@ -46,12 +47,85 @@ test('a removal that fails after its pod has stopped says why', { skip }, async 
     const body = `retry: 500\nevent: cluster\ndata: ${JSON.stringify({ members, health })}\n\n`;
     return route.fulfill({ contentType: 'text/event-stream', body });
   });
+  await page.goto(`http://${node.clientAddress}/ui/`);
+  return { page, members, health };
+}
+
+/** Confirms the removal of node 3, and returns a function that makes it fail. */
+async function beginRemoval(page) {
+  let hold;
+  const held = new Promise((resolve) => (hold = resolve));
+  await page.route('**/cluster/retire?*', hold);
+  await press(page, 'Remove node 3');
+  await press(page, 'Remove');
+  const route = await held;
+  return () => route.fulfill({ status: 503, body: 'no quorum' });
+}
+
+const failureOn = (page) => page.getByRole('alert').getByText('“Remove node 3” failed: no quorum');
+
+for (const [how, leave] of [
+  ['its button', (page) => press(page, 'Close')],
+  ['the Escape key', (page) => page.keyboard.press('Escape')],
+  ['a change of the page', (page) => page.evaluate(() => (location.hash = 'timeline'))],
+]) {
+  test(`an action that fails after ${how} has closed the dialog says why, until dismissed`, { skip }, async (t) => {
+    const { page } = await openThreeNodes(t);
+    const fail = await beginRemoval(page);
+    await leave(page);
+    await page.getByRole('dialog').waitFor({ state: 'hidden' });
+    await page.evaluate(() => scrollTo(0, document.body.scrollHeight));
+    await fail();
+    assert.ok((await failureOn(page).boundingBox()).y >= 0, 'it is above the window');
+    await page.getByRole('link', { name: 'Keys' }).click();
+    await page.getByRole('searchbox').waitFor();
+    assert.ok(await failureOn(page).isVisible());
+    await press(page, 'Dismiss');
+    await failureOn(page).waitFor({ state: 'hidden' });
+  });
+}
+
+test('a page with a failure continues at another node only when that is dismissed', { skip }, async (t) => {
+  const { page, members } = await openThreeNodes(t);
+  const fail = await beginRemoval(page);
+  await press(page, 'Close');
+  await fail();
+  await failureOn(page).waitFor();
+  members[1].clientAddress = opsAddress;
+  await page.getByText(opsAddress).waitFor();
+  await page.route(`http://${node.clientAddress}/cluster/live`, (route) => route.abort());
+  await page.getByRole('link', { name: 'Open another node' }).waitFor();
+  // Effects run after the next frame.
+  await page.evaluate(async () => {
+    for (let frame = 0; frame < 3; frame += 1) await new Promise(requestAnimationFrame);
+  });
+  assert.equal(new URL(page.url()).host, node.clientAddress);
+  await press(page, 'Dismiss');
+  await page.waitForURL(`http://${opsAddress}/ui/`);
+});
+
+test('no node can be added without a leader, not even in a dialog that is open', { skip }, async (t) => {
+  const { page, members } = await openThreeNodes(t);
+  await press(page, 'Add a node');
+  const add = page.getByRole('dialog').getByRole('button', { name: 'Add a node' });
+  assert.ok(await add.isEnabled());
+  members[0].isLeader = false;
+  await page.getByRole('dialog').getByText('The cluster has changed').waitFor();
+  assert.ok(await add.isDisabled());
+  await press(page, 'Close');
+  await page.getByRole('dialog').waitFor({ state: 'hidden' });
+  assert.equal(await page.getByRole('button', { name: 'Add a node' }).count(), 0);
+  members[1].isLeader = true;
+  await page.getByRole('button', { name: 'Add a node' }).waitFor();
+});
+
+test('a removal that fails after its pod has stopped says why', { skip }, async (t) => {
+  const { page, health } = await openThreeNodes(t);
   await page.route('**/cluster/retire?*', async (route) => {
     health.nodes[2] = fakeHealth(3, { error: 'connection refused' });
     await page.locator('.card.away').waitFor();
     await route.fulfill({ status: 503, body: 'no quorum' });
   });
-  await page.goto(`http://${node.clientAddress}/ui/`);
   await page.getByRole('button', { name: 'Remove node 3' }).press('Enter');
   const remove = page.getByRole('dialog').getByRole('button', { name: 'Remove' });
   await remove.click();

@@ -118,9 +118,13 @@ function votersWithout(node: Node | undefined, nodes: readonly Node[]): string {
 }
 
 /** What the dialog asks. */
-export function questionOf({ name, node }: Action): string {
-  if (node === undefined) return `${labels[name]}?`;
-  return name === 'transfer-leader' ? `Make node ${node.nodeId} the leader?` : `${labels[name]} node ${node.nodeId}?`;
+export function questionOf(action: Action): string {
+  return `${titleOf(action)}?`;
+}
+
+function titleOf({ name, node }: Action): string {
+  if (node === undefined) return labels[name];
+  return name === 'transfer-leader' ? `Make node ${node.nodeId} the leader` : `${labels[name]} node ${node.nodeId}`;
 }
 
 interface ButtonProps {
@@ -143,10 +147,12 @@ interface ConfirmProps {
   readonly nodes: readonly Node[];
   readonly runner: Runner;
   readonly onClose: () => void;
+  /** The action has failed after the dialog was closed. */
+  readonly onLateFailure: (text: string) => void;
 }
 
 /** It outlives its button and its node: an action can still fail after the node has stopped. */
-export function Confirm({ action, nodes, runner, onClose }: ConfirmProps): JSX.Element {
+export function Confirm({ action, nodes, runner, onClose, onLateFailure }: ConfirmProps): JSX.Element {
   const dialog = useRef<HTMLDialogElement>(null);
   const [typed, setTyped] = useState('');
   const [state, setState] = useState<{ readonly isBusy: boolean; readonly problem?: string }>({ isBusy: false });
@@ -167,7 +173,8 @@ export function Confirm({ action, nodes, runner, onClose }: ConfirmProps): JSX.E
     } catch (error) {
       // The node that was asked has ended itself.
       if (error instanceof AskError && error.status === 0 && (name === 'stop' || name === 'kill')) close();
-      else setState({ isBusy: false, problem: messageOf(error) });
+      else if (dialog.current?.open === true) setState({ isBusy: false, problem: messageOf(error) });
+      else onLateFailure(`“${titleOf(action)}” failed: ${messageOf(error)}`);
     }
   };
   return (

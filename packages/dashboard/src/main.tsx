@@ -31,6 +31,8 @@ function App(): JSX.Element {
   const [place, setPlace] = useState(placeNow);
   const [runner, setRunner] = useState<Runner>();
   const [isReadOnly, setReadOnly] = useState(false);
+  const [failures, setFailures] = useState<readonly string[]>([]);
+  const addFailure = (text: string): void => setFailures((earlier) => [...earlier, text]);
   useEffect(() => followCluster(setLive), []);
   useEffect(() => {
     const onHash = (): void => setPlace(placeNow());
@@ -50,8 +52,9 @@ function App(): JSX.Element {
     document.title = cluster === undefined ? 'kvorum' : `${status} · ${cluster.name} · kvorum`;
   }, [cluster === undefined, status]);
   useEffect(() => {
-    if (other !== undefined && !hasDrafts()) location.replace(other + location.hash);
-  }, [other]);
+    // Drafts and failures would not come along to the other node.
+    if (other !== undefined && !hasDrafts() && failures.length === 0) location.replace(other + location.hash);
+  }, [other, failures]);
   return (
     <>
       <header>
@@ -73,13 +76,35 @@ function App(): JSX.Element {
           {place.page === '' && cluster && ' Below is the last known state.'}
         </p>
       )}
+      {failures.length > 0 && <Failures texts={failures} onDismiss={() => setFailures([])} />}
       <main class={problem && 'outdated'}>
         {place.page === 'keys' && <Keys place={place.keys} />}
         {place.page === 'timeline' && <Timeline />}
         {place.page === 'charts' && <Charts />}
-        {place.page === '' && (cluster ? <Overview cluster={cluster} runner={runner} /> : <p>Loading …</p>)}
+        {place.page === '' &&
+          (cluster ? <Overview cluster={cluster} runner={runner} onLateFailure={addFailure} /> : <p>Loading …</p>)}
       </main>
     </>
+  );
+}
+
+interface FailuresProps {
+  readonly texts: readonly string[];
+  readonly onDismiss: () => void;
+}
+
+function Failures({ texts, onDismiss }: FailuresProps): JSX.Element {
+  return (
+    <div class="problem failures" role="alert">
+      <div>
+        {texts.map((text, at) => (
+          <p key={at}>{text}</p>
+        ))}
+      </div>
+      <button type="button" onClick={onDismiss}>
+        Dismiss
+      </button>
+    </div>
   );
 }
 

@@ -12,9 +12,11 @@ interface Props {
   readonly cluster: Cluster;
   /** Undefined: there are no actions and no log, as on the ops port. */
   readonly runner: Runner | undefined;
+  /** An action has failed after its dialog was closed; by then, another page may be open. */
+  readonly onLateFailure: (text: string) => void;
 }
 
-export function Overview({ cluster, runner }: Props): JSX.Element {
+export function Overview({ cluster, runner, onLateFailure }: Props): JSX.Element {
   const nodes = nodesOf(cluster);
   const [chosen, choose] = useState<Action>();
   return (
@@ -51,6 +53,7 @@ export function Overview({ cluster, runner }: Props): JSX.Element {
           nodes={nodes}
           runner={runner}
           onClose={() => choose(undefined)}
+          onLateFailure={onLateFailure}
         />
       )}
     </>
