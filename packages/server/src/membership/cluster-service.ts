@@ -63,6 +63,8 @@ export interface HistorySample {
   readonly memoryBytes: number;
   /** All keys, including their history. */
   readonly dataBytes: number;
+  /** The files of its log and its stores; undefined with memory storage, or if the node has an older version. */
+  readonly diskBytes?: number | undefined;
 }
 
 /** A line of a node's log. */

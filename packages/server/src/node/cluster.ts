@@ -135,7 +135,7 @@ export class NodeCluster {
   }
 }
 
-function historySource({ host, info, metrics, probe }: RunningNode): HistorySource {
+function historySource({ host, info, metrics, probe, storage }: RunningNode): HistorySource {
   const { grpc, http, shard, wal } = metrics;
   // Without what stays open, such as watches.
   const served = [
@@ -156,6 +156,7 @@ function historySource({ host, info, metrics, probe }: RunningNode): HistorySour
     compactRevision: data?.compactRevision ?? 0,
     memoryBytes: probe.memoryBytes(),
     dataBytes: data === undefined ? 0 : data.liveBytes + data.historyBytes,
+    diskBytes: storage.diskBytes(),
   };
 }
 

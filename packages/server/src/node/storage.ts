@@ -18,17 +18,20 @@ import { FlushGate } from '../storage/flush-gate.js';
 import { lmdbStoreKind } from '../storage/lmdb-revision-store.js';
 import { MemoryShardStores } from '../storage/memory-shard-stores.js';
 import { isNameOfDisk } from '../storage/names-of-disk.js';
+import { StoreError } from '../storage/revision-store.js';
 import { seal } from '../storage/sealed-file.js';
 import type { ShardStores } from '../storage/shard-stores.js';
 import { StoreGenerations } from '../storage/store-generations.js';
 import { StoreRewriter } from '../storage/store-rewriter.js';
 import { openWal } from '../storage/wal/open-wal.js';
-import type { RecoveredShard, WalStats } from '../storage/wal/wal.js';
+import type { RecoveredShard, Wal, WalStats } from '../storage/wal/wal.js';
 
 export interface NodeStorage {
   readonly nodeLog: NodeLog;
   /** Undefined for memory storage. */
   readonly walStats: WalStats | undefined;
+  /** Size of the log and of the stores in use, without a call to the disk. Undefined for memory storage. */
+  diskBytes(): number | undefined;
   /** The recovered log of a shard. Only the first call gets it, so that the entries do not stay in memory. */
   takeRecovered(shard: number): RecoveredShard | undefined;
   /**
@@ -84,6 +87,7 @@ export async function openNodeStorage(
     return {
       nodeLog: wal,
       walStats: wal.stats,
+      diskBytes: () => diskBytesOf(wal, stores),
       takeRecovered: (shard) => {
         const found = recovered.get(shard);
         recovered.delete(shard);
@@ -102,6 +106,16 @@ export async function openNodeStorage(
   }
 }
 
+function diskBytesOf(wal: Wal, stores: StoreGenerations): number | undefined {
+  try {
+    return stores.inUse.reduce((sum, { store }) => sum + store.sizeBytes(), wal.bytes);
+  } catch (error) {
+    // A failed store has no size. Its commit reports the failure, and stops the node.
+    if (error instanceof StoreError) return undefined;
+    throw error;
+  }
+}
+
 async function hasFiles(disk: Disk, path: string): Promise<boolean> {
   return (await disk.exists(path)) && !(await disk.list(path)).every(isNameOfDisk);
 }
@@ -116,6 +130,7 @@ function openMemory(env: Env, data: NodeData): NodeStorage {
   return {
     nodeLog: new MemoryNodeLog(env.clock),
     walStats: undefined,
+    diskBytes: () => undefined,
     takeRecovered: () => undefined,
     hasStarted: () => Promise.resolve(),
     stores,

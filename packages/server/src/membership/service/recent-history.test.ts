@@ -5,7 +5,7 @@ import { historyIn, type HistorySource, RecentHistory } from './recent-history.j
 
 const idle: HistorySource = {
   ...{ requests: 0, writes: 0, requestCounts: [0, 0], syncCounts: [0, 0], boundsMs: [1], memoryBytes: 0, dataBytes: 0 },
-  ...{ behindEntries: 0, missingEntries: undefined, isLeader: true, compactRevision: 5 },
+  ...{ behindEntries: 0, missingEntries: undefined, isLeader: true, compactRevision: 5, diskBytes: undefined },
 };
 
 function hourOf(read: (seconds: number) => Partial<HistorySource>) {
@@ -26,5 +26,12 @@ test('the leader notes compactions, at most one in five minutes', () => {
 test('samples of other nodes are read with and without missing entries, if those are numbers', () => {
   const [sample] = hourOf(() => ({})).samples;
   const samples = [undefined, { 2: 7 }, { 2: 'seven' }, null].map((missingEntries) => ({ ...sample, missingEntries }));
+  assert.deepEqual(historyIn({ samples }).samples, samples.slice(0, 2));
+});
+
+test('samples of other nodes are read with and without disk use, if that is a number', () => {
+  const [sample] = hourOf(() => ({ diskBytes: 4_096 })).samples;
+  assert.equal(sample?.diskBytes, 4_096);
+  const samples = [4_096, undefined, 'much', null].map((diskBytes) => ({ ...sample, diskBytes }));
   assert.deepEqual(historyIn({ samples }).samples, samples.slice(0, 2));
 });

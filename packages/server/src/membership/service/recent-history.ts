@@ -18,6 +18,7 @@ export interface HistorySource {
   readonly compactRevision: number;
   readonly memoryBytes: number;
   readonly dataBytes: number;
+  readonly diskBytes: HistorySample['diskBytes'];
 }
 
 const SAMPLE_MS = 10_000;
@@ -93,7 +94,7 @@ export class RecentHistory {
   }
 
   #sampleOf(before: HistorySource, now: HistorySource): HistorySample {
-    const { boundsMs, behindEntries, missingEntries, memoryBytes, dataBytes } = now;
+    const { boundsMs, behindEntries, missingEntries, memoryBytes, dataBytes, diskBytes } = now;
     const requests = difference(now.requestCounts, before.requestCounts);
     const syncs = difference(now.syncCounts, before.syncCounts);
     return {
@@ -108,6 +109,7 @@ export class RecentHistory {
       missingEntries,
       memoryBytes,
       dataBytes,
+      diskBytes,
     };
   }
 }
@@ -123,9 +125,9 @@ export function historyIn({ startedMs, samples, lines }: SealedContent): NodeHis
 
 function isSample(value: unknown): value is HistorySample {
   if (!isObject(value)) return false;
-  const { missingEntries = {} } = value;
+  const { missingEntries = {}, diskBytes = 0 } = value;
   if (!isObject(missingEntries)) return false;
-  const figures = [...sampleNames.map((name) => value[name]), ...Object.values(missingEntries)];
+  const figures = [...sampleNames.map((name) => value[name]), ...Object.values(missingEntries), diskBytes];
   return figures.every((figure) => typeof figure === 'number');
 }
 
