@@ -1,7 +1,11 @@
 // The charts of the dashboard, and the figures that a cluster has for them.
 import assert from 'node:assert/strict';
+import { readdirSync, statSync } from 'node:fs';
+import { join } from 'node:path';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { lmdbStoreKind } from '../../packages/server/dist/storage/lmdb-revision-store.js';
+import { StoreError } from '../../packages/server/dist/storage/revision-store.js';
 import { startCluster } from '../../packages/server/dist/testing/cluster.js';
 import { newPage, node, skip, useNode } from './browser.mjs';
 
@@ -36,6 +40,88 @@ test('a chart of the first minutes has whole times on its axis, and shows events
   await lag.locator('.u-over').hover();
   await lag.getByText('node 1: in the middle').waitFor();
   await lag.getByText('77').waitFor();
+});
+
+/** Opens the charts of nodes that report the given figures, once: no later answer draws the charts again. */
+async function openCharts(t, figuresOfNodes) {
+  const page = await newPage(t);
+  const times = [30_000, 20_000, 10_000].map((agoMs) => Date.now() - agoMs);
+  const nodes = figuresOfNodes.map((figures, at) => {
+    return { nodeId: at + 1, startedMs: 1, samples: times.map((atMs) => ({ atMs, ...figures })), lines: [] };
+  });
+  await page.route('**/cluster/history', (route) => route.fulfill({ json: { nodes } }));
+  await page.route('**/cluster/history?*', (route) => route.abort());
+  await page.goto(`http://${node.clientAddress}/ui/#charts`);
+  await page.locator('canvas').first().waitFor();
+  return page;
+}
+
+test('disk use is charted for the nodes that report it', { skip }, async (t) => {
+  const page = await openCharts(t, [{ memoryBytes: 1 }, { memoryBytes: 1, diskBytes: 48 * 2 ** 20 }]);
+  const disk = page.locator('figure', { hasText: 'Disk use' });
+  await disk.locator('.u-over').hover();
+  await disk.getByText('48 MiB').waitFor();
+  assert.equal(await disk.locator('.legend i').count(), 1);
+  const without = await openCharts(t, [{ memoryBytes: 1 }]);
+  assert.deepEqual(await without.locator('figcaption').allTextContents(), ['Memory']);
+});
+
+test('the axes of a chart take the text colour of a new theme without new figures', { skip }, async (t) => {
+  const page = await openCharts(t, [{ memoryBytes: 1_000 }]);
+  // The labels of the left axis are within these 50 pixels.
+  const hasLabelsLikeText = () => {
+    const text = getComputedStyle(document.body).color.match(/\d+/g).map(Number);
+    const canvas = document.querySelector('canvas');
+    const { data } = canvas.getContext('2d').getImageData(0, 0, 50, canvas.height);
+    const pixels = Array.from({ length: data.length / 4 }, (_, at) => data.subarray(at * 4, at * 4 + 4));
+    const drawn = pixels.filter(([, , , alpha]) => alpha > 128);
+    return drawn.length > 0 && drawn.every((pixel) => text.every((part, at) => Math.abs(part - pixel[at]) < 8));
+  };
+  const colours = new Set();
+  for (const colorScheme of ['light', 'dark', 'light']) {
+    await page.emulateMedia({ colorScheme });
+    await page.waitForFunction(hasLabelsLikeText);
+    colours.add(await page.evaluate(() => getComputedStyle(document.body).color));
+  }
+  assert.equal(colours.size, 2);
+});
+
+function bytesIn(folder) {
+  const files = readdirSync(folder, { recursive: true }).map((name) =>
+    statSync(join(folder, name), { throwIfNoEntry: false }),
+  );
+  return files.reduce((sum, file) => sum + (file?.isFile() ? file.size : 0), 0);
+}
+
+test('a node reports the size of its files as disk use, and none if a store has failed', async (t) => {
+  const storesOfSecond = [];
+  const open = async (path) => {
+    const store = await lmdbStoreKind.open(path);
+    storesOfSecond.push(store);
+    return store;
+  };
+  const timings = { heartbeatMs: 200, electionTimeoutMs: 3_000 };
+  const cluster = await startCluster(2, timings, (id) => (id === 2 ? { storeKind: { ...lmdbStoreKind, open } } : {}));
+  t.after(() => cluster.close());
+  for (const store of storesOfSecond) {
+    store.sizeBytes = () => {
+      throw new StoreError('STORE_CLOSED', 'the store is closed');
+    };
+  }
+  const writer = cluster.nodes.get(1);
+  await writer.ready();
+  const valueBytes = 500_000;
+  for (let count = 0; count < 10; count += 1) await writer.put(`key ${count}`, new Uint8Array(valueBytes));
+  const isMeasured = (nodes) => {
+    const [first, second] = nodes.map(({ samples }) => samples.at(-1));
+    const bytes = bytesIn(cluster.dataDir(1));
+    // Each value is in the log and in the store.
+    const isRight = bytes > 20 * valueBytes && Math.abs(first?.diskBytes - bytes) < valueBytes;
+    return isRight && second !== undefined && second.diskBytes === undefined;
+  };
+  const signal = AbortSignal.timeout(60_000);
+  while (!isMeasured(await writer.cluster.history())) await sleep(500, undefined, { signal });
+  assert.deepEqual(cluster.nodes.get(2).status().warnings, []);
 });
 
 test('the history of a cluster has its compactions, and how far a stopped node is behind', async (t) => {

@@ -27,6 +27,7 @@ const rows: readonly ChartRow[] = [
   { name: 'loopDelayMs', title: 'Longest delay of the event loop', show: milliseconds },
   { name: 'memoryBytes', title: 'Memory', show: bytes },
   { name: 'dataBytes', title: 'Keys with their history', show: bytes },
+  { name: 'diskBytes', title: 'Disk use', show: bytes },
 ];
 
 /** Told apart by people who see fewer colours, too, and visible in both themes. */
@@ -62,6 +63,8 @@ export function Charts(): JSX.Element {
   const nodes = useHistory();
   if (nodes.every(({ samples }) => samples.length < 2)) return <p>The first figures come within half a minute.</p>;
   const marks = marksOf(nodes);
+  // Nodes in memory and older ones report no disk use; an empty chart would look like an empty disk.
+  const reported = rows.filter(({ name }) => nodes.some(({ samples }) => samples.some((sample) => name in sample)));
   return (
     <>
       <h1>The last hour</h1>
@@ -78,7 +81,7 @@ export function Charts(): JSX.Element {
         ))}
       </p>
       <div class="charts">
-        {rows.map((row) => (
+        {reported.map((row) => (
           <Chart key={row.name} row={row} nodes={nodes} marks={marks} />
         ))}
       </div>
@@ -133,7 +136,12 @@ function Chart({ row, nodes, marks }: ChartProps): JSX.Element {
     plot.current = made;
     const resize = new ResizeObserver(() => made.setSize({ width: element.clientWidth, height: CHART_HEIGHT }));
     resize.observe(element);
+    // A canvas does not follow the theme by itself.
+    const theme = matchMedia('(prefers-color-scheme: dark)');
+    const redraw = (): void => made.redraw(false);
+    theme.addEventListener('change', redraw);
     return () => {
+      theme.removeEventListener('change', redraw);
       resize.disconnect();
       made.destroy();
     };
