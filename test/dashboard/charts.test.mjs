@@ -45,6 +45,13 @@ test('a chart of the first minutes has whole times on its axis, and shows events
 /** Opens the charts of nodes that report the given figures, once: no later answer draws the charts again. */
 async function openCharts(t, figuresOfNodes) {
   const page = await newPage(t);
+  await page.addInitScript(() => {
+    const fillText = Reflect.get(CanvasRenderingContext2D.prototype, 'fillText');
+    CanvasRenderingContext2D.prototype.fillText = function (text, x, y) {
+      this.canvas.labels = new Set(this.canvas.labels).add(text);
+      fillText.call(this, text, x, y);
+    };
+  });
   const times = [30_000, 20_000, 10_000].map((agoMs) => Date.now() - agoMs);
   const nodes = figuresOfNodes.map((figures, at) => {
     return { nodeId: at + 1, startedMs: 1, samples: times.map((atMs) => ({ atMs, ...figures })), lines: [] };
@@ -64,6 +71,21 @@ test('disk use is charted for the nodes that report it', { skip }, async (t) => 
   assert.equal(await disk.locator('.legend i').count(), 1);
   const without = await openCharts(t, [{ memoryBytes: 1 }]);
   assert.deepEqual(await without.locator('figcaption').allTextContents(), ['Memory']);
+});
+
+test('axes have round bytes, whole entries, and seconds that are not cut off', { skip }, async (t) => {
+  const page = await openCharts(t, [{ requestP99Ms: 1_400, behindEntries: 0, diskBytes: 40_000_000 }]);
+  await page.waitForFunction(
+    () => [...document.querySelectorAll('canvas')].filter(({ labels }) => labels).length === 3,
+  );
+  const labels = await page
+    .locator('canvas')
+    .evaluateAll((all) => all.map((canvas) => [...canvas.labels].filter((text) => !text.includes(':'))));
+  assert.deepEqual(labels, [
+    ['0 ms', '500 ms', '1 s', '1.5 s'],
+    ['0', '1'],
+    ['0 B', '16 MiB', '32 MiB'],
+  ]);
 });
 
 test('the axes of a chart take the text colour of a new theme without new figures', { skip }, async (t) => {

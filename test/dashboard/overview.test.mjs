@@ -64,11 +64,11 @@ async function beginRemoval(page) {
 
 const failureOn = (page) => page.getByRole('alert').getByText('“Remove node 3” failed: no quorum');
 
-for (const [how, leave] of [
-  ['its button', (page) => press(page, 'Close')],
-  ['the Escape key', (page) => page.keyboard.press('Escape')],
-  ['a change of the page', (page) => page.evaluate(() => (location.hash = 'timeline'))],
-]) {
+for (const [how, leave] of Object.entries({
+  'its button': (page) => press(page, 'Close'),
+  'the Escape key': (page) => page.keyboard.press('Escape'),
+  'a change of the page': (page) => page.evaluate(() => (location.hash = 'timeline')),
+})) {
   test(`an action that fails after ${how} has closed the dialog says why, until dismissed`, { skip }, async (t) => {
     const { page } = await openThreeNodes(t);
     const fail = await beginRemoval(page);
@@ -92,7 +92,7 @@ test('a page with a failure continues at another node only when that is dismisse
   await fail();
   await failureOn(page).waitFor();
   members[1].clientAddress = opsAddress;
-  await page.getByText(opsAddress).waitFor();
+  await page.locator('.card').getByText(opsAddress).waitFor();
   await page.route(`http://${node.clientAddress}/cluster/live`, (route) => route.abort());
   await page.getByRole('link', { name: 'Open another node' }).waitFor();
   // Effects run after the next frame.
@@ -131,6 +131,15 @@ test('a removal that fails after its pod has stopped says why', { skip }, async 
   await remove.click();
   await page.getByRole('dialog').getByText('no quorum').waitFor();
   assert.ok(await remove.isDisabled());
+});
+
+test('on a phone, the texts in the picture do not overlap', { skip }, async (t) => {
+  const { page, health } = await openThreeNodes(t);
+  await page.setViewportSize({ width: 375, height: 800 });
+  health.nodes[2] = fakeHealth(3, { error: 'connection refused' });
+  const link = await page.locator('.picture').getByText('no connection').boundingBox();
+  const role = await page.locator('.picture .leader .role').boundingBox();
+  assert.ok(link.y + link.height / 4 >= role.y + role.height, JSON.stringify({ link, role }));
 });
 
 test('the page on the ops port offers nothing that it cannot do', { skip }, async (t) => {

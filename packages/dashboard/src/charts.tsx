@@ -14,7 +14,13 @@ interface ChartRow {
   readonly name: keyof Sample;
   readonly title: string;
   readonly show: (value: number) => string;
+  /** Possible distances between two values on the axis. Default: decimal ones, including fractions. */
+  readonly steps?: number[];
 }
+
+/** Round in KiB, MiB and GiB. */
+const byteSteps = Array.from({ length: 48 }, (_, power) => 2 ** power);
+const wholeSteps = Array.from({ length: 12 }, (_, power) => [1, 2, 5].map((digit) => digit * 10 ** power)).flat();
 
 const rows: readonly ChartRow[] = [
   { name: 'requestsPerS', title: 'Requests per second', show: count },
@@ -22,12 +28,12 @@ const rows: readonly ChartRow[] = [
   { name: 'requestP50Ms', title: 'Latency of requests, median', show: milliseconds },
   { name: 'requestP99Ms', title: 'Latency of requests, p99', show: milliseconds },
   { name: 'syncP99Ms', title: 'Disk sync, p99', show: milliseconds },
-  { name: 'missingEntries', title: 'Log entries behind the leader', show: count },
-  { name: 'behindEntries', title: 'Committed entries not applied yet', show: count },
+  { name: 'missingEntries', title: 'Log entries behind the leader', show: count, steps: wholeSteps },
+  { name: 'behindEntries', title: 'Committed entries not applied yet', show: count, steps: wholeSteps },
   { name: 'loopDelayMs', title: 'Longest delay of the event loop', show: milliseconds },
-  { name: 'memoryBytes', title: 'Memory', show: bytes },
-  { name: 'dataBytes', title: 'Keys with their history', show: bytes },
-  { name: 'diskBytes', title: 'Disk use', show: bytes },
+  { name: 'memoryBytes', title: 'Memory', show: bytes, steps: byteSteps },
+  { name: 'dataBytes', title: 'Keys with their history', show: bytes, steps: byteSteps },
+  { name: 'diskBytes', title: 'Disk use', show: bytes, steps: byteSteps },
 ];
 
 /** Told apart by people who see fewer colours, too, and visible in both themes. */
@@ -172,7 +178,7 @@ const CHART_HEIGHT = 150;
 const timeSteps = [5, 10, 20, 30, 60, 120, 300, 600, 900, 1_800, 3_600];
 
 function optionsOf(
-  { show }: ChartRow,
+  { show, steps }: ChartRow,
   nodes: readonly MemberHistory[],
   width: number,
   marks: () => readonly Mark[],
@@ -196,7 +202,7 @@ function optionsOf(
         size: 30,
         values: (_, times, __, ___, gap) => times.map((time) => clockTime(time * 1_000).slice(0, gap < 60 ? 8 : 5)),
       },
-      { ...axis, size: 70, values: (_, values) => values.map(show) },
+      { ...axis, ...(steps && { incrs: steps }), size: 70, values: (_, values) => values.map(show) },
     ],
     scales: { y: { range: (_, __, max) => [0, max > 0 ? max * 1.1 : 1] } },
     series: [{}, ...nodes.map((_, at) => ({ stroke: colours[at % colours.length] ?? color, width: 1.5 }))],

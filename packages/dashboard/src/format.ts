@@ -7,7 +7,8 @@ export function bytes(count: number): string {
 }
 
 export function milliseconds(ms: number): string {
-  return ms < 1_000 ? `${rounded(ms)} ms` : duration(ms);
+  if (ms < 1_000) return `${rounded(ms)} ms`;
+  return ms < 10_000 ? `${rounded(ms / 1_000)} s` : duration(ms);
 }
 
 /** `3 d 4 h`, `5 min`, `12 s`. */

@@ -58,7 +58,7 @@ function Link({ from, to, node }: { readonly from: Place; readonly to: Place; re
   return (
     <g class={`link ${kind}`}>
       <line x1={start.x} y1={start.y} x2={end.x} y2={end.y} />
-      <text x={middle.x} y={middle.y - 8}>
+      <text x={middle.x} y={middle.y + 14}>
         {node.isAlive ? (lag === 0 ? '' : `${count(lag)} behind`) : 'no connection'}
       </text>
     </g>
