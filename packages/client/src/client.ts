@@ -232,7 +232,7 @@ export function createClient(target: string | readonly string[], options: Client
   if (tlsOf(parsed, resolved.tls) !== undefined) {
     throw invalidArgument(
       'tls',
-      'createClient does not handle TLS itself: use an http:// address without the option tls, and set up TLS in deps.connections',
+      'createClient accepts neither https:// nor the option tls; for TLS, use connect() instead',
     );
   }
   return new Client(deps, parsed.addresses, resolved);

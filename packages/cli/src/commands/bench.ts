@@ -56,7 +56,7 @@ export function benchCommand(deps: BenchDeps): Command {
   command
     .option('--key-prefix <text>', 'prefix of all keys', 'bench/')
     .option('--serializable', 'let gets read the local data of any node: faster, but the data can be slightly old')
-    .option('--no-session', 'do not repeat a write whose answer was lost; count the write as failed');
+    .option('--no-session', 'do not retry a write that got no answer; count it as failed');
   return addClientFlags(command)
     .addHelpText('after', EXAMPLES)
     .action((kind: BenchKind, flags: BenchFlags) => bench(deps, kind, flags));

@@ -19,7 +19,7 @@ export function healthCommand(terminal: Terminal): Command {
     .description(
       'Asks one node, which asks all others. Exit code 0 if the cluster is healthy, 1 if it needs attention.',
     );
-  return addClientFlags(command, 'limit for the answers of the nodes (default: 2s)')
+  return addClientFlags(command, 'how long to wait for the answers of the nodes (default: 2s)')
     .addHelpText('after', EXAMPLES)
     .action(async (flags: ClientFlags) => {
       const { shown, raw } = await fetchHealth(terminal, flags);

@@ -57,7 +57,7 @@ export function lockCommands(deps: LockDeps): readonly Command[] {
       await hold(deps, flags, words, (client, options) => client.lock(name, options));
     });
   const elect = new Command('elect')
-    .summary('elect a leader among machines, or show the leader')
+    .summary('elect a leader for your own application, or show it')
     .description(
       'Waits until this machine is elected, and leads while the command runs. Without a command, leads until Ctrl-C.',
     )
@@ -81,7 +81,7 @@ export function lockCommands(deps: LockDeps): readonly Command[] {
   for (const command of [lock, elect]) {
     command
       .addOption(
-        new Option('--ttl <time>', 'if this machine dies, another machine takes over after this time')
+        new Option('--ttl <time>', 'if this machine dies, its lock or leadership is released after this time')
           .argParser(readTtl)
           .default(10_000, '10s'),
       )

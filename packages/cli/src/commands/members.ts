@@ -19,7 +19,7 @@ export function membersCommand(terminal: Terminal): Command {
   const command = new Command('members')
     .summary('list the members of the cluster')
     .description(
-      'Lists all nodes with their roles. Nodes beyond the number of voters are learners: they serve all requests, and replace voters that fail. --voters changes the number of voters, and does not wait for the result.',
+      'Lists all nodes with their roles. A set number of nodes are voters. The others are learners, which also serve reads and writes, and replace voters that fail. --voters sets that number, and returns at once.',
     )
     .addOption(new Option('--voters <n>', 'set the number of voters').choices(['1', '3', '5', '7']));
   return addClientFlags(command, 'limit for the answer (default: 5s)')

@@ -29,7 +29,7 @@ Use kvorum recover only if the lost nodes will never come back. Never start thos
 export function recoverCommand(terminal: Terminal): Command {
   const directories = new Option(
     '--data-dir <path>',
-    'data directory of a stopped node; repeatable. --apply recovers the cluster in the first directory',
+    'data directory of a stopped node; repeatable. --apply rewrites the one that you give first',
   );
   directories.argParser((path: string, before: readonly string[] | undefined) => [...(before ?? []), path]);
   return new Command('recover')
@@ -38,7 +38,7 @@ export function recoverCommand(terminal: Terminal): Command {
       'Last resort when a majority of the voters is lost for good. Stop the surviving nodes, run --plan to find the data directory with the newest data, then --apply to rebuild the cluster from it.',
     )
     .option('--plan', 'show what can be recovered and what would be lost; changes nothing')
-    .option('--apply', 'recover the cluster in the first data directory; the old data is kept next to that directory')
+    .option('--apply', 'carry out the recovery: rewrites the first --data-dir, and keeps its old data next to it')
     .addOption(directories.makeOptionMandatory())
     .option(
       '--bump-revision <n>',

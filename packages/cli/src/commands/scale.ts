@@ -43,7 +43,7 @@ export function scaleCommand(terminal: Terminal): Command {
   const command = new Command('scale')
     .summary('update the members when you scale a StatefulSet')
     .description(
-      'Before you scale a StatefulSet down, run kvorum scale PODS to move all voters to the pods that stay. After you scale it down or up, run kvorum scale PODS --gone to remove members without a pod and adjust the number of voters.',
+      'PODS is the new number of pods. Before you scale a StatefulSet down, run kvorum scale PODS to move all voters to the pods that stay. After you scale it down or up, run kvorum scale PODS --gone to remove members without a pod and adjust the number of voters.',
     )
     .argument('<pods>', 'new number of pods; scaling to 0 needs no preparation', readPods)
     .option('--statefulset <name>', 'name of the StatefulSet, whose pods are NAME-0, NAME-1 and so on', 'kvorum')

@@ -14,7 +14,9 @@ Examples:
 export function serversCommand(terminal: Terminal): Command {
   const command = new Command('servers')
     .summary('list the addresses that clients can connect to')
-    .description('Asks one node for the client addresses and roles of all nodes, and to which nodes it is connected.');
+    .description(
+      'Shows the client address and role of each node, and whether the node that you ask is connected to it.',
+    );
   return addClientFlags(command)
     .addHelpText('after', EXAMPLES)
     .action(async (flags: ClientFlags) => {

@@ -150,7 +150,7 @@ function portsOf(asked: DemoRequest, last: SavedDemo | undefined): Required<Omit
 function otherNodes(dir: string, saved: SavedDemo, nodeCount: number): CommandError {
   return new CommandError('usage', `the demo in ${dir} has ${saved.nodes} nodes, not ${nodeCount}`, {
     code: 'DEMO_OTHER_NODES',
-    hint: `Omit --nodes and add nodes with kvorum demo add, start over with --fresh (deletes the demo's data), or choose another --dir.`,
+    hint: `Do one of these: omit --nodes, and use kvorum demo add; use --fresh (deletes the demo's data); choose another --dir.`,
   });
 }
 

@@ -97,7 +97,10 @@ export function writeFields(options: WriteOptions, names = writeNames): WriteFie
   checkOptions(options, names);
   const { ifModRevision, ifAbsent } = options;
   if (ifModRevision === undefined && 'ifModRevision' in options) {
-    throw invalidArgument('ifModRevision', 'ifModRevision is undefined; omit it, or use ifAbsent for a new key');
+    throw invalidArgument(
+      'ifModRevision',
+      'ifModRevision was passed as undefined; pass a revision, use ifAbsent for a new key, or omit it to write without a condition',
+    );
   }
   if (ifModRevision === undefined && ifAbsent === undefined) return unconditional;
   const condition = { ifModRevision: checkRevision('ifModRevision', ifModRevision ?? 0), ifAbsent: ifAbsent === true };

@@ -150,7 +150,7 @@ export async function openConfig<Values extends object>(
 ): Promise<Config<Values>> {
   checkOptions(options, optionNames);
   if (typeof defaults !== 'object' || defaults === null) {
-    throw invalidArgument('defaults', 'defaults must be an object with a value for each setting');
+    throw invalidArgument('defaults', 'defaults must be an object with the default value of each setting');
   }
   const config = new Config(deps, prefix, defaults, options);
   await config.start();

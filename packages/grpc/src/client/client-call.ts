@@ -216,7 +216,7 @@ export class ClientCall<Request, Response> implements StreamHandler, Expiring, O
     this.fail(
       new CallError(
         Status.CANCELLED,
-        'the call was cancelled, because the code that produces or encodes its requests threw an error',
+        'call cancelled: your request stream or its encoder threw an error; see the cause of this error',
         this.#deliverySoFar(),
         {
           cause: error,

@@ -94,7 +94,7 @@ export class HealthService {
     if (service.length > WATCHED_NAME_LENGTH_MAX) {
       throw new GrpcError(
         Status.INVALID_ARGUMENT,
-        `the service name is too long; allowed: up to ${WATCHED_NAME_LENGTH_MAX} characters`,
+        `the service name in the gRPC health check is too long; allowed: up to ${WATCHED_NAME_LENGTH_MAX} characters`,
       );
     }
     const all = this.#watches.get(service) ?? new Set();

@@ -159,12 +159,13 @@ export class ProtoReader {
 
   #length(): number {
     this.#varint();
-    if (this.#high !== 0 || this.#low > this.end - this.at) throw new ProtoError('a field is longer than its message');
+    if (this.#high !== 0 || this.#low > this.end - this.at)
+      throw new ProtoError('the length of a field goes past the end of the message');
     return this.#low;
   }
 
   #advance(byteCount: number): void {
-    if (byteCount > this.end - this.at) throw new ProtoError('a field is longer than its message');
+    if (byteCount > this.end - this.at) throw new ProtoError('the length of a field goes past the end of the message');
     this.at += byteCount;
   }
 

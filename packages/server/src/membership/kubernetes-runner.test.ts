@@ -139,7 +139,7 @@ test('add scales up by one, again if somebody else changed the StatefulSet, and 
   await runner.add();
   await assert.rejects(runner.add(), {
     code: 'MEMBERSHIP_REFUSED',
-    message: /^before you add a pod, raise bootstrapExpect of StatefulSet kv from 3 to 4: /,
+    message: /^cannot add a pod, .*: first raise bootstrapExpect of StatefulSet kv from 3 to 4$/,
   });
   assert.equal(world.replicas, 5);
   // A cluster that is being stopped.
@@ -204,7 +204,9 @@ test('a node that cannot be retired stays as it was', async (t) => {
     assert.equal(world.replicas, 3);
   }
   const last = await start(t, { nodeId: 3 });
-  await assert.rejects(retire(last.runner, 3), { message: /open the dashboard of another node, such as kv-0/ });
+  await assert.rejects(retire(last.runner, 3), {
+    message: /in the dashboard of another node, for example that of kv-0/,
+  });
   assert.deepEqual(last.asked, [get]);
 });
 

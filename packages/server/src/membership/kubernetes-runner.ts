@@ -61,7 +61,7 @@ class Pods {
     await this.#scale((pods) => {
       if (pods + 1 < 2 * bootstrapExpect) return pods + 1;
       throw refused(
-        `before you add a pod, raise bootstrapExpect of StatefulSet ${statefulset} from ${bootstrapExpect} to ${Math.floor((pods + 1) / 2) + 1}: otherwise, ${pods + 1} pods could form two clusters`,
+        `cannot add a pod, because ${pods + 1} pods could start as two separate clusters: first raise bootstrapExpect of StatefulSet ${statefulset} from ${bootstrapExpect} to ${Math.floor((pods + 1) / 2) + 1}`,
       );
     });
   }
@@ -73,7 +73,7 @@ class Pods {
     this.#podsWithout(ordinal, (await this.#readScale()).pods);
     if (nodeId === this.#deps.nodeId) {
       throw refused(
-        `node ${nodeId} cannot remove itself: open the dashboard of another node, such as ${this.#nameOf(0)}`,
+        `node ${nodeId} cannot remove itself: remove it in the dashboard of another node, for example that of ${this.#nameOf(0)}`,
       );
     }
     await this.#demote(nodeId, pin);

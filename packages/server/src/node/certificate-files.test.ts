@@ -152,7 +152,7 @@ test('new certificates that a port rejects are reported and change nothing', asy
   Object.assign(files, filesOf(second));
   await certificates.reload();
   assert.equal(certificates.material.cert, first.cert);
-  assert.match(lines.join(), /the old ones stay.*the port could not use the certificate/);
+  assert.match(lines.join(), /the old ones stay.*TLS could not be set up with this certificate/);
   assert.match(certificates.warnings().join(), /^the peer port still uses its old certificates/);
 });
 

@@ -140,7 +140,7 @@ export class CertificateFiles {
     try {
       this.#onChange?.(material);
     } catch (cause) {
-      throw new CertificateFileError(this.#options.files.cert, 'the port could not use the certificate', cause);
+      throw new CertificateFileError(this.#options.files.cert, 'TLS could not be set up with this certificate', cause);
     }
   }
 

@@ -78,7 +78,9 @@ async function openMember(joining: Joining): Promise<JoinedNode> {
     return await openAdmitted(joining);
   } catch (error) {
     if (!(isNew && error instanceof JoinRefusedError && error.wasRemoved)) throw error;
-    env.log.warn('this node was removed from the cluster before it had started, so it joins as a new node');
+    env.log.warn(
+      'this node was removed from the cluster while it was joining; it joins again with a new id, so there is nothing to do',
+    );
     const isKept = options.storage !== 'memory';
     const renewed = isKept ? await renewCandidate(env, options.dataDir) : new MemoryDirectory(env.random);
     return openMember({ ...joining, directory: renewed });

@@ -211,7 +211,7 @@ export class NodeMembership {
     } catch (error) {
       if (!(error instanceof KvorumError)) throw error;
       env.log.warn(
-        'stopping without having left the cluster; restart this node later, or remove it with kvorum remove',
+        'could not leave the cluster before stopping, so this node is still a member; restart it later, or remove it with kvorum remove',
         { reason: error.message },
       );
     }

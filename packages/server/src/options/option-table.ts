@@ -38,7 +38,7 @@ export const optionTable: OptionTable = {
     group: 'Identity',
     kind: integerOr(1, nodeIdMax, 'auto', 0),
     default: 0,
-    defaultWords: 'auto: 1, or assigned by the cluster',
+    defaultWords: 'auto: 1 for the first node; nodes that join get their id from the cluster',
     description: "the node's id, unique in the cluster; it cannot change once the data directory exists",
   },
   clusterName: {
@@ -91,7 +91,7 @@ export const optionTable: OptionTable = {
     kind: addressOr(1, 'auto'),
     default: undefined,
     defaultWords: 'clientAddress',
-    description: 'address that clients and other nodes use for this node, if it is not clientAddress',
+    description: 'client address that this node advertises to clients and other nodes',
   },
   ...membershipOptions,
   ...securityOptions,
@@ -236,7 +236,7 @@ export const optionTable: OptionTable = {
     // bench/snapshot.mjs.
     default: 32 * MIB,
     description:
-      'speed limit for copies of all data (snapshots) that a node sends; large copies slower than 4 MiB per second are cancelled; 0 means no limit',
+      'maximum rate at which a node sends snapshots (copies of all data); 0 means no limit. Keep it above 4 MiB per second, or large snapshots time out',
   },
 };
 

@@ -123,7 +123,7 @@ export function outcomeError(outcome: Outcome): KvorumError {
           })
         : new KvorumError(
             'OUT_OF_BOUNDS',
-            `the value is ${outcome.value}, so the result would be below the given minimum or above the given maximum`,
+            `the value stays ${outcome.value}, because the result would be below the given minimum or above the given maximum`,
             {
               mayHaveHappened: false,
             },
@@ -191,7 +191,7 @@ function sessionError(reason: SessionRefusal): KvorumError {
     case 'sequenceBeyondWindow':
       return new KvorumError(
         'SEQUENCE_REFUSED',
-        `this sequence number is too high: it must be less than firstUnacknowledged + ${SESSION_WINDOW}`,
+        `this session has too many unacknowledged writes (limit: ${SESSION_WINDOW}): wait for earlier answers, and raise firstUnacknowledged`,
         {
           field: 'sequence',
           allowed: `less than ${SESSION_WINDOW} above firstUnacknowledged`,

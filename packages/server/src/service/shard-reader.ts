@@ -79,7 +79,7 @@ export class ShardReader {
     if (await waitUntil(this.#clock, untilMs, isDone, EXPIRY_LOOK_MS)) return;
     throw new KvorumError(
       'TIMEOUT',
-      'a key has expired, but no leader deleted it within the request timeout; to see the reason: kvorum health',
+      'the read timed out while it waited for the leader to delete an expired key; to see the reason: kvorum health',
     );
   }
 

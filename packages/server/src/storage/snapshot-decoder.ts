@@ -157,7 +157,7 @@ class SnapshotDecoder {
     if (shard !== this.#shard) {
       throw new SnapshotError(
         'SNAPSHOT_OTHER_SHARD',
-        `the data belongs to shard ${shard}, not to shard ${this.#shard}`,
+        `the snapshot has the data of shard ${shard}, but shard ${this.#shard} was expected`,
       );
     }
     this.#metaBytes = payload.slice(8);

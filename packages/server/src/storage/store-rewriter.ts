@@ -187,7 +187,7 @@ export class StoreRewriter {
       await install.activate();
     } catch (error) {
       if (isClosed(error)) throw error;
-      const failure = new StoreError('STORE_IO', 'could not switch to the new file after shrinking a store', error);
+      const failure = new StoreError('STORE_IO', 'could not replace the store file with its defragmented copy', error);
       store.fail(failure);
       this.#deps.fail(failure);
     }

@@ -91,7 +91,7 @@ for (const [name, read] of Object.entries(reads)) {
       const found = (key: string, options?: ReadOptions) => cluster.drive(read(kv, bytes(key), options));
       assert.deepEqual([await found('a'), await found('c')], [1, 1]);
       assert.deepEqual([await found('b', { consistency: 'serializable' }), await found('b', { revision })], [1, 1]);
-      await assert.rejects(found('b', { timeoutMs: 200 }), { code: 'TIMEOUT', message: /^a key has expired, but no/ });
+      await assert.rejects(found('b', { timeoutMs: 200 }), { code: 'TIMEOUT', message: /to delete an expired key/ });
       const waiting = read(kv, bytes('b'));
       await cluster.pass(100);
       proposals.mock.restore();

@@ -103,10 +103,13 @@ export class Greeter {
     const { registry, log } = this.#deps;
     if (registry.isConfirmed(nodeId)) return;
     registry.confirm(nodeId).catch((error: unknown) => {
-      log.error('cannot save the identity of a peer to disk, so its connection was closed; check the disk', {
-        peer: nodeId,
-        error: String(error),
-      });
+      log.error(
+        'closed the connection to a node, because its id could not be saved in the data directory; check the disk',
+        {
+          peer: nodeId,
+          error: String(error),
+        },
+      );
       link.destroy('cannot save the identity of the peer to disk');
     });
   }

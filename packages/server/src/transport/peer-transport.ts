@@ -226,7 +226,7 @@ export class PeerTransport implements Transport {
     const peer = this.#peers.get(to);
     if (this.#closing !== undefined) throw new TransportError('TRANSPORT_CLOSED', 'the node is stopping');
     if (peer === undefined || !this.isFormed)
-      throw new TransportError('SNAPSHOT_LOST', `node ${to} has not connected yet`);
+      throw new TransportError('SNAPSHOT_LOST', `node ${to} is not connected to this node yet`);
     return this.#snapshots.send(peer, shard, snapshot);
   }
 

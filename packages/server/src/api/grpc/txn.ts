@@ -132,7 +132,7 @@ function compareOf(message: TxnCompare): Compare {
   if (result === undefined)
     throw refused(
       'result',
-      `the field result has the unknown value ${message.result}`,
+      `the field "result" has the unknown value ${message.result}`,
       'EQUAL, GREATER, LESS, NOT_EQUAL',
     );
   const { key, rangeEnd } = rangeOf(message);

@@ -143,7 +143,7 @@ export class Coordination {
     if (message.to !== own || message.clusterName !== clusterName || message.expected !== expected) {
       throw new PeerCallError(
         'OTHER_NODE',
-        'the address now belongs to a different node, or the two nodes are configured differently: clusterName and bootstrapExpect must be the same on all nodes',
+        'an unexpected node answered at this address: check that clusterName and bootstrapExpect are the same on all nodes',
         false,
       );
     }

@@ -64,7 +64,7 @@ export function buildRegistry(stored: readonly StoredRow[], revision: number): B
       if (key === CLUSTER_KEY) {
         cluster = parseCluster(raw);
       } else {
-        if (nodeId === undefined) throw new BadRowError('the key has no node id');
+        if (nodeId === undefined) throw new BadRowError('an entry in the list of members has no node id');
         const parsed = parseNode(raw, nodeId);
         if (parsed.kind === 'removed') removed.set(nodeId, parsed.row);
         else nodes.push({ ...parsed.row, since: createRevision });

@@ -45,7 +45,7 @@ export function nodeStep(built: BuiltRegistry, nodeId: number, wanted: WantedNod
   if (row.state === 'lost' && change.state !== undefined && change.state !== 'lost') {
     throw new RegistryError(
       'NODE_LOST',
-      `node ${nodeId} has lost its data: it can only be removed (kvorum remove ${nodeId})`,
+      `node ${nodeId} has lost its data and cannot return; remove the node: kvorum remove ${nodeId}`,
     );
   }
   return differs(row, change) ? putNode(built, nodeId, change) : { kind: 'done', value: row };
@@ -58,7 +58,10 @@ export function retireStep(built: BuiltRegistry, nodeId: number, why: RemovedRow
   if (before !== undefined) return { kind: 'done', value: before };
   const { incarnation, state } = nodeOf(built, nodeId);
   if (state === 'active')
-    throw new RegistryError('NODE_ACTIVE', `node ${nodeId} was not removed, because it is an active member`);
+    throw new RegistryError(
+      'NODE_ACTIVE',
+      `node ${nodeId} was not removed, because it has not been asked to leave: use kvorum remove ${nodeId}`,
+    );
   const { modRevision } = rowOf(built, nodeKey(nodeId));
   return {
     kind: 'put',
@@ -72,7 +75,7 @@ export function clusterOf({ registry, bad }: BuiltRegistry): ClusterRow {
   if (bad.some(({ key }) => key === CLUSTER_KEY)) throw unreadableRow(CLUSTER_KEY);
   throw new RegistryError(
     'NOT_MANAGED',
-    'the cluster is still starting, or being upgraded, and has no list of its members yet',
+    'members cannot be changed until the cluster has finished starting or upgrading',
   );
 }
 
@@ -109,7 +112,8 @@ function nodeOf({ registry }: BuiltRegistry, nodeId: number): NodeRow {
   const row = nodes.get(nodeId);
   if (row !== undefined) return row;
   if (unreadable.has(nodeId)) throw unreadableRow(nodeKey(nodeId));
-  if (removed.has(nodeId)) throw new RegistryError('REMOVED', `node ${nodeId} was removed for good`);
+  if (removed.has(nodeId))
+    throw new RegistryError('REMOVED', `node ${nodeId} was permanently removed; its id cannot be used again`);
   throw new RegistryError('UNKNOWN_NODE', `no node ${nodeId} in this cluster`);
 }
 
@@ -123,7 +127,12 @@ function check(key: string, parse: () => unknown): void {
     parse();
   } catch (error) {
     if (!(error instanceof BadRowError)) throw error;
-    throw new RegistryError('INVALID', `cannot write ${key} to the list of nodes: ${error.message}`, false, error);
+    throw new RegistryError(
+      'INVALID',
+      `the change to the cluster's members is invalid, and was not saved (${key}): ${error.message}`,
+      false,
+      error,
+    );
   }
 }
 

@@ -146,7 +146,7 @@ export class FakeCluster {
     if (cluster === undefined)
       throw new RegistryError(
         'NOT_MANAGED',
-        'the cluster is still starting, or being upgraded, and has no list of its members yet',
+        'members cannot be changed until the cluster has finished starting or upgrading',
       );
     const changed = { ...cluster, ...change };
     this.registry = { ...this.registry, cluster: changed };

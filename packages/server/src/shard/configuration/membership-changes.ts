@@ -221,11 +221,11 @@ export class MembershipChanges {
       // It remains a voter of the outgoing half until a further change, and transfers leadership to the incoming half
       // before that.
       if (asV2(change).transition === 'explicit') return undefined;
-      return refused('noSuccessor', 'the leader would have to step down, and no remaining voter is ready to take over');
+      return refused('noSuccessor', 'this change needs a new leader, but no other voter is ready to take over');
     }
     return refused(
       'handingOver',
-      'this change removes the leader, so another node becomes the leader first',
+      'this change removes the leader, which must hand over its leadership first; try again in a moment',
       successor,
     );
   }

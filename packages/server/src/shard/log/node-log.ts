@@ -29,7 +29,9 @@ export class MemoryNodeLog implements NodeLog {
   }
 
   readEntries(): Promise<never> {
-    return Promise.reject(new AssertionError('a log in memory has nothing to read back'));
+    return Promise.reject(
+      new AssertionError('bug: Raft entries were requested from disk, but this node keeps its log only in memory'),
+    );
   }
 
   compact(): void {

@@ -52,10 +52,13 @@ export class CorruptionGuard {
           metrics.stateComparisons += 1;
           break;
         case 'differs':
-          log.error('replicas have different data: start all nodes, so that a majority can tell which is right', {
-            shard,
-            index: output.index,
-          });
+          log.error(
+            'replicas have different data, and too few have answered to tell which is right: start any nodes that are down',
+            {
+              shard,
+              index: output.index,
+            },
+          );
           break;
         case 'stop': {
           const { accusation, index, suspects } = output;

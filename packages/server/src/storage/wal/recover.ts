@@ -100,7 +100,7 @@ async function findSegments(disk: Disk, directory: string, segments: Segment[]):
     const path = segmentPath(directory, number);
     const last = segments.at(-1);
     if (last !== undefined && number !== last.number + 1) {
-      throw new WalDamagedError(path, 0, `the log file before this one (number ${last.number + 1}) is missing`);
+      throw new WalDamagedError(path, 0, `log file ${last.number + 1}, which comes before this file, is missing`);
     }
     const file = await disk.open(path, 'read');
     segments.push({ number, path, bytes: await file.size() });

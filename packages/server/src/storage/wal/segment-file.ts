@@ -159,7 +159,11 @@ export function checkSegment(content: Uint8Array, path: string, number: number):
   const format = readU32(content, FORMAT_AT);
   if (format !== SEGMENT_FORMAT) throw new WalVersionError(path, format, SEGMENT_FORMAT);
   if (readU32(content, 12) !== number)
-    throw new WalDamagedError(path, 12, `the file is a copy of segment ${readU32(content, 12)}`);
+    throw new WalDamagedError(
+      path,
+      12,
+      `its header says that it is log file ${readU32(content, 12)}, so it was copied or renamed`,
+    );
   const bytes = readU32(content, 16);
   if (bytes !== content.length) {
     throw new WalDamagedError(

@@ -164,7 +164,7 @@ test('leaveOnStop leaves if another node can replace this one; otherwise the nod
     assert.ok(
       world.lines.some((line) =>
         line.includes(
-          'stopping without having left the cluster; restart this node later, or remove it with kvorum remove',
+          'could not leave the cluster before stopping, so this node is still a member; restart it later, or remove it with kvorum remove',
         ),
       ),
     );
@@ -193,7 +193,7 @@ test('if leaveOnStop does not succeed in time, the node stays a member, and retu
     assert.ok(
       world.lines.some((line) =>
         line.includes(
-          'stopping without having left the cluster; restart this node later, or remove it with kvorum remove',
+          'could not leave the cluster before stopping, so this node is still a member; restart it later, or remove it with kvorum remove',
         ),
       ),
     );
