@@ -9,11 +9,19 @@ spec:
   enableServiceLinks: false
   # `sleep` ignores SIGTERM.
   terminationGracePeriodSeconds: 1
-  securityContext: { runAsNonRoot: true, runAsUser: 1000, runAsGroup: 1000, fsGroup: 1000 }
+  securityContext:
+    runAsNonRoot: true
+    runAsUser: 1000
+    runAsGroup: 1000
+    fsGroup: 1000
+    # Otherwise Kubernetes opens every file of the node to the group.
+    fsGroupChangePolicy: OnRootMismatch
   containers:
     - name: kvorum
       image: kvorum:0.1.0
       command: [sleep, infinity]
+      env:
+        - { name: KVORUM_CLUSTER_NAME, value: kvorum }
       volumeMounts:
         - { name: data, mountPath: /data }
   volumes:

@@ -15,14 +15,13 @@ import { PROGRAMS } from './machine.mjs';
 import { scenes } from './scenes.mjs';
 
 /** Pages with a test that finds such lines by itself: http-api-doc.test.ts and test/kubernetes. */
-const OWN_TEST = /^http-api: .*curl |^kubernetes: (kubectl|helm|npx|curl) /;
+const OWN_TEST = /^http-api: .*curl |^kubernetes: (kubectl|helm|npx|curl) |^operations: (kubectl|helm|npx) /;
 /** Other lines that no scene runs: which, how many, and why. */
 const NOT_HERE = [
   [/^README: npm start$/, 1, 'scripts/start.test.mjs runs it'],
   [/^(README|embedding): (npm run pack|npm install|npx kvorum demo)/, 4, 'scripts/pack-test.mjs runs them'],
   [/^(README|testing): npm (test|run check|run sim)/, 5, 'they run the tests, as .ci/run does'],
   [/^kubernetes: (docker|kind|minikube) /, 11, 'they need Docker and images from the internet'],
-  [/^operations: (kubectl|helm) /, 23, 'they need Kubernetes; scenes run the same commands of kvorum without it'],
   [/^operations: (useradd|systemctl|journalctl|.* \/etc\/)/, 5, 'they install a service; test/deploy runs the unit'],
 ];
 

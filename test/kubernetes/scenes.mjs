@@ -1,8 +1,9 @@
 /**
- * A cluster on Kubernetes, managed with the commands of docs/kubernetes.md exactly as written. Each scene starts with
- * the result of the one before.
+ * A cluster on Kubernetes, managed with the commands of docs/kubernetes.md and docs/operations.md exactly as written.
+ * Each scene starts with the result of the one before.
  */
 import assert from 'node:assert/strict';
+import { commandLines } from '../docs/command-lines.mjs';
 
 const UPGRADE = 'helm upgrade kvorum deploy/helm/kvorum --reuse-values';
 const APPLY = 'kubectl apply -f deploy/kubernetes/kvorum.yaml';
@@ -16,6 +17,8 @@ const CERTIFICATE = '--cacert certs/ca.crt --cert certs/admin.crt --key certs/ad
 const ACTION = "-X PUT -H 'X-Kvorum-Dashboard: 1'";
 /** Unusual names that Helm accepts for a release. */
 const RELEASES = ['my.app', '2nd', '123'];
+/** In the order of the page, these lines are the whole way from a lost majority to a new cluster. */
+const RECOVERY = /^operations: (kubectl|helm|npx) /;
 
 export const scenes = [
   {
@@ -208,6 +211,22 @@ export const scenes = [
       await story.type('kubectl exec kvorum-0 -- rm /data/backup');
       await story.type('npx kvorum backup verify kvorum.backup');
       assert.deepEqual(story.typed.left, []);
+    },
+  },
+  {
+    name: 'docs/operations.md: a backup from one disk of three, and a new cluster from that backup',
+    async run(story) {
+      // This key is not in the backup of the scene before.
+      await story.shell('kubectl exec kvorum-0 -- kvorum put last words');
+      await story.shell('kubectl exec kvorum-0 -- kvorum get last');
+      for (const { name, command } of commandLines()) if (RECOVERY.test(name)) await story.shell(command);
+      await story.settled(3);
+      await story.seated(3, 3);
+      assert.equal((await story.until('kubectl exec kvorum-2 -- kvorum get last')).trim(), 'words');
+      await hello(story);
+      // The cluster is ready for the next backup and the next upgrade.
+      await story.until('kubectl exec kvorum-0 -- kvorum backup /data/backup');
+      assert.match(await story.shell('helm get values kvorum'), /^replicas: 3$/m);
     },
   },
 ];

@@ -10,7 +10,7 @@ import { readImage } from '../../deploy/lib/image.mjs';
 import { must } from './must.mjs';
 
 /** Programs that manifests, chart and docs run in a pod; `kubectl cp` needs `tar`. */
-const PROGRAMS = ['sh', 'env', 'sleep', 'date', 'cat', 'ls', 'rm', 'tar'];
+const PROGRAMS = ['sh', 'env', 'sleep', 'date', 'cat', 'ls', 'rm', 'grep', 'tar'];
 const PATH = '/usr/local/bin:/usr/bin:/bin';
 
 /**
