@@ -22,7 +22,7 @@ const NOT_HERE = [
   [/^(README|embedding): (npm run pack|npm install|npx kvorum demo)/, 4, 'scripts/pack-test.mjs runs them'],
   [/^(README|testing): npm (test|run check|run sim)/, 5, 'they run the tests, as .ci/run does'],
   [/^kubernetes: (docker|kind|minikube) /, 11, 'they need Docker and images from the internet'],
-  [/^operations: (useradd|systemctl|journalctl|.* \/etc\/)/, 5, 'they install a service; test/deploy runs the unit'],
+  [/^operations: (systemctl|journalctl) /, 2, "they need the machine's own systemd; test/deploy runs the unit"],
 ];
 
 const INSIDE = fileURLToPath(new URL('inside.mjs', import.meta.url));
@@ -46,7 +46,7 @@ async function play(scene) {
   }
 }
 
-const missing = PROGRAMS.filter((name) => !existsSync(`/bin/${name}`));
+const missing = [...PROGRAMS.map((name) => `/bin/${name}`), '/usr/sbin/useradd'].filter((path) => !existsSync(path));
 const skip = (await containerProblem()) ?? (missing.length > 0 && `needs ${missing.join(', ')}`);
 
 test('every command line of the docs runs, or has a reason not to', { skip, concurrency: 2 }, async (t) => {
