@@ -21,7 +21,7 @@ const NOT_HERE = [
   [/^README: npm start$/, 1, 'scripts/start.test.mjs runs it'],
   [/^(README|embedding): (npm run pack|npm install|npx kvorum demo)/, 4, 'scripts/pack-test.mjs runs them'],
   [/^(README|testing): npm (test|run check|run sim)/, 5, 'they run the tests, as .ci/run does'],
-  [/^kubernetes: (docker|kind|minikube) /, 11, 'they need Docker and images from the internet'],
+  [/^kubernetes: (docker|kind|minikube) /, 9, 'they need Docker and images from the internet'],
   [/^operations: (systemctl|journalctl) /, 2, "they need the machine's own systemd; test/deploy runs the unit"],
 ];
 
