@@ -27,7 +27,7 @@ test('the leader is killed, restarted, and becomes leader again', { skip }, asyn
   const termBefore = await termOf(other);
   await press(page, `Kill node ${leader}`);
   const said = await page.getByRole('dialog').textContent();
-  assert.match(said, /ends at once, as in a crash\. Another node is elected leader\. 2 of 3 voters are left/);
+  assert.match(said, /is killed at once, as in a crash\. Another node is elected leader\. 2 of 3 voters are left/);
   await page.getByRole('dialog').getByRole('button', { name: 'Kill' }).click();
   const killedMs = performance.now();
   await card(page, leader).getByText('not answering').first().waitFor();

@@ -86,7 +86,7 @@ export function consequenceOf({ name, node }: Action, nodes: readonly Node[], { 
   const needed = quorumOf(total);
   const what = {
     stop: `${who} finishes its requests and stops.`,
-    kill: `${who} ends at once, as in a crash.`,
+    kill: `${who} is killed at once, as in a crash.`,
   }[name];
   const comeback = runner === 'kubernetes' ? ' Kubernetes starts its pod again.' : '';
   const election = node?.isLeader === true && left >= needed ? ' Another node is elected leader.' : '';

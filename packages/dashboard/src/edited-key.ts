@@ -214,7 +214,7 @@ export function useEditedKey({ path, revision, onDeleted }: KeyProps): EditedKey
       return;
     }
     setStored(now);
-    setProblem('Somebody else has changed this key meanwhile. Look at its value, then save again.');
+    setProblem('Somebody else has changed this key since you opened it. Check its new value, then save again.');
   };
   const save = (over: StoredKey): Promise<void> =>
     attempt(async () => {

@@ -227,7 +227,7 @@ test('a watch from before the compaction returns 410, or an event for an EventSo
   assert.equal(answer.status, 410);
   assert.deepEqual(answer.error, {
     code: 'COMPACTED',
-    message: 'the next changes of this watch were deleted by compaction; the oldest revision that can be read is 4',
+    message: 'changes that this watch needs were deleted by compaction; the oldest revision that can be read is 4',
     field: 'from',
     compactRevision: 4,
   });

@@ -434,6 +434,6 @@ function outOfTouch(): KvorumError {
 }
 
 function compacted(compactRevision: number): KvorumError {
-  const message = `the next changes of this watch were deleted by compaction; the oldest revision that can be read is ${compactRevision}`;
+  const message = `changes that this watch needs were deleted by compaction; the oldest revision that can be read is ${compactRevision}`;
   return new KvorumError('COMPACTED', message, { field: 'fromRevision', compactRevision });
 }
