@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { freePorts } from '../testing/free-ports.js';
 import type { Address, DatagramSocket } from './network.js';
 import { createRealEnv } from './real-env.js';
 import { silentLog } from './silent-log.js';
@@ -7,10 +8,10 @@ import { silentLog } from './silent-log.js';
 const { network } = createRealEnv({ log: silentLog });
 
 /** A socket that returns its datagrams one by one. */
-async function bind(host: string) {
+async function bind(host: string, port = 0) {
   const got: { readonly bytes: Uint8Array; readonly from: Address }[] = [];
   let tell = (): void => undefined;
-  const socket = await network.bindDatagrams({ host, port: 0 }, (bytes, from) => {
+  const socket = await network.bindDatagrams({ host, port }, (bytes, from) => {
     got.push({ bytes: Uint8Array.from(bytes), from });
     tell();
   });
@@ -26,7 +27,9 @@ function isIpv6Here(error: unknown): boolean {
 }
 
 test('datagrams arrive complete and with their sender; TCP can use the same port number', async () => {
-  const [a, b] = [await bind('127.0.0.1'), await bind('127.0.0.1')];
+  // Not port 0: the system would choose a number that is free for UDP, and a TCP connection may have it.
+  const [port] = await freePorts(1);
+  const [a, b] = [await bind('127.0.0.1', port), await bind('127.0.0.1')];
   const listener = await network.listen(a.socket.address, () => undefined);
   assert.equal(listener.address.port, a.socket.address.port);
   const sent = new Uint8Array(9000).fill(7);
