@@ -6,7 +6,7 @@ import { startHttpNode } from './testing/http-node.js';
 test('counters: exact responses', async (t) => {
   const call = await startHttpNode(t);
   const bounds = (value: number): string =>
-    `409 {"error":{"code":"OUT_OF_BOUNDS","message":"the value is ${value}, so the result would be below the given minimum or above the given maximum","mayHaveHappened":false}}`;
+    `409 {"error":{"code":"OUT_OF_BOUNDS","message":"the value stays ${value}, because the result would be below the given minimum or above the given maximum","mayHaveHappened":false}}`;
   for (const [request, answer] of [
     ['POST /kv/n?increment', '200 1'],
     ['POST /kv/n?increment=true&by=41', '200 42'],
