@@ -125,10 +125,13 @@ export class Lists {
     const drop = (found: Pinned | number): void => {
       if (typeof found === 'object') found.pin.release();
     };
+    const sinceMs = this.#clock.nowMs();
     const found = await this.#reader.read(options, pinUnlessExpired, drop);
     if (typeof found === 'object') return found;
-    await this.#reader.untilExpired(({ nextDeadlineMs }) => nextDeadlineMs > found, options.timeoutMs);
-    return this.#reader.read(options, pinIn, drop);
+    // The time that a follower assumes can go back under a new leader.
+    const areDeleted = ({ nextDeadlineMs }: StateMachine): boolean =>
+      nextDeadlineMs > Math.min(found, this.#reader.shardTimeMs());
+    return this.#reader.read(await this.#reader.untilExpired(areDeleted, options, sinceMs), pinIn, drop);
   }
 
   /** The present shard time, if the read must not show keys that have expired by then, and would. */
@@ -136,6 +139,9 @@ export class Lists {
     const hasDeadlines = machine.nextDeadlineMs < Number.POSITIVE_INFINITY;
     if (!hasDeadlines || options.revision !== undefined || !isLinearizable(options)) return undefined;
     const nowMs = this.#reader.shardTimeMs();
+    if (machine.nextDeadlineMs > nowMs) return undefined;
+    // Between the slices of an entry, the state does not say which keys have expired.
+    if (machine.isApplying) return nowMs;
     const { start, end } = rangeOf(options);
     const { keys, leases } = this.#reader.now(() => machine.due(nowMs, SLICE_ROWS_MAX, SLICE_BYTES_MAX));
     const expired = [...keys, ...leases.flatMap((lease) => machine.leaseKeys(lease, start, 1))];

@@ -120,8 +120,9 @@ export class ShardKvService implements KvService {
     checkKey(key);
     checkReadOptions(options);
     const { revision } = options;
-    const look = (): Promise<{ readonly result: GetResult; readonly leftMs: number }> =>
-      this.#reader.read(options, (machine) => {
+    const sinceMs = this.#clock.nowMs();
+    const look = (how: ReadOptions): Promise<{ readonly result: GetResult; readonly leftMs: number }> =>
+      this.#reader.read(how, (machine) => {
         const row = this.#reader.now(() => machine.get(key, revision));
         const result = { kv: row === undefined ? undefined : copyRow(row), revision: machine.currentRevision };
         const deadlineMs = row === undefined || revision !== undefined ? 0 : deadlineOf(row, machine);
@@ -130,16 +131,14 @@ export class ShardKvService implements KvService {
         const lifetime = row?.deadlineMs === 0 ? { lease: row.lease } : { ttlMs: Math.max(1, leftMs) };
         return { result: { ...result, ...lifetime }, leftMs };
       });
-    const { result, leftMs } = await look();
+    const { result, leftMs } = await look(options);
     if (leftMs > 0 || !isLinearizable(options)) return result;
     // The key has expired, but the log does not say so yet. It must not reappear in a later read, so this one waits.
     const { modRevision } = result.kv ?? {};
     const range = { start: key, end: keyAfter(key) };
-    await this.#reader.untilExpired(
-      (machine) => machine.range(range, { keysOnly: true }).rows[0]?.modRevision !== modRevision,
-      options.timeoutMs,
-    );
-    return (await look()).result;
+    const isDeleted = (machine: StateMachine): boolean =>
+      machine.range(range, { keysOnly: true }).rows[0]?.modRevision !== modRevision;
+    return (await look(await this.#reader.untilExpired(isDeleted, options, sinceMs))).result;
   }
 
   async put(key: Uint8Array, value: Uint8Array, options: PutOptions = {}): Promise<PutResult> {

@@ -69,14 +69,24 @@ export class ShardReader {
     await this.#allowed(this.timeoutMs(timeoutMs), false, isCheck);
   }
 
-  /** Waits until the log has deleted expired keys. Also resolves if the state can't be read: the next read says why. */
-  async untilExpired(areDeleted: (machine: StateMachine) => boolean, timeoutMs: number | undefined): Promise<void> {
+  /**
+   * Waits until the log has deleted expired keys, or the state can't be read: then the next read says why. Resolves with
+   * the options for that read, which has the rest of the time limit.
+   *
+   * @param sinceMs when the request began
+   */
+  async untilExpired(
+    areDeleted: (machine: StateMachine) => boolean,
+    options: ReadOptions,
+    sinceMs: number,
+  ): Promise<ReadOptions> {
     const isDone = (): boolean => {
       const machine = this.#shard.machine();
       return typeof machine === 'string' || areDeleted(machine);
     };
-    const untilMs = this.#clock.nowMs() + this.timeoutMs(timeoutMs);
-    if (await waitUntil(this.#clock, untilMs, isDone, EXPIRY_LOOK_MS)) return;
+    const untilMs = sinceMs + this.timeoutMs(options.timeoutMs);
+    if (await waitUntil(this.#clock, untilMs, isDone, EXPIRY_LOOK_MS))
+      return { ...options, timeoutMs: Math.max(1, Math.ceil(untilMs - this.#clock.nowMs())) };
     throw new KvorumError(
       'TIMEOUT',
       'the read timed out while it waited for the leader to delete an expired key; to see the reason: kvorum health',

@@ -62,6 +62,7 @@ for (const seed of [1, 2, 3]) {
   });
 }
 
+const nothingDue = { keys: [], leases: [] };
 const reads: Readonly<Record<string, (kv: KvService, key: Uint8Array, options?: ReadOptions) => Promise<number>>> = {
   get: async (kv, key, options) => ((await kv.get(key, options)).kv === undefined ? 0 : 1),
   count: async (kv, prefix, options) => (await kv.count({ prefix, ...options })).count,
@@ -92,6 +93,16 @@ for (const [name, read] of Object.entries(reads)) {
       assert.deepEqual([await found('a'), await found('c')], [1, 1]);
       assert.deepEqual([await found('b', { consistency: 'serializable' }), await found('b', { revision })], [1, 1]);
       await assert.rejects(found('b', { timeoutMs: 200 }), { code: 'TIMEOUT', message: /to delete an expired key/ });
+      // As between the slices of a large entry.
+      const { machine } = cluster.replica(leader);
+      assert.ok(machine !== undefined);
+      const slices = [
+        t.mock.getter(machine, 'isApplying', () => true),
+        t.mock.method(machine, 'due', () => nothingDue),
+      ];
+      await assert.rejects(found('b', { timeoutMs: 200 }), { code: 'TIMEOUT' });
+      for (const { mock } of slices) mock.restore();
+
       const waiting = read(kv, bytes('b'));
       await cluster.pass(100);
       proposals.mock.restore();
