@@ -219,7 +219,8 @@ export const scenes = [
       // This key is not in the backup of the scene before.
       await story.shell('kubectl exec kvorum-0 -- kvorum put last words');
       await story.shell('kubectl exec kvorum-0 -- kvorum get last');
-      for (const { name, command } of commandLines()) if (RECOVERY.test(name)) await story.shell(command);
+      for (const { name, command } of commandLines())
+        if (RECOVERY.test(name)) await story.shell(command.replace('kvorum.backup', 'recovered.backup'));
       await story.settled(3);
       await story.seated(3, 3);
       assert.equal((await story.until('kubectl exec kvorum-2 -- kvorum get last')).trim(), 'words');
