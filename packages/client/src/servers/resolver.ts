@@ -112,7 +112,8 @@ export class Resolver {
     const untilMs = clock.nowMs() + timeoutMs;
     for (let attempt = 1; ; attempt += 1) {
       const leftMs = Math.ceil(untilMs - clock.nowMs());
-      if (leftMs <= 0) throw new ClientError('TIMEOUT', `nothing was written within ${timeoutMs} ms: ${OLDER_NODES}`);
+      if (leftMs <= 0)
+        throw new ClientError('TIMEOUT', `nothing was written within ${timeoutMs} ms, because ${OLDER_NODES}`);
       if (this.#servers.featureLevel >= LIFETIMES_LEVEL || signal?.aborted === true) return leftMs;
       // All waiting calls share one request. Its errors are not reported.
       this.#levelRound ??= this.refresh(leftMs).finally(() => {

@@ -92,7 +92,7 @@ test('messages after a slow decompression keep their order, and so does the end'
 test('invalid data ends the input with a status', () => {
   const cases: [Uint8Array, RegExp, (Compression | undefined)?][] = [
     [framed('x'.repeat(101)), /over the limit/],
-    [Buffer.concat([framed('a'), Buffer.from([2, 0, 0, 0, 0])]), /unknown compression flag/],
+    [Buffer.concat([framed('a'), Buffer.from([2, 0, 0, 0, 0])]), /its compression flag is 2/],
     [framed('abc').subarray(0, 6), /ended within a message/],
   ];
   for (const [bytes, expected] of cases) {

@@ -102,7 +102,8 @@ export class MessageReader {
 
   #checkPrefix(bytes: Uint8Array, at: number): number {
     const flag = bytes[at] ?? 0;
-    if (flag > 1) throw new GrpcError(Status.INTERNAL, `message with unknown compression flag ${flag}`);
+    if (flag > 1)
+      throw new GrpcError(Status.INTERNAL, `invalid gRPC message: its compression flag is ${flag}; allowed: 0 or 1`);
     const length = lengthAt(bytes, at + 1);
     if (length > this.#messageBytesMax) {
       throw new GrpcError(

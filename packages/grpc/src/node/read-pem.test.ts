@@ -74,7 +74,7 @@ test('for a file without PEM the error says what it is and what to do, but does 
     [cert + other.slice(0, 300), 'certificate', /the file is incomplete/],
     [cert.slice(0, 300) + other, 'certificate', /the file is incomplete/],
     [cert.replace(/\n.{64}\n/, '\n'), 'certificate', /^a certificate in the file is damaged/],
-    [key.replace(/\n.{64}\n/, '\n'), 'key', /^the key in the file is damaged/],
+    [key.replace(/\n.{64}\n/, '\n'), 'key', /^the private key in the file is damaged/],
     ['nonsense', 'certificate', /^the file has no certificate; expected PEM/],
     ['0', 'key', /^the file has no private key; expected PEM/],
     [Buffer.from('504b0304', 'hex'), 'certificate', /^the file has no certificate/],

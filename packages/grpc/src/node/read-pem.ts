@@ -63,7 +63,10 @@ function readKey(block: Block): string {
     createPrivateKey(pem);
     return pem;
   } catch (error) {
-    throw refused('the key in the file is damaged or not supported; copy the whole file again', error);
+    throw refused(
+      'the private key in the file is damaged, or of a type that Node.js does not support; copy the whole file again, or create a new key',
+      error,
+    );
   }
 }
 

@@ -150,7 +150,7 @@ class Pods {
     const ordinal = ordinalOf(member, this.#deps.statefulset);
     if (ordinal !== undefined) return { ordinal, pin: member.pin };
     throw refused(
-      `node ${nodeId} (${member.peerAddress}) does not run in a pod of StatefulSet ${this.#deps.statefulset}`,
+      `node ${nodeId} (${member.peerAddress}) does not run in a pod of StatefulSet ${this.#deps.statefulset}, so the dashboard cannot stop or remove its process; do that on its machine`,
     );
   }
 

@@ -184,7 +184,7 @@ export const optionTable: OptionTable = {
     kind: integer(4 * MIB, 16 * GIB, 'bytes'),
     default: 64 * MIB,
     description:
-      'memory for recent writes, per shard (Raft group); this includes writes that are not yet in the store on disk',
+      'maximum memory for recent writes, per shard (Raft group); if writes that are not yet in the store on disk fill it, new writes wait',
   },
   diskReserveBytes: {
     group: 'Storage',

@@ -63,7 +63,11 @@ export async function* encodeSnapshot(
     const { low, high } = hash.value;
     const expected = decodeMeta(meta).contentHash;
     const isWhole = expected.low === low && expected.high === high;
-    if (!isWhole) throw new SnapshotError('SNAPSHOT_DAMAGED', 'the data in the store does not match its content hash');
+    if (!isWhole)
+      throw new SnapshotError(
+        'SNAPSHOT_DAMAGED',
+        'the store of this node is damaged: its data does not match its checksum',
+      );
     sections.addTrailer(from.rows, low, high);
     yield* sections.take();
   } finally {

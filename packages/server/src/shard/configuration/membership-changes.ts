@@ -221,7 +221,10 @@ export class MembershipChanges {
       // It remains a voter of the outgoing half until a further change, and transfers leadership to the incoming half
       // before that.
       if (asV2(change).transition === 'explicit') return undefined;
-      return refused('noSuccessor', 'this change needs a new leader, but no other voter is ready to take over');
+      return refused(
+        'noSuccessor',
+        'the leader must hand over before this change, but no other voter is reachable and up to date; to see the reason: kvorum health',
+      );
     }
     return refused(
       'handingOver',

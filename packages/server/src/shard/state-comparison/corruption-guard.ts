@@ -52,13 +52,10 @@ export class CorruptionGuard {
           metrics.stateComparisons += 1;
           break;
         case 'differs':
-          log.error(
-            'replicas have different data, and too few have answered to tell which is right: start any nodes that are down',
-            {
-              shard,
-              index: output.index,
-            },
-          );
+          log.error('replicas have different data, and no majority agrees so far: start any nodes that are down', {
+            shard,
+            index: output.index,
+          });
           break;
         case 'stop': {
           const { accusation, index, suspects } = output;

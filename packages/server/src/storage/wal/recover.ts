@@ -148,7 +148,7 @@ class LogScan {
     const { segment, offset } = this.end;
     const isEmpty = offset === SEGMENT_HEADER_BYTES;
     if (isEmpty && segment.number !== 1)
-      throw new WalDamagedError(segment.path, offset, 'the files before this one are missing');
+      throw new WalDamagedError(segment.path, offset, 'the log files that come before this file are missing');
     const wrong = this.replay.check();
     if (wrong !== undefined) throw new WalDamagedError(segment.path, offset, wrong);
   }

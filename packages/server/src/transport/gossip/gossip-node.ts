@@ -85,7 +85,7 @@ export class GossipNode {
     });
     if (this.#closing !== undefined) {
       await closeSockets(sockets);
-      throw new NetworkError('gossip was stopped during startup', 'ECANCELED');
+      throw new NetworkError('the start was cancelled: the node was stopped before gossip had started', 'ECANCELED');
     }
     const own = { host, port: advertisedAddress?.port ?? sockets.listener.address.port };
     const engine = this.#deps.createEngine(own, datagramBytesMax - this.#seal.packetOverheadBytes);
