@@ -80,7 +80,7 @@ test('a key expires as somebody has chosen; an edit keeps that; a wrong time is 
   await choose('after a time');
   await page.getByRole('textbox', { name: 'Time' }).fill('1s');
   await press(page, 'Save');
-  await key.getByText('There is no such key yet').waitFor();
+  await key.getByText('This key does not exist').waitFor();
 });
 
 test('a value is read again after a failure; the history ends its old watch', { skip }, async (t) => {

@@ -40,7 +40,7 @@ export function KeyView(props: KeyProps): JSX.Element {
 
 function Facts({ stored, onEnd }: { readonly stored: StoredKey; readonly onEnd: () => void }): JSX.Element {
   const { bytes, modRevision, version, lease, endsAtMs } = stored;
-  if (modRevision === 0) return <p class="quiet">There is no such key yet.</p>;
+  if (modRevision === 0) return <p class="quiet">This key does not exist.</p>;
   const left = endsAtMs !== undefined && <TimeLeft endsAtMs={endsAtMs} onEnd={onEnd} />;
   return (
     <p class="quiet">
