@@ -80,6 +80,7 @@ export class NodeMembership {
     this.directory.configure(new Map([...options.peers].filter(([id]) => id !== options.nodeId)));
     this.registry = new RegistryStore({ ...env, shard: host.requests(SYSTEM_SHARD) }, { timeoutMs });
     const { directory, registry } = this;
+    if (gossip !== undefined) gossip.suspicions.isRemoved = (id) => directory.lookup(id) === 'removed';
     const gossipOf = (id: number) => gossip?.stateOf(directory.lookup(id) ?? '');
     this.#gossipKeys = new NodeGossipKeys(
       {

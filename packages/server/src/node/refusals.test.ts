@@ -32,14 +32,15 @@ test('a refusal is logged once per peer and reason, then at most once a minute',
   assert.deepEqual(refuse(2, 'otherCluster', 'otherCluster'), [[2, 'otherCluster']]);
 });
 
-test('temporary refusals are not logged: a peer that starts, or looks for a replaced node', () => {
-  const reasons = ['notReady', 'busy', 'wrongNode', 'otherCluster'] as const;
+test('temporary refusals are not logged: a peer that starts, does not know this new node yet, or looks for a replaced node', () => {
+  const reasons = ['notReady', 'busy', 'wrongNode', 'unknownNode', 'otherCluster'] as const;
   assert.deepEqual(refusedNode('running', true).refuse(1, ...reasons), [[1, 'otherCluster']]);
   const unregistered = refusedNode('running', false).refuse(1, ...reasons);
   assert.deepEqual(
     unregistered,
     [
       [1, 'wrongNode'],
+      [1, 'unknownNode'],
       [1, 'otherCluster'],
     ],
     'a list of peers has to be corrected by hand',

@@ -14,8 +14,8 @@ export interface RefusalsDeps {
   readonly lifecycle: Pick<Lifecycle, 'state' | 'fail'>;
   readonly membership: {
     /**
-     * With a registry, a new node may run at the address of a replaced one. Peers with the old address give up by
-     * themselves.
+     * With a registry, a new node may run at the address of a replaced one, and peers with the old address give up by
+     * themselves. A peer that does not know a new node yet learns of it soon.
      */
     readonly directory: { readonly hasRegistry: boolean };
     suspectRemoval(): void;
@@ -48,7 +48,8 @@ export class Refusals {
   /** Leaves out refusals that resolve themselves, and logs each kind at most once a minute. */
   #logUnlessPassing(peer: number, { reason, message }: Refusal): void {
     const { log, membership } = this.#deps;
-    if (PASSING_REASONS.has(reason) || (reason === 'wrongNode' && membership.directory.hasRegistry)) return;
+    const isOutdated = (reason === 'wrongNode' || reason === 'unknownNode') && membership.directory.hasRegistry;
+    if (PASSING_REASONS.has(reason) || isOutdated) return;
     if (this.#limiter.isDue(`${peer} ${reason}`))
       log.error('another node refuses connections from this node', { peer, reason, detail: message });
   }

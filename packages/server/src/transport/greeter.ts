@@ -125,7 +125,9 @@ export class Greeter {
       if (peer === undefined) this.#refusalLines += 1;
       else peer.lastRefusal = text;
       const title = by === 'us' ? 'refused a connection from another node' : 'another node refused the connection';
-      const level = PASSING_REASONS.has(refusal.reason) ? 'debug' : 'warn';
+      // A node that has just joined is unknown for a moment. With a wrong list of peers, the refused node logs an error.
+      const lasting = refusal.reason === 'unknownNode' ? 'info' : 'warn';
+      const level = PASSING_REASONS.has(refusal.reason) ? 'debug' : lasting;
       this.#deps.log[level](title, { peer: nodeId, reason: refusal.reason, message: refusal.message });
     }
     // Recorded only for a known peer and the connection between the nodes; snapshots have their own response.

@@ -47,6 +47,7 @@ const COPY_MS = 10_000;
 export class ClusterGossip {
   /** Undefined if gossip is not encrypted. Open as long as gossip is. */
   readonly keys: GossipKeys | undefined;
+  readonly suspicions: SuspicionLog;
   readonly #node: GossipNode;
   readonly #listeners = new Set<() => void>();
   #meta: GossipMeta;
@@ -61,7 +62,7 @@ export class ClusterGossip {
     // Higher than in an earlier life, so that others believe the new addresses at once. If the clock went back, one
     // refutation fixes it.
     const tellOfCopy = copyWatch(env);
-    const suspicions = new SuspicionLog(env);
+    this.suspicions = new SuspicionLog(env);
     const incarnation = Math.min(FIRST_INCARNATION_MAX, Math.max(1, Math.floor(env.clock.wallMs() / 1000)));
     this.#node = new GossipNode(
       {
@@ -88,7 +89,7 @@ export class ClusterGossip {
           if (event.type === 'nameConflict') tellOfCopy(event.member, event.address);
           // Anybody who reaches the port can cause the other events at will.
           if (!('member' in event) || event.type === 'nameConflict') return;
-          suspicions.tell(event.type, event.member, this.#meta.clusterId);
+          this.suspicions.tell(event.type, event.member, this.#meta.clusterId);
           for (const listener of this.#listeners) listener();
         },
       },

@@ -14,6 +14,8 @@ const words: Partial<Record<Notify['event']['type'], string>> = {
 };
 
 export class SuspicionLog {
+  /** A node that was removed is expected to stop, so nothing is logged about it. */
+  isRemoved: (nodeId: number) => boolean = () => false;
   readonly #env: Pick<Env, 'clock' | 'log'>;
   #loggedMs: readonly number[] = [];
 
@@ -26,7 +28,7 @@ export class SuspicionLog {
     const message = words[type];
     const meta = message === undefined ? undefined : decodeGossipMeta(member.meta);
     if (message === undefined || meta === undefined || meta.incarnation !== member.node || meta.nodeId === 0) return;
-    if (clusterId === undefined || meta.clusterId !== clusterId) return;
+    if (clusterId === undefined || meta.clusterId !== clusterId || this.isRemoved(meta.nodeId)) return;
     const { clock, log } = this.#env;
     const nowMs = clock.nowMs();
     this.#loggedMs = this.#loggedMs.filter((ms) => nowMs - ms < MINUTE_MS);

@@ -29,6 +29,8 @@ export class JoiningWorld extends World {
   readonly lines: string[] = [];
   /** The fields of each line. */
   readonly fields: (LogFields | undefined)[] = [];
+  /** The lines that are warnings or errors. */
+  readonly alarms: string[] = [];
   readonly #byNumber = new Map<number, Machine>();
 
   constructor() {
@@ -68,11 +70,15 @@ export class JoiningWorld extends World {
       this.lines.push(`${host}: ${message}`);
       this.fields.push(fields);
     };
+    const alarm = (message: string, fields?: LogFields): void => {
+      this.alarms.push(`${host}: ${message}`);
+      tell(message, fields);
+    };
     return {
       ...silentLog,
       info: tell,
-      warn: tell,
-      error: (message, fields) => tell(`${message} ${JSON.stringify(fields)}`, fields),
+      warn: alarm,
+      error: (message, fields) => alarm(`${message} ${JSON.stringify(fields)}`, fields),
     };
   }
 

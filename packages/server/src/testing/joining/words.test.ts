@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { StartOptions } from '../../node/start.js';
-import { JoiningWorld, votersOf } from './joining-world.js';
+import { inWorld, JoiningWorld, votersOf } from './joining-world.js';
 
 test('a node that cannot join says why', async () => {
   const key = Buffer.alloc(32, 1).toString('base64');
@@ -101,3 +101,19 @@ test('log lines about changed members also have fields to filter by', async () =
     world.end();
   }
 });
+
+test('nodes that join together, and one that is removed, cause no warning on the others', () =>
+  inWorld(async (world) => {
+    const first = await world.start(1, { bootstrap: true });
+    const lives = [2, 3, 4].map((number) => world.machine(number).start({ join: '10.0.0.1' }));
+    await world.until(() => votersOf(first).length === 3 && lives.every(({ node }) => node !== undefined), 'all nodes');
+    await world.pass(3_000);
+    const fourth = lives[2]?.node?.status().nodeId ?? 0;
+    await world.drive(first.cluster.leave(fourth));
+    world.machine(4).kill();
+    await world.pass(30_000);
+    assert.deepEqual(
+      world.alarms.filter((line) => !line.startsWith('10.0.0.4') && !line.includes('without encryption')),
+      [],
+    );
+  }));
