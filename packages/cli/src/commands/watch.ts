@@ -57,7 +57,8 @@ export function watchCommand(terminal: Terminal): Command {
         const shown = showOnOneLine(Buffer.from(named));
         throw usage(EXCLUDED, `To watch all keys that begin with ${shown}: kvorum watch --prefix ${shown}`);
       }
-      if (others.length > 0) throw usage('only one key is allowed; write a command after --');
+      if (others.length > 0)
+        throw usage('watch takes one key; to run a command at each change, use: kvorum watch KEY -- COMMAND');
       // A single word after `--` is a key that may begin with a dash. A key from a script must never be run as a
       // command.
       const isKey =

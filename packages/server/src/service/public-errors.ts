@@ -184,7 +184,7 @@ function sessionError(reason: SessionRefusal): KvorumError {
         'this sequence number cannot be reused: the client has already acknowledged its result',
         {
           field: 'sequence',
-          allowed: 'firstUnacknowledged, or a higher number',
+          allowed: 'at least the firstUnacknowledged that the client has sent',
           mayHaveHappened: false,
         },
       );

@@ -56,7 +56,7 @@ function withFingerprint(change: Change): GossipKeyRoute {
     if (/^[0-9a-f]{12}$/.test(key)) return change(keys, key, { isForced: force });
     const allowed = 'the fingerprint of a gossip key: 12 hex digits, from /cluster/gossip-keys';
     // The given value is not repeated, because it may be a key.
-    throw new KvorumError('INVALID_ARGUMENT', `invalid query parameter key; allowed: ${allowed}`, {
+    throw new KvorumError('INVALID_ARGUMENT', `the query parameter "key" has an invalid value; allowed: ${allowed}`, {
       field: 'key',
       allowed,
     });

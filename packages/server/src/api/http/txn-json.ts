@@ -92,7 +92,7 @@ const verbs: Readonly<Record<string, (operand: Uint8Array, fields: Fields) => Tx
   set: (key, fields) => {
     const value = fields.bytes('value');
     if (value === undefined)
-      throw refused(`${fields.path}.value`, `${fields.path} has no value`, 'text, or "" for none');
+      throw refused(`${fields.path}.value`, `${fields.path} has no value`, 'a string; use "" for an empty value');
     const ttl = fields.text('ttl');
     const lease = fields.text('lease');
     if (ttl !== undefined && lease !== undefined)

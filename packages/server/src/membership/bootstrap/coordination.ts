@@ -152,7 +152,7 @@ export class Coordination {
     if (!isKnown && this.#held.size + this.#book.returned.size >= PROMISING_NODES_MAX) {
       throw new PeerCallError(
         'TOO_MANY_NODES',
-        `too many nodes are creating this cluster (limit: ${PROMISING_NODES_MAX})`,
+        `at most ${PROMISING_NODES_MAX} nodes can create a cluster together; start fewer, and let the others join later`,
         true,
       );
     }

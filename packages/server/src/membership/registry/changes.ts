@@ -60,7 +60,7 @@ export function retireStep(built: BuiltRegistry, nodeId: number, why: RemovedRow
   if (state === 'active')
     throw new RegistryError(
       'NODE_ACTIVE',
-      `node ${nodeId} was not removed, because it has not been asked to leave: use kvorum remove ${nodeId}`,
+      `node ${nodeId} is still an active member, so it stays in the list of members`,
     );
   const { modRevision } = rowOf(built, nodeKey(nodeId));
   return {
