@@ -62,3 +62,26 @@ test('a log continues with another segment size', async () => {
   );
   assert.ok(sizes.has(4096) && sizes.has(16_384), [...sizes].join());
 });
+
+for (const operation of ['remove', 'syncDir'] as const) {
+  for (const [skip, count] of [
+    [0, 1],
+    [1, 1],
+    [0, 100],
+    [1, 100],
+  ] as const) {
+    test(`the log has no gap if ${operation} fails while segments are freed (after ${skip} calls, ${count} times)`, async () => {
+      const { wal, disk, failures } = await openFixture(await newDisk());
+      for (let index = 1; index <= 80; index += 1) await write(wal, { shard: 1, entries: [entry(index, 1, 200)] });
+      await new Promise(setImmediate);
+      disk.faults.fail({ operation, skip, count }, 'EIO');
+      wal.compact(1, { index: 79, term: 1 });
+      await write(wal, { shard: 1, entries: [entry(81, 1)] });
+      await wal.close();
+      assert.equal(failures.length, 1);
+
+      const afterPowerCuts = Array.from({ length: 20 }, (_, seed) => disk.cut(createSeededRandom(seed)));
+      for (const rest of afterPowerCuts) assert.equal(shape((await openFixture(rest)).recovered.get(1)), '80:1 81:1');
+    });
+  }
+}

@@ -37,6 +37,7 @@ export class Segments {
   #demandedBytes = 0;
   #preparing: Promise<void> | undefined;
   #freeing: Promise<void> = Promise.resolve();
+  #hasFailedToFree = false;
   #checking: Promise<void> | undefined;
   #isNoSpace = false;
   #isClosed = false;
@@ -99,12 +100,20 @@ export class Segments {
     return next;
   }
 
-  /** Removes segments below `number`, oldest first, each removal synced, so that the rest never has a gap. */
+  /**
+   * Removes segments below `number`, oldest first, each removal synced, so that the rest never has a gap. For the same
+   * reason, a failed removal is the last one.
+   */
   free(number: number): void {
     while (this.oldest !== undefined && this.#used.length > 1 && this.oldest.number < number) {
       const segment = this.oldest;
       this.#used.shift();
-      this.#freeing = this.#freeing.then(() => this.#remove(segment)).catch(this.#deps.onFailure);
+      this.#freeing = this.#freeing
+        .then(() => (this.#hasFailedToFree ? undefined : this.#remove(segment)))
+        .catch((error: unknown) => {
+          this.#hasFailedToFree = true;
+          this.#deps.onFailure(error);
+        });
     }
   }
 
