@@ -1,6 +1,7 @@
 /** Nodes that end by themselves: because of a fault, as they should, or because of a bug. */
 import type { Random } from '@kvorum/server/internal/env/env.js';
 import { NodeFailedError } from '@kvorum/server/internal/node/errors.js';
+import { logMessages } from '@kvorum/server/internal/shard/log-messages.js';
 import type { Machine } from './machine/machine.js';
 import type { Violate } from './run-report.js';
 import { codeOf, textOf } from './words.js';
@@ -65,6 +66,13 @@ export class NodeEnds {
     if (machine.isDoomed) return;
     if (random.float() < 0.5) machine.cutPower();
     this.startLater(machine);
+  }
+
+  /** A line of a node's log. A node with damaged data does not end if it can join as a new one. */
+  said(machine: Machine, what: string): void {
+    const hasCause = machine.isDamaged || machine.misreader.hasMisread;
+    if (what.startsWith(logMessages.damaged) && !hasCause)
+      this.#deps.violate('no damage without a cause', `${machine.name}: ${what}`);
   }
 
   /** The node joins again as a new one and keeps its old data. If even that is damaged, operators wipe the machine. */

@@ -318,6 +318,7 @@ class Simulation {
         if (what.startsWith(logMessages.snapshotInstalled))
           this.counts.add(this.isLoaded ? 'snapshots during load' : 'snapshots after load');
         this.moments.said(machine, what);
+        this.ends.said(machine, what);
         this.checks.corrupt.said(
           { id, starts, nodeId, isWrong: machine.misreader.hasMisread },
           what,

@@ -15,6 +15,7 @@ import { askPeer } from '../membership/calls/peer-calls.js';
 import { NodeFailedError } from './errors.js';
 import { formatAddress } from '../options/address.js';
 import type { ResolvedNodeOptions } from '../options/node-options.js';
+import { logMessages } from '../shard/log-messages.js';
 import { DataDirectoryError } from '../storage/data-directory.js';
 import { damagedFolders, NEXT } from '../storage/directory-moves.js';
 import { beginBesideOldData, type MemberData, openMemberDirectory } from '../storage/member-directory.js';
@@ -100,12 +101,7 @@ export async function beginAnewAfter(env: Env, options: ResolvedNodeOptions, err
     const advice = `start the node with the option join and a new data directory on another disk. Keep ${dataDir} until kvorum members no longer lists the old nodes`;
     throw new DataDirectoryError('DATA_DIR_DAMAGED', dataDir, `${what}: ${advice}. Latest damage: ${message}`, error);
   }
-  env.log.error(
-    'the data of this node is damaged, so it joins the cluster as a new node; the old data stays in the data directory',
-    {
-      message,
-    },
-  );
+  env.log.error(logMessages.damaged, { message });
   const data = await beginBesideOldData(env, dataDir, old ?? (await readOldIdentity(env, dataDir)), 'damaged');
   await data.close();
   return true;

@@ -4,4 +4,6 @@ export const logMessages = {
   sendingSnapshot: 'sending all data to another node (snapshot)',
   snapshotInstalled: 'copied all data from another node (snapshot installed)',
   corrupt: "this node's copy of the data is corrupt; the node no longer serves it",
+  damaged:
+    'the data of this node is damaged, so it joins the cluster as a new node; the old data stays in the data directory',
 } as const;
