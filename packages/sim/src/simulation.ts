@@ -183,14 +183,17 @@ class Simulation {
     if (knobs.founding !== 'static') await settleMembers(recovery, knobs);
     this.lives.calm();
     const loadUntilMs = Math.max(queue.nowMs + RECOVERY_LOAD_MS, RUN_MS_MIN);
-    await this.#until(() => queue.nowMs >= loadUntilMs && (!this.#isQuiet() || queue.nowMs >= RUN_MS_MAX));
+    // Transactions can become possible late, when a lost member has been removed.
+    const isEnough = (): boolean => !this.#isQuiet() && this.#activity().neverDone.length === 0;
+    await this.#until(() => queue.nowMs >= loadUntilMs && (isEnough() || queue.nowMs >= RUN_MS_MAX));
+    const { neverDone } = this.#activity();
     this.isLoaded = false;
     for (const client of [...clients, this.lives]) client.stop();
     await this.recipes.drain(recovery);
     await converge(recovery);
     if (this.#isCutShort) return;
     // Counted now, because no requests are made while watches finish.
-    const activity = this.#activity();
+    const activity = { ...this.#activity(), neverDone };
     await this.lives.passIdleMinutes(recovery);
     await this.#finishWatches();
     if (this.#isCutShort) return;

@@ -40,6 +40,8 @@ export class MemberBook {
   #wanted: Wanted[] = [];
   #votersWanted = Number.POSITIVE_INFINITY;
   #seatsMovedMs = Number.NEGATIVE_INFINITY;
+  /** Nodes that were asked to leave. They go on with it after the request has timed out. */
+  readonly #leavers = new Set<number>();
   #lostBefore = 0;
   #lostMs = Number.NEGATIVE_INFINITY;
 
@@ -87,11 +89,14 @@ export class MemberBook {
    * An operator makes a request that may give a seat to another node, in a cluster that manages its own members. Call
    * the returned function if it is refused.
    */
-  seatsMove(): () => void {
+  seatsMove(leaver?: number): () => void {
+    const isNewLeaver = leaver !== undefined && !this.#leavers.has(leaver);
+    if (isNewLeaver) this.#leavers.add(leaver);
     const before = this.#seatsMovedMs;
     const nowMs = this.#options.nowMs();
     this.#seatsMovedMs = nowMs;
     return () => {
+      if (isNewLeaver) this.#leavers.delete(leaver);
       if (this.#seatsMovedMs === nowMs) this.#seatsMovedMs = before;
     };
   }
@@ -126,8 +131,11 @@ export class MemberBook {
   /** The only voter of a shard may be about to give its seat to any other node. */
   #isOnlySeatMoving(): boolean {
     const { nowMs, settleMs } = this.#options;
-    if (nowMs() - this.#seatsMovedMs >= settleMs) return false;
-    return [...this.#shards.keys()].some((shard) => this.newest(shard).voters.length === 1);
+    const isRecent = nowMs() - this.#seatsMovedMs < settleMs;
+    return [...this.#shards.keys()].some((shard) => {
+      const [only, other] = this.newest(shard).voters;
+      return only !== undefined && other === undefined && (isRecent || this.#leavers.has(only));
+    });
   }
 
   /**

@@ -80,7 +80,7 @@ export class Operators {
       const wish = this.#isStopped ? undefined : this.#wishFor(await service.members());
       if (wish === undefined || this.#isStopped) return;
       cluster.log.add('--', `operator at ${name}: ${wish.kind}`);
-      const takeBack = wish.movesSeats === true ? book.seatsMove() : undefined;
+      const takeBack = wish.movesSeats === true ? book.seatsMove(wish.leaver) : undefined;
       await wish.ask(service, requestTimeoutMs).catch((error: unknown) => {
         if (error instanceof KvorumError && error.details.mayHaveHappened === false) takeBack?.();
         throw error;
