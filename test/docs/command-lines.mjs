@@ -7,6 +7,9 @@ import { root } from '../../scripts/lib/root.mjs';
 const SHELL = ['', 'sh', 'bash', 'shell', 'console'];
 const DIAGRAM = /[─│]/;
 
+/** The names of the lines that test/deploy/systemd.test.mjs runs. */
+export const FOR_SYSTEMD = /^operations: (useradd|systemctl|journalctl|.* \/etc\/(kvorum\.yaml|systemd))/;
+
 /** Each line as `{ name, command, shown }`: `name` is `page: command`, and `shown` is its output on the page. */
 export function commandLines() {
   const pages = ['README.md', ...readdirSync(join(root, 'docs')).map((name) => `docs/${name}`)];

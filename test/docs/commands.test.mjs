@@ -10,7 +10,7 @@ import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { makeScratch } from '../cluster/lib/scratch.mjs';
 import { containerProblem } from '../deploy/lib/run-check.mjs';
-import { commandLines } from './command-lines.mjs';
+import { commandLines, FOR_SYSTEMD } from './command-lines.mjs';
 import { PROGRAMS } from './machine.mjs';
 import { scenes } from './scenes.mjs';
 
@@ -22,7 +22,6 @@ const NOT_HERE = [
   [/^(README|embedding): (npm run pack|npm install|npx kvorum demo)/, 4, 'scripts/pack-test.mjs runs them'],
   [/^(README|testing): npm (test|run check|run sim)/, 5, 'they run the tests, as .ci/run does'],
   [/^kubernetes: (docker|kind|minikube) /, 9, 'they need Docker and images from the internet'],
-  [/^operations: (systemctl|journalctl) /, 2, "they need the machine's own systemd; test/deploy runs the unit"],
 ];
 
 const INSIDE = fileURLToPath(new URL('inside.mjs', import.meta.url));
@@ -46,7 +45,7 @@ async function play(scene) {
   }
 }
 
-const missing = [...PROGRAMS.map((name) => `/bin/${name}`), '/usr/sbin/useradd'].filter((path) => !existsSync(path));
+const missing = PROGRAMS.map((name) => `/bin/${name}`).filter((path) => !existsSync(path));
 const skip = (await containerProblem()) ?? (missing.length > 0 && `needs ${missing.join(', ')}`);
 
 test('every command line of the docs runs, or has a reason not to', { skip, concurrency: 2 }, async (t) => {
@@ -54,7 +53,7 @@ test('every command line of the docs runs, or has a reason not to', { skip, conc
   await Promise.all(Object.keys(scenes).map((scene) => t.test(scene, async () => ran.push(...(await play(scene))))));
   let left = commandLines()
     .map(({ name }) => name)
-    .filter((name) => !ran.includes(name) && !OWN_TEST.test(name));
+    .filter((name) => !ran.includes(name) && !OWN_TEST.test(name) && !FOR_SYSTEMD.test(name));
   for (const [pattern, count, reason] of NOT_HERE) {
     const found = left.filter((name) => pattern.test(name));
     assert.equal(found.length, count, `expected ${count} lines with the reason "${reason}":\n${found.join('\n')}`);

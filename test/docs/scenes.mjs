@@ -90,18 +90,6 @@ export const scenes = {
     await terminal.endsWith(0);
   },
 
-  async 'the user and the files that the unit for systemd names'({ machine, administrator, line }) {
-    const here = await machine();
-    const asRoot = administrator();
-    for (const step of ['useradd', 'echo', 'cp deploy']) asRoot(line(`operations: ${step}`));
-    const unit = asRoot('cat /etc/systemd/system/kvorum.service');
-    const setting = (name) => new RegExp(`^${name}=(.*)$`, 'm').exec(unit)[1];
-    assert.match(asRoot(`getent passwd ${setting('User')}`), /^kvorum:[^:]*:\d{3}:.*\/nologin$/);
-    here.write('kvorum.yaml', asRoot(`cat ${setting('ExecStart').split('--config ')[1]}`));
-    const options = await here.run('kvorum config print --config kvorum.yaml');
-    assert.match(options, new RegExp(`dataDir\\W+/var/lib/${setting('StateDirectory')}\\s`));
-  },
-
   async 'completion in shells, and a bundle'({ machine, line }) {
     const here = await machine();
     await here.run(`${line('cli: source <(kvorum completion bash')}; complete -p kvorum`);
