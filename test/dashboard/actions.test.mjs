@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { actionsFor, consequenceOf, questionOf } from '../../packages/dashboard/dist/actions.js';
 import { fakeMember } from '../../packages/server/dist/membership/testing/fake-cluster-service.js';
 
-test('on Kubernetes, the dialog says what becomes of the pod', () => {
+test('on Kubernetes, the dialog says what happens to the pod', () => {
   const nodes = [1, 2, 3].map((nodeId) => ({ ...fakeMember(nodeId), isAlive: true }));
   const textOf = (name, runner) => consequenceOf({ name, node: nodes[2] }, nodes, { runner, actions: [] }).text;
   for (const [name, pod] of [
@@ -29,7 +29,7 @@ test('without a leader, a node can only be started, stopped and killed', () => {
   assert.deepEqual(offered(undefined), ['stop', 'kill']);
 });
 
-test('the dialog asks in a whole sentence', () => {
+test('the dialog heading is a complete question', () => {
   const questions = ['transfer-leader', 'stop'].map((name) => questionOf({ name, node: fakeMember(3) }));
   assert.deepEqual(questions, ['Make node 3 the leader?', 'Stop node 3?']);
   assert.equal(questionOf({ name: 'add', node: undefined }), 'Add a node?');

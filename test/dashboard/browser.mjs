@@ -18,7 +18,7 @@ export let node;
 export let port;
 let browser;
 
-/** One node in this process. */
+/** Starts one node in this process. */
 export function useNode(options = {}) {
   const start = async () => {
     node = await startNode({ storage: 'memory', clientAddress: '127.0.0.1:0', ...options });
@@ -28,7 +28,7 @@ export function useNode(options = {}) {
   useBrowser(start, () => node?.close());
 }
 
-/** Three nodes of `kvorum demo`. */
+/** Starts `kvorum demo` with three nodes. */
 export function useDemo() {
   const folder = mkdtempSync(join(tmpdir(), 'kvorum-dashboard-'));
   let demo;
@@ -57,7 +57,7 @@ function useBrowser(start, stop) {
   });
 }
 
-/** An empty window. Any error in it fails the test. */
+/** Opens an empty window. Any error in it fails the test. */
 export async function newPage(t, { width = 1280, colorScheme = 'light' } = {}) {
   const context = await browser.newContext({ viewport: { width, height: 900 }, colorScheme, reducedMotion: 'reduce' });
   const page = await context.newPage();

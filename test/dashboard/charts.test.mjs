@@ -1,4 +1,4 @@
-// The charts of the dashboard, and the figures that a cluster has for them.
+// The dashboard's charts, and the metrics that a cluster provides for them.
 import assert from 'node:assert/strict';
 import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
@@ -11,9 +11,9 @@ import { newPage, node, skip, useNode } from './browser.mjs';
 
 useNode();
 
-test('a chart of the first minutes has whole times on its axis, and shows events and lag', { skip }, async (t) => {
+test('a chart of the first minutes has complete time labels, and shows events and lag', { skip }, async (t) => {
   const page = await newPage(t);
-  // Without a multiple of five minutes.
+  // Choose a time range that contains no multiple of five minutes.
   const endMs = Math.floor(Date.now() / 300_000) * 300_000 - 30_000;
   const samples = Array.from({ length: 24 }, (_, at) => ({
     atMs: endMs - at * 10_000,
@@ -42,7 +42,7 @@ test('a chart of the first minutes has whole times on its axis, and shows events
   await lag.getByText('77').waitFor();
 });
 
-/** Opens the charts of nodes that report the given figures, once: no later answer draws the charts again. */
+/** Opens the charts with the given metrics. They are served only once, so no later response redraws the charts. */
 async function openCharts(t, figuresOfNodes) {
   const page = await newPage(t);
   await page.addInitScript(() => {
@@ -73,7 +73,7 @@ test('disk use is charted for the nodes that report it', { skip }, async (t) => 
   assert.deepEqual(await without.locator('figcaption').allTextContents(), ['Memory']);
 });
 
-test('axes have round bytes, whole entries, and seconds that are not cut off', { skip }, async (t) => {
+test('axes show round byte sizes, integer entry counts, and unclipped time labels', { skip }, async (t) => {
   const page = await openCharts(t, [{ requestP99Ms: 1_400, behindEntries: 0, diskBytes: 40_000_000 }]);
   await page.waitForFunction(
     () => [...document.querySelectorAll('canvas')].filter(({ labels }) => labels).length === 3,
@@ -88,7 +88,7 @@ test('axes have round bytes, whole entries, and seconds that are not cut off', {
   ]);
 });
 
-test('the axes of a chart take the text colour of a new theme without new figures', { skip }, async (t) => {
+test('chart axes follow a theme change without waiting for new data', { skip }, async (t) => {
   const page = await openCharts(t, [{ memoryBytes: 1_000 }]);
   // The labels of the left axis are within these 50 pixels.
   const hasLabelsLikeText = () => {
@@ -146,8 +146,8 @@ test('a node reports the size of its files as disk use, and none if a store has 
   assert.deepEqual(cluster.nodes.get(2).status().warnings, []);
 });
 
-test('the history of a cluster has its compactions, and how far a stopped node is behind', async (t) => {
-  // The leader must stay: a new one would not know what the stopped node has.
+test('the cluster history includes compactions and the lag of a stopped node', async (t) => {
+  // The leader must not change: a new one would not know how far the stopped node's log goes.
   const cluster = await startCluster(3, { heartbeatMs: 200, electionTimeoutMs: 3_000 });
   t.after(() => cluster.close());
   const leader = await cluster.leader();

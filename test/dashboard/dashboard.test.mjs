@@ -59,7 +59,7 @@ test('the leader is killed, restarted, and becomes leader again', { skip }, asyn
   await card(page, leader).locator('.badge.leader').waitFor();
 });
 
-test('a page continues at another node when its own is killed; a fourth node joins', { skip }, async (t) => {
+test('a page switches to another node when its node is killed; a fourth node joins', { skip }, async (t) => {
   const page = await open(t);
   await act(page, 'Kill', 1);
   await page.waitForURL((address) => address.port !== String(port));

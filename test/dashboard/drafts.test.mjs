@@ -1,11 +1,11 @@
-// What is typed on the Keys page is not lost, and replaces nothing unseen.
+// Drafts on the Keys page are not lost, and never silently overwrite other writes.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { node, open, openKeys, press, skip, useNode } from './browser.mjs';
 
 useNode();
 
-test('what was typed stays while another key is open', { skip }, async (t) => {
+test('a draft is kept while another key is open', { skip }, async (t) => {
   for (const name of ['draft/a', 'draft/b']) await node.set(name, name);
   const page = await open(t, { path: '#keys?prefix=draft/' });
   const value = page.getByRole('textbox', { name: 'Value' });
@@ -24,7 +24,7 @@ test('what was typed stays while another key is open', { skip }, async (t) => {
   assert.equal(await value.inputValue(), 'theirs');
 });
 
-test('a value that was saved after another key was opened is no draft any more', { skip }, async (t) => {
+test('a draft is cleared if its save finishes after another key was opened', { skip }, async (t) => {
   for (const name of ['slow/a', 'slow/b']) await node.set(name, name);
   const page = await open(t, { path: '#keys?prefix=slow/' });
   const value = page.getByRole('textbox', { name: 'Value' });
@@ -48,7 +48,7 @@ test('a value that was saved after another key was opened is no draft any more',
   assert.equal(await value.inputValue(), 'theirs');
 });
 
-test('what others write appears, but nothing replaces what is being edited', { skip }, async (t) => {
+test('writes by other clients appear, but never replace a draft', { skip }, async (t) => {
   await node.set('live/a', 'one');
   await node.set('live/b', Uint8Array.of(0, 255));
   const page = await openKeys(t, 'prefix=live/&key=/kv/live/a');
@@ -91,11 +91,11 @@ test('what others write appears, but nothing replaces what is being edited', { s
   assert.deepEqual([...(await node.get('live/b')).value], [0, 255]);
 });
 
-test('a saved value is no draft any more, even if it cannot be read', { skip }, async (t) => {
+test('a draft is cleared after a save, even if the key cannot be read back', { skip }, async (t) => {
   const page = await openKeys(t, 'key=/kv/unread');
   const value = page.getByRole('textbox', { name: 'Value' });
   await value.fill('mine');
-  // The PUT has a query.
+  // This blocks only reads: the PUT has a query string, so it does not match.
   await page.route('**/kv/unread', (route) => route.abort());
   await press(page, 'Save');
   await page.getByText('version 1').waitFor();
@@ -105,7 +105,7 @@ test('a saved value is no draft any more, even if it cannot be read', { skip }, 
   assert.equal(await value.inputValue(), 'theirs');
 });
 
-test('what is typed during a save does not replace a newer version unseen', { skip }, async (t) => {
+test('text typed during a save does not silently overwrite a newer version', { skip }, async (t) => {
   const page = await openKeys(t, 'key=/kv/race');
   const value = page.getByRole('textbox', { name: 'Value' });
   await value.fill('mine');

@@ -1,4 +1,4 @@
-// The list of keys while others write, and a page without an answer. The last test stops the node.
+// The key list during concurrent writes, and when the node is down. The last test stops the node.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { entriesFrom, indexOf, merged } from '../../packages/dashboard/dist/entry-list.js';
@@ -8,7 +8,7 @@ useNode();
 
 const rows = (page) => page.locator('.rows button').allTextContents();
 
-test('what was read again replaces that part of the list alone', () => {
+test('reloaded entries replace only their part of the list', () => {
   const read = (list, start, names, next) => merged(list, start, { entries: [...names].map((at) => ({ at })), next });
   const namesOf = (entries) => entries.map(({ at }) => at).join('');
   const shown = (list) => [namesOf(entriesFrom(list, 0, list.length)), list.next];
@@ -24,10 +24,10 @@ test('what was read again replaces that part of the list alone', () => {
   );
 });
 
-test('folders: with the keyboard, by their names, and without reading what is in them', { skip }, async (t) => {
+test('folders open by keyboard and by name, and are listed without reading their contents', { skip }, async (t) => {
   const odd = ['a', 'a-b', 'a/b/c', 'a/b/d', 'a/e', 'é/1', '<b>/1', 'line\nbreak/1', '../1', '%2f&#/1'];
   for (const name of odd) await node.set(`tree/${name}`, '');
-  // What is after `tree/` is no text.
+  // The folder name after `tree/` is not valid UTF-8.
   await node.set(Buffer.from('tree/\xff/1', 'latin1'), '');
   const many = Array.from({ length: 3_000 }, (_, at) => `tree/many/${at}`);
   while (many.length > 0) await Promise.all(many.splice(0, 500).map((name) => node.set(name, '')));
@@ -85,7 +85,7 @@ test('while thousands of keys change, the list is read once a second', { skip },
   assert.ok(reads >= 1 && reads <= seconds + 1, `${reads} reads in ${seconds} s`);
 });
 
-test('live changes: the newest hundred of many', { skip }, async (t) => {
+test('live changes show only the latest hundred', { skip }, async (t) => {
   const page = await open(t, { path: '#keys?prefix=live/' });
   const watch = page.waitForResponse(/&watch$/);
   await press(page, 'Live changes');
@@ -114,7 +114,7 @@ test('the list of keys waits for the cluster, and the header shows when no node 
   await page.getByRole('banner').getByText('no answer').waitFor();
 });
 
-test('a page whose node has stopped says so at once, and nothing about the health of the cluster', {
+test('a page whose node has stopped says so immediately, and does not report cluster health', {
   skip,
 }, async (t) => {
   const page = await openKeys(t, '');

@@ -1,4 +1,4 @@
-// Who can act in the overview, and what its dialogs show. The runner of the node only counts its actions.
+// Who can run actions on the Overview page, and what its dialogs show. The node's fake runner only counts actions.
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { createServer } from 'node:http';
@@ -12,7 +12,7 @@ const act = async () => void (actions += 1);
 const opsAddress = `127.0.0.1:${(await freePorts(1))[0]}`;
 useNode({ opsAddress, runner: { kind: 'kubernetes', stop: act, kill: act, add: act, retire: act } });
 
-test('a page of another origin cannot act', { skip }, async (t) => {
+test('a page from another origin cannot change the cluster', { skip }, async (t) => {
   const other = createServer((_, response) => response.end('another site')).listen(0, '127.0.0.1');
   t.after(() => other.close());
   await once(other, 'listening');
@@ -24,7 +24,7 @@ test('a page of another origin cannot act', { skip }, async (t) => {
       await Promise.allSettled([
         fetch(`${target}/cluster/add`, { method: 'PUT', headers }),
         fetch(`${target}/cluster/add`, { method: 'PUT' }),
-        // Browsers send these without asking the node for permission.
+        // Browsers send these without a CORS preflight.
         fetch(`${target}/cluster/add`, { mode: 'no-cors', headers }),
         fetch(`${target}/cluster/add`, { mode: 'no-cors', method: 'POST', headers }),
         fetch(`${target}/kv/counter?increment`, { mode: 'no-cors', method: 'POST' }),
@@ -38,7 +38,7 @@ test('a page of another origin cannot act', { skip }, async (t) => {
   assert.deepEqual(await tryAt(`http://${node.clientAddress}/ui/`), { actions: 1, counter: '1' });
 });
 
-/** Opens the overview of three made-up nodes, of which the first leads. The page follows changes of the result. */
+/** Opens the overview with three fake nodes, the first as leader. Changes to the returned data appear on the page. */
 async function openThreeNodes(t) {
   const page = await newPage(t);
   const members = [1, 2, 3].map((nodeId) => fakeMember(nodeId, { isLeader: nodeId === 1, clientAddress: '' }));
@@ -85,7 +85,7 @@ for (const [how, leave] of Object.entries({
   });
 }
 
-test('a page with a failure continues at another node only when that is dismissed', { skip }, async (t) => {
+test('a page switches to another node only after its failure message is dismissed', { skip }, async (t) => {
   const { page, members } = await openThreeNodes(t);
   const fail = await beginRemoval(page);
   await press(page, 'Close');
@@ -104,7 +104,7 @@ test('a page with a failure continues at another node only when that is dismisse
   await page.waitForURL(`http://${opsAddress}/ui/`);
 });
 
-test('no node can be added without a leader, not even in a dialog that is open', { skip }, async (t) => {
+test('no node can be added without a leader, even from an open dialog', { skip }, async (t) => {
   const { page, members } = await openThreeNodes(t);
   await press(page, 'Add a node');
   const add = page.getByRole('dialog').getByRole('button', { name: 'Add a node' });
@@ -133,7 +133,7 @@ test('a removal that fails after its pod has stopped says why', { skip }, async 
   assert.ok(await remove.isDisabled());
 });
 
-test('on a phone, the texts in the picture do not overlap', { skip }, async (t) => {
+test('on a phone, the labels in the diagram do not overlap', { skip }, async (t) => {
   const { page, health } = await openThreeNodes(t);
   await page.setViewportSize({ width: 375, height: 800 });
   health.nodes[2] = fakeHealth(3, { error: 'connection refused' });
@@ -142,7 +142,7 @@ test('on a phone, the texts in the picture do not overlap', { skip }, async (t) 
   assert.ok(link.y + link.height / 4 >= role.y + role.height, JSON.stringify({ link, role }));
 });
 
-test('the page on the ops port offers nothing that it cannot do', { skip }, async (t) => {
+test('the page on the ops port offers no unavailable features', { skip }, async (t) => {
   const page = await newPage(t);
   await page.goto(`http://${opsAddress}/ui/`);
   await page.getByText('read-only').waitFor();

@@ -1,4 +1,4 @@
-// What holds for every page of the dashboard, with a demo of three nodes.
+// Checks that apply to every page of the dashboard, on a demo of three nodes.
 import assert from 'node:assert/strict';
 import { readdirSync, readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
@@ -11,7 +11,7 @@ import { open, port, skip, useDemo } from './browser.mjs';
 
 useDemo();
 
-test('scripts and styles have at most 120 KB when compressed', () => {
+test('scripts and styles are at most 120 KB when compressed', () => {
   const files = readdirSync(join(root, 'lib/ui')).filter((name) => /\.(js|css)$/.test(name));
   const sizes = files.map((name) => gzipSync(readFileSync(join(root, 'lib/ui', name))).length);
   assert.ok(sizes.length >= 2);
@@ -35,7 +35,7 @@ test('every page works with a screen reader and on a phone, and nothing is cut o
   ]) {
     const page = await open(t, { path, width, colorScheme });
     await page.locator('h1:visible, h2:visible').first().waitFor();
-    // Injected like by a debugger, because the page allows no external scripts.
+    // Injected through the debugging protocol, because the page allows no external scripts.
     await page.evaluate(axe);
     const { violations } = await page.evaluate(() => globalThis.axe.run());
     const serious = violations.filter(({ impact }) => impact === 'serious' || impact === 'critical');
@@ -47,7 +47,7 @@ test('every page works with a screen reader and on a phone, and nothing is cut o
   }
 });
 
-test('a chart shows the figures under the pointer', { skip }, async (t) => {
+test('a chart shows the values under the pointer', { skip }, async (t) => {
   const page = await open(t, { path: '#charts' });
   const chart = page.locator('figure').first();
   await chart.locator('.u-over').hover();

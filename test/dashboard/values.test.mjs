@@ -9,12 +9,12 @@ import { node, open, openKeys, press, skip, useNode } from './browser.mjs';
 
 useNode();
 
-test('what is copied from a page with TLS uses TLS', () => {
+test('snippets use TLS if the page does', () => {
   const snippets = snippetsOf('/kv/a', { protocol: 'https:', host: 'localhost:9000' });
   for (const text of Object.values(snippets)) assert.match(text, /[ ']https:\/\/localhost:9000/);
 });
 
-test('a value is shown as JSON and as bytes without a change; the copied commands work', { skip }, async (t) => {
+test('a value is shown as JSON and as hex without being changed; the copied commands work', { skip }, async (t) => {
   // A name that looks like an option.
   await node.set('-view/json', '{"a":[1]}');
   const page = await open(t, { path: '#keys?key=/kv/-view/json' });
@@ -44,7 +44,7 @@ test('a value is shown as JSON and as bytes without a change; the copied command
   assert.equal(await value.inputValue(), 'no JSON');
 });
 
-test('a key expires as somebody has chosen; an edit keeps that; a wrong time is explained', { skip }, async (t) => {
+test('a key gets the chosen expiry; an edit keeps it; an invalid TTL is explained', { skip }, async (t) => {
   await node.set('expires', 'one', { ttl: 3_600_000 });
   const lease = await node.lease({ ttl: 60_000 });
   const page = await open(t, { path: '#keys?key=/kv/expires' });
@@ -83,7 +83,7 @@ test('a key expires as somebody has chosen; an edit keeps that; a wrong time is 
   await key.getByText('This key does not exist').waitFor();
 });
 
-test('a value is read again after a failure; the history ends its old watch', { skip }, async (t) => {
+test('a value is read again after a failure; the history closes its old watch', { skip }, async (t) => {
   await node.set('again', 'one');
   const page = await openKeys(t, 'key=/kv/again');
   await page.getByText('version 1').waitFor();
@@ -112,12 +112,12 @@ test('a key whose first read fails is loaded later', { skip }, async (t) => {
   assert.equal(await page.getByText('no quorum').count(), 0);
 });
 
-test('a deleted value is found in the history of its name, and stored again', { skip }, async (t) => {
+test('a deleted key can be restored from its history', { skip }, async (t) => {
   await node.set('gone', 'one');
   await node.delete('gone');
   const page = await openKeys(t, 'key=/kv/gone');
   await page.getByText('History').click();
-  // The next sign of progress would come after ten seconds.
+  // The next progress event would only come after ten seconds.
   await page.getByRole('button', { name: /^Edit this version/ }).click({ timeout: 8_000 });
   await press(page, 'Save');
   await page.getByText('version 1').waitFor();

@@ -1,21 +1,21 @@
-/** What a person can do to a node: said what it brings about, then asked once more. */
+/** Actions on nodes: their buttons, and the dialog that explains the consequences and asks for confirmation. */
 import type { JSX } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
-import { AskError, change, messageOf } from './ask.js';
+import { RequestError, change, messageOf } from './request.js';
 import type { Node } from './cluster.js';
 
 export type ActionName = 'transfer-leader' | 'start' | 'stop' | 'kill' | 'remove' | 'retire' | 'add';
 
-/** What can start and end processes of nodes from here. */
+/** The process manager, such as Kubernetes, through which the dashboard starts and stops nodes. */
 export interface Runner {
-  /** Null: nothing. */
+  /** Null if there is no process manager. */
   readonly runner: string | null;
   readonly actions: readonly ActionName[];
 }
 
 export interface Action {
   readonly name: ActionName;
-  /** Undefined: for `add`. */
+  /** Undefined for `add`. */
   readonly node: Node | undefined;
 }
 
@@ -33,25 +33,25 @@ export function hasLeader(nodes: readonly Node[]): boolean {
   return nodes.some(({ isLeader, isAlive }) => isLeader && isAlive);
 }
 
-/** What can be done to a node now. Without a leader, the members can't change. */
+/** The actions available for a node. Membership changes need a leader. */
 export function actionsFor(
   { isAlive, isLeader, membership }: Node,
   nodes: readonly Node[],
   { actions }: Runner,
 ): readonly ActionName[] {
-  const fitting: readonly ActionName[] = isAlive ? ['stop', 'kill', 'retire'] : ['start'];
-  const ofRunner = actions.filter((name) => fitting.includes(name));
-  if (!hasLeader(nodes)) return ofRunner.filter((name) => name !== 'retire');
+  const applicable: readonly ActionName[] = isAlive ? ['stop', 'kill', 'retire'] : ['start'];
+  const supported = actions.filter((name) => applicable.includes(name));
+  if (!hasLeader(nodes)) return supported.filter((name) => name !== 'retire');
   return [
     ...(isAlive && !isLeader && membership === 'voter' ? (['transfer-leader'] as const) : []),
-    ...ofRunner,
-    ...(ofRunner.includes('retire') ? [] : (['remove'] as const)),
+    ...supported,
+    ...(supported.includes('retire') ? [] : (['remove'] as const)),
   ];
 }
 
 interface Consequence {
   readonly text: string;
-  /** The cluster would no longer serve. */
+  /** True if the cluster would lose its quorum. */
   readonly isFatal: boolean;
 }
 
@@ -88,23 +88,23 @@ export function consequenceOf({ name, node }: Action, nodes: readonly Node[], { 
     stop: `${who} finishes its requests and stops.`,
     kill: `${who} is killed at once, as in a crash.`,
   }[name];
-  const comeback = runner === 'kubernetes' ? ' Kubernetes starts its pod again.' : '';
+  const restart = runner === 'kubernetes' ? ' Kubernetes starts its pod again.' : '';
   const election = node?.isLeader === true && left >= needed ? ' Another node is elected leader.' : '';
-  if (!isVoter) return { text: `${what}${comeback} It is not a voter, so the cluster keeps working.`, isFatal: false };
+  if (!isVoter) return { text: `${what}${restart} It is not a voter, so the cluster keeps working.`, isFatal: false };
   const isFatal = left < needed;
   const rest = `${left} of ${total} voters ${left === 1 ? 'is' : 'are'} left, and ${needed} are needed`;
   const more = left - needed;
   const after = isFatal
     ? `${rest}: the cluster stops working.`
     : `${rest}: the cluster keeps working, ${more === 0 ? 'but not if another voter fails' : `even if ${more === 1 ? 'another voter fails' : `${more} others fail`}`}.`;
-  return { text: `${what}${comeback}${election} ${after}`, isFatal };
+  return { text: `${what}${restart}${election} ${after}`, isFatal };
 }
 
 function quorumOf(voters: number): number {
   return Math.floor(voters / 2) + 1;
 }
 
-/** What a removal does to the quorum. The cluster refuses one that would make it weaker. */
+/** Describes the quorum after a removal. The cluster refuses a removal that would weaken it. */
 function votersWithout(node: Node | undefined, nodes: readonly Node[]): string {
   const voters = nodes.filter(({ membership }) => membership === 'voter');
   const alive = voters.filter(({ isAlive }) => isAlive).length;
@@ -114,10 +114,10 @@ function votersWithout(node: Node | undefined, nodes: readonly Node[]): string {
   if (nodes.some(({ membership, pin, isAlive }) => membership === 'learner' && pin !== 'learner' && isAlive)) {
     return `A learner becomes a voter in its place: the cluster then has ${figures(node.isAlive ? alive : alive + 1)}.`;
   }
-  return `The cluster has ${figures(alive)}. No learner can replace this voter, so the removal is refused unless there are more voters than wanted.`;
+  return `The cluster has ${figures(alive)}. No learner can replace this voter, so the removal is refused unless there are more voters than configured.`;
 }
 
-/** What the dialog asks. */
+/** The heading of the confirmation dialog. */
 export function questionOf(action: Action): string {
   return `${titleOf(action)}?`;
 }
@@ -147,11 +147,11 @@ interface ConfirmProps {
   readonly nodes: readonly Node[];
   readonly runner: Runner;
   readonly onClose: () => void;
-  /** The action has failed after the dialog was closed. */
+  /** Called if the action fails after the dialog was closed. */
   readonly onLateFailure: (text: string) => void;
 }
 
-/** It outlives its button and its node: an action can still fail after the node has stopped. */
+/** The dialog outlives its button and its node, because an action can still fail after the node has stopped. */
 export function Confirm({ action, nodes, runner, onClose, onLateFailure }: ConfirmProps): JSX.Element {
   const dialog = useRef<HTMLDialogElement>(null);
   const [typed, setTyped] = useState('');
@@ -163,7 +163,7 @@ export function Confirm({ action, nodes, runner, onClose, onLateFailure }: Confi
   const { text, isFatal } = consequenceOf({ name, node: now ?? node }, nodes, runner);
   const nodeName = `node ${node?.nodeId}`;
   useEffect(() => dialog.current?.showModal(), []);
-  // Then the focus returns to the button that has opened it.
+  // Closing through the DOM returns the focus to the button that opened the dialog.
   const close = (): void => dialog.current?.close();
   const run = async (): Promise<void> => {
     setState({ isBusy: true });
@@ -171,8 +171,8 @@ export function Confirm({ action, nodes, runner, onClose, onLateFailure }: Confi
       await change(`/cluster/${name}${node === undefined ? '' : `?node=${node.nodeId}`}`);
       close();
     } catch (error) {
-      // The node that was asked has ended itself.
-      if (error instanceof AskError && error.status === 0 && (name === 'stop' || name === 'kill')) close();
+      // No response is expected when the node that serves this page stops or kills itself.
+      if (error instanceof RequestError && error.status === 0 && (name === 'stop' || name === 'kill')) close();
       else if (dialog.current?.open === true) setState({ isBusy: false, problem: messageOf(error) });
       else onLateFailure(`“${titleOf(action)}” failed: ${messageOf(error)}`);
     }

@@ -1,4 +1,4 @@
-/** The last hour in figures, one line for each node. */
+/** Charts of the last hour's metrics, with one line per node. */
 import { mergedLines } from '@kvorum/server/internal/membership/service/merged-lines.js';
 import { logMessages } from '@kvorum/server/internal/shard/log-messages.js';
 import type { JSX } from 'preact';
@@ -14,46 +14,46 @@ interface ChartRow {
   readonly name: keyof Sample;
   readonly title: string;
   readonly show: (value: number) => string;
-  /** Possible distances between two values on the axis. Default: decimal ones, including fractions. */
+  /** Allowed intervals between ticks on the y axis. Default: decimal intervals, including fractions. */
   readonly steps?: number[];
 }
 
-/** Round in KiB, MiB and GiB. */
+/** Powers of two, so that ticks are round numbers in KiB, MiB and GiB. */
 const byteSteps = Array.from({ length: 48 }, (_, power) => 2 ** power);
 const wholeSteps = Array.from({ length: 12 }, (_, power) => [1, 2, 5].map((digit) => digit * 10 ** power)).flat();
 
 const rows: readonly ChartRow[] = [
   { name: 'requestsPerS', title: 'Requests per second', show: count },
   { name: 'writesPerS', title: 'Writes applied per second', show: count },
-  { name: 'requestP50Ms', title: 'Latency of requests, median', show: milliseconds },
-  { name: 'requestP99Ms', title: 'Latency of requests, p99', show: milliseconds },
+  { name: 'requestP50Ms', title: 'Request latency, median', show: milliseconds },
+  { name: 'requestP99Ms', title: 'Request latency, p99', show: milliseconds },
   { name: 'syncP99Ms', title: 'Disk sync, p99', show: milliseconds },
   { name: 'missingEntries', title: 'Log entries behind the leader', show: count, steps: wholeSteps },
   { name: 'behindEntries', title: 'Committed entries not applied yet', show: count, steps: wholeSteps },
-  { name: 'loopDelayMs', title: 'Longest delay of the event loop', show: milliseconds },
+  { name: 'loopDelayMs', title: 'Longest event loop delay', show: milliseconds },
   { name: 'memoryBytes', title: 'Memory', show: bytes, steps: byteSteps },
-  { name: 'dataBytes', title: 'Keys with their history', show: bytes, steps: byteSteps },
+  { name: 'dataBytes', title: 'Data size, including history', show: bytes, steps: byteSteps },
   { name: 'diskBytes', title: 'Disk use', show: bytes, steps: byteSteps },
 ];
 
-/** Told apart by people who see fewer colours, too, and visible in both themes. */
+/** Chosen to be distinguishable with colour blindness, and visible in both themes. */
 const colours = ['#1495a5', '#d1495b', '#c07f00', '#7383e0', '#4f9a5e', '#a86ab5', '#6f87a3'];
 
 /** Later kinds are drawn over earlier ones. */
 const markKinds = {
   other: { title: 'event', colour: '#8a94a0', style: 'dotted', dash: [1, 3] },
   warning: { title: 'warning or error', colour: '#c07f00', style: 'dotted', dash: [2, 2] },
-  leader: { title: 'change of leader', colour: '#d1495b', style: 'dashed', dash: [4, 4] },
+  leader: { title: 'leader change', colour: '#d1495b', style: 'dashed', dash: [4, 4] },
 } as const;
 
-/** A line of the timeline. */
+/** An event from the timeline, drawn as a vertical line. */
 interface Mark {
   readonly atS: number;
   readonly kind: (typeof markKinds)[keyof typeof markKinds];
   readonly text: string;
 }
 
-/** The most important ones come last. */
+/** Returns the most important marks last, so that they are drawn on top. */
 function marksOf(nodes: readonly MemberHistory[]): readonly Mark[] {
   const marks = mergedLines(nodes).map(({ atMs, who, level, message, fields }): Mark => {
     const atS = atMs / 1_000;
@@ -67,9 +67,9 @@ function marksOf(nodes: readonly MemberHistory[]): readonly Mark[] {
 
 export function Charts(): JSX.Element {
   const nodes = useHistory();
-  if (nodes.every(({ samples }) => samples.length < 2)) return <p>The first figures come within half a minute.</p>;
+  if (nodes.every(({ samples }) => samples.length < 2)) return <p>The first data appears within 30 seconds.</p>;
   const marks = marksOf(nodes);
-  // Nodes in memory and older ones report no disk use; an empty chart would look like an empty disk.
+  // In-memory nodes and older versions report no disk use; an empty chart would look like an empty disk.
   const reported = rows.filter(({ name }) => nodes.some(({ samples }) => samples.some((sample) => name in sample)));
   return (
     <>
@@ -99,18 +99,18 @@ function Colour({ at }: { readonly at: number }): JSX.Element {
   return <i style={{ background: colours[at % colours.length] }} />;
 }
 
-/** What is under the pointer. */
-interface Pointed {
+/** The data under the pointer. */
+interface Hovered {
   readonly atS: number;
-  /** One of each node. */
+  /** One value per node. */
   readonly values: readonly (number | null | undefined)[];
   readonly mark: Mark | undefined;
 }
 
-/** How far the pointer may be from a mark. */
+/** A mark is selected when the pointer is within this distance. */
 const NEAR_PIXELS = 5;
 
-function valuesAt(plot: uPlot, marks: readonly Mark[]): Pointed | undefined {
+function valuesAt(plot: uPlot, marks: readonly Mark[]): Hovered | undefined {
   const { cursor, data } = plot;
   const atS = data[0][cursor.idx ?? -1];
   if (atS === undefined) return undefined;
@@ -128,28 +128,28 @@ function Chart({ row, nodes, marks }: ChartProps): JSX.Element {
   const place = useRef<HTMLDivElement>(null);
   const plot = useRef<uPlot | undefined>(undefined);
   const newestMarks = useRef(marks);
-  const [pointed, setPointed] = useState<Pointed>();
+  const [hovered, setHovered] = useState<Hovered>();
   newestMarks.current = marks;
   const ids = nodes.map(({ nodeId }) => nodeId).join();
   useEffect(() => {
     const element = place.current;
     if (element === null) return undefined;
-    const made = new uPlot(
-      optionsOf(row, nodes, element.clientWidth, () => newestMarks.current, setPointed),
+    const chart = new uPlot(
+      optionsOf(row, nodes, element.clientWidth, () => newestMarks.current, setHovered),
       dataOf(row, nodes),
       element,
     );
-    plot.current = made;
-    const resize = new ResizeObserver(() => made.setSize({ width: element.clientWidth, height: CHART_HEIGHT }));
+    plot.current = chart;
+    const resize = new ResizeObserver(() => chart.setSize({ width: element.clientWidth, height: CHART_HEIGHT }));
     resize.observe(element);
-    // A canvas does not follow the theme by itself.
+    // A canvas is not repainted when the theme changes.
     const theme = matchMedia('(prefers-color-scheme: dark)');
-    const redraw = (): void => made.redraw(false);
+    const redraw = (): void => chart.redraw(false);
     theme.addEventListener('change', redraw);
     return () => {
       theme.removeEventListener('change', redraw);
       resize.disconnect();
-      made.destroy();
+      chart.destroy();
     };
   }, [ids]);
   useEffect(() => plot.current?.setData(dataOf(row, nodes)), [nodes]);
@@ -158,8 +158,8 @@ function Chart({ row, nodes, marks }: ChartProps): JSX.Element {
       <figcaption>{row.title}</figcaption>
       <div ref={place} />
       <p class="legend">
-        {pointed && <span>{clockTime(pointed.atS * 1_000)}</span>}
-        {pointed?.values.map((value, at) =>
+        {hovered && <span>{clockTime(hovered.atS * 1_000)}</span>}
+        {hovered?.values.map((value, at) =>
           typeof value === 'number' ? (
             <span key={at}>
               <Colour at={at} /> {row.show(value)}
@@ -167,14 +167,14 @@ function Chart({ row, nodes, marks }: ChartProps): JSX.Element {
           ) : null,
         )}
       </p>
-      <p class="event quiet">{pointed?.mark?.text}</p>
+      <p class="event quiet">{hovered?.mark?.text}</p>
     </figure>
   );
 }
 
 const CHART_HEIGHT = 150;
 
-/** Seconds between two times on the axis. No step is far from the next, so one always fits into the plot. */
+/** Allowed intervals between ticks on the time axis, in seconds. They are close together, so one always fits. */
 const timeSteps = [5, 10, 20, 30, 60, 120, 300, 600, 900, 1_800, 3_600];
 
 function optionsOf(
@@ -182,15 +182,15 @@ function optionsOf(
   nodes: readonly MemberHistory[],
   width: number,
   marks: () => readonly Mark[],
-  point: (values: Pointed | undefined) => void,
+  onHover: (values: Hovered | undefined) => void,
 ): uPlot.Options {
-  // Read for each drawing, because the theme can change.
+  // Read on every draw, because the theme can change.
   const color = (): string => getComputedStyle(document.body).color;
   const axis = { stroke: color, grid: { stroke: () => `color-mix(in srgb, ${color()} 15%, transparent)`, width: 1 } };
   return {
     width,
     height: CHART_HEIGHT,
-    // Room for half of a time on the axis, when it belongs to the right edge.
+    // Leaves room for a time label that is centred on the right edge.
     padding: [null, 28, null, null],
     cursor: { y: false },
     legend: { show: false },
@@ -206,7 +206,7 @@ function optionsOf(
     ],
     scales: { y: { range: (_, __, max) => [0, max > 0 ? max * 1.1 : 1] } },
     series: [{}, ...nodes.map((_, at) => ({ stroke: colours[at % colours.length] ?? color, width: 1.5 }))],
-    hooks: { draw: [(plot) => drawMarks(plot, marks())], setCursor: [(plot) => point(valuesAt(plot, marks()))] },
+    hooks: { draw: [(plot) => drawMarks(plot, marks())], setCursor: [(plot) => onHover(valuesAt(plot, marks()))] },
   };
 }
 
@@ -226,24 +226,24 @@ function drawMarks(plot: uPlot, marks: readonly Mark[]): void {
   ctx.restore();
 }
 
-/** Samples come every ten seconds. */
+/** Samples are ten seconds apart; a longer interval than this is drawn as a gap. */
 const GAP_MS = 25_000;
 
-/** Nodes take their samples at different moments: each has a place in time of its own. */
+/** Nodes take samples at different times, so the x axis is the union of all their timestamps. */
 export function dataOf({ name }: Pick<ChartRow, 'name'>, nodes: readonly MemberHistory[]): uPlot.AlignedData {
   const all = nodes.flatMap(({ samples }) => samples);
   const times = [...new Set(all.map(({ atMs }) => atMs))].sort((a, b) => a - b);
-  const ofLeaders = all.filter(({ missingEntries }) => missingEntries !== undefined);
+  const leaderSamples = all.filter(({ missingEntries }) => missingEntries !== undefined);
   const series = nodes.map(({ nodeId, samples }) => {
     const values =
       name === 'missingEntries'
-        ? new Map(ofLeaders.map((sample) => [sample.atMs, sample[name]?.[nodeId]]))
+        ? new Map(leaderSamples.map((sample) => [sample.atMs, sample[name]?.[nodeId]]))
         : new Map(samples.map((sample) => [sample.atMs, sample[name]]));
     let lastMs = 0;
     return times.map((time) => {
       const value = values.get(time);
       if (value !== undefined) lastMs = time;
-      // Between two samples the line goes on; where some are missing it ends.
+      // uPlot draws the line across `undefined`, and leaves a gap at `null`.
       return value ?? (time - lastMs > GAP_MS ? null : undefined);
     });
   });

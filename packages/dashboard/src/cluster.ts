@@ -1,4 +1,4 @@
-/** The cluster as the page has it: told once a second by one node, and by another one when that is gone. */
+/** Live cluster state, streamed once a second by the page's node. If that node fails, finds another to switch to. */
 import type {
   ClusterHealth,
   ClusterMember,
@@ -13,7 +13,7 @@ export interface Cluster extends ClusterView {
   readonly health: ClusterHealth;
 }
 
-/** A member with what it tells of itself. */
+/** A cluster member with the health that it reports. */
 export interface Node extends ClusterMember {
   readonly health: NodeHealth | undefined;
   readonly isAlive: boolean;
@@ -28,65 +28,65 @@ export function nodesOf({ members, health }: Cluster): readonly Node[] {
 
 export interface LiveState {
   readonly cluster: Cluster | undefined;
-  /** Why there is no news. */
+  /** Why the state is not being updated. */
   readonly problem: string | undefined;
-  /** Another node that answers, at which to go on. */
+  /** The dashboard URL of a reachable node to switch to. */
   readonly other: string | undefined;
 }
 
-/** A node that says nothing for so long is given up. */
+/** A node that sends nothing for this long is considered down. */
 const IDLE_TIMEOUT_MS = 3_500;
 const PROBE_MS = 1_000;
 
-/** Calls `tell` at each change. Returns what ends that. */
-export function followCluster(tell: (state: LiveState) => void): () => void {
+/** Calls `listener` on every change. Returns a function that unsubscribes. */
+export function followCluster(listener: (state: LiveState) => void): () => void {
   let state: LiveState = { cluster: undefined, problem: undefined, other: undefined };
   const change = (part: Partial<LiveState>): void => {
     state = { ...state, ...part };
-    tell(state);
+    listener(state);
   };
   let source: EventSource;
-  let silence: ReturnType<typeof setTimeout>;
-  const wait = (ms = IDLE_TIMEOUT_MS): void => {
-    clearTimeout(silence);
-    const own = setTimeout(() => void onIdle(own), ms);
-    silence = own;
+  let idleTimer: ReturnType<typeof setTimeout>;
+  const resetIdleTimer = (ms = IDLE_TIMEOUT_MS): void => {
+    clearTimeout(idleTimer);
+    const timer = setTimeout(() => void onIdle(timer), ms);
+    idleTimer = timer;
   };
   const noAnswer = `${location.host} does not answer`;
-  const onIdle = async (own: typeof silence): Promise<void> => {
+  const onIdle = async (timer: typeof idleTimer): Promise<void> => {
     const other = await findOther(state.cluster);
-    // There was news while it looked.
-    if (silence !== own) return;
+    // An update arrived during the search.
+    if (idleTimer !== timer) return;
     change({ problem: noAnswer, other });
-    wait();
+    resetIdleTimer();
   };
-  const heard = (part: Partial<LiveState>): void => {
-    wait();
+  const onMessage = (part: Partial<LiveState>): void => {
+    resetIdleTimer();
     change({ problem: undefined, other: undefined, ...part });
   };
   const connect = (): void => {
     source = new EventSource('/cluster/live');
-    source.addEventListener('cluster', ({ data }) => heard({ cluster: JSON.parse(String(data)) }));
-    source.addEventListener('failure', ({ data }) => heard({ problem: JSON.parse(String(data)).message }));
+    source.addEventListener('cluster', ({ data }) => onMessage({ cluster: JSON.parse(String(data)) }));
+    source.addEventListener('failure', ({ data }) => onMessage({ problem: JSON.parse(String(data)).message }));
     source.onerror = () => {
-      // After an answer that is no stream a browser gives up for good.
+      // The browser does not reconnect after a response that is not an event stream.
       if (source.readyState === EventSource.CLOSED) setTimeout(connect, 1_000);
       if (state.problem !== undefined) return;
       change({ problem: noAnswer });
-      // Looks for another node at once.
-      wait(0);
+      // Look for another node immediately.
+      resetIdleTimer(0);
     };
   };
   connect();
-  wait();
+  resetIdleTimer();
   return () => {
-    clearTimeout(silence);
+    clearTimeout(idleTimer);
     source.onerror = null;
     source.close();
   };
 }
 
-/** The dashboard of another node that answers. */
+/** Returns the dashboard URL of another reachable node. */
 async function findOther(cluster: Cluster | undefined): Promise<string | undefined> {
   const alive = cluster === undefined ? [] : nodesOf(cluster).filter(({ isAlive }) => isAlive);
   const addresses = alive.map(({ clientAddress }) => clientAddress);
@@ -94,7 +94,7 @@ async function findOther(cluster: Cluster | undefined): Promise<string | undefin
     .filter((address) => address !== '' && address !== location.host)
     .map(async (address) => {
       const signal = AbortSignal.timeout(PROBE_MS);
-      // The answer can't be read, but only a node that lives gives one.
+      // A `no-cors` response is opaque, but any response shows that the node is up.
       await fetch(`${location.protocol}//${address}/livez`, { mode: 'no-cors', cache: 'no-store', signal });
       return `${location.protocol}//${address}/ui/`;
     });

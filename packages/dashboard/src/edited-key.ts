@@ -1,21 +1,21 @@
-/** A key that a person edits: what the node has, what was changed here, and what somebody else made of it meanwhile. */
+/** The state of the key editor: the stored value, unsaved edits, and conflicts with other writers. */
 import { type Dispatch, type StateUpdater, useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
-import { ask, AskError, askJson, messageOf } from './ask.js';
+import { request, RequestError, requestJson, messageOf } from './request.js';
 import { type Lifetime, lifetimeProblemOf, queryOf } from './lifetime.js';
 
 export interface StoredKey {
   readonly bytes: Uint8Array<ArrayBuffer>;
-  /** 0: there is no such key. */
+  /** 0 if the key does not exist. */
   readonly modRevision: number;
   readonly version: number;
   readonly lease: string | undefined;
-  /** When it expires, alone or with its lease, by `performance.now()`. */
-  readonly endsAtMs: number | undefined;
-  /** It was saved here and not read since, so its lease and its end may be missing. */
+  /** When the key or its lease expires, on the `performance.now()` clock. */
+  readonly expiresAtMs: number | undefined;
+  /** Set after a save until the key is read again; `lease` and `expiresAtMs` may be missing until then. */
   readonly isUnread?: true;
 }
 
-/** Bytes if it is no text. */
+/** A string for valid UTF-8, raw bytes otherwise. */
 export type Value = string | Uint8Array<ArrayBuffer>;
 
 const none: StoredKey = {
@@ -23,17 +23,17 @@ const none: StoredKey = {
   modRevision: 0,
   version: 0,
   lease: undefined,
-  endsAtMs: undefined,
+  expiresAtMs: undefined,
 };
 
-/** @param known is returned if it is still right, without reading its value again */
+/** @param known a cached copy; if it is still current, it is returned and the value is not downloaded again */
 async function load(path: string, known = none): Promise<StoredKey> {
   let response: Response;
   try {
-    response = await ask(path, known === none ? {} : { headers: { 'If-None-Match': `"${known.modRevision}"` } });
+    response = await request(path, known === none ? {} : { headers: { 'If-None-Match': `"${known.modRevision}"` } });
   } catch (error) {
-    if (error instanceof AskError && error.status === 304) return known;
-    if (error instanceof AskError && error.code === 'KEY_NOT_FOUND') return none;
+    if (error instanceof RequestError && error.status === 304) return known;
+    if (error instanceof RequestError && error.code === 'KEY_NOT_FOUND') return none;
     throw error;
   }
   const header = (name: string): string | undefined => response.headers.get(`X-Kvorum-${name}`) ?? undefined;
@@ -44,11 +44,11 @@ async function load(path: string, known = none): Promise<StoredKey> {
     modRevision: Number(header('Mod-Revision')),
     version: Number(header('Version')),
     lease,
-    endsAtMs: leftMs === undefined ? undefined : performance.now() + Number(leftMs),
+    expiresAtMs: leftMs === undefined ? undefined : performance.now() + Number(leftMs),
   };
 }
 
-/** Writes only if `over` is still the newest version. Returns the written version, or undefined if it is not. */
+/** Writes only if `over` is still the latest version. Returns the new version, or undefined on a conflict. */
 async function store(
   path: string,
   over: StoredKey,
@@ -58,7 +58,11 @@ async function store(
   const condition = over.modRevision === 0 ? { 'If-None-Match': '*' } : { 'If-Match': `"${over.modRevision}"` };
   const bytes = typeof value === 'string' ? new TextEncoder().encode(value) : value;
   try {
-    const { headers } = await ask(`${path}${queryOf(lifetime)}`, { method: 'PUT', body: bytes, headers: condition });
+    const { headers } = await request(`${path}${queryOf(lifetime)}`, {
+      method: 'PUT',
+      body: bytes,
+      headers: condition,
+    });
     return {
       ...(lifetime === undefined ? over : none),
       bytes,
@@ -67,27 +71,27 @@ async function store(
       isUnread: true,
     };
   } catch (error) {
-    if (error instanceof AskError && error.status === 412) return undefined;
+    if (error instanceof RequestError && error.status === 412) return undefined;
     throw error;
   }
 }
 
-/** 0 if it has ended by now. */
+/** Returns 0 if the lease no longer exists. */
 async function leaseLeftMs(id: string): Promise<number> {
   try {
-    return (await askJson<{ readonly remainingMs: number }>(`/leases/${id}`)).remainingMs;
+    return (await requestJson<{ readonly remainingMs: number }>(`/leases/${id}`)).remainingMs;
   } catch (error) {
-    if (error instanceof AskError && error.code === 'LEASE_NOT_FOUND') return 0;
+    if (error instanceof RequestError && error.code === 'LEASE_NOT_FOUND') return 0;
     throw error;
   }
 }
 
 type Unsaved = Pick<EditedKey, 'stored' | 'draft' | 'lifetime'>;
 
-/** Changes by the key's path. They stay when somebody looks at another key, and at another page. */
+/** Unsaved edits by key path. They survive switching to another key or another page of the dashboard. */
 const unsaved = new Map<string, Unsaved>();
 
-/** Drops a draft that was saved, but not one that was changed since. */
+/** Drops a saved draft, unless it was edited again during the save. */
 function forget(path: string, draft: Unsaved['draft'], lifetime: Unsaved['lifetime']): void {
   const kept = unsaved.get(path);
   if (kept?.draft === draft && kept?.lifetime === lifetime) unsaved.delete(path);
@@ -99,36 +103,36 @@ addEventListener('beforeunload', (event) => {
 
 export interface KeyProps {
   readonly path: string;
-  /** Of the store: after another one, somebody may have changed the key. */
+  /** The store's current revision. When it changes, the key may have changed too. */
   readonly revision: number | undefined;
   readonly onDeleted: () => void;
 }
 
 export interface EditedKey {
-  /** Undefined while it is loaded. */
+  /** Undefined while loading. */
   readonly stored: StoredKey | undefined;
-  /** The new value; undefined if it was not changed. */
+  /** The edited value; undefined if unchanged. */
   readonly draft: Value | undefined;
-  /** Undefined if it was not changed. */
+  /** The edited expiry; undefined if unchanged. */
   readonly lifetime: Lifetime | undefined;
   readonly theirs: StoredKey | undefined;
   readonly problem: string | undefined;
-  /** What is wrong with `lifetime`. */
+  /** The validation error for `lifetime`. */
   readonly lifetimeProblem: string | undefined;
   readonly setDraft: (draft: Value | undefined) => void;
   readonly setLifetime: (lifetime: Lifetime | undefined) => void;
-  /** @param over the version that it replaces */
+  /** @param over the version to replace */
   readonly save: (over: StoredKey) => Promise<void>;
   readonly remove: () => Promise<void>;
-  /** Drops what was changed here. */
+  /** Discards unsaved edits and loads the key again. */
   readonly reload: () => Promise<void>;
-  /** The key should have expired. */
-  readonly onEnd: () => Promise<void>;
+  /** Call when the key's expiry time has passed. */
+  readonly onExpire: () => Promise<void>;
 }
 
 interface Attempts extends Pick<EditedKey, 'problem' | 'lifetimeProblem'> {
   readonly setProblem: (problem: string) => void;
-  /** Never rejects: a failure becomes a problem. */
+  /** Never rejects: errors are reported in `problem` or `lifetimeProblem`. */
   readonly attempt: (run: () => Promise<void>) => Promise<void>;
 }
 
@@ -149,14 +153,14 @@ function useAttempts(): Attempts {
   return { problem, lifetimeProblem, setProblem, attempt };
 }
 
-/** Whether the browser would lose something by leaving the page. */
+/** Whether leaving the page would lose unsaved edits. */
 export function hasDrafts(): boolean {
   return unsaved.size > 0;
 }
 
 /**
- * Loads the key, and takes over what others write while nothing is edited. Runs at least once a second, so a failed load
- * is repeated. Returns why the key is not loaded yet.
+ * Loads the key, and reloads it after other clients' writes unless there are unsaved edits. The effect runs at least
+ * once a second, so a failed load is retried. Returns the error message if the key could not be loaded yet.
  */
 function useNewValue(
   path: string,
@@ -177,7 +181,7 @@ function useNewValue(
           seen.current = revision;
           setStored((before) => (before === stored && !unsaved.has(path) ? now : before));
         },
-        // Only the first one: each new text would cause the next load at once.
+        // Keep the first message: a new one would cause a render, and with it an immediate retry.
         (error: unknown) => setProblem((first) => first ?? messageOf(error)),
       )
       .finally(() => {
@@ -200,13 +204,12 @@ export function useEditedKey({ path, revision, onDeleted }: KeyProps): EditedKey
       setLifetime(undefined);
       setTheirs(undefined);
     });
-  // At once, so that a new value of somebody else never gets below a draft.
+  // A layout effect records the draft immediately, before a reload can replace the version that it is based on.
   useLayoutEffect(() => {
     if (draft === undefined && lifetime === undefined) unsaved.delete(path);
     else unsaved.set(path, { stored, draft, lifetime });
   }, [stored, draft, lifetime]);
   const loadProblem = useNewValue(path, revision, stored, setStored);
-  /** Somebody else has changed the key. */
   const onConflict = async (): Promise<void> => {
     const now = await load(path);
     if (draft !== undefined) {
@@ -223,31 +226,31 @@ export function useEditedKey({ path, revision, onDeleted }: KeyProps): EditedKey
         await onConflict();
         return;
       }
-      // Somebody may have opened another key meanwhile; then the effect above does not run.
+      // If the user has opened another key during the save, the effect above no longer runs.
       forget(path, draft, lifetime);
-      // Not read again here: a newer version of somebody else would get below what was typed meanwhile.
+      // Do not reload here: text typed during the save could then overwrite another client's write without a conflict.
       setStored(saved);
       setTheirs(undefined);
-      // What was changed meanwhile stays.
+      // Keep edits made during the save.
       setDraft((now) => (now === draft ? undefined : now));
       setLifetime((now) => (now === lifetime ? undefined : now));
     });
   const remove = (): Promise<void> =>
     attempt(async () => {
       if (!confirm('Delete this key?')) return;
-      await ask(path, { method: 'DELETE', headers: { 'If-Match': `"${stored?.modRevision}"` } });
+      await request(path, { method: 'DELETE', headers: { 'If-Match': `"${stored?.modRevision}"` } });
       unsaved.delete(path);
       onDeleted();
     });
-  const onEnd = (): Promise<void> =>
+  const onExpire = (): Promise<void> =>
     attempt(async () => {
       const now = await load(path);
-      // A draft is not dropped: saving it shows what has happened.
+      // Keep the draft's base version, so that saving it reports the conflict.
       if (draft === undefined || now.modRevision === stored?.modRevision) setStored(now);
-      else setStored(stored && { ...stored, endsAtMs: undefined });
+      else setStored(stored && { ...stored, expiresAtMs: undefined });
     });
   return {
     ...{ stored, draft, lifetime, theirs, problem: loadProblem ?? problem, lifetimeProblem },
-    ...{ setDraft, setLifetime, save, remove, reload, onEnd },
+    ...{ setDraft, setLifetime, save, remove, reload, onExpire },
   };
 }

@@ -1,48 +1,48 @@
-/** What the list of keys shows: keys, or the keys and folders right below a prefix. */
-import { ask } from './ask.js';
+/** Reads the entries of the key list: all keys with a prefix, or only the keys and folders directly below it. */
+import { request } from './request.js';
 import { binaryOf, bytesOf, percent, type Row, textOf } from './key.js';
 import type { KeyPlace } from './place.js';
 
 export interface Entry extends Row {
-  /** The key, or the folder with its slash, with one character per byte: strings have the order of the keys then. */
+  /** The key, or the folder with its trailing slash, as a binary string, so that entries sort in key order. */
   readonly at: string;
-  /** As text, with its slash. Undefined for a key. */
+  /** The folder's path as text, with its trailing slash. Undefined for a key. */
   readonly folder: string | undefined;
 }
 
-/** A part of the list without gaps. */
+/** A contiguous part of the list. */
 export interface Entries {
   readonly entries: readonly Entry[];
-  /** Where it goes on. Undefined: there is no more. */
+  /** Where the next page starts. Undefined at the end of the list. */
   readonly next: string | undefined;
 }
 
-/** A request costs about as much as reading this many keys, so the keys of small folders are read and dropped. */
-const KEYS_AT_ONCE = 200;
+/** A request costs about as much as reading this many keys, so small folders are read through, not skipped. */
+const KEYS_PER_REQUEST = 200;
 
 export type Listed = Pick<KeyPlace, 'prefix' | 'isInFolders'>;
 
 /**
- * Reads at least `count` entries, if there are that many. Skips the content of a folder, however large it is.
+ * Reads at least `count` entries, if there are that many. Skips the contents of a folder, however large it is.
  *
- * @param revision all at this one. The node then need not keep it for the next page.
+ * @param revision the revision to read at. With an explicit revision, the node need not retain it for the next page.
  */
 export async function readEntries(
   { prefix, isInFolders }: Listed,
   { start, count, revision }: { readonly start: string; readonly count: number; readonly revision: number },
 ): Promise<Entries> {
   const folder = binaryOf({ key: prefix });
-  const range = `keys&limit=${isInFolders ? KEYS_AT_ONCE : count}&revision=${revision}&end=${percent(endOf(folder))}`;
+  const range = `keys&limit=${isInFolders ? KEYS_PER_REQUEST : count}&revision=${revision}&end=${percent(endOf(folder))}`;
   const entries: Entry[] = [];
   let next: string | undefined = start;
   while (next !== undefined && entries.length < count) {
-    const response = await ask(`/kv/?${range}&start=${percent(next)}`);
+    const response = await request(`/kv/?${range}&start=${percent(next)}`);
     next = undefined;
     for (const line of (await response.text()).split('\n')) {
       if (line === '') continue;
       const row = JSON.parse(line);
       const last = entries.at(-1);
-      // The last line says that there is more.
+      // A final line with a cursor means that there are more keys.
       if (row.cursor !== undefined) next = last && (last.folder === undefined ? `${last.at}\0` : endOf(last.at));
       else if (last?.folder === undefined || !binaryOf(row).startsWith(last.at)) {
         entries.push(entryOf(row, isInFolders ? folder.length : Number.POSITIVE_INFINITY));
@@ -52,14 +52,14 @@ export async function readEntries(
   return { entries, next };
 }
 
-/** The first key after all that begin with this text. */
+/** The first key after all keys with this prefix. */
 function endOf(prefix: string): string {
   return prefix === '' ? '' : prefix.slice(0, -1) + String.fromCharCode(prefix.charCodeAt(prefix.length - 1) + 1);
 }
 
 /**
- * @param from where to look for the slash that ends the name of a folder. If the name is not text, the folder cannot be
- *   opened, and its keys are listed.
+ * @param from where to start looking for the slash that ends a folder name. A folder whose name is not valid UTF-8
+ * cannot be opened, so its keys are listed instead.
  */
 function entryOf(row: Row, from: number): Entry {
   const at = binaryOf(row);

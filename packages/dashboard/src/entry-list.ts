@@ -1,6 +1,6 @@
 /**
- * The entries that were read so far. They are kept as JSON, in parts: with an object for each of a million keys, the
- * garbage collector blocks the page.
+ * The entries loaded so far, stored as chunks of JSON. With one object for each of a million keys, garbage collection
+ * would freeze the page.
  */
 import type { Entries, Entry } from './entries.js';
 
@@ -18,7 +18,7 @@ interface Part {
 
 const PART_ENTRIES_MAX = 500;
 
-/** Puts what was read from `start` on in the place of what was known there. */
+/** Replaces the known entries from `start` up to `next` with the newly read ones. */
 export function merged(known: EntryList, start: string, { entries, next }: Entries): EntryList {
   const isAfter = (at: string): boolean => next !== undefined && at >= next;
   const touched = known.parts.filter(({ firstAt, lastAt }) => lastAt >= start && !isAfter(firstAt)).flatMap(unpack);

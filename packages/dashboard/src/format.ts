@@ -1,4 +1,4 @@
-/** Figures as people read them. */
+/** Formats numbers, sizes and times for display. */
 
 export function bytes(count: number): string {
   const units = ['B', 'KiB', 'MiB', 'GiB', 'TiB'];
@@ -37,7 +37,7 @@ export function clockTime(atMs: number): string {
   return new Date(atMs).toLocaleTimeString('en-GB');
 }
 
-/** Three digits say enough. */
+/** Rounds to at most two significant digits, but keeps all digits before the decimal point. */
 function rounded(value: number): string {
   if (value >= 99.5 || Number.isInteger(value)) return String(Math.round(value));
   return value.toPrecision(value < 0.1 ? 1 : 2).replace(/\.0$/, '');

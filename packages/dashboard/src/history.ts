@@ -1,9 +1,9 @@
-/** The last hour of all nodes, kept up to date while somebody looks. */
+/** The last hour of metrics and log lines of all nodes, polled while a component uses them. */
 import { useEffect, useState } from 'preact/hooks';
-import { askJson } from './ask.js';
+import { requestJson } from './request.js';
 import type { MemberHistory } from './cluster.js';
 
-const EVERY_MS = 5_000;
+const POLL_MS = 5_000;
 const HOUR_MS = 3_600_000;
 
 type Listener = (nodes: readonly MemberHistory[]) => void;
@@ -12,7 +12,7 @@ const listeners = new Set<Listener>();
 let nodes: readonly MemberHistory[] = [];
 let timer: ReturnType<typeof setTimeout> | undefined;
 
-/** The same for all parts of the page: the nodes are asked once. */
+/** All components share one polling loop. */
 export function useHistory(): readonly MemberHistory[] {
   const [shown, show] = useState(nodes);
   useEffect(() => {
@@ -26,31 +26,31 @@ export function useHistory(): readonly MemberHistory[] {
 }
 
 async function refresh(): Promise<void> {
-  timer = setTimeout(() => undefined, EVERY_MS);
+  timer = setTimeout(() => undefined, POLL_MS);
   try {
-    // By the clock of each node, so it is asked for a bit too much.
+    // Timestamps come from each node's own clock, so request some overlap.
     const newest = Math.min(...nodes.filter(({ error }) => error === undefined).map(newestOf), Date.now());
-    const since = nodes.length === 0 ? '' : `?since=${Math.max(1, newest - EVERY_MS)}`;
-    const told = await askJson<{ readonly nodes: readonly MemberHistory[] }>(`/cluster/history${since}`);
-    nodes = merged(nodes, told.nodes);
-    for (const tell of listeners) tell(nodes);
+    const since = nodes.length === 0 ? '' : `?since=${Math.max(1, newest - POLL_MS)}`;
+    const fetched = await requestJson<{ readonly nodes: readonly MemberHistory[] }>(`/cluster/history${since}`);
+    nodes = merged(nodes, fetched.nodes);
+    for (const listener of listeners) listener(nodes);
   } catch {
-    // The page says elsewhere that the node does not answer.
+    // The page already shows a banner when the node is unreachable.
   }
   clearTimeout(timer);
-  timer = listeners.size === 0 ? undefined : setTimeout(() => void refresh(), EVERY_MS);
+  timer = listeners.size === 0 ? undefined : setTimeout(() => void refresh(), POLL_MS);
 }
 
 function newestOf({ samples, lines }: MemberHistory): number {
   return Math.max(samples.at(-1)?.atMs ?? 0, lines.at(-1)?.atMs ?? 0);
 }
 
-/** What was known stays, also of nodes that are gone now. */
-export function merged(known: readonly MemberHistory[], told: readonly MemberHistory[]): readonly MemberHistory[] {
+/** Adds new data to the known data of the last hour, including that of nodes that have left. */
+export function merged(known: readonly MemberHistory[], fetched: readonly MemberHistory[]): readonly MemberHistory[] {
   const oldestMs = Date.now() - HOUR_MS;
-  const ids = [...new Set([...known, ...told].map(({ nodeId }) => nodeId))].sort((a, b) => a - b);
+  const ids = [...new Set([...known, ...fetched].map(({ nodeId }) => nodeId))].sort((a, b) => a - b);
   return ids.map((nodeId) => {
-    const [before, now] = [known, told].map((each) => each.find((node) => node.nodeId === nodeId));
+    const [before, now] = [known, fetched].map((each) => each.find((node) => node.nodeId === nodeId));
     const join = <T extends { readonly atMs: number }>(
       old: readonly T[] = [],
       more: readonly T[] = [],

@@ -13,9 +13,9 @@ const VERSIONS_MAX = 200;
 const PAUSE_MS = 200;
 
 /**
- * Reads the changes of a key up to `newest`. For a key that does not exist, `newest` is 0: then up to the next sign of
- * progress. That takes up to ten seconds, so `onPause` gets the changes so far when no more come for a moment. After
- * `signal`, the promise stays pending.
+ * Reads the changes of a key up to revision `newest`. If the key does not exist, `newest` is 0 and reading ends at the
+ * next progress event. That takes up to ten seconds, so `onPause` receives the changes so far whenever the stream
+ * pauses. If `signal` aborts, the promise never settles.
  */
 function readVersions(
   path: string,
@@ -46,7 +46,7 @@ function readVersions(
     let progress = 0;
     source.addEventListener('progress', () => {
       progress += 1;
-      // The first one comes before the changes.
+      // The first progress event arrives before the changes.
       if (progress > 1) end();
     });
     source.addEventListener('compacted', ({ data }) => {
@@ -64,7 +64,7 @@ function readVersions(
 
 interface Props {
   readonly path: string;
-  /** Its modRevision. */
+  /** The key's current `modRevision`. */
   readonly newest: number;
   readonly onEdit: (value: Value) => void;
 }

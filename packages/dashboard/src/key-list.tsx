@@ -1,29 +1,29 @@
-/** The list of keys and folders, which reads on while it is scrolled, and shows what others change. */
+/** The list of keys and folders. It loads more rows on scroll, and shows other clients' changes. */
 import type { JSX, RefObject, TargetedKeyboardEvent } from 'preact';
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
-import { messageOf } from './ask.js';
+import { messageOf } from './request.js';
 import { type Entry, readEntries } from './entries.js';
 import { entriesFrom, type EntryList, indexOf, merged } from './entry-list.js';
 import { count } from './format.js';
 import { binaryOf, keyPath, type Row, showKey } from './key.js';
 import type { KeyPlace } from './place.js';
-import type { News } from './news.js';
+import type { StoreStatus } from './store-status.js';
 
 const ROW_HEIGHT = 28;
-/** More than fit on the screen. A folder may need a request of its own, so there are fewer of them at a time. */
+/** Rows per page, more than fit on the screen. Fewer in the folder view, where each folder may need a request. */
 const pageRows = { keys: 500, folders: 30 };
 
-/** How many rows a key of the keyboard moves by. */
+/** How many rows each navigation key moves the focus. */
 const steps: Readonly<Record<string, number>> = {
   ...{ ArrowDown: 1, ArrowUp: -1, PageDown: 15, PageUp: -15 },
   ...{ End: Number.POSITIVE_INFINITY, Home: Number.NEGATIVE_INFINITY },
 };
 
-/** Moves the focus among the rows, also to those that are not in the page yet. The list is one stop of Tab. */
+/** Keyboard navigation between rows, including rows that are not rendered yet. The whole list is one tab stop. */
 function useArrows(entries: EntryList, setTop: (top: number) => void): Arrows {
   const [active, setActive] = useState<string>();
   const button = useRef<HTMLButtonElement>(null);
-  // At once, so that the next key of the keyboard finds the row.
+  // A layout effect moves the focus before the next key press.
   useLayoutEffect(() => button.current?.focus({ preventScroll: true }), [active]);
   const onKeyDown = (event: TargetedKeyboardEvent<HTMLElement>): void => {
     const step = steps[event.key];
@@ -41,23 +41,23 @@ function useArrows(entries: EntryList, setTop: (top: number) => void): Arrows {
 }
 
 interface Arrows {
-  /** The `at` of a row. */
+  /** The `at` of the active row. */
   readonly active: string | undefined;
-  /** Of the active row. */
+  /** The button of the active row. */
   readonly button: RefObject<HTMLButtonElement | null>;
   readonly onKeyDown: (event: TargetedKeyboardEvent<HTMLElement>) => void;
 }
 
-/** @param first the first row that is seen: from there on, the list is kept up to date */
-function useEntries(place: KeyPlace, news: News, first: number): Listing {
+/** @param first the index of the first visible row; one page of entries from there is kept up to date */
+function useEntries(place: KeyPlace, status: StoreStatus, first: number): Listing {
   const start = binaryOf({ key: place.prefix });
   const [entries, setKnown] = useState<EntryList>({ parts: [], length: 0, next: start });
   const [problem, setProblem] = useState<string | undefined>('Loading …');
   const isReading = useRef(false);
-  /** What was seen when the list was last brought up to date. */
+  /** The revision and first visible row at the last refresh. */
   const fresh = useRef('');
   const read = async (from: string, seen = fresh.current): Promise<void> => {
-    const { revision } = news;
+    const { revision } = status;
     if (isReading.current || revision === undefined) return;
     isReading.current = true;
     try {
@@ -72,52 +72,52 @@ function useEntries(place: KeyPlace, news: News, first: number): Listing {
     isReading.current = false;
   };
   useEffect(() => {
-    const seen = `${news.revision} ${first}`;
+    const seen = `${status.revision} ${first}`;
     if (seen !== fresh.current) void read((first > 0 && entriesFrom(entries, first, 1)[0]?.at) || start, seen);
-  }, [news]);
-  const readOn = (): void => void (entries.next !== undefined && read(entries.next));
-  return { entries, problem: news.problem ?? problem, readOn };
+  }, [status]);
+  const loadMore = (): void => void (entries.next !== undefined && read(entries.next));
+  return { entries, problem: status.problem ?? problem, loadMore };
 }
 
 interface Listing {
   readonly entries: EntryList;
   readonly problem: string | undefined;
-  readonly readOn: () => void;
+  readonly loadMore: () => void;
 }
 
 interface KeyListProps {
   readonly place: KeyPlace;
-  readonly news: News;
+  readonly status: StoreStatus;
   readonly go: (change: Partial<KeyPlace>) => void;
-  /** True if the list was opened from another one, and should have the focus that was there. */
-  readonly isEntered: RefObject<boolean>;
+  /** True if the user opened this folder from the previous list, so this list should take over the focus. */
+  readonly shouldFocus: RefObject<boolean>;
 }
 
-/** Only the rows that are seen are in the page. */
-export function KeyList({ place, news, go, isEntered }: KeyListProps): JSX.Element {
+/** A virtual list: only the rows in or near the viewport are rendered. */
+export function KeyList({ place, status, go, shouldFocus }: KeyListProps): JSX.Element {
   const [top, setTop] = useState(0);
-  const firstSeen = Math.floor(top / ROW_HEIGHT);
-  const { entries, problem, readOn } = useEntries(place, news, firstSeen);
+  const firstVisible = Math.floor(top / ROW_HEIGHT);
+  const { entries, problem, loadMore } = useEntries(place, status, firstVisible);
   const { active, button, onKeyDown } = useArrows(entries, setTop);
   const list = useRef<HTMLDivElement>(null);
   useLayoutEffect(() => {
-    if (isEntered.current === true) list.current?.focus();
-    isEntered.current = false;
+    if (shouldFocus.current === true) list.current?.focus();
+    shouldFocus.current = false;
   }, []);
-  /** Changes since then are marked. */
-  const openedAt = useRef(news.revision);
-  openedAt.current ??= news.revision;
-  const first = Math.max(0, firstSeen - 10);
-  // Not only after scrolling: another read may have been running then, and at the end nobody can scroll further.
+  /** Keys changed after this revision are marked. */
+  const openedAt = useRef(status.revision);
+  openedAt.current ??= status.revision;
+  const first = Math.max(0, firstVisible - 10);
+  // Also runs without a scroll event: a read may have been in progress, and at the bottom no more scroll events come.
   useLayoutEffect(() => {
     const left = entries.length * ROW_HEIGHT - top - (list.current?.clientHeight ?? 0);
-    if (top > 0 && left < 2_000) readOn();
-  }, [top, entries, news]);
+    if (top > 0 && left < 2_000) loadMore();
+  }, [top, entries, status]);
   const open = ({ folder, ...row }: Entry): void => {
-    isEntered.current = folder !== undefined;
+    shouldFocus.current = folder !== undefined;
     go(folder === undefined ? { selected: keyPath(row) } : { prefix: folder });
   };
-  const { count: total = 0 } = news;
+  const { count: total = 0 } = status;
   return (
     <>
       <p class="quiet">{problem ?? `${count(total)} ${total === 1 ? 'key' : 'keys'}`}</p>
@@ -152,7 +152,7 @@ export function KeyList({ place, news, go, isEntered }: KeyListProps): JSX.Eleme
   );
 }
 
-/** In a folder, without the names of the folders above. */
+/** The name to display. The folder view omits parent folders. */
 function nameOf(entry: Entry, { prefix, isInFolders }: KeyPlace): string {
   const name = entry.folder ?? entry.key;
   if (name === undefined) return showKey(entry);

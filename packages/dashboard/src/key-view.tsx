@@ -1,4 +1,4 @@
-/** One key: its value, changed only if nobody else did meanwhile; what it was before; and how a program has it. */
+/** The panel for one key: an editor that detects conflicting writes, the key's history, and code snippets. */
 import type { JSX } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
 import { type EditedKey, type KeyProps, type StoredKey, useEditedKey, type Value } from './edited-key.js';
@@ -13,7 +13,7 @@ export function KeyView(props: KeyProps): JSX.Element {
   const edited = useEditedKey(props);
   const { stored, draft, theirs, problem, setDraft, save, reload } = edited;
   const heading = useRef<HTMLHeadingElement>(null);
-  /** The editor may be out of sight above a long history. */
+  /** Also scrolls to the editor, which may be off screen above a long history. */
   const edit = (value: Value): void => {
     setDraft(value);
     heading.current?.scrollIntoView({ block: 'nearest' });
@@ -22,7 +22,7 @@ export function KeyView(props: KeyProps): JSX.Element {
   return (
     <section class="panel key">
       <h2 ref={heading}>{nameOf(path)}</h2>
-      <Facts stored={stored} onEnd={() => void edited.onEnd()} />
+      <Facts stored={stored} onExpire={() => void edited.onExpire()} />
       {problem && (
         <p class="danger" role="alert">
           {problem}
@@ -38,10 +38,10 @@ export function KeyView(props: KeyProps): JSX.Element {
   );
 }
 
-function Facts({ stored, onEnd }: { readonly stored: StoredKey; readonly onEnd: () => void }): JSX.Element {
-  const { bytes, modRevision, version, lease, endsAtMs } = stored;
+function Facts({ stored, onExpire }: { readonly stored: StoredKey; readonly onExpire: () => void }): JSX.Element {
+  const { bytes, modRevision, version, lease, expiresAtMs } = stored;
   if (modRevision === 0) return <p class="quiet">This key does not exist.</p>;
-  const left = endsAtMs !== undefined && <TimeLeft endsAtMs={endsAtMs} onEnd={onEnd} />;
+  const left = expiresAtMs !== undefined && <TimeLeft expiresAtMs={expiresAtMs} onExpire={onExpire} />;
   return (
     <p class="quiet">
       revision {modRevision}, version {version}, {showBytes(bytes.length)}
@@ -84,12 +84,12 @@ function Editor({ edited, stored }: { readonly edited: EditedKey; readonly store
           aria-label="Value"
           spellcheck={false}
           value={typed ?? (view === 'json' ? json : undefined) ?? text ?? ''}
-          onInput={({ currentTarget }) => setDraft(withEnds(currentTarget.value, text))}
+          onInput={({ currentTarget }) => setDraft(withLineEndings(currentTarget.value, text))}
         />
       )}
       <LifetimeField
         lifetime={lifetime}
-        isLimited={stored.endsAtMs !== undefined}
+        hasExpiry={stored.expiresAtMs !== undefined}
         problem={lifetimeProblem}
         onChange={setLifetime}
       />
@@ -106,7 +106,7 @@ function Editor({ edited, stored }: { readonly edited: EditedKey; readonly store
           <button
             type="button"
             aria-pressed={view === 'json' && typed === undefined && json !== undefined}
-            // What was typed is formatted itself; a stored value only looks so until it is changed.
+            // Formats a draft in place. For a stored value, only the view changes.
             onClick={() => (typed === undefined ? toggle('json') : setDraft(json))}
             disabled={json === undefined}
           >
@@ -173,7 +173,7 @@ export function Diff({ before, after }: { readonly before: string; readonly afte
   );
 }
 
-/** As text; what is none stays percent-encoded. */
+/** Decodes the key in a path. A key that is not valid UTF-8 stays percent-encoded. */
 function nameOf(path: string): string {
   const name = path.slice('/kv/'.length);
   try {
@@ -183,12 +183,12 @@ function nameOf(path: string): string {
   }
 }
 
-/** Browsers give all lines the end that Unix has. */
-function withEnds(typed: string, before: string | undefined): string {
+/** Restores CRLF line endings, which a textarea converts to LF. */
+function withLineEndings(typed: string, before: string | undefined): string {
   return before?.includes('\r\n') === true ? typed.replaceAll('\n', '\r\n') : typed;
 }
 
-/** With indentation. Undefined where it is no JSON, or has numbers that would be rounded. */
+/** Pretty-prints JSON. Undefined if the text is not JSON, or may contain numbers that would lose precision. */
 function asJson(text: string): string | undefined {
   if (/\d{16}/.test(text)) return undefined;
   try {

@@ -1,4 +1,4 @@
-/** Keys and values as the node's HTTP interface has them: text, or base64 where bytes are no text. */
+/** Keys and values in the format of the HTTP API: text, or base64 if the bytes are not valid UTF-8. */
 
 export interface Row {
   readonly key?: string;
@@ -12,7 +12,7 @@ export interface Row {
 
 type Name = Pick<Row, 'key' | 'keyBase64'>;
 
-/** With one character per byte, which has the order of the keys. */
+/** The key as a binary string (one character per byte). Binary strings sort in key order. */
 export function binaryOf({ key, keyBase64 }: Name): string {
   if (keyBase64 !== undefined) return atob(keyBase64);
   let binary = '';
@@ -20,12 +20,12 @@ export function binaryOf({ key, keyBase64 }: Name): string {
   return binary;
 }
 
-/** What {@link binaryOf} had, or the text of base64. */
+/** Converts a binary string, from {@link binaryOf} or `atob`, to bytes. */
 export function bytesOf(binary: string): Uint8Array<ArrayBuffer> {
   return Uint8Array.from(binary, (letter) => letter.charCodeAt(0));
 }
 
-/** The key in a path or a query. */
+/** Percent-encodes a binary string for a URL path or query. */
 export function percent(binary: string): string {
   return binary.replace(/[^\w/.~-]/g, (letter) => `%${letter.charCodeAt(0).toString(16).padStart(2, '0')}`);
 }
@@ -34,13 +34,13 @@ export function keyPath(name: Name): string {
   return `/kv/${percent(binaryOf(name))}`;
 }
 
-/** On one line: control characters as JSON writes them, and bytes that are no text marked. */
+/** Formats a key on one line: JSON-quoted if it has control characters, `base64:…` if it is not valid UTF-8. */
 export function showKey({ key, keyBase64 }: Name): string {
   if (key === undefined) return `base64:${keyBase64}`;
   return /\p{Cc}/u.test(key) || key.startsWith('base64:') ? JSON.stringify(key) : key;
 }
 
-/** `0000  68 65 6c 6c 6f  hello`, for at most the first so many bytes. */
+/** Formats the first `bytesMax` bytes as lines like `000000  68 65 6c 6c 6f  hello`. */
 export function hexDump(bytes: Uint8Array, bytesMax = 65_536): string {
   const lines: string[] = [];
   for (let at = 0; at < Math.min(bytes.length, bytesMax); at += 16) {
@@ -49,11 +49,11 @@ export function hexDump(bytes: Uint8Array, bytesMax = 65_536): string {
     const text = part.map((byte) => (byte >= 32 && byte < 127 ? String.fromCharCode(byte) : '.')).join('');
     lines.push(`${at.toString(16).padStart(6, '0')}  ${hex.padEnd(47)}  ${text}`);
   }
-  if (bytes.length > bytesMax) lines.push(`… and ${bytes.length - bytesMax} bytes more`);
+  if (bytes.length > bytesMax) lines.push(`… and ${bytes.length - bytesMax} more bytes`);
   return lines.join('\n');
 }
 
-/** The bytes as text, undefined where they are none. */
+/** Decodes UTF-8. Undefined if the bytes are not valid UTF-8. */
 export function textOf(bytes: Uint8Array): string | undefined {
   try {
     return new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }).decode(bytes);
@@ -62,7 +62,7 @@ export function textOf(bytes: Uint8Array): string | undefined {
   }
 }
 
-/** Lines of two texts side by side: ` ` in both, `-` only in the first, `+` only in the second. */
+/** A simple line diff. Each line starts with ` ` (unchanged), `-` (from `before`) or `+` (from `after`). */
 export function diffLines(before: string, after: string): readonly string[] {
   const [old, now] = [before.split('\n'), after.split('\n')];
   let start = 0;

@@ -1,23 +1,23 @@
-/** Browsing keys: a list, changes as they happen, and one key. */
+/** The Keys page: the key list, live changes, and the selected key. */
 import type { JSX } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
 import type { KeyProps } from './edited-key.js';
 import { binaryOf, keyPath, percent, type Row, showKey } from './key.js';
 import { KeyList } from './key-list.js';
 import { KeyView } from './key-view.js';
-import { useNews } from './news.js';
+import { useStoreStatus } from './store-status.js';
 import { goTo, hashOf, type KeyPlace } from './place.js';
 import { snippetsOf } from './snippets.js';
 
 const CHANGES_MAX = 100;
-/** There may be thousands of changes a second. */
-const SHOW_EVERY_MS = 200;
+/** Rendering is batched, because there may be thousands of changes a second. */
+const RENDER_INTERVAL_MS = 200;
 
 export function Keys({ place }: { readonly place: KeyPlace }): JSX.Element {
   const { prefix, isInFolders, selected } = place;
   const [view, setView] = useState<'keys' | 'changes'>('keys');
-  const news = useNews(prefix);
-  const isEntered = useRef(false);
+  const status = useStoreStatus(prefix);
+  const shouldFocus = useRef(false);
   const go = (change: Partial<KeyPlace>, isTyping = false): void => goTo({ ...place, ...change }, isTyping);
   return (
     <div class={`data ${selected === undefined ? '' : 'has-key'}`}>
@@ -27,7 +27,7 @@ export function Keys({ place }: { readonly place: KeyPlace }): JSX.Element {
           <input
             type="search"
             aria-label="Prefix"
-            placeholder="begin with …"
+            placeholder="Filter by prefix"
             value={prefix}
             onInput={({ currentTarget }) => go({ prefix: currentTarget.value }, true)}
           />
@@ -45,7 +45,7 @@ export function Keys({ place }: { readonly place: KeyPlace }): JSX.Element {
         </div>
         {isInFolders && <Folders place={place} />}
         {view === 'keys' ? (
-          <KeyList key={`${isInFolders} ${prefix}`} place={place} news={news} go={go} isEntered={isEntered} />
+          <KeyList key={`${isInFolders} ${prefix}`} place={place} status={status} go={go} shouldFocus={shouldFocus} />
         ) : (
           <Changes key={prefix} place={place} />
         )}
@@ -58,7 +58,7 @@ export function Keys({ place }: { readonly place: KeyPlace }): JSX.Element {
           <Selected
             key={selected}
             path={selected}
-            revision={news.revision}
+            revision={status.revision}
             onDeleted={() => go({ selected: undefined })}
           />
         </div>
@@ -67,7 +67,7 @@ export function Keys({ place }: { readonly place: KeyPlace }): JSX.Element {
   );
 }
 
-/** The way to the current folder. */
+/** Breadcrumbs for the current folder. */
 function Folders({ place }: { readonly place: KeyPlace }): JSX.Element {
   const names = place.prefix.match(/[^/]*\//g) ?? [];
   const folders = names.map((name, at) => ({ name: showKey({ key: name }), prefix: names.slice(0, at + 1).join('') }));
@@ -84,7 +84,7 @@ function Folders({ place }: { readonly place: KeyPlace }): JSX.Element {
 
 function Selected(props: KeyProps): JSX.Element {
   const { path } = props;
-  // Browsers take `.` and `..` for steps between folders, however they are written.
+  // Browsers resolve `.` and `..` path segments, even percent-encoded ones.
   if (new URL(path, location.href).pathname === path) return <KeyView {...props} />;
   return (
     <section class="panel">
@@ -128,11 +128,11 @@ function Changes({ place }: { readonly place: KeyPlace }): JSX.Element {
       const shown = newest.map(({ type, data }): Change => ({ ...JSON.parse(data), type }));
       newest = [];
       setChanges((before) => [...shown.reverse(), ...before].slice(0, CHANGES_MAX));
-    }, SHOW_EVERY_MS);
+    }, RENDER_INTERVAL_MS);
     for (const type of ['put', 'delete']) {
       source.addEventListener(type, ({ data }) => {
         newest.push({ type, data: String(data) });
-        // Browsers slow down the timer of a hidden page.
+        // Bound the buffer: browsers throttle timers in hidden tabs.
         if (newest.length > CHANGES_MAX) newest.shift();
       });
     }

@@ -1,8 +1,8 @@
-/** The dashboard: its pages, by what stands behind `#` in the address. */
+/** The dashboard's entry point. The URL fragment selects the page. */
 import { type JSX, render } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import type { Runner } from './actions.js';
-import { AskError, askJson } from './ask.js';
+import { RequestError, requestJson } from './request.js';
 import { Charts } from './charts.js';
 import { followCluster, type LiveState } from './cluster.js';
 import { hasDrafts } from './edited-key.js';
@@ -40,9 +40,9 @@ function App(): JSX.Element {
     return () => removeEventListener('hashchange', onHash);
   }, []);
   useEffect(() => {
-    askJson<Runner>('/cluster/runner').then(setRunner, (error: unknown) => {
-      // The ops port has only what the overview shows.
-      if (error instanceof AskError && error.code === 'ROUTE_NOT_FOUND') setReadOnly(true);
+    requestJson<Runner>('/cluster/runner').then(setRunner, (error: unknown) => {
+      // The ops port serves only the data for the overview.
+      if (error instanceof RequestError && error.code === 'ROUTE_NOT_FOUND') setReadOnly(true);
       else setRunner(noRunner);
     });
   }, []);
@@ -52,7 +52,7 @@ function App(): JSX.Element {
     document.title = cluster === undefined ? 'kvorum' : `${status} · ${cluster.name} · kvorum`;
   }, [cluster === undefined, status]);
   useEffect(() => {
-    // Drafts and failures would not come along to the other node.
+    // Switching to another node would lose drafts and failure messages.
     if (other !== undefined && !hasDrafts() && failures.length === 0) location.replace(other + location.hash);
   }, [other, failures]);
   return (

@@ -1,4 +1,4 @@
-/** The first page: how the cluster is, and what to do. */
+/** The Overview page: cluster health, the nodes, and actions on them. */
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import { type Action, ActionButton, type ActionName, actionsFor, Confirm, type Runner, hasLeader } from './actions.js';
@@ -10,9 +10,9 @@ import { Lines } from './timeline.js';
 
 interface Props {
   readonly cluster: Cluster;
-  /** Undefined: there are no actions and no log, as on the ops port. */
+  /** If undefined, as on the ops port, the page shows no actions and no log. */
   readonly runner: Runner | undefined;
-  /** An action has failed after its dialog was closed; by then, another page may be open. */
+  /** Called if an action fails after its dialog was closed. Another page may be open by then. */
   readonly onLateFailure: (text: string) => void;
 }
 
@@ -42,8 +42,8 @@ export function Overview({ cluster, runner, onLateFailure }: Props): JSX.Element
       )}
       {runner && (
         <section class="panel">
-          <h2>Latest</h2>
-          <Lines most={8} />
+          <h2>Recent events</h2>
+          <Lines limit={8} />
         </section>
       )}
       {runner && chosen && (
@@ -83,17 +83,17 @@ interface CardProps {
 }
 
 function Card({ node, actions, onChoose }: CardProps): JSX.Element {
-  const told = useHistory().find((each) => each.nodeId === node.nodeId);
-  const memoryBytes = told?.samples.at(-1)?.memoryBytes;
+  const history = useHistory().find((each) => each.nodeId === node.nodeId);
+  const memoryBytes = history?.samples.at(-1)?.memoryBytes;
   const { nodeId, clientAddress, peerAddress, zone, version, health, gossip } = node;
   const facts: readonly (readonly [name: string, value: string | undefined])[] = [
     ['Address', clientAddress || peerAddress],
     ['Zone', zone || undefined],
     ['Version', version],
-    ['Up for', told?.startedMs && node.isAlive ? duration(Date.now() - told.startedMs) : undefined],
+    ['Uptime', history?.startedMs && node.isAlive ? duration(Date.now() - history.startedMs) : undefined],
     ['Disk sync, p99', health?.syncMs && milliseconds(health.syncMs.p99)],
     ['Memory', memoryBytes === undefined || !node.isAlive ? undefined : bytes(memoryBytes)],
-    // Also when there are none: a line that comes and goes would move the buttons.
+    // Shown even when 0: a row that comes and goes would move the buttons.
     [
       'Entries behind the leader',
       node.isLeader || health?.lagEntries === undefined ? undefined : count(health.lagEntries),

@@ -1,4 +1,4 @@
-/** The nodes in one picture: who leads, to whom it replicates, and who is behind or away. */
+/** A diagram of the cluster: the leader, its replication links, and nodes that are lagging or down. */
 import type { JSX } from 'preact';
 import { count } from './format.js';
 import type { Node } from './cluster.js';
@@ -12,7 +12,7 @@ interface Place {
   readonly y: number;
 }
 
-/** Always the same for a node, whoever leads. */
+/** A node's position does not depend on which node is the leader. */
 function placeOf(at: number, total: number): Place {
   if (total === 1) return { x: WIDTH / 2, y: HEIGHT / 2 };
   const angle = (2 * Math.PI * at) / total - Math.PI / 2;
@@ -45,7 +45,7 @@ export function Picture({ nodes }: { readonly nodes: readonly Node[] }): JSX.Ele
   );
 }
 
-/** From the leader to one that it replicates to. */
+/** The line from the leader to a node that it replicates to. */
 function Link({ from, to, node }: { readonly from: Place; readonly to: Place; readonly node: Node }): JSX.Element {
   const length = Math.hypot(to.x - from.x, to.y - from.y);
   const at = (distance: number): Place => ({

@@ -1,4 +1,4 @@
-/** Where the Keys page is. The address has it, so that links, reloads and the browser's way back work. */
+/** The navigation state of the Keys page. It is stored in the URL, so that links, reloads and the Back button work. */
 
 export interface KeyPlace {
   readonly prefix: string;
@@ -18,7 +18,7 @@ export function hashOf({ prefix, isInFolders, selected }: KeyPlace): string {
 /** @param query what follows `#keys?` */
 export function keyPlaceOf(query: string | undefined): KeyPlace {
   const given = new URLSearchParams(query);
-  // Of keys alone: a link must not make the page ask for something else.
+  // Only `/kv/` paths are accepted below, so that a crafted link cannot make the page request another route.
   const key = given.get('key');
   return {
     prefix: given.get('prefix') ?? '',
@@ -27,7 +27,7 @@ export function keyPlaceOf(query: string | undefined): KeyPlace {
   };
 }
 
-/** @param isTyping the browser's way back does not lead through every letter */
+/** @param isTyping replaces the history entry, so that the Back button does not step through every keystroke */
 export function goTo(place: KeyPlace, isTyping: boolean): void {
   const hash = hashOf(place);
   history[isTyping || hash === location.hash ? 'replaceState' : 'pushState'](undefined, '', hash);

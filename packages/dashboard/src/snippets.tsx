@@ -1,9 +1,9 @@
-/** How a shell or a program reads the same key, to copy. */
+/** Shell commands and code that read a key, for the user to copy. */
 import type { JSX } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import { textOf } from './key.js';
 
-/** For `sh`: nothing in single quotes means anything but itself. */
+/** Quotes text for `sh`, where everything between single quotes is literal. */
 function quoted(text: string): string {
   return /^[\w/.:-]+$/.test(text) ? text : `'${text.replaceAll("'", `'\\''`)}'`;
 }
@@ -35,14 +35,14 @@ export function snippetsOf(
   };
 }
 
-/** `navigator.clipboard` exists only with TLS and on localhost. */
+/** Uses `execCommand`, because `navigator.clipboard` exists only over HTTPS and on localhost. */
 function copy(element: Element | null | undefined): boolean {
   if (!element) return false;
   getSelection()?.selectAllChildren(element);
   return document.execCommand('copy');
 }
 
-/** How long a button says that it has copied. */
+/** How long a button shows "Copied". */
 const COPIED_MS = 3_000;
 
 export function Snippets({ path }: { readonly path: string }): JSX.Element {

@@ -1,4 +1,4 @@
-/** What happened, from the logs of all nodes. */
+/** The Timeline page: the merged logs of all nodes. */
 import { mergedLines } from '@kvorum/server/internal/membership/service/merged-lines.js';
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
@@ -21,23 +21,23 @@ export function Timeline(): JSX.Element {
         />{' '}
         only warnings and errors
       </label>
-      <Lines most={500} level={level} />
+      <Lines limit={500} level={level} />
     </section>
   );
 }
 
 export function Lines({
-  most,
+  limit,
   level = 'all',
 }: {
-  readonly most: number;
+  readonly limit: number;
   readonly level?: 'all' | 'warn';
 }): JSX.Element {
   const lines = mergedLines(useHistory()).filter((line) => level === 'all' || line.level !== 'info');
   if (lines.length === 0) return <p>Nothing in the last hour.</p>;
   return (
     <ol class="lines">
-      {lines.slice(0, most).map((line) => (
+      {lines.slice(0, limit).map((line) => (
         <li key={`${line.atMs} ${line.who} ${line.message}`} class={line.level}>
           <time dateTime={new Date(line.atMs).toISOString()}>{clockTime(line.atMs)}</time>
           <span class="who">{line.who}</span>

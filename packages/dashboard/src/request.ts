@@ -1,0 +1,48 @@
+/** HTTP requests to the node that served the page. */
+
+/** A failed request, with the node's error message. `status` is 0 if the node was unreachable. */
+export class RequestError extends Error {
+  readonly status: number;
+  readonly code: string;
+  /** The invalid field of the request, if any. */
+  readonly field: string | undefined;
+
+  constructor(status: number, code: string, message: string, field?: string) {
+    super(message);
+    this.status = status;
+    this.code = code;
+    this.field = field;
+  }
+}
+
+/** Like `fetch`, but rejects with a {@link RequestError} unless the status is 2xx. */
+export async function request(path: string, options: RequestInit = {}): Promise<Response> {
+  let response: Response;
+  try {
+    response = await fetch(path, { cache: 'no-store', ...options });
+  } catch {
+    throw new RequestError(0, 'UNREACHABLE', `${location.host} does not answer`);
+  }
+  if (response.ok) return response;
+  const text = await response.text();
+  try {
+    const { error } = JSON.parse(text);
+    throw new RequestError(response.status, String(error.code), String(error.message), error.field);
+  } catch (error) {
+    if (error instanceof RequestError) throw error;
+    throw new RequestError(response.status, 'UNKNOWN', text || response.statusText);
+  }
+}
+
+export function messageOf(error: unknown): string {
+  return error instanceof Error ? error.message : String(error);
+}
+
+export async function requestJson<T>(path: string, options?: RequestInit): Promise<T> {
+  return (await request(path, options)).json();
+}
+
+/** Sends a request that changes the cluster. Other sites cannot set the custom header, which prevents CSRF. */
+export async function change(path: string): Promise<void> {
+  await request(path, { method: 'PUT', headers: { 'X-Kvorum-Dashboard': '1' } });
+}
