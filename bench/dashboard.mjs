@@ -16,7 +16,7 @@ const keys = 1_000_000;
 const keysPerTrace = 50_000;
 const rounds = 3;
 const measuredMs = 30_000;
-/** Until the cluster, or a page that was opened, has settled. */
+/** Time for the cluster, or a newly opened page, to become idle. */
 const settleMs = 10_000;
 
 const executablePath = '/usr/bin/chromium';

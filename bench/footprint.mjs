@@ -33,7 +33,7 @@ await inScratch(async (folder) => {
   const places = checkouts.map((checkout, at) => ({ checkout, folder: join(folder, String(at)) }));
   const clusters = await Promise.all(places.map(startCluster));
   await measureIdle(places, 'empty node', { disk: { most: 64 }, memory: { most: 90 }, cpu: { most: 0.5 } });
-  // In this time the clusters have finished their start.
+  // Lets the clusters finish starting up.
   const rest = clusters.map((nodes) => measureCpu(nodes));
   await measureIdle(places, 'started again', { disk: { most: 64 }, memory: { most: 90 }, cpu: { most: 0.5 } });
   for (const [at, shares] of (await Promise.all(rest)).entries()) {

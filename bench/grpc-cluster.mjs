@@ -92,7 +92,7 @@ async function succeeded(url) {
   return Number(row.exec(text)?.[1] ?? Number.NaN);
 }
 
-/** Creates a file with one gRPC message: no compression, its length, its bytes. */
+/** Creates a file with one length-prefixed, uncompressed gRPC message. */
 function framed(folder, name, message) {
   const file = join(folder, name);
   const bytes = Buffer.alloc(5 + message.length);

@@ -60,7 +60,9 @@ function benchIndex() {
   }
 }
 
-/** Applies entries. After every 2,000 records a flush is cut and counts as done at once. `sink` receives the cuts. */
+/**
+ * Applies entries. Every 2,000 records, makes a flush cut and marks it as done immediately. `sink` receives the cuts.
+ */
 function applyEntries(machine, entries, sink) {
   for (const entry of entries) {
     machine.apply(entry, machine.appliedIndex + 1, 1);
@@ -157,7 +159,7 @@ function benchLeases() {
   ]);
   figure('memory of a lease with a key, beyond the key', (leased.bytes - plain.bytes) / count, 'bytes', { most: 200 });
   const { machine } = leased;
-  // Like a leader: it looks for a thousand at a time, and handles other work between entries of a hundred.
+  // Like a leader, finds a thousand expired leases at a time, and does other work between entries of a hundred.
   const turns = [];
   const turn = (run) => turns.push(bestOf(1, 1_000, run));
   while (machine.leaseCount > 0) {
@@ -228,7 +230,7 @@ function benchChain() {
     },
     scan: () => undefined,
   };
-  // Flushed records may use a quarter of it.
+  // Flushed records may use a quarter of the ring.
   const machine = createStateMachine({ store }, { ringBytesMax: 32 << 20 });
   const key = new Uint8Array(KEY_BYTES).fill(97);
   const commands = Array.from({ length: 1_000 }, () => encodePut(key, VALUE.subarray(0, 8)));

@@ -180,7 +180,7 @@ function sleepUntil(ms) {
   return new Promise((resolve) => setTimeout(resolve, ms - performance.now()));
 }
 
-/** Creates a file with one gRPC message: no compression, its length, its bytes. */
+/** Creates a file with one length-prefixed, uncompressed gRPC message. */
 function framed(folder, name, message) {
   const file = join(folder, name);
   const bytes = Buffer.alloc(5 + message.length);

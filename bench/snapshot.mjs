@@ -41,7 +41,7 @@ async function measure(cluster) {
   const runtime = createRuntime(createRealClock());
   const client = new GrpcClient({ runtime, connector: socketConnector({ host: '127.0.0.1', port: leader.port }) });
   await fill(client);
-  // In this time the nodes finish the work that storing the data has left.
+  // Lets the nodes finish background work from storing the data.
   for (let round = 0; round < 3; round += 1) await puts(client);
   await ask(leader.child, 'begin');
   const before = [...(await puts(client)), ...(await puts(client))];

@@ -23,7 +23,7 @@ import { inScratch } from './lib/scratch.mjs';
 
 const ROUNDS = 3;
 const HANDSHAKES_PER_SECOND = 100;
-/** The part of them that must succeed for a valid result. */
+/** The fraction of handshakes that must succeed for a valid result. */
 const ENOUGH = 0.95;
 const OPEN_LOOP = { rate: 1000, seconds: 5, connections: 8 };
 const requests = Number(process.argv[2] ?? 60_000);

@@ -16,7 +16,7 @@ import { root } from './lib/root.mjs';
 const COSTS_SHOWN = 5;
 /** How many processes a profile shows, such as the nodes of a cluster. The busiest come first. */
 const PROCESSES_SHOWN = 3;
-/** A bench that takes longer hangs, and is ended. */
+/** A bench that takes longer is assumed to hang, and is killed. */
 const BENCH_MS = 10 * 60_000;
 /** Always runs first. */
 const RAW = 'raw';

@@ -29,7 +29,7 @@ async function formatThenRules() {
     '.',
   ]);
   await step('rules', ['scripts/check/rules.mjs']);
-  // Links, file names and limits in the docs, which changes to the code often outdate.
+  // Checks links, file names and limits in the docs, which code changes often make outdated.
   await step('docs', ['--test', 'scripts/docs.test.mjs', 'scripts/limits-doc.test.mjs']);
   await step('unused', [tool('knip', 'bin', 'knip.js'), '--no-progress', '--no-config-hints']);
 }

@@ -103,7 +103,7 @@ function folderInMemory() {
   const { bavail, bsize } = statfsSync(MEMORY);
   if (bavail * bsize < MEMORY_BYTES_MIN) return undefined;
   const folder = mkdtempSync(join(MEMORY, 'kvorum-tests-'));
-  chmodSync(folder, 0o1777); // As the system's own: some tests run as another user.
+  chmodSync(folder, 0o1777); // Same mode as /tmp: some tests run as another user.
   process.on('exit', () => rmSync(folder, { recursive: true, force: true }));
   return folder;
 }

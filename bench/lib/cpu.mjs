@@ -33,8 +33,8 @@ export function bestOf(rounds, count, run) {
 }
 
 /**
- * CPU time of the main thread in µs. Node has it from 23.9 on. Before that, the Linux scheduler's count is used (ns on
- * a core, first number of schedstat). Otherwise NaN: then the figure counts as short instead of being guessed.
+ * CPU time of the main thread in µs. Node provides it since 23.9. Before that, the Linux scheduler's count is used (ns
+ * on a core, first number of schedstat). Otherwise NaN: then the figure counts as short instead of being guessed.
  */
 function mainThreadMicros() {
   if (process.threadCpuUsage !== undefined) {

@@ -1,4 +1,4 @@
-/** Answers the other end of a round trip; ends with its parent. */
+/** The echo server for round-trip measurements. Exits with its parent. */
 import { createServer } from 'node:net';
 
 const server = createServer({ noDelay: true }, (socket) => socket.on('error', () => {}).pipe(socket));

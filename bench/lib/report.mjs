@@ -11,7 +11,7 @@ export function figure(name, measured, unit, target) {
   console.log(`${mark.padEnd(5)}  ${name.padEnd(72)}  ${value.padEnd(22)}  ${describe(target, unit)}`.trimEnd());
 }
 
-/** The value below which `share` (0 to 1) of the samples are. */
+/** The quantile `share` (0 to 1) of the samples. */
 export function percentile(samples, share) {
   const sorted = Float64Array.from(samples).sort();
   return sorted[Math.min(sorted.length - 1, Math.floor(sorted.length * share))] ?? Number.NaN;

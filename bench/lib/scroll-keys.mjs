@@ -14,7 +14,7 @@ export async function scrollKeys(page, { key, pixels, timeoutMs }) {
   return longestTaskMs(await browser.stopTracing());
 }
 
-/** Of the threads that run pages. In CPU time, because other processes may keep the browser waiting. */
+/** The longest task on the renderer threads, in CPU time, because other processes may delay the browser. */
 function longestTaskMs(trace) {
   const { traceEvents } = JSON.parse(trace);
   const threads = traceEvents.filter(({ name, args }) => name === 'thread_name' && args.name === 'CrRendererMain');

@@ -10,7 +10,7 @@ for (;;) {
   const { signal } = await client.elect('example', name, { ttl: '3s' });
   console.log(`${name} leads`);
   const work = setInterval(() => console.log(`${name} works`), 1_000);
-  // No node can be reached, so another worker may soon be the leader: stop, and stand again.
+  // No node can be reached, so another worker may soon be the leader: stop, and campaign again.
   await once(signal, 'abort');
   clearInterval(work);
 }

@@ -12,7 +12,7 @@ await node.set('fruit/banana', 'yellow');
 const apple = await node.get('fruit/apple');
 console.log(`apple is ${apple?.text()}`);
 
-// Reads the value, adds one and writes it, again if another write came in between.
+// Reads the value, adds one and writes it back. Retries if another write came in between.
 const { value: runs } = await node.json.update('runs', (count = 0) => count + 1);
 console.log(`this program ran ${String(runs)} time${runs === 1 ? '' : 's'} on this directory`);
 

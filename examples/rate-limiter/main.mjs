@@ -8,7 +8,7 @@ const client = await connect(address);
 
 const server = createServer(async (request, response) => {
   const visitor = request.socket.remoteAddress;
-  // If no node can be reached, nobody is limited.
+  // If no node can be reached, requests are not limited.
   const { allowed, remaining, retryAfterMs } = await client
     .rateLimit(visitor, { limit: 3, per: '10s' })
     .catch(() => ({ allowed: true, remaining: 0 }));

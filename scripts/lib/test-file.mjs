@@ -19,7 +19,7 @@ function end(child) {
   }
 }
 
-/** On a busy machine a file gets this many times its time limit: there it is slow, not hanging. */
+/** On a busy machine a file's time limit is extended up to this factor, since it is probably slow and not hanging. */
 const TIMES_MAX = 3;
 
 /** The test suite itself keeps about as many processes busy as there are cores. */
@@ -32,13 +32,13 @@ function isCrowded() {
  * the end.
  */
 class Results {
-  /** Number of files whose tests have ended. The first end is that of a test before all files. */
+  /** Number of finished files. Starts at -1, because a marker test ends before the first file. */
   ended = -1;
   #hasFailed = false;
   #paths;
   #onFile;
   #startedMs = performance.now();
-  /** CPU time of the process: at the end of the last file that was told, and at the end of this one. */
+  /** CPU time of the process at the end of the last reported file, and at the end of the current one. */
   #cpuBefore = 0;
   #cpuNow = 0;
   #file = { tests: [], notes: [], output: '' };

@@ -6,8 +6,8 @@ import { seconds } from './lib/words.mjs';
 const COUNTED_AS = { ok: 'passed', short: 'short', FAILED: 'failed' };
 
 /**
- * `missing`: why a need is not met, by its name. `onLab(lab)` is called at the start of each scenario, and with
- * undefined at its end. `isOver()`: the test was told to end, so failures mean nothing now. Resolves with how many
+ * `missing`: the reason for each unmet requirement, by name. `onLab(lab)` is called at the start of each scenario, and
+ * with undefined at its end. `isOver()`: the test was told to end, so failures mean nothing now. Resolves with how many
  * scenarios passed, missed a target by a rule that they print, failed and were skipped.
  */
 export async function runScenarios({ scenarios, seed, network, versions, missing, onLab, isOver }) {

@@ -4,7 +4,7 @@
 import { until } from './lib/cluster.mjs';
 
 const CONVERGE_MS = 30_000;
-/** The time if something is already known to be wrong: then only lost writes are still counted. */
+/** A shorter wait, used when a problem is already known and only lost writes remain to be counted. */
 const CONVERGE_WRONG_MS = 5000;
 const HISTORY_SAMPLE = 1500;
 const READS_AT_ONCE = 16;

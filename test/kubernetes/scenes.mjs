@@ -17,7 +17,7 @@ const CERTIFICATE = '--cacert certs/ca.crt --cert certs/admin.crt --key certs/ad
 const ACTION = "-X PUT -H 'X-Kvorum-Dashboard: 1'";
 /** Unusual names that Helm accepts for a release. */
 const RELEASES = ['my.app', '2nd', '123'];
-/** In the order of the page, these lines are the whole way from a lost majority to a new cluster. */
+/** In the order of the page, these lines recover from a lost majority to a new cluster. */
 const RECOVERY = /^operations: (kubectl|helm|npx) /;
 
 export const scenes = [
@@ -191,7 +191,7 @@ export const scenes = [
       await act(story, `retire?node=${(await story.members()).get(3).nodeId}`);
       await story.settled(3);
       await story.seated(3, 3);
-      // As a person reaches the page.
+      // Open the dashboard the way a user does.
       const forward = story.typed.take('kubectl port-forward kvorum-0 9000:2379');
       const page = `curl -sS ${CERTIFICATE} https://localhost:9000/ui/`;
       assert.match(

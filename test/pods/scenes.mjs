@@ -154,7 +154,7 @@ async function scale({ template: { name, host, clientPort }, client }, pods, ...
   assert.equal(code, 0, `kvorum ${args.join(' ')}: ${output}`);
 }
 
-/** What never changes of the members while no pod loses its volume. */
+/** The member fields that stay the same unless a pod loses its volume. */
 async function identities(lab) {
   const { members } = await lab.view();
   return members.map(({ nodeId, incarnation, membership }) => `${nodeId} ${incarnation} ${membership}`).sort();

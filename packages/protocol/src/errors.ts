@@ -77,9 +77,9 @@ export type ErrorCode = keyof typeof errorTable;
 
 /** Details of an error. All of them may be shown to clients. */
 export interface ErrorDetails {
-  /** The wrong argument, option, header or field. */
+  /** The invalid argument, option, header or field. */
   readonly field?: string | undefined;
-  /** What is allowed there. */
+  /** The values that `field` allows. */
   readonly allowed?: string | undefined;
   /** For writes: whether it may have been carried out, or still may be. */
   readonly mayHaveHappened?: boolean | undefined;

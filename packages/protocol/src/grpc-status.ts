@@ -20,7 +20,7 @@ export interface GrpcStatus {
 const DETAIL_TYPE = 'type.googleapis.com/kvorum.v1.ErrorDetail';
 const GRPC_UNAVAILABLE = 14;
 const GRPC_DEADLINE_EXCEEDED = 4;
-/** The meaning of a status without our details. A write may have happened, because nothing says that it did not. */
+/** How to interpret a status without our details. Nothing rules out that a write happened, so assume it may have. */
 const foreignCodes: Readonly<Record<number, ErrorCode>> = {
   3: 'INVALID_ARGUMENT',
   4: 'TIMEOUT',
@@ -55,7 +55,7 @@ export function errorDetail(error: KvorumError): Init<ErrorDetail> {
   };
 }
 
-/** Converts a status of any server. Ours have details. */
+/** Converts a status from any server. Only kvorum servers include error details. */
 export function errorFromGrpc(code: number, message: string, details?: Uint8Array): KvorumError {
   const detail = details === undefined ? undefined : detailIn(details);
   if (detail !== undefined) return errorFromDetail(detail, message);

@@ -1,4 +1,4 @@
-/** The system's error codes in words, for messages. */
+/** Descriptions of the operating system's error codes, for messages. */
 const words: ReadonlyMap<string, string> = new Map([
   ['EACCES', 'no permission'],
   ['EADDRINUSE', 'the port is in use by another program'],

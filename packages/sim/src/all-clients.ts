@@ -18,7 +18,7 @@ export interface AllClientsDeps {
   readonly knobs: Knobs;
   readonly cluster: SimCluster;
   readonly history: History;
-  /** Whether too little has happened so far. */
+  /** Whether the run has had too little activity so far. */
   readonly isQuiet: () => boolean;
   /** An operation was acknowledged. */
   readonly onDone: (workload: Workload) => void;

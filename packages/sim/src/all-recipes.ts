@@ -22,7 +22,7 @@ export class AllRecipes {
     });
   }
 
-  /** Maximum number of revisions that they made. */
+  /** Upper bound on the revisions that the programs created. */
   get revisionsMax(): number {
     return 4 * this.#notes.calls;
   }

@@ -1,11 +1,9 @@
-/**
- * How much must happen in a run. If all clients only wait until the faults are over, the run proves nothing, and fails.
- */
+/** Minimum activity of a run. If all clients only wait until the faults are over, the run proves nothing, and fails. */
 
 /** What happened in a run. */
 export interface Activity {
   readonly simulatedMs: number;
-  /** The part of it with faults. */
+  /** Duration of the fault phase. */
   readonly faultyMs: number;
   /** Acknowledged operations. */
   readonly acknowledged: number;
@@ -24,7 +22,7 @@ const leastPerHalfMinute = { acknowledged: 500, faults: 10, lines: 10_000 } as c
 
 const names = ['acknowledged', 'faults', 'lines'] as const;
 
-/** Describes what was too little; empty if enough happened. `margin` above 1 requires more. */
+/** Describes each count that is below its minimum; empty if there is none. A `margin` above 1 raises the minimums. */
 export function missedFloors(activity: Activity, margin = 1): string[] {
   const tooFew = names
     .filter((name) => isBehind(activity, name, margin))
@@ -35,7 +33,7 @@ export function missedFloors(activity: Activity, margin = 1): string[] {
   return [...tooFew, ...activity.neverDone.map((work) => `no ${work} was ever done`)];
 }
 
-/** Whether there was too little of one kind so far. */
+/** Whether one kind of count is below its minimum so far. */
 export function isBehind(activity: Activity, name: (typeof names)[number], margin = 1): boolean {
   return activity[name] < (margin * leastPerHalfMinute[name] * timeFor(activity, name)) / HALF_MINUTE_MS;
 }

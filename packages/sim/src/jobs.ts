@@ -1,4 +1,4 @@
-/** Distributes work to several processes: each child gets an order, answers, and gets the next. */
+/** Distributes work to several processes: each child gets a job, returns the result, and gets the next. */
 import { fork } from 'node:child_process';
 
 /** Rejects if a child ends early. */
@@ -29,7 +29,7 @@ export async function runInProcesses<Order extends object, Result>(
 }
 
 /**
- * The main function of a child process: answers orders. If the parent is gone, it ends at once and without output, even
+ * The main function of a child process: runs jobs. If the parent is gone, it ends at once and without output, even
  * during a run.
  */
 export function serveOrders<Order, Answer>(run: (order: Order) => Promise<Answer>): void {

@@ -114,7 +114,7 @@ export interface Knobs extends FoundingKnobs {
   readonly flushAgeMs: number;
   readonly maxInflightMessages: number;
   readonly clients: number;
-  /** This many of them are the real client, over HTTP/2. */
+  /** How many of the clients use the real client library, over HTTP/2. */
   readonly apiClients: number;
   readonly thinkMs: number;
   /** Mean time between writes of expiring keys, for each client that makes them; 0: none. */
@@ -136,7 +136,7 @@ export interface Knobs extends FoundingKnobs {
   /** Replicas compare their states after this many entries, or this long after a write. */
   readonly compareEntries: number;
   readonly compareMs: number;
-  /** After this many ticks without news, a leader sends fewer heartbeats. */
+  /** After this many idle ticks, a leader sends fewer heartbeats. */
   readonly quietAfterTicks: number;
   /** Failpoints at which the power fails once. */
   readonly failpoints: readonly Failpoint[];
@@ -200,7 +200,7 @@ export function drawKnobs(seed: number, fixed: FixedKnobs = {}): Knobs {
     sureFaults: fixed.faults === undefined ? dealSureFaults(seed, fixed.nodes ?? nodes) : [],
     compareEntries: Math.round(spread(comparing, 10, 1000)),
     compareMs: Math.round(spread(comparing, 50, 3000)),
-    // Fixed knobs can be from a time without this feature.
+    // Saved knobs may predate this feature, so it is off for them.
     quietAfterTicks: fixed.clients === undefined ? Math.round(spread(stream(seed, 'quiet pace'), 1, 100)) : 1_000_000,
     failpoints,
     splitProbability: chance(random, 0.5) ? 0 : random.float() * 0.3,
@@ -212,7 +212,7 @@ export function drawKnobs(seed: number, fixed: FixedKnobs = {}): Knobs {
     ...drawLives(stream(seed, 'lives'), { nodes, ...definedOf(fixed) }),
   };
   const size = fixed.nodes ?? nodes;
-  // Fixed knobs can be from a time without real clients and without clusters that manage their membership.
+  // Saved knobs may predate real clients and self-managed membership, so both are off for them.
   const founding = fixed.clients === undefined ? drawFounding(seed, stream(seed, 'founding'), size) : STATIC_FOUNDING;
   const api = drawApiClients(stream(seed, 'api clients'), drawn, fixed.clients !== undefined);
   const hasGossip = !hasPeers({ founding: fixed.founding ?? founding.founding });
@@ -262,22 +262,24 @@ function drawDatagrams(random: Random): Pick<Knobs, 'datagramLoss' | 'datagramDo
   return { datagramLoss: isGood ? 0 : random.float() * 0.3, datagramDoubling: isGood ? 0 : random.float() * 0.2 };
 }
 
-/** Fixed knobs can be from a time without transactions. */
+/** Saved knobs may predate transactions, so these are off for them. */
 function drawTransactions(seed: number, { clients }: FixedKnobs): number {
   return clients === undefined ? spread(stream(seed, 'transactions'), 0.1, 0.4) : 0;
 }
 
-/** As for transactions. Each program costs as much as another client. */
+/** Off for saved knobs, like transactions. Each program costs as much as another client. */
 function drawRecipes(random: Random, { clients }: FixedKnobs): number {
   return clients === undefined && chance(random, 0.25) ? 3 : 0;
 }
 
-/** From nothing, so that followers are mostly served from disk, to more than the log retains. */
+/** Ranges from 0, where followers are mostly served from disk, to more than the log retains. */
 function drawLogWindow(random: Random): number {
   return chance(random, 0.2) ? 0 : Math.round(spread(random, 64, 128 * 1024));
 }
 
-/** As for transactions. Idle minutes cost a little time, and need a cluster that can lose its leader. */
+/**
+ * Off for saved knobs, like transactions. Idle minutes cost a little time, and need a cluster that can lose its leader.
+ */
 function drawLives(random: Random, { nodes = 0, clients }: FixedKnobs): Pick<Knobs, 'lifeEveryMs' | 'idleMinutes'> {
   if (clients !== undefined) return { lifeEveryMs: 0, idleMinutes: 0 };
   const isIdle = nodes >= 3 && chance(random, 0.15);

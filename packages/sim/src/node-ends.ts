@@ -1,4 +1,4 @@
-/** Nodes that end by themselves: because of a fault, as they should, or because of a bug. */
+/** Nodes that exit on their own: as expected after a fault, or because of a bug. */
 import type { Random } from '@kvorum/server/internal/env/env.js';
 import { NodeFailedError } from '@kvorum/server/internal/node/errors.js';
 import { logMessages } from '@kvorum/server/internal/shard/log-messages.js';
@@ -32,7 +32,7 @@ const damageKinds: ReadonlySet<string> = new Set(['damaged', 'DATA_DIR_DAMAGED']
 const diskKinds: ReadonlySet<string> = new Set(['disk', 'DATA_DIR_UNUSABLE']);
 
 export class NodeEnds {
-  /** Ends by a bug, if the run continued. */
+  /** Number of exits caused by a bug, if the run continues after them. */
   byBug = 0;
   /** By machine, how its node finally ended. */
   readonly #lastEnds = new Map<Machine, string>();

@@ -1,4 +1,4 @@
-/** One run that the command orders, in this process or a child. */
+/** A request for one run, executed in this process or a child. */
 import { type GroupFailure, runGroups } from './groups/seed-groups.js';
 import type { FixedKnobs } from './knobs.js';
 import type { RunReport } from './run-report.js';

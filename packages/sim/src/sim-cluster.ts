@@ -103,7 +103,9 @@ export class SimCluster {
     return rows > this.machines.length;
   }
 
-  /** False if a member was lost before all had met, because it could have an older version. */
+  /**
+   * False if a member was lost before all nodes had met: it might run an older version, so the feature level stays low.
+   */
   canTransact(): boolean {
     const levels = this.machines.map(({ shards }) => shards?.shard(DEFAULT_SHARD)?.machine?.featureLevel ?? 0);
     return Math.max(...levels) >= LIFETIMES_LEVEL;

@@ -61,7 +61,7 @@ const WATCHES_MS_MAX = 30_000;
 const LAST_WRITE_MS_MAX = 3_000;
 /** Higher than the number of any write that tests whether the cluster serves. */
 const FIRST_LAST_WRITE = 1_000_000;
-/** More violations from one checker say nothing new. */
+/** Further violations from the same checker add no information. */
 const VIOLATIONS_MAX = 5;
 
 /** Runs one seed. Rejects only if the simulator itself has a bug. */
@@ -88,9 +88,12 @@ class Simulation {
   readonly sureFaults: SureFaults;
   readonly failpoints: FailpointCuts;
   readonly stepsMax: number;
-  /** Clients send requests. */
+  /** True while clients send requests. */
   isLoaded = true;
-  /** False if the faults or an early end are given, because then little may happen. */
+  /**
+   * Whether minimum activity is enforced. False if the faults or an early end are given, because then little may
+   * happen.
+   */
   readonly isFloored: boolean;
   readonly book: MemberBook;
   readonly membership: MembershipChanges | Operators;
@@ -206,7 +209,7 @@ class Simulation {
     for (const machine of cluster.machines) this.checks.look(machine);
   }
 
-  /** Runs until `isDone`. Returns false at once if too much is wrong to learn more, or all steps are done. */
+  /** Runs until `isDone`. Returns false early if there are too many violations, or the step limit is reached. */
   async #until(isDone: () => boolean): Promise<boolean> {
     await pump(this.cluster.queue, () => isDone() || this.#isOver);
     return !this.#isOver;
@@ -233,7 +236,7 @@ class Simulation {
     };
   }
 
-  /** Whether too little has happened so far. */
+  /** Whether the run has had too little activity so far. */
   #isQuiet(): boolean {
     const activity = this.#activity();
     return isBehind(activity, 'acknowledged', LOAD_MARGIN) || isBehind(activity, 'lines', LOAD_MARGIN);
@@ -255,7 +258,7 @@ class Simulation {
     });
   }
 
-  /** Without other faults, reaches the failpoints and the required faults that they prevented. */
+  /** With other faults stopped, triggers the failpoints and required faults that have not happened yet. */
   async #reachTheRest(): Promise<void> {
     const { cluster, failpoints, sureFaults, knobs } = this;
     const isDone = (): boolean => failpoints.isDone && sureFaults.isDone;

@@ -141,7 +141,8 @@ test('the checker of ages finds stalenessWithoutQuorum within a few seeds', asyn
   const fixed = knobsFor('stalenessWithoutQuorum');
   const named = new Set<string>();
   await withBug('stalenessWithoutQuorum', async () => {
-    // It needs a read at the moment when a leader is isolated. A third of the seeds have one, and the first ones do not.
+    // The bug needs a read at the moment when a leader is isolated. A third of the seeds have one, and the first ones
+    // do not.
     for (let seed = 3; seed <= 22 && !named.has('staleness'); seed += 1) {
       const { violations } = await runSeed(seed, { fixed, steps: 60_000, goesOnAfterBugs: true });
       for (const { checker } of violations) named.add(checker);

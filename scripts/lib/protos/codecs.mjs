@@ -88,7 +88,7 @@ function encoderText({ name }, fields) {
   return sharedWriter.encode(message, write${name});
 }
 
-/** Fields from last to first, as the writer asks. */
+/** Writes the fields in descending order, as ProtoWriter requires. */
 export function write${name}(${used}writer: ProtoWriter, ${used}message: Init<${name}>): void {
 ${lines.join('')}}
 `;

@@ -49,7 +49,7 @@ export class Lab {
     this.#network = network;
   }
 
-  /** This many addresses for nodes, each with `host`, `ports` and a way to start a program there. */
+  /** Creates addresses for nodes, each with `host`, `ports` and a way to start a program there. */
   async places(count, { inNetwork = false } = {}) {
     if (inNetwork) {
       const places = [];

@@ -18,7 +18,7 @@ const TOOLS = [
   { command: 'unshare', args: ['--net', 'true'], pack: 'util-linux' },
   { command: 'ip', args: ['-V'], pack: 'iproute2' },
 ];
-/** The rules for cuts. They may already exist. */
+/** The nftables table and chain for partitions. They may already exist. */
 const CUTS = 'add table inet cuts; add chain inet cuts input { type filter hook input priority 0; }';
 const CUTTING_TOOL = { command: 'nft', args: ['--version'], pack: 'nftables' };
 
@@ -49,7 +49,7 @@ export class Network {
   /** A namespace with a new address, or with that of a closed place. */
   async addPlace({ host = `${SUBNET}.${this.#places.length + FIRST_HOST}` } = {}) {
     const link = `node${this.#places.length + FIRST_HOST}`;
-    // Derived from the address: neighbors remember it, so the next owner of the address is found at once.
+    // The MAC address is derived from the IP address, so that ARP caches stay valid when the address is reused.
     const hardware = ['02', '00', ...host.split('.').map((part) => Number(part).toString(16).padStart(2, '0'))].join(
       ':',
     );
@@ -91,18 +91,18 @@ class Place {
     return must(program, rest);
   }
 
-  /** From now on, nothing from these places arrives here. The other direction stays open. */
+  /** Drops all packets from these places to this one. The other direction stays open. */
   async dropFrom(places) {
     const rules = places.map(({ host }) => `add rule inet cuts input ip saddr ${host} drop`);
     await this.run('nft', [[CUTS, ...rules].join('; ')]);
   }
 
-  /** Everything arrives again. */
+  /** Removes the partition. */
   heal() {
     return this.run('nft', [`${CUTS}; flush chain inet cuts input`]);
   }
 
-  /** Nobody answers at its address any more, once its programs have ended. */
+  /** Frees the address: nothing answers there once this place's programs have ended. */
   async close() {
     this.#holder.stdin.end();
     await this.#exited;

@@ -28,7 +28,7 @@ export const catchUp = {
     const places = await lab.startManaged();
     const client = await lab.client();
     await fill(client);
-    // Finishes remaining work of the filling before the measurement.
+    // Lets the nodes finish background work from the initial load before measuring.
     await writes(client);
     const before = [];
     for (let round = 0; round < ROUNDS_BEFORE; round += 1) before.push(...(await writes(client)));

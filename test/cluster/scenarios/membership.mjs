@@ -119,7 +119,7 @@ export const removed = {
     const oldId = (await lab.nodeIds()).get(victim);
     const node = lab.node(victim);
     await node.kill();
-    // If that was the leader, the next one does not know yet which learner takes the seat.
+    // If that was the leader, the next one does not know yet which learner to promote.
     await lab.change(`/cluster/remove?node=${oldId}`, { patienceMs: GRACE_MS });
     const view = await lab.view();
     assert.deepEqual(

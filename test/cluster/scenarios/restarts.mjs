@@ -1,4 +1,4 @@
-/** Nodes that are stopped in order, one by one or all, and started again. */
+/** Graceful restarts of nodes, one by one or all at once. */
 import assert from 'node:assert/strict';
 import { hasReturned, resumption } from '../../failover/killer.mjs';
 import { until } from '../../crash/lib/cluster.mjs';

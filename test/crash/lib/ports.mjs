@@ -7,7 +7,7 @@ import { createServer } from 'node:net';
 const LOWEST = 15_000;
 const HIGHEST = 29_000;
 
-/** This many free loopback ports. */
+/** Finds free loopback ports. */
 export async function freePeerPorts(count, chance) {
   const ports = new Set();
   while (ports.size < count) {

@@ -1,5 +1,5 @@
 /**
- * A key with one writer, which writes a new value after the other. After an operation with unknown outcome it never
+ * A key with one writer, which writes one new value after another. After an operation with unknown outcome it never
  * uses the key again: the operation may still happen at any time, so the key has two allowed states forever.
  */
 

@@ -92,7 +92,7 @@ export class OneNode {
     await this.#until('the API server', () => this.kubectl('get', '--raw', '/readyz'));
     this.#start('kube-controller-manager', [
       ...['--kubeconfig', this.kubeconfig, '--service-account-private-key-file', key, '--leader-elect=false'],
-      // With it, pods trust the API server.
+      // Lets pods verify the API server's certificate.
       ...['--root-ca-file', join(this.#folder('api'), 'apiserver.crt')],
       ...['--use-service-account-credentials', '--flex-volume-plugin-dir', this.#folder('volume-plugins')],
     ]);
@@ -233,7 +233,7 @@ function adminConfig(token) {
 }
 
 /**
- * Each pod has its own virtual cable and is routed by the machine, so that everything sent to a Service passes its
+ * Each pod has its own veth pair and is routed by the machine, so that everything sent to a Service passes its
  * rules.
  */
 function podNetwork(dataDir) {

@@ -13,7 +13,7 @@ import { TypedCommands } from './typed-commands.mjs';
 const POLL_MS = 250;
 /** Long, because everything takes many times as long on a busy machine. */
 const PATIENCE_MS = 300_000;
-/** For a single command; longer, so that its own limit ends first and says more. */
+/** Time limit for one shell command. Longer than the commands' own timeouts, whose errors are more informative. */
 const COMMAND_SECONDS = 600;
 const DOCS = join(root, 'docs/kubernetes.md');
 /** Commands that need Docker, and the one that the docs warn about. */

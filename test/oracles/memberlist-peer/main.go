@@ -19,7 +19,7 @@ type settings struct {
 	Name             string
 	Label            string
 	Meta             string
-	Keys             []string // base64; the first one writes
+	Keys             []string // base64; the first one encrypts
 	ProbeIntervalMs  int
 	ProbeTimeoutMs   int
 	GossipIntervalMs int

@@ -1,4 +1,4 @@
-{{- /* Lets nodes stop, add and remove pods of this release, and nothing else. The pods' names end with the most that bootstrapExpect allows. */}}
+{{- /* Lets nodes stop, add and remove pods of this release, and nothing else. The list of pod names goes up to the most pods that bootstrapExpect allows. */}}
 {{- if (.Values.dashboard).actions }}
 {{- $name := include "kvorum.name" . }}
 {{- if not (and .Values.tls.client.secretName .Values.tls.client.requireCertificates) }}

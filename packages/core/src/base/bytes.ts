@@ -74,7 +74,7 @@ export function copyBytes(target: Uint8Array, at: number, source: Uint8Array, st
   for (let from = start, to = at; from < end; from += 1, to += 1) target[to] = byteAt(source, from);
 }
 
-/** A copy of `bytes[start, end)`. `bytes.slice` would not do: that of Node's Buffer returns a view. */
+/** A copy of `bytes[start, end)`. Avoids `bytes.slice`, which returns a view for a Node Buffer. */
 export function cloneBytes(bytes: Uint8Array, start = 0, end = bytes.length): Uint8Array {
   const copy = new Uint8Array(end - start);
   copy.set(bytes.subarray(start, end));

@@ -303,8 +303,8 @@ export class Applier {
   }
 
   /**
-   * Whether a deadline (0 for none) has passed, and the leader of this entry's term says so. An older leader may have
-   * missed an extension.
+   * Whether a deadline (0 for none) has passed, and the expiry was proposed by the leader of this entry's term. An
+   * older leader may have missed an extension.
    */
   #isDue(deadlineMs: number): boolean {
     return deadlineMs !== 0 && deadlineMs <= this.#state.shardTimeMs && this.#cursor.term === this.#entryTerm;

@@ -151,7 +151,7 @@ export class CommandCursor {
   leaseHigh = 0;
   /** Time to live, 0 for none. */
   ttlMs = 0;
-  /** Term of the leader that says that something has expired. */
+  /** Term of the leader that proposed the expiry. */
   term = 0;
   /** Session of a write with a stamp, or of a command on one session. */
   session = 0;
@@ -322,7 +322,7 @@ export class CommandCursor {
     this.term = readU64(this.bytes, at);
   }
 
-  /** Moves `restStart` behind the stamp, if there is one. */
+  /** Moves `restStart` past the session stamp, if there is one. */
   #decodeStampIfAny(start: number, end: number): void {
     const stampBytes = (this.flags & FLAG_SESSION) === 0 ? 0 : SESSION_STAMP_BYTES;
     this.#check(end - start >= stampBytes, 'command body is cut short');

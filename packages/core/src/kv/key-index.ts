@@ -234,7 +234,7 @@ export class KeyIndex {
     this.#pathSlots[0] = this.#pages.search(page, 0, key, start, end);
   }
 
-  /** If the position is behind the last entry of its leaf, moves to the next entry. False when there is none. */
+  /** If the position is past the last entry of its leaf, moves to the next entry. False when there is none. */
   #skipToEntry(): boolean {
     if (this.#slot(0) < this.#pages.count(this.#page(0))) return true;
     let level = 1;

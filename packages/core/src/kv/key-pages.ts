@@ -264,7 +264,9 @@ export class KeyPages {
     this.setWord(page, 12, this.wordAt(page, 12) + storedBytes(length)); // The low half counts gaps.
   }
 
-  /** Moves the entries from slot `from` on to the end of `target`, which needs the room. Call `setPrefix` then. */
+  /**
+   * Moves the entries from slot `from` on to the end of `target`, which must have room. Call `setPrefix` afterwards.
+   */
   move(page: number, from: number, target: number): void {
     const count = this.count(page);
     const source = this.#slabs.bytes(page);

@@ -85,7 +85,7 @@ export class KeyWriter {
 
   /**
    * Deletes the keys of a range, in order, as records {main, sub} and following. Pauses when the current call has
-   * handled as many keys as it may. Returns the number of deleted keys.
+   * reached its key limit. Returns the number of deleted keys.
    */
   *deleteRange(start: Uint8Array, end: Uint8Array | undefined, main: number, sub: number): Generator<void, number> {
     const { index } = this.#state;

@@ -36,7 +36,7 @@ export class Leases {
   #idsLow = new Uint32Array(FIRST_CAPACITY);
   #idsHigh = new Uint32Array(FIRST_CAPACITY);
   #ttls = new Float64Array(FIRST_CAPACITY);
-  /** Their slots in `Deadlines`. */
+  /** Each lease's slot in `Deadlines`. */
   #slots = new Uint32Array(FIRST_CAPACITY);
   /** One bit per place, 1 when it is used. There is no free place before the word `#firstFree`. */
   #taken = new Uint32Array(FIRST_CAPACITY / 32);

@@ -19,7 +19,7 @@ import type { ContentHash } from './state-hash.js';
  */
 export const IDS_PER_ENTRY = 1_024;
 
-/** Limit of the format for places. The `sessionsMax` of the opening command is far below. */
+/** The format's limit on session rows. The `sessionsMax` of an openSession command is far lower. */
 const PLACES_MAX = LEASE_ROWS_START;
 
 interface Session extends SessionState {

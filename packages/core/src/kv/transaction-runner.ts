@@ -19,8 +19,8 @@ type Step = Exclude<Operation, { kind: 'transaction' }> | { readonly kind: 'bran
 type RangeDelete = DeleteOperation & { readonly rangeEnd: Uint8Array };
 
 /**
- * Executes one transaction at a time. Only what may pause is a generator, which costs more than a whole small
- * transaction.
+ * Executes one transaction at a time. Uses generators only for steps that may pause, because a generator costs more
+ * than a whole small transaction.
  */
 export class TransactionRunner {
   readonly #state: ShardState;

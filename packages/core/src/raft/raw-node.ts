@@ -228,7 +228,7 @@ export class RawNode {
     reportSnapshot(this.#state, id, isSuccess);
   }
 
-  /** Reports that the storage has loaded what it returned `notYet` for. */
+  /** Reports that the storage has loaded the data for which it returned `notYet`. */
   storageReady(): void {
     this.#state.raftLog.storageReady();
     if (this.#state.role === 'leader') resumeAwaiting(this.#state);

@@ -1,7 +1,7 @@
 /**
  * Linearizable reads without log entries (thesis 6.4): the leader notes its commit index, confirms that it still leads,
- * and answers with that index. It must have committed an entry of its own term first, since only then it knows what is
- * committed.
+ * and answers with that index. It must have committed an entry of its own term first, since only then does it know what
+ * is committed.
  */
 import { describeId } from './format/ids.js';
 import { type Message, newMessage } from './message.js';

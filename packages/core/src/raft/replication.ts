@@ -91,7 +91,7 @@ function sendHeartbeat(state: RaftState, to: NodeId): void {
   const progress = state.tracker.get(to);
   if (progress === undefined) return;
   const message = newMessage('MsgHeartbeat', to);
-  // Not higher than what the follower is known to have: after that it may have other entries.
+  // Capped at the follower's match index: beyond it, the follower's entries may differ from the leader's.
   message.commit = Math.min(progress.match, state.raftLog.committed);
   message.readToken = state.readIndexQueue.token;
   state.send(message);

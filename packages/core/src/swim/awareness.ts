@@ -1,6 +1,6 @@
 /**
- * Lifeguard's health score: how far this node distrusts itself. 0 is healthy. Each point makes it wait one more
- * interval before it accuses others.
+ * Lifeguard's local health score; 0 is healthy. Each point makes this node wait one more interval before it suspects
+ * other members.
  */
 
 /** memberlist's AwarenessMaxMultiplier − 1. */

@@ -1,7 +1,7 @@
 /**
- * News that every member passes on a limited number of times. Messages that were sent least often come first, then the
- * longest, then the newest. A newer message about the same subject replaces the older one. The queue does not look into
- * messages.
+ * Broadcasts that every member retransmits a limited number of times. Messages that were sent least often come first,
+ * then the longest, then the newest. A newer message about the same subject replaces the older one. The queue does not
+ * look into messages.
  */
 
 interface Broadcast {

@@ -1,6 +1,6 @@
 /**
  * How claims about others change the list (SWIM 4.2, and memberlist's rules): a newer incarnation wins; at the same
- * one, accusations win over signs of life. Each piece of news is passed on once. Claims about this node go to
+ * one, `suspect` and `dead` win over `alive`. Each change is rebroadcast once. Claims about this node go to
  * `refutation.ts`.
  */
 import { compareBytes } from '../base/bytes.js';
@@ -50,7 +50,7 @@ export function hearAlive(state: SwimState, nowMs: number, claim: LifeClaim, isQ
     contest(state, known, claim);
     return;
   }
-  // A member that returns at another address starts anew, with any incarnation.
+  // A member that returns at another address starts over, with any incarnation.
   const former = isMoved ? undefined : known;
   const refusal = refusalOf(state, nowMs, claim, former);
   if (refusal !== undefined) {
@@ -66,7 +66,7 @@ export function hearAlive(state: SwimState, nowMs: number, claim: LifeClaim, isQ
   else renewMember(state, nowMs, former, claim);
 }
 
-/** The result of a dispute about a name: whether anyone has answered for it at the old address. */
+/** Resolves a name conflict, depending on whether a member with that name answered at the old address. */
 export function hearContest(state: SwimState, nowMs: number, one: Contest, answer: StreamMessage | undefined): void {
   const claim = settleContest(state, one, answer);
   if (claim === undefined) return;
@@ -198,7 +198,7 @@ function renewMember(state: SwimState, nowMs: number, member: MemberRecord, clai
   else if (isChanged) state.outputs.notify({ type: 'updated', member: snapshotOf(member) });
 }
 
-/** Changes the state of `member` and reports it. */
+/** Changes the state of `member` and emits an event. */
 function enter({ outputs }: SwimState, nowMs: number, member: MemberRecord, next: MemberState): void {
   const news = {
     suspect: 'suspected',

@@ -12,7 +12,7 @@ import { STREAM_PING_PROTOCOL } from './versions.js';
 /** Most disputed names at a time. Further claims are ignored. */
 export const CONTESTS_MAX = 16;
 
-/** A question to the old address of a member that is said to have moved. */
+/** A ping to the old address of a member that has reportedly moved. */
 export type Contest = Extract<Question, { readonly type: 'contest' }>;
 
 /** Asks `member` whether it is still at its old address. Old claims are ignored. */

@@ -1,11 +1,11 @@
 /**
- * Sends news to a few random members per interval. Members that died recently are included, so that one that is wrongly
- * declared dead learns it and can refute.
+ * Sends pending broadcasts to a few random members per interval. Members that died recently are included, so that one
+ * that is wrongly declared dead learns it and can refute.
  */
 import type { MemberRecord } from './member-list.js';
 import type { SwimState } from './swim-state.js';
 
-/** In intervals. */
+/** Tolerance for rounding errors, as a fraction of the gossip interval. */
 const BEAT_TOLERANCE = 1e-6;
 
 /**

@@ -24,16 +24,16 @@ export interface MemberRecord {
   state: MemberState;
   /** When `state` began. */
   sinceMs: number;
-  /** The incarnation at the start, to compute which ones can have been reached, see `mayHaveReached`. */
+  /** The first incarnation seen, which bounds the plausible later ones; see `mayHaveReached`. */
   readonly firstIncarnation: number;
   firstSeenMs: number;
-  /** It has answered this node, so it is real. */
+  /** The member has answered this node, so it is not forged. */
   hasAnswered: boolean;
   /** Only while `state` is suspect. */
   suspicion: Suspicion | undefined;
 }
 
-/** Up to this many members all are considered for a draw: in a small cluster each has to get the news. */
+/** Up to this size, a random selection considers every member: in a small cluster, each must get the broadcasts. */
 const SHUFFLED_MAX = 32;
 /** In a larger cluster, the number of draws per requested member before giving up. */
 const DRAWS_PER_MEMBER = 3;
@@ -42,7 +42,7 @@ const DRAWS_PER_MEMBER = 3;
  * invents names could block the node for seconds.
  */
 const ROOM_MS = 1_000;
-/** Draws per requested member in which only members that have answered are accepted. */
+/** Attempts per requested member during which only members that have answered are accepted. */
 const DRAWS_FOR_KNOWN = 10;
 
 export class MemberList {
@@ -128,8 +128,8 @@ export class MemberList {
 
   /**
    * Up to `count` different random members for which `isWanted` is true. In a long list with few of them, some may be
-   * missed. Members that have answered before are preferred, except for `strangers` of the places. So a list full of
-   * invented members does not separate the real ones.
+   * missed. Prefers members that have answered before, apart from up to `strangers` others, so that a list full of
+   * forged members does not partition the real ones.
    */
   draw(count: number, strangers: number, isWanted: (member: MemberRecord) => boolean): MemberRecord[] {
     const drawn: MemberRecord[] = [];

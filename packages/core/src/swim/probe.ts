@@ -9,7 +9,7 @@ import type { AckMessage, PingMessage, PingSource } from './message.js';
 import type { Probe, SwimState } from './swim-state.js';
 import { STREAM_PING_PROTOCOL } from './versions.js';
 
-/** From this version on, members report when they have reached nobody. */
+/** From this protocol version on, members send a nack when an indirect probe fails. */
 const NACK_PROTOCOL = 4;
 
 /** Pings the next member. */
@@ -68,7 +68,7 @@ export function endProbe(state: SwimState, nowMs: number): void {
     succeed(state, probe);
     return;
   }
-  // Not even the helpers have answered, so the problem is rather with this node.
+  // Not even the helpers answered, so the problem is more likely with this node.
   state.awareness.worsen(probe.nacksExpected > 0 ? probe.nacksExpected - probe.nacks : 1);
   const { incarnation, member } = probe;
   hearSuspect(state, nowMs, { incarnation, node: member.node, from: state.own.node });
@@ -83,7 +83,7 @@ export function hearAck(state: SwimState, nowMs: number, { seqNo }: AckMessage):
   return true;
 }
 
-/** A helper has answered that it reached nobody. */
+/** A helper has sent a nack: it could not reach the target. */
 export function hearNack({ probe }: SwimState, seqNo: number): void {
   if (probe?.seqNo === seqNo && probe.nacks < probe.nacksExpected) probe.nacks += 1;
 }

@@ -1,4 +1,4 @@
-/** Exchanging lists: what each side takes over, and what it refuses. */
+/** Push/pull: what each side merges, and what it refuses. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { MemberState, PushedMember, PushPullMessage } from './message.js';

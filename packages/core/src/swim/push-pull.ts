@@ -1,6 +1,6 @@
 /**
- * Exchange of whole lists. Nodes join with it, and it corrects differences that gossip has left. Members that are dead
- * in the other list are only suspected here, so that they can refute.
+ * Push/pull: two nodes exchange their whole member lists, to join or to repair differences that gossip has missed.
+ * Members that are dead in the other list are only suspected here, so that they can refute.
  */
 import { EMPTY_BYTES } from '../base/bytes.js';
 import { hearAlive, hearDead, hearSuspect } from './claims.js';
@@ -18,7 +18,7 @@ export function askToJoin(state: SwimState, address: GossipAddress): void {
   state.questions.set(id, { type: 'join', address });
 }
 
-/** The regular exchange with a living member. */
+/** The periodic push/pull with a live member. */
 export function startPushPull(state: SwimState, nowMs: number): void {
   const { members, options, outputs, own, questions, timers } = state;
   timers.add(nowMs + pushPullIntervalMs(options.timings, members.size), { type: 'pushPull' });
@@ -61,7 +61,7 @@ export function finishPushPull(state: SwimState, nowMs: number, member: MemberRe
   mergeList(state, nowMs, message, false);
 }
 
-/** Takes over what is new. Returns the reason if nothing was taken over. */
+/** Merges the other node's list. Returns the reason if the list was refused. */
 function mergeList(state: SwimState, nowMs: number, message: PushPullMessage, isQuiet: boolean): string | undefined {
   const refusal = refusalOf(state, message);
   if (refusal !== undefined) return refusal;

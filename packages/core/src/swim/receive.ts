@@ -1,6 +1,6 @@
 /**
- * Handles packets. Probes are answered first. Then come signs of life and after them accusations, each with the newest
- * first, so that old news don't undo new ones.
+ * Handles packets. Probes are answered first. Then `alive` messages are handled, then accusations, each newest first,
+ * so that old messages don't undo newer ones.
  */
 import { EMPTY_BYTES } from '../base/bytes.js';
 import { hearAlive, hearDead, hearSuspect } from './claims.js';
@@ -24,7 +24,7 @@ const turns: Readonly<Record<PacketMessage['type'], Turn>> = {
 };
 
 /**
- * A normal member asks one question per packet, and accuses nobody twice in it. Of more only the first counts:
+ * A well-behaved member sends one request per packet, and accuses no member twice in it. Extra ones are ignored:
  * otherwise one packet could make this node send hundreds, to any address that the sender chooses.
  */
 export function hearPacket(
@@ -96,7 +96,7 @@ function hearPing({ outputs, members, own }: SwimState, from: GossipAddress, mes
     outputs.send(to, ack, asker);
     return;
   }
-  // The sender is believed to be dead. Tell it, so that it can refute: others may have stopped to send it the news.
+  // The sender is believed to be dead. Tell it, so that it can refute: others may have stopped gossiping to it.
   const { incarnation, node } = asker;
   outputs.sendTogether(to, [ack, { type: 'suspect', incarnation, node, from: own.node }], asker);
 }

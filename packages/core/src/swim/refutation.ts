@@ -9,7 +9,7 @@ import type { AliveMessage, DeadMessage, ProtocolVersions } from './message.js';
 import type { LifeClaim, SwimState } from './swim-state.js';
 
 /**
- * How often a node contradicts a wrong address. Without a limit, two nodes with the same name would never stop, and a
+ * How many times a node refutes a wrong address. Without a limit, two nodes with the same name would never stop, and a
  * forger could cause any number of messages.
  */
 export const CONTRADICTIONS_MAX = 16;
@@ -28,8 +28,7 @@ export function hearAccusation(state: SwimState, nowMs: number, incarnation: num
   const accuser = members.get(from);
   if (accuser === undefined || accuser === own) return;
   if (!accuser.hasAnswered) {
-    // The accuser may be invented, with the address of a victim. All such accusers together get one answer per
-    // interval.
+    // The accuser may be forged, with a victim's address. So all unverified accusers share one answer per interval.
     if (nowMs - state.strangerAnsweredMs < options.timings.gossipIntervalMs) return;
     state.strangerAnsweredMs = nowMs;
   }
@@ -42,9 +41,9 @@ export function hearOfOwnLife(state: SwimState, nowMs: number, claim: LifeClaim)
   if (own.state === 'left' || claim.incarnation < own.incarnation) return;
   if (!isSameAddress(claim.address, own.address)) {
     outputs.notify({ type: 'nameConflict', member: snapshotOf(own), address: claim.address });
-    // It is from before this node moved and its clock went back, or another node has the same name. In both cases a
-    // higher incarnation makes others look for this node here. If there are two nodes, others ask at both addresses
-    // (contest.ts).
+    // The claim is from before this node moved and its clock went back, or another node has the same name. In both
+    // cases a higher incarnation makes others look for this node here. If there are two nodes, others ask at both
+    // addresses (contest.ts).
     if (state.contradictions < CONTRADICTIONS_MAX && refute(state, nowMs, claim.incarnation)) state.contradictions += 1;
     return;
   }
@@ -59,8 +58,8 @@ export function announceSelf({ own, outputs }: SwimState, incarnation: number): 
 }
 
 /**
- * This node leaves for good, and from now on contradicts nothing. It tells the members directly: in a small cluster
- * gossip may miss one, which would then declare the silent node dead.
+ * Leaves the cluster permanently; from now on this node refutes nothing. It tells the members directly: in a small
+ * cluster gossip may miss one, which would then declare the silent node dead.
  */
 export function leaveSelf({ members, own, outputs }: SwimState, nowMs: number): void {
   own.state = 'left';
@@ -76,7 +75,7 @@ function lifeOf({ address, incarnation, meta, node, versions }: MemberRecord): A
   return { type: 'alive', incarnation, node, address, meta, versions };
 }
 
-/** Refutes an accusation. False if its incarnation can't have been reached. */
+/** Refutes an accusation. False if its incarnation is implausibly high. */
 function refute(state: SwimState, nowMs: number, accused: number): boolean {
   const { own, outputs, awareness } = state;
   if (!mayHaveReached(own, accused, nowMs)) {

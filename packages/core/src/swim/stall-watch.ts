@@ -10,8 +10,8 @@ const STALL_MS_MIN = 100;
 /** Time to read what waits in the sockets. */
 const CATCH_UP_MS = 100;
 /**
- * Most consecutive delays that are compensated. After that this node is just slow, and has to judge others all the
- * same.
+ * Maximum number of consecutive stalls to compensate for. Beyond that, this node is simply slow and must judge others
+ * anyway.
  */
 const STALLS_FORGIVEN_MAX = 3;
 

@@ -8,7 +8,7 @@ export class Suspicion {
   readonly #startedMs: number;
   /** Includes the first accuser, who doesn't count as a confirmation. */
   readonly #accusers = new Set<string>();
-  /** Ends the suspicion. It is replaced when the end changes. */
+  /** The timer that ends the suspicion. Replaced when the deadline changes. */
   timer: { isCancelled: boolean } | undefined;
 
   constructor(from: string, bounds: SuspicionBounds, startedMs: number) {

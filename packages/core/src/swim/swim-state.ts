@@ -74,12 +74,12 @@ export interface SwimState {
   readonly relays: Map<number, Relay>;
   readonly questions: Map<number, Question>;
   probe: Probe | undefined;
-  /** How often this node has contradicted a wrong address. */
+  /** How many times this node has refuted a wrong address. */
   contradictions: number;
   /** When an accuser that has never answered was last corrected. */
   strangerAnsweredMs: number;
-  /** A member with an impossible claim: the next exchange of lists is with this one. */
+  /** A member with an implausible claim. The next push/pull is with this member. */
   doubted: MemberRecord | undefined;
-  /** For the next packets of news; undefined while there is no news. */
+  /** The timer for the next gossip round; undefined while there is nothing to broadcast. */
   gossipTimer: Timer<SwimTask> | undefined;
 }

@@ -27,7 +27,7 @@ import { Timers } from '../base/timers.js';
 export interface SwimDeps {
   readonly random: SwimRandom;
   readonly codec: PacketEncoder;
-  /** Without it every member is accepted. */
+  /** Default: every member is accepted. */
   readonly accepts?: AcceptsMember;
 }
 
@@ -35,8 +35,8 @@ export interface SwimDeps {
 const LEAVE_MS_MAX = 5_000;
 
 /**
- * All times are those of one clock that never goes back. After each call the outputs are to be taken and carried out,
- * and {@link Swim.wake} is to be called at the moment of the last `schedule`.
+ * All times are those of one clock that never goes back. After each call, take the outputs and execute them. Call
+ * {@link Swim.wake} at the time given by the last `schedule` output.
  *
  * @example
  * const swim = new Swim({ random, codec }, { node: 'a', address, meta, versions, incarnation, timings: timingPresets.lan, packetBytesMax: 1_400 });
@@ -134,14 +134,14 @@ export class Swim {
     this.#finish(nowMs);
   }
 
-  /** `sendStream` number `id` has failed; `reason` is a text for people. */
+  /** `sendStream` number `id` has failed; `reason` is a human-readable message. */
   streamFailed(nowMs: number, id: number, reason: string): void {
     this.#stalls.notice(nowMs);
     hearFailure(this.#state, nowMs, id, reason);
     this.#finish(nowMs);
   }
 
-  /** The scheduled time has come. */
+  /** Call at the time given by the last `schedule` output. */
   wake(nowMs: number): void {
     this.#stalls.notice(nowMs);
     this.#scheduledMs = undefined;

@@ -16,7 +16,7 @@ export function encodeGetRequest(message: Init<GetRequest>): Uint8Array {
   return sharedWriter.encode(message, writeGetRequest);
 }
 
-/** Fields from last to first, as the writer asks. */
+/** Writes the fields in descending order, as ProtoWriter requires. */
 export function writeGetRequest(writer: ProtoWriter, message: Init<GetRequest>): void {
   if (message.key) writer.string(10, message.key);
 }
@@ -51,7 +51,7 @@ export function encodeGetResponse(message: Init<GetResponse>): Uint8Array {
   return sharedWriter.encode(message, writeGetResponse);
 }
 
-/** Fields from last to first, as the writer asks. */
+/** Writes the fields in descending order, as ProtoWriter requires. */
 export function writeGetResponse(writer: ProtoWriter, message: Init<GetResponse>): void {
   if (message.value?.length) writer.bytes(18, message.value);
   if (message.key) writer.string(10, message.key);
@@ -89,7 +89,7 @@ export function encodeSetRequest(message: Init<SetRequest>): Uint8Array {
   return sharedWriter.encode(message, writeSetRequest);
 }
 
-/** Fields from last to first, as the writer asks. */
+/** Writes the fields in descending order, as ProtoWriter requires. */
 export function writeSetRequest(writer: ProtoWriter, message: Init<SetRequest>): void {
   if (message.value?.length) writer.bytes(18, message.value);
   if (message.key) writer.string(10, message.key);
@@ -125,7 +125,7 @@ export function encodeSetResponse(message: Init<SetResponse>): Uint8Array {
   return sharedWriter.encode(message, writeSetResponse);
 }
 
-/** Fields from last to first, as the writer asks. */
+/** Writes the fields in descending order, as ProtoWriter requires. */
 export function writeSetResponse(writer: ProtoWriter, message: Init<SetResponse>): void {
   if (message.ok) writer.bool(8, message.ok);
 }
@@ -158,7 +158,7 @@ export function encodeDeleteRequest(message: Init<DeleteRequest>): Uint8Array {
   return sharedWriter.encode(message, writeDeleteRequest);
 }
 
-/** Fields from last to first, as the writer asks. */
+/** Writes the fields in descending order, as ProtoWriter requires. */
 export function writeDeleteRequest(writer: ProtoWriter, message: Init<DeleteRequest>): void {
   if (message.key) writer.string(10, message.key);
 }
@@ -191,7 +191,7 @@ export function encodeDeleteResponse(message: Init<DeleteResponse>): Uint8Array 
   return sharedWriter.encode(message, writeDeleteResponse);
 }
 
-/** Fields from last to first, as the writer asks. */
+/** Writes the fields in descending order, as ProtoWriter requires. */
 export function writeDeleteResponse(writer: ProtoWriter, message: Init<DeleteResponse>): void {
   if (message.ok) writer.bool(8, message.ok);
 }
@@ -224,7 +224,7 @@ export function encodeGetServersResponse(message: Init<GetServersResponse>): Uin
   return sharedWriter.encode(message, writeGetServersResponse);
 }
 
-/** Fields from last to first, as the writer asks. */
+/** Writes the fields in descending order, as ProtoWriter requires. */
 export function writeGetServersResponse(writer: ProtoWriter, message: Init<GetServersResponse>): void {
   if (message.servers) writer.messages(10, message.servers, writeServer);
 }
@@ -262,7 +262,7 @@ export function encodeServer(message: Init<Server>): Uint8Array {
   return sharedWriter.encode(message, writeServer);
 }
 
-/** Fields from last to first, as the writer asks. */
+/** Writes the fields in descending order, as ProtoWriter requires. */
 export function writeServer(writer: ProtoWriter, message: Init<Server>): void {
   if (message.isLeader) writer.bool(24, message.isLeader);
   if (message.rpcAddr) writer.string(18, message.rpcAddr);

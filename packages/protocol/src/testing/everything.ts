@@ -61,7 +61,7 @@ export function encodeEverything(message: Init<Everything>): Uint8Array {
   return sharedWriter.encode(message, writeEverything);
 }
 
-/** Fields from last to first, as the writer asks. */
+/** Writes the fields in descending order, as ProtoWriter requires. */
 export function writeEverything(writer: ProtoWriter, message: Init<Everything>): void {
   if (message.chosenText !== undefined) writer.string(16002, message.chosenText);
   if (message.chosenMessage) writer.message(162, message.chosenMessage, writeEverything);
@@ -182,7 +182,7 @@ export function encodeNothing(message: Init<Nothing>): Uint8Array {
   return sharedWriter.encode(message, writeNothing);
 }
 
-/** Fields from last to first, as the writer asks. */
+/** Writes the fields in descending order, as ProtoWriter requires. */
 export function writeNothing(_writer: ProtoWriter, _message: Init<Nothing>): void {
 }
 

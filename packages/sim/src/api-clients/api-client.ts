@@ -28,11 +28,11 @@ export interface ApiClientDeps {
   readonly onDone: (workload: Workload) => void;
 }
 
-/** Share of the usual pause between calls, for clients in a hurry. */
+/** Fraction of the usual pause between calls, used while the run has had too little activity. */
 const HURRIED_SHARE = 0.02;
 /** Maximum number of calls in one turn. */
 const BURST_MAX = 6;
-/** How often it makes several calls at once. */
+/** Probability of making several calls at once. */
 const BURST_SHARE = 0.15;
 
 export class ApiClient {
@@ -69,7 +69,7 @@ export class ApiClient {
     this.#closeWhenDone();
   }
 
-  /** Adds what the client did. */
+  /** Adds the client's statistics to `counts`. */
   tell(counts: Tally): void {
     const { servers, retries } = this.#client.stats();
     counts.add('client retries', retries);
@@ -83,7 +83,7 @@ export class ApiClient {
 
   #thinkThenAsk(): void {
     const { queue, random, isQuiet, processor } = this.#deps;
-    // Together, the lanes pause as long as one of the other clients.
+    // Scaled by the number of concurrent call loops, so that together they call as often as one ordinary client.
     const meanMs = this.#knobs.thinkMs * this.#lanes * (isQuiet() ? HURRIED_SHARE : 1);
     queue.after(exponential(random, meanMs), () => processor.input(() => this.#ask()));
   }
@@ -121,7 +121,7 @@ export class ApiClient {
   }
 }
 
-/** Also the name of its host. */
+/** The client's name, which is also its host name. */
 export function nameOfApiClient(id: number): string {
   return `c${id}`;
 }

@@ -19,9 +19,9 @@ export interface ApiWatchDeps {
   readonly log: (what: string) => void;
 }
 
-/** How often it restarts after an event. */
+/** Probability of restarting the watch after an event. */
 const WHIM_SHARE = 0.01;
-/** Errors of nodes after which it asks again: the client passes them on after several in a row. */
+/** Transient errors, after which the application retries. The client reports them after several in a row. */
 const PASSING: ReadonlySet<string> = new Set(['CORRUPT']);
 
 export class ApiWatch {
@@ -52,7 +52,7 @@ export class ApiWatch {
     this.#deps.processor.input(() => void this.#deps.client.close());
   }
 
-  /** What else the application uses its client for. */
+  /** The client and its process, for other workloads to share. */
   get host(): Pick<ApiWatchDeps, 'client' | 'processor'> {
     return this.#deps;
   }
@@ -61,7 +61,7 @@ export class ApiWatch {
     return this.#notes.record;
   }
 
-  /** Whether it got everything up to `revision`. From now on it reads as fast as it can. */
+  /** Whether the watch got everything up to `revision`. After this call, it reads as fast as it can. */
   hasReached(revision: number): boolean {
     this.#isHurried = true;
     return this.#notes.next > revision;

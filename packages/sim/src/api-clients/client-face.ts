@@ -18,7 +18,7 @@ export interface ClientFaceDeps {
   readonly misreader: { readonly hasMisread: boolean };
 }
 
-/** Accepts clients until the process ends. Nothing is closed in order then. */
+/** Accepts clients until the process ends. There is no graceful shutdown. */
 export function serveClients(host: string, { node, processor, network, log, misreader }: ClientFaceDeps): void {
   const metrics = createNodeMetrics().grpc;
   const kv = trustedKv(node.kv, misreader);

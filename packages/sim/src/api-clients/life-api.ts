@@ -67,7 +67,7 @@ export class LifeApi implements LifeClient {
     }
   }
 
-  /** The client renews leases by itself, so the only question is whether it still counts on this one. */
+  /** The client renews leases by itself, so the only question is whether it still considers this one valid. */
   async #isHeld(name: string): Promise<LifeAnswer> {
     const { queue, processor } = this.#deps;
     // After a pause, the client must first notice the loss.

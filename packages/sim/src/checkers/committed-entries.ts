@@ -1,5 +1,5 @@
 /**
- * Committed entries stay (Raft paper, figure 3): no two nodes commit different entries at one index. Leader
+ * Committed entries never change (Raft paper, figure 3): no two nodes commit different entries at one index. Leader
  * completeness: a new leader has all entries that were committed in earlier terms.
  */
 import type { ReplicaView } from './replica-view.js';

@@ -1,6 +1,6 @@
 /**
- * When replicas compare their states, only one that was made wrong may be called corrupt, and that process must not
- * answer any more. Whether a wrong replica is found at all shows at the end, when all serving replicas must be equal.
+ * When replicas compare their states, only one that the simulator corrupted may be declared corrupt, and its process
+ * must then stop answering. Undetected corruption shows at the end, when all serving replicas must be equal.
  */
 import { logMessages } from '@kvorum/server/internal/shard/log-messages.js';
 import { isDefinite, type Operation } from '../workload/history.js';
@@ -12,7 +12,7 @@ interface Stopped {
   readonly atMs: number;
   /** Id of the replica's node. */
   readonly nodeId: number;
-  /** When the process continued as another node, with new data. */
+  /** When the process rejoined as a new node, with new data. */
   untilMs: number;
 }
 
@@ -26,7 +26,7 @@ export class CorruptReplicas {
     this.#reportServes = reportServes;
   }
 
-  /** Number of processes whose replica was called corrupt. */
+  /** Number of processes whose replica was declared corrupt. */
   get found(): number {
     return this.#stopped.length;
   }

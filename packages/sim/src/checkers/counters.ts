@@ -135,7 +135,7 @@ function checkRefusals(
   for (const { operation, request } of increments) {
     if (operation.answer.kind !== 'outOfBounds') continue;
     checked += 1;
-    // In the order of the requests, so it never decreases.
+    // Operations are in request order, so this revision never decreases.
     const reported = newestAt(operation.invokedAt);
     while ((values[first + 1]?.revision ?? Number.POSITIVE_INFINITY) <= reported) first += 1;
     let isExplained = false;

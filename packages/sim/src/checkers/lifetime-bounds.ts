@@ -8,7 +8,7 @@ import type { Life, LifeOperation } from '../workload/life-history.js';
 export interface Times {
   /** How far any node's clock can have moved between two moments. */
   readonly mostMs: (fromMs: number, toMs: number) => number;
-  /** Since then there are no faults, except that leaders are lost one at a time. */
+  /** From this time on there are no faults, except that leaders are lost one at a time. */
   readonly calmMs: number;
 }
 
@@ -34,8 +34,8 @@ interface Lease {
 export type Deletion = 'certain' | 'possible' | 'none';
 
 /**
- * A leader looks for expired keys once per tick, and a new leader has lost the time that the last log entry took to
- * arrive.
+ * Allowed delay of an expiry. A leader looks for expired keys once per tick, and a new leader's shard time lags by the
+ * time that the last log entry took to arrive.
  */
 const LATE_MS_MAX = 1_000;
 

@@ -5,7 +5,7 @@ import type { SeenEvent, WatchRecord } from '../workload/watch-notes.js';
 import { checkLifetimes } from './lifetimes.js';
 import { reportsOf } from './testing/script.js';
 
-/** Times of the request and the answer, and both. */
+/** One operation: when it was sent and answered, the request, and the answer. */
 type Step = readonly [askedMs: number, answeredMs: number, request: LifeRequest, answer: LifeAnswer];
 
 /** When a watch reported it, at which revision, the key, and how it ended. */
@@ -14,7 +14,7 @@ type End = readonly [receivedMs: number, revision: number, key: string, how: 'ex
 interface Case {
   readonly steps: readonly Step[];
   readonly ends?: readonly End[];
-  /** Everything that is reported. */
+  /** The expected violations. */
   readonly reports: readonly RegExp[];
   /** Speed of the fastest clock. */
   readonly rate?: number;

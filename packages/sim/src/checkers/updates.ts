@@ -36,7 +36,7 @@ export function checkUpdates(operations: readonly Operation[], final: FinalState
   return checked;
 }
 
-/** Checks the longest value; all others must be its beginnings. */
+/** Checks the longest value; all others must be prefixes of it. */
 function checkElements(key: string, value: string, updates: readonly Operation[], report: Report): void {
   const elements = value.split(',').slice(0, -1);
   const found = new Set(elements);

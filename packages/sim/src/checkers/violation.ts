@@ -1,7 +1,7 @@
 /** What a checker reports when a guarantee is broken. */
 
 export interface Violation {
-  /** The name of the checker, after its guarantee. */
+  /** The checker's name, which is the guarantee that it checks. */
   readonly checker: string;
   readonly message: string;
 }

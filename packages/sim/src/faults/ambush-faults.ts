@@ -1,6 +1,6 @@
 /**
- * Faults that wait for a moment that is rare by chance: a power failure or kill within milliseconds of an election, a
- * snapshot transfer or a start, often with a quick restart.
+ * Faults triggered by an event that random timing rarely hits: a power failure or kill within milliseconds of an
+ * election, a snapshot transfer or a start, often with a quick restart.
  */
 import type { Moment } from './moments.js';
 import { logMessages } from '@kvorum/server/internal/shard/log-messages.js';
@@ -16,10 +16,10 @@ const hasRole =
   (what) =>
     what.startsWith(logMessages.roleChanged) && what.includes(`"role":"${role}"`);
 
-/** Longest delay after the moment. */
+/** Longest delay between the trigger and the fault. */
 const DELAY_MS_MAX = 30;
 
-/** Each counts when its moment has come. */
+/** These faults are counted when they are triggered, not when they are armed. */
 export const ambushFaults: Record<AmbushFault & FaultKind, (cluster: FaultyCluster) => boolean> = {
   cutNewLeader: (cluster) => lieInWait(cluster, 'cutNewLeader', hasRole('leader')),
   cutInElection: (cluster) => lieInWait(cluster, 'cutInElection', hasRole('candidate')),
@@ -53,7 +53,7 @@ function lieInWait(cluster: FaultyCluster, kind: FaultKind, moment: Moment): fal
   cluster.when(moment, (machine) => {
     const isOther = kind !== 'cutAfterStart' && chance(random, 0.5);
     const victim = isOther ? pick(random, machines) : machine;
-    // Usually soon.
+    // The cube below favours short delays.
     const part = random.float();
     cluster.later(part * part * part * DELAY_MS_MAX, () => {
       if (!victim.isOn) return;

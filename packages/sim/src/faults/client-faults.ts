@@ -9,7 +9,7 @@ import { bothWays, cutForAWhile } from './network-faults.js';
 
 type ClientFault = 'clientReset' | 'clientAnswersLost' | 'clientCutOff' | 'clientPause';
 
-/** Each returns whether it did anything. */
+/** Each function returns whether it injected a fault. */
 export const clientFaults: Record<ClientFault & FaultKind, (cluster: FaultyCluster) => boolean> = {
   clientReset(cluster) {
     const client = pickClient(cluster);

@@ -23,7 +23,7 @@ export interface FaultyCluster {
   readonly isFormed: boolean;
   /** A machine that reports that it leads the default keyspace. */
   leader(): Machine | undefined;
-  /** Duration of a fault that lasts. */
+  /** A random duration for a lasting fault. */
   duration(): number;
   /** Starts the machine after some time, if faults are still on. */
   startLater(machine: Machine): void;
@@ -38,6 +38,6 @@ export interface FaultyCluster {
    * Whether synced bytes of the machine may be destroyed: a majority of each shard's voters must keep all of theirs.
    */
   mayLose(machine: Machine): boolean;
-  /** A planned failure has happened. */
+  /** Counts a delayed fault when it happens. */
   count(kind: string): void;
 }

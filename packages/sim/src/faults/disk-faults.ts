@@ -19,7 +19,7 @@ type DiskFault =
   | 'zeroedSector'
   | 'misdirectedWrite';
 
-/** Calls that fail if the host lacks something, by error code of the system. */
+/** The disk calls that fail for each system error code, such as missing permissions or a read-only file system. */
 const troubledCalls: Readonly<Record<string, readonly string[]>> = {
   EACCES: ['access', 'list', 'lock', 'makeDir', 'open', 'readFile', 'remove', 'rename', 'syncDir'],
   EROFS: ['access', 'append', 'lock', 'makeDir', 'remove', 'rename', 'storeCommit', 'sync', 'write'],
@@ -33,7 +33,7 @@ const SECTOR_BYTES = 512;
 /** Attempts to find a sector with data. */
 const TRIES = 30;
 
-/** Each returns whether it did anything; a planned failure counts when it happens. */
+/** Each function returns whether it injected a fault. A delayed fault is counted when it happens. */
 export const diskFaults: Record<DiskFault & FaultKind, (cluster: FaultyCluster) => boolean> = {
   diskSlow(cluster) {
     const { weather, name } = pick(cluster.random, cluster.machines);

@@ -14,7 +14,7 @@ import { leadInTo, wayTo } from './failpoint-ways.js';
 
 /** The machine restarts at once, within this time, or as late as after other faults. */
 const QUICK_RETURN_MS_MAX = 30;
-/** Time between two attempts to lead the cluster to a point. */
+/** Time between two attempts to drive the cluster to a failpoint. */
 const TRY_EVERY_MS = 1500;
 /** Points are armed in this first part of the fault phase, so that the last ones are reached too. */
 const ARMING_SHARE = 0.6;
@@ -28,7 +28,7 @@ export class FailpointCuts {
   readonly #armed = new Set<Failpoint>();
   /** Failpoints that are not reached yet, armed or not. */
   readonly #open: Set<Failpoint>;
-  /** Machines lose power here too, because an armed point needs it. */
+  /** Failpoints where power is also cut, because an armed failpoint is reached only afterwards. */
   #leadIns: readonly Failpoint[] = [];
   #isOver = false;
 
@@ -55,7 +55,7 @@ export class FailpointCuts {
     return this.#open.size === 0;
   }
 
-  /** Whether a missing point can be reached only by a node that was away. */
+  /** Whether a remaining failpoint can be reached only by a node that needs a snapshot. */
   get areNodesNeeded(): boolean {
     return !this.#isOver && [...this.#open].some(needsSnapshots);
   }

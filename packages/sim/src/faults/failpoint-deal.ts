@@ -9,8 +9,8 @@ import { shuffled, stream } from '../world/chance.js';
 const PER_SEED = 9;
 
 /**
- * Without those that no run reaches: restores, and the mark on a corrupt replica. `restore-cuts` and `corruption-mark`
- * test these.
+ * All failpoints except those that no run reaches: restores, and marking a replica as corrupt. `restore-cuts` and
+ * `corruption-mark` test those.
  */
 export const simulatedFailpoints: readonly Failpoint[] = failpoints.filter((name) => !/^(restore|corrupt)/.test(name));
 

@@ -1,6 +1,6 @@
 /**
- * How to lead a cluster to failpoints that load alone rarely reaches: a log that needs repair, an election, a node that
- * needs a snapshot, a backup.
+ * How to drive a cluster to failpoints that load alone rarely reaches: a log that needs repair, an election, a node
+ * that needs a snapshot, a backup.
  */
 import type { Failpoint } from '@kvorum/server/internal/env/failpoints.js';
 import { DEFAULT_SHARD } from '@kvorum/server/internal/node/status.js';
@@ -17,7 +17,7 @@ const LOOK_EVERY_MS = 100;
 /** Maximum number of revisions that a compaction keeps. */
 const COMPACT_BEHIND_MAX = 50;
 
-/** Where to cut first, so that the next start reaches the point. */
+/** The failpoint at which to cut power first, so that the next start reaches `name`. */
 export function leadInTo(name: Failpoint): Failpoint | undefined {
   if (!name.startsWith('recovery')) return undefined;
   return name.endsWith('Remove') ? 'tableBeforeSync' : 'walBeforeSync';

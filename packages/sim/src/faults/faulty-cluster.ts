@@ -17,7 +17,7 @@ export interface FaultyClusterDeps {
   /** Counts what happened. */
   readonly faults: Tally;
   readonly random: Random;
-  /** Whether something still has to happen that needs one running node more than a quorum. */
+  /** Whether a pending fault or failpoint needs a quorum plus one running node. */
   readonly areNodesNeeded: () => boolean;
 }
 

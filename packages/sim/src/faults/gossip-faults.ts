@@ -23,7 +23,7 @@ const LIES_MAX = 20;
 /** Gossip incarnations start with the seconds of the wall clock. */
 const INCARNATION_GUESS_MAX = 5;
 
-/** Each returns whether it did anything. */
+/** Each function returns whether it injected a fault. */
 export const gossipFaults: Record<GossipFault & FaultKind, (cluster: FaultyCluster) => boolean> = {
   addressChange(cluster) {
     const machine = pick(cluster.random, cluster.machines);
@@ -59,7 +59,7 @@ function drawLie(cluster: FaultyCluster): Uint8Array {
   return bytes;
 }
 
-/** A message about one machine, in the name of another. */
+/** A forged message about one machine that claims to come from another. */
 function drawMessage(cluster: FaultyCluster, about: Machine, other: Machine): PacketMessage {
   const { random, addresses, queue } = cluster;
   const node = chance(random, 0.8) ? about.directoryId() : undefined;

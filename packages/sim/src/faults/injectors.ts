@@ -1,6 +1,6 @@
 /**
- * Every kind of fault, and what it does. Each returns whether it did something at once; others count when their moment
- * has come.
+ * The injector for every kind of fault. Each returns whether it injected a fault immediately; delayed faults are
+ * counted when they happen.
  */
 import type { FaultKind } from '../knobs.js';
 import { ambushFaults } from './ambush-faults.js';

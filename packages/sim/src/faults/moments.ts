@@ -1,7 +1,7 @@
-/** Moments that faults wait for, recognized by log messages: a new role, or a snapshot transfer. */
+/** Events that trigger faults, recognized by log messages: a new role, or a snapshot transfer. */
 import type { Machine } from '../machine/machine.js';
 
-/** Whether a log message shows it. */
+/** Whether a log message matches the event. */
 export type Moment = (what: string) => boolean;
 
 interface Waiting {

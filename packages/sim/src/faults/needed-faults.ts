@@ -15,7 +15,7 @@ type Link = readonly [from: string, to: string];
 /** The newest appends are never damaged, because one of them is the last synced batch. */
 const APPENDS_SPARED = 2;
 
-/** Each returns whether it did anything; this one counts when the bytes are lost. */
+/** This fault is counted later, when the bytes are lost. */
 export const neededFaults: Record<NeededFault & FaultKind, (cluster: FaultyCluster) => boolean> = {
   damageNeeded(cluster) {
     const { random, machines, knobs, network } = cluster;

@@ -39,7 +39,7 @@ export function constrainedCuts(others: readonly string[], hub: string, leader: 
   return [...hubCuts(others), ...bothWays([leader], [hub])];
 }
 
-/** Each returns whether it did anything. */
+/** Each function returns whether it injected a fault. */
 export const networkFaults: Record<NetworkFault & FaultKind, (cluster: FaultyCluster) => boolean> = {
   cutOneWay(cluster) {
     const [from, to] = shuffled(cluster.random, namesOf(cluster));

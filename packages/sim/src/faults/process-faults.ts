@@ -38,7 +38,7 @@ const HOUR_MS = 3_600_000;
 const PAUSE_MS_MIN = 100;
 const PAUSE_MS_MAX = 60_000;
 
-/** Each returns whether it did anything. */
+/** Each function returns whether it injected a fault. */
 export const processFaults: Record<ProcessFault & FaultKind, (cluster: FaultyCluster) => boolean> = {
   powerCut: (cluster) => endAtDiskCall(cluster, 'powerCut', (machine) => machine.cutPower()),
   processKill: (cluster) => endAtDiskCall(cluster, 'processKill', (machine) => machine.kill()),
@@ -97,13 +97,13 @@ export const processFaults: Record<ProcessFault & FaultKind, (cluster: FaultyClu
   silentCorruption: corruptSilently,
 };
 
-/** From now on the machine executes one put wrongly. It must find out by comparing its state with others. */
+/** From now on the machine applies one put incorrectly. It must detect this by comparing its state with others. */
 function corruptSilently(cluster: FaultyCluster): boolean {
   const { random, machines, knobs } = cluster;
   const machine = pick(random, machines);
   const isLost = machine.isDamaged || machine.isWiped || machine.misreader.isArmed;
   if (!cluster.isFormed || isLost || !cluster.mayLose(machine)) return false;
-  // In a cluster that assigns seats itself, two wrong learners could get two of three seats.
+  // In a cluster that chooses its own voters, two corrupt learners could become two of the three voters.
   if (knobs.founding !== 'static' && machines.some(({ misreader }) => misreader.isArmed)) return false;
   cluster.log(`${machine.name} will carry out a put wrongly`);
   machine.misreader.arm(1 << integerIn(random, 0, 7));

@@ -13,7 +13,7 @@ const HURRIED_MS = 200;
 export interface FaultScheduleOptions {
   /** Whether too few faults have happened so far. */
   readonly isQuiet: () => boolean;
-  /** Kinds that must wait for others. */
+  /** Whether this kind of fault has to wait for other faults. */
   readonly holdsBack: (kind: FaultKind) => boolean;
 }
 

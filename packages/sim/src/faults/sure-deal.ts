@@ -5,8 +5,8 @@
 import { shuffled, stream } from '../world/chance.js';
 
 /**
- * Only a minority of nodes may suffer these, so one prevents others. `damageNeeded` needs an odd number of nodes, so it
- * is dealt twice.
+ * These faults may hit only a minority of nodes, so one can rule out the others. `damageNeeded` needs an odd number of
+ * nodes, so it is listed twice.
  */
 const cards = [
   'bitFlip',

@@ -6,7 +6,7 @@ import { injectors } from './injectors.js';
 import { isSureKind, type SureFault } from './sure-deal.js';
 
 const TRY_EVERY_MS = 300;
-/** They start in this first part of the fault phase. */
+/** The first attempt is made within this fraction of the fault phase. */
 const BEGIN_SHARE = 0.5;
 
 export interface SureFaultsOptions {
@@ -34,7 +34,7 @@ export class SureFaults {
     this.#isStopped = true;
   }
 
-  /** All of them have happened. */
+  /** Whether all required faults have happened. */
   get isDone(): boolean {
     return this.#open.length === 0;
   }

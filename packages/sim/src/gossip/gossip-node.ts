@@ -9,7 +9,7 @@ import type { EventQueue, Scheduled } from '../world/event-queue.js';
 
 export type GossipNews = Extract<SwimOutput, { readonly kind: 'notify' }>['event'];
 
-/** Where its packets and probes go, and who gets its events. */
+/** Where a node sends its packets, probes and events. */
 export interface GossipWires {
   sendPacket(from: GossipNode, packet: SendPacket): void;
   sendStream(from: GossipNode, stream: SendStream): void;

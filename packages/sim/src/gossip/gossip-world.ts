@@ -25,9 +25,9 @@ export const META_BYTES = 120;
 /** The metadata of this cluster's members starts with this byte; others are refused. */
 const CLUSTER = 1;
 
-/** Like the seconds of a clock. */
+/** A Unix time in seconds, as on a real node. */
 export const FIRST_INCARNATION = 1_800_000_000;
-/** Until the news of the start have spread. */
+/** Time for the initial broadcasts to spread. */
 const SETTLE_MS = 10_000;
 
 export type Listener = (node: GossipNode, news: GossipNews) => void;

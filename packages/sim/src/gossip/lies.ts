@@ -1,6 +1,4 @@
-/**
- * An attacker who can send any packet to anybody, and how long after the last one all member lists are correct again.
- */
+/** An attacker who can send forged packets to any node, and the time that member lists take to recover afterwards. */
 import type { AliveMessage, GossipAddress, PacketMessage } from '@kvorum/core/swim/message.js';
 import type { Random } from '@kvorum/server/internal/env/env.js';
 import { integerIn, pick, stream } from '../world/chance.js';

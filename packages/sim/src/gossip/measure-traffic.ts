@@ -1,4 +1,4 @@
-/** What members send if nothing happens. */
+/** The gossip traffic of an idle cluster. */
 import { pushPullIntervalMs } from '@kvorum/core/swim/scaling.js';
 import { encodeStreamMessage } from '@kvorum/core/swim/wire/stream-message.js';
 import type { GossipWorld } from './gossip-world.js';

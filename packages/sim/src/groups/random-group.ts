@@ -29,7 +29,7 @@ export interface GroupOptions {
 
 const STEPS = 30_000;
 const SETTLE_ROUNDS_MAX = 2000;
-/** The message of a group that did not agree within these rounds. */
+/** The error message of a group that did not converge after the faults. */
 const NO_AGREEMENT = 'no agreement after the faults ended';
 
 /**
@@ -68,8 +68,8 @@ export function runGroup(seed: number, { goesOnAfterBugs = false }: GroupOptions
 }
 
 /**
- * Each seed has another mix of network, disks, delays and changes. What disturbs elections happens in half of all seeds
- * at most.
+ * Each seed has a different mix of network faults, disk faults, delays and membership changes. Each fault that disturbs
+ * elections is enabled in at most half of the seeds.
  */
 function drawWeather(random: Random): Partial<Weather> {
   const usual = USUAL_WEATHER;

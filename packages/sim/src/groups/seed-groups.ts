@@ -1,4 +1,4 @@
-/** The groups of a seed: some of them find bugs of the core sooner than whole clusters do. */
+/** The Raft-only groups that run with each seed. They find some bugs in the core sooner than whole clusters do. */
 import type { Violation } from '../checkers/violation.js';
 import { runGroup } from './random-group.js';
 

@@ -6,7 +6,7 @@ import type { Processor } from './processor.js';
 
 interface Look {
   readonly atMs: number;
-  /** What a clock would show at most if it had always been the fastest. */
+  /** Upper bound on a clock that always ran as fast as the fastest one. */
   readonly fastestMs: number;
 }
 
@@ -18,7 +18,7 @@ export class ClockSpread {
   /** Samples the running processors. More frequent samples give better bounds. */
   look(atMs: number, running: readonly Processor[]): void {
     const last = this.#looks.at(-1) ?? { atMs: 0, fastestMs: 0 };
-    // Those that have ended since then have moved on too.
+    // Include processors that have ended since the last sample: their clocks advanced too.
     const all = new Set([...this.#shown.keys(), ...running]);
     const moved = [...all].map((processor) => processor.shownMs - (this.#shown.get(processor) ?? 0));
     this.#looks.push({ atMs, fastestMs: last.fastestMs + Math.max(atMs - last.atMs, ...moved) });

@@ -28,7 +28,7 @@ export class DiskWeather {
   stalledUntilMs = 0;
   /** Commits of stores wait until this time. */
   storeStalledUntilMs = 0;
-  /** What the host lacks, as the system's error code, and the calls that fail until this is cleared. */
+  /** A persistent host problem: the system error code, and the calls that fail until it is cleared. */
   trouble: { readonly code: string; readonly calls: readonly string[] } | undefined;
   spikes = 0;
   readonly #queue: EventQueue;

@@ -1,6 +1,6 @@
 /**
  * One machine of the simulated cluster: disk, stores and clock survive its process, and the production node runs on it.
- * A process is never closed in order: it is abandoned, and nothing of it runs again.
+ * A process is never shut down gracefully: it is abandoned, and nothing of it runs again.
  */
 import { logMessages } from '@kvorum/server/internal/shard/log-messages.js';
 import type { Env, Log, Random } from '@kvorum/server/internal/env/env.js';
@@ -63,11 +63,11 @@ export interface AppendPlace {
 
 const APPENDS_KEPT = 32;
 
-/** Stores are small here, so this rewrites them often. */
+/** Simulated stores are small, so these low thresholds make sure that they are rewritten often. */
 const rewrite = { lookMs: 500, unusedBytesMin: 4096, unusedMsMin: 1000, sliceRows: 50 };
 
 export class Machine {
-  /** Its number among the machines. */
+  /** The machine's number. */
   readonly id: number;
   readonly name: string;
   readonly weather: DiskWeather;
@@ -82,7 +82,7 @@ export class Machine {
   nodeId: number;
   /** Ids of data directories that the machine has lost. */
   readonly lostNodeIds = new Set<number>();
-  /** How often its process has started. */
+  /** How many times its process has started. */
   starts = 0;
   /** Synced bytes were destroyed, so the node may report damage and stop. */
   isDamaged = false;
@@ -96,7 +96,7 @@ export class Machine {
   isFailureExpected = false;
   /** Where the newest appends to the log are, in order. */
   appends: AppendPlace[] = [];
-  /** Executes one entry wrongly, once it is armed. */
+  /** Applies one entry incorrectly, once armed. */
   readonly misreader: Misreader;
   #stores: MemoryStoreDisk;
   #wasFormed = false;

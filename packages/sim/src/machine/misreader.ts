@@ -19,17 +19,17 @@ export class Misreader {
     return this.#state !== undefined;
   }
 
-  /** An entry was executed wrongly. */
+  /** Whether an entry has been applied incorrectly. */
   get hasMisread(): boolean {
     return this.#state?.index !== undefined;
   }
 
-  /** Starts now; `mask` selects the wrong bits. */
+  /** Arms the fault; `mask` selects the bits to flip. */
   arm(mask: number): void {
     this.#state ??= { mask, index: undefined };
   }
 
-  /** Another node with its own state runs here. */
+  /** Call when the machine becomes a new node, with new state. */
   disarm(): void {
     this.#state = undefined;
   }

@@ -10,7 +10,7 @@ const PEER_PORT = 2380;
 export interface MachineNow {
   readonly id: number;
   readonly name: string;
-  /** Its address for others. */
+  /** The IP address at which other machines reach this one. */
   readonly ip: string;
   /** Starts of its process, including this one. */
   readonly starts: number;
@@ -65,7 +65,7 @@ function managedOptions({ id, ip, starts, isFormed, isReplacement }: MachineNow,
     deadNodeGraceMs: knobs.deadNodeGraceMs,
     gossipPreset: knobs.gossipPreset,
   };
-  // Where machines have numbers, each asks for its own, even if it belongs to the data that it lost.
+  // Each machine requests its own number as its node id, even if that id belongs to data that it has lost.
   const numbered = { ...common, nodeId: id };
   // Once the cluster exists the option has no effect, so operators may leave it there or remove it.
   const makesCluster = knobs.founding === 'bootstrap' && id === 1 && (!isFormed || starts % 2 === 0);

@@ -38,7 +38,7 @@ const WALL_START_MS = 1_760_000_000_000;
 export class Processor implements Clock {
   readonly #deps: ProcessorDeps;
   #isDead = false;
-  /** What waits for the end of a pause; undefined without one. */
+  /** Callbacks that wait for the pause to end; undefined if not paused. */
   #held: Held[] | undefined;
   #deferred: (() => void)[] = [];
   #isTurnEnding = false;
@@ -103,7 +103,7 @@ export class Processor implements Clock {
     queue.after(random.float() * pace.turnMsMax, () => this.#runOrHold('input', () => this.#endTurn()));
   }
 
-  /** Something from outside: runs now, after the pause, or never. */
+  /** Delivers an external event: now, after the pause if paused, or never if the process has ended. */
   input(run: () => void): void {
     this.#runOrHold('input', run);
   }

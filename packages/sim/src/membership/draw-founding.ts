@@ -34,7 +34,7 @@ export function hasPeers({ founding }: Pick<FoundingKnobs, 'founding'>): boolean
   return founding === 'static' || founding === 'peers';
 }
 
-/** For knobs from before there were other ways, such as those in `seeds.txt`. */
+/** For saved knobs that predate the other ways to create a cluster, such as those in `seeds.txt`. */
 export const STATIC_FOUNDING: FoundingKnobs = {
   founding: 'static',
   expectedNodes: 1,
@@ -44,7 +44,7 @@ export const STATIC_FOUNDING: FoundingKnobs = {
   zones: 0,
 };
 
-/** Share among the other clusters. */
+/** Fraction of `peers` clusters among those that are not `static`. */
 const PEERS_SHARE = 0.1;
 
 /**

@@ -86,7 +86,7 @@ export class MemberBook {
   }
 
   /**
-   * An operator makes a request that may give a seat to another node, in a cluster that manages its own members. Call
+   * An operator makes a request that may make another node a voter, in a cluster that manages its own members. Call
    * the returned function if it is refused.
    */
   seatsMove(leaver?: number): () => void {
@@ -117,9 +117,9 @@ export class MemberBook {
    * of its halves.
    */
   mayLose(machine: Machine): boolean {
-    // It has no node, or one that is not known yet.
+    // The machine has no node id yet, or the cluster may not have reacted to the last loss.
     if (machine.nodeId === 0 || this.#isLossFresh()) return false;
-    // Seats will be removed, and the remaining one might be the one that is lost now.
+    // Voters are about to be removed, and this machine might be the one that remains.
     if ([...this.#shards.keys()].some((shard) => this.newest(shard).voters.length > this.#votersWanted)) return false;
     if (this.#isOnlySeatMoving()) return false;
     const lost = new Set([...this.lost(), machine.nodeId]);
@@ -128,7 +128,7 @@ export class MemberBook {
     );
   }
 
-  /** The only voter of a shard may be about to give its seat to any other node. */
+  /** Whether the only voter of a shard may be about to hand its vote to another node. */
   #isOnlySeatMoving(): boolean {
     const { nowMs, settleMs } = this.#options;
     const isRecent = nowMs() - this.#seatsMovedMs < settleMs;
@@ -139,8 +139,8 @@ export class MemberBook {
   }
 
   /**
-   * A cluster that manages its own members gives seats to nodes that were healthy when it looked, without asking here.
-   * The result of such a decision must be visible before the next loss.
+   * A self-managed cluster promotes nodes that were healthy when it last checked, without consulting this class. The
+   * result of such a decision must be visible before the next loss.
    */
   #isLossFresh(): boolean {
     const { nowMs, settleMs } = this.#options;
@@ -160,7 +160,7 @@ export class MemberBook {
     return new Set(lost);
   }
 
-  /** Number of lost nodes with a seat in the default keyspace. */
+  /** Number of lost nodes that are voters of the default keyspace. */
   lostVoters(): number {
     const { voters, votersOutgoing } = this.newest(DEFAULT_SHARD);
     const lost = this.lost();

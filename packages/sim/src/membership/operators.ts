@@ -41,7 +41,7 @@ interface Wish {
   readonly ask: (service: ClusterService, timeoutMs: number) => Promise<unknown>;
   /** The node that leaves; its machine can be used again afterwards. */
   readonly leaver?: number;
-  /** Another node may get a seat because of this. */
+  /** The request may make another node a voter. */
   readonly movesSeats?: boolean;
 }
 
@@ -100,7 +100,7 @@ export class Operators {
   #wishFor({ members, wantedVoters }: ClusterView): Wish | undefined {
     const { random, book, cluster } = this.#deps;
     const lost = book.lost();
-    // If only one node has a seat, it could be a wrong one, until its machine runs another node.
+    // A single voter could be the corrupt replica, until its machine rejoins as a new node.
     const isOneWrong = cluster.machines.some(({ misreader }) => misreader.isArmed);
     const gone = members.filter(({ nodeId, state }) => lost.has(nodeId) && state === 'active');
     // First removes nodes whose data is gone: the cluster cannot know that they will never return.

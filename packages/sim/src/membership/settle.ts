@@ -11,7 +11,7 @@ import type { SimCluster } from '../sim-cluster.js';
 import { type RunningNodes, unsettled } from './unsettled.js';
 
 const ASK_EVERY_MS = 500;
-/** New nodes find the cluster, copy the data and take their seats, during the load. */
+/** New nodes find the cluster, copy the data and become voters, during the load. */
 const SETTLING_MS_MAX = 30_000;
 /** Gossip between distant places probes a member every 5 s at most, and false members slow it down. */
 const WAN_SETTLING_MS_MAX = 120_000;

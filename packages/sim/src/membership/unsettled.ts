@@ -7,9 +7,9 @@ import type { ClusterView } from '@kvorum/server/internal/membership/cluster-ser
 export interface RunningNodes {
   /** Ids of running nodes. */
   readonly running: ReadonlySet<number>;
-  /** Those with complete replicas. */
+  /** Ids of nodes with complete replicas. */
   readonly sound: ReadonlySet<number>;
-  /** Those that are learners in the system shard. */
+  /** Ids of the system shard's learners. */
   readonly systemLearners: ReadonlySet<number>;
 }
 
@@ -28,7 +28,8 @@ export function unsettled(
       !members.some(({ nodeId, membership, state }) => nodeId === id && (membership !== 'none' || state !== 'active')),
   );
   if (outside !== undefined) return `node ${outside} runs and is no member`;
-  // A node without a seat in the default keyspace may keep its vote in the system shard until another node takes it.
+  // A node that is not a voter of the default keyspace may keep its vote in the system shard until another node takes
+  // it.
   const isSeatWanted = !spares.some(({ nodeId }) => systemLearners.has(nodeId));
   const mayStay = isSeatWanted ? ['voter', 'none'] : ['voter'];
   const dismissed = members.find(({ state, membership }) => state !== 'active' && !mayStay.includes(membership));

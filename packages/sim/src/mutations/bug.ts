@@ -1,6 +1,6 @@
 /** A bug that can be planted. Types only. */
 
-/** The code in `file`, below `packages`, that the bug replaces, without types. Spaces and line breaks are ignored. */
+/** The code that the bug replaces, without types; whitespace is ignored. `file` is relative to `packages`. */
 export interface Change {
   readonly file: string;
   readonly find: string;

@@ -70,7 +70,7 @@ function changed(source: string, name: string, { file, find, replace }: Change):
   return source.slice(0, place.index) + code + source.slice(place.index + place[0].length);
 }
 
-/** Matches the same words and signs with any white space in between. */
+/** Matches the same tokens, with any whitespace between them. */
 function patternOf(code: string): RegExp {
   const parts = code.match(/[\w$]+|[^\w$\s]/g) ?? [];
   const escaped = parts.map((part) => part.replaceAll(/[^\w\s]/g, String.raw`\$&`));

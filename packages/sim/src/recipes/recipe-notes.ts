@@ -1,14 +1,14 @@
 /** What programs with recipes did and saw, for the checker. */
 
-/** One program had a lock, or was the leader. */
+/** A period in which one program held a lock or was the leader. */
 export interface Holding {
   readonly name: string;
   readonly program: string;
   readonly token: number;
   readonly ttlMs: number;
-  /** When it was told so. */
+  /** When the program learned that it was the holder. */
   readonly fromMs: number;
-  /** When it worked with an active signal. */
+  /** Times at which the program worked while its signal was not aborted. */
   readonly workMs: number[];
   /** Revisions of acknowledged guarded writes. */
   readonly writes: number[];

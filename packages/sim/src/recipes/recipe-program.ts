@@ -1,5 +1,6 @@
 /**
- * A program that uses locks, elections and queues with the real client, and sometimes dies while it has one of them.
+ * A program that uses locks, elections and queues with the real client, and sometimes dies while it holds a lock,
+ * leadership or job.
  */
 import { type Client, ClientError, type Leadership, type Lock } from '@kvorum/client';
 import { type ClientHost, newClient } from '../api-clients/client-host.js';
@@ -20,7 +21,7 @@ const QUEUE_NAME = 'jobs';
 const JOB_TIMEOUT_MS = 1_500;
 const THINK_MS = 150;
 const OTHER_WORK_MS = 10;
-/** How often it dies while it has something. */
+/** Probability of dying while holding a lock, leadership or job. */
 const DEATH_SHARE = 0.15;
 /** Expected errors: a node was lost or slow, or another program was faster. */
 const passing: ReadonlySet<string> = new Set([
@@ -52,7 +53,7 @@ export class RecipeProgram {
     this.#deps.host.processor.input(() => void this.#run());
   }
 
-  /** From now on it only does the remaining jobs. */
+  /** From now on the program only finishes the remaining jobs. */
   drain(): void {
     this.#isDraining = true;
   }
@@ -103,7 +104,7 @@ export class RecipeProgram {
     if (!(await this.#isStillHeld(held, workMs))) return;
     notes.calls += 1;
     const writing = held.guard(this.#client.txn()).set(`recipes/${name}`, `${held.token}.${notes.calls}`).commit();
-    // Without an answer it goes on with other work until the signal.
+    // While the write is unanswered, the program continues with other work until the signal aborts.
     let isWaiting = true;
     const ended = (): void => void (isWaiting = false);
     writing.then(ended, ended);
@@ -112,7 +113,7 @@ export class RecipeProgram {
     writes.push((await writing).revision);
   }
 
-  /** Notes that it works, unless the signal says that it has lost the lock. */
+  /** Records that the program is working, unless the signal shows that it has lost the lock. */
   async #isStillHeld({ signal }: Lock | Leadership, workMs: number[]): Promise<boolean> {
     const { queue } = this.#deps;
     // After a pause, late timers run first, and one of them may end the lease.
@@ -149,7 +150,7 @@ export class RecipeProgram {
     } else await job.retry(chance(random, 0.5) ? { delay: 100 } : {});
   }
 
-  /** Releases nothing. */
+  /** Simulates a crash: nothing is released. */
   async #die(): Promise<void> {
     const { host, nodes, log } = this.#deps;
     log('dies');

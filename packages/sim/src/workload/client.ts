@@ -18,13 +18,13 @@ export interface ClientDeps {
   readonly history: History;
   readonly machines: readonly Machine[];
   readonly log: (who: string, what: string) => void;
-  /** Whether too little has happened in the run so far; then clients pause less. */
+  /** Whether the run has had too little activity so far; if so, clients pause less. */
   readonly isQuiet: () => boolean;
   /** An operation was acknowledged. */
   readonly onDone: (workload: Workload) => void;
 }
 
-/** Share of the usual pause between requests, for clients in a hurry. */
+/** Fraction of the usual pause between requests, used while the run has had too little activity. */
 const HURRIED_SHARE = 0.02;
 
 /** How long a client waits for an answer from a node that is gone. */
@@ -128,7 +128,7 @@ export class Client {
     });
     processor.input(() => {
       void perform(node.kv, request, asked.session).then((answer) => {
-        // Nothing is heard from a dead process, and it cannot run either.
+        // A dead process sends no answers.
         if (isDone || processor.isDead) return;
         log(`c${this.#id}`, `told ${JSON.stringify(answer)}`);
         finish(trusted(machine, answer));
@@ -202,7 +202,7 @@ export class Client {
     const { random, machines, isQuiet } = this.#deps;
     if (this.#machine?.isUp !== true || chance(random, 0.02)) {
       const up = machines.filter(({ isUp }) => isUp);
-      // Otherwise it would mostly wait at a replica that was removed and does not know it.
+      // Avoid failing machines, or the client would mostly wait at a replica that was removed and does not know it.
       const sound = isQuiet() ? up.filter((machine) => !this.#failing.has(machine)) : [];
       this.#machine = up.length === 0 ? undefined : pick(random, sound.length === 0 ? up : sound);
     }

@@ -17,7 +17,7 @@ export interface SeenKey {
 interface Read {
   /** Answered from the state of the node that gets the request. */
   readonly isSerializable: boolean;
-  /** With `isSerializable`: only if that state is no older. */
+  /** With `isSerializable`: the maximum age of that state. */
   readonly maxStalenessMs?: number;
   readonly revision?: number;
 }
@@ -68,9 +68,9 @@ export function isDefinite(answer: Answer): boolean {
 export interface Operation {
   readonly id: number;
   readonly client: number;
-  /** The node that got it last. */
+  /** The last node that received the request. */
   node: number;
-  /** How often the node's process has started, to tell processes apart. */
+  /** How many times the node's process has started, to tell processes apart. */
   process: number;
   readonly request: Request;
   readonly invokedMs: number;

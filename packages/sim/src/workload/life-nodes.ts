@@ -46,7 +46,7 @@ export class LifeNodes implements LifeClient {
       log(`ask ${id} ${String(name)} ${JSON.stringify(request)}`);
       processor?.input(() => {
         void call(node?.kv, request, id).then((answer) => {
-          // Nothing is heard from a dead process, and the answers of a corrupt replica are ignored.
+          // A dead process sends no answers, and those of a corrupt replica are ignored.
           if (!processor.isDead && misreader?.hasMisread !== true) finish(answer);
         });
       });

@@ -39,9 +39,9 @@ export interface LivesDeps {
 
 const TTL_MS = [20, 60_000] as const;
 const LEASE_MS = [100, 30_000] as const;
-/** Milliseconds before an end; negative: after it. */
+/** The range of "last moment" times, in ms before an expiry; negative means after it. */
 const LAST_MOMENT_MS = [-5, 20] as const;
-/** Keys at a time; most of them only wait. */
+/** Maximum number of keys in progress; most of them are only waiting to expire. */
 const LIVES_MAX = 12;
 /** After this many reads, a key that does not end is abandoned; the checker decides whether it may still exist. */
 const LOOKS_MAX = 12;
@@ -61,7 +61,7 @@ export class Lives {
     this.#deps = deps;
   }
 
-  /** Starts one after the other, `everyMs` apart on average. */
+  /** Starts a new key or lease every `everyMs` on average. */
   start(everyMs: number): void {
     const { queue, random } = this.#deps;
     queue.after(exponential(random, everyMs), () => {
@@ -173,7 +173,7 @@ export class Lives {
     return lease;
   }
 
-  /** Writes a new key for each; returns those that were certainly written. */
+  /** Writes a new key for each lifetime; returns the keys that were certainly written. */
   async #putAll(lives: readonly Life[]): Promise<string[]> {
     const keys: string[] = [];
     for (const life of lives) {
@@ -199,10 +199,7 @@ export class Lives {
     return operation.answer;
   }
 
-  /**
-   * Until any time before the end, or until the last moment, so that a renewal meets a leader that is about to end the
-   * key.
-   */
+  /** Sleeps until a random time before `endMs`, or until the last moment, so that a renewal races with the expiry. */
   #sleepUpTo(endMs: number): Promise<void> {
     const { queue, random } = this.#deps;
     const leftMs = endMs - queue.nowMs;

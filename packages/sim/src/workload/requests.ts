@@ -71,7 +71,8 @@ export class RequestSource {
   readonly #mix: Mix;
   readonly #txns: TxnSource;
   /**
-   * The last one was refused. A cluster that lost a member before all nodes had met refuses transactions, after a wait.
+   * Whether the last transaction was refused. A cluster that lost a member before all nodes had met refuses
+   * transactions, after a wait.
    */
   #areTxnsRefused = false;
   /** The last state of the keys that this client saw. */

@@ -18,7 +18,7 @@ export interface WatchClientDeps {
   readonly log: (who: string, what: string) => void;
 }
 
-/** How often it checks that its node is still there. */
+/** How often the client checks that its node is still running. */
 const LOOK_EVERY_MS = 300;
 
 export class WatchClient {
@@ -35,7 +35,7 @@ export class WatchClient {
   #machine: Machine | undefined;
   #process = 0;
   #isStopped = false;
-  /** It stays away for a while, at random. */
+  /** True while the client takes a random break from watching. */
   #isAway = false;
 
   constructor(name: string, prefix: string, deps: WatchClientDeps) {

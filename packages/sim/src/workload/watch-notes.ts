@@ -26,7 +26,7 @@ export type WatchStep =
       readonly events: readonly SeenEvent[];
       readonly receivedMs: number;
     }
-  /** It was told that it missed everything below this revision. */
+  /** The client was told that it missed everything below this revision. */
   | { readonly kind: 'missed'; readonly compactRevision: number };
 
 export class WatchNotes {

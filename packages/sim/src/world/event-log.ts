@@ -1,6 +1,6 @@
 /**
  * The event log of a run: one line for every message, disk call, timer, fault and client call. Its hash shows whether
- * two runs were equal. The last lines are kept for people, and `print` gets all of them.
+ * two runs were equal. The last lines are kept for failure reports, and `print` gets all of them.
  */
 import { createHash } from 'node:crypto';
 

@@ -7,7 +7,7 @@ import type { NetworkTiming } from '@kvorum/server/internal/env/testing/memory-n
 import { chance, integerIn } from './chance.js';
 import type { EventQueue } from './event-queue.js';
 
-/** Returns the input of a host's process; undefined if it has ended. */
+/** Returns the function that delivers input to a host's process; undefined if the process has ended. */
 export type InputOf = (host: string) => ((run: () => void) => void) | undefined;
 
 export interface NetworkWeather {

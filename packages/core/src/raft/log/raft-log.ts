@@ -183,7 +183,7 @@ export class RaftLog {
     return NO_ENTRIES;
   }
 
-  /** The storage has loaded what it returned `notYet` for. */
+  /** Call when the storage has loaded the entries for which it returned `notYet`. */
   storageReady(): void {
     this.#isApplyAwaitingStorage = false;
   }

@@ -367,7 +367,7 @@ export class Cluster {
     node.proposeConfChange(change);
   }
 
-  /** Crashes or cuts off a new leader when its time has come. */
+  /** Crashes or isolates a new leader at the step that was planned for this. */
   #strike(): void {
     if (this.#ambush === undefined || this.#ambush.at > this.#steps) return;
     const { victim } = this.#ambush;

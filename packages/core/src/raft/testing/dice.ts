@@ -1,4 +1,4 @@
-/** Random numbers for a random group, all from one seed. */
+/** Seeded random numbers for randomized tests of a Raft group. */
 export class Dice {
   #state: number;
 

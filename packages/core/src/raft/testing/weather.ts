@@ -1,11 +1,11 @@
 /**
- * Which faults happen in a random group, and how often. Random seeds can choose it, so that both calm and stormy runs
- * are tested.
+ * Which faults happen in a randomized Raft group, and how often. The mix can vary by seed, so that runs with few and
+ * with many faults are both tested.
  */
 
 /** How often each event happens. */
 export interface Weather {
-  /** Per 1000 steps, or per their sum if that is more. */
+  /** Event weights, per 1000 steps. If they sum to more than 1000, they are relative to that sum. */
   readonly tick: number;
   readonly deliver: number;
   readonly ready: number;

@@ -26,10 +26,7 @@ export const STREAM_BYTES_MAX = 20_971_520;
 /** Most bytes of a decompressed message in a stream. */
 export const STREAM_INFLATED_BYTES_MAX = 41_943_040;
 
-/**
- * Most decompressed bytes per compressed byte. Lists of members reach 10, with metadata of zeros 48; bombs exceed a
- * thousand.
- */
+/** Maximum compression ratio. Member lists reach 10, or 48 with all-zero metadata; decompression bombs exceed 1,000. */
 export const INFLATION_MAX = 100;
 
 /** This many decompressed bytes are always allowed. */

@@ -19,7 +19,7 @@ export function encodeAny(message: Init<Any>): Uint8Array {
   return sharedWriter.encode(message, writeAny);
 }
 
-/** Fields from last to first, as the writer asks. */
+/** Writes the fields in descending order, as ProtoWriter requires. */
 export function writeAny(writer: ProtoWriter, message: Init<Any>): void {
   if (message.value?.length) writer.bytes(18, message.value);
   if (message.typeUrl) writer.string(10, message.typeUrl);

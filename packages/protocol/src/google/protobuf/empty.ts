@@ -11,7 +11,7 @@ export function encodeEmpty(message: Init<Empty>): Uint8Array {
   return sharedWriter.encode(message, writeEmpty);
 }
 
-/** Fields from last to first, as the writer asks. */
+/** Writes the fields in descending order, as ProtoWriter requires. */
 export function writeEmpty(_writer: ProtoWriter, _message: Init<Empty>): void {
 }
 

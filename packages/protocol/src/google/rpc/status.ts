@@ -21,7 +21,7 @@ export function encodeStatus(message: Init<Status>): Uint8Array {
   return sharedWriter.encode(message, writeStatus);
 }
 
-/** Fields from last to first, as the writer asks. */
+/** Writes the fields in descending order, as ProtoWriter requires. */
 export function writeStatus(writer: ProtoWriter, message: Init<Status>): void {
   if (message.details) writer.messages(26, message.details, writeAny);
   if (message.message) writer.string(18, message.message);

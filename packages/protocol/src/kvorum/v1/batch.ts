@@ -20,7 +20,7 @@ export function encodeBatchRequest(message: Init<BatchRequest>): Uint8Array {
   return sharedWriter.encode(message, writeBatchRequest);
 }
 
-/** Fields from last to first, as the writer asks. */
+/** Writes the fields in descending order, as ProtoWriter requires. */
 export function writeBatchRequest(writer: ProtoWriter, message: Init<BatchRequest>): void {
   if (message.operations) writer.messages(10, message.operations, writeBatchOperation);
 }
@@ -61,7 +61,7 @@ export function encodeBatchOperation(message: Init<BatchOperation>): Uint8Array 
   return sharedWriter.encode(message, writeBatchOperation);
 }
 
-/** Fields from last to first, as the writer asks. */
+/** Writes the fields in descending order, as ProtoWriter requires. */
 export function writeBatchOperation(writer: ProtoWriter, message: Init<BatchOperation>): void {
   if (message.keepAliveLease) writer.message(42, message.keepAliveLease, writeKeepAliveLeaseRequest);
   if (message.increment) writer.message(34, message.increment, writeIncrementRequest);
@@ -107,7 +107,7 @@ export function encodeBatchResponse(message: Init<BatchResponse>): Uint8Array {
   return sharedWriter.encode(message, writeBatchResponse);
 }
 
-/** Fields from last to first, as the writer asks. */
+/** Writes the fields in descending order, as ProtoWriter requires. */
 export function writeBatchResponse(writer: ProtoWriter, message: Init<BatchResponse>): void {
   if (message.results) writer.messages(10, message.results, writeBatchResult);
 }
@@ -157,7 +157,7 @@ export function encodeBatchResult(message: Init<BatchResult>): Uint8Array {
   return sharedWriter.encode(message, writeBatchResult);
 }
 
-/** Fields from last to first, as the writer asks. */
+/** Writes the fields in descending order, as ProtoWriter requires. */
 export function writeBatchResult(writer: ProtoWriter, message: Init<BatchResult>): void {
   if (message.keepAliveLease) writer.message(66, message.keepAliveLease, writeKeepAliveLeaseResponse);
   if (message.increment) writer.message(58, message.increment, writeIncrementResponse);

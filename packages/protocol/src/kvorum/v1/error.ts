@@ -10,7 +10,7 @@ export interface ErrorDetail {
   readonly retryable: boolean;
   /** For writes: whether it may have been carried out, or still may be. False: it certainly was not, and never will be. */
   readonly mayHaveHappened: boolean;
-  /** The name of the wrong field. */
+  /** The name of the invalid field. */
   readonly field: string;
   /** What is allowed in this field. */
   readonly allowed: string;
@@ -40,7 +40,7 @@ export function encodeErrorDetail(message: Init<ErrorDetail>): Uint8Array {
   return sharedWriter.encode(message, writeErrorDetail);
 }
 
-/** Fields from last to first, as the writer asks. */
+/** Writes the fields in descending order, as ProtoWriter requires. */
 export function writeErrorDetail(writer: ProtoWriter, message: Init<ErrorDetail>): void {
   if (message.leader) writer.string(66, message.leader);
   if (message.compactRevision) writer.uint64Number(56, message.compactRevision);

@@ -22,7 +22,7 @@ export function encodeGrantLeaseRequest(message: Init<GrantLeaseRequest>): Uint8
   return sharedWriter.encode(message, writeGrantLeaseRequest);
 }
 
-/** Fields from last to first, as the writer asks. */
+/** Writes the fields in descending order, as ProtoWriter requires. */
 export function writeGrantLeaseRequest(writer: ProtoWriter, message: Init<GrantLeaseRequest>): void {
   if (message.lease) writer.uint64(112, message.lease);
   if (message.ttlMs) writer.uint64Number(96, message.ttlMs);
@@ -63,7 +63,7 @@ export function encodeGrantLeaseResponse(message: Init<GrantLeaseResponse>): Uin
   return sharedWriter.encode(message, writeGrantLeaseResponse);
 }
 
-/** Fields from last to first, as the writer asks. */
+/** Writes the fields in descending order, as ProtoWriter requires. */
 export function writeGrantLeaseResponse(writer: ProtoWriter, message: Init<GrantLeaseResponse>): void {
   if (message.lease) writer.uint64(112, message.lease);
   if (message.ttlMs) writer.uint64Number(96, message.ttlMs);
@@ -102,7 +102,7 @@ export function encodeKeepAliveLeaseRequest(message: Init<KeepAliveLeaseRequest>
   return sharedWriter.encode(message, writeKeepAliveLeaseRequest);
 }
 
-/** Fields from last to first, as the writer asks. */
+/** Writes the fields in descending order, as ProtoWriter requires. */
 export function writeKeepAliveLeaseRequest(writer: ProtoWriter, message: Init<KeepAliveLeaseRequest>): void {
   if (message.lease) writer.uint64(112, message.lease);
   if (message.keyspace) writer.string(26, message.keyspace);
@@ -139,7 +139,7 @@ export function encodeKeepAliveLeaseResponse(message: Init<KeepAliveLeaseRespons
   return sharedWriter.encode(message, writeKeepAliveLeaseResponse);
 }
 
-/** Fields from last to first, as the writer asks. */
+/** Writes the fields in descending order, as ProtoWriter requires. */
 export function writeKeepAliveLeaseResponse(writer: ProtoWriter, message: Init<KeepAliveLeaseResponse>): void {
   if (message.ttlMs) writer.uint64Number(96, message.ttlMs);
 }
@@ -175,7 +175,7 @@ export function encodeRevokeLeaseRequest(message: Init<RevokeLeaseRequest>): Uin
   return sharedWriter.encode(message, writeRevokeLeaseRequest);
 }
 
-/** Fields from last to first, as the writer asks. */
+/** Writes the fields in descending order, as ProtoWriter requires. */
 export function writeRevokeLeaseRequest(writer: ProtoWriter, message: Init<RevokeLeaseRequest>): void {
   if (message.lease) writer.uint64(112, message.lease);
   if (message.keyspace) writer.string(26, message.keyspace);
@@ -215,7 +215,7 @@ export function encodeRevokeLeaseResponse(message: Init<RevokeLeaseResponse>): U
   return sharedWriter.encode(message, writeRevokeLeaseResponse);
 }
 
-/** Fields from last to first, as the writer asks. */
+/** Writes the fields in descending order, as ProtoWriter requires. */
 export function writeRevokeLeaseResponse(writer: ProtoWriter, message: Init<RevokeLeaseResponse>): void {
   if (message.revision) writer.uint64Number(48, message.revision);
   if (message.deleted) writer.uint64Number(16, message.deleted);
@@ -257,7 +257,7 @@ export function encodeGetLeaseRequest(message: Init<GetLeaseRequest>): Uint8Arra
   return sharedWriter.encode(message, writeGetLeaseRequest);
 }
 
-/** Fields from last to first, as the writer asks. */
+/** Writes the fields in descending order, as ProtoWriter requires. */
 export function writeGetLeaseRequest(writer: ProtoWriter, message: Init<GetLeaseRequest>): void {
   if (message.keys) writer.bool(120, message.keys);
   if (message.lease) writer.uint64(112, message.lease);
@@ -305,7 +305,7 @@ export function encodeGetLeaseResponse(message: Init<GetLeaseResponse>): Uint8Ar
   return sharedWriter.encode(message, writeGetLeaseResponse);
 }
 
-/** Fields from last to first, as the writer asks. */
+/** Writes the fields in descending order, as ProtoWriter requires. */
 export function writeGetLeaseResponse(writer: ProtoWriter, message: Init<GetLeaseResponse>): void {
   if (message.remainingMs) writer.uint64Number(128, message.remainingMs);
   if (message.keys) writer.messages(122, message.keys, writeLeaseKey);
@@ -347,7 +347,7 @@ export function encodeLeaseKey(message: Init<LeaseKey>): Uint8Array {
   return sharedWriter.encode(message, writeLeaseKey);
 }
 
-/** Fields from last to first, as the writer asks. */
+/** Writes the fields in descending order, as ProtoWriter requires. */
 export function writeLeaseKey(writer: ProtoWriter, message: Init<LeaseKey>): void {
   if (message.key?.length) writer.bytes(10, message.key);
 }
@@ -380,7 +380,7 @@ export function encodeListLeasesRequest(message: Init<ListLeasesRequest>): Uint8
   return sharedWriter.encode(message, writeListLeasesRequest);
 }
 
-/** Fields from last to first, as the writer asks. */
+/** Writes the fields in descending order, as ProtoWriter requires. */
 export function writeListLeasesRequest(writer: ProtoWriter, message: Init<ListLeasesRequest>): void {
   if (message.keyspace) writer.string(26, message.keyspace);
 }
@@ -414,7 +414,7 @@ export function encodeListLeasesResponse(message: Init<ListLeasesResponse>): Uin
   return sharedWriter.encode(message, writeListLeasesResponse);
 }
 
-/** Fields from last to first, as the writer asks. */
+/** Writes the fields in descending order, as ProtoWriter requires. */
 export function writeListLeasesResponse(writer: ProtoWriter, message: Init<ListLeasesResponse>): void {
   if (message.leases) writer.messages(10, message.leases, writeGetLeaseResponse);
 }

@@ -3,7 +3,7 @@ import type { Init } from '../../wire/message.js';
 import { EMPTY_BYTES, ProtoReader } from '../../wire/proto-reader.js';
 import { type ProtoWriter, sharedWriter } from '../../wire/proto-writer.js';
 
-/** How new the data of a read must be. */
+/** How fresh the data of a read must be. */
 export const Consistency = {
   /** Sees every write that was acknowledged before the call, on any node. */
   LINEARIZABLE: 0,
@@ -37,7 +37,7 @@ export function encodeGetRequest(message: Init<GetRequest>): Uint8Array {
   return sharedWriter.encode(message, writeGetRequest);
 }
 
-/** Fields from last to first, as the writer asks. */
+/** Writes the fields in descending order, as ProtoWriter requires. */
 export function writeGetRequest(writer: ProtoWriter, message: Init<GetRequest>): void {
   if (message.revision) writer.uint64Number(48, message.revision);
   if (message.maxStalenessMs) writer.uint32(40, message.maxStalenessMs);
@@ -107,7 +107,7 @@ export function encodeGetResponse(message: Init<GetResponse>): Uint8Array {
   return sharedWriter.encode(message, writeGetResponse);
 }
 
-/** Fields from last to first, as the writer asks. */
+/** Writes the fields in descending order, as ProtoWriter requires. */
 export function writeGetResponse(writer: ProtoWriter, message: Init<GetResponse>): void {
   if (message.ttlMs) writer.uint64Number(96, message.ttlMs);
   if (message.more) writer.bool(56, message.more);
@@ -185,7 +185,7 @@ export function encodeListRequest(message: Init<ListRequest>): Uint8Array {
   return sharedWriter.encode(message, writeListRequest);
 }
 
-/** Fields from last to first, as the writer asks. */
+/** Writes the fields in descending order, as ProtoWriter requires. */
 export function writeListRequest(writer: ProtoWriter, message: Init<ListRequest>): void {
   if (message.keysOnly) writer.bool(88, message.keysOnly);
   if (message.limit) writer.uint64Number(80, message.limit);

@@ -26,7 +26,7 @@ export function encodeGetServersRequest(message: Init<GetServersRequest>): Uint8
   return sharedWriter.encode(message, writeGetServersRequest);
 }
 
-/** Fields from last to first, as the writer asks. */
+/** Writes the fields in descending order, as ProtoWriter requires. */
 export function writeGetServersRequest(writer: ProtoWriter, message: Init<GetServersRequest>): void {
   if (message.keyspace) writer.string(26, message.keyspace);
 }
@@ -49,13 +49,13 @@ export function readGetServersRequest(reader: ProtoReader, base: GetServersReque
 
 export interface GetServersResponse {
   readonly servers: readonly Server[];
-  /** A random id from when the cluster was created. */
+  /** A random id, chosen when the cluster was created. */
   readonly clusterId: bigint;
   /** The term of the leader in this answer. If two answers differ, the one with the higher term is newer. */
   readonly term: number;
   /**
-   * What all nodes of the cluster support; 0 if unknown. Below 3, a node may not support leases and expiring keys, and
-   * write such a key without expiry.
+   * The feature level that all nodes of the cluster support; 0 if unknown. Below 3, a node may not support leases and
+   * expiring keys, and may write such a key without expiry.
    */
   readonly featureLevel: number;
 }
@@ -71,7 +71,7 @@ export function encodeGetServersResponse(message: Init<GetServersResponse>): Uin
   return sharedWriter.encode(message, writeGetServersResponse);
 }
 
-/** Fields from last to first, as the writer asks. */
+/** Writes the fields in descending order, as ProtoWriter requires. */
 export function writeGetServersResponse(writer: ProtoWriter, message: Init<GetServersResponse>): void {
   if (message.featureLevel) writer.uint32(32, message.featureLevel);
   if (message.term) writer.uint64Number(24, message.term);
@@ -131,7 +131,7 @@ export function encodeServer(message: Init<Server>): Uint8Array {
   return sharedWriter.encode(message, writeServer);
 }
 
-/** Fields from last to first, as the writer asks. */
+/** Writes the fields in descending order, as ProtoWriter requires. */
 export function writeServer(writer: ProtoWriter, message: Init<Server>): void {
   if (message.isConnected) writer.bool(56, message.isConnected);
   if (message.version) writer.string(50, message.version);

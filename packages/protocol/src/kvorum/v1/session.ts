@@ -16,7 +16,7 @@ export function encodeOpenSessionRequest(message: Init<OpenSessionRequest>): Uin
   return sharedWriter.encode(message, writeOpenSessionRequest);
 }
 
-/** Fields from last to first, as the writer asks. */
+/** Writes the fields in descending order, as ProtoWriter requires. */
 export function writeOpenSessionRequest(writer: ProtoWriter, message: Init<OpenSessionRequest>): void {
   if (message.keyspace) writer.string(26, message.keyspace);
 }
@@ -55,7 +55,7 @@ export function encodeOpenSessionResponse(message: Init<OpenSessionResponse>): U
   return sharedWriter.encode(message, writeOpenSessionResponse);
 }
 
-/** Fields from last to first, as the writer asks. */
+/** Writes the fields in descending order, as ProtoWriter requires. */
 export function writeOpenSessionResponse(writer: ProtoWriter, message: Init<OpenSessionResponse>): void {
   if (message.window) writer.uint32(24, message.window);
   if (message.idleMs) writer.uint64Number(16, message.idleMs);
@@ -97,7 +97,7 @@ export function encodeKeepAliveSessionRequest(message: Init<KeepAliveSessionRequ
   return sharedWriter.encode(message, writeKeepAliveSessionRequest);
 }
 
-/** Fields from last to first, as the writer asks. */
+/** Writes the fields in descending order, as ProtoWriter requires. */
 export function writeKeepAliveSessionRequest(writer: ProtoWriter, message: Init<KeepAliveSessionRequest>): void {
   if (message.session) writer.uint64Number(56, message.session);
   if (message.keyspace) writer.string(26, message.keyspace);
@@ -134,7 +134,7 @@ export function encodeKeepAliveSessionResponse(message: Init<KeepAliveSessionRes
   return sharedWriter.encode(message, writeKeepAliveSessionResponse);
 }
 
-/** Fields from last to first, as the writer asks. */
+/** Writes the fields in descending order, as ProtoWriter requires. */
 export function writeKeepAliveSessionResponse(writer: ProtoWriter, message: Init<KeepAliveSessionResponse>): void {
   if (message.idleMs) writer.uint64Number(16, message.idleMs);
 }
@@ -170,7 +170,7 @@ export function encodeCloseSessionRequest(message: Init<CloseSessionRequest>): U
   return sharedWriter.encode(message, writeCloseSessionRequest);
 }
 
-/** Fields from last to first, as the writer asks. */
+/** Writes the fields in descending order, as ProtoWriter requires. */
 export function writeCloseSessionRequest(writer: ProtoWriter, message: Init<CloseSessionRequest>): void {
   if (message.session) writer.uint64Number(56, message.session);
   if (message.keyspace) writer.string(26, message.keyspace);
@@ -202,7 +202,7 @@ export function encodeCloseSessionResponse(message: Init<CloseSessionResponse>):
   return sharedWriter.encode(message, writeCloseSessionResponse);
 }
 
-/** Fields from last to first, as the writer asks. */
+/** Writes the fields in descending order, as ProtoWriter requires. */
 export function writeCloseSessionResponse(_writer: ProtoWriter, _message: Init<CloseSessionResponse>): void {
 }
 

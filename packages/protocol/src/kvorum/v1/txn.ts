@@ -36,7 +36,7 @@ export function encodeTxnRequest(message: Init<TxnRequest>): Uint8Array {
   return sharedWriter.encode(message, writeTxnRequest);
 }
 
-/** Fields from last to first, as the writer asks. */
+/** Writes the fields in descending order, as ProtoWriter requires. */
 export function writeTxnRequest(writer: ProtoWriter, message: Init<TxnRequest>): void {
   if (message.txn) writer.message(82, message.txn, writeTxn);
   if (message.firstUnacknowledged) writer.uint64Number(72, message.firstUnacknowledged);
@@ -86,7 +86,7 @@ export function encodeTxn(message: Init<Txn>): Uint8Array {
   return sharedWriter.encode(message, writeTxn);
 }
 
-/** Fields from last to first, as the writer asks. */
+/** Writes the fields in descending order, as ProtoWriter requires. */
 export function writeTxn(writer: ProtoWriter, message: Init<Txn>): void {
   if (message.failure) writer.messages(26, message.failure, writeTxnOperation);
   if (message.success) writer.messages(18, message.success, writeTxnOperation);
@@ -151,7 +151,7 @@ export function encodeTxnCompare(message: Init<TxnCompare>): Uint8Array {
   return sharedWriter.encode(message, writeTxnCompare);
 }
 
-/** Fields from last to first, as the writer asks. */
+/** Writes the fields in descending order, as ProtoWriter requires. */
 export function writeTxnCompare(writer: ProtoWriter, message: Init<TxnCompare>): void {
   if (message.lease !== undefined) writer.uint64(120, message.lease);
   if (message.value !== undefined) writer.bytes(114, message.value);
@@ -217,7 +217,7 @@ export function encodeTxnOperation(message: Init<TxnOperation>): Uint8Array {
   return sharedWriter.encode(message, writeTxnOperation);
 }
 
-/** Fields from last to first, as the writer asks. */
+/** Writes the fields in descending order, as ProtoWriter requires. */
 export function writeTxnOperation(writer: ProtoWriter, message: Init<TxnOperation>): void {
   if (message.txn) writer.message(34, message.txn, writeTxn);
   if (message.delete) writer.message(26, message.delete, writeTxnDelete);
@@ -277,7 +277,7 @@ export function encodeTxnGet(message: Init<TxnGet>): Uint8Array {
   return sharedWriter.encode(message, writeTxnGet);
 }
 
-/** Fields from last to first, as the writer asks. */
+/** Writes the fields in descending order, as ProtoWriter requires. */
 export function writeTxnGet(writer: ProtoWriter, message: Init<TxnGet>): void {
   if (message.keysOnly) writer.bool(88, message.keysOnly);
   if (message.limit) writer.uint64Number(80, message.limit);
@@ -335,7 +335,7 @@ export function encodeTxnSet(message: Init<TxnSet>): Uint8Array {
   return sharedWriter.encode(message, writeTxnSet);
 }
 
-/** Fields from last to first, as the writer asks. */
+/** Writes the fields in descending order, as ProtoWriter requires. */
 export function writeTxnSet(writer: ProtoWriter, message: Init<TxnSet>): void {
   if (message.lease) writer.uint64(112, message.lease);
   if (message.keepTtl) writer.bool(104, message.keepTtl);
@@ -389,7 +389,7 @@ export function encodeTxnDelete(message: Init<TxnDelete>): Uint8Array {
   return sharedWriter.encode(message, writeTxnDelete);
 }
 
-/** Fields from last to first, as the writer asks. */
+/** Writes the fields in descending order, as ProtoWriter requires. */
 export function writeTxnDelete(writer: ProtoWriter, message: Init<TxnDelete>): void {
   if (message.end?.length) writer.bytes(74, message.end);
   if (message.start?.length) writer.bytes(66, message.start);
@@ -444,7 +444,7 @@ export function encodeTxnResponse(message: Init<TxnResponse>): Uint8Array {
   return sharedWriter.encode(message, writeTxnResponse);
 }
 
-/** Fields from last to first, as the writer asks. */
+/** Writes the fields in descending order, as ProtoWriter requires. */
 export function writeTxnResponse(writer: ProtoWriter, message: Init<TxnResponse>): void {
   if (message.revision) writer.uint64Number(48, message.revision);
   if (message.readsCompacted) writer.bool(32, message.readsCompacted);
@@ -492,7 +492,7 @@ export function encodeTxnResult(message: Init<TxnResult>): Uint8Array {
   return sharedWriter.encode(message, writeTxnResult);
 }
 
-/** Fields from last to first, as the writer asks. */
+/** Writes the fields in descending order, as ProtoWriter requires. */
 export function writeTxnResult(writer: ProtoWriter, message: Init<TxnResult>): void {
   if (message.txn) writer.message(34, message.txn, writeTxnResponse);
   if (message.delete) writer.message(26, message.delete, writeDeleteResponse);
@@ -537,7 +537,7 @@ export function encodeTxnKeys(message: Init<TxnKeys>): Uint8Array {
   return sharedWriter.encode(message, writeTxnKeys);
 }
 
-/** Fields from last to first, as the writer asks. */
+/** Writes the fields in descending order, as ProtoWriter requires. */
 export function writeTxnKeys(writer: ProtoWriter, message: Init<TxnKeys>): void {
   if (message.more) writer.bool(56, message.more);
   if (message.keys) writer.messages(10, message.keys, writeGetResponse);

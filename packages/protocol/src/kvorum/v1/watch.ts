@@ -46,7 +46,7 @@ export function encodeWatchRequest(message: Init<WatchRequest>): Uint8Array {
   return sharedWriter.encode(message, writeWatchRequest);
 }
 
-/** Fields from last to first, as the writer asks. */
+/** Writes the fields in descending order, as ProtoWriter requires. */
 export function writeWatchRequest(writer: ProtoWriter, message: Init<WatchRequest>): void {
   if (message.fragment) writer.bool(96, message.fragment);
   if (message.progress) writer.bool(88, message.progress);
@@ -113,7 +113,7 @@ export function encodeWatchResponse(message: Init<WatchResponse>): Uint8Array {
   return sharedWriter.encode(message, writeWatchResponse);
 }
 
-/** Fields from last to first, as the writer asks. */
+/** Writes the fields in descending order, as ProtoWriter requires. */
 export function writeWatchResponse(writer: ProtoWriter, message: Init<WatchResponse>): void {
   if (message.revision) writer.uint64Number(48, message.revision);
   if (message.isFragment) writer.bool(16, message.isFragment);
@@ -161,7 +161,7 @@ export function encodeWatchEvent(message: Init<WatchEvent>): Uint8Array {
   return sharedWriter.encode(message, writeWatchEvent);
 }
 
-/** Fields from last to first, as the writer asks. */
+/** Writes the fields in descending order, as ProtoWriter requires. */
 export function writeWatchEvent(writer: ProtoWriter, message: Init<WatchEvent>): void {
   if (message.expired) writer.bool(32, message.expired);
   if (message.prevKv) writer.message(26, message.prevKv, writeKeyValue);
@@ -211,7 +211,7 @@ export function encodeKeyValue(message: Init<KeyValue>): Uint8Array {
   return sharedWriter.encode(message, writeKeyValue);
 }
 
-/** Fields from last to first, as the writer asks. */
+/** Writes the fields in descending order, as ProtoWriter requires. */
 export function writeKeyValue(writer: ProtoWriter, message: Init<KeyValue>): void {
   if (message.version) writer.uint64Number(40, message.version);
   if (message.modRevision) writer.uint64Number(32, message.modRevision);

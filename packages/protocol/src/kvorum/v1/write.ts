@@ -45,7 +45,7 @@ export function encodeSetRequest(message: Init<SetRequest>): Uint8Array {
   return sharedWriter.encode(message, writeSetRequest);
 }
 
-/** Fields from last to first, as the writer asks. */
+/** Writes the fields in descending order, as ProtoWriter requires. */
 export function writeSetRequest(writer: ProtoWriter, message: Init<SetRequest>): void {
   if (message.lease) writer.uint64(112, message.lease);
   if (message.keepTtl) writer.bool(104, message.keepTtl);
@@ -118,7 +118,7 @@ export function encodeSetResponse(message: Init<SetResponse>): Uint8Array {
   return sharedWriter.encode(message, writeSetResponse);
 }
 
-/** Fields from last to first, as the writer asks. */
+/** Writes the fields in descending order, as ProtoWriter requires. */
 export function writeSetResponse(writer: ProtoWriter, message: Init<SetResponse>): void {
   if (message.revision) writer.uint64Number(48, message.revision);
   if (message.version) writer.uint64Number(40, message.version);
@@ -182,7 +182,7 @@ export function encodeDeleteRequest(message: Init<DeleteRequest>): Uint8Array {
   return sharedWriter.encode(message, writeDeleteRequest);
 }
 
-/** Fields from last to first, as the writer asks. */
+/** Writes the fields in descending order, as ProtoWriter requires. */
 export function writeDeleteRequest(writer: ProtoWriter, message: Init<DeleteRequest>): void {
   if (message.firstUnacknowledged) writer.uint64Number(72, message.firstUnacknowledged);
   if (message.sequence) writer.uint64Number(64, message.sequence);
@@ -240,7 +240,7 @@ export function encodeDeleteResponse(message: Init<DeleteResponse>): Uint8Array 
   return sharedWriter.encode(message, writeDeleteResponse);
 }
 
-/** Fields from last to first, as the writer asks. */
+/** Writes the fields in descending order, as ProtoWriter requires. */
 export function writeDeleteResponse(writer: ProtoWriter, message: Init<DeleteResponse>): void {
   if (message.revision) writer.uint64Number(48, message.revision);
   if (message.deleted) writer.uint64Number(16, message.deleted);
@@ -306,7 +306,7 @@ export function encodeIncrementRequest(message: Init<IncrementRequest>): Uint8Ar
   return sharedWriter.encode(message, writeIncrementRequest);
 }
 
-/** Fields from last to first, as the writer asks. */
+/** Writes the fields in descending order, as ProtoWriter requires. */
 export function writeIncrementRequest(writer: ProtoWriter, message: Init<IncrementRequest>): void {
   if (message.max !== undefined) writer.int64Number(128, message.max);
   if (message.min !== undefined) writer.int64Number(120, message.min);
@@ -366,7 +366,7 @@ export function encodeIncrementResponse(message: Init<IncrementResponse>): Uint8
   return sharedWriter.encode(message, writeIncrementResponse);
 }
 
-/** Fields from last to first, as the writer asks. */
+/** Writes the fields in descending order, as ProtoWriter requires. */
 export function writeIncrementResponse(writer: ProtoWriter, message: Init<IncrementResponse>): void {
   if (message.revision) writer.uint64Number(48, message.revision);
   if (message.value) writer.int64Number(16, message.value);
