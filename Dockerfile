@@ -4,10 +4,10 @@
 FROM node:22-slim AS build
 WORKDIR /build
 COPY . .
-# Everything that compiles, then once more only what runs; both as locked.
-RUN --mount=type=cache,target=/var/cache/npm npm ci --cache /var/cache/npm --ignore-scripts \
+# Everything that compiles, then once more only what runs; both as locked. No `--mount` for a cache: it needs BuildKit, which not every Docker uses.
+RUN npm ci --ignore-scripts \
  && npm run build \
- && npm ci --cache /var/cache/npm --ignore-scripts --omit=dev --workspaces=false \
+ && npm ci --ignore-scripts --omit=dev --workspaces=false \
  && rm -r lib/types
 
 FROM node:22-slim
