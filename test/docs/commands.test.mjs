@@ -10,7 +10,7 @@ import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { makeScratch } from '../cluster/lib/scratch.mjs';
 import { containerProblem } from '../deploy/lib/run-check.mjs';
-import { commandLines, FOR_SYSTEMD } from './command-lines.mjs';
+import { commandLines, FOR_DOCKER, FOR_SYSTEMD } from './command-lines.mjs';
 import { PROGRAMS } from './machine.mjs';
 import { scenes } from './scenes.mjs';
 
@@ -21,7 +21,8 @@ const NOT_HERE = [
   [/^README: npm start$/, 1, 'scripts/start.test.mjs runs it'],
   [/^(README|embedding): (npm run pack|npm install|npx kvorum demo)/, 4, 'scripts/pack-test.mjs runs them'],
   [/^(README|testing): npm (test|run check|run sim)/, 5, 'they run the tests, as .ci/run does'],
-  [/^kubernetes: (docker|kind|minikube) /, 9, 'they need Docker and images from the internet'],
+  [/^kubernetes: (kind|minikube) /, 7, 'kind and minikube need images from the internet'],
+  [/^kubernetes: docker save /, 1, "--platform needs Docker's API 1.48, and the engine of Debian 12 has 1.41"],
 ];
 
 const INSIDE = fileURLToPath(new URL('inside.mjs', import.meta.url));
@@ -53,7 +54,9 @@ test('every command line of the docs runs, or has a reason not to', { skip, conc
   await Promise.all(Object.keys(scenes).map((scene) => t.test(scene, async () => ran.push(...(await play(scene))))));
   let left = commandLines()
     .map(({ name }) => name)
-    .filter((name) => !ran.includes(name) && !OWN_TEST.test(name) && !FOR_SYSTEMD.test(name));
+    .filter(
+      (name) => !ran.includes(name) && ![OWN_TEST, FOR_SYSTEMD, FOR_DOCKER].some((pattern) => pattern.test(name)),
+    );
   for (const [pattern, count, reason] of NOT_HERE) {
     const found = left.filter((name) => pattern.test(name));
     assert.equal(found.length, count, `expected ${count} lines with the reason "${reason}":\n${found.join('\n')}`);

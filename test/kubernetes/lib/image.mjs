@@ -35,7 +35,7 @@ export async function writeImages(folder, versions) {
 }
 
 /** Node.js, with the libraries that it and the programs load. */
-async function writeBase(root) {
+export async function writeBase(root, names = PROGRAMS) {
   mkdirSync(join(root, 'usr/bin'), { recursive: true });
   mkdirSync(join(root, 'usr/local/bin'), { recursive: true });
   mkdirSync(join(root, 'etc'));
@@ -44,7 +44,7 @@ async function writeBase(root) {
   writeFileSync(join(root, 'etc/passwd'), 'root:x:0:0::/root:/bin/sh\nnode:x:1000:1000::/tmp:/bin/sh\n');
   const node = join(root, 'usr/local/bin/node');
   await must('cp', [realpathSync(process.execPath), node]);
-  const programs = (await must('sh', ['-c', 'for name; do command -v "$name"; done', 'sh', ...PROGRAMS]))
+  const programs = (await must('sh', ['-c', 'for name; do command -v "$name"; done', 'sh', ...names]))
     .trim()
     .split('\n');
   await must('cp', ['-L', ...programs, join(root, 'usr/bin')]);

@@ -1,0 +1,30 @@
+#!/bin/sh
+# `docker.sh FOLDER LINE`, as process 1 of separate namespaces without a network: starts a Docker engine with its files in FOLDER, imports
+# FOLDER/base as node:22-slim, types LINE, and uses the image that it builds.
+set -eux
+folder=$1 line=$2
+export DOCKER_HOST="unix://$folder/socket" DOCKER_CONFIG="$folder/client"
+
+# The engine also writes to these places of the machine.
+mkdir "$folder/etc" "$folder/work"
+mount -t overlay -o "lowerdir=/etc,upperdir=$folder/etc,workdir=$folder/work" overlay /etc
+rm -rf /etc/docker
+for place in /run /opt; do mount -t tmpfs tmpfs "$place"; done
+mount --bind -o ro /proc/sys/kernel /proc/sys/kernel
+
+# With "." as the parent, no control group outlives its container.
+dockerd --host "$DOCKER_HOST" --data-root "$folder/data" --cgroup-parent . --bridge none --iptables=false --log-level error &
+until docker version >/dev/null 2>&1; do kill -0 $!; done
+tar -C "$folder/base" -c . | docker import - node:22-slim
+
+# Only the old builder is part of every Docker.
+DOCKER_BUILDKIT=0 sh -c "$line"
+
+trap 'docker logs node; docker rm --force node' EXIT
+docker run --detach --name node --health-interval 200ms --health-start-period 30s kvorum:0.1.0
+until docker inspect --format '{{.State.Health.Status}}' node | grep -v starting; do :; done
+test "$(docker inspect --format '{{.State.Health.Status}}' node)" = healthy
+docker exec node kvorum put hello world
+test "$(docker exec node kvorum get hello)" = world
+docker stop node
+test "$(docker wait node)" = 0
