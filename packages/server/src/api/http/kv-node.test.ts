@@ -6,7 +6,7 @@ import { startHttpNode } from './testing/http-node.js';
 test('counters: exact responses', async (t) => {
   const call = await startHttpNode(t);
   const bounds = (value: number): string =>
-    `409 {"error":{"code":"OUT_OF_BOUNDS","message":"the value stays ${value}, because the result would be below the given minimum or above the given maximum","mayHaveHappened":false}}`;
+    `409 {"error":{"code":"OUT_OF_BOUNDS","message":"the result would be outside the given min and max, so the value stays ${value}","mayHaveHappened":false}}`;
   for (const [request, answer] of [
     ['POST /kv/n?increment', '200 1'],
     ['POST /kv/n?increment=true&by=41', '200 42'],
@@ -54,7 +54,7 @@ test('a key with a ttl reports it, and a watch reports the expiry', async (t) =>
   assert.ok((await ttlOf('tries')) > 3_000_000);
 
   await call('PUT /kv/b?ttl=1ms', 'short');
-  assert.equal((await call('GET /kv/b')).status, 404);
   const watch = await call('GET /kv/b?watch&from=2', undefined, '"expired":true}');
   assert.match(watch.text, /event: delete\nid: 8\ndata: \{"key":"b","modRevision":8,"expired":true\}\n/);
+  assert.equal((await call('GET /kv/b')).status, 404);
 });
