@@ -1,6 +1,6 @@
 /** Runs the requested command and converts errors to exit codes. */
 import { version } from '@kvorum/server/version.js';
-import { Command, type CommanderError } from 'commander';
+import { Command, type CommanderError, Help } from 'commander';
 import { type CommandDeps, commandGroups } from './commands/all-commands.js';
 import { CommandError } from './command-error.js';
 import { exitCodes, exitCodesHelp } from './exit-codes.js';
@@ -62,6 +62,7 @@ export function createProgram(terminal: Terminal, commands: readonly Command[], 
     command
       // Suggestions are added where the run ends.
       .showSuggestionAfterError(false)
+      .configureHelp({ formatItem })
       .exitOverride((reason) => {
         throw new ParsingEnd(command, reason);
       })
@@ -72,6 +73,15 @@ export function createProgram(terminal: Terminal, commands: readonly Command[], 
       });
   });
   return program;
+}
+
+/** Beside longer flags, too little of a line of 80 columns is left, and commander would not wrap at all. */
+const FLAG_COLUMNS_MAX = 36;
+
+/** An entry of the help. If the command has a long flag, each description starts on its own line. */
+function formatItem(term: string, termWidth: number, description: string, help: Help): string {
+  const beside = (left: string, width: number) => Help.prototype.formatItem.call(help, left, width, description, help);
+  return termWidth <= FLAG_COLUMNS_MAX ? beside(term, termWidth) : `  ${term}\n${beside('', 2)}`;
 }
 
 /** commander ends with an error: with exit code 0 after help and version, otherwise for wrong usage of `command`. */
