@@ -26,7 +26,7 @@ const refused = [
     values: { dashboard: { actions: true } },
     says: /dashboard\.actions needs .*requireCertificates=true/,
   },
-  { name: 'ignored', values: { settings: { clusterName: 'a' } }, says: /settings\.clusterName is not allowed/ },
+  { name: 'ignored', values: { settings: { clusterName: 'a' } }, says: /settings\.clusterName cannot be used/ },
 ];
 
 const folder = mkdtempSync(join(tmpdir(), 'kvorum-kubernetes-'));

@@ -23,7 +23,7 @@ const GENERAL = [
   /; also (?:yes or no|in percent).*/,
   / with a port from [^;]*; IPv6 as \[::1\]:port/,
   / for up to \d+ nodes; ids.*/,
-  /, such as \/srv.*/,
+  / without ~.*/,
   /, not its content/,
 ];
 
@@ -85,6 +85,23 @@ test('docs/cli.md has every command and, with docs/configuration.md, every optio
   }
 });
 
+test('the options in the help of every command fit into 80 columns, and name other options as flags', async () => {
+  const optionNames = new RegExp(
+    `the option [a-z]+\\b|${settingRows.flatMap(({ name }) => (/[A-Z]/.test(name) ? [name] : [])).join('|')}`,
+  );
+  for (const { path } of allCommands(readCommandTree(await program()))) {
+    if (path.endsWith(' help')) continue;
+    const { out } = await run([...path.split(' ').slice(1), '--help']);
+    const [options = ''] = /^Options:\n(?:.+\n)+/m.exec(out) ?? assert.fail(path);
+    assert.deepEqual(
+      options.split('\n').filter((line) => line.length > 80),
+      [],
+      path,
+    );
+    if (path === 'kvorum serve') assert.doesNotMatch(options.replaceAll(/\s+/g, ' '), optionNames);
+  }
+});
+
 test('the commands in the docs start nodes that others can reach', async () => {
   const pages = (await readdir(docs)).filter((name) => name.endsWith('.md'));
   const texts = await Promise.all(pages.map((name) => readFile(new URL(name, docs), 'utf8')));
@@ -95,7 +112,11 @@ test('the commands in the docs start nodes that others can reach', async () => {
     const [, flags = ''] = /serve (.*?)(?: +#.*)?$/.exec(command) ?? [];
     const { err } = await run(['config', 'check', ...flags.split(' ')]);
     // Some files in these commands don't exist here.
-    assert.doesNotMatch(err, /unknown|not allowed|too many|accepts connections only from this machine/, command);
+    assert.doesNotMatch(
+      err,
+      /unknown|is invalid|cannot connect|too many|accepts connections only from this machine/,
+      command,
+    );
   }
 });
 

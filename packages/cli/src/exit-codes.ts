@@ -1,4 +1,5 @@
 /** The exit codes of the command, for the code, the help and docs/cli.md. */
+import { Help } from 'commander';
 
 export const exitCodes = {
   ok: { code: 0, meaning: 'success; for kvorum serve: a clean shutdown' },
@@ -12,14 +13,17 @@ export const exitCodes = {
   identityRefused: {
     code: 4,
     meaning:
-      'the cluster refused the node, because its data was deleted or replaced; the message says how the node can join again',
+      "the node's data directory was deleted or replaced, so the cluster refused the node; the message says how it can join again",
   },
   diskFailed: { code: 5, meaning: 'the disk failed; the node stopped to protect the data' },
   dataDamaged: {
     code: 6,
-    meaning: 'stored data or a backup is damaged, or differs from the other replicas; kvorum does not use such data',
+    meaning: 'stored data or a backup is damaged, or differs between nodes',
   },
-  unavailable: { code: 7, meaning: 'no node answered, or there is no quorum; nothing was changed' },
+  unavailable: {
+    code: 7,
+    meaning: 'the cluster is unreachable or has no quorum; nothing was changed (compare code 8)',
+  },
   outcomeUnknown: {
     code: 8,
     meaning: 'no answer to a write, so the write may have happened; read the key before you try again',
@@ -32,6 +36,9 @@ export type ExitName = keyof typeof exitCodes;
 
 /** The exit codes as help text. */
 export function exitCodesHelp(): string {
-  const rows = Object.values(exitCodes).map(({ code, meaning }) => `  ${String(code).padStart(3)}  ${meaning}`);
+  const help = new Help();
+  const rows = Object.values(exitCodes).map(({ code, meaning }) =>
+    help.formatItem(String(code).padStart(3), 3, meaning, help),
+  );
   return ['Exit codes:', ...rows].join('\n');
 }

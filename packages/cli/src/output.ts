@@ -39,7 +39,7 @@ export function printError(stream: Printer, error: CommandError, isJson: boolean
   const [first, ...others] = error.message.split('\n');
   printLine(stream, `kvorum: ${first}`);
   for (const line of others) printLine(stream, `  ${line}`);
-  if (error.hint !== undefined) printLine(stream, `  ${error.hint}`);
+  for (const line of error.hint?.split('\n') ?? []) printLine(stream, `  ${line}`);
 }
 
 /** Converts any error. An unexpected one is an internal error with its stack. */

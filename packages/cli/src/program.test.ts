@@ -119,8 +119,8 @@ test('exit 2: unknown command, unknown flag with a suggestion, missing argument,
     [['get', 'key', '--revision', '0'], /--revision <n>.*Allowed: an integer from 1/],
     [['put', 'a', 'b', '--if-absent', '--if-revision', '3'], /cannot be used with/],
     [['get', ''], /the key is empty; allowed: 1 to 65536 bytes/],
-    [['get', 'k', '--endpoint', 'ftp:x'], /--endpoint: "ftp:x" is not allowed; allowed: host:port/],
-    [['get', 'k', '--endpoint', ','], /--endpoint: "," is not allowed; allowed: host:port/],
+    [['get', 'k', '--endpoint', 'ftp:x'], /--endpoint: "ftp:x" is invalid; allowed: host:port/],
+    [['get', 'k', '--endpoint', ','], /--endpoint: "," is invalid; allowed: host:port/],
     [['demo', 'kill', 'nobody'], /Allowed: 1 to 65535, or "leader"/],
     [['demo', '--nodes', '10'], /Allowed: an integer from 1 to 9/],
     [['demo', 'bogus'], /kvorum demo has no command "bogus"; its commands are start, stop, kill and add/],
@@ -153,7 +153,7 @@ test('exit 2: serve lists all problems of its configuration', async () => {
   assert.equal(code, 2);
   assert.match(err, /^kvorum: the configuration has 2 problems:\n/);
   assert.ok(err.includes(`${path}:2: unknown option hartbeatMs: did you mean heartbeatMs?`));
-  assert.ok(err.includes(`${path}:1: option nodeId: 0 is not allowed; allowed: an integer from 1 to 65535`));
+  assert.ok(err.includes(`${path}:1: option nodeId: 0 is invalid; allowed: an integer from 1 to 65535`));
   assert.equal((await run(['serve', '--config', `${path}.absent`])).code, 2);
 });
 
@@ -164,10 +164,10 @@ const startFailures: [keyof typeof exitCodes, Error, RegExp][] = [
   [
     'identityRefused',
     nodeError('wiped', { code: 'NODE_FAILED', kind: 'identityRefused' }),
-    /kvorum backup on a running node, then kvorum restore into new directories/,
+    /kvorum backup on a running node, and kvorum restore to create a new cluster/,
   ],
   ['diskFailed', nodeError('write failed: EIO', { name: 'DiskError', code: 'EIO' }), /Check the disk/],
-  ['dataDamaged', nodeError('segment 3 is damaged', { code: 'WAL_DAMAGED' }), /again with --join HOST/],
+  ['dataDamaged', nodeError('segment 3 is damaged', { code: 'WAL_DAMAGED' }), /with --join OTHER-NODE/],
   ['internal', new TypeError('surprise'), /Please report it/],
 ];
 for (const [exit, error, hint] of startFailures) {
@@ -334,7 +334,7 @@ test('join searches for a cluster at the given addresses and prints the new id',
   assert.equal(await done, 0);
   const wrong = await run(['join', 'http://10.0.0.1', ...local]);
   assert.equal(wrong.code, exitCodes.usage.code);
-  assert.match(wrong.err, /--join: .*"http:\/\/10\.0\.0\.1".* is not allowed; allowed: up to 32 addresses/);
+  assert.match(wrong.err, /--join: .*"http:\/\/10\.0\.0\.1".* is invalid; allowed: up to 32 addresses/);
   assert.equal((await run(['join'])).code, exitCodes.usage.code);
 });
 

@@ -232,7 +232,7 @@ export function createClient(target: string | readonly string[], options: Client
   if (tlsOf(parsed, resolved.tls) !== undefined) {
     throw invalidArgument(
       'tls',
-      'createClient accepts neither https:// nor the option tls; for TLS, use connect() instead',
+      'createClient() does not support TLS; import connect() from kvorum/client and use it instead',
     );
   }
   return new Client(deps, parsed.addresses, resolved);

@@ -318,7 +318,7 @@ const steps: Readonly<Record<keyof Kv, readonly Step[]>> = {
       },
       [
         'x',
-        'another program has the lock "report"',
+        'the lock "report" is held by another program',
         'this program has lost the lock "report", so nothing was written',
         'x',
       ],

@@ -66,6 +66,6 @@ export function optionError(option: string, value: unknown, allowed: string): Op
     option,
     value,
     allowed,
-    message: `${option}: ${showGiven(value)} is not allowed; allowed: ${allowed}`,
+    message: `${option}: ${showGiven(value)} is invalid; allowed: ${allowed}`,
   });
 }

@@ -63,50 +63,47 @@ test('knobs: some by name, any as JSON', () => {
 });
 
 const wrong: readonly (readonly [args: string, message: RegExp])[] = [
-  ['--seed -4', /^--seed: "-4" is not allowed; allowed: an integer from 0 to 4294967295$/],
-  ['--seed=1e3', /^--seed: "1e3" is not allowed/],
-  ['--seed 4294967296', /^--seed: "4294967296" is not allowed/],
-  ['--seeds 0', /^--seeds: "0" is not allowed; allowed: an integer from 1 to 1000000$/],
-  [
-    '--base-seed 4294967295 --seeds 2',
-    /^--base-seed: 4294967295 is not allowed; allowed: at most 4294967294 for 2 seeds$/,
-  ],
-  ['--jobs 65', /^--jobs: "65" is not allowed; allowed: an integer from 1 to 64$/],
-  ['--nodes 8', /^--nodes: "8" is not allowed; allowed: an integer from 1 to 7$/],
-  ['--faults-ms 600001', /^--faults-ms: "600001" is not allowed; allowed: an integer from 0 to 600000$/],
-  ['--steps 0', /^--steps: "0" is not allowed; allowed: an integer from 1 to 1000000000$/],
-  ['--steps x', /^--steps: "x" is not allowed/],
-  ['--faults pause,nap', /^--faults: "nap" is not allowed; allowed: powerCut, /],
-  ['--knobs {', /^--knobs: "{" is not allowed; allowed: an object in JSON$/],
-  ['--knobs {"node":3}', /^--knobs: "node" is not allowed; allowed: the knobs nodes, /],
-  ['--knobs {"nodes":"3"}', /^--knobs nodes: "3" is not allowed; allowed: an integer from 1 to 7$/],
-  ['--knobs {"nodes":1e300}', /^--knobs nodes: 1e\+300 is not allowed; allowed: an integer from 1 to 7$/],
-  ['--knobs {"nodes":2.5}', /^--knobs nodes: 2.5 is not allowed/],
-  ['--knobs {"splitProbability":5}', /^--knobs splitProbability: 5 is not allowed; allowed: a number from 0 to 0.9$/],
-  ['--knobs {"firstVoters":0}', /^--knobs firstVoters: 0 is not allowed; allowed: an integer from 1 to 7$/],
-  ['--nodes 3 --knobs {"firstVoters":5}', /^--knobs firstVoters: 5 is not allowed; allowed: at most the 3 nodes$/],
-  ['--knobs {"faultEveryMs":0}', /^--knobs faultEveryMs: 0 is not allowed; allowed: a number from 1 to 600000$/],
-  ['--knobs {"linearizableReads":"any"}', /^--knobs linearizableReads: "any" is not allowed; allowed: "readIndex" or/],
-  ['--seed 7 --base-seed 3', /^--base-seed: "3" is not allowed; allowed: with --seeds or --mutations$/],
-  ['--seed 7 --seed 7', /^--seed: "7" is not allowed; allowed: once$/],
-  ['--twice --twice', /^--twice: "" is not allowed; allowed: once$/],
-  ['--mutations --seed 7', /^--seed: "7" is not allowed; allowed: not with --mutations$/],
-  ['--mutations nosuch', /^--mutations: "nosuch" is not allowed; allowed: ownVoteBeforeSync, /],
-  ['--shrink', /^--shrink: "" is not allowed; allowed: one seed: --seed N$/],
-  ['--seed 7 --shrink --twice', /^--twice: "" is not allowed; allowed: not with --shrink$/],
-  ['--group 3 --seed 7', /^--seed: "7" is not allowed; allowed: not with --group$/],
-  ['--group 3 --mutations', /^--mutations: "" is not allowed; allowed: one name with --group$/],
-  ['--group 42949672960', /^--group: "42949672960" is not allowed; allowed: an integer from 0 to 42949672959$/],
-  ['--gossip --nodes 7', /^--nodes: "7" is not allowed; allowed: an integer from 32 to 4000$/],
-  ['--gossip --seeds 7', /^--seeds: "7" is not allowed; allowed: not with --gossip$/],
-  ['--expect-node 19', /^--expect-node: "19" is not allowed; allowed: an integer from 20 to 99$/],
+  ['--seed -4', /^--seed: "-4" is invalid; allowed: an integer from 0 to 4294967295$/],
+  ['--seed=1e3', /^--seed: "1e3" is invalid/],
+  ['--seed 4294967296', /^--seed: "4294967296" is invalid/],
+  ['--seeds 0', /^--seeds: "0" is invalid; allowed: an integer from 1 to 1000000$/],
+  ['--base-seed 4294967295 --seeds 2', /^--base-seed: 4294967295 is invalid; allowed: at most 4294967294 for 2 seeds$/],
+  ['--jobs 65', /^--jobs: "65" is invalid; allowed: an integer from 1 to 64$/],
+  ['--nodes 8', /^--nodes: "8" is invalid; allowed: an integer from 1 to 7$/],
+  ['--faults-ms 600001', /^--faults-ms: "600001" is invalid; allowed: an integer from 0 to 600000$/],
+  ['--steps 0', /^--steps: "0" is invalid; allowed: an integer from 1 to 1000000000$/],
+  ['--steps x', /^--steps: "x" is invalid/],
+  ['--faults pause,nap', /^--faults: "nap" is invalid; allowed: powerCut, /],
+  ['--knobs {', /^--knobs: "{" is invalid; allowed: an object in JSON$/],
+  ['--knobs {"node":3}', /^--knobs: "node" is invalid; allowed: the knobs nodes, /],
+  ['--knobs {"nodes":"3"}', /^--knobs nodes: "3" is invalid; allowed: an integer from 1 to 7$/],
+  ['--knobs {"nodes":1e300}', /^--knobs nodes: 1e\+300 is invalid; allowed: an integer from 1 to 7$/],
+  ['--knobs {"nodes":2.5}', /^--knobs nodes: 2.5 is invalid/],
+  ['--knobs {"splitProbability":5}', /^--knobs splitProbability: 5 is invalid; allowed: a number from 0 to 0.9$/],
+  ['--knobs {"firstVoters":0}', /^--knobs firstVoters: 0 is invalid; allowed: an integer from 1 to 7$/],
+  ['--nodes 3 --knobs {"firstVoters":5}', /^--knobs firstVoters: 5 is invalid; allowed: at most the 3 nodes$/],
+  ['--knobs {"faultEveryMs":0}', /^--knobs faultEveryMs: 0 is invalid; allowed: a number from 1 to 600000$/],
+  ['--knobs {"linearizableReads":"any"}', /^--knobs linearizableReads: "any" is invalid; allowed: "readIndex" or/],
+  ['--seed 7 --base-seed 3', /^--base-seed: "3" is invalid; allowed: with --seeds or --mutations$/],
+  ['--seed 7 --seed 7', /^--seed: "7" is invalid; allowed: once$/],
+  ['--twice --twice', /^--twice: "" is invalid; allowed: once$/],
+  ['--mutations --seed 7', /^--seed: "7" is invalid; allowed: not with --mutations$/],
+  ['--mutations nosuch', /^--mutations: "nosuch" is invalid; allowed: ownVoteBeforeSync, /],
+  ['--shrink', /^--shrink: "" is invalid; allowed: one seed: --seed N$/],
+  ['--seed 7 --shrink --twice', /^--twice: "" is invalid; allowed: not with --shrink$/],
+  ['--group 3 --seed 7', /^--seed: "7" is invalid; allowed: not with --group$/],
+  ['--group 3 --mutations', /^--mutations: "" is invalid; allowed: one name with --group$/],
+  ['--group 42949672960', /^--group: "42949672960" is invalid; allowed: an integer from 0 to 42949672959$/],
+  ['--gossip --nodes 7', /^--nodes: "7" is invalid; allowed: an integer from 32 to 4000$/],
+  ['--gossip --seeds 7', /^--seeds: "7" is invalid; allowed: not with --gossip$/],
+  ['--expect-node 19', /^--expect-node: "19" is invalid; allowed: an integer from 20 to 99$/],
   ['--sed 4', /^unknown option --sed: did you mean --seed\?$/],
   ['-s', /^unknown option -s: the options are --seed, /],
-  ['--seed', /^--seed: "" is not allowed; allowed: a value behind it$/],
-  ['--twice=2', /^--twice: "2" is not allowed; allowed: no value$/],
-  ['7', /^argument: "7" is not allowed; allowed: names only after --mutations$/],
-  ['--seed 1 --seeds 2', /^--seeds: "2" is not allowed; allowed: either --seed or --seeds$/],
-  ['--seeds 2 --trace', /^--trace: "" is not allowed; allowed: one seed: --seed N$/],
+  ['--seed', /^--seed: "" is invalid; allowed: a value behind it$/],
+  ['--twice=2', /^--twice: "2" is invalid; allowed: no value$/],
+  ['7', /^argument: "7" is invalid; allowed: names only after --mutations$/],
+  ['--seed 1 --seeds 2', /^--seeds: "2" is invalid; allowed: either --seed or --seeds$/],
+  ['--seeds 2 --trace', /^--trace: "" is invalid; allowed: one seed: --seed N$/],
 ];
 
 for (const [args, message] of wrong) {
@@ -125,12 +122,9 @@ test('gossip has a thousand members by default, and its --nodes is separate from
 test('the version of Node.js must be new enough, and the requested one', () => {
   assertNode('v20.19.0', undefined);
   assertNode('v22.1.0', 22);
-  assert.throws(() => assertNode('v20.18.3', undefined), /node: "v20.18.3" is not allowed; allowed: 20.19 or newer/);
-  assert.throws(() => assertNode('v20.20.2', 22), /--expect-node: 22 is not allowed; allowed: 20, because/);
+  assert.throws(() => assertNode('v20.18.3', undefined), /node: "v20.18.3" is invalid; allowed: 20.19 or newer/);
+  assert.throws(() => assertNode('v20.20.2', 22), /--expect-node: 22 is invalid; allowed: 20, because/);
   assert.equal(read('', { KVORUM_EXPECT_NODE: '24' }).expectNode, 24);
   assert.equal(read('--expect-node 26', { KVORUM_EXPECT_NODE: '24' }).expectNode, 26);
-  assert.throws(
-    () => read('', { KVORUM_EXPECT_NODE: 'lts' }),
-    /^OptionError: KVORUM_EXPECT_NODE: "lts" is not allowed/,
-  );
+  assert.throws(() => read('', { KVORUM_EXPECT_NODE: 'lts' }), /^OptionError: KVORUM_EXPECT_NODE: "lts" is invalid/);
 });

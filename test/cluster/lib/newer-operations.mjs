@@ -8,7 +8,7 @@ import assert from 'node:assert/strict';
 const REFUSED_AFTER_MS = 1_000;
 /** Maximum time from the return of the last upgraded node until each operation has succeeded. */
 const WORKS_WITHIN_MS = 5_000;
-const ADVICE = /this request needs a newer version of kvorum on all nodes/;
+const ADVICE = /only after every node has reported a version of kvorum that supports it/;
 const KEY = 'newer';
 
 /** Each increments `KEY`, so that a refusal that wrote something is noticed. They resolve with the revision. */

@@ -2,7 +2,7 @@
 {{- $own := list "advertiseClientAddress" "advertiseGossipAddress" "advertisePeerAddress" "bootstrap" "bootstrapExpect" "clientAddress" "clusterName" "dataDir" "gossipAddress" "gossipKeys" "gossipKeysFile" "join" "nodeId" "opsAddress" "peerAddress" "peerTlsCa" "peerTlsCert" "peerTlsKey" "peers" "statefulset" "tlsCert" "tlsClientCa" "tlsKey" "voters" }}
 {{- range $option, $value := .Values.settings }}
 {{- if has $option $own }}
-{{- fail (printf "settings.%s is not allowed; allowed: options that the chart does not set itself" $option) }}
+{{- fail (printf "settings.%s cannot be used, because the chart sets this option itself" $option) }}
 {{- end }}
 {{- end }}
 {{- if .Values.settings }}

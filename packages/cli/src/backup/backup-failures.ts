@@ -41,7 +41,6 @@ export function explainBackupFailure(error: unknown, file: string, advice: strin
   const ending = endings[code];
   if (ending === undefined) return error;
   const { exit, state = '', hint = state === '' ? undefined : advice } = ending;
-  const reason = error.message.replace(/^snapshot: /, '');
-  const message = code.startsWith('SNAPSHOT_') ? `${file}${state}: ${reason}` : error.message;
+  const message = code.startsWith('SNAPSHOT_') ? `${file}${state}: ${error.message}` : error.message;
   return new CommandError(exit, message, { code, hint, cause: error });
 }

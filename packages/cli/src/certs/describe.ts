@@ -65,7 +65,9 @@ function purposeOf(isAuthority: boolean, names: readonly string[], usages: reado
   const serves = usages.length === 0 || usages.includes('serverAuth');
   const dials = usages.length === 0 || usages.includes('clientAuth');
   if (!serves)
-    return dials ? 'a client (--cert)' : 'nothing in kvorum: the usages serverAuth and clientAuth are missing';
+    return dials
+      ? 'a client (--cert)'
+      : 'nothing: the certificate has neither serverAuth nor clientAuth as extended key usage';
   const clusters = names.flatMap((name) => /^node\.(.+)\.kvorum$/.exec(name)?.[1] ?? []);
   if (!usages.includes('clientAuth') || !dials) {
     return 'the client port of a node (--tls-cert); the peer port needs a certificate with the usages serverAuth and clientAuth';

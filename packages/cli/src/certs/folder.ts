@@ -89,7 +89,7 @@ async function exists(path: string): Promise<boolean> {
 function brokenAuthority(message: string): CommandError {
   return new CommandError('failed', message, {
     code: 'BROKEN_AUTHORITY',
-    hint: 'Restore the two files that belong together, or create a new CA with: kvorum certs ca --force',
+    hint: 'Put back the matching ca.crt and ca.key. Or create a new CA (kvorum certs ca --force); then all nodes and clients need new certificates.',
   });
 }
 

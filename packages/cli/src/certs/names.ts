@@ -46,7 +46,8 @@ export function nodeNames(name: string, hosts: readonly string[]): NodeNames {
 /** Checks that the name is valid for a file, and is not that of the CA. */
 export function checkName(name: string): string {
   // Some file systems ignore case.
-  if (name.toLowerCase() === AUTHORITY_NAME) throw wrongName(`the name ${name} is reserved for the CA`);
+  if (name.toLowerCase() === AUTHORITY_NAME)
+    throw wrongName(`the name "${name}" is reserved for the CA; choose another name`);
   if (fileName.test(name)) return name;
   throw wrongName(`${JSON.stringify(name)} is not a valid name; allowed: 1 to 64 letters, digits, '.', '_' and '-'`);
 }

@@ -20,7 +20,7 @@ export interface AnyRequest {
   readonly unknownHint?: string;
 }
 
-const MEMBERS_HINT = 'The change may have been made. To check: kvorum members. You can repeat the command safely.';
+const MEMBERS_HINT = 'The change may or may not have been made. It is safe to run the command again.';
 
 /** Another endpoint may accept the request after these. */
 const retryStatuses = [429, 503];

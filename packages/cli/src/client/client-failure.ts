@@ -13,10 +13,12 @@ const exits: Readonly<Record<string, ExitName>> = {
 };
 
 /** What to do if it is unknown whether a write happened. */
-export const UNKNOWN_OUTCOME_HINT = 'Read the key before trying again, to see whether the write happened.';
+export const UNKNOWN_OUTCOME_HINT = 'The write may or may not have happened: read the key before you try again.';
 /** What to do if no node answers. */
 export const NOBODY_THERE_HINT =
-  'Set --endpoint to the port for clients (clientAddress) of a running node. kvorum dev uses 127.0.0.1:2379, and kvorum demo (npm start) uses 127.0.0.1:30080.';
+  'Check that the node is running, and that --endpoint is its client address (with https:// if it uses TLS). kvorum dev uses 127.0.0.1:2379; kvorum demo uses 127.0.0.1:30080.';
+
+const HEALTH = 'kvorum health';
 
 /** The exit code for an error code. */
 export function exitOf(code: string): ExitName {
@@ -41,11 +43,14 @@ export function explainFailure(error: unknown, endpoints?: readonly Endpoint[]):
   if (endpoints !== undefined && code === 'UNAVAILABLE' && server === undefined) {
     const tried = endpoints.map(({ url }) => url).join(', ');
     const what = tls === undefined ? 'no answer from' : 'cannot connect to';
-    const message = `${what} ${tried} (${wordsOf(error.cause ?? error)})`;
+    // Without a cause from the system or from TLS, the client's own message is the whole explanation.
+    const message = error.cause === undefined ? error.message : `${what} ${tried} (${wordsOf(error.cause)})`;
     const hint = tls === undefined ? NOBODY_THERE_HINT : tlsHints[tls];
     return new CommandError('unavailable', message, { ...details, code: 'NO_ENDPOINT', hint });
   }
   // The request was refused before it was sent.
   const exit = server === undefined && wrongRequestCodes.has(code) ? 'usage' : exitOf(code);
-  return new CommandError(exit, error.message, details);
+  const isUnexplained = exit === 'unavailable' && server === undefined && !error.message.includes(HEALTH);
+  const hint = isUnexplained ? `To see the state of the cluster: ${HEALTH}` : undefined;
+  return new CommandError(exit, error.message, { ...details, hint });
 }

@@ -31,7 +31,7 @@ test('an error about a wrong endpoint names the flag or variable', () => {
   for (const [flags, env, setting] of cases) {
     assert.throws(
       () => readEndpoints(flags, env),
-      (error: unknown) => error instanceof CommandError && error.message.startsWith(`${setting}: "a:x" is not allowed`),
+      (error: unknown) => error instanceof CommandError && error.message.startsWith(`${setting}: "a:x" is invalid`),
     );
   }
 });

@@ -63,13 +63,13 @@ const systemAuthorities: TlsSource = () => ({});
 
 /** With certificates, never connect without TLS. */
 function contradiction(setting: string, text: string): CommandError {
-  const message = `${setting}: "${text}" does not use TLS, but --ca, --cert, --key or --server-name is set, or a variable such as KVORUM_CA: begin the address with https://`;
+  const message = `${setting}: "${text}" begins with http://, but a TLS option is set. Use https://, or remove --ca, --cert, --key, --server-name and their KVORUM_* variables`;
   return new CommandError('usage', message, { code: 'INVALID_OPTION', fields: { option: 'endpoint' } });
 }
 
 function notAllowed(setting: string, text: string): CommandError {
   const allowed = 'host:port, port, http://host:port or https://host:port with a port from 1 to 65535';
-  return new CommandError('usage', `${setting}: "${text}" is not allowed; allowed: ${allowed}`, {
+  return new CommandError('usage', `${setting}: "${text}" is invalid; allowed: ${allowed}`, {
     code: 'INVALID_OPTION',
     fields: { option: 'endpoint', allowed },
   });

@@ -84,7 +84,10 @@ function readBytes(name: FileName, { setting, value: path }: Given): Buffer {
     // If the value is a key instead of a path, the message must not contain it.
     const likeness = contentForPath(path);
     if (likeness !== undefined) {
-      throw wrong(name, `${setting} must be the path of a file, but the given value looks like ${likeness}`);
+      throw wrong(
+        name,
+        `${setting} must be the path of a file, but the value looks like ${likeness} itself (not shown)`,
+      );
     }
     throw wrong(name, `${setting}: cannot read ${path} (${wordsOf(error)})`, error);
   }

@@ -32,13 +32,17 @@ Examples:
 export function backupCommand(terminal: Terminal): Command {
   const command = new Command('backup')
     .summary('back up a running cluster')
+    .usage('[options] <file>')
     .description(
       'Writes all keys with their history, at one revision, to a file. Verifies the backup, and creates the file only when it is complete.',
     )
     .argument('<file>', 'the file to write, or "-" for standard output')
-    .option('--serializable', 'back up the local data of one node: needs no quorum, but the data can be slightly old')
+    .option(
+      '--serializable',
+      'back up the local data of the connected node: needs no quorum, but the data can be out of date',
+    )
     .option('--force', 'replace an existing file');
-  addClientFlags(command, "limit for the backup to start (default: the node's requestTimeoutMs)")
+  addClientFlags(command, "time limit for the backup to start (default: the node's requestTimeoutMs)")
     .addHelpText('after', EXAMPLES)
     .action((file: string, flags: BackupFlags) => backUp(terminal, file, flags));
   return command.addCommand(verifyCommand(terminal));
@@ -95,7 +99,7 @@ async function backUp(terminal: Terminal, file: string, flags: BackupFlags): Pro
   if (isPrinted) terminal.control.outliveReaders();
   const copying = isPrinted ? printBackup(terminal.stdout, copy) : writeBackupFile(file, copy);
   const content = await copying.catch((error: unknown) => {
-    throw explainBackupFailure(error, 'the received backup', 'This backup cannot be used. Try again.');
+    throw explainBackupFailure(error, 'the received backup', 'Run kvorum backup again.');
   });
   const output = isPrinted ? terminal.stderr : terminal.stdout;
   if (isJson) printJson(output, { file, ...content });

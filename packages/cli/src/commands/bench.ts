@@ -45,6 +45,7 @@ Examples:
 export function benchCommand(deps: BenchDeps): Command {
   const command = new Command('bench')
     .summary('run a load test')
+    .usage('[options] <put|get|mixed>')
     .description(
       'Sends puts or gets as fast as possible, or at a fixed rate, and reports throughput and latency. The written keys begin with bench/, and stay in the cluster.',
     )
@@ -55,8 +56,14 @@ export function benchCommand(deps: BenchDeps): Command {
   }
   command
     .option('--key-prefix <text>', 'prefix of all keys', 'bench/')
-    .option('--serializable', 'let gets read the local data of any node: faster, but the data can be slightly old')
-    .option('--no-session', 'do not retry a write that got no answer; count it as failed');
+    .option(
+      '--serializable',
+      'read from the connected node without asking the leader: faster, but the data can be out of date',
+    )
+    .option(
+      '--no-session',
+      'write without a session, which makes retries safe; a write without an answer then counts as failed',
+    );
   return addClientFlags(command)
     .addHelpText('after', EXAMPLES)
     .action((kind: BenchKind, flags: BenchFlags) => bench(deps, kind, flags));

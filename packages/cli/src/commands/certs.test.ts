@@ -140,7 +140,7 @@ test('an incomplete or inconsistent CA is refused', async () => {
   await rm(join(folder, 'ca.key'));
   const { code, err } = await run(args);
   assert.equal(code, 1);
-  assert.match(err, /ca\.crt exists, but .*ca\.key is missing\n {2}Restore the two files/);
+  assert.match(err, /ca\.crt exists, but .*ca\.key is missing\n {2}Put back the matching/);
 });
 
 test('exit 2: invalid names', async () => {
@@ -152,8 +152,8 @@ test('exit 2: invalid names', async () => {
     [['create', '--node', 'a='], /"" is not a valid host/],
     [['create', '--node', 'a', '--client', 'a'], /the name a is used twice/],
     [['client', '../a'], /"\.\.\/a" is not a valid name/],
-    [['client', 'ca'], /the name ca is reserved for the CA/],
-    [['client', 'CA'], /the name CA is reserved for the CA/],
+    [['client', 'ca'], /the name "ca" is reserved for the CA; choose another name/],
+    [['client', 'CA'], /the name "CA" is reserved for the CA; choose another name/],
     [['client', 'a', '--days', '0'], /Allowed: an integer from 1 to 36500/],
     [['node', 'a', '--cluster-name', 'a b'], /--cluster-name.*Allowed: 1 to 64 characters/],
   ] as const) {

@@ -93,7 +93,9 @@ function authorityCommand(terminal: Terminal): Command {
 
 function nodeCommand(terminal: Terminal): Command {
   const command = new Command('node')
-    .description('Creates a certificate for another node. With --force, renews the certificate of a node.')
+    .description(
+      'Creates a certificate for one node, signed by the existing CA. With --force, renews the certificate of a node.',
+    )
     .argument('<name>', 'name of the node; the files are <name>.crt and <name>.key')
     .argument('[hosts...]', 'IP addresses and DNS names of the node (default: <name>)');
   return addMakeFlags(command, CERTIFICATE_DAYS_DEFAULT)
@@ -133,7 +135,7 @@ function addMakeFlags(command: Command, daysDefault: number): Command {
         .argParser(numberReader(daysKind)),
     )
     .addOption(clusterName)
-    .option('--force', 'replace existing files')
+    .option('--force', 'replace existing files; only kvorum certs ca replaces the CA')
     .option('--json', 'print JSON');
 }
 

@@ -25,7 +25,7 @@ const TTL_MS_MAX = 3_155_760_000_000;
  */
 export function addClientFlags(
   command: Command,
-  what = 'limit for the whole request, including retries (default: 10s)',
+  what = 'time limit for the whole request, including retries (default: 10s)',
 ): Command {
   const gather = (part: string, before: string[] | undefined): string[] => [...(before ?? []), part];
   const endpoint = new Option(
@@ -33,7 +33,7 @@ export function addClientFlags(
     'address of any node; repeatable (default: KVORUM_ENDPOINTS, else 127.0.0.1:2379)',
   ).argParser(gather);
   const endpoints = new Option('--endpoints <list>', 'several endpoints, separated by commas').argParser(gather);
-  const timeout = new Option('--timeout <duration>', `time ${what}; written like 500ms or 30s`).argParser(
+  const timeout = new Option('--timeout <duration>', `${what}; written like 500ms or 30s`).argParser(
     numberReader(timeoutKind),
   );
   return command
@@ -62,7 +62,10 @@ export function limitOption(flags: string, description: string): Option {
 
 /** Adds `--base64`, for keys that are not text; see {@link readKey}. */
 export function addKeyFlags(command: Command): Command {
-  return command.option('--base64', 'KEY is given in base64, as kvorum ls prints keys that are not text');
+  return command.option(
+    '--base64',
+    'KEY is base64; for binary keys, which kvorum ls prints as "base64:…" (the prefix is optional)',
+  );
 }
 
 /** The bytes of a key argument. */
@@ -78,7 +81,7 @@ export function readKey(text: string, isBase64 = false): Uint8Array {
 export function prefixText(text: string, isBase64 = false): string {
   if (isBase64) throw new CommandError('usage', '--prefix and --base64 cannot be combined', { code: 'INVALID_USAGE' });
   if (text !== '') return text;
-  throw wrongKey('the prefix is empty; to list all keys: kvorum ls');
+  throw wrongKey('the prefix must not be an empty string; to list all keys: kvorum ls');
 }
 
 /** Node.js skips invalid characters, which would give another key. */

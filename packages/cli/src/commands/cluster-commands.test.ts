@@ -180,7 +180,7 @@ test('an unreachable endpoint is skipped, but not one that fails in the middle o
   assert.equal((await run(['members', '-e', `127.0.0.1:${port}`, '-e', there])).code, 0);
   const unknown = await run(['promote', '2', '-e', `127.0.0.1:${port}`, '-e', there]);
   assert.equal(unknown.code, exitCodes.outcomeUnknown.code);
-  assert.match(unknown.err, /no answer from .*\n {2}The change may have been made\. To check: kvorum members/);
+  assert.match(unknown.err, /no answer from .*\n {2}The change may or may not have been made\. It is safe/);
   assert.equal((await run(['members', '-e', '127.0.0.1:1'])).code, exitCodes.unavailable.code);
 });
 
@@ -205,7 +205,7 @@ test('leave without a node needs a single endpoint, because others are other nod
   const face = await startTestFace(t);
   const { code, err } = await ask(face, 'leave', '-e', '127.0.0.1:1');
   assert.equal(code, exitCodes.usage.code);
-  const words = 'NODE is missing: with 2 endpoints, kvorum leave needs the id of the node';
+  const words = 'give the id of the node: kvorum leave NODE. It can be omitted only with one endpoint, but there are 2';
   assert.equal(err, `kvorum: ${words}\n`);
   assert.deepEqual(face.cluster.asked, []);
   assert.equal((await ask(face, 'leave', '3', '-e', '127.0.0.1:1')).code, 0);

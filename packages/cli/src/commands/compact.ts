@@ -26,8 +26,12 @@ export function compactCommand(terminal: Terminal): Command {
     .description(
       'Deletes old versions of keys, but never the current versions. Afterwards, reads and watches of revisions before REVISION fail. Versions that a running watch or list request needs are kept for up to five minutes.',
     )
-    .argument('[revision]', 'delete the history before this revision (default: all history)', readRevision);
-  return addClientFlags(command, 'limit for the answer (default: 10s)')
+    .argument(
+      '[revision]',
+      'delete old versions from before this revision (default: the current revision, which deletes all old versions)',
+      readRevision,
+    );
+  return addClientFlags(command, 'time limit for the answer (default: 10s)')
     .addHelpText('after', EXAMPLES)
     .action(async (given: number | undefined, flags: ClientFlags) => {
       const endpoints = readEndpoints(flags, terminal.env);

@@ -49,36 +49,44 @@ test('a wrong or misspelled secret, or one in place of its file, is refused and 
   const broken = join(await temporaryDirectory(), 'kvorum.yaml');
   const [key = ''] = keys;
   const rows: readonly (readonly [Record<string, string>, string, RegExp])[] = [
-    [{ KVORUM_GOSSIP_KEYS: key.slice(1) }, '', /GOSSIP_KEYS: the value \(not shown\) is not allowed/],
+    [{ KVORUM_GOSSIP_KEYS: key.slice(1) }, '', /GOSSIP_KEYS: the value \(not shown\) is invalid/],
     [{}, `gossipKey: ${key}`, /unknown option gossipKey: did you mean gossipKeys\?/],
     [{}, `gossipKeys: "${key}`, /:1:\d+: /],
     [{}, `gossipKeys: { ${key}`, /:\d+:\d+: /],
     [
       { KVORUM_GOSSIP_KEYS_FILE: key },
       '',
-      /KVORUM_GOSSIP_KEYS_FILE: the value looks like a key, not like a path; allowed: the path/,
+      /KVORUM_GOSSIP_KEYS_FILE: expected the path of a file, but got what looks like a key itself/,
     ],
     [
       { KVORUM_GOSSIP_KEYS_FILE: keys.join('\n') },
       '',
-      /KVORUM_GOSSIP_KEYS_FILE: the value looks like a key, not like a path/,
+      /KVORUM_GOSSIP_KEYS_FILE: expected the path of a file, but got what looks like a key itself/,
     ],
-    [{ KVORUM_GOSSIP_KEYS_FILE: bare }, '', /KVORUM_GOSSIP_KEYS_FILE: the value looks like a key, not like a path/],
+    [
+      { KVORUM_GOSSIP_KEYS_FILE: bare },
+      '',
+      /KVORUM_GOSSIP_KEYS_FILE: expected the path of a file, but got what looks like a key itself/,
+    ],
     [
       { KVORUM_GOSSIP_KEYS_FILE: key.slice(1) },
       '',
-      /KVORUM_GOSSIP_KEYS_FILE: the value looks like a key, not like a path/,
+      /KVORUM_GOSSIP_KEYS_FILE: expected the path of a file, but got what looks like a key itself/,
     ],
-    [{ KVORUM_TLS_KEY: PEM, KVORUM_TLS_CERT: 'a' }, '', /KVORUM_TLS_KEY: the value looks like a key, not like a path/],
+    [
+      { KVORUM_TLS_KEY: PEM, KVORUM_TLS_CERT: 'a' },
+      '',
+      /KVORUM_TLS_KEY: expected the path of a file, but got what looks like a key itself/,
+    ],
     [
       { KVORUM_TLS_KEY: PEM.split('\n')[1] ?? '', KVORUM_TLS_CERT: 'a' },
       '',
-      /KVORUM_TLS_KEY: the value looks like a key, not like a path/,
+      /KVORUM_TLS_KEY: expected the path of a file, but got what looks like a key itself/,
     ],
     [
       {},
       `tlsCert: a\ntlsKey: |\n  ${PEM.replaceAll('\n', '\n  ')}`,
-      /option tlsKey: the value looks like a key, not like a path/,
+      /option tlsKey: expected the path of a file, but got what looks like a key itself/,
     ],
   ];
   for (const [env, text, words] of rows) {
@@ -109,7 +117,7 @@ test('a key in place of an argument is not printed', async () => {
   }
   assert.match(
     (await run(['certs', 'show', PEM])).err,
-    /unknown option \(a value that looks like a key, not like a path\)/,
+    /unknown option \(not shown, because it looks like a key; pass the path of its file instead\)/,
   );
 });
 
@@ -130,7 +138,10 @@ test('config check refuses the same files as serve, with the same message and ex
       ['--tls-cert', client.cert, '--tls-key', client.key],
       /--tls-cert: .* the certificate lacks the extended key usage serverAuth/,
     ],
-    [peer(client.cert, client.key), /--peer-tls-cert: .* the certificate lacks the extended key usage/],
+    [
+      peer(client.cert, client.key),
+      /--peer-tls-cert: .* the certificate does not have both of the extended key usages/,
+    ],
     [peer(others.node.cert, others.node.key), /--peer-tls-cert: .* the certificate is not signed by a CA in peerTlsCa/],
     [
       ['--bootstrap', '--gossip-keys-file', keysFile],

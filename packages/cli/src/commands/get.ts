@@ -20,7 +20,10 @@ export function getCommand(terminal: Terminal): Command {
     .argument('<key>', 'the key')
     .option('--prefix', 'print all keys that begin with KEY, and their values, like kvorum ls')
     .addOption(revisionOption('--revision <n>', 'read the value that the key had at this revision'))
-    .option('--serializable', 'read the local data of any node: faster, but the data can be slightly old');
+    .option(
+      '--serializable',
+      'read from the connected node without asking the leader: faster, but the data can be out of date',
+    );
   return addClientFlags(addKeyFlags(command))
     .addHelpText(
       'after',

@@ -60,7 +60,10 @@ test('list shows where nodes differ, and then ends with exit code 1', async (t) 
   };
   const { code, out, err } = await run(['gossip-keys', 'list', '-e', `127.0.0.1:${face.port}`]);
   assert.equal(code, exitCodes.failed.code);
-  assert.equal(err, 'kvorum: the nodes have different gossip keys\n');
+  assert.equal(
+    err,
+    'kvorum: the nodes have different gossip keys\n  If a key change was interrupted, run its command again.\n',
+  );
   assert.equal(
     out,
     `NODE  PEER           ENCRYPTS WITH  ALSO ACCEPTS  ONLY IN OPTIONS
@@ -86,7 +89,7 @@ test('a key is never sent unencrypted over a network, nor printed', async () => 
     assert.equal(content.code, exitCodes.usage.code);
     assert.match(
       content.err,
-      /^kvorum: the argument looks like a key, not like a path; allowed: a file with the key, or "-" /,
+      /^kvorum: expected the path of a file, or "-" for stdin, but got what looks like a key itself /,
     );
     assert.ok(!content.err.includes(key.slice(0, 8)));
   }

@@ -66,18 +66,22 @@ function listCommand(terminal: Terminal): Command {
     .description(
       'Lists the fingerprints of the gossip keys on each node. Exit code 1 if a node does not answer, or if the nodes have different keys.',
     );
-  return addClientFlags(command, 'limit for the answers of the nodes')
+  return addClientFlags(command, 'time limit for the answers of the nodes')
     .addHelpText('after', '\nExample:\n  kvorum gossip-keys list')
     .action(async (flags: ClientFlags) => {
       const { isSame } = await ask(terminal, flags, {});
       if (isSame) return;
-      throw new CommandError('failed', 'the nodes have different gossip keys', { code: 'DIFFERENT_KEYS' });
+      throw new CommandError('failed', 'the nodes have different gossip keys', {
+        code: 'DIFFERENT_KEYS',
+        hint: 'If a key change was interrupted, run its command again.',
+      });
     });
 }
 
 function keyCommand(terminal: Terminal, verb: 'install' | 'rotate', summary: string): Command {
   const command = new Command(verb)
     .summary(summary)
+    .description(`${summary.replace(/^./, (first) => first.toUpperCase())}.`)
     .argument('<file>', 'file whose first line is the new key, or "-" for stdin');
   return addChangeFlags(command)
     .addHelpText('after', `\nExample:\n  kvorum gossip-keys ${verb} new.key`)
@@ -90,6 +94,7 @@ function keyCommand(terminal: Terminal, verb: 'install' | 'rotate', summary: str
 function fingerprintCommand(terminal: Terminal, verb: 'use' | 'remove', summary: string): Command {
   const command = new Command(verb)
     .summary(summary)
+    .description(`${summary.replace(/^./, (first) => first.toUpperCase())}.`)
     .argument('<fingerprint>', 'fingerprint of the key, from kvorum gossip-keys list');
   return addChangeFlags(command)
     .addHelpText('after', `\nExample:\n  kvorum gossip-keys ${verb} 5f1c20e88a3d`)
@@ -110,7 +115,7 @@ function fingerprintCommand(terminal: Terminal, verb: 'use' | 'remove', summary:
 
 function addChangeFlags(command: Command): Command {
   const forced = 'skip nodes that do not respond';
-  return addClientFlags(command, 'limit for the whole change (default: 60s)').option('--force', forced);
+  return addClientFlags(command, 'time limit for the whole change (default: 60s)').option('--force', forced);
 }
 
 async function readKeyFile(path: string): Promise<Uint8Array> {
@@ -119,7 +124,7 @@ async function readKeyFile(path: string): Promise<Uint8Array> {
   } catch (error) {
     const likeness = contentForPath(path);
     if (likeness !== undefined) {
-      const message = `the argument looks like ${likeness}, not like a path; allowed: a file with the key, or "-" for stdin`;
+      const message = `expected the path of a file, or "-" for stdin, but got what looks like ${likeness} itself (not shown)`;
       throw new CommandError('usage', message, { code: 'INVALID_ARGUMENT' });
     }
     throw new CommandError('usage', `cannot read ${path} (${wordsOf(error)})`, {

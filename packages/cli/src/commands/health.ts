@@ -15,9 +15,9 @@ Examples:
 
 export function healthCommand(terminal: Terminal): Command {
   const command = new Command('health')
-    .summary('show the health of the cluster, and what to do')
+    .summary('check the whole cluster, and say what to fix')
     .description(
-      'Asks one node, which asks all others. Exit code 0 if the cluster is healthy, 1 if it needs attention.',
+      'Checks all nodes through the node at --endpoint, and says what to do about each problem. Exit code 0 if the cluster is healthy, 1 if it needs attention or is down.',
     );
   return addClientFlags(command, 'how long to wait for the answers of the nodes (default: 2s)')
     .addHelpText('after', EXAMPLES)

@@ -135,7 +135,7 @@ test('exit 1: key not found, condition not met, with the code in JSON', async (c
   assert.equal((await run(['put', 'k', 'v', '--if-absent', ...at])).code, 0);
   const again = await run(['put', 'k', 'v', '--if-absent', ...at]);
   assert.equal(again.code, 1);
-  assert.match(again.err, /^kvorum: the key's modRevision is 2, .*; nothing was written\n$/);
+  assert.match(again.err, /^kvorum: the key was last changed at revision 2, .*; nothing was written\n$/);
   assert.equal((await run(['put', 'k', 'w', '--if-revision', '2', ...at])).code, 0);
   const json = await run(['del', 'k', '--if-revision', '2', '--json', ...at]);
   assert.equal(json.code, 1);
@@ -150,7 +150,7 @@ test('exit 7: no endpoint answers; one is enough, however it is set', async (con
   assert.equal(none.code, exitCodes.unavailable.code);
   assert.match(
     none.err,
-    /^kvorum: no answer from http:\/\/127.*, http:\/\/127\S* \(connection refused\)\n {2}Set --endpoint to the port for clients .* of a running node.* kvorum dev uses 127\.0\.0\.1:2379, and kvorum demo .*127\.0\.0\.1:30080/,
+    /^kvorum: no answer from http:\/\/127.*, http:\/\/127\S* \(connection refused\)\n {2}Check that the node is running, and that --endpoint is its client address .* kvorum dev uses 127\.0\.0\.1:2379; kvorum demo uses 127\.0\.0\.1:30080/,
   );
   const json = await run(['get', 'k', ...dead, '--json']);
   assert.equal(JSON.parse(json.err).error.code, 'NO_ENDPOINT');
@@ -166,7 +166,11 @@ test('exit 7: the endpoint is not a node', async (context) => {
   context.after(() => web.close());
   const address = web.address();
   assert.ok(typeof address === 'object' && address !== null);
-  const { code } = await run(['put', 'k', 'v', '-e', `127.0.0.1:${address.port}`, '--timeout', '300']);
+  const { code, err } = await run(['put', 'k', 'v', '-e', `127.0.0.1:${address.port}`, '--timeout', '300']);
+  assert.match(
+    err,
+    /^kvorum: no server answered within 300 ms; last error: no connection to 127\S+ \([^()]+\)\n {2}Check/,
+  );
   assert.equal(code, exitCodes.unavailable.code);
 });
 
@@ -179,6 +183,8 @@ test('exit 7: no leader in time, and the write did not happen', async (context) 
   const { error } = JSON.parse(err);
   assert.deepEqual([error.code, error.mayHaveHappened], ['TIMEOUT', false]);
   assert.match(error.message, /within 200 ms; last error: there is no leader/);
+  assert.equal(error.hint, 'To see the state of the cluster: kvorum health');
+  assert.equal(error.hint, 'To see the state of the cluster: kvorum health');
 });
 
 test('exit 8: a write that may have happened is reported as such, and not repeated', async (context) => {
@@ -187,7 +193,7 @@ test('exit 8: a write that may have happened is reported as such, and not repeat
     const endpoint = await startFakeKv(context, { set });
     const { code, err } = await run(['put', 'k', 'v', '--endpoint', endpoint, '--timeout', '300']);
     assert.equal(code, exitCodes.outcomeUnknown.code, err);
-    assert.match(err, /\n {2}Read the key before trying again, to see whether the write happened\.\n$/);
+    assert.match(err, /\n {2}The write may or may not have happened: read the key before you try again\.\n$/);
   }
 });
 

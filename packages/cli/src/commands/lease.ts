@@ -94,7 +94,7 @@ function keepAliveCommand(terminal: Terminal): Command {
       'Renews the lease until Ctrl-C, through another node if one fails. Exit code 1 if the lease expires or is revoked.',
     )
     .option('--once', 'send one keep-alive and exit');
-  return addClientFlags(command, 'limit for each answer (default: 10s)')
+  return addClientFlags(command, 'time limit for each answer (default: 10s)')
     .addHelpText('after', '\nExample:\n  kvorum lease keep-alive 7')
     .action(async (id: bigint, flags: ClientFlags & { readonly once?: boolean }) => {
       const first = await keepAlive(terminal, flags, id);

@@ -21,7 +21,7 @@ test('incr prints only the new number', async (context) => {
   assert.deepEqual(over, {
     code: 1,
     out: '',
-    err: 'kvorum: the value stays 43, because the result would be below the given minimum or above the given maximum\n',
+    err: 'kvorum: the result would be outside the given min and max, so the value stays 43\n',
   });
   for (const wrong of ['1.5', 'x', '9007199254740992']) {
     assert.equal((await run(['incr', 'n', wrong, ...at])).code, 2, wrong);

@@ -35,7 +35,7 @@ test('lock runs a command and returns its exit code', async (context) => {
   assert.deepEqual(forgotten, {
     code: 2,
     out: '',
-    err: 'kvorum: write the command after --: kvorum lock a -- make all\n',
+    err: 'kvorum: put "--" before the command: kvorum lock a -- make all\n',
   });
 });
 
@@ -45,7 +45,7 @@ test('without a command, the lock is held until Ctrl-C, and others can refuse to
   const holding = start(['lock', 'a', ...at], terminal);
   await terminal.printed('a\ttoken 2\n');
   const refused = await run(['lock', 'a', '--wait', '0s', ...at, '--', 'never']);
-  assert.deepEqual(refused, { code: 1, out: '', err: 'kvorum: another program has the lock "a"\n' });
+  assert.deepEqual(refused, { code: 1, out: '', err: 'kvorum: the lock "a" is held by another program\n' });
   terminal.signal('SIGINT');
   assert.equal(await holding, 0);
   assert.equal((await run(['lock', 'a', '--wait', '0s', ...at, '--', process.execPath, '-e', '0'])).code, 0);

@@ -1,4 +1,4 @@
-/** `kvorum lock` and `kvorum elect`: run a command on one machine at a time. */
+/** `kvorum lock` and `kvorum elect`: run a command while holding a cluster-wide lock. */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { constants } from 'node:os';
 import { type Client, ClientError, type Leadership, type Lock, type LockOptions } from '@kvorum/client';
@@ -32,8 +32,8 @@ Examples:
   kvorum lock nightly-report --wait 0s -- ./report.sh     give up at once if another machine has the lock
   kvorum lock maintenance                                 hold the lock until Ctrl-C
 
-The command gets the lock's fencing token in KVORUM_TOKEN. kvorum exits with the exit code of the command. If kvorum can reach
-no node, the command gets SIGTERM shortly before the lock expires, and SIGKILL when other machines can get the lock.`;
+The command gets the lock's fencing token in KVORUM_TOKEN. kvorum exits with the exit code of the command. If the lock cannot be
+renewed, the command gets SIGTERM shortly before the lock expires, and SIGKILL when it expires.`;
 
 const ELECT_EXAMPLES = `
 Examples:
@@ -46,7 +46,7 @@ The command runs as with kvorum lock.`;
 export function lockCommands(deps: LockDeps): readonly Command[] {
   const { terminal } = deps;
   const lock = new Command('lock')
-    .summary('run a command on one machine at a time')
+    .summary('run a command while holding a cluster-wide lock')
     .description('Waits for a lock, and holds it while the command runs. Without a command, holds it until Ctrl-C.')
     .argument('<name>', 'name of the lock')
     .argument('[command...]', 'after --: the command to run')
@@ -57,14 +57,14 @@ export function lockCommands(deps: LockDeps): readonly Command[] {
       await hold(deps, flags, words, (client, options) => client.lock(name, options));
     });
   const elect = new Command('elect')
-    .summary('elect a leader for your own application, or show it')
+    .summary('run a leader election for your own application')
     .description(
-      'Waits until this machine is elected, and leads while the command runs. Without a command, leads until Ctrl-C.',
+      'Elects a leader among your own programs; the leader of the cluster is not affected. Waits to win the election, and leads while the command runs. Without a command, leads until Ctrl-C.',
     )
     .argument('<name>', 'name of the election')
     .argument(
       '[value]',
-      'text that the other machines see while this machine leads, such as its host name; without VALUE, the command shows the current leader',
+      'text that the other machines see while this machine leads, such as its host name; without VALUE, kvorum elect only shows who leads',
     )
     .argument('[command...]', 'after --: the command to run as leader')
     .addHelpText('after', ELECT_EXAMPLES)
@@ -90,7 +90,7 @@ export function lockCommands(deps: LockDeps): readonly Command[] {
           readWait,
         ),
       );
-    addClientFlags(command, 'limit for each request to a node; see also --wait (default: 10s)');
+    addClientFlags(command, 'time limit for each request to a node; see also --wait (default: 10s)');
   }
   return [lock, elect];
 }
@@ -226,7 +226,7 @@ function argumentsOf(
   const given = command.args.slice(0, command.args.length - words.length);
   if (given.length <= most) return { given, words };
   throw usage(
-    `write the command after --: kvorum ${command.name()} ${given.slice(0, most).join(' ')} -- ${given.slice(most).join(' ')}`,
+    `put "--" before the command: kvorum ${command.name()} ${given.slice(0, most).join(' ')} -- ${given.slice(most).join(' ')}`,
   );
 }
 

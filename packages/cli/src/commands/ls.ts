@@ -47,8 +47,11 @@ export function lsCommand(terminal: Terminal): Command {
     .option('--keys-only', 'omit values')
     .option('--count', 'print only the number of keys')
     .addOption(revisionOption('--revision <n>', 'list the keys as they were at this revision'))
-    .option('--serializable', 'read the local data of any node: faster, but the data can be slightly old');
-  return addClientFlags(command, 'limit for receiving each key, not for the whole list (default: 10s)')
+    .option(
+      '--serializable',
+      'read from the connected node without asking the leader: faster, but the data can be out of date',
+    );
+  return addClientFlags(command, 'time limit for receiving each key, not for the whole list (default: 10s)')
     .addHelpText('after', EXAMPLES)
     .action((argument: string | undefined, given: LsFlags) => {
       if (argument !== undefined && given.prefix !== undefined)

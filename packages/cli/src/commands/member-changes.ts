@@ -23,7 +23,7 @@ interface Verb {
 const verbs: readonly Verb[] = [
   {
     name: 'promote',
-    summary: 'make a learner a voter',
+    summary: 'make a learner a voter, and pin it in that role',
     description:
       'Makes the node a voter as soon as it has caught up. The node then stays a voter until kvorum demote or kvorum unpin.',
     done: (node) => `${node} is a voter`,
@@ -31,7 +31,7 @@ const verbs: readonly Verb[] = [
   },
   {
     name: 'demote',
-    summary: 'make a voter a learner',
+    summary: 'make a voter a learner, and pin it in that role',
     description:
       'Makes the node a learner as soon as another node can be a voter in its place. The node then stays a learner until kvorum promote or kvorum unpin.',
     done: (node) => `${node} is a learner`,
@@ -39,15 +39,15 @@ const verbs: readonly Verb[] = [
   },
   {
     name: 'unpin',
-    summary: 'undo promote or demote',
+    summary: "let the cluster choose a node's role again",
     description:
-      'Undoes kvorum promote or kvorum demote, so that the cluster decides again whether the node is a voter. A node with --role learner stays a learner.',
+      'After kvorum promote or kvorum demote, a node is pinned in its role. This command lets the cluster decide again whether the node is a voter. A node with --role learner stays a learner.',
     done: (node) => `from now on, the cluster chooses whether ${node} is a voter`,
     examples: ['unpin 2'],
   },
   {
     name: 'remove',
-    summary: 'remove a node that will not come back',
+    summary: 'remove a node that is down for good',
     description:
       'Removes a lost node for good: it can never join again with its old data. If the node still runs, use kvorum leave.',
     done: (node) => `${node} was removed`,
@@ -57,7 +57,7 @@ const verbs: readonly Verb[] = [
     name: 'leave',
     summary: 'remove a running node gracefully and permanently',
     description:
-      'Other nodes take over as leader and voter if needed, then the node leaves the cluster. To stop a node only for a while, end its process instead (Ctrl-C or SIGTERM). Without NODE, the node at --endpoint leaves.',
+      'Removes a running node from the cluster for good and stops it, after other nodes have taken over its roles. To stop a node only for a while, end its process instead (Ctrl-C or SIGTERM). Without NODE, the node at --endpoint leaves.',
     isNodeOptional: true,
     done: (node) => `${node} has left`,
     examples: ['leave 3', 'leave -e 10.0.0.3:2379'],
@@ -87,7 +87,7 @@ function memberChangeCommand(terminal: Terminal, verb: Verb): Command {
     .argument(isNodeOptional ? '[node]' : '<node>', 'id of the node, from kvorum members', readNode);
   return addClientFlags(
     command,
-    'to wait for the result; after that, the change continues in the background (default: 30s)',
+    'how long to wait for the result; after that, the change continues in the background (default: 30s)',
   )
     .addHelpText('after', ['', 'Examples:', ...examples.map((example) => `  kvorum ${example}`)].join('\n'))
     .action(async (node: number | undefined, flags: ClientFlags) => {
@@ -102,6 +102,6 @@ function memberChangeCommand(terminal: Terminal, verb: Verb): Command {
 function requireOneEndpoint(verb: string, count: number): void {
   if (count === 1) return;
   const allowed = 'the id of a node, or a single endpoint';
-  const message = `NODE is missing: with ${count} endpoints, kvorum ${verb} needs the id of the node`;
+  const message = `give the id of the node: kvorum ${verb} NODE. It can be omitted only with one endpoint, but there are ${count}`;
   throw new CommandError('usage', message, { code: 'INVALID_ARGUMENT', fields: { field: 'node', allowed } });
 }

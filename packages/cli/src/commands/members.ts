@@ -19,10 +19,17 @@ export function membersCommand(terminal: Terminal): Command {
   const command = new Command('members')
     .summary('list the members of the cluster')
     .description(
-      'Lists all nodes with their roles. A set number of nodes are voters. The others are learners, which also serve reads and writes, and replace voters that fail. --voters sets that number, and returns at once.',
+      'Lists all nodes with their roles. The cluster keeps a fixed number of voters. All other nodes are learners: they serve reads and writes too, and replace voters that fail, unless they are pinned as learners.',
     )
-    .addOption(new Option('--voters <n>', 'set the number of voters').choices(['1', '3', '5', '7']));
-  return addClientFlags(command, 'limit for the answer (default: 5s)')
+    .addOption(
+      new Option('--voters <n>', 'set the number of voters; the change runs in the background').choices([
+        '1',
+        '3',
+        '5',
+        '7',
+      ]),
+    );
+  return addClientFlags(command, 'time limit for the answer (default: 5s)')
     .addHelpText('after', EXAMPLES)
     .action(async (flags: MembersFlags) => {
       const { voters, json } = flags;

@@ -34,7 +34,7 @@ export function putCommand(terminal: Terminal): Command {
   const command = new Command('put')
     .alias('set')
     .summary('write a value')
-    .description('Writes the value, and prints the new revision as soon as a majority of the nodes has it on disk.')
+    .description('Writes the value, and prints the new revision as soon as a majority of the voters has it on disk.')
     .argument('<key>', 'the key')
     .argument('<value>', 'the value, or "-" to read the value from stdin')
     .addOption(

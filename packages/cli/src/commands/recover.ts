@@ -29,7 +29,7 @@ Use kvorum recover only if the lost nodes will never come back. Never start thos
 export function recoverCommand(terminal: Terminal): Command {
   const directories = new Option(
     '--data-dir <path>',
-    'data directory of a stopped node; repeatable. --apply rewrites the one that you give first',
+    'data directory of a stopped node; repeat it for each surviving node, so that the newest data is found',
   );
   directories.argParser((path: string, before: readonly string[] | undefined) => [...(before ?? []), path]);
   return new Command('recover')
@@ -38,11 +38,14 @@ export function recoverCommand(terminal: Terminal): Command {
       'Last resort when a majority of the voters is lost for good. Stop the surviving nodes, run --plan to find the data directory with the newest data, then --apply to rebuild the cluster from it.',
     )
     .option('--plan', 'show what can be recovered and what would be lost; changes nothing')
-    .option('--apply', 'carry out the recovery: rewrites the first --data-dir, and keeps its old data next to it')
+    .option(
+      '--apply',
+      'carry out the recovery: takes the newest data of all given directories, and writes it into the first one. The old data of that directory is kept in a subfolder',
+    )
     .addOption(directories.makeOptionMandatory())
     .option(
       '--bump-revision <n>',
-      'raise the revision by this number, so that no revision is reused; must exceed the number of lost writes (default: 1000000000)',
+      'skip this many revisions, so that none is used twice; keep the default unless more writes than that may be lost (default: 1000000000)',
       parseCount,
     )
     .option('--accept-corrupt', 'use a copy of the data that is marked as corrupt, if there is no better copy')
@@ -79,7 +82,7 @@ function showRecovered({ stdout }: Terminal, { json }: RecoverFlags, recovered: 
     return;
   }
   const { nodeId, dataDir, revision, keys, oldData, wasRecovered } = recovered;
-  const done = wasRecovered ? 'already recovered, nothing was changed' : 'ok';
+  const done = wasRecovered ? 'ok, this directory was already recovered, so nothing was changed' : 'ok';
   const held = keys === 1 ? '1 key' : `${keys} keys`;
   printLine(
     stdout,

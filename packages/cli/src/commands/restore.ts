@@ -24,7 +24,7 @@ Examples:
   kvorum restore kvorum.backup --config kvorum.yaml
   kvorum restore kvorum.backup --node-id 2 --peers 1=10.0.0.1:2380,2=10.0.0.2:2380,3=10.0.0.3:2380
 
-Restore the same file on every node of the new cluster, each with the options that it will start with. Then start them.`;
+For a cluster of several nodes, restore the same file on each, with its own --node-id and the same --peers. Then start the nodes with these options.`;
 
 export function restoreCommand(terminal: Terminal): Command {
   const command = new Command('restore')
@@ -71,6 +71,9 @@ async function restore(terminal: Terminal, file: string, flags: RestoreFlags): P
   );
   const others = [...settings.node.peers.keys()].filter((id) => id !== nodeId);
   if (others.length > 0) {
-    printLine(terminal.stdout, `Restore the same file on node ${others.join(', ')}, then start all nodes.`);
+    printLine(
+      terminal.stdout,
+      `Restore the same file on the other nodes (${others.join(', ')}), each with its own --node-id. Then start all nodes.`,
+    );
   }
 }

@@ -36,20 +36,30 @@ const readPods = numberReader(integer(0, PODS_MAX, 'count'));
 const EXAMPLES = `
 Examples:
   kvorum scale 3                                   step 1 of scaling down to 3 pods: move all voters to the pods that stay
-  kubectl scale statefulset kvorum --replicas 3    step 2: delete the other pods
-  kvorum scale 3 --gone                            step 3: remove their nodes from the cluster`;
+  kubectl scale statefulset kvorum --replicas 3    step 2: change the number of pods
+  kvorum scale 3 --gone                            step 3: remove the nodes whose pods are gone`;
 
 export function scaleCommand(terminal: Terminal): Command {
   const command = new Command('scale')
-    .summary('update the members when you scale a StatefulSet')
+    .summary('adjust the members before and after kubectl scale')
     .description(
-      'PODS is the new number of pods. Before you scale a StatefulSet down, run kvorum scale PODS to move all voters to the pods that stay. After you scale it down or up, run kvorum scale PODS --gone to remove members without a pod and adjust the number of voters.',
+      'Adjusts the members to a new number of pods; it does not scale the StatefulSet itself. To scale down, follow the three steps in the example. To scale up, only steps 2 and 3 are needed.',
     )
-    .argument('<pods>', 'new number of pods; scaling to 0 needs no preparation', readPods)
+    .argument('<pods>', 'new number of pods; to scale to 0, kubectl scale alone is enough', readPods)
     .option('--statefulset <name>', 'name of the StatefulSet, whose pods are NAME-0, NAME-1 and so on', 'kvorum')
-    .addOption(new Option('--voters <n>', 'maximum number of voters').choices(['1', '3', '5', '7']).default('3'))
-    .option('--gone', 'use this after the number of pods has changed: removes the members that have no pod');
-  return addClientFlags(command, 'limit for each change (default: 1m)')
+    .addOption(
+      new Option(
+        '--voters <n>',
+        'number of voters to have afterwards, or fewer if there are too few pods; pass it each time if your cluster should not have 3',
+      )
+        .choices(['1', '3', '5', '7'])
+        .default('3'),
+    )
+    .option(
+      '--gone',
+      'for the step after kubectl scale: removes members that have no pod, and sets the number of voters',
+    );
+  return addClientFlags(command, 'time limit for each change (default: 1m)')
     .addHelpText('after', EXAMPLES)
     .action(async (pods: number, flags: ScaleFlags) => {
       const wanted = { name: flags.statefulset, pods, voters: Number(flags.voters) };
@@ -121,7 +131,7 @@ class Scaler {
       const [first] = running;
       if (first === undefined) return cluster;
       if (performance.now() > untilMs) {
-        const message = `node ${first.nodeId} (${first.peerAddress}) still runs, so it was not removed. First reduce the number of pods: kubectl scale`;
+        const message = `node ${first.nodeId} (${first.peerAddress}) still runs, so it was not removed. Run kubectl scale statefulset ${this.#wanted.name} --replicas ${this.#wanted.pods}, then repeat this command`;
         throw new CommandError('failed', message, { code: 'STILL_RUNNING', fields: { node: first.nodeId } });
       }
       await sleep(POLL_MS);

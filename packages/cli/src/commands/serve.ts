@@ -54,7 +54,7 @@ export function joinCommand(deps: ServeDeps): Command {
     )
     .argument(
       '<address...>',
-      'gossip address of any node of the cluster: host, host:port, dns://name or dns+srv://name',
+      'gossip address (default port 7946) of any node of the cluster: host, host:port, dns://name or dns+srv://name',
     )
     .option('--config <path>', 'YAML file with options (or KVORUM_CONFIG)')
     .option('--json', 'same as --log-format json; the start message is JSON, too');
@@ -160,7 +160,7 @@ function clientTlsFlags({ node: { tlsCert, tlsClientCa } }: Settings): string {
 }
 
 const SERVE_HELP = `
-Options come from flags, KVORUM_* variables, the --config file and defaults; the first that sets an option wins.
+Flags override KVORUM_* variables, which override the --config file.
 A duration is written like 500ms, 30s or 10m, a size like 64MiB.
 
 Examples:

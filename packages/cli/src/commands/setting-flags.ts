@@ -1,6 +1,6 @@
 /** Creates flags from the table of settings. */
 import { type Command, Option } from 'commander';
-import { describeSetting } from '../config/setting-rows.js';
+import { describeSetting, settingRows } from '../config/setting-rows.js';
 import type { SettingName } from '../config/settings.js';
 
 /**
@@ -16,10 +16,23 @@ export function addSettingFlags(
     const { flag, variable, kind, placeholder, defaultWords, description } = describeSetting(name);
     if (flag === undefined) continue;
     const isRepeatable = kind === 'peers' || kind === 'list';
-    const text = `${description} (${isRepeatable ? 'repeatable; ' : ''}default: ${defaults[name] ?? defaultWords}; ${variable})`;
+    const text = withFlags(
+      `${description} (${isRepeatable ? 'repeatable; ' : ''}default: ${defaults[name] ?? defaultWords}; ${variable})`,
+    );
     const argument = kind === 'boolean' ? `[${placeholder}]` : `<${placeholder}>`;
     const option = new Option(`${flag} ${argument}`, text);
     if (isRepeatable) option.argParser((part: string, before: string[] | undefined) => [...(before ?? []), part]);
     command.addOption(option);
   }
+}
+
+/**
+ * Descriptions name other options as the configuration file does, but the help lists flags. A name of one word, such as
+ * `join`, is also plain English, so it counts only after "the option".
+ */
+function withFlags(text: string): string {
+  return text.replaceAll(/the option (\w+)|\b[a-z]+[A-Z]\w*/g, (whole, word: string | undefined) => {
+    const row = settingRows.find(({ name }) => name === (word ?? whole));
+    return row === undefined ? whole : (row.flag ?? row.variable);
+  });
 }

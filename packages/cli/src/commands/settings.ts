@@ -24,13 +24,18 @@ const meanings: ReadonlyMap<string, string> = new Map([
 export function settingsCommand(terminal: Terminal): Command {
   const command = new Command('settings')
     .summary('show or change settings of the whole cluster')
-    .description('Shows all settings, or the one that you name. With a value, changes it on all nodes at once.')
-    .argument('[name]', 'the setting: history or history-bytes')
+    .description(
+      'Shows all cluster-wide settings, or the one that you name. With a value, changes it on all nodes at once. For the options of a single node, see kvorum config.',
+    )
+    .argument(
+      '[name]',
+      'history (how long old versions of keys are kept) or history-bytes (how much space they may use)',
+    )
     .argument(
       '[value...]',
-      'the new value: for history a time such as 10m or 1h, or "everything"; for history-bytes a size such as 64MiB',
+      'the new value. history: a time such as 10m or 1h, or "everything". history-bytes: a size such as 64MiB',
     );
-  return addClientFlags(command, 'limit for the answer (default: 5s)')
+  return addClientFlags(command, 'time limit for the answer (default: 5s)')
     .addHelpText('after', EXAMPLES)
     .action(async (given: string | undefined, words: readonly string[], flags: ClientFlags) => {
       const { name, value } = readAssignment(given, words);

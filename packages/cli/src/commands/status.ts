@@ -17,11 +17,11 @@ const STATUS_TIMEOUT_MS = 5000;
 
 export function statusCommand(terminal: Terminal): Command {
   const command = new Command('status')
-    .summary('show the state of nodes')
+    .summary('show the state of the nodes at the given endpoints')
     .description(
       'Asks the node at each endpoint. Exit code 0 if all nodes are ready, 1 if a node is not ready, 7 if no node answers.',
     );
-  return addClientFlags(command, 'limit for each answer (default: 5s)')
+  return addClientFlags(command, 'time limit for each answer (default: 5s)')
     .addHelpText('after', '\nExamples:\n  kvorum status\n  kvorum status -e 127.0.0.1:30080 -e 127.0.0.1:30081')
     .action((flags: ClientFlags) => showStatus(terminal, flags));
 }
@@ -43,7 +43,11 @@ async function showStatus(terminal: Terminal, flags: ClientFlags): Promise<void>
     printLines(terminal.stdout, describe(seen));
   }
   const bad = seen.filter(({ status }) => status?.isReady !== true).map(({ url }) => url);
-  if (bad.length > 0) throw new CommandError('failed', `not ready: ${bad.join(', ')}`, { code: 'NOT_READY' });
+  if (bad.length > 0)
+    throw new CommandError('failed', `not ready: ${bad.join(', ')}`, {
+      code: 'NOT_READY',
+      hint: 'To see the reason: kvorum health',
+    });
 }
 
 async function ask(endpoint: Endpoint, timeoutMs: number): Promise<Seen> {

@@ -96,7 +96,7 @@ test('exit 2: invalid files, a certificate without its key, and http:// with cer
     [await refused(['--ca', 'absent.crt']), /--ca: cannot read absent\.crt \(no such file or directory\)/],
     [
       await refused([], { KVORUM_CA: '-----BEGIN CERTIFICATE-----\nMIIB' }),
-      /KVORUM_CA must be the path of a file, but the given value looks like a certificate$/m,
+      /KVORUM_CA must be the path of a file, but the value looks like a certificate itself \(not shown\)$/m,
     ],
     [
       await refused(['--ca', client.key]),
@@ -105,7 +105,10 @@ test('exit 2: invalid files, a certificate without its key, and http:// with cer
     [await refused(['--ca', client.key, '--json']), /"tls":"WRONG_FILES"/],
     [await refused(['--cert', client.cert]), /--cert needs --key/],
     [await refused([], { KVORUM_KEY: client.key }), /KVORUM_KEY needs KVORUM_CERT/],
-    [await refused(['-e', 'http://127.0.0.1:1', '--ca', ca]), /"http:\/\/127\.0\.0\.1:1" does not use TLS, but --ca/],
+    [
+      await refused(['-e', 'http://127.0.0.1:1', '--ca', ca]),
+      /"http:\/\/127\.0\.0\.1:1" begins with http:\/\/, but a TLS option is set/,
+    ],
   ] as const) {
     assert.equal(ran.code, exitCodes.usage.code);
     assert.match(ran.err, expected);

@@ -79,7 +79,7 @@ test('without an answer, top says how to name a node', async (t) => {
   const { port } = silent.address() as AddressInfo;
   const terminal = createTestTerminal({ isTty: true });
   const running = start(['top', '-e', `127.0.0.1:${port}`], terminal);
-  await terminal.printed('Set --endpoint to');
+  await terminal.printed('--endpoint is its client address');
   terminal.signal('SIGINT');
   assert.equal(await running, 0);
 });

@@ -162,10 +162,7 @@ test('exit 1: if the changes were deleted, the error says where to start', async
   const endpoint = await startFakeKv(context, { watch });
   const { code, err } = await run(['watch', '--from-revision', '3', '-e', endpoint]);
   assert.equal(code, exitCodes.failed.code);
-  assert.match(
-    err,
-    /^kvorum: .*compacted.*\n {2}Older changes were deleted\. Start kvorum watch without --from-revision/,
-  );
+  assert.match(err, /^kvorum: .*compacted.*\n {2}To catch up, start kvorum watch without --from-revision/);
   const json = await run(['watch', '--from-revision', '3', '-e', endpoint, '--json']);
   assert.deepEqual(JSON.parse(json.err).error.compactRevision, 9);
 });

@@ -28,8 +28,8 @@ Examples:
   kvorum watch config/app -- sh -c 'cat > app.json && ./reload'
   kvorum watch --prefix '' -- wc -c       a command for changes of all keys
 
-Write a key, --prefix or --range before --, and the command after it. If there is
-nothing before --, a single word after it is the key: kvorum watch -- -key`;
+To run a command at each change, put it after "--": kvorum watch KEY -- COMMAND
+To watch a key that begins with "-": kvorum watch -- -key`;
 
 const EXCLUDED = 'give only one of these: a key, --prefix or --range';
 
@@ -48,7 +48,7 @@ export function watchCommand(terminal: Terminal): Command {
     )
     .option('--prev', 'also print the previous value')
     .addOption(limitOption('--limit <n>', 'stop after this many changes'));
-  return addClientFlags(addKeyFlags(command), 'limit for connecting (default: 1s for each endpoint)')
+  return addClientFlags(addKeyFlags(command), 'time limit for connecting (default: 1s for each endpoint)')
     .addHelpText('after', EXAMPLES)
     .action((_key: string | undefined, _words: readonly string[], flags: WatchFlags, self: Command) => {
       const afterDashes = wordsAfterDashes(self);
@@ -144,7 +144,7 @@ function withWayOn(error: unknown): unknown {
   return new CommandError('failed', error.message, {
     code,
     fields: { compactRevision },
-    hint: 'Older changes were deleted. Start kvorum watch without --from-revision, then read the current values with kvorum ls.',
+    hint: 'To catch up, start kvorum watch without --from-revision, and read the current values with kvorum ls while it runs.',
     cause: error,
   });
 }

@@ -77,7 +77,7 @@ test('a YAML file', () =>
       'Windows-1252': /is not UTF-8 text/,
       'indented with tabs': /:2:1: Tabs are not allowed as indentation/,
       'indented with no-break spaces': /:1:1: the line has an invisible character.*"\\u00a0# Zürich"/,
-      'with commas of a spreadsheet': /nodeId: "2,," is not allowed/,
+      'with commas of a spreadsheet': /nodeId: "2,," is invalid/,
       'from a chat, with its fence': /:1:1: .*cannot start with reserved character `/,
       empty: /nothing was read/,
     },
@@ -96,12 +96,12 @@ test('an env file, as Docker passes its lines on', () =>
       return settings;
     },
     refused: {
-      'old Mac line ends': /KVORUM_ZONE: "eu-1\\rKVORUM_NODE_ID=2\\r.* is not allowed/,
+      'old Mac line ends': /KVORUM_ZONE: "eu-1\\rKVORUM_NODE_ID=2\\r.* is invalid/,
       'UTF-16 as Windows saves it': /encoded data was not valid/,
       'UTF-16 big endian': /encoded data was not valid/,
       'UTF-16 without a mark': /nothing was read|encoded data was not valid/,
       'Windows-1252': /encoded data was not valid/,
-      'with commas of a spreadsheet': /KVORUM_NODE_ID: "2,," is not allowed/,
+      'with commas of a spreadsheet': /KVORUM_NODE_ID: "2,," is invalid/,
       empty: /nothing was read/,
     },
   }));

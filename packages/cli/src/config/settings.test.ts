@@ -44,7 +44,7 @@ test('every problem names the place of the wrong value', () => {
   });
   assert.equal(settings, undefined);
   assert.deepEqual(
-    problems.map((problem) => problem.replace(/ is not allowed.*/, ' …')),
+    problems.map((problem) => problem.replace(/ is invalid.*/, ' …')),
     [
       'kvorum.yaml:3: unknown option hartbeatMs: did you mean heartbeatMs?',
       'kvorum.yaml:5: unknown option frobnicate: kvorum config print lists all options',
@@ -66,7 +66,7 @@ test('YAML errors have line and column', () => {
   assert.match(parseYamlFile('k.yaml', '- a\n- b\n').problems[0] ?? '', /^k\.yaml:1:1: expected one option per line/);
   assert.match(
     parseYamlFile('k.yaml', '1: x\n').problems[0] ?? '',
-    /^k\.yaml:1:1: an option's name must be plain text/,
+    /^k\.yaml:1:1: expected the name of an option, not a list, a map or a number/,
   );
   assert.deepEqual(parseYamlFile('k.yaml', '# nothing\n').problems, []);
 });
@@ -78,7 +78,7 @@ test('a configuration file with an alias bomb is refused', () => {
     bomb.push(`${name}: &${name} [${Array.from({ length: 9 }, () => `*${before}`).join(',')}]`);
   }
   const { problems } = loadSettings({ flags: {}, env: {}, file: file(bomb.join('\n')) });
-  assert.ok(problems.length > 0);
+  assert.match(problems.join('\n'), /:1: too many aliases \(\*name\); write the values out/);
 });
 
 test('peers can be a map, a list or text', () => {
@@ -159,7 +159,7 @@ test('a path that only a shell would expand is refused with the reason', () => {
     '/srv/kv\rx',
   ]) {
     const { problems } = loadSettings({ flags: { dataDir: path }, env: {} });
-    assert.match(problems.join(), /^--data-dir: .* is not allowed; allowed: a path, such as/);
+    assert.match(problems.join(), /^--data-dir: .* is invalid; allowed: a path without ~/);
   }
   for (const path of ['./~/kv', '/srv/my kv ', 'a$b', 'C:\\kv', '/srv/100%/kv']) {
     assert.equal(loadSettings({ flags: { dataDir: path }, env: {} }).settings?.node.dataDir, path);

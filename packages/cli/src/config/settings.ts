@@ -180,6 +180,6 @@ function comments(env: Sources['env']): string[] {
   const commented = variables.filter((name) => /\s#/.test(readVariable(env, name) ?? ''));
   return commented.map(
     (name) =>
-      `environment variable ${name} ends with a comment, which is part of its value; put the comment on its own line`,
+      `the value of ${name} ends with "# …", which is not removed as a comment; in an env file, put comments on their own line`,
   );
 }

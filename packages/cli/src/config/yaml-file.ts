@@ -47,14 +47,18 @@ export function parseYamlFile(path: string, text: string): FileContent {
     const key: unknown = pair.key;
     const offset = isScalar(key) ? (key.range?.[0] ?? 0) : 0;
     if (!isScalar(key) || typeof key.value !== 'string') {
-      problems.push(`${at(offset)}: an option's name must be plain text`);
+      problems.push(`${at(offset)}: expected the name of an option, not a list, a map or a number`);
       continue;
     }
     try {
       entries.set(key.value, { value: toPlain(pair.value, document), line: counter.linePos(offset).line });
     } catch (error) {
-      // Too many aliases. This is only detected here.
-      problems.push(`${at(offset)}: ${wordsOf(error)}`);
+      // Problems with aliases are only detected here. For too many, the parser speaks of an attack.
+      const reason = wordsOf(error).replace(
+        /^Excessive alias count.*/,
+        'too many aliases (*name); write the values out',
+      );
+      problems.push(`${at(offset)}: ${reason}`);
     }
   }
   return { entries, problems };

@@ -39,7 +39,7 @@ export async function readSavedDemo(dir: string, isFresh: boolean): Promise<Save
   const parsed = saved.safeParse(parseJson(text));
   if (parsed.success) return parsed.data;
   if (isFresh) return undefined;
-  throw new CommandError('cannotStart', `cannot read ${join(dir, 'demo.json')}`, {
+  throw new CommandError('cannotStart', `${join(dir, 'demo.json')} is damaged, or not a file of kvorum demo`, {
     code: 'DEMO_DIR_UNKNOWN',
     hint: "Start over with --fresh, which deletes the demo's data, or choose another --dir.",
   });

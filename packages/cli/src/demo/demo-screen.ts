@@ -46,7 +46,7 @@ export class DemoScreen {
     const [first = 0, last = first] = [places[0]?.port, places.at(-1)?.port];
     const nodes =
       places.length === 1 ? `1 node on port ${first}` : `${places.length} nodes on ports ${first} to ${last}`;
-    printLine(this.#output, `Starting ${nodes}${hasLastPorts ? ', as last time (--port changes them)' : ''}`);
+    printLine(this.#output, `Starting ${nodes}${hasLastPorts ? ', as last time (change with --port)' : ''}`);
     printLine(this.#output, `Their data is in ${dir}`);
   }
 
@@ -58,7 +58,7 @@ export class DemoScreen {
     );
     printLine(
       this.#output,
-      `${demoCommandLine(commandName, dir)} --fresh deletes this data, and starts a demo where you can add and remove nodes.`,
+      `To add and remove nodes, start over (this deletes the data): ${demoCommandLine(commandName, dir)} --fresh`,
     );
   }
 

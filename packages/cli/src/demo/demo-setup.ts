@@ -150,7 +150,7 @@ function portsOf(asked: DemoRequest, last: SavedDemo | undefined): Required<Omit
 function otherNodes(dir: string, saved: SavedDemo, nodeCount: number): CommandError {
   return new CommandError('usage', `the demo in ${dir} has ${saved.nodes} nodes, not ${nodeCount}`, {
     code: 'DEMO_OTHER_NODES',
-    hint: `Do one of these: omit --nodes, and use kvorum demo add; use --fresh (deletes the demo's data); choose another --dir.`,
+    hint: "To keep the data, omit --nodes; kvorum demo add adds nodes later. To start over, use --fresh (deletes the demo's data) or another --dir.",
   });
 }
 
@@ -164,7 +164,9 @@ function requirePorts({ port, peerPort, gossipPort }: DemoOptions, count: number
   const most = 65_535 - count + 1;
   for (const [at, { flag, first }] of ranges.entries()) {
     if (first < 1 || first > most) {
-      throw wrongPort(`${flag}: ${first} is not allowed; allowed: 1 to ${most} for ${count} nodes`);
+      throw wrongPort(
+        `${flag}: ${first} is out of range; allowed: 1 to ${most}, because ${count} nodes need ${count} consecutive ports`,
+      );
     }
     const other = ranges.slice(0, at).find((before) => Math.abs(before.first - first) < count);
     if (other !== undefined) {

@@ -111,7 +111,9 @@ test('the directory of an earlier version still works with its fixed nodes, and 
   await mkdir(dir);
   await writeFile(join(dir, 'demo.json'), `{"format":1,"nodes":3,"peerPort":${port + 4}}\n`);
   const demo = startDemo(context, args);
-  await demo.printed(/earlier version, with a fixed set of nodes.*\n.*--fresh deletes this data/);
+  await demo.printed(
+    /earlier version, with a fixed set of nodes.*\n.*start over \(this deletes the data\): .* --fresh/,
+  );
   await demo.printed(/Ctrl-C stops all nodes/);
   assert.ok(!demo.out().includes('demo add'));
   assert.equal(await read(`http://127.0.0.1:${port}/Set/hello/world`), "Set key 'hello' to value 'world'\n");
@@ -213,7 +215,7 @@ test('invalid ports are refused', async () => {
   const high = await run(['demo', '--dir', dir, '--port', '65534']);
   assert.deepEqual(
     [high.code, high.err.trim()],
-    [2, 'kvorum: --port: 65534 is not allowed; allowed: 1 to 65533 for 3 nodes'],
+    [2, 'kvorum: --port: 65534 is out of range; allowed: 1 to 65533, because 3 nodes need 3 consecutive ports'],
   );
   assert.equal((await run(['demo', '--dir', dir, '--port', '2000', '--peer-port', '2002'])).code, 2);
   assert.ok(!existsSync(dir), 'a refused demo leaves no folder');

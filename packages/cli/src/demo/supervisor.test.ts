@@ -43,7 +43,7 @@ test('a node is always reported with its current id', async (t) => {
   assert.equal(await supervisor.startNode(1), 1);
   assert.equal(await supervisor.startNode(2), 5);
   await supervisor.killNode(5);
-  await assert.rejects(supervisor.startNode(2), { message: 'unknown node 2; allowed: 1, 5' });
+  await assert.rejects(supervisor.startNode(2), { message: 'no node 2 in this demo (node ids: 1, 5)' });
   assert.equal(await supervisor.startNode(5), 5);
   await supervisor.stopNode(5);
   const reason = `see ${added.logPath}`;

@@ -216,7 +216,7 @@ export class Supervisor {
     const slot = this.#slots.find((each) => each.id === id);
     if (slot !== undefined) return slot;
     const ids = this.#slots.flatMap((each) => (each.id === 0 ? [] : [each.id])).join(', ');
-    throw new CommandError('usage', `unknown node ${id}; allowed: ${ids}`, { code: 'INVALID_ARGUMENT' });
+    throw new CommandError('usage', `no node ${id} in this demo (node ids: ${ids})`, { code: 'INVALID_ARGUMENT' });
   }
 
   #running(id: number): NodeProcess {

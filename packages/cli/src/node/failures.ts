@@ -49,9 +49,9 @@ const hints: Readonly<Record<string, string>> = {
   DATA_DIR_OTHER_NODE: 'Start the node with the --node-id that the directory belongs to, or choose another --data-dir.',
   DATA_DIR_OTHER_CLUSTER: 'Check --cluster-name and --peers, or choose another --data-dir.',
   dataDamaged:
-    'Leave the damaged data where it is. Start the node again with --join HOST, the address of another node: the node copies the data from there. A node with --peers needs no --join. If the disk may be broken, use a new --data-dir on another disk. If there is no other node, restore a backup into an empty directory: kvorum restore FILE --data-dir DIR.',
+    'Do not delete the damaged data.\nIf there are other nodes: start this node with --join OTHER-NODE, or with its usual --peers. It copies their data.\nIf the disk may be broken: also use a new --data-dir on another disk.\nIf this is the only node: kvorum restore BACKUP --data-dir NEW-DIR',
   identityRefused:
-    'Start the node again: it joins as a new node. If the cluster has a fixed list of nodes (--peers), restore a copy of the data directory from when the node last stopped. Or create a new cluster from a backup: kvorum backup on a running node, then kvorum restore into new directories.',
+    'Start the node again: it joins as a new node.\nIf it is refused again: put back its data directory exactly as it was at its last stop. An older copy can lose writes.\nIf you have no such copy: run kvorum backup on a running node, and kvorum restore to create a new cluster.',
   tooOld: 'Start the version of kvorum that the other nodes run. The data is intact.',
   dataGone:
     'Restore the directory, or mount its disk, before you start the node again. Otherwise the node starts without data.',
@@ -101,7 +101,7 @@ function exitByName(name: string, code: string): ExitName {
 }
 
 const listenHints: Readonly<Record<string, string>> = {
-  EADDRINUSE: 'Stop that program, or choose another port',
+  EADDRINUSE: 'Stop the program that uses the port, or choose another port',
   EADDRNOTAVAIL: 'Choose an address of this machine',
   ENOTFOUND: 'Check the host name, or choose an address of this machine',
   EAI_AGAIN: 'Check the host name, or choose an address of this machine',

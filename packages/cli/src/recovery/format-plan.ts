@@ -15,7 +15,7 @@ export function formatPlan({
 }: RecoveryPlan): readonly string[] {
   const lines: string[] = [];
   for (const { path, nodeId, clusterId, epoch, shards, lostShards, logProblem } of directories) {
-    lines.push(`${path}: node ${nodeId} of cluster ${clusterId}, epoch ${epoch} (changes with each recovery)`);
+    lines.push(`${path}: node ${nodeId} of cluster ${clusterId}${epoch > 1 ? ', recovered before' : ''}`);
     const rows = shards.map((shard) => [
       shard.keyspace,
       ...[shard.lastIndex, shard.lastTerm, shard.commitIndex, shard.flushedIndex, shard.revision, shard.keys].map(
@@ -25,10 +25,10 @@ export function formatPlan({
       listOf(shard.learners),
     ]);
     if (rows.length > 0) lines.push(...formatTable(header, rows).map((line) => `  ${line}`));
-    if (logProblem !== undefined) lines.push(`  Only a part of the log can be read, because ${logProblem}`);
+    if (logProblem !== undefined) lines.push(`  Some data is missing here, because ${logProblem}`);
     for (const { keyspace, problems } of shards)
-      lines.push(...problems.map((problem) => `  keyspace ${keyspace}: ${problem}`));
-    for (const { keyspace, problem } of lostShards) lines.push(`  keyspace ${keyspace} cannot be used: ${problem}`);
+      lines.push(...problems.map((problem) => `  keyspace "${keyspace}": ${problem}`));
+    for (const { keyspace, problem } of lostShards) lines.push(`  keyspace "${keyspace}" cannot be used: ${problem}`);
     lines.push('');
   }
   for (const { path, problem } of unreadable) lines.push(`${path} cannot be used: ${problem}`, '');

@@ -31,7 +31,7 @@ test('recover: shows a damaged single node, recovers it, and shows it again', as
   log[200] = (log[200] ?? 0) ^ 1;
   await writeFile(segment, log);
   const plan = await run(['recover', '--plan', '--data-dir', dataDir]);
-  assert.match(plan.out, /Only a part of the log can be read, because the write-ahead log is damaged at offset /);
+  assert.match(plan.out, /Some data is missing here, because the write-ahead log is damaged at offset /);
   assert.ok(plan.out.endsWith(`To recover: kvorum recover --apply --data-dir ${dataDir}\n`), plan.out);
 
   const applied = await run(['recover', '--apply', '--data-dir', `${dataDir}/`, '--bump-revision', '1000']);

@@ -72,6 +72,8 @@ function pathOf(command: Command): string {
 function withoutKeys(text: string): string {
   return text.replace(/'([^']+)'/g, (whole, given: string) => {
     const likeness = contentForPath(given);
-    return likeness === undefined ? whole : `(a value that looks like ${likeness}, not like a path)`;
+    return likeness === undefined
+      ? whole
+      : `(not shown, because it looks like ${likeness}; pass the path of its file instead)`;
   });
 }

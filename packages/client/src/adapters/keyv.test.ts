@@ -137,8 +137,8 @@ test('wrong arguments are refused', () => {
     () =>
       Reflect.construct(KeyvKvorum, given);
   assert.throws(make(connect('127.0.0.1:1').catch(() => undefined)), /add `await` before connect\(\)/);
-  assert.throws(make({ client: 1 }), /the target must be a string or a list of strings/);
-  assert.throws(make(null), /the target must be a string or a list of strings/);
-  assert.throws(make('a b'), /is not host\[:port\]/);
+  assert.throws(make({ client: 1 }), /the address to connect to must be a string or a list of strings/);
+  assert.throws(make(null), /the address to connect to must be a string or a list of strings/);
+  assert.throws(make('a b'), /is not a valid address/);
   assert.throws(make('a', { prefx: 'b' }), /unknown option prefx; allowed: prefix/);
 });

@@ -73,7 +73,7 @@ export function keyBytes(key: Bytes): Uint8Array {
 export function valueBytes(value: Bytes): Uint8Array {
   const bytes = toBytes('value', value);
   if (bytes.length <= requestBytesMax) return bytes;
-  const message = `the value has ${bytes.length} bytes; allowed: ${requestBytesMax} bytes for a whole request`;
+  const message = `the value has ${bytes.length} bytes; allowed: ${requestBytesMax} bytes for key and value together`;
   throw new ClientError('REQUEST_TOO_LARGE', message, { field: 'value' });
 }
 

@@ -86,7 +86,7 @@ export function resolveClientOptions(options: ClientOptions): ResolvedClientOpti
   const resolved = { ...defaults, ...definedOf(options) };
   for (const [name, min, max] of ranges) checkInteger(name, resolved[name], min, max);
   if (typeof resolved.session !== 'boolean') {
-    throw refused('session', `session is ${String(resolved.session)}; allowed: true or false`);
+    throw refused('session', `the option session is ${String(resolved.session)}; allowed: true or false`);
   }
   for (const name of ['keyspace', 'zone'] as const) {
     const value: unknown = resolved[name];

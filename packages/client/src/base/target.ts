@@ -29,17 +29,14 @@ const THIS_MACHINE = '127.0.0.1';
  */
 export function parseTarget(target: string | readonly string[] = THIS_MACHINE): Target {
   if (typeof target !== 'string' && !(Array.isArray(target) && target.every((part) => typeof part === 'string'))) {
-    throw invalidArgument('target', 'the target must be a string or a list of strings');
+    throw invalidArgument('target', 'the address to connect to must be a string or a list of strings');
   }
   const parts = (typeof target === 'string' ? [target] : target).map(readPart);
   const addresses = parts.flatMap(({ rest }) => rest.replace(/\/$/, '').split(',')).map(address);
-  if (addresses.length === 0) throw invalidArgument('target', 'the target is empty: set the address of a node');
+  if (addresses.length === 0) throw invalidArgument('target', 'no address was given: pass the address of a node');
   const tlsChoices = new Set(parts.flatMap(({ isTls }) => (isTls === undefined ? [] : [isTls])));
   if (tlsChoices.size > 1)
-    throw invalidArgument(
-      'target',
-      'the target mixes addresses with and without TLS: begin all with https://, or none',
-    );
+    throw invalidArgument('target', 'some addresses begin with https:// and some do not: use it for all or for none');
   return { addresses: [...new Set(addresses)], isTls: [...tlsChoices][0] };
 }
 
@@ -57,7 +54,7 @@ function address(text: string): string {
   throw invalidArgument(
     'target',
     host === undefined
-      ? `${JSON.stringify(text)} is not host[:port]; a target looks like kvorum://host1,host2:2379`
+      ? `${JSON.stringify(text)} is not a valid address; examples: host, host:2379, kvorum://host1,host2:2379`
       : `${JSON.stringify(text)} has an invalid port; allowed: 1 to ${PORT_MAX}`,
   );
 }

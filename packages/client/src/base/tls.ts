@@ -31,8 +31,8 @@ export function tlsOf({ isTls }: Target, option: TlsOption | undefined): Exclude
     throw invalidArgument(
       'tls',
       isTls
-        ? 'the target address requires TLS, but the option tls is false: begin the address with http://, or remove the option'
-        : 'the target begins with http://, but the option tls is set: begin it with https://, or remove the option',
+        ? 'the address begins with https://, but the option tls is false: for TLS, remove the option; without TLS, use http://'
+        : 'the address begins with http://, but the option tls is set: for TLS, use https://; without TLS, remove the option',
     );
   }
   if (typeof option === 'object' || typeof option === 'function') return option;

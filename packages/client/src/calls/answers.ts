@@ -44,6 +44,11 @@ export function deliverResult(operation: Operation, result: BatchResult): Failur
   else if (operation.kind === 'set' && result.set !== undefined) operation.resolve(result.set);
   else if (operation.kind === 'delete' && result.delete !== undefined) operation.resolve(result.delete);
   else if (operation.kind === 'increment' && result.increment !== undefined) operation.resolve(result.increment);
-  else return failureOf(new Error(`the result does not match a ${operation.kind}`));
+  else
+    return failureOf(
+      new Error(
+        `the server answered a ${operation.kind} with another kind of result; check that the address belongs to a kvorum node`,
+      ),
+    );
   return undefined;
 }

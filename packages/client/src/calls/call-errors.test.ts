@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { KvorumError } from '@kvorum/protocol';
+import { failureOf } from '../servers/failure.js';
 import { timeoutError } from './call-errors.js';
 import { newState, type Operation } from './operation.js';
 
@@ -9,10 +10,18 @@ test('a write that may have happened quotes no advice to repeat it', () => {
     const last = new KvorumError('UNAVAILABLE', `no leader; ${advice}`);
     const messageOf = (isMaybeDone: boolean): string =>
       timeoutError({ ...newState(), kind: 'set', timeoutMs: 5, isMaybeDone } as Operation, last).message;
-    assert.match(messageOf(true), /may have been carried out; one attempt failed with: no leader$/);
+    assert.match(messageOf(true), /may or may not have happened; one attempt failed with: no leader$/);
     assert.equal(
       messageOf(false),
       `nothing was changed: no attempt succeeded within 5 ms; last error: ${last.message}`,
     );
   }
+});
+
+test('a timeout quotes the timeout of a server, but not the deadline of its own attempt', () => {
+  const read = { ...newState(), kind: 'get', timeoutMs: 5 } as Operation;
+  const deadline = Object.assign(new Error('the deadline of the call has passed'), { code: 4, delivery: 'unknown' });
+  assert.equal(timeoutError(read, failureOf(deadline).error).message, 'no answer within 5 ms');
+  const answer = new KvorumError('TIMEOUT', 'no quorum answered');
+  assert.equal(timeoutError(read, answer).message, 'no answer within 5 ms; last error: no quorum answered');
 });

@@ -20,14 +20,16 @@ export function timeoutError(operation: Operation, last: KvorumError | undefined
   const isMaybeDone = isInDoubt(operation);
   const what =
     kind === 'get' || isMaybeDone
-      ? `no answer within ${timeoutMs} ms${isMaybeDone ? ', so the request may have been carried out' : ''}`
+      ? `no answer within ${timeoutMs} ms${isMaybeDone ? '; the write may or may not have happened' : ''}`
       : `nothing was changed: no attempt succeeded within ${timeoutMs} ms`;
   const reason = last === undefined ? '' : describeLast(last, isMaybeDone);
   return new ClientError('TIMEOUT', `${what}${reason}`, { mayHaveHappened: isMaybeDone }, last);
 }
 
 /** The server's words are about one attempt. If another may have succeeded, its advice to repeat the write is unsafe. */
-function describeLast({ message }: KvorumError, isMaybeDone: boolean): string {
+function describeLast({ code, message, cause }: KvorumError, isMaybeDone: boolean): string {
+  // An attempt that timed out without an answer adds nothing.
+  if (code === 'TIMEOUT' && cause !== undefined) return '';
   if (!isMaybeDone) return `; last error: ${message}`;
   return `; one attempt failed with: ${message.replace(/; (send the request|try again).*$/, '')}`;
 }

@@ -144,7 +144,7 @@ test('a call ends at its deadline and says why; all calls share a timer', async 
   assert.match(message, /^no answer within 200 ms; last error: lost$/);
   for (const error of await clock.until(Promise.all(calls))) {
     assert.deepEqual([error.code, error.mayHaveHappened], ['TIMEOUT', true]);
-    assert.match(error.message, /^no answer within 1000 ms, so the request may have been carried out/);
+    assert.match(error.message, /^no answer within 1000 ms; the write may or may not have happened/);
   }
   assert.equal(clock.nowMs(), 1_010);
   await clock.until(client.close());

@@ -84,7 +84,7 @@ test('a key with a ttl waits until all servers support it: an older one would wr
   assert.deepEqual([refused.code, refused.mayHaveHappened, cluster.seen('Set')], ['TIMEOUT', false, []]);
   assert.match(
     refused.message,
-    /^nothing was written within 2000 ms, because this request needs a newer version of kvorum on all nodes/,
+    /^nothing was written \(waited 2000 ms\): this request works only after every node has reported a version/,
   );
   await clock.until(Promise.all([client.set('k', 'v'), client.set('k', 'v', { ttl: 'keep' })]));
   cluster.calls.length = 0;

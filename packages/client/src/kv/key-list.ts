@@ -86,7 +86,7 @@ export class KeyList<Row = KeyValue> implements AsyncIterableIterator<Row, undef
     this.#revision.reject(
       new ClientError(
         'CANCELLED',
-        'the revision of the list is unknown, because the iteration ended before the first key was read',
+        'the revision of the list is unknown, because the loop was left before the server had answered; read at least one key first',
       ),
     );
     await this.#pages.return(undefined);

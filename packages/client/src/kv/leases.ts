@@ -284,5 +284,8 @@ class KeptLease implements Lease {
 }
 
 function tooLate(): ClientError {
-  return new ClientError('LEASE_NOT_FOUND', 'the lease expired while this process was suspended or blocked');
+  return new ClientError(
+    'LEASE_NOT_FOUND',
+    'this process was suspended or blocked for longer than the ttl, so its lease has expired, along with any keys or lock that it held',
+  );
 }

@@ -231,7 +231,7 @@ async function pauseAfter(list: ListDeps, listing: Listing, endpoint: Endpoint, 
   listing.failures += 1;
   const waitMs = backoffMs(listing.failures, random);
   if (clock.nowMs() + waitMs >= listing.untilMs) {
-    const message = `no key arrived within ${listing.timeoutMs} ms; last error: ${failure.error.message}`;
+    const message = `listing keys timed out: the server sent nothing for ${listing.timeoutMs} ms; last error: ${failure.error.message}`;
     throw new ClientError('TIMEOUT', message, { server: endpoint.address }, failure.error);
   }
   await new Promise<void>((resolve) => {

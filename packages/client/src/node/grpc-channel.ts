@@ -97,7 +97,7 @@ class GrpcChannel implements Channel {
   #connection(): Connection {
     this.#next = (this.#next + 1) % this.#connections.length;
     const connection = this.#connections[this.#next];
-    if (connection === undefined) throw new Error('a channel needs at least one connection');
+    if (connection === undefined) throw new Error('connectionsPerServer must be 1 or more');
     return connection;
   }
 

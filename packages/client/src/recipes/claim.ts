@@ -71,7 +71,8 @@ export class Claim {
    * await lock.guard(kv.txn()).set('report', text).commit();
    */
   guard<T extends Txn<readonly unknown[], readonly unknown[], 'then' | 'else'>>(txn: T): T {
-    if (!(txn instanceof TxnBuilder)) throw new TypeError('guard() needs the transaction that txn() returns');
+    if (!(txn instanceof TxnBuilder))
+      throw new TypeError('guard() needs a transaction that is not committed yet, as in guard(kv.txn())');
     const message = `this program has lost the ${this.#kind} ${JSON.stringify(this.name)}, so nothing was written`;
     txn.guard({ key: this.#key, createRevision: this.token, message });
     return txn;
@@ -170,7 +171,7 @@ async function comeFirst(turn: Turn): Promise<KeyValue | undefined> {
     if (clock.nowMs() >= endMs)
       throw new ClientError(
         'CONDITION_FAILED',
-        `another program has the ${wanted.kind} ${JSON.stringify(wanted.name)}`,
+        `the ${wanted.kind} ${JSON.stringify(wanted.name)} is held by another program`,
       );
     const isEnough = (events: WatchBatch['events']): boolean => events.some(({ type }) => type === 'delete');
     const signals = [lease.signal, signal];

@@ -126,7 +126,9 @@ export class Config<Values extends object> {
     try {
       this.#values[name] = text === undefined ? preset : read(this.#prefix + name, text, preset);
     } catch (error) {
-      this.#onInvalid(`${error instanceof Error ? error.message : String(error)}; keeping ${JSON.stringify(old)}`);
+      this.#onInvalid(
+        `${error instanceof Error ? error.message : String(error)}. The value is ignored; this program still uses ${JSON.stringify(old)}`,
+      );
       return;
     }
     const change = { name, value: this.#values[name], old };

@@ -84,7 +84,7 @@ export class Job<T = unknown> {
   async retry(options: RetryOptions = {}): Promise<void> {
     checkOptions(options, retryNames);
     const { keys, attemptsMax } = this.#parts;
-    const { delay, error = 'the worker returned the job without giving an error' } = options;
+    const { delay, error = 'the worker called retry() without giving a reason' } = options;
     const lifetime = delay === undefined ? undefined : { ttl: durationMs('delay', delay) };
     if (this.attempt >= attemptsMax) await this.bury(error);
     else await this.#end((txn) => (lifetime === undefined ? txn.delete(keys.mark) : txn.set(keys.mark, '', lifetime)));

@@ -200,7 +200,9 @@ test('settings follow every change, and an invalid value is reported and ignored
     ['limit', 10, 20],
     ['note', { a: 1 }, null],
   ]);
-  assert.deepEqual(warnings, ['shop/open is "no"; allowed: a boolean; keeping true']);
+  assert.deepEqual(warnings, [
+    'shop/open is "no"; allowed: a boolean. The value is ignored; this program still uses true',
+  ]);
   assert.equal((await failure(config.set('limit', Number.NaN))).field, 'value');
   stopListening();
   config.close();

@@ -26,7 +26,7 @@ const tooLate = failureOf(new Error('timed out before a request could be sent to
 /** The feature level with leases and expiring keys. */
 export const LIFETIMES_LEVEL = 3;
 const OLDER_NODES =
-  'this request needs a newer version of kvorum on all nodes: start the nodes that are down, and upgrade the older nodes';
+  'this request works only after every node has reported a version of kvorum that supports it: upgrade older nodes, and start those that are down';
 
 export interface ResolverOptions {
   readonly refreshMs: number;
@@ -112,8 +112,7 @@ export class Resolver {
     const untilMs = clock.nowMs() + timeoutMs;
     for (let attempt = 1; ; attempt += 1) {
       const leftMs = Math.ceil(untilMs - clock.nowMs());
-      if (leftMs <= 0)
-        throw new ClientError('TIMEOUT', `nothing was written within ${timeoutMs} ms, because ${OLDER_NODES}`);
+      if (leftMs <= 0) throw new ClientError('TIMEOUT', `nothing was written (waited ${timeoutMs} ms): ${OLDER_NODES}`);
       if (this.#servers.featureLevel >= LIFETIMES_LEVEL || signal?.aborted === true) return leftMs;
       // All waiting calls share one request. Its errors are not reported.
       this.#levelRound ??= this.refresh(leftMs).finally(() => {
@@ -206,7 +205,7 @@ export class Resolver {
       const bytes = await endpoint.channel.unary(path, this.#request, { timeoutMs });
       const answer = response.decode(bytes);
       if (!this.#servers.update(serverListOf(answer), endpoint)) {
-        return failureOf(new Error(`${endpoint.address} belongs to another cluster`));
+        return failureOf(new Error(`the node at ${endpoint.address} belongs to another cluster; check the addresses`));
       }
       this.#servers.featureLevel = Math.max(this.#servers.featureLevel, answer.featureLevel);
       return undefined;

@@ -63,7 +63,7 @@ export class FeatureLevelError extends KvError {
   constructor(level: number, levelMax: number) {
     super(
       'FEATURE_LEVEL',
-      `the data needs feature level ${level}, but this version of kvorum supports only up to level ${levelMax}: start a newer version of kvorum`,
+      `the data was written by a newer version of kvorum (feature level ${level}; this version reads up to ${levelMax}): upgrade kvorum`,
     );
   }
 }

@@ -35,7 +35,7 @@ test('an entry or a store above the supported level is refused, and the error sa
   const machine = store.open({ featureLevelMax: 1 });
   const isTooOld = (error: unknown): boolean =>
     error instanceof FeatureLevelError &&
-    /needs feature level 2, .* only up to level 1: start a newer version/.test(error.message);
+    /feature level 2; this version reads up to 1\): upgrade kvorum/.test(error.message);
   assert.throws(() => applyNext(machine, entryOf(encodeSetFeatureLevel(2))), isTooOld);
   assert.equal(machine.featureLevel, 1);
   store.meta = { ...INITIAL_META, featureLevel: 2 };

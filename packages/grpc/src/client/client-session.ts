@@ -53,7 +53,7 @@ export class ClientSession implements Http2Handler {
       { role: 'client', limits: options.http2 },
     );
     const kept = { ping: () => (this.#http2.openStreams > 0 ? this.#http2.ping() : Promise.resolve(0)) };
-    const onDead = () => this.destroy('keepalive: no answer in time');
+    const onDead = () => this.destroy('the server did not answer a keepalive ping in time');
     this.#keepalive = new Keepalive({ runtime, connection: kept, onDead }, { intervalMs: options.keepaliveMs });
     this.#keepalive.start();
     deps.onOpened(this);

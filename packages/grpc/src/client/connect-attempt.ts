@@ -52,7 +52,7 @@ export class ConnectAttempt implements Expiring {
     const { connectTimeoutMs, handshakeTimeoutMs } = this.#deps.options;
     const message = this.#isReached
       ? `connected, but the TLS handshake took more than ${handshakeTimeoutMs} ms`
-      : `no connection within ${connectTimeoutMs} ms`;
+      : `timed out after ${connectTimeoutMs} ms`;
     this.fail(new Error(message));
   }
 

@@ -394,7 +394,7 @@ export class Http2Connection {
   #closeStreams(): void {
     const cause = this.#error;
     const code = cause instanceof Http2Error ? cause.code : ErrorCode.cancel;
-    const message = cause === undefined ? 'the connection was closed' : `the connection was closed: ${cause.message}`;
+    const message = cause?.message ?? 'the connection was closed';
     this.#streams.closeAll((stream: Stream) => {
       const isUnprocessed = stream.id > this.#lastStreamIdTaken;
       return new StreamClosed(code, message, { isUnprocessed, cause });
@@ -408,7 +408,7 @@ export class Http2Connection {
       return;
     }
     if (this.#streams.size > 0)
-      this.#error ??= new Http2Error(ErrorCode.cancel, 'the peer closed the connection', { isByPeer: true });
+      this.#error ??= new Http2Error(ErrorCode.cancel, 'the other side closed the connection', { isByPeer: true });
     this.#end();
   }
 

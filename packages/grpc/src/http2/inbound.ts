@@ -384,7 +384,7 @@ export class Inbound implements FrameHandler {
     const isComplete = !this.#isServer && stream.isRemoteEnded && code === ErrorCode.noError;
     const error = isComplete
       ? undefined
-      : new StreamClosed(code, `reset by the peer: ${errorCodeName(code)}`, {
+      : new StreamClosed(code, `the other side reset the HTTP/2 stream (${errorCodeName(code)})`, {
           isByPeer: true,
           isUnprocessed: !this.#isServer && code === ErrorCode.refusedStream,
         });

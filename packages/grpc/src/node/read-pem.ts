@@ -95,7 +95,7 @@ const explained: Readonly<Record<PemPart, Explained>> = {
     ],
     [
       /^DER PKCS12/,
-      `the file is in PKCS#12 format, not PEM; convert the file: openssl pkcs12 -in FILE -nokeys -nodes -out NEW-FILE`,
+      `the file is in PKCS#12 format, not PEM; extract the certificate: openssl pkcs12 -in FILE -nokeys -nodes -out NEW-FILE`,
     ],
     [
       /^DER PKCS7/,
@@ -123,7 +123,7 @@ const explained: Readonly<Record<PemPart, Explained>> = {
     ],
     [
       /^DER PKCS12/,
-      'the file is in PKCS#12 format, not PEM; convert the file: openssl pkcs12 -in FILE -nocerts -nodes -out NEW-FILE',
+      'the file is in PKCS#12 format, not PEM; extract the key: openssl pkcs12 -in FILE -nocerts -nodes -out NEW-FILE',
     ],
     [
       /CERTIFICATE|PKCS7/,

@@ -48,7 +48,7 @@ export class ServerConnection implements Http2Handler, Expiring, ClientEnd {
       { connection, runtime, handler: this },
       { role: 'server', limits: options.http2 },
     );
-    const onDead = () => this.#http2.abort(ErrorCode.noError, 'keepalive: no answer in time');
+    const onDead = () => this.#http2.abort(ErrorCode.noError, 'the client did not answer a keepalive ping in time');
     this.#keepalive = new Keepalive({ runtime, connection: this.#http2, onDead }, { intervalMs: options.keepaliveMs });
     this.#keepalive.start();
     if (ageMsMax === 0) return;

@@ -75,7 +75,7 @@ class NodeClientPort implements ClientPort {
         server: this.#grpc.server,
         http: this.#http.server,
         onError: (error) =>
-          log.error('error on the client port; clients may be unable to connect', { cause: error.message }),
+          log.error('error on the client port; if clients cannot connect, restart this node', { cause: error.message }),
         onUnfit: (cause, host) => {
           // Many clients may fail the same way, so each kind is logged once.
           if (limiter.isDue(cause)) log.warn('client connection failed', { host, cause });

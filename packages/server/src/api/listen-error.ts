@@ -9,14 +9,24 @@ export function listenError(error: unknown, name: string, { host, port }: Addres
   const code = 'code' in error ? String(error.code) : error.message;
   switch (code) {
     case 'EADDRINUSE':
-      return optionError('port', `${name} ${at} is already in use`, 'a free port, or 0 for any', error);
+      return optionError(
+        'port',
+        `${name} ${at} is already in use; choose another port`,
+        'a free port, or 0 for any',
+        error,
+      );
     case 'EACCES':
-      return optionError('port', `no permission to listen on ${name} ${at}`, 'a port above 1023', error);
+      return optionError(
+        'port',
+        `no permission to listen on ${name} ${at}; choose a port above 1023`,
+        'a port above 1023',
+        error,
+      );
     default:
       return optionError('host', `cannot listen on ${at} (${systemWords(code)})`, 'an address of this machine', error);
   }
 }
 
 function optionError(field: string, message: string, allowed: string, cause: Error): KvorumError {
-  return new KvorumError('INVALID_ARGUMENT', `${message}; allowed: ${allowed}`, { field, allowed }, cause);
+  return new KvorumError('INVALID_ARGUMENT', message, { field, allowed }, cause);
 }

@@ -32,7 +32,10 @@ test('calls to a node that stopped by itself return the reason, and to a closed 
   const closed = await startNode({ storage: 'memory', clientAddress: 'off' });
   await closed.close();
   await closed.close();
-  await assert.rejects(closed.put('a', '1'), { code: 'CANCELLED', message: 'the node is closed' });
+  await assert.rejects(closed.put('a', '1'), {
+    code: 'CANCELLED',
+    message: 'close() was called on this embedded node',
+  });
 });
 
 test('when the leader leaves, calls to other nodes continue, and each update happens once', async (t) => {

@@ -43,7 +43,7 @@ export async function startNode(options: StartOptions = {}): Promise<KvorumNode>
   const { log, ...others } = options;
   const env = createRealEnv({ log: log === undefined ? silentLog : logOver(log) });
   const node = await startServerNode(others, { env });
-  let whyClosed = 'the node is closed';
+  let whyClosed = 'close() was called on this embedded node';
   node.closed.catch((error: Error) => {
     whyClosed = `the node has stopped: ${error.message}`;
   });

@@ -75,7 +75,8 @@ class OwnChannel implements Channel {
 
   async unary(path: string, request: Uint8Array, options: AttemptOptions): Promise<Uint8Array> {
     const method = this.#deps.methods.get(path);
-    if (method?.kind !== 'unary') throw new Error(`${path} does not return one response`);
+    if (method?.kind !== 'unary')
+      throw new Error(`bug in kvorum, please report it: ${path} was called as a unary method`);
     try {
       return method.response.encode(await method.handle(method.request.decode(request), this.#call(path, options)));
     } catch (cause) {
@@ -85,7 +86,8 @@ class OwnChannel implements Channel {
 
   async *stream(path: string, request: Uint8Array, options: AttemptOptions): AsyncGenerator<Uint8Array> {
     const method = this.#deps.methods.get(path);
-    if (method?.kind !== 'serverStream') throw new Error(`${path} does not return a stream`);
+    if (method?.kind !== 'serverStream')
+      throw new Error(`bug in kvorum, please report it: ${path} was called as a streaming method`);
     try {
       const responses = method.handle(method.request.decode(request), this.#call(path, options));
       for await (const response of untilAborted(responses, options.signal)) yield method.response.encode(response);

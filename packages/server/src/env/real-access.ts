@@ -39,6 +39,7 @@ export async function access(path: string): Promise<readonly string[]> {
 
 function remedyOf({ uid, mode }: { readonly uid: number; readonly mode: number }): string {
   const own = process.geteuid?.();
-  if (own === undefined || own === uid) return `Its mode is ${(mode & 0o777).toString(8)}: run chmod u+rwX on it.`;
+  if (own === undefined || own === uid)
+    return `Its permissions are ${(mode & 0o777).toString(8).padStart(3, '0')}: run chmod u+rwX on this path.`;
   return `It belongs to user ${uid}, but kvorum runs as user ${own}: run chown -R ${own} on the data directory.`;
 }

@@ -86,7 +86,7 @@ export function objectionTo(certificate: X509Certificate, { names }: PeerRules):
   // At runtime, certificates without such usages have undefined here, unlike the type.
   const usages: readonly string[] | undefined = certificate.keyUsage;
   if (usages?.includes(SERVER_USAGE) !== true || !usages.includes(CLIENT_USAGE)) {
-    return 'lacks the extended key usage serverAuth or clientAuth';
+    return 'does not have both of the extended key usages serverAuth and clientAuth';
   }
   if (names.some((name) => carries(certificate, name))) return undefined;
   return `has none of the names in peerTlsNames (${names.join(', ')})`;
@@ -105,6 +105,9 @@ function checkContext({ cert, key, ca }: TlsMaterial): void {
   try {
     createSecureContext({ cert, key, ca });
   } catch {
-    throw new CertificateError('cert', 'the certificate, key and CA files do not belong together');
+    throw new CertificateError(
+      'cert',
+      'TLS cannot be set up with these certificate, key and CA files; to inspect a certificate: kvorum certs show FILE',
+    );
   }
 }

@@ -166,7 +166,10 @@ test('a client certificate of the same authority is refused for a node', async (
   const client = endOf(materialOf(await authority.issueForClient()));
   assert.equal(await client.network.connect(address, 5000).then(outcome), 'closed');
   assert.equal(accepted.length, 0);
-  assert.match(logged.join(), /^127.0.0.1: the certificate of the other node lacks the extended key usage/);
+  assert.match(
+    logged.join(),
+    /^127.0.0.1: the certificate of the other node does not have both of the extended key usages/,
+  );
 });
 
 test('if only one end uses TLS there is no connection, and the other end says why', async (t) => {

@@ -124,7 +124,12 @@ class RealPeerNetwork implements PeerNetwork {
           return;
         }
         connection.destroy();
-        reject(new NetworkError(`${address.host}:${address.port} has no valid node certificate`, 'ENOTPEER'));
+        reject(
+          new NetworkError(
+            `the certificate of ${address.host}:${address.port} is not that of a node of this cluster; the log has the reason`,
+            'ENOTPEER',
+          ),
+        );
       });
     });
   }

@@ -139,19 +139,19 @@ test('add scales up by one, again if somebody else changed the StatefulSet, and 
   await runner.add();
   await assert.rejects(runner.add(), {
     code: 'MEMBERSHIP_REFUSED',
-    message: /^cannot add a pod, .*: first raise bootstrapExpect of StatefulSet kv from 3 to 4$/,
+    message: /^cannot scale to 6 pods: the option bootstrapExpect \(3\) .* First set it to 4: .* in StatefulSet kv$/,
   });
   assert.equal(world.replicas, 5);
   // A cluster that is being stopped.
   answers.set('GET', [{ status: 200, body: '{"spec":{}}' }]);
-  await assert.rejects(runner.add(), { code: 'MEMBERSHIP_REFUSED', message: /is being stopped/ });
+  await assert.rejects(runner.add(), { code: 'MEMBERSHIP_REFUSED', message: /is scaled to 0$/ });
 });
 
 test('retire moves the vote, scales down, waits until the pod has stopped, then removes the node', async (t) => {
   const { runner, asked } = await start(t);
   await assert.rejects(retire(runner, 2), {
     code: 'MEMBERSHIP_REFUSED',
-    message: 'Kubernetes can only remove the pod with the highest number, kv-2, not kv-1',
+    message: 'cannot remove kv-1: a StatefulSet scales down from its highest pod, which is kv-2',
   });
   assert.deepEqual(asked.splice(0), [get]);
   await retire(runner, 3);
@@ -163,7 +163,8 @@ test('retire moves the vote, scales down, waits until the pod has stopped, then 
 
   const slow = await start(t);
   slow.world.stopMs = Number.POSITIVE_INFINITY;
-  const message = 'kv-2 is still stopping; when it is gone, remove node 3 again';
+  const message =
+    'node 3 is not removed yet, because its pod kv-2 is still stopping; when the pod is gone, remove the node again';
   await assert.rejects(retire(slow.runner, 3), { code: 'TIMEOUT', message });
   assert.deepEqual(slow.asked, [get, demote, get, patch(2)]);
   // Again, as the message says.
@@ -235,7 +236,7 @@ test('each failure says what was not done, and why', async (t) => {
     [
       { status: 403, body: '{"message":"no access"}' },
       'MEMBERSHIP_REFUSED',
-      /403, no access\. .* Role .*dashboard\.actions/,
+      /403, no access\. .* Helm value dashboard\.actions=true/,
     ],
     [{ status: 404, body: '{"message":"not found"}' }, 'NODE_NOT_FOUND', /cannot delete pod kv-1: .* 404, not found/],
     [{ status: 502, body: '<html>' }, 'UNAVAILABLE', /502, <html>/],
@@ -250,6 +251,7 @@ test('each failure says what was not done, and why', async (t) => {
   await assert.rejects(runner.stop(2), unsent);
   const slow = await start(t, { timeoutMs: 200 });
   slow.answers.set('DELETE', ['silence']);
-  const message = 'cannot delete pod kv-1: 127.0.0.1 did not answer within 200 ms';
+  const message =
+    'cannot delete pod kv-1: the Kubernetes API (127.0.0.1) did not answer within 200 ms; check with kubectl get pods';
   await assert.rejects(slow.runner.stop(2), { code: 'TIMEOUT', message, details: { mayHaveHappened: true } });
 });

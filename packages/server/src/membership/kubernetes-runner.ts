@@ -61,7 +61,7 @@ class Pods {
     await this.#scale((pods) => {
       if (pods + 1 < 2 * bootstrapExpect) return pods + 1;
       throw refused(
-        `cannot add a pod, because ${pods + 1} pods could start as two separate clusters: first raise bootstrapExpect of StatefulSet ${statefulset} from ${bootstrapExpect} to ${Math.floor((pods + 1) / 2) + 1}`,
+        `cannot scale to ${pods + 1} pods: the option bootstrapExpect (${bootstrapExpect}) must be more than half of the pods, or empty pods could form a second cluster. First set it to ${Math.floor((pods + 1) / 2) + 1}: the Helm value bootstrapExpect, or KVORUM_BOOTSTRAP_EXPECT in StatefulSet ${statefulset}`,
       );
     });
   }
@@ -88,7 +88,7 @@ class Pods {
     const untilMs = clock.nowMs() + STOP_MS_MAX;
     while ((await this.#find(nodeId))?.isConnected === true) {
       if (clock.nowMs() > untilMs) {
-        const message = `${this.#nameOf(ordinal)} is still stopping; when it is gone, remove node ${nodeId} again`;
+        const message = `node ${nodeId} is not removed yet, because its pod ${this.#nameOf(ordinal)} is still stopping; when the pod is gone, remove the node again`;
         throw new KvorumError('TIMEOUT', message, { mayHaveHappened: true });
       }
       await new Promise<void>((resolve) => {
@@ -104,7 +104,7 @@ class Pods {
       await this.#deps.cluster.demote(nodeId);
     } catch (error) {
       if (!(error instanceof KvorumError) || error.details.mayHaveHappened !== true) throw error;
-      const message = `node ${nodeId} was not removed, because it did not become a learner in time; to see the reason: kvorum health`;
+      const message = `node ${nodeId} was not removed: another node must first take over its vote, and that timed out. To see the reason: kvorum health`;
       const failure = new KvorumError(error.code, message, { mayHaveHappened: false }, error);
       await this.#restorePin(nodeId, pin, failure);
       throw failure;
@@ -118,7 +118,7 @@ class Pods {
     try {
       await this.#deps.cluster[command](nodeId);
     } catch (error) {
-      const message = `${failure.message}. Node ${nodeId} may stay a learner; to undo that: kvorum ${command} ${nodeId}`;
+      const message = `${failure.message}. Node ${nodeId} may still lose its vote, or have lost it; to keep it as it was: kvorum ${command} ${nodeId}`;
       throw new KvorumError(failure.code, message, { mayHaveHappened: true }, error);
     }
   }
@@ -127,7 +127,9 @@ class Pods {
   #podsWithout(ordinal: number, pods: number): number {
     if (ordinal >= pods - 1) return Math.min(ordinal, pods);
     const last = this.#nameOf(pods - 1);
-    throw refused(`Kubernetes can only remove the pod with the highest number, ${last}, not ${this.#nameOf(ordinal)}`);
+    throw refused(
+      `cannot remove ${this.#nameOf(ordinal)}: a StatefulSet scales down from its highest pod, which is ${last}`,
+    );
   }
 
   #nameOf(ordinal: number): string {
@@ -175,7 +177,7 @@ class Pods {
     if (typeof pods === 'number' && pods > 0)
       return { pods, resourceVersion: field(field(body, 'metadata'), 'resourceVersion') };
     // Kubernetes leaves out 0.
-    throw refused(`StatefulSet ${this.#deps.statefulset} is scaled to 0 pods: the cluster is being stopped`);
+    throw refused(`cannot add or remove pods while StatefulSet ${this.#deps.statefulset} is scaled to 0`);
   }
 
   get #scalePath(): string {
@@ -199,9 +201,7 @@ class Pods {
     const said = field(body, 'message');
     const reason = `cannot ${what}: Kubernetes answered ${status}, ${typeof said === 'string' ? said : 'without a reason'}`;
     if (status === 401 || status === 403) {
-      throw refused(
-        `${reason}. The pod's service account needs the Role that the Helm chart creates with dashboard.actions`,
-      );
+      throw refused(`${reason}. To give kvorum this permission, set the Helm value dashboard.actions=true`);
     }
     if (status === 404) throw new KvorumError('NODE_NOT_FOUND', reason, { mayHaveHappened: false });
     throw new KvorumError('UNAVAILABLE', reason, { mayHaveHappened: mayHaveHappened && status >= 500 });
@@ -219,7 +219,12 @@ function failed(
   details: { readonly mayHaveHappened: boolean },
 ): KvorumError {
   if (error instanceof Error && error.name === 'TimeoutError') {
-    return new KvorumError('TIMEOUT', `cannot ${what}: ${host} did not answer within ${timeoutMs} ms`, details, error);
+    return new KvorumError(
+      'TIMEOUT',
+      `cannot ${what}: the Kubernetes API (${host}) did not answer within ${timeoutMs} ms; check with kubectl get pods`,
+      details,
+      error,
+    );
   }
   const cause = error instanceof Error ? error.message : String(error);
   return new KvorumError('UNAVAILABLE', `cannot ${what}: no answer from Kubernetes (${cause})`, details, error);

@@ -52,7 +52,10 @@ test('invalid files are refused by name, without their content', async () => {
     [{ ...good, 'n.key': first.key.slice(0, 100) }, 'peerTlsKey n.key: the file is incomplete'],
     [{ ...good, 'n.key': second.key }, 'peerTlsKey n.key: the key does not match the certificate'],
     [{ ...good, 'n.crt': 'x'.repeat(1024 * 1024 + 1) }, 'peerTlsCert n.crt: larger than 1048576 bytes'],
-    [filesOf(client), 'peerTlsCert n.crt: the certificate lacks the extended key usage serverAuth or clientAuth'],
+    [
+      filesOf(client),
+      'peerTlsCert n.crt: the certificate does not have both of the extended key usages serverAuth and clientAuth',
+    ],
     [
       filesOf(await authority.issueForNode('other')),
       'peerTlsCert n.crt: the certificate has none of the names in peerTlsNames',
@@ -152,14 +155,17 @@ test('new certificates that a port rejects are reported and change nothing', asy
   Object.assign(files, filesOf(second));
   await certificates.reload();
   assert.equal(certificates.material.cert, first.cert);
-  assert.match(lines.join(), /the old ones stay.*TLS could not be set up with this certificate/);
+  assert.match(
+    lines.join(),
+    /the old ones stay.*TLS could not be set up with this certificate; to inspect it: kvorum certs show FILE/,
+  );
   assert.match(certificates.warnings().join(), /^the peer port still uses its old certificates/);
 });
 
 test('a warning appears if no client can connect', async () => {
   const ended = await authority.createBelow('ended', { notAfter: new Date(Date.now() - 1000) });
   const files = { ...filesOf(first), 'ca.crt': ended.cert };
-  const warning = /^all clients are refused, because every authority in ca.crt \(peerTlsCa\) has expired/;
+  const warning = /^all clients are refused, because every CA certificate in ca.crt \(peerTlsCa\) has expired/;
   assert.match((await world(files, 'client').open()).warnings().join(), warning);
   files['ca.crt'] += authority.cert;
   assert.deepEqual((await world(files, 'client').open()).warnings(), []);

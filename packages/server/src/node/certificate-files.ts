@@ -140,7 +140,11 @@ export class CertificateFiles {
     try {
       this.#onChange?.(material);
     } catch (cause) {
-      throw new CertificateFileError(this.#options.files.cert, 'TLS could not be set up with this certificate', cause);
+      throw new CertificateFileError(
+        this.#options.files.cert,
+        'TLS could not be set up with this certificate; to inspect it: kvorum certs show FILE',
+        cause,
+      );
     }
   }
 
@@ -159,7 +163,7 @@ export class CertificateFiles {
     if (port === 'client' && ca !== undefined && authoritiesExpireMs <= nowMs) {
       const when = dateOf(authoritiesExpireMs);
       warnings.push(
-        `all clients are refused, because every authority in ${ca.path} (${ca.option}) has expired, the last one on ${when}: put a valid certificate into the file`,
+        `all clients are refused, because every CA certificate in ${ca.path} (${ca.option}) has expired, the last one on ${when}: put a valid CA certificate into the file; no restart is needed`,
       );
     }
     const refusers = port === 'peer' ? 'other nodes refuse it' : 'clients refuse it';

@@ -86,7 +86,10 @@ test(
       for (let start = 0; start < 2; start += 1) {
         const { signal, said } = await startInProcess(again);
         assert.equal(signal, null);
-        assert.match(said, /^damaged: .*store-1 is damaged: a process that read it crashed with SIGABRT: .*Assertion/);
+        assert.match(
+          said,
+          /^damaged: .*store-1 is damaged: the check that reads the whole store crashed with SIGABRT: .*Assertion/,
+        );
       }
       assert.ok(!(await readdir(dataDir)).includes('next'));
     }),

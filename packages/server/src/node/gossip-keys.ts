@@ -76,7 +76,7 @@ export class NodeGossipKeys {
 
 const refuse = (): Promise<never> => {
   const message =
-    'gossip is off or not encrypted on this node, so there are no keys: set gossipKeysFile or KVORUM_GOSSIP_KEYS on all nodes first';
+    'this node has no gossip keys, because it uses no gossip, or gossip without encryption. To encrypt gossip, restart all nodes with gossipKeysFile or KVORUM_GOSSIP_KEYS';
   return Promise.reject(new KvorumError('MEMBERSHIP_REFUSED', message, { mayHaveHappened: false }));
 };
 

@@ -160,7 +160,7 @@ async function refuseWhenPromised(directory: MemberData, { dataDir }: ResolvedNo
   const saved = await directory.read('PROMISES');
   const { holder } = saved === undefined ? EMPTY_BOOK : decodeBook(directory.incarnation, saved);
   if (holder === undefined || holder === directory.incarnation) return;
-  const message = `this node has already agreed to form a cluster with another node (data directory id ${holder}), and that cluster may exist. To join it, set the option join instead of bootstrap. To start over, empty ${dataDir}`;
+  const message = `in an earlier run, this node began to create a cluster with other nodes, and that cluster may exist. To join it, replace the option bootstrap with the option join. To create a separate cluster, first delete the contents of the data directory "${dataDir}"`;
   throw new KvorumError('INVALID_ARGUMENT', message);
 }
 

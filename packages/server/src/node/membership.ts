@@ -184,7 +184,7 @@ export class NodeMembership {
     const { cluster } = this.#local();
     const minimum = cluster?.minimumVoters ?? minimumVotersOf(bootstrapExpect, voters);
     if (minimum === 0) return undefined;
-    const message = `this new cluster does not accept writes yet: it is waiting for ${minimum} nodes to join and catch up. Start any that are down, then try again`;
+    const message = `this new cluster accepts no writes until it has ${minimum} running nodes in total. Start the missing nodes, then try again`;
     return new KvorumError('UNAVAILABLE', message, { mayHaveHappened: false });
   }
 
@@ -212,7 +212,7 @@ export class NodeMembership {
     } catch (error) {
       if (!(error instanceof KvorumError)) throw error;
       env.log.warn(
-        'could not leave the cluster before stopping, so this node is still a member; restart it later, or remove it with kvorum remove',
+        'this node could not leave the cluster before it stopped, so it is still a member. To keep it, start it again; to drop it, run kvorum remove',
         { reason: error.message },
       );
     }

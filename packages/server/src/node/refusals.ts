@@ -51,6 +51,6 @@ export class Refusals {
     const isOutdated = (reason === 'wrongNode' || reason === 'unknownNode') && membership.directory.hasRegistry;
     if (PASSING_REASONS.has(reason) || isOutdated) return;
     if (this.#limiter.isDue(`${peer} ${reason}`))
-      log.error('another node refuses connections from this node', { peer, reason, detail: message });
+      log.error(`node ${peer} rejects this node: ${message}`, { peer, reason, detail: message });
   }
 }

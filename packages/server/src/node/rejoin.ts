@@ -98,7 +98,7 @@ export async function beginAnewAfter(env: Env, options: ResolvedNodeOptions, err
   const copies = await damagedFolders(env, dataDir);
   if (hasNext && copies.length >= DAMAGED_COPIES_MAX) {
     const what = `the data of this node is damaged again (earlier damaged copies: ${copies.join(', ')}). The disk may be broken`;
-    const advice = `start the node with the option join and a new data directory on another disk. Keep ${dataDir} until kvorum members no longer lists the old nodes`;
+    const advice = `start the node with the option join and a new data directory on another disk. Keep the old directory "${dataDir}" until kvorum health reports no problem`;
     throw new DataDirectoryError('DATA_DIR_DAMAGED', dataDir, `${what}: ${advice}. Latest damage: ${message}`, error);
   }
   env.log.error(logMessages.damaged, { message });

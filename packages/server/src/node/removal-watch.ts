@@ -137,7 +137,7 @@ export class RemovalWatch {
       const { corruption } = guard;
       // Without a majority, nobody knows which data is right.
       if (corruption === undefined || corruption.cause === 'noMajority') continue;
-      const message = `this node's copy of shard ${shard} is corrupt (${corruption.detail}), so the node has to join the cluster again as a new node`;
+      const message = `this node's data is corrupt (shard ${shard}: ${corruption.detail}); the node has to join again as a new node`;
       fail(new NodeFailedError('corrupt', message));
     }
     // A node outside all shards gets no updates of the registry, so it has to ask.
@@ -187,9 +187,7 @@ export class RemovalWatch {
     // After so long without a leader the node was removed as dead, and returns like one that was stopped.
     const wasCutOff = !this.#isLeaving && this.#checksWithoutLeader * CHECK_MS >= this.#options.deadNodeGraceMs;
     const removal = host.hasHadLeader && !wasCutOff ? why : 'away';
-    const isWanted = removal === 'left' || removal === 'operator';
-    const next = isWanted ? '; if started again, it joins as a new node' : ', so it can return only as a new node';
-    const message = `${reasons[why]}${next}`;
+    const message = `${reasons[why]}; at its next start, it joins again with a new id`;
     const end = (): void => fail(new NodeFailedError('removed', message, undefined, removal));
     this.#timers.add(env.clock.setTimer(REMOVAL_NOTICE_MS, end));
   }
@@ -220,7 +218,7 @@ export class RemovalWatch {
 }
 
 const reasons: Readonly<Record<Removal, string>> = {
-  left: 'this node has left the cluster, or was removed because it did not answer for days',
+  left: 'this node is no longer a member (it left, or was down for days)',
   operator: 'an operator has removed this node from the cluster',
   replaced: 'another node has replaced this node in the cluster',
 };

@@ -105,7 +105,9 @@ export function statusWarnings(
   else if (away !== undefined) warnings.push(away);
   if (state === 'running' && leader === undefined) {
     warnings.push(
-      `no leader: to elect one, ${Math.floor(members.length / 2) + 1} of ${members.length} nodes must be connected`,
+      members.length === 1
+        ? 'no leader: the only node is not serving; if this lasts more than a moment, see its log'
+        : `no leader: an election needs ${Math.floor(members.length / 2) + 1} of the ${members.length} nodes to be running and connected`,
     );
   }
   return warnings;
@@ -136,33 +138,33 @@ function awayNames(members: readonly MemberStatus[]): string {
 
 /** A follower with a full disk does not stop writes: the node stops when nothing is left. */
 export function noSpaceWarning(isLeader: boolean): string {
-  const effect = isLeader ? 'writes are refused' : 'the node will stop if the space runs out';
-  return `the disk is full: less than diskReserveBytes is free, and ${effect}; delete keys, free space on the disk, or use a larger one`;
+  const effect = isLeader ? 'writes are refused' : 'the node stops when no space is left';
+  return `the disk is almost full (free space is below diskReserveBytes); ${effect}. Free some space, enlarge the disk, or delete keys`;
 }
 
 /** For all corrupt replicas on this node. */
 export function corruptionWarnings(replicas: Iterable<Pick<Replica, 'shard' | 'guard'>>): readonly string[] {
   return [...replicas].flatMap(({ shard, guard: { corruption } }) => {
     if (corruption === undefined) return [];
-    const what = `this node's copy of keyspace ${keyspaceNames.get(shard) ?? shard} is corrupt and is no longer served`;
+    const what = `this node has stopped serving the keyspace "${keyspaceNames.get(shard) ?? shard}"`;
     return [`${what}: ${describeCorruption(corruption)}. ${corruption.cause === 'noMajority' ? DECIDE : COPY_AGAIN}`];
   });
 }
 
 const COPY_AGAIN =
-  'Start any nodes that are down: once all are up, the copy is repaired automatically. In a single-node cluster, restore a backup into an empty directory: kvorum restore';
+  'Use another node for now. The data is repaired automatically when all nodes are up, so start any that are down. If this is the only node, restore a backup: kvorum restore';
 
 /** Without a majority, no node copies the data of another. */
 const DECIDE =
-  'The nodes cannot repair this by themselves, so you have to decide which data is right: restore a backup into an empty directory (kvorum restore), or stop all nodes and continue with the data of one (kvorum recover --apply --accept-corrupt --data-dir DIR)';
+  'This cannot be repaired automatically. The safe way is to restore a backup (kvorum restore). Without a backup, stop all nodes and continue with the data of one, which may be wrong: kvorum recover --apply --accept-corrupt --data-dir DIR';
 
 function describeCorruption({ cause, index, detail }: Corruption): string {
   switch (cause) {
     case 'minority':
-      return `at log index ${index}, it differs from the majority (${detail})`;
+      return `its copy is corrupt, and differs from that of most other nodes (log index ${index}, ${detail})`;
     case 'noMajority':
-      return `at log index ${index}, the replicas differ, and no majority has the same data (${detail})`;
+      return `the copies on the nodes differ, so at least one is corrupt, and no majority agrees (log index ${index}, ${detail})`;
     case 'record':
-      return `a read found inconsistent data near log index ${index} (${detail})`;
+      return `a read found that its copy is corrupt (near log index ${index}, ${detail})`;
   }
 }

@@ -121,7 +121,7 @@ async function hasFiles(disk: Disk, path: string): Promise<boolean> {
 }
 
 function missingLog(path: string): DataDirectoryError {
-  const message = `the log of this node is gone: ${path} is missing or empty, though the node has run before. Without its log, the node cannot vote safely. If the log was only moved, put it back`;
+  const message = `the write-ahead log ("${path}") is missing or empty, although the node has run before`;
   return new DataDirectoryError('DATA_DIR_DAMAGED', directoryOf(path), message);
 }
 

@@ -11,7 +11,7 @@ import { freePorts } from '../testing/free-ports.js';
 import { temporaryDirectory } from '../testing/temporary-directory.js';
 
 const reason =
-  /^this node has not joined a cluster yet: looking for cluster kvorum at 127\.0\.0\.1:\d+ \(.* refuses connections\)$/;
+  /^this node has not joined a cluster yet; its status: looking for cluster kvorum at 127\.0\.0\.1:\d+, but .* refuses connections$/;
 
 async function joining(seed: number, client: number, ops: number): Promise<StartOptions> {
   return {
@@ -87,7 +87,10 @@ test('until a node is in a cluster, its ports say why it is not ready, and other
   await assert.rejects(connect([`127.0.0.1:${client}`], { connectTimeoutMs: 300 }), (failure) => {
     assert.ok(failure instanceof ClientError);
     assert.deepEqual([failure.code, failure.server], ['UNAVAILABLE', `127.0.0.1:${client}`]);
-    assert.match(failure.message, /^no server was ready within 300 ms; last error: \S+ has not joined a cluster yet: /);
+    assert.match(
+      failure.message,
+      /^no server was ready within 300 ms; last error: \S+ has not joined a cluster yet; its status: /,
+    );
     return true;
   });
 
@@ -102,7 +105,7 @@ test('until a node is in a cluster, its ports say why it is not ready, and other
   for (const port of [client, ops]) {
     assert.deepEqual(await ask(port, '/livez'), [200, 'ok\n']);
     const [status, text] = await ask(port, '/readyz');
-    assert.deepEqual([status, text.includes('this node has joined its cluster and is starting')], [503, true]);
+    assert.deepEqual([status, text.includes('this node is still starting; try again in a moment')], [503, true]);
   }
   open();
   const node = await starting;

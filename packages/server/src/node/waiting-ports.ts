@@ -70,10 +70,10 @@ export async function openWaitingPorts(
   }
   return {
     tell: (reason) => {
-      text = `this node has not joined a cluster yet: ${reason}`;
+      text = `this node has not joined a cluster yet; its status: ${reason}`;
     },
     joined: () => {
-      text = 'this node has joined its cluster and is starting';
+      text = 'this node is still starting; try again in a moment';
     },
     close,
   };

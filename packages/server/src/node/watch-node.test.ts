@@ -54,7 +54,7 @@ test('an EventSource whose missed events were compacted gets the compact revisio
   assert.deepEqual(JSON.parse(source.messages.at(-1)?.data ?? ''), {
     error: {
       code: 'COMPACTED',
-      message: 'changes that this watch needs were deleted by compaction; the oldest revision that can be read is 5',
+      message: 'the watch cannot continue, because the history before revision 5 was deleted by compaction',
       field: 'Last-Event-ID',
       compactRevision: 5,
     },

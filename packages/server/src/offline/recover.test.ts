@@ -304,7 +304,7 @@ test('the best copy is not ignored because it is newer than this version', async
   const meta = decodeMeta(store.readMeta() ?? new Uint8Array(0));
   await store.commit({ puts: [], deletes: [], meta: encodeMeta({ ...meta, featureLevel: 99 }) });
   await store.close();
-  const newer = { code: 'DATA_DIR_NEWER_FORMAT', message: /feature level 99, .* start a newer version/ };
+  const newer = { code: 'DATA_DIR_NEWER_FORMAT', message: /feature level 99; .* upgrade kvorum/ };
   await assert.rejects(planRecovery(dirs, { env: quickEnv }), newer);
   await assert.rejects(applyRecovery({ dataDirs: [five, four] }, { env: quickEnv }), newer);
 });

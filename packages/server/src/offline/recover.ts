@@ -151,7 +151,7 @@ async function begin(
   for (const { shard, path } of sources) {
     const survey = surveys.find((one) => one.path === path)?.shards.find((one) => one.shard === shard);
     if (survey?.isCorrupt === true && !acceptCorrupt) {
-      const what = `the best copy of keyspace ${keyspaces.get(shard)} cannot be trusted: ${survey.problems.join('; ')}`;
+      const what = `no intact copy of the keyspace "${keyspaces.get(shard)}" was found: ${survey.problems.join('; ')}. Restore a backup, or use the corrupt copy with --accept-corrupt`;
       throw refusal('DATA_DIR_DAMAGED', path, what);
     }
     nodes.set(shard, await StoppedNode.open(leftDeps(deps), path));

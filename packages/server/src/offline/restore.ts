@@ -88,7 +88,7 @@ export async function restoreBackup(
   }
   if (founder === undefined) {
     const message =
-      'the options join, bootstrap and bootstrapExpect cannot be used for a restore: remove them. A restore creates a new cluster of the nodes in the option peers';
+      'a restore cannot use the options join, bootstrap and bootstrapExpect: remove them. To restore several nodes, list them all in the option peers';
     throw new OptionError({ option: 'peers', value: undefined, allowed: 'all nodes of the new cluster', message });
   }
   const env = deps.env ?? createRealEnv({ log: silentLog });

@@ -39,7 +39,10 @@ test('an embedded node that gets a key instead of a path refuses it without repe
       () => resolveOptions(given),
       (error) => {
         assert.ok(error instanceof OptionError);
-        assert.match(error.message, /^option tlsKey: the value looks like a key, not like a path; allowed: /);
+        assert.match(
+          error.message,
+          /^option tlsKey: expected the path of a file, but got what looks like a key itself /,
+        );
         const errorText = `${error.stack} ${JSON.stringify(error)}`;
         for (const part of [secret.slice(0, 8), '45,45,45']) assert.ok(!errorText.includes(part), errorText);
         return true;

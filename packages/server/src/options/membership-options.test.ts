@@ -63,7 +63,7 @@ test('contradicting options are refused by name', () => {
     ],
     [{ bootstrapExpect: 3 }, 'bootstrapExpect', /needs the option join/],
     [{ bootstrapExpect: 3, join: 'a', storage: 'memory' }, 'bootstrapExpect', /with storage memory: start/],
-    [{ role: 'learner' }, 'role', /role learner can only join .* set the option join/],
+    [{ role: 'learner' }, 'role', /role learner cannot create a cluster: set the option join/],
     [{ role: 'learner', join: 'a', bootstrapExpect: 3 }, 'role', /remove the option bootstrapExpect/],
     [{ join: 'a', gossipAddress: 'off' }, 'gossipAddress', /gossipAddress is off, but the option join needs gossip/],
     [

@@ -51,7 +51,7 @@ export const membershipOptions: {
     kind: integerOr(1, EXPECTED_NODES_MAX, 'off', undefined),
     default: undefined,
     description:
-      'number of nodes to wait for before creating a new cluster; needs the option join, and must be more than half of the nodes that you start',
+      'number of nodes to wait for before creating a new cluster, usually all that you start; with half of them or fewer, two clusters can form. Needs the option join',
   },
   voters: {
     group: 'Membership',
@@ -65,19 +65,20 @@ export const membershipOptions: {
     kind: oneOf(['voter', 'learner']),
     default: 'voter',
     description:
-      'role of a node that joins a cluster; a learner copies the data and serves requests, but never votes unless kvorum promote makes it a voter',
+      'role of a joining node. voter: the cluster can make it a voter when one is needed. learner: it copies the data and serves requests, but votes only after kvorum promote',
   },
   deadNodeGraceMs: {
     group: 'Membership',
     kind: integer(1000, 604_800_000, 'ms'),
     default: 600_000,
-    description: 'when a voter has been down for this time, a learner replaces it',
+    description: 'how long a voter may be down before a learner takes its place; it then becomes a learner itself',
   },
   leaveOnStop: {
     group: 'Membership',
     kind: boolean(),
     default: false,
-    description: 'leave the cluster for good when the node stops, if another node can replace it',
+    description:
+      'on SIGTERM or Ctrl-C, leave the cluster for good; if no other node can take over its vote, the node stops but stays a member',
   },
   advertisePeerAddress: {
     group: 'Membership',
@@ -90,7 +91,7 @@ export const membershipOptions: {
     group: 'Membership',
     kind: addressOr(0, 'off'),
     default: undefined,
-    defaultWords: `port ${gossipPortDefault} on the host of peerAddress if join, bootstrap or bootstrapExpect is set, otherwise off`,
+    defaultWords: `port ${gossipPortDefault} on the host of peerAddress if the node joins or bootstraps a cluster, otherwise off`,
     description:
       'address on which this node accepts gossip, over UDP and TCP; nodes use gossip to find each other and detect failures',
   },
@@ -113,7 +114,8 @@ export const membershipOptions: {
     group: 'Membership',
     kind: nameOr(64, 'none'),
     default: undefined,
-    description: 'label that keeps the gossip of different clusters apart; must be the same on all nodes of a cluster',
+    description:
+      'ignore all gossip without this label, such as that of other clusters on the network; must be the same on all nodes',
   },
   gossipPreset: {
     group: 'Membership',
@@ -126,6 +128,6 @@ export const membershipOptions: {
     kind: oneOf(['serf', 'memberlist']),
     default: 'serf',
     description:
-      'protocol of gossip, so that other programs can take part: "serf" for agents of Serf, "memberlist" for programs that use memberlist directly; must be the same on all nodes',
+      'format of gossip; matters only if other programs join the gossip: "serf" for Serf agents, "memberlist" for programs built on memberlist. Must be the same on all nodes',
   },
 };

@@ -78,13 +78,13 @@ export function brokenMembershipRules(options: ResolvedNodeOptions, isGiven: Giv
     (join.length > 0 || bootstrapExpect !== undefined) && options.gossipAddress === undefined,
     'gossipAddress',
     `an address with ${way}`,
-    `option gossipAddress is off, but the option ${way} needs gossip: set gossipAddress to an address, or remove it`,
+    `option gossipAddress is off, but the option ${way} needs gossip: remove gossipAddress, or set it to an address`,
   );
   refuse(
     options.role === 'learner' && (join.length === 0 || bootstrapExpect !== undefined),
     'role',
     `voter ${join.length === 0 ? 'without join' : 'with bootstrapExpect'}`,
-    `a node with role learner can only join an existing cluster: ${join.length === 0 ? 'set the option join' : 'remove the option bootstrapExpect'}`,
+    `a node with role learner cannot create a cluster: ${join.length === 0 ? 'set the option join' : 'remove the option bootstrapExpect'}`,
   );
   if (grows) {
     refuse(

@@ -21,7 +21,7 @@ export function optionProblem(option: string, value: unknown, allowed: string, r
 
 /** A problem with a value outside of what is allowed. */
 export function notAllowed(option: string, value: unknown, allowed: string): OptionProblem {
-  return optionProblem(option, value, allowed, `${showGiven(value)} is not allowed; allowed: ${allowed}`);
+  return optionProblem(option, value, allowed, `${showGiven(value)} is invalid; allowed: ${allowed}`);
 }
 
 /** Invalid options. `option`, `value` and `allowed` are those of the first problem; `problems` has all. */

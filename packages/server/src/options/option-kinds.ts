@@ -153,8 +153,7 @@ const controlCharacter = /\p{Cc}/u;
 export function path(): OptionKind<string> {
   return {
     name: 'path',
-    allowed:
-      'a path, such as /srv/kvorum: kvorum does not expand ~ or $VARIABLES, and does not remove quotes (for a folder named ~, write ./~)',
+    allowed: 'a path without ~, $VARIABLES or quotes, which kvorum does not expand (for a folder named ~, write ./~)',
     placeholder: 'path',
     read(given) {
       const isPath =

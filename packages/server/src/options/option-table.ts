@@ -38,8 +38,9 @@ export const optionTable: OptionTable = {
     group: 'Identity',
     kind: integerOr(1, nodeIdMax, 'auto', 0),
     default: 0,
-    defaultWords: 'auto: 1 for the first node; nodes that join get their id from the cluster',
-    description: "the node's id, unique in the cluster; it cannot change once the data directory exists",
+    defaultWords: 'auto',
+    description:
+      "the node's id, unique in the cluster. With auto, the first node is 1, and the cluster numbers the others. You cannot change it later",
   },
   clusterName: {
     group: 'Identity',
@@ -77,7 +78,7 @@ export const optionTable: OptionTable = {
     group: 'Network',
     kind: address(0),
     default: { host: '127.0.0.1', port: peerPortDefault },
-    defaultWords: `the node's address in peers, else 127.0.0.1:${peerPortDefault}`,
+    defaultWords: `the node's address in the option peers, else 127.0.0.1:${peerPortDefault}`,
     description: 'address on which this node accepts connections from other nodes',
   },
   clientAddress: {
@@ -106,7 +107,8 @@ export const optionTable: OptionTable = {
     group: 'Network',
     kind: boolean(),
     default: false,
-    description: 'create OpenTelemetry spans for calls; the program must register an SDK',
+    description:
+      'create OpenTelemetry spans for requests; they are exported only if you load an OpenTelemetry SDK into the process, for example with NODE_OPTIONS',
   },
   heartbeatMs: {
     group: 'Timing',
@@ -126,14 +128,14 @@ export const optionTable: OptionTable = {
     kind: oneOf(['readIndex', 'lease']),
     default: 'readIndex',
     description:
-      'how the leader makes sure that reads are up to date: readIndex asks a majority of the nodes; lease is faster, but needs accurate clocks on a majority of the nodes (clockDriftBound)',
+      'how the leader makes sure that reads are up to date. readIndex: it asks a majority of the voters. lease: it uses a leader lease, which is faster, but needs clocks that run at the same rate, within clockDriftBound',
   },
   clockDriftBound: {
     group: 'Timing',
     kind: fraction(0.001, 0.5),
     default: 0.05,
     description:
-      'maximum clock drift of a node, if linearizableReads is lease; with more drift, reads can return stale data',
+      'how much faster or slower the clock of a node may run (0.05 is 5%). Used only with a leader lease (linearizableReads); with more drift, reads can return stale data',
   },
   requestTimeoutMs: {
     group: 'Timing',
@@ -184,7 +186,7 @@ export const optionTable: OptionTable = {
     kind: integer(4 * MIB, 16 * GIB, 'bytes'),
     default: 64 * MIB,
     description:
-      'maximum memory for recent writes, per shard (Raft group); if writes that are not yet in the store on disk fill it, new writes wait',
+      'size of the memory buffer for recent writes, per shard (Raft group). Writes wait while it is full of data that is in the write-ahead log, but not yet in the database file',
   },
   diskReserveBytes: {
     group: 'Storage',

@@ -9,7 +9,9 @@ export function optionWarnings(options: ResolvedNodeOptions): readonly string[] 
   const warnings: string[] = [];
   const voters = options.peers.size;
   if (voters > 0 && voters % 2 === 0) {
-    warnings.push(`${voters} voters tolerate only as many failures as ${voters - 1}: use an odd number of peers`);
+    warnings.push(
+      `a cluster of ${voters} nodes survives no more failures than a cluster of ${voters - 1}: list an odd number of nodes in the option peers`,
+    );
   }
   if (hasGossipKeys(options) && options.gossipAddress === undefined) {
     warnings.push(
@@ -19,7 +21,9 @@ export function optionWarnings(options: ResolvedNodeOptions): readonly string[] 
   warnings.push(...unreachable(options));
   for (const { name, address, lack } of openListeners(options)) {
     if (address === undefined || isLoopback(address.host)) continue;
-    warnings.push(`${name} ${formatAddress(address)} is open to other machines ${lack}: allow only trusted networks`);
+    warnings.push(
+      `${name} ${formatAddress(address)} is open to other machines ${lack}: secure it with certificates or keys, or restrict it to trusted networks with a firewall`,
+    );
   }
   return warnings;
 }
@@ -38,7 +42,7 @@ function unreachable(options: ResolvedNodeOptions): readonly string[] {
     if (!isLoopback(bound.host) || isLoopback(advertised.host)) return [];
     const where = formatAddress(advertised);
     return [
-      `the option ${advertiseOption} advertises ${where}, but ${name} ${formatAddress(bound)} accepts connections only from this machine: set ${name} to ${where} too, unless a proxy or a NAT forwards connections`,
+      `other machines cannot connect: they are told to use ${where} (${advertiseOption}), but this node listens only on ${formatAddress(bound)}. Set ${name} to ${where}, unless a proxy or a NAT forwards connections`,
     ];
   });
   const elsewhere = join.find(({ host }) => !isLoopback(host));
@@ -47,7 +51,7 @@ function unreachable(options: ResolvedNodeOptions): readonly string[] {
   const bound = formatAddress(peerAddress);
   return [
     ...ofAdvertised,
-    `the option join has the address ${formatJoinTarget(elsewhere)} of another machine, but peerAddress ${bound} accepts connections only from this machine: set peerAddress to an address that the other nodes can reach`,
+    `peerAddress ${bound} accepts connections only from this machine, but the cluster to join is on another one (${formatJoinTarget(elsewhere)}): set peerAddress to an address that the other nodes can reach`,
   ];
 }
 

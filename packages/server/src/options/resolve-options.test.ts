@@ -43,7 +43,7 @@ for (const name of optionNames) {
       assert.equal(problem?.value, value);
       assert.match(
         problem?.message ?? '',
-        new RegExp(`^option ${name}: .+ is not allowed; allowed: (an integer|a number|a size|a time) from .+ to .+`),
+        new RegExp(`^option ${name}: .+ is invalid; allowed: (an integer|a number|a size|a time) from .+ to .+`),
       );
     }
   });
@@ -93,8 +93,8 @@ test('rules between options name both', () => {
   assert.deepEqual(
     problems.map((problem) => problem.message),
     [
-      'option electionTimeoutMs: 700 is not allowed; allowed: at least 1500ms (3 × heartbeatMs, which is 500ms)',
-      'option logRetainBytesNode: 268435456 is not allowed; allowed: at least logRetainBytes, which is 1GiB',
+      'option electionTimeoutMs: 700 is invalid; allowed: at least 1500ms (3 × heartbeatMs, which is 500ms)',
+      'option logRetainBytesNode: 268435456 is invalid; allowed: at least logRetainBytes, which is 1GiB',
     ],
   );
 });
@@ -158,7 +158,7 @@ test('clientAddress must not be the peer address of the same node', () => {
   for (const options of cases) {
     const [problem, ...others] = checkOptions({ ...options }).problems;
     assert.deepEqual([problem?.option, others], ['clientAddress', []], JSON.stringify(options));
-    assert.match(problem?.message ?? '', /^option clientAddress: "[^"]+" is not allowed; .*peerAddress/);
+    assert.match(problem?.message ?? '', /^option clientAddress: "[^"]+" is invalid; .*peerAddress/);
   }
   assert.deepEqual(checkOptions({ clientAddress: '127.0.0.1:0', peerAddress: '127.0.0.1:0' }).problems, []);
   assert.deepEqual(checkOptions({ clientAddress: 'off' }).problems, []);
@@ -245,31 +245,31 @@ test('an advertised address that others cannot reach causes a warning', () => {
     [
       { bootstrap: true, advertisePeerAddress: '10.0.0.1:2380' },
       [
-        'the option advertisePeerAddress advertises 10.0.0.1:2380, but peerAddress 127.0.0.1:2380 accepts connections only from this machine: set peerAddress to 10.0.0.1:2380 too, unless a proxy or a NAT forwards connections',
+        'other machines cannot connect: they are told to use 10.0.0.1:2380 (advertisePeerAddress), but this node listens only on 127.0.0.1:2380. Set peerAddress to 10.0.0.1:2380, unless a proxy or a NAT forwards connections',
       ],
     ],
     [
       { peers: { 1: '10.0.0.1:2380', 2: '10.0.0.2:2380', 3: '10.0.0.3:2380' }, peerAddress: '127.0.0.1:2380' },
       [
-        'the option peers advertises 10.0.0.1:2380, but peerAddress 127.0.0.1:2380 accepts connections only from this machine: set peerAddress to 10.0.0.1:2380 too, unless a proxy or a NAT forwards connections',
+        'other machines cannot connect: they are told to use 10.0.0.1:2380 (peers), but this node listens only on 127.0.0.1:2380. Set peerAddress to 10.0.0.1:2380, unless a proxy or a NAT forwards connections',
       ],
     ],
     [
       { advertiseClientAddress: 'db.example:2379' },
       [
-        'the option advertiseClientAddress advertises db.example:2379, but clientAddress 127.0.0.1:2379 accepts connections only from this machine: set clientAddress to db.example:2379 too, unless a proxy or a NAT forwards connections',
+        'other machines cannot connect: they are told to use db.example:2379 (advertiseClientAddress), but this node listens only on 127.0.0.1:2379. Set clientAddress to db.example:2379, unless a proxy or a NAT forwards connections',
       ],
     ],
     [
       { join },
       [
-        'the option join has the address 10.0.0.1:7946 of another machine, but peerAddress 127.0.0.1:2380 accepts connections only from this machine: set peerAddress to an address that the other nodes can reach',
+        'peerAddress 127.0.0.1:2380 accepts connections only from this machine, but the cluster to join is on another one (10.0.0.1:7946): set peerAddress to an address that the other nodes can reach',
       ],
     ],
   ] as const) {
     const messages = optionWarnings(resolveOptions(options));
     assert.deepEqual(
-      messages.filter((warning) => warning.includes('accepts connections only from this machine')),
+      messages.filter((warning) => /only from this machine|listens only on/.test(warning)),
       expected,
     );
   }

@@ -89,8 +89,13 @@ function refusalOf(
   const likeness = kind.slip?.(given);
   if (likeness === undefined && kind.isSecret !== true) return notAllowed(name, given, allowed);
   if (likeness === undefined)
-    return optionProblem(name, HIDDEN, allowed, `the value (not shown) is not allowed; allowed: ${allowed}`);
-  return optionProblem(name, HIDDEN, allowed, `the value looks like ${likeness}, not like a path; allowed: ${allowed}`);
+    return optionProblem(name, HIDDEN, allowed, `the value (not shown) is invalid; allowed: ${allowed}`);
+  return optionProblem(
+    name,
+    HIDDEN,
+    allowed,
+    `expected the path of a file, but got what looks like ${likeness} itself (not shown)`,
+  );
 }
 
 function readAll(input: Readonly<Record<string, unknown>>, problems: OptionProblem[]): ResolvedNodeOptions {

@@ -51,7 +51,11 @@ test('contradicting security options are refused by name', () => {
     [{ tlsCert: 'a' }, ['tlsKey'], /tlsKey is missing: tlsCert needs it/],
     [{ tlsKey: 'a' }, ['tlsCert'], /tlsCert is missing: tlsKey needs it/],
     [{ tlsClientCa: 'a' }, ['tlsClientCa'], /tlsClientCa needs tlsCert and tlsKey/],
-    [{ statefulset: 'kv', tlsCert: 'a', tlsKey: 'b' }, ['statefulset'], /statefulset needs tlsClientCa/],
+    [
+      { statefulset: 'kv', tlsCert: 'a', tlsKey: 'b' },
+      ['statefulset'],
+      /statefulset .* requires client certificates: set tlsClientCa/,
+    ],
     [{ peerTlsCa: 'a' }, ['peerTlsCert', 'peerTlsKey'], /is missing: peerTlsCa needs it/],
     [{ ...peerFiles, peerTlsKey: 'none' }, ['peerTlsKey'], /peerTlsKey is missing: peerTlsCert and peerTlsCa need it/],
     [{ gossipKeysFile: 'a', gossipKeys: 'AAAAAAAAAAAAAAAAAAAAAA==' }, ['gossipKeysFile'], /cannot be combined/],

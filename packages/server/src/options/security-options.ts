@@ -93,7 +93,7 @@ export const securityOptions: {
     default: [],
     defaultWords: 'none',
     description:
-      'host names that browsers may use, such as that of an Ingress. If this is set, other names are refused; if not, they get read-only access. localhost, IP addresses and the host of advertiseClientAddress always work',
+      'host names under which browsers get full access, such as that of an Ingress. Other host names are then refused; without this option, they are read-only. localhost, IP addresses and the host of advertiseClientAddress always get full access',
   },
 };
 

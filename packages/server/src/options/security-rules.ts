@@ -27,7 +27,7 @@ export function brokenSecurityRules(options: ResolvedNodeOptions): readonly Brok
     options.statefulset !== undefined && options.tlsClientCa === undefined,
     'statefulset',
     'none without tlsClientCa',
-    'option statefulset needs tlsClientCa: only clients with a certificate may stop and add pods',
+    'option statefulset lets clients stop and add pods, so it requires client certificates: set tlsClientCa, or remove statefulset',
   );
   refuse(
     options.gossipKeysFile !== undefined && options.gossipKeys.length > 0,

@@ -12,7 +12,10 @@ const failureTable: Record<FailureReason, { readonly code: ErrorCode; readonly m
     message: 'no leader was found within the request timeout; to see the reason: kvorum health',
   },
   overloaded: { code: 'TOO_MANY_REQUESTS', message: 'too many requests are waiting; try again in a moment' },
-  noSpace: { code: 'NO_SPACE', message: 'not enough free disk space; deletes and compaction still work' },
+  noSpace: {
+    code: 'NO_SPACE',
+    message: 'writes are refused, because a disk is almost full. Free some space; deletes and compaction still work',
+  },
   stopping: { code: 'STOPPED', message: 'the node is stopping; send the request to another node' },
   superseded: { code: 'UNAVAILABLE', message: 'the leader changed, so the request was not executed; try again' },
   timeout: {
@@ -21,12 +24,11 @@ const failureTable: Record<FailureReason, { readonly code: ErrorCode; readonly m
   },
   disconnected: {
     code: 'UNAVAILABLE',
-    message: 'the connection to the leader was lost before the answer came, so the request may have been executed',
+    message: 'the connection to the leader was lost before the answer came; a write may or may not have happened',
   },
   snapshotInstalled: {
     code: 'UNAVAILABLE',
-    message:
-      'the request may have been executed: this node fell behind and caught up from a snapshot, so it does not know the result',
+    message: 'this node fell behind and does not know the result; a write may or may not have happened',
   },
   catchingUp: {
     code: 'UNAVAILABLE',
@@ -55,7 +57,10 @@ export function failureError(failure: Failure, isWrite: boolean, fullDisks?: str
     isWrite && failure.mayHaveHappened
       ? plain.replace('; send the request', '; the write may have happened, so check before you send it')
       : plain;
-  const message = fullDisks === undefined ? usual : `${fullDisks}; deletes and compaction still work`;
+  const message =
+    fullDisks === undefined
+      ? usual
+      : `writes are refused, because ${fullDisks}. Free some space; deletes and compaction still work`;
   return new KvorumError(code, message, isWrite ? { mayHaveHappened: failure.mayHaveHappened } : {});
 }
 
@@ -64,17 +69,16 @@ export function failureError(failure: Failure, isWrite: boolean, fullDisks?: str
  * clients can tell it from an unhealthy node: another node may have newer data.
  */
 export function staleError(stalenessMs: number | undefined, maxStalenessMs: number): KvorumError {
-  const known =
+  const message =
     stalenessMs === undefined
-      ? 'the age of the data on this node is unknown'
-      : `the data on this node is up to ${Math.ceil(stalenessMs)} ms old`;
-  const message = `${known}, but the request accepts at most ${maxStalenessMs} ms: ask another node, or accept older data`;
+      ? `this node cannot confirm that its data is at most ${maxStalenessMs} ms old: ask another node, or use a serializable read, which accepts any age`
+      : `the data on this node is up to ${Math.ceil(stalenessMs)} ms old, but the maximum staleness of the request is ${maxStalenessMs} ms: ask another node, or raise the maximum`;
   return new KvorumError('UNAVAILABLE', message, { field: 'maxStalenessMs' });
 }
 
 /** A failed condition on a key with this modRevision, 0 if it does not exist. */
 export function conditionFailed(modRevision: number): KvorumError {
-  const state = modRevision === 0 ? 'the key does not exist' : `the key's modRevision is ${modRevision}`;
+  const state = modRevision === 0 ? 'the key does not exist' : `the key was last changed at revision ${modRevision}`;
   return new KvorumError('CONDITION_FAILED', `${state}, so the condition failed; nothing was written`, {
     currentRevision: modRevision,
     mayHaveHappened: false,
@@ -113,9 +117,13 @@ export function outcomeError(outcome: Outcome): KvorumError {
     case 'leaseRefused':
       return outcome.reason === 'leaseExists'
         ? new KvorumError('LEASE_EXISTS', 'a lease with this id exists already', { mayHaveHappened: false })
-        : new KvorumError('TOO_MANY_LEASES', 'the cluster has too many leases: revoke some', {
-            mayHaveHappened: false,
-          });
+        : new KvorumError(
+            'TOO_MANY_LEASES',
+            'the cluster has reached its limit of leases: revoke unused ones (kvorum lease list)',
+            {
+              mayHaveHappened: false,
+            },
+          );
     case 'incrementRefused':
       return outcome.reason === 'notANumber'
         ? new KvorumError('NOT_A_NUMBER', 'the value of the key is not a decimal integer', {
@@ -123,7 +131,7 @@ export function outcomeError(outcome: Outcome): KvorumError {
           })
         : new KvorumError(
             'OUT_OF_BOUNDS',
-            `the value stays ${outcome.value}, because the result would be below the given minimum or above the given maximum`,
+            `the result would be outside the given min and max, so the value stays ${outcome.value}`,
             {
               mayHaveHappened: false,
             },
@@ -147,7 +155,7 @@ export function outcomeError(outcome: Outcome): KvorumError {
 /** The cluster's feature level is too low for a write. */
 export function tooOldNodes(): KvorumError {
   const message =
-    'this request needs a newer version of kvorum on all nodes: start the nodes that are down, and upgrade the older nodes';
+    'this request works only after every node has reported a version of kvorum that supports it: upgrade older nodes, and start those that are down';
   return new KvorumError('UNAVAILABLE', message, { mayHaveHappened: false });
 }
 
@@ -157,7 +165,7 @@ export function leaseNotFound(): KvorumError {
 
 /** The session used this sequence before, for another kind of write, so the saved result does not fit. */
 export function sequenceReused(first: string, kind: string): KvorumError {
-  const message = `this sequence number was already used for a ${first}; the ${kind} was not executed`;
+  const message = `the ${kind} was not executed: its sequence number was already used in this session, for a ${first}. Give each write a new number`;
   return new KvorumError('SEQUENCE_REFUSED', message, {
     field: 'sequence',
     allowed: 'a new sequence for each write',
@@ -169,9 +177,13 @@ export function sequenceReused(first: string, kind: string): KvorumError {
 function sessionError(reason: SessionRefusal): KvorumError {
   switch (reason) {
     case 'sessionExpired':
-      return new KvorumError('SESSION_EXPIRED', 'no such session; it may have expired or been closed', {
-        mayHaveHappened: false,
-      });
+      return new KvorumError(
+        'SESSION_EXPIRED',
+        'the session, which makes retries of writes safe, has expired or was closed. Open a new one; if this write is a retry, first read the key to see whether it happened',
+        {
+          mayHaveHappened: false,
+        },
+      );
     case 'tooManySessions':
       return new KvorumError(
         'TOO_MANY_SESSIONS',
@@ -181,17 +193,17 @@ function sessionError(reason: SessionRefusal): KvorumError {
     case 'sequenceAcknowledged':
       return new KvorumError(
         'SEQUENCE_REFUSED',
-        'this sequence number cannot be reused: the client has already acknowledged its result',
+        'the write was not executed: its sequence number belongs to an earlier, finished write of this session. Give each write a higher number',
         {
           field: 'sequence',
-          allowed: 'at least the firstUnacknowledged that the client has sent',
+          allowed: 'a new sequence for each write',
           mayHaveHappened: false,
         },
       );
     case 'sequenceBeyondWindow':
       return new KvorumError(
         'SEQUENCE_REFUSED',
-        `this session has too many unacknowledged writes (limit: ${SESSION_WINDOW}): wait for earlier answers, and raise firstUnacknowledged`,
+        `too many writes in flight in this session (limit: ${SESSION_WINDOW}): wait for their answers, then set firstUnacknowledged to the oldest write that has no answer`,
         {
           field: 'sequence',
           allowed: `less than ${SESSION_WINDOW} above firstUnacknowledged`,

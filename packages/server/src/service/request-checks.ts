@@ -18,6 +18,7 @@ import type {
   WriteOptions,
   WriteSession,
 } from './kv-service.js';
+import { conflict, refusedWith } from './refused.js';
 
 /** Longest request timeout. */
 export const REQUEST_TIMEOUT_MS_MAX = 60_000;
@@ -96,7 +97,7 @@ export function checkLifetime({ ttlMs, lease }: Pick<PutOptions, 'ttlMs' | 'leas
   if (lease === undefined) return;
   checkLease(lease, 0n);
   if (ttlMs === undefined || lease === 0n) return;
-  refuse('INVALID_ARGUMENT', 'ttlMs and lease cannot be combined', 'ttlMs', 'one of ttlMs and lease');
+  throw conflict('ttlMs', 'ttlMs and lease');
 }
 
 export function checkTtl(ttlMs: unknown, most: number): void {
@@ -106,7 +107,7 @@ export function checkTtl(ttlMs: unknown, most: number): void {
 
 export function checkLease(lease: unknown, least: bigint): void {
   if (typeof lease === 'bigint' && lease >= least && lease < 1n << 64n) return;
-  refuse('INVALID_ARGUMENT', `lease ${String(lease)} is not allowed`, 'lease', `${least} to 2^64 - 1, as a bigint`);
+  refuse('INVALID_ARGUMENT', `lease ${String(lease)} is invalid`, 'lease', `${least} to 2^64 - 1, as a bigint`);
 }
 
 export function checkIncrement(options: IncrementOptions): void {
@@ -205,7 +206,7 @@ function checkSession(session: WriteSession): void {
   const ahead = sequence - firstUnacknowledged;
   if (ahead >= 0 && ahead < SESSION_WINDOW) return;
   const allowed = `${firstUnacknowledged} (firstUnacknowledged) to ${firstUnacknowledged + SESSION_WINDOW - 1}`;
-  refuse('INVALID_ARGUMENT', `sequence ${sequence} is not allowed`, 'session.sequence', allowed);
+  refuse('INVALID_ARGUMENT', `sequence ${sequence} is invalid`, 'session.sequence', allowed);
 }
 
 function checkConditions(options: WriteOptions): void {
@@ -213,8 +214,7 @@ function checkConditions(options: WriteOptions): void {
   if (options.ifModRevision === undefined) return;
   checkRevision(options.ifModRevision, 'ifModRevision');
   if (options.ifAbsent !== true) return;
-  const allowed = 'one of ifModRevision and ifAbsent';
-  refuse('INVALID_ARGUMENT', 'ifModRevision and ifAbsent cannot be combined', 'ifAbsent', allowed);
+  throw conflict('ifAbsent', 'ifModRevision and ifAbsent');
 }
 
 export function checkListOptions(options: ListOptions): void {
@@ -226,7 +226,7 @@ export function checkListOptions(options: ListOptions): void {
   if (options.end !== undefined) checkBound(options.end, 'end');
   const { limit } = options;
   if (limit === undefined || (Number.isSafeInteger(limit) && limit >= 0)) return;
-  refuse('INVALID_ARGUMENT', `limit ${String(limit)} is not allowed`, 'limit', '0 or more');
+  refuse('INVALID_ARGUMENT', `limit ${String(limit)} is invalid`, 'limit', '0 or more');
 }
 
 export function checkWatchOptions(options: WatchOptions): void {
@@ -234,7 +234,7 @@ export function checkWatchOptions(options: WatchOptions): void {
   checkTimeout(options.timeoutMs);
   const { key, prefix, range, fromRevision, only } = options;
   if ([key, prefix, range].filter((part) => part !== undefined).length > 1) {
-    refuse('INVALID_ARGUMENT', 'key, prefix and range cannot be combined', 'key', 'one of key, prefix, range');
+    throw conflict('key', 'key, prefix and range');
   }
   if (key !== undefined) checkKey(key);
   if (prefix !== undefined) checkPrefix(prefix);
@@ -254,7 +254,7 @@ export function checkWatchOptions(options: WatchOptions): void {
 
 export function checkRevision(revision: unknown, field: string): void {
   if (Number.isSafeInteger(revision) && Number(revision) >= 1) return;
-  refuse('INVALID_ARGUMENT', `${field} ${String(revision)} is not allowed`, field, `1 to ${Number.MAX_SAFE_INTEGER}`);
+  refuse('INVALID_ARGUMENT', `${field} ${String(revision)} is invalid`, field, `1 to ${Number.MAX_SAFE_INTEGER}`);
 }
 
 export function checkTimeout(timeoutMs: unknown): void {
@@ -269,13 +269,21 @@ function checkRead(options: ReadOptions): void {
   if (options.revision !== undefined) checkRevision(options.revision, 'revision');
   const { consistency = 'linearizable', maxStalenessMs } = options;
   if (!consistencies.includes(consistency)) {
-    const message = `consistency ${String(consistency)} is not allowed`;
+    const message = `consistency ${String(consistency)} is invalid`;
     refuse('INVALID_ARGUMENT', message, 'consistency', consistencies.join(', '));
   }
   const isBounded = consistency === 'maxStaleness';
   if (isBounded ? isStaleness(maxStalenessMs) : maxStalenessMs === undefined) return;
-  const allowed = isBounded ? `1 to ${MAX_STALENESS_MS_MAX} ms` : 'only with consistency maxStaleness';
-  refuse('INVALID_ARGUMENT', `maxStalenessMs is ${show(maxStalenessMs)}`, 'maxStalenessMs', allowed);
+  if (!isBounded) {
+    const allowed = 'only with consistency maxStaleness';
+    throw refusedWith('maxStalenessMs', `maxStalenessMs works ${allowed}: set that, or omit maxStalenessMs`, allowed);
+  }
+  refuse(
+    'INVALID_ARGUMENT',
+    `maxStalenessMs is ${show(maxStalenessMs)}`,
+    'maxStalenessMs',
+    `1 to ${MAX_STALENESS_MS_MAX} ms`,
+  );
 }
 
 function isStaleness(ms: unknown): boolean {
@@ -313,5 +321,6 @@ function refuse(code: ErrorCode, message: string, field: string, allowed: string
 }
 
 function show(value: unknown): string {
+  if (value === undefined) return 'missing';
   return typeof value === 'number' || typeof value === 'string' ? JSON.stringify(value) : `of type ${typeof value}`;
 }

@@ -215,10 +215,10 @@ test('a read with maxStaleness is answered at once or refused with the known age
   const rig = new Rig();
   const bounded = { consistency: 'maxStaleness', maxStalenessMs: 100 } as const;
   const cases: readonly (readonly [known: number | undefined, says: RegExp | undefined])[] = [
-    [undefined, /the age of the data on this node is unknown, but the request accepts at most 100 ms/],
+    [undefined, /this node cannot confirm that its data is at most 100 ms old/],
     [0, undefined],
     [100, undefined],
-    [100.5, /the data on this node is up to 101 ms old, but the request accepts at most 100 ms/],
+    [100.5, /the data on this node is up to 101 ms old, but the maximum staleness of the request is 100 ms/],
   ];
   for (const [known, message] of cases) {
     rig.stalenessMs = known;

@@ -89,7 +89,7 @@ export class ShardReader {
       return { ...options, timeoutMs: Math.max(1, Math.ceil(untilMs - this.#clock.nowMs())) };
     throw new KvorumError(
       'TIMEOUT',
-      'the read timed out while it waited for the leader to delete an expired key; to see the reason: kvorum health',
+      'the read timed out: a key has expired, and the leader did not confirm that in time; to see the reason: kvorum health',
     );
   }
 

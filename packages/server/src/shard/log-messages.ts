@@ -3,7 +3,8 @@ export const logMessages = {
   roleChanged: 'role changed',
   sendingSnapshot: 'sending all data to another node (snapshot)',
   snapshotInstalled: 'copied all data from another node (snapshot installed)',
-  corrupt: "this node's copy of the data is corrupt; the node no longer serves it",
+  corrupt:
+    "this node's copy of the data is corrupt, so it has stopped serving it; kvorum health says whether you have to act",
   damaged:
-    'the data of this node is damaged, so it joins the cluster as a new node; the old data stays in the data directory',
+    'the data of this node is damaged, so it rejoins with a new id and copies the data from the other nodes. The damaged files are set aside in the data directory. Check the disk',
 } as const;

@@ -97,7 +97,7 @@ export async function requireEmptyDirectory(disk: Disk, path: string): Promise<v
   const names = (await disk.exists(path)) ? await disk.list(path) : [];
   const found = names.find((name) => !LOCK_NAME.test(name) && !isNameOfDisk(name));
   if (found === undefined) return;
-  const what = `${path} is not empty (it has ${found}); a restore needs an empty or new directory`;
+  const what = `"${path}" is not empty (it contains "${found}"); a restore needs an empty or new directory`;
   throw new DataDirectoryError('DATA_DIR_NOT_EMPTY', path, what);
 }
 

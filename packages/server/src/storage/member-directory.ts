@@ -295,6 +295,6 @@ async function refuseForeign(disk: Disk, path: string): Promise<void> {
   if (names.includes('FORMAT') || (await disk.exists(`${path}/${NEXT}/FORMAT`))) return;
   const foreign = names.find((name) => !OWN_BEFORE_FORMAT.test(name) && !isNameOfDisk(name));
   if (foreign === undefined) return;
-  const what = `${path} is not empty (it has ${foreign}) and not a kvorum data directory`;
+  const what = `"${path}" is not empty (it contains "${foreign}"), and is not a kvorum data directory`;
   throw new DataDirectoryError('DATA_DIR_FOREIGN', path, `${what}; choose an empty or new directory`);
 }

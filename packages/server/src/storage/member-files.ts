@@ -171,8 +171,8 @@ async function readFounder(
   founder: Founder | undefined,
 ): Promise<Omit<MemberContent, 'path' | 'oldData'>> {
   if (founder === undefined) {
-    const what = `the data directory ${path} was created for a single node, or for a fixed list of nodes (option peers)`;
-    const advice = 'start the node with its previous options, or choose another data directory';
+    const what = `the data directory ${path} was created without the options join, bootstrap and bootstrapExpect, and cannot be used with them yet`;
+    const advice = 'remove those options, or choose an empty data directory';
     throw new DataDirectoryError('DATA_DIR_OTHER_CLUSTER', path, `${what}: ${advice}`);
   }
   const founding = await readFounding(deps, path, founder);
@@ -221,7 +221,10 @@ async function readMember(
 async function refuseFormerMember(disk: Disk, path: string): Promise<void> {
   for (const name of [STARTED, 'wal', 'shards']) {
     if (!(await disk.exists(`${path}/${name}`))) continue;
-    throw new SealedFileError(`${path}/IDENTITY`, `is missing, though the node has run before (${name} exists)`);
+    throw new SealedFileError(
+      `${path}/IDENTITY`,
+      `is missing, although the node has run before (the file ${name} exists)`,
+    );
   }
 }
 

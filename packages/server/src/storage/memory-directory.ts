@@ -64,7 +64,9 @@ export class MemoryDirectory implements MemberData {
 
   /** There is none. */
   retireOldData(): Promise<string> {
-    return Promise.reject(new Error('a node in memory has no old data'));
+    return Promise.reject(
+      new Error('bug in kvorum, please report it: a node without a disk was asked for its old data'),
+    );
   }
 
   close(): Promise<void> {

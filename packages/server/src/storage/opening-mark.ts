@@ -57,11 +57,11 @@ export async function tryReading({ kind, runTrial, log }: Omit<OpeningDeps, 'dis
     const words = lastWords === '' ? '' : `: ${lastWords}`;
     throw new StoreError(
       'STORE_DAMAGED',
-      `the store ${storePath} is damaged: a process that read it crashed with ${signal}${words}`,
+      `the store ${storePath} is damaged: the check that reads the whole store crashed with ${signal}${words}`,
     );
   }
   log.warn(
-    'could not finish checking a store for damage; opening it anyway. No action needed unless this process then crashes',
+    'could not finish checking a database file for damage; opening it anyway. If the node now crashes, the file is probably damaged: start the node with --join and a new data directory',
     {
       path: storePath,
       exitCode,

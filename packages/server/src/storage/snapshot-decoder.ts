@@ -168,7 +168,7 @@ class SnapshotDecoder {
     }
     const { featureLevel } = this.#meta;
     if (featureLevel > FEATURE_LEVEL_MAX) {
-      const what = `the data has feature level ${featureLevel}; this version of kvorum reads up to level ${FEATURE_LEVEL_MAX}`;
+      const what = `the data was written by a newer version of kvorum (feature level ${featureLevel}; this version reads up to ${FEATURE_LEVEL_MAX})`;
       throw new SnapshotError('SNAPSHOT_NEWER_FORMAT', what);
     }
   }

@@ -58,7 +58,11 @@ export async function* encodeSnapshot(
       fillChunk(snapshot, sections, hash, from);
       yield* sections.take();
       await new Promise<void>((resolve) => clock.defer(resolve));
-      if (clock.nowMs() > endMs) throw new SnapshotError('SNAPSHOT_TOO_SLOW', 'sending took too long');
+      if (clock.nowMs() > endMs)
+        throw new SnapshotError(
+          'SNAPSHOT_TOO_SLOW',
+          'sending the data timed out; check the speed of the network and of the receiver',
+        );
     }
     const { low, high } = hash.value;
     const expected = decodeMeta(meta).contentHash;

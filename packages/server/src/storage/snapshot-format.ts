@@ -53,7 +53,7 @@ export class SnapshotError extends Error {
   readonly retryable: boolean;
 
   constructor(code: SnapshotErrorCode, message: string, cause?: unknown) {
-    super(`snapshot: ${message}`, cause === undefined ? undefined : { cause });
+    super(message, cause === undefined ? undefined : { cause });
     this.code = code;
     this.retryable = code === 'SNAPSHOT_DAMAGED' || code === 'SNAPSHOT_INCOMPLETE' || code === 'SNAPSHOT_TOO_SLOW';
   }
@@ -128,7 +128,10 @@ export class SectionReader {
 
   #endMagic(): void {
     if (!SNAPSHOT_MAGIC.every((byte, at) => this.#buffer[at] === byte)) {
-      throw new SnapshotError('SNAPSHOT_DAMAGED', 'it has no kvorum backup or snapshot header');
+      throw new SnapshotError(
+        'SNAPSHOT_DAMAGED',
+        'it does not begin like a kvorum backup; it may be another kind of file, or compressed',
+      );
     }
     this.#isMagicSeen = true;
     this.#have = 0;

@@ -23,7 +23,7 @@ export class StagingStore implements StoreInstall {
 
   get store(): RevisionStore {
     if (this.#store === undefined || this.#ending !== undefined)
-      throw new StoreError('STORE_CLOSED', 'the install has ended');
+      throw new StoreError('STORE_CLOSED', 'the snapshot is no longer being installed');
     return this.#store;
   }
 

@@ -92,7 +92,10 @@ for (const [name, read] of Object.entries(reads)) {
       const found = (key: string, options?: ReadOptions) => cluster.drive(read(kv, bytes(key), options));
       assert.deepEqual([await found('a'), await found('c')], [1, 1]);
       assert.deepEqual([await found('b', { consistency: 'serializable' }), await found('b', { revision })], [1, 1]);
-      await assert.rejects(found('b', { timeoutMs: 200 }), { code: 'TIMEOUT', message: /to delete an expired key/ });
+      await assert.rejects(found('b', { timeoutMs: 200 }), {
+        code: 'TIMEOUT',
+        message: /a key has expired, and the leader did not confirm/,
+      });
       // As between the slices of a large entry.
       const { machine } = cluster.replica(leader);
       assert.ok(machine !== undefined);

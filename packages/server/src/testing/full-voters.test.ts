@@ -26,7 +26,7 @@ test('the leader refuses puts while too few voters have disk space, names the fu
     };
 
     full.add(second.status().nodeId);
-    await until(async () => /disk is full/.test(await warningsOf(second)));
+    await until(async () => /disk is almost full/.test(await warningsOf(second)));
     for (let key = 0; key < 8; key += 1) await leader.put(`key-${key}`, value);
     assert.equal(await warningsOf(leader), '', 'one full follower of three stops nothing');
 
@@ -37,10 +37,14 @@ test('the leader refuses puts while too few voters have disk space, names the fu
       .sort((a, b) => a.nodeId - b.nodeId)
       .map(({ nodeId, peerAddress }) => `node ${nodeId} (${peerAddress})`)
       .join(' and ');
-    const disks = `less than diskReserveBytes is free on the disks of ${names}`;
-    const warning = `the cluster refuses writes, because ${disks}; delete keys, free space on these disks, or use larger ones`;
+    const disks = `the disks of ${names} are almost full (free space is below diskReserveBytes)`;
+    const warning = `the cluster refuses writes, because ${disks}. Free some space, or enlarge the disks; deletes and compaction still work`;
     for (const node of [leader, second, third]) {
-      await until(async () => (await refusalOf(node)) === `${disks}; deletes and compaction still work`);
+      await until(
+        async () =>
+          (await refusalOf(node)) ===
+          `writes are refused, because ${disks}. Free some space; deletes and compaction still work`,
+      );
     }
     await until(async () => (await warningsOf(leader)) === warning);
     const { revision } = await third.delete('key-0');

@@ -90,7 +90,7 @@ async function isStopped(node: KvorumNode): Promise<void> {
   const { isReady, warnings } = node.status();
   assert.equal(isReady, false);
   assert.ok(
-    warnings.some((warning) => /is corrupt and is no longer served/.test(warning)),
+    warnings.some((warning) => /has stopped serving the keyspace "default": .* corrupt/.test(warning)),
     warnings.join(),
   );
   assert.match(await node.metricsText(), /kvorum_shard_corrupt\{shard="1",keyspace="default"\} 1/);
@@ -134,7 +134,7 @@ test('a follower with a corrupt state stops serving, also after a restart, and t
     await cluster.stop(id);
     await isStopped(await cluster.start(id));
     await serves(other, 'still');
-    assert.match(defaultShardOf(nodeOf(cluster, id)).corruption ?? '', /it differs from the majority/);
+    assert.match(defaultShardOf(nodeOf(cluster, id)).corruption ?? '', /differs from that of most other nodes/);
   });
 });
 
@@ -180,10 +180,10 @@ test('if all replicas differ, nobody is known to be right, and all stop', async 
     corrupter.corrupt();
     await putSoon(nodeOf(cluster, 1), 'told wrong');
     for (const id of [1, 2, 3]) await isStopped(nodeOf(cluster, id));
-    assert.match(defaultShardOf(nodeOf(cluster, 1)).corruption ?? '', /no majority has the same data/);
+    assert.match(defaultShardOf(nodeOf(cluster, 1)).corruption ?? '', /no majority agrees/);
     const warnings = nodeOf(cluster, 1).status().warnings.join();
-    assert.match(warnings, /you have to decide which data is right/);
-    assert.doesNotMatch(warnings, /repaired automatically/);
+    assert.match(warnings, /cannot be repaired automatically/);
+    assert.doesNotMatch(warnings, /is repaired automatically/);
   });
 });
 

@@ -40,12 +40,9 @@ test('the reason says whether to upgrade, to report a bug, or that there is noth
   const frame = encodeFrame(FrameType.batch, new Uint8Array(8));
   assert.match(reasonAfter(frame, new UnknownKindError('message type')), /does not know \(message type\): upgrade/);
   assert.match(reasonAfter(frame, new ProtocolError('two results')), /^bug in kvorum, .* \(two results\)$/);
-  assert.match(
-    reasonAfter(frame, new ProtocolError('no hello'), false),
-    /does not speak the kvorum peer protocol \(no hello\)$/,
-  );
+  assert.match(reasonAfter(frame, new ProtocolError('no hello'), false), /is not a kvorum node; .* \(no hello\)$/);
   const http = Buffer.from('HTTP/1.1 400 Bad Request\r\n\r\n');
-  assert.match(reasonAfter(http, new ProtocolError('unused')), /does not speak the kvorum peer protocol/);
+  assert.match(reasonAfter(http, new ProtocolError('unused')), /is not a kvorum node/);
   const damaged = frame.map((byte, at) => (at === frame.length - 1 ? byte ^ 1 : byte));
   assert.match(reasonAfter(damaged, new ProtocolError('unused')), /arrived damaged .* will reconnect$/);
 });

@@ -57,7 +57,8 @@ export function noBytes(): ByteCounters {
 function reasonOf(error: ProtocolError, isIntroduced: boolean): string {
   const { message } = error;
   if (error instanceof DamagedFrameError) return `a message arrived damaged (${message}); the nodes will reconnect`;
-  if (!isIntroduced) return `the other side does not speak the kvorum peer protocol (${message})`;
+  if (!isIntroduced)
+    return `the other side is not a kvorum node; check whether a client or a probe uses the peer port by mistake (${message})`;
   if (error instanceof UnknownKindError)
     return `the other node sent a message that this version of kvorum does not know (${message}): upgrade this node`;
   return `bug in kvorum, please report it: the other node sent an invalid message (${message})`;

@@ -86,7 +86,7 @@ export class Greeter {
     if (!this.#deps.isFormed())
       return { reason: 'notReady', message: `node ${ownId} has not connected to all its peers yet` };
     if (this.#deps.canTakeSnapshot()) return undefined;
-    return { reason: 'busy', message: `node ${ownId} is already receiving as many snapshots as allowed` };
+    return { reason: 'busy', message: `node ${ownId} is busy receiving other snapshots; this one is sent later` };
   }
 
   #register(nodeId: number, incarnation: string): Promise<void> {
@@ -104,13 +104,13 @@ export class Greeter {
     if (registry.isConfirmed(nodeId)) return;
     registry.confirm(nodeId).catch((error: unknown) => {
       log.error(
-        'closed the connection to a node, because its id could not be saved in the data directory; check the disk',
+        'cannot write to the data directory of this node, so a new connection to another node was closed; check the disk of this node',
         {
           peer: nodeId,
           error: String(error),
         },
       );
-      link.destroy('cannot save the identity of the peer to disk');
+      link.destroy('cannot write to the data directory of this node; check its disk');
     });
   }
 

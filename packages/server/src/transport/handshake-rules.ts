@@ -24,14 +24,14 @@ export function judgeHello(
   if (hello.clusterId !== own.clusterId) {
     return refuse(
       'otherCluster',
-      `node ${nodeId} belongs to cluster ${hello.clusterId}, but node ${own.nodeId} belongs to cluster ${own.clusterId}: check the option peers and the data directory on both nodes`,
+      `node ${nodeId} belongs to cluster ${hello.clusterId}, but node ${own.nodeId} belongs to cluster ${own.clusterId}: the option peers must be the same on both nodes, and neither may use a data directory from another cluster`,
     );
   }
   if (hello.epoch !== own.epoch) {
     const older = hello.epoch < own.epoch ? nodeId : own.nodeId;
     return refuse(
       'otherEpoch',
-      `the cluster was recovered without node ${older}: start that node with an empty data directory, so that it joins as a new node (epoch of node ${nodeId}: ${hello.epoch}, of node ${own.nodeId}: ${own.epoch})`,
+      `node ${older} has data from before kvorum recover: move its data directory aside, and start it with an empty one and --join`,
     );
   }
   if (nodeId === own.nodeId) {
@@ -41,7 +41,10 @@ export function judgeHello(
     );
   }
   if (registered === 'removed') {
-    return refuse('removed', `node ${nodeId} was removed from the cluster: it can only join again as a new node`);
+    return refuse(
+      'removed',
+      `node ${nodeId} was removed from the cluster; at its next start, it joins again with a new id`,
+    );
   }
   if (registered === 'unknownNode') {
     return refuse(
@@ -52,7 +55,7 @@ export function judgeHello(
   if (expected !== undefined && nodeId !== expected) {
     return refuse(
       'wrongNode',
-      `node ${own.nodeId} tried to connect to node ${expected}, but found node ${nodeId} at that address. If you use the option peers, correct the list of node ${own.nodeId}; otherwise, there is nothing to do`,
+      `node ${own.nodeId} tried to connect to node ${expected}, but found node ${nodeId} at that address. If you use the option peers, correct it on node ${own.nodeId}; otherwise this resolves itself`,
     );
   }
   if (registered !== undefined && registered !== hello.incarnation) return wiped(own, hello, registered);
@@ -71,7 +74,7 @@ function protocolsDiffer(own: Identity, { nodeId, protocolMin, protocolMax, vers
 function wiped(own: Identity, hello: Hello, registered: string): Refusal {
   return refuse(
     'incarnation',
-    `the data directory of node ${hello.nodeId} was wiped or replaced (node ${own.nodeId} expects the directory id ${registered}, not ${hello.incarnation}). Without its old data, node ${hello.nodeId} could make the cluster lose confirmed writes, so the other nodes continue without it. Stop node ${hello.nodeId}, and restore its original data directory`,
+    `the data directory of node ${hello.nodeId} was wiped or replaced, so the cluster continues without that node (node ${own.nodeId} expects the directory id ${registered}, not ${hello.incarnation}). Restart node ${hello.nodeId}: with its original directory if you still have it (never an older copy), or else as it is, to join with a new id`,
   );
 }
 

@@ -83,7 +83,7 @@ const REFUSALS: readonly (Setup & { readonly hello: Hello; readonly reason: stri
   {
     hello: helloOf(identityOf(1), { epoch: 2 }),
     reason: 'otherEpoch',
-    says: /recovered without node 2: .*node 1: 2, of node 2: 1/,
+    says: /^node 2 has data from before kvorum recover/,
   },
   { hello: helloOf(identityOf(2)), reason: 'sameNodeId', says: /two nodes have the id 2/ },
   {
@@ -96,7 +96,7 @@ const REFUSALS: readonly (Setup & { readonly hello: Hello; readonly reason: stri
     hello: helloOf(identityOf(1), { protocolMax: 3 }),
     known: 'removed',
     reason: 'removed',
-    says: /node 1 was removed from the cluster: it can only join again/,
+    says: /node 1 was removed from the cluster; at its next start, it joins again/,
   },
   {
     role: DIALER,

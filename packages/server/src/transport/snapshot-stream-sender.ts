@@ -40,7 +40,8 @@ export class SnapshotStreamSender implements FrameLinkHandler {
   /** Call it once. See {@link import('./transport.js').Transport.sendSnapshot}. */
   async run(shard: number, snapshot: OutgoingSnapshot): Promise<'installed' | 'refused'> {
     const { message, chunks, signal } = snapshot;
-    const giveUp = () => this.#link.destroy('sending the snapshot took too long');
+    const giveUp = () =>
+      this.#link.destroy('timed out; if this repeats, check the network, or raise snapshotBytesPerSecond');
     try {
       signal?.addEventListener('abort', giveUp);
       if (signal?.aborted === true) giveUp();

@@ -76,7 +76,7 @@ export class SnapshotStreams {
   /** Takes over the link of a peer that wants to send a snapshot. */
   receive(peer: Peer, link: FrameLink, hello: Hello, handler: TransportHandler | undefined): void {
     if (handler === undefined || !this.canReceive) {
-      link.destroy('too many snapshots at once');
+      link.destroy('this node is busy with other snapshots; the sender tries again later');
       return;
     }
     peer.met(hello);

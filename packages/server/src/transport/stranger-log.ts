@@ -17,7 +17,7 @@ export class StrangerLog {
 
   tell(reason: string, host: string): void {
     const level = reason === TLS_AT_ONE_END && this.#limiter.isDue(host) ? 'warn' : 'debug';
-    this.#log[level]('closed a connection to the peer port that did not identify itself as a kvorum node', {
+    this.#log[level]('closed an incoming connection on the peer port before the handshake was complete', {
       host,
       cause: reason,
     });

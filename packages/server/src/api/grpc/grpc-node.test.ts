@@ -97,11 +97,11 @@ test('an error says what is allowed and names fields as in the messages', async 
   const rows: [object, RegExp][] = [
     [{ key, value }, /^key and value together have 1572865 bytes; allowed: up to 1572864 bytes/],
     [{ key: Buffer.alloc(keyBytesMax + 1) }, /^the key has 65537 bytes; allowed: 1 to 65536 bytes/],
-    [{ key, firstUnacknowledged: 1 }, /^sequence or first_unacknowledged is set, but session is not/],
-    [{ key, session: 5, sequence: 1 }, /^first_unacknowledged 0 is not allowed; allowed: 1 to 9007199254740991/],
+    [{ key, firstUnacknowledged: 1 }, /^sequence and first_unacknowledged need a session/],
+    [{ key, session: 5, sequence: 1 }, /^first_unacknowledged 0 is invalid; allowed: 1 to 9007199254740991/],
     [
       { key, session: 5, sequence: 1025, firstUnacknowledged: 1 },
-      /^sequence 1025 is not allowed; allowed: 1 \(firstUnacknowledged\) to 1024/,
+      /^sequence 1025 is invalid; allowed: 1 \(firstUnacknowledged\) to 1024/,
     ],
   ];
   for (const [request, text] of rows) {
@@ -109,7 +109,7 @@ test('an error says what is allowed and names fields as in the messages', async 
     assert.equal(code, 3, error.code);
     assert.match(message, text);
   }
-  assert.match((await client.failure(KV, 'KeepAliveSession', {})).message, /^session 0 is not allowed/);
+  assert.match((await client.failure(KV, 'KeepAliveSession', {})).message, /^session 0 is invalid/);
 });
 
 test('an invalid operation in a batch does not affect the others', async (t) => {
@@ -143,11 +143,17 @@ test('a sequence reused for another kind of write is refused, and neither write 
   await client.call(KV, 'Set', { ...stamp(1), value: bytes('1') });
   await client.call(KV, 'Set', { key, value: bytes('2') });
   const removal = await client.failure(KV, 'Delete', stamp(1));
-  assert.match(removal.message, /^this sequence number was already used for a put; the delete was not executed/);
+  assert.match(
+    removal.message,
+    /^the delete was not executed: its sequence number was already used in this session, for a put. Give each write a new number/,
+  );
   await client.call(KV, 'Delete', stamp(2));
   await client.call(KV, 'Set', { key, value: bytes('3') });
   const set = await client.failure(KV, 'Set', { ...stamp(2), value: bytes('4') });
-  assert.match(set.message, /^this sequence number was already used for a delete; the put was not executed/);
+  assert.match(
+    set.message,
+    /^the put was not executed: its sequence number was already used in this session, for a delete. Give each write a new number/,
+  );
   for (const { code, error } of [removal, set]) {
     assert.deepEqual([code, error.code, error.details.field], [9, 'SEQUENCE_REFUSED', 'sequence']);
     assert.equal(error.details.mayHaveHappened, false);

@@ -11,7 +11,7 @@ import type { GetRequest, GetResponse } from '@kvorum/protocol/kvorum/v1/read.js
 import type { DeleteRequest, DeleteResponse, SetRequest, SetResponse } from '@kvorum/protocol/kvorum/v1/write.js';
 import type { DeleteResult, GetResult, KvService, NodeInfo, PutResult } from '../../service/kv-service.js';
 import { BATCH_OPERATIONS_MAX } from '../../service/request-checks.js';
-import { refused } from '../refused.js';
+import { refused } from '../../service/refused.js';
 import { type Rows, openList } from './list.js';
 import { checkKeyspace, lifetimeOf, readOptions, writeOptions } from './requests.js';
 import type { ServedCalls } from './served-calls.js';

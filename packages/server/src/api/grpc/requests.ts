@@ -4,7 +4,7 @@
 import { KvorumError } from '@kvorum/protocol';
 import { Consistency } from '@kvorum/protocol/kvorum/v1/read.js';
 import type { PutOptions, ReadOptions, WriteOptions, WriteSession } from '../../service/kv-service.js';
-import { refused } from '../refused.js';
+import { conflict, refused, refusedWith } from '../../service/refused.js';
 
 interface ReadFields {
   readonly keyspace: string;
@@ -64,10 +64,7 @@ export function writeOptions(request: WriteFields, timeoutMs: number | undefined
   const { ifModRevision, ifAbsent } = request;
   const session = sessionOf(request);
   if (ifModRevision === 0 && !ifAbsent && session === undefined && timeoutMs === undefined) return unconditional;
-  if (ifModRevision !== 0 && ifAbsent) {
-    const allowed = 'one of if_mod_revision and if_absent';
-    throw refused('if_absent', 'if_mod_revision and if_absent cannot be combined', allowed);
-  }
+  if (ifModRevision !== 0 && ifAbsent) throw conflict('if_absent', 'if_mod_revision and if_absent');
   return { ifModRevision: ifModRevision === 0 ? undefined : ifModRevision, ifAbsent, session, timeoutMs };
 }
 
@@ -76,11 +73,11 @@ function checkStaleness({ consistency, maxStalenessMs }: ReadFields): void {
     throw refused('consistency', `unknown consistency ${consistency}`, 'LINEARIZABLE, SERIALIZABLE, MAX_STALENESS');
   }
   if ((consistency === Consistency.MAX_STALENESS) === maxStalenessMs > 0) return;
-  throw refused(
+  throw refusedWith(
     'max_staleness_ms',
     maxStalenessMs > 0
-      ? 'max_staleness_ms works only with the consistency MAX_STALENESS'
-      : 'the consistency MAX_STALENESS needs max_staleness_ms',
+      ? 'max_staleness_ms works only with the consistency MAX_STALENESS: set that consistency, or omit max_staleness_ms'
+      : 'with the consistency MAX_STALENESS, set max_staleness_ms to 1 or more',
     '1 or more if the consistency is MAX_STALENESS, otherwise 0',
   );
 }
@@ -88,7 +85,7 @@ function checkStaleness({ consistency, maxStalenessMs }: ReadFields): void {
 /** The ttl or lease of a key. */
 export function lifetimeOf({ ttlMs, keepTtl, lease }: LifetimeFields): Pick<PutOptions, 'ttlMs' | 'lease'> {
   if (Number(ttlMs !== 0) + Number(keepTtl) + Number(lease !== 0n) > 1)
-    throw refused('ttl_ms', 'ttl_ms, keep_ttl and lease cannot be combined', 'one of ttl_ms, keep_ttl and lease');
+    throw conflict('ttl_ms', 'ttl_ms, keep_ttl and lease');
   const ownMs = ttlMs === 0 ? undefined : ttlMs;
   return { ttlMs: keepTtl ? 'keep' : ownMs, lease: lease === 0n ? undefined : lease };
 }
@@ -101,5 +98,9 @@ export function sessionOf({
   if (session !== 0) return { id: session, sequence, firstUnacknowledged };
   if (sequence === 0 && firstUnacknowledged === 0) return undefined;
   const allowed = 'session with sequence and first_unacknowledged, or none of them';
-  throw refused('session', 'sequence or first_unacknowledged is set, but session is not', allowed);
+  throw refusedWith(
+    'session',
+    'sequence and first_unacknowledged need a session: set the id from OpenSession, or omit them',
+    allowed,
+  );
 }

@@ -29,7 +29,7 @@ import type {
   TxnOperation,
   TxnOperationResult,
 } from '../../service/kv-service.js';
-import { refused } from '../refused.js';
+import { refused } from '../../service/refused.js';
 import { openBound, type TxnRange, withPrefix } from '../txn-range.js';
 import { checkKeyspace, lifetimeOf, sessionOf } from './requests.js';
 import type { ServedCalls } from './served-calls.js';
@@ -144,7 +144,7 @@ function compareOf(message: TxnCompare): Compare {
   if (lease !== undefined) return { result, key, rangeEnd, target: 'lease', operand: lease };
   throw refused(
     'target',
-    'the comparison has no target',
+    'the comparison does not say what to compare',
     'one of version, create_revision, mod_revision, value, lease',
   );
 }

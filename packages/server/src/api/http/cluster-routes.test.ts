@@ -108,7 +108,7 @@ test('a runner gets the actions that it has', async (t) => {
   assert.deepEqual(JSON.parse((await none.call('GET', '/cluster/runner')).text), { runner: null, actions: [] });
   assert.match(
     (await none.call('PUT', '/cluster/kill?node=2', asDashboard)).text,
-    /set dashboard\.actions in the Helm chart/,
+    /the Helm value dashboard\.actions=true/,
   );
   const asked: string[] = [];
   const face = await startTestFace(
@@ -127,8 +127,8 @@ test('a runner gets the actions that it has', async (t) => {
     ['add', 200, /^\{\}/],
     ['kill?node=2', 200, /"nodeId":2/],
     ['stop?node=2', 409, /node 2 must stay/],
-    ['start?node=1', 404, /start is not possible with test/],
-    ['start?node=2', 404, /start is not possible with test/],
+    ['start?node=1', 404, /start.* is not available for nodes that are run by .*test/],
+    ['start?node=2', 404, /start.* is not available for nodes that are run by .*test/],
   ] as const) {
     const answer = await face.call('PUT', `/cluster/${path}`, asDashboard);
     assert.equal(answer.status, status, path);
@@ -143,7 +143,7 @@ test('a node that ends itself answers before its runner does, unless the runner 
   for (const action of ['stop', 'kill']) {
     const first = await startTestFace(t, {}, runner);
     const { status } = await first.call('PUT', `/cluster/${action}?node=1`, asDashboard);
-    assert.deepEqual([status, first.logged], [200, [`could not ${action} this node`]]);
+    assert.deepEqual([status, first.logged], [200, [`could not ${action} this node as requested; it keeps running`]]);
     const last = await startTestFace(t, {}, { ...runner, resolvesBeforeEnd: true });
     const { error } = await last.call('PUT', `/cluster/${action}?node=1`, asDashboard);
     assert.deepEqual([error['message'], last.logged], ['it must stay', []]);

@@ -189,7 +189,10 @@ function runOf(action: Exclude<RunAction, 'add'>): ClusterRoute {
     const isOwnEnd = action !== 'start' && nodeId === info.status().nodeId;
     if (!isOwnEnd || runner?.resolvesBeforeEnd === true) await done;
     // This node can only answer before it ends.
-    else done.catch((error: unknown) => log.error(`could not ${action} this node`, { cause: String(error) }));
+    else
+      done.catch((error: unknown) =>
+        log.error(`could not ${action} this node as requested; it keeps running`, { cause: String(error) }),
+      );
     return { nodeId };
   });
 }
@@ -200,8 +203,8 @@ function run(runner: NodeRunner | undefined, action: RunAction, nodeId = 0): Pro
   if (method !== undefined) return method.call(runner, nodeId);
   const message =
     runner === undefined
-      ? 'this node cannot start or stop other nodes; to change that, use kvorum demo, set dashboard.actions in the Helm chart, or pass a runner to startNode'
-      : `the action ${action} is not possible with ${runner.kind}`;
+      ? 'starting and stopping nodes is turned off. On Kubernetes, turn it on with the Helm value dashboard.actions=true; in a program, with the option runner of startNode()'
+      : `the action "${action}" is not available for nodes that are run by "${runner.kind}"`;
   throw new KvorumError('ROUTE_NOT_FOUND', message);
 }
 

@@ -124,7 +124,7 @@ function isRevision(text: string): boolean {
 }
 
 function malformed(field: string, value: string): KvorumError {
-  const allowed = `*, or ETags separated by commas; a modRevision from 1 to ${revisionMax} needs no quotes`;
+  const allowed = `*, or the ETag of the key, which is its modRevision (1 to ${revisionMax}); several ETags are separated by commas`;
   const message = `${field} is ${JSON.stringify(value.slice(0, 64))}; allowed: ${allowed}`;
   return new KvorumError('INVALID_ARGUMENT', message, { field, allowed });
 }

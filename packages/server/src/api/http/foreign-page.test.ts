@@ -22,7 +22,7 @@ test('a request that a page of another site caused changes nothing', async (t) =
     const headers = { 'Sec-Fetch-Site': site };
     for (const [method, path] of WRITES) {
       const { status, text } = await face.call(method, path, { headers });
-      assert.deepEqual([status, /another site/.test(text)], [400, true], `${method} ${path}`);
+      assert.deepEqual([status, /cross-site writes/.test(text)], [400, true], `${method} ${path}`);
     }
     assert.equal((await face.call('GET', '/Get/a', { headers })).status, 404);
   }
@@ -48,7 +48,7 @@ test('over http, where browsers do not mark requests between sites, a page of an
     const { status, text } = await face.call('POST', '/compact?revision=1', { headers: { host, origin } });
     // The second compaction of a revision is refused for another reason.
     assert.deepEqual(
-      [status === 400, /another site/.test(text)],
+      [status === 400, /cross-site writes/.test(text)],
       [!isAnswered, !isAnswered],
       `${host} ${origin} ${text}`,
     );

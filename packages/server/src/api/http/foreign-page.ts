@@ -14,7 +14,7 @@ export function refuseForeignPage({ headers }: Pick<Head, 'headers'>): void {
   const site = headers['sec-fetch-site'];
   if (site === 'cross-site' || site === 'same-site')
     throw foreignPage(
-      'a web page of another site cannot change anything here; use the dashboard or a program instead',
+      'cross-site writes from a browser are refused; send the request from your server instead',
       'Sec-Fetch-Site',
       '"Sec-Fetch-Site: same-origin", "Sec-Fetch-Site: none", or no such header',
     );
@@ -63,7 +63,7 @@ export function refuseForeignHost({ method, headers }: Head, isWrite: boolean, {
   const from = origin.replace(/^https?:\/\//, '').toLowerCase();
   if (from === host.toLowerCase() || trusted.includes(hostOf(from))) return;
   throw foreignPage(
-    `a web page of another site (${origin.slice(0, 253)}) cannot change anything here; if the site is yours, add its host name to the option browserHosts`,
+    `cross-site writes from a browser are refused (Origin: ${origin.slice(0, 253)}); to allow a site of yours, add its host name to the option browserHosts`,
     'Origin',
     'an Origin with the address in the header Host, or with a name in the option browserHosts',
   );

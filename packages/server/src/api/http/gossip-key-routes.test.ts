@@ -45,8 +45,11 @@ test('gossip keys are only accessible from the same machine, or over TLS', () =>
   for (const remoteAddress of ['127.0.0.1', '::ffff:127.0.0.1', '::1']) requirePrivacy({ remoteAddress });
   requirePrivacy({ remoteAddress: '10.0.0.1', encrypted: true });
   requirePrivacy({ remoteAddress: '10.0.0.1', localAddress: '10.0.0.1' });
-  assert.throws(() => requirePrivacy({ remoteAddress: '10.0.0.2', localAddress: '10.0.0.1' }), /or TLS$/);
+  assert.throws(
+    () => requirePrivacy({ remoteAddress: '10.0.0.2', localAddress: '10.0.0.1' }),
+    /accepted only over TLS/,
+  );
   for (const remoteAddress of ['10.0.0.1', '::ffff:10.0.0.1', 'fe80::1', undefined]) {
-    assert.throws(() => requirePrivacy({ remoteAddress }), /or TLS$/);
+    assert.throws(() => requirePrivacy({ remoteAddress }), /accepted only over TLS/);
   }
 });

@@ -78,6 +78,7 @@ export function requirePrivacy({ remoteAddress = '', localAddress, encrypted = f
   // A node that listens on 10.0.0.1 only: its own machine connects from that address.
   if (remoteAddress === localAddress) return;
   const allowed = 'a connection from the same machine, or TLS';
-  const message = `gossip keys must not cross the network unencrypted; allowed: ${allowed}`;
+  const message =
+    'gossip keys are accepted only over TLS, or from the machine of the node. This key was sent unencrypted, so generate a new one';
   throw new KvorumError('INVALID_ARGUMENT', message, { field: 'connection', allowed, mayHaveHappened: false });
 }

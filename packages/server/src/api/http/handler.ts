@@ -75,7 +75,12 @@ export function createRequestHandler(deps: HandlerDeps, options: HandlerOptions)
         if (isLook(path) && request.method === 'GET')
           serveCluster(exchange, deps, path.slice(CLUSTER_PATH.length), query);
         else if (!serveOps(exchange, opsDeps, path))
-          exchange.fail(unknownRoute('all other routes are on the client port', OPS_PATHS));
+          exchange.fail(
+            unknownRoute(
+              'this port (opsAddress) serves only probes and metrics; use the client port for everything else',
+              OPS_PATHS,
+            ),
+          );
       } else if (path.startsWith(KV_PATH)) serveKey(exchange, { kv, watches }, path.slice(KV_PATH.length), query);
       else if (path === '/compact') serveCompact(exchange, kv, query);
       else if (path === '/txn') serveTxn(exchange, kv, query);

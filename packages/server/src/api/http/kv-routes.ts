@@ -13,7 +13,7 @@ import type {
   ReadOptions,
 } from '../../service/kv-service.js';
 import { conditionFailed } from '../../service/public-errors.js';
-import { refused } from '../refused.js';
+import { conflict, refusedWith } from '../../service/refused.js';
 import { collectBody } from './body.js';
 import {
   failedPrecondition,
@@ -57,11 +57,8 @@ export function keyTooLarge(bytes: number, field: string): KvorumError {
 /** The read options of a query, for single reads and lists. */
 export function readOptions(query: Query): ReadOptions {
   const { serializable: isSerializable, maxStaleness: maxStalenessMs } = query;
-  if (isSerializable === true && maxStalenessMs !== undefined) {
-    const allowed = 'one of serializable and maxStaleness';
-    const message = `serializable and maxStaleness cannot be combined; allowed: ${allowed}`;
-    throw new KvorumError('INVALID_ARGUMENT', message, { field: 'maxStaleness', allowed });
-  }
+  if (isSerializable === true && maxStalenessMs !== undefined)
+    throw conflict('maxStaleness', 'serializable and maxStaleness');
   const { revision, timeout: timeoutMs } = query;
   if (maxStalenessMs !== undefined) return { consistency: 'maxStaleness', maxStalenessMs, revision, timeoutMs };
   return { consistency: isSerializable === true ? 'serializable' : 'linearizable', revision, timeoutMs };
@@ -143,7 +140,7 @@ function lifetimeOf(
 ): Pick<PutOptions, 'ttlMs' | 'lease'> | undefined {
   if (lease === undefined) return ttlMs === undefined ? undefined : { ttlMs };
   if (ttlMs === undefined) return { lease };
-  throw refused('lease', 'ttl and lease cannot be combined', 'one of ttl and lease');
+  throw conflict('lease', 'ttl and lease');
 }
 
 function answerPut(exchange: Exchange, result: PutResult): void {
@@ -189,24 +186,35 @@ export function incrementKey(exchange: Exchange, kv: KvService, keyText: string,
   exchange.beginWrite();
   const key = decodeKey(keyText);
   const { increment, by, min, max, ttl, timeout: timeoutMs } = parseQuery(queryText, incrementNames);
-  if (increment !== true) throw refused('increment', 'increment is "false"', 'increment or increment=true');
+  if (increment !== true)
+    throw refusedWith(
+      'increment',
+      'increment=false is not supported; to write a value, use PUT',
+      'increment or increment=true',
+    );
   const { headers } = exchange.request;
   // Unsupported options are refused, because ignoring them could surprise the caller.
   if (ttl === 'keep')
-    throw refused(
+    throw refusedWith(
       'ttl',
-      'ttl=keep is not allowed: an existing counter always keeps its ttl',
+      'omit ttl=keep: an increment never changes the ttl of an existing key',
       'a duration, used if the counter is new',
     );
   if (headers['if-match'] !== undefined || headers['if-none-match'] !== undefined)
-    throw refused(
+    throw refusedWith(
       'If-Match',
-      'increments do not support If-Match and If-None-Match',
+      'increments do not support If-Match and If-None-Match; to limit the result, use the query parameters min and max',
       'the query parameters min and max',
     );
   collectBody(exchange, requestBytesMax, (body) => {
     if (body.length > 0) {
-      exchange.fail(refused('body', 'an increment takes no body', 'the query parameter by, such as by=5'));
+      exchange.fail(
+        refusedWith(
+          'body',
+          'an increment takes no body; give the amount in the query, as in ?increment&by=5',
+          'the query parameter by, such as by=5',
+        ),
+      );
       return;
     }
     kv.increment(key, { by, min, max, ttlMs: ttl, timeoutMs }).then(

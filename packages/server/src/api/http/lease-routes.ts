@@ -1,7 +1,7 @@
 /** `/leases`: keys that are put with a lease are deleted together, when it is revoked or expires. */
 import { KvorumError } from '@kvorum/protocol';
 import type { KvService, LeaseInfo } from '../../service/kv-service.js';
-import { refused } from '../refused.js';
+import { refused } from '../../service/refused.js';
 import type { Exchange } from './exchange.js';
 import { byteField } from './ndjson.js';
 import { parseLease, parseQuery, type Query, type QueryName } from './query.js';

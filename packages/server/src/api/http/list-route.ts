@@ -62,7 +62,7 @@ function openListing(exchange: Exchange, kv: KvService, query: Query, prefix: Ui
 function refuseBeside(query: Query, name: QueryName, others: readonly QueryName[]): void {
   const other = others.find((each) => query[each] !== undefined);
   if (other === undefined) return;
-  const allowed = `${name} without ${others.join(', ')}`;
+  const allowed = `${name} without any of: ${others.join(', ')}`;
   throw new KvorumError('INVALID_ARGUMENT', `${name} and ${other} cannot be combined`, { field: other, allowed });
 }
 

@@ -166,7 +166,7 @@ export function parseInteger(text: string | undefined, field: string, min: numbe
 function parseFlag(value: string | undefined, field: string): boolean {
   if (value === undefined || value === '' || value === 'true') return true;
   if (value === 'false') return false;
-  throw notAllowed(field, value, `${field}, ${field}=true or ${field}=false`);
+  throw notAllowed(field, value, 'true, false, or no value');
 }
 
 function notAllowed(field: string, text: string | undefined, allowed: string): KvorumError {
@@ -181,8 +181,12 @@ function asText(text: string, field: string): string {
 function unknownParameter(name: string, allowed: readonly QueryName[]): KvorumError {
   const list = allowed.length === 0 ? 'none' : allowed.join(', ');
   const shown = JSON.stringify(name.slice(0, 64));
-  return new KvorumError('INVALID_ARGUMENT', `unknown query parameter ${shown}; allowed: ${list}`, {
-    field: name.slice(0, 64),
-    allowed: list,
-  });
+  return new KvorumError(
+    'INVALID_ARGUMENT',
+    `unknown query parameter ${shown}; ${allowed.length === 0 ? 'this route takes none' : `allowed: ${list}`}`,
+    {
+      field: name.slice(0, 64),
+      allowed: list,
+    },
+  );
 }

@@ -4,7 +4,7 @@
  */
 import type { Compare, CompareResult } from '@kvorum/core/kv/transaction.js';
 import type { Txn, TxnOperation } from '../../service/kv-service.js';
-import { refused } from '../refused.js';
+import { conflict, refused, refusedWith } from '../../service/refused.js';
 import { type TxnRange, withPrefix } from '../txn-range.js';
 import { LIST_LIMIT_MAX, revisionMax } from './limits.js';
 import { parseLease, parseTtl } from './query.js';
@@ -59,11 +59,11 @@ function readCompare(fields: Fields): Compare {
   if (target === undefined || targets.length > 1)
     throw refused(
       fields.path,
-      `${fields.path} must compare exactly one thing, not ${targets.length}`,
+      `${fields.path} has ${target === undefined ? 'no field' : 'more than one field'} to compare`,
       `one of value, ${numberTargets.join(', ')}`,
     );
   if ((key === undefined) === (prefix === undefined))
-    throw refused(fields.path, `${fields.path} must have either key or prefix`, 'one of key and prefix');
+    throw refusedWith(fields.path, `${fields.path} must have either key or prefix`, 'one of key and prefix');
   return { result, ...(key === undefined ? withPrefix(prefix ?? new Uint8Array(0)) : one(key)), ...target };
 }
 
@@ -95,8 +95,7 @@ const verbs: Readonly<Record<string, (operand: Uint8Array, fields: Fields) => Tx
       throw refused(`${fields.path}.value`, `${fields.path} has no value`, 'a string; use "" for an empty value');
     const ttl = fields.text('ttl');
     const lease = fields.text('lease');
-    if (ttl !== undefined && lease !== undefined)
-      throw refused(`${fields.path}.lease`, 'ttl and lease cannot be combined', 'one of ttl and lease');
+    if (ttl !== undefined && lease !== undefined) throw conflict(`${fields.path}.lease`, 'ttl and lease');
     const ttlMs = ttl === undefined || ttl === 'keep' ? ttl : parseTtl(ttl, `${fields.path}.ttl`);
     return {
       kind: 'put',
@@ -122,9 +121,9 @@ class Fields {
 
   constructor(value: unknown, path: string) {
     if (typeof value !== 'object' || value === null || Array.isArray(value))
-      throw refused(
+      throw refusedWith(
         path === '' ? 'body' : path,
-        `${path === '' ? 'the body' : path} is not an object`,
+        `${path === '' ? 'the body' : path} must be a JSON object`,
         'a JSON object',
       );
     this.path = path;
@@ -141,7 +140,7 @@ class Fields {
   text(name: string): string | undefined {
     const value = this.take(name);
     if (value === undefined || typeof value === 'string') return value;
-    throw this.refuse(name, value, 'text in quotes');
+    throw this.refuse(name, value, name === 'ttl' ? 'a string with a unit, such as "30s"' : 'a string');
   }
 
   integer(name: string, min: number, max: number): number | undefined {
@@ -157,9 +156,9 @@ class Fields {
     const encoded = this.text(`${name}Base64`);
     this.#known.pop();
     if (text !== undefined && encoded !== undefined)
-      throw refused(
+      throw refusedWith(
         this.#pathOf(name),
-        `${this.path === '' ? 'the body' : this.path} has both ${name} and ${name}Base64`,
+        `${this.path === '' ? 'the body' : this.path} has both ${name} and ${name}Base64; use only one`,
         `only one of ${name} and ${name}Base64`,
       );
     if (text !== undefined) {
@@ -170,13 +169,13 @@ class Fields {
     if (encoded === undefined) return undefined;
     const bytes = Buffer.from(encoded, 'base64');
     if (bytes.toString('base64') === encoded) return bytes;
-    throw this.refuse(`${name}Base64`, encoded, 'base64 with A-Z a-z 0-9 + / and = at the end');
+    throw this.refuse(`${name}Base64`, encoded, 'standard base64, padded with = to a multiple of 4 characters');
   }
 
   list(name: string): Fields[] {
     const value = this.take(name) ?? [];
     if (Array.isArray(value)) return value.map((each, at) => new Fields(each, `${name}[${at}]`));
-    throw this.refuse(name, value, 'a list, in [ ]');
+    throw this.refuse(name, value, 'a JSON array');
   }
 
   /** Refuses unknown fields. */

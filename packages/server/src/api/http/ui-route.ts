@@ -38,7 +38,9 @@ async function send(exchange: Exchange, name: string, isGzip: boolean): Promise<
   const file = await uiFile(name);
   if (file === undefined) {
     const message =
-      name === 'index.html' ? 'the dashboard is not built: run "npm run build"' : `the dashboard has no file ${name}`;
+      name === 'index.html'
+        ? 'this installation has no dashboard files; in a source checkout, run "npm run build"'
+        : `the dashboard has no file ${name}`;
     throw new KvorumError('ROUTE_NOT_FOUND', message);
   }
   // The names of all files except the page change with their content.

@@ -227,7 +227,7 @@ test('a watch from before the compaction returns 410, or an event for an EventSo
   assert.equal(answer.status, 410);
   assert.deepEqual(answer.error, {
     code: 'COMPACTED',
-    message: 'changes that this watch needs were deleted by compaction; the oldest revision that can be read is 4',
+    message: 'the watch cannot continue, because the history before revision 4 was deleted by compaction',
     field: 'from',
     compactRevision: 4,
   });

@@ -220,7 +220,11 @@ function readRequest(exchange: Exchange, keyText: string, queryText: string | un
   const query = parseQuery(queryText, keyText === '' ? prefixNames : keyNames);
   if (query.watch !== true) {
     const allowed = 'watch or watch=true; omit it to read without watching';
-    throw new KvorumError('INVALID_ARGUMENT', `watch is "false"; allowed: ${allowed}`, { field: 'watch', allowed });
+    throw new KvorumError(
+      'INVALID_ARGUMENT',
+      'watch=false is not supported; to read without watching, omit the parameter watch',
+      { field: 'watch', allowed },
+    );
   }
   const { prefix = new Uint8Array(0) } = query;
   if (prefix.length > keyBytesMax) throw keyTooLarge(prefix.length, 'prefix');

@@ -150,7 +150,9 @@ export class Autopilot {
     const { nodeId } = task;
     if (task.kind === 'dismiss') {
       await registry.update(nodeId, { state: 'leaving' });
-      log.warn('removing a node that has not answered for a long time', { nodeId });
+      log.warn('removing a learner that has been down for days; if it is started again, it joins with a new id', {
+        nodeId,
+      });
       return;
     }
     const { why } = await registry.retire(nodeId, task.why);
@@ -176,7 +178,7 @@ function onMembershipChange(replica: Replica, listener: () => void): () => void 
 }
 
 const reasons: Readonly<Record<RemovedRow['why'], string>> = {
-  left: 'it left or was down too long',
+  left: 'it has left, or was down for days',
   operator: 'an operator removed it',
   replaced: 'another node replaced it',
 };

@@ -143,7 +143,7 @@ export class Coordination {
     if (message.to !== own || message.clusterName !== clusterName || message.expected !== expected) {
       throw new PeerCallError(
         'OTHER_NODE',
-        'an unexpected node answered at this address: check that clusterName and bootstrapExpect are the same on all nodes',
+        'the node at this address is not creating the same cluster: check that clusterName and bootstrapExpect are the same on all nodes',
         false,
       );
     }

@@ -154,13 +154,13 @@ export class GossipKeyChanges implements GossipKeyService {
       seen = await this.#spread();
     }
     if (exchange.lacking !== undefined) {
-      const message = `other nodes encrypt with a gossip key (fingerprint ${exchange.lacking}) that node ${this.#nodeId} does not have: ask another node (--endpoint), or first add the key to the options of node ${this.#nodeId}`;
+      const message = `other nodes encrypt with a gossip key (fingerprint ${exchange.lacking}) that node ${this.#nodeId} does not have: run the command with another --endpoint, or first add the key to the gossipKeysFile of node ${this.#nodeId}`;
       throw new KvorumError('MEMBERSHIP_REFUSED', message, { mayHaveHappened: false });
     }
     const apart = seen.flatMap((node) => this.#problemOf(node));
     if (apart.length === 0 || isForced) return seen;
     const advice =
-      'Run the command again when all nodes are ready, or skip the failing nodes with --force. A skipped node needs the active key in its gossipKeysFile to rejoin';
+      'Run the command again when all nodes are ready. Or use --force to skip the failing nodes; they may then be cut off from gossip until you put the new key into their gossipKeysFile';
     throw new KvorumError('MEMBERSHIP_REFUSED', `${unfinished}: ${apart.join('; ')}. ${advice}`);
   }
 
@@ -173,7 +173,7 @@ export class GossipKeyChanges implements GossipKeyService {
     if ('error' in node) return [`the request to ${name} failed (${node.error})`];
     return isSameRing(node.ringState, this.#deps.exchange.ringState)
       ? []
-      : [`${name} is out of sync (its keys: ${node.ringState.keys.join(', ')})`];
+      : [`${name} has not received the change yet (its keys: ${node.ringState.keys.join(', ')})`];
   }
 
   /** The answers of all members, including this node. A node whose data is lost would return as another one. */

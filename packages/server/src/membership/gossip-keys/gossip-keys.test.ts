@@ -67,7 +67,7 @@ test("the key file can change before a rotation, after it, or never: the cluster
   await keys.take({ generation: 0, keys: [keyOf(4)] });
   assert.deepEqual(keys.view, { generation: 1, keys: [fingerprintOf(3)] });
   assert.deepEqual(keys.extras, [fingerprintOf(2)]);
-  const warning = `\\(fingerprint ${fingerprintOf(3)}\\) is missing from gossipKeysFile: add it there, so that new nodes can join, or start using ${fingerprintOf(2)}`;
+  const warning = `\\(fingerprint ${fingerprintOf(3)}\\) is missing from gossipKeysFile, so .*: add it .* Or switch the cluster to the configured key \\(fingerprint ${fingerprintOf(2)}`;
   assert.match(keys.warnings().join(), new RegExp(warning));
   await keys.close();
   const again = await world.open();

@@ -129,10 +129,13 @@ export class GossipKeys {
       fileProblem === undefined ? [] : [`${fileProblem}. The previous keys stay in use until the file is correct`];
     if (this.#configured.includes(shared.keys[0] ?? '')) return warnings;
     const [writing = ''] = this.view.keys;
-    const other = extras.length === 0 ? '' : `, or start using ${extras.join(' or ')} with kvorum gossip-keys rotate`;
+    const other =
+      extras.length === 0
+        ? ''
+        : `. Or switch the cluster to the configured key (fingerprint ${extras.join(' or ')}): kvorum gossip-keys rotate FILE`;
     return [
       ...warnings,
-      `the gossip key in use (fingerprint ${writing}) is missing from ${source}: add it there, so that new nodes can join${other}`,
+      `the gossip key in use (fingerprint ${writing}) is missing from ${source}, so new nodes with these options cannot join: add it (it is the key from the last rotation)${other}`,
     ];
   }
 
@@ -172,9 +175,12 @@ export class GossipKeys {
       throw new SealedFileError('GOSSIP_KEYS', 'has no gossip keys');
     } catch (error) {
       if (!(error instanceof SealedFileError)) throw error;
-      this.#deps.env.log.warn('cannot read the saved gossip keys; the keys in the options are used', {
-        reason: error.message,
-      });
+      this.#deps.env.log.warn(
+        'the gossip keys in the data directory are damaged; this node uses the configured keys, and copies newer ones from the other nodes',
+        {
+          reason: error.message,
+        },
+      );
       return undefined;
     }
   }

@@ -161,5 +161,7 @@ test('a node that is suspected, declared dead and back is logged', async (t) => 
     '1: node 2 may be dead: it does not answer gossip (2)',
     '1: node 2 answers gossip again (2)',
   ]);
-  assert.deepEqual(world.warnings, [[1, 'node 2 seems dead: it has not answered gossip for too long', { nodeId: 2 }]]);
+  assert.deepEqual(world.warnings, [
+    [1, 'node 2 seems dead: it no longer answers gossip; see kvorum health', { nodeId: 2 }],
+  ]);
 });

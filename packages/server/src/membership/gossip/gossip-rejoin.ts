@@ -112,7 +112,7 @@ export class GossipRejoin {
       if (this.#rivals.has(clusterId) || this.#rivals.size >= RIVALS_MAX) continue;
       this.#rivals.add(clusterId);
       const message =
-        'another cluster has the same name, so no new node can join. Probably a node without data was started with the option bootstrap instead of join: stop the nodes of the unwanted cluster, and start them with join and empty data directories';
+        'another cluster has the same name, so no new node can join. Probably an empty node was started with --bootstrap instead of --join. Run kvorum members on both clusters to find the accidental one, and back it up if clients wrote to it. Then stop its nodes, delete their data, and start them with --join';
       log.warn(message, { cluster: this.#options.clusterId, other: clusterId, at: peerAddress });
     }
   }

@@ -10,7 +10,7 @@ const MINUTE_MS = 60_000;
 const words: Partial<Record<Notify['event']['type'], string>> = {
   suspected: 'may be dead: it does not answer gossip',
   recovered: 'answers gossip again',
-  died: 'seems dead: it has not answered gossip for too long',
+  died: 'seems dead: it no longer answers gossip; see kvorum health',
 };
 
 export class SuspicionLog {

@@ -181,9 +181,9 @@ test('a search without a result says why, if known', async () => {
   await search.pass(2);
   assert.deepEqual(search.said, [
     'looking for cluster kvorum at 10.0.0.1:7946',
-    'looking for cluster kvorum at 10.0.0.1:7946 (10.0.0.1:7946 refuses connections)',
-    'looking for cluster kvorum at 10.0.0.1:7946 (this node is trying to join itself: set the option join to the address of another node, or start the first node with the option bootstrap)',
-    'looking for cluster kvorum at 10.0.0.1:7946 (found a cluster with another name, blue: check the option clusterName)',
+    'looking for cluster kvorum at 10.0.0.1:7946, but 10.0.0.1:7946 refuses connections',
+    'looking for cluster kvorum at 10.0.0.1:7946, but that is the address of this node itself: set the option join to the address of another node, or start the first node with the option bootstrap',
+    'looking for cluster kvorum at 10.0.0.1:7946, but the cluster there is named blue: check the option clusterName',
   ]);
   await search.end();
 });

@@ -166,7 +166,7 @@ export class ClusterSearch {
     const places = new Map(insiders.map(({ clusterId, peerAddress }) => [clusterId, `${clusterId} at ${peerAddress}`]));
     const { clusterName } = this.#request;
     this.#say(
-      `found ${places.size} clusters named ${clusterName}, so this node joins none of them: ${[...places.values()].sort().join(', ')}. Stop the clusters that you do not need`,
+      `found ${places.size} clusters named ${clusterName}, so this node joins none of them: ${[...places.values()].sort().join(', ')}. List only nodes of the right cluster in the option join. If one cluster was created by mistake, stop its nodes`,
     );
   }
 
@@ -179,7 +179,9 @@ export class ClusterSearch {
       } catch (error) {
         if (!(error instanceof PeerCallError)) throw error;
         this.#options.signal?.throwIfAborted();
-        this.#say(`could not join through the node at ${contact}: ${error.message}`);
+        this.#say(
+          `could not join through the node at ${contact}${error.retryable ? ' yet, trying again' : ''}: ${error.message}`,
+        );
         if (!error.retryable) refusals.push(error);
       }
     }
@@ -189,7 +191,7 @@ export class ClusterSearch {
     if (refusal === undefined) return undefined;
     const { nodeId, replaces } = this.#request;
     if (nodeId !== undefined && refusal.code === 'NODE_ID_TAKEN') {
-      this.#deps.log.warn('the configured nodeId is taken; the cluster will assign this node a different id', {
+      this.#deps.log.warn('the configured nodeId is taken, so the cluster gives this node a different id', {
         nodeId,
       });
       this.#request = { ...this.#request, nodeId: undefined };
@@ -219,12 +221,9 @@ export class ClusterSearch {
       );
     } else if (holder !== undefined && !candidates.has(holder)) {
       this.#say(
-        `waiting for a node that is down, because it may have created the cluster already (its data directory has the id ${holder}): start all nodes. If that node is gone for good, empty the data directories of the waiting nodes; they hold no keys yet`,
+        `a node that began to create the cluster is down, and this node waits for it: start all nodes. If that node is gone for good, empty the data directories of the waiting nodes; they hold no keys yet`,
       );
-    } else
-      this.#say(
-        `${candidates.size} nodes are creating a cluster${holder === undefined ? '' : ` (led by the node with data directory id ${holder})`}`,
-      );
+    } else this.#say(`${candidates.size} nodes are creating a cluster`);
     return false;
   }
 
@@ -244,7 +243,7 @@ export class ClusterSearch {
       0,
       REASONS_MAX,
     );
-    const why = reasons.length > 0 ? ` (${reasons.join('; ')})` : '';
+    const why = reasons.length > 0 ? `, but ${reasons.join('; ')}` : '';
     this.#say(`looking for cluster ${this.#request.clusterName} at ${places}${why}`);
   }
 
@@ -254,7 +253,7 @@ export class ClusterSearch {
     // Nodes that create a cluster together may share one name, with no other node behind it yet.
     if (!isOwn || this.#deps.coordination !== undefined) return [];
     return [
-      'this node is trying to join itself: set the option join to the address of another node, or start the first node with the option bootstrap',
+      'that is the address of this node itself: set the option join to the address of another node, or start the first node with the option bootstrap',
     ];
   }
 
@@ -264,7 +263,7 @@ export class ClusterSearch {
     const names = new Set(gossip.living().map((meta) => meta.clusterName));
     names.delete(clusterName);
     return [
-      ...[...names].map((name) => `found a cluster with another name, ${name}: check the option clusterName`),
+      ...[...names].map((name) => `the cluster there is named ${name}: check the option clusterName`),
       ...[...gossip.failures()].map(([address, reason]) => `${address} ${reason}`),
     ];
   }

@@ -91,7 +91,7 @@ function requireSame({ clusterId, epoch }: ClusterEpoch, asked: ClusterEpoch): v
   if (clusterId === asked.clusterId && epoch === asked.epoch) return;
   throw new PeerCallError(
     'OTHER_CLUSTER',
-    `the other node belongs to another cluster, or kvorum recover has separated the two nodes (cluster ${clusterId}, epoch ${epoch})`,
+    `the other node belongs to another cluster (id ${clusterId}), or one of the two nodes has data from before kvorum recover: check the address, and start a node with such data with an empty data directory`,
     false,
   );
 }

@@ -79,5 +79,5 @@ test('if all known nodes are silent, only nodes at the configured addresses are 
     await lost.pass(INQUIRY_MS);
   }
   assert.deepEqual([lost.met, lost.warnings.length], [[], 1]);
-  assert.match(lost.warnings[0] ?? '', /restart this node with the option join set to the address of one of them/);
+  assert.match(lost.warnings[0] ?? '', /restart this node with the option join set to the address of a current member/);
 });

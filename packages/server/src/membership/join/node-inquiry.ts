@@ -82,7 +82,7 @@ export class NodeInquiry {
     if (known.length === 0 || this.#hasWarned) return;
     this.#hasWarned = true;
     log.warn(
-      'this node cannot reach any member that it knows, but other nodes claim to belong to this cluster. If those nodes are yours, restart this node with the option join set to the address of one of them',
+      'no member that this node knows is reachable, but gossip shows nodes of this cluster that it does not know. The members have probably changed: restart this node with the option join set to the address of a current member',
     );
   }
 

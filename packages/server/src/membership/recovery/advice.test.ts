@@ -52,8 +52,8 @@ test('the longest log of the default keyspace is the best; a later term wins ove
     ],
     words: [
       'Recover from /5 (node 5).',
-      'In /4, keyspace default ends at entry 90 of term 1: later entries are missing there.',
-      'The recovery keeps the last 3 log entries of keyspace default, which may not have been committed: a write that returned an error can still take effect.',
+      '/4 has an older copy of the keyspace "default" (entry 90 of term 1), which is not needed.',
+      'The recovery also applies 3 log entries of the keyspace "default" that may not have been committed, so a write that returned an error can still take effect.',
       LOST,
     ],
   });
@@ -71,7 +71,7 @@ test('shards are taken from different directories if none has the longest log of
   ]);
   assert.ok(
     words.some((line) =>
-      /^\/4 has keyspace system up to entry 9 of term 2, but \/5 has it only up to entry 8 .* pass both directories/.test(
+      /^\/4 has the newest copy of the keyspace "system" \(entry 9 of term 2; \/5 ends at entry 8 .* give both directories/.test(
         line,
       ),
     ),
@@ -82,7 +82,9 @@ test('a corrupt copy is the last choice, and reported if it is the only one', ()
   const corrupt = node(4, [shard(1, 99, { isCorrupt: true }), shard(0, 7)]);
   assert.equal(advise([corrupt, node(5, [shard(1, 50), shard(0, 7)])], keyspaces).best, '/5');
   assert.ok(
-    advise([corrupt], keyspaces).words.some((line) => /Every copy of keyspace default is marked as corrupt/.test(line)),
+    advise([corrupt], keyspaces).words.some((line) =>
+      /Every copy of the keyspace "default" is marked as corrupt/.test(line),
+    ),
   );
 });
 
@@ -119,15 +121,15 @@ test('data of an earlier epoch is not used, and without a copy of a keyspace the
   const next = node(5, [shard(1, 3), shard(0, 3)], { epoch: 100_005 });
   const { best, words } = advise([old, next], keyspaces);
   assert.equal(best, '/5');
-  assert.match(words[0] ?? '', /^\/4 has old data, from before the cluster was recovered \(epoch 1\)/);
+  assert.match(words[0] ?? '', /^\/4 is ignored: its data is from before an earlier recovery/);
   assert.deepEqual(advise([node(4, [shard(0, 5)])], keyspaces), {
     hasQuorum: false,
     best: undefined,
     sources: [],
-    words: ['No directory has a readable copy of keyspace default: restore a backup with kvorum restore.'],
+    words: ['No directory has a readable copy of keyspace "default": restore a backup with kvorum restore.'],
   });
   assert.deepEqual(advise([], keyspaces).words, [
-    'No directory has a readable copy of keyspaces default and system: restore a backup with kvorum restore.',
+    'No directory has a readable copy of keyspaces "default" and "system": restore a backup with kvorum restore.',
   ]);
 });
 
@@ -138,9 +140,6 @@ test('two survivors that were recovered separately are two clusters: their epoch
   assert.ok(four !== undefined && five !== undefined);
   const { best, words } = advise([four, five, node(3, [shard(1, 9), shard(0, 9)])], keyspaces);
   assert.equal(best, '/5');
-  assert.match(
-    words[0] ?? '',
-    /^\/4 belongs to another cluster, which was recovered separately from the same data \(epoch 100004\)/,
-  );
-  assert.match(words[1] ?? '', /^\/3 has old data, from before/);
+  assert.match(words[0] ?? '', /^\/4 is ignored: it comes from a separate run of kvorum recover/);
+  assert.match(words[1] ?? '', /^\/3 is ignored: its data is from before/);
 });

@@ -42,12 +42,12 @@ export function advise(surveys: readonly DirectorySurvey[], keyspaces: Keyspaces
     .sort((a, b) => rank(b, furthest) - rank(a, furthest))[0];
   const obsolete = old.map(({ path, epoch: of }) =>
     areRivals(of, epoch)
-      ? `${path} belongs to another cluster, which was recovered separately from the same data (epoch ${of}). Later writes to that cluster are not part of this recovery.`
-      : `${path} has old data, from before the cluster was recovered (epoch ${of}): do not use it.`,
+      ? `${path} is ignored: it comes from a separate run of kvorum recover, which created another cluster. Writes to that cluster are not part of this recovery. If that cluster is in use, join it instead of recovering again.`
+      : `${path} is ignored: its data is from before an earlier recovery. Start that node only with an empty data directory.`,
   );
   if (best === undefined || furthest.length < keyspaces.size) {
     const missing = [...keyspaces].filter(([shard]) => !furthest.some(({ survey }) => survey.shard === shard));
-    const names = `${missing.length === 1 ? 'keyspace' : 'keyspaces'} ${missing.map(([, name]) => name).join(' and ')}`;
+    const names = `${missing.length === 1 ? 'keyspace' : 'keyspaces'} ${missing.map(([, name]) => `"${name}"`).join(' and ')}`;
     return {
       hasQuorum: false,
       best: undefined,
@@ -98,31 +98,32 @@ function shardWords(
   all: readonly DirectorySurvey[],
 ): readonly string[] {
   const words: string[] = [];
-  const { lastIndex, lastTerm, commitIndex, shard, keyspace: name } = survey;
+  const { lastIndex, lastTerm, commitIndex, shard, keyspace } = survey;
+  const name = `the keyspace "${keyspace}"`;
   const own = best.shards.find((one) => one.shard === shard);
   if (own === undefined || isFurther(survey, own)) {
-    const instead = own === undefined ? 'none of it' : `it only up to entry ${own.lastIndex} of term ${own.lastTerm}`;
+    const instead = own === undefined ? 'has none' : `ends at entry ${own.lastIndex} of term ${own.lastTerm}`;
     words.push(
-      `${directory.path} has keyspace ${name} up to entry ${lastIndex} of term ${lastTerm}, but ${best.path} has ${instead}: pass both directories to use the longer copy.`,
+      `${directory.path} has the newest copy of ${name} (entry ${lastIndex} of term ${lastTerm}; ${best.path} ${instead}). To use it, give both directories to --apply.`,
     );
   }
   for (const { path, shards } of all) {
     const other = shards.find((one) => one.shard === shard);
     if (path === directory.path || other === undefined || !isFurther(survey, other)) continue;
     words.push(
-      `In ${path}, keyspace ${name} ends at entry ${other.lastIndex} of term ${other.lastTerm}: later entries are missing there.`,
+      `${path} has an older copy of ${name} (entry ${other.lastIndex} of term ${other.lastTerm}), which is not needed.`,
     );
   }
   if (lastIndex > commitIndex) {
     const count = lastIndex - commitIndex;
-    const which = count === 1 ? 'the last log entry' : `the last ${count} log entries`;
+    const which = count === 1 ? '1 log entry' : `${count} log entries`;
     words.push(
-      `The recovery keeps ${which} of keyspace ${name}, which may not have been committed: a write that returned an error can still take effect.`,
+      `The recovery also applies ${which} of ${name} that may not have been committed, so a write that returned an error can still take effect.`,
     );
   }
   if (survey.isCorrupt)
     words.push(
-      `Every copy of keyspace ${name} is marked as corrupt. --accept-corrupt uses one anyway, but its data may be wrong: restore a backup instead, or compare the data with a backup afterwards.`,
+      `Every copy of ${name} is marked as corrupt. --accept-corrupt uses one anyway, but its data may be wrong: restore a backup instead, or compare the data with a backup afterwards.`,
     );
   return words;
 }

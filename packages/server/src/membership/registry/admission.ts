@@ -56,7 +56,10 @@ function findByIncarnation({ nodes, removed }: Registry, incarnation: string): N
 function freeId(built: BuiltRegistry, { nodeId }: AdmissionRequest): number {
   const { nodes, removed, unreadable } = built.registry;
   if (nodes.size >= NODES_MAX) {
-    throw new RegistryError('TOO_MANY_NODES', `the cluster already has ${nodes.size} nodes, and cannot have more`);
+    throw new RegistryError(
+      'TOO_MANY_NODES',
+      `the cluster already has ${nodes.size} nodes, which is the limit: remove unused nodes with kvorum remove`,
+    );
   }
   if (nodeId !== undefined && isUsed(built, nodeId)) {
     const message = `the node id ${nodeId} was used by another node, and ids are never reused`;
@@ -66,7 +69,10 @@ function freeId(built: BuiltRegistry, { nodeId }: AdmissionRequest): number {
   if (next <= nodeIdMax) return next;
   // Somebody has used the highest id, so gaps are used.
   for (let gap = 1; nodeId === undefined && gap <= nodeIdMax; gap += 1) if (!isUsed(built, gap)) return gap;
-  throw new RegistryError('TOO_MANY_NODES', `no free node id: all from 1 to ${nodeIdMax} have been used`);
+  throw new RegistryError(
+    'TOO_MANY_NODES',
+    `no free node id: all from 1 to ${nodeIdMax} have been used. To add nodes, restore a backup into a new cluster`,
+  );
 }
 
 /** The row of the replaced node; undefined if it is gone already. */

@@ -60,7 +60,7 @@ export function retireStep(built: BuiltRegistry, nodeId: number, why: RemovedRow
   if (state === 'active')
     throw new RegistryError(
       'NODE_ACTIVE',
-      `node ${nodeId} is still an active member, so it stays in the list of members`,
+      `node ${nodeId} is still a member; remove it first, with kvorum leave or kvorum remove`,
     );
   const { modRevision } = rowOf(built, nodeKey(nodeId));
   return {
@@ -137,6 +137,6 @@ function check(key: string, parse: () => unknown): void {
 }
 
 function unreadableRow(key: string): RegistryError {
-  const message = `cannot read the entry ${key} in the list of nodes: if the nodes run different versions of kvorum, upgrade all to the newest version. Otherwise the entry is damaged: create a new cluster from a backup (kvorum restore)`;
+  const message = `members cannot be changed, because the entry "${key}" in the list of members cannot be read. If the nodes run different versions of kvorum, upgrade all to the newest. Otherwise the entry is damaged: run kvorum backup, and restore that backup into a new cluster`;
   return new RegistryError('UNREADABLE', message);
 }

@@ -147,7 +147,7 @@ test('an unreadable row is logged once, and its node is neither known nor gone',
   assert.deepEqual(
     warnings,
     ['nodes/04', 'nodes/2', 'nodes/3'].map((key) => [
-      'cannot read an entry in the list of nodes; if another node runs a newer version of kvorum, upgrade this node',
+      'cannot read an entry in the list of members; if another node runs a newer version of kvorum, upgrade this node',
       key,
     ]),
   );

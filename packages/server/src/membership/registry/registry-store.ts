@@ -140,7 +140,7 @@ export class RegistryStore {
       if (this.#reported.has(name)) continue;
       this.#reported.add(name);
       this.#deps.log.warn(
-        'cannot read an entry in the list of nodes; if another node runs a newer version of kvorum, upgrade this node',
+        'cannot read an entry in the list of members; if another node runs a newer version of kvorum, upgrade this node',
         { key, modRevision, reason },
       );
     }
@@ -157,7 +157,7 @@ const causes: Record<FailureReason, string> = {
   disconnected: 'the connection to the leader was lost',
   snapshotInstalled: 'the node fell behind the leader',
   catchingUp: 'the node is still copying its data',
-  notMember: 'the node has no copy of the list',
+  notMember: 'the node that was asked has no copy of it yet',
   failed: 'the node has stopped after an error',
   corrupt: "the node's data is corrupt",
 };
@@ -165,7 +165,7 @@ const causes: Record<FailureReason, string> = {
 function unavailable(reason: FailureReason, mayHaveHappened: boolean): RegistryError {
   return new RegistryError(
     'UNAVAILABLE',
-    `the cluster cannot read or change its list of nodes now: ${causes[reason]}`,
+    `the list of members is not available at the moment, because ${causes[reason]}`,
     mayHaveHappened,
   );
 }

@@ -52,7 +52,7 @@ const cases: readonly Case[] = [
     status: 'down',
     tolerated: 0,
     warnings: [
-      'the new cluster starts when all its nodes have connected once; still missing: node 3 (10.0.0.3:2380), connection refused. Start the nodes that are down; if they are running, check their addresses, their peer TLS options and the network',
+      'the new cluster starts when all its nodes have connected once; still missing: node 3 (10.0.0.3:2380), connection refused. Start the nodes that are down. If they are running, check that all nodes have the same option peers and matching peer TLS options, and check the network',
     ],
   },
   {
@@ -91,7 +91,7 @@ const cases: readonly Case[] = [
     status: 'degraded',
     tolerated: 0,
     warnings: [
-      'node 3 (10.0.0.3:2380) does not answer (no answer within 2000 ms): start it. Otherwise node 4 (10.0.0.4:2380) replaces it after a while (option deadNodeGraceMs)',
+      'node 3 (10.0.0.3:2380) does not answer (no answer within 2000 ms): start it. If it stays down, node 4 (10.0.0.4:2380) becomes a voter in its place after deadNodeGraceMs (10 minutes by default)',
     ],
   },
   {
@@ -113,7 +113,7 @@ const cases: readonly Case[] = [
     status: 'degraded',
     tolerated: 0,
     warnings: [
-      'node 3 (10.0.0.3:2380) does not answer (no answer within 2000 ms): start it, or make node 4 (10.0.0.4:2380) a voter in its place: kvorum promote 4',
+      'node 3 (10.0.0.3:2380) does not answer (no answer within 2000 ms): start it. The learner, node 4 (10.0.0.4:2380), is pinned in that role and does not take over by itself; to make it a voter: kvorum promote 4',
       'node 5 (10.0.0.5:2380) is 60,000 entries behind the leader. If the node does not catch up, check its disk, CPU and network',
     ],
   },
@@ -124,7 +124,7 @@ const cases: readonly Case[] = [
     status: 'down',
     tolerated: 0,
     warnings: [
-      'no quorum: 1 of 3 voters answers, 2 are needed. Start node 2 (10.0.0.2:2380) or node 3 (10.0.0.3:2380). If the other voters are lost for good: kvorum recover --plan',
+      'no quorum: 1 of 3 voters answers, 2 are needed. Start node 2 (10.0.0.2:2380) or node 3 (10.0.0.3:2380). If they are lost for good, see what can be saved: kvorum recover --plan',
     ],
   },
   {
@@ -143,7 +143,7 @@ const cases: readonly Case[] = [
     answers: [leads, well(), well(), well()],
     status: 'degraded',
     tolerated: 1,
-    warnings: ['4 voters tolerate only as many failures as 3: use an odd number of voters'],
+    warnings: ['a cluster of 4 voters survives no more failures than a cluster of 3: use an odd number of voters'],
   },
   {
     what: 'a new cluster whose learners catch up',
@@ -152,7 +152,7 @@ const cases: readonly Case[] = [
     status: 'degraded',
     tolerated: 0,
     warnings: [
-      'the cluster has 1 of 3 wanted voters: 2 learners will become voters after catching up; there is nothing to do',
+      'the cluster should have 3 voters, but has 1: 2 learners will become voters after catching up; there is nothing to do',
     ],
   },
   {
@@ -162,7 +162,7 @@ const cases: readonly Case[] = [
     status: 'degraded',
     tolerated: 0,
     warnings: [
-      'the cluster has 1 of 5 wanted voters: start 3 more nodes with --join, or lower the number of voters with kvorum members --voters 1',
+      'the cluster should have 5 voters, but has 1, and only 1 learner to promote: start 3 more nodes with --join, or lower the number of voters with kvorum members --voters 1',
     ],
   },
   {
@@ -231,7 +231,7 @@ const cases: readonly Case[] = [
     status: 'degraded',
     tolerated: 0,
     warnings: [
-      'node 3 (10.0.0.3:2380) is gone: its address is now used by node 6; the cluster replaces node 3 after a while (option deadNodeGraceMs); to replace it at once: kvorum remove 3',
+      'node 3 (10.0.0.3:2380) is gone: its address is now used by node 6. A learner takes the place of node 3 after deadNodeGraceMs (10 minutes by default); to do that at once: kvorum remove 3',
     ],
   },
   {
@@ -241,8 +241,8 @@ const cases: readonly Case[] = [
     status: 'degraded',
     tolerated: 0,
     warnings: [
-      'node 3 (10.0.0.3:2380) is gone: its address is now used by node 6; node 4 (10.0.0.4:2380) can replace it after catching up',
-      'node 5 (10.0.0.5:2380) is gone: its address is now used by node 6; remove it with kvorum remove 5',
+      'node 3 (10.0.0.3:2380) is gone: its address is now used by node 6. The cluster replaces node 3 with node 4 (10.0.0.4:2380), which has to catch up first; there is nothing to do',
+      'node 5 (10.0.0.5:2380) is gone: its address is now used by node 6. Remove node 5 from the cluster: kvorum remove 5',
     ],
   },
   {
@@ -252,9 +252,9 @@ const cases: readonly Case[] = [
     status: 'down',
     tolerated: 0,
     warnings: [
-      'no quorum: 1 of 3 voters answers, 2 are needed. If the other voters are lost for good: kvorum recover --plan',
-      'node 2 (10.0.0.2:2380) is starting: wait',
-      'node 3 (10.0.0.3:2380) is gone: its address is now used by node 6; no learner can replace it: start another node with --join',
+      'no quorum: 1 of 3 voters answers, 2 are needed. If they are lost for good, see what can be saved: kvorum recover --plan',
+      'node 2 (10.0.0.2:2380) is starting: wait a moment',
+      'node 3 (10.0.0.3:2380) is gone: its address is now used by node 6. No learner can replace node 3: start a node with --join and an empty data directory',
     ],
   },
   {
@@ -272,8 +272,8 @@ const cases: readonly Case[] = [
     status: 'degraded',
     tolerated: 0,
     warnings: [
-      'node 2 (10.0.0.2:2380) has lost its data and does not vote, and no learner can replace it: start another node with --join',
-      'node 3 (10.0.0.3:2380) is leaving, and no learner can replace it: start another node with --join',
+      'node 2 (10.0.0.2:2380) has lost its data and does not vote, and no learner can replace it: start a node with --join and an empty data directory',
+      'node 3 (10.0.0.3:2380) is leaving, and no learner can replace it: start a node with --join and an empty data directory',
     ],
   },
 ];

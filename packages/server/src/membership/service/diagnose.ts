@@ -123,6 +123,9 @@ function healthOf(
   return { nodeId, isReady, role, lagEntries, syncMs, gossipHealthScore, warnings, error: undefined };
 }
 
+const AFTER_GRACE = 'after deadNodeGraceMs (10 minutes by default)';
+const ADD_NODE = 'start a node with --join and an empty data directory';
+
 type Rule = (situation: Situation) => readonly string[];
 
 const rules: readonly Rule[] = [
@@ -146,7 +149,7 @@ const rules: readonly Rule[] = [
     const missing = away.filter(({ absence }) => absence !== 'starting' && absence !== 'gone').map(nameOf);
     const start = missing.length === 0 ? '' : ` Start ${listed(missing, 'or')}.`;
     return [
-      `no quorum: ${alive} of ${voters.length} voters ${answer}, ${quorum} are needed.${start} If the other voters are lost for good: kvorum recover --plan`,
+      `no quorum: ${alive} of ${voters.length} voters ${answer}, ${quorum} are needed.${start} If they are lost for good, see what can be saved: kvorum recover --plan`,
     ];
   },
   function leader({ voters, away, quorum, hasLeader, awaited }) {
@@ -159,9 +162,9 @@ const rules: readonly Rule[] = [
     if (awaited !== undefined) return [];
     const isQuorumLost = voters.length - away.length < quorum;
     return nodes.filter(isAway).flatMap((node) => {
-      if (node.absence === 'starting') return [`${nameOf(node)} is starting: wait`];
+      if (node.absence === 'starting') return [`${nameOf(node)} is starting: wait a moment`];
       if (node.state === 'lost') return [];
-      if (node.absence === 'gone') return [`${nameOf(node)} is gone: ${node.health.error}; ${wayOut(node, nodes)}`];
+      if (node.absence === 'gone') return [`${nameOf(node)} is gone: ${node.health.error}. ${wayOut(node, nodes)}`];
       if (isQuorumLost && node.membership === 'voter') return [];
       const what = `${nameOf(node)} does not answer (${node.health.error})`;
       // Gossip needs a moment to notice that a process has ended; its machine knows at once.
@@ -180,10 +183,12 @@ const rules: readonly Rule[] = [
         return pin === 'learner' && state === 'active' && health.error === undefined;
       });
       if (spare !== undefined)
-        return [`${what}: start it. Otherwise ${nameOf(spare)} replaces it after a while (option deadNodeGraceMs)`];
+        return [`${what}: start it. If it stays down, ${nameOf(spare)} becomes a voter in its place ${AFTER_GRACE}`];
       return pinned === undefined
         ? [`${what}, and no learner can replace it: start it, ${newNode(node)}`]
-        : [`${what}: start it, or make ${nameOf(pinned)} a voter in its place: kvorum promote ${pinned.nodeId}`];
+        : [
+            `${what}: start it. The learner, ${nameOf(pinned)}, is pinned in that role and does not take over by itself; to make it a voter: kvorum promote ${pinned.nodeId}`,
+          ];
     });
   },
   function lostAndLeaving({ nodes, spares }) {
@@ -191,7 +196,7 @@ const rules: readonly Rule[] = [
     return nodes.flatMap((node) => {
       if (node.state === 'active' || node.membership !== 'voter') return [];
       const what = node.state === 'lost' ? 'has lost its data and does not vote' : 'is leaving';
-      return [`${nameOf(node)} ${what}, and no learner can replace it: start another node with --join`];
+      return [`${nameOf(node)} ${what}, and no learner can replace it: ${ADD_NODE}`];
     });
   },
   function voterCount({ view: { wantedVoters }, nodes, voters }) {
@@ -201,17 +206,19 @@ const rules: readonly Rule[] = [
     const candidates = learners.filter(({ pin }) => pin !== 'learner').length;
     if (count < wantedVoters) {
       const missing = wantedVoters - count - candidates;
-      const what = `the cluster has ${count} of ${wantedVoters} wanted voters`;
+      const what = `the cluster should have ${wantedVoters} voters, but has ${count}`;
       if (missing <= 0) {
         const who = candidates === 1 ? '1 learner will become a voter' : `${candidates} learners will become voters`;
         return [`${what}: ${who} after catching up; there is nothing to do`];
       }
       return [
-        `${what}: start ${counted(missing, 'more node')} with --join, or lower the number of voters with kvorum members --voters ${oddUpTo(count)}`,
+        `${what}${candidates > 0 ? `, and only ${counted(candidates, 'learner')} to promote` : ''}: start ${counted(missing, 'more node')} with --join, or lower the number of voters with kvorum members --voters ${oddUpTo(count)}`,
       ];
     }
     if (count % 2 === 1) return [];
-    return [`${count} voters tolerate only as many failures as ${count - 1}: use an odd number of voters`];
+    return [
+      `a cluster of ${count} voters survives no more failures than a cluster of ${count - 1}: use an odd number of voters`,
+    ];
   },
   function ownWarnings({ nodes }) {
     return nodes.flatMap((node) => node.health.warnings.map((warning) => `${nameOf(node)}: ${warning}`));
@@ -250,7 +257,7 @@ const rules: readonly Rule[] = [
       if (newest === undefined || isSameRing(ring, newest.ring)) return [];
       const what = `${nameOf(node)} and ${nameOf(newest.node)} have different gossip keys`;
       return [
-        `${what}: a change of keys was interrupted, or is still running. To see all keys: kvorum gossip-keys list. Then repeat the last change, such as kvorum gossip-keys remove KEY`,
+        `${what}: a key change is still running, or was interrupted. Check with kvorum gossip-keys list. To finish an interrupted change, run its kvorum gossip-keys command again`,
       ];
     });
   },
@@ -261,7 +268,7 @@ export function waitingToStart(missing: string): string {
   const rest =
     missing === ''
       ? 'wait a moment'
-      : `still missing: ${missing}. Start the nodes that are down; if they are running, check their addresses, their peer TLS options and the network`;
+      : `still missing: ${missing}. Start the nodes that are down. If they are running, check that all nodes have the same option peers and matching peer TLS options, and check the network`;
   return `the new cluster starts when all its nodes have connected once; ${rest}`;
 }
 
@@ -274,12 +281,13 @@ function newNode({ gossip }: Seen): string {
 
 /** What happens to a member that will never answer again. */
 function wayOut({ nodeId, membership }: Seen, nodes: readonly Seen[]): string {
-  if (membership !== 'voter') return `remove it with kvorum remove ${nodeId}`;
+  if (membership !== 'voter') return `Remove node ${nodeId} from the cluster: kvorum remove ${nodeId}`;
   if (nodes.some(isSpare))
-    return `the cluster replaces node ${nodeId} after a while (option deadNodeGraceMs); to replace it at once: kvorum remove ${nodeId}`;
+    return `A learner takes the place of node ${nodeId} ${AFTER_GRACE}; to do that at once: kvorum remove ${nodeId}`;
   const comes = nodes.find((node) => isFreeLearner(node) && !isAway(node));
-  if (comes !== undefined) return `${nameOf(comes)} can replace it after catching up`;
-  return 'no learner can replace it: start another node with --join';
+  if (comes !== undefined)
+    return `The cluster replaces node ${nodeId} with ${nameOf(comes)}, which has to catch up first; there is nothing to do`;
+  return `No learner can replace node ${nodeId}: ${ADD_NODE}`;
 }
 
 function isAway({ health }: Seen): boolean {

@@ -41,7 +41,7 @@ export class MemberChanges {
     requireFreeSeat(view, member);
     await this.#write(nodeId, { pin: 'voter' }, timeoutMs, {
       isDone: () => this.#isEverywhere(nodeId, 'voter'),
-      wish: `node ${nodeId} will become a voter as soon as it has caught up. The number of voters must stay odd, so the cluster may also wait for another node`,
+      wish: `node ${nodeId} will become a voter as soon as it has caught up. Voters are added in pairs to keep their number odd, so you may have to start one more node`,
     });
   }
 
@@ -88,7 +88,7 @@ export class MemberChanges {
     } catch (error) {
       if (!(error instanceof RegistryError)) throw error;
       if (error.code === 'REMOVED') return 'removed';
-      const message = `node ${nodeId} did not leave in time and is still a member (${error.message}). It will leave at its next start; to remove it now: kvorum remove ${nodeId}`;
+      const message = `node ${nodeId} did not finish leaving the cluster (${error.message}). Remove it with kvorum remove ${nodeId}, or start it again, and it finishes leaving`;
       throw new KvorumError('UNAVAILABLE', message, { mayHaveHappened: true }, error);
     }
   }
@@ -118,7 +118,7 @@ export class MemberChanges {
     if (registry.cluster !== undefined) return registry;
     if (this.#parts.self.hasRegistry()) throw membersUnwritten();
     throw refusedChange(
-      'members cannot be changed yet: every node in the option peers must first run a version of kvorum that supports this. Start the nodes that are down, and upgrade any that run an older version',
+      'members cannot be changed yet, because a node is down or runs an older version of kvorum. Start or upgrade it; kvorum members shows all nodes',
     );
   }
 
@@ -167,14 +167,10 @@ function requireFreeSeat({ members, wantedVoters }: ClusterView, { nodeId, membe
   if (membership === 'voter' || pinned.length < wantedVoters) return;
   const [first] = pinned;
   const who = pinned.map((each) => each.nodeId).join(', ');
-  const advice = `unpin ${pinned.length === 1 ? `node ${who}` : 'one of them'}, so that the cluster can make it a learner (kvorum unpin ${first?.nodeId}), or raise the number of voters (kvorum members --voters N)`;
+  const advice = `Let the cluster demote one (kvorum unpin ${first?.nodeId}), or raise the number of voters (kvorum members --voters N)`;
   const kept =
-    pinned.length === 1
-      ? `node ${who} is pinned as a voter by kvorum promote`
-      : `nodes ${who} are pinned as voters by kvorum promote`;
-  throw refusedChange(
-    `node ${nodeId} cannot become a voter, because the number of voters is set to ${wantedVoters} and ${kept}: ${advice}`,
-  );
+    pinned.length === 1 ? `the only voter (node ${who}) is` : `all ${wantedVoters} voters (nodes ${who}) are`;
+  throw refusedChange(`node ${nodeId} cannot become a voter: ${kept} pinned in that role by kvorum promote. ${advice}`);
 }
 
 /** Whether the change may be in the registry despite this failure. */

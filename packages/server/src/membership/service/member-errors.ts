@@ -38,7 +38,7 @@ export function membersUnwritten(): KvorumError {
 
 export function noSuchNode(nodeId: number, members: readonly ClusterMember[]): KvorumError {
   const list = members.map((member) => member.nodeId).join(', ');
-  return new KvorumError('NODE_NOT_FOUND', `no node ${nodeId} in this cluster; its nodes are ${list}`, {
+  return new KvorumError('NODE_NOT_FOUND', `no node ${nodeId} in this cluster (node ids: ${list})`, {
     field: 'node',
     allowed: list,
     mayHaveHappened: false,

@@ -71,7 +71,7 @@ test('a starting node is not reported as too old', async () => {
   const cluster = new FakeCluster([1, 2, 3]);
   cluster.starting.add(3);
   const { warnings } = await cluster.service(1).health();
-  assert.deepEqual(warnings, ['node 3 (10.0.0.3:2380) is starting: wait']);
+  assert.deepEqual(warnings, ['node 3 (10.0.0.3:2380) is starting: wait a moment']);
 });
 
 test('a new cluster is not healthy before it has its wanted voters, nor before its registry is written', async () => {
@@ -80,7 +80,7 @@ test('a new cluster is not healthy before it has its wanted voters, nor before i
   cluster.wantedVoters = 3;
   const { status, warnings } = await cluster.service(1).health();
   assert.equal(status, 'degraded');
-  assert.match(warnings.join(), /^the cluster has 1 of 3 wanted voters: start 2 more nodes with --join/);
+  assert.match(warnings.join(), /^the cluster should have 3 voters, but has 1: start 2 more nodes with --join/);
 });
 
 test('without a registry changes are refused; temporarily if it is about to arrive', async () => {
@@ -90,7 +90,7 @@ test('without a registry changes are refused; temporarily if it is about to arri
       {
         code: 'MEMBERSHIP_REFUSED',
         retryable: false,
-        message: /every node in the option peers must first run a version/,
+        message: /a node is down or runs an older version/,
       },
     ],
     [true, { code: 'UNAVAILABLE', retryable: true, message: /list of the members yet/ }],
@@ -113,7 +113,7 @@ test('a pin can be removed, and a learner that only its pin keeps from voting is
     {
       code: 'MEMBERSHIP_REFUSED',
       message:
-        'node 3 must stay a voter, because no learner can replace it: make node 4 a voter (kvorum promote 4), or start another node with --join, or lower the number of voters first (kvorum members --voters 1)',
+        'node 3 must stay a voter, because no learner is ready to take its place. Node 4 is pinned as a learner: first make it a voter (kvorum promote 4), or start another node with --join. Or accept a cluster that survives no failure: kvorum members --voters 1',
     },
   );
   await cluster.service(2).unpin(4);
@@ -146,7 +146,7 @@ test('a change that is not done in time stays scheduled, and the error says so',
   await assert.rejects(cluster.service(1).promote(4, 500), {
     code: 'TIMEOUT',
     message:
-      'not finished within 500 ms, but the change continues in the background: node 4 will become a voter as soon as it has caught up. The number of voters must stay odd, so the cluster may also wait for another node. To see what is missing: kvorum health',
+      'not finished within 500 ms, but the change continues in the background: node 4 will become a voter as soon as it has caught up. Voters are added in pairs to keep their number odd, so you may have to start one more node. To see what is missing: kvorum health',
     details: { mayHaveHappened: true },
   });
   assert.equal(cluster.row(4)?.pin, 'voter');
@@ -158,7 +158,7 @@ test('a node cannot become a voter while all seats are pinned, unless one belong
   await assert.rejects(cluster.service(1).promote(4, 500), {
     code: 'MEMBERSHIP_REFUSED',
     message:
-      'node 4 cannot become a voter, because the number of voters is set to 3 and nodes 1, 2, 3 are pinned as voters by kvorum promote: unpin one of them, so that the cluster can make it a learner (kvorum unpin 1), or raise the number of voters (kvorum members --voters N)',
+      'node 4 cannot become a voter: all 3 voters (nodes 1, 2, 3) are pinned in that role by kvorum promote. Let the cluster demote one (kvorum unpin 1), or raise the number of voters (kvorum members --voters N)',
   });
   assert.equal(cluster.row(4)?.pin, undefined);
   await cluster.service(1).promote(3);
@@ -213,7 +213,7 @@ test('a voter without a replacement cannot leave, unless fewer are wanted', asyn
   const refused = {
     code: 'MEMBERSHIP_REFUSED',
     message:
-      'node 3 must stay a voter, because no learner can replace it: start another node with --join and wait until it has caught up, or lower the number of voters first (kvorum members --voters 1)',
+      'node 3 must stay a voter, because no learner is ready to take its place. First start another node with --join, and wait until it has caught up. Or accept a cluster that survives no failure: kvorum members --voters 1',
   };
   for (const verb of ['leave', 'remove', 'demote'] as const) {
     await assert.rejects(cluster.service(1)[verb](3), refused, verb);
@@ -229,7 +229,7 @@ test('a node that is needed for the first voters cannot leave: a new cluster wou
   await cluster.service(1).setWantedVoters(3);
   const refused = (nodeId: number) => ({
     code: 'MEMBERSHIP_REFUSED',
-    message: `node ${nodeId} must stay, because without it the possible number of voters would drop from 3 to 1 (wanted: 3): start another node with --join and wait until it has caught up, or lower the number of voters first (kvorum members --voters 1)`,
+    message: `the cluster needs node ${nodeId}: the number of voters must be odd, so without this node it could have only 1 instead of 3. First start another node with --join, and wait until it has caught up. Or accept a cluster that survives no failure: kvorum members --voters 1`,
   });
   for (const verb of ['leave', 'remove', 'demote'] as const) {
     for (const nodeId of [1, 2]) await assert.rejects(cluster.service(1)[verb](nodeId), refused(nodeId), verb);
@@ -252,7 +252,7 @@ test('a new cluster that waits for its third node keeps both of the first two', 
   for (const verb of ['leave', 'demote'] as const) {
     await assert.rejects(cluster.service(1)[verb](2), {
       code: 'MEMBERSHIP_REFUSED',
-      message: /^node 2 must stay, because without it the possible number of voters would drop from 3 to 1/,
+      message: /^the cluster needs node 2: .* only 1 instead of 3/,
     });
   }
   await assert.rejects(cluster.service(2).demote(1), { code: 'MEMBERSHIP_REFUSED' });
@@ -312,7 +312,7 @@ test('invalid requests name the problem', async () => {
   const service = cluster.service(1);
   await assert.rejects(service.promote(9), {
     code: 'NODE_NOT_FOUND',
-    message: 'no node 9 in this cluster; its nodes are 1, 2, 3',
+    message: 'no node 9 in this cluster (node ids: 1, 2, 3)',
   });
   await assert.rejects(service.transferLeader(9), { code: 'NODE_NOT_FOUND' });
   for (const count of [0, 2, 4, 9]) {
@@ -333,7 +333,7 @@ test('a cluster without a registry shows the connected nodes, and changes none',
   assert.deepEqual([members.length, wantedVoters], [3, 3]);
   await assert.rejects(cluster.service(1).remove(3), {
     code: 'MEMBERSHIP_REFUSED',
-    message: /every node in the option peers must first run a version/,
+    message: /a node is down or runs an older version/,
   });
   await assert.rejects(cluster.service(1).setWantedVoters(5), { code: 'MEMBERSHIP_REFUSED' });
 });

@@ -35,7 +35,7 @@ export function whyNeeded(
     return member.nodeId === nodeId || of === undefined ? [] : [{ ...member, health: of }];
   });
   if (membership === 'voter' && voters <= wantedVoters && !others.some(isSpare)) {
-    return `node ${nodeId} must stay a voter, because no learner can replace it: ${helpOf(others, voters)}`;
+    return `node ${nodeId} must stay a voter, because no learner is ready to take its place. ${helpOf(others, voters)}`;
   }
   const couldVote = membership === 'voter' || isFreeLearner({ membership, pin, state });
   // An operator who removes a silent node says that it will not return. A learner stays, and other silent nodes may
@@ -47,15 +47,15 @@ export function whyNeeded(
   const now = oddUpTo(Math.min(wantedVoters, expected));
   const then = oddUpTo(Math.min(wantedVoters, expected - 1));
   if (then >= now) return undefined;
-  return `node ${nodeId} must stay, because without it the possible number of voters would drop from ${now} to ${then} (wanted: ${wantedVoters}): ${helpOf(others, now)}`;
+  return `the cluster needs node ${nodeId}: the number of voters must be odd, so without this node it could have only ${then} instead of ${now}. ${helpOf(others, now)}`;
 }
 
 function helpOf(others: readonly Other[], voters: number): string {
   const pinned = others.find((member) => member.pin === 'learner' && isSpare({ ...member, pin: undefined }));
   const help =
     pinned === undefined
-      ? 'start another node with --join and wait until it has caught up'
-      : `make node ${pinned.nodeId} a voter (kvorum promote ${pinned.nodeId}), or start another node with --join`;
-  const fewer = `, or lower the number of voters first (kvorum members --voters ${voters > 3 ? voters - 2 : 1})`;
+      ? 'First start another node with --join, and wait until it has caught up'
+      : `Node ${pinned.nodeId} is pinned as a learner: first make it a voter (kvorum promote ${pinned.nodeId}), or start another node with --join`;
+  const fewer = `. Or accept a cluster that survives ${voters > 3 ? 'fewer failures' : 'no failure'}: kvorum members --voters ${voters > 3 ? voters - 2 : 1}`;
   return voters > 1 ? `${help}${fewer}` : help;
 }

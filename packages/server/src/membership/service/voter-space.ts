@@ -63,7 +63,7 @@ export class VoterSpace {
   /** Why this node refuses puts because of other nodes; undefined if it does not. */
   warning(): string | undefined {
     if (!this.#isRefusing) return undefined;
-    return `the cluster refuses writes, because ${fullDisks(this.#full)}; delete keys, free space on these disks, or use larger ones`;
+    return `the cluster refuses writes, because ${fullDisks(this.#full)}. Free some space, or enlarge the disks; deletes and compaction still work`;
   }
 
   /** Nodes with full disks, for the error message of a refused put. Undefined if there are none any more. */
@@ -113,7 +113,7 @@ export class VoterSpace {
     const { log } = this.#deps;
     if (isRefusing) {
       const disks = fullDisks(this.#full);
-      log.warn(`writes refused: ${disks}, which leaves too few voters with space; delete keys, or free disk space`, {
+      log.warn(`writes are refused, because ${disks}. Free some space; deletes and compaction still work`, {
         disks,
       });
     } else log.info('writes accepted again: enough voters have free disk space');
@@ -139,6 +139,6 @@ function hasRoom(answer: NodeAnswer | undefined): boolean | undefined {
 }
 
 function fullDisks(nodes: readonly ClusterMember[]): string {
-  const disks = nodes.length === 1 ? 'the disk' : 'the disks';
-  return `less than diskReserveBytes is free on ${disks} of ${listed(nodes.map(nameOf), 'and')}`;
+  const [disks, are] = nodes.length === 1 ? ['the disk', 'is'] : ['the disks', 'are'];
+  return `${disks} of ${listed(nodes.map(nameOf), 'and')} ${are} almost full (free space is below diskReserveBytes)`;
 }

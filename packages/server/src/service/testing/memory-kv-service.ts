@@ -327,9 +327,13 @@ function attempt<T>(run: () => T): () => T {
 }
 
 function sessionExpired(): KvorumError {
-  return new KvorumError('SESSION_EXPIRED', 'no such session; it may have expired or been closed', {
-    mayHaveHappened: false,
-  });
+  return new KvorumError(
+    'SESSION_EXPIRED',
+    'the session, which makes retries of writes safe, has expired or was closed. Open a new one; if this write is a retry, first read the key to see whether it happened',
+    {
+      mayHaveHappened: false,
+    },
+  );
 }
 
 function nameOf(key: Uint8Array): string {
@@ -352,7 +356,7 @@ function checkCondition(before: KeyValue | undefined, options: WriteOptions): vo
       ? before === undefined
       : options.ifModRevision === undefined || options.ifModRevision === currentRevision;
   if (isHeld) return;
-  throw new KvorumError('CONDITION_FAILED', `the key's modRevision is ${currentRevision}`, {
+  throw new KvorumError('CONDITION_FAILED', `the key was last changed at revision ${currentRevision}`, {
     currentRevision,
     mayHaveHappened: false,
   });

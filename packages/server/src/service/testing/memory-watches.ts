@@ -83,7 +83,7 @@ export class MemoryWatches {
   #checkCompacted(revision: number): void {
     const compactRevision = this.#deps.compactRevision();
     if (revision >= compactRevision) return;
-    const message = `changes that this watch needs were deleted by compaction; the oldest revision that can be read is ${compactRevision}`;
+    const message = `the watch cannot continue, because the history before revision ${compactRevision} was deleted by compaction`;
     throw new KvorumError('COMPACTED', message, { field: 'fromRevision', compactRevision });
   }
 

@@ -430,10 +430,13 @@ function leastPosition(watchers: readonly Watcher[]): Revision | undefined {
 }
 
 function outOfTouch(): KvorumError {
-  return new KvorumError('UNAVAILABLE', 'this node has no leader, or no copy of the data; watch on another node');
+  return new KvorumError(
+    'UNAVAILABLE',
+    'this node cannot serve watches now, because it knows no leader or is still copying the data; watch on another node',
+  );
 }
 
 function compacted(compactRevision: number): KvorumError {
-  const message = `changes that this watch needs were deleted by compaction; the oldest revision that can be read is ${compactRevision}`;
+  const message = `the watch cannot continue, because the history before revision ${compactRevision} was deleted by compaction`;
   return new KvorumError('COMPACTED', message, { field: 'fromRevision', compactRevision });
 }

@@ -209,10 +209,16 @@ export class MembershipChanges {
     const leaderRefusal = this.#leaderRefusal();
     if (leaderRefusal !== undefined) return leaderRefusal;
     const stranger = nodesOf(change).find((id) => !this.#options.isKnownNode(id));
-    if (stranger !== undefined) return refused('unknownNode', `the leader has no address for node ${stranger}`);
+    if (stranger !== undefined)
+      return refused(
+        'unknownNode',
+        `the leader does not know the address of node ${stranger} yet; check with kvorum members that it has joined`,
+      );
     const { leadTransferee, hasCommittedInTerm } = this.#raw.basicStatus();
-    if (leadTransferee !== 0) return refused('handingOver', 'another node is becoming the leader', leadTransferee);
-    if (!hasCommittedInTerm) return refused('pending', 'the new leader has not committed an entry in its term yet');
+    if (leadTransferee !== 0)
+      return refused('handingOver', 'the leader is changing; try again in a moment', leadTransferee);
+    if (!hasCommittedInTerm)
+      return refused('pending', 'the new leader is not ready for membership changes yet; try again in a moment');
     const preview = this.#raw.previewConfChange(change);
     if (preview.problem !== null) return refused(preview.problem.kind, preview.problem.text);
     if (preview.confState.voters.includes(this.#options.nodeId)) return undefined;
@@ -237,13 +243,13 @@ export class MembershipChanges {
     if (this.#endReason !== undefined) return refused(this.#endReason, 'the node is stopping');
     if (this.#raw.isLeader) return undefined;
     const { leaderId } = this.#raw;
-    return refused('notLeader', 'this node is not the leader of the shard', leaderId === 0 ? undefined : leaderId);
+    return refused('notLeader', 'this node is no longer the leader; try again', leaderId === 0 ? undefined : leaderId);
   }
 
   #transferRefusal(to: number): MembershipRefused | undefined {
     return memberKind(this.#raw.confState(), to) === 'voter'
       ? undefined
-      : refused('notVoter', `node ${to} is not a voter of the shard`);
+      : refused('notVoter', `node ${to} is not a voter; see kvorum members`);
   }
 
   #settleChanges(isDone: (change: PendingChange) => boolean, result: (change: PendingChange) => ConfChangeResult) {

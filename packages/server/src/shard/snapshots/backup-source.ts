@@ -97,7 +97,7 @@ export class BackupSource {
       }
       throw new SnapshotError(
         'SNAPSHOT_TOO_SLOW',
-        'the backup took too long, or the node is stopping; make the backup again',
+        'the backup was aborted, because it was read too slowly or the node is stopping; make it again, over a faster connection or from another node',
       );
     } finally {
       await chunks.return();

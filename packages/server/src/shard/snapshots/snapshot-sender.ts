@@ -146,7 +146,7 @@ export class SnapshotSender {
     const { clock, transport } = this.#deps;
     const { shard, guard } = this.#replica;
     const peers = transport();
-    if (peers === undefined) throw new Error('the node is not connected');
+    if (peers === undefined) throw new Error('no connection to the node that needs the snapshot');
     // The encoder checks its time limit only when the next chunk is requested, which never happens if the receiver
     // reads nothing.
     const tooSlow = new AbortController();

@@ -52,10 +52,13 @@ export class CorruptionGuard {
           metrics.stateComparisons += 1;
           break;
         case 'differs':
-          log.error('replicas have different data, and no majority agrees so far: start any nodes that are down', {
-            shard,
-            index: output.index,
-          });
+          log.error(
+            'the nodes have different data, and too few have answered to tell which is right: start any nodes that are down, then run kvorum health',
+            {
+              shard,
+              index: output.index,
+            },
+          );
           break;
         case 'stop': {
           const { accusation, index, suspects } = output;
@@ -82,7 +85,8 @@ export class CorruptionGuard {
    */
   async *whileSound(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
     for await (const chunk of chunks) {
-      if (this.#found !== undefined) throw new Error('the data of this replica is corrupt');
+      if (this.#found !== undefined)
+        throw new Error("sending was stopped, because this node's data is corrupt; see kvorum health");
       yield chunk;
     }
   }

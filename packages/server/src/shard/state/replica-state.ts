@@ -58,13 +58,14 @@ export class ReplicaState {
     this.changed();
   }
 
-  /** Saves everything applied in the store. Rejects if the state is being replaced. */
+  /** Saves everything applied in the store. Rejects if this node is installing a snapshot; try again in a moment. */
   flush(): Promise<void> {
-    if (this.#machine === undefined) return Promise.reject(new Error('the state is being replaced'));
+    if (this.#machine === undefined)
+      return Promise.reject(new Error('this node is installing a snapshot; try again in a moment'));
     return this.#flusher.flush();
   }
 
-  /** The present content of the store; undefined while the state is being replaced. */
+  /** The present content of the store; undefined while this node is installing a snapshot; try again in a moment. */
   openSnapshot(): { readonly source: StoreSnapshot; readonly storeBytes: number } | undefined {
     if (this.#machine === undefined) return undefined;
     const { store } = this.#deps.store;

@@ -192,7 +192,7 @@ class LogScan {
     throw new WalDamagedError(
       where.segment.path,
       where.offset,
-      `the damage is in the middle of the log, so this node has lost writes that it had acknowledged (next valid record: ${segment.path}, offset ${stray.offset}, batch ${stray.batch})`,
+      `writes after this point cannot be read from this node (next valid record: ${segment.path}, offset ${stray.offset}, batch ${stray.batch})`,
     );
   }
 }

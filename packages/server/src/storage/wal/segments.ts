@@ -196,7 +196,8 @@ export class Segments {
       .catch((error: unknown) => {
         // Writes into a removed directory would succeed until the next segment, and be lost.
         if (error instanceof DiskError && error.code === 'ENOENT') this.#fail(error);
-        else this.#deps.log.warn('cannot read the free disk space; trying again soon', { error: String(error) });
+        else
+          this.#deps.log.warn('cannot check how much disk space is free; trying again soon', { error: String(error) });
       })
       .finally(() => {
         this.#checking = undefined;
@@ -225,7 +226,7 @@ export class Segments {
     const { reserveBytes } = this.#options;
     if (isNoSpace)
       this.#deps.log.warn(
-        'disk full: less than diskReserveBytes is free, so writes are refused until there is space; deletes still work',
+        'the disk is almost full (free space is below diskReserveBytes), so writes are refused. Free some space; deletes still work',
         {
           reserveBytes,
         },

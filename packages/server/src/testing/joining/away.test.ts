@@ -75,7 +75,7 @@ test('without addresses in its options, it says what to do, and trusts nobody', 
     const third = await world.start(3, {});
     const isReported = () =>
       world.lines.some((line) =>
-        line.includes('restart this node with the option join set to the address of one of them'),
+        line.includes('restart this node with the option join set to the address of a current member'),
       );
     await world.until(isReported, 'a warning');
     await world.pass(10_000);

@@ -50,7 +50,7 @@ test('a wiped node of fixed peers that was removed, and reaches nobody at its st
     const { life } = world.machine(3);
     await world.until(() => life?.failure !== undefined, 'the end of a node that the cluster does not know');
     assert.ok(life?.failure instanceof NodeFailedError && life.failure.kind === 'identityRefused');
-    assert.match(life.failure.message, /^node 3 was removed from the cluster: /);
+    assert.match(life.failure.message, /^node 3 was removed from the cluster; /);
     const again = await world.start(3, { nodeId: 3, peers });
     assert.equal(again.status().nodeId, 5);
     await world.drive(again.ready(20_000));

@@ -81,7 +81,9 @@ test('one command gives three nodes a new key, and none of them is suspected mea
     }
     assert.match(
       await warningsOf(world, first),
-      new RegExp(`node 3 .* key in use \\(fingerprint ${fingerprintOf(2)}\\) is missing from gossipKeys: add it there`),
+      new RegExp(
+        `node 3 .* key in use \\(fingerprint ${fingerprintOf(2)}\\) is missing from gossipKeys, so new nodes .* cannot join: add it`,
+      ),
     );
     const again = await world.drive(first.cluster.gossipKeys.rotate(keyOf(2)));
     assert.ok(again.isSame, 'what is done is not done again');
@@ -230,7 +232,7 @@ test('a cluster without gossip keys says how to add some', async () => {
     await refuses(
       world,
       node.cluster.gossipKeys.list(),
-      /not encrypted on this node, .* gossipKeysFile or KVORUM_GOSSIP_KEYS/,
+      /gossip without encryption\. .* gossipKeysFile or KVORUM_GOSSIP_KEYS/,
     );
   } finally {
     world.end();

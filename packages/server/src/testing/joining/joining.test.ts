@@ -51,7 +51,7 @@ test('a new cluster refuses writes, and says so, until it has its first voters',
     assert.ok(node !== undefined);
     await assert.rejects(
       world.drive(node.put('key', 'value')),
-      /does not accept writes yet: it is waiting for 3 nodes to join and catch up/,
+      /accepts no writes until it has 3 running nodes in total/,
     );
     assert.equal(node.status().isReady, false);
     await world.drive(node.ready(20_000));
@@ -164,7 +164,7 @@ test('leaveOnStop leaves if another node can replace this one; otherwise the nod
     assert.ok(
       world.lines.some((line) =>
         line.includes(
-          'could not leave the cluster before stopping, so this node is still a member; restart it later, or remove it with kvorum remove',
+          'this node could not leave the cluster before it stopped, so it is still a member. To keep it, start it again; to drop it, run kvorum remove',
         ),
       ),
     );
@@ -193,7 +193,7 @@ test('if leaveOnStop does not succeed in time, the node stays a member, and retu
     assert.ok(
       world.lines.some((line) =>
         line.includes(
-          'could not leave the cluster before stopping, so this node is still a member; restart it later, or remove it with kvorum remove',
+          'this node could not leave the cluster before it stopped, so it is still a member. To keep it, start it again; to drop it, run kvorum remove',
         ),
       ),
     );
@@ -233,9 +233,7 @@ test('a node with damaged data joins anew beside it; the data moves away when th
     // Its own list of nodes is enough, without options.
     const again = await world.start(2, {});
     assert.ok(
-      world.lines.some((line) =>
-        line.includes('the data of this node is damaged, so it joins the cluster as a new node'),
-      ),
+      world.lines.some((line) => line.includes('the data of this node is damaged, so it rejoins with a new id')),
     );
     assert.equal(again.status().nodeId, 5);
     await world.drive(again.ready(20_000));

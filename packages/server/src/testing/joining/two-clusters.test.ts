@@ -89,7 +89,7 @@ test('a node with a promise to a coordinator creates no cluster itself, whatever
     await rest.placeFile('data/PROMISES', book('0123456789abcdef'));
     await assert.rejects(
       world.start(1, { bootstrap: true }),
-      /agreed to form a cluster with another node .* 0123456789abcdef\).* set the option join instead of bootstrap/,
+      /began to create a cluster with other nodes.* replace the option bootstrap with the option join/,
     );
     await machine.disk.afterProcess().placeFile('data/PROMISES', book(incarnation));
     assert.equal((await world.start(1, { bootstrap: true })).status().nodeId, 1);

@@ -7,9 +7,9 @@ import { inWorld, JoiningWorld, votersOf } from './joining-world.js';
 test('a node that cannot join says why', async () => {
   const key = Buffer.alloc(32, 1).toString('base64');
   const cases: readonly (readonly [string, StartOptions, RegExp])[] = [
-    ['a port where nobody listens', { join: '10.0.0.1:7' }, /10\.0\.0\.1:7 refuses connections\)$/],
+    ['a port where nobody listens', { join: '10.0.0.1:7' }, /10\.0\.0\.1:7 refuses connections$/],
     ['the peer port', { join: '10.0.0.1:2380' }, /10\.0\.0\.1:2380 .*check that this is the gossip port/],
-    ['another name', { join: '10.0.0.1', clusterName: 'blue' }, /found a cluster with another name, kvorum/],
+    ['another name', { join: '10.0.0.1', clusterName: 'blue' }, /the cluster there is named kvorum/],
     ['the message has another gossip label', { join: '10.0.0.1', gossipLabel: 'blue' }, /10\.0\.0\.1:7946 .*label/],
     ['keys that the others do not have', { join: '10.0.0.1', gossipKeys: [key] }, /10\.0\.0\.1:7946 .*keys/],
   ];
@@ -36,7 +36,7 @@ test('a node that others cannot reach says so before it looks for them', async (
       .machine(1)
       .start({ join: '10.0.0.2', bootstrapExpect: 2, advertisePeerAddress: '10.0.0.1:2380', ...loopback });
     await world.until(() => world.lines.some((line) => line.includes('looking for cluster')), 'the search');
-    assert.match(world.lines[0] ?? '', /peerAddress 127\.0\.0\.1:2380 accepts connections only from this machine/);
+    assert.match(world.lines[0] ?? '', /this node listens only on 127\.0\.0\.1:2380\. Set peerAddress/);
   } finally {
     world.end();
   }
@@ -73,14 +73,14 @@ test('a wiped voter does not count, even if a new node answers at its address', 
     const { toleratedFailures, warnings } = await world.drive(first.cluster.health());
     assert.equal(toleratedFailures, 0);
     const expectedText =
-      /^node 2 \(10\.0\.0\.2:2380\) is gone: its address is now used by node 4; the cluster replaces node 2 after .* kvorum remove 2$/;
+      /^node 2 \(10\.0\.0\.2:2380\) is gone: its address is now used by node 4\. A learner takes the place of node 2 after .* kvorum remove 2$/;
     assert.ok(
       warnings.some((warning) => expectedText.test(warning)),
       warnings.join('\n'),
     );
     await world.drive(first.cluster.remove(2));
     assert.equal(votersOf(first).join(), '1,3,4');
-    assert.ok(!world.lines.some((line) => line.includes('correct the list of node')), 'nothing is to be corrected');
+    assert.ok(!world.lines.some((line) => line.includes('correct it on node')), 'nothing is to be corrected');
   } finally {
     world.end();
   }

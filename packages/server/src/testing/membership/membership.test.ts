@@ -249,6 +249,6 @@ test('a learner that was removed while disconnected soon has no leader, and its 
     await cluster.change(change('-2'));
     cluster.network.heal();
     await cluster.put(1, 'a', 'c');
-    await assert.rejects(cluster.drive(batches.next()), /this node has no leader, or no copy of the data/);
+    await assert.rejects(cluster.drive(batches.next()), /this node cannot serve watches now/);
     assert.equal(cluster.replica(2).leader, undefined);
   }));

@@ -95,7 +95,7 @@ test('an old version on data of a newer level stops, says what to do, and leaves
     }
     assert.ok(life.failure instanceof NodeFailedError, String(life.failure));
     assert.equal(life.failure.kind, 'tooOld');
-    assert.match(life.failure.message, /start a newer version of kvorum/);
+    assert.match(life.failure.message, /written by a newer version of kvorum .*: upgrade kvorum/);
     restart(cluster, 2, undefined);
     await cluster.until(() => machine.life?.node !== undefined, 'node 2');
     await cluster.put(2, 'more', 'value');

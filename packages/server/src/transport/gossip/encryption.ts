@@ -67,7 +67,10 @@ function tryDecrypt(payload: Uint8Array, key: KeyObject, context: Uint8Array): U
 function withoutPadding(plain: Uint8Array): Uint8Array {
   const added = plain.at(-1) ?? 0;
   if (added === 0 || added > BLOCK_BYTES || added > plain.length) {
-    throw new SealError('undecryptable', 'the message arrived damaged (wrong padding after decryption); nothing to do');
+    throw new SealError(
+      'undecryptable',
+      'the message could not be decrypted; if this repeats, compare the keys of the nodes: kvorum gossip-keys list',
+    );
   }
   return plain.subarray(0, -added);
 }

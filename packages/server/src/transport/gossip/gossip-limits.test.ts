@@ -52,7 +52,7 @@ test('each reason is logged once in a while, with its count and what to do', () 
   assert.deepEqual(lines, [
     ['ignored gossip from 10.0.0.1: set a label', { ...label, from: '10.0.0.1', sinceLastLine: 1 }],
     [
-      'ignored malformed gossip from 10.0.0.2; harmless if rare; if this is logged often, a program other than kvorum is sending to the gossip port',
+      'ignored malformed gossip from 10.0.0.2; this is harmless if it is rare. If it happens often, check which program on that host sends to the gossip port',
       { reason: 'malformed', from: '10.0.0.2', detail: 'tag 7', sinceLastLine: 1 },
     ],
     ['ignored gossip from 10.0.0.3: set a label', { ...label, from: '10.0.0.3', sinceLastLine: 5 }],

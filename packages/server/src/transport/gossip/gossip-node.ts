@@ -76,7 +76,7 @@ export class GossipNode {
     const host = shortestIp(given);
     if (host === undefined || UNSPECIFIED.has(host)) {
       throw new GossipAddressError(
-        `other nodes cannot reach the gossip address ${given}: set advertiseGossipAddress to an IP address of this machine`,
+        `other nodes cannot connect to the gossip address "${given}": set advertiseGossipAddress to an IP address of this machine`,
       );
     }
     const sockets = await bindSockets(this.#deps.env.network, address, {

@@ -73,7 +73,7 @@ export class GossipRefusals {
     const fields = { reason, from, detail, sinceLastLine: count - (logged?.count ?? 0) };
     if (malformed.has(reason)) {
       const advice =
-        'harmless if rare; if this is logged often, a program other than kvorum is sending to the gossip port';
+        'this is harmless if it is rare. If it happens often, check which program on that host sends to the gossip port';
       this.#log.warn(`ignored malformed gossip ${origin}; ${advice}`, fields);
     } else this.#log.warn(`ignored gossip ${origin}: ${detail}`, fields);
   }
