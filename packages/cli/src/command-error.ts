@@ -32,7 +32,7 @@ export class CommandError extends Error {
   }
 }
 
-/** The message of any error; for an error of the system, its code in words. */
+/** The message of any error. For a system error, a description of its code. */
 export function wordsOf(error: unknown): string {
   if (!(error instanceof Error)) return String(error);
   const code = 'code' in error && typeof error.code === 'string' ? error.code : '';

@@ -153,7 +153,7 @@ async function readByShell(lines: readonly string[]): Promise<string[][]> {
   });
   assert.equal(stderr, '');
   const commands = (output[3] ?? '').split('\n\0').slice(0, -1);
-  // A line may have two.
+  // One line may contain two commands.
   assert.ok(commands.length >= lines.length);
   return commands.map((words) => words.split('\0').slice(0, -1));
 }

@@ -17,7 +17,7 @@ test('new folders and their parents are accessible only to the owner; existing o
   assert.equal(await modeOf(join(root, 'open')), before);
 });
 
-// Only there does the file system report an existing parent as missing.
+// Only Linux's /proc reports an existing parent folder as missing.
 const skip = process.platform === 'linux' ? false : 'there is no /proc';
 test('certs fails with an error where no folder can be created', { skip }, async () => {
   for (const out of ['/proc/x', '/proc/x/y']) {

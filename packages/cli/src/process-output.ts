@@ -32,7 +32,7 @@ export function guardOutput(): ProcessOutput {
   }
   process.stdout.on('error', (error: NodeJS.ErrnoException) => {
     if (isOutliving) return;
-    // With a reader that has enough, as in `kvorum ls | head`, the command ends silently.
+    // If the reader closes the pipe early, as in `kvorum ls | head`, exit silently.
     if (error.code === 'EPIPE') exitNow(exitCodes.ok.code);
     process.stderr.write(`kvorum: cannot write to standard output: ${error.message}\n`);
     exitNow(exitCodes.failed.code);

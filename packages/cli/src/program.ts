@@ -60,7 +60,7 @@ export function createProgram(terminal: Terminal, commands: readonly Command[], 
   for (const command of commands) program.addCommand(command);
   forEachCommand(program, (command) => {
     command
-      // Suggestions are added where the run ends.
+      // Suggestions are added later, when the usage error is explained.
       .showSuggestionAfterError(false)
       .configureHelp({ formatItem })
       .exitOverride((reason) => {
@@ -75,7 +75,7 @@ export function createProgram(terminal: Terminal, commands: readonly Command[], 
   return program;
 }
 
-/** Beside longer flags, too little of a line of 80 columns is left, and commander would not wrap at all. */
+/** Longer flags leave so little of an 80-column line that commander would not wrap the description at all. */
 const FLAG_COLUMNS_MAX = 36;
 
 /** An entry of the help. If the command has a long flag, each description starts on its own line. */

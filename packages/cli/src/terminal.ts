@@ -21,13 +21,13 @@ export interface Terminal {
 /** Signals and messages for this process. */
 export interface ProcessControl {
   /**
-   * Calls `run` for each SIGINT and SIGTERM, and for SIGHUP when the terminal closes. Returns a function that stops
-   * this.
+   * Calls `run` for each SIGINT and SIGTERM, and for SIGHUP when the terminal closes. Returns a function that removes
+   * the listener.
    */
   onSignal(run: (signal: string) => void): () => void;
   /**
-   * Calls `run` for each message from the parent process, and once with undefined when the parent has ended. Returns a
-   * function that stops this.
+   * Calls `run` for each message from the parent process, and once with undefined when the parent exits. Returns a
+   * function that removes the listener.
    */
   onParent(run: (message: unknown) => void): () => void;
   /** Sends a message to the parent process, if there is one. */

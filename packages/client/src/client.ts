@@ -39,7 +39,7 @@ import { Watches } from './watch/watches.js';
 export interface ClientStats {
   /** All known servers. */
   readonly servers: readonly ServerStats[];
-  /** Attempts after the first. */
+  /** The number of retries so far. */
   readonly retries: number;
 }
 
@@ -223,8 +223,8 @@ export class Client implements Kv {
 }
 
 /**
- * Creates a client with your own clock, random numbers and connections, which also have to provide TLS. Does not wait
- * for a server: calls do.
+ * Creates a client with your own clock, random numbers and connections. Your connections must handle TLS themselves.
+ * Returns without waiting for a server; the first calls wait instead.
  */
 export function createClient(target: string | readonly string[], options: ClientOptions, deps: ClientDeps): Client {
   const parsed = parseTarget(target);

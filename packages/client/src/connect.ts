@@ -28,8 +28,8 @@ export async function connect(target?: string | readonly string[], options: Clie
 }
 
 /**
- * Creates a client without waiting for a server: its calls wait for one. Throws INVALID_ARGUMENT for a wrong target or
- * option.
+ * Creates a client without waiting for a server; the first calls wait instead. Throws INVALID_ARGUMENT for an invalid
+ * target or option.
  */
 export function openClient(target?: string | readonly string[], options: ClientOptions = {}): Client {
   const resolved = resolveClientOptions(options);

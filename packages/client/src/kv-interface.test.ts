@@ -489,6 +489,6 @@ type OfNode =
   | 'peerAddress';
 const ofNode: Same<Exclude<keyof KvorumNode, keyof Kv>, OfNode> = true;
 
-test('what only one of them has is not about keys', () => {
+test('the members that only the client or only the node has are unrelated to keys', () => {
   assert.ok(ofClient && ofNode);
 });

@@ -9,8 +9,8 @@ import type { RateLimitOptions, RateLimitResult } from './recipes/rate-limit.js'
 import type { Keys } from './recipes/keys.js';
 
 /**
- * A cluster's keys, and what is built on them. `connect()` returns a `Kv`, and so does `startNode()`, so a library that
- * takes a `Kv` works with both. Calls reject with a `ClientError`.
+ * The key-value API, plus locks, elections, queues and other recipes. Both `connect()` and `startNode()` return a `Kv`,
+ * so a library that takes a `Kv` works with either. Calls reject with a `ClientError`.
  * @example
  * async function nextId(kv: Kv): Promise<number> {
  *   return (await kv.json.update<number>('last-id', (last = 0) => last + 1)).value;
@@ -20,8 +20,8 @@ export interface Kv extends Keys {
   /** All leases of the cluster with their remaining time. */
   leases(options?: CallOptions): Promise<readonly LeaseInfo[]>;
   /**
-   * Acquires a lock that only one program in the cluster can hold. Waits in line for it. It is held until `release()`,
-   * or until this program dies.
+   * Acquires a cluster-wide lock, waiting in line if another program holds it. The lock is held until `release()`, or
+   * until this program dies or loses contact with the cluster.
    * @example
    * const lock = await kv.lock('nightly-report', { wait: 0 });
    */
@@ -33,13 +33,13 @@ export interface Kv extends Keys {
    */
   withLock<T>(name: string, run: (lock: Lock) => T | Promise<T>, options?: LockOptions): Promise<T>;
   /**
-   * Runs for election. Resolves when this program is the leader. Others see `value` through {@link Kv.leaders}.
+   * Joins an election. Resolves when this program becomes the leader. Others see `value` through {@link Kv.leaders}.
    * @example
    * const leadership = await kv.elect('scheduler', hostname());
    */
   elect(name: string, value: string, options?: ElectOptions): Promise<Leadership>;
   /**
-   * The current leader of an election, then every change. Undefined: there is no leader.
+   * Yields the current leader of an election, then every change. Yields undefined when there is no leader.
    * @example
    * for await (const leader of kv.leaders('scheduler')) console.log(leader?.value);
    */
@@ -48,7 +48,7 @@ export interface Kv extends Keys {
     options?: Pick<CallOptions, 'signal'>,
   ): AsyncGenerator<Leader | undefined, undefined, undefined>;
   /**
-   * Live settings: the keys below a prefix. `defaults` defines their names, types and default values.
+   * Opens live settings, stored as the keys under a prefix. `defaults` defines their names, types and default values.
    * @example
    * const { values } = await kv.config('shop/', { currency: 'EUR', maxItems: 10 });
    */
@@ -64,14 +64,14 @@ export interface Kv extends Keys {
    */
   queue<T = unknown>(name: string, options?: QueueOptions): Queue<T>;
   /**
-   * Counts one use, unless `limit` is reached.
+   * Checks a cluster-wide rate limit. The call counts as one use, unless `limit` is already reached.
    * @example
    * const { allowed } = await kv.rateLimit(`login/${user}`, { limit: 5, per: '1m' });
    */
   rateLimit(name: string, options: RateLimitOptions): Promise<RateLimitResult>;
   /**
-   * Rejects open calls with CANCELLED, then closes the connections or stops the node. Only its creator should call
-   * this. Idempotent.
+   * Rejects pending calls with CANCELLED, then closes the connections or stops the node. Only the code that created
+   * this `Kv` should call this. Idempotent.
    */
   close(): Promise<void>;
   [Symbol.asyncDispose](): Promise<void>;

@@ -4,9 +4,9 @@ import type { ExitName } from '../exit-codes.js';
 
 interface Ending {
   readonly exit: ExitName;
-  /** Undefined: what the caller advises. */
+  /** If undefined, the caller's advice is used. */
   readonly hint?: string;
-  /** Comes between the file and the reason. */
+  /** Text to put between the file name and the reason in the message. */
   readonly state?: string;
 }
 

@@ -47,7 +47,7 @@ export interface EndpointFailure {
   readonly url: string;
   readonly reason: string;
   readonly error?: CommandError;
-  /** Something else than a kvorum node answered. */
+  /** Something other than a kvorum node answered. */
   readonly isForeign?: boolean;
   /** Why the TLS connection failed, if that is the reason. */
   readonly tls?: TlsErrorCode | undefined;

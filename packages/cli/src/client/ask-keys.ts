@@ -12,7 +12,7 @@ const REQUEST_MS = 10_000;
 /** How much longer the command waits than the node, in milliseconds. */
 const GRACE_MS = 2_000;
 
-/** @param target without a timeout, which is added here */
+/** @param target the path and query, without the timeout parameter, which is added here */
 export function askKeys<T>(
   terminal: Terminal,
   flags: ConnectionFlags,

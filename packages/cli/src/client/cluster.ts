@@ -39,7 +39,7 @@ const nodeHealth = z.object({
 
 const clusterHealth = z.object({
   status: z.enum(['ok', 'degraded', 'down']),
-  /** Nodes of an earlier version have none. */
+  /** Older nodes don't send a summary. */
   summary: z.string().default(''),
   toleratedFailures: z.number(),
   nodes: z.array(nodeHealth),
@@ -94,12 +94,12 @@ export async function fetchHealth(terminal: Terminal, flags: ConnectionFlags): P
   return read(terminal, flags, `/cluster/health${query}`, clusterHealth);
 }
 
-/** The last hour of each node. */
+/** Fetches each node's history for the last hour. */
 export async function fetchHistory(terminal: Terminal, flags: ConnectionFlags): Promise<SeenHistory> {
   return (await read(terminal, flags, '/cluster/history', clusterHistory)).shown;
 }
 
-/** By name, formatted for people. */
+/** Fetches the settings by name, formatted for people. */
 export async function fetchSettings(
   terminal: Terminal,
   flags: ConnectionFlags,

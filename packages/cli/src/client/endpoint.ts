@@ -61,7 +61,7 @@ function parseEndpoint(setting: string, text: string, files: TlsSource | undefin
 /** The CAs that Node.js trusts. */
 const systemAuthorities: TlsSource = () => ({});
 
-/** With certificates, never connect without TLS. */
+/** The error for an http:// endpoint with TLS options. A user who gives certificates expects encryption. */
 function contradiction(setting: string, text: string): CommandError {
   const message = `${setting}: "${text}" begins with http://, but a TLS option is set. Use https://, or remove --ca, --cert, --key, --server-name and their KVORUM_* variables`;
   return new CommandError('usage', message, { code: 'INVALID_OPTION', fields: { option: 'endpoint' } });

@@ -26,7 +26,7 @@ const CONNECT_TIMEOUT_MS = 3000;
 /** How long reading a body may take. Bodies are never larger than a request. */
 const BODY_TIMEOUT_MS = 60_000;
 
-/** Begins the message if the headers of an answer arrived, but not its whole body. */
+/** The start of the error message when the headers arrived but the body was incomplete. */
 export const BODY_FAILED = 'cannot read the body';
 
 /** There was no answer to the request. */

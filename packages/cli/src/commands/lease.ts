@@ -26,7 +26,7 @@ Example of a service that is listed while it runs:
   kvorum put services/web/1 10.0.0.7:80 --lease $id
   kvorum lease keep-alive $id`;
 
-/** Timers support no longer times. */
+/** The upper bound for a pause, because timers overflow with very long delays. */
 const PAUSE_MS_MAX = 86_400_000;
 
 export function leaseCommand(terminal: Terminal): Command {
@@ -122,7 +122,7 @@ function keepAlive(terminal: Terminal, flags: ClientFlags, id: bigint | string):
   return askKeys(terminal, flags, { method: 'POST', target: `/leases/${id}/keep-alive` }, lease);
 }
 
-/** Sends three keep-alives per ttl. Repeats a failed one soon, until the lease must have expired. */
+/** Sends three keep-alives per ttl. Retries a failed one quickly, until the lease has certainly expired. */
 async function keepAliveOn(terminal: Terminal, flags: ClientFlags, { id, ttlMs }: Lease): Promise<void> {
   const stop = listenForStop(terminal.control, false);
   const ended = new AbortController();

@@ -165,7 +165,7 @@ test('lease keep-alive: keys live until it ends, and it ends with exit code 1 wh
   const running = start(['lease', 'keep-alive', '7', ...at], terminal);
   await terminal.listening();
   await run(['put', 'service', 'here', '--lease', '7', ...at]);
-  // Longer than the ttl of the lease. A key with the same ttl expires first.
+  // Wait longer than the lease's ttl, by watching another key expire.
   await run(['put', 'beside', 'x', '--ttl', '1500ms', ...at]);
   await run(['watch', 'beside', '--from-revision', '1', '--limit', '2', ...at]);
   assert.equal((await run(['get', 'service', ...at])).out, 'here');

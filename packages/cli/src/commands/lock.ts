@@ -18,7 +18,7 @@ export interface LockDeps {
   readonly exitWith: (code: number) => void;
 }
 
-/** A lock reports its loss before others can have it, by this part of its ttl. */
+/** A lock reports its loss this fraction of its ttl before others can acquire it. */
 const LOST_PART = 1 / 10;
 
 interface LockFlags extends ClientFlags {
@@ -131,13 +131,16 @@ async function hold(
     else throw explainFailure(error);
   } finally {
     stopListening();
-    // If no node can be reached, it expires.
+    // If the release fails, the lock expires with its lease.
     await release().catch(() => undefined);
     await client.close();
   }
 }
 
-/** Without a terminal the command has a process group: what a shell has started ends with the shell. */
+/**
+ * Commands that run in their own process group, so that signals also reach their children. Only used without a
+ * terminal.
+ */
 const grouped = new WeakSet<ChildProcess>();
 
 function send(child: ChildProcess, signal: NodeJS.Signals): void {
@@ -148,7 +151,7 @@ function send(child: ChildProcess, signal: NodeJS.Signals): void {
   try {
     process.kill(-child.pid, signal);
   } catch {
-    // All of the group has ended.
+    // Every process in the group has already exited.
   }
 }
 
@@ -170,12 +173,13 @@ interface Held {
 }
 
 /**
- * Returns the exit code as a shell would. When no node can be reached, the command ends before others can have the lock.
+ * Waits for the command and returns its exit code as a shell would. If no node can be reached, kills the command before
+ * others can acquire the lock.
  */
 async function endOf(child: ChildProcess, { stderr }: Terminal, { held, ttlMs, program }: Held): Promise<number> {
   let kill: NodeJS.Timeout | undefined;
   const onLost = (): void => {
-    // Somebody has revoked the lease, or it expired while this process was suspended: the next holder may have begun.
+    // The lease was revoked, or expired while this process was suspended, so the next holder may already be running.
     const isGone = held.signal.reason instanceof ClientError && held.signal.reason.code === 'LEASE_NOT_FOUND';
     const name = showOnOneLine(Buffer.from(held.name));
     printLine(stderr, `kvorum: ${name} ${isGone ? 'was lost' : 'is about to expire'}: stopping ${program}`);
@@ -186,7 +190,7 @@ async function endOf(child: ChildProcess, { stderr }: Terminal, { held, ttlMs, p
   try {
     return await new Promise<number>((resolve, reject) => {
       child.on('error', (cause) => {
-        // A signal that may not be sent is an error, too; then the command runs on, and with it the lock.
+        // 'error' also fires if a signal can't be sent. Then the command keeps running, so keep the lock.
         if (child.pid === undefined)
           reject(
             new CommandError('usage', `cannot run ${program}: ${wordsOf(cause)}`, { code: 'INVALID_USAGE', cause }),
@@ -230,7 +234,7 @@ function argumentsOf(
   );
 }
 
-/** The same as a ttl, but may be 0. */
+/** Parses a duration like a ttl, but also accepts 0. */
 function readWait(text: string): number {
   return /^0[a-z]*$/i.test(text) ? 0 : readTtl(text);
 }

@@ -13,7 +13,7 @@ interface Verb {
   readonly name: string;
   readonly summary: string;
   readonly description: string;
-  /** Without an argument, the node that gets the request is meant. */
+  /** Whether the node argument is optional. It then defaults to the node that receives the request. */
   readonly isNodeOptional?: true;
   /** The message when it is done. */
   readonly done: (node: string) => string;

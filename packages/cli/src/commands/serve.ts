@@ -94,7 +94,7 @@ async function serve(deps: ServeDeps, flags: ServeFlags, defaults: Record<string
   control.outliveReaders();
   const { supervised } = flags;
   const isSupervised = supervised !== undefined;
-  // Must come first: as process 1 of a container, it ignores signals until it has a listener.
+  // Must come first: as PID 1 in a container, the process ignores signals until it has a listener.
   const requests = listenForStop(control, isSupervised);
   try {
     return await run(deps, flags, defaults, requests, supervised);

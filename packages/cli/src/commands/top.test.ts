@@ -21,7 +21,7 @@ const sample = {
   dataBytes: 0,
 };
 
-test('top shows load and events once in a file, and live in a terminal', async (t) => {
+test('top prints load and events once to a file, and live to a terminal', async (t) => {
   const face = await startTestFace(t);
   const atMs = new Date('2026-01-01T12:00:00').getTime();
   const line = (after: number, fields: Record<string, string>) =>
@@ -72,7 +72,7 @@ test('in a small terminal, top cuts events and leaves out the oldest', async (t)
   for (const line of events) assert.match(line, /^.{59}…$/);
 });
 
-test('without an answer, top says how to name a node', async (t) => {
+test('if no node answers, top says how to specify one', async (t) => {
   const silent = createServer((socket) => socket.destroy()).listen(0, '127.0.0.1');
   t.after(() => silent.close());
   await once(silent, 'listening');

@@ -14,10 +14,9 @@ import { describeHealth } from './health.js';
 
 const EVERY_MS = 1_000;
 const LINES_MAX = 10;
-/** To the top left, and away with what stood there. */
+/** Moves the cursor to the top left and clears the screen. */
 const CLEAR = '\u001b[H\u001b[J';
 
-/** `kvorum top`. */
 export function topCommand(terminal: Terminal): Command {
   const command = new Command('top')
     .summary('show the cluster live in the terminal')
@@ -42,9 +41,9 @@ async function top(terminal: Terminal, flags: ClientFlags): Promise<void> {
   let history: SeenHistory | undefined;
   try {
     for (let round = 0; !ended.signal.aborted; round += 1) {
-      // While no node answers there is nothing else to show.
+      // If no node answers, show the error in place of the report and keep trying.
       const lines = await (async () => {
-        // Its figures change every ten seconds.
+        // The history changes only every ten seconds.
         if (history === undefined || round % 10 === 0) history = await fetchHistory(terminal, flags);
         return look(terminal, flags, history, widthOf(stdout));
       })().catch((error: unknown) => {
@@ -52,7 +51,7 @@ async function top(terminal: Terminal, flags: ClientFlags): Promise<void> {
         return [...wordsOf(error).split('\n'), ...hint, 'trying again …'];
       });
       const text = `${fitted(lines, stdout).join('\n')}\n`;
-      // Over a slow line only what has changed is worth sending.
+      // Redraw only after a change, which matters on slow connections.
       if (text !== shown) stdout.write(CLEAR + text);
       shown = text;
       await sleep(EVERY_MS, undefined, { signal: ended.signal }).catch(() => undefined);
@@ -62,7 +61,7 @@ async function top(terminal: Terminal, flags: ClientFlags): Promise<void> {
   }
 }
 
-/** @param width to cut events to; what to do about a problem is never cut */
+/** @param width event lines are truncated to this width; advice about problems never is */
 async function look(
   terminal: Terminal,
   flags: ClientFlags,
@@ -74,14 +73,14 @@ async function look(
   return [...describeHealth(health), '', ...loadOf(health, history), '', ...events];
 }
 
-/** Some terminals say 0. */
+/** Some terminals report 0 columns. */
 function widthOf({ columns }: Terminal['stdout']): number {
   return columns || 80;
 }
 
-/** The first lines, as many as the terminal has room for. More would scroll the first ones away. */
+/** Keeps only the lines that fit in the terminal. More would scroll the first ones out of view. */
 function fitted(lines: readonly string[], stdout: Terminal['stdout']): readonly string[] {
-  // The cursor stands below the last line.
+  // Leave one row for the cursor.
   let left = (stdout.rows || 24) - 1;
   return lines.filter((line) => {
     left -= Math.max(1, Math.ceil(line.length / widthOf(stdout)));
@@ -89,7 +88,7 @@ function fitted(lines: readonly string[], stdout: Terminal['stdout']): readonly 
   });
 }
 
-/** Over the last ten seconds. */
+/** A table of each node's load over the last ten seconds. */
 function loadOf({ nodes }: SeenHealth, history: SeenHistory): readonly string[] {
   const rows = nodes.map(({ nodeId }) => {
     const recent = history.nodes.find((node) => node.nodeId === nodeId);

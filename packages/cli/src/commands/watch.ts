@@ -137,7 +137,7 @@ function watchOptions(
   };
 }
 
-/** Adds what to do if the next changes were deleted. */
+/** Adds a hint to the error if the next changes were compacted. */
 function withWayOn(error: unknown): unknown {
   if (!(error instanceof ClientError) || error.code !== 'COMPACTED') return error;
   const { code, compactRevision } = error;

@@ -21,7 +21,7 @@ const request = z.object({
 export type ControlRequest = z.infer<typeof request>;
 
 const answer = z.union([
-  /** `nodes`: if the request named none. */
+  /** `nodes` is set if the request did not name a node. */
   z.object({
     ok: z.literal(true),
     message: z.string(),

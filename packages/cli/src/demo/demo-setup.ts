@@ -31,7 +31,7 @@ const NODE_COUNT_DEFAULT = 3;
 
 export class DemoSetup {
   readonly #options: DemoOptions;
-  /** Those with the id 0 are free, because their node was removed. */
+  /** A place with node id 0 is free, because its node was removed. */
   #places: readonly NodePlace[];
   #isFounded: boolean;
   /** Whether the ports are those of the last run. */
@@ -63,7 +63,7 @@ export class DemoSetup {
     return new DemoSetup(options, nodeIds, isFounded, request.port === undefined && last?.port !== undefined);
   }
 
-  /** Of the nodes that will run. */
+  /** The places of the nodes that will run. */
   get places(): readonly NodePlace[] {
     return this.#places.filter(({ nodeId }) => nodeId !== 0);
   }

@@ -172,7 +172,7 @@ test('SIGTERM for npx ends the demo', { skip: process.platform === 'win32' }, as
   context.after(() => signalGroup(shell.pid ?? assert.fail(), 'SIGKILL'));
   let out = '';
   shell.stdout.setEncoding('utf8').on('data', (chunk: string) => (out += chunk));
-  // Not before the demo has closed its output.
+  // 'close' fires only after the demo has closed its output, too.
   const ended = once(shell, 'close');
   await eventually('the demo to start', () => out.includes('Ctrl-C stops all nodes'));
   shell.kill();

@@ -172,8 +172,9 @@ function listenForSignals({ control, env }: Terminal): DemoStop {
 }
 
 /**
- * `npx` and `npm start` run the demo in a shell. A SIGTERM for npm ends that shell, but does not reach the demo. After
- * a SIGHUP the demo goes on without them: then the terminal was closed, and `nohup` keeps the demo.
+ * Calls `run` when npm exits. `npx` and `npm start` run the demo in a shell, and a SIGTERM to npm ends that shell
+ * without reaching the demo. Stops checking after a SIGHUP: the terminal was closed, and a demo under `nohup` must keep
+ * running.
  */
 function onEndOfNpm(env: Terminal['env'], run: () => void): () => void {
   if (env['npm_lifecycle_event'] !== 'npx' && env['npm_package_name'] !== 'kvorum') return () => undefined;

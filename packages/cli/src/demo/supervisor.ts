@@ -15,7 +15,7 @@ export interface SupervisorDeps {
   /** The current command line for the node at a place. */
   readonly plan: (place: NodePlace) => NodePlan;
   readonly onEvent: (event: DemoEvent) => void;
-  /** What a person types to start the nodes that are down. */
+  /** The command that a user types to start the nodes that are down. */
   readonly startCommand: string;
 }
 
@@ -30,7 +30,7 @@ export interface ShownNode {
 export interface StartRequest {
   /** The start is complete when this many nodes are voters. */
   readonly voters: number;
-  /** The time limit for that. */
+  /** How long to wait for those voters. */
   readonly patienceMs: number;
 }
 

@@ -107,7 +107,7 @@ const listenHints: Readonly<Record<string, string>> = {
   EAI_AGAIN: 'Check the host name, or choose an address of this machine',
 };
 
-/** The system error why a port could not be opened, from the error or its causes. */
+/** The system error that kept a port from opening, found in the error or its causes. */
 function listenFailureOf(error: unknown): string | undefined {
   if (!(error instanceof Error)) return undefined;
   const { code } = partsOf(error);

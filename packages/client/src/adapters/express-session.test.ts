@@ -21,7 +21,7 @@ async function memoryNode(t: TestContext): Promise<KvorumNode> {
   return node;
 }
 
-/** The arguments of a callback. */
+/** Resolves with the arguments that the callback receives. */
 function called<Result>(
   call: (done: (error: unknown, result?: Result) => void) => unknown,
 ): Promise<Result | undefined> {

@@ -20,7 +20,7 @@ interface SessionData {
 
 type Callback<Result = void> = (error: unknown, result?: Result) => void;
 
-/** The store's methods. Each returns a promise, and also calls the callback if there is one. */
+/** The store's methods. Each returns a promise, and also calls the callback if you pass one. */
 export interface KvorumSessions {
   get<Data = SessionData>(id: string, callback?: Callback<Data | null>): Promise<Data | null>;
   set(id: string, session: SessionData, callback?: Callback): Promise<void>;
@@ -41,8 +41,8 @@ export interface KvorumSessions {
 
 const optionNames: ReadonlySet<string> = new Set(['prefix', 'ttl']);
 /**
- * express-session calls `touch` on every request. A write is skipped while less than this share of the lifetime has
- * passed.
+ * express-session calls `touch` on every request. The write is skipped until this fraction of the session's lifetime
+ * has passed.
  */
 const TOUCHED_SHARE = 0.01;
 

@@ -18,7 +18,7 @@ function ofKeyv5(store: KeyvKvorum): KeyvKvorum {
 }
 
 const DAY_MS = 86_400_000;
-/** What `set` gets, and after how many days the key expires. 0: at once. */
+/** The expiry argument of `set` in each Keyv version, and the days until the key expires (0: at once). */
 const times: readonly (readonly [ofKeyv5: number | undefined, ofKeyv6: () => number | undefined, days: number])[] = [
   [undefined, () => undefined, Number.POSITIVE_INFINITY],
   [0, () => undefined, Number.POSITIVE_INFINITY],

@@ -10,7 +10,7 @@ export interface KeyvKvorumOptions {
   readonly prefix?: string | undefined;
 }
 
-/** An entry of `setMany`. Keyv 6 passes the time when it expires, Keyv 5 its time to live. */
+/** An entry of `setMany`. Keyv 6 passes an expiry time, Keyv 5 a time to live. */
 interface Entry {
   readonly key: string;
   readonly value: unknown;
@@ -41,7 +41,7 @@ export class KeyvKvorum extends EventEmitter {
   #isBefore6 = false;
   /** Set by Keyv. Namespaces do not share keys. */
   namespace: string | undefined = undefined;
-  /** Read by Keyv 6. With `expires`, it passes `set` the time when a key expires. */
+  /** Read by Keyv 6. `expires` makes Keyv pass an expiry time to `set` instead of a time to live. */
   readonly capabilities = { compatible: true, store: 'keyvStorage', expires: true, methods } as const;
 
   /**
@@ -86,7 +86,7 @@ export class KeyvKvorum extends EventEmitter {
     return (await this.getMany(keys)).map((value) => value !== undefined);
   }
 
-  /** @param time when the key expires, in milliseconds since 1970; in Keyv 4 and 5 its time to live in milliseconds */
+  /** @param time the expiry time in milliseconds since 1970; in Keyv 4 and 5, the time to live in milliseconds */
   async set(key: string, value: unknown, time?: number): Promise<boolean> {
     if (typeof value !== 'string') {
       throw invalidArgument(
@@ -98,7 +98,7 @@ export class KeyvKvorum extends EventEmitter {
     return true;
   }
 
-  // Keyv 5 declares no result, but returns it.
+  // Keyv 5's types declare no result, but Keyv passes the result on to its caller.
   setMany(entries: readonly Entry[]): Promise<void>;
   setMany(entries: readonly Entry[]): Promise<boolean[]>;
   async setMany(entries: readonly Entry[]): Promise<boolean[] | void> {
@@ -131,7 +131,7 @@ export class KeyvKvorum extends EventEmitter {
     await this.#close();
   }
 
-  // The types of Node.js allow any function here, those of Keyv 6 do not.
+  // Narrows the return type: Node.js's types allow any function here, but Keyv 6's don't.
   override listeners(event: string | symbol): Listener[] {
     return super.listeners(event) as Listener[];
   }

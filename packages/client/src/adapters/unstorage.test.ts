@@ -77,7 +77,7 @@ test('keys are listed and cleared within a base', async (t) => {
   ]);
 });
 
-test('`ttl` is in seconds, of the item or of all', async (t) => {
+test('`ttl` is in seconds, whether set per item or on the driver', async (t) => {
   const kv = await memoryNode(t);
   const times: readonly (readonly [ofAll: number | undefined, ofItem: number | undefined, left: unknown])[] = [
     [undefined, undefined, {}],

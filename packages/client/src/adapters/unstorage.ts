@@ -19,7 +19,7 @@ export interface KvorumDriverOptions {
 }
 
 export interface ItemOptions {
-  /** Time to live in seconds. 0: it does not expire. Less than 0: it is removed. */
+  /** Time to live in seconds. With 0 the item never expires; a negative value removes the item. */
   readonly ttl?: number | undefined;
 }
 
@@ -89,7 +89,7 @@ export default function kvorumDriver(options: KvorumDriverOptions = {}) {
       for (const watch of watches) watch.abort();
       await close();
     },
-    /** Reports changes by any program, from now on. */
+    /** Reports changes from now on, no matter which program makes them. */
     watch: async (listener: Listener): Promise<() => void> => {
       const watch = new AbortController();
       watches.add(watch);
@@ -116,7 +116,7 @@ function bytesOf({ buffer, byteOffset, byteLength }: ArrayBufferView): Buffer {
   return Buffer.from(buffer, byteOffset, byteLength);
 }
 
-/** Resolves once the watch has begun, which then runs until its signal aborts or `kv` closes. */
+/** Resolves once the watch has started. The watch then runs until its signal aborts or `kv` closes. */
 async function follow(kv: Kv, options: WatchOptions & { readonly prefix: string }, listener: Listener): Promise<void> {
   const first = kv.watch(options);
   await first.started();
@@ -131,7 +131,7 @@ async function follow(kv: Kv, options: WatchOptions & { readonly prefix: string 
       }
     } catch (error) {
       const code = error instanceof ClientError ? error.code : undefined;
-      // The watch was interrupted for so long that the changes it missed are gone.
+      // The watch was disconnected for so long that the changes it missed have been compacted.
       if (code === 'COMPACTED') {
         const fromRevision = error instanceof ClientError ? error.compactRevision : undefined;
         return report(kv.watch({ ...options, fromRevision }));

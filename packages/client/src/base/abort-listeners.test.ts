@@ -22,7 +22,7 @@ test('listeners on one signal share it, are each called once, and are removed', 
   assert.deepEqual(notified, [1, 2, 3]);
 });
 
-test('many calls and lists add only one listener each to a signal, and end with it', async () => {
+test('many calls and lists add only one listener each to a signal, and end when it aborts', async () => {
   const cluster = new FakeCluster(['a:1']);
   const { clock } = cluster;
   const client = createClient(['a:1'], {}, cluster.deps);

@@ -2,7 +2,7 @@
 import { keyBytesMax, requestBytesMax } from '@kvorum/protocol';
 import { ClientError, invalidArgument } from './errors.js';
 
-/** Text is stored as UTF-8. Don't change the bytes before the call has ended. */
+/** A key or value. Strings are stored as UTF-8. Don't modify a byte array until the call has finished. */
 export type Bytes = string | Uint8Array;
 
 const encoder = new TextEncoder();

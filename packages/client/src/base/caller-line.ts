@@ -5,7 +5,7 @@
  */
 import { ClientError } from './errors.js';
 
-/** A promise for a call. It rejects with what `begin` throws or passes to `reject`. */
+/** Creates the promise for a call. It rejects with the error that `begin` throws or passes to `reject`. */
 export function newCall<T>(begin: (resolve: (value: T) => void, reject: (error: unknown) => void) => void): Promise<T> {
   return new Promise((resolve) => {
     const reject = (error: unknown): void => resolve(failed(error));
@@ -46,6 +46,6 @@ function takeStack(error: unknown, handler: (error: unknown) => never): void {
   if (!(error instanceof ClientError)) return;
   const { stack } = error;
   Error.captureStackTrace(error, handler);
-  // Nobody awaits the call, so the old stack says more.
+  // Nobody awaits the call, so the new stack is empty. Keep the old one.
   if (stack !== undefined && error.stack?.includes('\n    at ') !== true) error.stack = stack;
 }

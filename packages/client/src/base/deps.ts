@@ -11,7 +11,7 @@ export interface Scheduled {
 }
 
 export interface ClientClock {
-  /** Monotonic time in milliseconds, from any start. May have fractions. */
+  /** Monotonic time in milliseconds since an arbitrary origin. May be fractional. */
   nowMs(): number;
   /** Milliseconds of a clock that also runs while the machine is suspended. It may jump. Optional. */
   wallMs?(): number;
@@ -35,8 +35,8 @@ export interface AttemptOptions {
 }
 
 /**
- * What calls of a {@link Channel} reject with: the gRPC status, and whether the request reached the server. `CallError`
- * of `@kvorum/grpc` is one.
+ * The error that calls on a {@link Channel} reject with: the gRPC status, and whether the request reached the server.
+ * `CallError` from `@kvorum/grpc` implements this interface.
  */
 export interface ChannelError {
   /** The gRPC status code, never 0. */
@@ -51,15 +51,15 @@ export interface ChannelError {
   readonly delivery: 'not_sent' | 'unknown' | 'answered';
 }
 
-/** Some keys of a list, and the revision of the whole list. The caller owns the bytes. */
+/** One page of a list, with the revision of the whole list. The caller owns the bytes. */
 export interface KeyPage {
   readonly revision: number;
   readonly rows: readonly Omit<GetResponse, 'more' | 'revision' | 'ttlMs'>[];
 }
 
 /**
- * A connection to one server. It connects on the first call, and again after a loss. Calls made meanwhile wait for one
- * attempt to connect.
+ * A connection to one server. It connects on the first call and reconnects when needed. Calls made while it is
+ * connecting wait for that one attempt.
  */
 export interface Channel {
   /**
@@ -69,7 +69,7 @@ export interface Channel {
   unary(path: string, request: Uint8Array, options: AttemptOptions): Promise<Uint8Array>;
   /** One request, many responses. Leaving the loop, or aborting the signal, ends the call. */
   stream(path: string, request: Uint8Array, options: AttemptOptions): AsyncIterable<Uint8Array>;
-  /** `stream` for List, for servers in this process: nothing is encoded. The first page may be empty. */
+  /** A faster `stream` for List when the server is in this process: nothing is encoded. The first page may be empty. */
   list?(request: ListRequest, options: AttemptOptions): AsyncIterable<KeyPage>;
   /** Ends open calls. Idempotent. */
   close(): Promise<void>;
@@ -84,6 +84,6 @@ export interface ClientDeps {
   readonly clock: ClientClock;
   readonly random: ClientRandom;
   readonly connections: Connections;
-  /** The message of errors after the client was closed. Default: `the client is closed`. */
+  /** The error message for calls made after the client was closed. Default: `the client is closed`. */
   readonly whyClosed?: (() => string) | undefined;
 }

@@ -8,26 +8,26 @@ import type { ClientDeps } from './deps.js';
 /** The server's error codes, and CANCELLED: the signal was aborted, or the client closed. */
 export type ClientErrorCode = ErrorCode | 'CANCELLED';
 
-/** More about an error. */
+/** Additional details of an error. */
 export interface ClientErrorDetails {
-  /** For writes: whether it may have been carried out, or still may be. Always false for reads. */
+  /** For writes: whether the write may have been applied, or may still be. Always false for reads. */
   readonly mayHaveHappened?: boolean;
   /** CONDITION_FAILED: the key's modRevision, 0 if it does not exist. FUTURE_REVISION: the newest revision. */
   readonly revision?: number | undefined;
   /** COMPACTED: the oldest revision that can still be read. */
   readonly compactRevision?: number | undefined;
-  /** The name of the wrong argument or option. */
+  /** The name of the invalid argument or option. */
   readonly field?: string | undefined;
   /** The address of the server that answered last. */
   readonly server?: string | undefined;
 }
 
-/** What every failed call rejects with, after all retries. */
+/** The error that a failed call rejects with, after all retries. */
 export class ClientError extends Error {
   override readonly name = 'ClientError';
   readonly code: ClientErrorCode;
   readonly mayHaveHappened: boolean;
-  // Only declared, because Node.js prints fields even if they are undefined.
+  // These fields use `declare`, because Node.js prints real fields even if they are undefined.
   declare readonly revision: number | undefined;
   declare readonly compactRevision: number | undefined;
   declare readonly field: string | undefined;
@@ -65,10 +65,10 @@ export function closedError({ whyClosed }: Pick<ClientDeps, 'whyClosed'>, detail
   return new ClientError('CANCELLED', whyClosed?.() ?? 'the client is closed', details);
 }
 
-/** Errors of these layers say nothing that the message of the {@link ClientError} doesn't. */
+/** Errors from our own layers add nothing to the message of the {@link ClientError}. */
 const layers = [KvorumError, GrpcError, StreamClosed, Http2Error];
 
-/** The first cause that is not from our own layers: an error of the system, of TLS or of the caller. */
+/** The first cause that is not from our own layers: a system error, a TLS error or the caller's error. */
 function belowLayers(cause: unknown): unknown {
   let error = cause;
   while (layers.some((layer) => error instanceof layer)) error = error instanceof Error ? error.cause : undefined;

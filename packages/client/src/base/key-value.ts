@@ -8,11 +8,11 @@ import { ClientError } from './errors.js';
 /** Longer keys are cut in error messages. */
 const KEY_SHOWN_MAX = 100;
 
-/** What is known about a key besides its value. */
+/** The metadata of a key. */
 export interface KeyMeta {
   /** The revision that created the key. A key that was deleted and written again is a new one. */
   readonly createRevision: number;
-  /** The revision of the last write to the key. `ifModRevision` compares this. */
+  /** The revision of the last write to the key. `ifModRevision` is compared with this. */
   readonly modRevision: number;
   /** The number of writes to the key since it was created, including the first. */
   readonly version: number;
@@ -23,7 +23,7 @@ export interface KeyMeta {
 /** One key and its value. */
 export class KeyValue implements KeyMeta {
   readonly key: Uint8Array;
-  /** Empty with `keysOnly`. */
+  /** Empty if the key was listed with `keysOnly`. */
   readonly value: Uint8Array;
   readonly createRevision: number;
   readonly modRevision: number;
@@ -54,7 +54,7 @@ export class KeyValue implements KeyMeta {
     return toText(this.key);
   }
 
-  /** The value parsed as JSON. `T` is not checked. Throws INVALID_ARGUMENT if it is not JSON. */
+  /** The value parsed as JSON. `T` is not checked. Throws INVALID_ARGUMENT if the value is not valid JSON. */
   json<T = unknown>(): T {
     try {
       return JSON.parse(this.text());

@@ -5,34 +5,34 @@ import { checkTls, type TlsOption } from './tls.js';
 /** All times are in milliseconds. */
 export interface ClientOptions {
   /**
-   * Whether writes carry a session and a sequence number, so that a write that is sent again still happens once.
-   * Without a session, a write is repeated only if the first attempt was certainly not carried out. Default true.
+   * Whether writes carry a session and a sequence number, so that a retried write is applied only once. Without a
+   * session, a write is retried only if the first attempt was certainly not applied. Default true.
    */
   readonly session?: boolean | undefined;
-  /** The time limit of a call, including retries, unless the call has its own. Default 10,000. */
+  /** The timeout of a call, including retries, unless the call sets its own. Default 10,000. */
   readonly timeoutMs?: number | undefined;
-  /** The time limit of one attempt, if another can follow. Default 3,000. */
+  /** The timeout of one attempt of a call that can be retried. Default 3,000. */
   readonly attemptTimeoutMs?: number | undefined;
   /** Reads prefer followers in this zone. */
   readonly zone?: string | undefined;
   /** How long {@link connect} waits for the first server. Default 5,000. */
   readonly connectTimeoutMs?: number | undefined;
-  /** The time limit for connecting to a server. The TLS handshake has another 5,000. Default 1,000. */
+  /** The timeout for connecting to a server. The TLS handshake gets an additional 5,000. Default 1,000. */
   readonly dialTimeoutMs?: number | undefined;
   /** How often to ping a server while calls wait for it. Default 5,000. */
   readonly keepaliveMs?: number | undefined;
-  /** How many calls can share a message. 1 turns batching off. Default 256. */
+  /** The maximum number of calls in one batch. 1 turns batching off. Default 256. */
   readonly maxBatchOperations?: number | undefined;
   /**
-   * How many messages of each kind can wait for one server's answer. Further calls wait and share the next message.
+   * The maximum number of batches of each kind in flight to one server. Further calls wait and go into the next batch.
    * Default 4.
    */
   readonly maxBatchesInFlight?: number | undefined;
   /** Default 1. */
   readonly connectionsPerServer?: number | undefined;
-  /** How often to fetch the list of servers. Failures also trigger it. Default 5,000. */
+  /** How often to refresh the list of servers. A failure also triggers a refresh. Default 5,000. */
   readonly refreshMs?: number | undefined;
-  /** Default `default`. */
+  /** The keyspace to use. Default `'default'`. */
   readonly keyspace?: string | undefined;
   /** Whether to use TLS, and the certificates for it. Default: as the target's scheme says, otherwise no TLS. */
   readonly tls?: TlsOption | undefined;
@@ -109,7 +109,7 @@ function checkInteger(name: string, value: number, min: number, max: number): vo
   throw refused(name, `${name} is ${String(value)}; allowed: an integer from ${min} to ${max}`);
 }
 
-/** Options that are undefined get their default. */
+/** Drops undefined options, so that they get their defaults. */
 function definedOf(options: ClientOptions): Partial<ResolvedClientOptions> {
   return Object.fromEntries(Object.entries(options).filter(([, value]) => value !== undefined));
 }

@@ -107,7 +107,7 @@ function showBytes(value: number): string {
   return value === 0 ? '0' : forms.reduce((best, form) => (form.length < best.length ? form : best));
 }
 
-/** The largest unit that gives a whole number. Days only from two days on. */
+/** Uses the largest unit that gives a whole number. Days are used only for two days or more. */
 function showTime(ms: number): string {
   const best = shownTimeUnits.find(([, unitMs, least]) => ms % unitMs === 0 && ms / unitMs >= least);
   return best === undefined ? `${ms}ms` : `${ms / best[1]}${best[0]}`;

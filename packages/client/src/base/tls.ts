@@ -14,7 +14,8 @@ export interface ClientTls {
   readonly cert?: Pem | undefined;
   readonly key?: Pem | undefined;
   /**
-   * The name that every server's certificate must have. Default: the host of the connection, or any host of the target.
+   * The name that every server's certificate must have. Default: the host being connected to, or any host in the
+   * target.
    */
   readonly serverName?: string | undefined;
 }

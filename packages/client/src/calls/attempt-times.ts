@@ -7,11 +7,11 @@ import type { AttemptOptions } from '../base/deps.js';
 const MARGIN_PART = 0.05;
 const MARGIN_MS_MIN = 25;
 const MARGIN_MS_MAX = 250;
-/** The margin is at most this part of the time. */
+/** The margin is at most this fraction of the time. */
 const MARGIN_PART_MAX = 0.25;
 /**
- * A write is not tried again with less time left than this, or than this part of its time limit: servers check time
- * limits only once per Raft tick.
+ * A write is not retried if it has less time left than this, or than this fraction of its timeout: servers check
+ * timeouts only once per Raft tick.
  */
 const ATTEMPT_MS_MIN = 500;
 const ATTEMPT_PART_MIN = 0.5;

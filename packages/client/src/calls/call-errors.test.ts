@@ -5,7 +5,7 @@ import { failureOf } from '../servers/failure.js';
 import { timeoutError } from './call-errors.js';
 import { newState, type Operation } from './operation.js';
 
-test('a write that may have happened quotes no advice to repeat it', () => {
+test("the error for a write that may have happened omits the server's advice to retry", () => {
   for (const advice of ['try again', 'send the request to another node']) {
     const last = new KvorumError('UNAVAILABLE', `no leader; ${advice}`);
     const messageOf = (isMaybeDone: boolean): string =>

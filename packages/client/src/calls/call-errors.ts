@@ -26,7 +26,10 @@ export function timeoutError(operation: Operation, last: KvorumError | undefined
   return new ClientError('TIMEOUT', `${what}${reason}`, { mayHaveHappened: isMaybeDone }, last);
 }
 
-/** The server's words are about one attempt. If another may have succeeded, its advice to repeat the write is unsafe. */
+/**
+ * The server's message describes one attempt. If another attempt may have succeeded, the message's advice to retry the
+ * write is unsafe.
+ */
 function describeLast({ code, message, cause }: KvorumError, isMaybeDone: boolean): string {
   // An attempt that timed out without an answer adds nothing.
   if (code === 'TIMEOUT' && cause !== undefined) return '';

@@ -7,7 +7,7 @@ import type { Operation } from './operation.js';
 const BATCH_BYTES_MAX = 1 << 20;
 /** Approximate size of a call besides key and value. */
 const CALL_BYTES = 64;
-/** Fewer calls than this share one message, even if several servers could take them. */
+/** Below this number, calls go into one message, even if several servers could take them. */
 const SHARE_MIN = 32;
 
 function bytesOf(operation: Operation): number {
@@ -25,7 +25,7 @@ export class CallQueue {
   readonly #sessions: SessionSource | undefined;
   readonly #fresh = new Fifo<Operation>();
   readonly #again = new Fifo<Operation>();
-  /** Average size of a call's answer, of recent ones. */
+  /** The average response size of recent calls. */
   #answerBytes = 0;
 
   /** @param sessions source of sequence numbers; without it writes have none */
@@ -44,8 +44,8 @@ export class CallQueue {
   }
 
   /**
-   * A retry that needs a new sequence number queues with the new calls. Otherwise it could block retries that have
-   * theirs, while it waits for them.
+   * A retry that needs a new sequence number is queued with the new calls. Otherwise it could block the retries that
+   * already have a number, while also waiting for them to finish.
    */
   pushAgain(operation: Operation): void {
     const hasNumber = this.#sessions === undefined || operation.kind === 'get' || operation.session !== undefined;
@@ -57,7 +57,7 @@ export class CallQueue {
     this.#answerBytes += (bytes / operations - this.#answerBytes) / 8;
   }
 
-  /** How many calls each of `servers` servers gets, if they share all that wait. */
+  /** How many calls each server gets if the waiting calls are split among `servers` servers. */
   share(servers: number): number {
     return servers > 1 ? Math.max(SHARE_MIN, Math.ceil(this.length / servers)) : this.#operationsMax;
   }

@@ -1,8 +1,8 @@
 /**
- * Sends calls in batches and delivers the answers. Calls of the same turn share messages, and each message goes to the
- * best server at that moment. Few messages per server are open at a time, so under load they get larger, not more.
- * Failed calls that can be retried go through the same queue. A write is never repeated if servers could carry it out
- * twice.
+ * Sends calls in batches and delivers the responses. Calls made in the same event loop turn share messages, and each
+ * message goes to the best server at that moment. Only a few messages per server are in flight at a time, so more load
+ * makes messages larger, not more frequent. Retries go through the same queue. A write is never retried if the servers
+ * could apply it twice.
  */
 import { AbortListeners } from '../base/abort-listeners.js';
 import type { AttemptOptions, ClientDeps } from '../base/deps.js';
@@ -21,13 +21,13 @@ import { messageOf } from './messages.js';
 import { type Operation, STALE_ANSWERS_MAX } from './operation.js';
 import { decideRetry } from './retry.js';
 
-/** How many microtasks a batch waits for more calls, while there are new ones. */
+/** The maximum number of microtasks that a batch waits while new calls keep arriving. */
 const HOPS_MAX = 8;
-/** Open messages per server and kind, if batching is off. */
+/** The limit for messages in flight per server and kind, if batching is off. */
 const SINGLES_IN_FLIGHT_MAX = 1_000;
 /**
- * Open messages per server for calls that can't be batched. Fewer than a session allows, so that other writes can go
- * on.
+ * The limit for messages in flight per server, for calls that can't be batched. It is smaller than a session's window,
+ * so that other writes can proceed.
  */
 const UNBATCHED_IN_FLIGHT_MAX = 256;
 
@@ -55,7 +55,7 @@ export class Dispatcher {
   #submitted = 0;
   #submittedBefore = 0;
   #isClosed = false;
-  /** Attempts after the first. */
+  /** The number of retries so far. */
   retries = 0;
 
   constructor(deps: ClientDeps, servers: Servers, options: DispatcherOptions) {
@@ -122,7 +122,7 @@ export class Dispatcher {
     }
     this.#isFlushing = false;
     if (this.#isClosed) return;
-    // Before the batches, which could fill the session's window.
+    // Single writes go first, because batches could fill the session's window.
     this.#pump(Lane.singleWrite);
     this.#pump(Lane.lease);
     this.#pump(Lane.write);
@@ -303,8 +303,8 @@ export class Dispatcher {
 }
 
 /**
- * A follower said that its data is too old: try another, then the leader, and finally a linearizable read. Returns
- * false after all that.
+ * Handles a server whose data is too stale: tries another follower, then the leader, and finally a linearizable read.
+ * Returns false when all of these have been tried.
  */
 function nextForStale(operation: Operation): boolean {
   operation.staleAnswers += 1;

@@ -18,12 +18,12 @@ export interface ReadFields {
   readonly revision: number;
 }
 
-/** Two followers, and the leader, whose data may be too old as well. */
+/** Allows for stale answers from two followers and from the leader. */
 export const STALE_ANSWERS_MAX = 3;
 
 /**
- * How to read after `staleAnswers` servers had data that was too old: in the end linearizably, which always works but
- * costs a round trip.
+ * The consistency to use after `staleAnswers` servers were too stale. The last resort is a linearizable read, which is
+ * never stale but costs a round trip.
  */
 export function readAfter(read: ReadFields, staleAnswers: number): ReadFields {
   return staleAnswers < STALE_ANSWERS_MAX ? read : newestOf(read);
@@ -62,16 +62,16 @@ interface OperationBase {
   deadlineMs: number;
   readonly reject: (error: ClientError) => void;
   isSettled: boolean;
-  /** It was sent and not answered yet. */
+  /** The call was sent and has no response yet. */
   isInFlight: boolean;
   /** An earlier attempt may have been carried out, or still may be. */
   isMaybeDone: boolean;
-  /** It must be sent alone, because its batch was too large. */
+  /** The call must be sent alone, because its batch was too large. */
   isAlone: boolean;
   attempts: number;
   /** How many servers had data that was too old. */
   staleAnswers: number;
-  /** The failure that says most about the cause. */
+  /** The most informative failure so far. */
   lastFailure: Failure | undefined;
   /** Session and sequence number of the first attempt. All retries use the same. */
   session: Session | undefined;

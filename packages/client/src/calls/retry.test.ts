@@ -8,14 +8,14 @@ const read: RetryCase = { isWrite: false, isOnce: false, isMaybeDone: false };
 const bare: RetryCase = { isWrite: true, isOnce: false, isMaybeDone: false };
 const inSession: RetryCase = { isWrite: true, isOnce: true, isMaybeDone: false };
 
-/** An error from a server, about a write that may have happened or did not; or one from the connection. */
+/** An error from a server (the write may or may not have happened), or from the connection. */
 function failed(code: ErrorCode, from: 'answer' | 'connection', isNotDone: boolean): Failure {
   return { error: new KvorumError(code, code), isAnswer: from === 'answer', isNotDone };
 }
 
 test('reads, writes with a session, and writes that certainly did not happen are retried', () => {
   const rows: [Failure, string, string, string][] = [
-    // failure, a read, a write without session, a write in one
+    // Columns: the failure, then the decision for a read, a write without a session, and a write with one.
     [failed('UNAVAILABLE', 'answer', true), 'elsewhere', 'elsewhere', 'elsewhere'],
     [failed('UNAVAILABLE', 'answer', false), 'again', 'fail', 'again'],
     [failed('UNAVAILABLE', 'connection', true), 'elsewhere', 'elsewhere', 'elsewhere'],

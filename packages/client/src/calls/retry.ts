@@ -4,7 +4,7 @@ import type { Failure } from '../servers/failure.js';
 /** What the decision depends on. */
 export interface RetryCase {
   readonly isWrite: boolean;
-  /** Repeating it is safe, because it has a sequence number or is idempotent. */
+  /** Retrying the call is safe, because it has a sequence number or is idempotent. */
   readonly isOnce: boolean;
   /** An earlier attempt may have been carried out. */
   readonly isMaybeDone: boolean;
@@ -18,7 +18,7 @@ export type RetryDecision = 'again' | 'elsewhere' | 'newSession' | 'fail';
 
 /** Errors from servers after which a retry may succeed, perhaps on another server. */
 const passing: ReadonlySet<string> = new Set(['UNAVAILABLE', 'STOPPED', 'TIMEOUT', 'TOO_MANY_REQUESTS', 'CORRUPT']);
-/** Statuses without our error detail, sent by a proxy or another program, that mean that the request is wrong. */
+/** Statuses that mean the request is invalid when they come without our error detail, as from a proxy. */
 const foreignAndFinal: ReadonlySet<string> = new Set([
   'INVALID_ARGUMENT',
   'ROUTE_NOT_FOUND',
@@ -32,7 +32,7 @@ const foreignAndFinal: ReadonlySet<string> = new Set([
  */
 export function decideRetry(call: RetryCase, { error, isAnswer, isNotDone }: Failure): RetryDecision {
   if (error.code === 'SESSION_EXPIRED' && call.isOnce) {
-    // With the session, the result of the earlier attempt is lost. This attempt did nothing.
+    // The result of any earlier attempt was lost with the session. This attempt did nothing.
     return call.isMaybeDone ? 'fail' : 'newSession';
   }
   if (!isPassing(error.code, isAnswer)) return 'fail';

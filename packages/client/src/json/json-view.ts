@@ -35,7 +35,7 @@ export class JsonValue<T> implements KeyMeta {
   }
 }
 
-/** The type of `JSON.parse`, for callers that don't name one. */
+/** The return type of `JSON.parse`, for callers that don't specify a type. */
 export type AnyJson = ReturnType<JSON['parse']>;
 
 export interface JsonDeps {
@@ -46,9 +46,7 @@ export interface JsonDeps {
   readonly updates: Updates;
 }
 
-/**
- * The same calls as the client's, with JSON values. `T` is not checked: a value has the type that its writer gave it.
- */
+/** The client's calls, with values encoded as JSON. `T` is not checked at runtime. */
 export class JsonView {
   readonly #client: JsonDeps;
 
@@ -56,7 +54,10 @@ export class JsonView {
     this.#client = client;
   }
 
-  /** Undefined if the key does not exist. Rejects with INVALID_ARGUMENT if the value is not JSON. */
+  /**
+   * Reads a JSON value. Resolves with undefined if the key does not exist. Rejects with INVALID_ARGUMENT if the value
+   * is not valid JSON.
+   */
   async get<T = unknown>(key: Bytes, options: ReadOptions = {}): Promise<JsonValue<T> | undefined> {
     const found = await this.#client.get(key, options);
     return found === undefined ? undefined : new JsonValue<T>(found);
@@ -80,8 +81,8 @@ export class JsonView {
   }
 
   /**
-   * Reads the value, calls `change`, and writes the result, again if another write came in between. `change` gets
-   * undefined if the key does not exist. It may be called many times and must not modify its argument.
+   * Reads the value, calls `change`, and writes the result. Starts over if the key was written in between. `change`
+   * gets undefined if the key does not exist. It may be called many times and must not modify its argument.
    * `options.timeoutMs` applies to each read and write.
    * @example
    * await kv.json.update('hits', (count = 0) => count + 1);

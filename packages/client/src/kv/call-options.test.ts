@@ -75,7 +75,7 @@ test('a value that is not JSON, written or read, gives a ClientError that names 
   await clock.until(client.close());
 });
 
-test('a key with a ttl waits until all servers support it: an older one would write it forever', async () => {
+test('a write with a ttl waits until all servers support it: an older server would never expire the key', async () => {
   const cluster = new FakeCluster(['a:1']);
   const { clock } = cluster;
   cluster.featureLevel = 0;

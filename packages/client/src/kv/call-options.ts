@@ -9,7 +9,7 @@ import type { LifetimeFields, ReadFields, WriteFields } from '../calls/operation
 import { Lane, type LaneIndex } from '../servers/endpoint.js';
 
 export interface CallOptions {
-  /** Aborting it rejects the call with CANCELLED. */
+  /** Aborting this signal rejects the call with CANCELLED. */
   readonly signal?: AbortSignal | undefined;
   /** Time limit of the call in milliseconds, including retries. */
   readonly timeoutMs?: number | undefined;
@@ -25,7 +25,7 @@ export interface ReadOptions extends CallOptions {
   readonly revision?: number | undefined;
 }
 
-/** At most one condition. If it is not met, the call rejects with CONDITION_FAILED and the key's `revision`. */
+/** Set at most one condition. If it is not met, the call rejects with CONDITION_FAILED and the key's `revision`. */
 export interface WriteOptions extends CallOptions {
   /**
    * Write only if this is the key's modRevision. An explicit undefined is refused, because the write would be

@@ -7,7 +7,7 @@ import { timeoutOf, type WriteOptions, writeFields } from './call-options.js';
 import type { VerbDeps } from './verb-deps.js';
 
 export interface DeleteResult {
-  /** The revision of the deletion, or the newest one if the key did not exist. */
+  /** The revision of the deletion, or the current revision if the key did not exist. */
   readonly revision: number;
   /** Whether the key existed. */
   readonly deleted: boolean;

@@ -12,16 +12,16 @@ import { submitWhenKnown, type VerbDeps } from './verb-deps.js';
 export interface IncrementOptions extends CallOptions {
   /** What to add; may be negative. Default 1. */
   readonly by?: number | undefined;
-  /** If the result would be lower, rejects with OUT_OF_BOUNDS and changes nothing. */
+  /** If the result would be below this, the call rejects with OUT_OF_BOUNDS and changes nothing. */
   readonly min?: number | undefined;
-  /** If the result would be higher, rejects with OUT_OF_BOUNDS and changes nothing. */
+  /** If the result would be above this, the call rejects with OUT_OF_BOUNDS and changes nothing. */
   readonly max?: number | undefined;
   /** If the key is new, it expires after this time. An existing key keeps its time to live or its lease. */
   readonly ttl?: Duration | undefined;
 }
 
 export interface IncrementResult {
-  /** The new number. */
+  /** The value after the increment. */
   readonly value: number;
   /** The revision of the write, and the key's new modRevision. */
   readonly revision: number;

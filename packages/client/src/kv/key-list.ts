@@ -19,7 +19,7 @@ export class Deferred<T> {
 }
 
 /**
- * Rows in key order, for one reader. Leaving the loop ends the list.
+ * An async iterator over rows in key order. It can be read only once. Breaking out of the loop ends the list.
  * @example
  * const jobs = kv.list({ prefix: 'jobs/' });
  * for await (const job of jobs) console.log(job.keyText());
@@ -30,7 +30,7 @@ export class KeyList<Row = KeyValue> implements AsyncIterableIterator<Row, undef
   readonly #revision: Deferred<number>;
   #page: readonly Row[] = [];
   #at = 0;
-  /** How many calls of {@link KeyList.next} wait for a page, and the last of them. */
+  /** The number of {@link KeyList.next} calls that are waiting for a page, and the latest such call. */
   #waiting = 0;
   #last: Promise<unknown> | undefined = undefined;
   /** Fetches the first page for {@link KeyList.revision}. If it fails, the reader gets the error, too. */
@@ -44,8 +44,8 @@ export class KeyList<Row = KeyValue> implements AsyncIterableIterator<Row, undef
   }
 
   /**
-   * The revision of all rows, also if there are none. A watch from the next revision misses nothing. Rejects as reading
-   * does.
+   * The revision at which the list is read, even if the list is empty. A watch from the next revision misses nothing.
+   * Rejects with the same errors as reading the rows.
    */
   revision(): Promise<number> {
     if (!this.#hasBegun) {
@@ -70,7 +70,7 @@ export class KeyList<Row = KeyValue> implements AsyncIterableIterator<Row, undef
 
   next(): Promise<IteratorResult<Row, undefined>> {
     this.#hasBegun = true;
-    // Most rows are already here and need no further promise.
+    // Usually the row is already buffered, so no extra promise is needed.
     if (this.#waiting === 0 && this.#ahead === undefined && this.#at < this.#page.length) {
       return Promise.resolve(this.#take());
     }

@@ -12,7 +12,7 @@ const addresses = ['a:1', 'b:1', 'c:1'];
 interface Rig {
   readonly cluster: FakeCluster;
   readonly client: Client;
-  /** Calls for leases since the last look, with their times. */
+  /** The lease calls since `seen` was last called, with their times. */
   readonly seen: () => string[];
   /** How each call ends. */
   fate: (address: string, method: string) => Fate;
@@ -46,7 +46,7 @@ async function start(): Promise<Rig> {
   return rig;
 }
 
-test('a lease is kept alive after each third of its time, until it is revoked', async () => {
+test('a lease is renewed every third of its ttl, until it is revoked', async () => {
   const { cluster, client, seen } = await start();
   const { clock, store } = cluster;
   const lease = await clock.until(client.lease({ ttl: '9s' }));
@@ -65,7 +65,7 @@ test('a lease is kept alive after each third of its time, until it is revoked', 
   await clock.until(client.close());
 });
 
-test('if no server answers, the signal aborts before the servers end the lease, by a tenth of its time', async () => {
+test('if no server answers, the signal aborts a tenth of the ttl before the servers end the lease', async () => {
   for (const fate of ['silent', 'lost', 'notSent', new KvorumError('INTERNAL', 'a bug')] satisfies Fate[]) {
     for (const ttlMs of [100, 1_000, 10_000]) {
       const rig = await start();
@@ -169,7 +169,7 @@ test('a lost answer does not create a second lease, and an id that is taken is r
   await clock.until(rig.client.close());
 });
 
-test('a lease that was created slowly counts from the attempt that was answered', async () => {
+test('the ttl of a slowly created lease counts from the attempt that was answered', async () => {
   const rig = await start();
   const { clock, store } = rig.cluster;
   const fromMs = clock.nowMs();

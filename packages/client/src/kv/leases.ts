@@ -1,6 +1,7 @@
 /**
- * Leases that the client keeps alive. Servers count a lease's time from when they receive a keep-alive; the client
- * counts from when it sent it, which is earlier. So the holder learns of the loss before anyone else can.
+ * Leases that the client keeps alive. Servers count a lease's ttl from when they receive a keep-alive; the client
+ * counts from when it sent the keep-alive, which is earlier. So the holder learns that a lease has expired before
+ * anyone else can.
  */
 import { kvMethods } from '@kvorum/protocol/kvorum/v1/kv.js';
 import { checkOptions } from '../base/call-options-check.js';
@@ -12,7 +13,7 @@ import { singleCall } from './single-call.js';
 import type { VerbDeps } from './verb-deps.js';
 
 export interface LeaseOptions extends CallOptions {
-  /** How long the lease lives without keep-alives, such as after this program has died. At least 100 ms. */
+  /** How long the lease survives without keep-alives, for example after this program dies. At least 100 ms. */
   readonly ttl: Duration;
 }
 
@@ -21,11 +22,11 @@ export interface Lease {
   readonly id: bigint;
   readonly ttlMs: number;
   /**
-   * Aborted when the lease has ended, or can't be renewed because no server answers. In that case it aborts a tenth of
-   * `ttlMs` before the servers would delete the keys. Also aborted by `revoke()` and when the client closes.
+   * Aborts when the lease has ended, when you call `revoke()`, and when the client closes. If the lease can't be
+   * renewed because no server answers, the signal aborts a tenth of `ttlMs` before the servers would delete the keys.
    */
   readonly signal: AbortSignal;
-  /** Ends the lease and deletes its keys. No error if it has already ended. */
+  /** Ends the lease and deletes its keys. Succeeds even if the lease has already ended. */
   revoke(options?: CallOptions): Promise<void>;
   /** The same as `revoke()`, for `await using`. */
   [Symbol.asyncDispose](): Promise<void>;
@@ -35,27 +36,27 @@ export interface Lease {
 export interface LeaseInfo {
   readonly id: bigint;
   readonly ttlMs: number;
-  /** How long it lives if no keep-alive follows. */
+  /** The time until the lease expires, unless it is renewed. */
   readonly remainingMs: number;
 }
 
 const names: ReadonlySet<string> = new Set(['signal', 'timeoutMs', 'ttl']);
 const TTL_MS_MIN = 100;
-/** Parts of `ttlMs`: when to send the next keep-alive, and how long before its end a lease counts as lost. */
+/** Fractions of `ttlMs`: the keep-alive interval, and how long before its expiry a lease counts as lost. */
 const KEEP_ALIVE_PART = 1 / 3;
 const MARGIN_PART = 1 / 10;
-/** The delay after a failed keep-alive, as part of `ttlMs`. */
+/** The delay after a failed keep-alive, as a fraction of `ttlMs`. */
 const PAUSE_PART = 1 / 50;
 const PAUSE_MS_MAX = 1_000;
 /** How often to check whether the machine was suspended: timers may stop meanwhile. */
 const SUSPEND_CHECK_MS = 250;
-/** The longest times that timers and calls support. */
+/** Upper bounds, so that timer delays and call timeouts stay in their supported ranges. */
 const KEEP_ALIVE_MS_MAX = 86_400_000;
 const KEEP_ALIVE_TIMEOUT_MS_MAX = 3_600_000;
 
 type LeaseDeps = Pick<ClientDeps, 'clock' | 'random' | 'whyClosed'>;
 
-/** A moment on both clocks. */
+/** A point in time on both the monotonic clock and the wall clock. */
 interface Moment {
   readonly ms: number;
   readonly wallMs: number;
@@ -114,7 +115,7 @@ export class Leases {
     return response.decode(answer).leases.map(({ lease, ttlMs, remainingMs }) => ({ id: lease, ttlMs, remainingMs }));
   }
 
-  /** The remaining leases end when their time is up. */
+  /** Stops renewing. The remaining leases expire on the servers. */
   close(): void {
     this.#isClosed = true;
     this.#suspendCheck?.cancel();
@@ -149,8 +150,8 @@ export class Leases {
   }
 
   /**
-   * When the lease began; undefined if the id is taken. The client chooses the id, so that a retry does not create a
-   * second lease.
+   * Creates the lease. Resolves with its start time, or undefined if the id is taken. The client chooses the id, so
+   * that a retry does not create a second lease.
    */
   async #ask(id: bigint, ttlMs: number, options: CallOptions): Promise<Moment | undefined> {
     const { path, request } = kvMethods.grantLease;
@@ -164,7 +165,7 @@ export class Leases {
       return sent.at(-1);
     } catch (error) {
       if (!(error instanceof ClientError) || error.code !== 'LEASE_EXISTS') throw error;
-      // An earlier attempt created it, but its answer was lost.
+      // An earlier attempt created the lease, but the response was lost.
       return error.mayHaveHappened ? sent[0] : undefined;
     }
   }
@@ -186,7 +187,7 @@ class KeptLease implements Lease {
   readonly ttlMs: number;
   readonly #deps: KeptLeaseDeps;
   readonly #lost = new AbortController();
-  /** Starts the next keep-alive. Undefined while one is open. */
+  /** Starts the next keep-alive. Undefined while a keep-alive is in flight. */
   #timer: Scheduled | undefined = undefined;
   /** When the last answered keep-alive was sent. */
   #lived: Moment;

@@ -23,11 +23,11 @@ import { KeyList, Deferred } from './key-list.js';
 export interface ListOptions extends ReadOptions {
   /** Keys that begin with this. Can be combined with `start` and `end`. */
   readonly prefix?: Bytes | undefined;
-  /** The first key, included. */
+  /** The start of the range (inclusive). */
   readonly start?: Bytes | undefined;
-  /** The end of the range, not included. */
+  /** The end of the range (exclusive). */
   readonly end?: Bytes | undefined;
-  /** The most rows to return. 0: no limit. */
+  /** The maximum number of rows. 0 means no limit. */
   readonly limit?: number | undefined;
   /** Omit the values. */
   readonly keysOnly?: boolean | undefined;
@@ -183,7 +183,7 @@ async function* pagesFrom(
   }
 }
 
-/** Pages as objects, or encoded messages. */
+/** Yields decoded pages if the channel supports them, otherwise encoded messages. */
 function partsFrom(
   channel: Channel,
   request: ListRequest,
@@ -193,7 +193,7 @@ function partsFrom(
   return channel.list?.(request, options) ?? channel.stream(path, codec.encode(request), options);
 }
 
-/** Fixes the revision for the rest of the list, on any server. */
+/** Pins the revision for the rest of the list, even if it continues on another server. */
 function tell(listing: Listing, revision: number): void {
   if (listing.revision !== undefined || !(revision > 0)) return;
   listing.revision = revision;
@@ -220,7 +220,7 @@ function hasGivenUpFollowers({ staleAnswers }: Listing): boolean {
   return staleAnswers > 1;
 }
 
-/** Waits before the next attempt; throws if there must be none. */
+/** Waits before the next attempt. Throws if the list must not be retried. */
 async function pauseAfter(list: ListDeps, listing: Listing, endpoint: Endpoint, cause: unknown): Promise<void> {
   const { clock, random } = list.deps;
   if (listing.signal.aborted) throw cancelled(list, listing);

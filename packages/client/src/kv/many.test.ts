@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import type { KeyValue } from '../base/key-value.js';
 import { deletePrefix } from './many.js';
 
-test('a deletion that fails while the list goes on rejects the call, and is no unhandled rejection', async () => {
+test('a deletion that fails during the listing rejects the call, without an unhandled rejection', async () => {
   const unhandled: unknown[] = [];
   const note = (reason: unknown): number => unhandled.push(reason);
   process.on('unhandledRejection', note);

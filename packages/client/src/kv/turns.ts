@@ -1,21 +1,23 @@
-/** Runs functions with the same name one after the other, where they would only conflict. */
+/** Runs functions with the same name one at a time, because running them concurrently would only cause conflicts. */
 import { AbortListeners } from '../base/abort-listeners.js';
 import type { ClientClock } from '../base/deps.js';
 
-/** The longest wait. A function that waits for a later one in its line would otherwise deadlock. */
+/** The longest wait. Without a limit, a function that awaits one queued behind it would deadlock. */
 const TURN_MS_MAX = 1_000;
 
 export class Turns {
   readonly #clock: ClientClock;
   readonly #aborts = new AbortListeners();
-  /** By name: resolves when the last function of the line is done. */
+  /** For each name, a promise that resolves when the last queued function is done. */
   readonly #last = new Map<string, Promise<void>>();
 
   constructor(clock: ClientClock) {
     this.#clock = clock;
   }
 
-  /** Runs after earlier functions of this name. An aborted signal ends the wait, and `run` has to check it. */
+  /**
+   * Calls `run` after earlier functions with this name. Aborting the signal only ends the wait; `run` must check it.
+   */
   async take<T>(name: string, run: () => Promise<T>, signal: AbortSignal | undefined): Promise<T> {
     const before = this.#last.get(name);
     let end = (): void => undefined;

@@ -89,7 +89,7 @@ test('each call is encoded as documented', async () => {
   for (const [build, expected] of rows) assert.deepEqual(await sent(build), asSent(expected));
 });
 
-test('a wrong argument throws in the call that has it', () => {
+test('an invalid argument throws in the method that receives it', () => {
   const cluster = new FakeCluster(['a:1']);
   const client = createClient(['a:1'], {}, cluster.deps);
   const add = (name: string, ...args: unknown[]) => {
@@ -132,7 +132,7 @@ test('if a transaction was committed but its reads are lost, the error says so',
   await clock.until(client.close());
 });
 
-test('a transaction that is built in a loop has as many results', async () => {
+test('a transaction that is built in a loop has one result per operation', async () => {
   const cluster = new FakeCluster(['a:1']);
   const { clock, store } = cluster;
   const client = createClient(['a:1'], {}, cluster.deps);

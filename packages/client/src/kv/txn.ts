@@ -37,15 +37,15 @@ export type TxnListOptions = Pick<ListOptions, 'prefix' | 'start' | 'end' | 'lim
 export interface TxnRows {
   readonly rows: readonly KeyValue[];
   /**
-   * There are more keys than the limit, or than the 1,000 keys and 1 MiB that a transaction can read. To read the rest,
-   * use `list` at the result's `revision`.
+   * True if `rows` is incomplete, because of `limit` or because a transaction can read at most 1,000 keys and 1 MiB. To
+   * read the rest, use `list` at the result's `revision`.
    */
   readonly more: boolean;
 }
 
-/** The outcome, with one result for each call of the branch that ran, in order. */
+/** The outcome of a transaction, with one result for each operation in the branch that ran, in order. */
 export type TxnResult<Then, Else> = {
-  /** The revision of all writes, or the newest one if there were none. */
+  /** The revision of the transaction's writes, or the current revision if it wrote nothing. */
   readonly revision: number;
 } & ({ readonly succeeded: true; readonly results: Then } | { readonly succeeded: false; readonly results: Else });
 
@@ -56,13 +56,14 @@ type With<Result, Then extends Results, Else extends Results, Branch> = Branch e
   : Txn<Then, [...Else, Result], Branch>;
 
 /**
- * Reads and writes that are carried out in order and atomically, at one revision. Each method adds to this transaction
- * and returns it, and throws if an argument is wrong. Nothing is sent before `commit()`. A transaction can write each
- * key only once.
+ * Reads and writes that run in order and atomically, at one revision. Each method adds to this transaction and returns
+ * it, or throws if an argument is invalid. Nothing is sent before `commit()`. A transaction can write each key only
+ * once.
  */
 export interface Txn<Then extends Results = Results, Else extends Results = Results, Branch = 'then' | 'else'> {
   /**
-   * Adds a comparison. If all are true before the transaction, the first branch runs, otherwise what follows `else()`.
+   * Adds a comparison. Comparisons are evaluated before any operation. If all are true, the operations before `else()`
+   * run; otherwise those after it run.
    */
   if<Target extends keyof TxnTargets>(
     key: Bytes,
@@ -70,14 +71,14 @@ export interface Txn<Then extends Results = Results, Else extends Results = Resu
     operator: keyof typeof operators,
     operand: TxnTargets[Target],
   ): Txn<Then, Else, Branch>;
-  /** What follows runs if a comparison is false. */
+  /** Starts the branch that runs if any comparison is false. */
   else(): Txn<Then, Else, 'else'>;
   get(key: Bytes): With<KeyValue | undefined, Then, Else, Branch>;
   list(options?: TxnListOptions): With<TxnRows, Then, Else, Branch>;
   set(key: Bytes, value: Bytes, options?: LifetimeOptions): With<SetResult, Then, Else, Branch>;
   delete(key: Bytes): With<DeleteResult, Then, Else, Branch>;
   deletePrefix(prefix: Bytes): With<DeletePrefixResult, Then, Else, Branch>;
-  /** Carries the transaction out, exactly once even if servers fail. */
+  /** Runs the transaction. Retries never apply it twice, even if servers fail. */
   commit(options?: CallOptions): Promise<TxnResult<Then, Else>>;
 }
 
@@ -216,7 +217,8 @@ export class TxnBuilder implements Txn<[], [], 'then'> {
 }
 
 /**
- * Wraps the transaction in another one with the conditions, so that a failed condition differs from a false comparison.
+ * Nests the transaction in an outer one that checks the guards, so that a failed guard can be told from a false
+ * comparison.
  */
 function guarded(txn: Init<WireTxn>, guards: readonly Guard[]): Init<WireTxn> {
   if (guards.length === 0) return txn;
@@ -224,7 +226,7 @@ function guarded(txn: Init<WireTxn>, guards: readonly Guard[]): Init<WireTxn> {
   return { compares, success: [{ txn }], failure: [] };
 }
 
-/** Throws if a condition was not met. */
+/** Unwraps the response of a guarded transaction. Throws if a guard failed. */
 function ofGuarded(
   { succeeded, results, revision, readsCompacted }: TxnResponse,
   guards: readonly Guard[],

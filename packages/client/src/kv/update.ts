@@ -29,7 +29,7 @@ export class Updates {
     this.#turns = new Turns(clock);
   }
 
-  /** Reads the value, calls `change`, and writes the result, again if another write came in between. */
+  /** Reads the value, calls `change`, and writes the result. Starts over if the key was written in between. */
   async run<Value>(
     key: Bytes,
     change: (old: KeyValue | undefined) => Value | Promise<Value>,

@@ -4,7 +4,7 @@ import type { Operation } from '../calls/operation.js';
 /** What a call needs from its client. */
 export interface VerbDeps {
   readonly dispatcher: { submit(operation: Operation, signal: AbortSignal | undefined): void };
-  /** Waits until all servers support leases and expiring keys, see `Resolver`. Undefined if they do. */
+  /** Waits until all servers support leases and expiring keys; see `Resolver`. Returns undefined if they already do. */
   readonly untilLifetimes: (timeoutMs: number, signal: AbortSignal | undefined) => Promise<number> | undefined;
   /** The default time limit. */
   readonly timeoutMs: number;

@@ -1,7 +1,7 @@
 /**
- * Exclusive ownership of a name, for locks and elections. Each candidate writes its own key below the name, with a
- * lease. The oldest key is the owner's. Each of the others watches only the key before its own, so a release wakes one
- * program, and they take turns in order of arrival.
+ * Exclusive ownership of a name, for locks and elections. Each candidate writes its own key under the name, with a
+ * lease. The candidate with the oldest key is the owner. Every other candidate watches only the key before its own, so
+ * a release wakes just one program, and candidates become the owner in order of arrival.
  */
 import { ClientError } from '../base/errors.js';
 import type { KeyValue } from '../base/key-value.js';
@@ -14,22 +14,24 @@ import { checkName, type RecipeDeps } from './recipe.js';
 import { watchUntil } from './watch-until.js';
 
 export interface ClaimOptions {
-  /** How long others have to wait after this program has died or lost the servers. At least 100 ms; default 10 s. */
+  /**
+   * How long others have to wait if this program dies or loses contact with the cluster. At least 100 ms; default 10 s.
+   */
   readonly ttl?: Duration | undefined;
   /** How long to wait in line before rejecting with CONDITION_FAILED. 0: don't wait. Default: no limit. */
   readonly wait?: Duration | undefined;
-  /** Ends the wait. Has no effect once the call has resolved. */
+  /** Cancels the wait. Has no effect once the call has resolved. */
   readonly signal?: AbortSignal | undefined;
 }
 
 const optionNames: ReadonlySet<string> = new Set(['ttl', 'wait', 'signal']);
 const TTL_DEFAULT = '10s';
-/** How long a program that gives up tries to delete its key. If it can't, the key expires with its lease. */
+/** The timeout for deleting a candidate's key when it gives up. If that fails, the key expires with its lease. */
 const WITHDRAW_MS = 1_000;
-/** The longest time of a call. */
+/** The largest timeout that a call supports. */
 const PATIENCE_MS_MAX = 3_600_000;
 
-/** What to own, and the text that others can read about the owner. */
+/** The lock or election to claim, and the value that others can read about the owner. */
 export interface Wanted {
   readonly kind: 'lock' | 'election';
   readonly name: string;
@@ -40,8 +42,8 @@ export interface Wanted {
 export class Claim {
   readonly name: string;
   /**
-   * A fencing token: higher than that of every earlier owner. Storage that refuses lower tokens than it has seen is
-   * safe from earlier owners.
+   * A fencing token, higher than that of every earlier owner. Pass it to external storage, which can then block earlier
+   * owners by rejecting any token lower than the highest it has seen.
    */
   readonly token: number;
   readonly #kind: Wanted['kind'];
@@ -57,16 +59,17 @@ export class Claim {
   }
 
   /**
-   * Aborted before another program can become the owner, so that work can stop in time. A process that was suspended
-   * may notice too late. Only {@link Claim.guard} blocks its writes then.
+   * Aborts when ownership ends. If the cluster is unreachable, it aborts before another program can become the owner,
+   * so that work can stop in time. A suspended process may notice too late; use {@link Claim.guard} to block its
+   * writes.
    */
   get signal(): AbortSignal {
     return this.#lease.signal;
   }
 
   /**
-   * Adds a condition to the transaction: it does nothing and rejects with CONDITION_FAILED unless this program is still
-   * the owner.
+   * Makes the transaction conditional on ownership. If this program is no longer the owner, `commit()` changes nothing
+   * and rejects with CONDITION_FAILED.
    * @example
    * await lock.guard(kv.txn()).set('report', text).commit();
    */
@@ -110,7 +113,7 @@ export async function claim(
   checkOptions(options, optionNames);
   const { ttl = TTL_DEFAULT, wait, signal } = options;
   const endMs = wait === undefined ? Number.POSITIVE_INFINITY : deps.clock.nowMs() + durationMs('wait', wait, 0);
-  /** The first call fails like any other. Once in line, an outage is waited for. */
+  /** The first call uses the default timeout. Once this program has queued, later calls wait out an outage. */
   let timeoutMs: number | undefined;
   for (;;) {
     const lease = await deps.kv.lease({ ttl, signal, timeoutMs });
@@ -148,7 +151,7 @@ interface Turn {
   readonly signal: AbortSignal | undefined;
 }
 
-/** Undefined if the lease ended first. */
+/** Queues and waits to be first in line. Resolves with this candidate's key, or undefined if the lease ended. */
 async function comeFirst(turn: Turn): Promise<KeyValue | undefined> {
   const { deps, wanted, prefix, key, lease, endMs, signal } = turn;
   const { kv, clock } = deps;
@@ -158,7 +161,7 @@ async function comeFirst(turn: Turn): Promise<KeyValue | undefined> {
   let rows = joined.succeeded && !joined.results[1].more ? joined.results[1].rows : undefined;
   for (;;) {
     if (rows === undefined) {
-      // Beyond the ttl the lease is lost, and with it the place in line.
+      // Waiting longer than the ttl is pointless: by then the lease and the place in line are lost.
       const all = kv.list({ ...list, signal, timeoutMs: Math.min(PATIENCE_MS_MAX, lease.ttlMs) });
       revision = await all.revision();
       rows = await all.toArray();

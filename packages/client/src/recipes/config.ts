@@ -16,12 +16,12 @@ export interface ConfigOptions {
 }
 
 const optionNames: ReadonlySet<string> = new Set(['onInvalid']);
-/** The delay before following the keys again after an error. */
+/** The delay before restarting the watch after an error. */
 const AGAIN_MS = 1_000;
 
 /** Live settings. */
 export class Config<Values extends object> {
-  /** The current settings. Always the same object. */
+  /** The current settings. This object is updated in place. */
   readonly values: Readonly<Values>;
   readonly #values: Values;
   readonly #defaults: Readonly<Values>;
@@ -32,7 +32,7 @@ export class Config<Values extends object> {
   readonly #closed = new AbortController();
   /** The stored texts by setting name. */
   readonly #texts = new Map<string, string>();
-  /** Calls of `set` that wait until their revision has arrived here. */
+  /** `set` calls that are waiting for the watch to reach their revision. */
   #waiting: { readonly revision: number; readonly resolve: () => void }[] = [];
   #revision = 0;
   #pause: Scheduled | undefined = undefined;
@@ -52,7 +52,7 @@ export class Config<Values extends object> {
     this.#onInvalid = onInvalid;
   }
 
-  /** Calls `listener` after each change. Returns a function that stops this. */
+  /** Calls `listener` after each change. Returns a function that removes the listener. */
   onChange(listener: (change: ConfigChange<Values>) => void): () => void {
     this.#listeners.add(listener);
     return () => {
@@ -75,7 +75,7 @@ export class Config<Values extends object> {
     });
   }
 
-  /** Stops following changes. `values` keeps its last state. Idempotent. */
+  /** Stops watching for changes. `values` keeps its last state. Idempotent. */
   close(): void {
     this.#closed.abort();
     this.#pause?.cancel();
@@ -167,7 +167,7 @@ function read<Value>(key: string, text: string, preset: Value): Value {
     const value: unknown = JSON.parse(text);
     if (preset === null || (value !== null && kindOf(value) === kind)) return value as Value;
   } catch {
-    // Handled like a wrong type.
+    // Invalid JSON is reported below, like a value of the wrong type.
   }
   throw invalidArgument('value', `${key} is ${JSON.stringify(text)}; allowed: a ${kind}`);
 }

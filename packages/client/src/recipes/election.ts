@@ -9,7 +9,7 @@ export type ElectOptions = ClaimOptions;
 
 /** Held by the program that is the leader. */
 export class Leadership extends Claim {
-  /** Lets the next candidate lead. No error if the leadership was already lost. */
+  /** Steps down, so that the next candidate becomes the leader. Succeeds even if the leadership was already lost. */
   resign(): Promise<void> {
     return this.end();
   }
@@ -30,7 +30,7 @@ export async function elect(deps: RecipeDeps, name: string, value: string, optio
   return new Leadership(wanted, own, lease);
 }
 
-/** Yields the leader now and after each change. Undefined: there is none. */
+/** Yields the current leader, then every change. Yields undefined when there is no leader. */
 export async function* leaders(
   { kv }: RecipeDeps,
   name: string,

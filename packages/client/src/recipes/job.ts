@@ -11,7 +11,7 @@ import type { RecipeDeps } from './recipe.js';
 export interface JobKeys {
   /** Holds the value. */
   readonly job: string;
-  /** Exists while a worker has the job, and while the job is delayed. */
+  /** Marks the job as unavailable. Exists while a worker holds the job, and while the job is delayed. */
   readonly mark: string;
   /** The key's version is the number of attempts. */
   readonly tries: string;
@@ -47,7 +47,7 @@ interface JobParts<T> {
   readonly value: T;
   readonly attempt: number;
   readonly attemptsMax: number;
-  /** The revision of the mark. */
+  /** The modRevision of the job's `mark` key. */
   readonly revision: number;
   readonly lease: Lease;
 }
@@ -58,7 +58,7 @@ const retryNames: ReadonlySet<string> = new Set(['delay', 'error']);
 export class Job<T = unknown> {
   readonly id: string;
   readonly value: T;
-  /** The number of this attempt, from 1. */
+  /** The number of this attempt, starting at 1. */
   readonly attempt: number;
   readonly #parts: JobParts<T>;
 
@@ -69,12 +69,15 @@ export class Job<T = unknown> {
     this.#parts = parts;
   }
 
-  /** Aborted when the servers can't be reached for too long, before another worker can get the job. */
+  /**
+   * Aborts when this worker no longer holds the job. If the cluster is unreachable for too long, it aborts before
+   * another worker can take the job.
+   */
   get signal(): AbortSignal {
     return this.#parts.lease.signal;
   }
 
-  /** Deletes the finished job. Rejects with CONDITION_FAILED if another worker has it by now. */
+  /** Deletes the finished job. Rejects with CONDITION_FAILED if this worker no longer holds the job. */
   async done(): Promise<void> {
     const { job, mark, tries } = this.#parts.keys;
     await this.#end((txn) => txn.delete(job).delete(mark).delete(tries));
@@ -103,14 +106,14 @@ export class Job<T = unknown> {
     try {
       ({ succeeded } = await change(kv.txn().if(keys.mark, 'modRevision', '=', revision)).commit());
     } finally {
-      // Also after a failure: otherwise this worker would keep the job for as long as it lives.
+      // Revoke even if the commit failed. Otherwise this worker would hold the job until it exits.
       void lease.revoke().catch(() => undefined);
     }
     if (!succeeded) throw new ClientError('CONDITION_FAILED', `another worker has taken job ${this.id}`);
   }
 }
 
-/** A job that failed too often. */
+/** A job that is no longer retried, because it ran out of attempts or was buried. */
 export class DeadLetter<T = unknown> {
   readonly id: string;
   readonly value: T;
@@ -128,7 +131,7 @@ export class DeadLetter<T = unknown> {
     this.#keys = keys;
   }
 
-  /** Returns the job to the queue, with a new set of attempts. */
+  /** Returns the job to the queue and resets its attempt count. */
   async retry(): Promise<void> {
     const { dead, job } = this.#keys;
     await this.#kv.txn().if(dead, 'version', '>', 0).delete(dead).set(job, JSON.stringify(this.value)).commit();

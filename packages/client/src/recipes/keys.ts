@@ -17,7 +17,7 @@ import type { WatchOptions } from '../watch/watch-types.js';
 
 /** Reads, writes and watches keys. */
 export interface Keys {
-  /** Reads a key. Undefined if it does not exist. */
+  /** Reads a key. Resolves with undefined if the key does not exist. */
   get(key: Bytes, options?: ReadOptions): Promise<KeyValue | undefined>;
   /** Writes a key. Resolves once the write is on disk on a majority of servers. */
   set(key: Bytes, value: Bytes, options?: SetOptions): Promise<SetResult>;
@@ -31,8 +31,8 @@ export interface Keys {
    */
   increment(key: Bytes, options?: IncrementOptions): Promise<IncrementResult>;
   /**
-   * Reads a value, calls `change`, and writes the result, again if another write came in between. `change` gets
-   * undefined if the key does not exist. It may be called many times. `options.timeoutMs` applies to each read and
+   * Reads a value, calls `change`, and writes the result. Starts over if the key was written in between. `change` gets
+   * undefined if the key does not exist, and may be called many times. `options.timeoutMs` applies to each read and
    * write.
    * @example
    * await kv.update('log', (old) => `${old?.text() ?? ''}one more line\n`);
@@ -43,7 +43,7 @@ export interface Keys {
     options?: UpdateOptions,
   ): Promise<UpdateResult<Value>>;
   /**
-   * Starts a transaction. `commit()` carries it out.
+   * Starts building a transaction. Call `commit()` to run it.
    * @example
    * const result = await kv
    *   .txn()
@@ -69,13 +69,15 @@ export interface Keys {
    * read.
    */
   list(options?: ListOptions): KeyList;
-  /** Reads several keys, in the order given. They may be of different revisions, unless `options.revision` is set. */
+  /**
+   * Reads several keys, in the order given. They may be read at different revisions, unless `options.revision` is set.
+   */
   getMany(keys: readonly Bytes[], options?: ReadOptions): Promise<(KeyValue | undefined)[]>;
   /** Counts the keys that `list` would return. */
   count(options?: Omit<ListOptions, 'keysOnly'>): Promise<number>;
   /**
-   * Deletes all keys with a prefix, in many steps: readers may see some of them meanwhile. `options` apply to each
-   * step.
+   * Deletes all keys with a prefix. Not atomic: it works in steps, so readers may see only some of the keys deleted.
+   * `options` apply to each step.
    */
   deletePrefix(prefix: Bytes, options?: CallOptions): Promise<DeletePrefixResult>;
   /**

@@ -4,7 +4,7 @@ import type { KeyValue } from '../base/key-value.js';
 import type { RecipeDeps } from './recipe.js';
 
 export interface LiveKeys {
-  /** All keys with their rows. The same map each time. */
+  /** All rows by key. The same map is updated in place. */
   readonly rows: ReadonlyMap<string, KeyValue>;
   /** The revision of `rows`. */
   readonly revision: number;
@@ -35,7 +35,7 @@ export async function* liveKeys(
         yield { rows, revision: upTo };
       }
     } catch (error) {
-      // The watch was interrupted for so long that changes are gone. The list shows their result.
+      // The watch was disconnected for so long that changes were compacted. Listing again gives the current state.
       if (!(error instanceof ClientError) || error.code !== 'COMPACTED') throw error;
     }
   }

@@ -6,7 +6,7 @@ export type LockOptions = ClaimOptions;
 
 /** A lock that this program holds. */
 export class Lock extends Claim {
-  /** Releases the lock. No error if it was already lost. */
+  /** Releases the lock. Succeeds even if the lock was already lost. */
   release(): Promise<void> {
     return this.end();
   }
@@ -28,8 +28,7 @@ export async function withLock<T>(
   try {
     return await run(held);
   } finally {
-    // `run` has succeeded or failed, so this error does not matter: without keep-alives, the lock expires with its
-    // lease.
+    // The outcome of `run` matters more than a failed release: without keep-alives, the lock expires anyway.
     await held.release().catch(() => undefined);
   }
 }

@@ -1,7 +1,7 @@
 /**
- * A job queue with at-least-once delivery. Each job is a key. A worker that takes it adds a mark with a lease. If the
- * worker dies, the mark expires and the job is free again. Marks are set and jobs deleted in transactions, so two
- * workers never have the same job while both can reach the servers.
+ * A job queue with at-least-once delivery. Each job is a key. A worker takes a job by writing a second key, the mark,
+ * with a lease. If the worker dies, the mark expires and the job is available again. Marks are set and jobs deleted in
+ * transactions, so two workers never hold the same job while both can reach the servers.
  */
 import { checkOptions } from '../base/call-options-check.js';
 import { ClientError } from '../base/errors.js';
@@ -14,21 +14,21 @@ import { checkCount, checkName, type RecipeDeps } from './recipe.js';
 import { watchUntil } from './watch-until.js';
 
 export interface QueueOptions {
-  /** How long after a worker's death its job goes to another one. At least 100 ms; default 30 s. */
+  /** How long after a worker dies its job becomes available to other workers. At least 100 ms; default 30 s. */
   readonly timeout?: Duration | undefined;
   /** How many attempts a job gets before it becomes a dead letter. Default 5. */
   readonly attempts?: number | undefined;
 }
 
 export interface AddOptions {
-  /** How long to hold the job back. */
+  /** How long to wait before the job becomes available to workers. */
   readonly delay?: Duration | undefined;
 }
 
 export interface TakeOptions {
   /** How long to wait for a job before resolving with undefined. 0: don't wait. Default: no limit. */
   readonly wait?: Duration | undefined;
-  /** Ends the wait. */
+  /** Cancels the wait. */
   readonly signal?: AbortSignal | undefined;
 }
 
@@ -41,7 +41,7 @@ export interface WorkOptions {
   readonly onError?: ((error: unknown, job: Job<unknown> | undefined) => void) | undefined;
 }
 
-/** What the workers of one `work` share. */
+/** What the concurrent loops of one `work()` call share. */
 interface Lane<T> {
   readonly take: () => Promise<Job<T> | undefined>;
   readonly signal: AbortSignal | undefined;
@@ -61,7 +61,7 @@ export class Queue<T = unknown> {
   readonly #prefix: string;
   readonly #timeoutMs: number;
   readonly #attempts: number;
-  /** The time in the last id. */
+  /** The timestamp in the most recent job id. */
   #lastMs = 0;
 
   /** Use {@link Kv.queue}. */
@@ -87,7 +87,10 @@ export class Queue<T = unknown> {
     return id;
   }
 
-  /** Takes the oldest free job. This program has it until `done()` or `retry()`, or until it dies. */
+  /**
+   * Takes the oldest available job, waiting for one if necessary. This program holds the job until it calls `done()`,
+   * `retry()` or `bury()`, or until it dies.
+   */
   async take(options: TakeOptions = {}): Promise<Job<T> | undefined> {
     checkOptions(options, takeNames);
     const { wait, signal } = options;
@@ -111,7 +114,7 @@ export class Queue<T = unknown> {
         await this.#untilChanged(revision + 1, endMs, signal);
       }
     } finally {
-      // Also if an error leaves it open whether the job was marked: revoking the lease frees it.
+      // After an error, the job may or may not be marked. Revoking the lease frees it either way.
       if (taken === undefined) void lease?.revoke().catch(() => undefined);
     }
   }
@@ -126,7 +129,7 @@ export class Queue<T = unknown> {
     const { concurrency = 1, signal, onError = warn } = options;
     // An error in the listener must not end the work.
     const report: typeof onError = (error, job) => void Promise.resolve().then(() => onError(error, job));
-    // One takes at a time: a new job wakes one of them, not all.
+    // Only one loop calls `take` at a time, so that a new job wakes one loop instead of all.
     let turn: Promise<unknown> = Promise.resolve();
     const take = (): Promise<Job<T> | undefined> => {
       const next = turn.then(() => this.take({ signal }));
@@ -139,7 +142,7 @@ export class Queue<T = unknown> {
     await Promise.all(lanes);
   }
 
-  /** Jobs that failed too often, oldest first. */
+  /** Lists the jobs that are no longer retried, oldest first. */
   async deadLetters(): Promise<DeadLetter<T>[]> {
     const { kv } = this.#deps;
     const rows = await kv.list({ prefix: `${this.#prefix}dead/` }).toArray();
@@ -148,7 +151,7 @@ export class Queue<T = unknown> {
       .map((row) => new DeadLetter<T>(kv, keysOf(this.#prefix, idOf(row)), row));
   }
 
-  /** Returns whether to go on. */
+  /** Takes and runs one job. Returns false if the worker should stop. */
   async #workOnce(run: (job: Job<T>) => unknown, { take, signal, report }: Lane<T>): Promise<boolean> {
     let job: Job<T> | undefined;
     try {
@@ -172,7 +175,7 @@ export class Queue<T = unknown> {
     return true;
   }
 
-  /** Undefined if another worker was faster, or if the job has no attempts left. */
+  /** Tries to take a job. Undefined if another worker was faster, or if the job became a dead letter instead. */
   async #mark(id: string, lease: Lease): Promise<Job<T> | undefined> {
     const { kv } = this.#deps;
     const keys = keysOf(this.#prefix, id);
@@ -207,7 +210,7 @@ export class Queue<T = unknown> {
       const deleted = new Set(events.filter(({ type }) => type === 'delete').map((event) => event.keyText()));
       return events.some((event) => {
         const { job, mark } = keysOf(prefix, idOf(event));
-        // When a job is done, its mark is deleted together with it.
+        // A mark that is deleted together with its job means that the job has ended, not that it is available.
         return event.type === 'put' ? event.keyText() === job : event.keyText() === mark && !deleted.has(job);
       });
     };

@@ -6,15 +6,15 @@ import { checkCount, checkName, type RecipeDeps } from './recipe.js';
 
 export interface RateLimitOptions extends CallOptions {
   readonly limit: number;
-  /** The period. It starts with the first use; after it, the count starts again. */
+  /** The length of the window. A window starts with the first use, and the count resets when it ends. */
   readonly per: Duration;
 }
 
 export interface RateLimitResult {
   readonly allowed: boolean;
-  /** How many uses are left in this period. */
+  /** How many uses are left in this window. */
   readonly remaining: number;
-  /** Time until the period ends; 0 if allowed. */
+  /** The time until the window ends; 0 if the call was allowed. */
   readonly retryAfterMs: number;
 }
 

@@ -61,7 +61,7 @@ test('a lock moves on when its holder has died, and late writes by the old holde
   await lock.release();
 });
 
-test('a program that stops waiting leaves the line at once', async () => {
+test("a program that stops waiting leaves the lock's queue at once", async () => {
   const lock = await kv.lock('busy');
   const giveUp = new AbortController();
   const waiting = kv.lock('busy', { signal: giveUp.signal });
@@ -136,7 +136,7 @@ test('many workers do each job once, in order, and a failed job comes back', asy
   await Promise.all(workers.map((worker) => worker.close()));
 });
 
-test('a job that is no JSON becomes a dead letter, and does not hold up the others', async () => {
+test('a job with invalid JSON becomes a dead letter and does not block the others', async () => {
   const jobs = kv.queue('typed');
   await kv.set('queues/typed/jobs/0', 'hello');
   await jobs.add('good');
@@ -148,7 +148,7 @@ test('a job that is no JSON becomes a dead letter, and does not hold up the othe
   );
 });
 
-test('work ends in order when its signal comes during a job that another worker has taken over', async () => {
+test('work() stops cleanly if its signal aborts during a job that another worker has taken over', async () => {
   const worker = await program();
   const jobs = worker.queue<number>('ending');
   await jobs.add(1);

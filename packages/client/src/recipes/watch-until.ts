@@ -5,7 +5,7 @@ import type { RecipeDeps } from './recipe.js';
 
 export interface UntilOptions extends Pick<WatchOptions, 'fromRevision' | 'key' | 'prefix'> {
   readonly isEnough: (events: WatchBatch['events']) => boolean;
-  /** A time of the client's clock, or infinity. */
+  /** The deadline on the client's clock, or infinity. */
   readonly endMs: number;
   readonly signals: readonly (AbortSignal | undefined)[];
 }

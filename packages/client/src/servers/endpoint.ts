@@ -1,7 +1,7 @@
 /** One server address: its connection, its health and its statistics. */
 import type { Channel, Connections } from '../base/deps.js';
 
-/** Kinds of calls. Each kind waits for something else, so they don't share messages. */
+/** Kinds of calls. Each kind has a different source of latency, so kinds are never batched together. */
 export const Lane = {
   /** Writes, which wait for a majority's disks. */
   write: 0,
@@ -48,7 +48,7 @@ export interface ServerStats {
   readonly address: string;
   readonly reads: number;
   readonly writes: number;
-  /** Failed attempts for which the server or its connection was the reason. */
+  /** Attempts that failed because of the server or its connection. */
   readonly failures: number;
   /** Messages with several calls. */
   readonly batches: number;
@@ -61,19 +61,19 @@ const AVOID_MS_MAX = 5_000;
 export class Endpoint {
   readonly address: string;
   readonly isSeed: boolean;
-  /** Undefined if it is not on the list of servers. */
+  /** Undefined if this address is not on the list of servers. */
   info: ServerInfo | undefined = undefined;
-  /** Whether its last list of servers was for this cluster. Undefined: it has not sent one. */
+  /** Whether the last server list from this address was for our cluster. Undefined until it has sent one. */
   isOfOurCluster: boolean | undefined = undefined;
   /** Failures since its last success. */
   failuresInRow = 0;
   /** Other servers are preferred until then. */
   avoidUntilMs = 0;
-  /** Whether it answered when it was last used. Undefined: it never has. */
+  /** Whether the server answered when it was last used. Undefined if it has never answered. */
   isAnswering: boolean | undefined = undefined;
-  /** Whether it is being probed. */
+  /** Whether the server is being probed. */
   isTried = false;
-  /** Whether calls wait for the probe. They do so once; undefined means they have not since its last answer. */
+  /** Whether calls wait for the probe. They wait only once; undefined until the first probe after an answer. */
   hasHeadStart: boolean | undefined = undefined;
   /** Open messages by lane. */
   readonly inFlight: LaneCounts = [0, 0, 0, 0, 0, 0];

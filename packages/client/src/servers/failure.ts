@@ -38,7 +38,7 @@ export function failureOfResult(code: number, message: string, detail: ErrorDeta
   return answered(errorFromDetail(detail, message));
 }
 
-/** The failure with the server's address where the server says "this node": an application does not know which it is. */
+/** Replaces "this node" in the message with the server's address, since the application can't tell which it was. */
 export function naming(failure: Failure, server: string): Failure {
   const { code, message, details, cause } = failure.error;
   if (!message.includes('this node')) return failure;

@@ -4,10 +4,10 @@ import { Lane, type LaneIndex, type ServerInfo } from './endpoint.js';
 /** What the choice depends on. */
 export interface Candidate {
   readonly info: ServerInfo | undefined;
-  /** Whether its last list of servers was for this cluster. Undefined: it has not sent one. */
+  /** Whether the last server list from this address was for our cluster. Undefined until it has sent one. */
   readonly isOfOurCluster: boolean | undefined;
   readonly avoidUntilMs: number;
-  /** Whether it answered when it was last used. Undefined: it never has. */
+  /** Whether the server answered when it was last used. Undefined if it has never answered. */
   readonly isAnswering: boolean | undefined;
 }
 
@@ -27,8 +27,8 @@ const AVOIDED = 40;
 const STRANGER = 50;
 
 /**
- * The best server if every address were reachable. An advertised address may be behind a firewall or NAT. So one that
- * has never answered is probed first, and if that takes long, {@link pickServer} chooses another.
+ * The best server, assuming that every address is reachable. An advertised address may be behind a firewall or NAT, so
+ * a server that has never answered is probed first. If the probe is slow, {@link pickServer} chooses another.
  */
 export function preferServer<C extends Candidate>(
   candidates: readonly C[],
@@ -41,12 +41,12 @@ export function preferServer<C extends Candidate>(
 /**
  * Chooses the best server that is likely to answer.
  *
- * For writes, and for reads that need newer data: the leader. For other reads: followers in the same zone, other
- * followers, the leader. Then servers without a connection to the others, then addresses that are not on the list.
+ * Writes, and reads that need newer data, prefer the leader. Other reads prefer followers in the same zone, then other
+ * followers, then the leader. Next come servers that are disconnected from the cluster, then unlisted addresses.
  *
- * Servers that answer come before those that have stopped, in this order. Then follow servers that report a problem,
- * those that have never answered, and those that failed recently, by the end of their pause. Last are addresses of
- * another cluster, or that may be, because their data may be other data.
+ * That order applies first to servers that answer, then to those that have stopped answering. After them come servers
+ * that report a problem, servers that have never answered, and servers that failed recently (earliest end of backoff
+ * first). Addresses that may belong to another cluster come last, because they could serve the wrong data.
  * @param hasRoom whether a server can take one more message. If none of the best rank can, returns undefined: it is
  * better to wait for a follower than to load the leader
  */

@@ -33,7 +33,7 @@ export interface ResolverOptions {
   readonly keyspace: string;
 }
 
-/** A result, and the request that it belongs to. */
+/** The result of asking one server, and the request that it belongs to. */
 interface Heard {
   readonly answer: Promise<Heard>;
   readonly latest: Failure | undefined;

@@ -26,11 +26,11 @@ export class Servers {
   #list: ServerList = emptyServerList;
   /** By lane. With a common counter, a caller that alternates reads and writes would read from one server only. */
   readonly #turns: LaneCounts = [0, 0, 0, 0, 0, 0];
-  /** False once a server has not answered in time. From then on, others are used until it does. */
+  /** False once any probe has outlasted its head start. From then on, calls don't wait for new probes. */
   #isPatient = true;
   /** Wakes the calls that wait in {@link choose}. */
   readonly #sleepers: (() => void)[] = [];
-  /** What all servers of the cluster support, as far as known. Never falls. */
+  /** The feature level that all servers are known to support. Never decreases. */
   featureLevel = 0;
   /** Called after a failure or news of another leader: the list may be outdated. */
   onDoubt: (() => void) | undefined = undefined;

@@ -12,7 +12,7 @@ import { Session } from './session.js';
 
 /** The time limit for closing the session. */
 const CLOSE_TIMEOUT_MS = 1_000;
-/** The session is kept alive after this part of its idle time. */
+/** The keep-alive interval, as a fraction of the session's idle timeout. */
 const KEEP_ALIVE_PART = 1 / 3;
 
 export interface SessionKeeperOptions {
@@ -125,7 +125,7 @@ export class SessionKeeper {
     });
   }
 
-  /** Runs in every interval, because it is too rare to be worth skipping after writes. */
+  /** Runs at every interval, even right after a write: keep-alives are too rare to be worth skipping. */
   async #keepAlive(session: Session): Promise<void> {
     this.#scheduleKeepAlive(session);
     const { path, request } = kvMethods.keepAliveSession;

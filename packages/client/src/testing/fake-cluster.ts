@@ -45,7 +45,7 @@ export class FakeCluster implements Connections {
   readonly store = new ModelStore();
   readonly calls: FakeCall[] = [];
   readonly closed: string[] = [];
-  /** An empty address is that of a server that the others have not met yet. */
+  /** An empty address stands for a server that the others have not met yet. */
   addresses: readonly string[];
   leader: string | undefined;
   zones: Readonly<Record<string, string>> = {};
@@ -82,7 +82,7 @@ export class FakeCluster implements Connections {
     };
   }
 
-  /** A List of the store. A fate other than `ok` follows after {@link rowsBeforeFate} rows. */
+  /** Streams a List response. A fate other than `ok` takes effect after {@link rowsBeforeFate} rows. */
   async *#stream(
     address: string,
     path: string,

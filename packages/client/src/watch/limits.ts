@@ -6,5 +6,5 @@ export const WATCH_OPEN_TIMEOUT_MS = 6_000;
 export const WATCH_IDLE_TIMEOUT_MS = 30_000;
 /** The limit for buffered events of one revision, in encoded bytes. */
 export const WATCH_HELD_BYTES_MAX = 67_108_864;
-/** After this many failures in a row that don't mean that a server is down, the watch fails. */
+/** The watch fails after this many consecutive errors, not counting those that mean a server is down. */
 export const WATCH_ODD_FAILURES_MAX = 8;

@@ -51,7 +51,7 @@ interface Position<E> {
 /** Failed attempts since a stream last worked. */
 interface Misfortune {
   readonly failures: number;
-  /** Those that don't mean that a server is down. */
+  /** The failures that were not caused by a server being down. */
   readonly oddFailures: number;
 }
 

@@ -16,8 +16,8 @@ export class WatchChange<Type, Kv, Value> {
   /** The key after the change. Undefined if it was deleted. */
   readonly kv: Kv;
   /**
-   * The key before the change. Undefined if it did not exist, if that revision was compacted, or without {@link
-   * WatchOptions.prevKv}.
+   * The key before the change. Only set with {@link WatchOptions.prevKv}, and only if the key existed and that revision
+   * has not been compacted.
    */
   readonly prevKv: Value | undefined;
   /** Whether the key was deleted because it or its lease expired. */
@@ -44,7 +44,7 @@ export interface WatchBatch<Value = KeyValue> {
   readonly revision: number;
   /** Whole revisions, unless {@link WatchOptions.fragment} is set. Empty if the batch only reports progress. */
   readonly events: readonly WatchEvent<Value>[];
-  /** The next batch continues the last revision. `revision` is then the one before it. */
+  /** True if the next batch has more events of this batch's last revision. `revision` is then the revision before. */
   readonly isFragment: boolean;
 }
 
@@ -54,19 +54,19 @@ export interface WatchOptions {
   readonly prefix?: Bytes | undefined;
   /** The first key of the range. */
   readonly start?: Bytes | undefined;
-  /** The end of the range, not included. Default: no end. */
+  /** The end of the range (exclusive). Default: no end. */
   readonly end?: Bytes | undefined;
   /** The first revision to deliver. Default 0: only new changes. */
   readonly fromRevision?: number | undefined;
   /** Include the previous value of each key. */
   readonly prevKv?: boolean | undefined;
   /**
-   * Also deliver batches without events: one when the watch begins, then some while nothing changes. They show how far
-   * the watch is.
+   * Also deliver empty batches that report the current revision: one when the watch starts, then periodically while
+   * nothing changes.
    */
   readonly progress?: boolean | undefined;
   /** Allow very large revisions to arrive in several batches. Default false: they are buffered until complete. */
   readonly fragment?: boolean | undefined;
-  /** Aborting it ends the watch with CANCELLED. */
+  /** Aborting this signal ends the watch with CANCELLED. */
   readonly signal?: AbortSignal | undefined;
 }

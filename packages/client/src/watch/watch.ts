@@ -26,7 +26,7 @@ export interface WatchServer {
   readonly channel: Pick<Channel, 'stream'>;
   /** Call after each response. */
   succeeded(): void;
-  /** Call when the stream failed. Returns the error, and lets other servers be preferred. */
+  /** Call when the stream failed. Returns the error, and makes the client prefer other servers. */
   failed(cause: unknown): ClientError;
   /** Call when the server was silent for too long, or ended the stream without an error. */
   fellSilent(): void;
@@ -46,9 +46,10 @@ export interface WatchDeps<Value> {
 type Output = ResumeOutput<WatchEvent, ClientError>;
 
 /**
- * Delivers each change exactly once, in order of revision, to one reader. Starts at once and reads at most one batch
- * ahead. Lost servers are replaced. Reading fails with COMPACTED and `compactRevision` if the next changes were
- * deleted, and with CANCELLED if the signal aborts or the client closes. Leaving the loop ends the watch.
+ * Delivers each change exactly once, in revision order, to one reader. Starts at once and reads at most one batch
+ * ahead. If a server fails, the watch resumes on another. Reading fails with COMPACTED and `compactRevision` if the
+ * next changes were compacted, and with CANCELLED if the signal aborts or the client closes. Breaking out of the loop
+ * ends the watch.
  * @example
  * for await (const { revision, events } of client.watch({ prefix: 'jobs/' })) {
  *   for (const { type, key } of events) console.log(revision, type, key);
@@ -102,7 +103,8 @@ export class Watch<Value = KeyValue> implements AsyncIterableIterator<WatchBatch
   }
 
   /**
-   * Resolves when a server has started the watch, with the first revision that it delivers. Rejects as reading does.
+   * Resolves with the first revision to be delivered, once a server has started the watch. Rejects with the same errors
+   * as reading the watch.
    */
   started(): Promise<number> {
     return toCaller(this.#started);
@@ -136,7 +138,7 @@ export class Watch<Value = KeyValue> implements AsyncIterableIterator<WatchBatch
     return this.close();
   }
 
-  /** Single changes instead of batches. Use either this or the watch itself. */
+  /** Yields single changes instead of batches. Iterate over either this or the watch itself, not both. */
   async *events(): AsyncGenerator<WatchEvent<Value>, undefined, undefined> {
     for await (const { events } of this) yield* events;
     return undefined;
@@ -225,7 +227,7 @@ export class Watch<Value = KeyValue> implements AsyncIterableIterator<WatchBatch
     this.#server = undefined;
   }
 
-  /** Frees everything, even if nobody reads on. */
+  /** Releases all resources, even if nobody reads any further. */
   #release(): void {
     this.#hasEnded = true;
     this.#leave();

@@ -2,7 +2,7 @@
 
 /** Size of each buffer. */
 export const POOLED_BUFFER_BYTES = 16 * 1024;
-/** Most buffers that are kept. Others are left to the garbage collector. */
+/** The maximum number of buffers that are kept. Others are left to the garbage collector. */
 const POOLED_BUFFERS_MAX = 256;
 
 /** Shared by the connections of one process. Buffers still have their old content. */

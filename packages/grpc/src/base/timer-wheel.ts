@@ -12,7 +12,7 @@ const SLOT_BITS = 5;
 const SLOTS = 1 << SLOT_BITS;
 const LEVELS = 6;
 
-/** Longest delay of a {@link WheelTimer}: six days. With a longer one it fires then. */
+/** The longest delay of a {@link WheelTimer}: six days. Longer delays are capped at this. */
 export const WHEEL_DELAY_MS_MAX = 2 ** (SLOT_BITS * LEVELS - 1);
 
 /** Receives the timer's event. */

@@ -20,7 +20,7 @@ import { detailsOf, metadataOf, type ResponseHead } from './response-head.js';
 
 const NOTHING = new Uint8Array(0);
 
-/** Gets back window of the flow control. */
+/** Is told when flow-control window can be returned to the peer. */
 export interface WindowHolder {
   onTaken(heldBytes: number): void;
 }

@@ -232,7 +232,7 @@ export class GrpcClient {
     if (this.#session === session) {
       this.#session = undefined;
       this.#setState('idle', error);
-      // They only waited for a free stream, so another connection can take them.
+      // These calls were only waiting for a free stream, so another connection can take them.
       if (this.#waiting.length > 0) this.connect();
     }
     if (this.#sessions.size === 0) this.#onLastClosed?.();
@@ -264,7 +264,7 @@ export class GrpcClient {
   }
 }
 
-/** The transport's error, which says more than that the connection was lost. */
+/** Prefers the transport's own error, which is more informative than "connection lost". */
 function reasonOf(error: Error | undefined): Error {
   if (error?.cause instanceof Error) return error.cause;
   return error ?? new Error('the server closed the connection');

@@ -35,7 +35,7 @@ export type ClientState = 'idle' | 'connecting' | 'ready' | 'closed';
 export interface GrpcClientDeps {
   readonly runtime: Runtime;
   readonly connector: Connector;
-  /** Called for each change of state. During a call of the client's methods only in `close` and `destroy`. */
+  /** Called for each state change. Of the client's methods, only `close` and `destroy` call it synchronously. */
   onState?(state: ClientState, cause: Error | undefined): void;
 }
 
@@ -47,15 +47,15 @@ export interface GrpcClientOptions {
    */
   readonly connectTimeoutMs?: number;
   /**
-   * With TLS: time limit from then on to the server's SETTINGS. It is longer, since a busy server would otherwise
-   * repeat aborted handshakes again and again. Default 5,000.
+   * With TLS: the time limit from the TCP connection to the server's SETTINGS. It is longer, because otherwise a busy
+   * server would keep redoing aborted handshakes. Default 5,000.
    */
   readonly handshakeTimeoutMs?: number;
-  /** Most bytes of a response message, after decompression. Default 4 MiB. */
+  /** The maximum number of bytes in a response message, after decompression. Default 4 MiB. */
   readonly messageBytesMax?: number;
   /**
-   * Most calls that wait for a connection or a free stream. Further ones fail with RESOURCE_EXHAUSTED and are not sent.
-   * Default 10,000.
+   * The maximum number of calls that wait for a connection or a free stream. Further ones fail with RESOURCE_EXHAUSTED
+   * and are not sent. Default 10,000.
    */
   readonly waitingCallsMax?: number;
   /** Compressions that responses may use. Default none. */

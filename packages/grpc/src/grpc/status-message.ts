@@ -3,7 +3,10 @@
 const plain = /^[ -$&-~]*$/;
 const HEX = '0123456789ABCDEF';
 
-/** Most octets of an encoded message; longer ones are cut. If trailers exceed the peer's limit, the status is lost. */
+/**
+ * The maximum number of octets in an encoded message; longer ones are cut. If trailers exceed the peer's limit, the
+ * status is lost.
+ */
 export const STATUS_MESSAGE_BYTES_MAX = 4_096;
 
 /** Encodes a text. If it is too long, it is cut after a complete character. A lone surrogate becomes U+FFFD. */

@@ -36,7 +36,7 @@ export interface GrpcErrorOptions {
   readonly cause?: unknown;
 }
 
-/** A call that ended with another status than OK. Handlers throw it, and calls of a client reject with it. */
+/** A call that ended with a status other than OK. Handlers throw this error, and client calls reject with it. */
 export class GrpcError extends Error {
   readonly code: StatusCode;
   readonly details: Uint8Array | undefined;

@@ -3,7 +3,7 @@
  * and evicting move nothing. The ring doubles until it can hold the maximum number of entries.
  */
 
-/** What an entry counts besides its octets (RFC 7541, 4.1). */
+/** The size that each entry adds to the table besides its name and value (RFC 7541, 4.1). */
 export const ENTRY_OVERHEAD_BYTES = 32;
 /** Size limit in both directions before any SETTINGS (RFC 9113, 6.5.2). */
 export const TABLE_BYTES_INITIAL = 4_096;

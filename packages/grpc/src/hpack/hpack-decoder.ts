@@ -18,9 +18,9 @@ export interface HpackDecoderOptions {
    * it, the initial 4,096 are valid, so a smaller size takes effect with `setTableBytesMax`.
    */
   readonly tableBytesMax: number;
-  /** Most octets of a list; each field counts 32 more than its length (RFC 9113, 6.5.2). */
+  /** The maximum number of octets in a list; each field counts 32 more than its length (RFC 9113, 6.5.2). */
   readonly headerListBytesMax: number;
-  /** Most octets of a name or value, after Huffman decoding. */
+  /** The maximum number of octets in a name or value, after Huffman decoding. */
   readonly stringBytesMax?: number;
 }
 

@@ -16,7 +16,7 @@ const PADDING_BITS_MAX = 7;
 
 const { table, mayEnd } = buildTable();
 
-/** Most octets that a string of `encodedBytes` can decode to. */
+/** The maximum number of octets that a string of `encodedBytes` can decode to. */
 export function decodedBytesMax(encodedBytes: number): number {
   return Math.floor((encodedBytes * 8) / CODE_BITS_MIN);
 }

@@ -1,6 +1,6 @@
 /** Writes integers with a prefix (RFC 7541, 5.1). The block reader reads them. */
 
-/** Most octets of an integer below 2^32. */
+/** The maximum number of octets in an integer below 2^32. */
 export const INTEGER_BYTES_MAX = 6;
 
 /**

@@ -26,10 +26,10 @@ import { encodeSettings, PeerSettings } from './settings.js';
 import type { Stream } from './stream.js';
 import { StreamTable } from './stream-table.js';
 
-/** Most data in one write and one loop turn, so that other connections get their turn. */
+/** The maximum amount of data in one write and one loop turn, so that other connections get their turn. */
 const WRITE_BYTES = 256 * 1024;
 const TURN_BYTES_MAX = 1024 * 1024;
-/** Tokens for control frames that the peer gets for each DATA frame to it, since it may answer with WINDOW_UPDATE. */
+/** The peer earns this many control-frame tokens per DATA frame sent to it, since it may reply with WINDOW_UPDATE. */
 const TOKENS_PER_DATA_FRAME = 4;
 /** After the last write, keep reading for this long, so that the peer gets the GOAWAY instead of a reset connection. */
 const LINGER_MS = 1000;

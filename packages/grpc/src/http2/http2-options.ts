@@ -3,7 +3,7 @@
 const KIB = 1024;
 const MIB = 1024 * KIB;
 
-/** Limits for what a peer can cost. They must be in the ranges of {@link limitRanges}. */
+/** Limits on the resources that a peer can use. They must be within {@link limitRanges}. */
 export interface Http2Limits {
   /** The announced SETTINGS_MAX_CONCURRENT_STREAMS. Further streams are refused with REFUSED_STREAM. */
   readonly concurrentStreamsMax: number;
@@ -11,21 +11,24 @@ export interface Http2Limits {
   readonly frameBytesMax: number;
   /** The announced SETTINGS_MAX_HEADER_LIST_SIZE. A stream with more is reset with ENHANCE_YOUR_CALM. */
   readonly headerListBytesMax: number;
-  /** Most bytes of an encoded header block in all its frames. More ends the connection with ENHANCE_YOUR_CALM. */
+  /**
+   * The maximum number of bytes in an encoded header block in all its frames. More ends the connection with
+   * ENHANCE_YOUR_CALM.
+   */
   readonly headerBlockBytesMax: number;
-  /** Most frames of a header block. More end the connection with ENHANCE_YOUR_CALM. */
+  /** The maximum number of frames in a header block. More end the connection with ENHANCE_YOUR_CALM. */
   readonly continuationFramesMax: number;
   /** The announced SETTINGS_HEADER_TABLE_SIZE. */
   readonly headerTableBytesMax: number;
-  /** Most memory for the compression of sent headers, even if the peer allows more. */
+  /** The maximum amount of memory for the compression of sent headers, even if the peer allows more. */
   readonly encoderTableBytesMax: number;
   /** The announced SETTINGS_INITIAL_WINDOW_SIZE. */
   readonly streamWindowBytes: number;
-  /** Up to which size the window of a stream can grow. */
+  /** The maximum size to which a stream's window can grow. */
   readonly streamWindowBytesMax: number;
   /** The connection's initial window. */
   readonly connectionWindowBytes: number;
-  /** Up to which size the connection's window can grow. A peer can make this side store that much unread data. */
+  /** The maximum size to which the connection's window can grow. A peer can make this side buffer that much data. */
   readonly connectionWindowBytesMax: number;
   /** If a stream has more queued bytes than this, `sendData` returns false. */
   readonly streamSendBytesHigh: number;
@@ -37,8 +40,8 @@ export interface Http2Limits {
    */
   readonly connectionSendBytesMax: number;
   /**
-   * Most bytes of control frames and headers that wait because the peer does not read. More end the connection with
-   * ENHANCE_YOUR_CALM.
+   * The maximum number of bytes in control frames and headers that wait because the peer does not read. More end the
+   * connection with ENHANCE_YOUR_CALM.
    */
   readonly controlBytesMax: number;
   /**

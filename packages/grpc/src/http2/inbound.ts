@@ -22,7 +22,7 @@ import type { PeerSettings } from './settings.js';
 import type { Stream } from './stream.js';
 import type { StreamTable } from './stream-table.js';
 
-/** Tokens for control frames that the peer gets for each useful frame, and for each DATA frame to it. */
+/** The peer earns this many control-frame tokens for each useful frame that it sends. */
 const TOKENS_PER_FRAME_IN = 1;
 /** Lower status codes are interim responses. */
 const STATUS_FINAL_MIN = 200;
@@ -35,7 +35,7 @@ export interface InboundDeps {
   readonly output: Output;
   readonly streams: StreamTable;
   readonly handler: Http2Handler;
-  /** Limits frames that only cost work. */
+  /** Limits frames that cause work but carry no data. */
   readonly controlGuard: RateGuard;
   /** Limits resets by the peer, or because of its errors. */
   readonly resetGuard: RateGuard;
@@ -495,7 +495,7 @@ export class Inbound implements FrameHandler {
 }
 
 const EMPTY = new Uint8Array(0);
-/** Most bytes of a GOAWAY's debug data that are read. */
+/** The maximum number of bytes in a GOAWAY's debug data that are read. */
 const DEBUG_BYTES_MAX = 256;
 
 function protocolError(message: string): Http2Error {

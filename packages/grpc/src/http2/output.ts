@@ -30,8 +30,8 @@ export class Output {
   /** Buffers to which `chunks` refer. */
   #used: Uint8Array[] = [];
   /**
-   * Whether the connection still used the last write after the call. Then small writes are copied, so that the pooled
-   * buffer is free at once.
+   * Whether the connection still held the last write's bytes after the call returned. If so, small writes are copied,
+   * so that the pooled buffer is free at once.
    */
   #isLingering = false;
   #isBlocked = false;

@@ -20,7 +20,7 @@ const Setting = {
   maxHeaderListSize: 0x6,
 } as const;
 
-/** Most streams that a client opens before it has the server's SETTINGS. */
+/** The maximum number of streams that a client opens before it has the server's SETTINGS. */
 const CONCURRENT_STREAMS_ASSUMED = 100;
 
 /** The peer's settings, initially with the values of section 6.5.2. */

@@ -35,7 +35,7 @@ export class Stream implements Http2Stream {
   hasHeaders = false;
   /** Client: the request was HEAD, so its response has no body. */
   isHead = false;
-  /** Of the received message; -1 if it is missing. */
+  /** The `content-length` of the received message; -1 if it is missing. */
   contentLength = -1;
   receivedBytes = 0;
   /** Bytes that the layer above has not processed yet. */

@@ -173,7 +173,7 @@ test('closing ends TLS handshakes', async (context) => {
   const silent = connect({ port, host: '127.0.0.1' });
   const text = readAll(silent);
   await once(silent, 'connect');
-  // Later connections are accepted later.
+  // Connections are accepted in order, so once this one is secure, the silent one has been accepted.
   const next = connectTls({ port, ca, servername: 'localhost', ALPNProtocols: ['h2'] });
   await once(next, 'secureConnect');
   next.destroy();

@@ -45,9 +45,9 @@ export interface GrpcListenerOptions {
   readonly host?: string;
   /** Certificates and other options of `node:tls`. Without this TLS is off. */
   readonly tls?: TlsOptions | undefined;
-  /** Most open connections of both kinds. Further ones are closed at once. Default 10,000. */
+  /** The maximum number of open connections of both kinds. Further ones are closed at once. Default 10,000. */
   readonly connectionsMax?: number;
-  /** Most simultaneous TLS handshakes. For a further one the oldest is aborted. Default 1,000. */
+  /** The maximum number of concurrent TLS handshakes. Beyond that, the oldest is aborted. Default 1,000. */
   readonly handshakesMax?: number;
   /** Time limit from the connection to its first bytes, and for the TLS handshake. Default 10,000. */
   readonly sniffTimeoutMs?: number;

@@ -39,7 +39,7 @@ const words = {
   NO_TLS: 'the server does not use TLS on this port',
 } as const;
 
-/** Problems that either end can find, or hear of from the other. */
+/** Problems that either end can detect, or be told about by the other. */
 export type TlsTrouble = keyof typeof words;
 
 /** Codes of Node.js for problems with certificates, and names of alerts from servers. */

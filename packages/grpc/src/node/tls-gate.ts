@@ -27,7 +27,8 @@ export interface TlsGateOptions {
   /** Certificates and other options of `node:tls`. */
   readonly tls: TlsOptions;
   /**
-   * Most simultaneous handshakes. For a further one the oldest is aborted, so that silent clients can't block others.
+   * The maximum number of concurrent handshakes. Beyond that, the oldest is aborted, so that silent clients can't block
+   * others.
    */
   readonly handshakesMax: number;
   readonly handshakeTimeoutMs: number;
@@ -124,8 +125,8 @@ export class TlsGate {
   }
 
   /**
-   * Not the newest: otherwise a few clients that connect and send nothing would keep everyone out. A normal handshake
-   * ends long before it is the oldest.
+   * Aborts the oldest handshake. Aborting the newest would let a few silent clients keep everyone out. A normal
+   * handshake ends long before it becomes the oldest.
    */
   #giveUpOldest(): void {
     const [oldest] = this.#shaking;

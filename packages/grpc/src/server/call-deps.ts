@@ -9,8 +9,8 @@ export interface CallDeps {
   /** The `grpc-accept-encoding` header for clients that compress; undefined without compressions. */
   readonly accepted: string | undefined;
   /**
-   * A handler or codec has thrown something else than a GrpcError, which is a bug. The client only gets UNKNOWN
-   * (handler) or INTERNAL (codec).
+   * A handler or codec threw something other than a GrpcError, which is a bug. The client only gets UNKNOWN (handler)
+   * or INTERNAL (codec).
    */
   onError(error: unknown, call: ServerCall): void;
 }

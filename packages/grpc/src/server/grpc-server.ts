@@ -16,7 +16,7 @@ export interface GrpcServerDeps {
   /** Handles requests that are not gRPC calls. Without it they are refused. */
   readonly onRequest?: OnRequest | undefined;
   /**
-   * A handler or codec has thrown something else than a GrpcError. The client only got UNKNOWN (handler) or INTERNAL
+   * A handler or codec threw something other than a GrpcError. The client only got UNKNOWN (handler) or INTERNAL
    * (codec). For the log.
    */
   onError?(error: unknown, call: ServerCall): void;

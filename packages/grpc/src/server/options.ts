@@ -5,8 +5,8 @@ import type { Http2Limits } from '../http2/http2-options.js';
 /** All times are in milliseconds. */
 export interface GrpcServerOptions {
   /**
-   * Most bytes of a request message, after decompression. A larger one ends its call with RESOURCE_EXHAUSTED. Default 4
-   * MiB.
+   * The maximum number of bytes in a request message, after decompression. A larger one ends its call with
+   * RESOURCE_EXHAUSTED. Default 4 MiB.
    */
   readonly messageBytesMax?: number;
   /** Compressions for requests and responses. Default none. */

@@ -106,8 +106,8 @@ export class ServerConnection implements Http2Handler, Expiring, ClientEnd {
 }
 
 /**
- * Most bytes that are still read after a refused request was answered. Clients that don't use gRPC may miss the answer
- * if the stream is reset at once.
+ * The maximum number of bytes that are still read after a refused request was answered. Clients that don't use gRPC may
+ * miss the answer if the stream is reset at once.
  */
 const REFUSED_BYTES_MAX = 64 * 1024;
 

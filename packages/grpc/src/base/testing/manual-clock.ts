@@ -6,7 +6,7 @@ interface Pending {
   readonly run: () => void;
 }
 
-/** Most turns in one `settle`. A test that needs more is in an endless loop. */
+/** The maximum number of turns in one `settle`. A test that needs more is in an endless loop. */
 const TURNS_MAX = 1_000_000;
 
 export class ManualClock implements Clock {
