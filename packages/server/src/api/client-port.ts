@@ -44,7 +44,7 @@ export interface ClientPortAddress {
   readonly port: number;
 }
 
-/** Creates the port; fails with INVALID_ARGUMENT if an option is out of range. */
+/** Creates the client port; fails with INVALID_ARGUMENT if an option is out of range. */
 export function createClientPort(deps: ClientPortDeps, options: HttpFaceOptions = {}): ClientPort {
   const complete = completeHttpOptions({ ...options, isSecure: deps.certificates !== undefined });
   const { tracedVersion } = deps;

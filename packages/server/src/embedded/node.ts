@@ -11,11 +11,11 @@ import { ADDRESS, ownClientDeps } from './own-client.js';
 
 /** The options of a node, with the same names as in a configuration file, and those that only a program can give. */
 export interface StartOptions extends Omit<ServerOptions, 'log'> {
-  /** Where log lines go, such as `console`; default: none. */
+  /** Where log lines go, such as `console`. Default: no logging. */
   readonly log?: ServerOptions['log'] | PlainLog;
 }
 
-/** The methods of the node besides keys. */
+/** The node's methods other than key-value operations. */
 type NodeParts = 'ready' | 'closed' | 'status' | 'metricsText' | 'cluster' | 'kv' | 'clientAddress' | 'peerAddress';
 
 /** A running node in this process. */

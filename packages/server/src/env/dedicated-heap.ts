@@ -13,8 +13,8 @@ const HEAP_GROWING_PERCENT = 400;
 /** How often the process is checked for idleness. */
 const REST_MS = 5_000;
 /**
- * The first one frees garbage. V8 shrinks the young generation at the second one, because little was allocated since
- * the first.
+ * The first collection frees garbage. The second makes V8 shrink the young generation, because little was allocated in
+ * between.
  */
 const COLLECTIONS_AT_REST = 2;
 /**

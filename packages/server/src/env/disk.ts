@@ -12,7 +12,7 @@ export class DiskError extends Error {
   readonly code: string;
   readonly operation: string;
   readonly path: string;
-  /** For people, if more is known than the code says. */
+  /** A human-readable explanation, if more is known than the code says. */
   readonly detail: string | undefined;
 
   constructor(operation: string, path: string, code: string, cause?: unknown, detail?: string) {

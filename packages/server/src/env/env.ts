@@ -49,8 +49,8 @@ export interface Clock {
   /** Monotonic milliseconds (with fractions) since an arbitrary start. The only clock for decisions. */
   nowMs(): number;
   /**
-   * Wall-clock milliseconds since 1970. Only for people (logs, `wallClockMs`), never for decisions, because it can
-   * jump.
+   * Wall-clock milliseconds since 1970. Only for display (logs, `wallClockMs`), never for decisions, because this clock
+   * can jump.
    */
   wallMs(): number;
   /** Calls `run` once, after at least `delayMs` (≥ 0). */

@@ -1,6 +1,6 @@
 /**
- * Problems of a machine that do not mean damage: missing permission, disk space or file descriptors. Nothing on disk
- * may record them, and the node starts again once they are solved.
+ * Host problems that do not mean damaged data: missing permissions, disk space or file descriptors. They must leave no
+ * trace on disk, so that the node starts again once they are fixed.
  */
 import { DiskError } from './disk.js';
 
@@ -64,7 +64,7 @@ export function hostTroubleOf(error: unknown): HostTrouble | undefined {
   return { code, path, message: `${trouble.cause} ${failedCall(error)}. ${detail ?? trouble.remedy}` };
 }
 
-/** What could not be done, to follow `cannot`. */
+/** The failed action, worded to follow `cannot` in a message. */
 export function failedCall({ operation, path, code }: DiskError): string {
   return `${verbs.get(operation) ?? operation} ${path} (${code})`;
 }

@@ -1,9 +1,9 @@
-/** Requests to the Kubernetes that runs this process, with the account of its pod. */
+/** Requests to the API server of the Kubernetes cluster that runs this process, using the pod's service account. */
 import { readFile } from 'node:fs/promises';
 import { request } from 'node:https';
 import { join } from 'node:path';
 
-/** Where the API server is, and the folder with the account's `token`, `ca.crt` and `namespace`. */
+/** The API server's address, and the folder with the service account's `token`, `ca.crt` and `namespace`. */
 export interface KubernetesPlace {
   readonly host: string;
   readonly port: number;
@@ -11,7 +11,7 @@ export interface KubernetesPlace {
   readonly timeoutMs: number;
 }
 
-/** The same in every pod that has an account. */
+/** The same in every pod that has a service account. */
 export const ownKubernetes: KubernetesPlace = {
   host: 'kubernetes.default.svc',
   port: 443,
@@ -19,7 +19,7 @@ export const ownKubernetes: KubernetesPlace = {
   timeoutMs: 10_000,
 };
 
-/** Of this pod. */
+/** The credentials and namespace of this pod's service account. */
 export interface KubernetesAccount {
   readonly token: string;
   readonly ca: string;
@@ -28,25 +28,25 @@ export interface KubernetesAccount {
 
 export interface KubernetesRequest {
   readonly method: 'GET' | 'PATCH' | 'DELETE';
-  /** In the pod's namespace, such as `/api/v1/namespaces/{namespace}/pods/a`. */
+  /** `{namespace}` is replaced by the pod's namespace, as in `/api/v1/namespaces/{namespace}/pods/a`. */
   readonly path: string;
   readonly body?: unknown;
 }
 
 export interface KubernetesAnswer {
   readonly status: number;
-  /** From JSON; text of other programs becomes `{ message }`. */
+  /** The parsed JSON. A body that is not JSON, for example from a proxy, becomes `{ message }`. */
   readonly body: unknown;
 }
 
-/** For one request, because Kubernetes replaces the token every hour. */
+/** Call it for each request, because Kubernetes rotates the token every hour. */
 export async function readAccount({ account }: KubernetesPlace): Promise<KubernetesAccount> {
   const read = async (name: string): Promise<string> => (await readFile(join(account, name), 'utf8')).trim();
   const [token, ca, namespace] = await Promise.all([read('token'), read('ca.crt'), read('namespace')]);
   return { token, ca, namespace };
 }
 
-/** Rejects if there is no complete answer; after `timeoutMs` with a `TimeoutError`. */
+/** Rejects if no complete response arrives: with a `TimeoutError` after `timeoutMs`. */
 export function askKubernetes(
   { host, port, timeoutMs }: KubernetesPlace,
   { token, ca, namespace }: KubernetesAccount,
@@ -57,9 +57,9 @@ export function askKubernetes(
     Accept: 'application/json',
     Authorization: `Bearer ${token}`,
     'Content-Type': method === 'PATCH' ? 'application/merge-patch+json' : 'application/json',
-    // Kubernetes names it as the author of changes, for example when Helm finds another number of pods.
+    // Kubernetes records this as the author of a change, shown for example when Helm finds a different replica count.
     'User-Agent': 'kvorum',
-    // Node does not send it with DELETE.
+    // Node does not add this header to a DELETE by itself.
     'Content-Length': Buffer.byteLength(text),
   };
   const signal = AbortSignal.timeout(timeoutMs);
@@ -69,7 +69,7 @@ export function askKubernetes(
       path: path.replace('{namespace}', encodeURIComponent(namespace)),
       headers,
     };
-    // After the time is over, Node only says that the request was aborted.
+    // On a timeout, Node's error only says that the request was aborted, so the signal's reason is used.
     const fail = (error: Error): void => reject(signal.reason instanceof Error ? signal.reason : error);
     const sent = request(options, (response) => {
       const chunks: Buffer[] = [];

@@ -1,21 +1,21 @@
 /** Limits repeated log lines. */
 import type { Clock } from './env.js';
 
-/** Minimum time before the same thing is logged again. */
+/** Minimum time before the same event is logged again. */
 export const LOG_AGAIN_MS = 60_000;
-/** Limit of things remembered in that time, because outsiders can cause any number of them. */
+/** Maximum number of events remembered during that time, because outsiders can cause any number of them. */
 const REMEMBERED_MAX = 1024;
 
 export class LogLimiter {
   readonly #clock: Pick<Clock, 'nowMs'>;
-  /** When a thing was last told. */
+  /** When each event was last logged. */
   readonly #loggedMs = new Map<string, number>();
 
   constructor(clock: Pick<Clock, 'nowMs'>) {
     this.#clock = clock;
   }
 
-  /** True if `thing` should be logged now; this is recorded. */
+  /** True if `thing` should be logged now, in which case it counts as logged. */
   isDue(thing: string): boolean {
     const nowMs = this.#clock.nowMs();
     const loggedMs = this.#loggedMs.get(thing);

@@ -81,7 +81,7 @@ export class LooseIntervals {
     let latestMs = Number.POSITIVE_INFINITY;
     for (const { dueMs, slackMs } of this.#tasks) {
       this.#earliestMs = Math.min(this.#earliestMs, dueMs - slackMs);
-      // A frequent precise interval triggers it in time.
+      // A precise interval that fires often enough wakes the process in time.
       if (this.#wokenEveryMs >= 2 * slackMs) latestMs = Math.min(latestMs, dueMs + slackMs);
     }
     if (latestMs === Number.POSITIVE_INFINITY) return;

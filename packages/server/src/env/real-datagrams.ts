@@ -62,7 +62,7 @@ class RealDatagrams implements DatagramSocket {
 
   send(bytes: Uint8Array, { host, port }: Address): void {
     if (this.#closing !== undefined) return;
-    // Node throws for port 0, which nobody can have.
+    // Node throws on port 0, which no receiver can have.
     if (port === 0) this.unsent += 1;
     else this.#socket.send(bytes, port, this.#isIpv6 && isIPv4(host) ? MAPPED + host : host, this.#count);
   }

@@ -14,7 +14,7 @@ export interface TlsMaterial {
   readonly ca: string | undefined;
 }
 
-/** When it and those above it are valid, in wall-clock milliseconds since 1970. */
+/** When the certificate and its whole chain are valid, in wall-clock milliseconds since 1970. */
 export interface CertificateFacts {
   readonly beginsMs: number;
   readonly expiresMs: number;
@@ -39,7 +39,7 @@ export interface Tls {
   createPeerNetwork(material: TlsMaterial, rules: PeerRules, onUnfit: OnUnfit): PeerNetwork;
 }
 
-/** A refused peer. `reason` is for people, and calls the other end "it". */
+/** A refused peer. `reason` is human-readable, and refers to the peer as "it". */
 export type OnUnfit = (reason: string, remoteHost: string) => void;
 
 export interface PeerNetwork extends Network {

@@ -1,4 +1,4 @@
-/** Polls for a condition without an event. */
+/** Polls for a condition that has no event to wait for. */
 import type { Clock } from './env.js';
 
 /** Default interval, in milliseconds. */

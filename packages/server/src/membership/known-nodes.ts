@@ -18,7 +18,7 @@ export interface KnownNode {
   readonly incarnation?: string | undefined;
   /** The latest address from any source; empty for none. */
   readonly peerAddress: string;
-  /** The last address from each source: only a different one is news. */
+  /** The last address from each source; only a different address counts as an update. */
   readonly addressFrom: Readonly<Partial<Record<NewsSource, string>>>;
 }
 

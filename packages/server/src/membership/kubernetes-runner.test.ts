@@ -36,13 +36,14 @@ interface Answer {
 interface StartOptions {
   readonly nodeId?: number;
   readonly timeoutMs?: number;
-  /** Of each node. */
+  /** The pin that every node has. */
   readonly pin?: ClusterMember['pin'];
 }
 
 /**
- * An API server with three pods, which answers like Kubernetes, except what is in `answers`: by method, once each.
- * `asked` has what Kubernetes and the cluster were asked, in one order. Time passes only while the runner waits.
+ * A fake API server with three pods. It answers like Kubernetes, unless `answers` has a response for the method, which
+ * is used once. `asked` records the requests to Kubernetes and to the cluster, in order. Time passes only while the
+ * runner waits.
  */
 async function start(t: TestContext, { nodeId = 1, timeoutMs = 5_000, pin }: StartOptions = {}) {
   const cluster = new FakeClusterService();
@@ -50,7 +51,7 @@ async function start(t: TestContext, { nodeId = 1, timeoutMs = 5_000, pin }: Sta
   cluster.view = { ...cluster.view, members };
   const { asked } = cluster;
   const answers = new Map<string, (Answer | 'silence' | 'normal')[]>();
-  /** A pod without a replica stops at `stopMs`. */
+  /** A pod that was scaled away stops at `stopMs`. */
   const world = { replicas: 3, nowMs: 0, stopMs: 5_000 };
   const server = createServer(certificate, (request, response) => {
     const chunks: Buffer[] = [];
@@ -104,7 +105,7 @@ async function retire(runner: NodeRunner, nodeId: number): Promise<void> {
   await runner.retire?.(nodeId);
 }
 
-test('stop and kill delete the pod of the node, with the present token', async (t) => {
+test('stop and kill delete the pod of the node, with the current token', async (t) => {
   const { runner, asked, write } = await start(t);
   await runner.stop(2);
   await write('token', 'second');
@@ -167,7 +168,7 @@ test('retire moves the vote, scales down, waits until the pod has stopped, then 
     'node 3 is not removed yet, because its pod kv-2 is still stopping; when the pod is gone, remove the node again';
   await assert.rejects(retire(slow.runner, 3), { code: 'TIMEOUT', message });
   assert.deepEqual(slow.asked, [get, demote, get, patch(2)]);
-  // Again, as the message says.
+  // Retried, as the error message advises.
   slow.world.stopMs = 0;
   await retire(slow.runner, 3);
   assert.deepEqual(slow.asked.slice(4), [get, demote, get, ['stopped'], remove]);
@@ -211,7 +212,7 @@ test('a node that cannot be retired stays as it was', async (t) => {
   assert.deepEqual(last.asked, [get]);
 });
 
-test('a demotion that takes too long is taken back, or the message says how to do that', async (t) => {
+test('a demotion that takes too long is undone, or the message says how to undo it', async (t) => {
   for (const pin of [undefined, 'voter'] as const) {
     const { runner, cluster, world } = await start(t, { pin });
     const demote = cluster.demote.bind(cluster);

@@ -1,4 +1,4 @@
-/** Lets people stop, kill, add and remove the pods of a StatefulSet in the dashboard. */
+/** Lets dashboard users stop, kill, add and remove the pods of a StatefulSet. */
 import { KvorumError } from '@kvorum/protocol';
 import type { Clock } from '../env/env.js';
 import {
@@ -16,17 +16,17 @@ export interface KubernetesRunnerDeps {
   readonly kubernetes: KubernetesPlace;
   readonly cluster: Pick<ClusterService, 'members' | 'promote' | 'demote' | 'unpin' | 'remove'>;
   readonly clock: Pick<Clock, 'nowMs' | 'setTimer'>;
-  /** Of the node that asks. */
+  /** The id of this node. */
   readonly nodeId: number;
   readonly statefulset: string;
-  /** Undefined: any number. */
+  /** Undefined: no limit on the number of pods. */
   readonly bootstrapExpect: number | undefined;
 }
 
 /** How long a removed pod can take to stop. */
 const STOP_MS_MAX = 60_000;
 const LOOK_MS = 250;
-/** Others may change the StatefulSet at the same time. */
+/** Scaling is retried, because others may change the StatefulSet at the same time. */
 const SCALE_TRIES_MAX = 5;
 
 export function kubernetesRunner(deps: KubernetesRunnerDeps): NodeRunner {
@@ -35,7 +35,7 @@ export function kubernetesRunner(deps: KubernetesRunnerDeps): NodeRunner {
     kind: 'kubernetes',
     resolvesBeforeEnd: true,
     stop: (nodeId) => pods.delete(nodeId, {}),
-    // With 0, Kubernetes would start the next pod while this one may still write to the same disk.
+    // With a grace period of 0, Kubernetes would start the new pod while the old one may still write to the same disk.
     kill: (nodeId) => pods.delete(nodeId, { gracePeriodSeconds: 1 }),
     add: () => pods.add(),
     retire: (nodeId) => pods.remove(nodeId),
@@ -49,7 +49,7 @@ class Pods {
     this.#deps = deps;
   }
 
-  /** Kubernetes then starts the pod again. */
+  /** Deletes the node's pod, which Kubernetes then recreates. */
   async delete(nodeId: number, options: { readonly gracePeriodSeconds?: number }): Promise<void> {
     const name = this.#nameOf((await this.#podOf(nodeId)).ordinal);
     const path = `/api/v1/namespaces/{namespace}/pods/${name}`;
@@ -66,7 +66,7 @@ class Pods {
     });
   }
 
-  /** Moves the node's vote, deletes its pod for good, and removes the node. */
+  /** Demotes the node, scales the StatefulSet down, and removes the node from the cluster. */
   async remove(nodeId: number): Promise<void> {
     const { cluster, clock } = this.#deps;
     const { ordinal, pin } = await this.#podOf(nodeId);
@@ -98,7 +98,7 @@ class Pods {
     await cluster.remove(nodeId);
   }
 
-  /** The cluster would continue with a demotion that has failed, but nobody would remove the pod afterwards. */
+  /** Undoes a demotion that timed out: otherwise the cluster would finish it later, but nobody would remove the pod. */
   async #demote(nodeId: number, pin: ClusterMember['pin']): Promise<void> {
     try {
       await this.#deps.cluster.demote(nodeId);
@@ -111,7 +111,7 @@ class Pods {
     }
   }
 
-  /** @param failure why the node stays */
+  /** @param failure why the node was not removed */
   async #restorePin(nodeId: number, pin: ClusterMember['pin'], failure: KvorumError): Promise<void> {
     if (pin === 'learner') return;
     const command = pin === 'voter' ? 'promote' : 'unpin';
@@ -123,7 +123,7 @@ class Pods {
     }
   }
 
-  /** How many pods stay without this one, which may be going already. */
+  /** The replica count without this pod, which may already be terminating. */
   #podsWithout(ordinal: number, pods: number): number {
     if (ordinal >= pods - 1) return Math.min(ordinal, pods);
     const last = this.#nameOf(pods - 1);
@@ -147,7 +147,7 @@ class Pods {
       const message = `no node ${nodeId} in this cluster`;
       throw new KvorumError('NODE_NOT_FOUND', message, { field: 'node', mayHaveHappened: false });
     }
-    // After its disk was replaced, a pod has another node.
+    // A stopped node's pod may now run another node, if the pod's disk was replaced.
     if (!member.isConnected) throw refused(`node ${nodeId} is not running; see kubectl get pods`);
     const ordinal = ordinalOf(member, this.#deps.statefulset);
     if (ordinal !== undefined) return { ordinal, pin: member.pin };
@@ -176,7 +176,7 @@ class Pods {
     const pods = field(field(body, 'spec'), 'replicas');
     if (typeof pods === 'number' && pods > 0)
       return { pods, resourceVersion: field(field(body, 'metadata'), 'resourceVersion') };
-    // Kubernetes leaves out 0.
+    // Kubernetes omits `replicas` when it is 0.
     throw refused(`cannot add or remove pods while StatefulSet ${this.#deps.statefulset} is scaled to 0`);
   }
 

@@ -46,7 +46,7 @@ function rig(known: KnownNodes, introductions = nobodyToMeet(incarnation(1))) {
   return { directory, addresses, file, restart };
 }
 
-test('the latest address counts; repeating an old one is no news, unless it identifies its present node', () => {
+test('the latest address wins; a repeated old address is ignored, unless it identifies its current node', () => {
   const { directory, addresses } = rig(nodesOfRows([rowOf(1), rowOf(2)]));
   let changes = 0;
   const end = directory.onChange(() => (changes += 1));
@@ -144,7 +144,7 @@ test('the list survives a restart', async () => {
   await new Promise(setImmediate);
   const again = restart();
   assert.deepEqual(again.peers(), new Map([[2, { host: 'a', port: 1 }]]));
-  // Old news stays old after a restart.
+  // An outdated address is still ignored after a restart.
   again.learn(registry([rowOf(1), rowOf(2)]));
   assert.equal(again.peers().get(2)?.host, 'a');
 });

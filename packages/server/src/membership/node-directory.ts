@@ -150,8 +150,8 @@ export class NodeDirectory implements IncarnationRegistry {
   }
 
   /**
-   * The node was not found at this address, so the next news from another source is preferred. So a wrong address that
-   * gossip keeps repeating cannot keep nodes apart.
+   * The node was not found at this address, so the next address from another source is preferred. That way, a wrong
+   * address that gossip keeps repeating cannot keep nodes apart.
    */
   dialedInVain(nodeId: number, address: Address): void {
     const entry = this.#entry(nodeId);
@@ -168,8 +168,7 @@ export class NodeDirectory implements IncarnationRegistry {
   }
 
   /**
-   * The addresses in the options: they are news if they differ from those at the last start. They may include removed
-   * nodes.
+   * Takes the addresses in the options, if they differ from those at the last start. They may include removed nodes.
    */
   configure(peers: ReadonlyMap<number, Address>): void {
     const known = [...peers].filter(([nodeId]) => this.#nodes.has(nodeId));
@@ -177,7 +176,7 @@ export class NodeDirectory implements IncarnationRegistry {
     if (news.length > 0) this.#changed();
   }
 
-  /** Calls `listener` after `peers` may have changed, or a node was removed. Returns a function that ends this. */
+  /** Calls `listener` after `peers` may have changed, or a node was removed. Returns a function that unsubscribes. */
   onChange(listener: () => void): () => void {
     this.#listeners.add(listener);
     return () => this.#listeners.delete(listener);
@@ -201,7 +200,7 @@ export class NodeDirectory implements IncarnationRegistry {
     return this.#nodes.get(nodeId) ?? { nodeId, peerAddress: '', addressFrom: {} };
   }
 
-  /** Returns whether it is news. */
+  /** Returns whether the address was new and valid. */
   #take(nodeId: number, source: NewsSource, peerAddress: string): boolean {
     const entry = this.#entry(nodeId);
     // A live member reports its present address; a registry that catches up reports former ones.
@@ -215,7 +214,8 @@ export class NodeDirectory implements IncarnationRegistry {
 
   #changed(): void {
     this.#saveNow().catch((error: unknown) => {
-      // A single node can do without the file. Once it has peers, the failure counts: no later save succeeds.
+      // A single node works without the file, so a full disk is tolerated. With peers the node must stop, because all
+      // later saves fail, too.
       if (!isDiskFull(error) || this.peers().size > 0) this.#deps.fail(error);
     });
     this.#notify();

@@ -1,18 +1,18 @@
 /**
- * Starts and stops the processes of nodes, if something does that for the whole cluster: `kvorum demo`, or Kubernetes.
+ * Starts and stops node processes, where one system manages them for the whole cluster: `kvorum demo`, or Kubernetes.
  * Types only.
  */
 
 /** Failures are `KvorumError`s. */
 export interface NodeRunner {
-  /** Its name for people. */
+  /** The runner's display name. */
   readonly kind: string;
   /**
-   * Whether `stop` and `kill` resolve while the process still runs. Otherwise a node that ends itself answers its
-   * client without waiting for them.
+   * Whether `stop` and `kill` resolve while the process still runs. If not, a node that stops itself answers its client
+   * without awaiting them.
    */
   readonly resolvesBeforeEnd?: boolean;
-  /** Starts a node that is down. Undefined: nodes that end start again by themselves. */
+  /** Starts a node that is down. Undefined if stopped nodes restart automatically. */
   start?(nodeId: number): Promise<void>;
   /** Lets a node finish its requests and stop. */
   stop(nodeId: number): Promise<void>;
@@ -20,6 +20,9 @@ export interface NodeRunner {
   kill(nodeId: number): Promise<void>;
   /** Starts one more node. */
   add(): Promise<void>;
-  /** Removes a running node from the cluster, and ends it for good. Undefined: it must be stopped first. */
+  /**
+   * Removes a running node from the cluster, and stops it permanently. Undefined if a node must be stopped before it is
+   * removed.
+   */
   retire?(nodeId: number): Promise<void>;
 }

@@ -1,6 +1,6 @@
 /**
- * Settings of a whole cluster: fields of its row in the registry, in a form for people. New clusters get {@link
- * newClusterSettings}; one without settings keeps all history, as earlier versions did. Pure.
+ * Cluster-wide settings: fields of the cluster's registry row, in human-readable form. New clusters get
+ * {@link newClusterSettings}; a cluster without settings keeps all history, as earlier versions did. Pure.
  */
 import { KvorumError } from '@kvorum/protocol';
 import { integer, type OptionKind } from '../options/option-kinds.js';

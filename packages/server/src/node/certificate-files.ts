@@ -89,7 +89,7 @@ export class CertificateFiles {
     return this.#facts.expiresMs;
   }
 
-  /** `take` gets each new material. One listener only. */
+  /** `take` is called with each new set of certificates. One listener only. */
   onChange(take: (material: TlsMaterial) => void): void {
     this.#onChange = take;
   }

@@ -137,7 +137,7 @@ export class NodeCluster {
 
 function historySource({ host, info, metrics, probe, storage }: RunningNode): HistorySource {
   const { grpc, http, shard, wal } = metrics;
-  // Without what stays open, such as watches.
+  // Excludes long-lived streams, such as watches.
   const served = [
     ...(['Get', 'Set', 'Delete', 'Batch', 'Increment', 'Txn'] as const).map((name) => grpc.methods[name]),
     ...(['get', 'put', 'delete', 'increment', 'txn'] as const).map((name) => http.routes[name]),
@@ -160,10 +160,10 @@ function historySource({ host, info, metrics, probe, storage }: RunningNode): Hi
   };
 }
 
-/** Only the leader can tell: a node that is cut off does not know what it misses. */
+/** Only the leader knows how far each node lags: a node that is cut off cannot tell what it is missing. */
 function missingEntriesOf(host: ShardLoop, lastIndex: number): HistorySource['missingEntries'] {
   const progress = host.shard(DEFAULT_SHARD)?.membershipStatus().progress ?? [];
-  // The others have not told this leader yet what they have.
+  // Skips members that have not yet reported their log position to this leader.
   const known = progress.filter(({ match }) => match > 0);
   return Object.fromEntries(known.map(({ nodeId, match }) => [nodeId, lastIndex - match]));
 }

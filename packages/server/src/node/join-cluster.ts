@@ -187,7 +187,7 @@ async function findCluster(
     clusterId: await clusterOfOldData(env, directory),
     protocolMin: PROTOCOL_MIN,
     protocolMax: PROTOCOL_MAX,
-    // In `peers`, this id belongs to the node that had this place before.
+    // With `peers`, no id is requested, because the configured id belongs to the node that this one replaces.
     nodeId: options.nodeId === 0 || peers.size > 0 ? undefined : options.nodeId,
     pin: role === 'learner' ? role : undefined,
     replaces: directory.replaces,

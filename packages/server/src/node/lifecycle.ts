@@ -48,7 +48,7 @@ export class Lifecycle {
     this.#failure = failureOf(error);
     this.state = 'failed';
     const { kind, message } = this.#failure;
-    // A removal is wanted, so it is no error.
+    // A removal is intentional, so it is not an error.
     if (kind === 'removed') this.#log.info('node stopping', { reason: message });
     else this.#log.error('node failed', { kind, cause: message, stack: stackOf(error) });
     this.#resolveFailed();

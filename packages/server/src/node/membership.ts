@@ -41,7 +41,7 @@ export class NodeMembership {
   readonly directory: NodeDirectory;
   readonly registry: RegistryStore;
   readonly cluster: NodeCluster;
-  /** Cluster questions of the key-value service. */
+  /** Answers the key-value service's questions about the cluster. */
   readonly decisions = {
     writeRefusal: (): KvorumError | undefined => this.writeRefusal(),
     /** How far a requested compaction can go at the moment. */

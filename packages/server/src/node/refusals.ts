@@ -35,7 +35,8 @@ export class Refusals {
   handle(peer: number, refusal: Refusal): void {
     const { lifecycle, membership } = this.#deps;
     const { reason, message } = refusal;
-    // A wiped node never gets this far. So the other node has old data, and that node has to stop.
+    // A refused identity stops this node only while it is forming. A wiped node never finishes forming, so a later
+    // refusal means that the other node has old data.
     const isNotItself = reason === 'incarnation' || reason === 'removed';
     if (isNotItself && lifecycle.state === 'forming') {
       lifecycle.fail(new NodeFailedError('identityRefused', message));

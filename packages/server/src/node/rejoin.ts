@@ -74,7 +74,7 @@ async function wasWiped(
   return true;
 }
 
-/** Nodes that can say whether this one was removed. Without a registry, none can be. */
+/** Nodes that can say whether this one was removed. In a cluster without a registry, no node can be removed. */
 async function witnessesIn(data: MemberData): Promise<readonly KnownNode[]> {
   const saved = await data.read('NODES');
   const known = saved === undefined ? undefined : readNodes(data.incarnation, saved);

@@ -41,8 +41,8 @@ export interface RemovalWatchOptions {
 /** Time between two checks of the replicas, in milliseconds. */
 const CHECK_MS = 1_000;
 /**
- * Time between the news of the removal and the stop, in milliseconds, so that a client that asked for it here gets its
- * response.
+ * Delay between learning of the removal and stopping, in milliseconds, so that a client that requested the removal from
+ * this node gets its response.
  */
 const REMOVAL_NOTICE_MS = 250;
 
@@ -85,7 +85,7 @@ export class RemovalWatch {
     return this.#reason;
   }
 
-  /** From now on a removal is wanted, not a failure. */
+  /** From now on a removal is intentional, not a failure. */
   expectRemoval(): void {
     this.#isExpected = true;
   }

@@ -108,7 +108,10 @@ function replicaOptions({ data, membership, options }: RunningNode) {
   };
 }
 
-/** Ticks of a promise that may take no time: one right after the heartbeat, and one that makes up for a late one. */
+/**
+ * Ticks subtracted from the vote promise, because they may take no time: one right after the heartbeat, and one that
+ * makes up for a late tick.
+ */
 const LOST_TICKS_MAX = 2;
 /** A tick that is late by this many ticks means that the event loop was blocked. */
 const STALL_TICKS = 3;

@@ -42,7 +42,7 @@ export interface StartOptions extends NodeOptions {
   readonly log?: Log | undefined;
   /** Cancels the search for a cluster (`join`): `startNode` then rejects with the signal's reason. */
   readonly signal?: AbortSignal | undefined;
-  /** Lets people start and stop nodes in the dashboard. Default: they cannot. */
+  /** Lets dashboard users start and stop nodes. Default: not available. */
   readonly runner?: NodeRunner | undefined;
 }
 

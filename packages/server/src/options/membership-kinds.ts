@@ -37,7 +37,8 @@ export function joinTargets(countMax: number): OptionKind<readonly JoinTarget[]>
     read(given) {
       const parts = readList(given);
       if (parts?.join() === 'none') return { value: [] };
-      // An empty text was meant to be an address: without one, the node would become a separate cluster.
+      // An empty string is refused: it was probably meant to be an address, and without one the node would form a
+      // separate cluster.
       const isForgotten = parts?.length === 0 && !(Array.isArray(given) && given.length === 0);
       if (parts === undefined || isForgotten || parts.length > countMax) return undefined;
       const targets = parts.flatMap((part) => parseJoinTarget(part) ?? []);

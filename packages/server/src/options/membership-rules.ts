@@ -101,7 +101,7 @@ export function brokenMembershipRules(options: ResolvedNodeOptions, isGiven: Giv
   return broken;
 }
 
-/** Bound to every address of the machine, without one for others. */
+/** Whether the address is a wildcard, with no advertised address for others to connect to. */
 function isUnreachable(bound: Address | undefined, advertised: Address | undefined): boolean {
   return bound !== undefined && isWildcard(bound.host) && advertised === undefined;
 }

@@ -142,8 +142,8 @@ export interface NodeOptions {
   readonly opsAddress?: string | undefined;
 
   /**
-   * On Kubernetes, the StatefulSet that runs the nodes: people with a client certificate can then stop, add and remove
-   * its pods in the dashboard. Needs `tlsClientCa`, and a Role for the pods' account. Default: they cannot.
+   * On Kubernetes, the StatefulSet that runs the nodes: users with a client certificate can then stop, add and remove
+   * its pods in the dashboard. Needs `tlsClientCa`, and a Role for the pods' service account. Default: none.
    */
   readonly statefulset?: string | undefined;
   /**

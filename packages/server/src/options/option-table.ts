@@ -234,8 +234,8 @@ export const optionTable: OptionTable = {
   snapshotBytesPerSecond: {
     group: 'Limits',
     kind: integer(0, 64 * GIB, 'bytesPerSecond'),
-    // The leader's loop needs 4 ms per MB: an eighth of its time at this rate. For the effect on puts, see
-    // bench/snapshot.mjs.
+    // Sending takes the leader's event loop 4 ms per MB: an eighth of its time at this rate. For the effect on puts,
+    // see bench/snapshot.mjs.
     default: 32 * MIB,
     description:
       'maximum rate at which a node sends snapshots (copies of all data); 0 means no limit. Keep it above 4 MiB per second, or large snapshots time out',

@@ -80,7 +80,7 @@ export interface IncrementResult {
   readonly value: number;
 }
 
-/** A transaction of the state machine, whose reads say which fields they want. */
+/** A state machine transaction whose reads also specify which fields to return. */
 export interface Txn {
   readonly compares: readonly Compare[];
   readonly success: readonly TxnOperation[];
@@ -110,14 +110,16 @@ export type TxnOperationResult =
 export interface TxnResult extends TxnBranchResult {
   /** The revision of all writes; the newest one if there were none. */
   readonly revision: number;
-  /** It was executed, but what its reads saw has been compacted since: they have no rows. */
+  /**
+   * The transaction was executed, but the revision of its reads has been compacted since, so the reads have no rows.
+   */
   readonly isCompacted: boolean;
 }
 
 export interface LeaseInfo {
   readonly id: bigint;
   readonly ttlMs: number;
-  /** Time until it expires. */
+  /** Time until the lease expires. */
   readonly remainingMs: number;
 }
 
@@ -202,7 +204,7 @@ export interface Backup {
   readonly revision: number;
   /** Approximate size; usually it is smaller. */
   readonly bytesEstimate: number;
-  /** Can be read once. Fails if it takes longer than ten minutes or the node stops. */
+  /** Can be read once. Fails if reading takes longer than ten minutes or the node stops. */
   readonly chunks: AsyncIterable<Uint8Array>;
   /** Call it if the stream is not read to its end. Idempotent. */
   readonly close: () => void;
@@ -278,7 +280,9 @@ export interface KvService {
   txn(txn: Txn, options?: Pick<WriteOptions, 'session' | 'timeoutMs'>): Promise<TxnResult>;
   /** @param id 0n or absent: a free one */
   grantLease(ttlMs: number, id?: bigint, options?: Pick<WriteOptions, 'timeoutMs'>): Promise<LeaseInfo>;
-  /** Restarts the lease's full time. This and the next two reject with LEASE_NOT_FOUND if it has ended. */
+  /**
+   * Resets the lease to its full ttl. This method and the next two reject with LEASE_NOT_FOUND if the lease has ended.
+   */
   keepLease(id: bigint, options?: Pick<WriteOptions, 'timeoutMs'>): Promise<LeaseInfo>;
   /** Ends the lease and deletes its keys. */
   revokeLease(id: bigint, options?: Pick<WriteOptions, 'timeoutMs'>): Promise<DeleteResult>;

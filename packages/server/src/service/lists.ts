@@ -25,7 +25,7 @@ interface ListRun {
   readonly range: KeyRange;
   readonly limit: number;
   readonly keysOnly: boolean;
-  /** Undefined if compaction need not wait for a continuation of this list. */
+  /** When the list started. Undefined if compaction need not wait for the list to be continued. */
   readonly beganMs: number | undefined;
   nextKey: Uint8Array | undefined;
 }
@@ -71,7 +71,7 @@ export class Lists {
       range: rangeOf(options),
       limit,
       keysOnly: options.keysOnly === true,
-      // A list at a given revision continues another one that counts already, or has no known duration.
+      // A list at a given revision either continues a list whose revision is already held, or has no known start time.
       beganMs: options.revision === undefined ? this.#clock.nowMs() : undefined,
       nextKey: undefined,
     };
@@ -128,19 +128,19 @@ export class Lists {
     const sinceMs = this.#clock.nowMs();
     const found = await this.#reader.read(options, pinUnlessExpired, drop);
     if (typeof found === 'object') return found;
-    // The time that a follower assumes can go back under a new leader.
+    // A follower's estimate of shard time can go backwards under a new leader.
     const areDeleted = ({ nextDeadlineMs }: StateMachine): boolean =>
       nextDeadlineMs > Math.min(found, this.#reader.shardTimeMs());
     return this.#reader.read(await this.#reader.untilExpired(areDeleted, options, sinceMs), pinIn, drop);
   }
 
-  /** The present shard time, if the read must not show keys that have expired by then, and would. */
+  /** The current shard time, if the read would return expired keys and must not; otherwise undefined. */
   #expiredByMs(machine: StateMachine, options: ListOptions): number | undefined {
     const hasDeadlines = machine.nextDeadlineMs < Number.POSITIVE_INFINITY;
     if (!hasDeadlines || options.revision !== undefined || !isLinearizable(options)) return undefined;
     const nowMs = this.#reader.shardTimeMs();
     if (machine.nextDeadlineMs > nowMs) return undefined;
-    // Between the slices of an entry, the state does not say which keys have expired.
+    // While an entry is only partly applied, the state cannot tell which keys have expired.
     if (machine.isApplying) return nowMs;
     const { start, end } = rangeOf(options);
     const { keys, leases } = this.#reader.now(() => machine.due(nowMs, SLICE_ROWS_MAX, SLICE_BYTES_MAX));

@@ -133,7 +133,8 @@ export class ShardKvService implements KvService {
       });
     const { result, leftMs } = await look(options);
     if (leftMs > 0 || !isLinearizable(options)) return result;
-    // The key has expired, but the log does not say so yet. It must not reappear in a later read, so this one waits.
+    // The key has expired, but its delete is not applied yet. This read waits for the delete, so that the key cannot
+    // reappear in a later read.
     const { modRevision } = result.kv ?? {};
     const range = { start: key, end: keyAfter(key) };
     const isDeleted = (machine: StateMachine): boolean =>
@@ -258,7 +259,7 @@ export class ShardKvService implements KvService {
     checkRevision(revision, 'revision');
     await this.#reader.barrier(undefined);
     const { currentRevision, compactRevision } = this.#reader.machine();
-    // The log reports impossible compactions.
+    // An invalid revision is still proposed, so that the state machine reports the error.
     if (revision <= compactRevision || revision > currentRevision) return this.#compactTo(revision);
     const { compactable = (wanted: number) => this.neededFrom(wanted) } = this.#options;
     const allowed = await compactable(revision);
@@ -267,8 +268,8 @@ export class ShardKvService implements KvService {
   }
 
   /**
-   * Before a compaction to `revision`: has all watches of this node report their position to their readers, and
-   * resolves with the first revision below it that a watch or a list still needs, or with `revision`.
+   * Prepares a compaction to `revision`: makes all watches of this node report their position to their readers.
+   * Resolves with the first earlier revision that a watch or a list still needs, or with `revision`.
    */
   async neededFrom(revision: number): Promise<number> {
     this.#hub.tellBefore(revision);
@@ -306,9 +307,9 @@ export class ShardKvService implements KvService {
     const { ifModRevision, ifAbsent, session, ttlMs, lease } = options;
     const hasLifetime = ttlMs !== undefined || lease !== undefined;
     const isTooOld = hasLifetime && this.#reader.machine().featureLevel < LIFETIMES_LEVEL;
-    // At that level, the state machine would accept any lease without checking it.
+    // At an older feature level, the state machine would accept any lease without checking it.
     if (isTooOld && lease !== undefined) throw tooOldNodes();
-    // At that level, no key has a ttl to keep, so `keep` is fine.
+    // At an older feature level, no key has a ttl to keep, so `keep` is fine.
     const keepsNothing = isTooOld && ttlMs === 'keep';
     const { session: stamp } = stampOf(session);
     const encoded = { session: stamp, lease, ttlMs: keepsNothing ? undefined : ttlMs, ifModRevision, ifAbsent };

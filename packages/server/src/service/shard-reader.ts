@@ -70,8 +70,8 @@ export class ShardReader {
   }
 
   /**
-   * Waits until the log has deleted expired keys, or the state can't be read: then the next read says why. Resolves with
-   * the options for that read, which has the rest of the time limit.
+   * Waits until expired keys are deleted, or until the state cannot be read, which the next read then reports. Resolves
+   * with the options for that read, whose timeout is the remaining time.
    *
    * @param sinceMs when the request began
    */

@@ -18,7 +18,7 @@ const reads = {
   failure: [],
 } as const;
 
-test('an executed transaction says so, whatever prevents its reads', async () => {
+test('an executed transaction is reported as executed, even if its reads fail', async () => {
   const reader = {
     machine: () => {
       throw new KvorumError('UNAVAILABLE', 'a snapshot is being installed; send the request to another node');
@@ -38,7 +38,7 @@ test('an executed transaction says so, whatever prevents its reads', async () =>
   });
 });
 
-test('lists over deleted keys cost one transaction no more than one of them; a key that is read is found all the same', async () => {
+test('the lists of a transaction share one budget for skipping deleted keys; a read of a single key still finds it', async () => {
   const machine = createStateMachine({ store: EMPTY_STORE });
   const apply = (commands: readonly Uint8Array[]): void => {
     machine.apply(buildBatch({ shardTimeMs: 0, wallClockMs: 0 }, commands), machine.appliedIndex + 1, 1);
@@ -79,7 +79,7 @@ test('lists over deleted keys cost one transaction no more than one of them; a k
   );
 });
 
-test('one lease more than the limit is refused, until another one ends', async () => {
+test('one lease above the limit is refused, until another lease ends', async () => {
   const machine = createStateMachine({ store: EMPTY_STORE });
   const apply = (commands: readonly Uint8Array[]) =>
     machine.apply(buildBatch({ shardTimeMs: 0, wallClockMs: 0 }, commands), machine.appliedIndex + 1, 1);

@@ -1,4 +1,4 @@
-/** Transactions, counters and leases: requests with their own commands, and what their results read from the state. */
+/** Transactions, counters and leases: proposes their commands, and completes the results with reads of the state. */
 import type { BytePool } from '@kvorum/core/base/byte-pool.js';
 import {
   encodeGrantLease,
@@ -32,11 +32,11 @@ import { leaseNotFound, outcomeError, sequenceReused, withoutAdvice } from './pu
 import { checkIncrement, checkKey, checkLease, checkTtl, checkTxn } from './request-checks.js';
 import { copyRow, type ShardReader } from './shard-reader.js';
 
-/** Rows that the reads of one transaction can return together: takes some 2 ms. */
+/** Maximum rows that all reads of one transaction return together; reading them takes about 2 ms. */
 const ROWS_MAX = 1_000;
 const BYTES_MAX = 1024 * 1024;
 
-/** Has the shard execute a command. */
+/** Proposes a command to the shard, and resolves with its outcome. */
 export type Propose = (command: Uint8Array, timeoutMs: number | undefined) => Promise<Outcome>;
 
 /** One per service. */
@@ -142,7 +142,7 @@ class TxnReader {
   #at = 0;
   #rowsLeft = ROWS_MAX;
   #bytesLeft = BYTES_MAX;
-  /** Shared by all lists, which may pass over any number of deleted keys. */
+  /** One work budget for all range reads, because each may have to skip any number of deleted keys. */
   #costLeft = SLICE_COST_MAX;
 
   /** @param machine undefined if the reads should have no rows */
@@ -201,13 +201,16 @@ function leaseInfo(outcome: Outcome): LeaseInfo {
   return { id: outcome.lease, ttlMs: outcome.ttlMs, remainingMs: outcome.ttlMs };
 }
 
-/** A retry gets the first outcome, which may belong to another kind of write. */
+/**
+ * The error for an unexpected outcome. A reused sequence gets the saved outcome, which may be from another kind of
+ * write.
+ */
 function otherOutcome(outcome: Outcome, kind: 'increment' | 'transaction'): Error {
   const isWrite = outcome.kind === 'put' || outcome.kind === 'delete' || outcome.kind === 'increment';
   return isWrite || outcome.kind === 'transaction' ? sequenceReused(outcome.kind, kind) : outcomeError(outcome);
 }
 
-/** The session of a write, in the form for commands. */
+/** The session of a write, in the form that command encoders take. */
 export function stampOf(session: WriteSession | undefined): { readonly session?: SessionStamp } {
   if (session === undefined) return {};
   const { id, sequence, firstUnacknowledged } = session;

@@ -54,7 +54,7 @@ test('only a leader proposes to end idle sessions, once per check, and only if t
   assert.deepEqual(proposed[0], [[encodeExpireSessions(SESSION_IDLE_MS)]]);
 });
 
-test('while there are deadlines, the log gets the time at every check', () => {
+test('while keys or leases can expire, every check writes the time to the log', () => {
   const machine = createStateMachine({ store: EMPTY_STORE });
   let proposals = 0;
   const expiry = new SessionExpiry(
@@ -74,7 +74,7 @@ test('while there are deadlines, the log gets the time at every check', () => {
   assert.equal(proposals, 2);
 });
 
-test('a leader proposes the end of expired keys and leases: in small entries, each once, and again under another leader', () => {
+test('a leader proposes deleting expired keys and leases: in small entries, each once, and again under a new leader', () => {
   const machine = createStateMachine({ store: EMPTY_STORE });
   const apply = (shardTimeMs: number, commands: readonly Uint8Array[]): void => {
     machine.apply(buildBatch({ shardTimeMs, wallClockMs: 0 }, commands), machine.appliedIndex + 1, state.term);
@@ -124,7 +124,7 @@ test('a leader proposes the end of expired keys and leases: in small entries, ea
   assert.equal(proposed.length, 0);
 });
 
-test('the rest of a check follows as soon as its entries are applied, and nothing else before the next tick', () => {
+test('remaining expirations are proposed as soon as the previous entries are applied; new ones wait for the next tick', () => {
   const machine = createStateMachine({ store: EMPTY_STORE });
   const apply = (shardTimeMs: number, commands: readonly Uint8Array[]): void => {
     machine.apply(buildBatch({ shardTimeMs, wallClockMs: 0 }, commands), machine.appliedIndex + 1, 1);

@@ -1,7 +1,7 @@
 /**
- * What a leader proposes by itself: the end of idle sessions and of expired keys and leases, and a higher feature level
- * once all members support it. It checks once per tick, and again after each part of many expirations. Whatever was
- * refused, or lost with the leader, is proposed again later.
+ * What a leader proposes on its own: removing idle sessions and expired keys and leases, and raising the feature level
+ * once all members support it. The leader checks once per tick, and again after each batch of a large expiry. Proposals
+ * that were refused, or lost in a leader change, are repeated later.
  */
 import {
   encodeDelete,
@@ -47,10 +47,10 @@ export class LeaderTasks {
 export const SESSION_CHECK_MS = 10_000;
 
 /**
- * Proposes an entry that ends idle sessions. The state machine decides which ones when it applies the entry, by
- * shardTime, so the result is the same on every replica, whoever proposed it and however often. While there are
- * deadlines, the entry is proposed in any case, because it records the time: if the whole cluster stops, it loses only
- * the time since then.
+ * Proposes an entry that ends idle sessions. The state machine picks the sessions by shardTime when it applies the
+ * entry, so the result is the same on every replica, whoever proposed the entry and however often. While keys or leases
+ * can expire, the entry is always proposed, because it records the time: if the whole cluster stops, only the time
+ * since the last entry is lost.
  */
 export class SessionExpiry {
   #nextMs = 0;
@@ -74,10 +74,10 @@ export class SessionExpiry {
   }
 }
 
-/** Keys and leases that one entry ends; other work runs before the next one. */
+/** Maximum keys and leases expired by one check; other work runs before the next check. */
 const EXPIRIES_PER_LOOK = 2_000;
 const EXPIRIES_PER_ENTRY = 100;
-/** Limit of the keys' size in one entry, so that it fits into the space that is reserved for priority commands. */
+/** Maximum size of the keys expired by one check, so that they fit into the space reserved for priority commands. */
 const EXPIRED_KEY_BYTES = PROPOSAL_RESERVE_BYTES / 2;
 
 const nothing = { index: 0, term: 0, lookMs: 0 };
@@ -88,11 +88,11 @@ interface ExpiringReplica extends Pick<Replica, 'isLeader' | 'machine'> {
   readonly guard: Pick<Replica['guard'], 'contradicted'>;
 }
 
-/** Proposes the end of expired keys and leases. */
+/** Proposes deleting expired keys and revoking expired leases. */
 export class KeyExpiry {
   /**
-   * The last entry that was proposed for this, and the time of that check. Keys that were expired then, and still exist
-   * after that entry, were not part of it.
+   * The last proposed expiry entry, and the time of that check. Keys that had expired by then and still exist after the
+   * entry did not fit into that check.
    */
   #proposed = nothing;
   readonly #replica: ExpiringReplica;
@@ -103,7 +103,7 @@ export class KeyExpiry {
     this.#entries = entries;
   }
 
-  /** Continues if the last check has left something. */
+  /** Continues if the last check left expired keys or leases. */
   applied(): void {
     const { machine } = this.#replica;
     if (machine !== undefined && machine.nextDeadlineMs <= this.#proposed.lookMs) this.tick();

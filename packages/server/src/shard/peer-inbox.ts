@@ -37,7 +37,7 @@ export class PeerInbox implements TransportHandler {
       return;
     }
     if (!areCommands(commands)) {
-      // Only a bug of the other node can cause this. It is refused for good, because any leader would refuse it.
+      // Only a bug in the other node can cause this. The refusal is final, because any leader would refuse the command.
       this.#deps.log.error('bug in kvorum, please report it: another node sent an invalid command', {
         from,
         shard: shardId,

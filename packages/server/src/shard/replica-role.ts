@@ -58,8 +58,8 @@ export class ReplicaRole {
   }
 
   tick(): void {
-    // Otherwise a learner would follow for ever a leader that is gone or has removed it; its watches would stay silent,
-    // and its requests would be lost.
+    // Otherwise a learner would keep following a leader that is gone or has removed it. The learner's watches would
+    // stay silent, and its requests would be lost.
     if (this.#replica.raw.isLeaderSilent) this.#replica.raw.forgetLeader();
     this.#tickCampaign();
     if (this.#service !== 'leaving') return;

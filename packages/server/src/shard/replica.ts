@@ -181,7 +181,7 @@ export class Replica {
   /** One turn: passes waiting input to the core, and its output on. Returns what the log must write. */
   turn(): AppendUpdate[] {
     if (this.role.isSilent) return [];
-    // What arrives while the last write is being synced becomes one batch.
+    // On a leader, commands that arrive while the last write is being synced become one batch.
     if (!this.isLeader || !this.appender.isSyncing) this.proposer.flush();
     if (this.leader !== undefined) this.#rounds.begin();
     if (this.comparison.isDue) this.comparison.proposeDue();

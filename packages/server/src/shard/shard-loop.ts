@@ -63,7 +63,7 @@ export class ShardLoop {
   #ticks = 0;
   #lastTickMs: number;
   #stallsInARow = 0;
-  /** The last one in the log. */
+  /** The last stall that was logged. */
   #loggedStall = { atMs: Number.NEGATIVE_INFINITY, lateMs: 0 };
   readonly #stalledDisk: StalledDisk;
   readonly #deps: ShardLoopDeps;

@@ -53,9 +53,10 @@ export class ShardRequests {
   }
 
   /**
-   * Calls `onReady` when this replica's state has every write acknowledged before the call. With `mayUseLease`, that
-   * may depend on the leader's lease: then it gets a hold, and the result is valid only if the hold still is after the
-   * read. With `isCheck`, it only checks whether the replica serves, and works even if other reads are refused.
+   * Calls `onReady` when this replica's state has every write acknowledged before the call. With `mayUseLease`, the
+   * read may rely on the leader's lease: then `onReady` gets a hold, and the result is valid only if the lease is still
+   * held after the read. With `isCheck`, it only checks whether the replica serves, and works even if other reads are
+   * refused.
    */
   readBarrier(timeoutMs: number, onReady: OnReadReady, mayUseLease: boolean, isCheck?: boolean): void {
     const replica = this.#replica;
@@ -85,16 +86,16 @@ export class ShardRequests {
     return this.#replica.shardTimeMs();
   }
 
-  /** Whether this replica is a member and has a leader. Otherwise its state may be outdated without end. */
+  /** Whether this replica is a member and has a leader. Otherwise its state may stay outdated indefinitely. */
   isInTouch(): boolean {
     const { isMember, leader } = this.#replica;
     return isMember && leader !== undefined;
   }
 
   /**
-   * Calls `listener` whenever this replica's state may have changed: an entry was applied, a snapshot replaced it, or
-   * the replica stopped serving. The call is in the middle of a turn, so the listener should only note it, and read
-   * later. Returns a function that ends this.
+   * Calls `listener` whenever this replica's state may have changed: an entry was applied, a snapshot replaced the
+   * state, or the replica stopped serving. The call comes in the middle of a turn, so the listener should only note the
+   * change, and read later. Returns a function that unsubscribes.
    */
   onChange(listener: () => void): () => void {
     return this.#replica.state.onChange(listener);

@@ -1,7 +1,7 @@
 /**
- * Gives up leadership of shards that wait only for this node's disk: entries that the others have saved are committed,
- * but cannot be applied here. If the other disks are about as slow, another leader would be no better, and each
- * election costs more writes than it saves.
+ * Gives up leadership of shards that wait only for this node's disk: entries that the other nodes have saved are
+ * committed, but cannot be applied here. If the other disks are about as slow, this node stays leader: another leader
+ * would be no faster, and an election delays writes, too.
  */
 import type { NodeLog } from './log/node-log.js';
 import type { Replica } from './replica.js';

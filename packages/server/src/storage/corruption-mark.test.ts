@@ -53,7 +53,7 @@ test('a power failure at any step of marking leaves a mark or none, and after th
   assert.ok(seen.has('corruptBeforeDirSync true') && seen.has('corruptBeforeDirSync false'));
 });
 
-test('an unreadable mark is damage, not health', async () => {
+test('an unreadable mark counts as damage', async () => {
   const contents = [
     { format: 2, shard: 1, ...mark },
     { format: 1, shard: 2, ...mark },

@@ -17,7 +17,7 @@ export interface Corruption {
   readonly cause: 'minority' | 'noMajority' | 'record';
   /** Applied index of the comparison, or of the replica when the record was read. */
   readonly index: number;
-  /** For people. */
+  /** Human-readable. */
   readonly detail: string;
 }
 

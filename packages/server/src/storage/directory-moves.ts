@@ -40,8 +40,8 @@ export async function settleMoves(deps: MovesDeps, root: string): Promise<void> 
     if (!names.includes('FORMAT')) await liftNext(deps, root);
     return;
   }
-  // Other nodes have never seen an incomplete one, and after a move up only the empty folder is left. A member without
-  // FORMAT is damaged.
+  // An incomplete `next/` can be removed: other nodes have never seen it, and after a move up it is empty. With
+  // IDENTITY but no FORMAT, it is a damaged member and stays.
   if (!begun.includes('IDENTITY')) await removeNext(deps, root);
 }
 

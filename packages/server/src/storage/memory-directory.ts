@@ -38,12 +38,12 @@ export class MemoryDirectory implements MemberData {
     return Promise.resolve();
   }
 
-  /** Other nodes have to join it again after its next start anyway. */
+  /** Nothing to save: other nodes have to join this one again after its next start anyway. */
   openToOthers(): Promise<void> {
     return Promise.resolve();
   }
 
-  /** There is no next start. */
+  /** Nothing to save: a node in memory remembers nothing after a restart. */
   expectOthers(): Promise<void> {
     return Promise.resolve();
   }
@@ -57,12 +57,12 @@ export class MemoryDirectory implements MemberData {
     return Promise.resolve();
   }
 
-  /** They are only in memory. */
+  /** Nothing to remove: the introductions are only in memory. */
   forgetIntroductions(): Promise<void> {
     return Promise.resolve();
   }
 
-  /** There is none. */
+  /** A node in memory has no old data. */
   retireOldData(): Promise<string> {
     return Promise.reject(
       new Error('bug in kvorum, please report it: a node without a disk was asked for its old data'),

@@ -77,7 +77,7 @@ class MemoryShardStore implements ShardStore {
         const old = this.#store;
         this.#store = store;
         this.#generation += 1;
-        // Its open snapshots end by themselves; nothing waits for it.
+        // Not awaited: the old store's open snapshots end by themselves.
         void old.close();
         return Promise.resolve();
       },

@@ -27,11 +27,11 @@ export interface ShardStore {
   /** Why the replica must not serve this data; undefined if it is sound. */
   readonly corruption: Corruption | undefined;
   /**
-   * Call it when the whole store was read after it was opened: until then, the next start takes an ended process for a
-   * sign of damage, and tests the store.
+   * Call it once the whole store has been read after opening. If the process ends before that, the next start suspects
+   * damage and tests the store.
    */
   wasRead(): Promise<void>;
-  /** Saves that for all later starts; durable when it resolves. */
+  /** Marks the store as corrupt for all later starts; durable when it resolves. */
   markCorrupt(corruption: Corruption): Promise<void>;
   /** Starts an empty staging store. One install at a time: another call before its end is an assertion failure. */
   beginInstall(): Promise<StoreInstall>;

@@ -34,7 +34,7 @@ export class StagingStore implements StoreInstall {
 
   activate(): Promise<void> {
     const activated = this.#activate(this.store);
-    // The caller of the activation gets a failure; for an abort there is nothing left to drop.
+    // The caller of `activate` gets any failure; a later abort has nothing left to drop.
     this.#ending = activated.catch(() => undefined);
     return activated;
   }

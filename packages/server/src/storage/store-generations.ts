@@ -242,7 +242,7 @@ export class GenerationStore implements ShardStore {
         return this.store.moveTo(store);
       });
     } catch (error) {
-      // Not important: the store continues as it is.
+      // A failed rewrite is harmless: the current store stays in use.
       await this.#abortInstall();
       throw error;
     }

@@ -31,7 +31,7 @@ export class StoreLife {
     if (this.#failure !== undefined) throw this.#failure;
   }
 
-  /** Registers a reader or commit that `close` has to wait for; returns a function that ends it (idempotent). */
+  /** Registers a reader or commit that `close` has to wait for; returns a function that releases it (idempotent). */
   enter(): () => void {
     this.check();
     this.#users += 1;

@@ -116,7 +116,7 @@ export class StoreRewriter {
           shard: store.shard,
           error: String(error),
         });
-        // Not again at the next check.
+        // Restarts the waiting time, so that the next check does not retry at once.
         this.#worthSince.delete(store.shard);
       }
     }

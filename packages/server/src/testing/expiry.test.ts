@@ -34,7 +34,7 @@ class ExpiringCluster extends MemberCluster {
 }
 
 for (const seed of [1, 2, 3]) {
-  test(`a key and a lease live for their ttl without writes and after the leader is lost: never shorter, little longer (seed ${seed})`, async () => {
+  test(`a key and a lease live for their ttl without writes and after the leader is lost: never shorter, only a little longer (seed ${seed})`, async () => {
     const cluster = new ExpiringCluster({ nodes: 3, seed, first: { voters: [1, 2, 3] } });
     try {
       await cluster.start();
@@ -96,7 +96,7 @@ for (const [name, read] of Object.entries(reads)) {
         code: 'TIMEOUT',
         message: /a key has expired, and the leader did not confirm/,
       });
-      // As between the slices of a large entry.
+      // The same state as while a large entry is partly applied.
       const { machine } = cluster.replica(leader);
       assert.ok(machine !== undefined);
       const slices = [

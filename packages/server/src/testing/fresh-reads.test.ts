@@ -12,7 +12,7 @@ test('every node of a cluster learns to answer reads with maxStaleness from its 
     const key = new TextEncoder().encode('k');
     const bounded = { consistency: 'maxStaleness', maxStalenessMs: 60_000 } as const;
     for (const node of cluster.nodes.values()) {
-      // After the second round, it knows that the member answers.
+      // After the second round, the leader knows that the member answers.
       for (let tries = 0; ; tries += 1) {
         const found = await node.kv.get(key, bounded).catch((error: unknown) => error);
         if (!(found instanceof Error)) break;

@@ -46,7 +46,7 @@ const BACK_MS_MAX = 15_000;
 const SMALL_BYTES = 10 * MIB;
 const SHRUNK_MS_MAX = 45_000;
 
-/** What happened, for people. */
+/** A human-readable report. */
 export interface FullDiskReport {
   readonly puts: number;
   readonly fullBytes: readonly number[];

@@ -82,7 +82,7 @@ export type RefusalReason =
 /** Temporary reasons: the peer was just admitted, or is starting. */
 export const PASSING_REASONS: ReadonlySet<RefusalReason> = new Set(['notReady', 'busy']);
 
-/** A refusal: the reason for programs, a sentence for people. */
+/** A refusal: a reason code for programs, and a human-readable message. */
 export interface Refusal {
   readonly reason: RefusalReason;
   readonly message: string;

@@ -61,7 +61,7 @@ export class PeerTransport implements Transport {
   readonly #reception: Reception;
   readonly #dirty = new Set<Peer>();
   readonly #flush = () => this.flush();
-  /** The future content of `#peers`, once there is a handler. */
+  /** The peers to put into `#peers` once there is a handler. */
   #wanted: PeerAddresses = new Map();
   #peerDeps: PeerDeps | undefined;
   #isDialing = false;
@@ -330,7 +330,7 @@ export class PeerTransport implements Transport {
     peer.attach(link, hello);
   }
 
-  /** Whether it still is one: a node that left and returned is another peer. */
+  /** Whether `peer` is still current: a node that left and returned has a new Peer object. */
   #isPeer(peer: Peer): boolean {
     return this.#closing === undefined && this.#peers.get(peer.id) === peer;
   }

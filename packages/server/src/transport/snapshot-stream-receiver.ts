@@ -50,7 +50,7 @@ export class SnapshotStreamReceiver implements FrameLinkHandler {
   }
 
   onDrain(): void {
-    // Only the result is sent.
+    // Nothing to resume: this side only sends the result.
   }
 
   onClosed(reason: string): void {

@@ -38,7 +38,7 @@ export interface GrpcFaceDeps {
 }
 
 export interface GrpcFaceOptions {
-  /** Calls that still run this long after a stop are cancelled. */
+  /** Calls that are still running this long after shutdown began are cancelled. */
   readonly drainTimeoutMs: number;
 }
 

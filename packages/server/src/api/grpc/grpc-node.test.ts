@@ -183,7 +183,7 @@ test('an overloaded node refuses puts as not sent, but keeps sessions, GetServer
     }
   });
   const base = `http://${node.status().clientAddress}`;
-  /** Counted in answered puts instead of time, because machines differ. */
+  /** The longest latency, counted in puts answered meanwhile instead of in time, because machine speeds differ. */
   let mostBefore = 0;
   const measured = async <T>(request: Promise<T>): Promise<T> => {
     const before = done + refused;

@@ -1,6 +1,6 @@
 /**
- * The methods of kvorum.v1.KV. Byte fields of requests are only valid until the first wait, so what is needed later is
- * copied.
+ * The methods of kvorum.v1.KV. Byte fields of a request are only valid until the first `await`, so fields that are
+ * needed later are copied.
  */
 import { Metadata, type Method, type ServiceTable } from '@kvorum/grpc';
 import { SESSION_IDLE_MS, SESSION_WINDOW } from '@kvorum/core/kv/session-codec.js';
@@ -115,7 +115,7 @@ export function setKey(kv: Writes, request: SetRequest, timeoutMs: number | unde
   const options = writeOptions(request, timeoutMs);
   const { ttlMs, lease } = lifetimeOf(request);
   if (ttlMs === undefined && lease === undefined) return kv.put(request.key, request.value, options).then(setResponse);
-  // Field by field: to spread an object takes as long as half of the call.
+  // Copied field by field, because an object spread would take half the time of the whole call.
   const { ifModRevision, ifAbsent, session } = options;
   const all = { ifModRevision, ifAbsent, session, timeoutMs, ttlMs, lease };
   return kv.put(request.key, request.value, all).then(setResponse);

@@ -38,7 +38,7 @@ export async function openRange(
   return kv.list({ ...options, prefix, from, end, limit: request.limit, keysOnly: request.keysOnly });
 }
 
-/** The last row waits until it is known whether the limit cut the list. */
+/** Holds the last row back until it is known whether the limit truncated the list. */
 async function* rowsOf({ revision, pages, nextKey }: Listing): AsyncGenerator<Init<GetResponse>> {
   let held: KeyValue | undefined;
   for await (const page of pages) {

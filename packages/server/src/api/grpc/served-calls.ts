@@ -14,14 +14,14 @@ export interface ServedCallsDeps {
   readonly metrics: GrpcMetrics;
 }
 
-/** Answers one request. Its byte fields are only valid until the first wait. */
+/** Answers one request. The request's byte fields are only valid until the first `await`. */
 export type Answer<Request, Response> = (
   request: Request,
   timeoutMs: number | undefined,
   call: ServerCall,
 ) => Response | Promise<Response>;
 
-/** Answers with a stream. Copies what it needs of the request before it returns. */
+/** Answers with a stream. Must copy the request fields that it needs before it returns. */
 export type StreamAnswer<Request, Response> = (
   request: Request,
   timeoutMs: number | undefined,

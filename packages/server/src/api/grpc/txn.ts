@@ -1,6 +1,6 @@
 /**
- * Transactions, counters and leases of kvorum.v1. Byte fields of requests are only valid until the first wait, so what
- * is needed later is copied.
+ * Transactions, counters and leases of kvorum.v1. Byte fields of a request are only valid until the first `await`, so
+ * fields that are needed later are copied.
  */
 import type { Method } from '@kvorum/grpc';
 import type { Compare } from '@kvorum/core/kv/transaction.js';
@@ -153,7 +153,7 @@ function operationOf(message: TxnOperationMessage): TxnOperation {
   const { get, set, delete: removed, txn } = message;
   if (get !== undefined) {
     const { key, rangeEnd } = rangeOf(get);
-    // What was written is encoded before the first wait; reads are looked up after it.
+    // The keys of reads are copied, because they are used after the first `await`. Writes are encoded before that.
     const { limit, keysOnly } = get;
     return { kind: 'get', key: key.slice(), rangeEnd: rangeEnd?.slice(), limit, keysOnly };
   }

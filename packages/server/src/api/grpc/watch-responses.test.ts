@@ -6,7 +6,7 @@ import { responsesOf } from './watch-responses.js';
 
 const HALF = WATCH_RESPONSE_BYTES / 2;
 
-/** An event with this many bytes of value, before and now. */
+/** An event whose previous and new values have these sizes. */
 function event(modRevision: number, valueBytes: number, previousBytes = 0): WatchEvent {
   const meta = { key: new Uint8Array(1), createRevision: 1, modRevision, version: 1 };
   const state = (bytes: number): WatchEvent['kv'] => ({ ...meta, value: new Uint8Array(bytes) });

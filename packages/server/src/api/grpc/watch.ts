@@ -1,4 +1,6 @@
-/** Watch: changes as a stream of responses. Nothing is read ahead, so a slow client costs only a cursor. */
+/**
+ * Watch: changes as a stream of responses. Nothing is read ahead, so the node keeps only a cursor for a slow client.
+ */
 import type { ServerCall } from '@kvorum/grpc';
 import { type Init, KvorumError } from '@kvorum/protocol';
 import type { WatchRequest, WatchResponse } from '@kvorum/protocol/kvorum/v1/watch.js';

@@ -1,6 +1,7 @@
 /**
- * `GET /backup`: the default keyspace at one revision with its history, as a stream in the backup format. It is sent as
- * fast as the client reads. On an error the last chunk is missing, so that nobody takes the backup for complete.
+ * `GET /backup`: the default keyspace at one revision with its history, as a stream in the backup format. The stream is
+ * sent as fast as the client reads. After an error the final chunk is not sent, so that the client can tell that the
+ * backup is incomplete.
  */
 import { KvorumError } from '@kvorum/protocol';
 import type { Backup, KvService } from '../../service/kv-service.js';

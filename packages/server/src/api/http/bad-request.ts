@@ -20,12 +20,12 @@ export function answerBadRequest(code: string | undefined, socket: Duplex, clock
     `HTTP/1.1 ${http} ${STATUS_CODES[http] ?? ''}\r\nContent-Type: application/json\r\n` +
       `Content-Length: ${Buffer.byteLength(body)}\r\nConnection: close\r\n\r\n${body}`,
   );
-  // Reads on for a moment: if the socket closed with unread input, the client could lose the response.
+  // Keeps reading for a moment: if the socket closed with unread input, the client could lose the response.
   const timer = clock.setTimer(LINGER_MS, () => socket.destroy());
   socket.on('close', () => timer.cancel());
 }
 
-/** The same for an HTTP/2 request that does not end. */
+/** Answers an HTTP/2 request that did not arrive completely in time. */
 export function answerTooSlow(response: HttpResponse): void {
   if (response.headersSent) {
     response.destroy();

@@ -15,7 +15,7 @@ import { parseQuery, type Query, type QueryName } from './query.js';
 
 export const CLUSTER_PATH = '/cluster/';
 
-/** What a runner may be able to do. */
+/** The actions that a runner may support. */
 const runActions = ['start', 'stop', 'kill', 'add', 'retire'] as const;
 type RunAction = (typeof runActions)[number];
 
@@ -28,7 +28,7 @@ export interface ClusterRouteDeps {
 }
 
 interface ClusterRoute {
-  /** The PUT of the same name, if both exist. */
+  /** The PUT route with the same path, if the path has both GET and PUT. */
   readonly change?: ClusterRoute;
   readonly isChange: boolean;
   readonly parameters: readonly QueryName[];
@@ -175,7 +175,10 @@ function changeOf(
   return { isChange: true, parameters: ['node', 'timeout'], answer };
 }
 
-/** A page of another origin can add a header only with the node's permission, which nodes never give. */
+/**
+ * Blocks cross-site requests: a page of another origin can only add a header with CORS permission, which nodes never
+ * give.
+ */
 function requireActionHeader({ request }: Exchange): void {
   if (request.headers['x-kvorum-dashboard'] === '1') return;
   const message = 'to start or stop nodes, send the header "X-Kvorum-Dashboard: 1"';
@@ -188,7 +191,7 @@ function runOf(action: Exclude<RunAction, 'add'>): ClusterRoute {
     const done = run(runner, action, nodeId);
     const isOwnEnd = action !== 'start' && nodeId === info.status().nodeId;
     if (!isOwnEnd || runner?.resolvesBeforeEnd === true) await done;
-    // This node can only answer before it ends.
+    // This node is stopping itself, so it must answer without waiting for the stop.
     else
       done.catch((error: unknown) =>
         log.error(`could not ${action} this node as requested; it keeps running`, { cause: String(error) }),
@@ -197,7 +200,7 @@ function runOf(action: Exclude<RunAction, 'add'>): ClusterRoute {
   });
 }
 
-/** Throws at once if there is no such action. */
+/** Throws synchronously if the runner does not support the action. */
 function run(runner: NodeRunner | undefined, action: RunAction, nodeId = 0): Promise<void> {
   const method = runner?.[action];
   if (method !== undefined) return method.call(runner, nodeId);
@@ -208,7 +211,7 @@ function run(runner: NodeRunner | undefined, action: RunAction, nodeId = 0): Pro
   throw new KvorumError('ROUTE_NOT_FOUND', message);
 }
 
-/** Default: the node that was asked. */
+/** Without `node`, the node that received the request leaves. */
 async function leave({ cluster, info }: ClusterRouteDeps, { node, timeout }: Query): Promise<unknown> {
   const nodeId = node ?? info.status().nodeId;
   await cluster.leave(nodeId, timeout);

@@ -42,8 +42,8 @@ export function writePreconditions(headers: IncomingHttpHeaders): Preconditions 
 }
 
 /**
- * The header that is not fulfilled by a key with this modRevision, 0 if it does not exist. `If-Match` comes first
- * (13.2.2).
+ * The header whose condition fails for a key with this modRevision (0: the key does not exist). `If-Match` is checked
+ * first (13.2.2).
  */
 export function failedPrecondition(
   { match, noneMatch }: Preconditions,

@@ -24,7 +24,7 @@ export const eventStreamHeaders: readonly string[] = [
 export const RETRY_LINE = `retry: ${WATCH_RETRY_MS}\n`;
 /** Only shows that the connection is alive. */
 export const HEARTBEAT = ':\n\n';
-/** The id of `compacted` events: a client cannot resume from there, and is told so. */
+/** The id of `compacted` events. A client that tries to resume from this id gets an error. */
 export const ENDED_ID = 'compacted';
 
 /** Where a client wants to resume. */

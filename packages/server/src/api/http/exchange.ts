@@ -72,12 +72,12 @@ export class Exchange {
     return this.response.destroyed || this.response.writableEnded;
   }
 
-  /** The request is a write, so an unexpected error may come after it happened. */
+  /** The request is a write, so the write may have happened even if an unexpected error follows. */
   get isWrite(): boolean {
     return this.#isWrite;
   }
 
-  /** Call it before any change. Throws if a page of another site made a browser send the request. */
+  /** Call it before any write. Throws if the request is a cross-site request from a browser. */
   beginWrite(): void {
     refuseForeignPage(this.request);
     this.#isWrite = true;

@@ -46,7 +46,7 @@ test('over http, where browsers do not mark requests between sites, a page of an
     ['10.0.0.1:2379', 'null', false],
   ] as const) {
     const { status, text } = await face.call('POST', '/compact?revision=1', { headers: { host, origin } });
-    // The second compaction of a revision is refused for another reason.
+    // Compacting the same revision again also fails, but with another error.
     assert.deepEqual(
       [status === 400, /cross-site writes/.test(text)],
       [!isAnswered, !isAnswered],
@@ -109,7 +109,7 @@ test('with browserHosts, a browser gets nothing at another host name, but progra
     for (const path of ['/kv/b', '/kv/?prefix=', '/cluster/members', '/Get/b'])
       assert.equal((await face.call('GET', path, { headers })).status, status, `${path} ${note}`);
   }
-  // Somebody with an Ingress sees this in place of the dashboard.
+  // Users behind an Ingress see this error instead of the dashboard.
   const page = await face.call('GET', '/ui/', { headers: { host: 'kv.example', ...browser } });
   assert.deepEqual([page.status, page.error['field']], [400, 'Host']);
   assert.match(String(page.error['message']), /"kv\.example"; if the name is yours, add it to the option browserHosts/);

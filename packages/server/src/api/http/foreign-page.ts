@@ -9,7 +9,10 @@ import type { HttpRequest } from './exchange.js';
 
 type Head = Pick<HttpRequest, 'method' | 'headers'>;
 
-/** For changes: throws if a page of another site made a browser send the request. Such a page cannot read answers. */
+/**
+ * For writes: throws on a cross-site request from a browser. Reads need no check, because the other site cannot read
+ * the response.
+ */
 export function refuseForeignPage({ headers }: Pick<Head, 'headers'>): void {
   const site = headers['sec-fetch-site'];
   if (site === 'cross-site' || site === 'same-site')
@@ -28,7 +31,7 @@ type OwnHosts = Pick<ResolvedNodeOptions, 'clientAddress' | 'advertiseClientAddr
 
 /** The host names of a node, in lower case. */
 export interface HostNames {
-  /** Those of its addresses. */
+  /** The host names in the node's addresses. */
   readonly own: readonly string[];
   /** The option `browserHosts`. */
   readonly trusted: readonly string[];
@@ -57,8 +60,8 @@ export function refuseForeignHost({ method, headers }: Head, isWrite: boolean, {
     const allowed = 'an IP address, localhost, the host of advertiseClientAddress, and names in browserHosts';
     throw new KvorumError('INVALID_ARGUMENT', message, { field: 'Host', allowed });
   }
-  // Over http, browsers send Sec-Fetch-Site only to localhost. Other methods than POST need a permission for foreign
-  // pages, which nodes never give.
+  // Over plain HTTP, browsers send Sec-Fetch-Site only to localhost, so Origin is checked. Writes other than POST need
+  // a CORS preflight, which nodes never allow.
   if (method !== 'POST' || origin === undefined || headers['sec-fetch-site'] !== undefined) return;
   const from = origin.replace(/^https?:\/\//, '').toLowerCase();
   if (from === host.toLowerCase() || trusted.includes(hostOf(from))) return;
@@ -69,7 +72,7 @@ export function refuseForeignHost({ method, headers }: Head, isWrite: boolean, {
   );
 }
 
-/** PowerShell calls itself a browser, but runs no pages. */
+/** PowerShell sends a browser's User-Agent, but does not run web pages. */
 function isBrowser(headers: Head['headers']): boolean {
   const program = headers['user-agent'] ?? '';
   const isPage = program.startsWith('Mozilla/') && !program.includes('PowerShell/');

@@ -21,7 +21,7 @@ export interface GossipKeyRoute {
   readonly answer: (keys: GossipKeyService, query: Query, body: string) => Promise<GossipKeyReport>;
 }
 
-/** By what follows `/cluster/`. */
+/** Routes by the path after `/cluster/`. */
 export const gossipKeyRoutes: ReadonlyMap<string, GossipKeyRoute> = new Map<string, GossipKeyRoute>([
   ['gossip-keys', { isChange: false, parameters: [], answer: (keys) => keys.list() }],
   ['gossip-keys/install', withKey((keys, key, change) => keys.install(key, change))],
@@ -55,7 +55,7 @@ function withFingerprint(change: Change): GossipKeyRoute {
   const answer = async (keys: GossipKeyService, { key = '', force }: Query) => {
     if (/^[0-9a-f]{12}$/.test(key)) return change(keys, key, { isForced: force });
     const allowed = 'the fingerprint of a gossip key: 12 hex digits, from /cluster/gossip-keys';
-    // The given value is not repeated, because it may be a key.
+    // The error does not include the value, because it may be a key.
     throw new KvorumError('INVALID_ARGUMENT', `the query parameter "key" has an invalid value; allowed: ${allowed}`, {
       field: 'key',
       allowed,
@@ -75,7 +75,7 @@ interface ClientSocket {
 /** Refuses connections that others could read. */
 export function requirePrivacy({ remoteAddress = '', localAddress, encrypted = false }: ClientSocket): void {
   if (encrypted || isLoopback(remoteAddress.replace(/^::ffff:/, ''))) return;
-  // A node that listens on 10.0.0.1 only: its own machine connects from that address.
+  // If a node listens only on an address such as 10.0.0.1, local clients connect from that same address.
   if (remoteAddress === localAddress) return;
   const allowed = 'a connection from the same machine, or TLS';
   const message =

@@ -65,10 +65,10 @@ export function createRequestHandler(deps: HandlerDeps, options: HandlerOptions)
       const mark = target.indexOf('?');
       const path = mark < 0 ? target : target.slice(0, mark);
       const query = mark < 0 ? undefined : target.slice(mark + 1);
-      // Decided before routing, not in `Exchange.beginWrite`: a foreign host name gets one refusal for all that may
-      // write, also where the route or the method is unknown.
+      // Checked before routing, not in `Exchange.beginWrite`, so that every possible write to a foreign host name gets
+      // the same error, even if its route or method is unknown.
       const mayWrite = (request.method !== 'GET' && request.method !== 'HEAD') || isDemoWrite(path);
-      // Some monitoring services call themselves browsers, and these routes show no keys.
+      // Ops routes are exempt: some monitoring services send a browser's User-Agent, and these routes expose no keys.
       if (!isOpsPath(path)) refuseForeignHost(request, mayWrite, options.hostNames);
       if (path === '/' || path === UI_PATH || path.startsWith(`${UI_PATH}/`)) serveUi(exchange, path);
       else if (options.opsOnly) {
@@ -140,7 +140,10 @@ class TurnTaking {
   }
 }
 
-/** What the dashboard shows without a certificate: no more than `/health` does. Logs and keys need the client port. */
+/**
+ * Routes that the dashboard can read without a client certificate. They reveal no more than `/health`; logs and keys
+ * need the client port.
+ */
 function isLook(path: string): boolean {
   return /^\/cluster\/(members|health|live)$/.test(path);
 }

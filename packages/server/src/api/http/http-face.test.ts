@@ -7,7 +7,7 @@ import { PIPELINED_REQUESTS_MAX } from './limits.js';
 import { completeHttpOptions, httpOptionRanges, type HttpNumericOption } from './options.js';
 import { readToEnd, readUntil, startTestFace, TestFace } from './testing/test-face.js';
 
-/** A promise and what settles it. */
+/** A promise with the function that resolves it. */
 function hold(): { readonly promise: Promise<void>; readonly release: () => void } {
   let release = () => {};
   const promise = new Promise<void>((resolve) => {

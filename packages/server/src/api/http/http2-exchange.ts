@@ -9,7 +9,7 @@ import { ErrorCode, type HeaderList, type Http2Stream, type StreamHandler } from
 import type { Clock, Timer } from '../../env/env.js';
 import type { HttpRequest, HttpResponse } from './exchange.js';
 
-/** What HTTP/2 forbids (RFC 9113, 8.2.2). */
+/** Headers that HTTP/2 forbids (RFC 9113, 8.2.2). */
 const connectionHeaders: ReadonlySet<string> = new Set(['connection', 'keep-alive', 'transfer-encoding', 'upgrade']);
 /** Statuses without a body. */
 const bodylessStatuses: ReadonlySet<number> = new Set([204, 304]);

@@ -122,7 +122,7 @@ class ListStream {
     this.#exchange.response.end(this.#writer.takeRest() + last);
   }
 
-  /** The last chunk is never sent, so that no client takes the list for complete. */
+  /** The final chunk is never sent, so that clients can tell that the list is incomplete. */
   #breakOff(cause: unknown): void {
     const { response } = this.#exchange;
     if (this.#exchange.isGone) return;

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { LIVE_MS } from './limits.js';
 import { readUntil, startTestFace } from './testing/test-face.js';
 
-/** What a second of an open dashboard may cost the network, with three nodes. */
+/** Maximum network traffic per second of an open dashboard, with three nodes. */
 const EVENT_BYTES_MAX = 3_000;
 
 test('open dashboards share one small report a second', async (t) => {

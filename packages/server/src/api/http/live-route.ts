@@ -40,7 +40,7 @@ export class LiveStreams {
   stop(): void {
     this.#isStopped = true;
     this.#timer?.cancel();
-    // A reader that does not take what was sent must not hold up the end of the node.
+    // A client that has stopped reading must not delay the node's shutdown.
     for (const { response } of this.#open) {
       if (response.writableLength > 0) response.destroy();
       else response.end();
@@ -51,7 +51,7 @@ export class LiveStreams {
   async #tell(): Promise<void> {
     const { cluster, clock } = this.#deps;
     const startedMs = clock.nowMs();
-    // Set at once, so that a new viewer waits for the next round.
+    // A placeholder timer, so that a viewer who connects during the request does not start a second one.
     this.#timer = { cancel: () => undefined };
     let text: string;
     try {
@@ -62,7 +62,7 @@ export class LiveStreams {
       text = `event: failure\ndata: ${JSON.stringify({ message })}\n\n`;
     }
     if (this.#isStopped) return;
-    // A viewer that has not taken the last event skips this one.
+    // A viewer that has not read the previous event skips this one.
     for (const { response } of this.#open) if (!response.writableNeedDrain) response.write(text);
     this.#timer = undefined;
     if (this.#open.size === 0) return;

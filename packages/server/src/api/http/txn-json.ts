@@ -113,7 +113,7 @@ function one(key: Uint8Array): TxnRange {
   return { key, rangeEnd: undefined };
 }
 
-/** An object of the request, whose fields are taken one by one: those left at the end are unknown. */
+/** One JSON object of the request. Its fields are consumed one by one; any left at the end are unknown. */
 class Fields {
   readonly path: string;
   readonly #left: Map<string, unknown>;
@@ -150,7 +150,7 @@ class Fields {
     throw this.refuse(name, value, `an integer from ${min} to ${max}`);
   }
 
-  /** Text, or base64 under the other name. */
+  /** Reads the field as text, or as base64 from the field with `Base64` appended to the name. */
   bytes(name: string): Uint8Array | undefined {
     const text = this.text(name);
     const encoded = this.text(`${name}Base64`);

@@ -39,7 +39,7 @@ function resultOf(operation: TxnOperation | undefined, result: TxnOperationResul
     throw new Error('bug in kvorum, please report it: the results do not match the transaction');
   const rows = result.rows.map((row) => rowJson(row, operation.keysOnly));
   if (operation.rangeEnd !== undefined) return `{"rows":[${rows.join()}],"more":${result.isMore}}`;
-  // Null would mean that the key does not exist.
+  // Fails instead of returning null, which would mean that the key does not exist.
   if (result.isMore) throw lostReads('REQUEST_TOO_LARGE', revision, 'the result is too large');
   return rows[0] ?? 'null';
 }

@@ -1,5 +1,5 @@
 /** Transactions and leases over HTTP, with a complete node and exact responses. */
-// The JSON of a transaction has lists under `then`, which nobody awaits.
+// A transaction's JSON has a field named `then`, but these objects are never awaited.
 /* oxlint-disable unicorn/no-thenable */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';

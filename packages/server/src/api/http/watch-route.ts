@@ -1,6 +1,6 @@
 /**
- * `GET /kv/{key}?watch` and `GET /kv/?prefix=…&watch`: changes as server-sent events. The next batch is read when the
- * client has taken the last one, so a slow client costs one piece of text and a cursor.
+ * `GET /kv/{key}?watch` and `GET /kv/?prefix=…&watch`: changes as server-sent events. The next batch is read only after
+ * the client has received the previous one, so the node keeps just one chunk of text and a cursor for a slow client.
  */
 import { errorTable, KvorumError, keyBytesMax } from '@kvorum/protocol';
 import type { Clock, Timer } from '../../env/env.js';
@@ -74,7 +74,7 @@ export class HttpWatches {
     void stream.run(this.#deps.kv);
   }
 
-  /** Ends all watches with STOPPED; a client that does not take the end is disconnected after `WATCH_STOP_MS`. */
+  /** Ends all watches with STOPPED. A client that does not read that event is disconnected after `WATCH_STOP_MS`. */
   stop(): void {
     this.#isStopping = true;
     if (this.#open.size === 0) return;
@@ -157,7 +157,7 @@ class WatchStream {
     response.end(this.#writer.takeRest() + failureText(error));
   }
 
-  /** Ends the stream as soon as everything sent was taken. */
+  /** Ends the stream as soon as the client has read everything sent. */
   stop(failure: KvorumError): void {
     this.#failure = failure;
     if (this.#watch === undefined) this.fail(failure);

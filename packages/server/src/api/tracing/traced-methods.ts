@@ -5,7 +5,7 @@ import { grpcStatusNames } from '../../env/node-metrics.js';
 import type { CallSpan, CallTracer, Origin } from './call-tracer.js';
 import { describeEnds, splitPeer } from './traced-ends.js';
 
-/** Server errors by the conventions; the client causes all others. */
+/** The statuses that OpenTelemetry's conventions count as server errors; the client causes all others. */
 const serverErrors: ReadonlySet<number> = new Set([
   Status.UNKNOWN,
   Status.DEADLINE_EXCEEDED,

@@ -66,7 +66,7 @@ export function traceRequest(
   span.updateName(`${shownMethod} ${route}`);
 }
 
-/** Server errors by the conventions. A watch normally ends when its client disconnects. */
+/** Server errors according to OpenTelemetry's conventions. A watch normally ends when its client disconnects. */
 function errorOf(response: HttpResponse, kind: HttpRoute): string | undefined {
   if (response.statusCode >= 500) return String(response.statusCode);
   return response.writableFinished || kind === 'watch' ? undefined : 'connection_closed';

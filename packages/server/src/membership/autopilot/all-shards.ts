@@ -22,7 +22,7 @@ export class AllShards {
     return this.#system()?.isLeader === true;
   }
 
-  /** Calls `listener` whenever this node becomes leader of the system shard. Returns a function that ends this. */
+  /** Calls `listener` whenever this node becomes leader of the system shard. Returns a function that unsubscribes. */
   onLeadingSystem(listener: () => void): () => void {
     let didLead = false;
     const end = this.#system()?.state.onChange(() => {

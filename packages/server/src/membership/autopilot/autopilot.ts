@@ -63,7 +63,8 @@ export class Autopilot {
 
   start(): void {
     const { clock, host, registry } = this.#deps;
-    // Two looks per election timeout, after which the core forgets which members it has heard.
+    // Two checks per election timeout, because after each timeout the Raft core forgets which members it has heard
+    // from.
     const lookMs = this.#options.electionTimeoutMs / 2;
     for (const shard of host.all) {
       const keeper = this.#keeperOf(shard, lookMs);
@@ -159,7 +160,7 @@ export class Autopilot {
     log.info(`node ${nodeId} is no longer in the cluster, because ${reasons[why]}`, { nodeId, why });
   }
 
-  /** This node's addresses, version and wishes. */
+  /** Keeps this node's registry row up to date: its addresses, version and requested role. */
   async #keepOwnRow(): Promise<void> {
     const { registry, own } = this.#deps;
     const row = registry.local().nodes.get(this.#options.nodeId);

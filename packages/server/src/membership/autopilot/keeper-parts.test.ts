@@ -1,4 +1,4 @@
-/** The parts of the keeper that need no cluster; testing/membership tests the whole. */
+/** The parts of the autopilot that need no cluster; testing/membership tests the whole. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { ConfState } from '@kvorum/core/raft/snapshot.js';
@@ -11,7 +11,7 @@ import { CAUGHT_UP_ENTRIES_MAX, memberViews } from './member-views.js';
 import { LastContact } from './last-contact.js';
 import { cleanupTask } from './registry-cleanup.js';
 
-test('a member is silent after two looks without an answer, for as long as that is certain; a new term starts again', () => {
+test('a member is silent after two checks without an answer, for as long as that is certain; a new term starts again', () => {
   const lastContact = new LastContact();
   const look = (term: number, isRecentlyActive: boolean): number | undefined => {
     lastContact.look(term, [{ nodeId: 2, isRecentlyActive }]);

@@ -1,16 +1,19 @@
 /**
- * How long a leader has not heard from its members. It counts looks at Raft's Progress instead of time, so that a
- * leader that was paused itself does not take all others for dead. Pure.
+ * How long a leader has not heard from its members. Counts checks of Raft's Progress instead of time, so that a leader
+ * that was paused does not consider all other members dead. Pure.
  */
 import type { MemberProgress } from '../../shard/configuration/membership.js';
 
-/** Silent looks that mean nothing: the core forgets whom it has heard once per election timeout, which is two looks. */
+/**
+ * Checks without contact that are ignored: the Raft core forgets whom it has heard from once per election timeout,
+ * which is two checks.
+ */
 const QUIET_LOOKS_ALLOWED = 1;
 
 interface Heard {
   /** In this term. */
   readonly wasHeard: boolean;
-  /** Looks since then, or since the term began. */
+  /** Checks since then, or since the term began. */
   readonly looks: number;
 }
 

@@ -12,7 +12,7 @@ export interface Leader {
   readonly silentMs: (nodeId: number) => number | undefined;
   /** Whether gossip says that the node is alive. */
   readonly isAlive: (nodeId: number) => boolean;
-  /** Silence that does not yet count as death. */
+  /** How long a member can be silent before it counts as dead. */
   readonly graceMs: number;
 }
 

@@ -85,8 +85,8 @@ function fewerVoters(view: PlanView, wantedVoters: number): MembershipStep | und
   if (leavers === undefined) return undefined;
   const step = demotion(leavers);
   if (isCarried(view, step)) return step;
-  // If another voter is silent, losing two that leave would cost the quorum. So the silent one goes, and the second one
-  // when possible.
+  // Demoting both chosen voters would lose the quorum if another voter is silent. So the silent voter is demoted with
+  // the first one, and the second one follows later.
   const silent = free.filter((id) => stateOf(view, id) !== 'heard');
   const [first] = leavers;
   const [other] = chooseLeavers(view, silent, voters, 1) ?? [];

@@ -1,7 +1,7 @@
 /**
- * Manages one shard's membership while this node leads it: compares it with the registry and takes one step after the
- * other. The local copy of the registry only tells when to look closer: a step is planned from a linearizable read, and
- * proposed in the same turn.
+ * Manages one shard's membership while this node leads the shard: compares the membership with the registry and changes
+ * it step by step. The local copy of the registry only shows when a change may be needed: each step is planned from a
+ * linearizable read, and proposed in the same turn.
  */
 import { type ConfChange, LEAVE_JOINT } from '@kvorum/core/raft/confchange/conf-change.js';
 import type { Log } from '../../env/env.js';
@@ -31,14 +31,14 @@ export interface ShardAutopilotDeps {
 /** Times in milliseconds. */
 export interface ShardAutopilotOptions {
   readonly nodeId: number;
-  /** Time between two looks. */
+  /** Time between two checks. */
   readonly lookMs: number;
   readonly deadNodeGraceMs: number;
   /** Time limit of one change. */
   readonly timeoutMs: number;
 }
 
-/** Refusals that pass: the next leader or the next look plans the step again. */
+/** Temporary refusals: the next leader or the next check plans the step again. */
 const passing: ReadonlySet<MembershipRefusal> = new Set([
   'notLeader',
   'handingOver',

@@ -73,7 +73,8 @@ export class GossipKeyChanges implements GossipKeyService {
   rotate(key: string, change: GossipKeyChange = {}): Promise<GossipKeyReport> {
     const { clock, keys } = this.#deps;
     return this.#inSteps(change, async (step, seen) => {
-      // If all nodes have the key from their options, it is never sent under the old one, which others may have, too.
+      // If all nodes already have the new key from their options, it is never sent encrypted with the old key, which
+      // may have leaked.
       const isKnown = seen.every((node) => canRead(node, key));
       if (!isKnown) {
         await step(
@@ -82,7 +83,7 @@ export class GossipKeyChanges implements GossipKeyService {
         );
       }
       const use = (ring: KeyRing): void => {
-        // Otherwise it is installed, or somebody has removed it since, and this fails.
+        // Otherwise the previous step installed the key. If somebody has removed it since, `use` fails.
         if (isKnown) ring.install(key);
         ring.use(key);
       };
@@ -176,7 +177,10 @@ export class GossipKeyChanges implements GossipKeyService {
       : [`${name} has not received the change yet (its keys: ${node.ringState.keys.join(', ')})`];
   }
 
-  /** The answers of all members, including this node. A node whose data is lost would return as another one. */
+  /**
+   * The answers of all members, including this node. Lost nodes are skipped, because they can only return under a new
+   * id.
+   */
   async #askAll(name: string, body: object): Promise<readonly Seen[]> {
     const members = (await this.#deps.members()).filter(({ state }) => state !== 'lost');
     return Promise.all(members.map((member) => this.#askOne(member, name, encodeBody(body))));
@@ -209,7 +213,7 @@ export class GossipKeyChanges implements GossipKeyService {
   }
 }
 
-/** A node that does not answer cannot be checked; with force, it is known to lack the key. */
+/** A node that does not answer cannot be checked, so it is ignored; only a forced change continues without it. */
 function canRead(node: Seen, key: string): boolean {
   if ('error' in node) return true;
   const [fingerprint = ''] = new KeyRing([key]).fingerprints;

@@ -22,7 +22,7 @@ import {
 import { openRing, sealRing } from './ring-seal.js';
 import { isNewerRing, type RingView, viewOfRing } from './shared-ring.js';
 
-/** Time between two questions to other nodes for newer keys, in milliseconds. */
+/** Time between two requests to other nodes for newer keys, in milliseconds. */
 export const RING_MS = 10_000;
 /** Time limit of the answer, in milliseconds. */
 export const RING_ASK_MS = 2_000;
@@ -133,7 +133,7 @@ export class RingExchange {
     const { question, holds = [] } = decodeRingQuestion(body);
     if (question === undefined) return encodeBody(this.ringState);
     const { shared, view } = keys;
-    // Never with a key that is only used to decrypt: it may be on its way out because outsiders have it.
+    // Never encrypts with a decrypt-only key, because such a key may have been replaced after a leak.
     const [writing = ''] = shared.keys;
     const sealed = holds.includes(view.keys[0] ?? '') ? sealRing(shared, writing, question, random) : undefined;
     const ring = this.#options.isPeerTls ? { ...shared } : undefined;

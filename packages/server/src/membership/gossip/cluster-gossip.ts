@@ -41,7 +41,10 @@ export const gossipVersions = { serf: SERF_VERSIONS, memberlist: MEMBERLIST_VERS
 /** Length limit of a join error, because other programs may have written it. */
 const REASON_CHARACTERS_MAX = 200;
 
-/** A node that has moved is found at its new address long before. */
+/**
+ * How long a node must appear at two addresses before a copy is reported. A node that has only moved is found at its
+ * new address much sooner.
+ */
 const COPY_MS = 10_000;
 
 export class ClusterGossip {
@@ -59,10 +62,10 @@ export class ClusterGossip {
     this.#meta = meta;
     const { address, advertisedAddress, keys, label = '' } = options;
     this.keys = keys;
-    // Higher than in an earlier life, so that others believe the new addresses at once. If the clock went back, one
-    // refutation fixes it.
     const tellOfCopy = copyWatch(env);
     this.suspicions = new SuspicionLog(env);
+    // Higher than before the restart, so that others accept the new addresses at once. If the clock went back, one
+    // refutation fixes that.
     const incarnation = Math.min(FIRST_INCARNATION_MAX, Math.max(1, Math.floor(env.clock.wallMs() / 1000)));
     this.#node = new GossipNode(
       {
@@ -87,7 +90,7 @@ export class ClusterGossip {
             this.#unmet.set(formatAddress(event.address), event.reason.slice(0, REASON_CHARACTERS_MAX));
           }
           if (event.type === 'nameConflict') tellOfCopy(event.member, event.address);
-          // Anybody who reaches the port can cause the other events at will.
+          // Other events are ignored, because anybody who reaches the port can cause them.
           if (!('member' in event) || event.type === 'nameConflict') return;
           this.suspicions.tell(event.type, event.member, this.#meta.clusterId);
           for (const listener of this.#listeners) listener();
@@ -187,7 +190,7 @@ export class ClusterGossip {
     return { ...this.#node.counters, members, healthScore: this.healthScore };
   }
 
-  /** Calls `listener` after each change in {@link ClusterGossip.members}. Returns a function that ends this. */
+  /** Calls `listener` after each change in {@link ClusterGossip.members}. Returns a function that unsubscribes. */
   onChange(listener: () => void): () => void {
     this.#listeners.add(listener);
     return () => this.#listeners.delete(listener);

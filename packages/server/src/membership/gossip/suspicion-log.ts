@@ -1,9 +1,9 @@
-/** Logs what gossip thinks of the cluster's other nodes. The dashboard shows these lines on its timeline. */
+/** Logs changes in the gossip state of the cluster's other nodes. The dashboard shows these lines on its timeline. */
 import type { Member, Notify } from '@kvorum/core/swim/io.js';
 import type { Env } from '../../env/env.js';
 import { decodeGossipMeta } from '../gossip-meta.js';
 
-/** Anybody who reaches the gossip port can cause these lines, so there is a limit for a minute. */
+/** Maximum lines per minute, because anybody who reaches the gossip port can cause them. */
 const LINES_MAX = 20;
 const MINUTE_MS = 60_000;
 
@@ -23,7 +23,7 @@ export class SuspicionLog {
     this.#env = env;
   }
 
-  /** @param clusterId of this node; nodes of other clusters are left out */
+  /** @param clusterId this node's cluster; nodes of other clusters are ignored */
   tell(type: Notify['event']['type'], member: Member, clusterId: string | undefined): void {
     const message = words[type];
     const meta = message === undefined ? undefined : decodeGossipMeta(member.meta);

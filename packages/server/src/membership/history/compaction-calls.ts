@@ -1,7 +1,7 @@
 /**
- * Before a compaction, every node is asked how far it may go. Each node has its watches tell their readers their
- * position, and reports the first revision that a reader still needs. So a reader that loses its node can continue on
- * another one.
+ * Before a compaction, every node is asked for the highest revision that may be compacted. Each node makes its watches
+ * report their position to their readers, and returns the first revision that a reader still needs. So a reader that
+ * loses its node can resume on another one.
  */
 import type { Clock } from '../../env/env.js';
 import { isCount } from '../../storage/sealed-file.js';
@@ -70,7 +70,7 @@ export class CompactionCalls {
       return isCount(neededFrom, 0) ? neededFrom : undefined;
     } catch (error) {
       if (!(error instanceof PeerCallError)) throw error;
-      // An older version: its readers are not considered.
+      // The node runs an older version, so its readers are ignored.
       return error.code === 'UNKNOWN_CALL' ? revision : undefined;
     }
   }

@@ -16,7 +16,7 @@ class Rig {
   readonly machine = createStateMachine({ store: EMPTY_STORE });
   limits: HistoryLimits | undefined = { keepMs: 60_000, keepBytes: 2 ** 40 };
   needed = Number.POSITIVE_INFINITY;
-  /** The leading one of the two keepers, each of a replica. */
+  /** Which of the two keepers, one per replica, is on the leader. */
   leader = 0;
   isNoSpace = false;
   proposals = 0;

@@ -1,6 +1,6 @@
 /**
- * Compacts the history of a keyspace while this node leads it, as the cluster's settings say. The decision goes through
- * the log, so that all replicas compact the same. Without writes, nothing happens.
+ * Compacts the history of a keyspace according to the cluster's settings, while this node leads the keyspace.
+ * Compactions go through the log, so that all replicas compact to the same revision. Without writes, nothing happens.
  */
 import { encodeCompact } from '@kvorum/core/kv/command.js';
 import type { StateMachine } from '@kvorum/core/kv/state-machine.js';
@@ -12,8 +12,8 @@ import { RevisionMarks } from './revision-marks.js';
 export interface HistoryLimits {
   readonly keepMs: number;
   /**
-   * History may always have this many bytes, and {@link HISTORY_PER_LIVE_BYTE} for each live byte; beyond both, the
-   * oldest is removed early.
+   * History is allowed this many bytes, or {@link HISTORY_PER_LIVE_BYTE} per live byte if that is more. Above that, the
+   * oldest history is removed early.
    */
   readonly keepBytes: number;
 }
@@ -32,11 +32,13 @@ export interface HistoryKeeperDeps {
 }
 
 export const HISTORY_PER_LIVE_BYTE = 4;
-/** Time between two looks, in milliseconds. */
+/** Time between two checks, in milliseconds. */
 export const HISTORY_LOOK_MS = 1_000;
 /** Compactions within one retention period. */
 const COMPACTIONS_PER_PERIOD = 10;
-/** What remains of history that had grown too large, so that it is not too large again at once. */
+/**
+ * The share of the size limit that oversized history is reduced to, so that it does not exceed the limit again at once.
+ */
 const SHARE_LEFT = 0.75;
 const PROPOSE_MS_MAX = 5_000;
 
@@ -104,7 +106,7 @@ export class HistoryKeeper {
         return;
       }
       this.#nextMs = clock.nowMs() + keepMs / COMPACTIONS_PER_PERIOD;
-      // The next look shows the result.
+      // The next check shows the result.
       await new Promise<void>((resolve) => shard.propose(encodeCompact(revision), PROPOSE_MS_MAX, () => resolve()));
     } finally {
       this.#isCompacting = false;

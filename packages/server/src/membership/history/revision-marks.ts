@@ -1,14 +1,14 @@
 /**
- * Remembers which revision was the newest at which time, with a few marks by this replica's own clock. So no clocks are
- * compared, and a new leader knows what it has seen as a follower. After a restart, history may be kept longer, never
- * shorter. Pure.
+ * Remembers which revision was the newest at which time, as a few marks timed by this replica's own clock. So clocks of
+ * different nodes are never compared, and a new leader can use the marks that it made as a follower. After a restart,
+ * history may be kept longer, never shorter. Pure.
  */
 
 export interface Mark {
   readonly atMs: number;
   /** The newest revision at that time. */
   readonly revision: number;
-  /** The state machine's value at that time: what became history later remains after a compaction to `revision`. */
+  /** The state machine's counter at that time. Bytes superseded later remain after a compaction to `revision`. */
   readonly supersededBytes: number;
 }
 
@@ -50,8 +50,8 @@ export class RevisionMarks {
   }
 
   /**
-   * The first known revision after which no more than `bytesMax` became history; `supersededBytes` is the state
-   * machine's present value. 0 if there is none.
+   * The first known revision after which at most `bytesMax` bytes were superseded; 0 if there is none.
+   * `supersededBytes` is the state machine's current counter.
    */
   firstWithin(bytesMax: number, supersededBytes: number): number {
     return this.#marks.find((mark) => supersededBytes - mark.supersededBytes <= bytesMax)?.revision ?? 0;

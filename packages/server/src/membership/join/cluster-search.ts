@@ -1,7 +1,7 @@
 /**
- * How a node without a cluster gets one: it looks around by gossip and asks any node of the cluster to admit it. If
- * there is no cluster, it creates one with the others (`bootstrapExpect`). It continues until it has one, is refused
- * for good, or is cancelled, and logs what it waits for.
+ * How a node without a cluster finds one: it discovers nodes by gossip and asks any member to admit it. If there is no
+ * cluster, the node creates one with the others (`bootstrapExpect`). The search continues until the node is a member,
+ * is permanently refused, or is cancelled, and logs what it waits for.
  */
 import type { Clock, Log } from '../../env/env.js';
 import type { Names } from '../../env/names.js';
@@ -29,7 +29,7 @@ export interface GossipView {
   living(): readonly GossipMeta[];
   /** Those of `living` whose gossip runs at one of these addresses. */
   livingAt(addresses: readonly Address[]): readonly GossipMeta[];
-  /** Calls `listener` after `living` has changed. Returns a function that ends this. */
+  /** Calls `listener` after `living` has changed. Returns a function that unsubscribes. */
   onChange(listener: () => void): () => void;
 }
 
@@ -78,11 +78,11 @@ export class JoinRefusedError extends Error {
 export const SEARCH_MS = 1_000;
 /** Minimum time between two rounds, in milliseconds. */
 const CALM_MS = 200;
-/** The same sentence is logged again after this time, in milliseconds. */
+/** The same message is logged again after this time, in milliseconds. */
 const REPEAT_MS = 30_000;
-/** Sentences that are remembered for that; they contain names and addresses from other nodes. */
+/** Maximum number of messages remembered for that, because they contain names and addresses from other nodes. */
 const SENTENCES_MAX = 64;
-/** Reasons that one sentence lists. */
+/** Maximum number of reasons in one message. */
 const REASONS_MAX = 5;
 /** Refusals because of the node to replace: without it, the cluster may still accept this one. */
 const aboutReplaced: ReadonlySet<string> = new Set(['UNKNOWN_NODE', 'OTHER_INCARNATION']);
@@ -93,7 +93,7 @@ export class ClusterSearch {
   readonly #deps: ClusterSearchDeps;
   readonly #options: ClusterSearchOptions;
   #request: JoinRequest;
-  /** When each sentence was last logged. */
+  /** When each message was last logged. */
   readonly #said = new Map<string, number>();
   #joinedMs = Number.NEGATIVE_INFINITY;
   readonly #reachable: ReachableClusters;
@@ -123,7 +123,7 @@ export class ClusterSearch {
     const announced = this.#behindNames(this.#insidersIn(seen));
     const insiders = clustersOf(announced).size > 1 ? await this.#reachable.present(announced) : announced;
     const clusters = clustersOf(insiders);
-    // Choosing one would be wrong half of the time.
+    // With several clusters, none is joined, because a guess could pick the wrong one.
     if (clusters.size > 1) this.#tellOfMany(insiders);
     const found = clusters.size > 1 ? [] : insiders.map(({ peerAddress }) => peerAddress);
     const contacts = new Set([...found, ...this.#options.knownPeers]);
@@ -278,7 +278,7 @@ export class ClusterSearch {
     this.#deps.log.info(sentence);
   }
 
-  /** Waits for news, or for some time. */
+  /** Waits for a change in gossip, or for a timeout. */
   async #pause(): Promise<void> {
     const { clock, gossip } = this.#deps;
     const { signal } = this.#options;

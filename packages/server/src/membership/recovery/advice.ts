@@ -22,7 +22,7 @@ export interface Advice {
   readonly best: string | undefined;
   /** The best copy of each shard. */
   readonly sources: readonly ShardSource[];
-  /** For people. */
+  /** Human-readable. */
   readonly words: readonly string[];
 }
 
@@ -84,7 +84,7 @@ function furthestOf(directories: readonly DirectorySurvey[], shard: number): Fou
   return furthest;
 }
 
-/** The first shards weigh more than all others together. */
+/** Each shard outweighs all later shards together. */
 function rank(directory: DirectorySurvey, furthest: readonly Found[]): number {
   return furthest.reduce((sum, { survey }) => {
     const own = directory.shards.find(({ shard }) => shard === survey.shard);
@@ -128,7 +128,7 @@ function shardWords(
   return words;
 }
 
-/** With a majority, nothing has to be given up. */
+/** With a majority, no data is lost. */
 function hasQuorum(directories: readonly DirectorySurvey[], furthest: readonly Found[]): boolean {
   return furthest.every(({ survey }) => {
     const here = new Set(directories.filter((one) => isSound(one, survey.shard)).map(({ nodeId }) => nodeId));

@@ -22,7 +22,7 @@ const utf8 = new TextEncoder();
 const text = new TextDecoder();
 const ranges = [CLUSTER_KEY, NODES_PREFIX].map((key) => {
   const start = utf8.encode(key);
-  // Up to the next key without this prefix; the last byte never overflows here.
+  // The range ends at the first key after this prefix; the last byte never overflows here.
   const end = start.with(-1, (start.at(-1) ?? 0) + 1);
   return { start, end };
 });

@@ -173,7 +173,7 @@ test('listeners get the registry as applied here, once per turn', async () => {
   assert.equal(heard.length, 1);
 });
 
-test('without a registry nothing is admitted, and of two first ones one counts', async () => {
+test('without a registry nothing is admitted, and of two initial registries only one counts', async () => {
   const shard = new MemorySystemShard(createSeededRandom(3));
   const [a, b] = [1, 2].map((node) => {
     return new RegistryStore({ clock: new ManualClock(), log: silentLog, shard: shard.access(node) }, { timeoutMs: 9 });
@@ -226,7 +226,7 @@ test('whoever admits nodes, however often and in whatever order, each data direc
       };
       const requests = Array.from({ length: 12 }, () => one(100 + below(random, 5), below(random, 3)));
       await shard.drive(Promise.all(requests));
-      // Commands that were taken for lost arrive, too.
+      // Commands that were considered lost arrive, too.
       while (await shard.step());
       const { nodes, removed } = await shard.drive(ask(stores, 0, (store) => store.read(true)));
       for (const row of nodes.values()) note(row);

@@ -64,7 +64,8 @@ export class RegistryStore {
   }
 
   /**
-   * Calls `listener` after the local registry changed, outside of the shard's turn. Returns a function that ends this.
+   * Calls `listener` after the local registry changed, outside of the shard's turn. Returns a function that
+   * unsubscribes.
    */
   onChange(listener: (registry: Registry) => void): () => void {
     let reported = this.#lastRead;

@@ -263,7 +263,7 @@ const rules: readonly Rule[] = [
   },
 ];
 
-/** What a new cluster of fixed peers waits for; `missing` are the nodes, each with its address and reason. */
+/** Says what a new cluster of fixed peers waits for; `missing` lists the nodes, each with its address and reason. */
 export function waitingToStart(missing: string): string {
   const rest =
     missing === ''

@@ -99,7 +99,7 @@ export class LeaderTransfer {
   }
 }
 
-/** Failures that may pass are not thrown, because the next round tries again. */
+/** Temporary failures are not thrown, because the next round tries again. */
 function check(result: TransferResult, to: number): void {
   if (result.kind !== 'refused') return;
   if (result.reason === 'notVoter') throw notVoter(to);

@@ -74,7 +74,7 @@ export class MemberChanges {
       if (!isNoted(error)) throw error;
       const state = await this.#takeBackLeave(nodeId);
       if (state === 'removed') return;
-      // Somebody else has removed the node, too.
+      // An operator or the cluster has also asked for the node's removal, so it does not stay a member.
       if (state !== 'active') throw error;
       const message = `node ${nodeId} could not leave within ${timeoutMs} ms and is still a member; to see the reason: kvorum health`;
       throw new KvorumError('TIMEOUT', message, { mayHaveHappened: false }, error);

@@ -6,7 +6,7 @@ const line = (atMs: number, message: string, fields: Record<string, string> = {}
   ...{ atMs, level: 'info', message, fields },
 });
 
-test('what several nodes log alike within ten seconds is one line; all else stays', () => {
+test('identical lines from several nodes within ten seconds are merged; all other lines stay', () => {
   const merged = mergedLines([
     { nodeId: 3, lines: [line(1_000, 'suspected', { nodeId: '4' }), line(9_000, 'suspected', { nodeId: '5' })] },
     { nodeId: 1, lines: [line(2_000, 'suspected', { nodeId: '4' }), line(3_000, 'suspected', { nodeId: '4' })] },

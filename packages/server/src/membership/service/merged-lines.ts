@@ -7,15 +7,15 @@ interface Line {
   readonly fields: Readonly<Record<string, string>>;
 }
 
-/** A line, and who has logged it: `node 1`, or `nodes 1, 3`. */
+/** A line, and the nodes that logged it: `node 1`, or `nodes 1, 3`. */
 type MergedLine<T extends Line> = T & { readonly who: string };
 
-/** Nodes notice the same thing within this time. */
+/** Identical lines from different nodes within this time describe the same event. */
 const SAME_MS = 10_000;
 
 /**
- * Latest first. What several nodes log alike is one line, with the time of the first. Lines about shard 0 are left out:
- * it has the list of nodes, and mostly does the same as the shard of the keys.
+ * Newest first. Identical lines from several nodes are merged, with the time of the first. Lines about shard 0 (the
+ * list of nodes) are left out, because they mostly repeat those about the data shard.
  */
 export function mergedLines<T extends Line>(
   nodes: readonly { readonly nodeId: number; readonly lines: readonly T[] }[],
@@ -29,7 +29,7 @@ export function mergedLines<T extends Line>(
   for (const { nodeId, line } of all) {
     const text = JSON.stringify([line.level, line.message, line.fields]);
     const same = latest.get(text);
-    // A node that repeats itself means something else.
+    // A repeated line from the same node is a new event.
     if (same !== undefined && line.atMs - same.line.atMs <= SAME_MS && !same.nodeIds.includes(nodeId)) {
       same.nodeIds.push(nodeId);
       continue;

@@ -258,7 +258,7 @@ test('a new cluster that waits for its third node keeps both of the first two', 
   await assert.rejects(cluster.service(2).demote(1), { code: 'MEMBERSHIP_REFUSED' });
 });
 
-test('a voter that should become a learner counts as little as one that leaves', async () => {
+test('a voter that should become a learner is not counted, like one that is leaving', async () => {
   const cluster = new FakeCluster([1, 2, 3], [4]);
   await assert.rejects(cluster.service(1).demote(3, 0), { code: 'TIMEOUT' });
   assert.deepEqual([cluster.row(3)?.pin, cluster.confState.voters], ['learner', [1, 2, 3]]);

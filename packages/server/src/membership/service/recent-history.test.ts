@@ -16,7 +16,7 @@ function hourOf(read: (seconds: number) => Partial<HistorySource>) {
   return history.since(0);
 }
 
-test('the leader notes compactions, at most one in five minutes', () => {
+test('the leader records compactions, at most one in five minutes', () => {
   const { lines } = hourOf((seconds) => ({ compactRevision: seconds }));
   assert.deepEqual([lines.length, lines[0]?.fields, lines[1]?.fields], [12, { revision: '10' }, { revision: '310' }]);
   assert.deepEqual(hourOf((seconds) => ({ compactRevision: seconds, isLeader: false })).lines, []);

@@ -1,10 +1,10 @@
-/** What a node remembers of its last hour, for the dashboard: figures every ten seconds, and its log lines. */
+/** A node's last hour, for the dashboard: a sample of its metrics every ten seconds, and its log lines. */
 import type { Clock, Log, LogFields, Timer } from '../../env/env.js';
 import { isObject, type SealedContent } from '../../storage/sealed-file.js';
 import type { HistoryLine, HistorySample, NodeHistory } from '../cluster-service.js';
 import { quantile } from './recent-syncs.js';
 
-/** Counters and present values. */
+/** Counters and current values. */
 export interface HistorySource {
   readonly requests: number;
   readonly writes: number;
@@ -24,7 +24,10 @@ export interface HistorySource {
 const SAMPLE_MS = 10_000;
 const SAMPLES_MAX = 360;
 const LINES_MAX = 200;
-/** A busy cluster compacts every few seconds, which would push all other lines out. */
+/**
+ * Minimum time between two lines about compactions. A busy cluster compacts every few seconds, which would push out all
+ * other lines.
+ */
 const COMPACTION_LINE_MS = 300_000;
 /** Longer texts are cut, so that one line cannot fill the response. */
 const FIELD_CHARS_MAX = 300;
@@ -64,12 +67,12 @@ export class RecentHistory {
     );
   }
 
-  /** The event loop was late by this time. */
+  /** Records a delay of the event loop. */
   delayed(ms: number): void {
     this.#loopDelayMs = Math.max(this.#loopDelayMs, ms);
   }
 
-  /** What is later than `sinceMs` of the wall clock. */
+  /** The samples and lines after the wall-clock time `sinceMs`. */
   since(sinceMs: number): NodeHistory {
     const isNew = ({ atMs }: { readonly atMs: number }): boolean => atMs > sinceMs;
     return { startedMs: this.#startedMs, samples: this.#samples.filter(isNew), lines: this.#lines.filter(isNew) };
@@ -85,7 +88,7 @@ export class RecentHistory {
     if (this.#lines.length > LINES_MAX) this.#lines.shift();
   }
 
-  /** Not written to the log, because it is routine. */
+  /** Adds a line to the history only, not to the log, because compactions are routine. */
   #noteCompaction(revision: number): void {
     const nowMs = this.#clock.nowMs();
     if (nowMs - this.#compactionNotedMs < COMPACTION_LINE_MS) return;

@@ -38,8 +38,8 @@ export function whyNeeded(
     return `node ${nodeId} must stay a voter, because no learner is ready to take its place. ${helpOf(others, voters)}`;
   }
   const couldVote = membership === 'voter' || isFreeLearner({ membership, pin, state });
-  // An operator who removes a silent node says that it will not return. A learner stays, and other silent nodes may
-  // return.
+  // Removing an unreachable node is allowed, because the operator thereby declares that it will not return. A demoted
+  // node stays a member, and other unreachable nodes may return.
   if (!couldVote || (after === 'gone' && own?.error !== undefined)) return undefined;
   const able = others.filter((other) => other.state === 'active' && other.pin !== 'learner').length;
   // Nodes that a new cluster waits for may still arrive.

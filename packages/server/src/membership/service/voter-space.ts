@@ -25,9 +25,9 @@ export interface VoterSpaceDeps extends Pick<ClusterParts, 'self' | 'shards' | '
  * are refused.
  */
 const ASKS_PER_RESERVE = 16;
-/** Minimum of written bytes between two questions, even with a small reserve. */
+/** Minimum bytes written between two checks, even with a small reserve. */
 const ASKED_BYTES_MIN = 64 * 1024;
-/** Time between two questions while puts are refused, in milliseconds. */
+/** Time between two checks while puts are refused, in milliseconds. */
 const ASK_AGAIN_MS = 1_000;
 /** Time limit of one node's answer, in milliseconds. */
 const ANSWER_MS_MAX = 2_000;
@@ -37,7 +37,7 @@ export class VoterSpace {
   readonly #deps: VoterSpaceDeps;
   readonly #askedBytes: number;
   #isRefusing = false;
-  /** Voters with a full disk, as of the last question. */
+  /** Voters with a full disk, as of the last check. */
   #full: readonly ClusterMember[] = [];
   #askedAtBytes = Number.MIN_SAFE_INTEGER;
   #askedAtMs = Number.NEGATIVE_INFINITY;

@@ -58,11 +58,13 @@ export class WatchHub {
   readonly #synced = new WatcherIndex<Watcher>();
   readonly #hungry = new WatcherIndex<Watcher>();
   readonly #hungryNow = new Set<Watcher>();
-  /** Watchers whose reader may be due a batch. */
+  /** Watchers that may have a batch to deliver. */
   readonly #toNotify = new Set<Watcher>();
-  /** The first so many of them have not been checked since events were collected; no more are collected before that. */
+  /**
+   * How many watchers at the front of `#toNotify` are still unchecked. No more events are collected until this is 0.
+   */
   #unnotified = 0;
-  /** Another watcher was added since. */
+  /** A watcher was added to `#toNotify` since events were last collected. */
   #hasJoined = false;
   readonly #perConnection = new Map<object, number>();
   /** Bytes of events kept for all watchers. */
@@ -218,7 +220,7 @@ export class WatchHub {
     for (const watcher of touched) this.#toNotify.add(watcher);
   }
 
-  /** Serves the first watchers that may be due a batch, and puts those with more to come at the end. */
+  /** Serves the first watchers that may have a batch to deliver, and moves those with more to come to the end. */
   #tellSome(): void {
     let left = Math.min(this.#unnotified, SLICE_NOTIFICATIONS_MAX);
     this.#unnotified -= left;
@@ -320,7 +322,7 @@ export class WatchHub {
     this.#synced.add(watcher);
   }
 
-  /** Reduces a watcher whose reader does not keep up to its cursor. */
+  /** Drops the buffered events of a watcher whose reader is too slow, keeping only its cursor. */
   #lag(watcher: Watcher): void {
     if (watcher.isLagging || watcher.hasEnded) return;
     this.#counted(watcher, () => watcher.fallBehind(this.#position));

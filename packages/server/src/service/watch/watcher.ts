@@ -75,7 +75,7 @@ export class Watcher {
     return this.#bytesNow;
   }
 
-  /** It keeps more events than a slow reader may cost. */
+  /** Whether more events are buffered than the limit for a slow reader allows. */
   get isOverfull(): boolean {
     return this.#events.length > WATCH_EVENTS_KEPT || this.#bytesNow > WATCH_BYTES_KEPT;
   }

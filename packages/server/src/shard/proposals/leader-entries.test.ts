@@ -127,7 +127,7 @@ test('a follower with a fast clock is ahead only by the drift since the last ent
   assert.equal(entries.shardTimeMs(), steps * stepMs);
 });
 
-test('a ttl set by a leader that lagged is not shortened by the next one, which was ahead', () => {
+test('a ttl set by a leader whose shard time lagged is not shortened by a next leader whose time was ahead', () => {
   const { clock, harness, machine, entries, arrive, apply } = timed();
   arrive(5_000);
   apply();

@@ -38,7 +38,9 @@ export class LeaderEntries {
     this.#time = new ShardTime(replica.machine?.shardTimeMs ?? 0, clock.nowMs());
   }
 
-  /** Proposes one entry per batch. Returns the position of the first one, or why none was proposed: `full` may pass. */
+  /**
+   * Proposes one entry per batch. Returns the position of the first one, or why none was proposed: `full` is temporary.
+   */
   propose(batches: readonly (readonly Uint8Array[])[], mayUseReserve = false): ProposedAt | 'notLeader' | 'full' {
     const { raw, machine } = this.#replica;
     if (machine === undefined) return 'full';
@@ -49,16 +51,16 @@ export class LeaderEntries {
     return result.reason === 'uncommittedLimit' || result.reason === 'leaderTransferring' ? 'full' : 'notLeader';
   }
 
-  /** New entries are in the log: time continues from the last one, unless this leader has set it itself. */
+  /** New entries are in the log: shard time continues from the last one, unless this leader wrote that entry itself. */
   appended(entries: readonly Entry[]): void {
     const { raw } = this.#replica;
-    // Not every entry has a time.
+    // Only normal entries with data carry a time.
     const last = entries.findLast(({ type, data }) => type === 'normal' && data.length > 0);
     if (last === undefined || (raw.isLeader && last.term === raw.term)) return;
     this.#time.goOnFrom(shardTimeOf(last.data), this.#clock.nowMs());
   }
 
-  /** An entry was applied, perhaps one from before the node's start, so time must not be behind the state. */
+  /** Keeps shard time from being behind the state, because the applied entry may be from before the node's start. */
   applied(): void {
     const { shardTimeMs = 0 } = this.#replica.machine ?? {};
     const nowMs = this.#clock.nowMs();
@@ -80,10 +82,10 @@ export class LeaderEntries {
 }
 
 /**
- * shardTime: milliseconds since the shard was created, as its leader writes them into batches. Every replica continues
- * from the last entry in its log, by its own monotonic clock. A new leader lags by the time which that entry took to
- * arrive, so leases and keys live that much longer. It may even have to go back, because the former leader may have
- * lagged more, and its deadlines must not expire early. Wall clocks are not used.
+ * shardTime: milliseconds since the shard was created, which the leader writes into each batch. Every replica counts on
+ * from the last entry in its log, using its own monotonic clock. A new leader's time lags by that entry's network
+ * delay, so leases and keys live that much longer. A replica's time may even go backwards: the leader that wrote an
+ * entry may have lagged more, and the deadlines that it set must not expire early. Wall clocks are not used.
  */
 class ShardTime {
   #baseMs: number;

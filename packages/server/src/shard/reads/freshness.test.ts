@@ -92,7 +92,7 @@ test('a member knows the age by the second round; a leader as soon as a quorum h
   assertAbout(leader.freshness.stalenessMs(10), 30);
 });
 
-test('a delayed message makes nothing younger: the member counts from its own last message', () => {
+test('a delayed message does not reduce the age: the member counts from its own last message', () => {
   const { leader, member, pass, round, toMember } = setup();
   round();
   pass(100);
@@ -102,7 +102,7 @@ test('a delayed message makes nothing younger: the member counts from its own la
   assertAbout(member.freshness.stalenessMs(10), 5100);
 });
 
-test('a delayed answer makes nothing younger either', () => {
+test('a delayed answer does not reduce the age either', () => {
   const { leader, member, pass, toMember, toLeader } = setup();
   leader.freshness.tick();
   pass(7);
@@ -116,7 +116,7 @@ test('a delayed answer makes nothing younger either', () => {
   assert.ok((member.freshness.stalenessMs(10) ?? 0) >= 3007, 'at least the true age');
 });
 
-test('a leader that was paused only knows what was before', () => {
+test('a leader that was paused only knows the age from before the pause', () => {
   const { leader, member, pass, round, toMember } = setup();
   round();
   pass(60_000);

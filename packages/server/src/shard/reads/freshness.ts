@@ -28,7 +28,7 @@ export type FreshnessCore = Pick<
   'id' | 'term' | 'isLeader' | 'leaderId' | 'unconfirmedReadIndex' | 'confState' | 'isMember'
 >;
 
-/** What ages are known by. */
+/** The inputs for computing the age. */
 export interface FreshnessDeps {
   readonly clock: Pick<Clock, 'nowMs'>;
   readonly raw: FreshnessCore;
@@ -64,8 +64,8 @@ export class Freshness {
     const confState = raw.confState();
     const commit = raw.unconfirmedReadIndex;
     const confirmedMs = this.#roundsOfTerm().confirmedMs(confState, nowMs);
-    // A single leader gets no answers to learn this from, and while an entry is being applied, its last point is all
-    // that a read has.
+    // A single voter gets no answers that would add this point, and while an entry is being applied, reads can only use
+    // the last point.
     if (commit !== undefined && confirmedMs > 0) this.#points.add(confirmedMs, commit, this.#deps.appliedIndex());
     for (const member of membersOf(confState)) {
       if (member === raw.id) continue;
@@ -180,9 +180,9 @@ class LeaderRounds {
   }
 
   /**
-   * What the member can be told. The age is that of the confirmed round when the member's last message arrived, not
-   * now: the member counts from the moment when it sent that message, which was earlier. So a delayed message makes
-   * nothing younger, and no delay counts twice.
+   * The proof to send to the member. The age is that of the confirmed round when the member's last message arrived, not
+   * now: the member counts from when it sent that message, which was earlier. So a delayed message never reduces the
+   * age, and no delay counts twice.
    */
   proofFor(member: number, confirmedMs: number, commit: number): FreshnessProof | undefined {
     const heard = this.#heard.get(member);

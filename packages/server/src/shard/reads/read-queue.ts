@@ -13,7 +13,7 @@ import type { Outbox } from '../outbox.js';
 /** Readiness checks that can wait when the limit of reads is reached. */
 export const CHECKS_MAX = 16;
 
-/** A read can start. With a hold, its result is valid only if the hold still is afterwards. */
+/** A read can start. If it has a lease hold, its result is valid only if the lease is still held afterwards. */
 export type OnReadReady = (failure: Failure | undefined, hold?: LeaseHold) => void;
 
 /** A read that waits until this replica can answer it. */

@@ -1,7 +1,7 @@
 /**
  * Backups of one shard: flushes everything applied, then streams one read transaction of the store in the snapshot
- * format. An open reader prevents that the store reuses pages or closes, so it ends with its time limit, with its
- * consumer or with the shard, whichever comes first.
+ * format. An open reader keeps the store from reusing pages or closing, so the reader is closed as soon as its time
+ * limit passes, its consumer finishes or the shard stops.
  */
 import { decodeMeta } from '@kvorum/core/kv/meta.js';
 import type { StoreSnapshot } from '../../storage/revision-store.js';
@@ -12,9 +12,9 @@ import type { ReplicaDeps } from '../replica-deps.js';
 
 /** A backup that can be read. */
 export interface ShardBackup {
-  /** Its revision; the backup includes all history that is not compacted. */
+  /** The backup's revision; all history that is not compacted is included. */
   readonly revision: number;
-  /** Size of its store; the stream is usually a little smaller. */
+  /** Size of the store; the stream is usually a little smaller. */
   readonly storeBytes: number;
   /** Can be read once. Throws if that takes too long, or the shard stops. */
   readonly chunks: AsyncIterable<Uint8Array>;
@@ -110,7 +110,7 @@ function revisionOf(source: StoreSnapshot, meta: Uint8Array): number {
   try {
     return decodeMeta(meta).currentRevision;
   } catch (error) {
-    // The backup has not started, so nobody else would.
+    // The backup has not started, so nothing else would close the reader.
     source.close();
     throw error;
   }

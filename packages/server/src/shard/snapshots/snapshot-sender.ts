@@ -28,7 +28,7 @@ interface Open {
   idleTicks: number;
 }
 
-/** Ticks after which an unused offer is closed, because its reader prevents that the store reuses pages. */
+/** Ticks after which an unused offer is closed, because its reader keeps the store from reusing pages. */
 const IDLE_TICKS_MAX = 100;
 
 /**
@@ -54,7 +54,7 @@ export class SnapshotSender {
     this.#deps = deps;
   }
 
-  /** The core needs another snapshot than the offered one, because the log now begins after that. */
+  /** The core needs a newer snapshot, because the log now starts after the offered one. */
   want(): void {
     const { state, confHistory } = this.#replica;
     // The store does not know a member that was added since the last flush, so its snapshot would have the wrong

@@ -41,7 +41,7 @@ export class ReplicaState {
     return this.#flusher.flushedIndex;
   }
 
-  /** Calls `listener` when the state may have changed. Returns a function that ends this. */
+  /** Calls `listener` when the state may have changed. Returns a function that unsubscribes. */
   onChange(listener: () => void): () => void {
     this.#listeners.add(listener);
     return () => this.#listeners.delete(listener);

@@ -103,7 +103,7 @@ export class GroupCommit {
     return this.#underWay?.startedMs;
   }
 
-  /** Whether memory is ahead of the added items. */
+  /** Whether items wait to be encoded, and so are not yet reflected in the in-memory state. */
   get hasWaiting(): boolean {
     return this.#waiting.length > 0;
   }

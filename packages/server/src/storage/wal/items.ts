@@ -35,7 +35,7 @@ export function itemBytes(item: Item): number {
     case 'opened':
       return recordBytes(payload.U64_BYTES);
     case 'copy':
-      // If nothing of it is live any more, an `opened` record replaces it.
+      // If none of the entries is still live, an `opened` record is written instead.
       return item.entries.reduce((sum, entry) => sum + entryRecordBytes(entry), recordBytes(payload.U64_BYTES));
   }
 }

@@ -113,7 +113,7 @@ export class SegmentReader {
   readonly #disk: Disk;
   #piece = new Uint8Array(0);
   #memory = new Uint8Array(0);
-  /** After it, the memory is zero. */
+  /** The buffer is all zeros from this offset on. */
   #usedEnd = 0;
 
   constructor(disk: Disk) {

@@ -65,7 +65,9 @@ export class ShardLog {
     this.places.reset(0);
   }
 
-  /** The segment table shows the state when its segment began; on replay of a later segment it has no news. */
+  /**
+   * The segment table shows the state when its segment began; on replay, the table of a later segment adds nothing new.
+   */
   adopt(line: TableShard): void {
     if (line.removedIncarnation !== undefined) return this.remove(line.removedIncarnation);
     this.removedIncarnation = undefined;

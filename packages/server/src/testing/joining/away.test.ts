@@ -47,7 +47,7 @@ test('a node that was away while others joined learns about them from a known no
     const beganMs = world.clock.nowMs();
     const third = await world.start(3, {});
     await world.until(() => isConnectedTo(third, 4), 'all connections');
-    // Before the new nodes knock.
+    // Sooner than the new nodes would connect to ask why they get no connection.
     assert.ok(world.clock.nowMs() - beganMs < 2_000, `${world.clock.nowMs() - beganMs} ms`);
     await world.drive(third.ready(20_000));
   } finally {

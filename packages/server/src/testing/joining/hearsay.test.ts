@@ -49,7 +49,7 @@ test('a node that is known only from gossip gets no connection and no leadership
     const before = rolesOf();
     const { transport, handler, gossip } = await startLiar(world, nodes[0]?.status().clusterId ?? '');
     await world.until(() => gossip.members().length === 1 + nodes.length, 'gossip to know all');
-    // Longer than it takes until the false node knocks.
+    // Long enough for the fake node to try to connect.
     const untilMs = world.clock.nowMs() + 2 * TRANSPORT_DEFAULTS.knockMs;
     while (world.clock.nowMs() < untilMs) {
       for (const to of others) {

@@ -15,7 +15,7 @@ const STEPS = 12;
 interface Way {
   readonly there: ConfChange;
   readonly back: ConfChange;
-  /** Whether `there` has happened. */
+  /** Whether the change `there` has been applied. */
   readonly isThere: (confState: ConfState) => boolean;
 }
 
