@@ -28,5 +28,5 @@ test('all endpoints that answer are returned in order, then the failures', async
   for await (const { port } of answering(at(one.port, frozen.port, two.port), 100, failures)) ports.push(port);
   assert.deepEqual(ports, [one.port, two.port]);
   const url = `http://127.0.0.1:${frozen.port}`;
-  assert.deepEqual(failures, [{ url, reason: 'no answer within 100 ms', tls: undefined }]);
+  assert.deepEqual(failures, [{ url, reason: 'timed out after 100 ms', tls: undefined }]);
 });

@@ -77,7 +77,7 @@ export function ask(
     const giveUp = (words: string): void => {
       request.destroy(new Error(words));
     };
-    const timer = setTimeout(() => giveUp(`no answer within ${timeoutMs} ms`), timeoutMs);
+    const timer = setTimeout(() => giveUp(`timed out after ${timeoutMs} ms`), timeoutMs);
     const connectTimer = setTimeout(() => giveUp(`no connection within ${CONNECT_TIMEOUT_MS} ms`), CONNECT_TIMEOUT_MS);
     request.on('socket', (socket) => {
       socket.on(connected, () => {

@@ -193,7 +193,7 @@ test('a frozen endpoint delays nobody, and gets no change', async (t) => {
   }
   const alone = await run(['promote', '2', '--timeout', '100', '-e', silent]);
   assert.equal(alone.code, exitCodes.unavailable.code);
-  const words = `kvorum: no answer from http://${silent} (no answer within 2100 ms); nothing was changed\n`;
+  const words = `kvorum: no answer from http://${silent} (timed out after 2100 ms); nothing was changed\n`;
   assert.ok(alone.err.startsWith(words), alone.err);
   assert.deepEqual(
     frozen.heard,

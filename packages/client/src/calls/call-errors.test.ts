@@ -20,7 +20,7 @@ test("the error for a write that may have happened omits the server's advice to 
 
 test('a timeout quotes the timeout of a server, but not the deadline of its own attempt', () => {
   const read = { ...newState(), kind: 'get', timeoutMs: 5 } as Operation;
-  const deadline = Object.assign(new Error('the deadline of the call has passed'), { code: 4, delivery: 'unknown' });
+  const deadline = Object.assign(new Error('the call timed out (deadline exceeded)'), { code: 4, delivery: 'unknown' });
   assert.equal(timeoutError(read, failureOf(deadline).error).message, 'no answer within 5 ms');
   const answer = new KvorumError('TIMEOUT', 'no quorum answered');
   assert.equal(timeoutError(read, answer).message, 'no answer within 5 ms; last error: no quorum answered');

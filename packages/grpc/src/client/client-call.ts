@@ -172,7 +172,7 @@ export class ClientCall<Request, Response> implements StreamHandler, Expiring, O
   }
 
   onExpired(): void {
-    this.fail(new CallError(Status.DEADLINE_EXCEEDED, 'the deadline of the call has passed', this.#deliverySoFar()));
+    this.fail(new CallError(Status.DEADLINE_EXCEEDED, 'the call timed out (deadline exceeded)', this.#deliverySoFar()));
   }
 
   onConsumed(byteCount: number): void {

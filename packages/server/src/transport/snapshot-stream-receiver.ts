@@ -103,6 +103,6 @@ export class SnapshotStreamReceiver implements FrameLinkHandler {
 
   #answer(result: SnapshotResult): void {
     this.#deps.link.write(encodeSnapshotResult(result));
-    this.#deps.link.end('the snapshot is done');
+    this.#deps.link.end('the transfer was closed');
   }
 }

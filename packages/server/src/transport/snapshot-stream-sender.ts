@@ -71,7 +71,7 @@ export class SnapshotStreamSender implements FrameLinkHandler {
     if (result === 'installed' && !this.#isTrailerSent)
       throw new ProtocolError('a snapshot was acknowledged before it was fully sent');
     this.#verdict = result;
-    this.#link.end('the snapshot is done');
+    this.#link.end('the transfer was closed');
     this.#changed();
   }
 

@@ -154,8 +154,8 @@ function refusalOf(error: unknown): readonly [GossipRefusal, string] {
 /** Why a request had no answer, in words that follow the address. The same failure always has the same words. */
 export function failureOf(error: unknown): string {
   if (error instanceof ExchangeError) return error.message;
-  if (error instanceof SealError) return `answers, but its gossip is not accepted: ${error.message}`;
-  if (error instanceof GossipWireError) return 'answers, but not with gossip: check that this is the gossip port';
+  if (error instanceof SealError) return `sends gossip that this node rejects: ${error.message}`;
+  if (error instanceof GossipWireError) return 'does not answer with gossip: check that this is the gossip port';
   if (error instanceof NetworkError)
     return unreached.get(error.code) ?? `cannot be reached (${systemWords(error.code)})`;
   throw error;
