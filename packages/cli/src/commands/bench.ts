@@ -62,7 +62,7 @@ export function benchCommand(deps: BenchDeps): Command {
     )
     .option(
       '--no-session',
-      'write without a session, which makes retries safe; a write without an answer then counts as failed',
+      'write without a session: a write that gets no answer is not retried, and counts as failed',
     );
   return addClientFlags(command)
     .addHelpText('after', EXAMPLES)

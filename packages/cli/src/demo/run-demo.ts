@@ -127,7 +127,7 @@ async function carryOut(demo: RunningDemo | undefined, { command, node }: Contro
 
 async function start(supervisor: Supervisor, id: number): Promise<ControlDone & { readonly node: number }> {
   const now = await supervisor.startNode(id);
-  const news = now === id ? '' : `; its old id was ${id}`;
+  const news = now === id ? '' : `; node ${id} was no longer a member, so it joined with this new id`;
   return { ok: true, node: now, message: `node ${now} started${news}` };
 }
 

@@ -112,7 +112,7 @@ test('a bug in any kind of handler is UNKNOWN, in a codec INTERNAL', async () =>
   const bug = new Error('secret');
   const unencodable: Codec<string> = { ...text, encode: () => raise(bug) };
   const handler = 'grpc-status=2 grpc-message=the handler failed unexpectedly';
-  const codec = 'grpc-status=13 grpc-message=the response could not be encoded';
+  const codec = 'grpc-status=13 grpc-message=bug in the server: it ran the call, but could not encode the response';
   const cases: [string, Method, string][] = [
     ['server stream', serverStream(text, text, () => raise(bug)), handler],
     ['iterator', serverStream(text, text, () => throwing(bug)), handler],

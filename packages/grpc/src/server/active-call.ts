@@ -216,7 +216,7 @@ export class ActiveCall implements ServerCall, StreamHandler, Expiring, Owned {
     try {
       payload = this.#head.method.response.encode(response);
     } catch (error) {
-      this.#fail(error, Status.INTERNAL, 'the response could not be encoded');
+      this.#fail(error, Status.INTERNAL, 'bug in the server: it ran the call, but could not encode the response');
       return false;
     }
     if (!this.#isStarted) this.#start(undefined);

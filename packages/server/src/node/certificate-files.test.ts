@@ -165,7 +165,8 @@ test('new certificates that a port rejects are reported and change nothing', asy
 test('a warning appears if no client can connect', async () => {
   const ended = await authority.createBelow('ended', { notAfter: new Date(Date.now() - 1000) });
   const files = { ...filesOf(first), 'ca.crt': ended.cert };
-  const warning = /^all clients are refused, because every CA certificate in ca.crt \(peerTlsCa\) has expired/;
+  const warning =
+    /^the client port refuses all clients, because every CA certificate in ca.crt \(peerTlsCa\) has expired/;
   assert.match((await world(files, 'client').open()).warnings().join(), warning);
   files['ca.crt'] += authority.cert;
   assert.deepEqual((await world(files, 'client').open()).warnings(), []);

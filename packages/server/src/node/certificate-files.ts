@@ -163,7 +163,7 @@ export class CertificateFiles {
     if (port === 'client' && ca !== undefined && authoritiesExpireMs <= nowMs) {
       const when = dateOf(authoritiesExpireMs);
       warnings.push(
-        `all clients are refused, because every CA certificate in ${ca.path} (${ca.option}) has expired, the last one on ${when}: put a valid CA certificate into the file; no restart is needed`,
+        `the client port refuses all clients, because every CA certificate in ${ca.path} (${ca.option}) has expired, the last one on ${when}: put a valid CA certificate into the file; no restart is needed`,
       );
     }
     const refusers = port === 'peer' ? 'other nodes refuse it' : 'clients refuse it';

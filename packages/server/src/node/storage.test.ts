@@ -54,7 +54,11 @@ test('a node whose log was deleted does not start, whatever else is left: it cou
         await assert.rejects(startNode(options), { code: 'DATA_DIR_DAMAGED' }, `${name} without ${folder}`);
       }
       await mkdir(join(dataDir, 'wal', 'lost+found'), { recursive: true });
-      await assert.rejects(startNode(options), { code: 'DATA_DIR_DAMAGED' }, `${name} with a new disk for the log`);
+      await assert.rejects(
+        startNode(options),
+        { code: 'DATA_DIR_DAMAGED', message: /not mounted, put it back/ },
+        `${name} with a new disk for the log`,
+      );
     }
   } finally {
     await rm(root, { recursive: true, force: true });

@@ -121,7 +121,7 @@ async function hasFiles(disk: Disk, path: string): Promise<boolean> {
 }
 
 function missingLog(path: string): DataDirectoryError {
-  const message = `the write-ahead log ("${path}") is missing or empty, although the node has run before`;
+  const message = `the write-ahead log ("${path}") is missing or empty, although the node has run before. If it was only moved, or its disk is not mounted, put it back`;
   return new DataDirectoryError('DATA_DIR_DAMAGED', directoryOf(path), message);
 }
 

@@ -51,7 +51,7 @@ export const membershipOptions: {
     kind: integerOr(1, EXPECTED_NODES_MAX, 'off', undefined),
     default: undefined,
     description:
-      'number of nodes to wait for before creating a new cluster, usually all that you start; with half of them or fewer, two clusters can form. Needs the option join',
+      'number of nodes to wait for before creating a new cluster. Set it to the number of nodes that you start. If you start twice this number or more, two clusters can form. Needs the option join',
   },
   voters: {
     group: 'Membership',

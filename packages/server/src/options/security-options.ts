@@ -93,7 +93,7 @@ export const securityOptions: {
     default: [],
     defaultWords: 'none',
     description:
-      'host names under which browsers get full access, such as that of an Ingress. Other host names are then refused; without this option, they are read-only. localhost, IP addresses and the host of advertiseClientAddress always get full access',
+      'host names at which a browser may use the dashboard and the HTTP API, such as that of an Ingress. With this option, unlisted names are refused. Without it, a browser can read at any name, but cannot write. localhost, IP addresses and the host of advertiseClientAddress are always allowed',
   },
 };
 

@@ -61,7 +61,7 @@ export async function tryReading({ kind, runTrial, log }: Omit<OpeningDeps, 'dis
     );
   }
   log.warn(
-    'could not finish checking a database file for damage; opening it anyway. If the node now crashes, the file is probably damaged: start the node with --join and a new data directory',
+    'could not finish checking a database file for damage; opening it anyway. If the node now crashes, the file is probably damaged: start the node with a new data directory, so that it copies the data from the other nodes, or restore a backup if it is the only node',
     {
       path: storePath,
       exitCode,

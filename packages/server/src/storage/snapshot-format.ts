@@ -111,7 +111,8 @@ export class SectionReader {
     if (!this.#isMagicSeen) return SNAPSHOT_MAGIC.length;
     if (this.#have < SECTION_HEADER_BYTES) return SECTION_HEADER_BYTES;
     const length = readU32(this.#buffer, 8);
-    if (length > SNAPSHOT_CHUNK_BYTES_MAX) throw new SnapshotError('SNAPSHOT_DAMAGED', 'a section is too long');
+    if (length > SNAPSHOT_CHUNK_BYTES_MAX)
+      throw new SnapshotError('SNAPSHOT_DAMAGED', 'a block of the data has an impossible length');
     return SECTION_HEADER_BYTES + length;
   }
 

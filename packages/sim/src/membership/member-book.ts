@@ -80,7 +80,7 @@ export class MemberBook {
     this.#wanted = this.#wanted.filter((one) => one !== wanted);
   }
 
-  /** The number of voters to have afterwards, or fewer if there are too few pods; pass it each time if your cluster should not have 3, for a cluster that manages its own members. */
+  /** The maximum number of voters, for a cluster that manages its own members. */
   wantVoters(count: number): void {
     this.#votersWanted = count;
   }

@@ -79,6 +79,6 @@ export function requirePrivacy({ remoteAddress = '', localAddress, encrypted = f
   if (remoteAddress === localAddress) return;
   const allowed = 'a connection from the same machine, or TLS';
   const message =
-    'gossip keys are accepted only over TLS, or from the machine of the node. This key was sent unencrypted, so generate a new one';
+    'requests about gossip keys are accepted only over TLS, or from the machine of the node. If this request contained a key, others could have read it: generate a new one';
   throw new KvorumError('INVALID_ARGUMENT', message, { field: 'connection', allowed, mayHaveHappened: false });
 }

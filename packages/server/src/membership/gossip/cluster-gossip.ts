@@ -221,7 +221,7 @@ function copyWatch({ clock, log }: Pick<Env, 'clock' | 'log'>): (member: Member,
     if (latest.claim !== claim) latest = { claim, sinceMs: clock.nowMs() };
     if (clock.nowMs() - latest.sinceMs < COPY_MS || !limiter.isDue('copy')) return;
     log.warn(
-      'two processes run as the same node, from copies of one data directory, so writes can be lost: stop the process that runs from the copy, and never start that copy again',
+      'two processes run as the same node, from copies of one data directory, so writes can be lost: stop the process that was started last, and never start a node from its directory again',
       { peer: decodeGossipMeta(member.meta)?.nodeId, at },
     );
   };

@@ -52,7 +52,7 @@ test('the longest log of the default keyspace is the best; a later term wins ove
     ],
     words: [
       'Recover from /5 (node 5).',
-      '/4 has an older copy of the keyspace "default" (entry 90 of term 1), which is not needed.',
+      'The recovery does not take the keyspace "default" from /4, which has an older copy, up to entry 90 of term 1.',
       'The recovery also applies 3 log entries of the keyspace "default" that may not have been committed, so a write that returned an error can still take effect.',
       LOST,
     ],
@@ -71,7 +71,7 @@ test('shards are taken from different directories if none has the longest log of
   ]);
   assert.ok(
     words.some((line) =>
-      /^\/4 has the newest copy of the keyspace "system" \(entry 9 of term 2; \/5 ends at entry 8 .* give both directories/.test(
+      /^The recovery takes the keyspace "system" from \/4 \(up to entry 9 of term 2; \/5 has an older copy, up to entry 8 .* needs both directories/.test(
         line,
       ),
     ),
@@ -80,7 +80,9 @@ test('shards are taken from different directories if none has the longest log of
 
 test('a corrupt copy is the last choice, and reported if it is the only one', () => {
   const corrupt = node(4, [shard(1, 99, { isCorrupt: true }), shard(0, 7)]);
-  assert.equal(advise([corrupt, node(5, [shard(1, 50), shard(0, 7)])], keyspaces).best, '/5');
+  const { best, words } = advise([corrupt, node(5, [shard(1, 50), shard(0, 7)])], keyspaces);
+  assert.equal(best, '/5');
+  assert.match(words.join('\n'), /from \/4, which has a corrupt copy, up to entry 99 /, 'it is not called older');
   assert.ok(
     advise([corrupt], keyspaces).words.some((line) =>
       /Every copy of the keyspace "default" is marked as corrupt/.test(line),
@@ -121,7 +123,7 @@ test('data of an earlier epoch is not used, and without a copy of a keyspace the
   const next = node(5, [shard(1, 3), shard(0, 3)], { epoch: 100_005 });
   const { best, words } = advise([old, next], keyspaces);
   assert.equal(best, '/5');
-  assert.match(words[0] ?? '', /^\/4 is ignored: its data is from before an earlier recovery/);
+  assert.match(words[0] ?? '', /^\/4 has data from before an earlier recovery: do not give it to --apply\.$/);
   assert.deepEqual(advise([node(4, [shard(0, 5)])], keyspaces), {
     hasQuorum: false,
     best: undefined,
@@ -140,6 +142,6 @@ test('two survivors that were recovered separately are two clusters: their epoch
   assert.ok(four !== undefined && five !== undefined);
   const { best, words } = advise([four, five, node(3, [shard(1, 9), shard(0, 9)])], keyspaces);
   assert.equal(best, '/5');
-  assert.match(words[0] ?? '', /^\/4 is ignored: it comes from a separate run of kvorum recover/);
-  assert.match(words[1] ?? '', /^\/3 is ignored: its data is from before/);
+  assert.match(words[0] ?? '', /^\/4 comes from a separate run of kvorum recover/);
+  assert.match(words[1] ?? '', /^\/3 has data from before/);
 });

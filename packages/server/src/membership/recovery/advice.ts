@@ -42,8 +42,8 @@ export function advise(surveys: readonly DirectorySurvey[], keyspaces: Keyspaces
     .sort((a, b) => rank(b, furthest) - rank(a, furthest))[0];
   const obsolete = old.map(({ path, epoch: of }) =>
     areRivals(of, epoch)
-      ? `${path} is ignored: it comes from a separate run of kvorum recover, which created another cluster. Writes to that cluster are not part of this recovery. If that cluster is in use, join it instead of recovering again.`
-      : `${path} is ignored: its data is from before an earlier recovery. Start that node only with an empty data directory.`,
+      ? `${path} comes from a separate run of kvorum recover, which created another cluster: do not give it to --apply. Writes to that cluster are not part of this recovery. If that cluster is in use, join it instead of recovering again.`
+      : `${path} has data from before an earlier recovery: do not give it to --apply.`,
   );
   if (best === undefined || furthest.length < keyspaces.size) {
     const missing = [...keyspaces].filter(([shard]) => !furthest.some(({ survey }) => survey.shard === shard));
@@ -102,17 +102,15 @@ function shardWords(
   const name = `the keyspace "${keyspace}"`;
   const own = best.shards.find((one) => one.shard === shard);
   if (own === undefined || isFurther(survey, own)) {
-    const instead = own === undefined ? 'has none' : `ends at entry ${own.lastIndex} of term ${own.lastTerm}`;
+    const instead = own === undefined ? 'has no copy' : `has ${copyWords(own)}`;
     words.push(
-      `${directory.path} has the newest copy of ${name} (entry ${lastIndex} of term ${lastTerm}; ${best.path} ${instead}). To use it, give both directories to --apply.`,
+      `The recovery takes ${name} from ${directory.path} (up to entry ${lastIndex} of term ${lastTerm}; ${best.path} ${instead}), so --apply needs both directories, each with --data-dir.`,
     );
   }
   for (const { path, shards } of all) {
     const other = shards.find((one) => one.shard === shard);
     if (path === directory.path || other === undefined || !isFurther(survey, other)) continue;
-    words.push(
-      `${path} has an older copy of ${name} (entry ${other.lastIndex} of term ${other.lastTerm}), which is not needed.`,
-    );
+    words.push(`The recovery does not take ${name} from ${path}, which has ${copyWords(other)}.`);
   }
   if (lastIndex > commitIndex) {
     const count = lastIndex - commitIndex;
@@ -126,6 +124,11 @@ function shardWords(
       `Every copy of ${name} is marked as corrupt. --accept-corrupt uses one anyway, but its data may be wrong: restore a backup instead, or compare the data with a backup afterwards.`,
     );
   return words;
+}
+
+/** Describes a copy that is not the best. A corrupt one can have more entries than the best. */
+function copyWords({ isCorrupt, lastIndex, lastTerm }: ShardSurvey): string {
+  return `${isCorrupt ? 'a corrupt' : 'an older'} copy, up to entry ${lastIndex} of term ${lastTerm}`;
 }
 
 /** With a majority, no data is lost. */

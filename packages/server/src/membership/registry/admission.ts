@@ -62,7 +62,7 @@ function freeId(built: BuiltRegistry, { nodeId }: AdmissionRequest): number {
     );
   }
   if (nodeId !== undefined && isUsed(built, nodeId)) {
-    const message = `the node id ${nodeId} was used by another node, and ids are never reused`;
+    const message = `the node id ${nodeId} is taken, or was used before; the joining node gets a different id, so there is nothing to do`;
     throw new RegistryError('NODE_ID_TAKEN', message);
   }
   const next = nodeId ?? 1 + Math.max(0, ...nodes.keys(), ...removed.keys(), ...unreadable);

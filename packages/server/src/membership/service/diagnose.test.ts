@@ -124,7 +124,7 @@ const cases: readonly Case[] = [
     status: 'down',
     tolerated: 0,
     warnings: [
-      'no quorum: 1 of 3 voters answers, 2 are needed. Start node 2 (10.0.0.2:2380) or node 3 (10.0.0.3:2380). If they are lost for good, see what can be saved: kvorum recover --plan',
+      'no quorum: 1 of 3 voters answers, 2 are needed. Start node 2 (10.0.0.2:2380) or node 3 (10.0.0.3:2380). If the missing voters are lost for good, see what can be saved: kvorum recover --plan',
     ],
   },
   {
@@ -252,7 +252,7 @@ const cases: readonly Case[] = [
     status: 'down',
     tolerated: 0,
     warnings: [
-      'no quorum: 1 of 3 voters answers, 2 are needed. If they are lost for good, see what can be saved: kvorum recover --plan',
+      'no quorum: 1 of 3 voters answers, 2 are needed. If the missing voters are lost for good, see what can be saved: kvorum recover --plan',
       'node 2 (10.0.0.2:2380) is starting: wait a moment',
       'node 3 (10.0.0.3:2380) is gone: its address is now used by node 6. No learner can replace node 3: start a node with --join and an empty data directory',
     ],

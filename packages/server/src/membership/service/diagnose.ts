@@ -149,7 +149,7 @@ const rules: readonly Rule[] = [
     const missing = away.filter(({ absence }) => absence !== 'starting' && absence !== 'gone').map(nameOf);
     const start = missing.length === 0 ? '' : ` Start ${listed(missing, 'or')}.`;
     return [
-      `no quorum: ${alive} of ${voters.length} voters ${answer}, ${quorum} are needed.${start} If they are lost for good, see what can be saved: kvorum recover --plan`,
+      `no quorum: ${alive} of ${voters.length} voters ${answer}, ${quorum} are needed.${start} If the missing voters are lost for good, see what can be saved: kvorum recover --plan`,
     ];
   },
   function leader({ voters, away, quorum, hasLeader, awaited }) {

@@ -88,7 +88,7 @@ export class MemberChanges {
     } catch (error) {
       if (!(error instanceof RegistryError)) throw error;
       if (error.code === 'REMOVED') return 'removed';
-      const message = `node ${nodeId} did not finish leaving the cluster (${error.message}). Remove it with kvorum remove ${nodeId}, or start it again, and it finishes leaving`;
+      const message = `node ${nodeId} did not finish leaving the cluster, and may still be removed while it is down (${error.message})`;
       throw new KvorumError('UNAVAILABLE', message, { mayHaveHappened: true }, error);
     }
   }
@@ -169,7 +169,7 @@ function requireFreeSeat({ members, wantedVoters }: ClusterView, { nodeId, membe
   const who = pinned.map((each) => each.nodeId).join(', ');
   const advice = `Let the cluster demote one (kvorum unpin ${first?.nodeId}), or raise the number of voters (kvorum members --voters N)`;
   const kept =
-    pinned.length === 1 ? `the only voter (node ${who}) is` : `all ${wantedVoters} voters (nodes ${who}) are`;
+    pinned.length === 1 ? `the only voter (node ${who}) is` : `all ${pinned.length} voters (nodes ${who}) are`;
   throw refusedChange(`node ${nodeId} cannot become a voter: ${kept} pinned in that role by kvorum promote. ${advice}`);
 }
 

@@ -58,14 +58,14 @@ export class ReplicaState {
     this.changed();
   }
 
-  /** Saves everything applied in the store. Rejects if this node is installing a snapshot; try again in a moment. */
+  /** Saves everything applied in the store. Rejects while a snapshot is being installed. */
   flush(): Promise<void> {
     if (this.#machine === undefined)
       return Promise.reject(new Error('this node is installing a snapshot; try again in a moment'));
     return this.#flusher.flush();
   }
 
-  /** The present content of the store; undefined while this node is installing a snapshot; try again in a moment. */
+  /** The present content of the store; undefined while a snapshot is being installed. */
   openSnapshot(): { readonly source: StoreSnapshot; readonly storeBytes: number } | undefined {
     if (this.#machine === undefined) return undefined;
     const { store } = this.#deps.store;

@@ -69,7 +69,8 @@ export class Replay {
     const place = { segment: record.segment, offset: record.offset, bytes: record.end - record.offset };
     const truncates = record.type === RECORD_TYPE.entry;
     const isPlaced = truncates ? log.addEntry(entry, place) : log.addCopied(entry, place);
-    if (!isPlaced) return `in shard ${record.shard}, entry ${entry.index} does not follow entry ${log.lastIndex}`;
+    if (!isPlaced)
+      return `entries of shard ${record.shard} are missing or out of order: ${entry.index} comes after ${log.lastIndex}`;
     entries.set(entry.index, entry);
     return undefined;
   }
