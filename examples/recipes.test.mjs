@@ -32,7 +32,10 @@ test('live configuration: processes get changes, and report invalid ones', async
   await node.set('shop/maxItems', '20');
   assert.equal(await next(), 'maxItems is now 20');
   await node.set('shop/maxItems', 'many');
-  assert.equal(await nextError(), 'shop/maxItems is "many"; allowed: a number; keeping 20');
+  assert.equal(
+    await nextError(),
+    'shop/maxItems is "many"; allowed: a number. The value is ignored; this program still uses 20',
+  );
 });
 
 test('leader election: the next worker takes over when the leader dies', async (t) => {
