@@ -122,7 +122,9 @@ function runProgram(folder, file, text, { command, prefix } = { command: process
 function checkContent(folder) {
   const path = join(folder, 'node_modules', 'kvorum');
   const files = readdirSync(path, { recursive: true }).map(String).sort();
-  const wrong = files.filter((file) => /\.test\.|(^|[/\\])(testing|src|node_modules)[/\\]|tsbuildinfo/.test(file));
+  const wrong = files.filter((file) =>
+    /\.test\.|(^|[/\\])(testing|scenario|src|node_modules)[/\\]|tsbuildinfo/.test(file),
+  );
   if (wrong.length > 0) throw new Error(`the package has files that users do not need:\n${wrong.join('\n')}`);
   for (const file of ['README.md', 'LICENSE', 'CHANGELOG.md'])
     if (!files.includes(file)) throw new Error(`the package lacks ${file}`);

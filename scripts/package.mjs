@@ -92,7 +92,7 @@ function declarations() {
   return ['protocol', 'grpc', 'core', 'client', 'server'].flatMap((part) => {
     const dist = join(root, 'packages', part, 'dist');
     return readdirSync(dist, { recursive: true })
-      .filter((path) => path.endsWith('.d.ts') && !/\.test\.|(^|[/\\])testing[/\\]/.test(path))
+      .filter((path) => path.endsWith('.d.ts') && !/\.test\.|(^|[/\\])(testing|scenario)[/\\]/.test(path))
       .map((path) => {
         const target = join(types, part, path);
         const text = readFileSync(join(dist, path), 'utf8')
