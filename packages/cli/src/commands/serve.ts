@@ -168,10 +168,12 @@ Examples:
   kvorum serve --config kvorum.yaml
   kvorum config check --config kvorum.yaml
 
-For a cluster of three machines, run this on each, with its own address in the first two options:
+For a cluster of three machines, run this on each, with its own address in the
+first two options:
   kvorum serve --client-address 10.0.0.1:2379 --peer-address 10.0.0.1:2380 --join 10.0.0.1,10.0.0.2,10.0.0.3 --bootstrap-expect 3
 
-The first Ctrl-C or SIGTERM finishes open requests and stops; the second stops at once.
+The first Ctrl-C or SIGTERM finishes open requests and stops; the second stops
+at once.
 
 ${exitCodesHelp()}`;
 

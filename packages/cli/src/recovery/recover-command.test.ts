@@ -24,7 +24,7 @@ test('recover: shows a damaged single node, recovers it, and shows it again', as
   const whole = await run(['recover', '--plan', '--data-dir', dataDir]);
   assert.equal(whole.code, 0, whole.err);
   assert.match(whole.out, /^ {2}default +\d+ +1 +\d+ +\d+ +11 +10 +1 +-$/m);
-  assert.match(whole.out, /no recovery is needed\.\n$/);
+  assert.match(whole.out, /no recovery is needed\. Start the node with the data in \S+data\.\n$/);
 
   const segment = join(dataDir, 'wal', '0000000001.wal');
   const log = await readFile(segment);

@@ -59,7 +59,8 @@ export function advise(surveys: readonly DirectorySurvey[], keyspaces: Keyspaces
   const sources = furthest.map(({ directory, survey }) => ({ shard: survey.shard, path: directory.path }));
   const common = { best: best.path, sources };
   if (hasQuorum(current, furthest)) {
-    const start = 'A majority of the voters is here and intact. Start these nodes; no recovery is needed.';
+    const paths = current.map(({ path }) => path).join(', ');
+    const start = `A majority of the voters is here and intact, so no recovery is needed. Start the ${current.length === 1 ? 'node' : 'nodes'} with the data in ${paths}.`;
     return { ...common, hasQuorum: true, words: [...obsolete, start] };
   }
   const go = `Recover from ${best.path} (node ${best.nodeId}).`;
