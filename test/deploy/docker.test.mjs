@@ -11,9 +11,7 @@ import { makeScratch } from '../cluster/lib/scratch.mjs';
 import { commandLines, FOR_DOCKER } from '../docs/command-lines.mjs';
 import { writeBase } from '../kubernetes/lib/image.mjs';
 import { must } from '../kubernetes/lib/must.mjs';
-import { containerProblem } from './lib/run-check.mjs';
-
-const NAMESPACES = ['--net', '--mount', '--pid', '--fork', '--kill-child', '--mount-proc'];
+import { containerProblem, NAMESPACES } from './lib/run-check.mjs';
 
 const hasEngine = (await run('dockerd', ['--version'])).code === 0;
 const skip = (await containerProblem()) ?? (!hasEngine && 'needs dockerd (Debian: docker.io)');

@@ -9,7 +9,7 @@ import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { makeScratch } from '../cluster/lib/scratch.mjs';
-import { containerProblem } from '../deploy/lib/run-check.mjs';
+import { containerProblem, NAMESPACES } from '../deploy/lib/run-check.mjs';
 import { commandLines, FOR_DOCKER, FOR_SYSTEMD } from './command-lines.mjs';
 import { PROGRAMS } from './machine.mjs';
 import { scenes } from './scenes.mjs';
@@ -26,7 +26,6 @@ const NOT_HERE = [
 ];
 
 const INSIDE = fileURLToPath(new URL('inside.mjs', import.meta.url));
-const NAMESPACES = ['--net', '--mount', '--pid', '--fork', '--kill-child', '--mount-proc'];
 /** For all scenes together. It ends before the limit of a test file, so that a scene that hangs shows its output. */
 const LIMIT_MS = 170_000;
 const SHOWN_CHARACTERS = 12_000;

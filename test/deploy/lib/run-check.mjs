@@ -5,6 +5,9 @@ import { run } from '../../../scripts/lib/run.mjs';
 
 const CHECK = fileURLToPath(new URL('../container-check.mjs', import.meta.url));
 
+/** Flags of `unshare` for a process 1 without a network, whose children end with it. */
+export const NAMESPACES = ['--net', '--mount', '--pid', '--fork', '--kill-child', '--mount-proc'];
+
 /** Why containers cannot run on this machine; undefined if they can. */
 export async function containerProblem() {
   if (process.platform !== 'linux') return 'needs Linux';

@@ -11,7 +11,7 @@ import { exitCodes } from '../exit-codes.js';
 import { listenForStop } from '../node/stop-requests.js';
 import { printJson, printLines } from '../output.js';
 import type { Terminal } from '../terminal.js';
-import { addClientFlags, type ClientFlags, numberReader } from './client-flags.js';
+import { addClientFlags, type ClientFlags, numberReader, serializableOption } from './client-flags.js';
 
 export interface BenchDeps {
   readonly terminal: Terminal;
@@ -56,10 +56,7 @@ export function benchCommand(deps: BenchDeps): Command {
   }
   command
     .option('--key-prefix <text>', 'prefix of all keys', 'bench/')
-    .option(
-      '--serializable',
-      'read from the connected node without asking the leader: faster, but the data can be out of date',
-    )
+    .addOption(serializableOption())
     .option(
       '--no-session',
       'write without a session: a write that gets no answer is not retried, and counts as failed',

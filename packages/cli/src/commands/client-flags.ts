@@ -60,6 +60,14 @@ export function limitOption(flags: string, description: string): Option {
   return new Option(flags, description).argParser(numberReader(limitKind));
 }
 
+/** `--serializable`, for commands that read keys. */
+export function serializableOption(): Option {
+  return new Option(
+    '--serializable',
+    'read from the connected node without asking the leader: faster, but the data can be out of date',
+  );
+}
+
 /** Adds `--base64`, for keys that are not text; see {@link readKey}. */
 export function addKeyFlags(command: Command): Command {
   return command.option(

@@ -5,7 +5,15 @@ import { withClient } from '../client/connection.js';
 import { CommandError } from '../command-error.js';
 import { printJson } from '../output.js';
 import type { Terminal } from '../terminal.js';
-import { addClientFlags, addKeyFlags, type KeyFlags, prefixText, readKey, revisionOption } from './client-flags.js';
+import {
+  addClientFlags,
+  addKeyFlags,
+  type KeyFlags,
+  prefixText,
+  readKey,
+  revisionOption,
+  serializableOption,
+} from './client-flags.js';
 
 interface GetFlags extends KeyFlags {
   readonly revision?: number;
@@ -20,10 +28,7 @@ export function getCommand(terminal: Terminal): Command {
     .argument('<key>', 'the key')
     .option('--prefix', 'print all keys that begin with KEY, and their values, like kvorum ls')
     .addOption(revisionOption('--revision <n>', 'read the value that the key had at this revision'))
-    .option(
-      '--serializable',
-      'read from the connected node without asking the leader: faster, but the data can be out of date',
-    );
+    .addOption(serializableOption());
   return addClientFlags(addKeyFlags(command))
     .addHelpText(
       'after',

@@ -79,10 +79,10 @@ function listCommand(terminal: Terminal): Command {
 }
 
 function keyCommand(terminal: Terminal, verb: 'install' | 'rotate', summary: string): Command {
-  const command = new Command(verb)
-    .summary(summary)
-    .description(`${summary.replace(/^./, (first) => first.toUpperCase())}.`)
-    .argument('<file>', 'file whose first line is the new key, or "-" for stdin');
+  const command = changeCommand(verb, summary).argument(
+    '<file>',
+    'file whose first line is the new key, or "-" for stdin',
+  );
   return addChangeFlags(command)
     .addHelpText('after', `\nExample:\n  kvorum gossip-keys ${verb} new.key`)
     .action(async (file: string, { force: isForced, ...flags }: ChangeFlags) => {
@@ -92,10 +92,10 @@ function keyCommand(terminal: Terminal, verb: 'install' | 'rotate', summary: str
 }
 
 function fingerprintCommand(terminal: Terminal, verb: 'use' | 'remove', summary: string): Command {
-  const command = new Command(verb)
-    .summary(summary)
-    .description(`${summary.replace(/^./, (first) => first.toUpperCase())}.`)
-    .argument('<fingerprint>', 'fingerprint of the key, from kvorum gossip-keys list');
+  const command = changeCommand(verb, summary).argument(
+    '<fingerprint>',
+    'fingerprint of the key, from kvorum gossip-keys list',
+  );
   return addChangeFlags(command)
     .addHelpText('after', `\nExample:\n  kvorum gossip-keys ${verb} 5f1c20e88a3d`)
     .action(async (fingerprint: string, { force: isForced, ...flags }: ChangeFlags) => {
@@ -111,6 +111,11 @@ function fingerprintCommand(terminal: Terminal, verb: 'use' | 'remove', summary:
         fields,
       });
     });
+}
+
+/** The summary, as a sentence, is also the description. */
+function changeCommand(verb: string, summary: string): Command {
+  return new Command(verb).summary(summary).description(`${summary.replace(/^./, (first) => first.toUpperCase())}.`);
 }
 
 function addChangeFlags(command: Command): Command {

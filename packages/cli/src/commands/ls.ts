@@ -10,7 +10,7 @@ import { explainFailure } from '../client/client-failure.js';
 import { CommandError } from '../command-error.js';
 import { printJson, printLine } from '../output.js';
 import type { Terminal } from '../terminal.js';
-import { addClientFlags, type ClientFlags, limitOption, revisionOption } from './client-flags.js';
+import { addClientFlags, type ClientFlags, limitOption, revisionOption, serializableOption } from './client-flags.js';
 
 export interface LsFlags extends ClientFlags {
   readonly prefix?: string | undefined;
@@ -47,10 +47,7 @@ export function lsCommand(terminal: Terminal): Command {
     .option('--keys-only', 'omit values')
     .option('--count', 'print only the number of keys')
     .addOption(revisionOption('--revision <n>', 'list the keys as they were at this revision'))
-    .option(
-      '--serializable',
-      'read from the connected node without asking the leader: faster, but the data can be out of date',
-    );
+    .addOption(serializableOption());
   return addClientFlags(command, 'time limit for receiving each key, not for the whole list (default: 10s)')
     .addHelpText('after', EXAMPLES)
     .action((argument: string | undefined, given: LsFlags) => {

@@ -3,7 +3,7 @@
  * values are replicated and stored. Every failure is INVALID_ARGUMENT (or a size error) that names the field; nothing
  * was written.
  */
-import { type ErrorCode, KvorumError, keyBytesMax, requestBytesMax } from '@kvorum/protocol';
+import { keyBytesMax, requestBytesMax } from '@kvorum/protocol';
 import { TTL_MS_MAX } from '@kvorum/core/kv/command.js';
 import { SESSION_WINDOW } from '@kvorum/core/kv/session-codec.js';
 import { TRANSACTION_DEPTH_MAX, TRANSACTION_OPERATIONS_MAX, transactionProblem } from '@kvorum/core/kv/transaction.js';
@@ -18,7 +18,7 @@ import type {
   WriteOptions,
   WriteSession,
 } from './kv-service.js';
-import { conflict, refusedWith } from './refused.js';
+import { conflict, refused, refusedWith } from './refused.js';
 
 /** Longest request timeout. */
 export const REQUEST_TIMEOUT_MS_MAX = 60_000;
@@ -54,7 +54,7 @@ export function checkKey(key: unknown): void {
   const { length } = requireBytes(key, 'key');
   if (length > 0 && length <= keyBytesMax) return;
   const code = length === 0 ? 'INVALID_ARGUMENT' : 'KEY_TOO_LARGE';
-  refuse(code, `the key has ${length} bytes`, 'key', `1 to ${keyBytesMax} bytes`);
+  throw refused('key', `the key has ${length} bytes`, `1 to ${keyBytesMax} bytes`, code);
 }
 
 /** A prefix can be as long as a key, or empty. */
@@ -71,7 +71,12 @@ export function checkBound(bound: unknown, field: string): void {
 export function checkValue(key: Uint8Array, value: unknown): void {
   const bytes = key.length + requireBytes(value, 'value').length;
   if (bytes <= requestBytesMax) return;
-  refuse('REQUEST_TOO_LARGE', `key and value together have ${bytes} bytes`, 'value', `up to ${requestBytesMax} bytes`);
+  throw refused(
+    'value',
+    `key and value together have ${bytes} bytes`,
+    `up to ${requestBytesMax} bytes`,
+    'REQUEST_TOO_LARGE',
+  );
 }
 
 export function checkReadOptions(options: ReadOptions): void {
@@ -102,12 +107,12 @@ export function checkLifetime({ ttlMs, lease }: Pick<PutOptions, 'ttlMs' | 'leas
 
 export function checkTtl(ttlMs: unknown, most: number): void {
   if (Number.isSafeInteger(ttlMs) && Number(ttlMs) >= 1 && Number(ttlMs) <= most) return;
-  refuse('INVALID_ARGUMENT', `ttlMs is ${show(ttlMs)}`, 'ttlMs', `1 to ${most} ms`);
+  throw refused('ttlMs', `ttlMs is ${show(ttlMs)}`, `1 to ${most} ms`);
 }
 
 export function checkLease(lease: unknown, least: bigint): void {
   if (typeof lease === 'bigint' && lease >= least && lease < 1n << 64n) return;
-  refuse('INVALID_ARGUMENT', `lease ${String(lease)} is invalid`, 'lease', `${least} to 2^64 - 1, as a bigint`);
+  throw refused('lease', `lease ${String(lease)} is invalid`, `${least} to 2^64 - 1, as a bigint`);
 }
 
 export function checkIncrement(options: IncrementOptions): void {
@@ -118,7 +123,7 @@ export function checkIncrement(options: IncrementOptions): void {
   for (const name of ['by', 'min', 'max'] as const) {
     const value = options[name];
     if (value === undefined || Number.isSafeInteger(value)) continue;
-    refuse('INVALID_ARGUMENT', `${name} is ${show(value)}`, name, 'integers between -2^53 and 2^53');
+    throw refused(name, `${name} is ${show(value)}`, 'integers between -2^53 and 2^53');
   }
 }
 
@@ -138,7 +143,7 @@ export function checkTxn(txn: Txn, options: Pick<WriteOptions, 'session' | 'time
   const problem = transactionProblem(txn);
   if (problem !== undefined) {
     const [what, allowed] = problems[problem];
-    refuse('INVALID_ARGUMENT', `the transaction ${what}`, 'txn', allowed);
+    throw refused('txn', `the transaction ${what}`, allowed);
   }
   checkBatchBytes(checkTxnParts(txn));
 }
@@ -169,11 +174,10 @@ function checkRange(key: Uint8Array, rangeEnd: Uint8Array | undefined): void {
 }
 
 export function checkBatch(operations: unknown): void {
-  if (!Array.isArray(operations))
-    refuse('INVALID_ARGUMENT', 'the batch is not an array', 'operations', 'an array of writes');
+  if (!Array.isArray(operations)) throw refused('operations', 'the batch is not an array', 'an array of writes');
   if (operations.length > BATCH_OPERATIONS_MAX) {
     const message = `the batch has ${operations.length} operations`;
-    refuse('INVALID_ARGUMENT', message, 'operations', `up to ${BATCH_OPERATIONS_MAX} operations`);
+    throw refused('operations', message, `up to ${BATCH_OPERATIONS_MAX} operations`);
   }
 }
 
@@ -184,8 +188,7 @@ export function checkOperation(operation: BatchOperation): number {
   const { key, ifModRevision, ifAbsent, session } = operation;
   checkWriteOptions({ ifModRevision, ifAbsent, session });
   if (operation.kind === 'delete') return key.length;
-  if (operation.kind !== 'put')
-    refuse('INVALID_ARGUMENT', 'an operation is neither put nor delete', 'kind', 'put, delete');
+  if (operation.kind !== 'put') throw refused('kind', 'an operation is neither put nor delete', 'put, delete');
   checkValue(key, operation.value);
   return key.length + operation.value.length;
 }
@@ -194,7 +197,7 @@ export function checkOperation(operation: BatchOperation): number {
 export function checkBatchBytes(bytes: number): void {
   if (bytes <= requestBytesMax) return;
   const message = `keys and values of the batch have ${bytes} bytes together`;
-  refuse('REQUEST_TOO_LARGE', message, 'operations', `up to ${requestBytesMax} bytes`);
+  throw refused('operations', message, `up to ${requestBytesMax} bytes`, 'REQUEST_TOO_LARGE');
 }
 
 function checkSession(session: WriteSession): void {
@@ -206,7 +209,7 @@ function checkSession(session: WriteSession): void {
   const ahead = sequence - firstUnacknowledged;
   if (ahead >= 0 && ahead < SESSION_WINDOW) return;
   const allowed = `${firstUnacknowledged} (firstUnacknowledged) to ${firstUnacknowledged + SESSION_WINDOW - 1}`;
-  refuse('INVALID_ARGUMENT', `sequence ${sequence} is invalid`, 'session.sequence', allowed);
+  throw refused('session.sequence', `sequence ${sequence} is invalid`, allowed);
 }
 
 function checkConditions(options: WriteOptions): void {
@@ -226,7 +229,7 @@ export function checkListOptions(options: ListOptions): void {
   if (options.end !== undefined) checkBound(options.end, 'end');
   const { limit } = options;
   if (limit === undefined || (Number.isSafeInteger(limit) && limit >= 0)) return;
-  refuse('INVALID_ARGUMENT', `limit ${String(limit)} is invalid`, 'limit', '0 or more');
+  throw refused('limit', `limit ${String(limit)} is invalid`, '0 or more');
 }
 
 export function checkWatchOptions(options: WatchOptions): void {
@@ -245,7 +248,7 @@ export function checkWatchOptions(options: WatchOptions): void {
   }
   if (fromRevision !== undefined && fromRevision !== 0) checkRevision(fromRevision, 'fromRevision');
   if (only !== undefined && only !== 'put' && only !== 'delete') {
-    refuse('INVALID_ARGUMENT', `the option "only" is ${show(only)}`, 'only', 'put, delete');
+    throw refused('only', `the option "only" is ${show(only)}`, 'put, delete');
   }
   checkBoolean(options.prevKv, 'prevKv');
   checkBoolean(options.progress, 'progress');
@@ -254,14 +257,14 @@ export function checkWatchOptions(options: WatchOptions): void {
 
 export function checkRevision(revision: unknown, field: string): void {
   if (Number.isSafeInteger(revision) && Number(revision) >= 1) return;
-  refuse('INVALID_ARGUMENT', `${field} ${String(revision)} is invalid`, field, `1 to ${Number.MAX_SAFE_INTEGER}`);
+  throw refused(field, `${field} ${String(revision)} is invalid`, `1 to ${Number.MAX_SAFE_INTEGER}`);
 }
 
 export function checkTimeout(timeoutMs: unknown): void {
   if (timeoutMs === undefined) return;
   if (typeof timeoutMs === 'number' && timeoutMs >= 1 && timeoutMs <= REQUEST_TIMEOUT_MS_MAX) return;
   const allowed = `1 to ${REQUEST_TIMEOUT_MS_MAX} ms`;
-  refuse('INVALID_ARGUMENT', `timeoutMs is ${show(timeoutMs)}`, 'timeoutMs', allowed);
+  throw refused('timeoutMs', `timeoutMs is ${show(timeoutMs)}`, allowed);
 }
 
 function checkRead(options: ReadOptions): void {
@@ -270,7 +273,7 @@ function checkRead(options: ReadOptions): void {
   const { consistency = 'linearizable', maxStalenessMs } = options;
   if (!consistencies.includes(consistency)) {
     const message = `consistency ${String(consistency)} is invalid`;
-    refuse('INVALID_ARGUMENT', message, 'consistency', consistencies.join(', '));
+    throw refused('consistency', message, consistencies.join(', '));
   }
   const isBounded = consistency === 'maxStaleness';
   if (isBounded ? isStaleness(maxStalenessMs) : maxStalenessMs === undefined) return;
@@ -278,12 +281,7 @@ function checkRead(options: ReadOptions): void {
     const allowed = 'only with consistency maxStaleness';
     throw refusedWith('maxStalenessMs', `maxStalenessMs works ${allowed}: set that, or omit maxStalenessMs`, allowed);
   }
-  refuse(
-    'INVALID_ARGUMENT',
-    `maxStalenessMs is ${show(maxStalenessMs)}`,
-    'maxStalenessMs',
-    `1 to ${MAX_STALENESS_MS_MAX} ms`,
-  );
+  throw refused('maxStalenessMs', `maxStalenessMs is ${show(maxStalenessMs)}`, `1 to ${MAX_STALENESS_MS_MAX} ms`);
 }
 
 function isStaleness(ms: unknown): boolean {
@@ -293,31 +291,27 @@ function isStaleness(ms: unknown): boolean {
 /** A misspelt condition must not become an unconditional write. */
 function checkNames(options: unknown, known: readonly string[]): void {
   if (typeof options !== 'object' || options === null) {
-    refuse('INVALID_ARGUMENT', 'the options are not an object', 'options', known.join(', '));
+    throw refused('options', 'the options are not an object', known.join(', '));
   }
   const wrong = Object.keys(options).find((name) => !known.includes(name));
-  if (wrong !== undefined) refuse('INVALID_ARGUMENT', `unknown option ${wrong}`, wrong, known.join(', '));
+  if (wrong !== undefined) throw refused(wrong, `unknown option ${wrong}`, known.join(', '));
 }
 
 function checkBoolean(value: unknown, field: string): void {
   if (value === undefined || typeof value === 'boolean') return;
-  refuse('INVALID_ARGUMENT', `${field} is ${show(value)}`, field, 'true, false');
+  throw refused(field, `${field} is ${show(value)}`, 'true, false');
 }
 
 function checkLength(bytes: unknown, field: string, most: number): void {
   const { length } = requireBytes(bytes, field);
   if (length <= most) return;
-  refuse('KEY_TOO_LARGE', `the ${field} has ${length} bytes`, field, `up to ${most} bytes`);
+  throw refused(field, `the ${field} has ${length} bytes`, `up to ${most} bytes`, 'KEY_TOO_LARGE');
 }
 
 function requireBytes(value: unknown, field: string): Uint8Array {
   if (value instanceof Uint8Array) return value;
   const found = value === null ? 'null' : typeof value;
-  refuse('INVALID_ARGUMENT', `the ${field} is of type ${found}`, field, 'a string or a Uint8Array');
-}
-
-function refuse(code: ErrorCode, message: string, field: string, allowed: string): never {
-  throw new KvorumError(code, `${message}; allowed: ${allowed}`, { field, allowed, mayHaveHappened: false });
+  throw refused(field, `the ${field} is of type ${found}`, 'a string or a Uint8Array');
 }
 
 function show(value: unknown): string {

@@ -93,7 +93,7 @@ const verbs: Readonly<Record<string, (operand: Uint8Array, fields: Fields) => Tx
     const value = fields.bytes('value');
     if (value === undefined)
       throw refused(`${fields.path}.value`, `${fields.path} has no value`, 'a string; use "" for an empty value');
-    const ttl = fields.text('ttl');
+    const ttl = fields.text('ttl', 'a string with a unit, such as "30s"');
     const lease = fields.text('lease');
     if (ttl !== undefined && lease !== undefined) throw conflict(`${fields.path}.lease`, 'ttl and lease');
     const ttlMs = ttl === undefined || ttl === 'keep' ? ttl : parseTtl(ttl, `${fields.path}.ttl`);
@@ -137,10 +137,10 @@ class Fields {
     return value;
   }
 
-  text(name: string): string | undefined {
+  text(name: string, allowed = 'a string'): string | undefined {
     const value = this.take(name);
     if (value === undefined || typeof value === 'string') return value;
-    throw this.refuse(name, value, name === 'ttl' ? 'a string with a unit, such as "30s"' : 'a string');
+    throw this.refuse(name, value, allowed);
   }
 
   integer(name: string, min: number, max: number): number | undefined {
