@@ -37,8 +37,7 @@ export class RealConnection implements Connection {
   }
 
   setHandler(handler: ConnectionHandler): void {
-    if (this.#handler !== undefined)
-      throw new Error('bug in kvorum, please report it: a connection got a second handler');
+    if (this.#handler !== undefined) throw new Error('a connection got a second handler');
     this.#handler = handler;
     const closed = this.#closed;
     if (closed !== undefined) {

@@ -75,7 +75,7 @@ class RealLogWriter implements LogWriter {
 
   append(request: LogAppend, done: (error: DiskError | undefined) => void): void {
     const handle = this.#files.get(request.path);
-    if (this.#pending !== undefined) throw new Error('bug in kvorum, please report it: two appends to the log at once');
+    if (this.#pending !== undefined) throw new Error('two appends to the log at once');
     if (handle === undefined) throw new Error(`${request.path} is not open`);
     this.#pending = { path: request.path, done };
     if (this.#failure !== undefined || this.#closing !== undefined) {

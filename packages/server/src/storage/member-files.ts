@@ -221,10 +221,7 @@ async function readMember(
 async function refuseFormerMember(disk: Disk, path: string): Promise<void> {
   for (const name of [STARTED, 'wal', 'shards']) {
     if (!(await disk.exists(`${path}/${name}`))) continue;
-    throw new SealedFileError(
-      `${path}/IDENTITY`,
-      `is missing, although the node has run before (the file ${name} exists)`,
-    );
+    throw new SealedFileError(`${path}/IDENTITY`, `is missing, although the node has run before ("${name}" exists)`);
   }
 }
 

@@ -64,9 +64,7 @@ export class MemoryDirectory implements MemberData {
 
   /** A node in memory has no old data. */
   retireOldData(): Promise<string> {
-    return Promise.reject(
-      new Error('bug in kvorum, please report it: a node without a disk was asked for its old data'),
-    );
+    return Promise.reject(new Error('a node without a disk was asked for its old data'));
   }
 
   close(): Promise<void> {

@@ -147,7 +147,7 @@ function protoField(field: string): string {
 function requestCodec<Request>(codec: MessageCodec<Request>): Codec<Request> {
   return {
     encode: () => {
-      throw new Error('bug in kvorum, please report it: the server tried to encode a request');
+      throw new Error('the server tried to encode a request');
     },
     decode: (bytes) => {
       try {
@@ -168,7 +168,7 @@ function responseCodec<Response>(codec: MessageCodec<Response>): Codec<Init<Resp
   return {
     encode: (response) => codec.encode(response),
     decode: () => {
-      throw new Error('bug in kvorum, please report it: the server tried to decode a response');
+      throw new Error('the server tried to decode a response');
     },
   };
 }

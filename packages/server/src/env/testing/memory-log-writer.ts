@@ -37,7 +37,7 @@ export class MemoryLogWriter implements LogWriter {
   append(request: LogAppend, done: (error: DiskError | undefined) => void): void {
     const inode = this.#files.get(request.path);
     if (inode === undefined) throw new Error(`${request.path} is not open`);
-    if (this.#pending !== undefined) throw new Error('bug in kvorum, please report it: two appends to the log at once');
+    if (this.#pending !== undefined) throw new Error('two appends to the log at once');
     this.#pending = this.#answer(request, inode, done);
   }
 

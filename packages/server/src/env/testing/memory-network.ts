@@ -220,8 +220,7 @@ export class MemoryConnection implements Connection {
   }
 
   setHandler(handler: ConnectionHandler): void {
-    if (this.#handler !== undefined)
-      throw new Error('bug in kvorum, please report it: a connection got a second handler');
+    if (this.#handler !== undefined) throw new Error('a connection got a second handler');
     this.#handler = handler;
     // It may have been lost before it had a handler.
     if (this.#isClosed) this.#tellClosedLater();

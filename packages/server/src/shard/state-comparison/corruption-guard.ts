@@ -53,7 +53,7 @@ export class CorruptionGuard {
           break;
         case 'differs':
           log.error(
-            'the nodes have different data, and too few have answered to tell which is right: start any nodes that are down, then run kvorum health',
+            'the nodes have different data, and no majority agrees so far: start any nodes that are down, then run kvorum health',
             {
               shard,
               index: output.index,
