@@ -48,10 +48,14 @@ test('kvorum runs with systemd, as the docs say', { skip: await systemdProblem()
   });
 
   await t.test('other exit codes lead to a restart, unless the node has left or its data is damaged', async () => {
+    // The command waits for a line before it exits. If it exited at once, systemd could count the start as failed.
+    await server.run('mkfifo -m 666 /run/exit');
     for (const [code, expected] of Object.entries(AFTER)) {
-      await server.run(`printf '#!/bin/sh\\nexit ${code}' | install /dev/stdin /usr/local/bin/kvorum`);
+      await server.run(
+        `printf '#!/bin/sh\\nread line </run/exit\\nexit ${code}' | install /dev/stdin /usr/local/bin/kvorum`,
+      );
       // systemd refuses more than five starts in ten seconds.
-      await server.run('systemctl reset-failed kvorum && systemctl restart kvorum');
+      await server.run('systemctl reset-failed kvorum && systemctl restart kvorum && echo >/run/exit');
       assert.equal(await state(), expected, `after exit code ${code}`);
     }
   });
