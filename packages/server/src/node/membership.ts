@@ -13,14 +13,15 @@ import { NodeDirectory } from '../membership/node-directory.js';
 import { namedPeers } from '../membership/join/named-peers.js';
 import { INQUIRY_MS, NodeInquiry } from '../membership/join/node-inquiry.js';
 import { EMPTY_REGISTRY, type NodeRow, type Registry } from '../membership/registry/registry.js';
+import { RegistryError } from '../membership/registry/registry-error.js';
 import { RegistryStore } from '../membership/registry/registry-store.js';
 import type { RegistryPart } from '../membership/service/cluster-parts.js';
-import { historyLimits } from '../membership/settings.js';
+import { historyLimits, type SettingFields } from '../membership/settings.js';
 import { type AnswerCall, askPeer, encodeBody, routeCalls } from '../membership/calls/peer-calls.js';
 import { membersUnwritten } from '../membership/service/member-errors.js';
 import { NodeCluster } from './cluster.js';
 import { NodeGossipKeys } from './gossip-keys.js';
-import { ownChange, registryToMake } from './registration.js';
+import { firstSettings, ownChange, registryToMake } from './registration.js';
 import { RemovalWatch } from './removal-watch.js';
 import type { RunningNode } from './running-node.js';
 import { DEFAULT_SHARD, SYSTEM_SHARD } from './status.js';
@@ -48,6 +49,8 @@ export class NodeMembership {
     compactable: (revision: number): Promise<number> => this.#compactions.compactable(revision, false),
     /** Which voters have a full disk. */
     fullDisks: (): Promise<string | undefined> => this.cluster.voterSpace.explain(),
+    /** The settings for a backup. */
+    settings: (isLinearizable: boolean): Promise<SettingFields> => this.#settings(isLinearizable),
   };
   /** Answers calls of members and of nodes that want to join. */
   readonly onCall: CallHandler;
@@ -257,6 +260,17 @@ export class NodeMembership {
     this.#removalWatch.close();
     void this.#autopilot.close();
     await this.#node.sockets?.gossip?.close();
+  }
+
+  /** A backup of the keys must be possible while the system shard has no quorum: then the local copy counts. */
+  async #settings(isLinearizable: boolean): Promise<SettingFields> {
+    const { cluster } = await this.registry.read(isLinearizable).catch((error: unknown) => {
+      if (!(error instanceof RegistryError)) throw error;
+      return this.registry.local();
+    });
+    const { data } = this.#node;
+    // Without a registry, only the nodes that will write it know the settings.
+    return cluster ?? (data.firstVoters.includes(data.nodeId) ? firstSettings(data) : {});
   }
 
   /** Before the shards are open there is nothing to read. */

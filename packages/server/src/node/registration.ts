@@ -7,7 +7,7 @@ import { type FirstRegistry, firstRegistry } from '../membership/bootstrap/first
 import type { NodeChange } from '../membership/registry/changes.js';
 import { takeBackLeaveOnStop } from '../membership/registry/leave-on-stop.js';
 import type { NodeRow } from '../membership/registry/registry.js';
-import { newClusterSettings } from '../membership/settings.js';
+import { newClusterSettings, type SettingFields } from '../membership/settings.js';
 import { formatAddress } from '../options/address.js';
 import type { ResolvedNodeOptions } from '../options/node-options.js';
 import { wantedVotersFor } from '../options/voters.js';
@@ -31,7 +31,7 @@ export function registryToMake(
   incarnationOf: (nodeId: number) => string | undefined,
 ): FirstRegistry | undefined {
   const { data, deps, host, options } = node;
-  const { directory, firstVoters, nodeId } = data;
+  const { firstVoters, nodeId } = data;
   const { featureLevel = 0 } = host.shard(SYSTEM_SHARD)?.machine ?? {};
   const isReadable = firstVoters.length === 1 || featureLevel >= REGISTRY_LEVEL;
   if (deps.firstMembers !== undefined || !isReadable || !firstVoters.includes(nodeId)) return undefined;
@@ -42,7 +42,12 @@ export function registryToMake(
   if (nodes.length < firstVoters.length) return undefined;
   const { clusterName: name, bootstrapExpect: expectedNodes = 1 } = options;
   const registry = firstRegistry({ name, wantedVoters: firstWantedVoters(data, options), expectedNodes, nodes });
-  return directory.limitsHistory ? { ...registry, cluster: { ...registry.cluster, ...newClusterSettings } } : registry;
+  return { ...registry, cluster: { ...registry.cluster, ...firstSettings(data) } };
+}
+
+/** The settings that a cluster begins with. */
+export function firstSettings({ directory }: Pick<NodeData, 'directory'>): SettingFields {
+  return directory.limitsHistory ? newClusterSettings : {};
 }
 
 /** Used until the registry has a value. In a cluster that no other node can join, all initial nodes should vote. */

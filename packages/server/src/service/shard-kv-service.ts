@@ -22,6 +22,7 @@ import type { Clock } from '../env/env.js';
 import { waitUntil } from '../env/wait-until.js';
 import { definite, type Failure } from '../shard/outcome.js';
 import type { ShardAccess } from '../shard/shard-requests.js';
+import type { StoredSettings } from '../storage/backup-details.js';
 import type {
   Backup,
   BackupOptions,
@@ -75,6 +76,8 @@ export interface ServiceOptions {
   readonly compactable?: ((revision: number) => Promise<number>) | undefined;
   /** Nodes with full disks, for the error of a refused put. */
   readonly fullDisks?: (() => Promise<string | undefined>) | undefined;
+  /** The cluster's settings, for backups. Default: none. */
+  readonly settings?: ((isLinearizable: boolean) => Promise<StoredSettings>) | undefined;
 }
 
 type Waiting = Pick<WriteOptions, 'timeoutMs'>;
@@ -244,8 +247,10 @@ export class ShardKvService implements KvService {
       this.#runningBackups -= 1;
     };
     try {
-      if (options.consistency !== 'serializable') await this.#reader.barrier(options.timeoutMs);
-      const opened = await this.#shard.openBackup(ended);
+      const isLinearizable = options.consistency !== 'serializable';
+      if (isLinearizable) await this.#reader.barrier(options.timeoutMs);
+      const settings = (await this.#options.settings?.(isLinearizable)) ?? {};
+      const opened = await this.#shard.openBackup(settings, ended);
       if (typeof opened === 'string') throw failureError(definite(opened), false);
       const { revision, storeBytes, chunks, close } = opened;
       return { revision, bytesEstimate: storeBytes, chunks, close };

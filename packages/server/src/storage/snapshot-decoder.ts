@@ -10,9 +10,11 @@ import { decodeMeta, type ShardMeta } from '@kvorum/core/kv/meta.js';
 import { REVISION_KEY_BYTES, revisionKeyMain, revisionKeySub } from '@kvorum/core/kv/revision.js';
 import { ContentHash } from '@kvorum/core/kv/state-hash.js';
 import type { Failpoints } from '../env/failpoints.js';
+import { type BackupDetails, decodeBackupDetails } from './backup-details.js';
 import { RECORD_BYTES_MAX } from './gathered-batch.js';
 import type { RevisionStore, StorePut } from './revision-store.js';
 import {
+  BACKUP_FORMAT,
   ROW_HEADER_BYTES,
   SECTION,
   type Section,
@@ -39,6 +41,8 @@ const UNFINISHED_META = Uint8Array.of(0);
 export interface SnapshotContent {
   readonly meta: ShardMeta;
   readonly rows: number;
+  /** Undefined in format 1. */
+  readonly details: BackupDetails | undefined;
 }
 
 /**
@@ -98,6 +102,7 @@ class SnapshotDecoder {
   readonly #hash = new ContentHash({ low: 0, high: 0 });
   #meta: ShardMeta | undefined;
   #metaBytes = UNFINISHED_META;
+  #details: BackupDetails | undefined;
   /** Bytes of an incomplete row. */
   #rest: Uint8Array = new Uint8Array(0);
   #gathered: StorePut[] = [];
@@ -134,7 +139,7 @@ class SnapshotDecoder {
     if (!this.#isEnded || this.#meta === undefined || !this.#sections.isBetweenSections) {
       throw new SnapshotError('SNAPSHOT_INCOMPLETE', 'the end is missing');
     }
-    return { content: { meta: this.#meta, rows: this.#rows }, metaBytes: this.#metaBytes };
+    return { content: { meta: this.#meta, rows: this.#rows, details: this.#details }, metaBytes: this.#metaBytes };
   }
 
   #take({ type, payload }: Section): void {
@@ -149,8 +154,8 @@ class SnapshotDecoder {
   #takeHeader(payload: Uint8Array): void {
     if (payload.length < 8) throw damaged('the header is too short');
     const format = readU32(payload, 0);
-    if (format !== SNAPSHOT_FORMAT) {
-      const what = `the data has format ${format}; this version of kvorum reads format ${SNAPSHOT_FORMAT}`;
+    if (format !== SNAPSHOT_FORMAT && format !== BACKUP_FORMAT) {
+      const what = `the data has format ${format}; this version of kvorum reads up to format ${BACKUP_FORMAT}`;
       throw new SnapshotError('SNAPSHOT_NEWER_FORMAT', what);
     }
     const shard = readU32(payload, 4);
@@ -160,7 +165,7 @@ class SnapshotDecoder {
         `the snapshot has the data of shard ${shard}, but shard ${this.#shard} was expected`,
       );
     }
-    this.#metaBytes = payload.slice(8);
+    this.#metaBytes = payload.slice(format === BACKUP_FORMAT ? this.#takeDetails(payload) : 8);
     try {
       this.#meta = decodeMeta(this.#metaBytes);
     } catch (error) {
@@ -171,6 +176,14 @@ class SnapshotDecoder {
       const what = `the data was written by a newer version of kvorum (feature level ${featureLevel}; this version reads up to ${FEATURE_LEVEL_MAX})`;
       throw new SnapshotError('SNAPSHOT_NEWER_FORMAT', what);
     }
+  }
+
+  /** Returns where the meta row begins. */
+  #takeDetails(header: Uint8Array): number {
+    if (header.length < 12 || readU32(header, 8) > header.length - 12) throw damaged('the header is too short');
+    const end = 12 + readU32(header, 8);
+    this.#details = decodeBackupDetails(header.subarray(12, end));
+    return end;
   }
 
   #takeRows(payload: Uint8Array): void {

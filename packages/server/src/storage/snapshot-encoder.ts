@@ -5,8 +5,10 @@ import { decodeMeta } from '@kvorum/core/kv/meta.js';
 import { writeRevisionKey } from '@kvorum/core/kv/revision.js';
 import { ContentHash } from '@kvorum/core/kv/state-hash.js';
 import type { Clock } from '../env/env.js';
+import { type BackupDetails, encodeBackupDetails } from './backup-details.js';
 import type { StoreSnapshot } from './revision-store.js';
 import {
+  BACKUP_FORMAT,
   ROW_HEADER_BYTES,
   SECTION,
   SECTION_HEADER_BYTES,
@@ -27,8 +29,9 @@ export function snapshotSendMsMax(storeBytes: number): number {
   return SEND_MS_MAX + Math.floor(storeBytes / BYTES_PER_SECOND_MIN) * 1_000;
 }
 
-/** Limits of one encoding. */
 export interface SnapshotEncoderOptions {
+  /** Makes the stream a backup. */
+  readonly details?: BackupDetails;
   /** Payload bytes of a chunk, for tests. Default and maximum: 256 KiB. */
   readonly chunkBytes?: number;
   /** Default: that of an empty store, see {@link snapshotSendMsMax}. */
@@ -53,7 +56,7 @@ export async function* encodeSnapshot(
     const sections = new SectionWriter(options.chunkBytes ?? SNAPSHOT_CHUNK_BYTES_MAX);
     const hash = new ContentHash({ low: 0, high: 0 });
     const from = { main: 0, sub: 0, rows: 0, isEnd: false };
-    sections.addHeader(shard, meta);
+    sections.addHeader(shard, meta, options.details);
     while (!from.isEnd) {
       fillChunk(snapshot, sections, hash, from);
       yield* sections.take();
@@ -122,12 +125,19 @@ class SectionWriter {
     return this.#ready.length > 0;
   }
 
-  addHeader(shard: number, meta: Uint8Array): void {
-    assert(8 + meta.length <= SNAPSHOT_CHUNK_BYTES_MAX, 'the meta row does not fit a snapshot header');
-    const section = new Uint8Array(SECTION_HEADER_BYTES + 8 + meta.length);
-    writeU32(section, SECTION_HEADER_BYTES, SNAPSHOT_FORMAT);
-    writeU32(section, SECTION_HEADER_BYTES + 4, shard);
-    section.set(meta, SECTION_HEADER_BYTES + 8);
+  addHeader(shard: number, meta: Uint8Array, details: BackupDetails | undefined): void {
+    const encoded = details && encodeBackupDetails(details);
+    const metaAt = encoded === undefined ? 8 : 12 + encoded.length;
+    assert(metaAt + meta.length <= SNAPSHOT_CHUNK_BYTES_MAX, 'the meta row does not fit a snapshot header');
+    const section = new Uint8Array(SECTION_HEADER_BYTES + metaAt + meta.length);
+    const payload = section.subarray(SECTION_HEADER_BYTES);
+    writeU32(payload, 0, encoded === undefined ? SNAPSHOT_FORMAT : BACKUP_FORMAT);
+    writeU32(payload, 4, shard);
+    if (encoded !== undefined) {
+      writeU32(payload, 8, encoded.length);
+      payload.set(encoded, 12);
+    }
+    payload.set(meta, metaAt);
     this.#crc = sealSection(section, SECTION.header, this.#sequence, this.#crc);
     this.#sequence += 1;
     const chunk = new Uint8Array(SNAPSHOT_MAGIC.length + section.length);

@@ -1,5 +1,6 @@
 /**
- * Format 1 of the snapshot stream, which is also the backup format:
+ * The snapshot stream. Nodes send each other format 1. Backups have format 2, which differs only in its header; earlier
+ * versions wrote backups in format 1.
  *
  * ```
  * magic    8 bytes `kvsnap\r\n`
@@ -11,15 +12,17 @@
  *
  * | type | payload |
  * |---|---|
- * | 1 header, once, first | format u32, shard u32, meta row |
+ * | 1 header, once, first | format u32, shard u32, in format 2 length u32 and details (backup-details.ts), meta row |
  * | 2 rows | a piece of the rows' bytes, cut anywhere; a row: key (main u64, sub u32, big-endian), record length u32, record |
  * | 3 trailer, once, last | row count u64, content hash low u32, high u32 |
  */
 import { crc32 } from 'node:zlib';
 import { readU32, writeU32 } from '@kvorum/core/base/bytes.js';
 
-/** The stream format that this version writes, and the newest that it reads. */
+/** The format of snapshots between nodes. */
 export const SNAPSHOT_FORMAT = 1;
+/** The format of backups, and the newest that this version reads. */
+export const BACKUP_FORMAT = 2;
 
 export const SNAPSHOT_MAGIC: Uint8Array = new TextEncoder().encode('kvsnap\r\n');
 

@@ -154,9 +154,51 @@ test('a newer format and another shard are refused by name', async () => {
     isRefused('SNAPSHOT_OTHER_SHARD'),
   );
   const newer = first?.slice() ?? new Uint8Array();
-  newer[8 + SECTION_HEADER_BYTES] = 2;
+  newer[8 + SECTION_HEADER_BYTES] = 3;
   sealSection(newer.subarray(8), 1, 0, 0);
   await assert.rejects(verifySnapshot(stream(newer, ...rest), 1), isRefused('SNAPSHOT_NEWER_FORMAT'));
+});
+
+test('a backup has format 2 and its details; a snapshot keeps format 1, which older nodes read', async () => {
+  const source = await storeOf(smallPuts);
+  const details = { wallClockMs: 1_700_000_000_000, settings: { historyMs: 0, historyBytes: 2 ** 40 } };
+  for (const [options, format] of [
+    [{ details }, 2],
+    [{}, 1],
+  ] as const) {
+    const chunks: Uint8Array[] = [];
+    for await (const chunk of encodeSnapshot(clock, source.openSnapshot(), 1, options)) chunks.push(chunk);
+    assert.equal(joined(chunks)[SNAPSHOT_MAGIC.length + SECTION_HEADER_BYTES], format);
+    const target = new MemoryRevisionStore('target');
+    const content = await installSnapshot(stream(...chunks), 1, target);
+    assert.deepEqual(content.details, format === 2 ? details : undefined);
+    assert.deepEqual(target.readMeta(), source.readMeta());
+  }
+});
+
+test('details of a backup that are cut or invalid are damage, and unknown fields are skipped', async () => {
+  const meta = encodeMeta(INITIAL_META);
+  const verify = (details: string, length = details.length) => {
+    const header = joined([new Uint8Array(SECTION_HEADER_BYTES + 12), Buffer.from(details), meta]);
+    for (const [at, value] of [2, 1, length].entries()) writeU32(header, SECTION_HEADER_BYTES + 4 * at, value);
+    const trailer = new Uint8Array(SECTION_HEADER_BYTES + 16);
+    sealSection(trailer, 3, 1, sealSection(header, 1, 0, 0));
+    return verifySnapshot(stream(SNAPSHOT_MAGIC, header, trailer), 1);
+  };
+  const valid = '{"wallClockMs":5,"settings":{"historyMs":1000,"later":1},"later":true}';
+  assert.deepEqual((await verify(valid)).details, { wallClockMs: 5, settings: { historyMs: 1000 } });
+  for (const length of [0, valid.length - 1, valid.length + 1, 2 ** 32 - 1]) {
+    await assert.rejects(verify(valid, length), isRefused('SNAPSHOT_DAMAGED'), String(length));
+  }
+  for (const details of [
+    'null',
+    '{"settings":{}}',
+    '{"wallClockMs":5}',
+    '{"wallClockMs":-5,"settings":{}}',
+    '{"wallClockMs":5,"settings":{"historyMs":"1h"}}',
+  ]) {
+    await assert.rejects(verify(details), isRefused('SNAPSHOT_DAMAGED'), details);
+  }
 });
 
 test("rows that do not match the meta row's content hash are never sent as a snapshot", async () => {

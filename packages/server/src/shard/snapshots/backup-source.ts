@@ -4,6 +4,7 @@
  * limit passes, its consumer finishes or the shard stops.
  */
 import { decodeMeta } from '@kvorum/core/kv/meta.js';
+import type { BackupDetails, StoredSettings } from '../../storage/backup-details.js';
 import type { StoreSnapshot } from '../../storage/revision-store.js';
 import { encodeSnapshot, snapshotSendMsMax } from '../../storage/snapshot-encoder.js';
 import { SnapshotError } from '../../storage/snapshot-format.js';
@@ -42,9 +43,9 @@ export class BackupSource {
   /**
    * Undefined if there is no state to back up now. `onEnded` is called once, when the backup has released everything.
    */
-  async open(onEnded: () => void): Promise<ShardBackup | undefined> {
+  async open(settings: StoredSettings, onEnded: () => void): Promise<ShardBackup | undefined> {
     const { state } = this.#replica;
-    const { failpoints } = this.#deps;
+    const { clock, failpoints } = this.#deps;
     failpoints?.hit('backupBeforeFlush');
     const isFlushed = await state.flush().then(
       () => true,
@@ -59,9 +60,10 @@ export class BackupSource {
       return undefined;
     }
     const revision = revisionOf(source, source.meta);
+    const details = { wallClockMs: Math.max(0, Math.floor(clock.wallMs())), settings };
     const sendMsMax = snapshotSendMsMax(storeBytes);
     const close = this.#hold(source, sendMsMax, onEnded);
-    return { revision, storeBytes, chunks: this.#stream(source, sendMsMax, close), close };
+    return { revision, storeBytes, chunks: this.#stream(source, { sendMsMax, details }, close), close };
   }
 
   /** Ends all running backups. */
@@ -83,9 +85,13 @@ export class BackupSource {
     return end;
   }
 
-  async *#stream(source: StoreSnapshot, sendMsMax: number, end: () => void): AsyncGenerator<Uint8Array> {
+  async *#stream(
+    source: StoreSnapshot,
+    options: { readonly sendMsMax: number; readonly details: BackupDetails },
+    end: () => void,
+  ): AsyncGenerator<Uint8Array> {
     const { clock, failpoints } = this.#deps;
-    const chunks = encodeSnapshot(clock, source, this.#replica.shard, { sendMsMax });
+    const chunks = encodeSnapshot(clock, source, this.#replica.shard, options);
     try {
       while (this.#running.has(end)) {
         const next = await chunks.next();

@@ -1,0 +1,49 @@
+/**
+ * What a backup has beside the state of its shard: a JSON object in the header of format 2 (snapshot-format.ts). Unknown
+ * fields are skipped, so later versions may add some.
+ */
+import { isCount, isObject } from './sealed-file.js';
+import { SnapshotError } from './snapshot-format.js';
+
+/** A cluster's settings, as in its registry. Without `historyMs`, all history is kept. */
+export interface StoredSettings {
+  readonly historyMs?: number | undefined;
+  readonly historyBytes?: number | undefined;
+}
+
+export interface BackupDetails {
+  /** The wall clock of the node that made the backup, when the state in it was the node's current one. */
+  readonly wallClockMs: number;
+  readonly settings: StoredSettings;
+}
+
+export function encodeBackupDetails({ wallClockMs, settings }: BackupDetails): Uint8Array {
+  const { historyMs, historyBytes } = settings;
+  return new TextEncoder().encode(JSON.stringify({ wallClockMs, settings: { historyMs, historyBytes } }));
+}
+
+/** @throws SnapshotError */
+export function decodeBackupDetails(bytes: Uint8Array): BackupDetails {
+  let content: unknown;
+  try {
+    content = JSON.parse(new TextDecoder().decode(bytes));
+  } catch (error) {
+    throw new SnapshotError('SNAPSHOT_DAMAGED', 'invalid header', error);
+  }
+  const { wallClockMs, settings: given } = isObject(content) ? content : {};
+  const settings = storedSettingsOf(given);
+  if (!isCount(wallClockMs, 0) || settings === undefined) throw new SnapshotError('SNAPSHOT_DAMAGED', 'invalid header');
+  return { wallClockMs, settings };
+}
+
+/** The settings in parsed JSON, without fields that are not set; undefined if they are invalid. */
+export function storedSettingsOf(value: unknown): StoredSettings | undefined {
+  if (!isObject(value)) return undefined;
+  const settings: { historyMs?: number; historyBytes?: number } = {};
+  for (const name of ['historyMs', 'historyBytes'] as const) {
+    const setting = value[name];
+    if (isCount(setting, 0)) settings[name] = setting;
+    else if (setting !== undefined) return undefined;
+  }
+  return settings;
+}
