@@ -15,10 +15,12 @@
  * - delete: [session stamp] [ifModRevision u64] [term u64] key length u32, key [rangeEnd]
  * - compact: revision u64
  * - compare: empty; every replica records its state hashes after applying the entry
- * - openSession: sessionsMax u32, zero u32
+ * - openSession (until feature level 3): sessionsMax u64
+ * - startSession: session u64, sessionsMax u64
  * - keepSession, closeSession: session u64
  * - expireSessions: idle ms u64
  * - setFeatureLevel: level u64 (`feature-level.ts`)
+ * - setHistoryId: id u64
  * - increment: [session stamp] [ttl ms u64] key length u32, key, then i64 each: by, min, max
  * - transaction: [session stamp], then as in `transaction-codec.ts`
  * - grantLease: lease u64 (0: choose a free id), ttl ms u64
@@ -27,13 +29,12 @@
  *
  * A session stamp is session u64, sequence u64, firstUnacknowledged u64.
  *
- * A new command needs a new type and a new feature level. Decoding is strict, so that a replica never guesses what an
- * unknown command means.
+ * Each command has a row in `command-table.ts`. Decoding is strict, so that a replica never guesses what an unknown
+ * command means.
  */
 import { assert } from '../base/assert.js';
 import type { BytePool } from '../base/byte-pool.js';
-import { byteAt, copyBytes, writeI64, writeU32, writeU64 } from '../base/bytes.js';
-import { LIFETIMES_LEVEL } from './feature-level.js';
+import { copyBytes, writeI64, writeU32, writeU64 } from '../base/bytes.js';
 
 export const COMMAND_PUT = 1;
 export const COMMAND_DELETE = 2;
@@ -49,6 +50,27 @@ export const COMMAND_TRANSACTION = 11;
 export const COMMAND_GRANT_LEASE = 12;
 export const COMMAND_REVOKE_LEASE = 13;
 export const COMMAND_KEEP_LEASE = 14;
+export const COMMAND_START_SESSION = 15;
+export const COMMAND_SET_HISTORY_ID = 16;
+
+/** Only these can be encoded, and each must have a row in `command-table.ts`. */
+export type CommandType =
+  | typeof COMMAND_PUT
+  | typeof COMMAND_DELETE
+  | typeof COMMAND_COMPACT
+  | typeof COMMAND_COMPARE
+  | typeof COMMAND_OPEN_SESSION
+  | typeof COMMAND_KEEP_SESSION
+  | typeof COMMAND_CLOSE_SESSION
+  | typeof COMMAND_EXPIRE_SESSIONS
+  | typeof COMMAND_SET_FEATURE_LEVEL
+  | typeof COMMAND_INCREMENT
+  | typeof COMMAND_TRANSACTION
+  | typeof COMMAND_GRANT_LEASE
+  | typeof COMMAND_REVOKE_LEASE
+  | typeof COMMAND_KEEP_LEASE
+  | typeof COMMAND_START_SESSION
+  | typeof COMMAND_SET_HISTORY_ID;
 
 export const FLAG_LEASE = 1;
 export const FLAG_IF_MOD_REVISION = 2;
@@ -234,10 +256,20 @@ export function encodeCompare(): Uint8Array {
   return startCommand(COMMAND_COMPARE, 0, 0);
 }
 
-/** Encodes the opening of a session. It is refused when `sessionsMax` are open. */
+/** Encodes the opening of a session below feature level 4. It is refused when `sessionsMax` are open. */
 export function encodeOpenSession(sessionsMax: number): Uint8Array {
   const command = startCommand(COMMAND_OPEN_SESSION, 0, 8);
   writeU32(command, COMMAND_HEAD_BYTES, sessionsMax);
+  return command;
+}
+
+/**
+ * Encodes the opening of a session with a random id. When `sessionsMax` are open, the one that was idle longest ends.
+ */
+export function encodeStartSession(session: number, sessionsMax: number): Uint8Array {
+  const command = startCommand(COMMAND_START_SESSION, 0, 16);
+  writeU64(command, COMMAND_HEAD_BYTES, session);
+  writeU64(command, COMMAND_HEAD_BYTES + 8, sessionsMax);
   return command;
 }
 
@@ -260,6 +292,11 @@ export function encodeExpireSessions(idleMs: number): Uint8Array {
  */
 export function encodeSetFeatureLevel(level: number): Uint8Array {
   return encodeNumber(COMMAND_SET_FEATURE_LEVEL, level);
+}
+
+/** Encodes the naming of the shard's history. The leader proposes it, with a random id, while the shard has none. */
+export function encodeSetHistoryId(id: number): Uint8Array {
+  return encodeNumber(COMMAND_SET_HISTORY_ID, id);
 }
 
 /** Encodes an increment of the counter `key`, which starts at 0. */
@@ -312,27 +349,6 @@ export function encodeKeepLease(lease: bigint, pool?: BytePool): Uint8Array {
   return command;
 }
 
-/**
- * Whether a command only keeps or ends sessions and leases. Those are small, and an overloaded node still accepts them.
- */
-export function isPriority(command: Uint8Array): boolean {
-  const type = command[0];
-  return (
-    type === COMMAND_KEEP_SESSION ||
-    type === COMMAND_CLOSE_SESSION ||
-    type === COMMAND_EXPIRE_SESSIONS ||
-    type === COMMAND_REVOKE_LEASE ||
-    type === COMMAND_KEEP_LEASE
-  );
-}
-
-/** The feature level that a command needs (`feature-level.ts`). Don't propose it below that level. */
-export function levelOfCommand(command: Uint8Array): number {
-  const type = byteAt(command, 0);
-  if (type >= COMMAND_INCREMENT || byteAt(command, 1) >= FLAG_TTL) return LIFETIMES_LEVEL;
-  return type === COMMAND_SET_FEATURE_LEVEL ? 2 : 1;
-}
-
 /** Writes a lease id as u64. */
 export function writeLease(command: Uint8Array, at: number, lease: bigint): void {
   assert(lease >= 0n && lease < 1n << 64n, 'lease out of range');
@@ -340,7 +356,7 @@ export function writeLease(command: Uint8Array, at: number, lease: bigint): void
   writeU32(command, at + 4, Number(lease >> 32n));
 }
 
-function encodeNumber(type: number, value: number): Uint8Array {
+function encodeNumber(type: CommandType, value: number): Uint8Array {
   const command = startCommand(type, 0, 8);
   writeU64(command, COMMAND_HEAD_BYTES, value);
   return command;
@@ -358,7 +374,7 @@ export function writeStamp(command: Uint8Array, stamp: SessionStamp | undefined)
 }
 
 /** An encoded command with an empty body. */
-export function startCommand(type: number, flags: number, bodyBytes: number, pool?: BytePool): Uint8Array {
+export function startCommand(type: CommandType, flags: number, bodyBytes: number, pool?: BytePool): Uint8Array {
   const length = COMMAND_HEAD_BYTES + bodyBytes;
   const command = pool === undefined ? new Uint8Array(length) : pool.allocate(length);
   command[0] = type;

@@ -53,7 +53,7 @@ test('a batch is encoded as documented, and read back', () => {
       cursor.type === COMMAND_COMPACT || cursor.type === COMMAND_COMPARE
         ? []
         : [text(cursor, cursor.keyStart, cursor.keyEnd), text(cursor, cursor.restStart, cursor.restEnd)];
-    seen.push([cursor.type, cursor.flags, cursor.revision, ...rest]);
+    seen.push([cursor.type, cursor.flags, cursor.type > COMMAND_DELETE ? cursor.number : cursor.revision, ...rest]);
   }
   assert.deepEqual(seen, [
     [COMMAND_PUT, 3, 2 ** 52, 'k', 'value'],
@@ -164,10 +164,10 @@ test('session commands are read back as encoded, and an inconsistent stamp is re
     }
   }
   for (const [command, type, field, value] of [
-    [encodeOpenSession(5), COMMAND_OPEN_SESSION, 'limit', 5],
+    [encodeOpenSession(5), COMMAND_OPEN_SESSION, 'number', 5],
     [encodeKeepSession(6), COMMAND_KEEP_SESSION, 'session', 6],
     [encodeCloseSession(7), COMMAND_CLOSE_SESSION, 'session', 7],
-    [encodeExpireSessions(8), COMMAND_EXPIRE_SESSIONS, 'limit', 8],
+    [encodeExpireSessions(8), COMMAND_EXPIRE_SESSIONS, 'number', 8],
   ] as const) {
     cursor.openCommand(command);
     assert.deepEqual([cursor.type, cursor[field]], [type, value]);

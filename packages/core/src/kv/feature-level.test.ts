@@ -65,7 +65,7 @@ test('levels out of range are refused, and no node forwards such a command', () 
   for (const level of [0, 1, 256]) {
     assert.throws(() => applyNext(new MemoryStore().open(), entryOf(encodeSetFeatureLevel(level))), DecodeError);
   }
-  assert.throws(() => checkCommand(encodeSetFeatureLevel(2)), /only the leader may raise/);
+  assert.throws(() => checkCommand(encodeSetFeatureLevel(2)), /only the leader may propose/);
 });
 
 /**

@@ -1,13 +1,14 @@
 /**
  * The feature level of a shard: the newest level that all its replicas support. A command raises it, so behaviour
- * changes at the same log entry on every replica. Nothing that needs a higher level may be proposed. When you add a
- * command, a flag or a record format, give it the next level here, and check `featureLevel` before you use it.
+ * changes at the same log entry on every replica. Nothing that needs a higher level may be proposed. Commands and
+ * flags have their levels in `command-table.ts`. Before you write a new format, check `featureLevel`.
  *
  * | level | what it allows |
  * |---|---|
  * | 1 | commands 1 to 8, meta rows of format 1 |
  * | 2 | command 9 (setFeatureLevel), meta rows of format 2; a registry of nodes in the system shard |
  * | 3 | commands 10 to 14 and flags from 32 on: counters, transactions, leases, expiring keys; rows of leases, records with a deadline |
+ * | 4 | commands from 15 on: random session ids, the history id; meta rows of format 3 |
  */
 import { FeatureLevelError } from './errors.js';
 
@@ -15,10 +16,13 @@ import { FeatureLevelError } from './errors.js';
 export const FEATURE_LEVEL_MIN = 1;
 
 /** The newest level that this version supports. */
-export const FEATURE_LEVEL_MAX = 3;
+export const FEATURE_LEVEL_MAX = 4;
 
 /** The first level with transactions, counters, leases and expiring keys. */
 export const LIFETIMES_LEVEL = 3;
+
+/** The first level with a history id, random session ids and meta rows of format 3. */
+export const HISTORY_ID_LEVEL = 4;
 
 /** The meta row has one byte for the level. */
 export const FEATURE_LEVEL_BOUND = 255;

@@ -5,7 +5,7 @@
  *
  * | offset | field (little-endian) |
  * |---|---|
- * | 0 | format u8: 1 at feature level 1, else 2, which older programs refuse |
+ * | 0 | format u8: 1 at feature level 1, 2 at levels 2 and 3, else 3. Older programs refuse newer formats |
  * | 1 | feature level u8, in format 1 zero; reserved 2 bytes |
  * | 4 | ConfState length u32 |
  * | 8 | applied index u64, 16: applied term u64 |
@@ -13,23 +13,29 @@
  * | 40 | compaction progress: main u64, 48: sub u32, 52: isCompacting u32 (0 or 1) |
  * | 56 | chain hash low u32, high u32, 64: content hash low u32, high u32 |
  * | 72 | shardTime ms u64 |
- * | 80 | ConfState, opaque |
+ * | 80 | only in format 3: history id u64, 88: number of gaps u64, 96: the gaps, each as start u64, end u64 |
+ * | then | ConfState, opaque |
  */
 import { byteAt, cloneBytes, EMPTY_BYTES, isSafeU64, readU32, readU64, writeU32, writeU64 } from '../base/bytes.js';
 import { DecodeError } from './errors.js';
-import { FEATURE_LEVEL_MIN } from './feature-level.js';
-
-/** Formats of the meta row: without and with a feature level. */
-const META_FORMAT_PLAIN = 1;
-const META_FORMAT_LEVEL = 2;
+import { FEATURE_LEVEL_MIN, HISTORY_ID_LEVEL } from './feature-level.js';
 
 const META_FIXED_BYTES = 80;
+/** Where the gaps begin in format 3. All fields from offset 80 to the ConfState are u64. */
+const GAPS_AT = 96;
+const GAP_BYTES = 16;
 const SAFE_U64_OFFSETS: readonly number[] = [8, 16, 24, 32, 40, 72];
 
 /** A 64-bit hash as two unsigned halves, since BigInt is slow. */
 export interface Hash64 {
   readonly low: number;
   readonly high: number;
+}
+
+/** Revisions that a restore has skipped: those above `start` and below `end`. */
+export interface RevisionGap {
+  readonly start: number;
+  readonly end: number;
 }
 
 /** State of a shard apart from its records. */
@@ -53,12 +59,19 @@ export interface ShardMeta {
   readonly shardTimeMs: number;
   /** The newest level that this shard may use (`feature-level.ts`). */
   readonly featureLevel: number;
+  /** Random, and new after each restore or recovery. 0 until a leader has committed one. */
+  readonly historyId: number;
+  /** In ascending order. */
+  readonly gaps: readonly RevisionGap[];
   /** The Raft configuration at the applied index, as the host encodes it. */
   readonly confState: Uint8Array;
 }
 
 /** What replicas compare at the same applied index, to find one that differs. */
-export type StateHashes = Omit<ShardMeta, 'compactedTo' | 'shardTimeMs' | 'featureLevel' | 'confState'>;
+export type StateHashes = Pick<
+  ShardMeta,
+  'appliedIndex' | 'appliedTerm' | 'currentRevision' | 'compactRevision' | 'isCompacting' | 'chainHash' | 'contentHash'
+>;
 
 /** Meta row of a new shard. */
 export const INITIAL_META: ShardMeta = {
@@ -72,14 +85,17 @@ export const INITIAL_META: ShardMeta = {
   contentHash: { low: 0, high: 0 },
   shardTimeMs: 0,
   featureLevel: FEATURE_LEVEL_MIN,
+  historyId: 0,
+  gaps: [],
   confState: EMPTY_BYTES,
 };
 
 export function encodeMeta(meta: ShardMeta): Uint8Array {
-  const bytes = new Uint8Array(META_FIXED_BYTES + meta.confState.length);
-  const hasLevel = meta.featureLevel > FEATURE_LEVEL_MIN;
-  bytes[0] = hasLevel ? META_FORMAT_LEVEL : META_FORMAT_PLAIN;
-  bytes[1] = hasLevel ? meta.featureLevel : 0;
+  const format = formatOf(meta.featureLevel);
+  const confStateAt = format === 3 ? GAPS_AT + meta.gaps.length * GAP_BYTES : META_FIXED_BYTES;
+  const bytes = new Uint8Array(confStateAt + meta.confState.length);
+  bytes[0] = format;
+  bytes[1] = format === 1 ? 0 : meta.featureLevel;
   writeU32(bytes, 4, meta.confState.length);
   writeU64(bytes, 8, meta.appliedIndex);
   writeU64(bytes, 16, meta.appliedTerm);
@@ -93,19 +109,34 @@ export function encodeMeta(meta: ShardMeta): Uint8Array {
   writeU32(bytes, 64, meta.contentHash.low);
   writeU32(bytes, 68, meta.contentHash.high);
   writeU64(bytes, 72, meta.shardTimeMs);
-  bytes.set(meta.confState, META_FIXED_BYTES);
+  if (format === 3) {
+    writeU64(bytes, 80, meta.historyId);
+    writeU64(bytes, 88, meta.gaps.length);
+    for (const [index, { start, end }] of meta.gaps.entries()) {
+      writeU64(bytes, GAPS_AT + index * GAP_BYTES, start);
+      writeU64(bytes, GAPS_AT + index * GAP_BYTES + 8, end);
+    }
+  }
+  bytes.set(meta.confState, confStateAt);
   return bytes;
 }
 
 /** Decodes a meta row; `confState` is a copy. @throws DecodeError with code BAD_META */
 export function decodeMeta(bytes: Uint8Array): ShardMeta {
   check(bytes.length >= META_FIXED_BYTES, 'cut short');
-  const hasLevel = bytes[0] === META_FORMAT_LEVEL;
-  check(hasLevel || bytes[0] === META_FORMAT_PLAIN, 'unknown format');
-  const level = byteAt(bytes, 1);
-  check(hasLevel ? level > FEATURE_LEVEL_MIN : level === 0, 'bad feature level');
+  const format = byteAt(bytes, 0);
+  check(format >= 1 && format <= 3, 'unknown format');
+  const featureLevel = format === 1 ? FEATURE_LEVEL_MIN : byteAt(bytes, 1);
+  check(format === 1 ? byteAt(bytes, 1) === 0 : formatOf(featureLevel) === format, 'bad feature level');
   check(byteAt(bytes, 2) === 0 && byteAt(bytes, 3) === 0, 'reserved bytes are not zero');
-  check(bytes.length - META_FIXED_BYTES === readU32(bytes, 4), 'wrong length');
+  const confStateAt = bytes.length - readU32(bytes, 4);
+  const isLong = format === 3;
+  check(!isLong || bytes.length >= GAPS_AT, 'cut short');
+  check(confStateAt === (isLong ? GAPS_AT + readU64(bytes, 88) * GAP_BYTES : META_FIXED_BYTES), 'wrong length');
+  for (let at = META_FIXED_BYTES; at < confStateAt; at += 8) check(isSafeU64(bytes, at), 'number out of range');
+  const gaps: RevisionGap[] = [];
+  for (let at = GAPS_AT; at < confStateAt; at += GAP_BYTES)
+    gaps.push({ start: readU64(bytes, at), end: readU64(bytes, at + 8) });
   check(readU32(bytes, 52) <= 1, 'bad isCompacting');
   for (const offset of SAFE_U64_OFFSETS) check(isSafeU64(bytes, offset), 'number out of range');
   return {
@@ -118,9 +149,16 @@ export function decodeMeta(bytes: Uint8Array): ShardMeta {
     chainHash: { low: readU32(bytes, 56), high: readU32(bytes, 60) },
     contentHash: { low: readU32(bytes, 64), high: readU32(bytes, 68) },
     shardTimeMs: readU64(bytes, 72),
-    featureLevel: hasLevel ? level : FEATURE_LEVEL_MIN,
-    confState: cloneBytes(bytes, META_FIXED_BYTES),
+    featureLevel,
+    historyId: isLong ? readU64(bytes, 80) : 0,
+    gaps,
+    confState: cloneBytes(bytes, confStateAt),
   };
+}
+
+function formatOf(featureLevel: number): number {
+  if (featureLevel >= HISTORY_ID_LEVEL) return 3;
+  return featureLevel > FEATURE_LEVEL_MIN ? 2 : 1;
 }
 
 function check(condition: boolean, message: string): void {

@@ -98,6 +98,13 @@ export interface FeatureLevelOutcome {
   readonly featureLevel: number;
 }
 
+/** The shard's history has this id, which may be the one it had before. */
+export interface HistoryIdOutcome {
+  readonly kind: 'historyId';
+  readonly revision: number;
+  readonly historyId: number;
+}
+
 /** A session was opened. Its id is never used again. */
 export interface SessionOpenedOutcome {
   readonly kind: 'sessionOpened';
@@ -167,6 +174,7 @@ export type Outcome =
   | CompactOutcome
   | CompareOutcome
   | FeatureLevelOutcome
+  | HistoryIdOutcome
   | LeaseOutcome
   | LeaseRevokedOutcome
   | LeaseRefusedOutcome

@@ -3,21 +3,14 @@
  *
  * Only applied entries change them, so all replicas have the same sessions at the same applied index. Each session is a
  * row of a side table. Changed rows are remembered until a flush writes them. An outcome is deleted only when the
- * client acknowledges it or the session ends, never to make room.
+ * client acknowledges it or the session ends. A write of a session that has ended is refused, so it never runs twice.
  */
 import { assert } from '../base/assert.js';
 import type { Hash64 } from './meta.js';
 import type { SessionRefusal, WriteOutcome } from './outcome.js';
-import { BATCH_COMMANDS_MAX } from './entry-codec.js';
 import { decodeSession, encodeSession, SESSION_WINDOW, type SessionState } from './session-codec.js';
 import { LEASE_ROWS_START, SIDE_ROW_MAIN, type SideRow } from './side-row.js';
 import type { ContentHash } from './state-hash.js';
-
-/**
- * How many ids of sessions and leases one entry can create. An id is the entry's index times this, plus the command's
- * number.
- */
-export const IDS_PER_ENTRY = 1_024;
 
 /** The format's limit on session rows. The `sessionsMax` of an openSession command is far lower. */
 const PLACES_MAX = LEASE_ROWS_START;
@@ -64,11 +57,22 @@ export class Sessions {
     return true;
   }
 
-  /** Opens a session for command `commandIndex` of entry `index`; undefined when `sessionsMax` are open. */
-  open(index: number, commandIndex: number, nowMs: number, sessionsMax: number): number | undefined {
-    assert(BATCH_COMMANDS_MAX <= IDS_PER_ENTRY, 'more commands in an entry than ids');
-    if (this.#byId.size >= sessionsMax || this.#byId.size >= PLACES_MAX) return undefined;
-    const id = index * IDS_PER_ENTRY + commandIndex;
+  isFull(sessionsMax: number): boolean {
+    return this.#byId.size >= Math.min(sessionsMax, PLACES_MAX);
+  }
+
+  /** Ends the session that was idle longest. Among equals it is the one in the lowest place, as on every replica. */
+  evict(): void {
+    let oldest: Session | undefined;
+    for (const session of this.#byPlace)
+      if (session !== undefined && (oldest === undefined || session.usedAtMs < oldest.usedAtMs)) oldest = session;
+    if (oldest !== undefined) this.close(oldest.id);
+  }
+
+  /** Opens a session and returns its id: `wanted`, or the next free one. */
+  open(wanted: number, nowMs: number): number {
+    let id = wanted;
+    while (this.#byId.has(id)) id = (id % Number.MAX_SAFE_INTEGER) + 1;
     const free = this.#byPlace.indexOf(undefined);
     const place = free < 0 ? this.#byPlace.length : free;
     this.#add({ id, place, firstUnacknowledged: 1, usedAtMs: nowMs, outcomes: new Map() });

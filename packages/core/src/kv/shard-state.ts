@@ -3,7 +3,7 @@ import { assert } from '../base/assert.js';
 import { CorruptError } from './errors.js';
 import { KeyIndex } from './key-index.js';
 import { Lifetimes } from './lifetimes.js';
-import type { Hash64, ShardMeta } from './meta.js';
+import type { Hash64, RevisionGap, ShardMeta } from './meta.js';
 import type { RecordStore } from './ports.js';
 import { Pins } from './pins.js';
 import { RecordRing } from './record-ring.js';
@@ -19,6 +19,8 @@ export class ShardState {
   readonly sessions: Sessions;
   readonly lifetimes: Lifetimes;
   readonly pins = new Pins();
+  /** Written by a restore, before the shard runs. */
+  readonly gaps: readonly RevisionGap[];
   /** Written by apply. */
   appliedIndex: number;
   appliedTerm: number;
@@ -26,6 +28,7 @@ export class ShardState {
   compactRevision: number;
   shardTimeMs: number;
   featureLevel: number;
+  historyId: number;
   confState: Uint8Array;
   /** An entry is partly applied: the index is ahead of `currentRevision`. */
   isApplying = false;
@@ -56,6 +59,8 @@ export class ShardState {
     this.compactRevision = meta.compactRevision;
     this.shardTimeMs = meta.shardTimeMs;
     this.featureLevel = meta.featureLevel;
+    this.historyId = meta.historyId;
+    this.gaps = meta.gaps;
     this.confState = meta.confState;
     this.compactedMain = meta.compactedTo.main;
     this.compactedSub = meta.compactedTo.sub;
@@ -95,6 +100,8 @@ export class ShardState {
       contentHash: this.contentHash(),
       shardTimeMs: this.shardTimeMs,
       featureLevel: this.featureLevel,
+      historyId: this.historyId,
+      gaps: this.gaps,
       confState: this.confState,
     };
   }

@@ -98,6 +98,11 @@ export class StateMachine {
     return this.#state.featureLevel;
   }
 
+  /** The id of the shard's history (`meta.ts`); 0 while it has none. */
+  get historyId(): number {
+    return this.#state.historyId;
+  }
+
   /** Hash chain over all applied entries. */
   get chainHash(): Hash64 {
     return this.#state.chain.value;

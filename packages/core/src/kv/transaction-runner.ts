@@ -4,6 +4,7 @@
  */
 import { compareBytes } from '../base/bytes.js';
 import { limitOf } from './command.js';
+import type { Task } from './execution.js';
 import type { KeyState } from './key-index.js';
 import type { KeyBudget, KeyWriter } from './key-writer.js';
 import type { LeaseNotFoundOutcome, TransactionOutcome } from './outcome.js';
@@ -14,6 +15,8 @@ import type { Compare, CompareResult, DeleteOperation, Operation, PutOperation, 
 
 /** An operation after all comparisons have been made. */
 type Step = Exclude<Operation, { kind: 'transaction' }> | { readonly kind: 'branch'; readonly succeeded: boolean };
+
+type Result = TransactionOutcome | LeaseNotFoundOutcome;
 
 /** A delete of a range may pause, a delete of one key doesn't. */
 type RangeDelete = DeleteOperation & { readonly rangeEnd: Uint8Array };
@@ -26,7 +29,6 @@ export class TransactionRunner {
   readonly #state: ShardState;
   readonly #writer: KeyWriter;
   readonly #budget: KeyBudget;
-  readonly #onDone: (outcome: TransactionOutcome | LeaseNotFoundOutcome) => void;
   readonly #rows = new RowReader();
   /** Comparisons over ranges that did not hold. */
   readonly #failed = new Set<Compare>();
@@ -43,42 +45,33 @@ export class TransactionRunner {
   /** Number of records written. */
   #subs = 0;
 
-  /** @param onDone gets the outcome of each transaction */
-  constructor(
-    state: ShardState,
-    writer: KeyWriter,
-    budget: KeyBudget,
-    onDone: (outcome: TransactionOutcome | LeaseNotFoundOutcome) => void,
-  ) {
+  constructor(state: ShardState, writer: KeyWriter, budget: KeyBudget) {
     this.#state = state;
     this.#writer = writer;
     this.#budget = budget;
-    this.#onDone = onDone;
   }
 
   /**
-   * Executes a transaction completely, or not at all if it names a lease that doesn't exist. Returns undefined when it
-   * is done, else the remaining work.
+   * Executes a transaction completely, or not at all if it names a lease that doesn't exist. Returns its outcome, or
+   * the remaining work.
    */
-  run(transaction: Transaction): Generator<void, void> | undefined {
+  run(transaction: Transaction): Result | Task<Result> {
     this.#located = undefined;
-    return hasRanged(transaction) ? this.#compareRanges(transaction) : this.#carryOut(transaction);
+    return hasRanged(transaction) ? this.#compareRanges(transaction) : this.#execute(transaction);
   }
 
-  *#compareRanges(transaction: Transaction): Generator<void, void> {
+  *#compareRanges(transaction: Transaction): Task<Result> {
     this.#failed.clear();
     for (const compare of rangedIn(transaction)) if (!(yield* this.#holdsInRange(compare))) this.#failed.add(compare);
-    const rest = this.#carryOut(transaction);
-    if (rest !== undefined) yield* rest;
+    const rest = this.#execute(transaction);
+    return rest.kind === undefined ? yield* rest : rest;
   }
 
-  #carryOut(transaction: Transaction): Generator<void, void> | undefined {
+  #execute(transaction: Transaction): Result | Task<Result> {
     this.#succeeded = this.#allHold(transaction);
     this.#steps = this.#stepsOf(this.#succeeded ? transaction.success : transaction.failure);
-    if (this.#steps.some((step) => this.#isLeaseMissing(step))) {
-      this.#onDone({ kind: 'leaseNotFound', revision: this.#state.currentRevision });
-      return undefined;
-    }
+    if (this.#steps.some((step) => this.#isLeaseMissing(step)))
+      return { kind: 'leaseNotFound', revision: this.#state.currentRevision };
     this.#results = [];
     this.#reads = [];
     this.#at = 0;
@@ -104,14 +97,14 @@ export class TransactionRunner {
     return undefined;
   }
 
-  *#deleteRanges(first: RangeDelete): Generator<void, void> {
+  *#deleteRanges(first: RangeDelete): Task<Result> {
     const main = this.#state.currentRevision + 1;
     for (let range: RangeDelete | undefined = first; range !== undefined; range = this.#advance()) {
       this.#located = undefined;
       this.#deleted(yield* this.#writer.deleteRange(range.key, limitOf(range.rangeEnd), main, this.#subs));
       this.#at += 1;
     }
-    this.#finish();
+    return this.#finish();
   }
 
   #deleted(keys: number): void {
@@ -119,14 +112,14 @@ export class TransactionRunner {
     this.#subs += keys;
   }
 
-  #finish(): undefined {
+  #finish(): Result {
     const state = this.#state;
     const results = this.#results;
     if (this.#subs > 0) state.currentRevision += 1;
     // A read that saw all writes of the transaction, or one in a transaction without writes, is a normal read at this
     // revision.
     for (const at of this.#reads) if (results[at] === this.#subs) results[at] = SUB_END;
-    this.#onDone({ kind: 'transaction', revision: state.currentRevision, succeeded: this.#succeeded, results });
+    return { kind: 'transaction', revision: state.currentRevision, succeeded: this.#succeeded, results };
   }
 
   #allHold({ compares }: Transaction): boolean {

@@ -8,10 +8,9 @@ import {
   encodePut,
   encodeRevokeLease,
   encodeSetFeatureLevel,
-  isPriority,
-  levelOfCommand,
 } from './command.js';
-import { buildBatch, checkCommand, needsRoom } from './entry-codec.js';
+import { isPriority, levelOfCommand, needsRoom } from './command-table.js';
+import { buildBatch, checkCommand } from './entry-codec.js';
 import { DecodeError } from './errors.js';
 import type { Outcome } from './outcome.js';
 import { MemoryStore } from './testing/memory-store.js';

@@ -144,6 +144,7 @@ export function outcomeError(outcome: Outcome): KvorumError {
     case 'compact':
     case 'compare':
     case 'featureLevel':
+    case 'historyId':
     case 'increment':
     case 'transaction':
     case 'lease':

@@ -10,9 +10,9 @@ import {
   encodeKeepSession,
   encodeOpenSession,
   encodePut,
-  levelOfCommand,
 } from '@kvorum/core/kv/command.js';
-import { LIFETIMES_LEVEL } from '@kvorum/core/kv/feature-level.js';
+import { levelOfCommand } from '@kvorum/core/kv/command-table.js';
+import { FEATURE_LEVEL_MIN, LIFETIMES_LEVEL } from '@kvorum/core/kv/feature-level.js';
 import type { Outcome } from '@kvorum/core/kv/outcome.js';
 import type { Row } from '@kvorum/core/kv/read-types.js';
 import { SESSION_IDLE_MS, SESSIONS_MAX } from '@kvorum/core/kv/session-codec.js';
@@ -325,16 +325,17 @@ export class ShardKvService implements KvService {
     checkTimeout(timeoutMs);
     const refusal = this.#options.writeRefusal?.();
     if (refusal !== undefined) return Promise.reject(refusal);
-    if (levelOfCommand(command) >= LIFETIMES_LEVEL && this.#reader.machine().featureLevel < LIFETIMES_LEVEL)
-      return this.#waitForLevel(timeoutMs).then(() => this.#submit(command, timeoutMs));
+    const level = levelOfCommand(command);
+    if (level > FEATURE_LEVEL_MIN && this.#reader.machine().featureLevel < level)
+      return this.#waitForLevel(level, timeoutMs).then(() => this.#submit(command, timeoutMs));
     return this.#submit(command, timeoutMs);
   }
 
   /** A new cluster needs a moment to find out that all its nodes are new enough. */
-  async #waitForLevel(timeoutMs = LEVEL_MS_MAX): Promise<void> {
+  async #waitForLevel(level: number, timeoutMs = LEVEL_MS_MAX): Promise<void> {
     const isReached = (): boolean => {
       const machine = this.#shard.machine();
-      return typeof machine !== 'string' && machine.featureLevel >= LIFETIMES_LEVEL;
+      return typeof machine !== 'string' && machine.featureLevel >= level;
     };
     const untilMs = this.#clock.nowMs() + Math.min(timeoutMs, LEVEL_MS_MAX);
     if (!(await waitUntil(this.#clock, untilMs, isReached))) throw tooOldNodes();

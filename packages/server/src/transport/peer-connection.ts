@@ -1,5 +1,5 @@
 /** An established connection to one peer: encodes outgoing messages into its queue, decodes incoming ones. */
-import { isPriority } from '@kvorum/core/kv/command.js';
+import { isPriority } from '@kvorum/core/kv/command-table.js';
 import type { Message } from '@kvorum/core/raft/message.js';
 import { COMPARISON_BYTES, type ComparisonMessage, readComparison, writeComparison } from './comparison-codec.js';
 import { FrameType } from './frame.js';

@@ -289,10 +289,10 @@ export const bugs = {
     story: 'the expiry of a former leader is applied',
     changes: [
       {
-        file: `${KV}applier.ts`,
-        find: 'return deadlineMs !== 0 && deadlineMs <= this.#state.shardTimeMs',
+        file: `${KV}execution.ts`,
+        find: 'return deadlineMs !== 0 && deadlineMs <= this.state.shardTimeMs',
         replace:
-          'if (planted) return deadlineMs !== 0; return deadlineMs !== 0 && deadlineMs <= this.#state.shardTimeMs',
+          'if (planted) return deadlineMs !== 0; return deadlineMs !== 0 && deadlineMs <= this.state.shardTimeMs',
       },
     ],
   },

@@ -4,8 +4,7 @@
  *
  * A command that was passed on is never sent again, unless the leader refused it: then it was not proposed.
  */
-import { isPriority } from '@kvorum/core/kv/command.js';
-import { needsRoom } from '@kvorum/core/kv/entry-codec.js';
+import { isPriority, needsRoom } from '@kvorum/core/kv/command-table.js';
 import type { RawNode } from '@kvorum/core/raft/raw-node.js';
 import type { ForwardAnswer } from '../../transport/transport.js';
 import { definite, type EndReason, type FailureReason, unknown } from '../outcome.js';

@@ -1,0 +1,26 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { commandRow, levelWithFlags } from './command-table.js';
+import { FEATURE_LEVEL_MAX } from './feature-level.js';
+
+/** By feature level: the command types that its nodes decode, each with the flags that it may have. Never change it. */
+const released: Readonly<Record<number, Readonly<Record<number, number>>>> = {
+  1: { 1: 23, 2: 26, 3: 0, 4: 0, 5: 0, 6: 0, 7: 0, 8: 0 },
+  2: { 1: 23, 2: 26, 3: 0, 4: 0, 5: 0, 6: 0, 7: 0, 8: 0, 9: 0 },
+  3: { 1: 119, 2: 154, 3: 0, 4: 0, 5: 0, 6: 0, 7: 0, 8: 0, 9: 0, 10: 48, 11: 16, 12: 0, 13: 128, 14: 0 },
+};
+
+test('a command has the first level whose nodes decode it, and a new one has the newest', () => {
+  for (let type = 0; type < 256; type += 1) {
+    const row = commandRow(type);
+    for (let flags = 0; flags < 256; flags += 1) {
+      const first = [1, 2, 3].find((level) => {
+        const allowed = released[level]?.[type];
+        return allowed !== undefined && (flags & ~allowed) === 0;
+      });
+      const level = row && levelWithFlags(row, flags);
+      if (first === undefined && level === undefined) continue;
+      assert.equal(level, first ?? FEATURE_LEVEL_MAX, `type ${type} with flags ${flags}`);
+    }
+  }
+});

@@ -1,0 +1,52 @@
+/** What a command works with while it is applied. */
+import type { CommandFields } from './command-fields.js';
+import { KeyBudget, KeyWriter } from './key-writer.js';
+import type { Outcome } from './outcome.js';
+import { RowReader } from './row-reader.js';
+import type { ShardState } from './shard-state.js';
+import { TransactionDecoder } from './transaction-codec.js';
+import { TransactionRunner } from './transaction-runner.js';
+
+/** A command that may need several slices: it yields when the budget is used up. Unlike an outcome, it has no kind. */
+export type Task<Result extends Outcome = Outcome> = Generator<void, Result> & { readonly kind?: undefined };
+
+/** One per shard, used again for every command. */
+export class Execution {
+  readonly state: ShardState;
+  /** The command. */
+  readonly fields: CommandFields;
+  /** The newest feature level that this version supports. */
+  readonly featureLevelMax: number;
+  readonly budget = new KeyBudget();
+  readonly rows = new RowReader();
+  readonly decoder = new TransactionDecoder();
+  readonly writer: KeyWriter;
+  readonly transactions: TransactionRunner;
+  /** The entry that has the command. */
+  entryIndex = 0;
+  entryTerm = 0;
+
+  constructor(state: ShardState, fields: CommandFields, featureLevelMax: number) {
+    this.state = state;
+    this.fields = fields;
+    this.featureLevelMax = featureLevelMax;
+    this.writer = new KeyWriter(state, this.budget);
+    this.transactions = new TransactionRunner(state, this.writer, this.budget);
+  }
+
+  /**
+   * Whether a deadline (0 for none) has passed, and the expiry was proposed by the leader of this entry's term. An
+   * older leader may have missed an extension.
+   */
+  isDue(deadlineMs: number): boolean {
+    return deadlineMs !== 0 && deadlineMs <= this.state.shardTimeMs && this.fields.term === this.entryTerm;
+  }
+
+  /** The id that commands of feature levels 1 to 3 give to a session or lease. Other histories have the same ones. */
+  idFromIndex(): number {
+    return this.entryIndex * IDS_PER_ENTRY + this.fields.commandIndex;
+  }
+}
+
+/** More than an entry has commands. */
+const IDS_PER_ENTRY = 1_024;

@@ -1,0 +1,110 @@
+/** Runs the commands that write keys. Each has its own revision; its records are numbered by `sub`, from 0. */
+import { cloneBytes, readI64 } from '../base/bytes.js';
+import {
+  FLAG_EXPIRED,
+  FLAG_IF_ABSENT,
+  FLAG_IF_MOD_REVISION,
+  FLAG_KEEP_LIFETIME,
+  FLAG_RANGE_END,
+  limitOf,
+} from './command.js';
+import type { CommandFields } from './command-fields.js';
+import { formatCounter, parseCounter } from './counter.js';
+import type { Execution, Task } from './execution.js';
+import { LIFETIMES_LEVEL } from './feature-level.js';
+import type { WriteOutcome } from './outcome.js';
+
+export function runPut(execution: Execution): WriteOutcome {
+  const { state, fields, writer } = execution;
+  const { index, currentRevision: revision } = state;
+  const { source } = writer;
+  if (!hasLease(execution)) return { kind: 'leaseNotFound', revision };
+  const isKnown = index.locate(fields.bytes, fields.keyStart, fields.keyEnd);
+  const modRevision = isKnown && !index.state.isTombstone ? index.state.main : 0;
+  if (!conditionHolds(fields, modRevision)) return { kind: 'conditionFailed', revision, modRevision };
+  source.setKey(fields.bytes, fields.keyStart, fields.keyEnd);
+  source.setValue(fields.bytes, fields.restStart, fields.restEnd);
+  source.setLease(fields.leaseLow, fields.leaseHigh);
+  const deadlineMs = (fields.flags & FLAG_KEEP_LIFETIME) === 0 ? deadlineOf(execution) : writer.keepLifetime(isKnown);
+  writer.put(isKnown, revision + 1, 0, deadlineMs);
+  state.currentRevision = revision + 1;
+  return { kind: 'put', revision: revision + 1, createRevision: source.createRevision, version: source.version };
+}
+
+export function runDelete(execution: Execution): WriteOutcome | Task<WriteOutcome> {
+  return (execution.fields.flags & FLAG_RANGE_END) === 0 ? deleteKey(execution) : deleteRange(execution);
+}
+
+export function runIncrement(execution: Execution): WriteOutcome {
+  const { state, fields, writer } = execution;
+  const { index, currentRevision: revision } = state;
+  const { bytes, keyStart, keyEnd, restStart } = fields;
+  const isKnown = index.locate(bytes, keyStart, keyEnd);
+  // An expired counter starts again from 0.
+  const isLive = isKnown && !index.state.isTombstone && !writer.isPast();
+  const before = isLive ? parseCounter(locatedValue(execution)) : 0;
+  if (before === undefined) return { kind: 'incrementRefused', reason: 'notANumber', revision, value: 0 };
+  const value = before + readI64(bytes, restStart);
+  if (value < readI64(bytes, restStart + 8) || value > readI64(bytes, restStart + 16))
+    return { kind: 'incrementRefused', reason: 'outOfBounds', revision, value: before };
+  const text = formatCounter(value);
+  writer.source.setKey(bytes, keyStart, keyEnd);
+  writer.source.setValue(text, 0, text.length);
+  const deadlineMs = writer.keepLifetime(isKnown);
+  writer.put(isKnown, revision + 1, 0, isLive ? deadlineMs : deadlineOf(execution));
+  state.currentRevision = revision + 1;
+  return { kind: 'increment', revision: revision + 1, value };
+}
+
+export function runTransaction({ fields, decoder, transactions }: Execution): WriteOutcome | Task<WriteOutcome> {
+  return transactions.run(decoder.decode(fields.bytes, fields.restStart, fields.restEnd, 'BAD_ENTRY'));
+}
+
+function deleteKey(execution: Execution): WriteOutcome {
+  const { state, fields, writer } = execution;
+  const { index, lifetimes, currentRevision: revision } = state;
+  const { bytes, keyStart, keyEnd, flags } = fields;
+  const isLive = index.locate(bytes, keyStart, keyEnd) && !index.state.isTombstone;
+  const modRevision = isLive ? index.state.main : 0;
+  if (!conditionHolds(fields, modRevision)) return { kind: 'conditionFailed', revision, modRevision };
+  const isExpiry = (flags & FLAG_EXPIRED) !== 0;
+  if (!isLive || (isExpiry && !execution.isDue(lifetimes.deadlines.timeOf(index.state.deadlineSlot))))
+    return { kind: 'delete', revision, deleted: 0 };
+  writer.bury(revision + 1, 0, bytes, keyStart, keyEnd, isExpiry);
+  state.currentRevision = revision + 1;
+  return { kind: 'delete', revision: revision + 1, deleted: 1 };
+}
+
+function* deleteRange({ state, fields, writer }: Execution): Task<WriteOutcome> {
+  const { bytes, keyStart, keyEnd, restStart, restEnd } = fields;
+  const main = state.currentRevision + 1;
+  const limit = limitOf(cloneBytes(bytes, restStart, restEnd));
+  const deleted = yield* writer.deleteRange(cloneBytes(bytes, keyStart, keyEnd), limit, main, 0);
+  if (deleted > 0) state.currentRevision = main;
+  return { kind: 'delete', revision: state.currentRevision, deleted };
+}
+
+/** Checks that the lease exists. Below feature level 3 there were no leases, and a key could name any id. */
+function hasLease({ state, fields: { leaseLow, leaseHigh } }: Execution): boolean {
+  return (
+    (leaseLow | leaseHigh) === 0 ||
+    state.featureLevel < LIFETIMES_LEVEL ||
+    state.lifetimes.leases.find(leaseLow, leaseHigh) !== undefined
+  );
+}
+
+/** The deadline of the key that the command writes, 0 for none. */
+function deadlineOf({ state, fields }: Execution): number {
+  return fields.ttlMs === 0 ? 0 : state.shardTimeMs + fields.ttlMs;
+}
+
+/** The value of the key that the index has just located. */
+function locatedValue({ state, rows }: Execution): Uint8Array {
+  const { main, sub } = state.index.state;
+  return rows.read(state.requireRecord(main, sub)).value;
+}
+
+function conditionHolds({ flags, revision }: CommandFields, modRevision: number): boolean {
+  if ((flags & FLAG_IF_ABSENT) !== 0) return modRevision === 0;
+  return (flags & FLAG_IF_MOD_REVISION) === 0 || modRevision === revision;
+}

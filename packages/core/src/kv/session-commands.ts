@@ -1,0 +1,57 @@
+/** Runs the commands on sessions, and makes writes with a session stamp happen once. */
+import { FLAG_SESSION } from './command.js';
+import type { Execution, Task } from './execution.js';
+import type { Outcome, WriteOutcome } from './outcome.js';
+
+/** Opens a session as feature levels 1 to 3 do: a full table refuses it. */
+export function runOpenSession(execution: Execution): Outcome {
+  const { sessions, shardTimeMs, currentRevision: revision } = execution.state;
+  if (sessions.isFull(execution.fields.number)) return { kind: 'sessionRefused', reason: 'tooManySessions', revision };
+  return { kind: 'sessionOpened', revision, session: sessions.open(execution.idFromIndex(), shardTimeMs) };
+}
+
+/** Opens a session with the id that the node has drawn. A full table evicts the session that was idle longest. */
+export function runStartSession({ state, fields }: Execution): Outcome {
+  const { sessions, shardTimeMs, currentRevision: revision } = state;
+  if (sessions.isFull(fields.number)) sessions.evict();
+  return { kind: 'sessionOpened', revision, session: sessions.open(fields.session, shardTimeMs) };
+}
+
+export function runKeepSession({ state, fields }: Execution): Outcome {
+  const { sessions, shardTimeMs, currentRevision: revision } = state;
+  if (sessions.keep(fields.session, shardTimeMs)) return { kind: 'sessionKept', revision };
+  return { kind: 'sessionRefused', reason: 'sessionExpired', revision };
+}
+
+export function runCloseSession({ state, fields }: Execution): Outcome {
+  const sessions = state.sessions.close(fields.session) ? 1 : 0;
+  return { kind: 'sessionsEnded', revision: state.currentRevision, sessions };
+}
+
+export function runExpireSessions({ state, fields }: Execution): Outcome {
+  const sessions = state.sessions.expire(fields.number, state.shardTimeMs);
+  return { kind: 'sessionsEnded', revision: state.currentRevision, sessions };
+}
+
+/** Runs `write`, unless the command has a stamp that its session has already answered, or refuses. */
+export function runOnce(
+  execution: Execution,
+  write: (execution: Execution) => WriteOutcome | Task<WriteOutcome>,
+): Outcome | Task {
+  const { flags, session, sequence, firstUnacknowledged } = execution.fields;
+  if ((flags & FLAG_SESSION) === 0) return write(execution);
+  const { sessions, shardTimeMs, currentRevision: revision } = execution.state;
+  const verdict = sessions.begin(session, sequence, firstUnacknowledged, shardTimeMs);
+  if (verdict.kind === 'repeat') return verdict.outcome;
+  if (verdict.kind === 'refuse') return { kind: 'sessionRefused', reason: verdict.reason, revision };
+  const result = write(execution);
+  if (result.kind === undefined) return storeWhenDone(execution, result);
+  sessions.end(session, sequence, result);
+  return result;
+}
+
+function* storeWhenDone({ state, fields }: Execution, task: Task<WriteOutcome>): Task {
+  const outcome = yield* task;
+  state.sessions.end(fields.session, fields.sequence, outcome);
+  return outcome;
+}

@@ -1,0 +1,31 @@
+/** Runs the commands on the shard as a whole. None of them uses a revision. */
+import { noteCompaction } from './compactor.js';
+import type { Execution } from './execution.js';
+import { requireFeatureLevel } from './feature-level.js';
+import type { Outcome } from './outcome.js';
+
+export function runCompact({ state, fields: { number: revision } }: Execution): Outcome {
+  const { currentRevision, compactRevision } = state;
+  if (revision <= compactRevision)
+    return { kind: 'failed', reason: 'compacted', revision: currentRevision, compactRevision };
+  if (revision > currentRevision)
+    return { kind: 'failed', reason: 'futureRevision', revision: currentRevision, compactRevision };
+  noteCompaction(state, revision);
+  return { kind: 'compact', revision: currentRevision, compactRevision: revision };
+}
+
+export function runCompare({ state }: Execution): Outcome {
+  return { kind: 'compare', revision: state.currentRevision };
+}
+
+export function runSetFeatureLevel({ state, fields, featureLevelMax }: Execution): Outcome {
+  requireFeatureLevel(fields.number, featureLevelMax);
+  state.featureLevel = Math.max(state.featureLevel, fields.number);
+  return { kind: 'featureLevel', revision: state.currentRevision, featureLevel: state.featureLevel };
+}
+
+/** Two leaders may each have proposed an id: the first one stays. */
+export function runSetHistoryId({ state, fields }: Execution): Outcome {
+  if (state.historyId === 0) state.historyId = fields.number;
+  return { kind: 'historyId', revision: state.currentRevision, historyId: state.historyId };
+}
