@@ -102,8 +102,8 @@ function Leases(): JSX.Element {
   const [leases, setLeases] = useState<readonly Lease[]>([]);
   useEffect(() => {
     // Errors are ignored: the user can still type an ID.
-    requestJson<{ readonly leases: readonly Lease[] }>('/leases').then(
-      (response) => setLeases(response.leases.slice(0, LEASES_MAX)),
+    requestJson<{ readonly leases: readonly Lease[] }>(`/leases?limit=${LEASES_MAX}`).then(
+      (response) => setLeases(response.leases),
       () => undefined,
     );
   }, []);

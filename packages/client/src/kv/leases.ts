@@ -42,6 +42,8 @@ export interface LeaseInfo {
 
 const names: ReadonlySet<string> = new Set(['signal', 'timeoutMs', 'ttl']);
 const TTL_MS_MIN = 100;
+/** Leases in one answer of a list. The timeout applies to each answer. */
+const LIST_PAGE_LEASES = 5_000;
 /** Fractions of `ttlMs`: the keep-alive interval, and how long before its expiry a lease counts as lost. */
 const KEEP_ALIVE_PART = 1 / 3;
 const MARGIN_PART = 1 / 10;
@@ -110,9 +112,16 @@ export class Leases {
   async list(options: CallOptions): Promise<readonly LeaseInfo[]> {
     checkCallOptions(options);
     const { path, request, response } = kvMethods.listLeases;
-    const encode = (keyspace: string): Uint8Array => request.encode({ keyspace });
-    const answer = await singleCall(this.#verbs, { path, lane: Lane.lease, encode }, options);
-    return response.decode(answer).leases.map(({ lease, ttlMs, remainingMs }) => ({ id: lease, ttlMs, remainingMs }));
+    const all: LeaseInfo[] = [];
+    let cursor = 0;
+    do {
+      const page = { cursor, limit: LIST_PAGE_LEASES };
+      const encode = (keyspace: string): Uint8Array => request.encode({ keyspace, ...page });
+      const answer = response.decode(await singleCall(this.#verbs, { path, lane: Lane.lease, encode }, options));
+      for (const { lease, ttlMs, remainingMs } of answer.leases) all.push({ id: lease, ttlMs, remainingMs });
+      cursor = answer.cursor;
+    } while (cursor !== 0);
+    return all;
   }
 
   /** Stops renewing. The remaining leases expire on the servers. */

@@ -104,6 +104,8 @@ function refusingKv(refuse: () => Promise<never>): KvService {
     revokeLease: refuse,
     getLease: refuse,
     leases: refuse,
+    listLeases: refuse,
+    listLeaseKeys: refuse,
     openSession: refuse,
     keepSession: refuse,
     closeSession: refuse,

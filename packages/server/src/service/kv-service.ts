@@ -3,7 +3,7 @@
  * interfaces decode requests and validate their form; the service checks limits, sends commands to the shard and waits.
  * All failures are `KvorumError`s.
  *
- * Types only.
+ * Types only. Longer than 400 lines because they describe one interface.
  */
 
 import type { Compare, DeleteOperation, GetOperation, PutOperation } from '@kvorum/core/kv/transaction.js';
@@ -121,6 +121,26 @@ export interface LeaseInfo {
   readonly ttlMs: number;
   /** Time until the lease expires. */
   readonly remainingMs: number;
+}
+
+export interface LeaseListOptions {
+  /** Continues a list, on any node: the cursor of its last page. */
+  readonly cursor?: number | undefined;
+  /** At most this many leases; 0 or absent: no limit. */
+  readonly limit?: number | undefined;
+}
+
+/** Leases in no particular order; may be empty. */
+export interface LeasePage {
+  readonly leases: readonly LeaseInfo[];
+  /** Where the list continues, at least 1; undefined at its end. */
+  readonly cursor: number | undefined;
+}
+
+export interface LeaseKeyListing {
+  readonly lease: LeaseInfo;
+  /** Its keys in order. Fails with LEASE_NOT_FOUND if the lease ends meanwhile. */
+  readonly pages: AsyncIterable<readonly Uint8Array[]>;
 }
 
 export interface GetResult {
@@ -289,6 +309,9 @@ export interface KvService {
   /** With its keys in order, if requested. */
   getLease(id: bigint, wantsKeys?: boolean): Promise<LeaseInfo & { readonly keys: readonly Uint8Array[] }>;
   leases(): Promise<readonly LeaseInfo[]>;
+  /** Like the two methods above, but in pages, which need little memory. */
+  listLeases(options?: LeaseListOptions): Promise<AsyncIterable<LeasePage>>;
+  listLeaseKeys(id: bigint, start?: Uint8Array): Promise<LeaseKeyListing>;
   /**
    * Many independent writes in one request, up to `BATCH_OPERATIONS_MAX`. Not atomic: each has its own result and
    * revision, and others see them one by one. They run in this order unless some fail. Rejects only if an operation is

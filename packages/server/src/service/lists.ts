@@ -202,7 +202,7 @@ class HeldRevisions {
   /** The lowest held revision, or `revision` if that is lower. */
   neededFrom(revision: number): number {
     this.#forgetOld();
-    return Math.min(revision, ...this.#pins.values(), ...this.#left.values());
+    return [...this.#pins.values(), ...this.#left.values()].reduce((lowest, held) => Math.min(lowest, held), revision);
   }
 
   /** Releases all pins. */

@@ -227,9 +227,12 @@ export function checkListOptions(options: ListOptions): void {
   if (options.prefix !== undefined) checkPrefix(options.prefix);
   if (options.from !== undefined) checkBound(options.from, 'from');
   if (options.end !== undefined) checkBound(options.end, 'end');
-  const { limit } = options;
-  if (limit === undefined || (Number.isSafeInteger(limit) && limit >= 0)) return;
-  throw refused('limit', `limit ${String(limit)} is invalid`, '0 or more');
+  if (options.limit !== undefined) checkLimit(options.limit, 'limit');
+}
+
+export function checkLimit(limit: number, field: string): void {
+  if (Number.isSafeInteger(limit) && limit >= 0) return;
+  throw refused(field, `${field} ${String(limit)} is invalid`, '0 or more');
 }
 
 export function checkWatchOptions(options: WatchOptions): void {

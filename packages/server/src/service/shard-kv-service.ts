@@ -35,6 +35,9 @@ import type {
   IncrementResult,
   KvService,
   LeaseInfo,
+  LeaseKeyListing,
+  LeaseListOptions,
+  LeasePage,
   Listing,
   ListOptions,
   PutOptions,
@@ -47,6 +50,7 @@ import type {
   TxnResult,
   WriteOptions,
 } from './kv-service.js';
+import { LeaseLists } from './lease-lists.js';
 import { Lists } from './lists.js';
 import { failureError, outcomeError, sequenceReused, tooOldNodes } from './public-errors.js';
 import {
@@ -98,6 +102,7 @@ export class ShardKvService implements KvService {
   readonly #options: ServiceOptions;
   readonly #reader: ShardReader;
   readonly #lists: Lists;
+  readonly #leaseLists: LeaseLists;
   readonly #transactions: Transactions;
   readonly #hub: WatchHub;
   /** Commands are short-lived, so they can share memory blocks. */
@@ -111,6 +116,7 @@ export class ShardKvService implements KvService {
     this.#options = options;
     this.#reader = new ShardReader(shard, clock, options.requestTimeoutMs);
     this.#lists = new Lists(this.#reader, clock);
+    this.#leaseLists = new LeaseLists(this.#reader, clock);
     this.#transactions = new Transactions(
       (command, timeoutMs) => this.#propose(command, timeoutMs),
       this.#reader,
@@ -178,12 +184,20 @@ export class ShardKvService implements KvService {
     return this.#transactions.revokeLease(id, options);
   }
 
-  getLease(id: bigint, wantsKeys = false): ReturnType<Transactions['getLease']> {
-    return this.#transactions.getLease(id, wantsKeys);
+  getLease(id: bigint, wantsKeys = false): ReturnType<LeaseLists['getLease']> {
+    return this.#leaseLists.getLease(id, wantsKeys);
   }
 
   leases(): Promise<readonly LeaseInfo[]> {
-    return this.#transactions.leases();
+    return this.#leaseLists.leases();
+  }
+
+  listLeases(options: LeaseListOptions = {}): Promise<AsyncIterable<LeasePage>> {
+    return this.#leaseLists.listLeases(options);
+  }
+
+  listLeaseKeys(id: bigint, start?: Uint8Array): Promise<LeaseKeyListing> {
+    return this.#leaseLists.listLeaseKeys(id, start);
   }
 
   /** All commands are proposed in this turn, so that they can share log entries. */

@@ -13,7 +13,6 @@ import { CompactedError } from '@kvorum/core/kv/errors.js';
 import type { Outcome, TransactionOutcome } from '@kvorum/core/kv/outcome.js';
 import { SLICE_COST_MAX } from '@kvorum/core/kv/reader.js';
 import type { StateMachine } from '@kvorum/core/kv/state-machine.js';
-import { LEASES_MAX } from '@kvorum/core/kv/leases.js';
 import { encodeTransaction } from '@kvorum/core/kv/transaction-codec.js';
 import { keyAfter, KvorumError } from '@kvorum/protocol';
 import type {
@@ -28,7 +27,7 @@ import type {
   WriteOptions,
   WriteSession,
 } from './kv-service.js';
-import { leaseNotFound, outcomeError, sequenceReused, withoutAdvice } from './public-errors.js';
+import { outcomeError, sequenceReused, withoutAdvice } from './public-errors.js';
 import { checkIncrement, checkKey, checkLease, checkTtl, checkTxn } from './request-checks.js';
 import { copyRow, type ShardReader } from './shard-reader.js';
 
@@ -102,36 +101,6 @@ export class Transactions {
     const outcome = await this.#propose(encodeRevokeLease(id), timeoutMs);
     if (outcome.kind !== 'leaseRevoked') throw outcomeError(outcome);
     return { revision: outcome.revision, deleted: outcome.deleted };
-  }
-
-  async getLease(id: bigint, wantsKeys: boolean): Promise<LeaseInfo & { readonly keys: readonly Uint8Array[] }> {
-    checkLease(id, 1n);
-    return this.#reader.read({}, (machine) => {
-      const lease = machine.lease(id);
-      const remainingMs = lease === undefined ? 0 : lease.deadlineMs - this.#reader.shardTimeMs();
-      if (lease === undefined || remainingMs <= 0) throw leaseNotFound();
-      return { id, ttlMs: lease.ttlMs, remainingMs, keys: wantsKeys ? allKeys(machine, id) : [] };
-    });
-  }
-
-  async leases(): Promise<readonly LeaseInfo[]> {
-    return this.#reader.read({}, (machine) => {
-      const nowMs = this.#reader.shardTimeMs();
-      return machine.leases(0, LEASES_MAX).leases.flatMap(({ id, ttlMs, deadlineMs }) => {
-        return deadlineMs <= nowMs ? [] : [{ id, ttlMs, remainingMs: deadlineMs - nowMs }];
-      });
-    });
-  }
-}
-
-function allKeys(machine: StateMachine, lease: bigint): Uint8Array[] {
-  const keys: Uint8Array[] = [];
-  for (let from: Uint8Array | undefined; ; ) {
-    const slice = machine.leaseKeys(lease, from);
-    keys.push(...slice);
-    const last = slice.at(-1);
-    if (last === undefined) return keys;
-    from = keyAfter(last);
   }
 }
 

@@ -26,6 +26,8 @@ export function trustedKv(kv: KvService, misreader: { readonly hasMisread: boole
     revokeLease: (id, options) => kv.revokeLease(id, options),
     getLease: (id, wantsKeys) => kv.getLease(id, wantsKeys).then(check),
     leases: () => kv.leases().then(check),
+    listLeases: (options) => kv.listLeases(options).then(checked),
+    listLeaseKeys: (id, start) => kv.listLeaseKeys(id, start).then(check),
     openSession: (options) => kv.openSession(options),
     keepSession: (id, options) => kv.keepSession(id, options),
     closeSession: (id, options) => kv.closeSession(id, options),

@@ -241,6 +241,10 @@ export function readRevokeLeaseResponse(reader: ProtoReader, base: RevokeLeaseRe
 
 export interface GetLeaseRequest {
   readonly keyspace: string;
+  /** The first key to return. To continue after a key, add a zero byte to it. */
+  readonly start: Uint8Array;
+  /** The maximum number of keys; the answer also ends after about 1 MiB. 0 means all keys, which fails above 64 MiB. */
+  readonly limit: number;
   /** NOT_FOUND if the lease has ended. */
   readonly lease: bigint;
   /** Whether to return its keys. */
@@ -249,6 +253,8 @@ export interface GetLeaseRequest {
 
 const emptyGetLeaseRequest: GetLeaseRequest = {
   keyspace: '',
+  start: EMPTY_BYTES,
+  limit: 0,
   lease: 0n,
   keys: false,
 };
@@ -261,6 +267,8 @@ export function encodeGetLeaseRequest(message: Init<GetLeaseRequest>): Uint8Arra
 export function writeGetLeaseRequest(writer: ProtoWriter, message: Init<GetLeaseRequest>): void {
   if (message.keys) writer.bool(120, message.keys);
   if (message.lease) writer.uint64(112, message.lease);
+  if (message.limit) writer.uint64Number(80, message.limit);
+  if (message.start?.length) writer.bytes(66, message.start);
   if (message.keyspace) writer.string(26, message.keyspace);
 }
 
@@ -270,21 +278,27 @@ export function decodeGetLeaseRequest(bytes: Uint8Array): GetLeaseRequest {
 
 export function readGetLeaseRequest(reader: ProtoReader, base: GetLeaseRequest = emptyGetLeaseRequest): GetLeaseRequest {
   let keyspace = base.keyspace;
+  let start = base.start;
+  let limit = base.limit;
   let lease = base.lease;
   let keys = base.keys;
   while (reader.at < reader.end) {
     const tag = reader.tag();
     switch (tag) {
       case 26: keyspace = reader.string(); break;
+      case 66: start = reader.bytes(); break;
+      case 80: limit = reader.uint64Number(); break;
       case 112: lease = reader.uint64(); break;
       case 120: keys = reader.bool(); break;
       default: reader.skip(tag);
     }
   }
-  return { keyspace, lease, keys };
+  return { keyspace, start, limit, lease, keys };
 }
 
 export interface GetLeaseResponse {
+  /** The limit has left out keys. */
+  readonly more: boolean;
   /** The time to live that was granted. */
   readonly ttlMs: number;
   readonly lease: bigint;
@@ -295,6 +309,7 @@ export interface GetLeaseResponse {
 }
 
 const emptyGetLeaseResponse: GetLeaseResponse = {
+  more: false,
   ttlMs: 0,
   lease: 0n,
   keys: [],
@@ -311,6 +326,7 @@ export function writeGetLeaseResponse(writer: ProtoWriter, message: Init<GetLeas
   if (message.keys) writer.messages(122, message.keys, writeLeaseKey);
   if (message.lease) writer.uint64(112, message.lease);
   if (message.ttlMs) writer.uint64Number(96, message.ttlMs);
+  if (message.more) writer.bool(56, message.more);
 }
 
 export function decodeGetLeaseResponse(bytes: Uint8Array): GetLeaseResponse {
@@ -318,6 +334,7 @@ export function decodeGetLeaseResponse(bytes: Uint8Array): GetLeaseResponse {
 }
 
 export function readGetLeaseResponse(reader: ProtoReader, base: GetLeaseResponse = emptyGetLeaseResponse): GetLeaseResponse {
+  let more = base.more;
   let ttlMs = base.ttlMs;
   let lease = base.lease;
   const keys: LeaseKey[] = base === emptyGetLeaseResponse ? [] : (base.keys as LeaseKey[]);
@@ -325,6 +342,7 @@ export function readGetLeaseResponse(reader: ProtoReader, base: GetLeaseResponse
   while (reader.at < reader.end) {
     const tag = reader.tag();
     switch (tag) {
+      case 56: more = reader.bool(); break;
       case 96: ttlMs = reader.uint64Number(); break;
       case 112: lease = reader.uint64(); break;
       case 122: keys.push(reader.item().message(readLeaseKey)); break;
@@ -332,7 +350,7 @@ export function readGetLeaseResponse(reader: ProtoReader, base: GetLeaseResponse
       default: reader.skip(tag);
     }
   }
-  return { ttlMs, lease, keys, remainingMs };
+  return { more, ttlMs, lease, keys, remainingMs };
 }
 
 export interface LeaseKey {
@@ -370,10 +388,16 @@ export function readLeaseKey(reader: ProtoReader, base: LeaseKey = emptyLeaseKey
 
 export interface ListLeasesRequest {
   readonly keyspace: string;
+  /** The maximum number of leases; 0 means no limit. 100,000 leases fit into the 4 MiB that most clients accept. */
+  readonly limit: number;
+  /** Continues a list, on any node: the cursor of the last answer. */
+  readonly cursor: number;
 }
 
 const emptyListLeasesRequest: ListLeasesRequest = {
   keyspace: '',
+  limit: 0,
+  cursor: 0,
 };
 
 export function encodeListLeasesRequest(message: Init<ListLeasesRequest>): Uint8Array {
@@ -382,6 +406,8 @@ export function encodeListLeasesRequest(message: Init<ListLeasesRequest>): Uint8
 
 /** Writes the fields in descending order, as ProtoWriter requires. */
 export function writeListLeasesRequest(writer: ProtoWriter, message: Init<ListLeasesRequest>): void {
+  if (message.cursor) writer.uint64Number(88, message.cursor);
+  if (message.limit) writer.uint64Number(80, message.limit);
   if (message.keyspace) writer.string(26, message.keyspace);
 }
 
@@ -391,23 +417,30 @@ export function decodeListLeasesRequest(bytes: Uint8Array): ListLeasesRequest {
 
 export function readListLeasesRequest(reader: ProtoReader, base: ListLeasesRequest = emptyListLeasesRequest): ListLeasesRequest {
   let keyspace = base.keyspace;
+  let limit = base.limit;
+  let cursor = base.cursor;
   while (reader.at < reader.end) {
     const tag = reader.tag();
     switch (tag) {
       case 26: keyspace = reader.string(); break;
+      case 80: limit = reader.uint64Number(); break;
+      case 88: cursor = reader.uint64Number(); break;
       default: reader.skip(tag);
     }
   }
-  return { keyspace };
+  return { keyspace, limit, cursor };
 }
 
 /** Without keys. */
 export interface ListLeasesResponse {
   readonly leases: readonly GetLeaseResponse[];
+  /** Where the list continues; 0 at its end. */
+  readonly cursor: number;
 }
 
 const emptyListLeasesResponse: ListLeasesResponse = {
   leases: [],
+  cursor: 0,
 };
 
 export function encodeListLeasesResponse(message: Init<ListLeasesResponse>): Uint8Array {
@@ -416,6 +449,7 @@ export function encodeListLeasesResponse(message: Init<ListLeasesResponse>): Uin
 
 /** Writes the fields in descending order, as ProtoWriter requires. */
 export function writeListLeasesResponse(writer: ProtoWriter, message: Init<ListLeasesResponse>): void {
+  if (message.cursor) writer.uint64Number(88, message.cursor);
   if (message.leases) writer.messages(10, message.leases, writeGetLeaseResponse);
 }
 
@@ -425,12 +459,14 @@ export function decodeListLeasesResponse(bytes: Uint8Array): ListLeasesResponse 
 
 export function readListLeasesResponse(reader: ProtoReader, base: ListLeasesResponse = emptyListLeasesResponse): ListLeasesResponse {
   const leases: GetLeaseResponse[] = base === emptyListLeasesResponse ? [] : (base.leases as GetLeaseResponse[]);
+  let cursor = base.cursor;
   while (reader.at < reader.end) {
     const tag = reader.tag();
     switch (tag) {
       case 10: leases.push(reader.item().message(readGetLeaseResponse)); break;
+      case 88: cursor = reader.uint64Number(); break;
       default: reader.skip(tag);
     }
   }
-  return { leases };
+  return { leases, cursor };
 }

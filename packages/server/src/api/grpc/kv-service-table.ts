@@ -12,11 +12,12 @@ import type { DeleteRequest, DeleteResponse, SetRequest, SetResponse } from '@kv
 import type { DeleteResult, GetResult, KvService, NodeInfo, PutResult } from '../../service/kv-service.js';
 import { BATCH_OPERATIONS_MAX } from '../../service/request-checks.js';
 import { refused } from '../../service/refused.js';
+import { keepLease, leaseMethods } from './leases.js';
 import { type Rows, openList } from './list.js';
 import { checkKeyspace, lifetimeOf, readOptions, writeOptions } from './requests.js';
 import type { ServedCalls } from './served-calls.js';
 import { getServers } from './servers.js';
-import { incrementKey, keepLease, txnMethods } from './txn.js';
+import { incrementKey, txnMethods } from './txn.js';
 import type { WatchStreams } from './watch.js';
 
 /** The response header of List with the revision that it shows. */
@@ -60,6 +61,7 @@ export function kvServiceTable({ kv, info, calls, watches }: TableDeps): Service
     [watch.path, calls.stream('Watch', watch, (request, timeoutMs, call) => watches.open(request, timeoutMs, call))],
     ...sessionMethods(kv, calls),
     ...txnMethods(kv, calls),
+    ...leaseMethods(kv, calls),
   ]);
 }
 

@@ -5,6 +5,9 @@
  * `requestBytesMax`.
  */
 export const MESSAGE_BYTES_MAX = 4 * 1024 * 1024;
+/** Keys in the answer of GetLease: without a limit, and with one. */
+export const LEASE_KEYS_BYTES_MAX = 64 * 1024 * 1024;
+export const LEASE_KEYS_PAGE_BYTES = 1024 * 1024;
 /** How often the health service checks whether the node is ready. */
 export const HEALTH_POLL_MS = 1_000;
 /** Keys and values of the changes in one response of a watch; a single revision may have more. */

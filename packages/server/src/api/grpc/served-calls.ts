@@ -28,6 +28,10 @@ export type StreamAnswer<Request, Response> = (
   call: ServerCall,
 ) => AsyncIterable<Response>;
 
+interface Encoder<Response> {
+  encode(response: Response): Uint8Array;
+}
+
 /** With these errors, the client should ask the leader next. */
 const leaderCodes: ReadonlySet<string> = new Set(['UNAVAILABLE', 'STOPPED', 'CORRUPT', 'TIMEOUT']);
 
@@ -40,8 +44,8 @@ export class ServedCalls {
 
   unary<Request, Response>(
     name: GrpcMethodName,
-    shape: MethodShape<Request, Response>,
-    answer: Answer<Request, Init<Response>>,
+    shape: { readonly request: MessageCodec<Request>; readonly response: Encoder<Response> },
+    answer: Answer<Request, NoInfer<Response>>,
   ): Method {
     return unary(requestCodec(shape.request), responseCodec(shape.response), (request, call) => {
       const startMs = this.#begin();
@@ -164,7 +168,7 @@ function requestCodec<Request>(codec: MessageCodec<Request>): Codec<Request> {
   };
 }
 
-function responseCodec<Response>(codec: MessageCodec<Response>): Codec<Init<Response>> {
+function responseCodec<Response>(codec: Encoder<Response>): Codec<Response> {
   return {
     encode: (response) => codec.encode(response),
     decode: () => {

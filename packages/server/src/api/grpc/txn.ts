@@ -1,17 +1,11 @@
 /**
- * Transactions, counters and leases of kvorum.v1. Byte fields of a request are only valid until the first `await`, so
+ * Transactions and counters of kvorum.v1. Byte fields of a request are only valid until the first `await`, so
  * fields that are needed later are copied.
  */
 import type { Method } from '@kvorum/grpc';
 import type { Compare } from '@kvorum/core/kv/transaction.js';
 import type { Init } from '@kvorum/protocol';
 import { kvMethods } from '@kvorum/protocol/kvorum/v1/kv.js';
-import type {
-  GetLeaseResponse,
-  KeepAliveLeaseRequest,
-  KeepAliveLeaseResponse,
-  ListLeasesResponse,
-} from '@kvorum/protocol/kvorum/v1/lease.js';
 import type {
   Txn as TxnMessage,
   TxnCompare,
@@ -23,7 +17,6 @@ import type { IncrementRequest } from '@kvorum/protocol/kvorum/v1/write.js';
 import type {
   IncrementResult,
   KvService,
-  LeaseInfo,
   Txn,
   TxnBranchResult,
   TxnOperation,
@@ -47,7 +40,6 @@ export function txnMethods(kv: KvService, calls: ServedCalls): [string, Method][
         return txnResponse(result, result.revision, result.isCompacted);
       }),
     ],
-    ...leaseMethods(kv, calls),
   ];
 }
 
@@ -61,63 +53,6 @@ export function incrementKey(
   const session = sessionOf(request);
   const ownMs = ttlMs === 0 ? undefined : ttlMs;
   return kv.increment(key, { by: by === 0 ? 1 : by, min, max, ttlMs: ownMs, session, timeoutMs });
-}
-
-export function keepLease(
-  kv: Pick<KvService, 'keepLease'>,
-  { keyspace, lease }: KeepAliveLeaseRequest,
-  timeoutMs: number | undefined,
-): Promise<KeepAliveLeaseResponse> {
-  checkKeyspace(keyspace, true);
-  return kv.keepLease(lease, { timeoutMs });
-}
-
-function leaseMethods(kv: KvService, calls: ServedCalls): [string, Method][] {
-  const { grantLease, keepAliveLease, revokeLease, getLease, listLeases } = kvMethods;
-  return [
-    [
-      grantLease.path,
-      calls.unary('GrantLease', grantLease, async ({ keyspace, ttlMs, lease }, timeoutMs) => {
-        checkKeyspace(keyspace, true);
-        const granted = await kv.grantLease(ttlMs, lease, { timeoutMs });
-        return { lease: granted.id, ttlMs: granted.ttlMs };
-      }),
-    ],
-    [
-      keepAliveLease.path,
-      calls.unary('KeepAliveLease', keepAliveLease, (request, timeoutMs) => keepLease(kv, request, timeoutMs)),
-    ],
-    [
-      revokeLease.path,
-      calls.unary('RevokeLease', revokeLease, ({ keyspace, lease }, timeoutMs) => {
-        checkKeyspace(keyspace, true);
-        return kv.revokeLease(lease, { timeoutMs });
-      }),
-    ],
-    [
-      getLease.path,
-      calls.unary(
-        'GetLease',
-        getLease,
-        async ({ keyspace, lease, keys: wantsKeys }): Promise<Init<GetLeaseResponse>> => {
-          checkKeyspace(keyspace, false);
-          const { keys, ...found } = await kv.getLease(lease, wantsKeys);
-          return { ...leaseResponse(found), keys: keys.map((key) => ({ key })) };
-        },
-      ),
-    ],
-    [
-      listLeases.path,
-      calls.unary('ListLeases', listLeases, async ({ keyspace }): Promise<Init<ListLeasesResponse>> => {
-        checkKeyspace(keyspace, false);
-        return { leases: (await kv.leases()).map(leaseResponse) };
-      }),
-    ],
-  ];
-}
-
-function leaseResponse({ id, ttlMs, remainingMs }: LeaseInfo): Init<GetLeaseResponse> {
-  return { lease: id, ttlMs, remainingMs };
 }
 
 function txnOf(message: TxnMessage | undefined): Txn {

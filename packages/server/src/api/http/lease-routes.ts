@@ -4,6 +4,7 @@ import type { KvService, LeaseInfo } from '../../service/kv-service.js';
 import { refused } from '../../service/refused.js';
 import type { Exchange } from './exchange.js';
 import { byteField } from './ndjson.js';
+import { PacedWriter } from './paced-writer.js';
 import { parseLease, parseQuery, type Query, type QueryName } from './query.js';
 
 export const LEASES_PATH = '/leases';
@@ -11,8 +12,8 @@ export const LEASES_PATH = '/leases';
 interface LeaseRoute {
   readonly isChange: boolean;
   readonly parameters: readonly QueryName[];
-  /** Resolves with the response's JSON. */
-  readonly answer: (kv: KvService, query: Query, id: bigint) => Promise<string>;
+  /** Resolves with the response's JSON; in pieces if it can be long. */
+  readonly answer: (kv: KvService, query: Query, id: bigint) => Promise<string | AsyncIterable<string>>;
 }
 
 type LeaseRoutes = Readonly<Record<string, LeaseRoute>>;
@@ -37,17 +38,53 @@ export function serveLeases(exchange: Exchange, kv: KvService, rest: string, que
   if (route.isChange) exchange.beginWrite();
   const query = parseQuery(queryText, route.parameters);
   const id = idText === undefined ? 0n : parseLease(idText, 'id');
-  route.answer(kv, query, id).then(
-    (json) => exchange.sendJsonText(200, json, ['Cache-Control', 'no-store']),
-    (error: unknown) => exchange.fail(error),
-  );
+  route
+    .answer(kv, query, id)
+    .then((json) => send(exchange, json))
+    .catch((error: unknown) => (exchange.response.headersSent ? exchange.breakOff(error) : exchange.fail(error)));
+}
+
+/** A short answer is sent whole, a long one as fast as the client reads. */
+async function send(exchange: Exchange, json: string | AsyncIterable<string>): Promise<void> {
+  const { response } = exchange;
+  const headers = ['Cache-Control', 'no-store'];
+  const writer = new PacedWriter(exchange);
+  if (typeof json === 'string') writer.add(json);
+  else {
+    for await (const piece of json) {
+      if (exchange.isGone) return;
+      if (!writer.add(piece)) continue;
+      if (!response.headersSent) exchange.begin(200, [...headers, 'Content-Type', 'application/json']);
+      await writer.flush();
+    }
+  }
+  if (response.headersSent) response.end(`${writer.takeRest()}\n`);
+  else exchange.sendJsonText(200, writer.takeRest(), headers);
+}
+
+/** An object whose last field is a list; `head` ends with the colon of that field. */
+async function* withList<Page>(
+  head: string,
+  pages: AsyncIterable<Page>,
+  fieldsOf: (page: Page) => readonly string[],
+): AsyncGenerator<string> {
+  yield `${head}[`;
+  let comma = '';
+  for await (const page of pages) {
+    const items = fieldsOf(page);
+    if (items.length === 0) continue;
+    yield `${comma}{${items.join('},{')}}`;
+    comma = ',';
+  }
+  yield ']}';
 }
 
 const allLeases: LeaseRoutes = {
   GET: {
     isChange: false,
-    parameters: [],
-    answer: async (kv) => `{"leases":[${(await kv.leases()).map((lease) => `{${leaseFields(lease)}}`).join()}]}`,
+    parameters: ['limit'],
+    answer: async (kv, { limit }) =>
+      withList('{"leases":', await kv.listLeases({ limit }), ({ leases }) => leases.map(leaseFields)),
   },
   POST: {
     isChange: true,
@@ -64,9 +101,9 @@ const oneLease: LeaseRoutes = {
     isChange: false,
     parameters: ['keys'],
     answer: async (kv, { keys: wantsKeys = false }, id) => {
-      const { keys, ...lease } = await kv.getLease(id, wantsKeys);
-      const shown = wantsKeys ? `,"keys":[${keys.map((key) => `{${byteField('key', key)}}`).join()}]` : '';
-      return `{${leaseFields(lease)}${shown}}`;
+      const { lease, pages } = await kv.listLeaseKeys(id);
+      if (!wantsKeys) return `{${leaseFields(lease)}}`;
+      return withList(`{${leaseFields(lease)},"keys":`, pages, (keys) => keys.map((key) => byteField('key', key)));
     },
   },
   DELETE: {

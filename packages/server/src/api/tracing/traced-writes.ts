@@ -17,6 +17,8 @@ export function traceWrites(tracer: CallTracer, kv: KvService): KvService {
     revokeLease: (id, options) => tracer.inside('kvorum.revokeLease', () => kv.revokeLease(id, options)),
     getLease: (id, wantsKeys) => kv.getLease(id, wantsKeys),
     leases: () => kv.leases(),
+    listLeases: (options) => kv.listLeases(options),
+    listLeaseKeys: (id, start) => kv.listLeaseKeys(id, start),
     compact: (revision) => tracer.inside('kvorum.compact', () => kv.compact(revision)),
     get: (key, options) => kv.get(key, options),
     list: (options) => kv.list(options),

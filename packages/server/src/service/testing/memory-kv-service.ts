@@ -98,6 +98,8 @@ export class MemoryKvService implements KvService {
   readonly revokeLease = refuse;
   readonly getLease = refuse;
   readonly leases = refuse;
+  readonly listLeases = refuse;
+  readonly listLeaseKeys = refuse;
 
   async get(key: Uint8Array, options: ReadOptions = {}): Promise<GetResult> {
     await this.gate('get', options);
