@@ -1,4 +1,6 @@
 /** Prints text for people, and a line of JSON for programs. */
+import { once } from 'node:events';
+import type { Writable } from 'node:stream';
 import { CommandError } from './command-error.js';
 
 export interface Printer {
@@ -13,6 +15,11 @@ export function printLines(stream: Printer, lines: readonly string[]): void {
   for (const line of lines) printLine(stream, line);
 }
 
+/** For long output: waits while the reader is behind, so that the text does not pile up in memory. */
+export async function printPaced(stream: Writable, text: string): Promise<void> {
+  if (!stream.write(text)) await once(stream, 'drain');
+}
+
 export function printJson(stream: Printer, value: unknown): void {
   stream.write(`${JSON.stringify(value)}\n`);
 }
@@ -20,7 +27,7 @@ export function printJson(stream: Printer, value: unknown): void {
 /** Aligns rows in columns. */
 export function formatTable(header: readonly string[], rows: readonly (readonly string[])[]): readonly string[] {
   const all = [header, ...rows];
-  const widths = header.map((_, column) => Math.max(...all.map((row) => (row[column] ?? '').length)));
+  const widths = header.map((_, column) => all.reduce((width, row) => Math.max(width, row[column]?.length ?? 0), 0));
   return all.map((row) =>
     row
       .map((cell, column) => (column === row.length - 1 ? cell : cell.padEnd(widths[column] ?? 0)))

@@ -9,7 +9,14 @@ export {
 } from './errors.js';
 export { errorDetail, errorFromDetail, errorFromGrpc, type GrpcStatus, grpcStatus } from './grpc-status.js';
 export { keyAfter, prefixEnd } from './key-range.js';
-export { clientPortDefault, gossipPortDefault, keyBytesMax, peerPortDefault, requestBytesMax } from './limits.js';
+export {
+  clientPortDefault,
+  gossipPortDefault,
+  keyBytesMax,
+  peerPortDefault,
+  requestBytesMax,
+  txnOperationsMax,
+} from './limits.js';
 export { systemWords } from './system-words.js';
 export type { Init, MessageCodec, MethodShape } from './wire/message.js';
 export { ProtoError } from './wire/proto-error.js';

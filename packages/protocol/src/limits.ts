@@ -4,6 +4,8 @@
 export const keyBytesMax = 64 * 1024;
 /** The maximum size of a request with key, value and framing: 1.5 MiB, as in etcd. */
 export const requestBytesMax = 1536 * 1024;
+/** The maximum number of comparisons in a transaction, and of operations in each of its branches. */
+export const txnOperationsMax = 128;
 /** The default client port. */
 export const clientPortDefault = 2379;
 /** The default peer port. */

@@ -6,23 +6,43 @@ import { UNKNOWN_OUTCOME_HINT } from './client-failure.js';
 import type { ConnectionFlags } from './connection.js';
 import { readEndpoints } from './endpoint.js';
 import { readShown, type ShownAnswer } from './json-answer.js';
+import { type ListPiece, readList } from './json-list.js';
+import type { HttpAnswer } from './request.js';
 
 /** The same as the client's default. */
 const REQUEST_MS = 10_000;
 /** How much longer the command waits than the node, in milliseconds. */
 const GRACE_MS = 2_000;
 
-/** @param target the path and query, without the timeout parameter, which is added here */
-export function askKeys<T>(
+type KeysRequest = Pick<AnyRequest, 'method' | 'target' | 'body'>;
+
+/** @param request its target has no timeout parameter, which is added here */
+export async function askKeys<T>(
   terminal: Terminal,
   flags: ConnectionFlags,
-  { method, target, body }: Pick<AnyRequest, 'method' | 'target' | 'body'>,
+  request: KeysRequest,
   schema: z.ZodType<T>,
 ): Promise<ShownAnswer<T>> {
+  return readShown(await send(terminal, flags, request), schema, unexpected(request.target));
+}
+
+/** Reads a list of any length; see {@link readList}. */
+export async function* askList<T>(
+  terminal: Terminal,
+  flags: ConnectionFlags,
+  target: string,
+  schema: z.ZodType<T>,
+): AsyncGenerator<ListPiece<T>> {
+  yield* readList(await send(terminal, flags, { method: 'GET', target }), schema, unexpected(target));
+}
+
+function send(terminal: Terminal, flags: ConnectionFlags, { method, target, body }: KeysRequest): Promise<HttpAnswer> {
   const timeoutMs = flags.timeout ?? REQUEST_MS;
   const timeout = method === 'GET' ? '' : `${target.includes('?') ? '&' : '?'}timeout=${timeoutMs}`;
   const request = { method, target: target + timeout, body, waitMs: timeoutMs + GRACE_MS };
-  return askAny(readEndpoints(flags, terminal.env), { ...request, unknownHint: UNKNOWN_OUTCOME_HINT }).then((answer) =>
-    readShown(answer, schema, `unexpected answer to ${target}; check that --endpoint is the address of a kvorum node`),
-  );
+  return askAny(readEndpoints(flags, terminal.env), { ...request, unknownHint: UNKNOWN_OUTCOME_HINT });
+}
+
+function unexpected(target: string): string {
+  return `unexpected answer to ${target}; check that --endpoint is the address of a kvorum node`;
 }

@@ -15,6 +15,8 @@ import type { Endpoint } from './endpoint.js';
 export type HttpMethod = 'GET' | 'PUT' | 'POST' | 'DELETE';
 
 export interface HttpAnswer {
+  /** Of the request. */
+  readonly method: HttpMethod;
   readonly status: number;
   readonly headers: IncomingHttpHeaders;
   /** Not read yet. */
@@ -23,7 +25,7 @@ export interface HttpAnswer {
 
 /** How long connecting may take before the next endpoint is tried. */
 const CONNECT_TIMEOUT_MS = 3000;
-/** How long reading a body may take. Bodies are never larger than a request. */
+/** How long reading a body may take. */
 const BODY_TIMEOUT_MS = 60_000;
 
 /** The start of the error message when the headers arrived but the body was incomplete. */
@@ -88,7 +90,7 @@ export function ask(
     request.on('response', (answer) => {
       clearTimeout(timer);
       clearTimeout(connectTimer);
-      resolve({ status: answer.statusCode ?? 0, headers: answer.headers, body: answer });
+      resolve({ method, status: answer.statusCode ?? 0, headers: answer.headers, body: answer });
     });
     request.on('error', (error) => {
       clearTimeout(timer);

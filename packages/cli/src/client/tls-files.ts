@@ -1,10 +1,10 @@
 /** Finds and reads the certificate files of client commands. */
-import { readFileSync } from 'node:fs';
 import type { ClientTls } from '@kvorum/client';
 import { tlsCodeOf } from '@kvorum/client/internal/base/errors.js';
 import { readTlsPart } from '@kvorum/client/internal/base/tls.js';
 import { contentForPath } from '@kvorum/server/options/file-content.js';
 import { CommandError, wordsOf } from '../command-error.js';
+import { PEM_FILE_BYTES_MAX, readSmallFile } from '../input.js';
 import { readVariable, type Variables } from '../config/variables.js';
 
 /** Paths of PEM files, and the name that servers must have. */
@@ -79,7 +79,7 @@ function readPem(name: FileName, given: Given | undefined): string | undefined {
 
 function readBytes(name: FileName, { setting, value: path }: Given): Buffer {
   try {
-    return readFileSync(path);
+    return readSmallFile(path, PEM_FILE_BYTES_MAX);
   } catch (error) {
     // If the value is a key instead of a path, the message must not contain it.
     const likeness = contentForPath(path);

@@ -1,8 +1,8 @@
 /** `kvorum certs show`: shows any certificate. */
-import { readFile } from 'node:fs/promises';
 import { Command } from 'commander';
 import { type Described, describeCertificates } from '../certs/describe.js';
 import { CommandError, wordsOf } from '../command-error.js';
+import { PEM_FILE_BYTES_MAX, readSmallFile } from '../input.js';
 import { printJson, printLine } from '../output.js';
 import type { Terminal } from '../terminal.js';
 
@@ -16,8 +16,8 @@ export function showCertificateCommand(terminal: Terminal): Command {
     .argument('<file>', 'a PEM file with certificates')
     .option('--json', 'print JSON')
     .addHelpText('after', '\nExamples:\n  kvorum certs show certs/node-1.crt\n  kvorum certs show certs/ca.crt --json')
-    .action(async (file: string, { json }: { readonly json?: boolean }) => {
-      const certificates = await readCertificates(file);
+    .action((file: string, { json }: { readonly json?: boolean }) => {
+      const certificates = readCertificates(file);
       if (json === true) {
         printJson(terminal.stdout, { file, certificates });
         return;
@@ -27,12 +27,15 @@ export function showCertificateCommand(terminal: Terminal): Command {
     });
 }
 
-async function readCertificates(file: string): Promise<readonly Described[]> {
+function readCertificates(file: string): readonly Described[] {
   const fail = (message: string, cause: unknown): CommandError =>
     new CommandError('failed', message, { code: 'NO_CERTIFICATE', cause });
-  const pem = await readFile(file).catch((error: unknown) => {
+  let pem: Buffer;
+  try {
+    pem = readSmallFile(file, PEM_FILE_BYTES_MAX);
+  } catch (error) {
     throw fail(`cannot read ${file}: ${wordsOf(error)}`, error);
-  });
+  }
   try {
     return describeCertificates(pem);
   } catch (error) {

@@ -3,12 +3,11 @@
  * can see the arguments of a process.
  */
 import { randomBytes } from 'node:crypto';
-import { readFile } from 'node:fs/promises';
 import { contentForPath } from '@kvorum/server/options/file-content.js';
 import { Command } from 'commander';
 import { askGossipKeys, type GossipKeyRequest, type SeenGossipKeys } from '../client/gossip-keys.js';
 import { CommandError, wordsOf } from '../command-error.js';
-import { readInput } from '../input.js';
+import { readInput, readSmallFile } from '../input.js';
 import { formatTable, printJson, printLine, printLines } from '../output.js';
 import type { Terminal } from '../terminal.js';
 import { addClientFlags, type ClientFlags } from './client-flags.js';
@@ -86,7 +85,7 @@ function keyCommand(terminal: Terminal, verb: 'install' | 'rotate', summary: str
   return addChangeFlags(command)
     .addHelpText('after', `\nExample:\n  kvorum gossip-keys ${verb} new.key`)
     .action(async (file: string, { force: isForced, ...flags }: ChangeFlags) => {
-      const keys = file === '-' ? await readInput(terminal, FILE_BYTES_MAX) : await readKeyFile(file);
+      const keys = file === '-' ? await readInput(terminal, FILE_BYTES_MAX) : readKeyFile(file);
       await ask(terminal, flags, { verb, keys, isForced });
     });
 }
@@ -123,9 +122,9 @@ function addChangeFlags(command: Command): Command {
   return addClientFlags(command, 'time limit for the whole change (default: 60s)').option('--force', forced);
 }
 
-async function readKeyFile(path: string): Promise<Uint8Array> {
+function readKeyFile(path: string): Uint8Array {
   try {
-    return await readFile(path);
+    return readSmallFile(path, FILE_BYTES_MAX);
   } catch (error) {
     const likeness = contentForPath(path);
     if (likeness !== undefined) {

@@ -4,10 +4,11 @@ import { showQuantity } from '@kvorum/client/internal/base/quantity.js';
 import { Command, Option } from 'commander';
 import { z } from 'zod';
 import { bytesOfField, showOnOneLine } from '../bytes-text.js';
-import { askKeys } from '../client/ask-keys.js';
+import { askKeys, askList } from '../client/ask-keys.js';
+import type { ListPiece } from '../client/json-list.js';
 import { CommandError } from '../command-error.js';
 import { listenForStop } from '../node/stop-requests.js';
-import { formatTable, printJson, printLine, printLines } from '../output.js';
+import { formatTable, printJson, printLine, printLines, printPaced } from '../output.js';
 import type { Terminal } from '../terminal.js';
 import { addClientFlags, type ClientFlags, readLease, readTtl } from './client-flags.js';
 
@@ -28,6 +29,9 @@ Example of a service that is listed while it runs:
 
 /** The upper bound for a pause, because timers overflow with very long delays. */
 const PAUSE_MS_MAX = 86_400_000;
+
+/** A longer list is aligned and printed in parts of this many rows. */
+const TABLE_ROWS = 10_000;
 
 export function leaseCommand(terminal: Terminal): Command {
   return new Command('lease')
@@ -62,9 +66,8 @@ function listCommand(terminal: Terminal): Command {
   return addClientFlags(new Command('list').alias('ls').summary('show all leases'))
     .addHelpText('after', '\nExample:\n  kvorum lease list')
     .action(async (flags: ClientFlags) => {
-      const { shown, raw } = await askKeys(terminal, flags, { method: 'GET', target: '/leases' }, leases);
-      if (flags.json === true) printJson(terminal.stdout, raw);
-      else printLines(terminal.stdout, tableOf(shown.leases));
+      const pieces = askList(terminal, flags, '/leases', leases);
+      await (flags.json === true ? printPieces(terminal, pieces) : printLeases(terminal, pieces));
     });
 }
 
@@ -73,18 +76,8 @@ function showCommand(terminal: Terminal): Command {
     .alias('timetolive')
     .addHelpText('after', '\nExample:\n  kvorum lease show 7')
     .action(async (id: bigint, flags: ClientFlags) => {
-      const target = `/leases/${id}?keys`;
-      const { shown, raw } = await askKeys(terminal, flags, { method: 'GET', target }, leaseWithKeys);
-      if (flags.json === true) {
-        printJson(terminal.stdout, raw);
-        return;
-      }
-      const keys = shown.keys.map(({ key, keyBase64 }) => bytesOfField(key, keyBase64));
-      printLines(terminal.stdout, [
-        ...tableOf([shown]),
-        '',
-        ...(keys.length === 0 ? ['no keys'] : keys.map(showOnOneLine)),
-      ]);
+      const pieces = askList(terminal, flags, `/leases/${id}?keys`, leaseWithKeys);
+      await (flags.json === true ? printPieces(terminal, pieces) : printKeys(terminal, pieces));
     });
 }
 
@@ -150,6 +143,44 @@ async function keepAliveOn(terminal: Terminal, flags: ClientFlags, { id, ttlMs }
   } finally {
     stop.close();
   }
+}
+
+async function printPieces({ stdout }: Terminal, pieces: AsyncIterable<ListPiece<unknown>>): Promise<void> {
+  for await (const { text } of pieces) await printPaced(stdout, text);
+}
+
+async function printLeases(
+  { stdout }: Terminal,
+  pieces: AsyncIterable<ListPiece<z.infer<typeof leases>>>,
+): Promise<void> {
+  let waiting: Lease[] = [];
+  let printedHeaders = 0;
+  const print = async (rows: readonly Lease[]): Promise<void> => {
+    await printPaced(stdout, linesOf(tableOf(rows).slice(printedHeaders)));
+    printedHeaders = 1;
+  };
+  for await (const { shown } of pieces) {
+    waiting = waiting.concat(shown.leases);
+    while (waiting.length >= TABLE_ROWS) await print(waiting.splice(0, TABLE_ROWS));
+  }
+  await print(waiting);
+}
+
+async function printKeys(
+  { stdout }: Terminal,
+  pieces: AsyncIterable<ListPiece<z.infer<typeof leaseWithKeys>>>,
+): Promise<void> {
+  let isFirst = true;
+  for await (const { shown } of pieces) {
+    const keys = shown.keys.map(({ key, keyBase64 }) => showOnOneLine(bytesOfField(key, keyBase64)));
+    if (isFirst) printLines(stdout, [...tableOf([shown]), '', ...(keys.length === 0 ? ['no keys'] : [])]);
+    isFirst = false;
+    await printPaced(stdout, linesOf(keys));
+  }
+}
+
+function linesOf(lines: readonly string[]): string {
+  return lines.map((line) => `${line}\n`).join('');
 }
 
 function tableOf(shown: readonly Lease[]): readonly string[] {

@@ -1,5 +1,4 @@
 /** `kvorum ls`: lists keys. */
-import { once } from 'node:events';
 import type { Client, KeyValue, ListOptions } from '@kvorum/client';
 import { prefixEnd } from '@kvorum/protocol';
 import { decodeCursor, encodeCursor } from '@kvorum/server/internal/api/http/cursor.js';
@@ -8,7 +7,7 @@ import { byteField, showOnOneLine } from '../bytes-text.js';
 import { withClient } from '../client/connection.js';
 import { explainFailure } from '../client/client-failure.js';
 import { CommandError } from '../command-error.js';
-import { printJson, printLine } from '../output.js';
+import { printJson, printLine, printPaced } from '../output.js';
 import type { Terminal } from '../terminal.js';
 import { addClientFlags, type ClientFlags, limitOption, revisionOption, serializableOption } from './client-flags.js';
 
@@ -84,7 +83,7 @@ async function list(terminal: Terminal, client: Client, flags: LsFlags, options:
       }
       rows += 1;
       const text = isJson ? JSON.stringify(jsonRow(row, keysOnly)) : showRow(row, keysOnly);
-      if (!terminal.stdout.write(`${text}\n`)) await once(terminal.stdout, 'drain');
+      await printPaced(terminal.stdout, `${text}\n`);
     }
   } catch (error) {
     throw rows === 0 ? error : incomplete(error);

@@ -1,4 +1,5 @@
 /** Parses transactions as people type them, including the format of etcdctl, into the JSON of the HTTP API. */
+import { txnOperationsMax } from '@kvorum/protocol';
 import { CommandError } from '../command-error.js';
 
 /** An entry of `if`, `then` or `else`. */
@@ -15,6 +16,10 @@ interface Word {
   /** A quoted word is never an option. */
   readonly isQuoted: boolean;
 }
+
+const SECTIONS = 3;
+/** How much of a wrong line an error quotes. */
+const QUOTED_CHARS_MAX = 200;
 
 const QUOTED = `"(?:[^"\\\\]|\\\\.)*"|'[^']*'`;
 const comparison = new RegExp(
@@ -145,6 +150,10 @@ export function txnBody(
   success: readonly string[],
   failure: readonly string[],
 ): TxnBody {
+  if (Math.max(comparisons.length, success.length, failure.length) > txnOperationsMax) {
+    const allowed = `up to ${txnOperationsMax} comparisons, and up to ${txnOperationsMax} requests in each of the two branches`;
+    throw new CommandError('usage', `the transaction is too large; allowed: ${allowed}`, { code: 'INVALID_ARGUMENT' });
+  }
   // An array, which is never awaited.
   // oxlint-disable-next-line unicorn/no-thenable
   return { if: comparisons.map(readComparison), then: success.map(readRequest), else: failure.map(readRequest) };
@@ -155,9 +164,9 @@ export function txnBody(
  */
 export function readLines(text: string): TxnBody {
   const parts: string[][] = [[]];
-  for (const line of text.replace(/\s+$/, '').split(/\r?\n/)) {
-    if (line.trim() === '') parts.push([]);
-    else parts.at(-1)?.push(line);
+  for (const line of text.trimEnd().split(/\r?\n/)) {
+    if (line.trim() !== '') parts.at(-1)?.push(line);
+    else if (parts.length <= SECTIONS) parts.push([]);
   }
   const [comparisons = [], success = [], failure = [], ...more] = parts;
   if (more.length > 0) {
@@ -170,5 +179,6 @@ export function readLines(text: string): TxnBody {
 }
 
 function wrong(text: string, why: string): CommandError {
-  return new CommandError('usage', `cannot parse ${JSON.stringify(text)}: ${why}`, { code: 'INVALID_USAGE' });
+  const shown = text.length > QUOTED_CHARS_MAX ? `${text.slice(0, QUOTED_CHARS_MAX)}…` : text;
+  return new CommandError('usage', `cannot parse ${JSON.stringify(shown)}: ${why}`, { code: 'INVALID_USAGE' });
 }

@@ -1,11 +1,10 @@
 /** `kvorum txn`: runs a transaction. */
-import { readFile } from 'node:fs/promises';
 import { Command } from 'commander';
 import { z } from 'zod';
 import { bytesOfField, showOnOneLine } from '../bytes-text.js';
 import { askKeys } from '../client/ask-keys.js';
 import { CommandError, wordsOf } from '../command-error.js';
-import { readInput } from '../input.js';
+import { inputTooLarge, readFileStart, readInput } from '../input.js';
 import { printJson, printLine } from '../output.js';
 import { parseJson } from '../parse-json.js';
 import type { Terminal } from '../terminal.js';
@@ -29,10 +28,8 @@ const result = row.extend({ rows: z.array(row).optional(), more: z.boolean().opt
 const answer = z.object({ succeeded: z.boolean(), revision: z.number(), results: z.array(result) });
 
 /** The part of the request that is needed to print the results. */
-const sentTxn = z.record(
-  z.string(),
-  z.array(z.looseObject({ get: z.string().optional(), getBase64: z.string().optional() })),
-);
+const sentBranch = z.array(z.looseObject({ get: z.string().optional(), getBase64: z.string().optional() })).catch([]);
+const sentTxn = z.record(z.string(), sentBranch).catch({});
 
 /** The same limit as on the nodes. */
 const TXN_BYTES_MAX = 4 * 1024 * 1024;
@@ -67,9 +64,10 @@ export function txnCommand(terminal: Terminal): Command {
     .addHelpText('after', EXAMPLES)
     .action(async (file: string | undefined, flags: TxnFlags) => {
       const body = file === undefined ? bodyOf(flags) : await readTransaction(terminal, file, flags);
+      if (body.length > TXN_BYTES_MAX) throw inputTooLarge(TXN_BYTES_MAX);
       const { shown, raw } = await askKeys(terminal, flags, { method: 'POST', target: '/txn', body }, answer);
       if (flags.json === true) printJson(terminal.stdout, raw);
-      else print(terminal, shown, sentTxn.parse(parseJson(body)));
+      else print(terminal, shown, sentTxn.parse(parseJson(body.toString().trimStart())));
       if (shown.succeeded) return;
       const done = shown.results.length === 0 ? 'nothing was written' : 'the requests of --else were carried out';
       throw new CommandError('failed', `a comparison is false; ${done}`, { code: 'CONDITION_FAILED' });
@@ -87,14 +85,15 @@ function bodyOf(flags: TxnFlags): Buffer {
 async function readTransaction(terminal: Terminal, file: string, flags: TxnFlags): Promise<Buffer> {
   if (flags.if !== undefined || flags.then !== undefined || flags.else !== undefined)
     throw usage('a file cannot be combined with --if, --then and --else');
-  const bytes = Buffer.from(file === '-' ? await readInput(terminal, TXN_BYTES_MAX) : await read(file));
+  const bytes = Buffer.from(file === '-' ? await readInput(terminal, TXN_BYTES_MAX) : read(file));
+  if (bytes.length > TXN_BYTES_MAX) throw inputTooLarge(TXN_BYTES_MAX);
   const text = bytes.toString('utf8').trimStart();
   return text.startsWith('{') ? bytes : Buffer.from(JSON.stringify(readLines(bytes.toString('utf8'))));
 }
 
-async function read(file: string): Promise<Buffer> {
+function read(file: string): Buffer {
   try {
-    return await readFile(file);
+    return readFileStart(file, TXN_BYTES_MAX);
   } catch (error) {
     throw usage(`cannot read ${file}: ${wordsOf(error)}`);
   }

@@ -1,7 +1,7 @@
 /** Reads the configuration file, and ends the command if the configuration is invalid. */
-import { readFile } from 'node:fs/promises';
 import { decodeText } from '@kvorum/server/options/decode-text.js';
 import { CommandError, wordsOf } from '../command-error.js';
+import { readFileStart } from '../input.js';
 import { loadSettings, type Settings, type SettingsCheck, type Sources } from './settings.js';
 import { readVariable, type Variables } from './variables.js';
 
@@ -21,7 +21,7 @@ export interface ConfigRequest {
 export async function checkConfig({ flags, env, path, defaults }: ConfigRequest): Promise<SettingsCheck> {
   const filePath = path ?? readVariable(env, 'KVORUM_CONFIG');
   if (filePath === undefined) return loadSettings({ flags, env, defaults });
-  const text = await readText(filePath);
+  const text = readText(filePath);
   // Most processes have no file, and start faster without the parser.
   const { parseYamlFile } = await import('./yaml-file.js');
   const content = parseYamlFile(filePath, text);
@@ -46,10 +46,10 @@ export function configError(problems: readonly string[]): CommandError {
   return new CommandError('usage', message, { code: 'INVALID_CONFIG', fields: { problems } });
 }
 
-async function readText(path: string): Promise<string> {
+function readText(path: string): string {
   let bytes: Uint8Array;
   try {
-    bytes = await readFile(path);
+    bytes = readFileStart(path, CONFIG_FILE_BYTES_MAX);
   } catch (error) {
     throw new CommandError('usage', `cannot read the configuration file ${path} (${wordsOf(error)})`, {
       code: 'INVALID_CONFIG',
