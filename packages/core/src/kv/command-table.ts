@@ -19,7 +19,7 @@ import {
   runOpenSession,
   runStartSession,
 } from './session-commands.js';
-import { runCompact, runCompare, runSetFeatureLevel, runSetHistoryId } from './shard-commands.js';
+import { runAdvanceKeyTime, runCompact, runCompare, runSetFeatureLevel, runSetHistoryId } from './shard-commands.js';
 import { hasPut } from './transaction.js';
 import { TransactionDecoder } from './transaction-codec.js';
 
@@ -199,6 +199,15 @@ const commands: Readonly<Record<command.CommandType, CommandRow>> = {
     isLeaderOnly: true,
     decode: (decoded) => fields.decodeNumber(decoded, 1),
     run: runSetHistoryId,
+  },
+  [command.COMMAND_ADVANCE_KEY_TIME]: {
+    level: 4,
+    flags: [],
+    isPriority: false,
+    needsRoom: false,
+    isLeaderOnly: true,
+    decode: fields.decodeNumber,
+    run: runAdvanceKeyTime,
   },
 };
 

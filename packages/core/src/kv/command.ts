@@ -21,6 +21,7 @@
  * - expireSessions: idle ms u64
  * - setFeatureLevel: level u64 (`feature-level.ts`)
  * - setHistoryId: id u64
+ * - advanceKeyTime: how far key time is ahead of shard time, in ms u64
  * - increment: [session stamp] [ttl ms u64] key length u32, key, then i64 each: by, min, max
  * - transaction: [session stamp], then as in `transaction-codec.ts`
  * - grantLease: lease u64 (0: choose a free id), ttl ms u64
@@ -52,6 +53,7 @@ export const COMMAND_REVOKE_LEASE = 13;
 export const COMMAND_KEEP_LEASE = 14;
 export const COMMAND_START_SESSION = 15;
 export const COMMAND_SET_HISTORY_ID = 16;
+export const COMMAND_ADVANCE_KEY_TIME = 17;
 
 /** Only these can be encoded, and each must have a row in `command-table.ts`. */
 export type CommandType =
@@ -70,7 +72,8 @@ export type CommandType =
   | typeof COMMAND_REVOKE_LEASE
   | typeof COMMAND_KEEP_LEASE
   | typeof COMMAND_START_SESSION
-  | typeof COMMAND_SET_HISTORY_ID;
+  | typeof COMMAND_SET_HISTORY_ID
+  | typeof COMMAND_ADVANCE_KEY_TIME;
 
 export const FLAG_LEASE = 1;
 export const FLAG_IF_MOD_REVISION = 2;
@@ -297,6 +300,11 @@ export function encodeSetFeatureLevel(level: number): Uint8Array {
 /** Encodes the naming of the shard's history. The leader proposes it, with a random id, while the shard has none. */
 export function encodeSetHistoryId(id: number): Uint8Array {
   return encodeNumber(COMMAND_SET_HISTORY_ID, id);
+}
+
+/** Encodes that key time is at least `aheadMs` ahead of shard time from now on. Repeating it changes nothing. */
+export function encodeAdvanceKeyTime(aheadMs: number): Uint8Array {
+  return encodeNumber(COMMAND_ADVANCE_KEY_TIME, aheadMs);
 }
 
 /** Encodes an increment of the counter `key`, which starts at 0. */

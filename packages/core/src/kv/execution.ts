@@ -35,11 +35,11 @@ export class Execution {
   }
 
   /**
-   * Whether a deadline (0 for none) has passed, and the expiry was proposed by the leader of this entry's term. An
+   * Whether a deadline (0 for none) has passed at `nowMs`, and the expiry was proposed by the leader of this entry's term. An
    * older leader may have missed an extension.
    */
-  isDue(deadlineMs: number): boolean {
-    return deadlineMs !== 0 && deadlineMs <= this.state.shardTimeMs && this.fields.term === this.entryTerm;
+  isDue(deadlineMs: number, nowMs: number): boolean {
+    return deadlineMs !== 0 && deadlineMs <= nowMs && this.fields.term === this.entryTerm;
   }
 
   /** The id that commands of feature levels 1 to 3 give to a session or lease. Other histories have the same ones. */

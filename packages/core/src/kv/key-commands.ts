@@ -68,7 +68,7 @@ function deleteKey(execution: Execution): WriteOutcome {
   const modRevision = isLive ? index.state.main : 0;
   if (!conditionHolds(fields, modRevision)) return { kind: 'conditionFailed', revision, modRevision };
   const isExpiry = (flags & FLAG_EXPIRED) !== 0;
-  if (!isLive || (isExpiry && !execution.isDue(lifetimes.deadlines.timeOf(index.state.deadlineSlot))))
+  if (!isLive || (isExpiry && !execution.isDue(lifetimes.deadlines.timeOf(index.state.deadlineSlot), state.keyTimeMs)))
     return { kind: 'delete', revision, deleted: 0 };
   writer.bury(revision + 1, 0, bytes, keyStart, keyEnd, isExpiry);
   state.currentRevision = revision + 1;
@@ -95,7 +95,7 @@ function hasLease({ state, fields: { leaseLow, leaseHigh } }: Execution): boolea
 
 /** The deadline of the key that the command writes, 0 for none. */
 function deadlineOf({ state, fields }: Execution): number {
-  return fields.ttlMs === 0 ? 0 : state.shardTimeMs + fields.ttlMs;
+  return fields.ttlMs === 0 ? 0 : state.keyTimeMs + fields.ttlMs;
 }
 
 /** The value of the key that the index has just located. */

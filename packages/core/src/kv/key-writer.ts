@@ -76,7 +76,7 @@ export class KeyWriter {
    */
   isPast(): boolean {
     const deadlineMs = this.#deadlineMs();
-    return deadlineMs !== 0 && deadlineMs <= this.#state.shardTimeMs;
+    return deadlineMs !== 0 && deadlineMs <= this.#state.keyTimeMs;
   }
 
   #deadlineMs(): number {

@@ -39,7 +39,7 @@ export function* runRevokeLease(execution: Execution): Task {
   const { leases } = state.lifetimes;
   const isExpiry = (flags & FLAG_EXPIRED) !== 0;
   const place = leases.find(leaseLow, leaseHigh);
-  if (place === undefined || (isExpiry && !execution.isDue(leases.at(place).deadlineMs)))
+  if (place === undefined || (isExpiry && !execution.isDue(leases.at(place).deadlineMs, state.shardTimeMs)))
     return { kind: 'leaseNotFound', revision: state.currentRevision };
   const main = state.currentRevision + 1;
   const deleted = yield* writer.deleteLeaseKeys(leaseLow, leaseHigh, main, isExpiry);

@@ -13,7 +13,7 @@
  * | 40 | compaction progress: main u64, 48: sub u32, 52: isCompacting u32 (0 or 1) |
  * | 56 | chain hash low u32, high u32, 64: content hash low u32, high u32 |
  * | 72 | shardTime ms u64 |
- * | 80 | only in format 3: history id u64, 88: number of gaps u64, 96: the gaps, each as start u64, end u64 |
+ * | 80 | only in format 3: history id u64, 88: number of gaps u64, 96: key time ahead ms u64, 104: the gaps, each as start u64, end u64 |
  * | then | ConfState, opaque |
  */
 import { byteAt, cloneBytes, EMPTY_BYTES, isSafeU64, readU32, readU64, writeU32, writeU64 } from '../base/bytes.js';
@@ -22,7 +22,7 @@ import { FEATURE_LEVEL_MIN, HISTORY_ID_LEVEL } from './feature-level.js';
 
 const META_FIXED_BYTES = 80;
 /** Where the gaps begin in format 3. All fields from offset 80 to the ConfState are u64. */
-const GAPS_AT = 96;
+const GAPS_AT = 104;
 const GAP_BYTES = 16;
 const SAFE_U64_OFFSETS: readonly number[] = [8, 16, 24, 32, 40, 72];
 
@@ -56,7 +56,10 @@ export interface ShardMeta {
    * Hash of all records: comparable between replicas with the same compactRevision, once physical compaction is done.
    */
   readonly contentHash: Hash64;
+  /** Leases and sessions end by it. From feature level 4 on, it runs only while a quorum can renew them. */
   readonly shardTimeMs: number;
+  /** Keys end by key time, which is this far ahead of shard time: by all outages and stops so far. */
+  readonly keyTimeAheadMs: number;
   /** The newest level that this shard may use (`feature-level.ts`). */
   readonly featureLevel: number;
   /** Random, and new after each restore or recovery. 0 until a leader has committed one. */
@@ -84,11 +87,17 @@ export const INITIAL_META: ShardMeta = {
   chainHash: { low: 0, high: 0 },
   contentHash: { low: 0, high: 0 },
   shardTimeMs: 0,
+  keyTimeAheadMs: 0,
   featureLevel: FEATURE_LEVEL_MIN,
   historyId: 0,
   gaps: [],
   confState: EMPTY_BYTES,
 };
+
+/** The key time of a state. */
+export function keyTimeOf({ shardTimeMs, keyTimeAheadMs }: Pick<ShardMeta, 'shardTimeMs' | 'keyTimeAheadMs'>): number {
+  return shardTimeMs + keyTimeAheadMs;
+}
 
 export function encodeMeta(meta: ShardMeta): Uint8Array {
   const format = formatOf(meta.featureLevel);
@@ -112,6 +121,7 @@ export function encodeMeta(meta: ShardMeta): Uint8Array {
   if (format === 3) {
     writeU64(bytes, 80, meta.historyId);
     writeU64(bytes, 88, meta.gaps.length);
+    writeU64(bytes, 96, meta.keyTimeAheadMs);
     for (const [index, { start, end }] of meta.gaps.entries()) {
       writeU64(bytes, GAPS_AT + index * GAP_BYTES, start);
       writeU64(bytes, GAPS_AT + index * GAP_BYTES + 8, end);
@@ -149,6 +159,7 @@ export function decodeMeta(bytes: Uint8Array): ShardMeta {
     chainHash: { low: readU32(bytes, 56), high: readU32(bytes, 60) },
     contentHash: { low: readU32(bytes, 64), high: readU32(bytes, 68) },
     shardTimeMs: readU64(bytes, 72),
+    keyTimeAheadMs: isLong ? readU64(bytes, 96) : 0,
     featureLevel,
     historyId: isLong ? readU64(bytes, 80) : 0,
     gaps,

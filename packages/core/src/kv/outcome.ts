@@ -105,6 +105,12 @@ export interface HistoryIdOutcome {
   readonly historyId: number;
 }
 
+/** Key time was advanced. */
+export interface KeyTimeOutcome {
+  readonly kind: 'keyTime';
+  readonly revision: number;
+}
+
 /** A session was opened. Its id is never used again. */
 export interface SessionOpenedOutcome {
   readonly kind: 'sessionOpened';
@@ -175,6 +181,7 @@ export type Outcome =
   | CompareOutcome
   | FeatureLevelOutcome
   | HistoryIdOutcome
+  | KeyTimeOutcome
   | LeaseOutcome
   | LeaseRevokedOutcome
   | LeaseRefusedOutcome

@@ -14,7 +14,7 @@ export interface Row {
   readonly version: number;
   /** Lease id, unsigned; 0n for none. */
   readonly lease: bigint;
-  /** When the key expires, in ms of shard time. 0: never, or with its lease. */
+  /** When the key expires, in ms of key time. 0: never, or with its lease. */
   readonly deadlineMs: number;
 }
 

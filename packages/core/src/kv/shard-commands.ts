@@ -29,3 +29,9 @@ export function runSetHistoryId({ state, fields }: Execution): Outcome {
   if (state.historyId === 0) state.historyId = fields.number;
   return { kind: 'historyId', revision: state.currentRevision, historyId: state.historyId };
 }
+
+/** Brings the end of all keys with a time to live nearer at once, and of no lease or session. */
+export function runAdvanceKeyTime({ state, fields }: Execution): Outcome {
+  state.keyTimeAheadMs = Math.max(state.keyTimeAheadMs, fields.number);
+  return { kind: 'keyTime', revision: state.currentRevision };
+}

@@ -3,7 +3,7 @@ import { assert } from '../base/assert.js';
 import { CorruptError } from './errors.js';
 import { KeyIndex } from './key-index.js';
 import { Lifetimes } from './lifetimes.js';
-import type { Hash64, RevisionGap, ShardMeta } from './meta.js';
+import { type Hash64, keyTimeOf, type RevisionGap, type ShardMeta } from './meta.js';
 import type { RecordStore } from './ports.js';
 import { Pins } from './pins.js';
 import { RecordRing } from './record-ring.js';
@@ -27,6 +27,7 @@ export class ShardState {
   currentRevision: number;
   compactRevision: number;
   shardTimeMs: number;
+  keyTimeAheadMs: number;
   featureLevel: number;
   historyId: number;
   confState: Uint8Array;
@@ -58,6 +59,7 @@ export class ShardState {
     this.currentRevision = meta.currentRevision;
     this.compactRevision = meta.compactRevision;
     this.shardTimeMs = meta.shardTimeMs;
+    this.keyTimeAheadMs = meta.keyTimeAheadMs;
     this.featureLevel = meta.featureLevel;
     this.historyId = meta.historyId;
     this.gaps = meta.gaps;
@@ -65,6 +67,10 @@ export class ShardState {
     this.compactedMain = meta.compactedTo.main;
     this.compactedSub = meta.compactedTo.sub;
     this.isCompacting = meta.isCompacting;
+  }
+
+  get keyTimeMs(): number {
+    return keyTimeOf(this);
   }
 
   /** The record at {main, sub}, from the ring or the store. */
@@ -99,6 +105,7 @@ export class ShardState {
       chainHash: this.chain.value,
       contentHash: this.contentHash(),
       shardTimeMs: this.shardTimeMs,
+      keyTimeAheadMs: this.keyTimeAheadMs,
       featureLevel: this.featureLevel,
       historyId: this.historyId,
       gaps: this.gaps,

@@ -93,6 +93,11 @@ export class StateMachine {
     return this.#state.shardTimeMs;
   }
 
+  /** Key time of the last entry. */
+  get keyTimeMs(): number {
+    return this.#state.keyTimeMs;
+  }
+
   /** The newest level that this shard may use (`feature-level.ts`); never falls. */
   get featureLevel(): number {
     return this.#state.featureLevel;

@@ -199,14 +199,14 @@ export class TransactionRunner {
   }
 
   #put({ key, value, lease, ttlMs }: PutOperation, main: number, sub: number): void {
-    const { shardTimeMs } = this.#state;
+    const { keyTimeMs } = this.#state;
     const { source } = this.#writer;
     const isKnown = this.#locate(key);
     source.setKey(key, 0, key.length);
     source.setValue(value, 0, value.length);
     source.setLease(Number(lease & 0xffff_ffffn), Number(lease >> 32n));
     const deadlineMs =
-      ttlMs === 'keep' ? this.#writer.keepLifetime(isKnown) : ttlMs === undefined ? 0 : shardTimeMs + ttlMs;
+      ttlMs === 'keep' ? this.#writer.keepLifetime(isKnown) : ttlMs === undefined ? 0 : keyTimeMs + ttlMs;
     this.#writer.put(isKnown, main, sub, deadlineMs);
     this.#results.push(source.version, source.createRevision);
   }

@@ -145,6 +145,7 @@ export function outcomeError(outcome: Outcome): KvorumError {
     case 'compare':
     case 'featureLevel':
     case 'historyId':
+    case 'keyTime':
     case 'increment':
     case 'transaction':
     case 'lease':

@@ -290,9 +290,8 @@ export const bugs = {
     changes: [
       {
         file: `${KV}execution.ts`,
-        find: 'return deadlineMs !== 0 && deadlineMs <= this.state.shardTimeMs',
-        replace:
-          'if (planted) return deadlineMs !== 0; return deadlineMs !== 0 && deadlineMs <= this.state.shardTimeMs',
+        find: 'return deadlineMs !== 0 && deadlineMs <= nowMs',
+        replace: 'if (planted) return deadlineMs !== 0; return deadlineMs !== 0 && deadlineMs <= nowMs',
       },
     ],
   },
