@@ -238,7 +238,7 @@ test('serve ends with exit code 0 when its node has left the cluster', async () 
 });
 
 test('exit 0: the first signal stops cleanly, whichever it is', async () => {
-  for (const signal of ['SIGINT', 'SIGTERM']) {
+  for (const signal of ['SIGINT', 'SIGTERM'] as const) {
     const terminal = createTestTerminal();
     const running = start(['serve', ...local, '--json'], terminal);
     await terminal.printed('"event":"ready"');

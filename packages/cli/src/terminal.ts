@@ -1,4 +1,5 @@
 /** The environment of a command. It is passed in, so that tests can replace it. */
+import { write } from 'node:fs';
 import type { Readable, Writable } from 'node:stream';
 import { isatty } from 'node:tty';
 
@@ -21,10 +22,12 @@ export interface Terminal {
 /** Signals and messages for this process. */
 export interface ProcessControl {
   /**
-   * Calls `run` for each SIGINT and SIGTERM, and for SIGHUP when the terminal closes. Returns a function that removes
-   * the listener.
+   * Calls `run` for each SIGINT and SIGTERM, and for SIGHUP when the terminal closes, and for those in `more`. Returns a
+   * function that removes the listener.
    */
-  onSignal(run: (signal: string) => void): () => void;
+  onSignal(run: (signal: NodeJS.Signals) => void, more?: readonly NodeJS.Signals[]): () => void;
+  /** Prints a line to stderr without ever blocking this process, as a full pipe or Ctrl-S would. */
+  printNotice(line: string): void;
   /**
    * Calls `run` for each message from the parent process, and once with undefined when the parent exits. Returns a
    * function that removes the listener.
@@ -58,11 +61,16 @@ function processControl(): Omit<ProcessControl, 'outliveReaders'> {
   if ([0, 1, 2].some((fd) => isatty(fd))) names.push('SIGHUP');
   else process.on('SIGHUP', () => undefined);
   return {
-    onSignal(run) {
-      for (const name of names) process.on(name, run);
+    onSignal(run, more = []) {
+      const all = [...names, ...more];
+      for (const name of all) process.on(name, run);
       return () => {
-        for (const name of names) process.off(name, run);
+        for (const name of all) process.off(name, run);
       };
+    },
+    printNotice(line) {
+      // Another thread writes it. The command can continue without stderr.
+      write(process.stderr.fd, `${line}\n`, () => undefined);
     },
     onParent(run) {
       const onGone = (): void => run(undefined);

@@ -1,13 +1,12 @@
 /** `kvorum lock` and `kvorum elect`: run a command while holding a cluster-wide lock. */
-import { type ChildProcess, spawn } from 'node:child_process';
-import { constants } from 'node:os';
 import { type Client, ClientError, type Leadership, type Lock, type LockOptions } from '@kvorum/client';
 import { Command, Option } from 'commander';
 import { showOnOneLine } from '../bytes-text.js';
 import { explainFailure } from '../client/client-failure.js';
 import { openClient } from '../client/connection.js';
-import { CommandError, wordsOf } from '../command-error.js';
+import { CommandError } from '../command-error.js';
 import { exitCodes } from '../exit-codes.js';
+import { runLockedCommand } from '../lock/locked-command.js';
 import { printJson, printLine } from '../output.js';
 import type { Terminal } from '../terminal.js';
 import { addClientFlags, type ClientFlags, readTtl } from './client-flags.js';
@@ -17,9 +16,6 @@ export interface LockDeps {
   readonly terminal: Terminal;
   readonly exitWith: (code: number) => void;
 }
-
-/** A lock reports its loss this fraction of its ttl before others can acquire it. */
-const LOST_PART = 1 / 10;
 
 interface LockFlags extends ClientFlags {
   readonly ttl: number;
@@ -32,8 +28,10 @@ Examples:
   kvorum lock nightly-report --wait 0s -- ./report.sh     give up at once if another machine has the lock
   kvorum lock maintenance                                 hold the lock until Ctrl-C
 
-The command gets the lock's fencing token in KVORUM_TOKEN. kvorum exits with the exit code of the command. If the lock cannot be
-renewed, the command gets SIGTERM shortly before the lock expires, and SIGKILL when it expires.`;
+The command gets the lock's fencing token in KVORUM_TOKEN. The lock is held until
+all its processes have ended, also those in the background. kvorum passes signals
+on to them, and exits with the exit code of the command. If the lock cannot be
+renewed, they get SIGTERM, and SIGKILL before the lock expires.`;
 
 const ELECT_EXAMPLES = `
 Examples:
@@ -105,12 +103,7 @@ async function hold(
   const client = await openClient(terminal, flags, {});
   const stopped = new AbortController();
   let release = (): Promise<void> => Promise.resolve();
-  let child: ChildProcess | undefined;
-  const stopListening = terminal.control.onSignal((signal) => {
-    stopped.abort();
-    // In a terminal, Ctrl-C also reaches the command directly.
-    if (child !== undefined && (signal !== 'SIGINT' || !terminal.isErrorTty)) send(child, signal as NodeJS.Signals);
-  });
+  const stopListening = terminal.control.onSignal(() => stopped.abort());
   try {
     const held = await claim(client, { ttl: flags.ttl, wait: flags.wait, signal: stopped.signal });
     release = () => held[Symbol.asyncDispose]();
@@ -122,10 +115,8 @@ async function hold(
         for (const signal of [stopped.signal, held.signal]) signal.addEventListener('abort', resolve);
       });
       if (!stopped.signal.aborted) throw held.signal.reason;
-    } else {
-      child = start(terminal, words, held);
-      exitWith(await endOf(child, terminal, { held, ttlMs: flags.ttl, program: words[0] ?? '' }));
-    }
+    } else if (stopped.signal.aborted) exitWith(exitCodes.interrupted.code);
+    else exitWith(await runLockedCommand(terminal, { words, held, ttlMs: flags.ttl }));
   } catch (error) {
     if (stopped.signal.aborted && error instanceof ClientError) exitWith(exitCodes.interrupted.code);
     else throw explainFailure(error);
@@ -134,73 +125,6 @@ async function hold(
     // If the release fails, the lock expires with its lease.
     await release().catch(() => undefined);
     await client.close();
-  }
-}
-
-/**
- * Commands that run in their own process group, so that signals also reach their children. Only used without a
- * terminal.
- */
-const grouped = new WeakSet<ChildProcess>();
-
-function send(child: ChildProcess, signal: NodeJS.Signals): void {
-  if (child.pid === undefined || !grouped.has(child)) {
-    child.kill(signal);
-    return;
-  }
-  try {
-    process.kill(-child.pid, signal);
-  } catch {
-    // Every process in the group has already exited.
-  }
-}
-
-function start(
-  { env, isErrorTty }: Terminal,
-  [program = '', ...args]: readonly string[],
-  { token }: Lock | Leadership,
-): ChildProcess {
-  const detached = !isErrorTty && process.platform !== 'win32';
-  const child = spawn(program, args, { stdio: 'inherit', detached, env: { ...env, KVORUM_TOKEN: String(token) } });
-  if (detached) grouped.add(child);
-  return child;
-}
-
-interface Held {
-  readonly held: Lock | Leadership;
-  readonly ttlMs: number;
-  readonly program: string;
-}
-
-/**
- * Waits for the command and returns its exit code as a shell would. If no node can be reached, kills the command before
- * others can acquire the lock.
- */
-async function endOf(child: ChildProcess, { stderr }: Terminal, { held, ttlMs, program }: Held): Promise<number> {
-  let kill: NodeJS.Timeout | undefined;
-  const onLost = (): void => {
-    // The lease was revoked, or expired while this process was suspended, so the next holder may already be running.
-    const isGone = held.signal.reason instanceof ClientError && held.signal.reason.code === 'LEASE_NOT_FOUND';
-    const name = showOnOneLine(Buffer.from(held.name));
-    printLine(stderr, `kvorum: ${name} ${isGone ? 'was lost' : 'is about to expire'}: stopping ${program}`);
-    send(child, 'SIGTERM');
-    kill = setTimeout(() => send(child, 'SIGKILL'), isGone ? 0 : ttlMs * LOST_PART);
-  };
-  held.signal.addEventListener('abort', onLost);
-  try {
-    return await new Promise<number>((resolve, reject) => {
-      child.on('error', (cause) => {
-        // 'error' also fires if a signal can't be sent. Then the command keeps running, so keep the lock.
-        if (child.pid === undefined)
-          reject(
-            new CommandError('usage', `cannot run ${program}: ${wordsOf(cause)}`, { code: 'INVALID_USAGE', cause }),
-          );
-      });
-      child.once('close', (code, signal) => resolve(code ?? 128 + (signal === null ? 0 : constants.signals[signal])));
-    });
-  } finally {
-    held.signal.removeEventListener('abort', onLost);
-    clearTimeout(kill);
   }
 }
 

@@ -8,7 +8,7 @@ export interface TestTerminal {
   readonly out: () => string;
   readonly err: () => string;
   /** Sends a signal to the listeners. */
-  readonly signal: (name: string) => void;
+  readonly signal: (name: NodeJS.Signals) => void;
   /** Resolves once there is a listener for signals. */
   readonly listening: () => Promise<void>;
   /** Sends a message of the parent process; undefined: the parent has ended. */
@@ -38,7 +38,7 @@ export function createTestTerminal(options: TestTerminalOptions = {}): TestTermi
   stderr.on('data', (chunk: Buffer) => {
     chunks.err += chunk.toString('utf8');
   });
-  const signals = new Set<(signal: string) => void>();
+  const signals = new Set<(signal: NodeJS.Signals) => void>();
   const isListening = createDeferred<void>();
   const parents = new Set<(message: unknown) => void>();
   const sent: unknown[] = [];
@@ -59,6 +59,7 @@ export function createTestTerminal(options: TestTerminalOptions = {}): TestTermi
         isListening.resolve();
         return listen(signals, run);
       },
+      printNotice: (line) => stderr.write(`${line}\n`),
       onParent: (run) => listen(parents, run),
       sendParent: (message) => sent.push(message),
       outliveReaders: () => undefined,

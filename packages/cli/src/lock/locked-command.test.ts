@@ -1,0 +1,241 @@
+/** `kvorum lock` as a real process, with commands of many processes, without and with a terminal. */
+import assert from 'node:assert/strict';
+import { spawn, spawnSync } from 'node:child_process';
+import { once } from 'node:events';
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { describe, test, type TestContext } from 'node:test';
+import { connect } from '@kvorum/client';
+import { startNode } from '@kvorum/server';
+import { temporaryDirectory } from '@kvorum/server/internal/testing/temporary-directory.js';
+import { eventually, script } from '../testing/demo-process.js';
+import { CommandProcesses } from './command-processes.js';
+import { hasProc, listFromPs, rowFromProc } from './process-table.js';
+
+const works = (...words: string[]): boolean => spawnSync(words[0] ?? '', words.slice(1)).status === 0;
+const skip = hasProc() && works('script', '--version') && works('bash', '--version') ? false : 'needs Linux and script';
+
+/** `worker NAME [TRAP]` writes its pid to the file NAME, and runs until the file `end` exists, or for a minute. */
+const WORKER = `#!/bin/sh
+eval "$2"; echo $$ >"$1.tmp"; mv "$1.tmp" "$1"; left=600
+while [ ! -e end ] && [ $((left -= 1)) -gt 0 ]; do sleep .1; done`;
+/** A process for each way of losing sight of one. */
+const FAMILY = `
+./worker child &
+(./worker orphan &)
+(env -i PATH="$PATH" ./worker no-environment &)
+bash -c './worker no-descriptor 19<&- &'
+bash -c 'set -m; ./worker other-group &'
+./worker stubborn 'trap "" TERM' &
+setsid ./worker detached &`;
+const family = ['child', 'orphan', 'no-environment', 'no-descriptor', 'other-group', 'stubborn'];
+
+const LOCK = 'kvorum lock a';
+const isRunning = (pid: number): boolean => rowFromProc(pid) !== undefined;
+
+/** A node, and a folder in which `command` is the script `./job`. */
+async function setUp(t: TestContext, command: string) {
+  const node = await startNode({ storage: 'memory', clientAddress: '127.0.0.1:0', peerAddress: '127.0.0.1:0' });
+  const address = node.clientAddress ?? assert.fail();
+  const kv = await connect(address);
+  const cwd = await temporaryDirectory();
+  const write = (name: string, text = ''): void => writeFileSync(join(cwd, name), text, { mode: 0o755 });
+  write('worker', WORKER);
+  write('job', `#!/bin/sh\n${command}`);
+  write('kvorum', `#!/bin/sh\necho $$ >kvorum.pid; exec '${process.execPath}' '${script}' "$@"`);
+  const seen = new Set<number>();
+  t.after(async () => {
+    write('end');
+    await kv.close();
+    await node.close();
+    await eventually('the end of the workers', () => ![...seen].some(isRunning));
+  });
+  const pidOf = async (name: string): Promise<number> => {
+    const path = join(cwd, name);
+    const pid = await eventually(name, () => existsSync(path) && Number(readFileSync(path, 'utf8')));
+    seen.add(pid);
+    return pid;
+  };
+  const start = (program: string, ...args: string[]) => {
+    const env = { PATH: `${cwd}:${process.env['PATH']}`, KVORUM_ENDPOINTS: address, SHELL: '/bin/sh' };
+    const child = spawn(program, args, { cwd, env, detached: true });
+    t.after(() => child.kill('SIGKILL'));
+    let output = '';
+    for (const stream of [child.stdout, child.stderr]) stream.on('data', (chunk) => (output += String(chunk)));
+    const printed = (text: string) => eventually(text, () => output.includes(text));
+    return { child, printed, code: once(child, 'exit').then(([code]: unknown[]) => code) };
+  };
+  return {
+    ...{ node, kv, cwd, write, pidOf, start },
+    plain: (line: string) => start('sh', '-c', `exec ${line}`),
+    inTerminal: (line: string) => start('script', '-qec', line, '/dev/null'),
+    /** The names of those workers that run at the moment when the next holder gets the lock. */
+    runningBesideNext: async (names: readonly string[], stop: () => unknown) => {
+      const pids = await Promise.all(names.map(pidOf));
+      const next = kv.lock('a');
+      await stop();
+      await next;
+      return names.filter((_, at) => isRunning(pids[at] ?? 0));
+    },
+    isHeld: async () => (await kv.list({ prefix: 'locks/a/' }).toArray()).length === 1,
+  };
+}
+
+describe('the command of kvorum lock', { skip, concurrency: 3 }, () => {
+  for (const place of ['plain', 'inTerminal'] as const) {
+    test(`${place}: the lock is held until the last background process ends`, async (t) => {
+      const rig = await setUp(t, `${FAMILY}\nexit 7`);
+      const lock = rig[place](`${LOCK} -- ./job`);
+      await lock.printed('kvorum: ./job has ended, but left ');
+      assert.ok(await rig.isHeld());
+      assert.deepEqual(await rig.runningBesideNext(family, () => rig.write('end')), []);
+      assert.equal(await lock.code, 7);
+    });
+  }
+
+  for (const [place, line] of [
+    ['plain', `${LOCK} --ttl 3s -- ./job`],
+    ['plain', `kvorum elect a me --ttl 3s -- ./job`],
+    ['plain', `${LOCK} --ttl 3s -- kvorum lock b --ttl 60s -- ./job`],
+    // The terminal stays open, because closing it would end the workers.
+    [
+      'inTerminal',
+      `(until [ -e child ]; do sleep .1; done; ./worker sibling &) & ${LOCK} --ttl 3s -- ./job | ./worker reader`,
+    ],
+  ] as const) {
+    test(`${place}: without a node, all its processes are ended, and no others: ${line}`, async (t) => {
+      const rig = await setUp(t, `${FAMILY}\nwait`);
+      const lock = rig[place](line);
+      const others = ['detached', ...(place === 'plain' ? [] : ['sibling', 'reader'])];
+      const names = [...family, ...others];
+      const pids = await Promise.all(names.map(rig.pidOf));
+      const kvorum = place === 'plain' ? (lock.child.pid ?? 0) : await rig.pidOf('kvorum.pid');
+      await rig.node.close();
+      await lock.printed('kvorum: a is about to expire: stopping ');
+      await eventually('the end of the command', () => !pids.slice(0, family.length).some(isRunning));
+      assert.deepEqual(
+        names.filter((_, at) => isRunning(pids[at] ?? 0)),
+        others,
+      );
+      // It would go on trying to release the lock.
+      process.kill(kvorum, 'SIGKILL');
+    });
+  }
+
+  test('every signal is passed on, and ends neither kvorum nor the lock', async (t) => {
+    const names = [
+      'INT',
+      'TERM',
+      'QUIT',
+      'USR1',
+      'USR2',
+      'ALRM',
+      'VTALRM',
+      'PROF',
+      'XCPU',
+      'ABRT',
+      'TRAP',
+      'SYS',
+      'IO',
+    ];
+    const traps = names.map((name) => `trap "echo got ${name}." ${name}`).join(';');
+    const rig = await setUp(t, `ulimit -c 0; exec ./worker first '${traps}'`);
+    const lock = rig.plain(`${LOCK} -- ./job`);
+    await rig.pidOf('first');
+    for (const name of ['SIGHUP', 'SIGPIPE', 'SIGXFSZ', 'SIGTSTP', 'SIGTTIN', 'SIGTTOU'] as const)
+      lock.child.kill(name);
+    for (const name of names) {
+      process.kill(lock.child.pid ?? assert.fail(), `SIG${name}`);
+      await lock.printed(`got ${name}.`);
+    }
+    assert.ok(await rig.isHeld());
+    rig.write('end');
+    assert.equal(await lock.code, 0);
+  });
+
+  test('after SIGTERM, a worker can finish under the lock although its script has ended', async (t) => {
+    const rig = await setUp(t, `./worker slow 'trap "echo finishing" TERM'; echo never`);
+    const lock = rig.plain(`${LOCK} -- ./job`);
+    const stop = async (): Promise<void> => {
+      lock.child.kill('SIGTERM');
+      await lock.printed('kvorum: ./job has ended, but left ');
+      await lock.printed('finishing');
+      rig.write('end');
+    };
+    assert.deepEqual(await rig.runningBesideNext(['slow'], stop), []);
+    assert.equal(await lock.code, 143);
+  });
+
+  test('if kvorum is killed, so is the command', async (t) => {
+    const rig = await setUp(t, `./worker child 'trap "" TERM' & wait`);
+    const lock = rig.plain(`${LOCK} --ttl 2s -- ./job`);
+    assert.deepEqual(await rig.runningBesideNext(['child'], () => lock.child.kill('SIGKILL')), []);
+  });
+
+  test('a full stderr does not keep kvorum from stopping the command', async (t) => {
+    const rig = await setUp(t, 'yes >&2 & ./worker child');
+    rig.start('sh', '-c', `${LOCK} --ttl 2s -- ./job 2>&1 | ./worker reader`);
+    const [pid, kvorum] = [await rig.pidOf('child'), await rig.pidOf('kvorum.pid')];
+    await rig.node.close();
+    await eventually('the end of the command', () => !isRunning(pid));
+    process.kill(kvorum, 'SIGKILL');
+  });
+
+  for (const redirection of ['', '</dev/null >/dev/null 2>&1']) {
+    test(`it can prompt on the terminal ${redirection}`, async (t) => {
+      const rig = await setUp(t, 'echo "name?" >/dev/tty; read name </dev/tty; echo "hello $name" >/dev/tty');
+      const lock = rig.inTerminal(`${LOCK} -- ./job ${redirection}`);
+      await lock.printed('name?');
+      lock.child.stdin.write('ann\n');
+      await lock.printed('hello ann');
+      assert.equal(await lock.code, 0);
+    });
+  }
+
+  test('Ctrl-Z suspends nothing, and Ctrl-C also ends the background processes, which ignore it', async (t) => {
+    const rig = await setUp(t, './worker child & while read line; do echo "got $line"; done');
+    const shell = rig.inTerminal('bash --norc -i');
+    shell.child.stdin.write(`${LOCK} -- ./job | cat\n`);
+    await rig.pidOf('child');
+    shell.child.stdin.write('\x1a');
+    await shell.printed('kvorum: ./job cannot be suspended while it holds a');
+    shell.child.stdin.write('more\n');
+    await shell.printed('got more');
+    assert.deepEqual(await rig.runningBesideNext(['child'], () => shell.child.stdin.write('\x03')), []);
+  });
+
+  test('a closed terminal ends the command, then the lock', async (t) => {
+    const rig = await setUp(t, `./worker child 'trap "" HUP' & wait`);
+    const lock = rig.inTerminal(`exec ${LOCK} --ttl 60s -- ./job`);
+    assert.deepEqual(await rig.runningBesideNext(['child'], () => lock.child.kill('SIGKILL')), []);
+  });
+
+  test('under nohup, the command has no terminal that could close', async (t) => {
+    const rig = await setUp(t, 'exec ./worker first');
+    rig.write('outer', `#!/bin/sh\n${LOCK} -- ./job; true`);
+    rig.inTerminal('nohup ./outer');
+    const pid = await rig.pidOf('first');
+    assert.equal(rowFromProc(pid)?.session, pid);
+  });
+
+  const inContainer = ['--user', '--map-root-user', '--pid', '--kill-child', '--mount-proc'];
+  const noNamespaces = works('unshare', ...inContainer, 'true') ? false : 'needs user namespaces';
+  test('as the first process of a container, kvorum does not wait for zombies', { skip: noNamespaces }, async (t) => {
+    const rig = await setUp(t, '(true &); exit 7');
+    assert.equal(await rig.start('unshare', ...inContainer, ...`${LOCK} -- ./job`.split(' ')).code, 7);
+  });
+
+  test('without /proc, ps finds the processes', { skip: listFromPs() === undefined && 'needs ps' }, async (t) => {
+    const rig = await setUp(
+      t,
+      `bash -c 'set -m; ./worker other-group & wait' & setsid ./worker detached & ./worker child`,
+    );
+    const processes = new CommandProcesses(['sh', '-c', `cd '${rig.cwd}'; ./job 2>/dev/null`], process.env, listFromPs);
+    t.after(() => processes.close());
+    const pids = await Promise.all(['child', 'other-group', 'detached'].map(rig.pidOf));
+    processes.look();
+    processes.signal('SIGKILL');
+    await eventually('the end of the command', () => processes.look().length === 0);
+    assert.deepEqual(pids.map(isRunning), [false, false, true]);
+  });
+});

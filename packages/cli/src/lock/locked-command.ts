@@ -1,0 +1,200 @@
+/** Runs the command of `kvorum lock` or `kvorum elect`, and stops all of it before another holder can start. */
+import { constants } from 'node:os';
+import { ClientError, type Lock } from '@kvorum/client';
+import { showOnOneLine } from '../bytes-text.js';
+import { CommandError, wordsOf } from '../command-error.js';
+import { createDeferred } from '../deferred.js';
+import { exitCodes } from '../exit-codes.js';
+import type { Terminal } from '../terminal.js';
+import { CommandProcesses } from './command-processes.js';
+
+export interface LockedCommandOptions {
+  readonly words: readonly string[];
+  readonly held: Pick<Lock, 'name' | 'token' | 'signal'>;
+  readonly ttlMs: number;
+}
+
+/**
+ * The time from SIGTERM to SIGKILL, as a fraction of the ttl. A lock reports its loss a tenth of its ttl before others
+ * can acquire it; the rest of that tenth is for the killing.
+ */
+const LOST_GRACE_PART = 0.08;
+/** The time from SIGTERM to SIGKILL for processes that a stopped command has left behind. */
+const LEFT_BEHIND_GRACE_MS = 10_000;
+/** The time between two looks at the processes doubles between these bounds, and starts over after each event. */
+const LOOK_MS_MIN = 10;
+const LOOK_MS_MAX = 1_000;
+/** Lets a program that handles Ctrl-Z finish stopping itself before it is continued. */
+const RESUME_MS = 250;
+
+const stopSignals: readonly NodeJS.Signals[] = ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGQUIT'];
+/** These would suspend kvorum, so that the lock would expire. */
+const suspendSignals: readonly NodeJS.Signals[] = ['SIGTSTP', 'SIGTTIN', 'SIGTTOU'];
+/**
+ * With those above, all that would end or suspend kvorum. Node.js ignores SIGPIPE and SIGXFSZ, and cannot handle
+ * real-time signals or faults such as SIGSEGV: after those, the guard of {@link CommandProcesses} kills the command.
+ */
+const otherSignals: readonly NodeJS.Signals[] = [
+  ...(['SIGUSR1', 'SIGUSR2', 'SIGALRM', 'SIGVTALRM', 'SIGPROF', 'SIGXCPU'] as const),
+  ...(['SIGABRT', 'SIGTRAP', 'SIGSYS', 'SIGIO', 'SIGPWR', 'SIGSTKFLT'] as const),
+];
+
+/** Resolves when every process of the command has ended, with the exit code of the first one as a shell gives it. */
+export async function runLockedCommand(terminal: Terminal, options: LockedCommandOptions): Promise<number> {
+  const { signal } = options.held;
+  signal.throwIfAborted();
+  let command: LockedCommand | undefined;
+  const onLost = (): void => command?.onLost();
+  const more = ['SIGQUIT' as const, ...suspendSignals, ...otherSignals].filter((name) => name in constants.signals);
+  // Listens first, so that there is no moment in which a signal ends kvorum alone.
+  const stopListening = terminal.control.onSignal((name) => command?.onSignal(name), more);
+  signal.addEventListener('abort', onLost);
+  try {
+    command = new LockedCommand(terminal, options);
+    return await command.ended();
+  } finally {
+    signal.removeEventListener('abort', onLost);
+    stopListening();
+  }
+}
+
+class LockedCommand {
+  readonly #options: LockedCommandOptions;
+  readonly #report: (text: string) => void;
+  readonly #program: string;
+  readonly #name: string;
+  readonly #processes: CommandProcesses;
+  readonly #end = createDeferred<number | Error>();
+  readonly #reported = new Set<string>();
+  /** The exit code of the first process, once it has ended. */
+  #code: number | undefined;
+  #isStopping = false;
+  #hasSentTerm = false;
+  /** From then on, every process that is found gets SIGKILL. */
+  #killAtMs = Number.POSITIVE_INFINITY;
+  #lookTimer: NodeJS.Timeout | undefined;
+  #resumeTimer: NodeJS.Timeout | undefined;
+
+  constructor({ env, control }: Terminal, options: LockedCommandOptions) {
+    const { words, held } = options;
+    this.#options = options;
+    this.#report = (text) => control.printNotice(`kvorum: ${text}`);
+    this.#program = words[0] ?? '';
+    this.#name = showOnOneLine(Buffer.from(held.name));
+    try {
+      this.#processes = new CommandProcesses(words, { ...env, KVORUM_TOKEN: String(held.token) });
+    } catch (cause) {
+      throw this.#cannotRun(cause);
+    }
+    this.#processes.first.once('error', (cause) => this.#end.resolve(this.#cannotRun(cause)));
+    this.#processes.first.once('exit', (code, signal) => this.#onFirstExit(code, signal));
+    this.#lookAfter(LOOK_MS_MIN);
+  }
+
+  async ended(): Promise<number> {
+    const end = await this.#end.promise;
+    clearTimeout(this.#lookTimer);
+    clearTimeout(this.#resumeTimer);
+    this.#processes.close();
+    if (end instanceof Error) throw end;
+    return end;
+  }
+
+  onSignal(signal: NodeJS.Signals): void {
+    if (suspendSignals.includes(signal)) {
+      this.#refuseSuspension(signal);
+      return;
+    }
+    this.#isStopping ||= stopSignals.includes(signal);
+    this.#look();
+    if (signal === 'SIGINT') this.#processes.interrupt();
+    else this.#processes.signal(signal);
+    this.#hasSentTerm ||= signal === 'SIGTERM';
+    if (!this.#isStopping) return;
+    // A stopped process handles no signal.
+    this.#processes.resume();
+    if (this.#code !== undefined) this.#terminate(LEFT_BEHIND_GRACE_MS);
+  }
+
+  onLost(): void {
+    const { held, ttlMs } = this.#options;
+    // The lease was revoked, or expired while this process was suspended, so the next holder may already be running.
+    const isGone = held.signal.reason instanceof ClientError && held.signal.reason.code === 'LEASE_NOT_FOUND';
+    this.#report(`${this.#name} ${isGone ? 'was lost' : 'is about to expire'}: stopping ${this.#program}`);
+    // The first process has succeeded, but the work that it left running is cut short.
+    if (this.#code === exitCodes.ok.code) this.#code = exitCodes.failed.code;
+    this.#hasSentTerm = false;
+    this.#terminate(isGone ? 0 : ttlMs * LOST_GRACE_PART);
+  }
+
+  #onFirstExit(code: number | null, signal: NodeJS.Signals | null): void {
+    this.#code = code ?? 128 + (signal === null ? 0 : constants.signals[signal]);
+    if (this.#isStopping || signal !== null) this.#terminate(LEFT_BEHIND_GRACE_MS);
+    this.#check(0);
+  }
+
+  /** A suspended command would go on beside the next holder after `fg`, which continues all processes at once. */
+  #refuseSuspension(signal: NodeJS.Signals): void {
+    if (signal === 'SIGTSTP') this.#report(`${this.#program} cannot be suspended while it holds ${this.#name}`);
+    // A command that wants the terminal from the background stops again each time, until it is in the foreground.
+    this.#resumeTimer ??= setTimeout(() => {
+      this.#resumeTimer = undefined;
+      this.#look();
+      this.#processes.resume();
+    }, RESUME_MS);
+  }
+
+  #terminate(graceMs: number): void {
+    this.#killAtMs = Math.min(this.#killAtMs, performance.now() + graceMs);
+    if (!this.#hasSentTerm) {
+      this.#hasSentTerm = true;
+      this.#look();
+      this.#processes.signal('SIGTERM');
+      this.#processes.resume();
+    }
+    this.#lookAfter(0);
+  }
+
+  #lookAfter(delayMs: number): void {
+    clearTimeout(this.#lookTimer);
+    const untilKillMs = this.#killAtMs - performance.now();
+    const waitMs = untilKillMs > 0 ? Math.min(delayMs, untilKillMs) : delayMs;
+    this.#lookTimer = setTimeout(() => this.#check(waitMs < delayMs ? 0 : delayMs), waitMs);
+  }
+
+  /** Also runs while the first process does, because a process is easier to recognize while its parent lives. */
+  #check(lastDelayMs: number): void {
+    const pids = this.#look();
+    if (performance.now() >= this.#killAtMs) this.#processes.signal('SIGKILL');
+    // A list of processes is not taken at one instant, so an empty one is confirmed.
+    if (this.#code !== undefined && pids?.length === 0 && this.#look()?.length === 0) {
+      this.#end.resolve(this.#code);
+      return;
+    }
+    if (this.#code !== undefined && pids?.[0] !== undefined && lastDelayMs === LOOK_MS_MAX) {
+      const which = pids.length === 1 ? `process ${pids[0]}` : `${pids.length} processes, such as ${pids[0]},`;
+      this.#reportOnce('left', `${this.#program} has ended, but left ${which} running: ${this.#name} is still held`);
+    }
+    this.#lookAfter(Math.min(LOOK_MS_MAX, Math.max(LOOK_MS_MIN, 2 * lastDelayMs)));
+  }
+
+  /** Undefined if it is unknown which processes run. */
+  #look(): readonly number[] | undefined {
+    try {
+      return this.#processes.look();
+    } catch (error) {
+      this.#reportOnce('list', `cannot list the processes of ${this.#program}, trying again: ${wordsOf(error)}`);
+      return undefined;
+    }
+  }
+
+  #reportOnce(kind: string, text: string): void {
+    if (!this.#reported.has(kind)) this.#report(text);
+    this.#reported.add(kind);
+  }
+
+  #cannotRun(cause: unknown): CommandError {
+    const message = `cannot run ${this.#program}: ${wordsOf(cause)}`;
+    return new CommandError('usage', message, { code: 'INVALID_USAGE', cause });
+  }
+}
