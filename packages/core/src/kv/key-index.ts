@@ -120,6 +120,17 @@ export class KeyIndex {
     return this.#skipToEntry();
   }
 
+  /** Like `seek` and `next`, but without tombstones. Their number does not matter: whole subtrees are skipped. */
+  seekLive(key: Uint8Array): boolean {
+    this.#descend(key, 0, key.length);
+    return this.#skipToLive();
+  }
+
+  nextLive(): boolean {
+    this.#pathSlots[0] = this.#slot(0) + 1;
+    return this.#skipToLive();
+  }
+
   /** Reads the state at the position. */
   load(): void {
     const page = this.#page(0);
@@ -246,6 +257,27 @@ export class KeyIndex {
       this.#pathSlots[level - 1] = 0;
     }
     return true;
+  }
+
+  /** Moves to the first live key at or after the position. False when there is none. */
+  #skipToLive(): boolean {
+    for (let level = 0; ; ) {
+      const page = this.#page(level);
+      const count = this.#pages.count(page);
+      let slot = this.#slot(level);
+      while (slot < count && this.#liveBelow(page, slot) === 0) slot += 1;
+      this.#pathSlots[level] = slot;
+      if (slot >= count) {
+        if (level === this.#rootLevel) return false;
+        level += 1;
+        this.#pathSlots[level] = this.#slot(level) + 1;
+      } else {
+        if (level === 0) return true;
+        level -= 1;
+        this.#pathPages[level] = this.#child(page, slot);
+        this.#pathSlots[level] = 0;
+      }
+    }
   }
 
   #adjustLive(difference: number): void {

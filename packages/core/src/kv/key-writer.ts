@@ -12,9 +12,17 @@ import { ChainLinker } from './version-chain.js';
 /** How many keys of a lease are looked up at a time. */
 const LEASE_KEYS_STEP = 100;
 
+/** Handling this many bytes takes as long as handling a short key. */
+const BYTES_PER_KEY = 512;
+
 /** How many more keys the current call of `apply` may handle. */
 export class KeyBudget {
   left = 0;
+
+  /** Counts a key for which `bytes` were read or written. */
+  spend(bytes: number): void {
+    this.left = Math.max(0, this.left - 1 - Math.floor(bytes / BYTES_PER_KEY));
+  }
 }
 
 /** Writes the keys of one shard. */
@@ -90,22 +98,17 @@ export class KeyWriter {
   *deleteRange(start: Uint8Array, end: Uint8Array | undefined, main: number, sub: number): Generator<void, number> {
     const { index } = this.#state;
     let deleted = 0;
-    let isThere = index.seek(start);
-    while (isThere && index.isBelow(end)) {
+    for (let isThere = index.seekLive(start); isThere && index.isBelow(end); isThere = index.nextLive()) {
+      const key = index.copyKey();
       if (this.#budget.left === 0) {
-        const from = index.copyKey();
         yield;
         // A read during the pause may have moved the index's position.
-        isThere = index.seek(from);
+        index.seek(key);
       }
-      this.#budget.left -= 1;
+      this.#budget.spend(key.length);
       index.load();
-      if (!index.state.isTombstone) {
-        const key = index.copyKey();
-        this.bury(main, sub + deleted, key, 0, key.length, false);
-        deleted += 1;
-      }
-      isThere = index.next();
+      this.bury(main, sub + deleted, key, 0, key.length, false);
+      deleted += 1;
     }
     return deleted;
   }
@@ -118,7 +121,7 @@ export class KeyWriter {
       const keys = lifetimes.leaseKeys.keys(low, high, LEASE_KEYS_STEP);
       for (const key of keys) {
         if (this.#budget.left === 0) yield;
-        this.#budget.left -= 1;
+        this.#budget.spend(key.length);
         assert(index.locate(key) && !index.state.isTombstone, 'a key of a lease lives');
         this.bury(main, deleted, key, 0, key.length, isExpired);
         deleted += 1;

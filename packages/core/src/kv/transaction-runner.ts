@@ -5,13 +5,12 @@
 import { compareBytes } from '../base/bytes.js';
 import { limitOf } from './command.js';
 import type { Task } from './execution.js';
-import type { KeyState } from './key-index.js';
+import { Comparisons, type RangedCompare } from './comparisons.js';
 import type { KeyBudget, KeyWriter } from './key-writer.js';
 import type { LeaseNotFoundOutcome, TransactionOutcome } from './outcome.js';
 import { SUB_END } from './revision.js';
-import { leaseOf, RowReader } from './row-reader.js';
 import type { ShardState } from './shard-state.js';
-import type { Compare, CompareResult, DeleteOperation, Operation, PutOperation, Transaction } from './transaction.js';
+import type { Compare, DeleteOperation, Operation, PutOperation, Transaction } from './transaction.js';
 
 /** An operation after all comparisons have been made. */
 type Step = Exclude<Operation, { kind: 'transaction' }> | { readonly kind: 'branch'; readonly succeeded: boolean };
@@ -28,10 +27,9 @@ type RangeDelete = DeleteOperation & { readonly rangeEnd: Uint8Array };
 export class TransactionRunner {
   readonly #state: ShardState;
   readonly #writer: KeyWriter;
-  readonly #budget: KeyBudget;
-  readonly #rows = new RowReader();
+  readonly #comparisons: Comparisons;
   /** Comparisons over ranges that did not hold. */
-  readonly #failed = new Set<Compare>();
+  #failed: ReadonlySet<Compare> = new Set();
   /** The key that was last looked up in the index, and the result. */
   #located: Uint8Array | undefined;
   #isLocatedKnown = false;
@@ -48,7 +46,7 @@ export class TransactionRunner {
   constructor(state: ShardState, writer: KeyWriter, budget: KeyBudget) {
     this.#state = state;
     this.#writer = writer;
-    this.#budget = budget;
+    this.#comparisons = new Comparisons(state, budget);
   }
 
   /**
@@ -61,8 +59,7 @@ export class TransactionRunner {
   }
 
   *#compareRanges(transaction: Transaction): Task<Result> {
-    this.#failed.clear();
-    for (const compare of rangedIn(transaction)) if (!(yield* this.#holdsInRange(compare))) this.#failed.add(compare);
+    this.#failed = yield* this.#comparisons.failingInRanges(rangedIn(transaction));
     const rest = this.#execute(transaction);
     return rest.kind === undefined ? yield* rest : rest;
   }
@@ -142,36 +139,13 @@ export class TransactionRunner {
     return step.kind === 'put' && step.lease !== 0n && this.#state.lifetimes.leases.get(step.lease) === undefined;
   }
 
-  /** Whether a comparison holds for every key in its range. An empty range counts as a key that doesn't exist. */
-  *#holdsInRange(compare: RangedCompare): Generator<void, boolean> {
-    const { index } = this.#state;
-    const end = limitOf(compare.rangeEnd);
-    let isEmpty = true;
-    let isThere = index.seek(compare.key);
-    while (isThere && index.isBelow(end)) {
-      if (this.#budget.left === 0) {
-        const from = index.copyKey();
-        yield;
-        index.seek(from);
-      }
-      this.#budget.left -= 1;
-      index.load();
-      if (!index.state.isTombstone) {
-        if (!this.#holdsFor(compare, index.state)) return false;
-        isEmpty = false;
-      }
-      isThere = index.next();
-    }
-    return !isEmpty || this.#holdsFor(compare, undefined);
-  }
-
   #holds(compare: Compare): boolean {
     if (compare.rangeEnd !== undefined) return !this.#failed.has(compare);
     const { index } = this.#state;
     const isKnown = index.locate(compare.key);
     this.#located = compare.key;
     this.#isLocatedKnown = isKnown;
-    return this.#holdsFor(compare, isKnown && !index.state.isTombstone ? index.state : undefined);
+    return this.#comparisons.holdsFor(compare, isKnown && !index.state.isTombstone ? index.state : undefined);
   }
 
   /** Looks up a key that will be put. Often it was just compared, so the index's position is still right. */
@@ -180,22 +154,6 @@ export class TransactionRunner {
     this.#located = undefined;
     if (located !== undefined && compareBytes(located, key) === 0) return this.#isLocatedKnown;
     return this.#state.index.locate(key);
-  }
-
-  /** @param key undefined when it doesn't exist */
-  #holdsFor(compare: Compare, key: KeyState | undefined): boolean {
-    const { result } = compare;
-    if (compare.target === 'value') {
-      if (key === undefined) return false;
-      const { value } = this.#rows.read(this.#state.requireRecord(key.main, key.sub));
-      return isResult(result, compareBytes(value, compare.operand));
-    }
-    if (compare.target === 'lease') {
-      const lease = key === undefined ? 0n : leaseOf(key.leaseLow, key.leaseHigh);
-      return isResult(result, lease === compare.operand ? 0 : lease < compare.operand ? -1 : 1);
-    }
-    const number = key === undefined ? 0 : numberOf(key, compare.target);
-    return isResult(result, number - compare.operand);
   }
 
   #put({ key, value, lease, ttlMs }: PutOperation, main: number, sub: number): void {
@@ -224,8 +182,6 @@ function isRange(step: DeleteOperation): step is RangeDelete {
   return step.rangeEnd !== undefined;
 }
 
-type RangedCompare = Compare & { readonly rangeEnd: Uint8Array };
-
 /** Whether the transaction, or one within it, compares a range. */
 function hasRanged({ compares, success, failure }: Transaction): boolean {
   return compares.some(isRanged) || success.some(hasRangedWithin) || failure.some(hasRangedWithin);
@@ -244,14 +200,4 @@ function rangedIn({ compares, success, failure }: Transaction): RangedCompare[] 
 
 function isRanged(compare: Compare): compare is RangedCompare {
   return compare.rangeEnd !== undefined;
-}
-
-function numberOf(key: KeyState, target: 'version' | 'createRevision' | 'modRevision'): number {
-  return target === 'modRevision' ? key.main : key[target];
-}
-
-function isResult(result: CompareResult, order: number): boolean {
-  if (result === 'equal') return order === 0;
-  if (result === 'notEqual') return order !== 0;
-  return result === 'less' ? order < 0 : order > 0;
 }

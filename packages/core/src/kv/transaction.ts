@@ -85,7 +85,7 @@ export function transactionProblem(transaction: Transaction): TransactionProblem
   const { success, failure } = transaction;
   const most = Math.max(comparesIn(transaction), operationsIn(success), operationsIn(failure));
   if (most > TRANSACTION_OPERATIONS_MAX) return 'tooManyOperations';
-  return writesOf(success) === undefined || writesOf(failure) === undefined ? 'duplicateKey' : undefined;
+  return writesTwice(success) || writesTwice(failure) ? 'duplicateKey' : undefined;
 }
 
 /** Whether any branch puts a key. */
@@ -121,60 +121,68 @@ function operationsIn(operations: readonly Operation[]): number {
   }, 0);
 }
 
-interface Writes {
-  readonly puts: readonly Uint8Array[];
-  readonly deletes: readonly Pick<DeleteOperation, 'key' | 'rangeEnd'>[];
+/** A put or delete, with the branches of nested transactions that lead to it. */
+interface Write {
+  readonly operation: PutOperation | DeleteOperation;
+  readonly path: readonly { readonly at: number; readonly isSuccess: boolean }[];
 }
-
-const NO_WRITES: Writes = { puts: [], deletes: [] };
 
 /**
- * The keys that a branch may write; undefined when it may write a key twice. Deletes may overlap: the later one finds
- * nothing.
+ * Whether a branch may write a key twice. Deletes may overlap: the later one finds nothing. The puts are sorted,
+ * because comparing each pair of long keys would block the node.
  */
-function writesOf(operations: readonly Operation[]): Writes | undefined {
-  let all = NO_WRITES;
-  for (const operation of operations) {
-    const writes = writesOfOne(operation);
-    if (writes === undefined || haveSameKey(all, writes) || haveSameKey(writes, all)) return undefined;
-    all = union(all, writes);
+function writesTwice(operations: readonly Operation[]): boolean {
+  if (operations.length < 2 && !operations.some(isNested)) return false;
+  const writes = writesOf(operations, []);
+  const puts = writes.filter(({ operation }) => operation.kind === 'put');
+  puts.sort((a, b) => compareBytes(a.operation.key, b.operation.key));
+  const keys = puts.map(({ operation }) => operation.key);
+  return writes.some((write) => {
+    const { operation } = write;
+    const first = countBelow(keys, operation.key, compareBytes);
+    const end = endAmong(keys, operation);
+    return puts.slice(first, end).some((put) => put !== write && canBothRun(put, write));
+  });
+}
+
+function writesOf(operations: readonly Operation[], path: Write['path']): Write[] {
+  return operations.flatMap((operation, at) => {
+    if (operation.kind === 'get') return [];
+    if (operation.kind !== 'transaction') return [{ operation, path }];
+    const { success, failure } = operation.transaction;
+    return [
+      ...writesOf(success, [...path, { at, isSuccess: true }]),
+      ...writesOf(failure, [...path, { at, isSuccess: false }]),
+    ];
+  });
+}
+
+/** The position of the first key after those that the operation writes. */
+function endAmong(keys: readonly Uint8Array[], operation: Write['operation']): number {
+  if (operation.kind === 'put' || operation.rangeEnd === undefined)
+    return countBelow(keys, operation.key, (key, own) => compareBytes(key, own) || -1);
+  const limit = limitOf(operation.rangeEnd);
+  return limit === undefined ? keys.length : countBelow(keys, limit, compareBytes);
+}
+
+/** Only one branch of a nested transaction is executed, so both may write the same keys. */
+function canBothRun(one: Write, other: Write): boolean {
+  for (const [depth, { at, isSuccess }] of one.path.entries()) {
+    const step = other.path[depth];
+    if (step?.at !== at) return true;
+    if (step.isSuccess !== isSuccess) return false;
   }
-  return all;
+  return true;
 }
 
-function writesOfOne(operation: Operation): Writes | undefined {
-  switch (operation.kind) {
-    case 'get':
-      return NO_WRITES;
-    case 'put':
-      return { puts: [operation.key], deletes: [] };
-    case 'delete':
-      return { puts: [], deletes: [operation] };
-    case 'transaction': {
-      // Only one of its branches is executed, so both may write the same keys.
-      const success = writesOf(operation.transaction.success);
-      const failure = writesOf(operation.transaction.failure);
-      return success === undefined || failure === undefined ? undefined : union(success, failure);
-    }
+/** How many items of a sorted list are below `value`. */
+export function countBelow<T>(sorted: readonly T[], value: T, order: (item: T, value: T) => number): number {
+  let low = 0;
+  for (let high = sorted.length; low < high; ) {
+    const middle = (low + high) >>> 1;
+    const item = sorted[middle];
+    if (item !== undefined && order(item, value) < 0) low = middle + 1;
+    else high = middle;
   }
-}
-
-function union(one: Writes, other: Writes): Writes {
-  return { puts: [...one.puts, ...other.puts], deletes: [...one.deletes, ...other.deletes] };
-}
-
-/** Whether `one` puts a key that `other` puts or deletes. */
-function haveSameKey(one: Writes, other: Writes): boolean {
-  return one.puts.some(
-    (put) =>
-      other.puts.some((key) => compareBytes(key, put) === 0) ||
-      other.deletes.some(({ key, rangeEnd }) => isWithin(put, key, rangeEnd)),
-  );
-}
-
-function isWithin(key: Uint8Array, start: Uint8Array, rangeEnd: Uint8Array | undefined): boolean {
-  const order = compareBytes(key, start);
-  if (rangeEnd === undefined) return order === 0;
-  const limit = limitOf(rangeEnd);
-  return order >= 0 && (limit === undefined || compareBytes(key, limit) < 0);
+  return low;
 }

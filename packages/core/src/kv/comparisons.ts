@@ -1,0 +1,158 @@
+/**
+ * Evaluates the comparisons of transactions. All comparisons over ranges share one pass, which looks at each existing
+ * key once, however many of them cover it.
+ */
+import { compareBytes } from '../base/bytes.js';
+import { limitOf } from './command.js';
+import type { KeyState } from './key-index.js';
+import type { KeyBudget } from './key-writer.js';
+import { leaseOf, RowReader } from './row-reader.js';
+import type { ShardState } from './shard-state.js';
+import { type Compare, type CompareResult, countBelow } from './transaction.js';
+
+export type RangedCompare = Compare & { readonly rangeEnd: Uint8Array };
+
+type Target = Compare['target'];
+type Operand = Compare['operand'];
+
+/** A comparison over a range, during the pass. */
+interface Check {
+  readonly compare: RangedCompare;
+  /** It covers the sections [first, end); section n has the keys from bound n up to the next bound. */
+  readonly first: number;
+  readonly end: number;
+  /** Of its operand; see {@link rankOf}. */
+  readonly rank: number;
+  hasKeys: boolean;
+  hasFailed: boolean;
+}
+
+/** The checks of one target. */
+interface Group {
+  readonly target: Target;
+  /** In order. */
+  readonly operands: readonly Operand[];
+  checks: readonly Check[];
+}
+
+/** A group within one section. Keys of equal rank compare alike, so only the first of each rank is checked. */
+interface OpenGroup extends Group {
+  readonly seenRanks: Set<number>;
+}
+
+/** Compares the keys of one shard. */
+export class Comparisons {
+  readonly #state: ShardState;
+  readonly #budget: KeyBudget;
+  readonly #rows = new RowReader();
+
+  constructor(state: ShardState, budget: KeyBudget) {
+    this.#state = state;
+    this.#budget = budget;
+  }
+
+  /** @param key undefined when it doesn't exist */
+  holdsFor({ target, result, operand }: Compare, key: KeyState | undefined): boolean {
+    if (key === undefined) return target !== 'value' && isResult(result, order(0, operand));
+    return isResult(result, order(this.#read(target, key), operand));
+  }
+
+  /**
+   * The comparisons that are false for a key in their range. An empty range counts as a key that doesn't exist. Pauses
+   * when the budget is used up.
+   */
+  *failingInRanges(compares: readonly RangedCompare[]): Generator<void, ReadonlySet<Compare>> {
+    const bounds = compares.flatMap(({ key, rangeEnd }) => [key, limitOf(rangeEnd) ?? key]).sort(compareBytes);
+    const targets = [...new Set(compares.map(({ target }) => target))];
+    const groups = targets.map((target) => groupOf(target, compares, bounds));
+    for (const [section, start] of bounds.entries()) {
+      const covers = ({ first, end, hasFailed }: Check): boolean => first <= section && section < end && !hasFailed;
+      const open = groups.map((all) => ({ ...all, checks: all.checks.filter(covers), seenRanks: new Set<number>() }));
+      if (open.some(({ checks }) => checks.length > 0)) yield* this.#scan(start, bounds[section + 1], open);
+    }
+    const failing = groups
+      .flatMap(({ checks }) => checks)
+      .filter(({ compare, hasKeys, hasFailed }) => (hasKeys ? hasFailed : !this.holdsFor(compare, undefined)));
+    return new Set(failing.map(({ compare }) => compare));
+  }
+
+  /** Checks the keys of one section, until all its checks have failed. */
+  *#scan(start: Uint8Array, end: Uint8Array | undefined, groups: readonly OpenGroup[]): Generator<void, void> {
+    const { index } = this.#state;
+    for (let isThere = index.seekLive(start); isThere && index.isBelow(end); isThere = index.nextLive()) {
+      if (this.#budget.left === 0) {
+        const from = index.copyKey();
+        yield;
+        // A read during the pause may have moved the index's position.
+        index.seek(from);
+      }
+      index.load();
+      let bytes = end?.length ?? 0;
+      let isOpen = false;
+      for (const group of groups) {
+        if (group.checks.length === 0) continue;
+        if (group.target === 'value') bytes += index.state.recordBytes;
+        check(group, rankOf(this.#read(group.target, index.state), group.operands));
+        isOpen ||= group.checks.length > 0;
+      }
+      this.#budget.spend(bytes);
+      if (!isOpen) return;
+    }
+  }
+
+  #read(target: Target, key: KeyState): Operand {
+    switch (target) {
+      case 'value':
+        return this.#rows.read(this.#state.requireRecord(key.main, key.sub)).value;
+      case 'lease':
+        return leaseOf(key.leaseLow, key.leaseHigh);
+      case 'modRevision':
+        return key.main;
+      case 'createRevision':
+        return key.createRevision;
+      case 'version':
+        return key.version;
+    }
+  }
+}
+
+function groupOf(target: Target, all: readonly RangedCompare[], bounds: readonly Uint8Array[]): Group {
+  const compares = all.filter((compare) => compare.target === target);
+  const operands = compares.map(({ operand }) => operand).sort(order);
+  const checks = compares.map((compare) => {
+    const limit = limitOf(compare.rangeEnd);
+    const first = countBelow(bounds, compare.key, compareBytes);
+    const end = limit === undefined ? bounds.length : countBelow(bounds, limit, compareBytes);
+    return { compare, first, end, rank: rankOf(compare.operand, operands), hasKeys: false, hasFailed: false };
+  });
+  return { target, operands, checks };
+}
+
+function check(group: OpenGroup, rank: number): void {
+  if (group.seenRanks.has(rank)) return;
+  group.seenRanks.add(rank);
+  for (const each of group.checks) {
+    each.hasKeys = true;
+    each.hasFailed = !isResult(each.compare.result, rank - each.rank);
+  }
+  group.checks = group.checks.filter(({ hasFailed }) => !hasFailed);
+}
+
+/** A number that compares to the rank of each operand as `value` compares to that operand: odd if it equals one. */
+function rankOf(value: Operand, operands: readonly Operand[]): number {
+  const below = countBelow(operands, value, order);
+  const next = operands[below];
+  return 2 * below + (next !== undefined && order(next, value) === 0 ? 1 : 0);
+}
+
+/** Both are bytes, or neither is. */
+function order(a: Operand, b: Operand): number {
+  if (typeof a === 'object' && typeof b === 'object') return compareBytes(a, b);
+  return a < b ? -1 : Number(a > b);
+}
+
+function isResult(result: CompareResult, sign: number): boolean {
+  if (result === 'equal') return sign === 0;
+  if (result === 'notEqual') return sign !== 0;
+  return result === 'less' ? sign < 0 : sign > 0;
+}
