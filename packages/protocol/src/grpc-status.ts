@@ -33,8 +33,7 @@ const foreignCodes: Readonly<Record<number, ErrorCode>> = {
 };
 
 /** Converts an error. If it matters whether a write happened, the message ends with `(not_sent)` or `(unknown)`. */
-export function grpcStatus(error: KvorumError): GrpcStatus {
-  const { grpc: code } = errorTable[error.code];
+export function grpcStatus(error: KvorumError, code: GrpcStatus['code'] = errorTable[error.code].grpc): GrpcStatus {
   const message = `${error.message}${outcomeSuffix(code, error)}`;
   const value = encodeErrorDetail(errorDetail(error));
   return { code, message, details: encodeStatus({ code, message, details: [{ typeUrl: DETAIL_TYPE, value }] }) };

@@ -69,6 +69,18 @@ export function keyBytes(key: Bytes): Uint8Array {
   throw new ClientError(bytes.length === 0 ? 'INVALID_ARGUMENT' : 'KEY_TOO_LARGE', message, { field: 'key' });
 }
 
+/**
+ * A prefix, or the start or end of a range, which can be one byte longer than a key. Throws INVALID_ARGUMENT or
+ * KEY_TOO_LARGE, as the server would.
+ */
+export function boundBytes(field: 'prefix' | 'start' | 'end', bound: Bytes): Uint8Array {
+  const bytes = toBytes(field, bound);
+  const bytesMax = field === 'prefix' ? keyBytesMax : keyBytesMax + 1;
+  if (bytes.length <= bytesMax) return bytes;
+  const message = `the ${field} has ${bytes.length} bytes; allowed: up to ${bytesMax} bytes`;
+  throw new ClientError('KEY_TOO_LARGE', message, { field });
+}
+
 /** Throws INVALID_ARGUMENT or REQUEST_TOO_LARGE, as the server would for key and value together. */
 export function valueBytes(value: Bytes): Uint8Array {
   const bytes = toBytes('value', value);

@@ -9,7 +9,15 @@ import type { AttemptOptions, ClientDeps } from '../base/deps.js';
 import { backoffMs } from '../base/backoff.js';
 import type { ClientError } from '../base/errors.js';
 import { type Endpoint, isNumbered, Lane, type LaneIndex } from '../servers/endpoint.js';
-import { type Failure, failureOf, isTooLarge, isTooStale, moreTelling, naming } from '../servers/failure.js';
+import {
+  type Failure,
+  failureOf,
+  isAnswerFull,
+  isTooLarge,
+  isTooStale,
+  moreTelling,
+  naming,
+} from '../servers/failure.js';
 import type { Servers } from '../servers/servers.js';
 import { SessionKeeper } from '../session/session-keeper.js';
 import { deliver, deliverResult, resultsOf } from './answers.js';
@@ -188,6 +196,10 @@ export class Dispatcher {
         if (operation === undefined || result === undefined || operation.isSettled) continue;
         operation.isInFlight = false;
         const failure = deliverResult(operation, result);
+        if (failure !== undefined && isAnswerFull(failure)) {
+          this.#againAlone(operation, lane);
+          continue;
+        }
         if (failure === undefined) this.#settle(operation);
         else if (this.#fail(operation, failure, endpoint)) (again ??= []).push(operation);
         fault ??= failure;
@@ -214,13 +226,17 @@ export class Dispatcher {
     for (const operation of operations) {
       operation.isInFlight = false;
       if (operation.isSettled) continue;
-      if (isSplit) {
-        operation.isAlone = true;
-        this.#queues[lane].pushAgain(operation);
-      } else if (this.#fail(operation, failure, endpoint)) again.push(operation);
+      if (isSplit) this.#againAlone(operation, lane);
+      else if (this.#fail(operation, failure, endpoint)) again.push(operation);
     }
     if (again.length > 0) this.#later(again);
     this.#flushSoon();
+  }
+
+  /** Repeats a read whose batch was too large. */
+  #againAlone(operation: Operation, lane: LaneIndex): void {
+    operation.isAlone = true;
+    this.#queues[lane].pushAgain(operation);
   }
 
   /** Handles a failed attempt. Returns true if the call must be retried after a delay. */

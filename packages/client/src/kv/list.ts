@@ -7,7 +7,7 @@ import { kvMethods } from '@kvorum/protocol/kvorum/v1/kv.js';
 import type { ListRequest } from '@kvorum/protocol/kvorum/v1/read.js';
 import type { AbortListeners } from '../base/abort-listeners.js';
 import { backoffMs } from '../base/backoff.js';
-import { type Bytes, toBytes } from '../base/bytes.js';
+import { boundBytes, type Bytes } from '../base/bytes.js';
 import type { AttemptOptions, Channel, ClientDeps, KeyPage, Scheduled } from '../base/deps.js';
 import { ClientError, closedError, invalidArgument } from '../base/errors.js';
 import { errorOf } from '../calls/call-errors.js';
@@ -124,9 +124,9 @@ function listingOf(
   return {
     firstRevision,
     read,
-    prefix: toBytes('prefix', prefix),
-    start: toBytes('start', start),
-    end: toBytes('end', end),
+    prefix: boundBytes('prefix', prefix),
+    start: boundBytes('start', start),
+    end: boundBytes('end', end),
     limit,
     keysOnly,
     timeoutMs,

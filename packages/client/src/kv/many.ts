@@ -1,5 +1,6 @@
 /** Calls for many keys, made of single calls that are sent in batches. */
 import { type Bytes, toBytes } from '../base/bytes.js';
+import { ClientError } from '../base/errors.js';
 import type { KeyValue } from '../base/key-value.js';
 import type { CallOptions, WriteOptions } from './call-options.js';
 import type { DeleteResult } from './delete.js';
@@ -28,16 +29,33 @@ export async function deletePrefix(client: ManyDeps, prefix: Bytes, options: Cal
   let revision = 0;
   const keys: Bytes[] = [];
   const deleteKeys = async (): Promise<void> => {
-    for (const result of await Promise.all(keys.splice(0).map((key) => client.delete(key, options)))) {
-      if (!result.deleted) continue;
-      deleted += 1;
-      revision = Math.max(revision, result.revision);
+    const results = await Promise.allSettled(keys.splice(0).map((key) => client.delete(key, options)));
+    const errors: unknown[] = [];
+    for (const result of results) {
+      if (result.status === 'rejected') errors.push(result.reason);
+      else if (result.value.deleted) {
+        deleted += 1;
+        revision = Math.max(revision, result.value.revision);
+      }
     }
+    if (errors.length > 0)
+      throw errors.find((error) => error instanceof ClientError && error.mayHaveHappened) ?? errors[0];
   };
-  for await (const { key } of client.list({ ...options, prefix: begin, keysOnly: true })) {
-    keys.push(key);
-    if (keys.length === BATCH_KEYS) await deleteKeys();
+  try {
+    for await (const { key } of client.list({ ...options, prefix: begin, keysOnly: true })) {
+      keys.push(key);
+      if (keys.length === BATCH_KEYS) await deleteKeys();
+    }
+    await deleteKeys();
+  } catch (error) {
+    throw deleted > 0 && error instanceof ClientError ? partlyDone(error, deleted) : error;
   }
-  await deleteKeys();
   return { deleted, revision };
+}
+
+/** The error of a single call may say that nothing was changed, which is not true of the whole. */
+function partlyDone(error: ClientError, deleted: number): ClientError {
+  const { code, message, server } = error;
+  const text = `only some keys with the prefix were deleted (at least ${deleted}); delete it again for the rest. The step that failed: ${message}`;
+  return new ClientError(code, text, { mayHaveHappened: true, server }, error);
 }

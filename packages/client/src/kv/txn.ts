@@ -1,5 +1,5 @@
 /** Transactions. */
-import type { Init } from '@kvorum/protocol';
+import { type Init, requestBytesMax, txnOperationsMax } from '@kvorum/protocol';
 import { kvMethods } from '@kvorum/protocol/kvorum/v1/kv.js';
 import {
   type Txn as WireTxn,
@@ -203,6 +203,7 @@ export class TxnBuilder implements Txn<[], [], 'then'> {
       success: operationsOf(success),
       failure: operationsOf(failure),
     };
+    checkSize(txn);
     const encode: Parameters<typeof singleCall>[1]['encode'] = (keyspace, session) =>
       request.encode({ txn: guarded(txn, guards), keyspace, ...session });
     const answer = response.decode(await singleCall(this.#deps, { path, lane: Lane.singleWrite, encode }, options));
@@ -214,6 +215,21 @@ export class TxnBuilder implements Txn<[], [], 'then'> {
     this.#branch.push({ operation, resultOf });
     return this;
   }
+}
+
+/** Refuses a transaction that is too large, as the server would, before it is encoded and sent. */
+function checkSize({ compares = [], success = [], failure = [] }: Init<WireTxn>): void {
+  if (Math.max(compares.length, success.length, failure.length) > txnOperationsMax) {
+    const allowed = `up to ${txnOperationsMax} comparisons, and up to ${txnOperationsMax} operations in each of the two branches`;
+    throw invalidArgument('txn', `the transaction is too large; allowed: ${allowed}`);
+  }
+  const parts = [...compares, ...[...success, ...failure].map((step) => step.get ?? step.set ?? step.delete ?? {})];
+  let bytes = 0;
+  for (const part of parts)
+    for (const field of Object.values(part)) if (field instanceof Uint8Array) bytes += field.length;
+  if (bytes <= requestBytesMax) return;
+  const message = `keys and values of the transaction have ${bytes} bytes together; allowed: up to ${requestBytesMax} bytes`;
+  throw new ClientError('REQUEST_TOO_LARGE', message, { field: 'operations' });
 }
 
 /**

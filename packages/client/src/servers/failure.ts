@@ -66,6 +66,11 @@ export function isTooStale({ error, isAnswer }: Failure): boolean {
   return isAnswer && error.code === 'UNAVAILABLE' && error.details.field === 'max_staleness_ms';
 }
 
+/** The server is healthy, but the answer of the batch had no room for this read. */
+export function isAnswerFull({ error, isAnswer }: Failure): boolean {
+  return isAnswer && error.code === 'TOO_MANY_REQUESTS' && error.details.field === 'operations';
+}
+
 /** The response or the buffered calls exceed a limit of the connection. Smaller batches may succeed. */
 export function isTooLarge(cause: unknown): boolean {
   return isChannelError(cause) && cause.code === GRPC_RESOURCE_EXHAUSTED && cause.delivery === 'unknown';

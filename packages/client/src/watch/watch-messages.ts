@@ -6,7 +6,7 @@ import {
   type WatchEvent as WireEvent,
   WatchEventKind,
 } from '@kvorum/protocol/kvorum/v1/watch.js';
-import { checkRevision, copyOf, keyBytes, toBytes } from '../base/bytes.js';
+import { boundBytes, checkRevision, copyOf, keyBytes } from '../base/bytes.js';
 import { checkOptions } from '../base/call-options-check.js';
 import { ClientError, invalidArgument } from '../base/errors.js';
 import { KeyValue } from '../base/key-value.js';
@@ -40,9 +40,9 @@ function watchedKeys({ key, prefix, start, end }: WatchOptions): Record<string, 
   }
   // Copies, because the caller may reuse its bytes while the watch runs.
   if (key !== undefined) return { key: copyOf(keyBytes(key)) };
-  if (prefix !== undefined) return { prefix: copyOf(toBytes('prefix', prefix)) };
+  if (prefix !== undefined) return { prefix: copyOf(boundBytes('prefix', prefix)) };
   if (!isRange) return {};
-  return { start: copyOf(toBytes('start', start ?? '')), end: copyOf(toBytes('end', end ?? '')) };
+  return { start: copyOf(boundBytes('start', start ?? '')), end: copyOf(boundBytes('end', end ?? '')) };
 }
 
 /** Decodes a response. Throws INTERNAL if it is invalid. */

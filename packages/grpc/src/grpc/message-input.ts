@@ -29,6 +29,8 @@ export interface MessageInputOptions {
   readonly messageBytesMax: number;
   /** The compression in the sender's `grpc-encoding`; undefined for identity. */
   readonly compression: Compression | undefined;
+  /** Details for the error of a message that is too large, before or after decompression. */
+  readonly tooLargeDetails?: Uint8Array;
 }
 
 /**
@@ -182,6 +184,8 @@ export class MessageInput {
   #fail(error: unknown): void {
     if (this.#isOver) return;
     this.stop();
-    this.#owner.onError(error);
+    const { tooLargeDetails: details } = this.#options;
+    const isTooLarge = error instanceof GrpcError && error.code === Status.RESOURCE_EXHAUSTED;
+    this.#owner.onError(isTooLarge && details?.length ? new GrpcError(error.code, error.message, { details }) : error);
   }
 }

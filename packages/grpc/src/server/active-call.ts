@@ -245,8 +245,9 @@ export class ActiveCall implements ServerCall, StreamHandler, Expiring, Owned {
   }
 
   #createInput(): MessageInput {
-    const { compressions, messageBytesMax } = this.#deps.options;
-    return new MessageInput(this, { messageBytesMax, compression: findCompression(compressions, this.#head.encoding) });
+    const { compressions, messageBytesMax, tooLargeDetails } = this.#deps.options;
+    const compression = findCompression(compressions, this.#head.encoding);
+    return new MessageInput(this, { messageBytesMax, compression, tooLargeDetails });
   }
 
   #run(): void {

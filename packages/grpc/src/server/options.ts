@@ -9,6 +9,8 @@ export interface GrpcServerOptions {
    * RESOURCE_EXHAUSTED. Default 4 MiB.
    */
   readonly messageBytesMax?: number;
+  /** The `grpc-status-details-bin` of that error. Default: none. */
+  readonly tooLargeDetails?: Uint8Array;
   /** Compressions for requests and responses. Default none. */
   readonly compressions?: readonly Compression[];
   /**
@@ -40,6 +42,7 @@ const MESSAGE_BYTES_CEILING = 2 ** 32 - 1;
 export function completeServerOptions(options: GrpcServerOptions): CompleteServerOptions {
   const complete = {
     messageBytesMax: 4 * 1024 * 1024,
+    tooLargeDetails: new Uint8Array(0),
     compressions: [],
     compressBytesMin: Number.POSITIVE_INFINITY,
     keepaliveMs: 120_000,

@@ -33,6 +33,14 @@ export interface ReadOptions {
   readonly timeoutMs?: number | undefined;
 }
 
+export interface GetOptions extends ReadOptions {
+  /**
+   * Shared by the reads of one answer. Each takes the size of its key and value from it; once less than nothing is
+   * left, the others fail with TOO_MANY_REQUESTS, before their values are copied.
+   */
+  readonly budget?: { bytesLeft: number } | undefined;
+}
+
 /**
  * Makes a write happen once, even if it is sent again. Integers from 1 on; `firstUnacknowledged` ≤ `sequence`, which
  * must be less than 1,024 above the highest `firstUnacknowledged` sent so far. A later write with a higher
@@ -290,7 +298,7 @@ export interface Watch {
 }
 
 export interface KvService {
-  get(key: Uint8Array, options?: ReadOptions): Promise<GetResult>;
+  get(key: Uint8Array, options?: GetOptions): Promise<GetResult>;
   /** `value` may be empty. */
   put(key: Uint8Array, value: Uint8Array, options?: PutOptions): Promise<PutResult>;
   delete(key: Uint8Array, options?: WriteOptions): Promise<DeleteResult>;

@@ -161,6 +161,12 @@ export function tooOldNodes(): KvorumError {
   return new KvorumError('UNAVAILABLE', message, { mayHaveHappened: false });
 }
 
+/** A read of a batch has no room in the answer. The field tells clients that the node is not overloaded. */
+export function answerFull(): KvorumError {
+  const message = 'the answer of the batch is full: send this read again, alone or in a smaller batch';
+  return new KvorumError('TOO_MANY_REQUESTS', message, { field: 'operations' });
+}
+
 export function leaseNotFound(): KvorumError {
   return new KvorumError('LEASE_NOT_FOUND', 'no such lease; it may have expired', { mayHaveHappened: false });
 }

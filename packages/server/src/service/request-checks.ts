@@ -3,7 +3,7 @@
  * values are replicated and stored. Every failure is INVALID_ARGUMENT (or a size error) that names the field; nothing
  * was written.
  */
-import { keyBytesMax, requestBytesMax } from '@kvorum/protocol';
+import { keyBytesMax, type KvorumError, requestBytesMax } from '@kvorum/protocol';
 import { TTL_MS_MAX } from '@kvorum/core/kv/command.js';
 import { SESSION_WINDOW } from '@kvorum/core/kv/session-codec.js';
 import { TRANSACTION_DEPTH_MAX, TRANSACTION_OPERATIONS_MAX, transactionProblem } from '@kvorum/core/kv/transaction.js';
@@ -31,6 +31,7 @@ export const BATCH_OPERATIONS_MAX = 1_000;
 
 const consistencies: readonly string[] = ['linearizable', 'serializable', 'maxStaleness'];
 const readNames = ['consistency', 'maxStalenessMs', 'revision', 'timeoutMs'];
+const getNames = [...readNames, 'budget'];
 const writeNames = ['ifModRevision', 'ifAbsent', 'session', 'timeoutMs'];
 const putNames = [...writeNames, 'ttlMs', 'lease'];
 const operationNames = ['kind', 'key', 'value', 'ifModRevision', 'ifAbsent', 'session'];
@@ -80,7 +81,7 @@ export function checkValue(key: Uint8Array, value: unknown): void {
 }
 
 export function checkReadOptions(options: ReadOptions): void {
-  checkNames(options, readNames);
+  checkNames(options, getNames);
   checkRead(options);
 }
 
@@ -141,11 +142,13 @@ export function checkTxn(txn: Txn, options: Pick<WriteOptions, 'session' | 'time
   checkTimeout(options.timeoutMs);
   if (options.session !== undefined) checkSession(options.session);
   const problem = transactionProblem(txn);
-  if (problem !== undefined) {
-    const [what, allowed] = problems[problem];
-    throw refused('txn', `the transaction ${what}`, allowed);
-  }
-  checkBatchBytes(checkTxnParts(txn));
+  if (problem !== undefined) throw txnRefused(problem);
+  checkTotalBytes(checkTxnParts(txn), 'transaction');
+}
+
+export function txnRefused(problem: keyof typeof problems): KvorumError {
+  const [what, allowed] = problems[problem];
+  return refused('txn', `the transaction ${what}`, allowed);
 }
 
 /** Returns the total size of all keys and values. */
@@ -195,8 +198,12 @@ export function checkOperation(operation: BatchOperation): number {
 
 /** The total size of a batch. */
 export function checkBatchBytes(bytes: number): void {
+  checkTotalBytes(bytes, 'batch');
+}
+
+function checkTotalBytes(bytes: number, what: 'batch' | 'transaction'): void {
   if (bytes <= requestBytesMax) return;
-  const message = `keys and values of the batch have ${bytes} bytes together`;
+  const message = `keys and values of the ${what} have ${bytes} bytes together`;
   throw refused('operations', message, `up to ${requestBytesMax} bytes`, 'REQUEST_TOO_LARGE');
 }
 

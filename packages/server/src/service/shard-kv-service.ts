@@ -30,6 +30,7 @@ import type {
   BatchResult,
   CompactResult,
   DeleteResult,
+  GetOptions,
   GetResult,
   IncrementOptions,
   IncrementResult,
@@ -52,7 +53,7 @@ import type {
 } from './kv-service.js';
 import { LeaseLists } from './lease-lists.js';
 import { Lists } from './lists.js';
-import { failureError, outcomeError, sequenceReused, tooOldNodes } from './public-errors.js';
+import { answerFull, failureError, outcomeError, sequenceReused, tooOldNodes } from './public-errors.js';
 import {
   checkBatch,
   checkBatchBytes,
@@ -125,14 +126,16 @@ export class ShardKvService implements KvService {
     this.#hub = new WatchHub(deps);
   }
 
-  async get(key: Uint8Array, options: ReadOptions = {}): Promise<GetResult> {
+  async get(key: Uint8Array, options: GetOptions = {}): Promise<GetResult> {
     checkKey(key);
     checkReadOptions(options);
-    const { revision } = options;
+    const { revision, budget } = options;
     const sinceMs = this.#clock.nowMs();
     const look = (how: ReadOptions): Promise<{ readonly result: GetResult; readonly leftMs: number }> =>
       this.#reader.read(how, (machine) => {
+        if (budget !== undefined && budget.bytesLeft < 0) throw answerFull();
         const row = this.#reader.now(() => machine.get(key, revision));
+        if (budget !== undefined && row !== undefined) budget.bytesLeft -= row.key.length + row.value.length;
         const result = { kv: row === undefined ? undefined : copyRow(row), revision: machine.currentRevision };
         const deadlineMs = row === undefined || revision !== undefined ? 0 : deadlineOf(row, machine);
         if (deadlineMs === 0) return { result, leftMs: Number.POSITIVE_INFINITY };

@@ -11,11 +11,14 @@ import {
   type Runtime,
   type ServiceTable,
   ServingStatus,
+  Status,
 } from '@kvorum/grpc';
+import { grpcStatus } from '@kvorum/protocol';
 import { fileDescriptors } from '@kvorum/protocol/file-descriptors.js';
 import type { Clock, Log, Timer } from '../../env/env.js';
 import type { GrpcMetrics } from '../../env/node-metrics.js';
 import type { KvService, NodeInfo } from '../../service/kv-service.js';
+import { refused } from '../../service/refused.js';
 import type { CallTracer } from '../tracing/call-tracer.js';
 import { tracedTable } from '../tracing/traced-methods.js';
 import { apiKvTable } from './api-kv-table.js';
@@ -78,7 +81,7 @@ export class GrpcFace {
           log.error('bug in kvorum, please report it: unexpected error in a gRPC call', { path, cause: text(error) }),
         onConnectionError: (error) => log.debug('a gRPC connection ended', { cause: error.message }),
       },
-      { messageBytesMax: MESSAGE_BYTES_MAX, compressions: [gzip], http2 },
+      { messageBytesMax: MESSAGE_BYTES_MAX, tooLargeDetails: tooLargeDetails(), compressions: [gzip], http2 },
     );
   }
 
@@ -118,6 +121,12 @@ export class GrpcFace {
     const status = this.#deps.info.status().isReady ? ServingStatus.SERVING : ServingStatus.NOT_SERVING;
     for (const service of services) this.#health.setStatus(service, status);
   }
+}
+
+/** Without details, a client has to assume that the node is overloaded, and that a write may have happened. */
+function tooLargeDetails(): Uint8Array {
+  const error = refused('message', 'the message is too large', `up to ${MESSAGE_BYTES_MAX} bytes`, 'REQUEST_TOO_LARGE');
+  return grpcStatus(error, Status.RESOURCE_EXHAUSTED).details;
 }
 
 function text(error: unknown): string {

@@ -9,10 +9,11 @@ import type { BatchOperation, BatchRequest, BatchResponse, BatchResult } from '@
 import { kvMethods } from '@kvorum/protocol/kvorum/v1/kv.js';
 import type { GetRequest, GetResponse } from '@kvorum/protocol/kvorum/v1/read.js';
 import type { DeleteRequest, DeleteResponse, SetRequest, SetResponse } from '@kvorum/protocol/kvorum/v1/write.js';
-import type { DeleteResult, GetResult, KvService, NodeInfo, PutResult } from '../../service/kv-service.js';
+import type { DeleteResult, GetOptions, GetResult, KvService, NodeInfo, PutResult } from '../../service/kv-service.js';
 import { BATCH_OPERATIONS_MAX } from '../../service/request-checks.js';
 import { refused } from '../../service/refused.js';
 import { keepLease, leaseMethods } from './leases.js';
+import { BATCH_ANSWER_BYTES_MAX } from './limits.js';
 import { type Rows, openList } from './list.js';
 import { checkKeyspace, lifetimeOf, readOptions, writeOptions } from './requests.js';
 import type { ServedCalls } from './served-calls.js';
@@ -109,8 +110,14 @@ type Reads = Pick<KvService, 'get'>;
 type Writes = Pick<KvService, 'put' | 'delete' | 'increment' | 'keepLease'>;
 
 /** Fails with KEY_NOT_FOUND if the key does not exist; the error has the revision of the read. */
-export function getKey(kv: Reads, request: GetRequest, timeoutMs: number | undefined): Promise<Init<GetResponse>> {
-  return kv.get(request.key.slice(), readOptions(request, timeoutMs)).then(getResponse);
+export function getKey(
+  kv: Reads,
+  request: GetRequest,
+  timeoutMs: number | undefined,
+  budget?: GetOptions['budget'],
+): Promise<Init<GetResponse>> {
+  const { consistency = 'linearizable', maxStalenessMs, revision } = readOptions(request, timeoutMs);
+  return kv.get(request.key.slice(), { consistency, maxStalenessMs, revision, timeoutMs, budget }).then(getResponse);
 }
 
 export function setKey(kv: Writes, request: SetRequest, timeoutMs: number | undefined): Promise<Init<SetResponse>> {
@@ -144,9 +151,10 @@ export async function runBatch(
     throw new KvorumError('INVALID_ARGUMENT', message, { field: 'operations', allowed, mayHaveHappened: false });
   }
   const failed = (cause: unknown): Init<BatchResult> => failedResult(publicError(cause));
+  const budget = { bytesLeft: BATCH_ANSWER_BYTES_MAX };
   const run = (operation: BatchOperation): Promise<Init<BatchResult>> => {
     try {
-      return start(kv, operation, timeoutMs).catch(failed);
+      return start(kv, operation, timeoutMs, budget).catch(failed);
     } catch (cause) {
       return Promise.resolve(failed(cause));
     }
@@ -158,9 +166,10 @@ function start(
   kv: Reads & Writes,
   operation: BatchOperation,
   timeoutMs: number | undefined,
+  budget: GetOptions['budget'],
 ): Promise<Init<BatchResult>> {
   if (operation.set !== undefined) return setKey(kv, operation.set, timeoutMs).then((set) => ({ set }));
-  if (operation.get !== undefined) return getKey(kv, operation.get, timeoutMs).then((get) => ({ get }));
+  if (operation.get !== undefined) return getKey(kv, operation.get, timeoutMs, budget).then((get) => ({ get }));
   if (operation.delete !== undefined) {
     return deleteKey(kv, operation.delete, timeoutMs).then((deleted) => ({ delete: deleted }));
   }

@@ -5,6 +5,11 @@
  * `requestBytesMax`.
  */
 export const MESSAGE_BYTES_MAX = 4 * 1024 * 1024;
+/**
+ * Keys and values that the reads of a batch return. Not less than a client of ours accepts in one message, so that it
+ * repeats the reads one by one even if it does not know this limit.
+ */
+export const BATCH_ANSWER_BYTES_MAX = 16 * 1024 * 1024;
 /** Keys in the answer of GetLease: without a limit, and with one. */
 export const LEASE_KEYS_BYTES_MAX = 64 * 1024 * 1024;
 export const LEASE_KEYS_PAGE_BYTES = 1024 * 1024;

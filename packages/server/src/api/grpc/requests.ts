@@ -38,7 +38,7 @@ const newest: ReadOptions = {};
 /** There is only one keyspace so far, under two names. */
 export function checkKeyspace(keyspace: string, isWrite: boolean): void {
   if (keyspace === '' || keyspace === 'default') return;
-  throw new KvorumError('KEYSPACE_NOT_FOUND', `unknown keyspace ${JSON.stringify(keyspace)}`, {
+  throw new KvorumError('KEYSPACE_NOT_FOUND', `unknown keyspace ${JSON.stringify(keyspace.slice(0, 64))}`, {
     field: 'keyspace',
     ...(isWrite ? { mayHaveHappened: false } : {}),
   });

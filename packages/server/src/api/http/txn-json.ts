@@ -2,9 +2,10 @@
  * A transaction as JSON. Every text can be base64 instead, under its name with `Base64` appended. Unknown fields are
  * refused, because a misspelt comparison must not be ignored.
  */
-import type { Compare, CompareResult } from '@kvorum/core/kv/transaction.js';
+import { type Compare, type CompareResult, TRANSACTION_OPERATIONS_MAX } from '@kvorum/core/kv/transaction.js';
 import type { Txn, TxnOperation } from '../../service/kv-service.js';
 import { conflict, refused, refusedWith } from '../../service/refused.js';
+import { txnRefused } from '../../service/request-checks.js';
 import { type TxnRange, withPrefix } from '../txn-range.js';
 import { LIST_LIMIT_MAX, revisionMax } from './limits.js';
 import { parseLease, parseTtl } from './query.js';
@@ -17,8 +18,13 @@ const operators: ReadonlyMap<unknown, CompareResult> = new Map([
 ]);
 const numberTargets = ['version', 'createRevision', 'modRevision'] as const;
 
+const [QUOTE, BACKSLASH, COMMA, OPEN_LIST, OPEN_OBJECT] = Buffer.from('"\\,[{');
+/** Three full lists with 8 values for each entry, where a valid one has at most 4. */
+const VALUES_MAX = 3 * TRANSACTION_OPERATIONS_MAX * 8;
+
 /** Fails with INVALID_ARGUMENT that names the place, such as `then[0].ttl`. */
 export function readTxn(body: Uint8Array): Txn {
+  checkSize(body);
   const parts = new Fields(parseJson(body), '');
   const txn = {
     compares: parts.list('if').map(readCompare),
@@ -27,6 +33,24 @@ export function readTxn(body: Uint8Array): Txn {
   };
   parts.end();
   return txn;
+}
+
+/**
+ * Counts the values of the JSON before it is parsed: millions of them fit into a body, and parsing these would block
+ * the node.
+ */
+function checkSize(body: Uint8Array): void {
+  let values = 0;
+  let isInString = false;
+  for (let at = 0; at < body.length; at += 1) {
+    const byte = body[at];
+    if (byte === QUOTE) isInString = !isInString;
+    else if (isInString) at += byte === BACKSLASH ? 1 : 0;
+    else if (byte === COMMA || byte === OPEN_LIST || byte === OPEN_OBJECT) {
+      values += 1;
+      if (values > VALUES_MAX) throw txnRefused('tooManyOperations');
+    }
+  }
 }
 
 function parseJson(body: Uint8Array): unknown {
@@ -109,6 +133,13 @@ const verbs: Readonly<Record<string, (operand: Uint8Array, fields: Fields) => Tx
   deletePrefix: (prefix) => ({ kind: 'delete', ...withPrefix(prefix) }),
 };
 
+/** The start of a value. Deeper levels are left out, because thousands of them would overflow the stack. */
+function show(value: unknown): string {
+  const isNested = typeof value === 'object' && Object.values(value ?? {}).some((part) => part instanceof Object);
+  if (isNested) return Array.isArray(value) ? '[…]' : '{…}';
+  return JSON.stringify(value).slice(0, 64);
+}
+
 function one(key: Uint8Array): TxnRange {
   return { key, rangeEnd: undefined };
 }
@@ -187,7 +218,7 @@ class Fields {
   }
 
   refuse(name: string, value: unknown, allowed: string): Error {
-    return refused(this.#pathOf(name), `${this.#pathOf(name)} is ${JSON.stringify(value).slice(0, 64)}`, allowed);
+    return refused(this.#pathOf(name), `${this.#pathOf(name)} is ${show(value)}`, allowed);
   }
 
   #pathOf(name: string): string {
