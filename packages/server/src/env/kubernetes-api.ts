@@ -11,13 +11,15 @@ export interface KubernetesPlace {
   readonly timeoutMs: number;
 }
 
-/** The same in every pod that has a service account. */
-export const ownKubernetes: KubernetesPlace = {
-  host: 'kubernetes.default.svc',
-  port: 443,
-  account: '/var/run/secrets/kubernetes.io/serviceaccount',
-  timeoutMs: 10_000,
-};
+/** The API server of this pod. Its certificate need not be valid for any other host than that in the variable. */
+export function ownKubernetes(variables: Readonly<Record<string, string | undefined>> = process.env): KubernetesPlace {
+  return {
+    host: variables['KUBERNETES_SERVICE_HOST'] || 'kubernetes.default.svc',
+    port: Number(variables['KUBERNETES_SERVICE_PORT_HTTPS'] || variables['KUBERNETES_SERVICE_PORT'] || 443),
+    account: '/var/run/secrets/kubernetes.io/serviceaccount',
+    timeoutMs: 10_000,
+  };
+}
 
 /** The credentials and namespace of this pod's service account. */
 export interface KubernetesAccount {
@@ -37,6 +39,8 @@ export interface KubernetesAnswer {
   readonly status: number;
   /** The parsed JSON. A body that is not JSON, for example from a proxy, becomes `{ message }`. */
   readonly body: unknown;
+  /** From the header `Retry-After`, which Kubernetes gives in seconds. */
+  readonly retryAfterMs: number | undefined;
 }
 
 /** Call it for each request, because Kubernetes rotates the token every hour. */
@@ -76,7 +80,12 @@ export function askKubernetes(
       response.on('data', (chunk: Buffer) => chunks.push(chunk));
       response.on('error', fail);
       response.on('end', () => {
-        resolve({ status: response.statusCode ?? 0, body: parse(Buffer.concat(chunks).toString('utf8')) });
+        const seconds = response.headers['retry-after'] ?? '';
+        resolve({
+          status: response.statusCode ?? 0,
+          body: parse(Buffer.concat(chunks).toString('utf8')),
+          retryAfterMs: /^\d+$/.test(seconds) ? Number(seconds) * 1_000 : undefined,
+        });
       });
     });
     sent.on('error', fail);

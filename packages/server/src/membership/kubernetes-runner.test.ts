@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { before, test, type TestContext } from 'node:test';
 import { type KeyPair, TestAuthority } from '@kvorum/grpc/internal/node/testing/certificates.js';
 import { KvorumError } from '@kvorum/protocol';
+import { ownKubernetes } from '../env/kubernetes-api.js';
 import { temporaryDirectory } from '../testing/temporary-directory.js';
 import type { ClusterMember } from './cluster-service.js';
 import { kubernetesRunner } from './kubernetes-runner.js';
@@ -31,6 +32,7 @@ const patch = (replicas: number) => [
 interface Answer {
   readonly status: number;
   readonly body: string;
+  readonly headers?: Record<string, string>;
 }
 
 interface StartOptions {
@@ -63,7 +65,7 @@ async function start(t: TestContext, { nodeId = 1, timeoutMs = 5_000, pin }: Sta
       const answer = answers.get(method)?.shift() ?? 'normal';
       if (answer === 'silence') return;
       if (answer !== 'normal') {
-        response.writeHead(answer.status).end(answer.body);
+        response.writeHead(answer.status, answer.headers).end(answer.body);
         return;
       }
       if (method === 'PATCH') world.replicas = JSON.parse(text).spec.replicas;
@@ -239,6 +241,7 @@ test('each failure says what was not done, and why', async (t) => {
       'MEMBERSHIP_REFUSED',
       /403, no access\. .* Helm value dashboard\.actions=true/,
     ],
+    [{ status: 401, body: '{"message":"Unauthorized"}' }, 'MEMBERSHIP_REFUSED', /401, Unauthorized\. The token/],
     [{ status: 404, body: '{"message":"not found"}' }, 'NODE_NOT_FOUND', /cannot delete pod kv-1: .* 404, not found/],
     [{ status: 502, body: '<html>' }, 'UNAVAILABLE', /502, <html>/],
   ] as const) {
@@ -255,4 +258,37 @@ test('each failure says what was not done, and why', async (t) => {
   const message =
     'cannot delete pod kv-1: the Kubernetes API (127.0.0.1) did not answer within 200 ms; check with kubectl get pods';
   await assert.rejects(slow.runner.stop(2), { code: 'TIMEOUT', message, details: { mayHaveHappened: true } });
+});
+
+test('the API server is the one in the variables of the pod', () => {
+  for (const [variables, host, port] of [
+    [{ KUBERNETES_SERVICE_HOST: '10.96.0.1', KUBERNETES_SERVICE_PORT: '6443' }, '10.96.0.1', 6443],
+    [{ KUBERNETES_SERVICE_HOST: 'fd00::1', KUBERNETES_SERVICE_PORT_HTTPS: '8443' }, 'fd00::1', 8443],
+    [{ KUBERNETES_SERVICE_HOST: '' }, 'kubernetes.default.svc', 443],
+  ] as const) {
+    const place = ownKubernetes(variables);
+    assert.deepEqual([place.host, place.port], [host, port]);
+  }
+});
+
+test('a busy API server is asked again when it says so, unless a change may have been made', async (t) => {
+  const busy = (status: number, seconds?: string): Answer => ({
+    ...{ status, body: 'busy' },
+    headers: seconds === undefined ? {} : { 'Retry-After': seconds },
+  });
+  for (const [method, given, waitedMs, replicas, mayHaveHappened] of [
+    ['GET', [busy(429, '2')], 2_000, 4, undefined],
+    ['GET', [busy(503, '1'), busy(429)], 2_000, 4, undefined],
+    ['PATCH', [busy(429, '0'), busy(429, '3')], 4_000, 4, undefined],
+    ['PATCH', [busy(429, '3'), busy(429, '3')], 3_000, 3, false],
+    ['PATCH', [busy(429, '3600')], 0, 3, false],
+    ['PATCH', [busy(504, '1')], 0, 3, true],
+  ] as const) {
+    const { runner, answers, world } = await start(t);
+    answers.set(method, [...given]);
+    const added = runner.add?.() ?? assert.fail();
+    if (mayHaveHappened === undefined) await added;
+    else await assert.rejects(added, { code: 'UNAVAILABLE', details: { mayHaveHappened } });
+    assert.deepEqual([world.nowMs, world.replicas], [waitedMs, replicas], JSON.stringify(given));
+  }
 });

@@ -28,6 +28,8 @@ const STOP_MS_MAX = 60_000;
 const LOOK_MS = 250;
 /** Scaling is retried, because others may change the StatefulSet at the same time. */
 const SCALE_TRIES_MAX = 5;
+/** The shortest wait before a request is sent again to a busy API server. */
+const RETRY_MS_MIN = 1_000;
 
 export function kubernetesRunner(deps: KubernetesRunnerDeps): NodeRunner {
   const pods = new Pods(deps);
@@ -91,9 +93,7 @@ class Pods {
         const message = `node ${nodeId} is not removed yet, because its pod ${this.#nameOf(ordinal)} is still stopping; when the pod is gone, remove the node again`;
         throw new KvorumError('TIMEOUT', message, { mayHaveHappened: true });
       }
-      await new Promise<void>((resolve) => {
-        clock.setTimer(LOOK_MS, resolve);
-      });
+      await this.#sleep(LOOK_MS);
     }
     await cluster.remove(nodeId);
   }
@@ -186,26 +186,53 @@ class Pods {
 
   /** @param expected error statuses that the caller handles */
   async #ask(request: KubernetesRequest, what: string, expected: readonly number[] = []): Promise<KubernetesAnswer> {
-    const { kubernetes } = this.#deps;
-    let answer: KubernetesAnswer;
-    let mayHaveHappened = false;
-    try {
-      const account = await readAccount(kubernetes);
-      mayHaveHappened = request.method !== 'GET';
-      answer = await askKubernetes(kubernetes, account, request);
-    } catch (error) {
-      throw failed(error, what, kubernetes, { mayHaveHappened });
+    const { kubernetes, clock } = this.#deps;
+    const untilMs = clock.nowMs() + kubernetes.timeoutMs;
+    let answer = await this.#send(request, what);
+    while (mayRetry(request, answer)) {
+      const waitMs = Math.max(RETRY_MS_MIN, answer.retryAfterMs ?? 0);
+      if (clock.nowMs() + waitMs > untilMs) break;
+      await this.#sleep(waitMs);
+      answer = await this.#send(request, what);
     }
     const { status, body } = answer;
     if ((status >= 200 && status < 300) || expected.includes(status)) return answer;
     const said = field(body, 'message');
     const reason = `cannot ${what}: Kubernetes answered ${status}, ${typeof said === 'string' ? said : 'without a reason'}`;
-    if (status === 401 || status === 403) {
+    if (status === 403) {
       throw refused(`${reason}. To give kvorum this permission, set the Helm value dashboard.actions=true`);
     }
     if (status === 404) throw new KvorumError('NODE_NOT_FOUND', reason, { mayHaveHappened: false });
-    throw new KvorumError('UNAVAILABLE', reason, { mayHaveHappened: mayHaveHappened && status >= 500 });
+    if (status === 401) {
+      throw refused(
+        `${reason}. The token of this pod's service account is not valid: to get a new one, delete the pod`,
+      );
+    }
+    throw new KvorumError('UNAVAILABLE', reason, { mayHaveHappened: request.method !== 'GET' && status >= 500 });
   }
+
+  async #send(request: KubernetesRequest, what: string): Promise<KubernetesAnswer> {
+    const { kubernetes } = this.#deps;
+    let mayHaveHappened = false;
+    try {
+      const account = await readAccount(kubernetes);
+      mayHaveHappened = request.method !== 'GET';
+      return await askKubernetes(kubernetes, account, request);
+    } catch (error) {
+      throw failed(error, what, kubernetes, { mayHaveHappened });
+    }
+  }
+
+  #sleep(delayMs: number): Promise<void> {
+    return new Promise((resolve) => {
+      this.#deps.clock.setTimer(delayMs, resolve);
+    });
+  }
+}
+
+/** After 429, nothing was done. After a server error, a change may have been made, and must not be made twice. */
+function mayRetry({ method }: KubernetesRequest, { status, retryAfterMs }: KubernetesAnswer): boolean {
+  return status === 429 || (method === 'GET' && status >= 500 && retryAfterMs !== undefined);
 }
 
 function refused(message: string): KvorumError {

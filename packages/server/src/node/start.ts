@@ -181,7 +181,7 @@ function podRunner({ data, env, membership, options }: RunningNode): NodeRunner 
   const { service: cluster } = membership.cluster;
   const { nodeId } = data;
   return kubernetesRunner({
-    kubernetes: ownKubernetes,
+    kubernetes: ownKubernetes(),
     cluster,
     clock: env.clock,
     nodeId,
