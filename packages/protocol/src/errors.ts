@@ -27,6 +27,8 @@ export const errorTable = {
   REQUEST_TOO_LARGE: { http: 413, grpc: 3, retryable: false },
   /** The request line and headers of an HTTP request are too long. */
   HEADERS_TOO_LARGE: { http: 431, grpc: 3, retryable: false },
+  /** The body of an HTTP request has a `Content-Encoding`. Nothing was done. */
+  UNSUPPORTED_ENCODING: { http: 415, grpc: 3, retryable: false },
   /** The request did not arrive completely in time. Nothing was done. */
   REQUEST_TOO_SLOW: { http: 408, grpc: 4, retryable: true },
   /** The session expired, was closed or never existed. This request did nothing, but an earlier copy of it may have. */

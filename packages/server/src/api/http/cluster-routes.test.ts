@@ -49,6 +49,8 @@ test('settings: GET returns all, PUT changes the given ones, and an invalid valu
   const refused = await face.call('PUT', '/cluster/settings?history=soon');
   assert.equal(refused.status, 400);
   assert.match(refused.text, /"history is \\"soon\\"; allowed: a time from 1s/);
+  const inBody = await face.call('PUT', '/cluster/settings', { body: '{"history":"1s"}' });
+  assert.match(inBody.text, /"INVALID_ARGUMENT","message":"no setting to change; give it in the query/);
   const posted = await face.call('POST', '/cluster/settings?history=1s');
   assert.deepEqual([posted.status, posted.headers.allow], [405, 'GET, HEAD, PUT']);
   assert.equal((await face.call('GET', '/cluster/settings?history=1s')).status, 400);

@@ -7,6 +7,7 @@ import type { Log } from '../../env/env.js';
 import type { ClusterService } from '../../membership/cluster-service.js';
 import type { NodeRunner } from '../../membership/node-runner.js';
 import type { NodeInfo } from '../../service/kv-service.js';
+import { refusedWith } from '../../service/refused.js';
 import { collectBody } from './body.js';
 import type { Exchange } from './exchange.js';
 import { gossipKeyRoutes, requirePrivacy } from './gossip-key-routes.js';
@@ -44,9 +45,10 @@ export function serveCluster(
   queryText: string | undefined,
 ): void {
   const { method = '' } = exchange.request;
-  if (name === 'live' && method === 'GET') {
+  if (name === 'live') {
     exchange.route = 'cluster';
-    deps.live.serve(exchange);
+    if (method === 'GET') deps.live.serve(exchange);
+    else exchange.refuseMethod(`${CLUSTER_PATH}live`, 'GET');
     return;
   }
   const named = clusterRoutes.get(name);
@@ -160,7 +162,7 @@ const clusterRoutes: ReadonlyMap<string, ClusterRoute> = new Map<string, Cluster
       change: {
         isChange: true,
         parameters: ['history', 'historyBytes'],
-        answer: ({ cluster }, settings) => cluster.changeSettings(settings),
+        answer: changeSettings,
       },
     },
   ],
@@ -216,6 +218,13 @@ async function leave({ cluster, info }: ClusterRouteDeps, { node, timeout }: Que
   const nodeId = node ?? info.status().nodeId;
   await cluster.leave(nodeId, timeout);
   return { nodeId, membership: 'none' };
+}
+
+/** Settings in a body would otherwise be answered with 200 and ignored. */
+async function changeSettings({ cluster }: ClusterRouteDeps, settings: Query): Promise<unknown> {
+  if (Object.keys(settings).length > 0) return cluster.changeSettings(settings);
+  const message = 'no setting to change; give it in the query, as in /cluster/settings?history=10m';
+  throw refusedWith('history', message, 'the query parameters history and historyBytes');
 }
 
 async function setWantedVoters({ cluster }: ClusterRouteDeps, { voters }: Query): Promise<unknown> {

@@ -5,7 +5,7 @@
 import { Buffer } from 'node:buffer';
 import type { IncomingMessage } from 'node:http';
 import type { Readable, Writable } from 'node:stream';
-import { errorBody, errorTable, KvorumError } from '@kvorum/protocol';
+import { errorBody, type ErrorCode, errorTable, KvorumError } from '@kvorum/protocol';
 import type { Clock, Log } from '../../env/env.js';
 import type { HttpMetrics, HttpRoute } from '../../env/node-metrics.js';
 import { refuseForeignPage } from './foreign-page.js';
@@ -52,6 +52,8 @@ export class Exchange {
   readonly isContinueExpected: boolean;
   /** The route in metrics. */
   route: HttpRoute = 'other';
+  /** The code of the error that ended the response, also after its status was sent. */
+  errorCode: ErrorCode | undefined;
   readonly #context: ExchangeContext;
   readonly #startedMs: number;
   #status = 0;
@@ -136,18 +138,22 @@ export class Exchange {
   fail(cause: unknown, headers: HeaderList = []): void {
     if (this.isGone) return;
     const error = this.publicError(cause);
+    // RFC 9110, 12.5.3.
+    if (error.code === 'UNSUPPORTED_ENCODING') headers.push('Accept-Encoding', 'identity');
     this.sendJson(errorTable[error.code].http, errorBody(error), headers);
   }
 
   /** Aborts a response that cannot be finished: its last chunk is never sent. Logs the cause. */
   breakOff(cause: unknown): void {
     if (this.isGone) return;
+    this.#noteError(cause);
     const reason = cause instanceof Error ? cause.message : String(cause);
     this.#context.log.warn('response aborted', { route: this.route, cause: reason });
     this.response.destroy();
   }
 
   publicError(cause: unknown): KvorumError {
+    this.#noteError(cause);
     if (cause instanceof KvorumError) return cause;
     const message = cause instanceof Error ? (cause.stack ?? cause.message) : String(cause);
     this.#context.log.error('bug in kvorum, please report it: unexpected error in an HTTP request', {
@@ -156,6 +162,10 @@ export class Exchange {
     });
     const details = this.isWrite ? { mayHaveHappened: true } : {};
     return new KvorumError('INTERNAL', 'unexpected error in this node: see the log of the node', details, cause);
+  }
+
+  #noteError(cause: unknown): void {
+    this.errorCode = cause instanceof KvorumError ? cause.code : 'INTERNAL';
   }
 
   /**

@@ -4,7 +4,6 @@ import type { Socket } from 'node:net';
 import { KvorumError } from '@kvorum/protocol';
 import type { ClusterService } from '../../membership/cluster-service.js';
 import type { NodeRunner } from '../../membership/node-runner.js';
-import type { HttpRoute } from '../../env/node-metrics.js';
 import type { KvService, NodeInfo } from '../../service/kv-service.js';
 import type { CallTracer } from '../tracing/call-tracer.js';
 import { traceRequest } from '../tracing/traced-requests.js';
@@ -20,8 +19,9 @@ import { PIPELINED_REQUESTS_MAX } from './limits.js';
 import { listKeys } from './list-route.js';
 import type { LiveStreams } from './live-route.js';
 import { isOpsPath, serveOps } from './ops-routes.js';
-import { mentions } from './query.js';
+import { mentions, splitTarget } from './query.js';
 import { ReadyCheck } from './ready-check.js';
+import { checkContentHeaders, refuseConditions } from './request-headers.js';
 import { serveUi, UI_PATH } from './ui-route.js';
 import { commitTxn } from './txn-route.js';
 import type { HttpWatches } from './watch-route.js';
@@ -57,19 +57,18 @@ export function createRequestHandler(deps: HandlerDeps, options: HandlerOptions)
   const { kv, info, watches } = deps;
   const opsDeps = { info, ready: new ReadyCheck(deps, options) };
 
-  const serve = (request: HttpRequest, response: HttpResponse, isContinueExpected: boolean): HttpRoute => {
+  const serve = (request: HttpRequest, response: HttpResponse, isContinueExpected: boolean): Exchange => {
     const exchange = new Exchange(deps, request, response, isContinueExpected);
     try {
       checkHead(request);
-      const target = originForm(request.url ?? '/');
-      const mark = target.indexOf('?');
-      const path = mark < 0 ? target : target.slice(0, mark);
-      const query = mark < 0 ? undefined : target.slice(mark + 1);
+      const { path, query } = splitTarget(request.url ?? '/');
       // Checked before routing, not in `Exchange.beginWrite`, so that every possible write to a foreign host name gets
       // the same error, even if its route or method is unknown.
       const mayWrite = (request.method !== 'GET' && request.method !== 'HEAD') || isDemoWrite(path);
       // Ops routes are exempt: some monitoring services send a browser's User-Agent, and these routes expose no keys.
       if (!isOpsPath(path)) refuseForeignHost(request, mayWrite, options.hostNames);
+      if (mayWrite) checkContentHeaders(request.headers);
+      if (!isOneKey(request, path, query)) refuseConditions(request.headers, { path, query, mayWrite });
       if (path === '/' || path === UI_PATH || path.startsWith(`${UI_PATH}/`)) serveUi(exchange, path);
       else if (options.opsOnly) {
         if (isLook(path) && request.method === 'GET')
@@ -93,7 +92,7 @@ export function createRequestHandler(deps: HandlerDeps, options: HandlerOptions)
     } catch (error) {
       exchange.fail(error);
     }
-    return exchange.route;
+    return exchange;
   };
   const { tracer } = deps;
   const run: RequestHandler =
@@ -148,6 +147,11 @@ function isLook(path: string): boolean {
   return /^\/cluster\/(members|health|live)$/.test(path);
 }
 
+/** Whether the request reads, replaces or deletes a single key. */
+function isOneKey({ method }: HttpRequest, path: string, query: string | undefined): boolean {
+  return path.startsWith(KV_PATH) && path !== KV_PATH && method !== 'POST' && !mentions(query, 'watch');
+}
+
 function serveKey(
   exchange: Exchange,
   { kv, watches }: Pick<HandlerDeps, 'kv' | 'watches'>,
@@ -196,9 +200,10 @@ function serveBackup(exchange: Exchange, kv: KvService, query: string | undefine
 
 /** Required by HTTP/1.1, but Node would refuse it without a message. HTTP/1.0 has neither header. */
 function checkHead({ headers, httpVersion }: HttpRequest): void {
-  if (httpVersion !== '1.1') return;
+  if (httpVersion === '1.0') return;
   const { host, expect } = headers;
-  if (host === undefined) throw badHeader('Host', 'missing Host header', 'the host name, as HTTP/1.1 requires');
+  if (host === undefined && httpVersion === '1.1')
+    throw badHeader('Host', 'missing Host header', 'the host name, as HTTP/1.1 requires');
   if (expect !== undefined && !/^100-continue$/i.test(expect)) {
     throw badHeader('Expect', `unknown value of the header Expect: ${JSON.stringify(expect)}`, '100-continue');
   }
@@ -206,15 +211,6 @@ function checkHead({ headers, httpVersion }: HttpRequest): void {
 
 function badHeader(field: string, message: string, allowed: string): KvorumError {
   return new KvorumError('INVALID_ARGUMENT', `${message}; allowed: ${allowed}`, { field, allowed });
-}
-
-/** A proxy may send the absolute form `http://host/path`; everything else stays unchanged, including `#`. */
-function originForm(target: string): string {
-  if (target.startsWith('/')) return target;
-  const scheme = /^https?:\/\/[^/?]*/i.exec(target);
-  if (scheme === null) return target;
-  const rest = target.slice(scheme[0].length);
-  return rest.startsWith('/') ? rest : `/${rest}`;
 }
 
 const OPS_PATHS = '/livez, /readyz, /health, /version, /metrics';

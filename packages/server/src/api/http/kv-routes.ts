@@ -192,19 +192,12 @@ export function incrementKey(exchange: Exchange, kv: KvService, keyText: string,
       'increment=false is not supported; to write a value, use PUT',
       'increment or increment=true',
     );
-  const { headers } = exchange.request;
   // Unsupported options are refused, because ignoring them could surprise the caller.
   if (ttl === 'keep')
     throw refusedWith(
       'ttl',
       'omit ttl=keep: an increment never changes the ttl of an existing key',
       'a duration, used if the counter is new',
-    );
-  if (headers['if-match'] !== undefined || headers['if-none-match'] !== undefined)
-    throw refusedWith(
-      'If-Match',
-      'increments do not support If-Match and If-None-Match; to limit the result, use the query parameters min and max',
-      'the query parameters min and max',
     );
   collectBody(exchange, requestBytesMax, (body) => {
     if (body.length > 0) {

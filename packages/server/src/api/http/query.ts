@@ -48,6 +48,13 @@ type MutableQuery = { -readonly [name in QueryName]?: Query[name] };
 
 const noQuery: Query = {};
 
+/** The path and query of a request. A proxy may send the absolute form `http://host/path`. A `#` is not special. */
+export function splitTarget(given: string): { readonly path: string; readonly query: string | undefined } {
+  const target = given.startsWith('/') ? given : given.replace(/^https?:\/\/[^/?]*\/?/i, '/');
+  const mark = target.indexOf('?');
+  return mark < 0 ? { path: target, query: undefined } : { path: target.slice(0, mark), query: target.slice(mark + 1) };
+}
+
 /** True if the query has this parameter, with any value. */
 export function mentions(queryText: string | undefined, name: QueryName): boolean {
   if (queryText?.includes(name) !== true) return false;

@@ -9,3 +9,17 @@ test('/ and /ui lead to the dashboard with a redirect that browsers do not remem
     assert.deepEqual([status, headers.location], [307, '/ui/'], path);
   }
 });
+
+test('the page is compressed only if the client prefers that', async (t) => {
+  const face = await startTestFace(t);
+  for (const [accepted, encoding] of [
+    ['gzip, deflate, br', 'gzip'],
+    ['*', 'gzip'],
+    ['gzip;q=0', undefined],
+    ['gzip;q=0.1, identity', undefined],
+    ['br', undefined],
+  ] as const) {
+    const { status, headers } = await face.call('GET', '/ui/', { headers: { 'Accept-Encoding': accepted } });
+    assert.deepEqual([status, headers['content-encoding']], [200, encoding], accepted);
+  }
+});

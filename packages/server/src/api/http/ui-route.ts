@@ -4,6 +4,7 @@ import { gunzip } from 'node:zlib';
 import { KvorumError } from '@kvorum/protocol';
 import { uiFile } from '../../env/ui-files.js';
 import type { Exchange, HeaderList } from './exchange.js';
+import { weightOf } from './request-headers.js';
 
 export const UI_PATH = '/ui';
 
@@ -30,7 +31,9 @@ export function serveUi(exchange: Exchange, path: string): void {
     return;
   }
   const name = path.slice(UI_PATH.length + 1) || 'index.html';
-  const isGzip = /\bgzip\b/.test(String(headers['accept-encoding'] ?? ''));
+  const accepted = headers['accept-encoding'];
+  const gzipWeight = weightOf(accepted, ['gzip', 'x-gzip', '*']) ?? 0;
+  const isGzip = gzipWeight > 0 && gzipWeight >= (weightOf(accepted, ['identity', '*']) ?? 0);
   send(exchange, name, isGzip).catch((error: unknown) => exchange.fail(error));
 }
 

@@ -20,6 +20,7 @@ import { decodeKey, keyTooLarge } from './kv-routes.js';
 import { WATCH_HEARTBEAT_MS, WATCH_STOP_MS } from './limits.js';
 import { PacedWriter } from './paced-writer.js';
 import { parseQuery, type QueryName } from './query.js';
+import { weightOf } from './request-headers.js';
 
 const keyNames: readonly QueryName[] = ['watch', 'from', 'prev', 'timeout'];
 const prefixNames: readonly QueryName[] = ['prefix', ...keyNames];
@@ -255,7 +256,7 @@ function resumptionFrom(fromRevision: number): Resumption {
 }
 
 function isEventSource(accept: string | undefined): boolean {
-  return accept?.includes('text/event-stream') === true;
+  return (weightOf(accept, ['text/event-stream']) ?? 0) > 0;
 }
 
 function stopped(): KvorumError {

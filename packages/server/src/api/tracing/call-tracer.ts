@@ -14,7 +14,7 @@ import {
   trace,
   type Tracer,
 } from '@opentelemetry/api';
-import { KvorumError } from '@kvorum/protocol';
+import { errorTable, KvorumError } from '@kvorum/protocol';
 import { readTraceParent } from './trace-parent.js';
 
 /** The caller's trace, from a request. */
@@ -73,8 +73,10 @@ function spanOf(span: Span, above: Context): CallSpan {
   return { span, run: (run) => context.with(inner, run) };
 }
 
+/** A refusal, such as a false condition, is no error of the node, and its message can contain a stored value. */
 function fail(span: Span, error: unknown): void {
   const type = error instanceof KvorumError ? error.code : error instanceof Error ? error.name : '_OTHER';
   span.setAttribute('error.type', type);
-  span.setStatus({ code: SpanStatusCode.ERROR, ...(error instanceof Error ? { message: error.message } : {}) });
+  if (!(error instanceof KvorumError)) span.setStatus({ code: SpanStatusCode.ERROR });
+  else if (errorTable[error.code].http >= 500) span.setStatus({ code: SpanStatusCode.ERROR, message: error.message });
 }

@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
 import { get } from 'node:https';
 import { connect } from 'node:net';
 import { test, type TestContext } from 'node:test';
@@ -196,7 +197,7 @@ test('status of gRPC spans: client errors are not server errors; streams end the
   );
 });
 
-test('a span never contains values of demo routes, but reports a failed commit', async (t) => {
+test('a span never contains values of demo routes, but names the reason of a refused commit', async (t) => {
   const tracing = registerTracing(t);
   const node = await startNode({ storage: 'memory', clientAddress: '127.0.0.1:0', tracing: true, demoRoutes: true });
   t.after(() => node.close());
@@ -206,9 +207,69 @@ test('a span never contains values of demo routes, but reports a failed commit',
   assert.deepEqual([demo?.name, demo?.attributes['url.path']], ['GET /Set/{key}/{value}', '/Set/{key}/{value}']);
   await fetch(`http://${node.clientAddress ?? ''}/kv/name`, { method: 'PUT', headers: { 'If-Match': '9' }, body: 'x' });
   const [commit, put] = (await tracing.until(4)).slice(2);
-  assert.deepEqual([commit?.name, commit?.status.code], ['kvorum.put', SpanStatusCode.ERROR]);
+  assert.deepEqual([commit?.name, commit?.status.code], ['kvorum.put', SpanStatusCode.UNSET]);
   assert.equal(commit?.attributes['error.type'], 'CONDITION_FAILED');
   assert.deepEqual([put?.attributes['http.response.status_code'], put?.status.code], [412, SpanStatusCode.UNSET]);
+});
+
+test('a write whose body arrives later has its span below its own request', async (t) => {
+  const tracing = registerTracing(t);
+  const { node } = await start(t, true);
+  const value = 'x'.repeat(200_000);
+  for (const [method, path, body, name] of [
+    ['PUT', '/kv/a', value, 'kvorum.put'],
+    ['POST', '/txn', `{"then":[{"set":"a","value":"${value}"}]}`, 'kvorum.txn'],
+  ] as const) {
+    const before = tracing.ended.length;
+    await (await fetch(`http://${node.clientAddress ?? ''}${path}`, { method, body })).text();
+    const [commit, request] = (await tracing.until(tracing.started)).slice(before);
+    assert.deepEqual([commit?.name, commit?.parent], [name, request?.spanContext()]);
+  }
+});
+
+test('names hold no text of the caller, and no span holds a value', async (t) => {
+  const tracing = registerTracing(t);
+  const { node } = await start(t, true);
+  await fetch(`http://${node.clientAddress ?? ''}/kv/n`, { method: 'PUT', body: '73915' });
+  const port = Number(node.clientAddress?.split(':').at(-1));
+  for (const [request, name, path, query] of [
+    ['GET /leases/7/mine', 'GET', '/leases/7/mine', undefined],
+    ['GET /leases/mine', 'GET /leases/{id}', '/leases/mine', undefined],
+    ['GET /kv/a/kv/', 'GET /kv/{key}', '/kv/a/kv/', undefined],
+    ['GET http://me:73915@mine/livez', 'GET /livez', '/livez', undefined],
+    ['GET http://mine/Set/a/73915?73915', 'GET', '/Set/{key}/{value}', undefined],
+    ['PUT /kv/a?ttl=1s&value=73915', 'PUT /kv/{key}', '/kv/a', 'ttl=1s&value=REDACTED'],
+    ['POST /kv/n?increment&max=73915', 'POST /kv/{key}', '/kv/n', 'increment&max=REDACTED'],
+  ] as const) {
+    const socket = connect(port, '127.0.0.1').resume();
+    socket.write(`${request} HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n`);
+    await once(socket, 'close');
+    const span = (await tracing.until(tracing.started)).at(-1);
+    assert.deepEqual([span?.name, span?.attributes['url.path'], span?.attributes['url.query']], [name, path, query]);
+  }
+  for (const { status, attributes } of tracing.ended) {
+    assert.deepEqual(status, { code: SpanStatusCode.UNSET });
+    assert.doesNotMatch(JSON.stringify(attributes), /73915/);
+  }
+});
+
+test('a stream is an error if the node ends it with one, not if the client leaves', async (t) => {
+  const tracing = registerTracing(t);
+  const { node } = await start(t, true);
+  const open = (path: string) => fetch(`http://${node.clientAddress ?? ''}${path}`);
+  for (const path of ['/cluster/live', '/kv/a?watch']) await (await open(path)).body?.cancel();
+  await tracing.until(2);
+  const ended = (await open('/kv/a?watch')).text();
+  await node.close();
+  await ended;
+  assert.deepEqual(
+    (await tracing.until(3)).map(({ status, attributes }) => [status.code, attributes['error.type']]),
+    [
+      [SpanStatusCode.UNSET, undefined],
+      [SpanStatusCode.UNSET, undefined],
+      [SpanStatusCode.ERROR, 'STOPPED'],
+    ],
+  );
 });
 
 test('a gossip key passed instead of its fingerprint is in no span', async (t) => {

@@ -1,0 +1,80 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { weightOf } from './request-headers.js';
+import { callOn, openSession } from './testing/http2-call.js';
+import { startTestFace } from './testing/test-face.js';
+
+const keyWrites = ['PUT /kv/a', 'DELETE /kv/a'];
+const otherWrites = [
+  ...['POST /kv/a?increment', 'POST /txn', 'POST /compact?revision=2', 'GET /Set/a/new', 'GET /Delete/a'],
+  ...['POST /leases?ttl=1s', 'POST /leases/7/keep-alive', 'DELETE /leases/7'],
+  ...['PUT /cluster/settings?history=1s', 'PUT /cluster/remove?node=2', 'PUT /cluster/gossip-keys/install'],
+];
+const otherReads = ['/kv/?prefix=a', '/kv/a?watch', '/leases', '/backup', '/cluster/settings', '/readyz', '/ui/'];
+
+test('a header that a route cannot honour is refused, and nothing is written', async (t) => {
+  const face = await startTestFace(t, { demoRoutes: true });
+  await face.call('PUT', '/kv/a', { body: '5' });
+  const [writes, reads] = [[...keyWrites, ...otherWrites], otherReads.map((path) => `GET ${path}`)];
+  for (const [name, value, status, requests] of [
+    ['Content-Range', 'bytes 6-9/10', 400, writes],
+    ['Content-Encoding', 'gzip', 415, writes],
+    ['Content-Encoding', 'identity, BR', 415, writes],
+    ['Transfer-Encoding', 'gzip, chunked', 400, writes],
+    ['If-Match', '"2"', 400, [...otherWrites, ...reads]],
+    ['If-Match', '*', 400, otherWrites],
+    ['If-None-Match', '"1"', 400, otherWrites],
+    ['If-None-Match', '*', 400, [...otherWrites, ...reads]],
+  ] as const) {
+    for (const request of requests) {
+      const [method = '', path = ''] = request.split(' ');
+      const { error, headers, ...answer } = await face.call(method, path, { headers: { [name]: value } });
+      assert.deepEqual(
+        [answer.status, error['field'], error['mayHaveHappened'], headers['accept-encoding']],
+        [
+          status,
+          path.endsWith('increment') ? name.replace('None-', '') : name,
+          false,
+          status === 415 ? 'identity' : undefined,
+        ],
+        `${request} with ${name}: ${value}`,
+      );
+    }
+  }
+  const { text, headers } = await face.call('GET', '/kv/a');
+  assert.deepEqual([text, headers['x-kvorum-revision'], face.cluster.asked], ['5', '2', []]);
+});
+
+test('headers that change nothing are accepted', async (t) => {
+  const face = await startTestFace(t);
+  for (const [method, path, headers] of [
+    ['PUT', '/kv/a', { 'Content-Encoding': 'Identity', 'Transfer-Encoding': 'chunked' }],
+    ['GET', '/kv/a', { 'Content-Encoding': 'gzip' }],
+    ['GET', '/kv/', { 'If-None-Match': '"1"', 'If-Match': '*' }],
+  ] as const)
+    assert.equal((await face.call(method, path, { headers })).status, 200, JSON.stringify(headers));
+});
+
+test('HTTP/2 refuses the same, and an unknown expectation', async (t) => {
+  const session = openSession((await startTestFace(t)).port);
+  t.after(() => session.close());
+  for (const headers of [{ 'content-range': 'bytes 1-1/2' }, { expect: 'something' }])
+    assert.equal((await callOn(session, 'PUT', '/kv/a', { headers, body: 'b' })).status, 400);
+});
+
+test('the weight of a coding: its own, else that of the wildcard', () => {
+  for (const [header, weight] of [
+    [undefined, undefined],
+    ['', undefined],
+    ['br, not-gzip', undefined],
+    ['br, GZIP', 1],
+    ['gzip;q=0', 0],
+    ['gzip ; Q=0.000, br', 0],
+    ['gzip;q=0.5', 0.5],
+    ['gzip;q=nonsense', 0],
+    ['*', 1],
+    ['*, gzip;q=0', 0],
+    ['*;q=0, gzip', 1],
+  ] as const)
+    assert.equal(weightOf(header, ['gzip', '*']), weight, header);
+});

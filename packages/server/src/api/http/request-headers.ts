@@ -1,0 +1,73 @@
+/**
+ * Headers of RFC 9110 that change what a request means. Those that a route does not support are refused, because
+ * ignoring them would do something that the caller did not ask for.
+ */
+import type { IncomingHttpHeaders } from 'node:http';
+import { refusedWith } from '../../service/refused.js';
+import { mentions } from './query.js';
+
+/** Throws if a write's body is not the whole content as it is. */
+export function checkContentHeaders(headers: IncomingHttpHeaders): void {
+  if (headers['content-range'] !== undefined) {
+    const message = 'Content-Range is not supported: send the whole body in one request, without resuming an upload';
+    throw refusedWith('Content-Range', message, 'a request without Content-Range');
+  }
+  if (hasCodingBut('identity', headers['content-encoding'])) {
+    const message =
+      'Content-Encoding is not supported: send the body uncompressed. To store compressed bytes as they are, leave out the header';
+    throw refusedWith('Content-Encoding', message, 'identity', 'UNSUPPORTED_ENCODING');
+  }
+  // Node removes the chunks, and leaves any other coding in the body.
+  if (hasCodingBut('chunked', headers['transfer-encoding'])) {
+    const message = 'this Transfer-Encoding is not supported: send the body uncompressed';
+    throw refusedWith('Transfer-Encoding', message, 'chunked');
+  }
+}
+
+/**
+ * For everything but a single key, which alone has an ETag. A read can have conditions that hold without one: caches
+ * add `If-None-Match` by themselves.
+ */
+export function refuseConditions(
+  headers: IncomingHttpHeaders,
+  { path, query, mayWrite }: { readonly path: string; readonly query: string | undefined; readonly mayWrite: boolean },
+): void {
+  const { 'if-match': match, 'if-none-match': noneMatch } = headers;
+  const hasMatch = match !== undefined && (mayWrite || match !== '*');
+  if (!hasMatch && (noneMatch === undefined || (!mayWrite && noneMatch !== '*'))) return;
+  const field = hasMatch ? 'If-Match' : 'If-None-Match';
+  if (mentions(query, 'increment')) {
+    const message =
+      'increments do not support If-Match and If-None-Match; to limit the result, use the query parameters min and max';
+    throw refusedWith('If-Match', message, 'the query parameters min and max');
+  }
+  const advice =
+    path === '/txn'
+      ? 'put the condition into "if", as in {"if": [{"key": "a", "modRevision": 3}]}'
+      : 'leave out the header';
+  const message = `${field} works only for GET, PUT and DELETE of one key: ${advice}`;
+  throw refusedWith(field, message, `a request without ${field}`);
+}
+
+/**
+ * The weight that `Accept` or `Accept-Encoding` gives to the first of `names` that it lists: from 0, not acceptable, to
+ * 1. Undefined if it lists none.
+ */
+export function weightOf(header: string | readonly string[] | undefined, names: readonly string[]): number | undefined {
+  const elements = listOf(String(header ?? '')).map((element) => element.split(';').map((part) => part.trim()));
+  const [found] = names.flatMap((name) => elements.filter(([listed]) => listed === name));
+  if (found === undefined) return undefined;
+  const weight = found.find((part) => part.startsWith('q='));
+  return weight === undefined ? 1 : Number(weight.slice('q='.length)) || 0;
+}
+
+function hasCodingBut(allowed: string, header: string | undefined): boolean {
+  return header !== undefined && listOf(header).some((coding) => coding !== allowed);
+}
+
+function listOf(header: string): readonly string[] {
+  return header
+    .split(',')
+    .map((element) => element.trim().toLowerCase())
+    .filter((element) => element !== '');
+}
