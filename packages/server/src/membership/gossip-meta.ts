@@ -27,6 +27,8 @@ export interface GossipMeta {
   readonly expectedNodes: number;
   /** Set on a node that should never vote. */
   readonly role?: 'learner' | undefined;
+  /** Set on a node whose data came from a backup. */
+  readonly isRestored?: true | undefined;
 }
 
 const MAGIC = 0x564b;
@@ -46,6 +48,7 @@ const tags = {
   version: 8,
   expectedNodes: 9,
   role: 10,
+  isRestored: 11,
 } as const;
 
 /** The only role that is sent. */
@@ -110,6 +113,7 @@ function fieldsOf(meta: GossipMeta): readonly Field[] {
     [tags.version, encodeText(meta.version)],
     [tags.expectedNodes, uint16(meta.expectedNodes)],
     [tags.role, uint16(meta.role === 'learner' ? LEARNER : 0)],
+    [tags.isRestored, uint16(meta.isRestored === true ? 1 : 0)],
   ];
   return fields.filter(([, content]) => content.length > 0);
 }
@@ -147,6 +151,7 @@ function readFields(found: ReadonlyMap<number, ByteReader>): GossipMeta | undefi
     expectedNodes: take(tags.expectedNodes, 0, number),
   };
   const role = take(tags.role, 0, number) === LEARNER ? { role: 'learner' as const } : {};
+  const restored = take(tags.isRestored, 0, number) === 1 ? { isRestored: true as const } : {};
   const isWhole = incarnation !== undefined && meta.clusterName !== '' && meta.peerAddress !== '';
-  return isWhole ? { ...meta, ...role, incarnation } : undefined;
+  return isWhole ? { ...meta, ...role, ...restored, incarnation } : undefined;
 }

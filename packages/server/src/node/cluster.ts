@@ -85,10 +85,11 @@ export class NodeCluster {
   }
 
   #figures(): NodeFigures {
-    const { data, host, info, security, sockets, storage } = this.#node;
+    const { data, host, info, membership, security, sockets, storage } = this.#node;
     const { gossipKeys } = this.#deps;
     const { nodeId, incarnation, clusterId } = data;
     const { isReady, shards, state, members } = info.status();
+    const refusal = membership.decisions.readRefusal();
     const away = members.filter(({ isConnected }) => !isConnected);
     const shard = shards.find((each) => each.shard === DEFAULT_SHARD);
     return {
@@ -104,6 +105,7 @@ export class NodeCluster {
         state === 'forming' ? away.map(({ nodeId: id, obstacle = '' }) => ({ nodeId: id, obstacle })) : undefined,
       isNoSpace: storage.nodeLog.isNoSpace,
       warnings: [
+        ...(refusal === undefined ? [] : [refusal.message]),
         ...corruptionWarnings(host.all),
         ...this.spaceWarnings(),
         ...gossipKeys.warnings(),

@@ -1,7 +1,7 @@
 /**
  * How a node joins its cluster. First, its data directory says who it is: a member returns as itself. A node without a
- * cluster creates one (`bootstrap`), or looks for one until it is admitted (`join`, `bootstrapExpect`). See
- * docs/membership.md.
+ * cluster creates one (`bootstrap`, or restored data), or looks for one until it is admitted (`join`,
+ * `bootstrapExpect`). See docs/membership.md.
  */
 import { KvorumError } from '@kvorum/protocol';
 import { Coordination } from '../membership/bootstrap/coordination.js';
@@ -10,6 +10,7 @@ import { decodeBook } from '../membership/bootstrap/promise-messages.js';
 import { type AskPeer, askPeer } from '../membership/calls/peer-calls.js';
 import { ringOf } from '../membership/gossip-keys/ring-store.js';
 import { ClusterSearch, type Found, JoinRefusedError } from '../membership/join/cluster-search.js';
+import { findSeeds } from '../membership/join/find-seeds.js';
 import type { JoinRequest } from '../membership/join/join-messages.js';
 import { encodeNodes, nodesOfRows } from '../membership/known-nodes.js';
 import type { NodeRow } from '../membership/registry/registry.js';
@@ -102,7 +103,12 @@ async function openAdmitted(joining: Joining): Promise<JoinedNode> {
       sockets.gossip?.tell({ nodeId, clusterId, expectedNodes: 0 });
     }
     const peerAddress = sockets?.self.peerAddress ?? listedAddress(options) ?? formatAddress(options.peerAddress);
-    return { data: await readNodeData(directory, options, peerAddress), sockets, options };
+    const data = await readNodeData(directory, options, peerAddress);
+    if (directory.restored !== undefined && data.known.nodes.every(({ nodeId }) => nodeId === data.nodeId)) {
+      // Before it serves, so that two restored nodes never both accept a write (membership/join/restored-rivals.ts).
+      await sockets?.gossip?.meet((await findSeeds(env.names, options.join)).addresses);
+    }
+    return { data, sockets, options };
   } catch (error) {
     if (sockets !== undefined) await closeSockets(sockets);
     await directory.close();
@@ -111,12 +117,13 @@ async function openAdmitted(joining: Joining): Promise<JoinedNode> {
 }
 
 function openSocketsOf(env: Env, directory: MemberData, options: ResolvedNodeOptions): Promise<NodeSockets> {
-  const { incarnation, hasOldData, identity } = directory;
+  const { incarnation, hasOldData, identity, restored } = directory;
   const { nodeId = 0, clusterId } = identity ?? {};
   return openSockets(env, options, {
     ...{ incarnation, nodeId, clusterId },
     peerAddress: listedAddress(options),
-    expectedNodes: hasOldData ? 0 : (options.bootstrapExpect ?? 0),
+    expectedNodes: hasOldData || restored !== undefined ? 0 : (options.bootstrapExpect ?? 0),
+    isRestored: restored === undefined ? undefined : true,
     hasCluster: identity !== undefined || hasOldData,
     ringStore: ringOf(env, directory, options.dataDir),
   });
@@ -139,7 +146,11 @@ async function becomeMember(joining: Joining, sockets: NodeSockets): Promise<voi
     throw new KvorumError('INVALID_ARGUMENT', message);
   }
   // A node that had a cluster returns to it, and never creates another one.
-  const mayMake = options.bootstrap && !directory.hasOldData;
+  const mayMake = (options.bootstrap || directory.restored !== undefined) && !directory.hasOldData;
+  if (mayMake && options.role === 'learner') {
+    const message = `the data directory ${options.dataDir} was restored from a backup, so this node creates the cluster and must vote: remove the option role, or restore on another node and empty this directory`;
+    throw new KvorumError('INVALID_ARGUMENT', message);
+  }
   if (mayMake) await refuseWhenPromised(directory, options);
   const found: Found = mayMake ? { kind: 'make' } : await findCluster(joining, knownPeers, sockets);
   if (found.kind === 'joined') {

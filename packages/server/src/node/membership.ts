@@ -12,6 +12,7 @@ import { Autopilot } from '../membership/autopilot/autopilot.js';
 import { NodeDirectory } from '../membership/node-directory.js';
 import { namedPeers } from '../membership/join/named-peers.js';
 import { INQUIRY_MS, NodeInquiry } from '../membership/join/node-inquiry.js';
+import { RestoredRivals } from '../membership/join/restored-rivals.js';
 import { EMPTY_REGISTRY, type NodeRow, type Registry } from '../membership/registry/registry.js';
 import { RegistryError } from '../membership/registry/registry-error.js';
 import { RegistryStore } from '../membership/registry/registry-store.js';
@@ -21,7 +22,7 @@ import { type AnswerCall, askPeer, encodeBody, routeCalls } from '../membership/
 import { membersUnwritten } from '../membership/service/member-errors.js';
 import { NodeCluster } from './cluster.js';
 import { NodeGossipKeys } from './gossip-keys.js';
-import { firstSettings, ownChange, registryToMake } from './registration.js';
+import { expectedNodesOf, firstSettings, ownChange, registryToMake } from './registration.js';
 import { RemovalWatch } from './removal-watch.js';
 import type { RunningNode } from './running-node.js';
 import { DEFAULT_SHARD, SYSTEM_SHARD } from './status.js';
@@ -45,6 +46,7 @@ export class NodeMembership {
   /** Answers the key-value service's questions about the cluster. */
   readonly decisions = {
     writeRefusal: (): KvorumError | undefined => this.writeRefusal(),
+    readRefusal: (): KvorumError | undefined => this.#restoredRivals?.refusal(),
     /** How far a requested compaction can go at the moment. */
     compactable: (revision: number): Promise<number> => this.#compactions.compactable(revision, false),
     /** Which voters have a full disk. */
@@ -59,6 +61,7 @@ export class NodeMembership {
   readonly #node: RunningNode;
   readonly #autopilot: Autopilot;
   readonly #gossipRejoin: GossipRejoin | undefined;
+  readonly #restoredRivals: RestoredRivals | undefined;
   readonly #removalWatch: RemovalWatch;
   readonly #gossipKeys: NodeGossipKeys;
   readonly #compactions: CompactionCalls;
@@ -120,7 +123,19 @@ export class NodeMembership {
       { env, data, host, directory, registry, ask, named, fail, protocolOf: (id) => this.#protocolOf(id) },
       { deadNodeGraceMs },
     );
+    this.#restoredRivals = this.#newRestoredRivals();
     this.onCall = routeCalls(this.#calls());
+  }
+
+  #newRestoredRivals(): RestoredRivals | undefined {
+    const { data, env, options, sockets } = this.#node;
+    const { clusterId, directory, firstVoters } = data;
+    if (sockets?.gossip === undefined || directory.restored === undefined || firstVoters.length > 1) return undefined;
+    const isAlone = () => this.directory.peers().size === 0 && this.#local().removed.size === 0;
+    return new RestoredRivals(
+      { log: env.log, gossip: sockets.gossip, isAlone },
+      { clusterId, seeksOthers: options.join.length > 0 },
+    );
   }
 
   #newCompactions(): CompactionCalls {
@@ -164,6 +179,7 @@ export class NodeMembership {
     this.cluster.start();
     this.#autopilot.start();
     this.#history.start();
+    this.#restoredRivals?.start();
     this.#gossipRejoin?.start();
     this.#gossipKeys.start();
     removalWatch.start();
@@ -181,11 +197,12 @@ export class NodeMembership {
     sockets?.gossip?.tell({ clusterName: cluster.name });
   }
 
-  /** Why clients cannot write yet: a new cluster waits until it tolerates a failure. */
+  /** Why clients cannot write: a restored node has met another cluster, or a new one does not tolerate a failure yet. */
   writeRefusal(): KvorumError | undefined {
-    const { voters, bootstrapExpect = 1 } = this.#node.options;
+    const refusal = this.#restoredRivals?.refusal();
+    if (refusal !== undefined) return refusal;
     const { cluster } = this.#local();
-    const minimum = cluster?.minimumVoters ?? minimumVotersOf(bootstrapExpect, voters);
+    const minimum = cluster?.minimumVoters ?? minimumVotersOf(expectedNodesOf(this.#node), this.#node.options.voters);
     if (minimum === 0) return undefined;
     const message = `this new cluster accepts no writes until it has ${minimum} running nodes in total. Start the missing nodes, then try again`;
     return new KvorumError('UNAVAILABLE', message, { mayHaveHappened: false });
@@ -254,6 +271,7 @@ export class NodeMembership {
     for (const unsubscribe of this.#subscriptions.splice(0)) unsubscribe();
     this.cluster.close();
     this.#history.close();
+    this.#restoredRivals?.close();
     this.#gossipRejoin?.close();
     this.#gossipKeys.close();
     this.inquiry.close();

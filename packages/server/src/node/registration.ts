@@ -40,14 +40,20 @@ export function registryToMake(
     return incarnation === undefined ? [] : { nodeId: id, incarnation, ...rowOf(node, id) };
   });
   if (nodes.length < firstVoters.length) return undefined;
-  const { clusterName: name, bootstrapExpect: expectedNodes = 1 } = options;
+  const { clusterName: name } = options;
+  const expectedNodes = expectedNodesOf(node);
   const registry = firstRegistry({ name, wantedVoters: firstWantedVoters(data, options), expectedNodes, nodes });
   return { ...registry, cluster: { ...registry.cluster, ...firstSettings(data) } };
 }
 
 /** The settings that a cluster begins with. */
 export function firstSettings({ directory }: Pick<NodeData, 'directory'>): SettingFields {
-  return directory.limitsHistory ? newClusterSettings : {};
+  return directory.restored?.settings ?? (directory.limitsHistory ? newClusterSettings : {});
+}
+
+/** Nodes that a new cluster needs before it accepts writes. A restored node serves alone, as a recovered one does. */
+export function expectedNodesOf({ data, options }: Pick<RunningNode, 'data' | 'options'>): number {
+  return data.directory.restored === undefined ? (options.bootstrapExpect ?? 1) : 1;
 }
 
 /** Used until the registry has a value. In a cluster that no other node can join, all initial nodes should vote. */

@@ -31,7 +31,8 @@ export interface NodeSockets {
 }
 
 /** The node that opens the sockets. */
-export interface SocketsOwner extends Pick<GossipMeta, 'incarnation' | 'nodeId' | 'clusterId' | 'expectedNodes'> {
+export interface SocketsOwner
+  extends Pick<GossipMeta, 'incarnation' | 'nodeId' | 'clusterId' | 'expectedNodes' | 'isRestored'> {
   /** Default: from the options and the port. */
   readonly peerAddress?: string | undefined;
   /** Whether it is or was a member, and so has the gossip keys of its cluster. */
@@ -43,7 +44,7 @@ export interface SocketsOwner extends Pick<GossipMeta, 'incarnation' | 'nodeId' 
  * Fails with a NetworkError if an address is in use, and with an OptionError if the file with gossip keys is invalid.
  */
 export async function openSockets(env: Env, options: ResolvedNodeOptions, owner: SocketsOwner): Promise<NodeSockets> {
-  const { incarnation, nodeId, clusterId, expectedNodes, hasCluster, ringStore } = owner;
+  const { incarnation, nodeId, clusterId, expectedNodes, isRestored, hasCluster, ringStore } = owner;
   const port = await PeerPort.open(env.network, options.peerAddress);
   const calls = new Map<string, AnswerCall>();
   const listener = new CallListener({ env, port, onCall: routeCalls(calls) });
@@ -60,7 +61,7 @@ export async function openSockets(env: Env, options: ResolvedNodeOptions, owner:
     };
     const keys = await openKeys(env, options, ringStore);
     if (hasCluster) await keys?.join();
-    const gossip = await startGossip(env, options, { ...self, nodeId, clusterId, expectedNodes }, keys);
+    const gossip = await startGossip(env, options, { ...self, nodeId, clusterId, expectedNodes, isRestored }, keys);
     return { port, listener, calls, gossip, self };
   } catch (error) {
     await listener.close();

@@ -1,15 +1,16 @@
 /**
  * Verifies backups offline, and creates the data directory of a node of a new cluster from one.
  *
- * Every node of the new cluster restores the same file, so all start from one state, as if each had installed the same
- * snapshot. The backup's log position (index, term), revision, history and hashes stay, the membership becomes the
- * configured one, and the log is empty. Position and term stay because the state may refer to them; they cannot be
- * mixed up with those of the old cluster, because the cluster id is new (storage/restored-cluster-id.ts).
+ * With `peers`, every node of the new cluster restores the same file, so all start from one state, as if each had
+ * installed the same snapshot. With `join`, one node does, and the others copy its data. The backup's log position
+ * (index, term), history and hashes stay, and the log is empty. Position and term stay because the state may refer to
+ * them; they cannot be mixed up with those of the old cluster, because the cluster id is new
+ * (storage/restored-cluster-id.ts). The members come from the options of the first start (storage/member-files.ts).
  */
-import { encodeMeta } from '@kvorum/core/kv/meta.js';
+import { EMPTY_BYTES } from '@kvorum/core/base/bytes.js';
+import { encodeMeta, type ShardMeta } from '@kvorum/core/kv/meta.js';
 import { hashText } from '@kvorum/core/kv/state-hash.js';
-import { confStateOf } from '@kvorum/core/raft/snapshot.js';
-import { founderOf } from '../membership/bootstrap/founder.js';
+import { clusterIdOf, founderOf } from '../membership/bootstrap/founder.js';
 import type { Env } from '../env/env.js';
 import { createRealEnv } from '../env/real-env.js';
 import { silentLog } from '../env/silent-log.js';
@@ -17,7 +18,7 @@ import { DEFAULT_SHARD } from '../node/status.js';
 import type { NodeOptions } from '../options/node-options.js';
 import { OptionError } from '../options/option-error.js';
 import { resolveOptions } from '../options/resolve-options.js';
-import { encodeConfState } from '../shard/configuration/conf-state-codec.js';
+import { encodeBackupDetails } from '../storage/backup-details.js';
 import { asUnusable, requireEmptyDirectory } from '../storage/data-directory.js';
 import { FlushGate } from '../storage/flush-gate.js';
 import { createRestoredDirectory } from '../storage/founding-directory.js';
@@ -47,7 +48,10 @@ export interface BackupContent {
 export interface RestoredNode extends BackupContent {
   readonly dataDir: string;
   readonly nodeId: number;
-  /** The new cluster's id, equal on all nodes that restore this file with the same name and voters. */
+  /**
+   * The new cluster's id, equal on all nodes that restore this file with the same name and several `peers`. A node that
+   * is started with `join`, `bootstrap` or other `peers` gets another one.
+   */
   readonly clusterId: string;
 }
 
@@ -69,8 +73,9 @@ export interface RestoreDeps {
 }
 
 /**
- * Creates the data directory of one node from a backup. Call it with the same backup and `peers` for each node of the
- * new cluster, while none of them runs. The backup is read twice, and verified completely before anything is written.
+ * Creates the data directory of one node from a backup. With `peers`, call it with the same backup for each node of the
+ * new cluster, while none of them runs. With `join`, call it for one node, and start that one first.
+ * The backup is read twice, and verified completely before anything is written.
  * Rejects with a `SnapshotError` (what was written is removed), a `DataDirectoryError` (the directory is not empty, or
  * in use), an `OptionError`, or a read or disk error.
  */
@@ -80,25 +85,22 @@ export async function restoreBackup(
   deps: RestoreDeps = {},
 ): Promise<RestoredNode> {
   const resolved = resolveOptions(options);
-  const { nodeId, dataDir, storage } = resolved;
-  const founder = founderOf(resolved);
+  const { clusterName, dataDir, storage } = resolved;
+  const nodeId = resolved.nodeId === 0 ? 1 : resolved.nodeId;
+  const founder = founderOf(resolved) ?? { nodeId, clusterId: clusterIdOf(clusterName, [nodeId]), voters: [nodeId] };
   if (storage === 'memory') {
     const message = 'a node with storage in memory cannot use restored data: set the option storage to disk';
     throw new OptionError({ option: 'storage', value: storage, allowed: 'disk', message });
-  }
-  if (founder === undefined) {
-    const message =
-      'a restore cannot use the options join, bootstrap and bootstrapExpect: remove them. To restore several nodes, list them all in the option peers';
-    throw new OptionError({ option: 'peers', value: undefined, allowed: 'all nodes of the new cluster', message });
   }
   const env = deps.env ?? createRealEnv({ log: silentLog });
   try {
     await requireEmptyDirectory(env.disk, dataDir);
     const verified = await verifySnapshot(read(), DEFAULT_SHARD);
-    const confState = encodeConfState(confStateOf(founder.voters));
+    const meta = restoredMeta(verified.meta);
     const clusterId = await createRestoredDirectory(env, dataDir, founder, {
-      origin: originOf(verified),
-      fill: (storesPath) => fillStores({ ...deps, env }, storesPath, read(), verified, confState),
+      origin: originOf({ ...verified, meta }),
+      details: verified.details,
+      fill: (storesPath) => fillStores({ ...deps, env }, storesPath, read(), verified, meta),
     });
     return { ...describe(verified), dataDir, nodeId, clusterId };
   } catch (error) {
@@ -106,12 +108,17 @@ export async function restoreBackup(
   }
 }
 
+/** The state that the new cluster begins with. */
+function restoredMeta(meta: ShardMeta): ShardMeta {
+  return { ...meta, confState: EMPTY_BYTES };
+}
+
 async function fillStores(
   { env, storeKind = lmdbStoreKind }: RestoreDeps & { readonly env: Env },
   storesPath: string,
   chunks: AsyncIterable<Uint8Array>,
   verified: SnapshotContent,
-  confState: Uint8Array,
+  meta: ShardMeta,
 ): Promise<void> {
   const { disk, log, failpoints } = env;
   const stores = new StoreGenerations({ disk, kind: storeKind, gate: new FlushGate(), log, failpoints }, storesPath);
@@ -121,14 +128,14 @@ async function fillStores(
     if (originOf(content) !== originOf(verified)) {
       throw new SnapshotError('SNAPSHOT_DAMAGED', 'another program changed the file during the restore');
     }
-    await store.commit({ puts: [], deletes: [], meta: encodeMeta({ ...content.meta, confState }) });
+    await store.commit({ puts: [], deletes: [], meta: encodeMeta(meta) });
   } finally {
     await stores.close();
   }
 }
 
-function originOf({ meta }: SnapshotContent): string {
-  return backupOrigin(encodeMeta(meta));
+function originOf({ meta, details }: SnapshotContent): string {
+  return backupOrigin(encodeMeta(meta), details === undefined ? EMPTY_BYTES : encodeBackupDetails(details));
 }
 
 function describe({ meta, rows }: SnapshotContent): BackupContent {

@@ -77,6 +77,8 @@ export interface ServiceOptions {
   readonly requestTimeoutMs: number;
   /** Why writes are refused at the moment; undefined if they are not. */
   readonly writeRefusal?: (() => KvorumError | undefined) | undefined;
+  /** The same for reads and new watches. Backups stay possible. */
+  readonly readRefusal?: (() => KvorumError | undefined) | undefined;
   /** How far a compaction to `revision` can go now, according to all nodes. Default: according to this one. */
   readonly compactable?: ((revision: number) => Promise<number>) | undefined;
   /** Nodes with full disks, for the error of a refused put. */
@@ -115,7 +117,7 @@ export class ShardKvService implements KvService {
     this.#shard = shard;
     this.#clock = clock;
     this.#options = options;
-    this.#reader = new ShardReader(shard, clock, options.requestTimeoutMs);
+    this.#reader = new ShardReader(shard, clock, options.requestTimeoutMs, options.readRefusal);
     this.#lists = new Lists(this.#reader, clock);
     this.#leaseLists = new LeaseLists(this.#reader, clock);
     this.#transactions = new Transactions(
@@ -251,6 +253,7 @@ export class ShardKvService implements KvService {
     checkWatchOptions(options);
     const { fromRevision = 0 } = options;
     if (fromRevision === 0) await this.#reader.barrier(options.timeoutMs);
+    this.#reader.requireServing();
     return openWatch(this.#hub, options);
   }
 

@@ -23,9 +23,14 @@ export class ShardReader {
   readonly #shard: ShardAccess;
   readonly #clock: Clock;
   readonly #requestTimeoutMs: number;
+  readonly #refusal: (() => KvorumError | undefined) | undefined;
 
-  /** @param requestTimeoutMs default time limit */
-  constructor(shard: ShardAccess, clock: Clock, requestTimeoutMs: number) {
+  /**
+   * @param requestTimeoutMs default time limit
+   * @param refusal why reads are refused at the moment
+   */
+  constructor(shard: ShardAccess, clock: Clock, requestTimeoutMs: number, refusal?: () => KvorumError | undefined) {
+    this.#refusal = refusal;
     this.#shard = shard;
     this.#clock = clock;
     this.#requestTimeoutMs = requestTimeoutMs;
@@ -43,6 +48,7 @@ export class ShardReader {
     drop: (found: T) => void = () => undefined,
   ): Promise<T> {
     const timeoutMs = this.timeoutMs(options.timeoutMs);
+    this.requireServing();
     if (options.consistency === 'serializable') return look(this.machine());
     if (options.maxStalenessMs !== undefined) return look(this.#freshMachine(options.maxStalenessMs));
     const untilMs = this.#clock.nowMs() + timeoutMs;
@@ -91,6 +97,12 @@ export class ShardReader {
       'TIMEOUT',
       'the read timed out: a key has expired, and the leader did not confirm that in time; to see the reason: kvorum health',
     );
+  }
+
+  /** Fails while the node refuses reads. */
+  requireServing(): void {
+    const refusal = this.#refusal?.();
+    if (refusal !== undefined) throw refusal;
   }
 
   /** The time that decides when keys and leases expire. */

@@ -11,6 +11,7 @@
  * no longer need the introductions; until then, older versions can use it.
  */
 import { replaceFile } from '../env/replace-file.js';
+import type { BackupDetails } from './backup-details.js';
 import {
   DataDirectoryError,
   type DataDirectoryDeps,
@@ -20,6 +21,7 @@ import {
 } from './data-directory.js';
 import { IncarnationRegistry, type IncarnationStore } from './incarnation-registry.js';
 import { restoredClusterId } from './restored-cluster-id.js';
+import { type RestoredData, writeRestored } from './restored-data.js';
 import { isCount, isHexId, readSealed, type SealedContent, seal, SealedFileError } from './sealed-file.js';
 
 /** The layout above. */
@@ -51,12 +53,9 @@ export interface FoundingContent {
 }
 
 /** The initial content of a restored directory. */
-export interface RestoredContent {
-  /**
-   * Identifies the backup, see restored-cluster-id.ts. A single node draws another id, because each such restore is a
-   * separate cluster.
-   */
-  readonly origin: string;
+export interface RestoredContent extends Pick<RestoredData, 'origin'> {
+  /** Default: none, so that all history is kept. */
+  readonly details?: BackupDetails | undefined;
   /** Creates the stores below this path, durably. */
   readonly fill: (storesPath: string) => Promise<void>;
 }
@@ -70,21 +69,29 @@ export async function createRestoredDirectory(
   deps: DataDirectoryDeps,
   path: string,
   founder: Founder,
-  { origin, fill }: RestoredContent,
+  { origin, details, fill }: RestoredContent,
 ): Promise<string> {
   const { disk, failpoints } = deps;
+  const restored = {
+    origin,
+    ownOrigin: drawHexId(deps.random),
+    founder: founder.voters.length > 1 ? founder : undefined,
+    settings: details?.settings ?? {},
+    wallClockMs: details?.wallClockMs,
+  };
   const lock = await lockDirectory(disk, path, requireEmptyDirectory);
   try {
     await requireEmptyDirectory(disk, path);
     try {
       failpoints?.hit('restoreBeforeFill');
       await fill(`${path}/shards`);
+      await writeRestored(deps, path, restored);
       failpoints?.hit('restoreAfterFill');
     } catch (error) {
       await disk.remove(`${path}/shards`);
       throw error;
     }
-    await createFounding(deps, path, founder, founder.voters.length === 1 ? drawHexId(deps.random) : origin);
+    await createFounding(deps, path, founder, restored);
     failpoints?.hit('restoreAfterCreate');
     return (await readFounding(deps, path, founder)).clusterId;
   } finally {
@@ -97,9 +104,10 @@ export async function createFounding(
   deps: DataDirectoryDeps,
   path: string,
   founder: Founder,
-  origin?: string,
+  restored?: RestoredData,
 ): Promise<void> {
-  const { nodeId } = founder;
+  const { nodeId, voters } = founder;
+  const origin = voters.length === 1 ? restored?.ownOrigin : restored?.origin;
   const incarnation = drawHexId(deps.random);
   const made = { createdMs: Math.floor(deps.clock.wallMs()), limitsHistory: true, origin };
   const identity = { format: IDENTITY_FORMAT, nodeId, clusterId: clusterIdOf(founder, origin), incarnation, ...made };

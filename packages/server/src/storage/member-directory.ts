@@ -13,6 +13,7 @@ import { NEXT, renameFolder, retireOldData, settleMoves } from './directory-move
 import { createFounding, drawOwnCluster, type Founder, type FoundingContent } from './founding-directory.js';
 import { IncarnationRegistry, type IncarnationStore } from './incarnation-registry.js';
 import {
+  adaptRestored,
   createCandidate,
   leaveFoundingFormat,
   type MemberContent,
@@ -23,6 +24,7 @@ import {
 } from './member-files.js';
 import { isNameOfDisk } from './names-of-disk.js';
 import type { NodeOfData, OldData } from './old-data.js';
+import type { RestoredData } from './restored-data.js';
 import { isHexId, SealedFileError } from './sealed-file.js';
 
 /** What a creation that was interrupted before FORMAT may leave, beside data that was moved away. */
@@ -46,6 +48,8 @@ export interface MemberData {
   readonly expectsOthers: boolean;
   /** False for a cluster created by a version that kept all history: that continues until somebody changes it. */
   readonly limitsHistory: boolean;
+  /** Set if the data came from a backup. Such a node never joins a cluster: it begins one. */
+  readonly restored: RestoredData | undefined;
   /** The folders of log and stores; undefined in memory. */
   readonly paths: { readonly wal: string; readonly stores: string } | undefined;
   /** Whether there is old data beside the data in use. */
@@ -89,6 +93,7 @@ class MemberDirectory implements MemberData {
   readonly introductions: IncarnationStore;
   readonly expectsOthers: boolean;
   readonly limitsHistory: boolean;
+  readonly restored: RestoredData | undefined;
   identity: MemberIdentity | undefined;
   oldData: readonly OldData[];
   #changing: Promise<unknown> = Promise.resolve();
@@ -116,6 +121,7 @@ class MemberDirectory implements MemberData {
     this.introductions = founding?.introductions ?? nobodyToMeet(incarnation);
     this.expectsOthers = content.expectsOthers;
     this.limitsHistory = founding?.limitsHistory ?? true;
+    this.restored = content.restored;
   }
 
   get hasOldData(): boolean {
@@ -222,6 +228,7 @@ export async function openMemberDirectory(
     const isBegun = (await disk.exists(`${path}/FORMAT`)) || (isBeside && (await disk.exists(`${path}/IDENTITY`)));
     if (!isBegun)
       await (founder === undefined || isBeside ? createCandidate(deps, path) : createFounding(deps, path, founder));
+    else if (!isBeside) await adaptRestored(deps, path, founder);
     return new MemberDirectory(deps, root, lock, await readContent(deps, root, path, founder));
   });
 }

@@ -11,7 +11,7 @@
  * GOSSIP_KEYS the cluster's ring of gossip keys, as last known (membership/gossip-keys)
  * STARTED     the log has had content: from then on a missing log counts as damage (node/storage.ts)
  * wal/        the log of all shards
- * shards/     the stores, shard-N/ for shard N (store-generations.ts)
+ * shards/     the stores, shard-N/ for shard N (store-generations.ts); RESTORED if they came from a backup
  * next/       the same files: a new start beside damaged data (directory-moves.ts)
  * damaged-…/  a new start that was damaged itself
  * removed-…/  replaced data
@@ -25,6 +25,7 @@ import { type Disk, isDiskFull } from '../env/disk.js';
 import { replaceFile } from '../env/replace-file.js';
 import { DataDirectoryError, type DataDirectoryDeps, drawHexId, STARTED } from './data-directory.js';
 import {
+  createFounding,
   type Founder,
   FOUNDING_FORMAT,
   type FoundingContent,
@@ -32,6 +33,7 @@ import {
   requireFounder,
 } from './founding-directory.js';
 import { findOldData, nodeOf, type NodeOfData, type OldData } from './old-data.js';
+import { readRestored, type RestoredData } from './restored-data.js';
 import {
   isCount,
   isHexId,
@@ -64,6 +66,7 @@ export interface MemberContent {
   readonly identity: MemberIdentity | undefined;
   readonly oldData: readonly OldData[];
   readonly expectsOthers: boolean;
+  readonly restored: RestoredData | undefined;
   /** Set in a directory of format 1. */
   readonly founding?: FoundingContent | undefined;
 }
@@ -115,6 +118,26 @@ export async function createCandidate(deps: DataDirectoryDeps, path: string, rep
   await writeFormat(deps, path);
 }
 
+/**
+ * Restored data belongs to no kind of cluster until its node has run: the options of the start decide, as for an empty
+ * directory. No other node has stored this one's identity by then, so an interrupted change is simply repeated.
+ */
+export async function adaptRestored(
+  deps: DataDirectoryDeps,
+  path: string,
+  founder: Founder | undefined,
+): Promise<void> {
+  const { disk } = deps;
+  // First, so that a directory of a newer version stays unchanged.
+  await readFormat(disk, path);
+  const restored = await readRestored(disk, path);
+  if (restored === undefined || (await disk.exists(`${path}/wal`)) || (await disk.exists(`${path}/${STARTED}`))) return;
+  for (const name of ['CANDIDATE', 'INCARNATIONS', 'NODES', 'GOSSIP_KEYS']) await disk.remove(`${path}/${name}`);
+  await (founder === undefined
+    ? createCandidate(deps, path)
+    : createFounding(deps, path, restored.founder ?? founder, restored));
+}
+
 function writeCandidate(
   deps: DataDirectoryDeps,
   path: string,
@@ -148,9 +171,11 @@ export async function readContent(
 ): Promise<MemberContent> {
   const { disk } = deps;
   const oldData = await findOldData(deps, root);
-  if ((await readFormat(disk, path)) === FOUNDING_FORMAT) {
+  const isFounding = (await readFormat(disk, path)) === FOUNDING_FORMAT;
+  const restored = await readRestored(disk, path);
+  if (isFounding) {
     const { format } = (await readSealed(disk, `${path}/IDENTITY`)) ?? {};
-    if (format !== IDENTITY_FORMAT) return { path, oldData, ...(await readFounder(deps, path, founder)) };
+    if (format !== IDENTITY_FORMAT) return { path, oldData, restored, ...(await readFounder(deps, path, founder)) };
     try {
       await endFoundingFormat(deps, path);
     } catch (error) {
@@ -162,14 +187,15 @@ export async function readContent(
   const { format, incarnation, replaces } = (await readSealed(disk, file)) ?? {};
   if (format !== CANDIDATE_FORMAT || !isHexId(incarnation)) throw new SealedFileError(file, 'is missing or invalid');
   const member = await readMember(disk, path, incarnation, founder);
-  return { path, incarnation, replaces: nodeOfData(file, replaces), oldData, ...member };
+  if (member.identity === undefined) await refuseFormerMember(disk, path, restored !== undefined);
+  return { path, incarnation, replaces: nodeOfData(file, replaces), oldData, restored, ...member };
 }
 
 async function readFounder(
   deps: DataDirectoryDeps,
   path: string,
   founder: Founder | undefined,
-): Promise<Omit<MemberContent, 'path' | 'oldData'>> {
+): Promise<Omit<MemberContent, 'path' | 'oldData' | 'restored'>> {
   if (founder === undefined) {
     const what = `the data directory ${path} was created without the options join, bootstrap and bootstrapExpect, and cannot be used with them yet`;
     const advice = 'remove those options, or choose an empty data directory';
@@ -199,10 +225,7 @@ async function readMember(
 ): Promise<Pick<MemberContent, 'identity' | 'expectsOthers'>> {
   const file = `${path}/IDENTITY`;
   const content = await readSealed(disk, file);
-  if (content === undefined) {
-    await refuseFormerMember(disk, path);
-    return { identity: undefined, expectsOthers: true };
-  }
+  if (content === undefined) return { identity: undefined, expectsOthers: true };
   const { format, nodeId, clusterId, epoch, incarnation, firstVoters } = content;
   const isWhole = format === IDENTITY_FORMAT && isCount(nodeId, 1) && isHexId(clusterId) && isCount(epoch, 1);
   if (!isWhole || !isNodeIds(firstVoters) || incarnation !== ownIncarnation)
@@ -218,8 +241,8 @@ async function readMember(
  *
  * @throws SealedFileError
  */
-async function refuseFormerMember(disk: Disk, path: string): Promise<void> {
-  for (const name of [STARTED, 'wal', 'shards']) {
+async function refuseFormerMember(disk: Disk, path: string, isRestored: boolean): Promise<void> {
+  for (const name of isRestored ? [STARTED, 'wal'] : [STARTED, 'wal', 'shards']) {
     if (!(await disk.exists(`${path}/${name}`))) continue;
     throw new SealedFileError(`${path}/IDENTITY`, `is missing, although the node has run before ("${name}" exists)`);
   }

@@ -11,6 +11,7 @@ export class MemoryDirectory implements MemberData {
   readonly introductions: IncarnationStore;
   readonly expectsOthers: boolean;
   readonly limitsHistory = true;
+  readonly restored = undefined;
   readonly replaces = undefined;
   readonly hasOldData = false;
   readonly oldData = [];

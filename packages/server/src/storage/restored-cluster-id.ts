@@ -13,9 +13,9 @@ export function restoredClusterId(configuredId: string, origin: string): string 
   return digest(`kvorum restored cluster 1\n${configuredId}\n${origin}\n`);
 }
 
-/** Identifies a backup by its meta row, which has its position, revision and both hashes: 16 hex digits. */
-export function backupOrigin(meta: Uint8Array): string {
-  return digest(meta);
+/** Identifies a backup by its meta row, which has its position, revision and hashes, and its details: 16 hex digits. */
+export function backupOrigin(meta: Uint8Array, details: Uint8Array): string {
+  return digest(Buffer.concat([meta, details]));
 }
 
 function digest(content: string | Uint8Array): string {

@@ -24,7 +24,7 @@ export function judgeHello(
   if (hello.clusterId !== own.clusterId) {
     return refuse(
       'otherCluster',
-      `node ${nodeId} belongs to cluster ${hello.clusterId}, but node ${own.nodeId} belongs to cluster ${own.clusterId}: the option peers must be the same on both nodes, and neither may use a data directory from another cluster`,
+      `node ${nodeId} belongs to cluster ${hello.clusterId}, but node ${own.nodeId} belongs to cluster ${own.clusterId}: the option peers must be the same on both nodes, and neither may use a data directory from another cluster. After a restore, all nodes need the same backup and the same --bump-revision; nodes that were restored separately are different clusters`,
     );
   }
   if (hello.epoch !== own.epoch) {

@@ -12,6 +12,7 @@ import type { Env } from '../../env/env.js';
 import { LogLimiter } from '../../env/log-limiter.js';
 import type { Address } from '../../env/network.js';
 import type { GossipMetrics } from '../../env/node-metrics.js';
+import { waitUntil } from '../../env/wait-until.js';
 import { GossipNode } from '../../transport/gossip/gossip-node.js';
 import { GOSSIP_NODE_DEFAULTS } from '../../transport/gossip/gossip-options.js';
 import { formatAddress } from '../../options/address.js';
@@ -47,6 +48,10 @@ const REASON_CHARACTERS_MAX = 200;
  */
 const COPY_MS = 10_000;
 
+/** How long {@link ClusterGossip.meet} waits for addresses that neither answer nor refuse, in milliseconds. */
+const MEET_MS_MAX = 2_000;
+const MEET_LOOK_MS = 20;
+
 export class ClusterGossip {
   /** Undefined if gossip is not encrypted. Open as long as gossip is. */
   readonly keys: GossipKeys | undefined;
@@ -57,9 +62,13 @@ export class ClusterGossip {
   #own = '';
   /** Why addresses of the latest {@link ClusterGossip.join} did not answer. */
   readonly #unmet = new Map<string, string>();
+  /** Addresses of the latest {@link ClusterGossip.meet} without a result yet. */
+  #awaited = new Set<string>();
+  readonly #clock: Env['clock'];
 
   constructor(env: Pick<Env, 'clock' | 'random' | 'network' | 'log'>, options: ClusterGossipOptions, meta: GossipMeta) {
     this.#meta = meta;
+    this.#clock = env.clock;
     const { address, advertisedAddress, keys, label = '' } = options;
     this.keys = keys;
     const tellOfCopy = copyWatch(env);
@@ -85,6 +94,8 @@ export class ClusterGossip {
             },
           ),
         onEvent: (event) => {
+          if (event.type === 'joinAnswered' || event.type === 'joinFailed')
+            this.#awaited.delete(formatAddress(event.address));
           if (event.type === 'joinAnswered') this.#unmet.delete(formatAddress(event.address));
           if (event.type === 'joinFailed') {
             this.#unmet.set(formatAddress(event.address), event.reason.slice(0, REASON_CHARACTERS_MAX));
@@ -125,6 +136,14 @@ export class ClusterGossip {
     const asked = new Set(addresses.map(formatAddress));
     for (const address of this.#unmet.keys()) if (!asked.has(address)) this.#unmet.delete(address);
     this.#node.join(addresses);
+  }
+
+  /** As {@link ClusterGossip.join}, and waits a limited time until each address has answered or failed. */
+  async meet(addresses: readonly Address[]): Promise<void> {
+    const awaited = new Set(addresses.map(formatAddress).filter((address) => address !== this.#own));
+    this.#awaited = awaited;
+    this.join(addresses);
+    await waitUntil(this.#clock, this.#clock.nowMs() + MEET_MS_MAX, () => awaited.size === 0, MEET_LOOK_MS);
   }
 
   /** Addresses of the latest {@link ClusterGossip.join} that did not answer, each with the reason. */
@@ -170,7 +189,8 @@ export class ClusterGossip {
       const isRival = peerMeta.clusterName === clusterName && peerMeta.clusterId !== clusterId && peerMeta.nodeId > 0;
       return isRival && peerMeta.clusterId !== undefined ? [[peerMeta.clusterId, peerMeta] as const] : [];
     });
-    return new Map(rivals);
+    // Of each cluster, the last one counts: its restored node, if it has one.
+    return new Map([...rivals, ...rivals.filter(([, { isRestored }]) => isRestored === true)]);
   }
 
   /** The gossip state of a data directory's node. */

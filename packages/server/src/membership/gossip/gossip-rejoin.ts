@@ -33,6 +33,9 @@ export const REJOIN_ASKED_MAX = 5;
 /** Other clusters of the same name that are logged, so that outsiders cannot fill the log. */
 const RIVALS_MAX = 16;
 
+const RESTORED_RIVAL =
+  'a node that was restored separately has begun another cluster with the same name, so no new node can join. Decide which cluster to keep, and back up the other if clients wrote to it. Then stop its nodes, delete their data, and start them with --join';
+
 export interface GossipRejoinDeps {
   readonly clock: Clock;
   readonly log: Log;
@@ -108,11 +111,13 @@ export class GossipRejoin {
    */
   #tellOfRivals(): void {
     const { gossip, log } = this.#deps;
-    for (const [clusterId, { peerAddress }] of gossip.rivalsOf(this.#options.clusterId)) {
+    for (const [clusterId, { peerAddress, isRestored }] of gossip.rivalsOf(this.#options.clusterId)) {
       if (this.#rivals.has(clusterId) || this.#rivals.size >= RIVALS_MAX) continue;
       this.#rivals.add(clusterId);
       const message =
-        'another cluster has the same name, so no new node can join. Probably an empty node was started with --bootstrap instead of --join. Run kvorum members on both clusters to find the accidental one, and back it up if clients wrote to it. Then stop its nodes, delete their data, and start them with --join';
+        isRestored === true
+          ? RESTORED_RIVAL
+          : 'another cluster has the same name, so no new node can join. Probably an empty node was started with --bootstrap instead of --join. Run kvorum members on both clusters to find the accidental one, and back it up if clients wrote to it. Then stop its nodes, delete their data, and start them with --join';
       log.warn(message, { cluster: this.#options.clusterId, other: clusterId, at: peerAddress });
     }
   }

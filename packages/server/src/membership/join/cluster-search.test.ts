@@ -53,6 +53,7 @@ class Search {
         return address();
       },
       join: () => undefined,
+      meet: () => Promise.resolve(),
       failures: () => this.failures,
       living: () => [...this.#living(), ...this.strangers],
       livingAt: () => this.#living().filter(({ peerAddress }) => this.named.includes(peerAddress)),

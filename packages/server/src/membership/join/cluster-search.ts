@@ -21,6 +21,8 @@ import { decodeJoinAnswer, encodeJoinRequest, type JoinAnswer, JOIN_CALL, type J
 export interface GossipView {
   /** Contacts these addresses; nodes that answer appear in `living`. */
   join(addresses: readonly Address[]): void;
+  /** As `join`, and waits a limited time for the results. */
+  meet(addresses: readonly Address[]): Promise<void>;
   /** `host:port` of this node. */
   readonly address: string;
   /** Addresses of the last attempt that did not let this node in, each with the reason. */
@@ -99,6 +101,8 @@ export class ClusterSearch {
   readonly #reachable: ReachableClusters;
   /** Addresses of names that stand for all nodes of the cluster; empty if the options have single hosts. */
   #places: readonly Address[] = [];
+  /** The peer address of a restored node that was seen. From then on this node only joins, also if that one is down. */
+  #restoredAt: string | undefined;
 
   constructor(deps: ClusterSearchDeps, options: ClusterSearchOptions) {
     this.#deps = deps;
@@ -109,7 +113,10 @@ export class ClusterSearch {
 
   /** Rejects with a {@link JoinRefusedError}, the signal's reason, or a DiskError of the file PROMISES. */
   async run(): Promise<Found> {
-    const { signal } = this.#options;
+    const { signal, targets } = this.#options;
+    const { coordination, gossip, names } = this.#deps;
+    // A cluster at the addresses in the options must be seen before this node helps to create one.
+    if (coordination !== undefined) await gossip?.meet((await findSeeds(names, targets)).addresses);
     for (;;) {
       signal?.throwIfAborted();
       const found = await this.#round();
@@ -120,6 +127,7 @@ export class ClusterSearch {
 
   async #round(): Promise<Found | undefined> {
     const seen = this.#look();
+    this.#restoredAt = seen.find(({ isRestored }) => isRestored === true)?.peerAddress ?? this.#restoredAt;
     const announced = this.#behindNames(this.#insidersIn(seen));
     const insiders = clustersOf(announced).size > 1 ? await this.#reachable.present(announced) : announced;
     const clusters = clustersOf(insiders);
@@ -165,8 +173,12 @@ export class ClusterSearch {
   #tellOfMany(insiders: readonly GossipMeta[]): void {
     const places = new Map(insiders.map(({ clusterId, peerAddress }) => [clusterId, `${clusterId} at ${peerAddress}`]));
     const { clusterName } = this.#request;
+    const advice =
+      clustersOf(insiders.filter(({ isRestored }) => isRestored === true)).size > 1
+        ? 'Their nodes were restored separately. Keep one restored node. Stop the others, empty their data directories, and start them again'
+        : 'List only nodes of the right cluster in the option join. If one cluster was created by mistake, stop its nodes';
     this.#say(
-      `found ${places.size} clusters named ${clusterName}, so this node joins none of them: ${[...places.values()].sort().join(', ')}. List only nodes of the right cluster in the option join. If one cluster was created by mistake, stop its nodes`,
+      `found ${places.size} clusters named ${clusterName}, so this node joins none of them: ${[...places.values()].sort().join(', ')}. ${advice}`,
     );
   }
 
@@ -209,6 +221,12 @@ export class ClusterSearch {
     const { coordination } = this.#deps;
     const { expected } = this.#options;
     if (coordination === undefined) return false;
+    if (this.#restoredAt !== undefined) {
+      this.#say(
+        `waiting for the node at ${this.#restoredAt}, which was restored from a backup: start it. To create an empty cluster instead, restart this node`,
+      );
+      return false;
+    }
     const { incarnation, peerAddress } = this.#request;
     const others = seen.filter(({ expectedNodes }) => expectedNodes === expected);
     const candidates = new Map(others.map((meta) => [meta.incarnation, meta.peerAddress]));

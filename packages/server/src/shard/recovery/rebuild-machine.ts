@@ -11,7 +11,7 @@ const SLICE_RECORDS = 1000;
 /**
  * Reads the store once, in revision order.
  *
- * @param firstConfState the encoded membership of a shard that was never flushed, so that a snapshot of it has one
+ * @param firstConfState the encoded membership of a new or restored shard, whose store has none yet
  * @throws CorruptError if the content hash does not match
  */
 export async function rebuildMachine(
@@ -21,7 +21,8 @@ export async function rebuildMachine(
   firstConfState: Uint8Array,
 ): Promise<StateMachine> {
   const metaBytes = store.readMeta();
-  const meta = metaBytes === undefined ? { ...INITIAL_META, confState: firstConfState } : decodeMeta(metaBytes);
+  const stored = metaBytes === undefined ? INITIAL_META : decodeMeta(metaBytes);
+  const meta = stored.confState.length > 0 ? stored : { ...stored, confState: firstConfState };
   const rebuild = new Rebuild({ store }, meta, options);
   let main = 0;
   let sub = 0;
