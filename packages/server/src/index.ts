@@ -49,6 +49,7 @@ export {
   type ReadBackup,
   restoreBackup,
   type RestoredNode,
+  type RestoreOptions,
   verifyBackup,
 } from './offline/restore.js';
 export { SnapshotError, type SnapshotErrorCode } from './storage/snapshot-format.js';

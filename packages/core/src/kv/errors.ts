@@ -26,14 +26,16 @@ export class KvError extends Error {
   }
 }
 
-/** A read at a revision below `compactRevision`. */
+/** A read at a revision below `compactRevision`, or in a gap that ends there. */
 export class CompactedError extends KvError {
   readonly compactRevision: number;
 
-  constructor(revision: number, compactRevision: number) {
+  constructor(revision: number, compactRevision: number, isInGap = false) {
     super(
       'COMPACTED',
-      `revision ${revision} was deleted by compaction; the oldest revision that can be read is ${compactRevision}`,
+      isInGap
+        ? `revision ${revision} was skipped when a backup was restored; the next revision that can be read is ${compactRevision}`
+        : `revision ${revision} was deleted by compaction; the oldest revision that can be read is ${compactRevision}`,
     );
     this.compactRevision = compactRevision;
   }

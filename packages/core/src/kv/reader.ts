@@ -4,6 +4,7 @@
  */
 import { CompactedError, FutureRevisionError } from './errors.js';
 import { cloneBytes, EMPTY_BYTES } from '../base/bytes.js';
+import { gapEndAt } from './gaps.js';
 import type { CountSlice, Due, KeyRange, Pin, RangeOptions, RangeSlice, Row } from './read-types.js';
 import { leaseOf, RowReader } from './row-reader.js';
 import { SUB_END } from './revision.js';
@@ -123,11 +124,13 @@ export class Reader {
 
   /** The revision to read at, if it is still readable. A read within a revision also needs the revision before. */
   #readable(revision: number | undefined, subEnd: number): number {
-    const { currentRevision, compactRevision, pins } = this.#state;
+    const { currentRevision, compactRevision, gaps, pins } = this.#state;
     const at = revision ?? currentRevision;
     if (at > currentRevision) throw new FutureRevisionError(at, currentRevision);
     const oldest = subEnd === SUB_END ? at : at - 1;
     if (oldest < compactRevision && !pins.has(oldest)) throw new CompactedError(oldest, compactRevision);
+    const gapEnd = revision === undefined ? undefined : gapEndAt(gaps, revision);
+    if (gapEnd !== undefined) throw new CompactedError(at, gapEnd, true);
     return at;
   }
 

@@ -2,6 +2,7 @@
 import { noteCompaction } from './compactor.js';
 import type { Execution } from './execution.js';
 import { requireFeatureLevel } from './feature-level.js';
+import { gapEndAt } from './gaps.js';
 import type { Outcome } from './outcome.js';
 
 export function runCompact({ state, fields: { number: revision } }: Execution): Outcome {
@@ -10,8 +11,11 @@ export function runCompact({ state, fields: { number: revision } }: Execution): 
     return { kind: 'failed', reason: 'compacted', revision: currentRevision, compactRevision };
   if (revision > currentRevision)
     return { kind: 'failed', reason: 'futureRevision', revision: currentRevision, compactRevision };
-  noteCompaction(state, revision);
-  return { kind: 'compact', revision: currentRevision, compactRevision: revision };
+  // The oldest revision must be one that can be read.
+  const oldest = gapEndAt(state.gaps, revision) ?? revision;
+  noteCompaction(state, oldest);
+  state.gaps = state.gaps.filter(({ end }) => end > oldest);
+  return { kind: 'compact', revision: currentRevision, compactRevision: oldest };
 }
 
 export function runCompare({ state }: Execution): Outcome {

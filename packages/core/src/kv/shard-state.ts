@@ -20,7 +20,7 @@ export class ShardState {
   readonly lifetimes: Lifetimes;
   readonly pins = new Pins();
   /** Written by a restore, before the shard runs. */
-  readonly gaps: readonly RevisionGap[];
+  gaps: readonly RevisionGap[];
   /** Written by apply. */
   appliedIndex: number;
   appliedTerm: number;

@@ -9,6 +9,7 @@ import { Applier } from './applier.js';
 import { Compactor } from './compactor.js';
 import { FEATURE_LEVEL_MAX } from './feature-level.js';
 import { type FlushCut, FlushCutter } from './flush-cut.js';
+import { gapEndAt } from './gaps.js';
 import { History, type HistoryOptions, type HistoryRecord } from './history.js';
 import { type Hash64, INITIAL_META, type ShardMeta, type StateHashes } from './meta.js';
 import type { ApplyResult } from './outcome.js';
@@ -86,6 +87,11 @@ export class StateMachine {
   /** Reads below it are refused. 0 when the shard was never compacted. */
   get compactRevision(): number {
     return this.#state.compactRevision;
+  }
+
+  /** The end of the gap that `revision` is in (`gaps.ts`); undefined if it is in none. */
+  gapEndAt(revision: number): number | undefined {
+    return gapEndAt(this.#state.gaps, revision);
   }
 
   /** Shard time of the last entry. */

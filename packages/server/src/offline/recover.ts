@@ -32,7 +32,7 @@ import { WalVersionError } from '../storage/wal/wal-errors.js';
 /** Default of {@link RecoveryOptions.raiseBy}: more than a cluster writes in a day. */
 export const raiseByDefault = 1_000_000_000;
 /** Leaves room for many recoveries of this size below 2^53. */
-const RAISE_BY_MAX = 1_000_000_000_000;
+export const RAISE_BY_MAX = 1_000_000_000_000;
 
 /** For tests: another machine. */
 export interface RecoveryDeps {

@@ -8,6 +8,7 @@
  * (storage/restored-cluster-id.ts). The members come from the options of the first start (storage/member-files.ts).
  */
 import { EMPTY_BYTES } from '@kvorum/core/base/bytes.js';
+import { HISTORY_ID_LEVEL } from '@kvorum/core/kv/feature-level.js';
 import { encodeMeta, type ShardMeta } from '@kvorum/core/kv/meta.js';
 import { hashText } from '@kvorum/core/kv/state-hash.js';
 import { clusterIdOf, founderOf } from '../membership/bootstrap/founder.js';
@@ -28,6 +29,10 @@ import { backupOrigin } from '../storage/restored-cluster-id.js';
 import { installSnapshot, type SnapshotContent, verifySnapshot } from '../storage/snapshot-decoder.js';
 import { SnapshotError } from '../storage/snapshot-format.js';
 import { StoreGenerations } from '../storage/store-generations.js';
+import { RAISE_BY_MAX, raiseByDefault } from './recover.js';
+
+/** A bump goes no further, which leaves as many revisions for writes below 2^53. */
+const REVISION_MAX = 2 ** 52;
 
 /** Opens the backup from the beginning at each call. */
 export type ReadBackup = () => AsyncIterable<Uint8Array>;
@@ -44,10 +49,21 @@ export interface BackupContent {
   readonly contentHash: string;
 }
 
+/** The options that the node will start with, and those of the restore. */
+export interface RestoreOptions extends NodeOptions {
+  /**
+   * Added to the revision, so that revisions and fencing tokens never go back: more than the old cluster can have used
+   * since the backup. 0 to 10^12, default {@link raiseByDefault}.
+   */
+  readonly bumpRevision?: number | undefined;
+}
+
 /** A data directory created from a backup. */
 export interface RestoredNode extends BackupContent {
   readonly dataDir: string;
   readonly nodeId: number;
+  /** The revision that the new cluster begins with: that of the backup, plus `bumpRevision`. */
+  readonly bumpedRevision: number;
   /**
    * The new cluster's id, equal on all nodes that restore this file with the same name and several `peers`. A node that
    * is started with `join`, `bootstrap` or other `peers` gets another one.
@@ -81,7 +97,7 @@ export interface RestoreDeps {
  */
 export async function restoreBackup(
   read: ReadBackup,
-  options: NodeOptions,
+  { bumpRevision = raiseByDefault, ...options }: RestoreOptions,
   deps: RestoreDeps = {},
 ): Promise<RestoredNode> {
   const resolved = resolveOptions(options);
@@ -92,25 +108,43 @@ export async function restoreBackup(
     const message = 'a node with storage in memory cannot use restored data: set the option storage to disk';
     throw new OptionError({ option: 'storage', value: storage, allowed: 'disk', message });
   }
+  checkBump(bumpRevision, RAISE_BY_MAX);
   const env = deps.env ?? createRealEnv({ log: silentLog });
   try {
     await requireEmptyDirectory(env.disk, dataDir);
     const verified = await verifySnapshot(read(), DEFAULT_SHARD);
-    const meta = restoredMeta(verified.meta);
+    checkBump(bumpRevision, Math.max(0, REVISION_MAX - verified.meta.currentRevision));
+    const meta = restoredMeta(verified.meta, bumpRevision);
     const clusterId = await createRestoredDirectory(env, dataDir, founder, {
       origin: originOf({ ...verified, meta }),
       details: verified.details,
       fill: (storesPath) => fillStores({ ...deps, env }, storesPath, read(), verified, meta),
     });
-    return { ...describe(verified), dataDir, nodeId, clusterId };
+    return { ...describe(verified), bumpedRevision: meta.currentRevision, dataDir, nodeId, clusterId };
   } catch (error) {
     throw asUnusable(error);
   }
 }
 
-/** The state that the new cluster begins with. */
-function restoredMeta(meta: ShardMeta): ShardMeta {
-  return { ...meta, confState: EMPTY_BYTES };
+function checkBump(value: number, max: number): void {
+  if (Number.isSafeInteger(value) && value >= 0 && value <= max) return;
+  const allowed = `a whole number from 0 to ${max}`;
+  const message = `option bumpRevision is ${value}; allowed: ${allowed}`;
+  throw new OptionError({ option: 'bumpRevision', value, allowed, message });
+}
+
+/** The state that the new cluster begins with. Its first leader draws the history id. */
+function restoredMeta(meta: ShardMeta, bump: number): ShardMeta {
+  const gap = { start: meta.currentRevision, end: meta.currentRevision + bump };
+  return {
+    ...meta,
+    currentRevision: gap.end,
+    gaps: bump > 1 ? [...meta.gaps, gap] : meta.gaps,
+    // Meta rows of lower levels have no gaps.
+    featureLevel: Math.max(meta.featureLevel, HISTORY_ID_LEVEL),
+    historyId: 0,
+    confState: EMPTY_BYTES,
+  };
 }
 
 async function fillStores(
