@@ -68,7 +68,7 @@ test('backup, verify, restore on three nodes: keys, old revisions and the next r
     assert.equal(Buffer.from((await node.get('key-3')).kv?.value ?? []).toString(), 'value-43');
     assert.equal(Buffer.from((await node.get('key-3', { revision: 20 })).kv?.value ?? []).toString(), 'value-13');
   }
-  assert.equal((await nodes[0]?.put('new', 'x'))?.revision, 52);
+  assert.equal((await nodes[0]?.put('new', 'x'))?.revision, 1_000_000_052);
 });
 
 test('a damaged or incomplete file is refused, and nothing is written', async (t) => {

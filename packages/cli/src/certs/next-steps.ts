@@ -4,6 +4,7 @@ import { formatAddress } from '@kvorum/server/options/address.js';
 import { pathsOf } from './folder.js';
 import { AUTHORITY_NAME } from './names.js';
 import type { Made } from './make.js';
+import { shellWord } from '../shell-word.js';
 
 /** The default folder for certificates. */
 export const FOLDER_DEFAULT = 'certs';
@@ -17,7 +18,7 @@ export interface NextStepsOptions {
 /** The flags for nodes and clients with the new certificates. Empty if only a CA was created. */
 export function nextSteps(made: readonly Made[], options: NextStepsOptions): readonly string[] {
   const { folder, commandName } = options;
-  const ca = quoted(pathsOf(folder, AUTHORITY_NAME).certificate);
+  const ca = shellWord(pathsOf(folder, AUTHORITY_NAME).certificate);
   const nodes = made.filter(({ kind }) => kind === 'node');
   const [client] = made.filter(({ kind }) => kind === 'client');
   const lines: string[] = [];
@@ -29,25 +30,20 @@ export function nextSteps(made: readonly Made[], options: NextStepsOptions): rea
   }
   if (client !== undefined) {
     const endpoint = `https://${formatAddress({ host: nodes[0]?.hosts[1] ?? 'HOST', port: clientPortDefault })}`;
-    const own = `--cert ${quoted(client.certificate)} --key ${quoted(client.key)}`;
+    const own = `--cert ${shellWord(client.certificate)} --key ${shellWord(client.key)}`;
     lines.push('', 'Connect to the cluster with:', '', `  ${commandName} health -e ${endpoint} --ca ${ca} ${own}`);
   } else {
-    const out = folder === FOLDER_DEFAULT ? '' : ` --out ${quoted(folder)}`;
+    const out = folder === FOLDER_DEFAULT ? '' : ` --out ${shellWord(folder)}`;
     lines.push('', `Clients also need certificates: ${commandName} certs client NAME${out}`);
   }
   return lines;
 }
 
 function serveLines({ certificate, key }: Made, ca: string, { clusterName, commandName }: NextStepsOptions): string[] {
-  const [cert, own] = [quoted(certificate), quoted(key)];
+  const [cert, own] = [shellWord(certificate), shellWord(key)];
   const cluster = clusterName === 'kvorum' ? '' : ` --cluster-name ${clusterName}`;
   return [
     `  ${commandName} serve${cluster} --tls-cert ${cert} --tls-key ${own} --tls-client-ca ${ca} \\`,
     `    --peer-tls-cert ${cert} --peer-tls-key ${own} --peer-tls-ca ${ca}`,
   ];
-}
-
-/** Quotes a path for a shell if necessary. */
-function quoted(path: string): string {
-  return /^[\w./@%+=:-]+$/.test(path) ? path : `'${path.replaceAll("'", "'\\''")}'`;
 }

@@ -1,21 +1,24 @@
 /** `kvorum restore`: creates a node's data directory for a new cluster from a backup. */
-import { Command } from 'commander';
+import { Command, InvalidArgumentError } from 'commander';
 import { toNodeOptions } from '@kvorum/server/options/resolve-options.js';
 import { explainBackupFailure } from '../backup/backup-failures.js';
 import { backupBytes, readBackupFile } from '../backup/backup-file.js';
+import { reportRestore } from '../backup/restore-report.js';
 import { type Progress, showBytes, showProgress } from '../progress.js';
 import { requireConfig } from '../config/read-config.js';
-import type { SettingName } from '../config/settings.js';
-import { printJson, printLine } from '../output.js';
+import { type SettingName, settingNames } from '../config/settings.js';
+import { printJson, printLine, printLines } from '../output.js';
 import type { Terminal } from '../terminal.js';
 import { addSettingFlags } from './setting-flags.js';
 
 interface RestoreFlags {
   readonly config?: string;
+  readonly bumpRevision?: number;
   readonly json?: boolean;
   readonly [setting: string]: unknown;
 }
 
+/** The help lists these. All other options of `serve` are accepted, too, so that its line can be copied. */
 const restoreSettings: readonly SettingName[] = ['nodeId', 'clusterName', 'dataDir', 'peers'];
 
 const EXAMPLES = `
@@ -24,18 +27,29 @@ Examples:
   kvorum restore kvorum.backup --config kvorum.yaml
   kvorum restore kvorum.backup --node-id 2 --peers 1=10.0.0.1:2380,2=10.0.0.2:2380,3=10.0.0.3:2380
 
-For a cluster of several nodes, restore the same file on each, with its own --node-id and the same --peers. Then start the nodes with these options.`;
+Accepts all options of kvorum serve, and prints the next step. If the cluster uses --join, restore one node and start it first; the others join it with empty data directories. If it uses --peers, restore the same file on every node.`;
 
 export function restoreCommand(terminal: Terminal): Command {
   const command = new Command('restore')
     .summary('create a new cluster from a backup')
     .description(
-      'Creates the data directory of one node of a new cluster, with the keys, history and revision of the backup. Verifies the whole file before it writes anything.',
+      'Creates the data directory of one node of a new cluster, with the keys, history and settings of the backup. Verifies the whole file before it writes anything.',
     )
     .argument('<file>', 'the backup file')
     .option('--config <path>', 'YAML file with options (or KVORUM_CONFIG)')
+    .option(
+      '--bump-revision <n>',
+      'skip this many revisions, so that fencing tokens do not go back; restoring the same file again needs a larger number; 0 keeps the revision (default: 1000000000)',
+      parseBump,
+    )
     .option('--json', 'print JSON');
   addSettingFlags(command, restoreSettings);
+  const listed = command.options.length;
+  addSettingFlags(
+    command,
+    settingNames.filter((name) => !restoreSettings.includes(name)),
+  );
+  for (const option of command.options.slice(listed)) option.hideHelp();
   return command
     .addHelpText('after', EXAMPLES)
     .action((file: string, flags: RestoreFlags) => restore(terminal, file, flags));
@@ -55,7 +69,8 @@ async function restore(terminal: Terminal, file: string, flags: RestoreFlags): P
     return readBackupFile(file, progress);
   };
   const { restoreBackup } = await import('@kvorum/server');
-  const restored = await restoreBackup(read, toNodeOptions(settings.node)).catch((error: unknown) => {
+  const options = { ...toNodeOptions(settings.node), bumpRevision: flags.bumpRevision };
+  const restored = await restoreBackup(read, options).catch((error: unknown) => {
     for (const progress of shown) progress.stop();
     throw explainBackupFailure(error, file, 'Nothing was restored. Use another copy of the backup.');
   });
@@ -63,17 +78,10 @@ async function restore(terminal: Terminal, file: string, flags: RestoreFlags): P
     printJson(terminal.stdout, { file, bytes, ...restored });
     return;
   }
-  const { nodeId, dataDir, clusterId, revision, records } = restored;
-  printLine(terminal.stdout, `ok, restored node ${nodeId} of the new cluster ${clusterId} in ${dataDir}`);
-  printLine(
-    terminal.stdout,
-    `The data has ${records} ${records === 1 ? 'record' : 'records'}, up to revision ${revision}.`,
-  );
-  const others = [...settings.node.peers.keys()].filter((id) => id !== nodeId);
-  if (others.length > 0) {
-    printLine(
-      terminal.stdout,
-      `Restore the same file on the other nodes (${others.join(', ')}), each with its own --node-id. Then start all nodes.`,
-    );
-  }
+  printLines(terminal.stdout, reportRestore(restored, { settings, flags, commandName: terminal.commandName }));
+}
+
+function parseBump(text: string): number {
+  if (!/^\d{1,13}$/.test(text) || Number(text) > 1e12) throw new InvalidArgumentError('allowed: 0 to 1000000000000');
+  return Number(text);
 }

@@ -66,7 +66,7 @@ test('one restored node: keys, history and revision are there, writes work, and 
   assert.equal(restored.revision, 202);
   assert.equal(restored.compactRevision, 100);
   assert.notEqual(restored.clusterId, clusterId);
-  for (const revision of [203, 204]) {
+  for (const revision of [1_000_000_203, 1_000_000_204]) {
     const node = await startNode({ ...single, dataDir });
     try {
       await node.ready();
@@ -95,9 +95,9 @@ test('three nodes restored from one file form a new cluster with equal states, w
   assert.ok(first !== undefined && second !== undefined && third !== undefined);
   await Promise.all(nodes.map((node) => node.ready()));
   for (const node of nodes) await assertState(node);
-  assert.equal((await first.put('new', '1')).revision, 203);
+  assert.equal((await first.put('new', '1')).revision, 1_000_000_203);
   await third.close();
-  assert.equal((await second.put('new', '2')).revision, 204);
+  assert.equal((await second.put('new', '2')).revision, 1_000_000_204);
   assert.equal(await valueOf(first, 'new'), '2');
   await waitFor(() => {
     const [a, b] = [first, second].map(defaultShardOf);

@@ -153,6 +153,8 @@ test('restored data keeps its cluster id after the conversion, and other options
     for (const format of [1, 2]) {
       const directory = await openMemberDirectory(deps, path, founder);
       assert.equal(directory.identity?.clusterId, restored, `format ${format}`);
+      // As a node that runs. Until then, the options of each start count.
+      await deps.disk.makeDir(`${path}/wal`);
       await directory.forgetIntroductions();
       await directory.close();
     }

@@ -139,7 +139,7 @@ async function whatIsThere(scene: Scene, rest: Rest): Promise<'all' | 'none' | '
   const { count, revision } = (await scene.drive(node.kv.count())) ?? {};
   const outcome = count === 0 ? 'none' : 'all';
   if (outcome === 'all') {
-    assert.deepEqual([count, revision], [KEYS, REVISIONS + 1]);
+    assert.deepEqual([count, revision], [KEYS, REVISIONS + 1 + 1_000_000_000]);
     for (let i = 0; i < REVISIONS; i += 1) {
       const found: GetResult | undefined = await scene.drive(node.get(`key-${i % KEYS}`, { revision: i + 2 }));
       assert.equal(new TextDecoder().decode(found?.kv?.value), `value-${i}`);

@@ -1,0 +1,73 @@
+/** What `kvorum restore` prints: what it did, and the next step for the set-up that its options describe. */
+import type { RestoredNode } from '@kvorum/server';
+import { describeSetting } from '../config/setting-rows.js';
+import { type Settings, settingNames } from '../config/settings.js';
+import { shellWord } from '../shell-word.js';
+
+export interface RestoreContext {
+  readonly settings: Settings;
+  /** The flags as given, by option name. */
+  readonly flags: Readonly<Record<string, unknown>>;
+  readonly commandName: string;
+}
+
+const NEXT_BUMP_MORE = 1_000_000_000;
+
+export function reportRestore(restored: RestoredNode, context: RestoreContext): readonly string[] {
+  const { nodeId, dataDir, clusterId, revision, bumpedRevision, records } = restored;
+  // Otherwise the options of the first start can still change the id.
+  const cluster = context.settings.node.peers.size > 1 ? `the new cluster ${clusterId}` : 'the new cluster';
+  const bump = bumpedRevision - revision;
+  return [
+    `ok, restored node ${nodeId} of ${cluster} in ${dataDir}`,
+    `The data has ${records} ${records === 1 ? 'record' : 'records'}, up to revision ${revision}.`,
+    ...(bump === 0
+      ? ['The revision was not raised, so revisions and fencing tokens from after the backup will be used again.']
+      : [
+          `The revision was raised to ${bumpedRevision}, so that fencing tokens do not go back.`,
+          `Once this cluster has run, restoring the same file again needs a larger bump, such as --bump-revision ${bump + NEXT_BUMP_MORE}.`,
+        ]),
+    '',
+    ...nextSteps(nodeId, context),
+  ];
+}
+
+function nextSteps(nodeId: number, context: RestoreContext): readonly string[] {
+  const { peers, join, bootstrap } = context.settings.node;
+  const serve = `  ${serveLine(context)}`;
+  const others = [...peers.keys()].filter((id) => id !== nodeId);
+  if (others.length > 0) {
+    return [
+      `Restore the same file on the other nodes (${others.join(', ')}), each with its own --node-id and the same --bump-revision.`,
+      'Then start all nodes with their usual options. This one:',
+      serve,
+    ];
+  }
+  if (join.length > 0 || bootstrap) {
+    return [
+      'Start this node first, with its usual options:',
+      serve,
+      'When it runs, start the other nodes as usual, with empty data directories: they join it. Do not restore on them.',
+    ];
+  }
+  return [
+    'Start the node, with its usual options added:',
+    serve,
+    'If the cluster uses --join, start the other nodes after it, with empty data directories. Do not restore on them.',
+    'If it uses --peers, restore the same file on every node, with the same --bump-revision.',
+  ];
+}
+
+/** Repeats the flags of the restore. Variables and the configuration file apply to both commands. */
+function serveLine({ flags, commandName }: RestoreContext): string {
+  const given = [
+    ['--config', flags['config']] as const,
+    ...settingNames.map((name) => [describeSetting(name).flag, flags[name]] as const),
+  ];
+  const words = given.flatMap(([flag, value]) => {
+    if (flag === undefined || value === undefined) return [];
+    const values: readonly unknown[] = Array.isArray(value) ? value : [value];
+    return values.flatMap((one) => (one === true ? [flag] : [flag, shellWord(String(one))]));
+  });
+  return [commandName, 'serve', ...words].join(' ');
+}

@@ -1,0 +1,6 @@
+/** Words of command lines that are printed for people to type. */
+
+/** Quotes a word for a shell if necessary. */
+export function shellWord(word: string): string {
+  return /^[\w./@%+=:,-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
+}
