@@ -5,12 +5,11 @@
  *
  * node scripts/make-cluster-fixtures.mjs
  */
-import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { gzipSync } from 'node:zlib';
 import { MANAGED_COMMIT, prepareOldVersion } from '../test/cluster/lib/old-version.mjs';
-import { root } from './lib/root.mjs';
+import { readDataFiles, writeFixture } from './lib/fixtures.mjs';
 
 const { folder, problem } = await prepareOldVersion(MANAGED_COMMIT);
 if (problem !== undefined) throw new Error(problem);
@@ -45,8 +44,6 @@ const ways = {
 };
 
 const work = mkdtempSync(join(tmpdir(), 'kvorum-fixtures-'));
-const target = join(root, 'test', 'fixtures', 'clusters');
-mkdirSync(target, { recursive: true });
 for (const [way, optionsOf] of Object.entries(ways)) {
   const network = new MemoryNetwork(createRealEnv({ log: silentLog }).clock);
   const start = (options, at) => {
@@ -71,16 +68,7 @@ for (const [way, optionsOf] of Object.entries(ways)) {
   await Promise.all(first.map((node) => node.close()));
   const nodes = await startAll();
   for (let i = 0; i < 5; i += 1) await nodes[0].put(`late-${i}`, `${i}`);
-  const copy = join(work, `${way}-copy`);
-  cpSync(join(work, way), copy, { recursive: true, filter: (path) => !/(LOCK[^/]*|lock\.mdb)$/.test(path) });
+  writeFixture(join('clusters', way), { session: id, files: readDataFiles(join(work, way)) });
   await Promise.all(nodes.map((node) => node.close()));
-  const files = readdirSync(copy, { recursive: true, withFileTypes: true }).filter((entry) => entry.isFile());
-  const content = files.map((entry) => {
-    const path = join(entry.parentPath, entry.name);
-    return [path.slice(copy.length + 1), readFileSync(path).toString('base64')];
-  });
-  const packed = gzipSync(JSON.stringify({ session: id, files: Object.fromEntries(content.sort()) }), { level: 9 });
-  writeFileSync(join(target, `${way}.json.gz`), packed);
-  console.log(`${way}: ${files.length} files, ${packed.length} bytes`);
 }
 rmSync(work, { recursive: true });

@@ -4,10 +4,9 @@
  */
 import assert from 'node:assert/strict';
 import { cpSync } from 'node:fs';
-import { mkdir, readdir, readFile, rename, rm, writeFile } from 'node:fs/promises';
-import { dirname, join } from 'node:path';
+import { readdir, readFile, rename, rm } from 'node:fs/promises';
+import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
-import { gunzipSync } from 'node:zlib';
 import type { Failpoint } from '../env/failpoints.js';
 import { createRealEnv } from '../env/real-env.js';
 import { silentLog } from '../env/silent-log.js';
@@ -16,9 +15,9 @@ import type { KvorumNode } from './kvorum-node.js';
 import { type StartOptions, startNode } from './start.js';
 import { unseal } from '../storage/sealed-file.js';
 import { waitFor } from '../testing/cluster.js';
+import { readFixture, unpackFiles } from '../testing/fixtures.js';
 import { temporaryDirectory } from '../testing/temporary-directory.js';
 
-const fixtures = new URL('../../../../test/fixtures/clusters/', import.meta.url);
 const common: StartOptions = {
   clusterName: 'fixture',
   clientAddress: 'off',
@@ -59,14 +58,10 @@ class OldCluster {
 
   static async unpack(t: TestContext, way: string): Promise<OldCluster> {
     const root = await temporaryDirectory();
-    const packed = await readFile(new URL(`${way}.json.gz`, fixtures));
     const { session, files }: { session: number; files: Record<string, string> } = JSON.parse(
-      gunzipSync(packed).toString(),
+      await readFixture(`clusters/${way}.json.gz`),
     );
-    for (const [path, content] of Object.entries(files)) {
-      await mkdir(dirname(join(root, path)), { recursive: true });
-      await writeFile(join(root, path), Buffer.from(content, 'base64'));
-    }
+    await unpackFiles(root, files);
     const cluster = new OldCluster(root, ways[way] ?? [], session);
     t.after(() => cluster.close());
     return cluster;

@@ -1,0 +1,174 @@
+/**
+ * Data directories and backups that each released version wrote (scripts/make-version-fixture.mjs). This version must
+ * answer what the writer answered, and programs must be able to continue with their sessions, leases, locks and jobs.
+ */
+import assert from 'node:assert/strict';
+import { readdir } from 'node:fs/promises';
+import { join } from 'node:path';
+import { describe, test, type TestContext } from 'node:test';
+import { resolveClientOptions } from '@kvorum/client/internal/base/options.js';
+import { Client } from '@kvorum/client/internal/client.js';
+import { FEATURE_LEVEL_MAX, LIFETIMES_LEVEL } from '@kvorum/core/kv/feature-level.js';
+import { createRealEnv } from '../env/real-env.js';
+import { silentLog } from '../env/silent-log.js';
+import { MemoryNetwork } from '../env/testing/memory-network.js';
+import type { KvorumNode } from '../node/kvorum-node.js';
+import { type StartOptions, startNode } from '../node/start.js';
+import { restoreBackup } from '../offline/restore.js';
+import { defaultShardOf, waitFor } from '../testing/cluster.js';
+import { fixturesUrl, readFixture, unpackFiles } from '../testing/fixtures.js';
+import { temporaryDirectory } from '../testing/temporary-directory.js';
+import { ADDRESS, ownClientDeps } from './own-client.js';
+
+interface Fixture {
+  readonly featureLevel: number;
+  readonly writtenAtMs: number;
+  /** The cluster's setting, if its version had one. */
+  readonly history?: string;
+  readonly revision: number;
+  readonly compactRevision: number;
+  readonly count: number;
+  /** The same writes twice: one part is in the stores, the other only in the logs. */
+  readonly parts: readonly Part[];
+  readonly events: readonly Change[];
+  readonly backup: string;
+  readonly files: Readonly<Record<string, string>>;
+}
+
+interface Part {
+  /** The prefix of its keys, and the name of its recipes. */
+  readonly part: string;
+  readonly session: { readonly id: number; readonly key: string; readonly revision: number };
+  readonly recipes?: { readonly lease: string; readonly token: number };
+}
+
+interface Change {
+  readonly type: string;
+  readonly key: string;
+  readonly value: string;
+  readonly createRevision: number;
+  readonly modRevision: number;
+  readonly version: number;
+}
+
+const HOUR_MS = 3_600_000;
+const WAIT_MS = 30_000;
+const text = (value: Uint8Array): string => new TextDecoder().decode(value);
+const common: StartOptions = {
+  clusterName: 'fixture',
+  clientAddress: 'off',
+  diskReserveBytes: 0,
+  walSegmentBytes: 16_384,
+  heartbeatMs: 20,
+  electionTimeoutMs: 200,
+};
+
+for (const file of await readdir(new URL('versions/', fixturesUrl))) {
+  const fixture: Fixture = JSON.parse(await readFixture(`versions/${file}`));
+
+  describe(file, { concurrency: true }, () => {
+    test('the data directories are complete, also after the upgrade and a restart', async (t) => {
+      const root = await temporaryDirectory();
+      await unpackFiles(root, fixture.files);
+      const upgraded = await startCluster(t, root);
+      for (const node of upgraded) {
+        await requireData(node, fixture);
+        await waitFor(() => defaultShardOf(node).featureLevel === FEATURE_LEVEL_MAX || undefined, 'the level', WAIT_MS);
+      }
+      await Promise.all(upgraded.map((node) => node.close()));
+      const nodes = await startCluster(t, root);
+      for (const node of nodes) await requireData(node, fixture);
+      assert.deepEqual(
+        nodes.map((node) => node.status().nodeId),
+        [1, 2, 3],
+      );
+      const [node] = nodes;
+      assert.ok(node !== undefined);
+      assert.equal((await node.cluster.settings()).history, fixture.history ?? 'everything');
+      await requireWork(t, node, fixture);
+    });
+
+    test('the backup is complete', async (t) => {
+      const options = { ...common, dataDir: join(await temporaryDirectory(), 'restored') };
+      await restoreBackup(async function* () {
+        yield Buffer.from(fixture.backup, 'base64');
+      }, options);
+      const node = await startNode(options);
+      t.after(() => node.close());
+      await requireData(node, fixture);
+      await requireWork(t, node, fixture);
+    });
+  });
+}
+
+async function startCluster(t: TestContext, root: string): Promise<KvorumNode[]> {
+  const network = new MemoryNetwork(createRealEnv({ log: silentLog }).clock);
+  const start = async (id: number): Promise<KvorumNode> => {
+    const host = `10.0.0.${id}`;
+    const own = { dataDir: join(root, `${id}`), peerAddress: `${host}:2380`, gossipAddress: `${host}:7946` };
+    const env = { ...createRealEnv({ log: silentLog }), network: network.host(host) };
+    const node = await startNode({ ...common, ...own, gossipPreset: 'local' }, { env });
+    t.after(() => node.close());
+    return node;
+  };
+  return Promise.all([1, 2, 3].map(start));
+}
+
+/** Every version of every key, and the results that sessions remember. Changes nothing. */
+async function requireData(node: KvorumNode, fixture: Fixture): Promise<void> {
+  const { revision, compactRevision, count, events, parts } = fixture;
+  await node.ready(WAIT_MS);
+  assert.deepEqual(await node.kv.count({ revision }), { count, revision });
+  const found: Change[] = [];
+  for await (const batch of (await node.kv.watch({ fromRevision: compactRevision + 1 })).batches) {
+    for (const { type, kv } of batch.events) found.push({ type, ...kv, key: text(kv.key), value: text(kv.value) });
+    if (found.length >= events.length) break;
+  }
+  assert.deepEqual(found.slice(0, events.length), events);
+  for (const { type, key, value, modRevision } of events) {
+    const { kv } = await node.get(key, { revision: modRevision });
+    assert.equal(kv && text(kv.value), type === 'put' ? value : undefined, `${key} at ${modRevision}`);
+  }
+  await assert.rejects(node.get('any', { revision: compactRevision - 1 }), { code: 'COMPACTED' });
+  for (const { session } of parts) {
+    const again = { session: { id: session.id, sequence: 1, firstUnacknowledged: 1 } };
+    assert.equal((await node.put(session.key, 'x', again)).revision, session.revision, 'a repeated write');
+  }
+}
+
+/** A program of this version continues where the writer's program died. */
+async function requireWork(t: TestContext, node: KvorumNode, fixture: Fixture): Promise<void> {
+  const env = createRealEnv({ log: silentLog });
+  const kv = new Client(ownClientDeps({ kv: node.kv, info: node, env }), [ADDRESS], resolveClientOptions({}));
+  t.after(() => kv.close());
+  const lasting = fixture.count - (fixture.featureLevel < LIFETIMES_LEVEL ? 0 : 1);
+  await waitFor(() => defaultShardOf(node).keys === lasting || undefined, 'one key to expire', WAIT_MS);
+  assert.equal(await kv.get('expires-soon'), undefined);
+  assert.ok((await kv.set('new', 'x', { ttl: '1m' })).revision > fixture.revision);
+  for (const { part, recipes } of fixture.parts) {
+    if (recipes === undefined) continue;
+    const ttlMs = (await kv.get(`${part}/for-a-day`))?.ttlMs ?? 0;
+    assert.equal(Math.round(ttlMs / HOUR_MS), 24);
+    assert.equal((await kv.increment(`${part}/counter`)).value, 42);
+    assert.equal((await kv.rateLimit(part, { limit: 2, per: '24h' })).remaining, 0);
+    const config = await kv.config(`${part}/config/`, { max: 0 });
+    assert.equal(config.values.max, 7);
+    await requireJobs(kv, part);
+    const lease = BigInt(recipes.lease);
+    assert.equal((await node.kv.keepLease(lease)).ttlMs, HOUR_MS / 2);
+    assert.equal((await node.kv.revokeLease(lease)).deleted, 1);
+    assert.equal(await kv.get(`${part}/leased`), undefined);
+    await assert.rejects(kv.lock(part, { wait: 0 }), { code: 'CONDITION_FAILED' });
+    await assert.rejects(kv.elect(part, 'another', { wait: 0 }), { code: 'CONDITION_FAILED' });
+    await kv.deletePrefix(`locks/${part}/`);
+    assert.ok((await kv.withLock(part, ({ token }) => token)) > recipes.token);
+  }
+}
+
+async function requireJobs(kv: Client, name: string): Promise<void> {
+  const queue = kv.queue(name, { attempts: 1 });
+  assert.equal((await queue.take({ wait: 0 }))?.value, 'waiting');
+  assert.equal(await queue.take({ wait: 0 }), undefined, 'the job that was taken still belongs to its worker');
+  const dead = (await queue.deadLetters()).map(({ value, error }) => [value, error]);
+  assert.deepEqual(dead, [['dead', 'it failed']]);
+}
