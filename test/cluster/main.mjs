@@ -8,7 +8,7 @@ import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';
 import { prepare } from '../../scripts/lib/prepare.mjs';
 import { Network, networkProblem } from './lib/network.mjs';
-import { MANAGED_COMMIT, OLD_COMMIT, prepareOldVersion } from './lib/old-version.mjs';
+import { OLD_COMMITS, prepareOldVersion } from './lib/old-version.mjs';
 import { removeLeftovers } from './lib/scratch.mjs';
 import { seconds } from './lib/words.mjs';
 import { OptionsError, readOptions, USAGE } from './options.mjs';
@@ -25,18 +25,14 @@ async function outside(args) {
   }
   await prepare();
   removeLeftovers();
-  const prepareFor = async (need, commit) =>
-    scenarios.some(({ needs }) => needs.includes(need)) ? prepareOldVersion(commit) : {};
-  const old = await prepareFor('oldVersion', OLD_COMMIT);
-  const managed = await prepareFor('managedVersion', MANAGED_COMMIT);
   const network = await networkProblem();
-  const missing = {
-    oldVersion: old.problem,
-    managedVersion: managed.problem,
-    network,
-    linux: process.platform === 'linux' ? undefined : 'needs Linux',
-  };
-  const found = JSON.stringify({ missing, versions: { oldScript: old.script, managedScript: managed.script } });
+  const missing = { network, linux: process.platform === 'linux' ? undefined : 'needs Linux' };
+  const versions = {};
+  for (const commit of OLD_COMMITS.filter((each) => scenarios.some(({ needs }) => needs.includes(each)))) {
+    versions[commit] = await prepareOldVersion(commit);
+    missing[commit] = versions[commit].problem;
+  }
+  const found = JSON.stringify({ missing, versions });
   const again = [process.execPath, fileURLToPath(import.meta.url), ...args];
   const [program, ...rest] = network === undefined ? ['unshare', '--net', '--', ...again] : again;
   const child = spawn(program, rest, {

@@ -5,12 +5,14 @@
 import assert from 'node:assert/strict';
 import { mkdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
+import { pathToFileURL } from 'node:url';
 import { connect } from '@kvorum/client';
 import { Cluster, nodeEnvironment, until } from '../../crash/lib/cluster.mjs';
 import { HttpClient } from '../../crash/lib/http-client.mjs';
 import { NodeProcess } from '../../crash/lib/node-process.mjs';
 import { freePeerPorts } from '../../crash/lib/ports.mjs';
 import { requireEqualReplicas } from '../../crash/verify.mjs';
+import { hasReturned } from '../../failover/killer.mjs';
 import { Problems } from '../../failover/problems.mjs';
 import { checkCounters } from '../../failover/verify.mjs';
 import { Load } from './load.mjs';
@@ -100,6 +102,14 @@ export class Lab {
     const gossips = flags.includes('--join') || flags.includes('--bootstrap');
     const addresses = addressFlags(place, { gossips });
     return { prefix: place.prefix, args: [...flags, ...addresses, '--data-dir', dataDir, '--log-format', 'json'] };
+  }
+
+  /** Stops a node normally, calls `change` with it, and starts it again. Resolves when it has caught up. */
+  async restart(node, change) {
+    assert.equal(await node.stop(), 0, `exit code of node ${node.id}`);
+    change(node);
+    assert.ok(await node.start(), `node ${node.id} starts again`);
+    assert.ok(await hasReturned(this.cluster, node.id), `node ${node.id} catches up`);
   }
 
   /** Kills a process permanently: its machine and its data are gone. */
@@ -207,9 +217,10 @@ export class Lab {
     return load;
   }
 
-  /** A client with the address of any node, closed at the end. */
-  async client() {
-    const client = await connect(this.#anyAddress());
+  /** A client with the address of any node, closed at the end. `version`: an earlier one, see old-version.mjs. */
+  async client(version) {
+    const library = version === undefined ? { connect } : await import(pathToFileURL(version.client).href);
+    const client = await library.connect(this.#anyAddress());
     this.#clients.push(client);
     return client;
   }

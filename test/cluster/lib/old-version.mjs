@@ -13,13 +13,21 @@ export const OLD_COMMIT = 'dfbd0af';
 /** A commit whose clusters manage their own membership and use gossip. */
 export const MANAGED_COMMIT = 'd51e668';
 
+/** A commit with transactions, leases and recipes, whose histories have no id. */
+export const RECIPES_COMMIT = '90546b2b';
+
+/** The commits that scenarios can name in their `needs`. */
+export const OLD_COMMITS = [OLD_COMMIT, MANAGED_COMMIT, RECIPES_COMMIT];
+
 /**
- * Resolves with the built `folder` of `commit` and the `script` of its command, or with the `problem` that prevents the
- * build.
+ * Resolves with the built `folder` of `commit`, the `script` of its command and the module of its `client`, or with the
+ * `problem` that prevents the build.
  */
 export async function prepareOldVersion(commit) {
   const { folder, problem } = await buildOnce(commit, (unfinished) => build(unfinished, commit));
-  return problem === undefined ? { folder, script: join(folder, 'packages', 'cli', 'dist', 'main.js') } : { problem };
+  if (problem !== undefined) return { problem };
+  const built = (name, file) => join(folder, 'packages', name, 'dist', file);
+  return { folder, script: built('cli', 'main.js'), client: built('client', 'index.js') };
 }
 
 async function build(folder, commit) {

@@ -6,9 +6,10 @@ import { deafLeader, muteLeader, oneFollower, partition } from './partitions.mjs
 import { recover } from './recover.mjs';
 import { rollingRestart, stopAll, upgrade, upgradeManaged } from './restarts.mjs';
 import { failover, idle } from './speed.mjs';
+import { oldClients, upgradeClients } from './versions.mjs';
 
 /**
- * Each has a `name`; `about`, what it does; `needs`: `network`, `oldVersion`, `managedVersion` or `linux`; `limitMs`;
+ * Each has a `name`; `about`, what it does; `needs`: `network`, `linux` or commits to build; `limitMs`;
  * `isLong` if it runs only by name; and `run(lab, versions)`, which fails or resolves with its measurements as text.
  */
 export const scenarios = [
@@ -23,6 +24,8 @@ export const scenarios = [
   rollingRestart,
   upgrade,
   upgradeManaged,
+  upgradeClients,
+  oldClients,
   partition,
   muteLeader,
   deafLeader,

@@ -1,6 +1,6 @@
 /** Graceful restarts of nodes, one by one or all at once. */
 import assert from 'node:assert/strict';
-import { hasReturned, resumption } from '../../failover/killer.mjs';
+import { resumption } from '../../failover/killer.mjs';
 import { until } from '../../crash/lib/cluster.mjs';
 import { requireOperations, requireRefusals } from '../lib/newer-operations.mjs';
 import { MANAGED_COMMIT, OLD_COMMIT } from '../lib/old-version.mjs';
@@ -24,10 +24,10 @@ export const rollingRestart = {
 export const upgrade = {
   name: 'upgrade',
   about: `rolling restart from ${OLD_COMMIT} to this version, under load`,
-  needs: ['oldVersion'],
+  needs: [OLD_COMMIT],
   limitMs: 180_000,
-  async run(lab, { oldScript }) {
-    await lab.startStatic({ script: oldScript });
+  async run(lab, versions) {
+    await lab.startStatic({ script: versions[OLD_COMMIT].script });
     const load = await lab.load();
     return rollOver(lab, load, (node) => node.change({ script: undefined }));
   },
@@ -36,10 +36,10 @@ export const upgrade = {
 export const upgradeManaged = {
   name: 'upgrade-managed',
   about: `the same from ${MANAGED_COMMIT}, in a cluster that manages its own membership and gossips`,
-  needs: ['managedVersion'],
+  needs: [MANAGED_COMMIT],
   limitMs: 280_000,
-  async run(lab, { managedScript }) {
-    await lab.startManaged({ script: managedScript });
+  async run(lab, versions) {
+    await lab.startManaged({ script: versions[MANAGED_COMMIT].script });
     const load = await lab.load();
     const client = await lab.client();
     const older = [...lab.cluster.nodes];
@@ -80,10 +80,7 @@ async function rollOver(lab, load, change, check = async () => undefined) {
   const startedMs = performance.now();
   for (const node of lab.cluster.nodes) {
     await load.more(BETWEEN);
-    assert.equal(await node.stop(), 0, `exit code of node ${node.id}`);
-    change(node);
-    assert.ok(await node.start(), `node ${node.id} starts again`);
-    assert.ok(await hasReturned(lab.cluster, node.id), `node ${node.id} catches up`);
+    await lab.restart(node, change);
     await check();
   }
   const tookMs = performance.now() - startedMs;
