@@ -123,6 +123,8 @@ export interface Knobs extends FoundingKnobs {
   readonly idleMinutes: number;
   /** Programs that use locks, elections and queues. */
   readonly recipePrograms: number;
+  /** If above 0, the run is of another kind: its whole cluster is restored or emptied this often. Never drawn. */
+  readonly replacements: number;
   readonly keys: number;
   readonly valueBytesMax: number;
   /** Mean time between faults. */
@@ -208,6 +210,7 @@ export function drawKnobs(seed: number, fixed: FixedKnobs = {}): Knobs {
     ...drawReads(stream(seed, 'reads')),
     boundedReaders: pick(stream(seed, 'bounded reads'), [0.1, 0.25, 0.5]),
     transactions: drawTransactions(seed, fixed),
+    replacements: 0,
     recipePrograms: drawRecipes(stream(seed, 'recipes'), fixed),
     ...drawLives(stream(seed, 'lives'), { nodes, ...definedOf(fixed) }),
   };

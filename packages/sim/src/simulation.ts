@@ -33,6 +33,7 @@ import { NodeEnds } from './node-ends.js';
 import { checkHistory, checkWatchReports, checkWithFinalState, finalStateOf } from './outside-checks.js';
 import { pump } from './pump.js';
 import { converge, type RecoveryDeps, serveAgain, writeEverywhere } from './recovery.js';
+import { RestoreRun } from './restores/restore-run.js';
 import type { RunOptions, RunReport } from './run-report.js';
 import { type ClusterEvents, SimCluster } from './sim-cluster.js';
 import { cutNames, textOf } from './words.js';
@@ -66,7 +67,8 @@ const VIOLATIONS_MAX = 5;
 
 /** Runs one seed. Rejects only if the simulator itself has a bug. */
 export function runSeed(seed: number, options: RunOptions = {}): Promise<RunReport> {
-  return new Simulation(seed, options).run();
+  const isReplaced = (options.fixed?.replacements ?? 0) > 0;
+  return (isReplaced ? new RestoreRun(seed, options) : new Simulation(seed, options)).run();
 }
 
 class Simulation {

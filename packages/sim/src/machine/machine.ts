@@ -1,6 +1,8 @@
 /**
  * One machine of the simulated cluster: disk, stores and clock survive its process, and the production node runs on it.
  * A process is never shut down gracefully: it is abandoned, and nothing of it runs again.
+ *
+ * Longer than 400 lines because every way to start and end a process changes the same state.
  */
 import { logMessages } from '@kvorum/server/internal/shard/log-messages.js';
 import type { Env, Log, Random } from '@kvorum/server/internal/env/env.js';
@@ -10,7 +12,8 @@ import { MemoryDisk } from '@kvorum/server/internal/env/testing/memory-disk.js';
 import type { MemoryNetwork } from '@kvorum/server/internal/env/testing/memory-network.js';
 import { noProbe } from '@kvorum/server/internal/env/testing/no-probe.js';
 import type { KvorumNode } from '@kvorum/server/internal/node/kvorum-node.js';
-import { startNode } from '@kvorum/server/internal/node/start.js';
+import { type StartOptions, startNode } from '@kvorum/server/internal/node/start.js';
+import { restoreBackup } from '@kvorum/server/internal/offline/restore.js';
 import type { LogWindow } from '@kvorum/server/internal/shard/log/log-window.js';
 import type { ShardLoop } from '@kvorum/server/internal/shard/shard-loop.js';
 import { MemoryStoreDisk } from '@kvorum/server/internal/storage/memory-revision-store.js';
@@ -151,27 +154,12 @@ export class Machine {
   /** Starts a process with the data on the disk. */
   start(): void {
     if (this.isOn) return;
-    const { queue, events } = this.#deps;
-    this.starts += 1;
-    this.#say(`start ${this.starts}`);
-    const random = stream(this.#deps.seed, `${this.name} process ${this.starts}`);
-    const log = (what: string): void => {
-      if (!processor.isDead) this.#say(what);
-    };
-    const processor: Processor = new Processor({ queue, random, pace: this.pace, log });
-    this.processor = processor;
-    const { disk } = this;
-    disk.onRename = (from, to) => this.#stores.moved(from, to);
-    disk.onNewDirectory = (path) => this.#stores.cleared(path);
-    disk.faults.trouble = (operation) => this.weather.troubleOf(operation);
-    disk.faults.delay = (operation, path) => this.weather.pass(processor, operation, path, log);
+    const { events } = this.#deps;
+    const { processor, random } = this.#startProcess();
     const whenMine = (run: () => void): void => {
       if (this.processor === processor) run();
     };
-    const { name, id, starts } = this;
-    const ip = this.#deps.addresses.ipOf(name);
-    const now = { id, name, ip, starts, isFormed: this.#wasFormed, isReplacement: this.#directories > 1 };
-    startNode(nodeOptionsOf(now, this.#deps.knobs), {
+    startNode(this.#options(), {
       env: this.#env(processor, random),
       storeKind: this.#storeKind(processor),
       flushPolicy: {
@@ -248,6 +236,52 @@ export class Machine {
     this.isWiped = true;
     this.#directories += 1;
     if (this.#isManaged) this.#belongsTo(0);
+  }
+
+  /** Deletes everything, to be a new machine of the next cluster at this address. */
+  leaveCluster(): void {
+    this.wipe();
+    this.#directories = 1;
+    this.#wasFormed = false;
+    this.isWiped = false;
+    this.lostNodeIds.clear();
+    this.nodeId = hasPeers(this.#deps.knobs) ? this.id : 0;
+  }
+
+  /** Runs `kvorum restore` with the node's options. Then the power fails: the result must be durable. */
+  async restore(backup: readonly Uint8Array[]): Promise<void> {
+    const { processor, random } = this.#startProcess();
+    const deps = { env: this.#env(processor, random), storeKind: this.#storeKind(processor) };
+    async function* read(): AsyncGenerator<Uint8Array> {
+      yield* backup;
+    }
+    await restoreBackup(read, this.#options(), deps);
+    this.cutPower();
+  }
+
+  #startProcess(): { readonly processor: Processor; readonly random: Random } {
+    const { queue } = this.#deps;
+    this.starts += 1;
+    this.#say(`start ${this.starts}`);
+    const random = stream(this.#deps.seed, `${this.name} process ${this.starts}`);
+    const log = (what: string): void => {
+      if (!processor.isDead) this.#say(what);
+    };
+    const processor: Processor = new Processor({ queue, random, pace: this.pace, log });
+    this.processor = processor;
+    const { disk } = this;
+    disk.onRename = (from, to) => this.#stores.moved(from, to);
+    disk.onNewDirectory = (path) => this.#stores.cleared(path);
+    disk.faults.trouble = (operation) => this.weather.troubleOf(operation);
+    disk.faults.delay = (operation, path) => this.weather.pass(processor, operation, path, log);
+    return { processor, random };
+  }
+
+  #options(): StartOptions {
+    const { name, id, starts } = this;
+    const ip = this.#deps.addresses.ipOf(name);
+    const now = { id, name, ip, starts, isFormed: this.#wasFormed, isReplacement: this.#directories > 1 };
+    return nodeOptionsOf(now, this.#deps.knobs);
   }
 
   /** The data directory now belongs to another node of the cluster. */

@@ -24,7 +24,7 @@ const OTHER_WORK_MS = 10;
 /** Probability of dying while holding a lock, leadership or job. */
 const DEATH_SHARE = 0.15;
 /** Expected errors: a node was lost or slow, or another program was faster. */
-const passing: ReadonlySet<string> = new Set([
+export const passingCodes: ReadonlySet<string> = new Set([
   'CANCELLED',
   'CONDITION_FAILED',
   'LEASE_NOT_FOUND',
@@ -163,7 +163,7 @@ export class RecipeProgram {
 
   #failed(error: unknown): void {
     this.#deps.log(`failed ${error instanceof ClientError ? error.code : 'by a bug'}`);
-    if (!(error instanceof ClientError) || !passing.has(error.code)) this.#deps.notes.bugs.push(textOf(error));
+    if (!(error instanceof ClientError) || !passingCodes.has(error.code)) this.#deps.notes.bugs.push(textOf(error));
   }
 
   #sleep(ms: number): Promise<void> {

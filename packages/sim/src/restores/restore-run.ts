@@ -1,0 +1,289 @@
+/**
+ * A run in which the whole cluster is replaced several times, at the same addresses and under running programs: by one
+ * that is restored from a backup, or by an empty one. Each cluster is a *history*.
+ */
+import type { Random } from '@kvorum/server/internal/env/env.js';
+import type { KvService } from '@kvorum/server/internal/service/kv-service.js';
+import { newClient } from '../api-clients/client-host.js';
+import { checkHistories } from '../checkers/histories.js';
+import type { Violation } from '../checkers/violation.js';
+import { drawKnobs, type Knobs } from '../knobs.js';
+import type { Machine } from '../machine/machine.js';
+import { hasPeers } from '../membership/draw-founding.js';
+import { pump } from '../pump.js';
+import type { RunOptions, RunReport } from '../run-report.js';
+import { SimCluster } from '../sim-cluster.js';
+import { textOf } from '../words.js';
+import { chance, integerIn, pick, shuffled, spread, stream } from '../world/chance.js';
+import { Tally } from '../world/tally.js';
+import type { RestoreNotes } from './notes.js';
+import { Program, SETTING_KEY, WRITES_PREFIX } from './program.js';
+
+const FOLLOWERS = 2;
+/** Programs that only write start with each history, and stay. */
+const NEW_WRITERS = 4;
+/** Time for a cluster to form or answer, and for programs to follow it. */
+const WAIT_MS_MAX = 60_000;
+const RETRY_MS = 500;
+/** Share of the histories in which programs get the time to follow; some miss the others completely. */
+const SETTLED_SHARE = 0.7;
+const RESTORED_SHARE = 0.5;
+
+interface Backup {
+  readonly revision: number;
+  readonly chunks: readonly Uint8Array[];
+}
+
+/** Ends the run early; the reason is already known. */
+class RunEnded extends Error {}
+
+export class RestoreRun {
+  readonly #seed: number;
+  readonly #knobs: Knobs;
+  readonly #stepsMax: number;
+  readonly #goesOnAfterBugs: boolean;
+  readonly #random: Random;
+  readonly #cluster: SimCluster;
+  readonly #notes: RestoreNotes = { histories: [], writes: [], watches: [], tokens: [] };
+  readonly #violations: Violation[] = [];
+  readonly #faults = new Tally();
+  readonly #followers: Program[] = [];
+  #history = 0;
+
+  constructor(seed: number, { fixed, print, steps, goesOnAfterBugs = false }: RunOptions) {
+    const drawn = drawKnobs(seed, fixed);
+    this.#seed = seed;
+    this.#knobs = { ...drawn, apiClients: FOLLOWERS, firstVoters: drawn.nodes };
+    this.#stepsMax = steps ?? Number.POSITIVE_INFINITY;
+    this.#goesOnAfterBugs = goesOnAfterBugs;
+    this.#random = stream(seed, 'restores');
+    const ignore = (): void => undefined;
+    const ignored = { onSaid: ignore, onUp: ignore, onRole: ignore, onCut: ignore, onReadBack: ignore };
+    const onFailed = ({ name }: Machine, error: unknown): void =>
+      this.#violate('nodes run', `${name} ended: ${textOf(error)}`);
+    this.#cluster = new SimCluster({ seed, knobs: this.#knobs, print }, { ...ignored, onFailpoint: ignore, onFailed });
+  }
+
+  async run(): Promise<RunReport> {
+    const onRejection = (reason: unknown): void => this.#violate('no unhandled rejection', textOf(reason));
+    process.on('unhandledRejection', onRejection);
+    try {
+      await this.#runHistories();
+    } catch (error) {
+      if (!(error instanceof RunEnded)) this.#violate('no uncaught exception', textOf(error));
+    } finally {
+      process.off('unhandledRejection', onRejection);
+    }
+    checkHistories(this.#notes, (message) => this.#violate('histories', message));
+    this.#cluster.abandon();
+    return this.#report();
+  }
+
+  async #runHistories(): Promise<void> {
+    const random = this.#random;
+    this.#cluster.log.add('--', JSON.stringify({ seed: this.#seed, ...this.#knobs }));
+    this.#cluster.start();
+    for (let count = 0; count < FOLLOWERS; count += 1) {
+      const program = this.#addProgram(true);
+      program.write(spread(random, 50, 1_000));
+      program.follow();
+      this.#followers.push(program);
+    }
+    for (let source: Backup | undefined; ; ) {
+      const isLast = this.#history === this.#knobs.replacements;
+      for (let count = 0; count < NEW_WRITERS; count += 1)
+        this.#addProgram(count === 0).write(spread(random, 100, 8_000));
+      await this.#awaitCluster();
+      await this.#runWithFault();
+      const backup = await this.#ask('a backup', takeBackup);
+      await this.#runWithFault();
+      if (isLast || chance(random, SETTLED_SHARE)) await this.#awaitFollowers();
+      await this.#cutOffPrograms();
+      const revisions = await this.#ask('a list', readRevisions);
+      this.#notes.histories.push({ backupRevision: source?.revision, revisions });
+      if (isLast) return;
+      source = chance(random, RESTORED_SHARE) ? backup : undefined;
+      await this.#replaceCluster(source);
+    }
+  }
+
+  #addProgram(knowsHistory: boolean): Program {
+    const cluster = this.#cluster;
+    const host = cluster.addClientHost(`${knowsHistory ? 'p' : 'old'}${cluster.clientHosts.size}`);
+    return new Program({
+      ...{ host, knowsHistory, nodes: this.#nodes, notes: this.#notes, history: () => this.#history },
+      log: (what) => cluster.log.add(host.name, what),
+      violate: (checker, message) => this.#violate(checker, message),
+    });
+  }
+
+  get #nodes(): string[] {
+    return this.#cluster.machines.map(({ name }) => name);
+  }
+
+  async #awaitCluster(): Promise<void> {
+    const waiting = (): string[] =>
+      this.#cluster.machines.filter(({ node }) => node?.status().isReady !== true).map(({ name }) => name);
+    if (!(await this.#until(() => waiting().length === 0, WAIT_MS_MAX)))
+      this.#end('liveness', `history ${this.#history} does not start on ${waiting().join(', ')}`);
+  }
+
+  /** Lets the programs work. Meanwhile a node may lose its power, or a program be paused: neither is a new history. */
+  async #runWithFault(): Promise<void> {
+    const random = this.#random;
+    const { machines, clientHosts, log } = this.#cluster;
+    await this.#sleep(spread(random, 10, 2_000));
+    if (chance(random, 0.3)) {
+      const [name, processor] = pick(random, [...clientHosts]);
+      log.add('--', `pause ${name}`);
+      processor.pause(spread(random, 100, 10_000));
+    }
+    if (!chance(random, 0.3)) return;
+    const machine = pick(random, machines);
+    machine.cutPower();
+    await this.#sleep(spread(random, 10, 1_000));
+    machine.start();
+    await this.#awaitCluster();
+  }
+
+  /** Nothing may stay silent: watches, settings and workers get what is written now, and old leases have ended. */
+  async #awaitFollowers(): Promise<void> {
+    const { queue } = this.#cluster;
+    const history = this.#history;
+    const host = this.#cluster.addClientHost(`marker${history}`);
+    const client = newClient(host, this.#nodes);
+    const limitMs = queue.nowMs + WAIT_MS_MAX;
+    const write = async (mark: string): Promise<void> => {
+      await client.set(mark, 'x');
+      await client.set(SETTING_KEY, mark);
+      for (const { name } of this.#followers) await client.queue(name).add(history);
+    };
+    // A watch that begins later does not see this mark, but the next one.
+    for (let round = 0; ; round += 1) {
+      const mark = `${WRITES_PREFIX}mark-${history}-${round}`;
+      const behind = (): string[] => this.#followers.flatMap((program) => program.behind(mark));
+      await this.#attempt(host.processor, () => write(mark));
+      if (await this.#until(() => behind().length === 0, 2_000)) break;
+      if (queue.nowMs > limitMs) this.#end('followers', `silent in history ${history}: ${behind().join(', ')}`);
+    }
+    host.processor.end();
+  }
+
+  /** First only the answers are lost, so that writes which have happened are still open when their history ends. */
+  async #cutOffPrograms(): Promise<void> {
+    const { network, clientHosts, log } = this.#cluster;
+    const links = [...clientHosts.keys()].flatMap((program) => this.#nodes.map((node) => ({ program, node })));
+    log.add('--', 'programs are cut off');
+    for (const { program, node } of links) network.cut(node, program);
+    await this.#sleep(spread(this.#random, 1, 500));
+    for (const { program, node } of links) network.cut(program, node);
+  }
+
+  /** As the manual says: with fixed peers every node is restored; otherwise one, which starts first. */
+  async #replaceCluster(backup: Backup | undefined): Promise<void> {
+    const { machines, network, log } = this.#cluster;
+    const what = backup === undefined ? 'cluster emptied' : 'cluster restored';
+    for (const machine of machines) machine.leaveCluster();
+    network.heal();
+    this.#history += 1;
+    this.#faults.add(what);
+    log.add('--', `${what}: history ${this.#history}`);
+    const restored = backup === undefined ? [] : machines.slice(0, hasPeers(this.#knobs) ? undefined : 1);
+    for (const machine of restored) await this.#await(machine.restore(backup?.chunks ?? []));
+    for (const machine of restored) machine.start();
+    await this.#until(() => restored.every(({ isUp }) => isUp), WAIT_MS_MAX);
+    for (const machine of shuffled(this.#random, machines)) {
+      await this.#sleep(integerIn(this.#random, 0, 100));
+      machine.start();
+    }
+  }
+
+  /** Asks nodes directly, until one answers. */
+  async #ask<T>(what: string, call: (kv: KvService) => Promise<T>): Promise<T> {
+    const { queue, machines } = this.#cluster;
+    for (const limitMs = queue.nowMs + WAIT_MS_MAX; queue.nowMs < limitMs; await this.#sleep(RETRY_MS)) {
+      const { node, processor } = pick(this.#random, machines);
+      const answer = node && processor && (await this.#attempt(processor, () => call(node.kv)));
+      if (answer !== undefined) return answer;
+    }
+    return this.#end('liveness', `no node of history ${this.#history} gives ${what}`);
+  }
+
+  /** Runs `call` in a process. Undefined if it fails. */
+  #attempt<T>(processor: { input(run: () => void): void }, call: () => Promise<T>): Promise<T | undefined> {
+    const started = new Promise<void>((resolve) => processor.input(resolve));
+    const failed = (error: Error): undefined => void this.#cluster.log.add('--', `failed: ${error.message}`);
+    return this.#await(started.then(call).catch(failed));
+  }
+
+  /** Runs the simulation until the promise has settled. */
+  async #await<T>(promise: Promise<T>): Promise<T> {
+    let isSettled = false;
+    const settle = (): void => void (isSettled = true);
+    promise.then(settle, settle);
+    if (!(await this.#until(() => isSettled, WAIT_MS_MAX))) this.#end('liveness', 'a call does not end');
+    return promise;
+  }
+
+  async #sleep(ms: number): Promise<void> {
+    await this.#until(() => false, ms);
+  }
+
+  /** Runs the simulation until `isDone`; false if `withinMs` passes first. */
+  async #until(isDone: () => boolean, withinMs: number): Promise<boolean> {
+    const { queue } = this.#cluster;
+    const isBroken = (): boolean => this.#violations.length > 0 && !this.#goesOnAfterBugs;
+    const isOver = (): boolean => isBroken() || queue.steps >= this.#stepsMax;
+    let isLate = false;
+    const alarm = queue.after(withinMs, () => (isLate = true));
+    await pump(queue, () => isLate || isOver() || isDone());
+    alarm.cancel();
+    if (isOver()) throw new RunEnded();
+    return !isLate;
+  }
+
+  #end(checker: string, message: string): never {
+    this.#violate(checker, message);
+    throw new RunEnded();
+  }
+
+  /** Keeps the first violation of each checker: the others mostly follow from it. */
+  #violate(checker: string, message: string): void {
+    if (this.#violations.some((known) => known.checker === checker)) return;
+    this.#cluster.log.add('!!', `${checker}: ${message}`);
+    this.#violations.push({ checker, message });
+  }
+
+  #report(): RunReport {
+    const { log, queue } = this.#cluster;
+    const { writes, watches, tokens } = this.#notes;
+    const counts = new Tally();
+    counts.add('writes open when their history ended', writes.filter(({ first, last }) => first < last).length);
+    counts.add('watches across histories checked', watches.length);
+    counts.add('tokens across histories checked', tokens.length);
+    return {
+      ...{ seed: this.#seed, knobs: this.#knobs, violations: this.#violations, endedByBug: 0, failpoints: [] },
+      ...{ digest: log.digest(), lines: log.lines, tail: log.tail(), steps: queue.steps, simulatedMs: queue.nowMs },
+      operations: writes.length,
+      acknowledged: writes.filter(({ outcome }) => typeof outcome === 'number').length,
+      counts: counts.entries(),
+      faults: this.#faults.entries(),
+    };
+  }
+}
+
+async function takeBackup(kv: KvService): Promise<Backup> {
+  const backup = await kv.backup();
+  const chunks: Uint8Array[] = [];
+  for await (const chunk of backup.chunks) chunks.push(chunk.slice());
+  return { revision: backup.revision, chunks };
+}
+
+async function readRevisions(kv: KvService): Promise<Map<string, number>> {
+  const revisions = new Map<string, number>();
+  const { pages } = await kv.list({ prefix: new TextEncoder().encode(WRITES_PREFIX) });
+  for await (const page of pages) {
+    for (const { key, modRevision } of page) revisions.set(new TextDecoder().decode(key), modRevision);
+  }
+  return revisions;
+}
