@@ -114,7 +114,8 @@ function openRequest(
   { host, port, tls }: Pick<Endpoint, 'host' | 'port' | 'tls'>,
   options: RequestOptions,
 ): OpenedRequest {
-  const to = { ...options, host, port };
+  // Without this header, a node takes the command for an older version, and sends backups in format 1.
+  const to = { ...options, host, port, headers: { 'user-agent': 'kvorum' } };
   if (tls === undefined) return { request: httpRequest(to), connected: 'connect', explain: explainNoAnswer };
   const files = tls();
   const explain = (error: Error): Error => explainTlsFailure(error, files);

@@ -11,6 +11,7 @@ import { REVISION_KEY_BYTES, revisionKeyMain, revisionKeySub } from '@kvorum/cor
 import { ContentHash } from '@kvorum/core/kv/state-hash.js';
 import type { Failpoints } from '../env/failpoints.js';
 import { type BackupDetails, decodeBackupDetails } from './backup-details.js';
+import { wrappedHeader } from './format-1-backup.js';
 import { RECORD_BYTES_MAX } from './gathered-batch.js';
 import type { RevisionStore, StorePut } from './revision-store.js';
 import {
@@ -170,6 +171,11 @@ class SnapshotDecoder {
       this.#meta = decodeMeta(this.#metaBytes);
     } catch (error) {
       throw new SnapshotError('SNAPSHOT_DAMAGED', 'invalid header', error);
+    }
+    const wrapped = format === SNAPSHOT_FORMAT ? wrappedHeader(this.#meta) : undefined;
+    if (wrapped !== undefined) {
+      if (wrapped.length < 4 || readU32(wrapped, 0) === SNAPSHOT_FORMAT) throw damaged('invalid header');
+      return this.#takeHeader(wrapped);
     }
     const { featureLevel } = this.#meta;
     if (featureLevel > FEATURE_LEVEL_MAX) {

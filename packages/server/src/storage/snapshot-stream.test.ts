@@ -2,9 +2,10 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
 import { writeU32 } from '@kvorum/core/base/bytes.js';
-import { encodeMeta, INITIAL_META } from '@kvorum/core/kv/meta.js';
+import { decodeMeta, encodeMeta, INITIAL_META } from '@kvorum/core/kv/meta.js';
 import { ContentHash } from '@kvorum/core/kv/state-hash.js';
 import { optionTable } from '../options/option-table.js';
+import { asFormat1 } from './format-1-backup.js';
 import { MemoryRevisionStore } from './memory-revision-store.js';
 import type { RevisionStore, StorePut } from './revision-store.js';
 import { installSnapshot, verifySnapshot } from './snapshot-decoder.js';
@@ -174,6 +175,26 @@ test('a backup has format 2 and its details; a snapshot keeps format 1, which ol
     assert.deepEqual(content.details, format === 2 ? details : undefined);
     assert.deepEqual(target.readMeta(), source.readMeta());
   }
+});
+
+test('a backup converted to format 1 has a header that older versions accept, and loses nothing', async () => {
+  const source = await storeOf(smallPuts);
+  const plain = decodeMeta(source.readMeta() ?? assert.fail());
+  const meta = { ...plain, featureLevel: 4, historyId: 7, keyTimeAheadMs: 9, gaps: [{ start: 7, end: 70 }] };
+  await source.commit({ puts: [], deletes: [], meta: encodeMeta(meta) });
+  const details = { wallClockMs: 5, settings: { historyMs: 0 } };
+  const chunks: Uint8Array[] = [];
+  const backup = encodeSnapshot(clock, source.openSnapshot(), 1, { details, chunkBytes: 50 });
+  for await (const chunk of asFormat1(backup)) chunks.push(chunk);
+  const header = chunks[0]?.subarray(SNAPSHOT_MAGIC.length + SECTION_HEADER_BYTES) ?? assert.fail();
+  const seen = decodeMeta(header.subarray(8));
+  assert.deepEqual(
+    [header[0], seen.featureLevel, seen.currentRevision, seen.contentHash],
+    [1, 2, 77, meta.contentHash],
+  );
+  const target = new MemoryRevisionStore('target');
+  const content = await installSnapshot(stream(...chunks), 1, target);
+  assert.deepEqual([content.details, content.rows, target.readMeta()], [details, 4, source.readMeta()]);
 });
 
 test('details of a backup that are cut or invalid are damage, and unknown fields are skipped', async () => {

@@ -5,6 +5,7 @@
  */
 import { KvorumError } from '@kvorum/protocol';
 import type { Backup, KvService } from '../../service/kv-service.js';
+import { asFormat1 } from '../../storage/format-1-backup.js';
 import { drained } from './drained.js';
 import type { Exchange } from './exchange.js';
 import { parseQuery } from './query.js';
@@ -26,9 +27,11 @@ export function streamBackup(exchange: Exchange, kv: KvService, queryText: strin
 
 /** The headers are sent with the first chunk, so that an early failure has its own status. */
 async function send(exchange: Exchange, { revision, bytesEstimate, chunks, close }: Backup): Promise<void> {
-  const { response } = exchange;
+  const { request, response } = exchange;
+  // The `kvorum backup` of versions that know only format 1 sends neither header.
+  const isOldCommand = request.headers['user-agent'] === undefined && request.headers['accept'] === undefined;
   try {
-    for await (const chunk of chunks) {
+    for await (const chunk of isOldCommand ? asFormat1(chunks) : chunks) {
       if (exchange.isGone) return;
       if (!response.headersSent) {
         exchange.begin(200, [
