@@ -30,23 +30,6 @@ test('the application in the README works', async () => {
   }
 });
 
-test('one node: output, and data that survives a restart', async (t) => {
-  const dataDir = mkdtempSync(join(tmpdir(), 'kvorum-example-'));
-  t.after(() => rmSync(dataDir, { recursive: true, force: true }));
-  for (const times of ['1 time', '2 times']) {
-    const { code, output } = await runExample('one-node', dataDir);
-    const expected = [
-      'apple is red',
-      `this program ran ${times} on this directory`,
-      'fruit/apple = red',
-      'fruit/banana = yellow',
-      'banana is gone',
-      '',
-    ];
-    assert.deepEqual({ code, lines: output.split('\n') }, { code: 0, lines: expected });
-  }
-});
-
 test('three nodes in one program: output', async () => {
   const { code, output } = await runExample('three-nodes-in-one-program', ...(await freePorts(3)).map(String));
   const expected = [

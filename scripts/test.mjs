@@ -1,17 +1,17 @@
-// `npm test [-- FILTER…]`: installs and builds what is missing, then runs all compiled test files, or those whose path
-// contains one of the filters. Prints a line per file with its notes (`t.diagnostic`), the reason of each skip, the
-// details of each failure, and in the end `N passed, N failed, N skipped`. Exit code 1 if a test failed or none ran.
-import { chmodSync, existsSync, mkdtempSync, readdirSync, rmSync, statfsSync } from 'node:fs';
-import { join, relative, sep } from 'node:path';
-import { packageFolders, preparePackage } from './lib/prepare.mjs';
-import { root } from './lib/root.mjs';
+// `npm test [-- FILTER…]`: installs and builds what is missing, then runs the short test files, or all whose path
+// contains one of the filters. `--long` runs the long files instead, `--all` both. Prints a line per file with its notes
+// (`t.diagnostic`), the reason of each skip, the details of each failure, and in the end `N passed, N failed, N skipped`.
+// Exit code 1 if a test failed or none ran.
+import { chmodSync, existsSync, mkdtempSync, readFileSync, rmSync, statfsSync } from 'node:fs';
+import { availableParallelism } from 'node:os';
+import { join } from 'node:path';
+import { preparePackage } from './lib/prepare.mjs';
 import { runTestFiles } from './lib/test-file.mjs';
+import { label, testFiles } from './lib/test-files.mjs';
 
-/** Most processes with busy tests. */
-const BUSY_MAX = 2;
 const WAITING_MAX = 2;
 /**
- * Tests that mostly wait for other programs or for time to pass. They run in addition to the busy ones, in up to
+ * Tests that mostly wait for other programs or for time to pass. They run in addition to one busy process per core, in up to
  * `WAITING_MAX` processes.
  */
 const WAITING = [
@@ -38,25 +38,13 @@ const FILE_TIMEOUT_MS = 180_000;
 /** A file system in memory, and the free space that it must have for the files of tests. */
 const MEMORY = '/dev/shm';
 const MEMORY_BYTES_MIN = 2 ** 31;
+/** A container's CPU time, and the period in which it may use it; `max` if there is no limit. */
+const CPU_LIMIT = '/sys/fs/cgroup/cpu.max';
 
-function findTests(folder) {
-  if (!existsSync(folder)) return [];
-  return readdirSync(folder, { withFileTypes: true }).flatMap((entry) => {
-    const path = join(folder, entry.name);
-    if (entry.isDirectory()) return findTests(path);
-    return /\.test\.m?js$/.test(entry.name) ? [path] : [];
-  });
-}
-
-/** The source file's path within the repository, with forward slashes. */
-function label(path) {
-  const own = relative(root, path).split(sep).join('/');
-  return own.replace(/^(packages\/[^/]+)\/dist\/(.*)\.js$/, '$1/src/$2.ts');
-}
-
-/** Ignores the repository's own folder, which can have any name. */
-function isMeant(path, filter) {
-  return path === filter || label(path).includes(filter) || relative(root, path).includes(filter);
+/** Node.js 20 counts all cores of the machine, even if its container may use fewer. */
+function cores() {
+  const [quota, period] = existsSync(CPU_LIMIT) ? readFileSync(CPU_LIMIT, 'utf8').split(' ').map(Number) : [];
+  return Math.min(availableParallelism(), Math.ceil(quota / period) || Number.POSITIVE_INFINITY);
 }
 
 function printFile({ path, tests, notes, output, seconds, cpuSeconds }) {
@@ -68,8 +56,8 @@ function printFile({ path, tests, notes, output, seconds, cpuSeconds }) {
   if (!isGood && output.trim() !== '') console.log(output.trimEnd());
 }
 
-/** Prints skipped and failed tests, then the counts. Returns whether everything is fine. */
-function summarize(results) {
+/** Prints skipped and failed tests, then the counts and `ending`. Returns whether everything is fine. */
+function summarize(results, ending) {
   const all = results.flatMap(({ path, tests }) =>
     tests.map((test) => ({ ...test, where: `${label(path)}: ${test.name}` })),
   );
@@ -77,7 +65,7 @@ function summarize(results) {
   for (const { where, reason } of of('skipped')) console.log(`skipped ${where}: ${reason}`);
   for (const { where, error } of of('failed')) console.log(`\nFAILED ${where}\n${error}`);
   const [passed, failed, skipped] = ['passed', 'failed', 'skipped'].map((state) => of(state).length);
-  console.log(`${passed} passed, ${failed} failed, ${skipped} skipped`);
+  console.log(`${passed} passed, ${failed} failed, ${skipped} skipped${ending}`);
   return failed === 0 && passed > 0;
 }
 
@@ -124,7 +112,7 @@ async function runAll(paths) {
     }
   };
   const workers = (count, queue) => Array.from({ length: count }, () => work(queue));
-  await Promise.all([...workers(BUSY_MAX, busy), ...workers(WAITING_MAX, waiting)]);
+  await Promise.all([...workers(cores(), busy), ...workers(WAITING_MAX, waiting)]);
   return results;
 }
 
@@ -133,12 +121,11 @@ await preparePackage();
 // it ends them, too (see test-file.mjs).
 for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(signal, () => process.exit(1));
 
-const filters = process.argv.slice(2).filter((arg) => !arg.startsWith('-'));
-const others = ['scripts', 'test', 'examples', 'bench'].map((name) => join(root, name));
-const paths = [...packageFolders().map((folder) => join(folder, 'dist')), ...others]
-  .flatMap(findTests)
-  .filter((path) => filters.length === 0 || filters.some((filter) => isMeant(path, filter)))
-  .sort();
+const args = process.argv.slice(2);
+const filters = args.filter((arg) => !arg.startsWith('-'));
+const set = ['all', 'long'].find((name) => args.includes(`--${name}`)) ?? (filters.length === 0 ? 'short' : 'all');
+const paths = testFiles(set, filters);
 if (paths.length === 0)
   console.log(`no test file${filters.length === 0 ? '' : ` with ${filters.join(' or ')} in its path`}`);
-process.exitCode = summarize(await runAll(paths)) ? 0 : 1;
+const ending = set === 'short' ? `. To include the ${testFiles('long').length} long test files: npm run test:all` : '';
+process.exitCode = summarize(await runAll(paths), ending) ? 0 : 1;

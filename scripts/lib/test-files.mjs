@@ -1,0 +1,66 @@
+// Finds the test files, and knows which of them are too long for `npm test`.
+import { existsSync, readdirSync } from 'node:fs';
+import { join, relative, sep } from 'node:path';
+import { packageFolders } from './prepare.mjs';
+import { root } from './root.mjs';
+
+/**
+ * The long files, by the path of their source. `npm test` leaves them out, so that it stays below three minutes on two
+ * cores, and downloads or builds no other program.
+ */
+export const LONG = [
+  // Real processes, networks and browsers, and comparisons with other programs.
+  /^test\//,
+  /^examples\/(?!smoke\.)/,
+  /^packages\/grpc\/src\/interop\//,
+  // Whole clusters.
+  /^packages\/server\/src\/testing\//,
+  /^packages\/server\/src\/offline\//,
+  /^packages\/server\/src\/node\/([^/]*clusters?|gossip-keys[^/]*|history|missing-nodes|tls|watch-load)\./,
+  /^packages\/client\/src\/([^/]*cluster|no-quorum)\./,
+  // A node that is started again for each kind of damage.
+  /^packages\/server\/src\/node\/(damaged-store|directory-access|host-trouble)\./,
+  // The demo and the command as processes.
+  /^packages\/cli\/src\/(demo\/demo|main)\./,
+  /^scripts\/start\./,
+  // Simulated clusters, except for one seed.
+  /^packages\/sim\/src\/(?!smoke\.|checkers\/|linearizability\/|world\/)/,
+];
+
+/**
+ * The compiled test files of a set, sorted.
+ * @param {'short' | 'long' | 'all'} set
+ * @param {string[]} filters if there are any, only files whose path contains one of them
+ */
+export function testFiles(set, filters = []) {
+  const others = ['scripts', 'test', 'examples', 'bench'].map((name) => join(root, name));
+  return [...packageFolders().map((folder) => join(folder, 'dist')), ...others]
+    .flatMap(findTests)
+    .filter((path) => set === 'all' || isLong(path) === (set === 'long'))
+    .filter((path) => filters.length === 0 || filters.some((filter) => isMeant(path, filter)))
+    .sort();
+}
+
+/** The source file's path within the repository, with forward slashes. */
+export function label(path) {
+  const own = relative(root, path).split(sep).join('/');
+  return own.replace(/^(packages\/[^/]+)\/dist\/(.*)\.js$/, '$1/src/$2.ts');
+}
+
+function isLong(path) {
+  return LONG.some((pattern) => pattern.test(label(path)));
+}
+
+/** Ignores the repository's own folder, which can have any name. */
+function isMeant(path, filter) {
+  return path === filter || label(path).includes(filter) || relative(root, path).includes(filter);
+}
+
+function findTests(folder) {
+  if (!existsSync(folder)) return [];
+  return readdirSync(folder, { withFileTypes: true }).flatMap((entry) => {
+    const path = join(folder, entry.name);
+    if (entry.isDirectory()) return findTests(path);
+    return /\.test\.m?js$/.test(entry.name) ? [path] : [];
+  });
+}

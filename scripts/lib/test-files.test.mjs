@@ -1,0 +1,38 @@
+import assert from 'node:assert/strict';
+import { readdirSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { root } from './root.mjs';
+import { LONG, label, testFiles } from './test-files.mjs';
+
+/** Sources of tests in any folder and any language, also where the runner does not look. */
+function sourcesIn(folder) {
+  return readdirSync(folder, { withFileTypes: true }).flatMap((entry) => {
+    const path = join(folder, entry.name);
+    if (!entry.isDirectory()) return /\.test\.[cm]?[jt]sx?$/.test(entry.name) ? [label(path)] : [];
+    const isOutput = /^(\..*|node_modules|dist)$/.test(entry.name) || path === join(root, 'lib');
+    return isOutput ? [] : sourcesIn(path);
+  });
+}
+
+const labels = (...args) => testFiles(...args).map(label);
+
+test('each test file of the repository is either short or long', () => {
+  const sources = sourcesIn(root).sort();
+  assert.deepEqual([...labels('short'), ...labels('long')].sort(), sources);
+  assert.deepEqual(labels('all').sort(), sources);
+});
+
+test('each pattern of long files matches one', () => {
+  const long = labels('long');
+  assert.deepEqual(
+    LONG.filter((pattern) => !long.some((name) => pattern.test(name))),
+    [],
+  );
+});
+
+test('a filter chooses within a set; one example and one simulator seed are short', () => {
+  assert.deepEqual(labels('short', ['smoke']), ['examples/smoke.test.mjs', 'packages/sim/src/smoke.test.ts']);
+  assert.deepEqual(labels('short', ['test/pods']), []);
+  assert.deepEqual(labels('all', ['test/pods']), ['test/pods/pods.test.mjs']);
+});
