@@ -53,8 +53,7 @@ export class PeerInbox implements TransportHandler {
   onAnswer(from: number, shardId: number, requestId: number, answer: ForwardAnswer): void {
     const replica = this.#active(shardId);
     if (replica === undefined) return;
-    const appliedIndex = replica.machine?.appliedIndex ?? Number.POSITIVE_INFINITY;
-    this.#loop.guard(() => replica.proposer.answered(from, requestId, answer, appliedIndex));
+    this.#loop.guard(() => replica.proposer.answered(from, requestId, answer));
     this.#loop.schedule(replica);
   }
 

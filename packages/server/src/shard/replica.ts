@@ -259,7 +259,7 @@ export class Replica {
 
   /** An entry was applied. */
   applied(index: number, term: number, outcomes: readonly Outcome[]): void {
-    this.proposer.placed.applied(index, term, outcomes);
+    this.proposer.applied(index, term, outcomes);
     const isConfChange = this.confHistory.lastIndex === index;
     this.membership.applied(index, term, isConfChange ? this.raw.confState() : undefined);
     this.#deps.metrics.appliedCommands += outcomes.length;
@@ -294,7 +294,7 @@ export class Replica {
     this.#deps.failpoints?.hit('snapshotAfterInstall');
     const { appliedIndex, meta } = machine;
     this.#appliedMembership.restart(appliedIndex, meta.confState);
-    this.proposer.placed.forgetUpTo(appliedIndex);
+    this.proposer.snapshotInstalled(appliedIndex);
     this.membership.forgetUpTo(appliedIndex);
     this.comparison.replaced(appliedIndex);
     this.appender.installed();

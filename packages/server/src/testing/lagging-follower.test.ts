@@ -21,6 +21,7 @@ const PUTS = 300;
 
 interface Setup {
   readonly cluster: TestCluster;
+  readonly env: Env;
   readonly disk: MemoryDisk;
   readonly hosts: ShardLoop[];
   readonly said: string[];
@@ -35,7 +36,7 @@ async function setup(options: object = {}): Promise<Setup> {
   const hosts: ShardLoop[] = [];
   const deps = { env, storeKind: new MemoryStoreDisk(), inspect: (host: ShardLoop) => hosts.push(host) };
   const cluster = await startCluster(3, { logWindowBytes: WINDOW_BYTES, walSegmentBytes: 32 * 1024, ...options }, deps);
-  return { cluster, disk, hosts, said };
+  return { cluster, env, disk, hosts, said };
 }
 
 /** Stops a follower and writes more than fits into a window. */
@@ -138,6 +139,39 @@ test('a follower whose entries are freed during the read gets a snapshot', async
     assert.equal(leader.status().state, 'running');
   } finally {
     release();
+    await cluster.close();
+  }
+});
+
+test('a write through a follower that is installing a snapshot gets its result afterwards', async () => {
+  const all = await setup({ logRetainBytes: 32 * 1024, electionTimeoutMs: 1_000 });
+  const { cluster, disk, hosts } = all;
+  let release: (() => void) | undefined;
+  try {
+    const { away } = await leaveBehind(all);
+    for (const node of cluster.nodes.values()) {
+      await waitFor(() => defaultShardOf(node).flushedIndex > PUTS || undefined, 'a flush');
+    }
+    const hit = (name: string): void => {
+      if (name !== 'snapshotBeforeRecord') return;
+      release ??= disk.faults.stall({ operation: 'append', path: `node-${away}/wal`, count: 1000 });
+    };
+    const deps = cluster.depsOf(away);
+    cluster.depsOf = () => ({ ...deps, env: { ...all.env, failpoints: { hit } } });
+    const back = await cluster.start(away);
+    const resume = await waitFor(() => release, 'the install to begin');
+    const replica = hosts.at(-1)?.shard(1);
+    const answered = waitFor(() => replica?.proposer.placed.commands === 1 || undefined, "the leader's answer");
+    const [{ version }] = await Promise.all([
+      back.put('during the install', 'x'),
+      answered.then(() => {
+        assert.equal(replica?.machine, undefined);
+        resume();
+      }),
+    ]);
+    assert.equal(version, 1);
+  } finally {
+    release?.();
     await cluster.close();
   }
 });

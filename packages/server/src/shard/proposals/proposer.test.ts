@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { encodeDelete, encodeKeepSession, encodePut } from '@kvorum/core/kv/command.js';
 import type { CommandResult } from '../outcome.js';
 import type { LeaderEntries } from './leader-entries.js';
-import { PROPOSE_BYTES_MAX, Proposer } from './proposer.js';
+import { KEPT_ENTRIES_MAX, PROPOSE_BYTES_MAX, Proposer } from './proposer.js';
 import { APPLY_LAG_ENTRIES_MAX, PendingCommand } from './waiting-commands.js';
 
 const bytes = (text: string) => new TextEncoder().encode(text);
@@ -74,7 +74,7 @@ test('the leader proposes everything of a turn as one batch', () => {
     ['propose', [4]],
     ['answer', 3, 77, { kind: 'accepted', index: 10, term: 2, offset: 1 }],
   ]);
-  proposer.placed.applied(10, 2, [outcome, outcome, outcome, outcome]);
+  proposer.applied(10, 2, [outcome, outcome, outcome, outcome]);
   assert.deepEqual(
     results.map(([name]) => name),
     ['a', 'd'],
@@ -88,8 +88,8 @@ test("a follower forwards, and the command resolves at the leader's position", (
   add('b');
   proposer.flush();
   assert.deepEqual(log, [['forward', 2, 1, 2]]);
-  proposer.answered(2, 1, { kind: 'accepted', index: 12, term: 4, offset: 3 }, 11);
-  proposer.placed.applied(12, 4, [outcome, outcome, outcome, outcome, { ...outcome, revision: 6 }]);
+  proposer.answered(2, 1, { kind: 'accepted', index: 12, term: 4, offset: 3 });
+  proposer.applied(12, 4, [outcome, outcome, outcome, outcome, { ...outcome, revision: 6 }]);
   assert.deepEqual(results, [
     ['a', { kind: 'outcome', outcome }],
     ['b', { kind: 'outcome', outcome: { ...outcome, revision: 6 } }],
@@ -115,7 +115,7 @@ test('a node that refused to lead is asked again after a tick, not at once', () 
   world.leaderId = 2;
   add('a');
   proposer.flush();
-  proposer.answered(2, 1, { kind: 'refused', reason: 'notLeader' }, 0);
+  proposer.answered(2, 1, { kind: 'refused', reason: 'notLeader' });
   add('b');
   proposer.flush();
   assert.deepEqual(log, [['forward', 2, 1, 1]]);
@@ -133,12 +133,12 @@ test('a refused command is definite and goes to the new leader; a lost one is un
   world.leaderId = 2;
   add('a');
   proposer.flush();
-  proposer.answered(2, 1, { kind: 'refused', reason: 'notLeader' }, 0);
+  proposer.answered(2, 1, { kind: 'refused', reason: 'notLeader' });
   world.leaderId = 3;
   proposer.flush();
   proposer.disconnected(3);
   proposer.flush();
-  proposer.answered(3, 2, { kind: 'accepted', index: 1, term: 1, offset: 0 }, 0);
+  proposer.answered(3, 2, { kind: 'accepted', index: 1, term: 1, offset: 0 });
   assert.deepEqual(log, [
     ['forward', 2, 1, 1],
     ['forward', 3, 2, 1],
@@ -146,13 +146,45 @@ test('a refused command is definite and goes to the new leader; a lost one is un
   assert.deepEqual(results, [['a', { kind: 'failure', reason: 'disconnected', mayHaveHappened: true }]]);
 });
 
-test('an answer for an already applied index leaves the outcome unknown', () => {
+const last = 10 + KEPT_ENTRIES_MAX - 1;
+for (const [what, index, term, result] of [
+  ['gives the outcome', 12, 4, { kind: 'outcome', outcome: { ...outcome, revision: 12 } }],
+  ['says that another entry replaced it', 12, 3, { kind: 'failure', reason: 'superseded', mayHaveHappened: false }],
+  ['finds the last entry that is kept', last, 4, { kind: 'outcome', outcome: { ...outcome, revision: last } }],
+  ['times out for a later entry', last + 1, 4, { kind: 'failure', reason: 'timeout', mayHaveHappened: true }],
+] as const) {
+  test(`a former leader's answer that comes after its entry was applied ${what}`, () => {
+    const { world, proposer, add, results } = setup();
+    world.leaderId = 2;
+    add('a');
+    proposer.flush();
+    world.leaderId = 3;
+    for (let at = 10; at <= last + 1; at += 1) proposer.applied(at, 4, [outcome, { ...outcome, revision: at }]);
+    proposer.expire(0);
+    proposer.answered(2, 1, { kind: 'accepted', index, term, offset: 1 });
+    proposer.expire(1000);
+    assert.deepEqual(results, [['a', result]]);
+  });
+}
+
+test('a command that came back in a snapshot has an unknown outcome; the next one gets its own', () => {
   const { world, proposer, add, results } = setup();
   world.leaderId = 2;
-  add('a');
-  proposer.flush();
-  proposer.answered(2, 1, { kind: 'accepted', index: 12, term: 4, offset: 0 }, 12);
-  assert.deepEqual(results, [['a', { kind: 'failure', reason: 'disconnected', mayHaveHappened: true }]]);
+  for (const name of ['answered before', 'answered after', 'next']) {
+    add(name);
+    proposer.flush();
+  }
+  proposer.answered(2, 1, { kind: 'accepted', index: 11, term: 4, offset: 0 });
+  proposer.snapshotInstalled(12);
+  proposer.answered(2, 2, { kind: 'accepted', index: 12, term: 4, offset: 0 });
+  proposer.answered(2, 3, { kind: 'accepted', index: 13, term: 4, offset: 0 });
+  proposer.applied(13, 4, [outcome]);
+  const unknown = { kind: 'failure', reason: 'snapshotInstalled', mayHaveHappened: true };
+  assert.deepEqual(results, [
+    ['answered before', unknown],
+    ['answered after', unknown],
+    ['next', { kind: 'outcome', outcome }],
+  ]);
 });
 
 test('a follower refuses forwarded commands, also those from when it led', () => {
@@ -206,7 +238,7 @@ test('a turn proposes a limited size; the rest keeps its order for the next one'
     log.map((call) => Array.isArray(call) && call[1]).map((sizes) => Array.isArray(sizes) && sizes.length),
     [16, 4],
   );
-  for (let index = 10; index < 54; index += 1) proposer.placed.applied(index, 2, [outcome]);
+  for (let index = 10; index < 54; index += 1) proposer.applied(index, 2, [outcome]);
   assert.deepEqual(
     results.map(([name]) => name),
     Array.from({ length: 20 }, (_, i) => `c${i}`),
@@ -268,7 +300,7 @@ test('with a full queue, clients are refused as not sent, and priority commands 
   world.proposal = { index: 10, term: 2 };
   proposer.flush();
   assert.deepEqual(log, [['propose', [3]]]);
-  proposer.placed.applied(10, 2, [{ kind: 'sessionKept', revision: 5 }, outcome, outcome]);
+  proposer.applied(10, 2, [{ kind: 'sessionKept', revision: 5 }, outcome, outcome]);
   assert.deepEqual(
     results.slice(1).map(([name]) => name),
     ['keep', 'a', 'b'],
@@ -288,7 +320,7 @@ test('commands without an outcome count, whether they were proposed here or sent
   proposer.flush();
   add('refused');
   assert.deepEqual(results, [['refused', { kind: 'failure', reason: 'overloaded', mayHaveHappened: false }]]);
-  proposer.placed.applied(10, 2, [outcome]);
+  proposer.applied(10, 2, [outcome]);
   add('d');
   assert.equal(proposer.queuedCommands, 1);
   proposer.flush();

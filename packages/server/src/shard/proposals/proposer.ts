@@ -5,6 +5,7 @@
  * A command that was passed on is never sent again, unless the leader refused it: then it was not proposed.
  */
 import { isPriority, needsRoom } from '@kvorum/core/kv/command-table.js';
+import type { Outcome } from '@kvorum/core/kv/outcome.js';
 import type { RawNode } from '@kvorum/core/raft/raw-node.js';
 import type { ForwardAnswer } from '../../transport/transport.js';
 import { definite, type EndReason, type FailureReason, unknown } from '../outcome.js';
@@ -57,6 +58,12 @@ interface ForwardedGroup {
 export const PROPOSE_BYTES_MAX = 16 * 1024 * 1024;
 
 /**
+ * Entries whose outcomes are kept for the answer of a former leader. What it had proposed comes first among those that
+ * its successor commits. If the answer names a later entry, its commands time out.
+ */
+export const KEPT_ENTRIES_MAX = 1_000;
+
+/**
  * One per replica. Every command gets exactly one result; every forwarded request gets one answer, or loses its
  * connection.
  */
@@ -67,6 +74,13 @@ export class Proposer {
   /** Number of commands in all groups. */
   #grouped = 0;
   #nextRequestId = 1;
+  /**
+   * Applied entries by index, while a former leader has not answered. A leader's answer comes before its entry, on the
+   * same connection; but the next leader can deliver the entry sooner.
+   */
+  readonly #kept = new Map<number, { readonly term: number; readonly outcomes: readonly Outcome[] }>();
+  /** Entries up to here came in a snapshot, which has no outcomes. */
+  #snapshotIndex = 0;
   /**
    * The node that refused commands since the last tick because it does not lead. It is not asked again before the next
    * one.
@@ -130,15 +144,28 @@ export class Proposer {
       if (group.commands.map((command) => command.expire(nowMs)).every(Boolean)) this.#endGroup(requestId, group);
     }
     this.placed.expire(nowMs);
+    if (!this.#awaitsFormerLeader()) this.#kept.clear();
+  }
+
+  /** The entry at `index` was applied in `term` with these outcomes, one per command. */
+  applied(index: number, term: number, outcomes: readonly Outcome[]): void {
+    this.placed.applied(index, term, outcomes);
+    if (this.#kept.size < KEPT_ENTRIES_MAX && this.#awaitsFormerLeader()) this.#kept.set(index, { term, outcomes });
+  }
+
+  /** A snapshot has replaced the state up to `index`. */
+  snapshotInstalled(index: number): void {
+    this.#snapshotIndex = index;
+    this.placed.forgetUpTo(index);
   }
 
   /** The leader's answer to a forwarded request. An unknown id has timed out before. */
-  answered(from: number, requestId: number, answer: ForwardAnswer, appliedIndex: number): void {
+  answered(from: number, requestId: number, answer: ForwardAnswer): void {
     const group = this.#groups.get(requestId);
     if (group === undefined || group.to !== from) return;
     this.#endGroup(requestId, group);
     if (answer.kind === 'accepted') {
-      this.#place(group, answer, appliedIndex);
+      this.#place(group, answer);
       return;
     }
     if (answer.reason === 'notLeader' || answer.reason === 'stopping') this.#refuser = from;
@@ -250,15 +277,17 @@ export class Proposer {
     }
   }
 
-  #place(
-    group: ForwardedGroup,
-    at: { readonly index: number; readonly term: number; readonly offset: number },
-    appliedIndex: number,
-  ): void {
-    group.commands.forEach((command, i) => {
-      if (at.index <= appliedIndex) command.settle(unknown('disconnected'));
-      else this.placed.add(at.index, at.term, at.offset + i, command);
-    });
+  #place(group: ForwardedGroup, { index, term, offset }: Extract<ForwardAnswer, { kind: 'accepted' }>): void {
+    group.commands.forEach((command, i) => this.placed.add(index, term, offset + i, command));
+    const kept = this.#kept.get(index);
+    if (kept !== undefined) this.placed.applied(index, kept.term, kept.outcomes);
+    else if (index <= this.#snapshotIndex) this.placed.forgetUpTo(index);
+  }
+
+  /** Groups are in the order of sending, so the oldest one tells. */
+  #awaitsFormerLeader(): boolean {
+    if (this.#groups.size === 0) return false;
+    return this.#groups.values().next().value?.to !== this.#replica.leader;
   }
 
   #requeueRefused(group: ForwardedGroup, reason: RefusalReason): void {
