@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { encodeCompact, encodeDelete } from '@kvorum/core/kv/command.js';
 import { HELD_MS_MAX } from '../../membership/service/limits.js';
-import { bytes, put, readAll, WatchRig } from './testing/watch-rig.js';
+import { bytes, put, readAll, show, WatchRig } from './testing/watch-rig.js';
 
 test('before a compaction, each watch reports its position once, also under load; an unread one delays it for a while', async () => {
   const rig = new WatchRig();
@@ -36,4 +37,41 @@ test('before a compaction, each watch reports its position once, also under load
   assert.equal(rig.hub.neededFrom(1_801), 1_801);
   await readAll(rig, stuck);
   assert.equal(stuck.events.length, 302, 'it reads on, as nothing was compacted');
+});
+
+/** Compacts as far as the watches allow, and removes the records. Returns how far. */
+function compact(rig: WatchRig, wanted: number): number {
+  const revision = rig.hub.neededFrom(wanted);
+  rig.apply(encodeCompact(revision));
+  rig.flush();
+  while (rig.machine.compactSlice()) rig.flush();
+  return revision;
+}
+
+for (const [change, command, event] of [
+  ['put', put('k', 'new'), '3 put k new before old@2'],
+  ['delete', encodeDelete(bytes('k')), '3 delete k before old@2'],
+] as const) {
+  for (const wanted of [3, 4]) {
+    test(`a compaction to ${wanted} keeps the previous value of a ${change} at 3 for a slow watch`, async () => {
+      const rig = new WatchRig();
+      rig.apply(put('k', 'old'), command, put('other', 'x'));
+      const slow = rig.open({ key: bytes('k'), fromRevision: 3, prevKv: true });
+      assert.equal(compact(rig, wanted), 2);
+      await readAll(rig, slow);
+      assert.deepEqual(slow.events.map(show), [event]);
+      assert.equal(compact(rig, wanted), wanted);
+    });
+  }
+}
+
+test('a quiet watch that wants previous values does not delay a compaction to the newest revision', async () => {
+  const rig = new WatchRig();
+  const quiet = rig.open({ key: bytes('quiet'), prevKv: true });
+  quiet.read();
+  rig.apply(put('other', 'x'));
+  const { currentRevision } = rig.machine;
+  rig.hub.tellBefore(currentRevision);
+  await rig.rest();
+  assert.deepEqual([quiet.revision, rig.hub.neededFrom(currentRevision)], [currentRevision, currentRevision]);
 });

@@ -135,7 +135,7 @@ export class WatchHub {
    */
   tellBefore(revision: number): void {
     for (const watcher of this.#watchers) {
-      if (watcher.next >= revision) continue;
+      if (watcher.neededFrom >= revision) continue;
       watcher.tellAt = Math.min(watcher.tellAt, revision);
       this.#toNotify.add(watcher);
       this.#hasJoined = true;
@@ -144,19 +144,19 @@ export class WatchHub {
   }
 
   /**
-   * The first revision below `revision` that a watch has not delivered, or `revision`. A watch that stays behind counts
+   * The first revision below `revision` that a watch still needs, or `revision`. A watch that stays behind counts
    * for {@link HELD_MS_MAX}.
    */
   neededFrom(revision: number): number {
     const nowMs = this.#deps.clock.nowMs();
     let needed = revision;
     for (const watcher of this.#watchers) {
-      if (watcher.next >= revision) {
+      if (watcher.neededFrom >= revision) {
         watcher.behindSinceMs = undefined;
         continue;
       }
       watcher.behindSinceMs ??= nowMs;
-      if (nowMs - watcher.behindSinceMs < HELD_MS_MAX) needed = Math.min(needed, watcher.next);
+      if (nowMs - watcher.behindSinceMs < HELD_MS_MAX) needed = Math.min(needed, watcher.neededFrom);
     }
     return needed;
   }

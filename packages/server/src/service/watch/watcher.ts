@@ -41,8 +41,8 @@ export class Watcher {
   /** The first revision that its reader has not fully received. */
   next: number;
   /**
-   * A compaction goes to this revision: the reader is informed as soon as it has everything before it, even without
-   * events.
+   * A compaction wants to go to this revision: the reader is informed as soon as it has everything that would be
+   * deleted, even without events.
    */
   tellAt = Number.POSITIVE_INFINITY;
   /** Since when it has delayed a compaction, in the clock's milliseconds. */
@@ -68,6 +68,14 @@ export class Watcher {
   /** No more events are collected for it. */
   get hasEnded(): boolean {
     return this.#ending !== undefined;
+  }
+
+  /**
+   * The highest revision that a compaction may go to. It keeps the events of that revision, but not the values that
+   * they replaced.
+   */
+  get neededFrom(): number {
+    return this.#neededFrom(this.next);
   }
 
   /** Bytes of the events it keeps. */
@@ -110,7 +118,7 @@ export class Watcher {
       this.options.mayFragment && this.isOverfull && (this.#events.at(-1)?.kv.modRevision ?? 0) > complete;
     const count = isFragment ? this.#events.length : countUpTo(this.#events, complete);
     if (count === 0) {
-      const isDue = (this.isProgressAsked && isUpToDate) || complete + 1 >= this.tellAt;
+      const isDue = (this.isProgressAsked && isUpToDate) || this.#neededFrom(complete + 1) >= this.tellAt;
       return isDue ? this.#batchOf(complete, [], false) : undefined;
     }
     const events = count === this.#events.length ? this.#events : this.#events.slice(0, count);
@@ -149,6 +157,10 @@ export class Watcher {
     else waiting?.reject(failure);
   }
 
+  #neededFrom(next: number): number {
+    return this.options.wantsPrevious ? next - 1 : next;
+  }
+
   #drop(): void {
     this.#events = [];
     this.#subs = [];
@@ -158,7 +170,7 @@ export class Watcher {
   #batchOf(revision: number, events: readonly WatchEvent[], isFragment: boolean): WatchBatch {
     this.isProgressAsked = false;
     this.next = Math.max(this.next, revision + 1);
-    if (this.next >= this.tellAt) this.tellAt = Number.POSITIVE_INFINITY;
+    if (this.neededFrom >= this.tellAt) this.tellAt = Number.POSITIVE_INFINITY;
     if (events.length > 0) this.hasSent = true;
     return { revision, events, isFragment };
   }
