@@ -2,7 +2,7 @@
  * gRPC connections to servers, one or more for each address. Works with any clock and byte stream, so the simulator can
  * use it.
  */
-import type { Clock, Connector, GrpcClientOptions, RemoteMethod } from '@kvorum/grpc';
+import type { ClientState, Clock, Connector, GrpcClientOptions, RemoteMethod } from '@kvorum/grpc';
 import { createRuntime } from '@kvorum/grpc/internal/base/runtime.js';
 import { GrpcClient } from '@kvorum/grpc/internal/client/grpc-client.js';
 import { bytesCodec } from '@kvorum/grpc/internal/grpc/codec.js';
@@ -42,10 +42,23 @@ export function grpcConnections(
     messageBytesMax: MESSAGE_BYTES_MAX,
     http2: { pingTimeoutMs: keepaliveMs },
   };
+  const clients = new Set<GrpcClient>();
+  // A NAT forgets all connections of a machine together. Without this, a call would lose an attempt to each of them.
+  const onSilent = (): void => {
+    for (const client of clients) client.check();
+  };
+  const clientOf = (connector: Connector): GrpcClient => {
+    const onState = (state: ClientState): void => {
+      if (state === 'closed') clients.delete(client);
+    };
+    const client: GrpcClient = new GrpcClient({ runtime, connector, onState, onSilent }, options);
+    clients.add(client);
+    return client;
+  };
   return {
     open: (address) => {
-      const deps = { runtime, connector: connectorOf(address) };
-      return new GrpcChannel(connectionsPerServer, () => new GrpcClient(deps, options));
+      const connector = connectorOf(address);
+      return new GrpcChannel(connectionsPerServer, () => clientOf(connector));
     },
   };
 }

@@ -126,6 +126,7 @@ export class ClientCall<Request, Response> implements StreamHandler, Expiring, O
   fail(error: Error): void {
     if (this.#isOver) return;
     this.#stream?.reset(ErrorCode.cancel);
+    if (this.#stream !== undefined && this.#head === undefined) this.#session?.noteUnanswered();
     this.#finish(error);
   }
 

@@ -6,12 +6,15 @@ import type { ByteConnection } from '../base/byte-connection.js';
 import type { HeaderList } from '../base/header-list.js';
 import type { Runtime } from '../base/runtime.js';
 import { acceptedEncodings } from '../grpc/encoding.js';
+import { WheelTimer } from '../base/timer-wheel.js';
 import { Keepalive } from '../grpc/keepalive.js';
 import { encodeTimeout } from '../grpc/timeout.js';
 import { ErrorCode } from '../http2/error-code.js';
 import { Http2Connection } from '../http2/http2-connection.js';
 import type { Http2Handler } from '../http2/http2-handler.js';
+import { defaultLimits } from '../http2/http2-options.js';
 import type { Http2Stream, StreamHandler } from '../http2/http2-stream.js';
+import { RateGuard } from '../http2/rate-guard.js';
 import type { CallOptions, CompleteClientOptions, Connector } from './options.js';
 import { readResponseHead, type ResponseHead } from './response-head.js';
 
@@ -25,9 +28,18 @@ export interface SessionDeps {
   onStreamsAvailable(session: ClientSession): void;
   /** The connection takes no new calls; current ones continue. */
   onDraining(session: ClientSession): void;
+  /** A call has timed out or was cancelled before any answer. */
+  onUnanswered(session: ClientSession): void;
   /** Called once, as the last event. */
   onClosed(session: ClientSession, error: Error | undefined): void;
 }
+
+/**
+ * Servers end a connection on which too many unanswered calls are cancelled. A session uses only this part of what they
+ * allow by default, which leaves room for the calls that are still open then.
+ */
+const RESETS_PART = 0.5;
+const NO_PING_ANSWER = 'the server did not answer a keepalive ping in time';
 
 /** The last header list for a path. */
 interface KnownHeaders {
@@ -39,6 +51,8 @@ export class ClientSession implements Http2Handler {
   readonly #deps: SessionDeps;
   readonly #http2: Http2Connection;
   readonly #keepalive: Keepalive;
+  readonly #resets: RateGuard;
+  readonly #replacedTimer = new WheelTimer({ onExpired: () => this.destroy(NO_PING_ANSWER) });
   readonly #known = new Map<string, KnownHeaders>();
   #lastHead: ResponseHead | undefined;
   #lastHeaders: HeaderList | undefined;
@@ -53,14 +67,57 @@ export class ClientSession implements Http2Handler {
       { role: 'client', limits: options.http2 },
     );
     const kept = { ping: () => (this.#http2.openStreams > 0 ? this.#http2.ping() : Promise.resolve(0)) };
-    const onDead = () => this.destroy('the server did not answer a keepalive ping in time');
+    const onDead = () => this.destroy(NO_PING_ANSWER);
     this.#keepalive = new Keepalive({ runtime, connection: kept, onDead }, { intervalMs: options.keepaliveMs });
     this.#keepalive.start();
+    const { resetBurstMax, resetsPerSecond } = defaultLimits;
+    this.#resets = new RateGuard(runtime.clock, resetBurstMax * RESETS_PART, resetsPerSecond * RESETS_PART);
     deps.onOpened(this);
   }
 
   get canOpen(): boolean {
     return this.#http2.canOpenStream();
+  }
+
+  get hasCalls(): boolean {
+    return this.#http2.openStreams > 0;
+  }
+
+  /** Time since the server last sent anything. */
+  get silentMs(): number {
+    return this.#http2.silentMs;
+  }
+
+  get roundTripMs(): number {
+    return this.#http2.roundTripMs;
+  }
+
+  /** Calls `onAnswer` when the server has answered a PING. Closes the connection if it does not. */
+  ping(onAnswer: () => void): void {
+    this.#http2.ping().then(
+      () => {
+        this.#deps.runtime.timers.cancel(this.#replacedTimer);
+        onAnswer();
+      },
+      () => this.destroy(NO_PING_ANSWER),
+    );
+  }
+
+  /**
+   * A new connection to the same server was ready before this one answered its PING. It is probably dead, so its calls
+   * fail soon and can be repeated. If it was only slow, they continue.
+   */
+  replaced(): void {
+    this.#http2.closeWhenIdle();
+    this.#deps.runtime.timers.start(this.#replacedTimer, this.#deps.options.connectTimeoutMs);
+  }
+
+  /** This side has reset a stream that had no response yet. */
+  noteUnanswered(): void {
+    this.#deps.onUnanswered(this);
+    if (this.#resets.spend()) return;
+    this.#http2.closeWhenIdle();
+    this.#deps.onDraining(this);
   }
 
   /** Opens a stream for a call. Throws StreamClosed if {@link ClientSession.canOpen} is false. */
@@ -108,6 +165,7 @@ export class ClientSession implements Http2Handler {
 
   onClose(error: Error | undefined): void {
     this.#keepalive.stop();
+    this.#deps.runtime.timers.cancel(this.#replacedTimer);
     this.#deps.onClosed(this, error);
   }
 

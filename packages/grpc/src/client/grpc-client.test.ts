@@ -27,9 +27,11 @@ function clientWithServer(options: GrpcClientOptions = {}, isReachable = true) {
   const servers: Http2Connection[] = [];
   const states: ClientState[] = [];
   const ends: ByteConnection[] = [];
-  const connect = (signal: AbortSignal): Promise<ByteConnection> => {
+  const connect = async (signal: AbortSignal): Promise<ByteConnection> => {
     if (!isReachable)
       return new Promise((_, reject) => signal.addEventListener('abort', () => reject(new Error('given up'))));
+    // Not within a turn of the clock: the server would send before the client listens.
+    await Promise.resolve();
     const [near, far] = createMemoryPair(clock);
     ends.push(far);
     const handler = {
@@ -46,7 +48,7 @@ function clientWithServer(options: GrpcClientOptions = {}, isReachable = true) {
     };
     const limits = { concurrentStreamsMax: 2 };
     servers.push(new Http2Connection({ connection: far, runtime, handler }, { role: 'server', limits }));
-    return Promise.resolve(near);
+    return near;
   };
   const client = new GrpcClient(
     {
@@ -68,7 +70,12 @@ function clientWithServer(options: GrpcClientOptions = {}, isReachable = true) {
   const loseBytes = (): void => {
     for (const end of ends) end.pause();
   };
-  return { client, clock, streams, requests, closes, servers, states, settle, loseBytes };
+  const pass = async (ms: number): Promise<void> => {
+    await settle();
+    clock.advance(ms);
+    await settle();
+  };
+  return { client, clock, streams, requests, closes, servers, states, ends, settle, pass, loseBytes };
 }
 
 /** The error of a failed call. */
@@ -232,6 +239,80 @@ test('keepalive closes a connection that no longer answers while there are calls
   }
   assert.deepEqual(await call, { code: Status.UNAVAILABLE, delivery: 'unknown' });
   assert.deepEqual(states.at(-1), 'idle');
+});
+
+/** A connection with one call that stays open, and one that has just timed out because nothing arrives any more. */
+async function afterSilentCall() {
+  const rig = clientWithServer({ keepaliveMs: 5_000 });
+  const { client, pass, loseBytes } = rig;
+  const open = client.unary(say, EMPTY);
+  await pass(0);
+  loseBytes();
+  const silent = failure(client.unary(say, EMPTY, { timeoutMs: 500 }));
+  await pass(500);
+  assert.deepEqual(await silent, { code: Status.DEADLINE_EXCEEDED, delivery: 'unknown' });
+  return { ...rig, open };
+}
+
+test('after a call without any answer, the next takes a new connection, and the old one is closed', async () => {
+  const { client, streams, servers, pass, open } = await afterSilentCall();
+  const [lost, next] = [failure(open), client.unary(say, EMPTY)];
+  await pass(100);
+  assert.deepEqual([servers.length, streams.length, client.state], [2, 2, 'ready']);
+  answer(streams[1]);
+  await pass(1_000);
+  assert.deepEqual([await next, await lost], [EMPTY, { code: Status.UNAVAILABLE, delivery: 'unknown' }]);
+});
+
+for (const [slowMs, connections] of [
+  [99, 1],
+  [500, 2],
+] as const) {
+  test(`a connection that answers its check after ${slowMs} ms loses no call`, async () => {
+    const { client, streams, servers, ends, pass, open } = await afterSilentCall();
+    const next = client.unary(say, EMPTY);
+    await pass(slowMs);
+    ends[0]?.resume();
+    await pass(60_000);
+    for (const stream of streams) answer(stream);
+    await pass(0);
+    assert.deepEqual([await open, await next, servers.length], [EMPTY, EMPTY, connections]);
+  });
+}
+
+for (const [isForgotten, connections] of [
+  [false, 1],
+  [true, 2],
+] as const) {
+  test(`a call after a long pause is sent once, on a connection that works (forgotten: ${isForgotten})`, async () => {
+    const { client, streams, servers, pass, loseBytes } = clientWithServer({ keepaliveMs: 5_000 });
+    client.connect();
+    await pass(10_001);
+    if (isForgotten) loseBytes();
+    const call = client.unary(say, EMPTY);
+    await pass(100);
+    assert.deepEqual([streams.length, servers.length], [1, connections]);
+    answer(streams[0]);
+    await pass(0);
+    assert.deepEqual(await call, EMPTY);
+  });
+}
+
+test('cancelling many calls before their answer moves to a new connection, and costs no other call', async () => {
+  const { client, clock, streams, servers, settle } = clientWithServer();
+  const open = client.unary(say, EMPTY);
+  await settle();
+  for (let count = 0; count < 1_200; count += 1) {
+    const abort = new AbortController();
+    const call = failure(client.unary(say, EMPTY, { signal: abort.signal }));
+    if (client.state !== 'ready') await settle();
+    clock.settle();
+    abort.abort();
+    assert.deepEqual(await call, { code: Status.CANCELLED, delivery: 'unknown' });
+  }
+  answer(streams[0]);
+  await settle();
+  assert.deepEqual([await open, servers.length], [EMPTY, 3]);
 });
 
 test('a closed client accepts no calls; destroy ends the current ones', async () => {

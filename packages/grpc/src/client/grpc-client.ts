@@ -1,7 +1,12 @@
 /**
  * Calls to one endpoint over one connection, which the first call opens. The layers above choose endpoints and repeat
  * calls; each error says whether the server may have processed the request.
+ *
+ * A NAT or a load balancer can forget a connection and drop its packets, while new connections work. So a connection
+ * that may be dead is *checked*: it gets a PING, and new calls wait. Without a quick answer a second connection is
+ * opened, and the calls take the one that answers first.
  */
+import { WheelTimer } from '../base/timer-wheel.js';
 import type { Messages } from '../grpc/message-pump.js';
 import { MessageQueue, type WaitingMessages } from '../grpc/message-queue.js';
 import { Status, type StatusCode } from '../grpc/status.js';
@@ -21,6 +26,10 @@ import {
 import { SingleResponse, StreamedResponses } from './responses.js';
 
 const NO_OPTIONS: CallOptions = {};
+/** A connection that received something this recently is alive. A check waits as long, plus two round trips. */
+const SILENT_MS = 100;
+/** A connection that was silent for this many keepalive intervals is checked before it is used. */
+const SILENT_INTERVALS = 2;
 
 /** A call that waits for a session. */
 interface WaitingCall {
@@ -45,6 +54,9 @@ export class GrpcClient {
   #attempt: ConnectAttempt | undefined;
   /** The session for new calls. */
   #session: ClientSession | undefined;
+  /** The session for new calls has not answered the PING of a check yet. */
+  #isChecking = false;
+  readonly #checkTimer = new WheelTimer({ onExpired: () => this.#onCheckLate() });
   /** All open sessions: the current one, and older ones that are finishing their calls. */
   readonly #sessions = new Set<ClientSession>();
   #waiting: WaitingCall[] = [];
@@ -63,6 +75,9 @@ export class GrpcClient {
       onOpened: (session) => this.#sessions.add(session),
       onStreamsAvailable: (session) => this.#onStreamsAvailable(session),
       onDraining: (session) => this.#onDraining(session),
+      onUnanswered: (session) => {
+        if (session === this.#session && this.check()) deps.onSilent?.();
+      },
       onClosed: (session, error) => this.#onClosed(session, error),
     };
   }
@@ -110,6 +125,20 @@ export class GrpcClient {
   /** Opens the connection now, instead of with the first call. */
   connect(): void {
     if (this.#state === 'idle') this.#startConnecting();
+  }
+
+  /**
+   * Checks whether the connection still works, and replaces it if not. Returns false if there is no need, or if
+   * `keepaliveMs` allows no PINGs.
+   */
+  check(): boolean {
+    const session = this.#session;
+    if (session === undefined || this.#isChecking) return false;
+    if (this.#options.keepaliveMs === 0 || session.silentMs < SILENT_MS) return false;
+    this.#isChecking = true;
+    this.#deps.runtime.timers.start(this.#checkTimer, SILENT_MS + 2 * session.roundTripMs);
+    session.ping(() => this.#onCheckPassed(session));
+    return true;
   }
 
   /** Refuses new calls, fails waiting ones, lets current ones finish, then closes. Can be called more than once. */
@@ -164,10 +193,47 @@ export class GrpcClient {
     const call = new ClientCall(this.#callDeps, { path, request, response, options, payload, requests, sink });
     if (options.signal?.aborted === true) call.abort();
     else if (this.#closing !== undefined) call.fail(notSent(Status.UNAVAILABLE, 'the client is closed'));
-    else if (this.#session !== undefined && this.#waiting.length === 0 && this.#session.canOpen) {
-      call.open(this.#session, false);
-    } else this.#wait(call);
+    else this.#send(call);
     return call;
+  }
+
+  #send(call: WaitingCall): void {
+    const session = this.#session;
+    if (session !== undefined && session.silentMs > SILENT_INTERVALS * this.#options.keepaliveMs) this.check();
+    if (session?.canOpen === true && !this.#isChecking && this.#waiting.length === 0) call.open(session, false);
+    else this.#wait(call);
+  }
+
+  #onCheckPassed(session: ClientSession): void {
+    if (session !== this.#session) return;
+    this.#attempt?.stop('the first connection has answered');
+    this.#use(session);
+    this.#openWaiting(session);
+  }
+
+  #onCheckLate(): void {
+    this.#setState('idle', new Error('the server is silent'));
+    if (this.#waiting.length > 0 || this.#session?.hasCalls === true) this.connect();
+  }
+
+  #use(session: ClientSession): void {
+    this.#attempt = undefined;
+    this.#setSession(session);
+    this.#setState('ready', undefined);
+  }
+
+  #setSession(session: ClientSession | undefined): void {
+    this.#session = session;
+    this.#isChecking = false;
+    this.#deps.runtime.timers.cancel(this.#checkTimer);
+  }
+
+  /** The session for new calls takes no more. Calls that wait have not been sent, so another one can take them. */
+  #dropSession(cause: Error | undefined): void {
+    this.#setSession(undefined);
+    if (this.#attempt !== undefined) return;
+    this.#setState('idle', cause);
+    if (this.#waiting.length > 0) this.connect();
   }
 
   #wait(call: WaitingCall): void {
@@ -198,11 +264,10 @@ export class GrpcClient {
   #onStreamsAvailable(session: ClientSession): void {
     if (this.#attempt?.session === session) {
       this.#attempt.succeed();
-      this.#attempt = undefined;
-      this.#session = session;
-      this.#setState('ready', undefined);
+      this.#session?.replaced();
+      this.#use(session);
     }
-    if (this.#session === session) this.#openWaiting(session);
+    if (this.#session === session && !this.#isChecking) this.#openWaiting(session);
   }
 
   #openWaiting(session: ClientSession): void {
@@ -216,25 +281,14 @@ export class GrpcClient {
   }
 
   #onDraining(session: ClientSession): void {
-    if (this.#attempt?.session === session) {
-      this.#attempt.fail(new Error('the server is going away'));
-      return;
-    }
-    if (this.#session !== session) return;
-    this.#session = undefined;
-    this.#setState('idle', undefined);
-    if (this.#waiting.length > 0) this.connect();
+    if (this.#attempt?.session === session) this.#attempt.fail(new Error('the server is going away'));
+    else if (this.#session === session) this.#dropSession(undefined);
   }
 
   #onClosed(session: ClientSession, error: Error | undefined): void {
     this.#sessions.delete(session);
     if (this.#attempt?.session === session) this.#attempt.fail(reasonOf(error));
-    if (this.#session === session) {
-      this.#session = undefined;
-      this.#setState('idle', error);
-      // These calls were only waiting for a free stream, so another connection can take them.
-      if (this.#waiting.length > 0) this.connect();
-    }
+    if (this.#session === session) this.#dropSession(error);
     if (this.#sessions.size === 0) this.#onLastClosed?.();
   }
 
@@ -247,7 +301,7 @@ export class GrpcClient {
   #drain(): Promise<void> {
     this.#attempt?.stop('the client was closed');
     this.#attempt = undefined;
-    this.#session = undefined;
+    this.#setSession(undefined);
     this.#failWaiting('the client is closed');
     this.#setState('closed', undefined);
     if (this.#sessions.size === 0) return Promise.resolve();

@@ -28,7 +28,7 @@ export interface Connector {
 
 /**
  * `idle`: there is no connection, the next call opens one. `closed`: by its owner, for good. A change from `ready` or
- * `connecting` to `idle` has a cause after a lost connection or a failed attempt, and none after the server's GOAWAY.
+ * `connecting` to `idle` has a cause after a lost or silent connection or a failed attempt, and none after the server's GOAWAY.
  */
 export type ClientState = 'idle' | 'connecting' | 'ready' | 'closed';
 
@@ -37,6 +37,8 @@ export interface GrpcClientDeps {
   readonly connector: Connector;
   /** Called for each state change. Of the client's methods, only `close` and `destroy` call it synchronously. */
   onState?(state: ClientState, cause: Error | undefined): void;
+  /** A call got no answer, and its connection is being checked. Other connections may have the same problem. */
+  onSilent?(): void;
 }
 
 /** All times are in milliseconds. */
@@ -62,7 +64,8 @@ export interface GrpcClientOptions {
   readonly compressions?: readonly Compression[];
   /**
    * Interval of PINGs while there are calls. If one is not answered within `http2.pingTimeoutMs`, the connection is
-   * closed. Default 0: no PINGs.
+   * closed. A silent connection is also checked after a call without an answer, and before it is used after two
+   * intervals. Default 0: no PINGs.
    */
   readonly keepaliveMs?: number;
   /** Sent as `user-agent`. Default `kvorum-grpc`. */

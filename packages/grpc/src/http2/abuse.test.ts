@@ -39,6 +39,36 @@ test('rapid reset: opening and resetting many streams ends the connection', () =
   assertEnded(served, ErrorCode.enhanceYourCalm, 'resetsPerSecond');
 });
 
+/** A server that sends response headers as soon as a stream opens, as for a watch. */
+function serveAnswering() {
+  const served = serve({ resetBurstMax: 50, resetsPerSecond: 10 });
+  const open = served.handler.onStream.bind(served.handler);
+  served.handler.onStream = (stream, headers, isEnd) => {
+    stream.sendHeaders([':status', '200'], false);
+    return open(stream, headers, isEnd);
+  };
+  return served;
+}
+
+test('cancelling streams that were answered never ends the connection', () => {
+  const { peer, handler } = serveAnswering();
+  for (let id = 1; id < 10_000; id += 2) {
+    peer.send(peer.headers(id, REQUEST));
+    peer.send(frame(FrameType.rstStream, 0, id, u32(ErrorCode.cancel)));
+  }
+  assert.deepEqual([peer.goAway, handler.closed.length], [undefined, 5_000]);
+});
+
+test('rapid reset: an answer that has not left yet does not excuse a reset', () => {
+  const served = serveAnswering();
+  const { peer } = served;
+  for (let id = 1; id <= 101; id += 2) {
+    assert.equal(peer.goAway, undefined);
+    peer.send(peer.headers(id, REQUEST), frame(FrameType.rstStream, 0, id, u32(ErrorCode.cancel)));
+  }
+  assertEnded(served, ErrorCode.enhanceYourCalm, 'resetsPerSecond');
+});
+
 test('resets at an allowed rate never end the connection', () => {
   const { peer, clock } = serve({ resetBurstMax: 50, resetsPerSecond: 10 });
   for (let id = 1; id <= 1001; id += 2) {

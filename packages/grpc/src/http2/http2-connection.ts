@@ -67,6 +67,7 @@ export class Http2Connection {
   #settingsSentMs: number;
   #isSettingsAcked = false;
   #roundTripMs = 0;
+  #lastReceivedMs: number;
   /** Whether either side has sent GOAWAY, so that no new streams are opened. */
   #isDraining = false;
   #isFirstGoAwaySent = false;
@@ -113,12 +114,23 @@ export class Http2Connection {
     this.#stallTimer = new WheelTimer(owner);
     this.#endTimer = new WheelTimer(owner);
     this.#settingsSentMs = runtime.clock.now();
+    this.#lastReceivedMs = this.#settingsSentMs;
     this.#start(options.role);
   }
 
   /** Number of open streams, in both directions. */
   get openStreams(): number {
     return this.#streams.size;
+  }
+
+  /** Time since the last byte arrived. */
+  get silentMs(): number {
+    return this.#runtime.clock.now() - this.#lastReceivedMs;
+  }
+
+  /** As measured at the start; 0 before. */
+  get roundTripMs(): number {
+    return this.#roundTripMs;
   }
 
   /**
@@ -178,6 +190,12 @@ export class Http2Connection {
     }
     this.#output.goAway(STREAM_ID_MAX, ErrorCode.noError, NOTHING);
     this.#pings.sendThen(() => this.#sendLastGoAway());
+  }
+
+  /** Client: opens no more streams, and closes once the present ones have ended, however long they take. */
+  closeWhenIdle(): void {
+    this.#isDraining = true;
+    this.#schedule();
   }
 
   /** Calls {@link Http2Connection.drain} and waits until the connection is closed. */
@@ -256,6 +274,7 @@ export class Http2Connection {
 
   #onData(chunk: Uint8Array): void {
     if (this.#isEnded) return;
+    this.#lastReceivedMs = this.#runtime.clock.now();
     try {
       let at = 0;
       for (; this.#prefaceLeft > 0 && at < chunk.length; at += 1, this.#prefaceLeft -= 1) {

@@ -37,7 +37,7 @@ export interface InboundDeps {
   readonly handler: Http2Handler;
   /** Limits frames that cause work but carry no data. */
   readonly controlGuard: RateGuard;
-  /** Limits resets by the peer, or because of its errors. */
+  /** Limits resets of unanswered streams by the peer, and resets because of its errors. */
   readonly resetGuard: RateGuard;
   readonly owner: InboundOwner;
 }
@@ -380,7 +380,9 @@ export class Inbound implements FrameHandler {
       this.#spendControl();
       return;
     }
-    if (this.#isServer) this.#spendReset();
+    // A rapid reset (CVE-2023-44487) starts work without waiting for it. A client that waits for the response is slowed
+    // down by the limit of open streams, like any other.
+    if (this.#isServer && !streams.hasSentHeaders(stream)) this.#spendReset();
     const isComplete = !this.#isServer && stream.isRemoteEnded && code === ErrorCode.noError;
     const error = isComplete
       ? undefined

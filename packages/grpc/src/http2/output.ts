@@ -20,6 +20,8 @@ const HEADER_BLOCK_ROOM = 1024;
 
 /** The outgoing bytes of one connection. */
 export class Output {
+  /** How often bytes were passed to the connection. */
+  writes = 0;
   readonly #connection: ByteConnection;
   readonly #pool: BufferPool;
   readonly #sink = new ByteSink(EMPTY);
@@ -58,6 +60,7 @@ export class Output {
   /** Passes all waiting bytes to the connection, unless it is blocked. */
   flush(): void {
     if (this.#isBlocked || this.pendingBytes === 0) return;
+    this.writes += 1;
     const connection = this.#connection;
     const { bytes, length } = this.#sink;
     if (this.#chunks.length > 0) {

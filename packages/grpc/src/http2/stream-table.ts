@@ -75,6 +75,7 @@ export class StreamTable {
       stream.trailers = headers;
       return;
     }
+    stream.headersWrite ||= this.#output.writes + 1;
     this.#output.headers(stream.id, headers, end, this.#owner.encoder);
     if (end) this.#onLocalEnd(stream);
   }
@@ -118,6 +119,11 @@ export class StreamTable {
   }
 
   // Called by the connection.
+
+  /** Whether this side's headers have left, and not only been queued. */
+  hasSentHeaders({ headersWrite }: Stream): boolean {
+    return headersWrite > 0 && headersWrite <= this.#output.writes;
+  }
 
   /** Counts `byteCount` received bytes of DATA, for any stream. False if the connection's window is exceeded. */
   receive(byteCount: number): boolean {

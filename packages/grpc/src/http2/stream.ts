@@ -33,6 +33,8 @@ export class Stream implements Http2Stream {
 
   /** Headers have arrived, other than 1xx and trailers. */
   hasHeaders = false;
+  /** The number of the connection's write with this side's first headers; 0 while there are none. */
+  headersWrite = 0;
   /** Client: the request was HEAD, so its response has no body. */
   isHead = false;
   /** The `content-length` of the received message; -1 if it is missing. */
