@@ -67,14 +67,16 @@ export function isAlive(pid: number): boolean {
 }
 
 /** Polls until `find` returns something. */
-export async function eventually<T>(what: string, find: () => T | undefined | null | false): Promise<T> {
+export async function eventually<T>(what: string, find: () => Found<T> | Promise<Found<T>>): Promise<T> {
   for (let waited = 0; waited < WAIT_MS; waited += 20) {
-    const found = find();
+    const found = await find();
     if (found !== undefined && found !== null && found !== false) return found;
     await sleep(20);
   }
   throw new Error(`waited ${WAIT_MS} ms for ${what}`);
 }
+
+type Found<T> = T | undefined | null | false;
 
 function collect(child: ChildProcess, name: 'stdout' | 'stderr'): { text: string } {
   const collected = { text: '' };

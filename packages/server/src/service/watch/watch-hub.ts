@@ -98,6 +98,9 @@ export class WatchHub {
     if (!this.#deps.shard.isInTouch()) throw outOfTouch();
     const { currentRevision, compactRevision } = machine;
     if (options.fromRevision > 0 && options.fromRevision < compactRevision) throw compacted(compactRevision);
+    // The reader may have seen writes that the restore lost. One that starts before the gap has not, and runs across it.
+    const gapEnd = machine.gapEndAt(options.fromRevision);
+    if (gapEnd !== undefined) throw skipped(options.fromRevision, gapEnd);
     if (this.#watchers.size === 0) this.#start(currentRevision);
     const fromRevision = options.fromRevision === 0 ? currentRevision + 1 : options.fromRevision;
     const watcher = new Watcher({ ...options, fromRevision });
@@ -436,6 +439,11 @@ function outOfTouch(): KvorumError {
     'UNAVAILABLE',
     'this node cannot serve watches now, because it knows no leader or is still copying the data; watch on another node',
   );
+}
+
+function skipped(revision: number, gapEnd: number): KvorumError {
+  const message = `the watch cannot continue, because revision ${revision} was skipped when a backup was restored; the history continues at revision ${gapEnd}`;
+  return new KvorumError('COMPACTED', message, { field: 'fromRevision', compactRevision: gapEnd });
 }
 
 function compacted(compactRevision: number): KvorumError {

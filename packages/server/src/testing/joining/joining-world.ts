@@ -65,6 +65,16 @@ export class JoiningWorld extends World {
     return nodes;
   }
 
+  /** A backup of a running node. */
+  backupOf(node: KvorumNode): Promise<readonly Uint8Array[]> {
+    const read = async () => {
+      const chunks: Uint8Array[] = [];
+      for await (const chunk of (await node.kv.backup()).chunks) chunks.push(chunk);
+      return chunks;
+    };
+    return this.drive(read());
+  }
+
   override logOf(host: string): Log {
     const tell = (message: string, fields?: LogFields): void => {
       this.lines.push(`${host}: ${message}`);

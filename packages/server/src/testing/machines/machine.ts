@@ -8,6 +8,7 @@ import { below } from '../../env/testing/seeded-random.js';
 import type { KvorumNode } from '../../node/kvorum-node.js';
 import { type StartOptions, startNode } from '../../node/start.js';
 import type { StartDeps } from '../../node/start-deps.js';
+import { restoreBackup, type RestoreOptions } from '../../offline/restore.js';
 import type { ShardLoop } from '../../shard/shard-loop.js';
 import { MemoryStoreDisk } from '../../storage/memory-revision-store.js';
 import type { StoreKind } from '../../storage/revision-store.js';
@@ -57,7 +58,31 @@ export class Machine {
   /** @param more further options of this start */
   start(more: StartOptions = {}): ProcessLife {
     const { host, protocolMax } = this;
-    const { node, deps, syncTicks, onHit } = this.#options;
+    const { node, deps } = this.#options;
+    const env = this.#newProcess();
+    let shards: ShardLoop | undefined;
+    const inspect = (opened: ShardLoop): void => void (shards = opened);
+    const started = startNode(
+      { ...node(host), ...more },
+      { ...deps, env, protocolMax, storeKind: this.#stores, probe: noProbe, inspect },
+    );
+    this.life = new ProcessLife(env, started, () => shards);
+    return this.life;
+  }
+
+  /** Removes all data, and restores a backup. */
+  async restore(backup: readonly Uint8Array[], more: RestoreOptions = {}): Promise<void> {
+    this.wipe();
+    const read = async function* () {
+      yield* backup;
+    };
+    const options = { ...this.#options.node(this.host), ...more };
+    await this.#world.drive(restoreBackup(read, options, { env: this.#newProcess(), storeKind: this.#stores }));
+  }
+
+  #newProcess(): ProcessEnv {
+    const { host } = this;
+    const { syncTicks, onHit } = this.#options;
     const { clock, random, network } = this.#world;
     const stores = this.#stores;
     const disk = this.disk.afterProcess();
@@ -68,15 +93,7 @@ export class Machine {
       disk.onNewDirectory = (path) => stores.cleared(path);
     }
     const world = { clock, random, network, log: this.#world.logOf(host) };
-    const env = new ProcessEnv(world, host, disk, (name) => onHit?.(this, name));
-    let shards: ShardLoop | undefined;
-    const inspect = (opened: ShardLoop): void => void (shards = opened);
-    const started = startNode(
-      { ...node(host), ...more },
-      { ...deps, env, protocolMax, storeKind: stores, probe: noProbe, inspect },
-    );
-    this.life = new ProcessLife(env, started, () => shards);
-    return this.life;
+    return new ProcessEnv(world, host, disk, (name) => onHit?.(this, name));
   }
 
   /** Stops the node normally. */

@@ -11,7 +11,7 @@ import { MemoryDisk } from '../../env/testing/memory-disk.js';
 import { MemoryNetwork } from '../../env/testing/memory-network.js';
 import { createSeededRandom } from '../../env/testing/seeded-random.js';
 import type { KvorumNode } from '../../node/kvorum-node.js';
-import { startNode } from '../../node/start.js';
+import { type StartOptions, startNode } from '../../node/start.js';
 import type { GetResult } from '../../service/kv-service.js';
 import { restoreBackup } from '../../offline/restore.js';
 import { DataDirectoryError } from '../../storage/data-directory.js';
@@ -39,7 +39,7 @@ class Scene {
   }
 
   env(disk: MemoryDisk, onHit: (name: Failpoint) => void = () => undefined): ProcessEnv {
-    return new ProcessEnv(this.#world, 'node', disk, onHit);
+    return new ProcessEnv(this.#world, '10.0.0.1', disk, onHit);
   }
 
   /** The value of a promise that needs time and turns; undefined if it does not resolve. */
@@ -57,8 +57,8 @@ class Scene {
     return settled?.value;
   }
 
-  start({ disk, stores }: Rest): Promise<KvorumNode | undefined> {
-    return this.drive(startNode(cutNodeOptions, { env: this.env(disk), storeKind: stores }));
+  start({ disk, stores }: Rest, more: StartOptions = {}): Promise<KvorumNode | undefined> {
+    return this.drive(startNode({ ...cutNodeOptions, ...more }, { env: this.env(disk), storeKind: stores }));
   }
 }
 
@@ -123,14 +123,44 @@ test('a restore interrupted at each of its failpoints leaves all or none', async
   );
 });
 
+test('the first start of a restored node with join can be interrupted at each failpoint, and repeated in any way', async () => {
+  const scene = new Scene();
+  const chunks = await backupOf(scene);
+  const joining = { ...cutNodeOptions, peerAddress: '10.0.0.1:2380', gossipAddress: '10.0.0.1:7946', bootstrap: true };
+  const names = new Set<Failpoint>();
+  for (let passed = 0; ; passed += 1) {
+    const [disk, stores] = [new MemoryDisk(), new MemoryStoreDisk()];
+    await scene.drive(restoreBackup(reading(chunks), cutNodeOptions, { env: scene.env(disk), storeKind: stores }));
+    let hits = 0;
+    let rest: Rest | undefined;
+    const env = scene.env(disk, (name) => {
+      hits += 1;
+      if (hits <= passed || rest !== undefined) return;
+      names.add(name);
+      rest = { disk: disk.cut(scene.random), stores: stores.cut(scene.random) };
+      env.kill();
+    });
+    const node = await scene.drive(startNode(joining, { env, storeKind: stores }));
+    env.kill();
+    if (rest === undefined || node !== undefined) break;
+    assert.equal(
+      await whatIsThere(scene, rest, passed % 2 === 0 ? joining : { gossipAddress: '10.0.0.1:7946' }),
+      'all',
+    );
+  }
+  assert.ok(
+    [...names].some((name) => name.startsWith('identity')) && [...names].some((name) => name.startsWith('format')),
+  );
+});
+
 /**
  * `none`: a node starts empty there. `refused`: it is not a data directory; once emptied, it accepts a restore. `all`:
  * a node serves the complete backup.
  */
-async function whatIsThere(scene: Scene, rest: Rest): Promise<'all' | 'none' | 'refused'> {
+async function whatIsThere(scene: Scene, rest: Rest, more: StartOptions = {}): Promise<'all' | 'none' | 'refused'> {
   let node: KvorumNode | undefined;
   try {
-    node = await scene.start(rest);
+    node = await scene.start(rest, more);
   } catch (error) {
     assert.ok(error instanceof DataDirectoryError && error.code === 'DATA_DIR_FOREIGN', String(error));
     return 'refused';

@@ -1,0 +1,98 @@
+/** Real processes that do what `kvorum restore` prints, word for word, in each set-up. */
+import assert from 'node:assert/strict';
+import { execFile, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { join } from 'node:path';
+import { type TestContext, test } from 'node:test';
+import { fileURLToPath } from 'node:url';
+import { promisify } from 'node:util';
+import { freePorts } from '@kvorum/server/internal/testing/free-ports.js';
+import { temporaryDirectory } from '@kvorum/server/internal/testing/temporary-directory.js';
+import { eventually, script } from '../testing/demo-process.js';
+
+const backup = fileURLToPath(new URL('../../../../test/fixtures/backups/format-2.backup', import.meta.url));
+/** Defines the command for a shell. */
+const KVORUM = `kvorum() { exec '${process.execPath}' '${script}' "$@"; };`;
+const env = { ...process.env, KVORUM_DISK_RESERVE_BYTES: '0', KVORUM_WAL_SEGMENT_BYTES: '1MiB' };
+const ids = [1, 2, 3];
+
+/** Three machines, whose data directories have a space in their names. */
+async function machines(t: TestContext) {
+  const [folder, ports] = [await temporaryDirectory(), await freePorts(9)];
+  const address = (id: number, kind: number) => `127.0.0.1:${ports[3 * (id - 1) + kind]}`;
+  const own = (id: number) =>
+    `--data-dir '${join(folder, `node ${id}`)}' --client-address ${address(id, 0)} --peer-address ${address(id, 1)}`;
+  const get = async (id: number, path: string): Promise<string | undefined> => {
+    const answer = await fetch(`http://${address(id, 0)}${path}`).catch(() => undefined);
+    return answer?.ok === true ? answer.text() : undefined;
+  };
+  return {
+    address,
+    own,
+    folder,
+    /** Resolves with the output, and the command in it. */
+    async restore(options: string) {
+      const { stdout } = await promisify(execFile)('sh', ['-c', `${KVORUM} kvorum restore '${backup}' ${options}`], {
+        env,
+      });
+      return { stdout, next: /^ {2}(kvorum serve.*)$/m.exec(stdout)?.[1] ?? assert.fail(stdout) };
+    },
+    start(line: string): void {
+      const child = spawn('sh', ['-c', `${KVORUM} ${line}`], { env, stdio: 'ignore' });
+      const ended = once(child, 'exit');
+      t.after(() => (child.kill('SIGKILL') ? ended : undefined));
+    },
+    async serves(id: number): Promise<void> {
+      await eventually(
+        `node ${id}`,
+        async () => (await get(id, '/readyz')) !== undefined && (await get(id, '/kv/a')) === 'v4',
+      );
+    },
+    async allVote(): Promise<void> {
+      const voters = async () => (await get(1, '/cluster/members'))?.match(/"membership":"voter"/g)?.length;
+      await eventually('three voters', async () => (await voters()) === 3);
+    },
+  };
+}
+
+test('a single node', async (t) => {
+  const { own, restore, start, serves, folder } = await machines(t);
+  const { stdout, next } = await restore(own(1));
+  assert.deepEqual(stdout.split('\n').slice(0, 4), [
+    `ok, restored node 1 of the new cluster in ${join(folder, 'node 1')}`,
+    'The data has 6 records, up to revision 1000000007.',
+    'The revision was raised to 2000000007, so that fencing tokens do not go back.',
+    'Once this cluster has run, restoring the same file again needs a larger bump, such as --bump-revision 2000000000.',
+  ]);
+  start(next);
+  await serves(1);
+});
+
+for (const areGiven of [true, false]) {
+  test(`--join, ${areGiven ? 'with' : 'without'} the usual options given to restore`, async (t) => {
+    const { address, own, restore, start, serves, allVote, folder } = await machines(t);
+    const seeds = ids.map((id) => address(id, 2)).join(',');
+    const usual = (id: number) => `${own(id)} --gossip-address ${address(id, 2)} --join ${seeds} --bootstrap-expect 3`;
+    const { stdout, next } = await restore(areGiven ? usual(1) : `--data-dir '${join(folder, 'node 1')}'`);
+    assert.match(stdout, /start the other nodes .* with empty data directories/);
+    assert.match(stdout, areGiven ? /Start this node first/ : /with its usual options added/);
+    start(areGiven ? next : `${next} ${usual(1)}`);
+    await serves(1);
+    for (const id of [2, 3]) start(`kvorum serve ${usual(id)}`);
+    for (const id of ids) await serves(id);
+    await allVote();
+  });
+}
+
+test('--peers', async (t) => {
+  const { address, own, restore, start, serves, allVote } = await machines(t);
+  const peers = ids.map((id) => `--peers ${id}=${address(id, 1)}`).join(' ');
+  const printed = await Promise.all(ids.map((id) => restore(`${own(id)} --node-id ${id} ${peers} --bump-revision 0`)));
+  assert.match(
+    printed[0]?.stdout ?? '',
+    /The revision was not raised.*Restore the same file on the other nodes \(2, 3\)/s,
+  );
+  for (const { next } of printed) start(next);
+  for (const id of ids) await serves(id);
+  await allVote();
+});
