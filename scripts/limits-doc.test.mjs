@@ -25,7 +25,7 @@ const ROWS = {
   'idle time of a session': ['core/src/kv/session-codec.ts', 'SESSION_IDLE_MS'],
   'client connections of a node': ['server/src/api/http/options.ts', 'connectionsMax'],
   'watches of a node': ['server/src/service/watch/limits.ts', 'WATCHES_MAX'],
-  'watches of a node over HTTP': ['server/src/api/http/options.ts', 'watchStreamsMax'],
+  'watches of a node over HTTP': ['server/src/api/http/limits.ts', 'WATCH_STREAMS_MAX'],
   'open dashboards of a node': ['server/src/api/http/limits.ts', 'LIVE_STREAMS_MAX'],
   'gRPC calls on one connection, watches included': ['grpc/src/http2/http2-options.ts', 'concurrentStreamsMax'],
   'waiting HTTP requests on one connection': ['server/src/api/http/limits.ts', 'PIPELINED_REQUESTS_MAX'],

@@ -29,6 +29,7 @@ import { Queue, type QueueOptions } from './recipes/queue.js';
 import { rateLimit, type RateLimitOptions, type RateLimitResult } from './recipes/rate-limit.js';
 import type { RecipeDeps } from './recipes/recipe.js';
 import type { ServerInfo, ServerStats } from './servers/endpoint.js';
+import type { History } from './servers/history.js';
 import { LIFETIMES_LEVEL, Resolver } from './servers/resolver.js';
 import { Servers } from './servers/servers.js';
 import type { Watch } from './watch/watch.js';
@@ -80,15 +81,22 @@ export class Client implements Kv {
     };
     this.#leases = new Leases(deps, this.#verbs);
     this.#watches = new Watches(deps, this.#servers, options);
+    const history = (): History => this.#servers.history;
+    this.#servers.onHistoryChanged = () => {
+      // Calls first: what the listeners of a lease's signal write belongs to the new history.
+      this.#dispatcher.leaveHistory();
+      this.#watches.leaveHistory();
+      this.#leases.leaveHistory();
+    };
     const ownCalls: Omit<JsonDeps, 'updates'> = {
       get: (key, more) => this.get(key, more),
       set: (key, value, more) => this.set(key, value, more),
       list: (more) => this.list(more),
       watch: (more, show) => this.#watches.open(more, show),
     };
-    this.#updates = new Updates(ownCalls, deps.clock);
+    this.#updates = new Updates(ownCalls, deps.clock, history);
     this.json = new JsonView({ ...ownCalls, updates: this.#updates });
-    this.#recipes = { kv: this, clock: deps.clock, random: deps.random, aborts: this.#aborts };
+    this.#recipes = { kv: this, clock: deps.clock, random: deps.random, aborts: this.#aborts, history };
     this.#resolver.start();
   }
 

@@ -120,6 +120,7 @@ interface Change extends Row {
 
 function Changes({ place }: { readonly place: KeyPlace }): JSX.Element {
   const [changes, setChanges] = useState<readonly Change[]>([]);
+  const [streams, setStreams] = useState(0);
   useEffect(() => {
     const source = new EventSource(`/kv/?prefix=${percent(binaryOf({ key: place.prefix }))}&watch`);
     let newest: { readonly type: string; readonly data: string }[] = [];
@@ -129,6 +130,11 @@ function Changes({ place }: { readonly place: KeyPlace }): JSX.Element {
       newest = [];
       setChanges((before) => [...shown.reverse(), ...before].slice(0, CHANGES_MAX));
     }, RENDER_INTERVAL_MS);
+    // The stream ends for good after a compaction or a restore, which it cannot resume from.
+    let again: ReturnType<typeof setTimeout> | undefined;
+    source.onerror = () => {
+      if (source.readyState === EventSource.CLOSED) again = setTimeout(() => setStreams(streams + 1), 1_000);
+    };
     for (const type of ['put', 'delete']) {
       source.addEventListener(type, ({ data }) => {
         newest.push({ type, data: String(data) });
@@ -138,9 +144,10 @@ function Changes({ place }: { readonly place: KeyPlace }): JSX.Element {
     }
     return () => {
       clearInterval(timer);
+      clearTimeout(again);
       source.close();
     };
-  }, []);
+  }, [streams]);
   if (changes.length === 0) return <p class="quiet">Waiting for changes …</p>;
   return (
     <ol class="lines" aria-live="polite">

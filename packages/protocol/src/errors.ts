@@ -33,7 +33,12 @@ export const errorTable = {
   REQUEST_TOO_SLOW: { http: 408, grpc: 4, retryable: true },
   /** The session expired, was closed or never existed. This request did nothing, but an earlier copy of it may have. */
   SESSION_EXPIRED: { http: 410, grpc: 9, retryable: false },
-  /** The limit for open sessions is reached. Nothing was done. */
+  /**
+   * The request names another history than the node has: the cluster was restored, recovered or emptied. This request
+   * did nothing.
+   */
+  HISTORY_CHANGED: { http: 409, grpc: 9, retryable: false },
+  /** The limit for open sessions is reached, below feature level 4. Nothing was done. */
   TOO_MANY_SESSIONS: { http: 429, grpc: 8, retryable: true },
   /**
    * The sequence of the write was already acknowledged, or was used for another type of write. This request did

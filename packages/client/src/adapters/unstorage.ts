@@ -116,6 +116,9 @@ function bytesOf({ buffer, byteOffset, byteLength }: ArrayBufferView): Buffer {
   return Buffer.from(buffer, byteOffset, byteLength);
 }
 
+const HISTORY_WARNING =
+  'the cluster was restored from a backup, recovered or emptied. The unstorage driver reports changes from now on; read cached items again';
+
 /** Resolves once the watch has started. The watch then runs until its signal aborts or `kv` closes. */
 async function follow(kv: Kv, options: WatchOptions & { readonly prefix: string }, listener: Listener): Promise<void> {
   const first = kv.watch(options);
@@ -135,6 +138,11 @@ async function follow(kv: Kv, options: WatchOptions & { readonly prefix: string 
       if (code === 'COMPACTED') {
         const fromRevision = error instanceof ClientError ? error.compactRevision : undefined;
         return report(kv.watch({ ...options, fromRevision }));
+      }
+      // Nobody knows which items differ after a restore, so only later changes are reported.
+      if (code === 'HISTORY_CHANGED') {
+        process.emitWarning(`kvorum: ${HISTORY_WARNING}`);
+        return report(kv.watch(options));
       }
       if (code !== 'CANCELLED') process.emitWarning(`kvorum: a watch in the unstorage driver failed: ${String(error)}`);
     }

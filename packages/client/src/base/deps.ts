@@ -30,6 +30,8 @@ export interface AttemptOptions {
   /** How much earlier the server should give up, so that its answer still arrives in time. */
   readonly answerMarginMs?: number | undefined;
   readonly signal?: AbortSignal | undefined;
+  /** Sent as the metadata `kvorum-history-id`, unless it is 0. */
+  readonly historyId?: number | undefined;
   /** For streams: called with the response headers, whose names are in lower case. */
   readonly onHeaders?: ((headers: { get(name: string): string | undefined }) => void) | undefined;
 }

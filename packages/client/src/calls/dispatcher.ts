@@ -18,6 +18,7 @@ import {
   moreTelling,
   naming,
 } from '../servers/failure.js';
+import { historyChanged, REVISION_IS_VOID } from '../servers/history.js';
 import type { Servers } from '../servers/servers.js';
 import { SessionKeeper } from '../session/session-keeper.js';
 import { deliver, deliverResult, resultsOf } from './answers.js';
@@ -38,6 +39,8 @@ const SINGLES_IN_FLIGHT_MAX = 1_000;
  * so that other writes can proceed.
  */
 const UNBATCHED_IN_FLIGHT_MAX = 256;
+
+const WRITE_IN_DOUBT = 'this write may or may not be in its data; read the key before you write it again';
 
 export interface DispatcherOptions {
   readonly session: boolean;
@@ -102,6 +105,19 @@ export class Dispatcher {
     await this.#sessions?.close();
   }
 
+  /**
+   * Ends the open calls that belong to the earlier history. A write may have been applied there, and be in the backup,
+   * so it is never sent again. A read of the newest data goes on.
+   */
+  leaveHistory(): void {
+    this.#sessions?.forget();
+    for (const operation of this.#deadlines.all()) {
+      if (operation.kind !== 'get') this.#reject(operation, historyChanged(WRITE_IN_DOUBT, { mayHaveHappened: true }));
+      else if (operation.read.revision !== 0) this.#reject(operation, historyChanged(REVISION_IS_VOID));
+    }
+    this.#flushSoon();
+  }
+
   #listen(operation: Operation, signal: AbortSignal): void {
     operation.stopListening = this.#aborts.listen(signal, () => {
       this.#reject(operation, cancelledError(operation, signal, this.#deps));
@@ -163,7 +179,8 @@ export class Dispatcher {
     }
     endpoint.sent(lane, operations.length);
     const { path, bytes } = messageOf(operations, this.#keyspace);
-    endpoint.channel.unary(path, bytes, this.#attemptTimes(lane, deadlineMs)).then(
+    const { timeoutMs, answerMarginMs } = this.#attemptTimes(lane, deadlineMs);
+    endpoint.channel.unary(path, bytes, { timeoutMs, answerMarginMs, historyId: this.#servers.history.id }).then(
       (response) => this.#answered(endpoint, lane, operations, response),
       (cause: unknown) => this.#failed(endpoint, lane, operations, cause),
     );

@@ -16,8 +16,18 @@ export interface RetryCase {
  */
 export type RetryDecision = 'again' | 'elsewhere' | 'newSession' | 'fail';
 
-/** Errors from servers after which a retry may succeed, perhaps on another server. */
-const passing: ReadonlySet<string> = new Set(['UNAVAILABLE', 'STOPPED', 'TIMEOUT', 'TOO_MANY_REQUESTS', 'CORRUPT']);
+/**
+ * Errors from servers after which a retry may succeed, perhaps on another server. If the whole cluster has another
+ * history, the call is ended when the resolver finds that out.
+ */
+const passing: ReadonlySet<string> = new Set([
+  'UNAVAILABLE',
+  'STOPPED',
+  'TIMEOUT',
+  'TOO_MANY_REQUESTS',
+  'CORRUPT',
+  'HISTORY_CHANGED',
+]);
 /** Statuses that mean the request is invalid when they come without our error detail, as from a proxy. */
 const foreignAndFinal: ReadonlySet<string> = new Set([
   'INVALID_ARGUMENT',

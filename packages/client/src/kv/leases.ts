@@ -8,6 +8,7 @@ import { checkOptions } from '../base/call-options-check.js';
 import type { ClientClock, ClientDeps, Scheduled } from '../base/deps.js';
 import { ClientError, closedError } from '../base/errors.js';
 import { Lane } from '../servers/endpoint.js';
+import { historyChanged } from '../servers/history.js';
 import { type CallOptions, checkCallOptions, type Duration, durationMs, timeoutOf } from './call-options.js';
 import { singleCall } from './single-call.js';
 import type { VerbDeps } from './verb-deps.js';
@@ -122,6 +123,12 @@ export class Leases {
       cursor = answer.cursor;
     } while (cursor !== 0);
     return all;
+  }
+
+  /** Ends all leases. Those that a backup has brought back expire there, which gives their holders time to stop. */
+  leaveHistory(): void {
+    const consequence = 'this lease has ended, and so has any lock that it held; stop the work that relied on it';
+    for (const lease of [...this.#kept]) lease.end(historyChanged(consequence));
   }
 
   /** Stops renewing. The remaining leases expire on the servers. */

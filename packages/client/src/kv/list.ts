@@ -15,6 +15,7 @@ import { newestOf, readAfter, type ReadFields } from '../calls/operation.js';
 import { decideRetry } from '../calls/retry.js';
 import { type Endpoint, Lane } from '../servers/endpoint.js';
 import { failureOf, isTooStale, naming } from '../servers/failure.js';
+import { type History, historyChanged, REVISION_IS_VOID } from '../servers/history.js';
 import type { Servers } from '../servers/servers.js';
 import { laneOf, listNames, type ReadOptions, readFields, timeoutOf } from './call-options.js';
 import { KeyValue, pageOf } from '../base/key-value.js';
@@ -58,6 +59,8 @@ interface Listing {
   readonly keysOnly: boolean;
   readonly timeoutMs: number;
   readonly signal: AbortSignal;
+  /** The history of the last attempt, and so of the revision. */
+  history: History;
   rows: number;
   /** Undefined until a server has sent it. */
   revision: number | undefined;
@@ -93,6 +96,9 @@ async function* pagesOf(
     while (listing.limit === 0 || listing.rows < listing.limit) {
       if (listing.signal.aborted) throw cancelled(list, listing);
       const endpoint = await list.servers.choose(hasGivenUpFollowers(listing) ? Lane.leaderRead : laneOf(listing.read));
+      const hasRevision = listing.revision !== undefined || listing.read.revision !== 0;
+      if (hasRevision && listing.history !== list.servers.history) throw historyChanged(REVISION_IS_VOID);
+      listing.history = list.servers.history;
       try {
         for await (const { rows, revision } of pagesFrom(list, listing, endpoint)) {
           yield rows.map((row) => new KeyValue(row.key, row.value, row, revision));
@@ -131,6 +137,7 @@ function listingOf(
     keysOnly,
     timeoutMs,
     signal,
+    history: list.servers.history,
     rows: 0,
     revision: undefined,
     failures: 0,
@@ -163,6 +170,7 @@ async function* pagesFrom(
   try {
     for await (const part of partsFrom(endpoint.channel, requestOf(list, listing), {
       signal: AbortSignal.any([stall.signal, listing.signal]),
+      historyId: listing.history.id,
       onHeaders: (headers) => tell(listing, Number(headers.get(REVISION_HEADER) ?? 0)),
     })) {
       const page = part instanceof Uint8Array ? pageOf([part]) : part;

@@ -3,6 +3,7 @@ import { type Bytes, toText } from '../base/bytes.js';
 import type { ClientClock } from '../base/deps.js';
 import { ClientError } from '../base/errors.js';
 import type { KeyValue } from '../base/key-value.js';
+import type { History } from '../servers/history.js';
 import { checkUpdateOptions, type ReadOptions, type SetOptions, type UpdateOptions } from './call-options.js';
 import type { SetResult } from './set.js';
 import { Turns } from './turns.js';
@@ -23,8 +24,10 @@ export class Updates {
   readonly #client: UpdateDeps;
   /** Updates of the same key by this client run one after the other. */
   readonly #turns: Turns;
+  readonly #history: () => History;
 
-  constructor(client: UpdateDeps, clock: ClientClock) {
+  constructor(client: UpdateDeps, clock: ClientClock, history: () => History) {
+    this.#history = history;
     this.#client = client;
     this.#turns = new Turns(clock);
   }
@@ -49,7 +52,10 @@ export class Updates {
   ): Promise<UpdateResult<Value>> {
     for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt += 1) {
       const found = await this.#client.get(key, call);
+      const history = this.#history();
       const value = await change(found);
+      // In another history, the same revision may belong to another value.
+      if (history !== this.#history()) continue;
       const condition = found === undefined ? { ifAbsent: true } : { ifModRevision: found.modRevision };
       const isKept = found !== undefined && ttl === undefined && lease === undefined;
       const lifetime = isKept

@@ -2,10 +2,12 @@
  * gRPC connections to servers, one or more for each address. Works with any clock and byte stream, so the simulator can
  * use it.
  */
-import type { ClientState, Clock, Connector, GrpcClientOptions, RemoteMethod } from '@kvorum/grpc';
+import type { CallOptions, ClientState, Clock, Connector, GrpcClientOptions, RemoteMethod } from '@kvorum/grpc';
 import { createRuntime } from '@kvorum/grpc/internal/base/runtime.js';
 import { GrpcClient } from '@kvorum/grpc/internal/client/grpc-client.js';
 import { bytesCodec } from '@kvorum/grpc/internal/grpc/codec.js';
+import { Metadata } from '@kvorum/grpc/internal/grpc/metadata.js';
+import { historyIdHeader } from '@kvorum/protocol';
 import { kvMethods } from '@kvorum/protocol/kvorum/v1/kv.js';
 import type { ListRequest } from '@kvorum/protocol/kvorum/v1/read.js';
 import type { AttemptOptions, Channel, Connections, KeyPage } from '../base/deps.js';
@@ -78,6 +80,9 @@ class GrpcChannel implements Channel {
   /** Extra connections for streams. Each closes with its last stream. */
   readonly #further = new Set<Connection>();
   readonly #methods = new Map<string, BytesMethod>();
+  /** The last history id that was sent, and its metadata. */
+  #historyId = 0;
+  #metadata: Metadata | undefined = undefined;
   #next = 0;
   #isClosed = false;
 
@@ -87,17 +92,18 @@ class GrpcChannel implements Channel {
   }
 
   unary(path: string, request: Uint8Array, options: AttemptOptions): Promise<Uint8Array> {
-    return this.#connection().client.unary(this.#method(path), request, options);
+    return this.#connection().client.unary(this.#method(path), request, this.#callOptions(options));
   }
 
-  stream(path: string, request: Uint8Array, { onHeaders, ...options }: AttemptOptions): AsyncIterable<Uint8Array> {
+  stream(path: string, request: Uint8Array, options: AttemptOptions): AsyncIterable<Uint8Array> {
     const method = this.#method(path);
-    return this.#streamed(({ client }) => client.serverStream(method, request, { ...options, onMetadata: onHeaders }));
+    return this.#streamed(({ client }) => client.serverStream(method, request, this.#callOptions(options)));
   }
 
-  list(request: ListRequest, { onHeaders, ...options }: AttemptOptions): AsyncIterable<KeyPage> {
+  list(request: ListRequest, options: AttemptOptions): AsyncIterable<KeyPage> {
+    const callOptions = this.#callOptions(options);
     return this.#streamed(async function* ({ client }) {
-      const messages = client.serverStream(listMethod, request, { ...options, onMetadata: onHeaders });
+      const messages = client.serverStream(listMethod, request, callOptions);
       for await (const message of messages) yield pageOf([message, ...messages.takeWaiting()]);
     });
   }
@@ -105,6 +111,15 @@ class GrpcChannel implements Channel {
   async close(): Promise<void> {
     this.#isClosed = true;
     await Promise.all([...this.#connections, ...this.#further].map(({ client }) => client.destroy()));
+  }
+
+  #callOptions({ timeoutMs, answerMarginMs, signal, onHeaders, historyId = 0 }: AttemptOptions): CallOptions {
+    if (historyId !== 0 && historyId !== this.#historyId) {
+      this.#historyId = historyId;
+      this.#metadata = new Metadata().append(historyIdHeader, String(historyId));
+    }
+    const metadata = historyId === 0 ? undefined : this.#metadata;
+    return { timeoutMs, answerMarginMs, signal, metadata, onMetadata: onHeaders };
   }
 
   #connection(): Connection {

@@ -9,6 +9,7 @@ import { checkOptions } from '../base/call-options-check.js';
 import { type Duration, durationMs } from '../kv/call-options.js';
 import type { Lease } from '../kv/leases.js';
 import { type Txn, TxnBuilder } from '../kv/txn.js';
+import { isHistoryChanged } from '../servers/history.js';
 import type { WatchBatch } from '../watch/watch-types.js';
 import { checkName, type RecipeDeps } from './recipe.js';
 import { watchUntil } from './watch-until.js';
@@ -116,7 +117,11 @@ export async function claim(
   /** The first call uses the default timeout. Once this program has queued, later calls wait out an outage. */
   let timeoutMs: number | undefined;
   for (;;) {
-    const lease = await deps.kv.lease({ ttl, signal, timeoutMs });
+    const lease = await deps.kv.lease({ ttl, signal, timeoutMs }).catch((error: unknown) => {
+      if (isHistoryChanged(error)) return undefined;
+      throw error;
+    });
+    if (lease === undefined) continue;
     const turn = {
       deps,
       wanted,
@@ -136,7 +141,7 @@ export async function claim(
         throw error;
       }
     }
-    // The lease expired because no server could be reached: queue again, at the end.
+    // The lease has ended in an outage, or with its history: queue again, at the end.
     timeoutMs = Math.max(1, Math.min(PATIENCE_MS_MAX, Math.ceil(endMs - deps.clock.nowMs())));
   }
 }

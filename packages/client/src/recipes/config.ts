@@ -19,6 +19,8 @@ const optionNames: ReadonlySet<string> = new Set(['onInvalid']);
 /** The delay before restarting the watch after an error. */
 const AGAIN_MS = 1_000;
 
+type Position = Pick<LiveKeys, 'revision' | 'history'>;
+
 /** Live settings. */
 export class Config<Values extends object> {
   /** The current settings. This object is updated in place. */
@@ -33,8 +35,9 @@ export class Config<Values extends object> {
   /** The stored texts by setting name. */
   readonly #texts = new Map<string, string>();
   /** `set` calls that are waiting for the watch to reach their revision. */
-  #waiting: { readonly revision: number; readonly resolve: () => void }[] = [];
-  #revision = 0;
+  #waiting: (Position & { readonly resolve: () => void })[] = [];
+  /** How far `values` has come. */
+  #position: Position | undefined = undefined;
   #pause: Scheduled | undefined = undefined;
 
   /** Use {@link openConfig}. */
@@ -69,9 +72,10 @@ export class Config<Values extends object> {
     const text = typeof this.#defaults[name] === 'string' ? String(value) : JSON.stringify(value);
     read(name, String(text), this.#defaults[name]);
     const { revision } = await this.#deps.kv.set(this.#prefix + name, text);
-    if (this.#closed.signal.aborted || this.#revision >= revision) return;
+    const written = { revision, history: this.#deps.history() };
+    if (this.#hasReached(written)) return;
     await new Promise<void>((resolve) => {
-      this.#waiting.push({ revision, resolve });
+      this.#waiting.push({ ...written, resolve });
     });
   }
 
@@ -79,7 +83,7 @@ export class Config<Values extends object> {
   close(): void {
     this.#closed.abort();
     this.#pause?.cancel();
-    this.#reached(Number.POSITIVE_INFINITY);
+    this.#wake();
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -95,7 +99,7 @@ export class Config<Values extends object> {
   }
 
   #changes(): AsyncGenerator<LiveKeys, never, undefined> {
-    return liveKeys(this.#deps.kv, this.#prefix, this.#closed.signal);
+    return liveKeys(this.#deps, this.#prefix, this.#closed.signal);
   }
 
   /** Never rejects. */
@@ -109,7 +113,7 @@ export class Config<Values extends object> {
     }
   }
 
-  #take({ rows, revision }: LiveKeys): void {
+  #take({ rows, revision, history }: LiveKeys): void {
     for (const name of Object.keys(this.#defaults) as (keyof Values & string)[]) {
       const text = rows.get(this.#prefix + name)?.text();
       if (text === this.#texts.get(name)) continue;
@@ -117,7 +121,8 @@ export class Config<Values extends object> {
       else this.#texts.set(name, text);
       this.#change(name, text);
     }
-    this.#reached(revision);
+    this.#position = { revision, history };
+    this.#wake();
   }
 
   #change<Name extends keyof Values & string>(name: Name, text: string | undefined): void {
@@ -136,11 +141,15 @@ export class Config<Values extends object> {
     for (const listener of this.#listeners) void Promise.resolve(change).then(listener);
   }
 
-  #reached(revision: number): void {
-    this.#revision = revision;
-    const isDone = (each: { readonly revision: number }): boolean => each.revision <= revision;
-    for (const { resolve } of this.#waiting.filter(isDone)) resolve();
-    this.#waiting = this.#waiting.filter((each) => !isDone(each));
+  /** A write of an earlier history may never be seen, so nothing waits for it. */
+  #hasReached({ revision, history }: Position): boolean {
+    if (this.#closed.signal.aborted || history !== this.#deps.history()) return true;
+    return this.#position?.history === history && this.#position.revision >= revision;
+  }
+
+  #wake(): void {
+    for (const each of this.#waiting) if (this.#hasReached(each)) each.resolve();
+    this.#waiting = this.#waiting.filter((each) => !this.#hasReached(each));
   }
 }
 

@@ -32,7 +32,7 @@ export async function elect(deps: RecipeDeps, name: string, value: string, optio
 
 /** Yields the current leader, then every change. Yields undefined when there is no leader. */
 export async function* leaders(
-  { kv }: RecipeDeps,
+  deps: RecipeDeps,
   name: string,
   options: { readonly signal?: AbortSignal | undefined },
 ): AsyncGenerator<Leader | undefined, undefined, undefined> {
@@ -40,9 +40,9 @@ export async function* leaders(
   const prefix = claimsPrefix({ kind: 'election', name });
   let last: KeyValue | undefined;
   let hasReported = false;
-  for await (const { rows } of liveKeys(kv, prefix, options.signal)) {
+  for await (const { rows } of liveKeys(deps, prefix, options.signal)) {
     const [first] = inLine(rows.values(), prefix);
-    if (hasReported && first?.createRevision === last?.createRevision) continue;
+    if (hasReported && first?.createRevision === last?.createRevision && first?.keyText() === last?.keyText()) continue;
     [last, hasReported] = [first, true];
     yield first && { value: first.text(), token: first.createRevision };
   }

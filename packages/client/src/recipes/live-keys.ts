@@ -1,13 +1,15 @@
 /** Follows all keys below a prefix. */
-import { ClientError } from '../base/errors.js';
 import type { KeyValue } from '../base/key-value.js';
-import type { RecipeDeps } from './recipe.js';
+import type { History } from '../servers/history.js';
+import { needsNewRead, type RecipeDeps } from './recipe.js';
 
 export interface LiveKeys {
   /** All rows by key. The same map is updated in place. */
   readonly rows: ReadonlyMap<string, KeyValue>;
   /** The revision of `rows`. */
   readonly revision: number;
+  /** The history of that revision. */
+  readonly history: History;
 }
 
 /**
@@ -15,28 +17,29 @@ export interface LiveKeys {
  * client closes.
  */
 export async function* liveKeys(
-  kv: RecipeDeps['kv'],
+  { kv, history }: Pick<RecipeDeps, 'kv' | 'history'>,
   prefix: string,
   signal: AbortSignal | undefined,
 ): AsyncGenerator<LiveKeys, never, undefined> {
   const rows = new Map<string, KeyValue>();
   for (;;) {
-    const list = kv.list({ prefix, signal });
-    const revision = await list.revision();
-    rows.clear();
-    for await (const row of list) rows.set(row.keyText(), row);
-    yield { rows, revision };
     try {
+      const listedIn = history();
+      const list = kv.list({ prefix, signal });
+      const revision = await list.revision();
+      rows.clear();
+      for await (const row of list) rows.set(row.keyText(), row);
+      if (listedIn === history()) yield { rows, revision, history: listedIn };
+      if (listedIn !== history()) continue;
       for await (const { events, revision: upTo } of kv.watch({ prefix, signal, fromRevision: revision + 1 })) {
         for (const event of events) {
           if (event.kv === undefined) rows.delete(event.keyText());
           else rows.set(event.keyText(), event.kv);
         }
-        yield { rows, revision: upTo };
+        yield { rows, revision: upTo, history: listedIn };
       }
     } catch (error) {
-      // The watch was disconnected for so long that changes were compacted. Listing again gives the current state.
-      if (!(error instanceof ClientError) || error.code !== 'COMPACTED') throw error;
+      if (!needsNewRead(error)) throw error;
     }
   }
 }

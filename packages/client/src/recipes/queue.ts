@@ -94,12 +94,13 @@ export class Queue<T = unknown> {
   async take(options: TakeOptions = {}): Promise<Job<T> | undefined> {
     checkOptions(options, takeNames);
     const { wait, signal } = options;
-    const { kv, clock } = this.#deps;
+    const { kv, clock, history } = this.#deps;
     const endMs = wait === undefined ? Number.POSITIVE_INFINITY : clock.nowMs() + durationMs('wait', wait, 0);
     let lease: Lease | undefined;
     let taken: Job<T> | undefined;
     try {
       for (;;) {
+        const listedIn = history();
         const marks = kv.list({ prefix: `${this.#prefix}marks/`, keysOnly: true, signal });
         const revision = await marks.revision();
         const marked = new Set((await marks.toArray()).map(idOf));
@@ -111,7 +112,7 @@ export class Queue<T = unknown> {
           if (taken !== undefined) return taken;
         }
         if (clock.nowMs() >= endMs) return undefined;
-        await this.#untilChanged(revision + 1, endMs, signal);
+        if (listedIn === history()) await this.#untilChanged(revision + 1, endMs, signal);
       }
     } finally {
       // After an error, the job may or may not be marked. Revoking the lease frees it either way.

@@ -1,7 +1,8 @@
 /** What all recipes share. */
 import type { AbortListeners } from '../base/abort-listeners.js';
 import type { ClientClock, ClientRandom } from '../base/deps.js';
-import { invalidArgument } from '../base/errors.js';
+import { ClientError, invalidArgument } from '../base/errors.js';
+import type { History } from '../servers/history.js';
 import type { Keys } from './keys.js';
 
 export interface RecipeDeps {
@@ -9,6 +10,13 @@ export interface RecipeDeps {
   readonly clock: ClientClock;
   readonly random: ClientRandom;
   readonly aborts: AbortListeners;
+  /** The client's present history. A revision that was read in an earlier one must not be used. */
+  readonly history: () => History;
+}
+
+/** Whether a list or watch has lost its place, by compaction or in a new history. Reading again helps. */
+export function needsNewRead(error: unknown): boolean {
+  return error instanceof ClientError && (error.code === 'COMPACTED' || error.code === 'HISTORY_CHANGED');
 }
 
 /** Throws INVALID_ARGUMENT unless `name` is a non-empty string. The limit for keys also limits its length. */

@@ -1,7 +1,6 @@
 /** Waits for a change of keys. */
-import { ClientError } from '../base/errors.js';
 import type { WatchBatch, WatchOptions } from '../watch/watch-types.js';
-import type { RecipeDeps } from './recipe.js';
+import { needsNewRead, type RecipeDeps } from './recipe.js';
 
 export interface UntilOptions extends Pick<WatchOptions, 'fromRevision' | 'key' | 'prefix'> {
   readonly isEnough: (events: WatchBatch['events']) => boolean;
@@ -20,8 +19,7 @@ export async function watchUntil({ kv, clock, aborts }: RecipeDeps, options: Unt
   try {
     for await (const { events } of kv.watch({ ...watched, signal: stop.signal })) if (isEnough(events)) return;
   } catch (error) {
-    const isCompacted = error instanceof ClientError && error.code === 'COMPACTED';
-    if (!stop.signal.aborted && !isCompacted) throw error;
+    if (!stop.signal.aborted && !needsNewRead(error)) throw error;
   } finally {
     timer?.cancel();
     for (const stopListening of listeners) stopListening?.();

@@ -2,7 +2,7 @@
  * Keeps the list of servers up to date. It asks servers one after the other, with a short head start for each, until
  * one answers. It does so every `refreshMs`, soon after a failure, and soon after an incomplete answer, since the only
  * known server might be the next to fail. There is one round at a time, at most every `GAP_MS`. The same request probes
- * servers before calls are sent to them.
+ * servers before calls are sent to them. A round that finds only servers of another history moves the client there.
  */
 import { kvMethods } from '@kvorum/protocol/kvorum/v1/kv.js';
 import { backoffMs } from '../base/backoff.js';
@@ -10,8 +10,8 @@ import type { ClientDeps, Scheduled } from '../base/deps.js';
 import { ClientError, closedError } from '../base/errors.js';
 import type { Endpoint } from './endpoint.js';
 import { type Failure, failureOf, moreTelling, naming } from './failure.js';
-import { serverListOf } from './server-list.js';
-import type { Servers } from './servers.js';
+import { hasLeader, serverListOf } from './server-list.js';
+import type { ServerAnswer, Servers } from './servers.js';
 
 /** The shortest time between the starts of two rounds. */
 const GAP_MS = 100;
@@ -36,7 +36,13 @@ export interface ResolverOptions {
 /** The result of asking one server, and the request that it belongs to. */
 interface Heard {
   readonly answer: Promise<Heard>;
-  readonly latest: Failure | undefined;
+  readonly latest: Asked;
+}
+
+/** `failure` is undefined if a server of our history answered. `found` is the answer of any server. */
+interface Asked {
+  readonly failure: Failure | undefined;
+  readonly found?: ServerAnswer;
 }
 
 export class Resolver {
@@ -146,7 +152,8 @@ export class Resolver {
     this.#round = this.#ask(Number.POSITIVE_INFINITY).then((failure) => {
       this.#round = undefined;
       this.#failedRounds = failure === undefined ? 0 : this.#failedRounds + 1;
-      this.#partialRounds = this.#servers.isPartial ? this.#partialRounds + 1 : 0;
+      const isPartial = this.#servers.isPartial || this.#servers.history.id === 0;
+      this.#partialRounds = isPartial ? this.#partialRounds + 1 : 0;
       this.#schedule(this.#pauseMs());
     });
   }
@@ -155,7 +162,7 @@ export class Resolver {
   #pauseMs(): number {
     const { random } = this.#deps;
     if (this.#failedRounds > 0) return backoffMs(this.#failedRounds, random) + GAP_MS;
-    // If a server stays unknown for long, ask for it less and less often.
+    // If a server or the history id stays unknown for long, ask for it less and less often.
     const { refreshMs } = this.#options;
     const fullMs = this.#partialRounds === 0 ? refreshMs : Math.min(GAP_MS * 2 ** this.#partialRounds, refreshMs);
     return fullMs * (1 - JITTER * random.next());
@@ -169,7 +176,10 @@ export class Resolver {
     this.#startedMs = clock.nowMs();
     const unasked = [...this.#inTurn(untilMs < Number.POSITIVE_INFINITY)];
     const asked = new Set<Promise<Heard>>();
+    const { history } = this.#servers;
+    const others: ServerAnswer[] = [];
     let failure: Failure | undefined;
+    let hasOurs = false;
     while (unasked.length + asked.size > 0) {
       const timeoutMs = Math.min(ASK_TIMEOUT_MS, Math.ceil(untilMs - clock.nowMs()));
       if (this.#isClosed || timeoutMs <= 0) break;
@@ -180,12 +190,27 @@ export class Resolver {
       }
       const heard = await this.#firstOf(asked, unasked.length > 0 ? HEAD_START_MS : timeoutMs);
       if (heard === undefined) continue;
-      if (heard.latest === undefined) return undefined;
       asked.delete(heard.answer);
-      failure = moreTelling(failure, heard.latest);
+      const { failure: latest, found } = heard.latest;
+      if (latest === undefined) {
+        // A server of ours without a leader may be all that is left of a cluster that was replaced.
+        if ((found !== undefined && hasLeader(found.list)) || !this.#knowsOthers()) return undefined;
+        hasOurs = true;
+        continue;
+      }
+      if (found !== undefined) others.push(found);
+      failure = moreTelling(failure, latest);
       if (isNoKeyspace(failure)) break;
     }
-    return failure ?? tooLate;
+    // Another round may have moved the client meanwhile.
+    if (history !== this.#servers.history) return undefined;
+    const isComplete = unasked.length + asked.size === 0 && !this.#isClosed;
+    if (isComplete && this.#servers.moveToOther(others)) return undefined;
+    return hasOurs && others.length === 0 ? undefined : (failure ?? tooLate);
+  }
+
+  #knowsOthers(): boolean {
+    return this.#servers.endpoints.some(({ isOfOurCluster }) => isOfOurCluster === false);
   }
 
   /** Undefined if nobody answers within `waitMs`. */
@@ -199,21 +224,23 @@ export class Resolver {
     return heard;
   }
 
-  async #askOne(endpoint: Endpoint, timeoutMs: number): Promise<Failure | undefined> {
+  async #askOne(endpoint: Endpoint, timeoutMs: number): Promise<Asked> {
     const { path, response } = kvMethods.getServers;
     try {
       const bytes = await endpoint.channel.unary(path, this.#request, { timeoutMs });
       const answer = response.decode(bytes);
-      if (!this.#servers.update(serverListOf(answer), endpoint)) {
-        return failureOf(new Error(`the node at ${endpoint.address} belongs to another cluster; check the addresses`));
+      const found = { endpoint, list: serverListOf(answer) };
+      if (!this.#servers.update(found.list, endpoint)) {
+        const message = `the node at ${endpoint.address} belongs to another cluster; check the addresses`;
+        return { failure: failureOf(new Error(message)), found };
       }
       this.#servers.featureLevel = Math.max(this.#servers.featureLevel, answer.featureLevel);
-      return undefined;
+      return { failure: undefined, found };
     } catch (cause) {
       const failure = naming(failureOf(cause), endpoint.address);
       if (failure.isAnswer) this.#answering = endpoint.address;
       if (!this.#isClosed) endpoint.failed(this.#deps.clock.nowMs(), failure.isAnswer);
-      return failure;
+      return { failure };
     }
   }
 

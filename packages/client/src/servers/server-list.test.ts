@@ -9,7 +9,7 @@ function list(term: number, leader: string, names = 'abc', clusterId = 1n): Serv
     const role = isLeader ? 'leader' : 'follower';
     return { id: name, address: name, isLeader, role, zone: '', version: '', isConnected: true };
   });
-  return { servers, unmet: [], clusterId, term };
+  return { servers, unmet: [], historyId: 0, clusterId, term };
 }
 
 const summaryOf = ({ servers, term }: ServerList) =>
@@ -67,6 +67,7 @@ test('servers without an address are left out; unmet ones may have one', () => {
     clusterId: 1n,
     term: 1,
     featureLevel: 3,
+    historyId: 0,
   });
   assert.deepEqual(
     servers.map(({ address, role }) => [address, role]),

@@ -9,18 +9,20 @@ export interface ServerList {
   readonly unmet: readonly string[];
   readonly clusterId: bigint;
   readonly term: number;
+  /** 0 if the server knows none. */
+  readonly historyId: number;
 }
 
-export const emptyServerList: ServerList = { servers: [], unmet: [], clusterId: 0n, term: 0 };
+export const emptyServerList: ServerList = { servers: [], unmet: [], clusterId: 0n, term: 0, historyId: 0 };
 
 /**
  * Leaves out servers without an address. A connected server without one has none for clients; for others it may just be
  * unknown.
  */
-export function serverListOf({ servers, clusterId, term }: GetServersResponse): ServerList {
+export function serverListOf({ servers, clusterId, term, historyId }: GetServersResponse): ServerList {
   const reachable = servers.filter(({ rpcAddr }) => rpcAddr !== '').map(serverInfo);
   const unmet = servers.filter(({ rpcAddr, isConnected }) => rpcAddr === '' && !isConnected).map(({ id }) => id);
-  return { servers: reachable, unmet, clusterId, term };
+  return { servers: reachable, unmet, clusterId, term, historyId };
 }
 
 /**
@@ -32,7 +34,7 @@ export function newerList(known: ServerList, received: ServerList): ServerList {
   if (known.servers.length === 0) return received;
   if (isOtherCluster(known, received) || received.term < known.term || received.servers.length === 0) return known;
   const answer = withKnownAddresses(known, received);
-  if (answer.term > known.term || answer.servers.some(({ isLeader }) => isLeader)) return answer;
+  if (answer.term > known.term || hasLeader(answer)) return answer;
   const leader = known.servers.find(({ isLeader }) => isLeader);
   if (leader === undefined) return answer;
   return { ...answer, servers: answer.servers.map((server) => (server.id === leader.id ? asLeader(server) : server)) };
@@ -54,6 +56,10 @@ function withKnownAddresses(known: ServerList, received: ServerList): ServerList
     servers: [...received.servers, ...kept.map((server) => ({ ...asFollower(server), isConnected: false }))],
     unmet: received.unmet.filter((id) => kept.every((server) => server.id !== id)),
   };
+}
+
+export function hasLeader({ servers }: ServerList): boolean {
+  return servers.some(({ isLeader }) => isLeader);
 }
 
 export function isOtherCluster(known: ServerList, answer: ServerList): boolean {

@@ -36,7 +36,7 @@ function list(addresses: readonly string[], { leader = addresses[0], clusterId =
     const role = isLeader ? 'leader' : 'follower';
     return { id: String(at), address, isLeader, role, zone: '', version: '', isConnected: true };
   });
-  return { servers, unmet: [], clusterId, term: 1 };
+  return { servers, unmet: [], historyId: 0, clusterId, term: 1 };
 }
 
 function at(servers: Servers, address: string): Endpoint {

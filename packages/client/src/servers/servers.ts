@@ -3,8 +3,9 @@ import type { KvorumError } from '@kvorum/protocol';
 import type { ClientDeps } from '../base/deps.js';
 import { Endpoint, type LaneCounts, type LaneIndex, type ServerInfo, type ServerStats } from './endpoint.js';
 import { type Failure, isTooStale } from './failure.js';
+import type { History } from './history.js';
 import { equalsOf, type PickRequest, pickServer, preferServer } from './picker.js';
-import { emptyServerList, isOtherCluster, newerList, type ServerList, withLeader } from './server-list.js';
+import { emptyServerList, hasLeader, isOtherCluster, newerList, type ServerList, withLeader } from './server-list.js';
 
 /** Errors that another server may not have. All others are caused by the request. */
 const serverCodes: ReadonlySet<string> = new Set(['UNAVAILABLE', 'STOPPED', 'TIMEOUT', 'CORRUPT', 'TOO_MANY_REQUESTS']);
@@ -12,11 +13,23 @@ const serverCodes: ReadonlySet<string> = new Set(['UNAVAILABLE', 'STOPPED', 'TIM
 /** How long calls wait for a first answer from the best server, if another one already answers. */
 const HEAD_START_MS = 250;
 
+/**
+ * How long the client's own servers must be silent or without a leader before it moves to another history. An address
+ * may belong to another cluster by now, and an election or a restart must not send the client there.
+ */
+const OWN_SERVERS_AWAIT_MS = 3_000;
+
 const everyInterface = /^(?:0\.0\.0\.0|\[?::\]?):\d+$/;
 
 export interface ServersOptions {
   readonly seeds: readonly string[];
   readonly zone: string | undefined;
+}
+
+/** A server's answer to GetServers. */
+export interface ServerAnswer {
+  readonly endpoint: Endpoint;
+  readonly list: ServerList;
 }
 
 export class Servers {
@@ -30,8 +43,13 @@ export class Servers {
   #isPatient = true;
   /** Wakes the calls that wait in {@link choose}. */
   readonly #sleepers: (() => void)[] = [];
-  /** The feature level that all servers are known to support. Never decreases. */
+  /** Since when only servers of another history are working. */
+  #onlyOthersSinceMs: number | undefined = undefined;
+  history: History = { id: 0 };
+  /** The feature level that all servers are known to support. Never decreases within a history. */
   featureLevel = 0;
+  /** Called when the client has moved to another history. */
+  onHistoryChanged: (() => void) | undefined = undefined;
   /** Called after a failure or news of another leader: the list may be outdated. */
   onDoubt: (() => void) | undefined = undefined;
   /** Probes a server and records the result. Never rejects. */
@@ -94,6 +112,14 @@ export class Servers {
   /** Records a failed call, and avoids the server if it was the reason. */
   failed(endpoint: Endpoint, failure: Failure): void {
     const { error, isAnswer } = failure;
+    if (error.code === 'HISTORY_CHANGED') {
+      // One server proves nothing about the cluster: the resolver asks the others. A late refusal of an earlier id is
+      // corrected there, too.
+      endpoint.answered();
+      endpoint.isOfOurCluster = false;
+      this.onDoubt?.();
+      return;
+    }
     if (isTooStale(failure) || (isAnswer && !isOfServer(error))) {
       endpoint.succeeded();
       return;
@@ -104,12 +130,45 @@ export class Servers {
     this.onDoubt?.();
   }
 
-  /** Handles an answer to GetServers. Returns false if it is for another cluster. */
+  /** Handles an answer to GetServers. Returns false if it is for another cluster or history. */
   update(answer: ServerList, endpoint: Endpoint): boolean {
+    const { id } = this.history;
     endpoint.answered();
-    endpoint.isOfOurCluster = !isOtherCluster(this.#list, answer);
-    if (endpoint.isOfOurCluster) this.#take(newerList(this.#list, answer));
-    return endpoint.isOfOurCluster;
+    endpoint.isOfOurCluster =
+      id !== 0 && answer.historyId !== 0 ? answer.historyId === id : !isOtherCluster(this.#list, answer);
+    if (!endpoint.isOfOurCluster) return false;
+    this.learnHistoryId(answer.historyId, endpoint);
+    if (hasLeader(answer)) this.#onlyOthersSinceMs = undefined;
+    this.#take(newerList(this.#list, answer));
+    return true;
+  }
+
+  /** Takes the first id that one of our servers sends. */
+  learnHistoryId(id: number, endpoint: Endpoint): void {
+    if (this.history.id === 0 && endpoint.isOfOurCluster !== false) this.history.id = id;
+  }
+
+  /**
+   * Every address was asked, and no server of our history has a leader. Moves to the history of one of `others` if that
+   * has replaced ours, and returns whether it did. It must be at an address that the user gave, or be our cluster.
+   */
+  moveToOther(others: readonly ServerAnswer[]): boolean {
+    const next = others.find(
+      ({ endpoint, list }) => list.historyId !== 0 && (endpoint.isSeed || !isOtherCluster(this.#list, list)),
+    );
+    const nowMs = this.#deps.clock.nowMs();
+    this.#onlyOthersSinceMs = next && (this.#onlyOthersSinceMs ?? nowMs);
+    if (next === undefined) return false;
+    const isAnyLeft = this.#endpoints.some((endpoint) => others.every((other) => other.endpoint !== endpoint));
+    if (isAnyLeft && nowMs - (this.#onlyOthersSinceMs ?? nowMs) < OWN_SERVERS_AWAIT_MS) return false;
+    this.history = { id: next.list.historyId };
+    this.featureLevel = 0;
+    this.#onlyOthersSinceMs = undefined;
+    for (const endpoint of this.#endpoints) endpoint.isOfOurCluster = undefined;
+    next.endpoint.isOfOurCluster = true;
+    this.#take(next.list);
+    this.onHistoryChanged?.();
+    return true;
   }
 
   async close(): Promise<void> {

@@ -58,7 +58,11 @@ export class SessionKeeper {
 
   /** The servers no longer know `session`. */
   expired(session: Session): void {
-    if (this.#session !== session) return;
+    if (this.#session === session) this.forget();
+  }
+
+  /** The next write opens a new session. */
+  forget(): void {
     this.#session = undefined;
     this.#timer?.cancel();
     this.#timer = undefined;
@@ -109,7 +113,7 @@ export class SessionKeeper {
     if (this.#isClosed) return;
     this.#failures += 1;
     this.lastFailure = moreTelling(this.lastFailure, failure);
-    if (failure.isAnswer && !failure.error.retryable) {
+    if (failure.isAnswer && !failure.error.retryable && failure.error.code !== 'HISTORY_CHANGED') {
       this.#waiter.onNoSession(failure);
       return;
     }
@@ -140,7 +144,7 @@ export class SessionKeeper {
   async #ask(path: string, request: Uint8Array, timeoutMs: number): Promise<Uint8Array> {
     const endpoint = await this.#servers.choose(Lane.write);
     try {
-      const response = await endpoint.channel.unary(path, request, { timeoutMs });
+      const response = await endpoint.channel.unary(path, request, { timeoutMs, historyId: this.#servers.history.id });
       endpoint.succeeded();
       return response;
     } catch (cause) {

@@ -52,6 +52,8 @@ export class FakeCluster implements Connections {
   term = 1;
   clusterId = 1n;
   featureLevel = 3;
+  /** The history of each server; 0 for none. It refuses calls for another. */
+  historyOf: (address: string) => number = () => 0;
   rowsBeforeFate = 3;
   /** How each call ends. */
   fate: (call: FakeCall) => Fate = () => 'ok';
@@ -124,10 +126,13 @@ export class FakeCluster implements Connections {
     });
   }
 
-  #call(address: string, path: string, request: Uint8Array, { timeoutMs }: AttemptOptions): Promise<Uint8Array> {
+  #call(address: string, path: string, request: Uint8Array, options: AttemptOptions): Promise<Uint8Array> {
+    const { timeoutMs, historyId = 0 } = options;
     const call = { address, method: path.split('/').at(-1) ?? '', path, request: request.slice(), timeoutMs };
     this.calls.push(call);
-    const fate = this.fate(call);
+    const planned = this.fate(call);
+    const isRefused = planned === 'ok' && historyId !== 0 && historyId !== this.historyOf(address);
+    const fate = isRefused ? new KvorumError('HISTORY_CHANGED', 'another history') : planned;
     return new Promise((resolve, reject) => {
       const end = (error: Error): unknown => this.clock.schedule(LATENCY_MS, () => reject(error));
       if (fate === 'silent') {
@@ -148,16 +153,16 @@ export class FakeCluster implements Connections {
     });
   }
 
-  #carryOut({ path, request }: FakeCall): Uint8Array | KvorumError {
+  #carryOut({ address, path, request }: FakeCall): Uint8Array | KvorumError {
     try {
-      return path === kvMethods.getServers.path ? this.#servers() : this.store.handle(path, request);
+      return path === kvMethods.getServers.path ? this.#servers(address) : this.store.handle(path, request);
     } catch (error) {
       if (error instanceof KvorumError) return error;
       throw error;
     }
   }
 
-  #servers(): Uint8Array {
+  #servers(address: string): Uint8Array {
     const servers = this.addresses.map((rpcAddr, at) => {
       const isLeader = rpcAddr === this.leader;
       const role = isLeader ? ServerRole.LEADER : ServerRole.FOLLOWER;
@@ -169,6 +174,7 @@ export class FakeCluster implements Connections {
       clusterId: this.clusterId,
       term: this.term,
       featureLevel: this.featureLevel,
+      historyId: this.historyOf(address),
     });
   }
 }

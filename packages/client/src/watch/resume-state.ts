@@ -70,6 +70,8 @@ export type ResumeEvent<E, F extends Failure> =
       readonly events: readonly E[];
       readonly revision: number;
       readonly isFragment: boolean;
+      /** Only in a stream's first response. */
+      readonly historyId?: number;
       /** The encoded size. */
       readonly bytes: number;
     }
@@ -115,8 +117,8 @@ export interface ResumeStep<E, F extends Failure> {
 
 const noMisfortune: Misfortune = { failures: 0, oddFailures: 0 };
 
-/** The server is down or slow; the watch itself is fine. */
-const awayCodes: ReadonlySet<string> = new Set(['UNAVAILABLE', 'STOPPED', 'TIMEOUT']);
+/** The server is down, slow or not ours; the watch itself is fine. */
+const awayCodes: ReadonlySet<string> = new Set(['UNAVAILABLE', 'STOPPED', 'TIMEOUT', 'HISTORY_CHANGED']);
 /** No server can ever serve this watch. */
 const finalCodes: ReadonlySet<string> = new Set([
   'COMPACTED',

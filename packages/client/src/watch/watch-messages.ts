@@ -48,8 +48,8 @@ function watchedKeys({ key, prefix, start, end }: WatchOptions): Record<string, 
 /** Decodes a response. Throws INTERNAL if it is invalid. */
 export function readResponse(bytes: Uint8Array): ResumeEvent<WatchEvent, never> {
   try {
-    const { events, revision, isFragment } = decodeWatchResponse(bytes);
-    return { kind: 'response', events: events.map(eventOf), revision, isFragment, bytes: bytes.length };
+    const { events, revision, isFragment, historyId } = decodeWatchResponse(bytes);
+    return { kind: 'response', events: events.map(eventOf), revision, isFragment, historyId, bytes: bytes.length };
   } catch (cause) {
     if (cause instanceof ClientError) throw cause;
     const reason = cause instanceof Error ? cause.message : String(cause);

@@ -24,8 +24,10 @@ import type { WatchBatch, WatchEvent, WatchOptions } from './watch-types.js';
 /** The server of the current stream. */
 export interface WatchServer {
   readonly channel: Pick<Channel, 'stream'>;
-  /** Call after each response. */
-  succeeded(): void;
+  /** The history id to send; 0 for none. */
+  readonly historyId?: number;
+  /** Call after each response, with the history id in it. */
+  succeeded(historyId: number): void;
   /** Call when the stream failed. Returns the error, and makes the client prefer other servers. */
   failed(cause: unknown): ClientError;
   /** Call when the server was silent for too long, or ended the stream without an error. */
@@ -48,8 +50,8 @@ type Output = ResumeOutput<WatchEvent, ClientError>;
 /**
  * Delivers each change exactly once, in revision order, to one reader. Starts at once and reads at most one batch
  * ahead. If a server fails, the watch resumes on another. Reading fails with COMPACTED and `compactRevision` if the
- * next changes were compacted, and with CANCELLED if the signal aborts or the client closes. Breaking out of the loop
- * ends the watch.
+ * next changes were compacted, with HISTORY_CHANGED if the cluster was restored, recovered or emptied, and with
+ * CANCELLED if the signal aborts or the client closes. Breaking out of the loop ends the watch.
  * @example
  * for await (const { revision, events } of client.watch({ prefix: 'jobs/' })) {
  *   for (const { type, key } of events) console.log(revision, type, key);
@@ -146,8 +148,13 @@ export class Watch<Value = KeyValue> implements AsyncIterableIterator<WatchBatch
 
   /** Ends the watch with CANCELLED. Internal: use {@link Watch.close}. */
   cancel(reason: string, cause?: unknown): void {
+    this.fail(new ClientError('CANCELLED', reason, {}, cause));
+  }
+
+  /** Ends the watch with `error`. Internal. */
+  fail(error: ClientError): void {
     if (this.#cancelled !== undefined) return;
-    this.#cancelled = new ClientError('CANCELLED', reason, {}, cause);
+    this.#cancelled = error;
     this.#wake?.();
     this.#release();
   }
@@ -167,7 +174,7 @@ export class Watch<Value = KeyValue> implements AsyncIterableIterator<WatchBatch
         }
         const news = await this.#news(state, pauseMs);
         if (this.#isClosed) return undefined;
-        if (news.kind === 'response') this.#server?.succeeded();
+        if (news.kind === 'response') this.#server?.succeeded(news.historyId ?? 0);
         else if (news.kind === 'silent' || news.kind === 'finished') this.#server?.fellSilent();
         ({ state, outputs } = stepWatch(state, news, this.#options));
       }
@@ -217,7 +224,7 @@ export class Watch<Value = KeyValue> implements AsyncIterableIterator<WatchBatch
     const failureOf = (cause: unknown): ClientError => (cause instanceof ClientError ? cause : server.failed(cause));
     this.#server = server;
     this.#stream = new WatchStream({ clock: this.#deps.clock, read: readResponse, failureOf }, (signal) =>
-      server.channel.stream(kvMethods.watch.path, request, { signal }),
+      server.channel.stream(kvMethods.watch.path, request, { signal, historyId: server.historyId }),
     );
   }
 

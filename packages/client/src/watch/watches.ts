@@ -4,6 +4,7 @@ import type { ClientDeps } from '../base/deps.js';
 import { ClientError, closedError } from '../base/errors.js';
 import { Lane } from '../servers/endpoint.js';
 import { failureOf, naming } from '../servers/failure.js';
+import { historyChanged } from '../servers/history.js';
 import type { Servers } from '../servers/servers.js';
 import { Watch, type WatchServer } from './watch.js';
 import type { WatchBatch, WatchOptions } from './watch-types.js';
@@ -17,7 +18,7 @@ export class Watches {
   readonly #deps: Pick<ClientDeps, 'clock' | 'random' | 'whyClosed'>;
   readonly #servers: Servers;
   readonly #keyspace: string;
-  readonly #open = new Set<Pick<Watch, 'cancel'>>();
+  readonly #open = new Set<Pick<Watch, 'cancel' | 'fail'>>();
   #isClosed = false;
 
   constructor(
@@ -46,6 +47,12 @@ export class Watches {
     for (const watch of [...this.#open]) watch.cancel(message);
   }
 
+  /** Ends all open watches, because their revisions mean nothing in the new history. */
+  leaveHistory(): void {
+    const consequence = 'this watch cannot continue; read the keys again, and start a new watch';
+    for (const watch of [...this.#open]) watch.fail(historyChanged(consequence));
+  }
+
   /** Throws if the client is closed, because choosing a server would open a new connection. */
   async #pick(): Promise<WatchServer> {
     if (this.#isClosed) throw closedError(this.#deps);
@@ -54,7 +61,11 @@ export class Watches {
     const { address } = endpoint;
     return {
       channel: endpoint.channel,
-      succeeded: () => endpoint.succeeded(),
+      historyId: servers.history.id,
+      succeeded: (historyId) => {
+        endpoint.succeeded();
+        servers.learnHistoryId(historyId, endpoint);
+      },
       failed: (cause) => {
         const failure = naming(failureOf(cause), address);
         servers.failed(endpoint, failure);

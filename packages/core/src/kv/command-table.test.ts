@@ -1,7 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { encodeSetFeatureLevel, encodeSetHistoryId } from './command.js';
 import { commandRow, levelWithFlags } from './command-table.js';
+import { buildBatch, checkCommand } from './entry-codec.js';
 import { FEATURE_LEVEL_MAX } from './feature-level.js';
+import { MemoryStore } from './testing/memory-store.js';
 
 /** By feature level: the command types that its nodes decode, each with the flags that it may have. Never change it. */
 const released: Readonly<Record<number, Readonly<Record<number, number>>>> = {
@@ -23,4 +26,15 @@ test('a command has the first level whose nodes decode it, and a new one has the
       assert.equal(level, first ?? FEATURE_LEVEL_MAX, `type ${type} with flags ${flags}`);
     }
   }
+});
+
+test('the first history id stays, uses no revision, and is stored', () => {
+  const store = new MemoryStore();
+  const machine = store.open({});
+  const commands = [encodeSetFeatureLevel(4), encodeSetHistoryId(2 ** 53 - 1), encodeSetHistoryId(5)];
+  machine.apply(buildBatch({ shardTimeMs: 0, wallClockMs: 0 }, commands), 1, 1);
+  store.commit(machine.cutFlush());
+  const { historyId, currentRevision } = store.open({});
+  assert.deepEqual([historyId, currentRevision], [2 ** 53 - 1, 1]);
+  assert.throws(() => checkCommand(encodeSetHistoryId(5)), /only the leader/);
 });

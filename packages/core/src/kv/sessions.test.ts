@@ -8,6 +8,7 @@ import {
   encodeKeepSession,
   encodeOpenSession,
   encodePut,
+  encodeStartSession,
   RANGE_END_OPEN,
   type SessionStamp,
 } from './command.js';
@@ -141,7 +142,33 @@ test('after a session was closed or idle for too long, its writes are refused an
   assert.equal(bench.machine.sessionCount, 2);
 });
 
-test('at the limit no session can be opened and none is ended; ids are never reused', () => {
+test('a full table evicts the session that was idle longest, the same one after a restart', () => {
+  for (const restarts of [false, true]) {
+    const bench = new Bench();
+    const start = (id: number): Outcome | undefined => bench.apply(encodeStartSession(id, 3))[0];
+    for (const id of [30, 20, 10]) start(id);
+    bench.nowMs = 1;
+    bench.put(30, 1, 'a');
+    bench.flush();
+    if (restarts) bench.restart();
+    assert.deepEqual(start(40), { kind: 'sessionOpened', revision: 2, session: 40 });
+    assert.deepEqual(bench.put(20, 1, 'b'), refused('sessionExpired', 2));
+    start(50);
+    const kept = [10, 30, 40, 50].map((id) => bench.apply(encodeKeepSession(id))[0]?.kind);
+    assert.deepEqual(kept, ['sessionRefused', 'sessionKept', 'sessionKept', 'sessionKept']);
+  }
+});
+
+test('two sessions never share an id, even if a node draws it twice', () => {
+  const id = Number.MAX_SAFE_INTEGER;
+  const opened = new Bench().apply(encodeStartSession(id, 3), encodeStartSession(id, 3));
+  assert.deepEqual(
+    opened.map((outcome) => outcome.kind === 'sessionOpened' && outcome.session),
+    [id, 1],
+  );
+});
+
+test('the command of earlier feature levels is refused at the limit, and its ids are never reused', () => {
   const bench = new Bench();
   const opened = bench.apply(encodeOpenSession(2), encodeOpenSession(2), encodeOpenSession(2));
   assert.deepEqual(opened[2], refused('tooManySessions', 1));

@@ -44,6 +44,8 @@ const NO_PING_ANSWER = 'the server did not answer a keepalive ping in time';
 /** The last header list for a path. */
 interface KnownHeaders {
   readonly timeoutMs: number | undefined;
+  /** Names and values. */
+  readonly metadata: readonly string[];
   readonly headers: HeaderList;
 }
 
@@ -170,13 +172,14 @@ export class ClientSession implements Http2Handler {
   }
 
   #headersOf(path: string, timeoutMs: number | undefined, options: CallOptions): HeaderList {
-    if (options.metadata !== undefined || options.compression !== undefined) {
-      return this.#makeHeaders(path, timeoutMs, options);
-    }
+    if (options.compression !== undefined) return this.#makeHeaders(path, timeoutMs, options);
+    const metadata: string[] = [];
+    options.metadata?.appendTo(metadata);
     const known = this.#known.get(path);
-    if (known !== undefined && known.timeoutMs === timeoutMs) return known.headers;
+    if (known !== undefined && known.timeoutMs === timeoutMs && areEqual(known.metadata, metadata))
+      return known.headers;
     const headers = this.#makeHeaders(path, timeoutMs, options);
-    this.#known.set(path, { timeoutMs, headers });
+    this.#known.set(path, { timeoutMs, metadata, headers });
     return headers;
   }
 
@@ -190,4 +193,8 @@ export class ClientSession implements Http2Handler {
     metadata?.appendTo(headers);
     return headers;
   }
+}
+
+function areEqual(a: readonly string[], b: readonly string[]): boolean {
+  return a.length === b.length && a.every((text, at) => text === b[at]);
 }

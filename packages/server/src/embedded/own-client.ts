@@ -26,21 +26,22 @@ import type { KvService, NodeInfo, NodeStatus } from '../service/kv-service.js';
 /** The name of the client's only server, for errors. */
 export const ADDRESS = 'this node';
 const never = new AbortController().signal;
+/** No history id is sent: the client ends with its node, so it never meets another history. */
 const noMetadata = new Metadata();
 
 export interface OwnNode {
   readonly kv: KvService;
-  readonly info: Pick<NodeInfo, 'status'>;
+  readonly info: Pick<NodeInfo, 'status' | 'historyId'>;
   readonly env: Pick<Env, 'clock' | 'random' | 'log'>;
 }
 
 /** What a client of `address` needs: the node, with its clock and random numbers. */
 export function ownClientDeps({ kv, info, env }: OwnNode): ClientDeps {
   const { clock, random, log } = env;
-  const ownInfo = { status: () => alone(info.status()) };
+  const ownInfo = { status: () => alone(info.status()), historyId: () => info.historyId() };
   // The node's metrics only count network requests.
   const calls = new ServedCalls({ info: ownInfo, clock, log, metrics: createNodeMetrics().grpc });
-  const methods = kvServiceTable({ kv, info: ownInfo, calls, watches: new WatchStreams(kv) });
+  const methods = kvServiceTable({ kv, info: ownInfo, calls, watches: new WatchStreams(kv, info) });
   return {
     clock: {
       nowMs: () => clock.nowMs(),

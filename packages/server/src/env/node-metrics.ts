@@ -58,6 +58,9 @@ export interface HttpRouteMetrics {
 export interface HttpMetrics {
   readonly routes: Readonly<Record<HttpRoute, HttpRouteMetrics>>;
   openRequests: number;
+  /** Of the open requests: watches, and streams for dashboards. */
+  openWatches: number;
+  openDashboards: number;
   openConnections: number;
   /** Connections that were closed at once because `connectionsMax` were open. */
   refusedConnections: number;
@@ -298,6 +301,8 @@ function createHttpMetrics(): HttpMetrics {
       other: route(),
     },
     openRequests: 0,
+    openWatches: 0,
+    openDashboards: 0,
     openConnections: 0,
     refusedConnections: 0,
     badRequests: 0,

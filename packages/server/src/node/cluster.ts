@@ -110,6 +110,7 @@ export class NodeCluster {
         ...this.spaceWarnings(),
         ...gossipKeys.warnings(),
         ...security.warnings(),
+        ...info.nearlyFullWarnings(),
       ],
     };
   }

@@ -5,6 +5,7 @@ import type { TransportMetrics } from '../env/node-metrics.js';
 import { waitUntil } from '../env/wait-until.js';
 import { withoutAdvice } from '../service/public-errors.js';
 import type { NodeFailedError } from './errors.js';
+import { nearlyFullWarnings } from './nearly-full.js';
 import {
   awayWarning,
   corruptionWarnings,
@@ -72,6 +73,7 @@ export class RunningNodeInfo implements NodeInfo {
         ...statusWarnings(lifecycle.state, members, leader),
         ...membership.cluster.spaceWarnings(),
         ...security.warnings(),
+        ...this.nearlyFullWarnings(),
       ],
       shards,
       members,
@@ -80,6 +82,17 @@ export class RunningNodeInfo implements NodeInfo {
       storage: options.storage,
       uptimeMs: Math.round(env.clock.nowMs() - this.#startedMs),
     };
+  }
+
+  /** Sessions and leases are the same on all nodes, so only the leader reports them. */
+  nearlyFullWarnings(): readonly string[] {
+    const { host, kv, metrics, options } = this.#node;
+    const { isLeader, machine } = host.shard(DEFAULT_SHARD) ?? {};
+    const { openConnections: connections, openWatches: httpWatches, openDashboards: dashboards } = metrics.http;
+    const shared = isLeader === true &&
+      machine !== undefined && { sessions: machine.sessionCount, leases: machine.leaseCount };
+    const usage = { ...shared, connections, watches: kv.watchCount, httpWatches, dashboards };
+    return nearlyFullWarnings(usage, options.maxConnections);
   }
 
   /** As {@link RunningNodeInfo.checkReady}, but waits until the node is ready. */
@@ -118,6 +131,10 @@ export class RunningNodeInfo implements NodeInfo {
     };
     let timer = env.clock.setTimer(FIRST_MISSING_LOG_MS, log);
     return { cancel: () => timer.cancel() };
+  }
+
+  historyId(): number {
+    return this.#node.host.shard(DEFAULT_SHARD)?.machine?.historyId ?? 0;
   }
 
   isLive(): boolean {

@@ -31,6 +31,8 @@ export interface KvorumNode {
   /** The cluster's members and health, and changes of them. */
   readonly cluster: ClusterService;
   status(): NodeStatus;
+  /** Changes when the cluster is restored, recovered or emptied; 0 until this node knows it. */
+  historyId(): number;
   /** The node's metrics as Prometheus text. */
   metricsText(): Promise<string>;
   /**
@@ -85,6 +87,10 @@ export class LocalNode implements KvorumNode {
 
   status(): NodeStatus {
     return this.#node.info.status();
+  }
+
+  historyId(): number {
+    return this.#node.info.historyId();
   }
 
   ready(timeoutMs?: number): Promise<void> {

@@ -82,7 +82,7 @@ export class RunningNode implements OpenedParts {
     this.#refusals = new Refusals({ ...this.env, lifecycle, membership });
     const { requestTimeoutMs } = this.options;
     this.kv = new ShardKvService(
-      { shard: this.host.requests(DEFAULT_SHARD), clock: this.env.clock },
+      { shard: this.host.requests(DEFAULT_SHARD), clock: this.env.clock, random: this.env.random },
       { requestTimeoutMs, ...this.membership.decisions },
     );
     this.info = new RunningNodeInfo(this);

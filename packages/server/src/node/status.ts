@@ -39,6 +39,7 @@ export function shardStatus(replica: Replica): ShardStatus {
     keys: machine?.keyCount ?? 0,
     ...(machine?.sizes ?? { liveBytes: 0, historyBytes: 0 }),
     featureLevel: machine?.featureLevel ?? 0,
+    historyId: machine?.historyId ?? 0,
     chainHash: machine === undefined ? '' : hashText(machine.chainHash),
     contentHash: machine === undefined ? '' : hashText(machine.contentHash),
     corruption: corruption && describeCorruption(corruption),

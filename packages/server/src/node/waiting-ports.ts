@@ -46,7 +46,13 @@ export async function openWaitingPorts(
     storage: options.storage,
     uptimeMs: Math.round(clock.nowMs() - startMs),
   });
-  const info: NodeInfo = { status, checkReady: refuse, isLive: () => true, metricsText: () => Promise.resolve('') };
+  const info: NodeInfo = {
+    status,
+    checkReady: refuse,
+    historyId: () => 0,
+    isLive: () => true,
+    metricsText: () => Promise.resolve(''),
+  };
   const services = { kv: refusingKv(refuse), cluster: refusingCluster(refuse), info, clock, log };
   const opened: (ClientPort | OpsPort)[] = [];
   const close = async (): Promise<void> => {

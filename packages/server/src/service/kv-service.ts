@@ -375,6 +375,8 @@ export interface ShardStatus {
    * upgraded.
    */
   readonly featureLevel: number;
+  /** Changes when the cluster is restored, recovered or emptied. 0 until this replica knows it. */
+  readonly historyId: number;
   /** 16 hex digits each; comparable between replicas at the same appliedIndex. */
   readonly chainHash: string;
   readonly contentHash: string;
@@ -424,6 +426,8 @@ export interface NodeInfo {
   status(): NodeStatus;
   /** Resolves after a successful linearizable read, rejects with a `KvorumError` otherwise; used by `/readyz`. */
   checkReady(timeoutMs: number): Promise<void>;
+  /** {@link ShardStatus.historyId} of the default keyspace, without the cost of a status. */
+  historyId(): number;
   /** False once the node has failed; needs no quorum. */
   isLive(): boolean;
   /** Prometheus text. */

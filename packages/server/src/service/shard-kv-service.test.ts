@@ -6,6 +6,7 @@ import { LIFETIMES_LEVEL } from '@kvorum/core/kv/feature-level.js';
 import { EMPTY_STORE } from '@kvorum/core/kv/ports.js';
 import { createStateMachine } from '@kvorum/core/kv/state-machine.js';
 import { HELD_MS_MAX } from '../membership/service/limits.js';
+import { createSeededRandom } from '../env/testing/seeded-random.js';
 import { ManualClock } from '../env/testing/manual-clock.js';
 import type { LeaseHold } from '../shard/reads/leader-lease.js';
 import type { FailureReason } from '../shard/outcome.js';
@@ -43,7 +44,10 @@ class Rig {
       foundCorrupt: () => undefined,
       openBackup: () => Promise.resolve('catchingUp'),
     };
-    this.service = new ShardKvService({ shard, clock: this.clock }, { requestTimeoutMs: 1000 });
+    this.service = new ShardKvService(
+      { shard, clock: this.clock, random: createSeededRandom(1) },
+      { requestTimeoutMs: 1000 },
+    );
     for (let key = 0; key < 3000; key += 1) this.apply(encodePut(bytes(`key${key}`), bytes('value')));
   }
 

@@ -10,15 +10,17 @@ import {
   encodeKeepSession,
   encodeOpenSession,
   encodePut,
+  encodeStartSession,
 } from '@kvorum/core/kv/command.js';
 import { levelOfCommand } from '@kvorum/core/kv/command-table.js';
-import { FEATURE_LEVEL_MIN, LIFETIMES_LEVEL } from '@kvorum/core/kv/feature-level.js';
+import { FEATURE_LEVEL_MIN, HISTORY_ID_LEVEL, LIFETIMES_LEVEL } from '@kvorum/core/kv/feature-level.js';
 import type { Outcome } from '@kvorum/core/kv/outcome.js';
 import type { Row } from '@kvorum/core/kv/read-types.js';
 import { SESSION_IDLE_MS, SESSIONS_MAX } from '@kvorum/core/kv/session-codec.js';
 import type { StateMachine } from '@kvorum/core/kv/state-machine.js';
 import { keyAfter, KvorumError } from '@kvorum/protocol';
-import type { Clock } from '../env/env.js';
+import type { Clock, Random } from '../env/env.js';
+import { randomId, randomLeaseId } from '../env/random-ids.js';
 import { waitUntil } from '../env/wait-until.js';
 import { definite, type Failure } from '../shard/outcome.js';
 import type { ShardAccess } from '../shard/shard-requests.js';
@@ -102,6 +104,7 @@ export const BACKUPS_MAX = 1;
 export class ShardKvService implements KvService {
   readonly #shard: ShardAccess;
   readonly #clock: Clock;
+  readonly #random: Random;
   readonly #options: ServiceOptions;
   readonly #reader: ShardReader;
   readonly #lists: Lists;
@@ -112,10 +115,14 @@ export class ShardKvService implements KvService {
   readonly #pool = new BytePool();
   #runningBackups = 0;
 
-  constructor(deps: { readonly shard: ShardAccess; readonly clock: Clock }, options: ServiceOptions) {
+  constructor(
+    deps: { readonly shard: ShardAccess; readonly clock: Clock; readonly random: Random },
+    options: ServiceOptions,
+  ) {
     const { shard, clock } = deps;
     this.#shard = shard;
     this.#clock = clock;
+    this.#random = deps.random;
     this.#options = options;
     this.#reader = new ShardReader(shard, clock, options.requestTimeoutMs, options.readRefusal);
     this.#lists = new Lists(this.#reader, clock);
@@ -178,7 +185,7 @@ export class ShardKvService implements KvService {
   }
 
   grantLease(ttlMs: number, id = 0n, options: Waiting = {}): Promise<LeaseInfo> {
-    return this.#transactions.grantLease(ttlMs, id, options);
+    return this.#transactions.grantLease(ttlMs, id === 0n ? randomLeaseId(this.#random) : id, options);
   }
 
   keepLease(id: bigint, options: Waiting = {}): Promise<LeaseInfo> {
@@ -224,7 +231,11 @@ export class ShardKvService implements KvService {
   }
 
   async openSession({ timeoutMs }: Waiting = {}): Promise<SessionInfo> {
-    const outcome = await this.#propose(encodeOpenSession(SESSIONS_MAX), timeoutMs);
+    const isRandom = await this.#hasRandomSessions(timeoutMs);
+    const command = isRandom
+      ? encodeStartSession(randomId(this.#random.float()), SESSIONS_MAX)
+      : encodeOpenSession(SESSIONS_MAX);
+    const outcome = await this.#propose(command, timeoutMs);
     if (outcome.kind !== 'sessionOpened') throw outcomeError(outcome);
     return { id: outcome.session, idleMs: SESSION_IDLE_MS };
   }
@@ -316,6 +327,11 @@ export class ShardKvService implements KvService {
     this.#reader.machine();
   }
 
+  /** Open watches, over all interfaces. */
+  get watchCount(): number {
+    return this.#hub.size;
+  }
+
   /** Releases running lists and ends all watches; call it when the shard has stopped. */
   close(): void {
     this.#lists.close();
@@ -347,18 +363,34 @@ export class ShardKvService implements KvService {
     if (refusal !== undefined) return Promise.reject(refusal);
     const level = levelOfCommand(command);
     if (level > FEATURE_LEVEL_MIN && this.#reader.machine().featureLevel < level)
-      return this.#waitForLevel(level, timeoutMs).then(() => this.#submit(command, timeoutMs));
+      return this.#submitAtLevel(command, level, timeoutMs);
     return this.#submit(command, timeoutMs);
   }
 
+  async #submitAtLevel(command: Uint8Array, level: number, timeoutMs: number | undefined): Promise<Outcome> {
+    if (!(await this.#reachesLevel(level, timeoutMs))) throw tooOldNodes();
+    return this.#submit(command, timeoutMs);
+  }
+
+  /**
+   * Whether the shard takes session ids from its nodes. Below that level they come from log indexes, which repeat in
+   * every history, so make sure that this replica is not just behind, and the cluster not just new.
+   */
+  async #hasRandomSessions(timeoutMs: number | undefined): Promise<boolean> {
+    const level = (): number => this.#reader.machine().featureLevel;
+    if (level() < HISTORY_ID_LEVEL) await this.#reader.barrier(timeoutMs);
+    if (level() === FEATURE_LEVEL_MIN) await this.#reachesLevel(FEATURE_LEVEL_MIN + 1, timeoutMs);
+    return level() >= HISTORY_ID_LEVEL;
+  }
+
   /** A new cluster needs a moment to find out that all its nodes are new enough. */
-  async #waitForLevel(level: number, timeoutMs = LEVEL_MS_MAX): Promise<void> {
+  #reachesLevel(level: number, timeoutMs = LEVEL_MS_MAX): Promise<boolean> {
     const isReached = (): boolean => {
       const machine = this.#shard.machine();
       return typeof machine !== 'string' && machine.featureLevel >= level;
     };
     const untilMs = this.#clock.nowMs() + Math.min(timeoutMs, LEVEL_MS_MAX);
-    if (!(await waitUntil(this.#clock, untilMs, isReached))) throw tooOldNodes();
+    return waitUntil(this.#clock, untilMs, isReached);
   }
 
   #submit(command: Uint8Array, timeoutMs: number | undefined): Promise<Outcome> {

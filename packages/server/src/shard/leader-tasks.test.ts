@@ -6,6 +6,7 @@ import {
   encodeOpenSession,
   encodePut,
   encodeSetFeatureLevel,
+  encodeSetHistoryId,
   KEY_BYTES_MAX,
 } from '@kvorum/core/kv/command.js';
 import { BATCH_BYTES_MAX, buildBatch } from '@kvorum/core/kv/entry-codec.js';
@@ -209,14 +210,14 @@ const idle: BasicStatus = {
   ...{ stableIndex: 9, hasCommittedInTerm: true, leadTransferee: 0, uncommittedBytes: 0, pendingConfIndex: 9 },
 };
 
-/** Node 1 leads 1, 2 and 3, with learner 4; it supports level 3. */
-function setup() {
+/** Node 1 leads 1, 2 and 3, with learner 4; all support `ownLevel`. */
+function setup(ownLevel = 3) {
   const state = {
     isLeader: true,
     term: 4,
     status: idle,
-    machine: { featureLevel: 1, appliedTerm: 4 },
-    levels: new Map([2, 3, 4].map((id) => [id, 3])),
+    machine: { featureLevel: 1, historyId: 0 },
+    levels: new Map([2, 3, 4].map((id) => [id, ownLevel])),
     isFull: false,
   };
   const proposed: (readonly (readonly Uint8Array[])[])[] = [];
@@ -244,7 +245,7 @@ function setup() {
       return { index: 10, term: state.term };
     },
   } as const;
-  const raiser = new FeatureLevelRaiser(replica, entries, 3);
+  const raiser = new FeatureLevelRaiser(replica, entries, ownLevel, () => 0.5);
   return { state, proposed, raiser };
 }
 
@@ -261,8 +262,7 @@ test('nothing is proposed while a member is away, old or about to join, nor by a
     ({ levels }) => levels.set(4, 1),
     (state) => (state.status = { ...idle, pendingConfIndex: 10 }),
     (state) => (state.isLeader = false),
-    (state) => (state.machine = { featureLevel: 1, appliedTerm: 3 }),
-    (state) => (state.machine = { featureLevel: 3, appliedTerm: 4 }),
+    (state) => (state.machine = { featureLevel: 3, historyId: 0 }),
   ];
   for (const change of reasons) {
     const { state, proposed, raiser } = setup();
@@ -283,10 +283,27 @@ test('the lowest level counts; a higher one follows when the last member support
   raiser.tick();
   raiser.tick();
   state.term = 5;
-  state.machine = { featureLevel: 1, appliedTerm: 5 };
   raiser.tick();
   assert.deepEqual(
     proposed,
     [2, 3, 3].map((level) => [[encodeSetFeatureLevel(level)]]),
   );
+});
+
+test('a history without an id gets one from level 4 on, once, as soon as a term begins', () => {
+  const id = encodeSetHistoryId(2 ** 52);
+  const cases = [
+    [{ featureLevel: 1, historyId: 0 }, [[[encodeSetFeatureLevel(4), id]]]],
+    [{ featureLevel: 3, historyId: 0 }, [[[encodeSetFeatureLevel(4), id]]]],
+    [{ featureLevel: 4, historyId: 0 }, [[[id]]]],
+    [{ featureLevel: 4, historyId: 7 }, []],
+  ] as const;
+  for (const [machine, expected] of cases) {
+    const { state, proposed, raiser } = setup(4);
+    state.machine = machine;
+    raiser.beginTerm();
+    assert.deepEqual(proposed, expected);
+    raiser.tick();
+    assert.deepEqual(proposed, expected);
+  }
 });

@@ -1,6 +1,8 @@
 /**
- * What a leader proposes on its own: removing idle sessions and expired keys and leases, and raising the feature level
- * once all members support it. The leader checks once per tick, and again after each batch of a large expiry. Proposals
+ * What a leader proposes on its own: removing idle sessions and expired keys and leases, raising the feature level
+ * once all members support it, and naming a new history.
+ *
+ * The leader checks once per tick, and again after each batch of a large expiry. Proposals
  * that were refused, or lost in a leader change, are repeated later.
  */
 import {
@@ -8,11 +10,14 @@ import {
   encodeExpireSessions,
   encodeRevokeLease,
   encodeSetFeatureLevel,
+  encodeSetHistoryId,
 } from '@kvorum/core/kv/command.js';
 import { CorruptError } from '@kvorum/core/kv/errors.js';
+import { HISTORY_ID_LEVEL } from '@kvorum/core/kv/feature-level.js';
 import { SESSION_IDLE_MS } from '@kvorum/core/kv/session-codec.js';
 import type { StateMachine } from '@kvorum/core/kv/state-machine.js';
 import type { RawNode } from '@kvorum/core/raft/raw-node.js';
+import { randomId } from '../env/random-ids.js';
 import type { Outbox } from './outbox.js';
 import { type LeaderEntries, PROPOSAL_RESERVE_BYTES } from './proposals/leader-entries.js';
 import type { Replica } from './replica.js';
@@ -24,10 +29,10 @@ export class LeaderTasks {
   readonly #level: FeatureLevelRaiser;
 
   /** @param ownLevel the newest feature level that this node supports */
-  constructor(replica: Replica, entries: LeaderEntries, ownLevel: number) {
+  constructor(replica: Replica, entries: LeaderEntries, ownLevel: number, random: () => number) {
     this.#sessions = new SessionExpiry(replica, entries);
     this.#keys = new KeyExpiry(replica, entries);
-    this.#level = new FeatureLevelRaiser(replica, entries, ownLevel);
+    this.#level = new FeatureLevelRaiser(replica, entries, ownLevel, random);
   }
 
   /** Called once a tick. */
@@ -35,6 +40,11 @@ export class LeaderTasks {
     this.#sessions.tick(nowMs);
     this.#keys.tick();
     this.#level.tick();
+  }
+
+  /** Called once a turn, before the commands of clients are proposed. */
+  beforeProposals(): void {
+    this.#level.beginTerm();
   }
 
   /** Called once a turn, after entries were applied. */
@@ -141,13 +151,15 @@ export class KeyExpiry {
 /** The replica, and the feature levels of its members. */
 export interface LevelledReplica extends Pick<Replica, 'isLeader'> {
   readonly raw: Pick<RawNode, 'id' | 'term' | 'confState' | 'basicStatus'>;
-  readonly machine: Pick<StateMachine, 'featureLevel' | 'appliedTerm'> | undefined;
+  readonly machine: Pick<StateMachine, 'featureLevel' | 'historyId'> | undefined;
   readonly outbox: Pick<Outbox, 'featureLevelOf'>;
 }
 
 /**
  * Raises the feature level of the shard once every member, voter or learner, is connected and supports a higher one. A
  * member that is away never counts as upgraded, because it may return with an older version.
+ *
+ * From level 4 on, it also draws an id for a history that has none: a new, restored, recovered or upgraded one.
  */
 export class FeatureLevelRaiser {
   /** What this replica has proposed as leader of that term; its log keeps the entry as long as it leads. */
@@ -155,31 +167,48 @@ export class FeatureLevelRaiser {
   readonly #replica: LevelledReplica;
   readonly #entries: Pick<LeaderEntries, 'propose'>;
   readonly #ownLevel: number;
+  readonly #random: () => number;
+  #begunTerm = 0;
 
   /** @param ownLevel the newest level that this node supports */
-  constructor(replica: LevelledReplica, entries: Pick<LeaderEntries, 'propose'>, ownLevel: number) {
+  constructor(
+    replica: LevelledReplica,
+    entries: Pick<LeaderEntries, 'propose'>,
+    ownLevel: number,
+    random: () => number,
+  ) {
     this.#replica = replica;
     this.#entries = entries;
     this.#ownLevel = ownLevel;
+    this.#random = random;
+  }
+
+  /** A new leader does not wait for its next tick, so that no client sees a new history without its id. */
+  beginTerm(): void {
+    const { raw, isLeader } = this.#replica;
+    if (!isLeader || raw.term === this.#begunTerm) return;
+    this.#begunTerm = raw.term;
+    this.tick();
   }
 
   tick(): void {
     const { raw, machine, isLeader } = this.#replica;
-    const { featureLevel = this.#ownLevel, appliedTerm = 0 } = machine ?? {};
-    // Before an entry of its own term is applied, an earlier leader's raise may still be pending.
-    if (featureLevel >= this.#ownLevel || !isLeader || appliedTerm !== raw.term) return;
-    const level = this.#levelOfAll();
-    if (level <= featureLevel || (this.#proposed.term === raw.term && this.#proposed.level >= level)) return;
-    if (typeof this.#entries.propose([[encodeSetFeatureLevel(level)]], true) === 'object') {
-      this.#proposed = { term: raw.term, level };
-    }
+    if (!isLeader || machine === undefined) return;
+    const { featureLevel, historyId } = machine;
+    const level = featureLevel >= this.#ownLevel ? featureLevel : Math.max(featureLevel, this.#levelOfAll());
+    const needsId = level >= HISTORY_ID_LEVEL && historyId === 0;
+    const isProposed = this.#proposed.term === raw.term && this.#proposed.level >= level;
+    if (isProposed || (level === featureLevel && !needsId)) return;
+    const commands = level === featureLevel ? [] : [encodeSetFeatureLevel(level)];
+    if (needsId) commands.push(encodeSetHistoryId(randomId(this.#random())));
+    if (typeof this.#entries.propose([commands], true) === 'object') this.#proposed = { term: raw.term, level };
   }
 
   /** The newest level that all members support; 0 while unknown. */
   #levelOfAll(): number {
     const { raw, outbox } = this.#replica;
     const { pendingConfIndex, applied } = raw.basicStatus();
-    // A pending change may add a member whose level is unknown.
+    // A pending change may add a member whose level is unknown. Entries of earlier terms count as such.
     if (pendingConfIndex > applied) return 0;
     const { voters, votersOutgoing, learners } = raw.confState();
     const others = [...voters, ...votersOutgoing, ...learners].filter((id) => id !== raw.id);

@@ -90,7 +90,7 @@ export class Replica {
     this.#appliedMembership = new AppliedMembership(membershipDeps, meta.confState);
     this.#entries = new LeaderEntries(this, clock);
     this.proposer = new Proposer(this, this.#entries, options);
-    this.#leaderTasks = new LeaderTasks(this, this.#entries, options.featureLevelMax);
+    this.#leaderTasks = new LeaderTasks(this, this.#entries, options.featureLevelMax, random);
     // Longer than any round of a live leader: a new leader restarts the attempt.
     this.reads = new ReadQueue(options.electionTicks, options.queueCommandsMax);
     this.#rounds = new ReadRounds({ clock, raw, reads: this.reads, outbox, metrics }, options.leaderLease);
@@ -181,6 +181,7 @@ export class Replica {
   /** One turn: passes waiting input to the core, and its output on. Returns what the log must write. */
   turn(): AppendUpdate[] {
     if (this.role.isSilent) return [];
+    if (this.isServing) this.#leaderTasks.beforeProposals();
     // On a leader, commands that arrive while the last write is being synced become one batch.
     if (!this.isLeader || !this.appender.isSyncing) this.proposer.flush();
     if (this.leader !== undefined) this.#rounds.begin();

@@ -58,6 +58,11 @@ export interface GetServersResponse {
    * expiring keys, and may write such a key without expiry.
    */
   readonly featureLevel: number;
+  /**
+   * A random id that changes when the cluster is restored, recovered or emptied; 0 if this node knows none yet. Send it
+   * as the metadata `kvorum-history-id`: another history then refuses the call with the code HISTORY_CHANGED.
+   */
+  readonly historyId: number;
 }
 
 const emptyGetServersResponse: GetServersResponse = {
@@ -65,6 +70,7 @@ const emptyGetServersResponse: GetServersResponse = {
   clusterId: 0n,
   term: 0,
   featureLevel: 0,
+  historyId: 0,
 };
 
 export function encodeGetServersResponse(message: Init<GetServersResponse>): Uint8Array {
@@ -73,6 +79,7 @@ export function encodeGetServersResponse(message: Init<GetServersResponse>): Uin
 
 /** Writes the fields in descending order, as ProtoWriter requires. */
 export function writeGetServersResponse(writer: ProtoWriter, message: Init<GetServersResponse>): void {
+  if (message.historyId) writer.uint64Number(40, message.historyId);
   if (message.featureLevel) writer.uint32(32, message.featureLevel);
   if (message.term) writer.uint64Number(24, message.term);
   if (message.clusterId) writer.fixed64(17, message.clusterId);
@@ -88,6 +95,7 @@ export function readGetServersResponse(reader: ProtoReader, base: GetServersResp
   let clusterId = base.clusterId;
   let term = base.term;
   let featureLevel = base.featureLevel;
+  let historyId = base.historyId;
   while (reader.at < reader.end) {
     const tag = reader.tag();
     switch (tag) {
@@ -95,10 +103,11 @@ export function readGetServersResponse(reader: ProtoReader, base: GetServersResp
       case 17: clusterId = reader.fixed64(); break;
       case 24: term = reader.uint64Number(); break;
       case 32: featureLevel = reader.uint32(); break;
+      case 40: historyId = reader.uint64Number(); break;
       default: reader.skip(tag);
     }
   }
-  return { servers, clusterId, term, featureLevel };
+  return { servers, clusterId, term, featureLevel, historyId };
 }
 
 export interface Server {

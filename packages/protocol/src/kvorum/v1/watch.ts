@@ -101,12 +101,15 @@ export interface WatchResponse {
    * be delivered.
    */
   readonly revision: number;
+  /** Only in the first response: the history that the revisions belong to, as in GetServersResponse. */
+  readonly historyId: number;
 }
 
 const emptyWatchResponse: WatchResponse = {
   events: [],
   isFragment: false,
   revision: 0,
+  historyId: 0,
 };
 
 export function encodeWatchResponse(message: Init<WatchResponse>): Uint8Array {
@@ -115,6 +118,7 @@ export function encodeWatchResponse(message: Init<WatchResponse>): Uint8Array {
 
 /** Writes the fields in descending order, as ProtoWriter requires. */
 export function writeWatchResponse(writer: ProtoWriter, message: Init<WatchResponse>): void {
+  if (message.historyId) writer.uint64Number(56, message.historyId);
   if (message.revision) writer.uint64Number(48, message.revision);
   if (message.isFragment) writer.bool(16, message.isFragment);
   if (message.events) writer.messages(10, message.events, writeWatchEvent);
@@ -128,16 +132,18 @@ export function readWatchResponse(reader: ProtoReader, base: WatchResponse = emp
   const events: WatchEvent[] = base === emptyWatchResponse ? [] : (base.events as WatchEvent[]);
   let isFragment = base.isFragment;
   let revision = base.revision;
+  let historyId = base.historyId;
   while (reader.at < reader.end) {
     const tag = reader.tag();
     switch (tag) {
       case 10: events.push(reader.item().message(readWatchEvent)); break;
       case 16: isFragment = reader.bool(); break;
       case 48: revision = reader.uint64Number(); break;
+      case 56: historyId = reader.uint64Number(); break;
       default: reader.skip(tag);
     }
   }
-  return { events, isFragment, revision };
+  return { events, isFragment, revision, historyId };
 }
 
 export interface WatchEvent {

@@ -30,7 +30,7 @@ import { WatchStreams } from './watch.js';
 
 export interface GrpcFaceDeps {
   readonly kv: KvService;
-  readonly info: Pick<NodeInfo, 'status'>;
+  readonly info: Pick<NodeInfo, 'status' | 'historyId'>;
   readonly clock: Clock;
   readonly log: Log;
   readonly metrics: GrpcMetrics;
@@ -59,7 +59,7 @@ export class GrpcFace {
   constructor(deps: GrpcFaceDeps, { drainTimeoutMs }: GrpcFaceOptions) {
     this.#deps = deps;
     const { kv, clock, log } = deps;
-    this.#watches = new WatchStreams(kv);
+    this.#watches = new WatchStreams(kv, deps.info);
     this.runtime = createRuntime({
       now: () => clock.nowMs(),
       setTimer: (delayMs, run) => clock.setTimer(delayMs, run),

@@ -26,7 +26,7 @@ export const REVISION_HEADER = 'kvorum-revision';
 
 export interface TableDeps {
   readonly kv: KvService;
-  readonly info: Pick<NodeInfo, 'status'>;
+  readonly info: Pick<NodeInfo, 'status' | 'historyId'>;
   readonly calls: ServedCalls;
   readonly watches: WatchStreams;
 }

@@ -1,14 +1,23 @@
-/** Common parts of every method: deadline, metrics, and public errors as gRPC statuses. */
+/** Common parts of every method: history id, deadline, metrics, and public errors as gRPC statuses. */
 import { type Codec, GrpcError, serverStream, type ServerCall, Status, unary } from '@kvorum/grpc';
 import type { Method } from '@kvorum/grpc';
-import { grpcStatus, type Init, KvorumError, type MessageCodec, type MethodShape, ProtoError } from '@kvorum/protocol';
+import {
+  grpcStatus,
+  historyIdHeader,
+  type Init,
+  KvorumError,
+  type MessageCodec,
+  type MethodShape,
+  ProtoError,
+} from '@kvorum/protocol';
 import type { Clock, Log } from '../../env/env.js';
 import type { GrpcMethodName, GrpcMetrics } from '../../env/node-metrics.js';
+import { checkHistoryId } from '../../service/history-id.js';
 import type { NodeInfo } from '../../service/kv-service.js';
 import { REQUEST_TIMEOUT_MS_MAX } from '../../service/request-checks.js';
 
 export interface ServedCallsDeps {
-  readonly info: Pick<NodeInfo, 'status'>;
+  readonly info: Pick<NodeInfo, 'status' | 'historyId'>;
   readonly clock: Clock;
   readonly log: Log;
   readonly metrics: GrpcMetrics;
@@ -50,6 +59,7 @@ export class ServedCalls {
     return unary(requestCodec(shape.request), responseCodec(shape.response), (request, call) => {
       const startMs = this.#begin();
       try {
+        checkHistoryId(this.#deps.info, call.metadata.get(historyIdHeader));
         const response = answer(request, timeLeft(call.deadlineMs, startMs), call);
         if (!(response instanceof Promise)) return this.#answered(name, startMs, response);
         return response.then(
@@ -72,6 +82,7 @@ export class ServedCalls {
     return serverStream(requestCodec(shape.request), responseCodec(shape.response), (request, call) => {
       const startMs = this.#begin();
       try {
+        checkHistoryId(this.#deps.info, call.metadata.get(historyIdHeader));
         const messages = answer(request, timeLeft(call.deadlineMs, startMs), call);
         return this.#streamed(name, startMs, messages);
       } catch (cause) {

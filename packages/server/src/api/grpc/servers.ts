@@ -16,6 +16,7 @@ export function getServers(info: Pick<NodeInfo, 'status'>): Init<GetServersRespo
     servers: status.members.map((member) => serverOf(member, shard)),
     clusterId: BigInt(`0x${status.clusterId}`),
     term: shard?.term ?? 0,
+    historyId: shard?.historyId ?? 0,
     featureLevel: shard?.featureLevel ?? 0,
   };
 }

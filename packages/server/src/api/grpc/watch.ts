@@ -4,17 +4,19 @@
 import type { ServerCall } from '@kvorum/grpc';
 import { type Init, KvorumError } from '@kvorum/protocol';
 import type { WatchRequest, WatchResponse } from '@kvorum/protocol/kvorum/v1/watch.js';
-import type { KvService, Watch, WatchOptions } from '../../service/kv-service.js';
+import type { KvService, NodeInfo, Watch, WatchOptions } from '../../service/kv-service.js';
 import { checkKeyspace } from './requests.js';
 import { responsesOf } from './watch-responses.js';
 
 /** The watches of all connections. */
 export class WatchStreams {
   readonly #kv: Pick<KvService, 'watch'>;
+  readonly #info: Pick<NodeInfo, 'historyId'>;
   readonly #open = new Set<() => void>();
   #isStopping = false;
 
-  constructor(kv: Pick<KvService, 'watch'>) {
+  constructor(kv: Pick<KvService, 'watch'>, info: Pick<NodeInfo, 'historyId'>) {
+    this.#info = info;
     this.#kv = kv;
   }
 
@@ -47,7 +49,7 @@ export class WatchStreams {
     signal.addEventListener('abort', close);
     if (signal.aborted || this.#isStopping) close();
     try {
-      yield { revision: watch.fromRevision - 1 };
+      yield { revision: watch.fromRevision - 1, historyId: this.#info.historyId() };
       for await (const batch of watch.batches) yield* responsesOf(batch);
       if (this.#isStopping) throw new KvorumError('STOPPED', 'the node is stopping; continue on another node');
     } finally {

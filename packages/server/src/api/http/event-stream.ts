@@ -56,7 +56,12 @@ export function progressText(revision: number, id = String(revision)): string {
 /** The last event of a watch that failed. */
 export function failureText(error: KvorumError): string {
   const data = JSON.stringify(errorBody(error));
-  return error.code === 'COMPACTED' ? eventText('compacted', ENDED_ID, data) : eventText('failure', undefined, data);
+  return eventText(error.code === 'COMPACTED' ? 'compacted' : 'failure', isFinal(error) ? ENDED_ID : undefined, data);
+}
+
+/** Whether there is nothing to resume from after this failure. */
+export function isFinal({ code }: KvorumError): boolean {
+  return code === 'COMPACTED' || code === 'HISTORY_CHANGED';
 }
 
 /** Assigns ids to the events of one watch. */

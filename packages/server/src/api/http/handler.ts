@@ -1,9 +1,10 @@
 /** Routes a request to its function, for all versions of HTTP. */
 import { IncomingMessage } from 'node:http';
 import type { Socket } from 'node:net';
-import { KvorumError } from '@kvorum/protocol';
+import { historyIdHeader, KvorumError } from '@kvorum/protocol';
 import type { ClusterService } from '../../membership/cluster-service.js';
 import type { NodeRunner } from '../../membership/node-runner.js';
+import { checkHistoryId } from '../../service/history-id.js';
 import type { KvService, NodeInfo } from '../../service/kv-service.js';
 import type { CallTracer } from '../tracing/call-tracer.js';
 import { traceRequest } from '../tracing/traced-requests.js';
@@ -69,6 +70,7 @@ export function createRequestHandler(deps: HandlerDeps, options: HandlerOptions)
       if (!isOpsPath(path)) refuseForeignHost(request, mayWrite, options.hostNames);
       if (mayWrite) checkContentHeaders(request.headers);
       if (!isOneKey(request, path, query)) refuseConditions(request.headers, { path, query, mayWrite });
+      checkHistoryId(info, request.headers[historyIdHeader]?.toString());
       if (path === '/' || path === UI_PATH || path.startsWith(`${UI_PATH}/`)) serveUi(exchange, path);
       else if (options.opsOnly) {
         if (isLook(path) && request.method === 'GET')

@@ -33,6 +33,8 @@ export const WATCH_HEARTBEAT_MS = 15_000;
 export const WATCH_RETRY_MS = 1_000;
 /** At a stop: time for a watch's reader to take what was sent before its connection is closed. */
 export const WATCH_STOP_MS = 1_000;
+/** Default for the watches of a node over HTTP. */
+export const WATCH_STREAMS_MAX = 5_000;
 /** Maximum number of open `/cluster/live` streams, and the time between their events. */
 export const LIVE_STREAMS_MAX = 100;
 export const LIVE_MS = 1_000;

@@ -4,6 +4,7 @@
  */
 import { KvorumError } from '@kvorum/protocol';
 import type { Clock, Timer } from '../../env/env.js';
+import type { HttpMetrics } from '../../env/node-metrics.js';
 import type { ClusterService } from '../../membership/cluster-service.js';
 import { eventStreamHeaders, RETRY_LINE } from './event-stream.js';
 import type { Exchange } from './exchange.js';
@@ -12,6 +13,7 @@ import { LIVE_MS, LIVE_STREAMS_MAX } from './limits.js';
 export interface LiveStreamsDeps {
   readonly cluster: ClusterService;
   readonly clock: Clock;
+  readonly metrics: Pick<HttpMetrics, 'openDashboards'>;
 }
 
 export class LiveStreams {
@@ -32,7 +34,10 @@ export class LiveStreams {
     exchange.begin(200, [...eventStreamHeaders]);
     exchange.response.write(RETRY_LINE);
     this.#open.add(exchange);
-    exchange.response.on('close', () => this.#open.delete(exchange));
+    this.#deps.metrics.openDashboards += 1;
+    exchange.response.on('close', () => {
+      if (this.#open.delete(exchange)) this.#deps.metrics.openDashboards -= 1;
+    });
     if (this.#timer === undefined) void this.#tell();
   }
 

@@ -1,4 +1,5 @@
 /** Options of the HTTP interface, with defaults and ranges. */
+import { WATCH_STREAMS_MAX } from './limits.js';
 import type { HostNames } from './foreign-page.js';
 import { clientPortDefault, KvorumError } from '@kvorum/protocol';
 
@@ -16,7 +17,7 @@ export const httpOptionRanges = {
   /** Open connections; further ones are closed at once. */
   connectionsMax: { standard: 10_000, min: 1, max: 1_000_000 },
   /** Watches over HTTP; each takes a connection, and some must remain for others. */
-  watchStreamsMax: { standard: 5_000, min: 1, max: 1_000_000 },
+  watchStreamsMax: { standard: WATCH_STREAMS_MAX, min: 1, max: 1_000_000 },
   /** Time limit for the headers of a request. */
   headersTimeoutMs: { standard: 10_000, min: 100, max: 600_000 },
   /** Time limit for a whole request to arrive. */

@@ -4,12 +4,15 @@
  */
 import { errorTable, KvorumError, keyBytesMax } from '@kvorum/protocol';
 import type { Clock, Timer } from '../../env/env.js';
+import type { HttpMetrics } from '../../env/node-metrics.js';
+import { historyChanged } from '../../service/history-id.js';
 import type { KvService, Watch, WatchOptions } from '../../service/kv-service.js';
 import {
   EventTexts,
   eventStreamHeaders,
   failureText,
   HEARTBEAT,
+  isFinal,
   progressText,
   readEventId,
   type Resumption,
@@ -25,6 +28,8 @@ import { weightOf } from './request-headers.js';
 const keyNames: readonly QueryName[] = ['watch', 'from', 'prev', 'timeout'];
 const prefixNames: readonly QueryName[] = ['prefix', ...keyNames];
 
+const EVENT_ID = 'Last-Event-ID';
+
 /** The requested watch. */
 interface Asked {
   readonly options: WatchOptions;
@@ -35,8 +40,9 @@ interface Asked {
 }
 
 export interface WatchStreamsDeps {
-  readonly kv: Pick<KvService, 'watch'>;
+  readonly kv: Pick<KvService, 'watch' | 'count'>;
   readonly clock: Clock;
+  readonly metrics: Pick<HttpMetrics, 'openWatches'>;
 }
 
 /** All watches of an HTTP server. */
@@ -48,8 +54,8 @@ export class HttpWatches {
   #heartbeats: Timer | undefined;
   #cut: Timer | undefined;
 
-  constructor({ kv, clock }: WatchStreamsDeps, { watchStreamsMax }: { readonly watchStreamsMax: number }) {
-    this.#deps = { kv, clock };
+  constructor({ kv, clock, metrics }: WatchStreamsDeps, { watchStreamsMax }: { readonly watchStreamsMax: number }) {
+    this.#deps = { kv, clock, metrics };
     this.#watchStreamsMax = watchStreamsMax;
   }
 
@@ -94,11 +100,12 @@ export class HttpWatches {
 
   #add(stream: WatchStream, { response }: Exchange): void {
     this.#open.add(stream);
+    this.#deps.metrics.openWatches += 1;
     this.#heartbeats ??= this.#deps.clock.setInterval(WATCH_HEARTBEAT_MS, () => {
       for (const each of this.#open) each.beat();
     });
     response.on('close', () => {
-      this.#open.delete(stream);
+      if (this.#open.delete(stream)) this.#deps.metrics.openWatches -= 1;
       stream.leave();
       if (this.#open.size > 0) return;
       this.#heartbeats?.cancel();
@@ -125,9 +132,10 @@ class WatchStream {
   }
 
   /** Never rejects. */
-  async run(kv: Pick<KvService, 'watch'>): Promise<void> {
+  async run(kv: WatchStreamsDeps['kv']): Promise<void> {
     const { resumption, options } = this.#asked;
     try {
+      if (resumption !== undefined && this.#asked.field === EVENT_ID) await checkWasSent(kv, resumption, options);
       const watch = await kv.watch(options);
       this.#watch = watch;
       if (this.#exchange.isGone) return;
@@ -149,7 +157,7 @@ class WatchStream {
     const { response, request, isGone } = this.#exchange;
     if (isGone) return;
     const error = this.#named(this.#exchange.publicError(cause));
-    const isSentAsEvent = errorTable[error.code].retryable || error.code === 'COMPACTED';
+    const isSentAsEvent = errorTable[error.code].retryable || isFinal(error);
     if (!response.headersSent && !(isSentAsEvent && isEventSource(request.headers.accept))) {
       this.#exchange.fail(error);
       return;
@@ -247,8 +255,16 @@ function readRequest(exchange: Exchange, keyText: string, queryText: string | un
       connection: socket,
     },
     resumption,
-    field: resumed === undefined ? 'from' : 'Last-Event-ID',
+    field: resumed === undefined ? 'from' : EVENT_ID,
   };
+}
+
+/** An event id has no history id. But if its revision does not exist yet, it is from another history. */
+async function checkWasSent(kv: WatchStreamsDeps['kv'], resumption: Resumption, options: WatchOptions): Promise<void> {
+  const sent = resumption.fromRevision - (resumption.skipped === 0 ? 1 : 0);
+  if ((await kv.count({ consistency: 'serializable' })).revision >= sent) return;
+  const { revision } = await kv.count({ timeoutMs: options.timeoutMs });
+  if (revision < sent) throw historyChanged(`${EVENT_ID} names revision ${sent}, but the newest one is ${revision}`);
 }
 
 function resumptionFrom(fromRevision: number): Resumption {

@@ -3,8 +3,7 @@
  *
  * Log indexes, terms and revisions are raised far above all that the lost nodes can have used, and every earlier
  * revision is compacted. So a client that has seen lost writes never mistakes a new revision for a known one: its watch
- * ends with COMPACTED and it reads again. New sessions cannot get the id of a lost one either, because ids come from
- * indexes.
+ * ends with COMPACTED and it reads again. Clients that know the history id learn of the change at once.
  */
 import { encodeCompact } from '@kvorum/core/kv/command.js';
 import { buildBatch } from '@kvorum/core/kv/entry-codec.js';
@@ -47,6 +46,8 @@ export async function beginEpoch(
     // Clients trust the servers with the highest term that they know, which may be one that only the lost nodes had.
     appliedTerm: Math.max(last.appliedTerm, left.log.hardState.term) + raiseBy,
     currentRevision: last.currentRevision + raiseBy,
+    // The first leader draws a new one.
+    historyId: 0,
     confState,
   };
   await target.commit({ puts: [], deletes: [], meta: encodeMeta(meta) });

@@ -35,6 +35,8 @@ export class FakeNodeInfo implements NodeInfo {
           liveBytes: 700,
           historyBytes: 300,
           featureLevel: 2,
+          historyId: 0,
+
           chainHash: '0000000000000001',
           contentHash: '0000000000000002',
           corruption: undefined,
@@ -74,6 +76,10 @@ export class FakeNodeInfo implements NodeInfo {
   checkReady(): Promise<void> {
     this.readyChecks += 1;
     return this.notReady === undefined ? Promise.resolve() : Promise.reject(this.notReady);
+  }
+
+  historyId(): number {
+    return this.status().shards[0]?.historyId ?? 0;
   }
 
   isLive(): boolean {

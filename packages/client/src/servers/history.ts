@@ -1,0 +1,24 @@
+/**
+ * The history that a client works with. A cluster begins a new one when it is created, restored or recovered. Revisions,
+ * sessions and leases mean something only in the history that gave them out.
+ */
+import { ClientError, type ClientErrorDetails } from '../base/errors.js';
+
+/** Compare by identity: a client gets a new object when it moves to another history. */
+export interface History {
+  /** 0 until a server has sent one. Servers below feature level 4 have none, so the first id is no change. */
+  id: number;
+}
+
+/** Ends what belonged to the earlier history. @param consequence what that means for the caller, and what to do */
+export function historyChanged(consequence: string, details?: ClientErrorDetails): ClientError {
+  const message = `the cluster was restored from a backup, recovered or emptied, so ${consequence}`;
+  return new ClientError('HISTORY_CHANGED', message, details);
+}
+
+export function isHistoryChanged(error: unknown): boolean {
+  return error instanceof ClientError && error.code === 'HISTORY_CHANGED';
+}
+
+/** For reads at a revision. */
+export const REVISION_IS_VOID = 'the revision of this read no longer means the same data; start the read again';

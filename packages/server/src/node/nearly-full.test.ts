@@ -1,0 +1,45 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { SESSIONS_MAX } from '@kvorum/core/kv/session-codec.js';
+import { waitFor } from '../testing/cluster.js';
+import { nearlyFullWarnings, type Usage } from './nearly-full.js';
+import { startNode } from './start.js';
+
+const memory = { storage: 'memory', clientAddress: '127.0.0.1:0', peerAddress: '127.0.0.1:0' } as const;
+
+test('each resource is reported from nine tenths of its limit on', () => {
+  const from: Usage = { sessions: 9e3, leases: 9e5, connections: 45, watches: 9e4, httpWatches: 4_500, dashboards: 90 };
+  for (const [name, count] of Object.entries(from)) {
+    assert.deepEqual(nearlyFullWarnings({ [name]: count - 1 }, 50), []);
+    assert.match(
+      nearlyFullWarnings({ [name]: count }, 50).join('\n'),
+      new RegExp(`^${count} of \\d+ .* in use\\. [^\n]+$`),
+    );
+  }
+});
+
+test('sessions that nobody closes never block a new client, and health reports them', async (t) => {
+  const node = await startNode(memory);
+  t.after(() => node.close());
+  const first = await node.kv.openSession();
+  for (let opened = 0; opened < SESSIONS_MAX; opened += 1_000)
+    await Promise.all(Array.from({ length: 1_000 }, () => node.kv.openSession()));
+  await assert.rejects(node.kv.keepSession(first.id), { code: 'SESSION_EXPIRED' });
+  assert.match((await node.cluster.health()).warnings.join('\n'), /10000 of 10000 client sessions are in use/);
+});
+
+test('health counts connections and dashboards while they are open', async (t) => {
+  const node = await startNode({ ...memory, maxConnections: 100 });
+  t.after(() => node.close());
+  await node.ready();
+  const gone = new AbortController();
+  const open = () => fetch(`http://${node.clientAddress}/cluster/live`, { signal: gone.signal });
+  const streams = await Promise.all(Array.from({ length: 90 }, open));
+  assert.deepEqual(
+    (await node.cluster.health()).warnings.map((warning) => /\d+ of \d+ \w+ connections/.exec(warning)?.[0]),
+    ['90 of 100 client connections', '90 of 100 dashboard connections'],
+  );
+  assert.ok(streams.every(({ ok }) => ok));
+  gone.abort();
+  await waitFor(() => node.status().warnings.length === 0 || undefined, 'the warnings to end');
+});

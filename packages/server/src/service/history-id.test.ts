@@ -1,0 +1,58 @@
+import assert from 'node:assert/strict';
+import { test, type TestContext } from 'node:test';
+import { startNode } from '../node/start.js';
+import { checkHistoryId } from './history-id.js';
+
+async function start(t: TestContext) {
+  const node = await startNode({ storage: 'memory', clientAddress: '127.0.0.1:0', peerAddress: '127.0.0.1:0' });
+  t.after(() => node.close());
+  return node;
+}
+
+test('a request passes only without an id, or with that of the node', () => {
+  for (const [own, claimed, code] of [
+    [7, undefined, undefined],
+    [0, undefined, undefined],
+    [7, '7', undefined],
+    [7, '8', 'HISTORY_CHANGED'],
+    [0, '8', 'UNAVAILABLE'],
+    [0, '0', 'INVALID_ARGUMENT'],
+    [7, '', 'INVALID_ARGUMENT'],
+    [7, '7, 8', 'INVALID_ARGUMENT'],
+  ] as const) {
+    const check = (): void => checkHistoryId({ historyId: () => own }, claimed);
+    if (code === undefined) assert.equal(check(), undefined);
+    else assert.throws(check, { code });
+  }
+});
+
+test('two new clusters share no id of a history, a session or a lease, even in their first moment', async (t) => {
+  const ids = await Promise.all(
+    [1, 2].map(async () => {
+      const node = await start(t);
+      const [session, lease] = await Promise.all([node.kv.openSession(), node.kv.grantLease(60_000)]);
+      assert.ok(Number.isSafeInteger(session.id) && lease.id < 2n ** 63n);
+      assert.equal(node.status().shards.find(({ keyspace }) => keyspace === 'default')?.revision, 1);
+      return [node.historyId(), session.id, Number(lease.id)];
+    }),
+  );
+  assert.equal(new Set([0, ...ids.flat()]).size, 7);
+});
+
+test('over HTTP, another history is refused before anything runs, and so is an event id from its future', async (t) => {
+  const node = await start(t);
+  await node.ready();
+  const url = `http://${node.clientAddress}/kv/a`;
+  const put = (id: number) => fetch(url, { method: 'PUT', body: 'x', headers: { 'Kvorum-History-Id': String(id) } });
+  const refused = await put(1);
+  assert.equal(refused.status, 409);
+  assert.match(await refused.text(), /"code":"HISTORY_CHANGED".*"mayHaveHappened":false/);
+  assert.equal((await node.get('a')).kv, undefined);
+  assert.equal((await put(node.historyId())).ok, true);
+
+  const resumed = await fetch(`${url}?watch`, { headers: { 'Last-Event-ID': '3', Accept: 'text/event-stream' } });
+  const text = await resumed.text();
+  assert.match(text, /event: failure\n.*HISTORY_CHANGED/s);
+  const again = await fetch(`${url}?watch`, { headers: { 'Last-Event-ID': /^id: (.*)$/m.exec(text)?.[1] ?? '' } });
+  assert.equal(again.status, 204);
+});
