@@ -4,6 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
+import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 
 const STARTED = /kvorum node (\d+) (?:has started|is ready)/;
@@ -55,7 +56,8 @@ export const scenes = {
     await Promise.all([recovered.stop(), joined.stop()]);
 
     carry(first, 'kvorum.backup', fifth);
-    await restore(fifth, docs);
+    await fifth.run(docs.line('cli: kvorum restore'));
+    await restore(all.slice(0, 3), docs);
   },
 
   async 'the demo'({ machine, line }) {
@@ -162,14 +164,16 @@ async function changeKey(here, { line, shown }) {
   return here.run('cat new.key');
 }
 
-async function restore(here, { line }) {
-  delete here.env.KVORUM_GOSSIP_KEYS;
-  await here.run(line('cli: kvorum restore'));
-  await here.run(line('operations: kvorum restore'));
-  const node = await serve(here, line('operations: kvorum serve --data-dir DIR'), 'localhost');
-  await here.until('curl -fsS localhost:2379/cluster/members', /"voter"/);
-  await node.stop();
-  await here.run(line('operations: kvorum recover'));
+/** The first machine has the backup. */
+async function restore(machines, docs) {
+  const [first, ...others] = machines;
+  for (const { data } of machines) rmSync(join(data, 'var/lib/kvorum'), { recursive: true });
+  await first.run(docs.line('operations: kvorum restore'));
+  const nodes = [await startOneOfThree(first, docs)];
+  for (const machine of others) nodes.push(await startOneOfThree(machine, docs));
+  await hasThreeVoters(first);
+  for (const machine of machines) await machine.until(`curl -fsS ${machine.host}:2379/kv/hello`, /world/);
+  await Promise.all(nodes.map(({ node }) => node.stop()));
 }
 
 /** Starts a node, and waits until it serves the key that the three machines stored. */
