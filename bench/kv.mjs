@@ -165,7 +165,7 @@ function benchLeases() {
   while (machine.leaseCount > 0) {
     let commands = [];
     turn(() => {
-      commands = machine.due(1_000, 1_000).leases.map((id) => encodeRevokeLease(id, 1));
+      commands = machine.due({ shardMs: 1_000, keyMs: 1_000 }, 1_000).leases.map((id) => encodeRevokeLease(id, 1));
     });
     for (let at = 0; at < commands.length; at += 100) {
       const entry = buildBatch({ ...header, shardTimeMs: 1_000 }, commands.slice(at, at + 100));

@@ -1,6 +1,6 @@
 /**
- * All deadlines of a shard in a binary heap, earliest first. A deadline belongs to a row of the store, {main, sub}: the
- * record of a key that expires, or the row of a lease (then main is 0).
+ * The deadlines of a shard's keys, or of its leases, in a binary heap, earliest first. A deadline belongs to a row of
+ * the store, {main, sub}: the record of a key that expires, or the row of a lease (then main is 0).
  *
  * A deadline is identified by its slot, a number from 1 on, which does not change when the deadline does. Everything is
  * in typed arrays: 28 bytes per deadline, and no objects for the garbage collector.
@@ -9,7 +9,7 @@ import type { Revision } from './revision.js';
 
 const FIRST_CAPACITY = 1 << 10;
 
-/** Deadlines in ms of shard time. */
+/** Deadlines in ms, all by the same clock. */
 export class Deadlines {
   #count = 0;
   /** Slots in heap order. */

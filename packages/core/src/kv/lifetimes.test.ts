@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
 import {
+  encodeAdvanceKeyTime,
   encodeDelete,
   encodeGrantLease,
   encodeIncrement,
@@ -11,7 +12,7 @@ import {
   encodeSetFeatureLevel,
 } from './command.js';
 import { buildBatch } from './entry-codec.js';
-import { LIFETIMES_LEVEL } from './feature-level.js';
+import { KEY_TIME_LEVEL, LIFETIMES_LEVEL } from './feature-level.js';
 import type { Outcome } from './outcome.js';
 import type { Row } from './read-types.js';
 import type { StateMachine } from './state-machine.js';
@@ -94,6 +95,7 @@ const step = fc.oneof(
   },
   { weight: 1, arbitrary: fc.record({ kind: fc.constantFrom('keep' as const, 'revoke' as const), id: lease }) },
   { weight: 3, arbitrary: fc.record({ kind: fc.constant('wait' as const), ms: fc.nat(40) }) },
+  { weight: 2, arbitrary: fc.record({ kind: fc.constant('advance' as const), ms: fc.integer({ min: -20, max: 60 }) }) },
   { weight: 3, arbitrary: fc.record({ kind: fc.constant('expire' as const), isOld: fc.boolean() }) },
   { weight: 2, arbitrary: fc.record({ kind: fc.constantFrom('cut' as const, 'done' as const) }) },
   { weight: 1, arbitrary: fc.record({ kind: fc.constant('crash' as const) }) },
@@ -109,7 +111,7 @@ class Bench {
   #cut: ReturnType<StateMachine['cutFlush']> | undefined;
 
   constructor() {
-    this.apply(encodeSetFeatureLevel(LIFETIMES_LEVEL));
+    this.apply(encodeSetFeatureLevel(KEY_TIME_LEVEL));
   }
 
   apply(...commands: Uint8Array[]): readonly Outcome[] {
@@ -152,6 +154,10 @@ class Bench {
       case 'wait':
         model.nowMs += next.ms;
         return;
+      case 'advance':
+        this.apply(encodeAdvanceKeyTime(Math.max(0, model.aheadMs + next.ms)));
+        model.aheadMs += Math.max(0, next.ms);
+        return;
       case 'expire':
         return this.#expire(next.isOld ? TERM - 1 : TERM);
       case 'cut':
@@ -176,8 +182,12 @@ class Bench {
     assert.deepEqual(rowsOf(machine), [...model.keys].sort(byKey));
     assert.equal(machine.keyCount, model.keys.size);
     assert.equal(machine.leaseCount, model.leases.size);
-    const deadlines = [...model.keys.values(), ...model.leases.values()].map(({ deadlineMs }) => deadlineMs);
-    assert.equal(machine.nextDeadlineMs, Math.min(Number.POSITIVE_INFINITY, ...deadlines.filter((at) => at > 0)));
+    const firstOf = (all: Iterable<{ readonly deadlineMs: number }>): number =>
+      Math.min(...[...all].map(({ deadlineMs }) => deadlineMs).filter((at) => at > 0));
+    assert.deepEqual(machine.nextDeadlines, {
+      shardMs: firstOf(model.leases.values()),
+      keyMs: firstOf(model.keys.values()),
+    });
     for (const [id, known] of model.leases) {
       assert.deepEqual(machine.lease(id), { id, ...known });
       const attached = [...model.keys].filter(([, { lease: of }]) => of === id).map(([name]) => name);
@@ -219,7 +229,7 @@ class Bench {
   /** Ends what has expired, in one batch, as the leader of `term` does. */
   #expire(term: number): void {
     const { machine, model } = this;
-    const { keys, leases } = machine.due(model.nowMs, 100);
+    const { keys, leases } = machine.due(model.now, 100);
     const expected = model.due();
     assert.deepEqual([new Set(keys.map(text)), new Set(leases)], [new Set(expected.keys), new Set(expected.leases)]);
     if (keys.length + leases.length === 0) return;
@@ -310,7 +320,7 @@ test('thousands of leases reuse the lowest places, and end with all their keys, 
   assert.deepEqual(bench.store.open(options).stateHashes, bench.machine.stateHashes);
   model.nowMs = 5_000;
   for (;;) {
-    const { leases } = bench.machine.due(model.nowMs, 100);
+    const { leases } = bench.machine.due(model.now, 100);
     if (leases.length === 0) break;
     bench.apply(...leases.map((id) => encodeRevokeLease(id, TERM)));
   }

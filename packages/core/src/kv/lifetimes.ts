@@ -17,12 +17,15 @@ interface KeyWithLease {
 
 /** The lifetimes of one shard. Changed by applied entries, and filled when a state is rebuilt. */
 export class Lifetimes {
+  /** Of keys, in key time. */
   readonly deadlines = new Deadlines();
+  /** In shard time. */
+  readonly leaseDeadlines = new Deadlines();
   readonly leaseKeys = new LeaseKeys();
   readonly leases: Leases;
 
   constructor(content: ContentHash) {
-    this.leases = new Leases(content, this.deadlines);
+    this.leases = new Leases(content, this.leaseDeadlines);
   }
 
   /**

@@ -27,6 +27,14 @@ export interface Lease {
   readonly deadlineMs: number;
 }
 
+/** A moment on both clocks of a shard (`meta.ts`), in ms. */
+export interface ShardTimes {
+  /** Leases and sessions end by it. */
+  readonly shardMs: number;
+  /** Keys with a time to live end by it. */
+  readonly keyMs: number;
+}
+
 /** Keys [start, end). */
 export interface KeyRange {
   readonly start: Uint8Array;

@@ -5,11 +5,11 @@
 import { CompactedError, FutureRevisionError } from './errors.js';
 import { cloneBytes, EMPTY_BYTES } from '../base/bytes.js';
 import { gapEndAt } from './gaps.js';
-import type { CountSlice, Due, KeyRange, Pin, RangeOptions, RangeSlice, Row } from './read-types.js';
+import type { CountSlice, Due, KeyRange, Pin, RangeOptions, RangeSlice, Row, ShardTimes } from './read-types.js';
 import { leaseOf, RowReader } from './row-reader.js';
 import { SUB_END } from './revision.js';
 import type { ShardState } from './shard-state.js';
-import { LEASE_ROWS_START, SIDE_ROW_MAIN } from './side-row.js';
+import { LEASE_ROWS_START } from './side-row.js';
 import { ChainWalker } from './version-chain.js';
 
 /** Default limits of a slice. */
@@ -101,18 +101,20 @@ export class Reader {
   }
 
   /** Finds expired keys and leases. */
-  due(nowMs: number, rowsMax: number, keyBytesMax: number): Due {
+  due(now: ShardTimes, rowsMax: number, keyBytesMax: number): Due {
     const { lifetimes, isApplying } = this.#state;
     const keys: Uint8Array[] = [];
-    const leases: bigint[] = [];
+    if (isApplying) return { keys, leases: [] };
+    // Leases first: many expired keys must not delay the end of a lock.
+    const leases = lifetimes.leaseDeadlines
+      .due(now.shardMs, rowsMax)
+      .map(({ sub }) => lifetimes.leases.at(sub - LEASE_ROWS_START).id);
     let bytes = 0;
-    for (const { main, sub } of isApplying ? [] : lifetimes.deadlines.due(nowMs, rowsMax)) {
-      if (main === SIDE_ROW_MAIN) leases.push(lifetimes.leases.at(sub - LEASE_ROWS_START).id);
-      else if (bytes < keyBytesMax) {
-        const { key } = this.#rows.read(this.#state.requireRecord(main, sub));
-        keys.push(cloneBytes(key));
-        bytes += key.length;
-      }
+    for (const { main, sub } of lifetimes.deadlines.due(now.keyMs, rowsMax - leases.length)) {
+      if (bytes >= keyBytesMax) break;
+      const { key } = this.#rows.read(this.#state.requireRecord(main, sub));
+      keys.push(cloneBytes(key));
+      bytes += key.length;
     }
     return { keys, leases };
   }

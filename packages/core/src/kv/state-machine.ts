@@ -14,7 +14,18 @@ import { History, type HistoryOptions, type HistoryRecord } from './history.js';
 import { type Hash64, INITIAL_META, type ShardMeta, type StateHashes } from './meta.js';
 import type { ApplyResult } from './outcome.js';
 import type { RecordStore } from './ports.js';
-import type { CountSlice, Due, KeyRange, Lease, LeaseSlice, Pin, RangeOptions, RangeSlice, Row } from './read-types.js';
+import type {
+  CountSlice,
+  Due,
+  KeyRange,
+  Lease,
+  LeaseSlice,
+  Pin,
+  RangeOptions,
+  RangeSlice,
+  Row,
+  ShardTimes,
+} from './read-types.js';
 import { Reader, SLICE_COST_MAX, SLICE_ROWS_MAX } from './reader.js';
 import type { Revision } from './revision.js';
 import { ShardState } from './shard-state.js';
@@ -173,9 +184,22 @@ export class StateMachine {
     return this.#state.lifetimes.leases.size;
   }
 
-  /** The earliest deadline of a key or lease, in ms of shard time; Infinity without one. */
-  get nextDeadlineMs(): number {
-    return this.#state.lifetimes.deadlines.firstMs;
+  /** The earliest deadline of a lease, and of a key; Infinity without one. */
+  get nextDeadlines(): ShardTimes {
+    const { leaseDeadlines, deadlines } = this.#state.lifetimes;
+    return { shardMs: leaseDeadlines.firstMs, keyMs: deadlines.firstMs };
+  }
+
+  /** Whether there is a lease, or a key with a time to live. */
+  get hasDeadlines(): boolean {
+    const { leaseDeadlines, deadlines } = this.#state.lifetimes;
+    return leaseDeadlines.size + deadlines.size > 0;
+  }
+
+  /** Whether the deadline of any key or lease is at or before `now`. */
+  hasDue(now: ShardTimes): boolean {
+    const { shardMs, keyMs } = this.nextDeadlines;
+    return shardMs <= now.shardMs || keyMs <= now.keyMs;
   }
 
   /** Whether physical compaction has work left. */
@@ -268,12 +292,12 @@ export class StateMachine {
   }
 
   /**
-   * At most `max` keys and leases whose deadline is at or before `nowMs`, and no further keys once these have
+   * At most `max` keys and leases whose deadline is at or before `now`, and no further keys once these have
    * `keyBytesMax` bytes. The leader proposes to end them. Empty while `isApplying`.
    * @throws CorruptError
    */
-  due(nowMs: number, max: number, keyBytesMax = Number.POSITIVE_INFINITY): Due {
-    return this.#reader.due(nowMs, max, keyBytesMax);
+  due(now: ShardTimes, max: number, keyBytesMax = Number.POSITIVE_INFINITY): Due {
+    return this.#reader.due(now, max, keyBytesMax);
   }
 
   lease(id: bigint): Lease | undefined {

@@ -46,11 +46,11 @@ export interface Timer {
 
 /** Time. Timers never fire within the call that creates them. */
 export interface Clock {
-  /** Monotonic milliseconds (with fractions) since an arbitrary start. The only clock for decisions. */
+  /** Monotonic milliseconds (with fractions) since an arbitrary start. The clock for decisions. */
   nowMs(): number;
   /**
-   * Wall-clock milliseconds since 1970. Only for display (logs, `wallClockMs`), never for decisions, because this clock
-   * can jump.
+   * Wall-clock milliseconds since 1970. This clock can jump, so it is for display, and decides only how long a cluster
+   * was stopped (`shard/time/wall-clock.ts`).
    */
   wallMs(): number;
   /** Calls `run` once, after at least `delayMs` (≥ 0). */

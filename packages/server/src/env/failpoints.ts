@@ -62,6 +62,11 @@ export const failpoints = [
   'corruptBeforeRename',
   'corruptBeforeDirSync',
   'corruptAfterDirSync',
+  'clockBeforeWrite',
+  'clockBeforeSync',
+  'clockBeforeRename',
+  'clockBeforeDirSync',
+  'clockAfterDirSync',
   // Moves between a data directory, its folder `next` and removed data.
   'moveBeforeRename',
   'moveBeforeSync',
@@ -112,4 +117,4 @@ export interface Failpoints {
 }
 
 /** The name of a replaced file in the list above. */
-export type ReplacedFile = 'identity' | 'registry' | 'format' | 'current' | 'corrupt';
+export type ReplacedFile = 'identity' | 'registry' | 'format' | 'current' | 'corrupt' | 'clock';

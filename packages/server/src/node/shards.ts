@@ -65,6 +65,7 @@ async function openReplica(
     replicaDeps(node, shard, store),
     {
       ...{ shard, machine, featureLevelMax },
+      hasDeadlines: shard !== SYSTEM_SHARD,
       comparison: deps.comparison ?? { entries: COMPARE_EVERY_ENTRIES, ms: COMPARE_EVERY_MS },
       quietAfterTicks: deps.quietAfterTicks ?? QUIET_AFTER_TICKS_DEFAULT,
       flushPolicy: deps.flushPolicy,
@@ -98,6 +99,7 @@ function replicaOptions({ data, membership, options }: RunningNode) {
   return {
     nodeId,
     isKnownNode: (id: number) => id === nodeId || membership.directory.peers().has(id),
+    tickMs: options.heartbeatMs,
     electionTicks,
     leaderLease: options.linearizableReads === 'lease' ? leaseOptions(options, electionTicks) : undefined,
     inflightMessagesMax: options.maxInflightMessages,

@@ -9,7 +9,7 @@
  */
 import { EMPTY_BYTES } from '@kvorum/core/base/bytes.js';
 import { HISTORY_ID_LEVEL } from '@kvorum/core/kv/feature-level.js';
-import { encodeMeta, type ShardMeta } from '@kvorum/core/kv/meta.js';
+import { encodeMeta, keyTimeOf, type ShardMeta } from '@kvorum/core/kv/meta.js';
 import { hashText } from '@kvorum/core/kv/state-hash.js';
 import { clusterIdOf, founderOf } from '../membership/bootstrap/founder.js';
 import type { Env } from '../env/env.js';
@@ -157,12 +157,16 @@ async function fillStores(
   const { disk, log, failpoints } = env;
   const stores = new StoreGenerations({ disk, kind: storeKind, gate: new FlushGate(), log, failpoints }, storesPath);
   try {
-    const { store } = await stores.open(DEFAULT_SHARD);
+    const target = await stores.open(DEFAULT_SHARD);
+    const { store } = target;
     const content = await installSnapshot(chunks, DEFAULT_SHARD, store, failpoints);
     if (originOf(content) !== originOf(verified)) {
       throw new SnapshotError('SNAPSHOT_DAMAGED', 'another program changed the file during the restore');
     }
     await store.commit({ puts: [], deletes: [], meta: encodeMeta(meta) });
+    // The first start counts the time since the backup as it counts that since a stop.
+    const wallMs = verified.details?.wallClockMs;
+    if (wallMs !== undefined) await target.saveClockReading({ wallMs, keyTimeMs: keyTimeOf(meta) });
   } finally {
     await stores.close();
   }

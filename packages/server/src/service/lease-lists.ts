@@ -57,7 +57,7 @@ export class LeaseLists {
   async *#leasePages(first: number, limit: number): AsyncGenerator<LeasePage> {
     for (let from = first, left = limit; ; await this.#nextTurn()) {
       const slice = this.#reader.machine().leases(from, Math.min(left, PAGE_ITEMS_MAX));
-      const nowMs = this.#reader.shardTimeMs();
+      const nowMs = this.#reader.time().shardMs;
       const leases = slice.leases
         .filter(({ deadlineMs }) => deadlineMs > nowMs)
         .map(({ id, ttlMs, deadlineMs }) => ({ id, ttlMs, remainingMs: deadlineMs - nowMs }));
@@ -82,7 +82,7 @@ export class LeaseLists {
 
   #requireLease(machine: StateMachine, id: bigint): LeaseInfo {
     const lease = machine.lease(id);
-    const remainingMs = lease === undefined ? 0 : lease.deadlineMs - this.#reader.shardTimeMs();
+    const remainingMs = lease === undefined ? 0 : lease.deadlineMs - this.#reader.time().shardMs;
     if (lease === undefined || remainingMs <= 0) throw leaseNotFound();
     return { id, ttlMs: lease.ttlMs, remainingMs };
   }

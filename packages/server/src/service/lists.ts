@@ -3,7 +3,7 @@
  * done in slices of a few milliseconds, so that other work can run in between.
  */
 import { compareBytes, EMPTY_BYTES } from '@kvorum/core/base/bytes.js';
-import type { KeyRange, Pin } from '@kvorum/core/kv/read-types.js';
+import type { KeyRange, Pin, ShardTimes } from '@kvorum/core/kv/read-types.js';
 import type { StateMachine } from '@kvorum/core/kv/state-machine.js';
 import { prefixEnd } from '@kvorum/protocol';
 import type { Clock } from '../env/env.js';
@@ -121,33 +121,33 @@ export class Lists {
   /** The replica's state with the revision to read, pinned. Waits for the deletion of expired keys in the range. */
   async #pinned(options: ListOptions): Promise<Pinned> {
     const pinIn = (machine: StateMachine): Pinned => ({ machine, pin: this.#pin(machine, options.revision) });
-    const pinUnlessExpired = (machine: StateMachine) => this.#expiredByMs(machine, options) ?? pinIn(machine);
-    const drop = (found: Pinned | number): void => {
-      if (typeof found === 'object') found.pin.release();
+    const pinUnlessExpired = (machine: StateMachine) => this.#expiredBy(machine, options) ?? pinIn(machine);
+    const drop = (found: Pinned | ShardTimes): void => {
+      if ('pin' in found) found.pin.release();
     };
     const sinceMs = this.#clock.nowMs();
     const found = await this.#reader.read(options, pinUnlessExpired, drop);
-    if (typeof found === 'object') return found;
-    // A follower's estimate of shard time can go backwards under a new leader.
-    const areDeleted = ({ nextDeadlineMs }: StateMachine): boolean =>
-      nextDeadlineMs > Math.min(found, this.#reader.shardTimeMs());
+    if ('pin' in found) return found;
+    const areDeleted = (machine: StateMachine, { shardMs, keyMs }: ShardTimes): boolean =>
+      !machine.hasDue({ shardMs: Math.min(found.shardMs, shardMs), keyMs: Math.min(found.keyMs, keyMs) });
     return this.#reader.read(await this.#reader.untilExpired(areDeleted, options, sinceMs), pinIn, drop);
   }
 
-  /** The current shard time, if the read would return expired keys and must not; otherwise undefined. */
-  #expiredByMs(machine: StateMachine, options: ListOptions): number | undefined {
-    const hasDeadlines = machine.nextDeadlineMs < Number.POSITIVE_INFINITY;
-    if (!hasDeadlines || options.revision !== undefined || !isLinearizable(options)) return undefined;
-    const nowMs = this.#reader.shardTimeMs();
-    if (machine.nextDeadlineMs > nowMs) return undefined;
+  /** The present time, if the read would return expired keys and must not; otherwise undefined. */
+  #expiredBy(machine: StateMachine, options: ListOptions): ShardTimes | undefined {
+    const now = machine.hasDeadlines ? this.#reader.expiryTime(options) : undefined;
+    if (now === undefined || !machine.hasDue(now)) return undefined;
     // While an entry is only partly applied, the state cannot tell which keys have expired.
-    if (machine.isApplying) return nowMs;
+    if (machine.isApplying) return now;
     const { start, end } = rangeOf(options);
-    const { keys, leases } = this.#reader.now(() => machine.due(nowMs, SLICE_ROWS_MAX, SLICE_BYTES_MAX));
+    const { keys, leases } = this.#reader.now(() => machine.due(now, SLICE_ROWS_MAX, SLICE_BYTES_MAX));
+    const isPart = keys.length === SLICE_ROWS_MAX || keys.reduce((sum, key) => sum + key.length, 0) >= SLICE_BYTES_MAX;
+    // Such a read waits only after a start, when any number of keys may have expired.
+    if (isPart && !isLinearizable(options)) return now;
     const expired = [...keys, ...leases.flatMap((lease) => machine.leaseKeys(lease, start, 1))];
     const isListed = (key: Uint8Array): boolean =>
       compareBytes(key, start) >= 0 && (end === undefined || compareBytes(key, end) < 0);
-    return expired.some(isListed) ? nowMs : undefined;
+    return expired.some(isListed) ? now : undefined;
   }
 
   #pin(machine: StateMachine, revision: number | undefined): Pin {

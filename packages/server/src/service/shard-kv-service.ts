@@ -15,7 +15,7 @@ import {
 import { levelOfCommand } from '@kvorum/core/kv/command-table.js';
 import { FEATURE_LEVEL_MIN, HISTORY_ID_LEVEL, LIFETIMES_LEVEL } from '@kvorum/core/kv/feature-level.js';
 import type { Outcome } from '@kvorum/core/kv/outcome.js';
-import type { Row } from '@kvorum/core/kv/read-types.js';
+import type { Row, ShardTimes } from '@kvorum/core/kv/read-types.js';
 import { SESSION_IDLE_MS, SESSIONS_MAX } from '@kvorum/core/kv/session-codec.js';
 import type { StateMachine } from '@kvorum/core/kv/state-machine.js';
 import { keyAfter, KvorumError } from '@kvorum/protocol';
@@ -69,7 +69,7 @@ import {
   checkPutOptions,
   checkWriteOptions,
 } from './request-checks.js';
-import { copyRow, isLinearizable, ShardReader } from './shard-reader.js';
+import { copyRow, ShardReader } from './shard-reader.js';
 import { stampOf, Transactions } from './transactions.js';
 import { openWatch } from './watch/open-watch.js';
 import { WatchHub } from './watch/watch-hub.js';
@@ -140,26 +140,28 @@ export class ShardKvService implements KvService {
     checkReadOptions(options);
     const { revision, budget } = options;
     const sinceMs = this.#clock.nowMs();
-    const look = (how: ReadOptions): Promise<{ readonly result: GetResult; readonly leftMs: number }> =>
+    const look = (how: ReadOptions): Promise<{ readonly result: GetResult; readonly isExpired: boolean }> =>
       this.#reader.read(how, (machine) => {
         if (budget !== undefined && budget.bytesLeft < 0) throw answerFull();
         const row = this.#reader.now(() => machine.get(key, revision));
         if (budget !== undefined && row !== undefined) budget.bytesLeft -= row.key.length + row.value.length;
         const result = { kv: row === undefined ? undefined : copyRow(row), revision: machine.currentRevision };
-        const deadlineMs = row === undefined || revision !== undefined ? 0 : deadlineOf(row, machine);
-        if (deadlineMs === 0) return { result, leftMs: Number.POSITIVE_INFINITY };
-        const leftMs = deadlineMs - this.#reader.shardTimeMs();
-        const lifetime = row?.deadlineMs === 0 ? { lease: row.lease } : { ttlMs: Math.max(1, leftMs) };
-        return { result: { ...result, ...lifetime }, leftMs };
+        if (row === undefined || revision !== undefined || !hasDeadline(row, machine))
+          return { result, isExpired: false };
+        const lifetime =
+          row.lease === 0n ? { ttlMs: Math.max(1, row.deadlineMs - this.#reader.time().keyMs) } : { lease: row.lease };
+        return { result: { ...result, ...lifetime }, isExpired: isPast(row, machine, this.#reader.expiryTime(how)) };
       });
-    const { result, leftMs } = await look(options);
-    if (leftMs > 0 || !isLinearizable(options)) return result;
+    const { result, isExpired } = await look(options);
+    if (!isExpired) return result;
     // The key has expired, but its delete is not applied yet. This read waits for the delete, so that the key cannot
     // reappear in a later read.
     const { modRevision } = result.kv ?? {};
     const range = { start: key, end: keyAfter(key) };
-    const isDeleted = (machine: StateMachine): boolean =>
-      machine.range(range, { keysOnly: true }).rows[0]?.modRevision !== modRevision;
+    const isDeleted = (machine: StateMachine, now: ShardTimes): boolean => {
+      const [row] = machine.range(range, { keysOnly: true }).rows;
+      return row === undefined || row.modRevision !== modRevision || !isPast(row, machine, now);
+    };
     return (await look(await this.#reader.untilExpired(isDeleted, options, sinceMs))).result;
   }
 
@@ -408,9 +410,15 @@ export class ShardKvService implements KvService {
   }
 }
 
-/** When the key expires by itself or with its lease; 0 if it does not. */
-function deadlineOf({ deadlineMs, lease }: Row, machine: StateMachine): number {
-  return lease === 0n ? deadlineMs : (machine.lease(lease)?.deadlineMs ?? 0);
+/** Below feature level 3, a key could name a lease that does not exist. */
+function hasDeadline({ deadlineMs, lease }: Row, machine: StateMachine): boolean {
+  return lease === 0n ? deadlineMs !== 0 : machine.lease(lease) !== undefined;
+}
+
+/** Whether a key with a deadline, its own or its lease's, has expired. */
+function isPast({ deadlineMs, lease }: Row, machine: StateMachine, now: ShardTimes | undefined): boolean {
+  if (now === undefined) return false;
+  return lease === 0n ? deadlineMs <= now.keyMs : (machine.lease(lease)?.deadlineMs ?? 0) <= now.shardMs;
 }
 
 function deleteCommand(key: Uint8Array, { ifModRevision, ifAbsent, session }: WriteOptions): Uint8Array {

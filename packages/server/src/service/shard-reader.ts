@@ -2,7 +2,7 @@
  * Reads a shard's state according to a request's options: decides when the state can be read, and converts failures.
  */
 import { CorruptError } from '@kvorum/core/kv/errors.js';
-import type { Row } from '@kvorum/core/kv/read-types.js';
+import type { Row, ShardTimes } from '@kvorum/core/kv/read-types.js';
 import type { StateMachine } from '@kvorum/core/kv/state-machine.js';
 import { KvorumError } from '@kvorum/protocol';
 import type { Clock } from '../env/env.js';
@@ -77,25 +77,29 @@ export class ShardReader {
 
   /**
    * Waits until expired keys are deleted, or until the state cannot be read, which the next read then reports. Resolves
-   * with the options for that read, whose timeout is the remaining time.
+   * with the options for that read, whose timeout is the remaining time. `areDeleted` gets the present expiry time,
+   * which can go backwards under a new leader.
    *
    * @param sinceMs when the request began
    */
   async untilExpired(
-    areDeleted: (machine: StateMachine) => boolean,
+    areDeleted: (machine: StateMachine, now: ShardTimes) => boolean,
     options: ReadOptions,
     sinceMs: number,
   ): Promise<ReadOptions> {
     const isDone = (): boolean => {
       const machine = this.#shard.machine();
-      return typeof machine === 'string' || areDeleted(machine);
+      const now = this.expiryTime(options);
+      return typeof machine === 'string' || now === undefined || areDeleted(machine, now);
     };
     const untilMs = sinceMs + this.timeoutMs(options.timeoutMs);
     if (await waitUntil(this.#clock, untilMs, isDone, EXPIRY_LOOK_MS))
       return { ...options, timeoutMs: Math.max(1, Math.ceil(untilMs - this.#clock.nowMs())) };
     throw new KvorumError(
       'TIMEOUT',
-      'the read timed out: a key has expired, and the leader did not confirm that in time; to see the reason: kvorum health',
+      isLinearizable(options)
+        ? 'the read timed out: a key has expired, and the leader did not confirm that in time; to see the reason: kvorum health'
+        : "the read timed out: by this node's clock a key expired while the node was stopped, and no leader has confirmed that; start a majority of the nodes, or read at a revision to get such keys too",
     );
   }
 
@@ -106,8 +110,18 @@ export class ShardReader {
   }
 
   /** The time that decides when keys and leases expire. */
-  shardTimeMs(): number {
-    return this.#shard.shardTimeMs();
+  time(): ShardTimes {
+    return this.#shard.now();
+  }
+
+  /**
+   * The read must not show keys and leases that have expired by this time; undefined if it may show all. A read of old
+   * data may, except for keys that expired while this node was stopped.
+   */
+  expiryTime(options: ReadOptions): ShardTimes | undefined {
+    if (options.revision !== undefined) return undefined;
+    if (isLinearizable(options)) return this.time();
+    return this.#shard.hasCaughtUp() ? undefined : { shardMs: 0, keyMs: this.time().keyMs };
   }
 
   /** The present state. */

@@ -18,6 +18,9 @@ import { confStateOf } from '@kvorum/core/raft/snapshot.js';
 import { FeatureLevelRaiser, KeyExpiry, SESSION_CHECK_MS, SessionExpiry } from './leader-tasks.js';
 import { PROPOSAL_RESERVE_BYTES } from './proposals/leader-entries.js';
 
+/** A time that is the same for keys and leases. */
+const timeOf = (ms: () => number) => ({ now: () => ({ shardMs: ms(), keyMs: ms() }) });
+
 test('only a leader proposes to end idle sessions, once per check, and only if there are any', () => {
   const machine = createStateMachine({ store: EMPTY_STORE });
   const proposed: (readonly (readonly Uint8Array[])[])[] = [];
@@ -25,12 +28,12 @@ test('only a leader proposes to end idle sessions, once per check, and only if t
   let nowMs = 0;
   const replica = {
     machine,
+    time: timeOf(() => nowMs),
     get isLeader() {
       return isLeader;
     },
   };
   const expiry = new SessionExpiry(replica, {
-    shardTimeMs: () => nowMs,
     propose: (batches) => {
       proposed.push(batches);
       return 'full';
@@ -59,9 +62,8 @@ test('while keys or leases can expire, every check writes the time to the log', 
   const machine = createStateMachine({ store: EMPTY_STORE });
   let proposals = 0;
   const expiry = new SessionExpiry(
-    { machine, isLeader: true },
+    { machine, isLeader: true, time: timeOf(() => 0) },
     {
-      shardTimeMs: () => 0,
       propose: () => {
         proposals += 1;
         return 'full';
@@ -75,6 +77,23 @@ test('while keys or leases can expire, every check writes the time to the log', 
   assert.equal(proposals, 2);
 });
 
+test('the nearer the end of a lease, the more often an idle shard writes the time to the log', () => {
+  const machine = createStateMachine({ store: EMPTY_STORE });
+  let nowMs = 0;
+  const written: number[] = [];
+  const apply = (commands: readonly Uint8Array[]): void =>
+    void machine.apply(buildBatch({ shardTimeMs: nowMs, wallClockMs: 0 }, commands), machine.appliedIndex + 1, 1);
+  const propose = (batches: readonly (readonly Uint8Array[])[]) => {
+    written.push(nowMs);
+    apply(batches.flat());
+    return { index: machine.appliedIndex, term: 1 };
+  };
+  const expiry = new SessionExpiry({ machine, isLeader: true, time: timeOf(() => nowMs) }, { propose });
+  apply([encodeGrantLease(1n, 8_000)]);
+  for (; nowMs < 8_000; nowMs += 100) expiry.tick(nowMs);
+  assert.deepEqual(written, [0, 2_000, 3_500, 4_700, 5_700, 6_700, 7_700]);
+});
+
 test('a leader proposes deleting expired keys and leases: in small entries, each once, and again under a new leader', () => {
   const machine = createStateMachine({ store: EMPTY_STORE });
   const apply = (shardTimeMs: number, commands: readonly Uint8Array[]): void => {
@@ -84,6 +103,7 @@ test('a leader proposes deleting expired keys and leases: in small entries, each
   let proposed: (readonly (readonly Uint8Array[])[])[] = [];
   const replica = {
     machine,
+    time: timeOf(() => state.nowMs),
     get isLeader() {
       return state.isLeader;
     },
@@ -95,7 +115,6 @@ test('a leader proposes deleting expired keys and leases: in small entries, each
     guard: { contradicted: () => assert.fail('nothing is corrupt') },
   };
   const expiry = new KeyExpiry(replica, {
-    shardTimeMs: () => state.nowMs,
     propose: (batches) => {
       proposed.push(batches);
       return { index: machine.appliedIndex + 1, term: state.term };
@@ -136,9 +155,8 @@ test('remaining expirations are proposed as soon as the previous entries are app
   const sizes: number[] = [];
   let isFull = false;
   const expiry = new KeyExpiry(
-    { machine, isLeader: true, raw: { term: 1 }, guard },
+    { machine, isLeader: true, raw: { term: 1 }, guard, time: timeOf(() => nowMs) },
     {
-      shardTimeMs: () => nowMs,
       propose: (batches) => {
         sizes.push(batches.flat().length);
         if (isFull) return 'full';
@@ -185,9 +203,8 @@ test('the longest keys expire in entries that fit into the log, within the reser
   };
   const guard = { contradicted: () => assert.fail('nothing is corrupt') };
   const expiry = new KeyExpiry(
-    { machine, isLeader: true, raw: { term: 1 }, guard },
+    { machine, isLeader: true, raw: { term: 1 }, guard, time: timeOf(() => 10) },
     {
-      shardTimeMs: () => 10,
       propose: (batches) => {
         const index = machine.appliedIndex + 1;
         const sizes = batches.map((commands) => apply(10, commands));

@@ -14,6 +14,7 @@ import {
 } from '@kvorum/core/kv/command.js';
 import { CorruptError } from '@kvorum/core/kv/errors.js';
 import { HISTORY_ID_LEVEL } from '@kvorum/core/kv/feature-level.js';
+import type { ShardTimes } from '@kvorum/core/kv/read-types.js';
 import { SESSION_IDLE_MS } from '@kvorum/core/kv/session-codec.js';
 import type { StateMachine } from '@kvorum/core/kv/state-machine.js';
 import type { RawNode } from '@kvorum/core/raft/raw-node.js';
@@ -53,32 +54,41 @@ export class LeaderTasks {
   }
 }
 
+/** A replica and its time. */
+interface TimedReplica extends Pick<Replica, 'isLeader' | 'machine'> {
+  readonly time: Pick<Replica['time'], 'now'>;
+}
+
 /** Time between two checks for idle sessions. */
 export const SESSION_CHECK_MS = 10_000;
+/** The time is also recorded after this part of what the next lease had left, but not more often than this. */
+const RECORD_PART = 1 / 4;
+const RECORD_MS_MIN = 1_000;
 
 /**
  * Proposes an entry that ends idle sessions. The state machine picks the sessions by shardTime when it applies the
  * entry, so the result is the same on every replica, whoever proposed the entry and however often. While keys or leases
- * can expire, the entry is always proposed, because it records the time: if the whole cluster stops, only the time
- * since the last entry is lost.
+ * can expire, the entry is always proposed, because it records the time: if the whole cluster stops, leases get
+ * back only the time since the last entry.
  */
 export class SessionExpiry {
-  #nextMs = 0;
-  readonly #replica: Pick<Replica, 'isLeader' | 'machine'>;
-  readonly #entries: Pick<LeaderEntries, 'shardTimeMs' | 'propose'>;
+  #checkedMs = Number.NEGATIVE_INFINITY;
+  readonly #replica: TimedReplica;
+  readonly #entries: Pick<LeaderEntries, 'propose'>;
 
-  constructor(replica: Pick<Replica, 'isLeader' | 'machine'>, entries: Pick<LeaderEntries, 'shardTimeMs' | 'propose'>) {
+  constructor(replica: TimedReplica, entries: Pick<LeaderEntries, 'propose'>) {
     this.#replica = replica;
     this.#entries = entries;
   }
 
   tick(nowMs: number): void {
-    if (nowMs < this.#nextMs || !this.#replica.isLeader) return;
-    this.#nextMs = nowMs + SESSION_CHECK_MS;
-    const { machine } = this.#replica;
-    if (machine === undefined) return;
-    const hasDeadlines = machine.nextDeadlineMs < Number.POSITIVE_INFINITY;
-    if (hasDeadlines || machine.hasIdleSessions(SESSION_IDLE_MS, this.#entries.shardTimeMs())) {
+    const { isLeader, machine, time } = this.#replica;
+    if (!isLeader || machine === undefined || nowMs < this.#checkedMs + RECORD_MS_MIN) return;
+    const { shardMs } = time.now();
+    const recordAfterMs = Math.max(RECORD_MS_MIN, (machine.nextDeadlines.shardMs - machine.shardTimeMs) * RECORD_PART);
+    if (nowMs < this.#checkedMs + SESSION_CHECK_MS && shardMs < machine.shardTimeMs + recordAfterMs) return;
+    this.#checkedMs = nowMs;
+    if (machine.hasDeadlines || machine.hasIdleSessions(SESSION_IDLE_MS, shardMs)) {
       this.#entries.propose([[encodeExpireSessions(SESSION_IDLE_MS)]], true);
     }
   }
@@ -90,10 +100,10 @@ const EXPIRIES_PER_ENTRY = 100;
 /** Maximum size of the keys expired by one check, so that they fit into the space reserved for priority commands. */
 const EXPIRED_KEY_BYTES = PROPOSAL_RESERVE_BYTES / 2;
 
-const nothing = { index: 0, term: 0, lookMs: 0 };
+const nothing = { index: 0, term: 0, now: { shardMs: 0, keyMs: 0 } };
 
 /** The replica whose keys expire. */
-interface ExpiringReplica extends Pick<Replica, 'isLeader' | 'machine'> {
+interface ExpiringReplica extends TimedReplica {
   readonly raw: Pick<RawNode, 'term'>;
   readonly guard: Pick<Replica['guard'], 'contradicted'>;
 }
@@ -106,9 +116,9 @@ export class KeyExpiry {
    */
   #proposed = nothing;
   readonly #replica: ExpiringReplica;
-  readonly #entries: Pick<LeaderEntries, 'shardTimeMs' | 'propose'>;
+  readonly #entries: Pick<LeaderEntries, 'propose'>;
 
-  constructor(replica: ExpiringReplica, entries: Pick<LeaderEntries, 'shardTimeMs' | 'propose'>) {
+  constructor(replica: ExpiringReplica, entries: Pick<LeaderEntries, 'propose'>) {
     this.#replica = replica;
     this.#entries = entries;
   }
@@ -116,26 +126,27 @@ export class KeyExpiry {
   /** Continues if the last check left expired keys or leases. */
   applied(): void {
     const { machine } = this.#replica;
-    if (machine !== undefined && machine.nextDeadlineMs <= this.#proposed.lookMs) this.tick();
+    if (machine?.hasDue(this.#proposed.now) === true) this.tick();
   }
 
   tick(): void {
-    const { isLeader, machine, raw } = this.#replica;
-    const lookMs = this.#entries.shardTimeMs();
-    if (!isLeader || machine === undefined || machine.nextDeadlineMs > lookMs) return;
+    const { isLeader, machine, raw, time } = this.#replica;
+    if (!isLeader || machine === undefined) return;
+    const now = time.now();
+    if (!machine.hasDue(now)) return;
     if (this.#proposed.term === raw.term && this.#proposed.index > machine.appliedIndex) return;
-    const commands = this.#expiries(machine, raw.term, lookMs);
+    const commands = this.#expiries(machine, raw.term, now);
     if (commands.length === 0) return;
     const batches: Uint8Array[][] = [];
     while (commands.length > 0) batches.push(commands.splice(0, EXPIRIES_PER_ENTRY));
     const result = this.#entries.propose(batches, true);
     this.#proposed =
-      typeof result === 'object' ? { index: result.index + batches.length - 1, term: result.term, lookMs } : nothing;
+      typeof result === 'object' ? { index: result.index + batches.length - 1, term: result.term, now } : nothing;
   }
 
-  #expiries(machine: StateMachine, term: number, nowMs: number): Uint8Array[] {
+  #expiries(machine: StateMachine, term: number, now: ShardTimes): Uint8Array[] {
     try {
-      const { keys, leases } = machine.due(nowMs, EXPIRIES_PER_LOOK, EXPIRED_KEY_BYTES);
+      const { keys, leases } = machine.due(now, EXPIRIES_PER_LOOK, EXPIRED_KEY_BYTES);
       return [
         ...keys.map((key) => encodeDelete(key, { expiredInTerm: term })),
         ...leases.map((lease) => encodeRevokeLease(lease, term)),

@@ -6,6 +6,7 @@ import type { Message } from '@kvorum/core/raft/message.js';
 import type { ComparisonMessage } from '../transport/comparison-codec.js';
 import type { FreshnessMessage } from '../transport/freshness-codec.js';
 import { featureLevelOf } from '../transport/feature-protocols.js';
+import type { TimeMessage } from '../transport/time-codec.js';
 import type { ForwardAnswer, Transport } from '../transport/transport.js';
 
 /** One per shard of a node. */
@@ -42,6 +43,11 @@ export class Outbox {
   /** Sends the age of states. */
   tellFreshness(to: number, message: FreshnessMessage): void {
     this.#transport()?.tellFreshness(to, this.#shard, message);
+  }
+
+  /** Sends the shard's time, or asks for it. */
+  tellTime(to: number, message: TimeMessage): void {
+    this.#transport()?.tellTime(to, this.#shard, message);
   }
 
   /** The newest feature level that a node supports, from its handshake; undefined while it is not connected. */

@@ -7,6 +7,7 @@ import type { Message } from '@kvorum/core/raft/message.js';
 import type { ComparisonMessage } from '../transport/comparison-codec.js';
 import type { FreshnessMessage } from '../transport/freshness-codec.js';
 import type { Refusal } from '../transport/handshake-codec.js';
+import type { TimeMessage } from '../transport/time-codec.js';
 import type { ForwardAnswer, IncomingSnapshot, TransportHandler } from '../transport/transport.js';
 import type { Replica } from './replica.js';
 import { areCommands } from './proposals/waiting-commands.js';
@@ -73,6 +74,15 @@ export class PeerInbox implements TransportHandler {
     this.#loop.schedule(replica);
     this.#loop.guard(() => {
       if (!replica.role.isSilent) replica.freshness.received(from, message);
+    });
+  }
+
+  onTime(from: number, shardId: number, message: TimeMessage): void {
+    const replica = this.#active(shardId);
+    if (replica === undefined) return;
+    this.#loop.schedule(replica);
+    this.#loop.guard(() => {
+      if (!replica.role.isSilent) replica.time.received(from, message);
     });
   }
 

@@ -36,6 +36,9 @@ export interface ReplicaDeps {
 export interface ReplicaOptions {
   readonly shard: number;
   readonly nodeId: number;
+  /** Whether the shard can have leases, or keys with a time to live. */
+  readonly hasDeadlines: boolean;
+  readonly tickMs: number;
   readonly electionTicks: number;
   readonly inflightMessagesMax: number;
   readonly inflightBytesMax: number;

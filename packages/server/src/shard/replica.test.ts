@@ -33,6 +33,8 @@ const options = {
   comparison: { entries: 1000, ms: 1000 },
   quietAfterTicks: 100,
   featureLevelMax: 2,
+  hasDeadlines: true,
+  tickMs: 50,
 };
 
 async function setup(change: (store: ShardStore) => ShardStore, transport?: Transport) {
@@ -92,6 +94,7 @@ class StuckTransport implements Transport {
   answer = (): void => undefined;
   compare = (): void => undefined;
   tellFreshness = (): void => undefined;
+  tellTime = (): void => undefined;
   flush = (): void => undefined;
   isConnected = (): boolean => false;
   introductionOf = (): undefined => undefined;

@@ -1,6 +1,8 @@
 /**
  * One shard's replica on this node: its Raft core and the parts around it. The loop runs it once per turn: waiting
  * input goes into the core; its output goes to the log, to the applied state and to other nodes. Nothing here waits.
+ *
+ * Longer than 400 lines because it is the one place that tells each part about each event.
  */
 import type { Outcome } from '@kvorum/core/kv/outcome.js';
 import type { StateMachine } from '@kvorum/core/kv/state-machine.js';
@@ -36,6 +38,7 @@ import { ApplyQueue } from './state/apply-queue.js';
 import { ReplicaState } from './state/replica-state.js';
 import { CorruptionGuard } from './state-comparison/corruption-guard.js';
 import { StateComparison } from './state-comparison/state-comparison.js';
+import { Timekeeper } from './time/timekeeper.js';
 
 /** Only the loop uses it. If it throws, the node has to stop. Call `close` or `abandon` after `end`. */
 export class Replica {
@@ -50,6 +53,7 @@ export class Replica {
   readonly proposer: Proposer;
   readonly reads: ReadQueue;
   readonly freshness: Freshness;
+  readonly time: Timekeeper;
   readonly appender: Appender;
   readonly guard: CorruptionGuard;
   readonly comparison: StateComparison;
@@ -88,6 +92,7 @@ export class Replica {
     this.confHistory = new ConfHistory(log.held(), { index: appliedIndex, confState: meta.confState });
     const membershipDeps = { raw, log, history: this.confHistory, changes: this.membership };
     this.#appliedMembership = new AppliedMembership(membershipDeps, meta.confState);
+    this.time = new Timekeeper(this, deps, options, machine);
     this.#entries = new LeaderEntries(this, clock);
     this.proposer = new Proposer(this, this.#entries, options);
     this.#leaderTasks = new LeaderTasks(this, this.#entries, options.featureLevelMax, random);
@@ -143,7 +148,7 @@ export class Replica {
   /** True if a turn would do something. */
   get hasWork(): boolean {
     if (this.role.isSilent) return false;
-    return this.raw.hasReady || this.comparison.isDue || (this.reads.hasWork && this.leader !== undefined);
+    return this.raw.hasReady || this.#isComparisonDue || (this.reads.hasWork && this.leader !== undefined);
   }
 
   /** The membership as applied on this replica, and what its leader knows about the members. */
@@ -156,15 +161,13 @@ export class Replica {
     return this.isLeader ? this.raw.status().progress : undefined;
   }
 
-  /** The shard's time, which decides when keys and leases expire. */
-  shardTimeMs(): number {
-    return this.#entries.shardTimeMs();
-  }
-
   /** Every write that was acknowledged longer ago is in this replica's state; undefined if unknown. */
   stalenessMs(): number | undefined {
     this.#pace.stir();
-    return this.machine === undefined ? undefined : this.freshness.stalenessMs(this.machine.appliedIndex);
+    const { machine } = this;
+    return machine === undefined || !this.time.hasCaughtUp
+      ? undefined
+      : this.freshness.stalenessMs(machine.appliedIndex);
   }
 
   /** A message from another node; its bytes belong to this replica. */
@@ -185,7 +188,7 @@ export class Replica {
     // On a leader, commands that arrive while the last write is being synced become one batch.
     if (!this.isLeader || !this.appender.isSyncing) this.proposer.flush();
     if (this.leader !== undefined) this.#rounds.begin();
-    if (this.comparison.isDue) this.comparison.proposeDue();
+    if (this.#isComparisonDue) this.comparison.proposeDue();
     while (this.raw.hasReady) this.#handle(this.raw.ready());
     if (this.log.takeSnapshotWanted()) this.snapshots.want();
     if (this.log.isReadWanted) this.#fetcher.start();
@@ -196,10 +199,13 @@ export class Replica {
   /** Applies entries until `untilMs`, and compacts a slice of the history if due. True if there is more to do. */
   apply(untilMs: number): boolean {
     const progress = this.#applying.run(untilMs);
-    if (this.machine !== undefined) this.reads.settleUpTo(this.machine.appliedIndex);
+    const mayProposeMore = this.isServing && this.time.advance();
+    // Expired keys are deleted before the commands that have waited for this leader.
+    if (mayProposeMore) this.#leaderTasks.tick(this.#deps.clock.nowMs());
+    if (this.machine !== undefined && this.time.hasCaughtUp) this.reads.settleUpTo(this.machine.appliedIndex);
     if (this.isServing) this.state.compactSome();
     if (this.isServing) this.#leaderTasks.applied();
-    return progress === 'more' || this.hasWork;
+    return progress === 'more' || mayProposeMore || this.hasWork;
   }
 
   /** @param number of the tick, the same for all shards of the node */
@@ -264,7 +270,7 @@ export class Replica {
     const isConfChange = this.confHistory.lastIndex === index;
     this.membership.applied(index, term, isConfChange ? this.raw.confState() : undefined);
     this.#deps.metrics.appliedCommands += outcomes.length;
-    this.#entries.applied();
+    this.time.applied(term, outcomes.length > 0);
     this.state.applied();
     this.comparison.applied(index, outcomes);
   }
@@ -291,7 +297,7 @@ export class Replica {
   /** An accepted snapshot is durable, and `machine` has its state. */
   installed(machine: StateMachine): void {
     this.state.replace(machine);
-    this.#entries.replaced();
+    this.time.replaced(machine);
     this.#deps.failpoints?.hit('snapshotAfterInstall');
     const { appliedIndex, meta } = machine;
     this.#appliedMembership.restart(appliedIndex, meta.confState);
@@ -334,6 +340,7 @@ export class Replica {
     await this.#fetcher.close();
     await this.installs.settled();
     await this.guard.settled();
+    await this.time.close();
     await this.state.close();
   }
 
@@ -341,7 +348,11 @@ export class Replica {
   async abandon(): Promise<void> {
     this.backups.close();
     this.snapshots.stop();
-    await Promise.all([this.state.stop(), this.#fetcher.close()]);
+    await Promise.all([this.state.stop(), this.#fetcher.close(), this.time.settled()]);
+  }
+
+  get #isComparisonDue(): boolean {
+    return this.comparison.isDue && this.time.allows === 'everything';
   }
 
   #tickCore(number: number): void {
@@ -349,7 +360,8 @@ export class Replica {
     if (speaks) this.freshness.tick();
     this.raw.tick(!speaks);
     this.role.tick();
-    if (this.isServing) this.#leaderTasks.tick(this.#deps.clock.nowMs());
+    this.time.tick(speaks);
+    if (this.isServing && this.time.allows !== 'nothing') this.#leaderTasks.tick(this.#deps.clock.nowMs());
   }
 
   #handle(ready: Ready): void {
@@ -363,7 +375,7 @@ export class Replica {
   }
 
   #append(message: Message): void {
-    this.#entries.appended(message.entries);
+    this.time.appended(message.entries);
     this.appender.add(message);
   }
 

@@ -4,6 +4,7 @@
  */
 import { checkCommand } from '@kvorum/core/kv/entry-codec.js';
 import type { CorruptError } from '@kvorum/core/kv/errors.js';
+import type { ShardTimes } from '@kvorum/core/kv/read-types.js';
 import type { StateMachine } from '@kvorum/core/kv/state-machine.js';
 import type { ConfChange } from '@kvorum/core/raft/confchange/conf-change.js';
 import type { StoredSettings } from '../storage/backup-details.js';
@@ -83,8 +84,13 @@ export class ShardRequests {
   }
 
   /** The shard's time on this replica, which decides when keys and leases expire. */
-  shardTimeMs(): number {
-    return this.#replica.shardTimeMs();
+  now(): ShardTimes {
+    return this.#replica.time.now();
+  }
+
+  /** False while the state may have keys that expired when the cluster was stopped. */
+  hasCaughtUp(): boolean {
+    return this.#replica.time.hasCaughtUp;
   }
 
   /** Whether this replica is a member and has a leader. Otherwise its state may stay outdated indefinitely. */

@@ -32,6 +32,7 @@ export class MemoryShardStores implements ShardStores {
 
 class MemoryShardStore implements ShardStore {
   corruption: Corruption | undefined;
+  readonly clockReading = undefined;
   readonly #name: string;
   readonly #onClosed: () => void;
   #store: RevisionStore;
@@ -59,6 +60,11 @@ class MemoryShardStore implements ShardStore {
 
   markCorrupt(corruption: Corruption): Promise<void> {
     this.corruption = corruption;
+    return Promise.resolve();
+  }
+
+  /** There is no later start. */
+  saveClockReading(): Promise<void> {
     return Promise.resolve();
   }
 

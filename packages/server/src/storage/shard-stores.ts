@@ -3,6 +3,7 @@
  *
  * Types only.
  */
+import type { ClockReading } from './clock-reading.js';
 import type { Corruption } from './corruption-mark.js';
 import type { RevisionStore } from './revision-store.js';
 
@@ -33,6 +34,10 @@ export interface ShardStore {
   wasRead(): Promise<void>;
   /** Marks the store as corrupt for all later starts; durable when it resolves. */
   markCorrupt(corruption: Corruption): Promise<void>;
+  /** The reading of the wall clock that was there when the store was opened. */
+  readonly clockReading: ClockReading | undefined;
+  /** Replaces the reading for later starts; durable when it resolves. One call at a time. Fails with a DiskError. */
+  saveClockReading(reading: ClockReading): Promise<void>;
   /** Starts an empty staging store. One install at a time: another call before its end is an assertion failure. */
   beginInstall(): Promise<StoreInstall>;
   /** Aborts a running install, waits for the store's commits and snapshots. Idempotent. */

@@ -9,6 +9,7 @@
 import { assert } from '@kvorum/core/base/assert.js';
 import type { Disk } from '../env/disk.js';
 import type { Log } from '../env/env.js';
+import { type ClockReading, readClockReading, writeClockReading } from './clock-reading.js';
 import { type Current, readCurrent, writeCurrent } from './current-file.js';
 import { type Corruption, readCorruption, writeCorruption } from './corruption-mark.js';
 import type { Failpoints } from '../env/failpoints.js';
@@ -101,6 +102,7 @@ export interface StoppedStore {
   /** For reading only; closed by {@link close}. */
   readonly store: RevisionStore;
   readonly corruption: Corruption | undefined;
+  readonly clockReading: ClockReading | undefined;
   /** Also removes the files that opening the store has created, because another user could not open them. */
   close(): Promise<void>;
 }
@@ -116,6 +118,7 @@ export async function openLeftStore(
   const current = await readCurrent(disk, path, shard);
   if (current === undefined) return undefined;
   const corruption = await readCorruption(disk, `${path}/CORRUPT`, shard);
+  const clockReading = await readClockReading(deps, path);
   const storePath = `${path}/store-${current.generation}`;
   await requireStore(disk, kind, storePath);
   const names = new Set(await disk.list(storePath));
@@ -125,7 +128,7 @@ export async function openLeftStore(
   try {
     await tryReading(deps, storePath);
     const store = await kind.open(storePath);
-    return { store, corruption, close: () => store.close().then(removeNew) };
+    return { store, corruption, clockReading, close: () => store.close().then(removeNew) };
   } catch (error) {
     await removeNew();
     throw error;
@@ -135,6 +138,7 @@ export async function openLeftStore(
 /** One shard's store on disk. */
 export class GenerationStore implements ShardStore {
   readonly shard: number;
+  clockReading: ClockReading | undefined;
   readonly #deps: StoreGenerationsDeps;
   readonly #path: string;
   readonly #onClosed: () => void;
@@ -194,12 +198,17 @@ export class GenerationStore implements ShardStore {
     await writeCorruption(this.#deps, this.#corruptionPath, this.shard, corruption);
   }
 
+  saveClockReading(reading: ClockReading): Promise<void> {
+    return writeClockReading(this.#deps, this.#path, reading);
+  }
+
   /** Opens the current generation, creates the first one if there is none, and removes everything else. */
   async start(): Promise<void> {
     const { disk } = this.#deps;
     await disk.makeDir(this.#path);
     const current = await readCurrent(disk, this.#path, this.shard);
     this.#corruption = await readCorruption(disk, this.#corruptionPath, this.shard);
+    this.clockReading = await readClockReading(this.#deps, this.#path);
     const generations = (await disk.list(this.#path)).flatMap((name) => numberAfter('store-', name) ?? []);
     if (current === undefined) {
       const first = Math.max(0, ...generations) + 1;

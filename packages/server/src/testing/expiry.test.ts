@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { encodeGrantLease, encodeKeepLease, encodePut } from '@kvorum/core/kv/command.js';
-import { LIFETIMES_LEVEL } from '@kvorum/core/kv/feature-level.js';
+import { KEY_TIME_LEVEL } from '@kvorum/core/kv/feature-level.js';
 import type { Outcome } from '@kvorum/core/kv/outcome.js';
 import type { KvService, ReadOptions } from '../service/kv-service.js';
-import { KeyExpiry } from '../shard/leader-tasks.js';
+import { KeyExpiry, SessionExpiry } from '../shard/leader-tasks.js';
 import type { CommandResult } from '../shard/outcome.js';
 import type { ShardRequests } from '../shard/shard-requests.js';
 import { MemberCluster } from './membership/member-cluster.js';
@@ -38,7 +38,7 @@ for (const seed of [1, 2, 3]) {
     const cluster = new ExpiringCluster({ nodes: 3, seed, first: { voters: [1, 2, 3] } });
     try {
       await cluster.start();
-      await cluster.until(() => cluster.replica(1).machine?.featureLevel === LIFETIMES_LEVEL, 'the level to rise');
+      await cluster.until(() => cluster.replica(1).machine?.featureLevel === KEY_TIME_LEVEL, 'the level to rise');
       await cluster.propose(encodeGrantLease(5n, TTL_MS));
       await cluster.propose(encodePut(bytes('with the lease'), bytes(''), { lease: 5n }));
       const putMs = cluster.clock.nowMs();
@@ -79,13 +79,14 @@ for (const [name, read] of Object.entries(reads)) {
       const cluster = new ExpiringCluster({ nodes: 3, first: { voters: [1, 2, 3] } });
       t.after(() => cluster.end());
       await cluster.start();
-      await cluster.until(() => cluster.replica(1).machine?.featureLevel === LIFETIMES_LEVEL, 'the level to rise');
+      await cluster.until(() => cluster.replica(1).machine?.featureLevel === KEY_TIME_LEVEL, 'the level to rise');
       const leader = cluster.leader() ?? 0;
       const { kv } = cluster.node(leader);
       if ('lease' in lifetime) await cluster.drive(kv.grantLease(500, lifetime.lease));
       for (const other of ['a', 'c']) await cluster.put(leader, other, '');
       const { revision } = await cluster.drive(kv.put(bytes('b'), bytes(''), lifetime));
-      // The leader confirms reads, but deletes nothing.
+      // The leader confirms reads, but proposes nothing.
+      t.mock.method(SessionExpiry.prototype, 'tick', () => undefined);
       const proposals = t.mock.method(KeyExpiry.prototype, 'tick', () => undefined);
       await cluster.pass(600);
 

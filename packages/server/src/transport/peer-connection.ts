@@ -10,6 +10,7 @@ import {
   readFreshness,
   writeFreshness,
 } from './freshness-codec.js';
+import { readTime, TIME_PROTOCOL, type TimeMessage, timeBytes, writeTime } from './time-codec.js';
 import type { FrameLink, FrameLinkHandler } from './frame-link.js';
 import {
   HEARTBEAT_BYTES,
@@ -52,7 +53,10 @@ export type PeerLink = Pick<FrameLink, 'write' | 'queuedBytes' | 'isClosing' | '
 /** Dependencies of a peer connection. */
 export interface PeerConnectionDeps {
   readonly link: PeerLink;
-  readonly handler: Pick<TransportHandler, 'onMessage' | 'onForward' | 'onAnswer' | 'onComparison' | 'onFreshness'>;
+  readonly handler: Pick<
+    TransportHandler,
+    'onMessage' | 'onForward' | 'onAnswer' | 'onComparison' | 'onFreshness' | 'onTime'
+  >;
   /**
    * Whether this node can vote and acknowledge yet; until then incoming Raft messages are dropped. Forwarded requests
    * reach the host, which knows no leader.
@@ -132,6 +136,13 @@ export class PeerConnection implements FrameLinkHandler {
     if (at >= 0) writeFreshness(this.#sendQueue.frame, at, shard, message);
   }
 
+  /** Queues a message about time. It is dropped if the queue is full, or if the peer's version does not know it. */
+  tellTime(shard: number, message: TimeMessage): void {
+    if (this.pair.protocol < TIME_PROTOCOL) return;
+    const at = this.#sendQueue.reserve(RecordKind.time, timeBytes(message), true);
+    if (at >= 0) writeTime(this.#sendQueue.frame, at, shard, message);
+  }
+
   flush(): void {
     this.#sendQueue.flush();
   }
@@ -196,6 +207,12 @@ export class PeerConnection implements FrameLinkHandler {
         const message = readFreshness(record);
         record.expectEnd();
         if (this.#deps.isFormed()) this.#deps.handler.onFreshness(peerId, shard, message);
+        return;
+      }
+      case RecordKind.time: {
+        const message = readTime(record);
+        record.expectEnd();
+        if (this.#deps.isFormed()) this.#deps.handler.onTime(peerId, shard, message);
         return;
       }
       default:

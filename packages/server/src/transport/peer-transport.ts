@@ -12,6 +12,7 @@ import type { Address, Connection } from '../env/network.js';
 import { CallHost, type CallHandler, CALLS_MAX } from './calls/call-host.js';
 import type { ComparisonMessage } from './comparison-codec.js';
 import type { FreshnessMessage } from './freshness-codec.js';
+import type { TimeMessage } from './time-codec.js';
 import type { FrameLink } from './frame-link.js';
 import { Greeter } from './greeter.js';
 import { CLIENT_ADDRESS_BYTES_MAX, type Hello, VERSION_BYTES_MAX, ZONE_BYTES_MAX } from './handshake-codec.js';
@@ -213,6 +214,13 @@ export class PeerTransport implements Transport {
     const peer = this.#peers.get(to);
     if (peer?.connection === undefined || !this.isFormed) return;
     peer.connection.tellFreshness(shard, message);
+    this.#mark(peer);
+  }
+
+  tellTime(to: number, shard: number, message: TimeMessage): void {
+    const peer = this.#peers.get(to);
+    if (peer?.connection === undefined || !this.isFormed) return;
+    peer.connection.tellTime(shard, message);
     this.#mark(peer);
   }
 

@@ -21,6 +21,8 @@ export const RecordKind = {
   comparison: 7,
   /** Since version 2. */
   freshness: 8,
+  /** Since version 5. */
+  time: 9,
 } as const;
 
 /** Reasons of a refused forward. Numbers are part of the format. */

@@ -8,6 +8,7 @@ import type { Message } from '@kvorum/core/raft/message.js';
 import type { ComparisonMessage } from './comparison-codec.js';
 import type { FreshnessMessage } from './freshness-codec.js';
 import type { Refusal } from './handshake-codec.js';
+import type { TimeMessage } from './time-codec.js';
 
 /** Sends without blocking or failing: what cannot be sent is dropped, and Raft or a timeout deals with it. */
 export interface Transport {
@@ -28,6 +29,8 @@ export interface Transport {
   compare(to: number, shard: number, message: ComparisonMessage): void;
   /** Queues a message about the age of a replica's state. Dropped if the peer is not connected. */
   tellFreshness(to: number, shard: number, message: FreshnessMessage): void;
+  /** Queues a message about the shard's time. Dropped if the peer is not connected. */
+  tellTime(to: number, shard: number, message: TimeMessage): void;
   /**
    * Sends everything queued, with one write per peer. The host calls it at the end of its turn; the rest is sent
    * automatically at the end of the next loop turn.
@@ -101,6 +104,8 @@ export interface TransportHandler {
   onComparison(from: number, shard: number, message: ComparisonMessage): void;
   /** The age of states, from the peer's replica. */
   onFreshness(from: number, shard: number, message: FreshnessMessage): void;
+  /** The shard's time, from the peer's replica. */
+  onTime(from: number, shard: number, message: TimeMessage): void;
   /**
    * Resolve with true after the snapshot is installed and synced, with false if it was refused as outdated. A rejection
    * tells the sender that it failed.

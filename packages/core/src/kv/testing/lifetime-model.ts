@@ -24,7 +24,9 @@ export interface ModelPut {
 const text = (bytes: Uint8Array): string => Buffer.from(bytes).toString('latin1');
 
 export class LifetimeModel {
+  /** Shard time, and how far key time is ahead of it. */
   nowMs = 0;
+  aheadMs = 0;
   revision = 1;
   keys: Keys = new Map();
   readonly leases = new Map<bigint, { readonly ttlMs: number; deadlineMs: number }>();
@@ -32,6 +34,10 @@ export class LifetimeModel {
   readonly past = new Map<number, Keys>([[1, new Map()]]);
   /** What the reads of the last transaction saw, in order. */
   seen: Keys[] = [];
+
+  get now(): { readonly shardMs: number; readonly keyMs: number } {
+    return { shardMs: this.nowMs, keyMs: this.nowMs + this.aheadMs };
+  }
 
   put(key: string, put: ModelPut): Record<string, unknown> {
     if (!this.#hasLease(put.lease)) return this.#leaseNotFound();
@@ -90,9 +96,11 @@ export class LifetimeModel {
 
   /** Expired keys and leases. */
   due(): { readonly keys: readonly string[]; readonly leases: readonly bigint[] } {
-    const isPast = (deadlineMs: number): boolean => deadlineMs !== 0 && deadlineMs <= this.nowMs;
-    const keys = [...this.keys].filter(([, { deadlineMs }]) => isPast(deadlineMs)).map(([key]) => key);
-    return { keys, leases: [...this.leases].filter(([, { deadlineMs }]) => isPast(deadlineMs)).map(([id]) => id) };
+    const keys = [...this.keys].filter(([, key]) => this.#isPast(key)).map(([key]) => key);
+    return {
+      keys,
+      leases: [...this.leases].filter(([, { deadlineMs }]) => deadlineMs <= this.nowMs).map(([id]) => id),
+    };
   }
 
   /**
@@ -166,12 +174,12 @@ export class LifetimeModel {
       modRevision,
       version: (before?.version ?? 0) + 1,
       lease: kept.lease,
-      deadlineMs: typeof ttlMs === 'number' ? this.nowMs + ttlMs : kept.deadlineMs,
+      deadlineMs: typeof ttlMs === 'number' ? this.now.keyMs + ttlMs : kept.deadlineMs,
     });
   }
 
   #isPast({ deadlineMs }: ModelKey): boolean {
-    return deadlineMs !== 0 && deadlineMs <= this.nowMs;
+    return deadlineMs !== 0 && deadlineMs <= this.now.keyMs;
   }
 
   #commit(keys: Keys): Keys {

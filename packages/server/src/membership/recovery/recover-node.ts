@@ -83,8 +83,9 @@ async function fillStores(
       const left = await node.openShard(shard);
       if (left === undefined) throw new StoreError('STORE_DAMAGED', `${node.path} has no data of shard ${shard}`);
       try {
-        const { store } = await stores.open(shard);
-        await beginEpoch(clock, left, store, {
+        const target = await stores.open(shard);
+        if (left.clockReading !== undefined) await target.saveClockReading(left.clockReading);
+        await beginEpoch(clock, left, target.store, {
           shard,
           confState,
           raiseBy,

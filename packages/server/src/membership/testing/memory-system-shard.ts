@@ -44,7 +44,8 @@ export class MemorySystemShard {
         }),
       machine: () => replica.machine,
       stalenessMs: () => undefined,
-      shardTimeMs: () => 0,
+      now: () => ({ shardMs: 0, keyMs: 0 }),
+      hasCaughtUp: () => true,
       isInTouch: () => true,
       onChange: (listener) => {
         replica.listeners.add(listener);

@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
 import { encodeKeepSession } from '@kvorum/core/kv/command.js';
-import { buildBatch } from '@kvorum/core/kv/entry-codec.js';
 import { EMPTY_STORE } from '@kvorum/core/kv/ports.js';
+import type { ShardTimes } from '@kvorum/core/kv/read-types.js';
 import { createStateMachine } from '@kvorum/core/kv/state-machine.js';
 import { elect, startHarness } from '@kvorum/core/raft/testing/node-harness.js';
 import { ManualClock } from '../../env/testing/manual-clock.js';
@@ -11,6 +11,7 @@ import {
   batchBytesMax,
   batchCommandsMax,
   LeaderEntries,
+  type LeadingReplica,
   packBatches,
   PROPOSAL_RESERVE_BYTES,
 } from './leader-entries.js';
@@ -61,7 +62,17 @@ function setup() {
   const raw = harness.node;
   assert.ok(raw.isLeader);
   const machine = createStateMachine({ store: EMPTY_STORE });
-  return { raw, entries: new LeaderEntries({ raw, machine }, new ManualClock()) };
+  const state: { now: ShardTimes; allows: LeadingReplica['time']['allows'] } = {
+    now: { shardMs: 0, keyMs: 0 },
+    allows: 'everything',
+  };
+  const time = {
+    now: () => state.now,
+    get allows() {
+      return state.allows;
+    },
+  };
+  return { raw, state, entries: new LeaderEntries({ raw, machine, time }, new ManualClock()) };
 }
 
 test('client commands leave space in the log for membership changes and priority commands', () => {
@@ -79,94 +90,31 @@ test('client commands leave space in the log for membership changes and priority
   assert.ok(raw.proposeConfChange({ version: 1, change: { type: 'addLearner', nodeId: 4 }, context }).isAccepted);
 });
 
-/** A follower, and functions that deliver and apply another leader's entry, with or without a time. */
-function timed() {
-  const clock = new ManualClock();
-  const machine = createStateMachine({ store: EMPTY_STORE });
-  const harness = startHarness([1, 2, 3], { disableConfChangeValidation: true });
-  const entries = new LeaderEntries({ raw: harness.node, machine }, clock);
-  const arrived: Uint8Array[] = [];
-  const arrive = (shardTimeMs?: number): void => {
-    const commands = [encodeKeepSession(1)];
-    const data = shardTimeMs === undefined ? new Uint8Array(0) : buildBatch({ shardTimeMs, wallClockMs: 0 }, commands);
-    arrived.push(data);
-    entries.appended([{ term: 0, index: machine.appliedIndex + arrived.length, type: 'normal', data }]);
+test('whenever key time has got further ahead, an entry says so before the commands', () => {
+  const { state, entries } = setup();
+  const indexAt = (shardMs: number, keyMs: number): number => {
+    state.now = { shardMs, keyMs };
+    const at = entries.propose([[encodeKeepSession(1)]]);
+    assert.ok(typeof at === 'object');
+    return at.index;
   };
-  const apply = (): void => {
-    for (const data of arrived.splice(0)) {
-      machine.apply(data, machine.appliedIndex + 1, 1);
-      entries.applied();
-    }
-  };
-  return { clock, harness, machine, entries, arrive, apply };
-}
-
-test('shard time continues from the last entry, not from an election', () => {
-  const { clock, harness, entries, arrive, apply } = timed();
-  arrive(5_000);
-  clock.advance(60_000);
-  assert.equal(entries.shardTimeMs(), 65_000);
-  arrive();
-  apply();
-  assert.equal(entries.shardTimeMs(), 65_000);
-  elect(harness, 2);
-  clock.advance(1.5);
-  assert.equal(entries.shardTimeMs(), 65_001);
+  const first = indexAt(10, 10);
+  const later = [indexAt(20, 20), indexAt(20, 500), indexAt(30, 510), indexAt(30, 511)];
+  assert.deepEqual(
+    later.map((index) => index - first),
+    [1, 3, 4, 6],
+  );
 });
 
-test('a follower with a fast clock is ahead only by the drift since the last entry, after any time', () => {
-  const { clock, harness, entries, arrive, apply } = timed();
-  const stepMs = 3_600_000;
-  const steps = 30 * 24;
-  for (let step = 1; step <= steps; step += 1) {
-    clock.advance(stepMs * 1.000_05);
-    arrive(step * stepMs);
-    apply();
-  }
-  elect(harness, 2);
-  assert.equal(entries.shardTimeMs(), steps * stepMs);
-});
-
-test('a ttl set by a leader whose shard time lagged is not shortened by a next leader whose time was ahead', () => {
-  const { clock, harness, machine, entries, arrive, apply } = timed();
-  arrive(5_000);
-  apply();
-  clock.advance(60_000);
-  // Its leader got the previous entry ten seconds late.
-  arrive(55_000);
-  clock.advance(100);
-  elect(harness, 2);
-  assert.equal(entries.shardTimeMs(), 55_100);
-  apply();
-  assert.equal(machine.shardTimeMs, 55_000);
-  assert.equal(entries.shardTimeMs(), 55_100);
-});
-
-test("a leader's time never decreases, nor is it behind the state", () => {
-  const { clock, harness, machine, entries } = timed();
-  const apply = (shardTimeMs: number): void => {
-    machine.apply(buildBatch({ shardTimeMs, wallClockMs: 0 }, [encodeKeepSession(1)]), machine.appliedIndex + 1, 1);
-    entries.applied();
-  };
-  elect(harness, 2);
-  clock.advance(60_000);
-  apply(59_000);
-  assert.equal(entries.shardTimeMs(), 60_000);
-  const own = buildBatch({ shardTimeMs: 60_000, wallClockMs: 0 }, [encodeKeepSession(1)]);
-  clock.advance(10);
-  entries.appended([{ term: harness.node.term, index: 2, type: 'normal', data: own }]);
-  assert.equal(entries.shardTimeMs(), 60_010);
-  // The log of a restarted node may have entries that its state does not.
-  apply(70_000);
-  clock.advance(1.5);
-  assert.equal(entries.shardTimeMs(), 70_001);
-});
-
-test('an installed state has its own time', () => {
-  const { clock, machine, entries, arrive } = timed();
-  arrive(5_000);
-  clock.advance(60_000);
-  machine.apply(buildBatch({ shardTimeMs: 50_000, wallClockMs: 0 }, [encodeKeepSession(1)]), 1, 1);
-  entries.replaced();
-  assert.equal(entries.shardTimeMs(), 50_000);
+test('a leader that does not know the time proposes nothing, and one that catches up only priority commands', () => {
+  const { state, entries } = setup();
+  const taken = (['nothing', 'priority', 'everything'] as const).map((allows) => {
+    state.allows = allows;
+    return [true, false].map((isPriority) => entries.propose([[encodeKeepSession(1)]], isPriority) !== 'full');
+  });
+  assert.deepEqual(taken, [
+    [false, false],
+    [true, false],
+    [true, true],
+  ]);
 });

@@ -1,16 +1,10 @@
 /**
  * Builds log entries from commands: packs what arrived in a turn into as few entries as the limits allow, and adds
- * shardTime. The commands of an item stay together, in order, in one entry, so that one (index, term, offset)
+ * the time. The commands of an item stay together, in order, in one entry, so that one (index, term, offset)
  * identifies them all.
  */
-import {
-  BATCH_BYTES_MAX,
-  BATCH_COMMANDS_MAX,
-  BATCH_HEADER_BYTES,
-  buildBatch,
-  shardTimeOf,
-} from '@kvorum/core/kv/entry-codec.js';
-import type { Entry } from '@kvorum/core/raft/entry.js';
+import { encodeAdvanceKeyTime } from '@kvorum/core/kv/command.js';
+import { BATCH_BYTES_MAX, BATCH_COMMANDS_MAX, BATCH_HEADER_BYTES, buildBatch } from '@kvorum/core/kv/entry-codec.js';
 import type { Clock } from '../../env/env.js';
 import type { Replica } from '../replica.js';
 
@@ -26,85 +20,43 @@ export interface ProposedAt {
   readonly term: number;
 }
 
+/** The replica that proposes. */
+export interface LeadingReplica extends Pick<Replica, 'raw' | 'machine'> {
+  readonly time: Pick<Replica['time'], 'now' | 'allows'>;
+}
+
 /** One per replica; used while it leads. */
 export class LeaderEntries {
-  #time: ShardTime;
-  readonly #replica: Pick<Replica, 'raw' | 'machine'>;
+  /** How far key time is ahead after the entries that this replica has proposed in that term. */
+  #proposed = { term: 0, aheadMs: 0 };
+  readonly #replica: LeadingReplica;
   readonly #clock: Clock;
 
-  constructor(replica: Pick<Replica, 'raw' | 'machine'>, clock: Clock) {
+  constructor(replica: LeadingReplica, clock: Clock) {
     this.#replica = replica;
     this.#clock = clock;
-    this.#time = new ShardTime(replica.machine?.shardTimeMs ?? 0, clock.nowMs());
   }
 
   /**
    * Proposes one entry per batch. Returns the position of the first one, or why none was proposed: `full` is temporary.
    */
   propose(batches: readonly (readonly Uint8Array[])[], mayUseReserve = false): ProposedAt | 'notLeader' | 'full' {
-    const { raw, machine } = this.#replica;
-    if (machine === undefined) return 'full';
+    const { raw, machine, time } = this.#replica;
+    const { allows } = time;
+    if (machine === undefined || allows === 'nothing' || (allows === 'priority' && !mayUseReserve)) return 'full';
     if (!mayUseReserve && raw.proposalBytesLeft - bytesOf(batches) < PROPOSAL_RESERVE_BYTES) return 'full';
-    const header = { shardTimeMs: this.shardTimeMs(), wallClockMs: Math.floor(this.#clock.wallMs()) };
-    const result = raw.propose(batches.map((commands) => buildBatch(header, commands)));
-    if (result.isAccepted) return result;
-    return result.reason === 'uncommittedLimit' || result.reason === 'leaderTransferring' ? 'full' : 'notLeader';
-  }
-
-  /** New entries are in the log: shard time continues from the last one, unless this leader wrote that entry itself. */
-  appended(entries: readonly Entry[]): void {
-    const { raw } = this.#replica;
-    // Only normal entries with data carry a time.
-    const last = entries.findLast(({ type, data }) => type === 'normal' && data.length > 0);
-    if (last === undefined || (raw.isLeader && last.term === raw.term)) return;
-    this.#time.goOnFrom(shardTimeOf(last.data), this.#clock.nowMs());
-  }
-
-  /** Keeps shard time from being behind the state, because the applied entry may be from before the node's start. */
-  applied(): void {
-    const { shardTimeMs = 0 } = this.#replica.machine ?? {};
-    const nowMs = this.#clock.nowMs();
-    if (shardTimeMs > this.#time.at(nowMs)) this.#time.goOnFrom(shardTimeMs, nowMs);
-  }
-
-  /** A snapshot has replaced the state. */
-  replaced(): void {
-    this.#time.goOnFrom(this.#replica.machine?.shardTimeMs ?? 0, this.#clock.nowMs());
-  }
-
-  /**
-   * The time for a batch that is proposed now. On a follower, it is ahead of the leader's only by the drift of their
-   * clocks since the last entry.
-   */
-  shardTimeMs(): number {
-    return this.#time.at(this.#clock.nowMs());
-  }
-}
-
-/**
- * shardTime: milliseconds since the shard was created, which the leader writes into each batch. Every replica counts on
- * from the last entry in its log, using its own monotonic clock. A new leader's time lags by that entry's network
- * delay, so leases and keys live that much longer. A replica's time may even go backwards: the leader that wrote an
- * entry may have lagged more, and the deadlines that it set must not expire early. Wall clocks are not used.
- */
-class ShardTime {
-  #baseMs: number;
-  #sinceMs: number;
-
-  constructor(baseMs: number, nowMs: number) {
-    this.#baseMs = baseMs;
-    this.#sinceMs = nowMs;
-  }
-
-  /** Time is `baseMs` at `nowMs`. */
-  goOnFrom(baseMs: number, nowMs: number): void {
-    this.#baseMs = baseMs;
-    this.#sinceMs = nowMs;
-  }
-
-  /** An integer. */
-  at(nowMs: number): number {
-    return Math.floor(this.#baseMs + Math.max(0, nowMs - this.#sinceMs));
+    const { shardMs, keyMs } = time.now();
+    const aheadMs = keyMs - shardMs;
+    const loggedMs =
+      this.#proposed.term === raw.term ? this.#proposed.aheadMs : machine.keyTimeMs - machine.shardTimeMs;
+    // First, or the time that has passed before these commands would count against the keys that they write.
+    const before = aheadMs > loggedMs ? [[encodeAdvanceKeyTime(aheadMs)]] : [];
+    const header = { shardTimeMs: shardMs, wallClockMs: Math.floor(this.#clock.wallMs()) };
+    const result = raw.propose([...before, ...batches].map((commands) => buildBatch(header, commands)));
+    if (!result.isAccepted)
+      return result.reason === 'uncommittedLimit' || result.reason === 'leaderTransferring' ? 'full' : 'notLeader';
+    if (before.length > 0) this.#proposed = { term: result.term, aheadMs };
+    return { index: result.index + before.length, term: result.term };
   }
 }
 

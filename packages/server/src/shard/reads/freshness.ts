@@ -87,6 +87,11 @@ export class Freshness {
     return this.#points.stalenessMs(appliedIndex, 1 + this.#deps.clock.nowMs() - this.#startMs);
   }
 
+  /** On a leader: when the newest round began that a quorum has answered, 0 if none. It rises while there is one. */
+  answeredRoundMs(): number {
+    return this.#roundsOfTerm().confirmedMs(this.#deps.raw.confState(), this.#nowMs());
+  }
+
   #onRound(from: number, { term, roundMs, proof }: FreshnessRound): void {
     const { raw, outbox } = this.#deps;
     if (raw.leaderId !== from) return;

@@ -15,7 +15,7 @@ test('a backup of a store with a damaged meta row fails and releases its reader'
       return { source, storeBytes: 1 };
     },
   };
-  const backups = new BackupSource({ shard: 1, state }, { clock });
+  const backups = new BackupSource({ shard: 1, state, time: { now: () => ({ shardMs: 0, keyMs: 0 }) } }, { clock });
   await assert.rejects(backups.open({}, () => ended.push('ended')));
   assert.equal(openReaders, 0);
   backups.close();

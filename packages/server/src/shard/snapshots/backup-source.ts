@@ -3,7 +3,7 @@
  * format. An open reader keeps the store from reusing pages or closing, so the reader is closed as soon as its time
  * limit passes, its consumer finishes or the shard stops.
  */
-import { decodeMeta } from '@kvorum/core/kv/meta.js';
+import { decodeMeta, keyTimeOf, type ShardMeta } from '@kvorum/core/kv/meta.js';
 import type { BackupDetails, StoredSettings } from '../../storage/backup-details.js';
 import type { StoreSnapshot } from '../../storage/revision-store.js';
 import { encodeSnapshot, snapshotSendMsMax } from '../../storage/snapshot-encoder.js';
@@ -26,6 +26,7 @@ export interface ShardBackup {
 /** What a backup needs from its replica. */
 export interface BackedUpReplica extends Pick<Replica, 'shard'> {
   readonly state: Pick<Replica['state'], 'flush' | 'openSnapshot'>;
+  readonly time: Pick<Replica['time'], 'now'>;
 }
 
 /** One per replica; several backups can run. */
@@ -59,11 +60,18 @@ export class BackupSource {
       source.close();
       return undefined;
     }
-    const revision = revisionOf(source, source.meta);
-    const details = { wallClockMs: Math.max(0, Math.floor(clock.wallMs())), settings };
+    const meta = metaOf(source, source.meta);
+    // In an idle shard the last entry is older than the backup, and its time is the one that a restore finds.
+    const ageMs = this.#replica.time.now().keyMs - keyTimeOf(meta);
+    const details = { wallClockMs: Math.max(0, Math.floor(clock.wallMs() - ageMs)), settings };
     const sendMsMax = snapshotSendMsMax(storeBytes);
     const close = this.#hold(source, sendMsMax, onEnded);
-    return { revision, storeBytes, chunks: this.#stream(source, { sendMsMax, details }, close), close };
+    return {
+      revision: meta.currentRevision,
+      storeBytes,
+      chunks: this.#stream(source, { sendMsMax, details }, close),
+      close,
+    };
   }
 
   /** Ends all running backups. */
@@ -112,9 +120,9 @@ export class BackupSource {
   }
 }
 
-function revisionOf(source: StoreSnapshot, meta: Uint8Array): number {
+function metaOf(source: StoreSnapshot, meta: Uint8Array): ShardMeta {
   try {
-    return decodeMeta(meta).currentRevision;
+    return decodeMeta(meta);
   } catch (error) {
     // The backup has not started, so nothing else would close the reader.
     source.close();

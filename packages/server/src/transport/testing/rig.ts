@@ -4,6 +4,7 @@ import type { Address } from '../../env/network.js';
 import { silentLog } from '../../env/silent-log.js';
 import type { Message } from '@kvorum/core/raft/message.js';
 import type { ComparisonMessage } from '../comparison-codec.js';
+import type { TimeMessage } from '../time-codec.js';
 import type { FreshnessMessage } from '../freshness-codec.js';
 import { PROTOCOL_MAX, PROTOCOL_MIN, type Refusal } from '../handshake-codec.js';
 import { PeerTransport, type PeerTransportDeps } from '../peer-transport.js';
@@ -110,6 +111,7 @@ export class RecordingHandler implements TransportHandler {
   readonly forwards: { readonly from: number; readonly requestId: number; readonly commands: Uint8Array[] }[] = [];
   readonly answers: { readonly requestId: number; readonly answer: ForwardAnswer }[] = [];
   readonly comparisons: { readonly from: number; readonly shard: number; readonly message: ComparisonMessage }[] = [];
+  readonly times: { from: number; shard: number; message: TimeMessage }[] = [];
   readonly freshness: { readonly from: number; readonly shard: number; readonly message: FreshnessMessage }[] = [];
   readonly refusals: { readonly peer: number; readonly refusal: Refusal }[] = [];
   snapshotReader: (snapshot: IncomingSnapshot) => Promise<boolean> = () => Promise.resolve(false);
@@ -138,6 +140,11 @@ export class RecordingHandler implements TransportHandler {
 
   onFreshness(from: number, shard: number, message: FreshnessMessage): void {
     this.freshness.push({ from, shard, message });
+    this.onAny();
+  }
+
+  onTime(from: number, shard: number, message: TimeMessage): void {
+    this.times.push({ from, shard, message });
     this.onAny();
   }
 

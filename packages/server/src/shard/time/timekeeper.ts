@@ -1,0 +1,260 @@
+/**
+ * Keeps a shard's time on one replica. Keys end by key time, which counts all time. Leases and sessions end by shard
+ * time, which counts only time in which a quorum could renew them. Entries carry both, but are rare in an idle shard, so
+ * the leader also tells its time with each heartbeat.
+ *
+ * A new leader goes through these phases:
+ *
+ * | phase | what happens | it proposes |
+ * |---|---|---|
+ * | asking | it asks the voters for the time (`starting-time.ts`), and applies its log | nothing |
+ * | catchingUp | only the first time after its start: it deletes the keys that have expired meanwhile | priority commands |
+ * | open | it tells the time, and lets shard time run while a quorum answers | everything |
+ */
+import { KEY_TIME_LEVEL } from '@kvorum/core/kv/feature-level.js';
+import type { ShardTimes } from '@kvorum/core/kv/read-types.js';
+import type { StateMachine } from '@kvorum/core/kv/state-machine.js';
+import type { Entry } from '@kvorum/core/raft/entry.js';
+import type { KnownTime, TimeMessage } from '../../transport/time-codec.js';
+import type { Replica } from '../replica.js';
+import type { ReplicaDeps, ReplicaOptions } from '../replica-deps.js';
+import { LogClock } from './log-clock.js';
+import { ShardClock } from './shard-clock.js';
+import { startingTime } from './starting-time.js';
+import { WallClock } from './wall-clock.js';
+
+/** How long after this node's start a voter that kept running may need to connect: more than its pause between tries. */
+const CONNECT_MS = 1_200;
+
+/** What a leader knows in one term. */
+interface Leadership {
+  readonly term: number;
+  readonly sinceMs: number;
+  phase: 'asking' | 'catchingUp' | 'open';
+  readonly reports: Map<number, ShardClock>;
+  /** Keys with a deadline up to this key time are deleted before it opens, by the entries up to `openedIndex`. */
+  startKeyMs: number;
+  openedIndex: number;
+  /** The newest round that a quorum had answered at the last tick. */
+  roundMs: number;
+  /** The commit index at the last tick, and when it last rose or nothing waited for it. */
+  commit: number;
+  committedMs: number;
+}
+
+/** One per replica. */
+export class Timekeeper {
+  /** Undefined until a leader of feature level 4 has told the time, or this replica has become one. */
+  #clock: ShardClock | undefined;
+  readonly #logClock: LogClock;
+  readonly #wallClock: WallClock;
+  #leadership: Leadership | undefined;
+  /** The state lacks no expiry from before this node's start once it has applied this index. */
+  #caughtUpIndex = Number.POSITIVE_INFINITY;
+  /** The term of the last applied entry with commands; after a start or snapshot, possibly a later one. */
+  #loggedTerm: number;
+  /** How long shard time runs on after the last sign of a quorum: longer than the pause between two heartbeats. */
+  readonly #graceMs: number;
+  readonly #startMs: number;
+  readonly #hasKeyTime: boolean;
+  readonly #replica: Replica;
+  readonly #deps: Pick<ReplicaDeps, 'clock' | 'log'>;
+
+  constructor(replica: Replica, deps: ReplicaDeps, options: ReplicaOptions, machine: StateMachine) {
+    this.#replica = replica;
+    this.#deps = deps;
+    this.#hasKeyTime = options.hasDeadlines && options.featureLevelMax >= KEY_TIME_LEVEL;
+    this.#graceMs = (Math.ceil(options.electionTicks / 2) + 1) * options.tickMs;
+    this.#startMs = deps.clock.nowMs();
+    this.#logClock = new LogClock(replica, deps.clock);
+    this.#wallClock = new WallClock(deps);
+    this.#loggedTerm = machine.appliedTerm;
+    if (!this.#hasKeyTime) this.#caughtUpIndex = 0;
+  }
+
+  /**
+   * The present time. Until the replica has heard it from a leader, key time is an estimate by the wall clock: enough to
+   * delay a read, never to end a key.
+   */
+  now(): ShardTimes {
+    if (this.#clock !== undefined) return this.#clock.at(this.#deps.clock.nowMs());
+    const shardMs = this.#logClock.shardTimeMs();
+    const { keyTimeMs = 0, shardTimeMs = 0 } = this.#replica.machine ?? {};
+    const byWallClockMs = this.hasCaughtUp ? 0 : this.#wallClock.keyMs();
+    return { shardMs, keyMs: Math.max(shardMs + keyTimeMs - shardTimeMs, byWallClockMs) };
+  }
+
+  /** False while the state may have keys that expired when the cluster was stopped. */
+  get hasCaughtUp(): boolean {
+    const { machine } = this.#replica;
+    if (machine === undefined) return false;
+    return machine.appliedIndex >= this.#caughtUpIndex || machine.featureLevel < KEY_TIME_LEVEL;
+  }
+
+  /** Which commands may be proposed now, if this replica leads. */
+  get allows(): 'nothing' | 'priority' | 'everything' {
+    const { isLeader, term } = this.#replica.raw;
+    if (!this.#hasKeyTime || !isLeader) return 'everything';
+    const phase = this.#leadership?.term === term ? this.#leadership.phase : 'asking';
+    return phase === 'open' ? 'everything' : phase === 'catchingUp' ? 'priority' : 'nothing';
+  }
+
+  /** New entries are in the log. */
+  appended(entries: readonly Entry[]): void {
+    if (this.#clock === undefined) this.#logClock.appended(entries);
+  }
+
+  /** An entry was applied. */
+  applied(term: number, hasCommands: boolean): void {
+    if (hasCommands) this.#loggedTerm = term;
+    if (this.#clock !== undefined) return;
+    this.#logClock.applied();
+    const { machine, raw, leader } = this.#replica;
+    // A leader that began below the level catches up nothing, so reads need not pause when it raises the level.
+    const isBelowLevel = machine !== undefined && machine.featureLevel < KEY_TIME_LEVEL;
+    if (isBelowLevel && leader !== undefined && term === raw.term) this.#caughtUpIndex = 0;
+  }
+
+  /** A snapshot has replaced the state. */
+  replaced({ appliedTerm }: StateMachine): void {
+    this.#logClock.replaced();
+    this.#loggedTerm = appliedTerm;
+  }
+
+  received(from: number, message: TimeMessage): void {
+    const { raw, outbox } = this.#replica;
+    const { term } = message;
+    const nowMs = this.#deps.clock.nowMs();
+    if (message.kind === 'ask') outbox.tellTime(from, { kind: 'report', term, time: this.#report(nowMs) });
+    else if (message.kind === 'report') {
+      if (this.#leadership?.term === term) this.#leadership.reports.set(from, new ShardClock(message.time, nowMs));
+    } else if (term === raw.term && from === raw.leaderId) {
+      if (this.#clock?.term === term) this.#clock.follow(message.time, this.#graceMs, nowMs);
+      else this.#clock = new ShardClock(message.time, nowMs);
+      this.#caughtUpIndex = Math.min(this.#caughtUpIndex, message.index);
+    }
+  }
+
+  /** Call it in each turn, after entries were applied. True if a leader may propose more than before. */
+  advance(): boolean {
+    const { raw, machine } = this.#replica;
+    if (!this.#hasKeyTime || !raw.isLeader || machine === undefined) return false;
+    const leadership = this.#leadership?.term === raw.term ? this.#leadership : this.#beginLeading();
+    const { phase } = leadership;
+    if (machine.appliedTerm !== raw.term || machine.isApplying) return false;
+    if (machine.featureLevel < KEY_TIME_LEVEL) leadership.phase = 'open';
+    else if (this.#clock?.term !== raw.term) this.#startClock(leadership, machine);
+    if (leadership.phase === 'catchingUp') this.#openIfCaughtUp(leadership, machine);
+    return leadership.phase !== phase;
+  }
+
+  /** @param isHeartbeat whether a leader sends heartbeats with this tick */
+  tick(isHeartbeat: boolean): void {
+    const { raw } = this.#replica;
+    const leadership = raw.isLeader && this.#leadership?.term === raw.term ? this.#leadership : undefined;
+    if (leadership?.phase === 'asking') this.#ask(leadership);
+    if (this.#clock === undefined) return;
+    const nowMs = this.#deps.clock.nowMs();
+    this.#wallClock.compare(this.#clock.at(nowMs).keyMs);
+    if (leadership?.phase !== 'open' || this.#clock.term !== raw.term) return;
+    if (this.#canRenew(leadership, nowMs)) this.#clock.runFor(this.#graceMs, nowMs);
+    if (isHeartbeat) this.#tell(leadership, this.#clock.tell(nowMs));
+  }
+
+  /** The node stops. Resolves when its reading of the wall clock is stored. */
+  async close(): Promise<void> {
+    await this.#wallClock.settled();
+    if (this.#clock !== undefined) this.#wallClock.compare(this.now().keyMs);
+    await this.#wallClock.settled();
+  }
+
+  /** Resolves when nothing is being written. */
+  settled(): Promise<void> {
+    return this.#wallClock.settled();
+  }
+
+  #beginLeading(): Leadership {
+    const sinceMs = this.#deps.clock.nowMs();
+    this.#leadership = {
+      ...{ term: this.#replica.raw.term, sinceMs, phase: 'asking', reports: new Map() },
+      ...{ startKeyMs: 0, openedIndex: 0, roundMs: 0, commit: 0, committedMs: sinceMs },
+    };
+    this.#ask(this.#leadership);
+    return this.#leadership;
+  }
+
+  #ask({ term, reports }: Leadership): void {
+    const { raw, outbox } = this.#replica;
+    const { voters, votersOutgoing } = raw.confState();
+    for (const voter of new Set([...voters, ...votersOutgoing]))
+      if (voter !== raw.id && !reports.has(voter)) outbox.tellTime(voter, { kind: 'ask', term });
+  }
+
+  #report(nowMs: number): KnownTime {
+    return this.#clock?.known(nowMs) ?? { term: 0, keyMs: this.#wallClock.keyMs(), aheadMs: 0, limitMs: 0, heardMs: 0 };
+  }
+
+  /** Sets the clock for this term, if enough is known. Shard time stands until the leader opens. */
+  #startClock(leadership: Leadership, machine: StateMachine): void {
+    const nowMs = this.#deps.clock.nowMs();
+    // A leader that is open already has just raised the feature level.
+    const start = leadership.phase === 'open' ? this.now() : this.#startingTime(leadership, machine, nowMs);
+    if (start === undefined) return;
+    const { keyMs, shardMs } = start;
+    const time = { term: leadership.term, keyMs, aheadMs: keyMs - shardMs, limitMs: shardMs, heardMs: keyMs };
+    if (!this.hasCaughtUp) {
+      leadership.startKeyMs = keyMs;
+      if (machine.nextDeadlines.keyMs < Number.POSITIVE_INFINITY)
+        this.#deps.log.info('counting the time since the last write towards the ttl of keys', {
+          ms: keyMs - machine.keyTimeMs,
+        });
+    }
+    this.#clock = new ShardClock(time, nowMs);
+    this.#wallClock.compare(keyMs);
+    leadership.phase = 'catchingUp';
+  }
+
+  #startingTime(leadership: Leadership, machine: StateMachine, nowMs: number): ShardTimes | undefined {
+    const { raw } = this.#replica;
+    const { voters, votersOutgoing } = raw.confState();
+    const reports = new Map([...leadership.reports].map(([voter, clock]) => [voter, clock.known(nowMs)]));
+    const waitUntilMs = Math.max(this.#startMs + CONNECT_MS, leadership.sinceMs + this.#graceMs);
+    return startingTime({
+      voters: { incoming: voters, outgoing: votersOutgoing },
+      reports: reports.set(raw.id, this.#report(nowMs)),
+      logged: { term: this.#loggedTerm, shardMs: machine.shardTimeMs, keyMs: machine.keyTimeMs },
+      graceMs: this.#graceMs,
+      hasWaited: nowMs >= waitUntilMs || !machine.hasDeadlines,
+    });
+  }
+
+  #openIfCaughtUp(leadership: Leadership, { nextDeadlines, appliedIndex }: StateMachine): void {
+    if (nextDeadlines.keyMs <= leadership.startKeyMs || this.#clock === undefined) return;
+    const nowMs = this.#deps.clock.nowMs();
+    leadership.phase = 'open';
+    leadership.openedIndex = appliedIndex;
+    this.#caughtUpIndex = 0;
+    this.#clock.runFor(this.#graceMs, nowMs);
+    this.#tell(leadership, this.#clock.tell(nowMs));
+  }
+
+  /** Whether a keep-alive would succeed: a quorum has answered since the last tick, and no disk holds up the log. */
+  #canRenew(leadership: Leadership, nowMs: number): boolean {
+    const { raw, log, appender, freshness } = this.#replica;
+    const { commit } = raw.basicStatus();
+    if (commit > leadership.commit || (commit === log.lastIndex() && !appender.isSyncing))
+      leadership.committedMs = nowMs;
+    const roundMs = freshness.answeredRoundMs();
+    const isAnswered = roundMs > leadership.roundMs;
+    leadership.commit = commit;
+    leadership.roundMs = roundMs;
+    return isAnswered && nowMs - leadership.committedMs <= this.#graceMs;
+  }
+
+  #tell({ term, openedIndex: index }: Leadership, time: KnownTime): void {
+    const { raw, outbox } = this.#replica;
+    const { voters, votersOutgoing, learners } = raw.confState();
+    for (const member of new Set([...voters, ...votersOutgoing, ...learners]))
+      if (member !== raw.id) outbox.tellTime(member, { kind: 'tell', term, time, index });
+  }
+}

@@ -1,0 +1,74 @@
+/**
+ * Keeps a replica's stored reading of the wall clock true, and says what the key time is according to it. While both
+ * clocks run alike, an old reading is as good as a new one. So it is replaced only when they have moved apart, as after
+ * a jump of the wall clock: an idle node writes nothing, and a killed one loses nothing.
+ */
+import { isDiskFull } from '../../env/disk.js';
+import type { ClockReading } from '../../storage/clock-reading.js';
+import type { ShardStore } from '../../storage/shard-stores.js';
+import type { ReplicaDeps } from '../replica-deps.js';
+
+/** How far the clocks may move apart before a new reading is stored. */
+export const READING_ERROR_MS_MAX = 200;
+/** The pause after a full disk has refused a reading. */
+const RETRY_MS = 10_000;
+
+export interface WallClockDeps extends Pick<ReplicaDeps, 'clock' | 'log' | 'fail'> {
+  readonly store: Pick<ShardStore, 'clockReading' | 'saveClockReading'>;
+}
+
+/** One per replica. */
+export class WallClock {
+  #reading: ClockReading | undefined;
+  /** Never rejects. */
+  #saving: Promise<void> | undefined;
+  #retryAtMs = Number.NEGATIVE_INFINITY;
+  readonly #deps: WallClockDeps;
+
+  constructor(deps: WallClockDeps) {
+    this.#deps = deps;
+    this.#reading = deps.store.clockReading;
+  }
+
+  /** The least that the key time is if the wall clock is right; 0 without a reading. */
+  keyMs(): number {
+    if (this.#reading === undefined) return 0;
+    const { wallMs, keyTimeMs } = this.#reading;
+    return keyTimeMs + Math.max(0, this.#wallMs() - wallMs - READING_ERROR_MS_MAX);
+  }
+
+  /** The key time is `keyTimeMs` now. Stores a reading if the last one says something else. */
+  compare(keyTimeMs: number): void {
+    if (this.#saving !== undefined) return;
+    const wallMs = this.#wallMs();
+    const last = this.#reading;
+    if (last !== undefined && Math.abs(wallMs - last.wallMs - (keyTimeMs - last.keyTimeMs)) <= READING_ERROR_MS_MAX)
+      return;
+    if (this.#deps.clock.nowMs() < this.#retryAtMs) return;
+    this.#saving = this.#save({ wallMs, keyTimeMs }).finally(() => (this.#saving = undefined));
+  }
+
+  /** Resolves when no reading is being stored. */
+  async settled(): Promise<void> {
+    await this.#saving;
+  }
+
+  async #save(reading: ClockReading): Promise<void> {
+    const { clock, log, store, fail } = this.#deps;
+    try {
+      await store.saveClockReading(reading);
+      this.#reading = reading;
+    } catch (error) {
+      this.#retryAtMs = clock.nowMs() + RETRY_MS;
+      this.#reading = undefined;
+      if (!isDiskFull(error)) return fail(error);
+      log.warn(
+        'the disk is too full to store the time, so keys with a ttl may expire late after a restart; free some space',
+      );
+    }
+  }
+
+  #wallMs(): number {
+    return Math.max(0, Math.floor(this.#deps.clock.wallMs()));
+  }
+}
