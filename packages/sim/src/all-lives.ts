@@ -8,7 +8,9 @@ import { ApiWatch } from './api-clients/api-watch.js';
 import { LifeApi } from './api-clients/life-api.js';
 import { checkLifetimes } from './checkers/lifetimes.js';
 import { type IdleMinuteDeps, passIdleMinute } from './idle-minute.js';
+import type { FaultKind } from './knobs.js';
 import { ClockSpread } from './machine/clock-spread.js';
+import { TimeRecord } from './machine/time-record.js';
 import type { Violate } from './run-report.js';
 import { LifeHistory } from './workload/life-history.js';
 import { LifeNodes } from './workload/life-nodes.js';
@@ -16,9 +18,17 @@ import { type LifeClient, Lives } from './workload/lives.js';
 import type { WatchClient } from './workload/watch-client.js';
 import { stream } from './world/chance.js';
 
+/** Faults that take neither a node's stored reading of its wall clock, nor delay the news of the time. */
+const calendarFaults: ReadonlySet<FaultKind> = new Set(['allPowerCut', 'outage']);
+/** By then every node has stored its first reading, unless a fault came first. */
+const READINGS_MS = 1_000;
+/** The longest that an answer is on its way when an outage begins, over a slow link. */
+const IN_FLIGHT_MS_MAX = 1_500;
+
 export class AllLives {
   readonly history = new LifeHistory();
   readonly #clocks = new ClockSpread();
+  readonly #record: TimeRecord;
   readonly #deps: AllClientsDeps;
   readonly #watches: readonly (WatchClient | ApiWatch)[];
   /** One at the nodes' services, and one with a real client that also watches. */
@@ -30,6 +40,7 @@ export class AllLives {
   constructor(deps: AllClientsDeps, watches: readonly (WatchClient | ApiWatch)[]) {
     this.#deps = deps;
     this.#watches = watches;
+    this.#record = new TimeRecord(deps.cluster);
     const { seed, cluster, onDone } = deps;
     const { queue, machines } = cluster;
     const { history } = this;
@@ -57,6 +68,7 @@ export class AllLives {
     const { queue, machines } = this.#deps.cluster;
     const processorOf = ({ processor }: Machine) => (processor === undefined ? [] : [processor]);
     this.#clocks.look(queue.nowMs, machines.flatMap(processorOf));
+    this.#record.look();
   }
 
   /** From now on there are only planned faults. */
@@ -87,6 +99,18 @@ export class AllLives {
     const watches = this.#watches.map(({ record }) => record);
     const mostMs = (fromMs: number, toMs: number): number => this.#clocks.mostMs(fromMs, toMs);
     const report = (message: string): void => violate('lifetimes', message);
-    return checkLifetimes({ operations, watches, mostMs, calmMs: this.#calmMs }, report);
+    const { outages, leaderless, misledStarts } = this.#record;
+    const { electionTimeoutMs, heartbeatMs, faults } = this.#deps.knobs;
+    // Half an election timeout by a clock that may run at half speed.
+    const unnoticedMs = electionTimeoutMs + 6 * heartbeatMs + (faults.includes('slowLink') ? IN_FLIGHT_MS_MAX : 0);
+    const times = { mostMs, calmMs: this.#calmMs, calendarMs: this.#calendarMs(), unnoticedMs };
+    return checkLifetimes({ operations, watches, ...times, outages, leaderless, misledStarts }, report);
+  }
+
+  #calendarMs(): number {
+    const { faults, sureFaults, failpoints, membershipEveryMs } = this.#deps.knobs;
+    const isPlain = faults.every((kind) => calendarFaults.has(kind)) && sureFaults.length + failpoints.length === 0;
+    if (!isPlain || membershipEveryMs > 0) return Number.POSITIVE_INFINITY;
+    return this.#record.allCaughtUpMs + READINGS_MS;
   }
 }

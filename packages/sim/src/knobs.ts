@@ -61,6 +61,8 @@ export const faultKinds = [
   'addressChange',
   'gossipLies',
   'hostTrouble',
+  'outage',
+  'oneClockAhead',
 ] as const;
 
 /** Clocks may drift this much, because only lease reads depend on them. */
@@ -74,12 +76,15 @@ export type FaultKind = (typeof faultKinds)[number];
 const clientFaultKinds = ['clientReset', 'clientAnswersLost', 'clientCutOff', 'clientPause'] as const;
 /** Faults of clusters that manage their own membership. */
 const gossipFaultKinds = ['addressChange', 'gossipLies'] as const;
+/** Faults that test when keys and leases end. */
+const timeFaultKinds = ['outage', 'oneClockAhead'] as const;
 /** Kinds that are drawn separately, so that the choice of the others stays the same. */
 const drawnApart: ReadonlySet<FaultKind> = new Set([
   'silentCorruption',
   'hostTrouble',
   ...clientFaultKinds,
   ...gossipFaultKinds,
+  ...timeFaultKinds,
 ]);
 
 /** Kinds that always work, in every size and state of the cluster. */
@@ -221,9 +226,11 @@ export function drawKnobs(seed: number, fixed: FixedKnobs = {}): Knobs {
   const hasGossip = !hasPeers({ founding: fixed.founding ?? founding.founding });
   const ofGossip = stream(seed, 'gossip faults');
   const hasTrouble = chance(stream(seed, 'host trouble'), 0.2);
+  const ofTime = stream(seed, 'time faults');
   const faults = [
     ...api.faults,
     ...gossipFaultKinds.filter(() => hasGossip && chance(ofGossip, 0.6)),
+    ...timeFaultKinds.filter(() => chance(ofTime, 0.25)),
     ...(hasTrouble ? ['hostTrouble' as const] : []),
   ];
   return {

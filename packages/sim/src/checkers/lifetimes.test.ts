@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type LifeAnswer, LifeHistory, type LifeRequest } from '../workload/life-history.js';
 import type { SeenEvent, WatchRecord } from '../workload/watch-notes.js';
+import type { Times } from './lifetime-bounds.js';
 import { checkLifetimes } from './lifetimes.js';
 import { reportsOf } from './testing/script.js';
 
@@ -19,6 +20,7 @@ interface Case {
   /** Speed of the fastest clock. */
   readonly rate?: number;
   readonly calmMs?: number;
+  readonly times?: Partial<Times>;
 }
 
 const put = (key: string, ttlMs: number): LifeRequest => ({ kind: 'put', key, life: { ttlMs } });
@@ -221,9 +223,58 @@ const cases: Readonly<Record<string, Case>> = {
     ends: [[1100, 4, 'b', 'expired']],
     reports: [/no watch was told that a ended, which operation 1 did not find/],
   },
+  'a lease ends in an outage': {
+    steps: [
+      [0, 10, grant, renewed],
+      [5600, 5610, keepAlive, leaseNotFound],
+    ],
+    times: { outages: [{ fromMs: 500, toMs: 5500 }] },
+    reports: [/asked for 1000 ms, of which at most 710 were over/],
+  },
+  'a lease ends when the time before and after an outage adds up, and a key during it': {
+    steps: [
+      [0, 10, grant, renewed],
+      [0, 10, put('a', 1000), written(2)],
+      [5510, 5520, get('a'), absent(3)],
+      [5900, 5910, keepAlive, leaseNotFound],
+    ],
+    ends: [[5520, 3, 'a', 'expired']],
+    times: { outages: [{ fromMs: 500, toMs: 5500 }] },
+    reports: [],
+  },
+  'a lease may be late by the time without a leader, and no more': {
+    steps: [
+      [0, 10, grant, renewed],
+      [10, 20, putLeased('a'), written(2)],
+      [3900, 3910, get('a'), found(2)],
+      [4200, 4210, get('a'), found(2)],
+    ],
+    times: { leaderless: [{ fromMs: 500, toMs: 2500 }] },
+    reports: [/operation 3 still found a: .* over 1190 ms ago/],
+  },
+  'wrong wall clocks at a start may end a key early, but no lease': {
+    steps: [
+      [0, 10, grant, renewed],
+      [0, 10, put('a', 1000), written(2)],
+      [500, 510, get('a'), absent(3)],
+      [500, 510, keepAlive, leaseNotFound],
+    ],
+    ends: [[520, 3, 'a', 'expired']],
+    times: { misledStarts: [{ fromMs: 100, toMs: 200 }] },
+    reports: [/did not find lease 7/],
+  },
+  'a key outlives a stop': {
+    steps: [
+      [0, 10, put('a', 1000), written(2)],
+      [5000, 5010, get('a'), found(2)],
+    ],
+    calmMs: 9000,
+    times: { calendarMs: 0, leaderless: [{ fromMs: 100, toMs: 4900 }] },
+    reports: [/still found a/],
+  },
 };
 
-function reportsOn({ steps, ends = [], rate = 1, calmMs = 0 }: Case): string[] {
+function reportsOn({ steps, ends = [], rate = 1, calmMs = 0, times }: Case): string[] {
   const history = new LifeHistory();
   for (const [askedMs, answeredMs, request, answer] of steps)
     history.answer(history.ask(request, askedMs), answer, answeredMs);
@@ -233,7 +284,15 @@ function reportsOn({ steps, ends = [], rate = 1, calmMs = 0 }: Case): string[] {
   });
   const watches: WatchRecord[] = [{ prefix: '', fromRevision: 1, steps: batches }];
   const mostMs = (fromMs: number, toMs: number): number => rate * Math.max(0, toMs - fromMs);
-  return reportsOf((report) => checkLifetimes({ operations: history.operations, watches, mostMs, calmMs }, report));
+  const usual = {
+    calendarMs: Number.POSITIVE_INFINITY,
+    outages: [],
+    leaderless: [],
+    misledStarts: [],
+    unnoticedMs: 100,
+  };
+  const all = { operations: history.operations, watches, mostMs, calmMs, ...usual, ...times };
+  return reportsOf((report) => checkLifetimes(all, report));
 }
 
 for (const [name, one] of Object.entries(cases)) {

@@ -10,6 +10,7 @@ import type { Machine } from '../machine/machine.js';
 import { integerIn, pick } from '../world/chance.js';
 import type { FaultyCluster } from './cluster-faults.js';
 import { needsSnapshots } from './failpoint-deal.js';
+import { processFaults } from './process-faults.js';
 
 /** Longest absence of a node that should need a snapshot. */
 const AWAY_MS_MAX = 8000;
@@ -29,6 +30,7 @@ export function wayTo(name: Failpoint): ((cluster: FaultyCluster) => void) | und
   if (name.startsWith('compaction')) return compact;
   if (name.startsWith('hardState')) return restartLeader;
   if (name.startsWith('backup')) return backUp;
+  if (name.startsWith('clock')) return (cluster) => void processFaults.clockJump(cluster);
   return undefined;
 }
 

@@ -1,7 +1,7 @@
 /**
  * Faults of the network: links cut in one or both directions, splits, bridges, chains, an isolated leader, links cut
- * and repaired in random order, resets, slow links. And the partial connectivity of the OmniPaxos paper (EuroSys 2023):
- * quorum loss, constrained election, chain.
+ * and repaired in random order, resets, slow links, outages of all links. And the partial connectivity of the OmniPaxos
+ * paper (EuroSys 2023): quorum loss, constrained election, chain.
  */
 import type { FaultKind } from '../knobs.js';
 import { integerIn, pick, shuffled, spread } from '../world/chance.js';
@@ -13,6 +13,7 @@ type NetworkFault =
   | 'bridge'
   | 'chain'
   | 'isolateLeader'
+  | 'outage'
   | 'swizzle'
   | 'resetLink'
   | 'slowLink'
@@ -20,6 +21,9 @@ type NetworkFault =
   | 'constrainedElection';
 
 type Direction = readonly [from: string, to: string];
+
+/** Longer than most leases of a run. */
+const OUTAGE_MS = [2000, 8000] as const;
 
 /** Each node reaches only its two neighbors. */
 export function chainCuts(names: readonly string[]): Direction[] {
@@ -85,6 +89,10 @@ export const networkFaults: Record<NetworkFault & FaultKind, (cluster: FaultyClu
       cuts.filter((cut) => spared === undefined || !cut.includes(spared)),
     );
   },
+  outage(cluster) {
+    const cuts = hubCuts(namesOf(cluster));
+    return cuts.length > 0 && cutForAWhile(cluster, cuts, integerIn(cluster.random, ...OUTAGE_MS));
+  },
   swizzle(cluster) {
     const { network, random, knobs } = cluster;
     const names = namesOf(cluster);
@@ -141,9 +149,8 @@ function aroundHub(
 }
 
 /** Cuts all these links for some time; false if there are none. */
-export function cutForAWhile(cluster: FaultyCluster, cuts: readonly Direction[]): boolean {
+export function cutForAWhile(cluster: FaultyCluster, cuts: readonly Direction[], forMs = cluster.duration()): boolean {
   const { network, queue } = cluster;
-  const forMs = cluster.duration();
   cluster.log(`cut ${cuts.map((cut) => cut.join('>')).join(' ')} for ${forMs}`);
   for (const [from, to] of cuts) network.cut(from, to);
   queue.after(forMs, () => {

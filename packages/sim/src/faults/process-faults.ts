@@ -14,6 +14,7 @@ type ProcessFault =
   | 'wipe'
   | 'pause'
   | 'clockJump'
+  | 'oneClockAhead'
   | 'clockDrift'
   | 'cpuStarved'
   | 'silentCorruption';
@@ -71,6 +72,7 @@ export const processFaults: Record<ProcessFault & FaultKind, (cluster: FaultyClu
     cluster.log(`${name} wall clock off by ${pace.wallOffsetMs}`);
     return true;
   },
+  oneClockAhead: setOneClockAhead,
   clockDrift(cluster) {
     const machine = pick(cluster.random, cluster.machines);
     const { clockDriftMax } = cluster.knobs;
@@ -96,6 +98,15 @@ export const processFaults: Record<ProcessFault & FaultKind, (cluster: FaultyClu
   },
   silentCorruption: corruptSilently,
 };
+
+/** Always the same machine's, and also while it is off: one wrong wall clock must end no key early. */
+function setOneClockAhead(cluster: FaultyCluster): boolean {
+  const [machine] = cluster.machines;
+  if (machine === undefined) return false;
+  machine.pace.wallOffsetMs += integerIn(cluster.random, 1000, HOUR_MS);
+  cluster.log(`${machine.name} wall clock off by ${machine.pace.wallOffsetMs}`);
+  return true;
+}
 
 /** From now on the machine applies one put incorrectly. It must detect this by comparing its state with others. */
 function corruptSilently(cluster: FaultyCluster): boolean {

@@ -1,11 +1,10 @@
 /**
  * Bugs that systems of this kind have had, and where each is planted. Released code has none of them: `plant.ts` adds
  * them when the simulator loads the modules, each behind a switch.
- *
- * Longer than 400 lines because it is one list.
  */
 import type { Bug } from './bug.js';
 import { raftBugs } from './raft-bugs.js';
+import { timeBugs } from './time-bugs.js';
 
 const KV = 'core/src/kv/';
 const WAL = 'server/src/storage/wal/';
@@ -13,6 +12,7 @@ const SHARD = 'server/src/shard/';
 
 export const bugs = {
   ...raftBugs,
+  ...timeBugs,
   ackBeforeSync: {
     story: 'acknowledged before fsync',
     changes: [
@@ -292,27 +292,6 @@ export const bugs = {
         file: `${KV}execution.ts`,
         find: 'return deadlineMs !== 0 && deadlineMs <= nowMs',
         replace: 'if (planted) return deadlineMs !== 0; return deadlineMs !== 0 && deadlineMs <= nowMs',
-      },
-    ],
-  },
-  leaderCountsTimeTwice: {
-    story: 'a change of leader shortens the time that is left',
-    changes: [
-      {
-        file: `${SHARD}proposals/leader-entries.ts`,
-        find: 'goOnFrom(baseMs, nowMs) { this.#baseMs = baseMs; this.#sinceMs = nowMs;',
-        replace: 'goOnFrom(baseMs, nowMs) { this.#baseMs = baseMs; if (!planted) this.#sinceMs = nowMs;',
-      },
-    ],
-  },
-  electionResetsTime: {
-    story: 'shard time falls back with an election',
-    changes: [
-      {
-        file: `${SHARD}proposals/leader-entries.ts`,
-        find: 'shardTimeMs() { return',
-        replace:
-          'shardTimeMs() { if (planted && !this.#replica.raw.isLeader) this.#time = new ShardTime(this.#replica.machine?.shardTimeMs ?? 0, this.#clock.nowMs()); return',
       },
     ],
   },

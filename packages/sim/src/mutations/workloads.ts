@@ -28,6 +28,21 @@ const workloads: { readonly [Name in Mutation]?: FixedKnobs } = {
   leaderCountsTimeTwice: expiring,
   expiredKeyComesBack: expiring,
   electionResetsTime: { ...expiring, idleMinutes: 1 },
+  leaseEndsInOutage: { ...expiring, faults: ['outage'], faultEveryMs: 3000, faultsMs: 20_000 },
+  keyExpiresAfterClockJump: { ...expiring, faults: ['clockJump'] },
+  oneClockDecidesColdStart: {
+    ...expiring,
+    faults: ['oneClockAhead', 'allPowerCut'],
+    faultEveryMs: 1500,
+    faultLastsMs: 300,
+  },
+  keyTimeStandsWhileStopped: {
+    ...expiring,
+    faults: ['allPowerCut'],
+    faultEveryMs: 4000,
+    faultLastsMs: 2000,
+    faultsMs: 20_000,
+  },
   lockTokenReused: { ...locking, faults: ['clientPause'], faultEveryMs: 500 },
   guardOutsideTransaction: {
     ...locking,
