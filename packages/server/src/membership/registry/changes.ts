@@ -4,7 +4,7 @@
  */
 import { type BuiltRegistry, CLUSTER_KEY, nodeKey } from './build-registry.js';
 import type { ClusterRow, NodeRow, RemovedRow } from './registry.js';
-import { RegistryError } from './registry-error.js';
+import { notManaged, RegistryError } from './registry-error.js';
 import type { RowWrite } from './registry-shard.js';
 import { BadRowError, parseCluster, parseNode, type RawRow } from './row-codec.js';
 
@@ -73,10 +73,7 @@ export function retireStep(built: BuiltRegistry, nodeId: number, why: RemovedRow
 export function clusterOf({ registry, bad }: BuiltRegistry): ClusterRow {
   if (registry.cluster !== undefined) return registry.cluster;
   if (bad.some(({ key }) => key === CLUSTER_KEY)) throw unreadableRow(CLUSTER_KEY);
-  throw new RegistryError(
-    'NOT_MANAGED',
-    'members cannot be changed until the cluster has finished starting or upgrading',
-  );
+  throw notManaged();
 }
 
 /** Whether the id was ever assigned. */

@@ -3,9 +3,11 @@
  * changes, the new one is asked in the next round.
  */
 import { type ErrorCode, KvorumError } from '@kvorum/protocol';
+import { oddUpTo } from '../../options/voters.js';
 import type { TransferResult } from '../../shard/configuration/membership.js';
 import { isCount } from '../../storage/sealed-file.js';
 import { badBody, decodeBody, encodeBody } from '../calls/peer-calls.js';
+import type { ClusterView } from '../cluster-service.js';
 import type { ClusterParts } from './cluster-parts.js';
 import { viewOf } from './cluster-view.js';
 import { noSuchNode, refusedChange } from './member-errors.js';
@@ -26,12 +28,15 @@ export class LeaderTransfer {
 
   /** Resolves when `to` leads all shards, as far as this node knows. */
   async handTo(to: number, timeoutMs: number): Promise<void> {
-    const { clock, registry } = this.#parts;
-    const { members } = viewOf(this.#parts, registry.local());
-    const member = members.find(({ nodeId }) => nodeId === to);
-    if (member === undefined) throw noSuchNode(to, members);
-    if (member.membership !== 'voter') throw notVoter(to);
+    const { clock } = this.#parts;
     const untilMs = clock.nowMs() + timeoutMs;
+    const { members } = this.#view();
+    if (!members.some(({ nodeId }) => nodeId === to)) throw noSuchNode(to, members);
+    if (!(await waitUntil(clock, untilMs, () => !this.#mayBecomeVoter(to)))) {
+      const message = `node ${to} cannot lead yet, because the cluster is still adding its voters: try again in a moment. To see what is missing: kvorum health`;
+      throw new KvorumError('UNAVAILABLE', message, { mayHaveHappened: false });
+    }
+    if (this.#view().members.find(({ nodeId }) => nodeId === to)?.membership !== 'voter') throw notVoter(to);
     let advice = 'check with kvorum health whether it has caught up';
     while (!this.#isLed(to)) {
       if (clock.nowMs() >= untilMs) {
@@ -82,6 +87,26 @@ export class LeaderTransfer {
       if (shards.membership(shard).leader !== self.nodeId) continue;
       check(await shards.transferLeader(shard, to, ATTEMPT_MS), to);
     }
+  }
+
+  #view(): ClusterView {
+    return viewOf(this.#parts, this.#parts.registry.local());
+  }
+
+  /** Whether a shard has fewer voters than it is going to have, as just after a start, and `to` could be one of them. */
+  #mayBecomeVoter(to: number): boolean {
+    const { members, wantedVoters } = this.#view();
+    const able = members.filter(
+      ({ state, pin, isConnected }) => state === 'active' && pin !== 'learner' && isConnected,
+    );
+    const count = oddUpTo(Math.min(wantedVoters, able.length));
+    return (
+      able.some(({ nodeId }) => nodeId === to) &&
+      this.#all().some((shard) => {
+        const { voters } = this.#parts.shards.membership(shard).confState;
+        return !voters.includes(to) && voters.length < count;
+      })
+    );
   }
 
   #all(): readonly number[] {

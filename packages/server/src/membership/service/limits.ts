@@ -11,6 +11,8 @@ export const MEMBER_CHANGE_MS_DEFAULT = 30_000;
  * supervisors kill a process.
  */
 export const LEAVE_ON_STOP_MS_MAX = 15_000;
+/** How long a request waits for a new cluster to write its registry, in milliseconds. */
+export const REGISTRY_WAIT_MS = 3_000;
 /** Membership changes that one node can run at once. */
 export const MEMBER_CHANGES_MAX = 16;
 /**

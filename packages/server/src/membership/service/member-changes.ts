@@ -9,7 +9,7 @@ import type { ClusterHealth, ClusterMember, ClusterView } from '../cluster-servi
 import type { WantedNodeChange } from '../registry/changes.js';
 import { takeBackLeaveOnStop, wishToLeaveOnStop } from '../registry/leave-on-stop.js';
 import type { NodeState, Registry } from '../registry/registry.js';
-import { RegistryError } from '../registry/registry-error.js';
+import { notManaged, RegistryError } from '../registry/registry-error.js';
 import type { ClusterParts } from './cluster-parts.js';
 import { viewOf } from './cluster-view.js';
 import { membersUnwritten, noSuchNode, refusedChange } from './member-errors.js';
@@ -117,9 +117,7 @@ export class MemberChanges {
     const registry = await this.#parts.registry.read(true);
     if (registry.cluster !== undefined) return registry;
     if (this.#parts.self.hasRegistry()) throw membersUnwritten();
-    throw refusedChange(
-      'members cannot be changed yet, because a node is down or runs an older version of kvorum. Start or upgrade it; kvorum members shows all nodes',
-    );
+    throw notManaged();
   }
 
   async #find(nodeId: number): Promise<{ readonly view: ClusterView; readonly member: ClusterMember }> {

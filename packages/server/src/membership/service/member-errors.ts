@@ -4,7 +4,7 @@ import type { ClusterMember } from '../cluster-service.js';
 import { RegistryError, type RegistryErrorCode } from '../registry/registry-error.js';
 
 const codes: Readonly<Record<RegistryErrorCode, ErrorCode>> = {
-  NOT_MANAGED: 'MEMBERSHIP_REFUSED',
+  NOT_MANAGED: 'UNAVAILABLE',
   UNKNOWN_NODE: 'NODE_NOT_FOUND',
   REMOVED: 'NODE_NOT_FOUND',
   NODE_ID_TAKEN: 'MEMBERSHIP_REFUSED',

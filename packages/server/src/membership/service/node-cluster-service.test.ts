@@ -83,13 +83,13 @@ test('a new cluster is not healthy before it has its wanted voters, nor before i
   assert.match(warnings.join(), /^the cluster should have 3 voters, but has 1: start 2 more nodes with --join/);
 });
 
-test('without a registry changes are refused; temporarily if it is about to arrive', async () => {
+test('without a registry changes are refused as retryable, with the reason', async () => {
   for (const [hasRegistry, expected] of [
     [
       false,
       {
-        code: 'MEMBERSHIP_REFUSED',
-        retryable: false,
+        code: 'UNAVAILABLE',
+        retryable: true,
         message: /a node is down or runs an older version/,
       },
     ],
@@ -98,8 +98,8 @@ test('without a registry changes are refused; temporarily if it is about to arri
     const cluster = new FakeCluster([1, 2, 3]);
     Object.assign(cluster, { registry: EMPTY_REGISTRY, hasRegistry });
     const service = cluster.service(1);
-    for (const change of [service.setWantedVoters(1), service.demote(3), service.unpin(3), service.remove(3)])
-      await assert.rejects(change, expected);
+    const changes = [service.setWantedVoters(1), service.demote(3), service.unpin(3), service.remove(3)];
+    await Promise.all(changes.map((change) => assert.rejects(change, expected)));
   }
 });
 
@@ -332,8 +332,8 @@ test('a cluster without a registry shows the connected nodes, and changes none',
   const { members, wantedVoters } = await cluster.service(1).members();
   assert.deepEqual([members.length, wantedVoters], [3, 3]);
   await assert.rejects(cluster.service(1).remove(3), {
-    code: 'MEMBERSHIP_REFUSED',
+    code: 'UNAVAILABLE',
     message: /a node is down or runs an older version/,
   });
-  await assert.rejects(cluster.service(1).setWantedVoters(5), { code: 'MEMBERSHIP_REFUSED' });
+  await assert.rejects(cluster.service(1).setWantedVoters(5), { code: 'UNAVAILABLE' });
 });

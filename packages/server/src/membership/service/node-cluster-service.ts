@@ -3,6 +3,7 @@
  * registry.
  */
 import { KvorumError } from '@kvorum/protocol';
+import { waitUntil } from '../../env/wait-until.js';
 import { decodeBody, encodeBody } from '../calls/peer-calls.js';
 import type { ClusterHealth, ClusterService, ClusterView, MemberHistory } from '../cluster-service.js';
 import type { GossipKeyService } from '../gossip-keys/gossip-key-service.js';
@@ -17,6 +18,7 @@ import {
   LEAVE_ON_STOP_MS_MAX,
   MEMBER_CHANGE_MS_DEFAULT,
   MEMBER_CHANGES_MAX,
+  REGISTRY_WAIT_MS,
 } from './limits.js';
 import { MemberChanges } from './member-changes.js';
 import { explainRegistryError } from './member-errors.js';
@@ -101,7 +103,7 @@ export class NodeClusterService implements ClusterService {
 
   /** For this node before it stops: like `leave`, but if it does not succeed in time, the node stays a member. */
   leaveOnStop(): Promise<void> {
-    return this.#change(() => this.#changes.leaveOnStop(this.#parts.self.nodeId, LEAVE_ON_STOP_MS_MAX));
+    return this.#change(() => this.#changes.leaveOnStop(this.#parts.self.nodeId, LEAVE_ON_STOP_MS_MAX), 0);
   }
 
   async transferLeader(to: number, timeoutMs = MEMBER_CHANGE_MS_DEFAULT): Promise<number> {
@@ -133,13 +135,17 @@ export class NodeClusterService implements ClusterService {
     return { ...diagnose(view, new Map(await Promise.all(asked))), suggestions };
   }
 
-  async #change<T>(run: () => Promise<T>): Promise<T> {
+  /** A new cluster serves keys a moment before it has a registry. Readiness cannot wait for that: an upgrade may take days. */
+  async #change<T>(run: () => Promise<T>, waitMs = REGISTRY_WAIT_MS): Promise<T> {
     if (this.#underWay >= MEMBER_CHANGES_MAX) {
       const message = `too many membership changes at once on this node; allowed: ${MEMBER_CHANGES_MAX}`;
       throw new KvorumError('TOO_MANY_REQUESTS', message, { mayHaveHappened: false });
     }
     this.#underWay += 1;
     try {
+      const { clock, registry } = this.#parts;
+      const hasRegistry = (): boolean => registry.local().cluster !== undefined;
+      if (!hasRegistry()) await waitUntil(clock, clock.nowMs() + waitMs, hasRegistry);
       return await run();
     } catch (error) {
       throw explainRegistryError(error);
