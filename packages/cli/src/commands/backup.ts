@@ -75,6 +75,7 @@ function verifyCommand(terminal: Terminal): Command {
 async function backUp(terminal: Terminal, file: string, flags: BackupFlags): Promise<void> {
   const isJson = flags.json === true;
   const isPrinted = file === '-';
+  if (file === '') throw new CommandError('usage', 'the file name is empty', { code: 'INVALID_USAGE' });
   if (isPrinted && terminal.isTty) {
     throw new CommandError('usage', 'refusing to write a backup to a terminal', {
       code: 'INVALID_USAGE',

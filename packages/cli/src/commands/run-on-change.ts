@@ -7,13 +7,17 @@ import { CommandError, wordsOf } from '../command-error.js';
 import { printLine } from '../output.js';
 import type { Terminal } from '../terminal.js';
 
-/** The words after `--`, which commander mixes with the other arguments. */
+/** The words after `--`, which commander mixes with the other arguments. Throws if `--` is there without any. */
 export function wordsAfterDashes(command: Command): readonly string[] {
   let root = command;
   while (root.parent !== null) root = root.parent;
   const { rawArgs } = root as Command & { readonly rawArgs: readonly string[] };
   const at = rawArgs.indexOf('--');
-  return at === -1 ? [] : rawArgs.slice(at + 1);
+  if (at === -1) return [];
+  // In a script, this is usually a variable that is not set.
+  if ((rawArgs[at + 1] ?? '') === '')
+    throw new CommandError('usage', 'the command after "--" is empty', { code: 'INVALID_USAGE' });
+  return rawArgs.slice(at + 1);
 }
 
 /**

@@ -53,9 +53,10 @@ interface Assignment {
 /** Parses `name value` or `name=value`. */
 function readAssignment(given: string | undefined, words: readonly string[]): Assignment {
   const [nameText, ...rest] = (given ?? '').split('=');
-  const value = [...(rest.length === 0 ? [] : [rest.join('=')]), ...words].join(' ');
+  const parts = [...(rest.length === 0 ? [] : [rest.join('=')]), ...words];
   const name = nameText?.replace(/-([a-z])/g, (_, letter: string) => letter.toUpperCase());
-  return { name: name === '' ? undefined : name, value: value === '' ? undefined : value };
+  // An empty name or value is an error, and must not turn a change into a question.
+  return { name: given === undefined ? undefined : name, value: parts.length === 0 ? undefined : parts.join(' ') };
 }
 
 async function show(terminal: Terminal, flags: ClientFlags, name: string | undefined): Promise<void> {

@@ -1,0 +1,29 @@
+/** Empty input usually comes from a variable that is not set, or from a program that failed. It is never a success. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { exitCodes } from '../exit-codes.js';
+import { startMemoryNode } from '../testing/memory-node.js';
+import { run } from '../testing/run.js';
+
+test('empty input is a usage error', async (t) => {
+  const env = { KVORUM_ENDPOINTS: await startMemoryNode(t) };
+  const noTxn = 'the standard input has no comparisons and no requests';
+  const noCommand = 'the command after "--" is empty';
+  for (const [args, stdin, message] of [
+    [['txn', '-'], '', noTxn],
+    [['txn', '-'], ' \n\n', noTxn],
+    [['txn', '-'], '{}', noTxn],
+    [['txn', '-'], '{"if": [], "then": []}', noTxn],
+    [['lock', 'a', '--'], '', noCommand],
+    [['elect', 'a', 'me', '--', ''], '', noCommand],
+    [['watch', 'a', '--'], '', noCommand],
+    [['backup', ''], '', 'the file name is empty'],
+    [['settings', 'history', ''], '', 'history is ""; allowed: a time'],
+    [['settings', 'history='], '', 'history is ""; allowed: a time'],
+    [['settings', '', '1h'], '', 'unknown setting ""'],
+  ] as const) {
+    const { code, out, err } = await run(args, { env, stdin });
+    assert.deepEqual([code, out], [exitCodes.usage.code, ''], `${args.join(' ')}: ${err}`);
+    assert.ok(err.startsWith(`kvorum: ${message}`), err);
+  }
+});
