@@ -28,6 +28,10 @@ const ROWS = {
   'watches of a node over HTTP': ['server/src/api/http/limits.ts', 'WATCH_STREAMS_MAX'],
   'open dashboards of a node': ['server/src/api/http/limits.ts', 'LIVE_STREAMS_MAX'],
   'gRPC calls on one connection, watches included': ['grpc/src/http2/http2-options.ts', 'concurrentStreamsMax'],
+  'gRPC calls on one connection that are cancelled before any answer, plus 100 each second': [
+    'grpc/src/http2/http2-options.ts',
+    'resetBurstMax',
+  ],
   'waiting HTTP requests on one connection': ['server/src/api/http/limits.ts', 'PIPELINED_REQUESTS_MAX'],
   'time to send the headers of a request': ['server/src/api/http/options.ts', 'headersTimeoutMs'],
   'time to send a whole request': ['server/src/api/http/options.ts', 'receiveTimeoutMs'],

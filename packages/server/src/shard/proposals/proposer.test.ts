@@ -146,12 +146,12 @@ test('a refused command is definite and goes to the new leader; a lost one is un
   assert.deepEqual(results, [['a', { kind: 'failure', reason: 'disconnected', mayHaveHappened: true }]]);
 });
 
-const last = 10 + KEPT_ENTRIES_MAX - 1;
+const LAST = 10 + KEPT_ENTRIES_MAX - 1;
 for (const [what, index, term, result] of [
   ['gives the outcome', 12, 4, { kind: 'outcome', outcome: { ...outcome, revision: 12 } }],
   ['says that another entry replaced it', 12, 3, { kind: 'failure', reason: 'superseded', mayHaveHappened: false }],
-  ['finds the last entry that is kept', last, 4, { kind: 'outcome', outcome: { ...outcome, revision: last } }],
-  ['times out for a later entry', last + 1, 4, { kind: 'failure', reason: 'timeout', mayHaveHappened: true }],
+  ['finds the last entry that is kept', LAST, 4, { kind: 'outcome', outcome: { ...outcome, revision: LAST } }],
+  ['times out for a later entry', LAST + 1, 4, { kind: 'failure', reason: 'timeout', mayHaveHappened: true }],
 ] as const) {
   test(`a former leader's answer that comes after its entry was applied ${what}`, () => {
     const { world, proposer, add, results } = setup();
@@ -159,7 +159,7 @@ for (const [what, index, term, result] of [
     add('a');
     proposer.flush();
     world.leaderId = 3;
-    for (let at = 10; at <= last + 1; at += 1) proposer.applied(at, 4, [outcome, { ...outcome, revision: at }]);
+    for (let at = 10; at <= LAST + 1; at += 1) proposer.applied(at, 4, [outcome, { ...outcome, revision: at }]);
     proposer.expire(0);
     proposer.answered(2, 1, { kind: 'accepted', index, term, offset: 1 });
     proposer.expire(1000);
