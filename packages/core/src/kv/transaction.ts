@@ -81,11 +81,20 @@ export type TransactionProblem = 'tooManyOperations' | 'tooDeep' | 'duplicateKey
 
 /** Checks a transaction before it is proposed; undefined when it is valid. */
 export function transactionProblem(transaction: Transaction): TransactionProblem | undefined {
+  return sizeProblem(transaction) ?? (writesKeyTwice(transaction) ? 'duplicateKey' : undefined);
+}
+
+/** The first part of that check, which reads no keys. */
+export function sizeProblem(transaction: Transaction): TransactionProblem | undefined {
   if (isDeeper(transaction, TRANSACTION_DEPTH_MAX)) return 'tooDeep';
   const { success, failure } = transaction;
   const most = Math.max(comparesIn(transaction), operationsIn(success), operationsIn(failure));
-  if (most > TRANSACTION_OPERATIONS_MAX) return 'tooManyOperations';
-  return writesTwice(success) || writesTwice(failure) ? 'duplicateKey' : undefined;
+  return most > TRANSACTION_OPERATIONS_MAX ? 'tooManyOperations' : undefined;
+}
+
+/** The second part. */
+export function writesKeyTwice({ success, failure }: Transaction): boolean {
+  return writesTwice(success) || writesTwice(failure);
 }
 
 /** Whether any branch puts a key. */
@@ -137,12 +146,12 @@ function writesTwice(operations: readonly Operation[]): boolean {
   const puts = writes.filter(({ operation }) => operation.kind === 'put');
   puts.sort((a, b) => compareBytes(a.operation.key, b.operation.key));
   const keys = puts.map(({ operation }) => operation.key);
-  return writes.some((write) => {
-    const { operation } = write;
-    const first = countBelow(keys, operation.key, compareBytes);
-    const end = endAmong(keys, operation);
-    return puts.slice(first, end).some((put) => put !== write && canBothRun(put, write));
-  });
+  const meets = (write: Write, from: number, end: number): boolean =>
+    puts.slice(from, end).some((put) => canBothRun(put, write));
+  return (
+    puts.some((put, at) => meets(put, at + 1, endOfEqual(keys, at, put.operation.key))) ||
+    writes.some((write) => write.operation.kind === 'delete' && meets(write, ...deletedAmong(keys, write.operation)))
+  );
 }
 
 function writesOf(operations: readonly Operation[], path: Write['path']): Write[] {
@@ -157,12 +166,18 @@ function writesOf(operations: readonly Operation[], path: Write['path']): Write[
   });
 }
 
-/** The position of the first key after those that the operation writes. */
-function endAmong(keys: readonly Uint8Array[], operation: Write['operation']): number {
-  if (operation.kind === 'put' || operation.rangeEnd === undefined)
-    return countBelow(keys, operation.key, (key, own) => compareBytes(key, own) || -1);
-  const limit = limitOf(operation.rangeEnd);
-  return limit === undefined ? keys.length : countBelow(keys, limit, compareBytes);
+/** The positions [first, end) of the sorted keys that a delete covers. */
+function deletedAmong(keys: readonly Uint8Array[], { key, rangeEnd }: DeleteOperation): [number, number] {
+  const first = countBelow(keys, key, compareBytes);
+  if (rangeEnd === undefined) return [first, endOfEqual(keys, first, key)];
+  const limit = limitOf(rangeEnd);
+  return [first, limit === undefined ? keys.length : countBelow(keys, limit, compareBytes)];
+}
+
+/** The first position at or after `from` that has another key. */
+function endOfEqual(keys: readonly Uint8Array[], from: number, key: Uint8Array): number {
+  const end = keys.findIndex((other, at) => at >= from && other !== key && compareBytes(other, key) !== 0);
+  return end < 0 ? keys.length : end;
 }
 
 /** Only one branch of a nested transaction is executed, so both may write the same keys. */

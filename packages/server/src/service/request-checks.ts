@@ -6,7 +6,12 @@
 import { keyBytesMax, type KvorumError, requestBytesMax } from '@kvorum/protocol';
 import { TTL_MS_MAX } from '@kvorum/core/kv/command.js';
 import { SESSION_WINDOW } from '@kvorum/core/kv/session-codec.js';
-import { TRANSACTION_DEPTH_MAX, TRANSACTION_OPERATIONS_MAX, transactionProblem } from '@kvorum/core/kv/transaction.js';
+import {
+  TRANSACTION_DEPTH_MAX,
+  TRANSACTION_OPERATIONS_MAX,
+  sizeProblem,
+  writesKeyTwice,
+} from '@kvorum/core/kv/transaction.js';
 import type {
   BatchOperation,
   IncrementOptions,
@@ -141,9 +146,10 @@ export function checkTxn(txn: Txn, options: Pick<WriteOptions, 'session' | 'time
   checkNames(options, ['session', 'timeoutMs']);
   checkTimeout(options.timeoutMs);
   if (options.session !== undefined) checkSession(options.session);
-  const problem = transactionProblem(txn);
+  const problem = sizeProblem(txn);
   if (problem !== undefined) throw txnRefused(problem);
   checkTotalBytes(checkTxnParts(txn), 'transaction');
+  if (writesKeyTwice(txn)) throw txnRefused('duplicateKey');
 }
 
 export function txnRefused(problem: keyof typeof problems): KvorumError {

@@ -4,7 +4,7 @@
  */
 import type { Method } from '@kvorum/grpc';
 import type { Compare } from '@kvorum/core/kv/transaction.js';
-import type { Init } from '@kvorum/protocol';
+import { type Init, txnOperationsMax } from '@kvorum/protocol';
 import { kvMethods } from '@kvorum/protocol/kvorum/v1/kv.js';
 import type {
   Txn as TxnMessage,
@@ -23,6 +23,7 @@ import type {
   TxnOperationResult,
 } from '../../service/kv-service.js';
 import { refused } from '../../service/refused.js';
+import { txnRefused } from '../../service/request-checks.js';
 import { openBound, type TxnRange, withPrefix } from '../txn-range.js';
 import { checkKeyspace, lifetimeOf, sessionOf } from './requests.js';
 import type { ServedCalls } from './served-calls.js';
@@ -57,6 +58,8 @@ export function incrementKey(
 
 function txnOf(message: TxnMessage | undefined): Txn {
   const { compares = [], success = [], failure = [] } = message ?? {};
+  if (Math.max(compares.length, success.length, failure.length) > txnOperationsMax)
+    throw txnRefused('tooManyOperations');
   return { compares: compares.map(compareOf), success: success.map(operationOf), failure: failure.map(operationOf) };
 }
 
