@@ -64,6 +64,8 @@ for (const way of ways) {
     const held = [await kv.lease({ ttl: '1h' }), await kv.lock('report', { ttl: '1h' })];
     const aborted = held.map(({ signal }) => once(signal, 'abort'));
     const waiter = kv.lock('report', { ttl: '1h' });
+    // If the test fails before it waits for this, report that failure.
+    waiter.catch(() => undefined);
     const jobs: unknown[] = [];
     const worker = kv.queue('mail').work(({ value }) => jobs.push(value), { signal: stop.signal, onError: () => {} });
     const leaders = kv.leaders('boss');

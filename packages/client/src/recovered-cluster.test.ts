@@ -45,6 +45,8 @@ test('a client finds the nodes that join after a recovery, although the lost nod
   const { dataDir } = await applyRecovery({ dataDirs: [join(root, '3')] });
   const gossipAddress = address(0);
   await start(3, { dataDir, peerAddress: address(3), gossipAddress });
+  // The client finds the recovered node, and learns that it has another history.
+  await client.get('key');
   await client.set('after', 'it');
   await start(4, { join: gossipAddress, peerAddress: '127.0.0.1:0', gossipAddress: '127.0.0.1:0' });
   const deadline = Date.now() + 10_000;

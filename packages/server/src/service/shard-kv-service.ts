@@ -380,8 +380,12 @@ export class ShardKvService implements KvService {
    */
   async #hasRandomSessions(timeoutMs: number | undefined): Promise<boolean> {
     const level = (): number => this.#reader.machine().featureLevel;
-    if (level() < HISTORY_ID_LEVEL) await this.#reader.barrier(timeoutMs);
-    if (level() === FEATURE_LEVEL_MIN) await this.#reachesLevel(FEATURE_LEVEL_MIN + 1, timeoutMs);
+    if (level() >= HISTORY_ID_LEVEL) return true;
+    await this.#reader.barrier(timeoutMs).catch((error: unknown) => {
+      // Without a leader, say what a write would say.
+      const isLate = error instanceof KvorumError && error.code === 'TIMEOUT';
+      throw isLate && !this.#shard.isInTouch() ? failureError(definite('noLeader'), true) : error;
+    });
     return level() >= HISTORY_ID_LEVEL;
   }
 

@@ -2,6 +2,8 @@
  * Reads a shard's state according to a request's options: decides when the state can be read, and converts failures.
  */
 import { CorruptError } from '@kvorum/core/kv/errors.js';
+import { FEATURE_LEVEL_MIN, HISTORY_ID_LEVEL } from '@kvorum/core/kv/feature-level.js';
+import { INITIAL_META } from '@kvorum/core/kv/meta.js';
 import type { Row, ShardTimes } from '@kvorum/core/kv/read-types.js';
 import type { StateMachine } from '@kvorum/core/kv/state-machine.js';
 import { KvorumError } from '@kvorum/protocol';
@@ -15,8 +17,11 @@ import type { KeyValue, ReadOptions } from './kv-service.js';
 import { failureError, readError, staleError } from './public-errors.js';
 import { checkTimeout } from './request-checks.js';
 
-/** How often a read checks whether an expired key was deleted, in milliseconds. */
-const EXPIRY_LOOK_MS = 5;
+/** How often a read checks whether the entry that it waits for was applied, in milliseconds. */
+const LOOK_MS = 5;
+
+/** A new cluster may stay without a history id, if a member is away or old. */
+const BEGINNING_MS_MAX = 500;
 
 /** One per service. */
 export class ShardReader {
@@ -67,12 +72,18 @@ export class ShardReader {
   }
 
   /**
-   * Resolves when the replica's state has every write acknowledged before the call.
+   * Resolves when the replica's state has every write acknowledged before the call. In a history that has just begun,
+   * it also waits a moment for the first leader to commit the feature level and the history id.
    *
    * @param isCheck only whether the node is ready: allowed also when other requests are refused
    */
   async barrier(timeoutMs: number | undefined, isCheck = false): Promise<void> {
     await this.#allowed(this.timeoutMs(timeoutMs), false, isCheck);
+    const hasBegun = (): boolean => {
+      const machine = this.#shard.machine();
+      return typeof machine === 'string' || !isBeginning(machine);
+    };
+    if (!hasBegun()) await waitUntil(this.#clock, this.#clock.nowMs() + BEGINNING_MS_MAX, hasBegun, LOOK_MS);
   }
 
   /**
@@ -93,7 +104,7 @@ export class ShardReader {
       return typeof machine === 'string' || now === undefined || areDeleted(machine, now);
     };
     const untilMs = sinceMs + this.timeoutMs(options.timeoutMs);
-    if (await waitUntil(this.#clock, untilMs, isDone, EXPIRY_LOOK_MS))
+    if (await waitUntil(this.#clock, untilMs, isDone, LOOK_MS))
       return { ...options, timeoutMs: Math.max(1, Math.ceil(untilMs - this.#clock.nowMs())) };
     throw new KvorumError(
       'TIMEOUT',
@@ -174,6 +185,12 @@ export class ShardReader {
       this.#shard.readBarrier(timeoutMs, onReady, mayUseLease, isCheck);
     });
   }
+}
+
+/** Whether the shard is new, restored or recovered, and has no history id yet. */
+function isBeginning({ historyId, featureLevel, currentRevision }: StateMachine): boolean {
+  const isNew = featureLevel === FEATURE_LEVEL_MIN && currentRevision === INITIAL_META.currentRevision;
+  return historyId === 0 && (isNew || featureLevel >= HISTORY_ID_LEVEL);
 }
 
 export function isLinearizable({ consistency }: ReadOptions): boolean {

@@ -179,6 +179,7 @@ export class FeatureLevelRaiser {
   readonly #entries: Pick<LeaderEntries, 'propose'>;
   readonly #ownLevel: number;
   readonly #random: () => number;
+  /** The last term in which it had nothing left to propose. */
   #begunTerm = 0;
 
   /** @param ownLevel the newest level that this node supports */
@@ -194,12 +195,10 @@ export class FeatureLevelRaiser {
     this.#random = random;
   }
 
-  /** A new leader does not wait for its next tick, so that no client sees a new history without its id. */
+  /** A new leader does not wait for its next tick, so that the id comes before the commands of clients. */
   beginTerm(): void {
     const { raw, isLeader } = this.#replica;
-    if (!isLeader || raw.term === this.#begunTerm) return;
-    this.#begunTerm = raw.term;
-    this.tick();
+    if (isLeader && raw.term !== this.#begunTerm) this.tick();
   }
 
   tick(): void {
@@ -209,7 +208,10 @@ export class FeatureLevelRaiser {
     const level = featureLevel >= this.#ownLevel ? featureLevel : Math.max(featureLevel, this.#levelOfAll());
     const needsId = level >= HISTORY_ID_LEVEL && historyId === 0;
     const isProposed = this.#proposed.term === raw.term && this.#proposed.level >= level;
-    if (isProposed || (level === featureLevel && !needsId)) return;
+    if (isProposed || (level === featureLevel && !needsId)) {
+      this.#begunTerm = raw.term;
+      return;
+    }
     const commands = level === featureLevel ? [] : [encodeSetFeatureLevel(level)];
     if (needsId) commands.push(encodeSetHistoryId(randomId(this.#random())));
     if (typeof this.#entries.propose([commands], true) === 'object') this.#proposed = { term: raw.term, level };

@@ -123,6 +123,7 @@ test('if the connection is lost within a revision of several events, the watch r
   assert.equal(source.messages.at(-1)?.lastEventId, '6.2');
   const rest = new ScriptedWatch((asked) => (asked === 0 ? { revision: 7, events, isFragment: false } : undefined));
   face.kv.watch = rest.watch;
+  face.kv.count = () => Promise.resolve({ count: 4, revision: 7 });
   source.reconnect();
   await source.until(() => source.events.length === 4);
   assert.deepEqual(source.events, ['put a=1@6', 'put b=2@6', 'put c=3@6', 'put d=4@7']);
