@@ -17,7 +17,7 @@ import type { Kv } from './kv-interface.js';
 import type { KeyList } from './kv/key-list.js';
 import { type Lease, type LeaseInfo, type LeaseOptions, Leases } from './kv/leases.js';
 import { type ListOptions, listKeys } from './kv/list.js';
-import { deletePrefix, type DeletePrefixResult } from './kv/many.js';
+import { deletePrefix, type DeletePrefixResult, getMany } from './kv/many.js';
 import { type SetResult, setKey } from './kv/set.js';
 import { type Txn, TxnBuilder } from './kv/txn.js';
 import { type UpdateResult, Updates } from './kv/update.js';
@@ -146,7 +146,7 @@ export class Client implements Kv {
   }
 
   getMany(keys: readonly Bytes[], options: ReadOptions = none): Promise<(KeyValue | undefined)[]> {
-    return Promise.all(keys.map((key) => this.get(key, options)));
+    return getMany(this, keys, options);
   }
 
   async count(options: Omit<ListOptions, 'keysOnly'> = none): Promise<number> {

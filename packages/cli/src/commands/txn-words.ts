@@ -18,6 +18,8 @@ interface Word {
 }
 
 const SECTIONS = 3;
+/** Far more than any request has. */
+const WORDS_MAX = 100;
 /** How much of a wrong line an error quotes. */
 const QUOTED_CHARS_MAX = 200;
 
@@ -126,6 +128,7 @@ function wordsOf(text: string): readonly Word[] {
   const words: Word[] = [];
   word.lastIndex = 0;
   while (word.lastIndex < text.length) {
+    if (words.length === WORDS_MAX) throw wrong(text, 'too many words; text with spaces must be in quotes');
     const found = word.exec(text);
     if (found === null) throw wrong(text, 'a closing quote, or the space after it, is missing');
     const [, inQuotes, bare = ''] = found;

@@ -1,8 +1,11 @@
 import assert from 'node:assert/strict';
+import { Readable } from 'node:stream';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { test } from 'node:test';
+import type { Bytes } from '../base/bytes.js';
+import { ClientError } from '../base/errors.js';
 import type { KeyValue } from '../base/key-value.js';
-import { deletePrefix } from './many.js';
+import { deletePrefix, getMany } from './many.js';
 
 test('a deletion that fails during the listing rejects the call, without an unhandled rejection', async () => {
   const unhandled: unknown[] = [];
@@ -22,4 +25,38 @@ test('a deletion that fails during the listing rejects the call, without an unha
   await nextTurn();
   process.off('unhandledRejection', note);
   assert.deepEqual(unhandled, []);
+});
+
+test('a deletion that fails after others have succeeded does not say that nothing was changed', async () => {
+  const refusal = new ClientError('UNAVAILABLE', 'no leader');
+  for (const [failing, expected] of [
+    [['p/1', 'p/2'], { message: 'no leader', mayHaveHappened: false }],
+    [
+      ['p/1'],
+      { code: 'UNAVAILABLE', message: /^only some keys .* \(at least 1\).*: no leader$/, mayHaveHappened: true },
+    ],
+  ] as const) {
+    const client = {
+      delete: (key: Bytes) =>
+        failing.some((name) => name === key)
+          ? Promise.reject(refusal)
+          : Promise.resolve({ deleted: true, revision: 2 }),
+      list: () => Readable.from([{ key: 'p/1' }, { key: 'p/2' }]),
+    };
+    await assert.rejects(deletePrefix(client, 'p/', {}), expected);
+  }
+});
+
+test('getMany reads a long list in groups, so that no read times out while it waits for its turn', async () => {
+  const keys = Array.from({ length: 25_000 }, (_, at) => String(at));
+  const open = { now: 0, most: 0 };
+  const get = async (key: Bytes): Promise<KeyValue> => {
+    open.now += 1;
+    open.most = Math.max(open.most, open.now);
+    await Promise.resolve();
+    open.now -= 1;
+    return key as unknown as KeyValue;
+  };
+  assert.deepEqual(await getMany({ get }, keys, {}), keys);
+  assert.equal(open.most, 10_000);
 });

@@ -2,7 +2,7 @@
 import { type Bytes, toBytes } from '../base/bytes.js';
 import { ClientError } from '../base/errors.js';
 import type { KeyValue } from '../base/key-value.js';
-import type { CallOptions, WriteOptions } from './call-options.js';
+import type { CallOptions, ReadOptions, WriteOptions } from './call-options.js';
 import type { DeleteResult } from './delete.js';
 import type { ListOptions } from './list.js';
 
@@ -20,6 +20,25 @@ export interface DeletePrefixResult {
 
 /** How many deletions to send at once. */
 const BATCH_KEYS = 1_000;
+
+/** How many reads wait at once. Their time runs while they wait, so all of a long list could not finish in it. */
+const READS_MAX = 10_000;
+
+/** Reads the keys in groups. The timeout applies to each group. */
+export async function getMany(
+  client: { get(key: Bytes, options: ReadOptions): Promise<KeyValue | undefined> },
+  keys: readonly Bytes[],
+  options: ReadOptions,
+): Promise<(KeyValue | undefined)[]> {
+  const rows: (KeyValue | undefined)[] = [];
+  // A copy, because the caller may change its list meanwhile.
+  const wanted = keys.slice();
+  for (let at = 0; at < wanted.length; at += READS_MAX) {
+    const group = await Promise.all(wanted.slice(at, at + READS_MAX).map((key) => client.get(key, options)));
+    for (const row of group) rows.push(row);
+  }
+  return rows;
+}
 
 /** Deletes the keys that exist now. Keys that are created meanwhile stay. */
 export async function deletePrefix(client: ManyDeps, prefix: Bytes, options: CallOptions): Promise<DeletePrefixResult> {

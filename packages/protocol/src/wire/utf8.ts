@@ -43,10 +43,15 @@ export function decodeUtf8(bytes: Uint8Array, start: number, end: number): strin
   while (at < end && (bytes[at] ?? 0) < 0x80) at += 1;
   let text = asciiText(bytes, start, at);
   while (at < end) {
-    const code = codePointIn(bytes, at, end);
-    if (code < 0) return undefined;
-    text += String.fromCodePoint(code);
-    at += codeLength(code);
+    // In chunks: a string that grows by single characters takes 30 bytes for each.
+    const codes: number[] = [];
+    while (at < end && codes.length < CHUNK) {
+      const code = codePointIn(bytes, at, end);
+      if (code < 0) return undefined;
+      codes.push(code);
+      at += codeLength(code);
+    }
+    text += String.fromCodePoint(...codes);
   }
   return text;
 }
