@@ -8,6 +8,8 @@ import type { GetResponse, ListRequest } from '@kvorum/protocol/kvorum/v1/read.j
 /** A timer. `cancel` is idempotent, and has no effect after the timer has run. */
 export interface Scheduled {
   cancel(): void;
+  /** With false, the process may end before the timer has run. Optional. */
+  holdProcess?(isHeld: boolean): void;
 }
 
 export interface ClientClock {

@@ -80,9 +80,46 @@ test('if no server answers, the signal aborts a tenth of the ttl before the serv
       assert.match(String(lease.signal.reason), /ClientError/);
       rig.seen();
       await clock.advance(ttlMs);
-      assert.deepEqual(rig.seen(), [], 'nobody asks for a lease that is lost');
+      assert.ok(!rig.seen().some((call) => call.endsWith('KeepAliveLease')), 'nobody renews a lease that is lost');
       await clock.until(rig.client.close());
     }
+  }
+});
+
+test('a lease that ran out in an outage is revoked after its whole ttl, as soon as a server answers', async () => {
+  for (const [outageMs, earliestMs, latestMs] of [
+    [9_100, 10_000, 10_010],
+    [60_000, 60_000, 62_000],
+  ] as const) {
+    const rig = await start();
+    const { clock, store } = rig.cluster;
+    const sentMs = clock.nowMs();
+    const lease = await clock.until(rig.client.lease({ ttl: '10s' }));
+    rig.fate = () => (clock.nowMs() < sentMs + outageMs ? 'lost' : 'ok');
+    await clock.advance(sentMs + earliestMs - 1 - clock.nowMs());
+    assert.deepEqual([lease.signal.aborted, store.leases.size], [true, 1]);
+    await clock.advance(latestMs - earliestMs);
+    assert.equal(store.leases.size, 0);
+    rig.seen();
+    await clock.advance(60_000);
+    assert.deepEqual(rig.seen(), []);
+    await clock.until(rig.client.close());
+  }
+});
+
+test('close() does not wait until a lease that ran out is revoked', async () => {
+  for (const afterMs of [9_500, 11_000]) {
+    const rig = await start();
+    const { clock } = rig.cluster;
+    await clock.until(rig.client.lease({ ttl: '10s' }));
+    rig.fate = () => 'silent';
+    await clock.advance(afterMs);
+    const closingMs = clock.nowMs();
+    await clock.until(rig.client.close());
+    assert.equal(clock.nowMs(), closingMs);
+    rig.seen();
+    await clock.advance(60_000);
+    assert.deepEqual([rig.seen(), clock.timers], [[], 0]);
   }
 });
 

@@ -1,7 +1,7 @@
 /**
  * Leases that the client keeps alive. Servers count a lease's ttl from when they receive a keep-alive; the client
  * counts from when it sent the keep-alive, which is earlier. So the holder learns that a lease has expired before
- * anyone else can.
+ * anyone else can. Servers don't count time without a quorum, so they may still have such a lease: the client revokes it.
  */
 import { kvMethods } from '@kvorum/protocol/kvorum/v1/kv.js';
 import { checkOptions } from '../base/call-options-check.js';
@@ -24,7 +24,8 @@ export interface Lease {
   readonly ttlMs: number;
   /**
    * Aborts when the lease has ended, when you call `revoke()`, and when the client closes. If the lease can't be
-   * renewed because no server answers, the signal aborts a tenth of `ttlMs` before the servers would delete the keys.
+   * renewed because no server answers, the signal aborts a tenth of `ttlMs` before the servers can delete the keys.
+   * The client then revokes the lease as soon as a server answers.
    */
   readonly signal: AbortSignal;
   /** Ends the lease and deletes its keys. Succeeds even if the lease has already ended. */
@@ -51,6 +52,8 @@ const MARGIN_PART = 1 / 10;
 /** The delay after a failed keep-alive, as a fraction of `ttlMs`. */
 const PAUSE_PART = 1 / 50;
 const PAUSE_MS_MAX = 1_000;
+/** The delay after a failed attempt to revoke a lease that has run out. */
+const REVOKE_PAUSE_MS = 100;
 /** How often to check whether the machine was suspended: timers may stop meanwhile. */
 const SUSPEND_CHECK_MS = 250;
 /** Upper bounds, so that timer delays and call timeouts stay in their supported ranges. */
@@ -83,6 +86,8 @@ export class Leases {
   readonly #deps: LeaseDeps;
   readonly #verbs: VerbDeps;
   readonly #kept = new Set<KeptLease>();
+  /** Leases that have run out by this client's clock, and that the servers may still have. */
+  readonly #abandoned = new Set<KeptLease>();
   #suspendCheck: Scheduled | undefined = undefined;
   #isClosed = false;
 
@@ -136,11 +141,12 @@ export class Leases {
     this.#isClosed = true;
     this.#suspendCheck?.cancel();
     for (const lease of this.#kept) lease.end(closedError(this.#deps));
+    for (const lease of this.#abandoned) lease.stopRevoking();
   }
 
   #keep(id: bigint, ttlMs: number, sent: Moment): Lease {
     const lease = new KeptLease(
-      { ...this.#deps, verbs: this.#verbs, onEnd: () => this.#kept.delete(lease) },
+      { ...this.#deps, verbs: this.#verbs, onEnd: () => this.#kept.delete(lease), abandoned: this.#abandoned },
       id,
       ttlMs,
     );
@@ -195,6 +201,8 @@ export class Leases {
 interface KeptLeaseDeps extends Pick<LeaseDeps, 'clock'> {
   readonly verbs: VerbDeps;
   readonly onEnd: () => void;
+  /** The lease is in it while it tries to revoke itself. */
+  readonly abandoned: Set<KeptLease>;
 }
 
 /** One lease. It always has either a timer or an open call. */
@@ -203,8 +211,10 @@ class KeptLease implements Lease {
   readonly ttlMs: number;
   readonly #deps: KeptLeaseDeps;
   readonly #lost = new AbortController();
-  /** Starts the next keep-alive. Undefined while a keep-alive is in flight. */
+  /** Starts the next keep-alive, or the next attempt to revoke. Undefined while a keep-alive is in flight. */
   #timer: Scheduled | undefined = undefined;
+  /** Ends the attempts to revoke a lease that has run out. */
+  #revoking: AbortController | undefined = undefined;
   /** When the last answered keep-alive was sent. */
   #lived: Moment;
 
@@ -227,6 +237,7 @@ class KeptLease implements Lease {
     } catch (error) {
       if (!(error instanceof ClientError) || error.code !== 'LEASE_NOT_FOUND') throw error;
     }
+    this.stopRevoking();
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -241,7 +252,7 @@ class KeptLease implements Lease {
 
   /** Called after timers were delayed. */
   catchUp(): void {
-    if (this.#leftMs() <= 0) this.end(tooLate());
+    if (this.#leftMs() <= 0) this.#abandon(tooLate());
     else if (this.#timer !== undefined) this.#keepAliveIn(0);
   }
 
@@ -251,6 +262,35 @@ class KeptLease implements Lease {
     this.#timer?.cancel();
     this.#deps.onEnd();
     this.#lost.abort(reason);
+  }
+
+  /** Idempotent. */
+  stopRevoking(): void {
+    this.#timer?.cancel();
+    this.#revoking?.abort();
+    this.#deps.abandoned.delete(this);
+  }
+
+  /** The lease has run out. It is revoked only after its whole ttl, so that its holder keeps the time to stop. */
+  #abandon(reason: unknown): void {
+    if (this.#lost.signal.aborted) return;
+    const revoking = new AbortController();
+    this.#revoking = revoking;
+    this.#deps.abandoned.add(this);
+    this.end(reason);
+    this.#revokeIn(this.ttlMs - msSince(this.#lived, this.#deps.clock), revoking.signal);
+  }
+
+  /** Nobody waits for the result. If it fails for good, the lease expires on the servers. */
+  #revokeIn(delayMs: number, signal: AbortSignal): void {
+    if (signal.aborted) return;
+    this.#timer = this.#deps.clock.schedule(Math.max(0, delayMs), () => {
+      this.revoke({ signal }).catch((error: unknown) => {
+        if (error instanceof ClientError && error.retryable) this.#revokeIn(REVOKE_PAUSE_MS, signal);
+        else this.stopRevoking();
+      });
+    });
+    this.#timer.holdProcess?.(false);
   }
 
   /** Time until the lease counts as lost. */
@@ -269,7 +309,7 @@ class KeptLease implements Lease {
     this.#timer = undefined;
     const leftMs = this.#leftMs();
     if (leftMs <= 0) {
-      this.end(tooLate());
+      this.#abandon(tooLate());
       return;
     }
     // The same for all leases with the same `ttlMs`, because calls with equal timeouts share a timer.
@@ -278,8 +318,8 @@ class KeptLease implements Lease {
       this.livesFrom(await this.#call(kvMethods.keepAliveLease, { timeoutMs }));
     } catch (cause) {
       const pauseMs = Math.min(this.#leftMs(), this.ttlMs * PAUSE_PART, PAUSE_MS_MAX);
-      const isOver = pauseMs <= 0 || (cause instanceof ClientError && cause.code === 'LEASE_NOT_FOUND');
-      if (isOver) this.end(cause);
+      if (cause instanceof ClientError && cause.code === 'LEASE_NOT_FOUND') this.end(cause);
+      else if (pauseMs <= 0) this.#abandon(cause);
       else this.#keepAliveIn(pauseMs);
     }
   }
