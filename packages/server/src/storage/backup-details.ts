@@ -12,7 +12,7 @@ export interface StoredSettings {
 }
 
 export interface BackupDetails {
-  /** The wall clock of the node that made the backup, when the state in it was the node's current one. */
+  /** The wall clock of the node that made the backup, at the key time of the state in it. */
   readonly wallClockMs: number;
   readonly settings: StoredSettings;
 }

@@ -77,7 +77,6 @@ export async function createRestoredDirectory(
     ownOrigin: drawHexId(deps.random),
     founder: founder.voters.length > 1 ? founder : undefined,
     settings: details?.settings ?? {},
-    wallClockMs: details?.wallClockMs,
   };
   const lock = await lockDirectory(disk, path, requireEmptyDirectory);
   try {

@@ -28,8 +28,6 @@ export interface RestoredData {
   /** Set if the restore was given several peers. Then the node cannot start alone or with others by mistake. */
   readonly founder: Founder | undefined;
   readonly settings: StoredSettings;
-  /** The time of the backup; undefined if it has none. */
-  readonly wallClockMs: number | undefined;
 }
 
 /** Durable when it resolves. */
@@ -42,14 +40,14 @@ export async function readRestored(disk: Disk, path: string): Promise<RestoredDa
   const file = fileIn(path);
   const content = await readSealed(disk, file);
   if (content === undefined) return undefined;
-  const { format, origin, ownOrigin, founder, wallClockMs } = content;
+  const { format, origin, ownOrigin, founder } = content;
   requireFormat(file, format, FORMAT);
   const settings = storedSettingsOf(content['settings']);
-  const isWhole = isHexId(origin) && isHexId(ownOrigin) && (wallClockMs === undefined || isCount(wallClockMs, 0));
+  const isWhole = isHexId(origin) && isHexId(ownOrigin);
   if (!isWhole || settings === undefined || !(founder === undefined || isFounder(founder))) {
     throw new SealedFileError(file, 'has an invalid field');
   }
-  return { origin, ownOrigin, founder, settings, wallClockMs };
+  return { origin, ownOrigin, founder, settings };
 }
 
 function fileIn(path: string): string {

@@ -6,10 +6,10 @@ import { knobsFor } from './workloads.js';
 plantBugs();
 const { runSeed } = await import('../simulation.js');
 
-const fixed = knobsFor('expiredKeyComesBack');
 const SEEDS_MAX = 6;
 
 async function reportsOf(mutation: Mutation | undefined): Promise<string[]> {
+  const fixed = knobsFor(mutation ?? 'expiredKeyComesBack');
   return withBug(mutation, async () => {
     for (let seed = 1; seed <= SEEDS_MAX; seed += 1) {
       const { violations } = await runSeed(seed, { fixed, goesOnAfterBugs: true });
@@ -28,3 +28,13 @@ test('the checker of lifetimes finds a leader that counts time twice and a key t
   );
   assert.match((await reportsOf('expiredKeyComesBack')).join('\n'), /came back/);
 });
+
+for (const [mutation, report] of [
+  ['leaseEndsInOutage', /of which at most \d+ were over/],
+  ['keyExpiresAfterClockJump', /of which at most \d+ were over/],
+] as const) {
+  test(`the checker of lifetimes finds ${mutation}, and nothing in such a run without it`, async () => {
+    assert.deepEqual((await runSeed(1, { fixed: knobsFor(mutation) })).violations, []);
+    assert.match((await reportsOf(mutation)).join('\n'), report);
+  });
+}

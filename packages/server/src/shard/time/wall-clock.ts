@@ -13,7 +13,8 @@ export const READING_ERROR_MS_MAX = 200;
 /** The pause after a full disk has refused a reading. */
 const RETRY_MS = 10_000;
 
-export interface WallClockDeps extends Pick<ReplicaDeps, 'clock' | 'log' | 'fail'> {
+export interface WallClockDeps extends Pick<ReplicaDeps, 'log' | 'fail'> {
+  readonly clock: Pick<ReplicaDeps['clock'], 'nowMs' | 'wallMs'>;
   readonly store: Pick<ShardStore, 'clockReading' | 'saveClockReading'>;
 }
 

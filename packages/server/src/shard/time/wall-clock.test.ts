@@ -1,0 +1,58 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { DiskError } from '../../env/disk.js';
+import { silentLog } from '../../env/silent-log.js';
+import type { ClockReading } from '../../storage/clock-reading.js';
+import { READING_ERROR_MS_MAX, WallClock } from './wall-clock.js';
+
+function setup(clockReading?: ClockReading) {
+  const state: { nowMs: number; wallMs: number; error?: Error | undefined } = { nowMs: 0, wallMs: 1_000_000 };
+  const saved: ClockReading[] = [];
+  const failures: unknown[] = [];
+  const saveClockReading = (reading: ClockReading): Promise<void> => {
+    saved.push(reading);
+    return state.error === undefined ? Promise.resolve() : Promise.reject(state.error);
+  };
+  const wallClock = new WallClock({
+    clock: { nowMs: () => state.nowMs, wallMs: () => state.wallMs },
+    log: silentLog,
+    store: { clockReading, saveClockReading },
+    fail: (error) => failures.push(error),
+  });
+  const compare = (keyTimeMs: number): Promise<void> => {
+    wallClock.compare(keyTimeMs);
+    return wallClock.settled();
+  };
+  return { state, saved, failures, wallClock, compare };
+}
+
+test('the time since the reading counts, less its possible error, and a clock that was set back counts nothing', () => {
+  const keyMsWith = (wallMs: number): number => setup({ wallMs, keyTimeMs: 70 }).wallClock.keyMs();
+  assert.deepEqual(
+    [setup().wallClock.keyMs(), keyMsWith(995_000), keyMsWith(2_000_000)],
+    [0, 5_070 - READING_ERROR_MS_MAX, 70],
+  );
+});
+
+test('a reading is replaced only when the clocks have moved apart', async () => {
+  const { state, saved, compare } = setup();
+  await compare(0);
+  state.wallMs += 86_400_000 + READING_ERROR_MS_MAX;
+  await compare(86_400_000);
+  assert.equal(saved.length, 1);
+  state.wallMs += 1;
+  await compare(86_400_000);
+  assert.deepEqual(saved.slice(1), [{ wallMs: state.wallMs, keyTimeMs: 86_400_000 }]);
+});
+
+test('a full disk is tried again later, and any other error stops the node', async () => {
+  const { state, saved, failures, compare } = setup();
+  state.error = new DiskError('write', 'CLOCK', 'ENOSPC');
+  await compare(0);
+  await compare(0);
+  assert.deepEqual([saved.length, failures], [1, []]);
+  state.nowMs += 10_000;
+  state.error = new DiskError('write', 'CLOCK', 'EIO');
+  await compare(0);
+  assert.deepEqual([saved.length, failures], [2, [state.error]]);
+});
