@@ -10,11 +10,13 @@ const ROWS = {
   'a key or prefix': ['protocol/src/limits.ts', 'keyBytesMax'],
   'key and value of one write': ['protocol/src/limits.ts', 'requestBytesMax'],
   'operations in a batch': ['server/src/service/request-checks.ts', 'BATCH_OPERATIONS_MAX'],
+  'data that the reads of a batch return': ['server/src/api/grpc/limits.ts', 'BATCH_ANSWER_BYTES_MAX'],
   'operations in a branch of a transaction': ['core/src/kv/transaction.ts', 'TRANSACTION_OPERATIONS_MAX'],
   'nested transactions': ['core/src/kv/transaction.ts', 'TRANSACTION_DEPTH_MAX'],
   'keys that the reads of a transaction return': ['server/src/service/transactions.ts', 'ROWS_MAX'],
   'data that the reads of a transaction return': ['server/src/service/transactions.ts', 'BYTES_MAX'],
   'a gRPC request message': ['server/src/api/grpc/limits.ts', 'MESSAGE_BYTES_MAX'],
+  'keys in one answer of `GetLease`': ['server/src/api/grpc/limits.ts', 'LEASE_KEYS_BYTES_MAX'],
   'request line and headers over HTTP': ['server/src/api/http/limits.ts', 'HEADER_BYTES_MAX'],
   'JSON of a transaction over HTTP': ['server/src/api/http/limits.ts', 'TXN_BYTES_MAX'],
   '`timeout` of a request': ['server/src/service/request-checks.ts', 'REQUEST_TIMEOUT_MS_MAX'],
@@ -56,6 +58,7 @@ const ROWS = {
   'shortest lease of the client': ['client/src/kv/leases.ts', 'TTL_MS_MIN'],
   'changes of one revision in a watch': ['client/src/watch/limits.ts', 'WATCH_HELD_BYTES_MAX'],
   'a configuration file': ['cli/src/config/read-config.ts', 'CONFIG_FILE_BYTES_MAX'],
+  'a file with certificates, for the command': ['cli/src/input.ts', 'PEM_FILE_BYTES_MAX'],
   'time without data during `kvorum backup`': ['cli/src/client/fetch-backup.ts', 'IDLE_TIMEOUT_MS_DEFAULT'],
 };
 
