@@ -31,24 +31,24 @@ async function machines(t: TestContext) {
     own,
     folder,
     /** Resolves with the output, and the command in it. */
-    async restore(options: string) {
+    restore: async (options: string) => {
       const { stdout } = await promisify(execFile)('sh', ['-c', `${KVORUM} kvorum restore '${backup}' ${options}`], {
         env,
       });
       return { stdout, next: /^ {2}(kvorum serve.*)$/m.exec(stdout)?.[1] ?? assert.fail(stdout) };
     },
-    start(line: string): void {
+    start: (line: string): void => {
       const child = spawn('sh', ['-c', `${KVORUM} ${line}`], { env, stdio: 'ignore' });
       const ended = once(child, 'exit');
       t.after(() => (child.kill('SIGKILL') ? ended : undefined));
     },
-    async serves(id: number): Promise<void> {
+    serves: async (id: number): Promise<void> => {
       await eventually(
         `node ${id}`,
         async () => (await get(id, '/readyz')) !== undefined && (await get(id, '/kv/a')) === 'v4',
       );
     },
-    async allVote(): Promise<void> {
+    allVote: async (): Promise<void> => {
       const voters = async () => (await get(1, '/cluster/members'))?.match(/"membership":"voter"/g)?.length;
       await eventually('three voters', async () => (await voters()) === 3);
     },
