@@ -37,12 +37,14 @@ interface Lease {
   readonly renewals: LifeOperation[];
   /** A renewal with unknown outcome may have happened at any time. */
   isOpen: boolean;
+  /** The real client keeps it, and revokes it by itself when a ttl has passed without a renewal, also in an outage. */
+  readonly isKept: boolean;
   /** The request that may have ended it early. */
   revoke: LifeOperation | undefined;
 }
 
-/** Whether a client deleted a key. */
-export type Deletion = 'certain' | 'possible' | 'none';
+/** Whether a client deleted a key. `afterTtl`: possibly, but not before the key could have expired. */
+export type Deletion = 'certain' | 'possible' | 'afterTtl' | 'none';
 
 /**
  * Allowed delay of an expiry. A leader looks for expired keys once per tick, and a new leader's shard time lags by the
@@ -71,9 +73,9 @@ export class LifetimeBounds {
 
   /** The same for a lease. */
   whyLeased(id: string, atMs: number): string | undefined {
-    const { ttlMs = 0, renewals = [], revoke } = this.#leases.get(id) ?? {};
+    const { ttlMs = 0, renewals = [], revoke, isKept = false } = this.#leases.get(id) ?? {};
     if (revoke !== undefined && revoke.askedMs <= atMs) return undefined;
-    const whys = renewals.map((renewal) => this.#whyAlive(ttlMs, renewal, atMs, this.#times.outages));
+    const whys = renewals.map((renewal) => this.#whyAlive(ttlMs, renewal, atMs, isKept ? [] : this.#times.outages));
     return whys.findLast((why) => why !== undefined);
   }
 
@@ -90,10 +92,12 @@ export class LifetimeBounds {
 
   /** Whether revoking the lease deleted the key at a revision. */
   revocation({ life }: Version, revision: number): Deletion {
-    const { answer } = (typeof life === 'object' && 'lease' in life && this.#leases.get(life.lease)?.revoke) || {};
-    if (answer === undefined || answer.kind === 'leaseNotFound') return 'none';
+    const lease = typeof life === 'object' && 'lease' in life ? this.#leases.get(life.lease) : undefined;
+    const answer = lease?.revoke?.answer;
+    const unasked = lease?.isKept === true ? 'afterTtl' : 'none';
+    if (answer === undefined || answer.kind === 'leaseNotFound') return unasked;
     if (answer.kind !== 'deleted' || answer.revision === undefined) return 'possible';
-    return answer.revision === revision ? 'certain' : 'none';
+    return answer.revision === revision ? 'certain' : unasked;
   }
 
   #whyAlive(
@@ -132,7 +136,7 @@ export class LifetimeBounds {
     if (request.kind === 'grant') {
       const renewals = answer.kind === 'renewed' ? [operation] : [];
       const { lease, ttlMs, isKept = false } = request;
-      this.#leases.set(lease, { ttlMs, renewals, isOpen: isKept, revoke: undefined });
+      this.#leases.set(lease, { ttlMs, renewals, isOpen: isKept, isKept, revoke: undefined });
     }
     if (request.kind !== 'keepAlive' && request.kind !== 'revoke') return;
     const lease = this.#leases.get(request.lease);

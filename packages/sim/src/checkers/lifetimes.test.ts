@@ -263,6 +263,23 @@ const cases: Readonly<Record<string, Case>> = {
     times: { misledStarts: [{ fromMs: 100, toMs: 200 }] },
     reports: [/did not find lease 7/],
   },
+  'the real client may revoke its lease after a ttl, also in an outage': {
+    steps: [
+      [0, 10, { ...grant, isKept: true }, renewed],
+      [10, 20, putLeased('a'), written(2)],
+    ],
+    ends: [[5600, 3, 'a', 'deleted']],
+    times: { outages: [{ fromMs: 500, toMs: 5500 }] },
+    reports: [],
+  },
+  'the real client revokes its lease before a ttl has passed': {
+    steps: [
+      [0, 10, { ...grant, isKept: true }, renewed],
+      [10, 20, putLeased('a'), written(2)],
+    ],
+    ends: [[950, 3, 'a', 'deleted']],
+    reports: [/at most 950 were over/],
+  },
   'a key outlives a stop': {
     steps: [
       [0, 10, put('a', 1000), written(2)],

@@ -173,7 +173,7 @@ class WatchedEnds {
       this.#report(`${key} was told as expired at revision ${revision}, but it was deleted`);
     if (!isExpired && deletion === 'none')
       this.#report(`${key} was told as deleted at revision ${revision}, but nobody did that`);
-    const why = deletion === 'none' ? this.#bounds.whyThere(version, receivedMs) : undefined;
+    const why = deletion === 'none' || deletion === 'afterTtl' ? this.#bounds.whyThere(version, receivedMs) : undefined;
     if (why !== undefined) this.#report(`${key} was told as expired at revision ${revision}: ${why}`);
     if (typeof version.life === 'string' || !('lease' in version.life)) return;
     const { lease } = version.life;
