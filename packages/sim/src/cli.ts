@@ -13,6 +13,7 @@ import { assertNode } from './node-version.js';
 import { readOptions, type SimOptions, USAGE } from './options.js';
 import { type Answer, type Order, runOrder } from './order.js';
 import { printFailure, printGroupFailures, Totals } from './output.js';
+import { hasRestoreRun, restoreKnobs } from './restores/restore-seeds.js';
 import { readSeedsFile } from './seeds-file.js';
 import { shrink } from './shrink.js';
 
@@ -50,6 +51,9 @@ async function runAll({
   const orders = [
     ...known.map((one): Order => ({ seed: one.seed, fixed: { ...one.fixed, ...fixed }, steps, isTwice, groups: [] })),
     ...seeds.map((seed): Order => ({ seed, fixed, steps, isTwice, groups: hasGroups ? groupsOf(seed) : [] })),
+    ...(hasGroups ? seeds : [])
+      .filter(hasRestoreRun)
+      .map((seed): Order => ({ seed, fixed: restoreKnobs, steps, isTwice, groups: [] })),
   ];
   const totals = new Totals();
   const onAnswer = (answer: Answer): void => {

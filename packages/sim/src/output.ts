@@ -47,6 +47,7 @@ export class Totals {
   readonly #failedGroups: string[] = [];
   #groups = 0;
   #runs = 0;
+  #restoreRuns = 0;
   #last: RunReport | undefined;
   #fewest = {
     acknowledged: Number.POSITIVE_INFINITY,
@@ -57,8 +58,6 @@ export class Totals {
   add({ order, report, groupFailures }: Answer): void {
     this.#groups += order.groups.length;
     this.#failedGroups.push(...groupFailures.map(({ group, checker }) => `${group} (${checker})`));
-    this.#runs += 1;
-    this.#last = report;
     if (report.violations.length > 0) {
       this.failed += 1;
       this.#failedSeeds.push(
@@ -75,6 +74,14 @@ export class Totals {
       this.#failpointCuts.add(name, cuts);
     }
     this.#counts.addAll(report.counts);
+    // A run with restores has no minimum of activity, and none of the faults that a batch of seeds must have.
+    if (report.knobs.replacements > 0) {
+      this.#restoreRuns += 1;
+      this.#last ??= report;
+      return;
+    }
+    this.#runs += 1;
+    this.#last = report;
     const menu: ReadonlySet<string> = new Set(faultKinds);
     const faults = report.faults.reduce((sum, [kind, count]) => sum + (menu.has(kind) ? count : 0), 0);
     this.#fewest = {
@@ -111,6 +118,7 @@ export class Totals {
 
   print(): void {
     const seconds = (performance.now() - this.#startedMs) / 1000;
+    const seeds = Math.max(this.#runs, this.#restoreRuns);
     console.log(`\nfaults: ${list(this.#faults)}`);
     const failpoints = this.#failpointCuts
       .entries()
@@ -118,15 +126,16 @@ export class Totals {
     console.log(`failpoints (power cuts/times reached): ${failpoints.join(', ')}`);
     console.log(`counts: ${list(this.#counts)}`);
     console.log(`sums: ${list(this.#sums)}`);
-    console.log(`fewest in a run: ${JSON.stringify(this.#fewest)}`);
-    if (this.#runs === 1 && this.#last !== undefined)
+    if (this.#runs > 0) console.log(`fewest in a run: ${JSON.stringify(this.#fewest)}`);
+    if (seeds === 1 && this.#last !== undefined)
       console.log(`event log: ${this.#last.lines} lines, sha256 ${this.#last.digest}`);
     const missing = this.missing();
     if (missing.length > 0) console.log(`NEVER HAPPENED: ${missing.join(', ')}`);
     if (this.#failedGroups.length > 0) console.log(`failed groups: ${this.#failedGroups.join('; ')}`);
     if (this.#groups > 0) console.log(`${this.#groups} groups, ${this.#failedGroups.length} failed`);
+    if (this.#restoreRuns > 0) console.log(`${this.#restoreRuns} runs with restores`);
     if (this.failed > 0) console.log(`failed: ${this.#failedSeeds.join('; ')}`);
-    console.log(`${this.#runs} seeds, ${this.failed} failed, ${seconds.toFixed(1)} s`);
+    console.log(`${seeds} seeds, ${this.failed} failed, ${seconds.toFixed(1)} s`);
   }
 }
 

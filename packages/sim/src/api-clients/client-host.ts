@@ -1,5 +1,5 @@
 /** The process of a real client: its own clock, random numbers and simulated connections. */
-import { type Client, type ClientDeps, createClient } from '@kvorum/client';
+import { type Client, type ClientDeps, type Connections, createClient } from '@kvorum/client';
 import { grpcConnections, type GrpcConnectionsOptions } from '@kvorum/client/internal/node/grpc-channel.js';
 import type { Random } from '@kvorum/server/internal/env/env.js';
 import type { Network } from '@kvorum/server/internal/env/network.js';
@@ -45,7 +45,11 @@ function clientDepsOf(
 }
 
 /** A client with random options and addresses: timeouts differ, and one reachable node is enough. */
-export function newClient(host: Omit<ClientHost, 'name'>, nodes: readonly string[]): Client {
+export function newClient(
+  host: Omit<ClientHost, 'name'>,
+  nodes: readonly string[],
+  wrap = (connections: Connections) => connections,
+): Client {
   const { random } = host;
   const grpc = {
     dialTimeoutMs: integerIn(random, 100, 1_000),
@@ -62,9 +66,10 @@ export function newClient(host: Omit<ClientHost, 'name'>, nodes: readonly string
   };
   const known = chance(random, 0.5) ? nodes.length : integerIn(random, 1, nodes.length);
   const target = shuffled(random, nodes).slice(0, known);
+  const deps = clientDepsOf(host, grpc);
   return createClient(
     target.map((name) => `${name}:${CLIENT_PORT}`),
     options,
-    clientDepsOf(host, grpc),
+    { ...deps, connections: wrap(deps.connections) },
   );
 }

@@ -72,7 +72,8 @@ export class TimeRecord {
     const running = machines.filter(({ processor, isOn }) => isOn && processor?.isPaused === false);
     const links = running.map((machine) => {
       const reached = running.filter(
-        ({ name }) => name === machine.name || !(network.isCut(machine.name, name) || network.isCut(name, machine.name)),
+        ({ name }) =>
+          name === machine.name || !(network.isCut(machine.name, name) || network.isCut(name, machine.name)),
       );
       return { machine, ids: reached.map(({ nodeId }) => nodeId) };
     });

@@ -3,6 +3,7 @@
  * them when the simulator loads the modules, each behind a switch.
  */
 import type { Bug } from './bug.js';
+import { historyBugs } from './history-bugs.js';
 import { raftBugs } from './raft-bugs.js';
 import { timeBugs } from './time-bugs.js';
 
@@ -379,4 +380,5 @@ export const bugs = {
       },
     ],
   },
+  ...historyBugs,
 } as const satisfies Readonly<Record<string, Bug>>;

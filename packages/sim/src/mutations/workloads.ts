@@ -1,6 +1,7 @@
 /** Knobs for planted bugs that random runs find rarely or never. They choose load and faults; checkers stay the same. */
 import type { FixedKnobs } from '../knobs.js';
 import { fewFeatures } from '../few-features.js';
+import { restoreKnobs } from '../restores/restore-seeds.js';
 import type { Mutation } from './plant.js';
 
 const three: FixedKnobs = { nodes: 3, founding: 'static', firstVoters: 3, membershipEveryMs: 0, failpoints: [] };
@@ -16,6 +17,9 @@ const locking: FixedKnobs = {
   ...three,
   ...{ clients: 1, thinkMs: 5000, lifeEveryMs: 0, apiClients: 1, recipePrograms: 3, faultsMs: 40_000 },
 };
+
+/** A small cluster that is restored and emptied. */
+const replaced: FixedKnobs = { ...restoreKnobs, nodes: 1 };
 
 const workloads: { readonly [Name in Mutation]?: FixedKnobs } = {
   damageInMiddleCut: { ...fewFeatures, nodes: 3, faults: ['damageNeeded'], faultEveryMs: 300, failpoints: [] },
@@ -43,6 +47,10 @@ const workloads: { readonly [Name in Mutation]?: FixedKnobs } = {
     faultLastsMs: 2000,
     faultsMs: 20_000,
   },
+  sessionIdsFromIndexes: replaced,
+  watchResumedInOtherHistory: replaced,
+  writeResentInOtherHistory: replaced,
+  restoreKeepsRevision: replaced,
   lockTokenReused: { ...locking, faults: ['clientPause'], faultEveryMs: 500 },
   guardOutsideTransaction: {
     ...locking,

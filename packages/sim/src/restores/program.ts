@@ -1,6 +1,7 @@
 /** A program with the real client that keeps running while its cluster is restored and emptied. */
 import { type Client, ClientError, type Config } from '@kvorum/client';
 import { type ClientHost, newClient } from '../api-clients/client-host.js';
+import { withoutHistory } from '../api-clients/without-history.js';
 import { passingCodes } from '../recipes/recipe-program.js';
 import type { Violate } from '../run-report.js';
 import { textOf } from '../words.js';
@@ -41,7 +42,7 @@ export class Program {
   constructor(deps: ProgramDeps) {
     this.name = deps.host.name;
     this.#deps = deps;
-    this.#client = newClient(deps.host, deps.nodes);
+    this.#client = newClient(deps.host, deps.nodes, deps.knowsHistory ? undefined : withoutHistory);
   }
 
   /** Writes a new key again and again, with this mean pause. */
@@ -138,7 +139,7 @@ export class Program {
 
   #failed(error: unknown): void {
     const { log, violate } = this.#deps;
-    const code: string = error instanceof ClientError ? error.code : 'by a bug';
+    const code = error instanceof ClientError ? error.code : 'by a bug';
     log(`failed ${code}`);
     if (code !== 'HISTORY_CHANGED' && !passingCodes.has(code))
       violate('typed errors', `${this.name} was told ${textOf(error)}`);

@@ -24,6 +24,7 @@ const FOLLOWERS = 2;
 const NEW_WRITERS = 4;
 /** Time for a cluster to form or answer, and for programs to follow it. */
 const WAIT_MS_MAX = 60_000;
+const LOOK_EVERY_MS = 20;
 const RETRY_MS = 500;
 /** Share of the histories in which programs get the time to follow; some miss the others completely. */
 const SETTLED_SHARE = 0.7;
@@ -124,8 +125,11 @@ export class RestoreRun {
   async #awaitCluster(): Promise<void> {
     const waiting = (): string[] =>
       this.#cluster.machines.filter(({ node }) => node?.status().isReady !== true).map(({ name }) => name);
-    if (!(await this.#until(() => waiting().length === 0, WAIT_MS_MAX)))
-      this.#end('liveness', `history ${this.#history} does not start on ${waiting().join(', ')}`);
+    const { queue } = this.#cluster;
+    for (const limitMs = queue.nowMs + WAIT_MS_MAX; waiting().length > 0; await this.#sleep(LOOK_EVERY_MS)) {
+      if (queue.nowMs > limitMs)
+        this.#end('liveness', `history ${this.#history} does not start on ${waiting().join(', ')}`);
+    }
   }
 
   /** Lets the programs work. Meanwhile a node may lose its power, or a program be paused: neither is a new history. */

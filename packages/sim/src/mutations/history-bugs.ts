@@ -1,0 +1,45 @@
+/** Bugs that show only when a cluster is restored or emptied under running programs. Part of `bugs.ts`. */
+import type { Bug } from './bug.js';
+
+export const historyBugs = {
+  sessionIdsFromIndexes: {
+    story: 'session ids from indexes',
+    changes: [
+      {
+        file: 'server/src/service/shard-kv-service.ts',
+        find: 'const command = isRandom ?',
+        replace: 'const command = isRandom && !planted ?',
+      },
+    ],
+  },
+  watchResumedInOtherHistory: {
+    story: 'client: a watch resumes in another history',
+    changes: [
+      {
+        file: 'client/src/client.ts',
+        find: 'this.#watches.leaveHistory();',
+        replace: 'if (!planted) this.#watches.leaveHistory();',
+      },
+    ],
+  },
+  writeResentInOtherHistory: {
+    story: 'client: an open write is sent into another history',
+    changes: [
+      {
+        file: 'client/src/client.ts',
+        find: 'this.#dispatcher.leaveHistory();',
+        replace: 'if (!planted) this.#dispatcher.leaveHistory();',
+      },
+    ],
+  },
+  restoreKeepsRevision: {
+    story: 'a restore continues with the revision of the backup',
+    changes: [
+      {
+        file: 'server/src/offline/restore.ts',
+        find: 'bumpRevision = raiseByDefault,',
+        replace: 'bumpRevision = planted ? 0 : raiseByDefault,',
+      },
+    ],
+  },
+} as const satisfies Readonly<Record<string, Bug>>;
