@@ -27,6 +27,6 @@ const second = await startNode(options);
 await second.ready();
 for (let i = 0; i < 10; i += 1) await second.put(`late-${i}`, `${i}`);
 // Copy the files while the node is running, as a crash would leave them: these puts are only in the log.
-await cp(dataDir, target, { recursive: true, filter: (path) => !/(LOCK[^/]*|lock\.mdb)$/.test(path) });
+await cp(dataDir, target, { recursive: true, filter: (path) => !/\b(LOCK[^/]*|lock\.mdb)$/.test(path) });
 await second.close();
 await rm(root, { recursive: true });

@@ -1,7 +1,7 @@
 /**
- * Writes a file of test/fixtures/versions: the data directories and a backup of a cluster of three nodes, and what that
- * cluster itself answered about its data. The last writes are only in the logs, as after a crash. Run it for a new
- * format, and never to make a failing test pass.
+ * Writes a file of test/fixtures/versions: the data directories and a backup of a cluster of three nodes, the first
+ * frame between two of them, and what that cluster itself answered about its data. The last writes are only in the
+ * logs, as after a crash. Run it for a new format, and never to make a failing test pass.
  *
  * node scripts/make-version-fixture.mjs level-4             # written by this checkout, after `npm run build`
  * node scripts/make-version-fixture.mjs 90546b2b 90546b2b   # written by that commit
@@ -10,6 +10,7 @@ import assert from 'node:assert/strict';
 import { existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { Readable } from 'node:stream';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { prepareOldVersion } from '../test/cluster/lib/old-version.mjs';
 import { readDataFiles, writeFixture } from './lib/fixtures.mjs';
@@ -26,6 +27,13 @@ const { silentLog } = await load('server', 'env/silent-log.js');
 const { MemoryNetwork } = await load('server', 'env/testing/memory-network.js');
 const { startNode } = await load('server', existsSync(pathOf('server', 'node.js')) ? 'node.js' : 'node/start.js');
 
+const { restoreBackup } = await load('server', 'index.js');
+
+/** From this feature level on, the cluster is restored once, so that its revisions have a gap. */
+const GAPS_LEVEL = 4;
+/** The byte of a hello that tells a connection for Raft from one for a call. */
+const PURPOSE_AT = 17;
+const PEER_PURPOSE = 1;
 const COMPACT_REVISION = 6;
 const DAY_MS = 86_400_000;
 const NEVER_FLUSH = { rows: 1_000_000, bytes: 1 << 30, ageMsMax: DAY_MS };
@@ -34,15 +42,37 @@ const network = new MemoryNetwork(createRealEnv({ log: silentLog }).clock);
 const bytes = (value) => new TextEncoder().encode(value);
 const text = (value) => new TextDecoder().decode(value);
 
-function start(id, deps) {
-  const options = {
+const shardOf = (node) => node.status().shards.find(({ keyspace }) => keyspace === 'default');
+let hello;
+
+function optionsOf(id) {
+  return {
     ...(id === 1 ? { bootstrap: true } : { join: '10.0.0.1:7946' }),
     ...{ nodeId: id, peerAddress: `10.0.0.${id}:2380`, gossipAddress: `10.0.0.${id}:7946`, gossipPreset: 'local' },
     ...{ clusterName: 'fixture', clientAddress: 'off', dataDir: join(work, `${id}`) },
     ...{ diskReserveBytes: 0, walSegmentBytes: 16_384, heartbeatMs: 20, electionTimeoutMs: 200 },
   };
-  const env = { ...createRealEnv({ log: silentLog }), network: network.host(`10.0.0.${id}`) };
-  return startNode(options, { env, ...deps });
+}
+
+function start(id, deps) {
+  const host = network.host(`10.0.0.${id}`);
+  const connect = async (address, timeoutMs) => {
+    const connection = await host.connect(address, timeoutMs);
+    const send = connection.write.bind(connection);
+    connection.write = (frame) => {
+      if (address.port === 2380 && frame[PURPOSE_AT] === PEER_PURPOSE) hello ??= Buffer.from(frame).toString('hex');
+      return send(frame);
+    };
+    return connection;
+  };
+  const env = { ...createRealEnv({ log: silentLog }), network: { ...host, connect } };
+  return startNode(optionsOf(id), { env, ...deps });
+}
+
+async function backupOf(node) {
+  const chunks = [];
+  for await (const chunk of (await node.kv.backup()).chunks) chunks.push(Buffer.from(chunk));
+  return Buffer.concat(chunks);
 }
 
 async function startAll(deps) {
@@ -89,14 +119,17 @@ async function writeRecipes(node, part) {
 }
 
 async function write(node, part) {
+  const fromRevision = Math.max((await node.kv.count()).revision, COMPACT_REVISION) + 1;
   const session = await writeKeys(node, part);
-  return { part, session, recipes: node.kv.txn === undefined ? undefined : await writeRecipes(node, part) };
+  const recipes = node.kv.txn === undefined ? undefined : await writeRecipes(node, part);
+  return { part, session, recipes, events: await eventsFrom(node, fromRevision) };
 }
 
-/** Every change that the cluster still has, as its own watch reports them. */
-async function eventsUpTo(node, revision) {
+/** The changes until now, as the cluster's own watch reports them. */
+async function eventsFrom(node, fromRevision) {
+  const { revision } = await node.kv.count();
   const events = [];
-  const watch = await node.kv.watch({ fromRevision: COMPACT_REVISION + 1 });
+  const watch = await node.kv.watch({ fromRevision });
   for await (const batch of watch.batches) {
     for (const { type, kv } of batch.events) events.push({ type, ...kv, key: text(kv.key), value: text(kv.value) });
     if (batch.revision >= revision) break;
@@ -108,7 +141,13 @@ const first = await startAll();
 const flushed = await write(first[0], 'flushed');
 await first[0].kv.compact(COMPACT_REVISION);
 const settings = await first[0].cluster.changeSettings?.({ history: '7d' });
+const source = shardOf(first[0]).featureLevel >= GAPS_LEVEL ? await backupOf(first[0]) : undefined;
 await Promise.all(first.map((node) => node.close()));
+if (source !== undefined) {
+  for (const id of [1, 2, 3]) rmSync(optionsOf(id).dataDir, { recursive: true });
+  await restoreBackup(() => Readable.from([source]), optionsOf(1));
+  await Promise.all((await startAll()).map((node) => node.close()));
+}
 
 const nodes = await startAll({ flushPolicy: NEVER_FLUSH });
 const [node] = nodes;
@@ -116,20 +155,19 @@ const logged = await write(node, 'logged');
 if (logged.recipes !== undefined) await node.kv.put(bytes('expires-soon'), bytes('x'), { ttlMs: 1_000 });
 const { count, revision } = await node.kv.count();
 await Promise.all(nodes.map((each) => each.ready()));
-const shards = nodes.map((each) => each.status().shards.find(({ keyspace }) => keyspace === 'default'));
+const shards = nodes.map(shardOf);
 for (const { appliedIndex, flushedIndex } of shards) assert.ok(appliedIndex > flushedIndex + 12, 'a tail in the log');
 const files = readDataFiles(work);
-const backup = await node.kv.backup();
-assert.equal(backup.revision, revision, 'the backup has the same data as the directories');
-const chunks = [];
-for await (const chunk of backup.chunks) chunks.push(Buffer.from(chunk));
+const backup = await backupOf(node);
+assert.equal((await node.kv.count()).revision, revision, 'the backup has the same data as the directories');
 writeFixture(join('versions', name), {
   featureLevel: shards[0].featureLevel,
+  historyId: shards[0].historyId,
   writtenAtMs: Date.now(),
   history: settings?.history,
   ...{ revision, compactRevision: COMPACT_REVISION, count, parts: [flushed, logged] },
-  events: await eventsUpTo(node, revision),
-  backup: Buffer.concat(chunks).toString('base64'),
+  hello,
+  backup: backup.toString('base64'),
   files,
 });
 await Promise.all(nodes.map((each) => each.close()));

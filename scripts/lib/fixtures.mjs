@@ -7,7 +7,7 @@ import { root } from './root.mjs';
 /** The files below a folder as base64, by path, as a crash would leave them. Locks of running nodes are left out. */
 export function readDataFiles(folder) {
   const paths = readdirSync(folder, { recursive: true, withFileTypes: true })
-    .filter((entry) => entry.isFile() && !/(LOCK.*|lock\.mdb)$/.test(entry.name))
+    .filter((entry) => entry.isFile() && !/^(\.?LOCK.*|lock\.mdb)$/.test(entry.name))
     .map((entry) => join(entry.parentPath, entry.name))
     .sort();
   return Object.fromEntries(paths.map((path) => [relative(folder, path), readFileSync(path).toString('base64')]));

@@ -8,7 +8,9 @@ import { join } from 'node:path';
 import { describe, test, type TestContext } from 'node:test';
 import { resolveClientOptions } from '@kvorum/client/internal/base/options.js';
 import { Client } from '@kvorum/client/internal/client.js';
-import { FEATURE_LEVEL_MAX, LIFETIMES_LEVEL } from '@kvorum/core/kv/feature-level.js';
+import { FEATURE_LEVEL_MAX, HISTORY_ID_LEVEL, LIFETIMES_LEVEL } from '@kvorum/core/kv/feature-level.js';
+import type { KvorumError } from '@kvorum/protocol';
+import type { Env } from '../env/env.js';
 import { createRealEnv } from '../env/real-env.js';
 import { silentLog } from '../env/silent-log.js';
 import { MemoryNetwork } from '../env/testing/memory-network.js';
@@ -18,10 +20,14 @@ import { restoreBackup } from '../offline/restore.js';
 import { defaultShardOf, waitFor } from '../testing/cluster.js';
 import { fixturesUrl, readFixture, unpackFiles } from '../testing/fixtures.js';
 import { temporaryDirectory } from '../testing/temporary-directory.js';
+import { featureLevelOf } from '../transport/feature-protocols.js';
+import { encodeFrame, FRAME_HEADER_BYTES, FrameType } from '../transport/frame.js';
+import { decodeHello, encodeHello } from '../transport/handshake-codec.js';
 import { ADDRESS, ownClientDeps } from './own-client.js';
 
 interface Fixture {
   readonly featureLevel: number;
+  readonly historyId?: number;
   readonly writtenAtMs: number;
   /** The cluster's setting, if its version had one. */
   readonly history?: string;
@@ -30,7 +36,8 @@ interface Fixture {
   readonly count: number;
   /** The same writes twice: one part is in the stores, the other only in the logs. */
   readonly parts: readonly Part[];
-  readonly events: readonly Change[];
+  /** The first frame of a connection between nodes, in hex. */
+  readonly hello: string;
   readonly backup: string;
   readonly files: Readonly<Record<string, string>>;
 }
@@ -40,6 +47,7 @@ interface Part {
   readonly part: string;
   readonly session: { readonly id: number; readonly key: string; readonly revision: number };
   readonly recipes?: { readonly lease: string; readonly token: number };
+  readonly events: readonly Change[];
 }
 
 interface Change {
@@ -67,16 +75,23 @@ for (const file of await readdir(new URL('versions/', fixturesUrl))) {
   const fixture: Fixture = JSON.parse(await readFixture(`versions/${file}`));
 
   describe(file, { concurrency: true }, () => {
+    test('the hello of its nodes is understood, and names their feature level', () => {
+      const body = Buffer.from(fixture.hello, 'hex').subarray(FRAME_HEADER_BYTES);
+      const hello = decodeHello(body);
+      assert.equal(featureLevelOf(hello.protocolMax), fixture.featureLevel);
+      assert.equal(Buffer.from(encodeFrame(FrameType.hello, encodeHello(hello))).toString('hex'), fixture.hello);
+    });
+
     test('the data directories are complete, also after the upgrade and a restart', async (t) => {
       const root = await temporaryDirectory();
       await unpackFiles(root, fixture.files);
-      const upgraded = await startCluster(t, root);
+      const upgraded = await startCluster(t, root, fixture);
       for (const node of upgraded) {
         await requireData(node, fixture);
         await waitFor(() => defaultShardOf(node).featureLevel === FEATURE_LEVEL_MAX || undefined, 'the level', WAIT_MS);
       }
       await Promise.all(upgraded.map((node) => node.close()));
-      const nodes = await startCluster(t, root);
+      const nodes = await startCluster(t, root, fixture);
       for (const node of nodes) await requireData(node, fixture);
       assert.deepEqual(
         nodes.map((node) => node.status().nodeId),
@@ -85,6 +100,7 @@ for (const file of await readdir(new URL('versions/', fixturesUrl))) {
       const [node] = nodes;
       assert.ok(node !== undefined);
       assert.equal((await node.cluster.settings()).history, fixture.history ?? 'everything');
+      if (fixture.historyId !== undefined) assert.equal(defaultShardOf(node).historyId, fixture.historyId);
       await requireWork(t, node, fixture);
     });
 
@@ -93,20 +109,30 @@ for (const file of await readdir(new URL('versions/', fixturesUrl))) {
       await restoreBackup(async function* () {
         yield Buffer.from(fixture.backup, 'base64');
       }, options);
-      const node = await startNode(options);
+      const node = await startNode(options, { env: envAfter(fixture) });
       t.after(() => node.close());
       await requireData(node, fixture);
       await requireWork(t, node, fixture);
+      const isNew = fixture.featureLevel >= HISTORY_ID_LEVEL;
+      assert.equal((await node.cluster.settings()).history, isNew ? fixture.history : 'everything');
+      assert.ok(![0, fixture.historyId].includes(defaultShardOf(node).historyId), 'a new history');
     });
   });
 }
 
-async function startCluster(t: TestContext, root: string): Promise<KvorumNode[]> {
+/** A machine whose calendar is two hours after the fixture was written. */
+function envAfter({ writtenAtMs }: Fixture): Env {
+  const env = createRealEnv({ log: silentLog });
+  env.clock.wallMs = () => writtenAtMs + 2 * HOUR_MS;
+  return env;
+}
+
+async function startCluster(t: TestContext, root: string, fixture: Fixture): Promise<KvorumNode[]> {
   const network = new MemoryNetwork(createRealEnv({ log: silentLog }).clock);
   const start = async (id: number): Promise<KvorumNode> => {
     const host = `10.0.0.${id}`;
     const own = { dataDir: join(root, `${id}`), peerAddress: `${host}:2380`, gossipAddress: `${host}:7946` };
-    const env = { ...createRealEnv({ log: silentLog }), network: network.host(host) };
+    const env = { ...envAfter(fixture), network: network.host(host) };
     const node = await startNode({ ...common, ...own, gossipPreset: 'local' }, { env });
     t.after(() => node.close());
     return node;
@@ -116,11 +142,25 @@ async function startCluster(t: TestContext, root: string): Promise<KvorumNode[]>
 
 /** Every version of every key, and the results that sessions remember. Changes nothing. */
 async function requireData(node: KvorumNode, fixture: Fixture): Promise<void> {
-  const { revision, compactRevision, count, events, parts } = fixture;
+  const { revision, compactRevision, count, parts } = fixture;
   await node.ready(WAIT_MS);
   assert.deepEqual(await node.kv.count({ revision }), { count, revision });
+  await assert.rejects(node.get('any', { revision: compactRevision - 1 }), { code: 'COMPACTED' });
+  const [flushedUpTo = 0, loggedFrom = 0] = [parts[0]?.events.at(-1)?.modRevision, parts[1]?.events[0]?.modRevision];
+  if (loggedFrom > flushedUpTo + 1) {
+    const inGap = node.get('any', { revision: flushedUpTo + 1 });
+    await assert.rejects(inGap, (error: KvorumError) => error.details.compactRevision === loggedFrom - 1);
+  }
+  for (const { session, events } of parts) {
+    await requireEvents(node, events);
+    const again = { session: { id: session.id, sequence: 1, firstUnacknowledged: 1 } };
+    assert.equal((await node.put(session.key, 'x', again)).revision, session.revision, 'a repeated write');
+  }
+}
+
+async function requireEvents(node: KvorumNode, events: readonly Change[]): Promise<void> {
   const found: Change[] = [];
-  for await (const batch of (await node.kv.watch({ fromRevision: compactRevision + 1 })).batches) {
+  for await (const batch of (await node.kv.watch({ fromRevision: events[0]?.modRevision })).batches) {
     for (const { type, kv } of batch.events) found.push({ type, ...kv, key: text(kv.key), value: text(kv.value) });
     if (found.length >= events.length) break;
   }
@@ -128,11 +168,6 @@ async function requireData(node: KvorumNode, fixture: Fixture): Promise<void> {
   for (const { type, key, value, modRevision } of events) {
     const { kv } = await node.get(key, { revision: modRevision });
     assert.equal(kv && text(kv.value), type === 'put' ? value : undefined, `${key} at ${modRevision}`);
-  }
-  await assert.rejects(node.get('any', { revision: compactRevision - 1 }), { code: 'COMPACTED' });
-  for (const { session } of parts) {
-    const again = { session: { id: session.id, sequence: 1, firstUnacknowledged: 1 } };
-    assert.equal((await node.put(session.key, 'x', again)).revision, session.revision, 'a repeated write');
   }
 }
 
@@ -148,7 +183,8 @@ async function requireWork(t: TestContext, node: KvorumNode, fixture: Fixture): 
   for (const { part, recipes } of fixture.parts) {
     if (recipes === undefined) continue;
     const ttlMs = (await kv.get(`${part}/for-a-day`))?.ttlMs ?? 0;
-    assert.equal(Math.round(ttlMs / HOUR_MS), 24);
+    // Older data has no reading of a wall clock, so the time in between is unknown.
+    assert.equal(Math.round(ttlMs / HOUR_MS), fixture.featureLevel >= HISTORY_ID_LEVEL ? 22 : 24);
     assert.equal((await kv.increment(`${part}/counter`)).value, 42);
     assert.equal((await kv.rateLimit(part, { limit: 2, per: '24h' })).remaining, 0);
     const config = await kv.config(`${part}/config/`, { max: 0 });

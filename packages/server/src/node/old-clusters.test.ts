@@ -125,7 +125,7 @@ class OldCluster {
 
 /** Leaves out files that a running process holds. */
 function copy(from: string, to: string): void {
-  cpSync(from, to, { recursive: true, force: true, filter: (path) => !/(LOCK[^/]*|lock\.mdb)$/.test(path) });
+  cpSync(from, to, { recursive: true, force: true, filter: (path) => !/\b(LOCK[^/]*|lock\.mdb)$/.test(path) });
 }
 
 /** The writes that made the fixtures, from revision 2 on. One without a value deletes its key. */
