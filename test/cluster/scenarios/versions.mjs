@@ -60,11 +60,12 @@ export const oldClients = {
       assert.ok(await node.start(), 'the node starts');
     };
     assert.ok(await node.start(), 'the node starts');
+    // Its backup command could never verify expiring keys, so it comes before them.
+    const backups = [await requireCommands(lab, versions[MANAGED_COMMIT].script)];
     const programs = await Programs.start(await clientsOf(lab, versions), lab.problems);
     await programs.more(ROUNDS);
     await programs.finish();
-    const backups = [];
-    for (const commit of RELEASED) backups.push(await requireCommands(lab, versions[commit].script));
+    backups.push(await requireCommands(lab, versions[RECIPES_COMMIT].script));
     // The same clients write in the same order in each history, so that counted session ids would repeat.
     const clients = [];
     const refused = [];
