@@ -1,6 +1,8 @@
 /**
  * The key-value service of one keyspace. A write is checked, sent to the shard as a command, and answered with its
  * outcome. A read waits until the shard allows it, and reads the state here.
+ *
+ * Longer than 400 lines because it has every method of the service.
  */
 import { BytePool } from '@kvorum/core/base/byte-pool.js';
 import {
