@@ -21,7 +21,7 @@ export const LONG = [
   // A node that is started again for each kind of damage.
   /^packages\/server\/src\/node\/(damaged-store|directory-access|host-trouble)\./,
   // The demo and the command as processes.
-  /^packages\/cli\/src\/(backup\/restore-advice|demo\/demo|main)\./,
+  /^packages\/cli\/src\/(backup\/restore-advice|recovery\/recovery-advice|lock\/locked-command|demo\/demo|main)\./,
   /^scripts\/start\./,
   // Simulated clusters, except for one seed.
   /^packages\/sim\/src\/(?!smoke\.|checkers\/|linearizability\/|world\/)/,

@@ -1,19 +1,14 @@
 /** Real processes that do what `kvorum restore` prints, word for word, in each set-up. */
 import assert from 'node:assert/strict';
-import { execFile, spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
-import { promisify } from 'node:util';
 import { freePorts } from '@kvorum/server/internal/testing/free-ports.js';
 import { temporaryDirectory } from '@kvorum/server/internal/testing/temporary-directory.js';
-import { eventually, script } from '../testing/demo-process.js';
+import { eventually } from '../testing/demo-process.js';
+import { typeLine } from '../testing/typed-lines.js';
 
 const backup = fileURLToPath(new URL('../../../../test/fixtures/backups/format-2.backup', import.meta.url));
-/** Defines the command for a shell. */
-const KVORUM = `kvorum() { exec '${process.execPath}' '${script}' "$@"; };`;
-const env = { ...process.env, KVORUM_DISK_RESERVE_BYTES: '0', KVORUM_WAL_SEGMENT_BYTES: '1MiB' };
 const ids = [1, 2, 3];
 
 /** Three machines, whose data directories have a space in their names. */
@@ -32,16 +27,11 @@ async function machines(t: TestContext) {
     folder,
     /** Resolves with the output, and the command in it. */
     restore: async (options: string) => {
-      const { stdout } = await promisify(execFile)('sh', ['-c', `${KVORUM} kvorum restore '${backup}' ${options}`], {
-        env,
-      });
+      const { code, output: stdout } = await typeLine(t, `kvorum restore '${backup}' ${options}`).ended;
+      assert.equal(code, 0, stdout);
       return { stdout, next: /^ {2}(kvorum serve.*)$/m.exec(stdout)?.[1] ?? assert.fail(stdout) };
     },
-    start: (line: string): void => {
-      const child = spawn('sh', ['-c', `${KVORUM} ${line}`], { env, stdio: 'ignore' });
-      const ended = once(child, 'exit');
-      t.after(() => (child.kill('SIGKILL') ? ended : undefined));
-    },
+    start: (line: string) => typeLine(t, line),
     serves: async (id: number): Promise<void> => {
       await eventually(
         `node ${id}`,

@@ -2,7 +2,7 @@
 import type { RestoredNode } from '@kvorum/server';
 import { describeSetting } from '../config/setting-rows.js';
 import { type Settings, settingNames } from '../config/settings.js';
-import { shellWord } from '../shell-word.js';
+import { shellWord } from '@kvorum/server/options/shell-word.js';
 
 export interface RestoreContext {
   readonly settings: Settings;

@@ -4,7 +4,7 @@ import { formatAddress } from '@kvorum/server/options/address.js';
 import { pathsOf } from './folder.js';
 import { AUTHORITY_NAME } from './names.js';
 import type { Made } from './make.js';
-import { shellWord } from '../shell-word.js';
+import { shellWord } from '@kvorum/server/options/shell-word.js';
 
 /** The default folder for certificates. */
 export const FOLDER_DEFAULT = 'certs';

@@ -6,8 +6,8 @@ import { Command, InvalidArgumentError, Option } from 'commander';
 import type { RecoveredNode, RecoveryPlan } from '@kvorum/server';
 import { CommandError } from '../command-error.js';
 import { explainRecoveryFailure } from '../recovery/recovery-failures.js';
-import { formatPlan } from '../recovery/format-plan.js';
-import { printJson, printLine, printLines } from '../output.js';
+import { formatPlan, formatRecovered } from '../recovery/format-plan.js';
+import { printJson, printLines } from '../output.js';
 import type { Terminal } from '../terminal.js';
 
 interface RecoverFlags {
@@ -67,36 +67,18 @@ async function recover(terminal: Terminal, flags: RecoverFlags): Promise<void> {
     else showRecovered(terminal, flags, await applyRecovery({ dataDirs, raiseBy, acceptCorrupt }));
   };
   await run().catch((error: unknown) => {
-    throw explainRecoveryFailure(error);
+    throw explainRecoveryFailure(error, dataDirs);
   });
 }
 
-function showPlan({ stdout }: Terminal, { json }: RecoverFlags, plan: RecoveryPlan): void {
+function showPlan({ stdout, commandName }: Terminal, { json }: RecoverFlags, plan: RecoveryPlan): void {
   if (json === true) printJson(stdout, plan);
-  else printLines(stdout, formatPlan(plan));
+  else printLines(stdout, formatPlan(plan, commandName));
 }
 
-function showRecovered({ stdout }: Terminal, { json }: RecoverFlags, recovered: RecoveredNode): void {
-  if (json === true) {
-    printJson(stdout, recovered);
-    return;
-  }
-  const { nodeId, dataDir, revision, keys, oldData, wasRecovered } = recovered;
-  const done = wasRecovered ? 'ok, this directory was already recovered, so nothing was changed' : 'ok';
-  const held = keys === 1 ? '1 key' : `${keys} keys`;
-  printLine(
-    stdout,
-    `${done}: the recovered cluster begins with node ${nodeId}, which has ${held} at revision ${revision}`,
-  );
-  if (oldData !== undefined) printLine(stdout, `The old data is in ${oldData}.`);
-  printLine(
-    stdout,
-    `Start this node first, with its old addresses and without --peers: kvorum serve --data-dir ${dataDir}`,
-  );
-  printLine(
-    stdout,
-    'Then start the other nodes with --join. They join as new nodes; their old data is kept, but not used. If a node is refused, give it an empty data directory.',
-  );
+function showRecovered({ stdout, commandName }: Terminal, { json }: RecoverFlags, recovered: RecoveredNode): void {
+  if (json === true) printJson(stdout, recovered);
+  else printLines(stdout, formatRecovered(recovered, commandName));
 }
 
 function parseCount(text: string): number {

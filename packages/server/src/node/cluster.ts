@@ -2,6 +2,7 @@
  * The cluster service of a running node, built from the node's parts, and the calls between the services of several
  * nodes.
  */
+import { resolve } from 'node:path';
 import { EMPTY_CONF_STATE } from '@kvorum/core/raft/snapshot.js';
 import type { NodeRow } from '../membership/registry/registry.js';
 import type { PeersPart, RegistryPart, ShardsPart } from '../membership/service/cluster-parts.js';
@@ -85,7 +86,7 @@ export class NodeCluster {
   }
 
   #figures(): NodeFigures {
-    const { data, host, info, membership, security, sockets, storage } = this.#node;
+    const { data, host, info, membership, options, security, sockets, storage } = this.#node;
     const { gossipKeys } = this.#deps;
     const { nodeId, incarnation, clusterId } = data;
     const { isReady, shards, state, members } = info.status();
@@ -104,6 +105,7 @@ export class NodeCluster {
       awaited:
         state === 'forming' ? away.map(({ nodeId: id, obstacle = '' }) => ({ nodeId: id, obstacle })) : undefined,
       isNoSpace: storage.nodeLog.isNoSpace,
+      dataDir: options.storage === 'disk' ? resolve(options.dataDir) : undefined,
       warnings: [
         ...(refusal === undefined ? [] : [refusal.message]),
         ...corruptionWarnings(host.all),

@@ -13,6 +13,7 @@ import { ClusterSearch, type Found, JoinRefusedError } from '../membership/join/
 import { findSeeds } from '../membership/join/find-seeds.js';
 import type { JoinRequest } from '../membership/join/join-messages.js';
 import { encodeNodes, nodesOfRows } from '../membership/known-nodes.js';
+import { saveAddresses } from '../membership/recovery/last-addresses.js';
 import type { NodeRow } from '../membership/registry/registry.js';
 import type { Env } from '../env/env.js';
 import type { Address } from '../env/network.js';
@@ -104,6 +105,7 @@ async function openAdmitted(joining: Joining): Promise<JoinedNode> {
     }
     const peerAddress = sockets?.self.peerAddress ?? listedAddress(options) ?? formatAddress(options.peerAddress);
     const data = await readNodeData(directory, options, peerAddress);
+    await saveAddresses(env.log, directory, options);
     if (directory.restored !== undefined && data.known.nodes.every(({ nodeId }) => nodeId === data.nodeId)) {
       // Before it serves, so that two restored nodes never both accept a write (membership/join/restored-rivals.ts).
       await sockets?.gossip?.meet((await findSeeds(env.names, options.join)).addresses);

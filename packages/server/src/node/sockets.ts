@@ -6,6 +6,7 @@ import type { GossipMeta } from '../membership/gossip-meta.js';
 import { type AnswerCall, routeCalls } from '../membership/calls/peer-calls.js';
 import { ipOf } from '../membership/join/find-seeds.js';
 import type { JoinRequest } from '../membership/join/join-messages.js';
+import { answerWhileStarting, HEALTH_CALL } from '../membership/service/ask-figures.js';
 import type { Env } from '../env/env.js';
 import { formatAddress } from '../options/address.js';
 import type { ResolvedNodeOptions } from '../options/node-options.js';
@@ -46,7 +47,7 @@ export interface SocketsOwner
 export async function openSockets(env: Env, options: ResolvedNodeOptions, owner: SocketsOwner): Promise<NodeSockets> {
   const { incarnation, nodeId, clusterId, expectedNodes, isRestored, hasCluster, ringStore } = owner;
   const port = await PeerPort.open(env.network, options.peerAddress);
-  const calls = new Map<string, AnswerCall>();
+  const calls = new Map<string, AnswerCall>([[HEALTH_CALL, answerWhileStarting(incarnation)]]);
   const listener = new CallListener({ env, port, onCall: routeCalls(calls) });
   try {
     const { advertisePeerAddress, advertiseClientAddress, clientAddress, zone = '' } = options;

@@ -6,6 +6,7 @@ import { assert } from '@kvorum/core/base/assert.js';
 import { FeatureLevelError } from '@kvorum/core/kv/errors.js';
 import { type Advice, advise } from '../membership/recovery/advice.js';
 import { StoppedNode, type StoppedNodeDeps, readStoppedIdentity } from '../membership/recovery/stopped-node.js';
+import { joinAddressOf, lastAddresses, type NodeAddresses } from '../membership/recovery/last-addresses.js';
 import { nextEpoch } from '../membership/recovery/epoch.js';
 import { finishMoves, recoverNode, type RecoverNodeDeps } from '../membership/recovery/recover-node.js';
 import { type DirectorySurvey, surveyNode } from '../membership/recovery/survey.js';
@@ -74,6 +75,10 @@ export interface RecoveredNode {
   readonly oldData: string | undefined;
   /** The node was recovered before and has not run since: nothing was changed. */
   readonly wasRecovered: boolean;
+  /** The options with the addresses that the node had; empty if its data does not say. */
+  readonly addresses: NodeAddresses;
+  /** The option `join` for the other nodes; undefined if `addresses` is empty. */
+  readonly join: string | undefined;
 }
 
 /** Shards that every node has, the most important one first. */
@@ -125,7 +130,10 @@ export async function applyRecovery(options: RecoveryOptions, deps: RecoveryDeps
     const oldData = await finishMoves(complete, root);
     const { shards, nodeId, clusterId, epoch } = await surveyOf(complete, root);
     const { revision = 0, keys = 0 } = shards.find(({ shard }) => shard === DEFAULT_SHARD) ?? {};
-    return { dataDir: root, nodeId, clusterId, epoch, revision, keys, oldData, wasRecovered };
+    const row = shards.flatMap(({ nodes = [] }) => nodes).find((node) => node.nodeId === nodeId);
+    const addresses = await lastAddresses(complete.env.disk, root, row);
+    const join = joinAddressOf(addresses);
+    return { dataDir: root, nodeId, clusterId, epoch, revision, keys, oldData, wasRecovered, addresses, join };
   });
 }
 

@@ -31,7 +31,7 @@ import { isHexId, SealedFileError } from './sealed-file.js';
 const OWN_BEFORE_FORMAT = /^(\.?LOCK.*|(CANDIDATE|IDENTITY|INCARNATIONS)(\.tmp)?|FORMAT\.tmp|(removed|damaged)-.*)$/;
 
 /** Further files, each replaced as a whole. */
-export type MemberFile = 'PROMISES' | 'NODES' | 'GOSSIP_KEYS';
+export type MemberFile = 'PROMISES' | 'NODES' | 'GOSSIP_KEYS' | 'ADDRESSES';
 
 /** The persistent data of a node: an open, locked data directory, or its counterpart in memory. */
 export interface MemberData {

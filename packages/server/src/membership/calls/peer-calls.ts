@@ -29,10 +29,13 @@ export function askPeer(env: Pick<Env, 'clock' | 'network' | 'plainNetwork'>, ti
 export function routeCalls(answers: ReadonlyMap<string, AnswerCall>): CallHandler {
   return async (name, body) => {
     const answer = answers.get(name);
-    if (answer === undefined)
-      throw new PeerCallError('UNKNOWN_CALL', 'the other node is still starting, and cannot answer yet', true);
+    if (answer === undefined) throw stillStarting();
     return answer(body);
   };
+}
+
+export function stillStarting(): PeerCallError {
+  return new PeerCallError('UNKNOWN_CALL', 'the other node is still starting, and cannot answer yet', true);
 }
 
 /** Leaves out undefined fields. */

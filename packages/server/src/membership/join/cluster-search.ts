@@ -9,6 +9,7 @@ import type { Address } from '../../env/network.js';
 import { formatAddress } from '../../options/address.js';
 import type { JoinTarget } from '../../options/join-target.js';
 import { formatJoinTarget } from '../../options/join-target.js';
+import { shellWord } from '../../options/shell-word.js';
 import type { Coordination } from '../bootstrap/coordination.js';
 import { PeerCallError } from '../../transport/calls/peer-call-error.js';
 import type { AskPeer } from '../calls/peer-calls.js';
@@ -98,6 +99,8 @@ export class ClusterSearch {
   /** When each message was last logged. */
   readonly #said = new Map<string, number>();
   #joinedMs = Number.NEGATIVE_INFINITY;
+  /** Set while a member answers that its cluster is unavailable. That says more than the answers of other addresses. */
+  #noQuorum: string | undefined;
   readonly #reachable: ReachableClusters;
   /** Addresses of names that stand for all nodes of the cluster; empty if the options have single hosts. */
   #places: readonly Address[] = [];
@@ -185,18 +188,22 @@ export class ClusterSearch {
   /** Asks one node after the other to admit this one. @param areAll whether there is nobody else to ask */
   async #askToJoin(contacts: readonly string[], areAll: boolean): Promise<JoinAnswer | undefined> {
     const refusals: PeerCallError[] = [];
+    let noQuorum: string | undefined;
     for (const contact of contacts) {
       try {
         return decodeJoinAnswer(await this.#deps.ask(contact, JOIN_CALL, encodeJoinRequest(this.#request)));
       } catch (error) {
         if (!(error instanceof PeerCallError)) throw error;
         this.#options.signal?.throwIfAborted();
-        this.#say(
-          `could not join through the node at ${contact}${error.retryable ? ' yet, trying again' : ''}: ${error.message}`,
-        );
+        const failure = `could not join through the node at ${contact}${error.retryable ? ' yet, trying again' : ''}: ${error.message}`;
+        const isDown = error.code === 'UNAVAILABLE';
+        const sentence = isDown ? `${failure}. ${this.#quorumAdvice(contact)}` : failure;
+        if (isDown) this.#noQuorum = noQuorum = sentence;
+        this.#say(sentence);
         if (!error.retryable) refusals.push(error);
       }
     }
+    this.#noQuorum = noQuorum;
     // A refusal based on the registry is the same on any node. Other refusals count only if all nodes agree.
     const ofRequest = refusals.find(({ code }) => aboutRequest.has(code));
     const refusal = ofRequest ?? (areAll && refusals.length === contacts.length ? refusals[0] : undefined);
@@ -215,6 +222,15 @@ export class ClusterSearch {
     }
     const message = `cluster ${this.#request.clusterName} rejected this node: ${refusal.message}`;
     throw new JoinRefusedError(message, refusal.code === 'REMOVED');
+  }
+
+  #quorumAdvice(contact: string): string {
+    const { clientAddress = '' } = this.#look().find(({ peerAddress }) => peerAddress === contact) ?? {};
+    const ask =
+      clientAddress === ''
+        ? 'run kvorum health on its machine'
+        : `ask it: kvorum health -e ${shellWord(clientAddress)}`;
+    return `If this lasts, that node's cluster has no quorum, and new nodes cannot give it one. To see what to do, ${ask}`;
   }
 
   async #coordinate(seen: readonly GossipMeta[]): Promise<boolean> {
@@ -287,7 +303,7 @@ export class ClusterSearch {
   }
 
   #say(sentence: string): void {
-    this.#deps.onWait?.(sentence);
+    this.#deps.onWait?.(this.#noQuorum ?? sentence);
     const nowMs = this.#deps.clock.nowMs();
     const saidMs = this.#said.get(sentence);
     if (saidMs !== undefined && nowMs - saidMs < REPEAT_MS) return;

@@ -34,7 +34,9 @@ interface Found {
 /** @param keyspaces all that a cluster must have */
 export function advise(surveys: readonly DirectorySurvey[], keyspaces: Keyspaces): Advice {
   const epoch = Math.max(...surveys.map((survey) => survey.epoch));
-  const current = surveys.filter((survey) => survey.epoch === epoch);
+  const newest = surveys.filter((survey) => survey.epoch === epoch);
+  const wiped = newest.filter((survey) => isWiped(survey, newest));
+  const current = newest.filter((survey) => !wiped.includes(survey));
   const old = surveys.filter((survey) => survey.epoch !== epoch);
   const furthest = [...keyspaces.keys()].flatMap((shard) => furthestOf(current, shard) ?? []);
   const best = [...current]
@@ -45,6 +47,8 @@ export function advise(surveys: readonly DirectorySurvey[], keyspaces: Keyspaces
       ? `${path} comes from a separate run of kvorum recover, which created another cluster: do not give it to --apply. Writes to that cluster are not part of this recovery. If that cluster is in use, join it instead of recovering again.`
       : `${path} has data from before an earlier recovery: do not give it to --apply.`,
   );
+  for (const { path, nodeId } of wiped)
+    obsolete.push(`${path} is not the directory that node ${nodeId} had in the cluster, and has none of its data.`);
   if (best === undefined || furthest.length < keyspaces.size) {
     const missing = [...keyspaces].filter(([shard]) => !furthest.some(({ survey }) => survey.shard === shard));
     const names = `${missing.length === 1 ? 'keyspace' : 'keyspaces'} ${missing.map(([, name]) => `"${name}"`).join(' and ')}`;
@@ -67,6 +71,13 @@ export function advise(surveys: readonly DirectorySurvey[], keyspaces: Keyspaces
   const loss =
     'Writes that reached only the missing nodes will be lost. kvorum cannot tell whether there are such writes.';
   return { ...common, hasQuorum: false, words: [...obsolete, go, ...shards, loss] };
+}
+
+/** A node of fixed peers that starts with an empty directory takes its old id, but the cluster refuses it. */
+function isWiped({ nodeId, incarnation, shards }: DirectorySurvey, all: readonly DirectorySurvey[]): boolean {
+  const rows = all.flatMap((directory) => directory.shards.flatMap(({ nodes = [] }) => nodes));
+  const isOther = rows.some((row) => row.nodeId === nodeId && row.incarnation !== incarnation);
+  return isOther && shards.every(({ lastIndex }) => lastIndex === 0);
 }
 
 /** Whether `a` has all that `b` can prove. A corrupt copy comes last. */

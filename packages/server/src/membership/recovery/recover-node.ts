@@ -18,6 +18,7 @@ import { StoreGenerations } from '../../storage/store-generations.js';
 import { encodeNodes } from '../known-nodes.js';
 import { registryIn } from '../registry/registry-shard.js';
 import type { StoppedIdentity, StoppedNode } from './stopped-node.js';
+import { ADDRESSES } from './last-addresses.js';
 import { beginEpoch } from './new-epoch.js';
 import { registryCommands } from './registry-commands.js';
 
@@ -55,8 +56,10 @@ export async function recoverNode({ env, storeKind }: RecoverNodeDeps, options: 
   const { nodeId, clusterId, incarnation } = identity;
   const member = { nodeId, clusterId, incarnation, epoch, firstVoters: [nodeId] };
   // The cluster may have changed its keys since the options were written; keys from options only decrypt.
-  const keys = `${identity.path}/GOSSIP_KEYS`;
-  if (await disk.exists(keys)) await replaceFile(env, `${built}/GOSSIP_KEYS`, await disk.readFile(keys), 'registry');
+  for (const name of ['GOSSIP_KEYS', ADDRESSES]) {
+    const path = `${identity.path}/${name}`;
+    if (await disk.exists(path)) await replaceFile(env, `${built}/${name}`, await disk.readFile(path), 'registry');
+  }
   await completeMemberDirectory(env, built, member, encodeNodes(incarnation, { hasRegistry: true, nodes: [] }));
   await placeNext(env, root, BUILT);
 }

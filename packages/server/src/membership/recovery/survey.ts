@@ -2,6 +2,8 @@
 import { FeatureLevelError } from '@kvorum/core/kv/errors.js';
 import type { Clock } from '../../env/env.js';
 import { hostTroubleOf } from '../../env/host-trouble.js';
+import type { NodeRow } from '../registry/registry.js';
+import { registryIn } from '../registry/registry-shard.js';
 import type { StoppedIdentity, StoppedNode, StoppedShard } from './stopped-node.js';
 import { type ReplayedShard, replayShard } from './stopped-shard.js';
 
@@ -31,6 +33,8 @@ export interface ShardSurvey {
   readonly isCorrupt: boolean;
   /** Problems, in words. */
   readonly problems: readonly string[];
+  /** The nodes in the registry; only for the system shard. */
+  readonly nodes?: readonly NodeRow[];
 }
 
 /** A shard without usable data. */
@@ -63,7 +67,7 @@ export async function surveyNode(clock: Clock, node: StoppedNode, keyspaces: Key
     try {
       const left = await node.openShard(shard);
       if (left === undefined) lostShards.push({ shard, keyspace, problem: 'no copy' });
-      else shards.push({ shard, keyspace, ...(await surveyShard(clock, left)) });
+      else shards.push({ shard, keyspace, ...(await surveyShard(clock, left, keyspace === 'system')) });
     } catch (error) {
       if (error instanceof FeatureLevelError || hostTroubleOf(error) !== undefined) throw error;
       lostShards.push({ shard, keyspace, problem: error instanceof Error ? error.message : String(error) });
@@ -74,7 +78,7 @@ export async function surveyNode(clock: Clock, node: StoppedNode, keyspaces: Key
 
 type ShardFacts = Omit<ShardSurvey, 'shard' | 'keyspace'>;
 
-async function surveyShard(clock: Clock, left: StoppedShard): Promise<ShardFacts> {
+async function surveyShard(clock: Clock, left: StoppedShard, hasRegistry: boolean): Promise<ShardFacts> {
   const { store, log, corruption } = left;
   try {
     const inMemory = { ringBytesMax: Number.MAX_SAFE_INTEGER };
@@ -83,7 +87,8 @@ async function surveyShard(clock: Clock, left: StoppedShard): Promise<ShardFacts
     const problems = [marked, replayed.tail.problem].flatMap((problem) => problem ?? []);
     // Only committed entries get into a store.
     const commitIndex = Math.max(log.hardState.commit, replayed.flushed.index);
-    return { ...factsOf(replayed), commitIndex, isCorrupt: corruption !== undefined, problems };
+    const nodes = hasRegistry ? { nodes: [...registryIn(replayed.machine).registry.nodes.values()] } : {};
+    return { ...factsOf(replayed), ...nodes, commitIndex, isCorrupt: corruption !== undefined, problems };
   } finally {
     await left.close();
   }

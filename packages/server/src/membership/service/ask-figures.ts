@@ -1,7 +1,7 @@
 /** Asks a member for its figures, and checks that the right node answers. */
 import { NetworkError } from '../../env/network.js';
 import { PeerCallError } from '../../transport/calls/peer-call-error.js';
-import { decodeBody, encodeBody } from '../calls/peer-calls.js';
+import { type AnswerCall, decodeBody, encodeBody, stillStarting } from '../calls/peer-calls.js';
 import type { ClusterMember, MemberHistory } from '../cluster-service.js';
 import type { ClusterParts } from './cluster-parts.js';
 import type { NodeAnswer } from './diagnose.js';
@@ -12,6 +12,7 @@ import { decodeFigures, type NodeIdentity } from './node-figures.js';
 export const HISTORY_CALL = 'history';
 /** Asks a node for its figures. */
 export const HEALTH_CALL = 'health';
+const OTHER_NODE = 'OTHER_NODE';
 
 /** Always resolves, after `timeoutMs` at the latest. */
 export async function askFigures(
@@ -21,7 +22,8 @@ export async function askFigures(
 ): Promise<NodeAnswer> {
   if (member.nodeId === self.nodeId) return { figures: self.figures() };
   try {
-    const figures = decodeFigures(await peers.call(member.nodeId, HEALTH_CALL, new Uint8Array(), timeoutMs));
+    const body = encodeBody({ incarnation: member.incarnation });
+    const figures = decodeFigures(await peers.call(member.nodeId, HEALTH_CALL, body, timeoutMs));
     const other = otherThan({ ...member, clusterId: self.clusterId }, figures);
     return other === undefined ? { figures } : { error: `its address is now used by ${other}`, absence: 'gone' };
   } catch (error) {
@@ -48,6 +50,19 @@ export async function askHistory(
   }
 }
 
+/**
+ * Answers {@link HEALTH_CALL} before a node runs. A new node at the address of a lost one must not pass for that node
+ * starting, because without a quorum it waits for ever.
+ */
+export function answerWhileStarting(own: string): AnswerCall {
+  return async (body) => {
+    // Older versions send no body, and the directory of a node that has never connected is unknown.
+    const { incarnation = '' } = body.length === 0 ? {} : decodeBody(body);
+    if (incarnation === '' || incarnation === own) throw stillStarting();
+    throw new PeerCallError(OTHER_NODE, 'its address is now used by a new node that has not joined yet', true);
+  };
+}
+
 /** The node that answered instead; undefined if it was the right one. */
 function otherThan(asked: NodeIdentity, { nodeId, incarnation, clusterId }: NodeIdentity): string | undefined {
   if (clusterId !== asked.clusterId) return `node ${nodeId} of another cluster (${clusterId})`;
@@ -61,6 +76,7 @@ function otherThan(asked: NodeIdentity, { nodeId, incarnation, clusterId }: Node
 function noAnswerOf({ code, message, retryable, cause }: PeerCallError): NodeAnswer {
   // The port is open before the node has found its cluster, or opened its data.
   if (code === 'UNKNOWN_CALL' && retryable) return { error: 'it is starting', absence: 'starting' };
+  if (code === OTHER_NODE) return { error: message, absence: 'gone' };
   if (cause instanceof NetworkError && cause.code === 'ECONNREFUSED') {
     return { error: 'connection refused', absence: 'stopped' };
   }

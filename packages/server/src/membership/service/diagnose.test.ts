@@ -18,6 +18,7 @@ function well(given: Partial<NodeFigures> = {}): NodeAnswer {
     ...indexes,
     syncs: { count: 900, p50: 1, p99: 3 },
     gossipHealthScore: 0,
+    dataDir: '/my data',
   };
   return { figures: { ...figures, warnings: [], ...given } };
 }
@@ -124,7 +125,7 @@ const cases: readonly Case[] = [
     status: 'down',
     tolerated: 0,
     warnings: [
-      'no quorum: 1 of 3 voters answers, 2 are needed. Start node 2 (10.0.0.2:2380) or node 3 (10.0.0.3:2380). If the missing voters are lost for good, see what can be saved: kvorum recover --plan',
+      "no quorum: 1 of 3 voters answers, 2 are needed. Start node 2 (10.0.0.2:2380) or node 3 (10.0.0.3:2380). If the missing voters are lost for good, stop node 1 (10.0.0.1:2380). Then on its machine see what can be saved: kvorum recover --plan --data-dir '/my data'",
     ],
   },
   {
@@ -252,9 +253,29 @@ const cases: readonly Case[] = [
     status: 'down',
     tolerated: 0,
     warnings: [
-      'no quorum: 1 of 3 voters answers, 2 are needed. If the missing voters are lost for good, see what can be saved: kvorum recover --plan',
+      "no quorum: 1 of 3 voters answers, 2 are needed. If the missing voters are lost for good, stop node 1 (10.0.0.1:2380). Then on its machine see what can be saved: kvorum recover --plan --data-dir '/my data'",
       'node 2 (10.0.0.2:2380) is starting: wait a moment',
-      'node 3 (10.0.0.3:2380) is gone: its address is now used by node 6. No learner can replace node 3: start a node with --join and an empty data directory',
+      'node 3 (10.0.0.3:2380) is gone: its address is now used by node 6. Without a quorum, it cannot be replaced or removed',
+    ],
+  },
+  {
+    what: 'a recovery needs the data of all remaining nodes',
+    view: view([...three, learner(4)]),
+    answers: [well({ leader: undefined, dataDir: '/a' }), stopped, stopped, well({ leader: undefined, dataDir: '/b' })],
+    status: 'down',
+    tolerated: 0,
+    warnings: [
+      'no quorum: 1 of 3 voters answers, 2 are needed. Start node 2 (10.0.0.2:2380) or node 3 (10.0.0.3:2380). If the missing voters are lost for good, stop node 1 (10.0.0.1:2380) and node 4 (10.0.0.4:2380). Then with their data directories on one machine, each as a --data-dir, see what can be saved: kvorum recover --plan --data-dir /a --data-dir /b',
+    ],
+  },
+  {
+    what: 'a node in memory must not be stopped for a recovery',
+    view: view(three),
+    answers: [well({ leader: undefined, dataDir: undefined }), stopped, stopped],
+    status: 'down',
+    tolerated: 0,
+    warnings: [
+      'no quorum: 1 of 3 voters answers, 2 are needed. Start node 2 (10.0.0.2:2380) or node 3 (10.0.0.3:2380). If the missing voters are lost for good, save the keys that are in memory, to restore them into a new cluster: kvorum backup kvorum.backup --serializable -e 10.0.0.1:2379',
     ],
   },
   {

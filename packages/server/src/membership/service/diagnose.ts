@@ -2,6 +2,7 @@
  * Health warnings for the cluster, from what one node sees and what the others report. Pure. Every sentence says what
  * to do, and no problem is reported twice: consequences of a missing quorum are left out.
  */
+import { shellWord } from '../../options/shell-word.js';
 import { oddUpTo } from '../../options/voters.js';
 import type { ClusterHealth, ClusterMember, ClusterView, NodeHealth } from '../cluster-service.js';
 import { isNewerRing, isSameRing, type RingView } from '../gossip-keys/shared-ring.js';
@@ -40,6 +41,7 @@ export interface Seen extends ClusterMember {
   readonly isDiskSlow: boolean;
   readonly ring?: RingView | undefined;
   readonly absence: Absence | undefined;
+  readonly dataDir?: string | undefined;
 }
 
 interface Situation {
@@ -81,8 +83,15 @@ function situationOf(view: ClusterView, answers: ReadonlyMap<number, NodeAnswer>
   const nodes = view.members.map((member) => {
     const answer = answers.get(member.nodeId);
     const absence = answer !== undefined && 'error' in answer ? answer.absence : undefined;
-    const ring = answer !== undefined && 'figures' in answer ? answer.figures.gossipKeys : undefined;
-    return { ...member, health: healthOf(member, answer, leader), isDiskSlow: isDiskSlow(answer), ring, absence };
+    const figures = answer !== undefined && 'figures' in answer ? answer.figures : undefined;
+    const reported = { ring: figures?.gossipKeys, dataDir: figures?.dataDir };
+    return {
+      ...member,
+      ...reported,
+      health: healthOf(member, answer, leader),
+      isDiskSlow: isDiskSlow(answer),
+      absence,
+    };
   });
   const voters = nodes.filter(({ membership }) => membership === 'voter');
   return {
@@ -140,7 +149,7 @@ const rules: readonly Rule[] = [
     });
     return [waitingToStart(missing.join('; '))];
   },
-  function quorum({ voters, away, quorum, awaited }) {
+  function quorum({ nodes, voters, away, quorum, awaited }) {
     const alive = voters.length - away.length;
     if (alive >= quorum || awaited !== undefined) return [];
     if (voters.length === 0)
@@ -149,7 +158,7 @@ const rules: readonly Rule[] = [
     const missing = away.filter(({ absence }) => absence !== 'starting' && absence !== 'gone').map(nameOf);
     const start = missing.length === 0 ? '' : ` Start ${listed(missing, 'or')}.`;
     return [
-      `no quorum: ${alive} of ${voters.length} voters ${answer}, ${quorum} are needed.${start} If the missing voters are lost for good, see what can be saved: kvorum recover --plan`,
+      `no quorum: ${alive} of ${voters.length} voters ${answer}, ${quorum} are needed.${start} If the missing voters are lost for good, ${howToRecover(nodes.filter((node) => !isAway(node)))}`,
     ];
   },
   function leader({ voters, away, quorum, hasLeader, awaited }) {
@@ -164,7 +173,10 @@ const rules: readonly Rule[] = [
     return nodes.filter(isAway).flatMap((node) => {
       if (node.absence === 'starting') return [`${nameOf(node)} is starting: wait a moment`];
       if (node.state === 'lost') return [];
-      if (node.absence === 'gone') return [`${nameOf(node)} is gone: ${node.health.error}. ${wayOut(node, nodes)}`];
+      if (node.absence === 'gone') {
+        const advice = isQuorumLost ? 'Without a quorum, it cannot be replaced or removed' : wayOut(node, nodes);
+        return [`${nameOf(node)} is gone: ${node.health.error}. ${advice}`];
+      }
       if (isQuorumLost && node.membership === 'voter') return [];
       const what = `${nameOf(node)} does not answer (${node.health.error})`;
       // Gossip needs a moment to notice that a process has ended; its machine knows at once.
@@ -277,6 +289,21 @@ function newNode({ gossip }: Seen): string {
   return gossip === undefined
     ? 'with an empty data directory if its data is lost'
     : 'or start another node with --join';
+}
+
+/** Ends with a command that works as it is. */
+function howToRecover(survivors: readonly Seen[]): string {
+  const paths = new Set(survivors.flatMap(({ dataDir }) => dataDir ?? []));
+  const [first] = survivors;
+  if (paths.size === 0) {
+    const endpoint = first === undefined || first.clientAddress === '' ? '' : ` -e ${shellWord(first.clientAddress)}`;
+    return `save the keys that are in memory, to restore them into a new cluster: kvorum backup kvorum.backup --serializable${endpoint}`;
+  }
+  const names = listed(survivors.map(nameOf), 'and');
+  const where =
+    survivors.length === 1 ? 'on its machine' : 'with their data directories on one machine, each as a --data-dir,';
+  const flags = [...paths].map((path) => ` --data-dir ${shellWord(path)}`).join('');
+  return `stop ${names}. Then ${where} see what can be saved: kvorum recover --plan${flags}`;
 }
 
 /** What happens to a member that will never answer again. */

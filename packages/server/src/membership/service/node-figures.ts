@@ -38,6 +38,8 @@ export interface NodeFigures extends NodeIdentity {
   readonly awaited?: readonly AwaitedNode[] | undefined;
   /** Its disk is full (`diskReserveBytes`); undefined if the node has an older version. */
   readonly isNoSpace?: boolean | undefined;
+  /** Absolute path; undefined if its data is in memory, or the node has an older version. */
+  readonly dataDir?: string | undefined;
   /** Problems that only the node itself can know, each as a sentence with what to do. */
   readonly warnings: readonly string[];
 }
@@ -55,7 +57,7 @@ export function decodeFigures(bytes: Uint8Array): NodeFigures {
   if (typeof clusterId !== 'string') throw badBody('clusterId');
   const { isReady, role, leader, appliedIndex, lastIndex, syncs, gossipHealthScore, gossipKeys, awaited, warnings } =
     body;
-  const { isNoSpace } = body;
+  const { isNoSpace, dataDir } = body;
   if (typeof isReady !== 'boolean') throw badBody('isReady');
   if (typeof role !== 'string') throw badBody('role');
   if (!isCount(appliedIndex, 0)) throw badBody('appliedIndex');
@@ -76,6 +78,7 @@ export function decodeFigures(bytes: Uint8Array): NodeFigures {
     gossipKeys: isObject(gossipKeys) ? ringViewIn(gossipKeys) : undefined,
     awaited: Array.isArray(awaited) ? awaited.flatMap(awaitedIn) : undefined,
     isNoSpace: typeof isNoSpace === 'boolean' ? isNoSpace : undefined,
+    dataDir: typeof dataDir === 'string' ? dataDir : undefined,
     warnings: sentences.filter((sentence) => typeof sentence === 'string'),
   };
 }
