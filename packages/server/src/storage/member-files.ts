@@ -9,6 +9,7 @@
  * IDENTITY    node, cluster, epoch, incarnation, first voters; created when the node becomes a member
  * NODES       the other nodes, as last known (membership/known-nodes.ts)
  * GOSSIP_KEYS the cluster's ring of gossip keys, as last known (membership/gossip-keys)
+ * ADDRESSES   the node's own addresses, if the registry lacks some (membership/recovery/last-addresses.ts)
  * STARTED     the log has had content: from then on a missing log counts as damage (node/storage.ts)
  * wal/        the log of all shards
  * shards/     the stores, shard-N/ for shard N (store-generations.ts); RESTORED if they came from a backup
