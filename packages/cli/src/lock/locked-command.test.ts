@@ -82,6 +82,16 @@ async function setUp(t: TestContext, command: string) {
 }
 
 describe('the command of kvorum lock', { skip, concurrency: 3 }, () => {
+  test('after SIGTERM, a process that is left behind and ignores it is killed', async (t) => {
+    const rig = await setUp(t, `./worker stubborn 'trap "" TERM' & wait`);
+    const lock = rig.plain(`${LOCK} -- ./job`);
+    const stoppedMs = performance.now();
+    assert.deepEqual(await rig.runningBesideNext(['stubborn'], () => lock.child.kill('SIGTERM')), []);
+    const waitedMs = performance.now() - stoppedMs;
+    // The worker would end by itself after a minute.
+    assert.ok(waitedMs > 10_000 && waitedMs < 50_000, `${waitedMs} ms`);
+  });
+
   for (const place of ['plain', 'inTerminal'] as const) {
     test(`${place}: the lock is held until the last background process ends`, async (t) => {
       const rig = await setUp(t, `${FAMILY}\nexit 7`);

@@ -61,7 +61,7 @@ export function formatRecovered(recovered: RecoveredNode, commandName: string): 
     `${addresses} its other options, such as those for certificates, but not --peers.`,
     'Then start the other nodes as usual, but in place of --peers, --bootstrap, --bootstrap-expect and --join, with:',
     `  --join ${join === undefined ? 'HOST-OF-THIS-NODE' : shellWord(join)}`,
-    'They join as new nodes; their old data is kept, but not used. If a node is refused, give it an empty data directory.',
+    'They join as new nodes; their old data is kept, but not used. Give an empty data directory to each node that had lost its data or is refused.',
   ];
 }
 

@@ -6,10 +6,11 @@ import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { freePorts } from '@kvorum/server/internal/testing/free-ports.js';
 import { temporaryDirectory } from '@kvorum/server/internal/testing/temporary-directory.js';
-import { eventually } from '../testing/demo-process.js';
 import { typeLine } from '../testing/typed-lines.js';
 
+const WAIT_MS = 40_000;
 const ids = [1, 2, 3];
+const timeout = 3 * WAIT_MS;
 const skip = process.platform === 'linux' ? false : 'needs several loopback addresses';
 
 const lineIn = (output: string, pattern: RegExp): string => pattern.exec(output)?.[1] ?? assert.fail(output);
@@ -25,11 +26,13 @@ async function machines(t: TestContext) {
     assert.equal(code, 0, `${line}: ${output}`);
     return output;
   };
-  const printed = (line: string, pattern: RegExp): Promise<string> =>
-    eventually(`${pattern} from ${line}`, async () => {
+  const printed = async (line: string, pattern: RegExp): Promise<string> => {
+    for (const untilMs = performance.now() + WAIT_MS; ; ) {
       const { output } = await typeLine(t, line).ended;
-      return pattern.test(output) && output;
-    });
+      if (pattern.test(output)) return output;
+      assert.ok(performance.now() < untilMs, `no ${pattern} from ${line}: ${output}`);
+    }
+  };
   const own = (id: number) =>
     `kvorum serve --data-dir '${dataDir(id)}' --client-address ${address(id, 0)} --peer-address ${address(id, 1)}`;
   const health = (id: number) => `kvorum health -e ${address(id, 0)}`;
@@ -52,6 +55,7 @@ async function machines(t: TestContext) {
       const done = await run(lineIn(plan, /^To recover: (.*)$/m));
       typeLine(t, lineIn(done, /^ {2}(kvorum serve.*)$/m));
       await printed(`kvorum get a -e ${address(1, 0)}`, /^kept$/m);
+      assert.match(done, /Give an empty data directory to each node that had lost its data/);
       return lineIn(done, /^ {2}(--join .*)$/m);
     },
     async isWholeAgain(): Promise<void> {
@@ -61,7 +65,7 @@ async function machines(t: TestContext) {
   };
 }
 
-test('--join: the empty nodes lead to the survivor, and join it after its recovery', { skip }, async (t) => {
+test('--join: the empty nodes lead to the survivor, and join it after its recovery', { skip, timeout }, async (t) => {
   const { address, own, health, printed, ...cluster } = await machines(t);
   const seeds = ids.map((id) => address(id, 2)).join(',');
   const usual = (id: number) => `${own(id)} --gossip-address ${address(id, 2)} --join ${seeds} --bootstrap-expect 3`;
@@ -75,7 +79,10 @@ test('--join: the empty nodes lead to the survivor, and join it after its recove
   await cluster.isWholeAgain();
 });
 
-test('--peers: the directory of a refused node is no vote, and the others return with --join', { skip }, async (t) => {
+test('--peers: the directory of a refused node is no vote, and the others return with --join', {
+  skip,
+  timeout,
+}, async (t) => {
   const { address, dataDir, own, health, run, printed, ...cluster } = await machines(t);
   const peers = ids.map((id) => `${id}=${address(id, 1)}`).join(',');
   const { survivor, empty } = await cluster.loseMajority((id) => `${own(id)} --node-id ${id} --peers ${peers}`);
@@ -85,6 +92,9 @@ test('--peers: the directory of a refused node is no vote, and the others return
   const ofBoth = await run(`kvorum recover --plan --data-dir '${dataDir(2)}' --data-dir '${dataDir(1)}'`);
   assert.ok(ofBoth.endsWith(`To recover: kvorum recover --apply --data-dir '${dataDir(1)}'\n`), ofBoth);
   const option = await cluster.recover(report);
-  for (const id of [2, 3]) typeLine(t, `${own(id)} --node-id ${id} ${option}`);
+  for (const id of [2, 3]) {
+    await rm(dataDir(id), { recursive: true });
+    typeLine(t, `${own(id)} --node-id ${id} ${option}`);
+  }
   await cluster.isWholeAgain();
 });

@@ -12,7 +12,7 @@ import type { NodeFigures } from '../membership/service/node-figures.js';
 import { RecentSyncs } from '../membership/service/recent-syncs.js';
 import { VoterSpace } from '../membership/service/voter-space.js';
 import type { NodeGossipKeys } from './gossip-keys.js';
-import { firstWantedVoters } from './registration.js';
+import { firstSettings, firstWantedVoters } from './registration.js';
 import type { RunningNode } from './running-node.js';
 import { corruptionWarnings, DEFAULT_SHARD, noSpaceWarning, SYSTEM_SHARD } from './status.js';
 import { parseAddress } from '../options/address.js';
@@ -52,6 +52,7 @@ export class NodeCluster {
     const self = {
       ...{ nodeId, incarnation, clusterId, epoch, clusterName: options.clusterName },
       wantedVoters: firstWantedVoters(data, options),
+      firstSettings: firstSettings(data),
       hasRegistry: deps.hasRegistry,
       figures: () => this.#figures(),
       history: (sinceMs: number) => node.history.since(sinceMs),

@@ -14,6 +14,7 @@ function ask(call: () => Promise<Uint8Array>): Promise<NodeAnswer> {
   const self = {
     ...identity,
     wantedVoters: 3,
+    firstSettings: {},
     hasRegistry: () => true,
     figures: () => assert.fail(),
     history: () => assert.fail(),

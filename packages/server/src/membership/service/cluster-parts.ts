@@ -5,6 +5,7 @@ import type { ClusterMember, NodeHistory } from '../cluster-service.js';
 import type { GossipKeyService } from '../gossip-keys/gossip-key-service.js';
 import type { ClusterChange, WantedNodeChange } from '../registry/changes.js';
 import type { ClusterRow, NodeRow, Registry } from '../registry/registry.js';
+import type { SettingFields } from '../settings.js';
 import type { NodeFigures } from './node-figures.js';
 
 export interface ClusterParts {
@@ -25,6 +26,8 @@ export interface SelfPart {
   readonly epoch: number;
   /** Used until the registry has a value. */
   readonly wantedVoters: number;
+  /** Used until there is a registry. */
+  readonly firstSettings: SettingFields;
   /** Whether the cluster has a registry, as far as this node has heard; its own copy may not have arrived yet. */
   hasRegistry(): boolean;
   figures(): NodeFigures;

@@ -118,7 +118,7 @@ export class NodeClusterService implements ClusterService {
   settings(): Promise<ClusterSettings> {
     return this.#change(async () => {
       const { cluster } = await this.#parts.registry.read(true);
-      return showSettings(cluster ?? {});
+      return showSettings(cluster ?? this.#parts.self.firstSettings);
     });
   }
 

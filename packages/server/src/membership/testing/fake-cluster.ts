@@ -92,6 +92,7 @@ export class FakeCluster {
         clusterName: 'test',
         epoch: 1,
         wantedVoters: this.wantedVoters ?? this.confState.voters.length,
+        firstSettings: {},
         hasRegistry: () => this.hasRegistry,
         figures: () => this.#figures(nodeId),
         history: () => ({ startedMs: 1, samples: [], lines: [] }),
