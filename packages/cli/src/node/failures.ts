@@ -51,7 +51,7 @@ const hints: Readonly<Record<string, string>> = {
   dataDamaged:
     'Do not delete the data directory.\nIf there are other nodes: start this node with --join OTHER-NODE, or with its usual --peers. It copies their data.\nIf the disk may be broken: also use a new --data-dir on another disk.\nIf this is the only node: kvorum restore BACKUP --data-dir NEW-DIR',
   identityRefused:
-    'Start the node again: it joins as a new node.\nIf it is refused again: put back its data directory exactly as it was at its last stop. An older copy can lose writes.\nIf you have no such copy: run kvorum health on a running node, which says what can be saved.',
+    'Start the node again: it joins as a new node.\nIf it is refused again: put back its data directory exactly as it was at its last stop. An older copy can lose writes.\nIf you have no such copy: run kvorum backup on a running node, and kvorum restore to create a new cluster.\nIf most nodes have lost their data: run kvorum health on a running node, which says what can be saved.',
   tooOld: 'Start the version of kvorum that the other nodes run. The data is intact.',
   dataGone:
     'Restore the directory, or mount its disk, before you start the node again. Otherwise the node starts without data.',

@@ -87,7 +87,8 @@ async function surveyShard(clock: Clock, left: StoppedShard, hasRegistry: boolea
     const problems = [marked, replayed.tail.problem].flatMap((problem) => problem ?? []);
     // Only committed entries get into a store.
     const commitIndex = Math.max(log.hardState.commit, replayed.flushed.index);
-    const nodes = hasRegistry ? { nodes: [...registryIn(replayed.machine).registry.nodes.values()] } : {};
+    const rows = hasRegistry ? registryIn(replayed.machine).registry.nodes : undefined;
+    const nodes = rows === undefined ? {} : { nodes: [...rows.values()] };
     return { ...factsOf(replayed), ...nodes, commitIndex, isCorrupt: corruption !== undefined, problems };
   } finally {
     await left.close();
