@@ -16,12 +16,14 @@ export const LONG = [
   // Whole clusters.
   /^packages\/server\/src\/testing\//,
   /^packages\/server\/src\/offline\//,
-  /^packages\/server\/src\/node\/([^/]*clusters?|gossip-keys[^/]*|history|missing-nodes|tls|watch-load)\./,
+  /^packages\/server\/src\/node\/([^/]*clusters?|gossip-keys[^/]*|history|missing-nodes|node|tls|watch-load)\./,
   /^packages\/client\/src\/([^/]*cluster|no-quorum)\./,
-  // A node that is started again for each kind of damage.
+  /^packages\/server\/src\/(api\/grpc\/grpc-node|embedded\/version-fixtures)\./,
+  // A node or a store that is started again for each kind of damage.
+  /^packages\/server\/src\/env\/native-store-files\./,
   /^packages\/server\/src\/node\/(damaged-store|directory-access|host-trouble)\./,
   // The demo and the command as processes.
-  /^packages\/cli\/src\/(backup\/restore-advice|recovery\/recovery-advice|lock\/locked-command|demo\/demo|main)\./,
+  /^packages\/cli\/src\/(backup\/|recovery\/|lock\/locked-command\.|demo\/demo\.|main\.)/,
   /^scripts\/start\./,
   // Simulated clusters, except for one seed.
   /^packages\/sim\/src\/(?!smoke\.|checkers\/|linearizability\/|world\/)/,
