@@ -224,23 +224,26 @@ export function drawKnobs(seed: number, fixed: FixedKnobs = {}): Knobs {
   const founding = fixed.clients === undefined ? drawFounding(seed, stream(seed, 'founding'), size) : STATIC_FOUNDING;
   const api = drawApiClients(stream(seed, 'api clients'), drawn, fixed.clients !== undefined);
   const hasGossip = !hasPeers({ founding: fixed.founding ?? founding.founding });
-  const ofGossip = stream(seed, 'gossip faults');
-  const hasTrouble = chance(stream(seed, 'host trouble'), 0.2);
-  const ofTime = stream(seed, 'time faults');
-  const faults = [
-    ...api.faults,
-    ...gossipFaultKinds.filter(() => hasGossip && chance(ofGossip, 0.6)),
-    ...timeFaultKinds.filter(() => chance(ofTime, 0.25)),
-    ...(hasTrouble ? ['hostTrouble' as const] : []),
-  ];
   return {
     ...drawn,
     ...api,
     ...founding,
     ...drawMembership(random, size, isSureOfChanges(seed)),
-    faults,
+    faults: [...api.faults, ...drawFurtherFaults(seed, hasGossip)],
     ...definedOf(fixed),
   };
+}
+
+/** Kinds with their own random streams. */
+function drawFurtherFaults(seed: number, hasGossip: boolean): FaultKind[] {
+  const ofGossip = stream(seed, 'gossip faults');
+  const hasTrouble = chance(stream(seed, 'host trouble'), 0.2);
+  const ofTime = stream(seed, 'time faults');
+  return [
+    ...gossipFaultKinds.filter(() => hasGossip && chance(ofGossip, 0.6)),
+    ...timeFaultKinds.filter(() => chance(ofTime, 0.25)),
+    ...(hasTrouble ? ['hostTrouble' as const] : []),
+  ];
 }
 
 /** In almost all runs some clients are real ones, with their own faults. */

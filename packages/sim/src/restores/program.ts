@@ -111,7 +111,7 @@ export class Program {
   async #holdLease(): Promise<void> {
     const first = this.#deps.history();
     const lease = await this.#client.lease({ ttl: '1h' });
-    if (this.#deps.history() !== first) return void (await lease.revoke());
+    if (this.#deps.history() !== first) return lease.revoke();
     this.#leaseHistory = first;
     if (!lease.signal.aborted) await new Promise((resolve) => lease.signal.addEventListener('abort', resolve));
   }

@@ -216,7 +216,10 @@ export class RestoreRun {
   /** Runs `call` in a process. Undefined if it fails. */
   #attempt<T>(processor: { input(run: () => void): void }, call: () => Promise<T>): Promise<T | undefined> {
     const started = new Promise<void>((resolve) => processor.input(resolve));
-    const failed = (error: Error): undefined => void this.#cluster.log.add('--', `failed: ${error.message}`);
+    const failed = (error: Error): undefined => {
+      this.#cluster.log.add('--', `failed: ${error.message}`);
+      return undefined;
+    };
     return this.#await(started.then(call).catch(failed));
   }
 
