@@ -10,7 +10,7 @@ import { typeLine } from '../testing/typed-lines.js';
 
 const WAIT_MS = 40_000;
 const ids = [1, 2, 3];
-const timeout = 3 * WAIT_MS;
+const TEST_MS = 3 * WAIT_MS;
 const skip = process.platform === 'linux' ? false : 'needs several loopback addresses';
 
 const lineIn = (output: string, pattern: RegExp): string => pattern.exec(output)?.[1] ?? assert.fail(output);
@@ -65,7 +65,10 @@ async function machines(t: TestContext) {
   };
 }
 
-test('--join: the empty nodes lead to the survivor, and join it after its recovery', { skip, timeout }, async (t) => {
+test('--join: the empty nodes lead to the survivor, and join it after its recovery', {
+  skip,
+  timeout: TEST_MS,
+}, async (t) => {
   const { address, own, health, printed, ...cluster } = await machines(t);
   const seeds = ids.map((id) => address(id, 2)).join(',');
   const usual = (id: number) => `${own(id)} --gossip-address ${address(id, 2)} --join ${seeds} --bootstrap-expect 3`;
@@ -81,7 +84,7 @@ test('--join: the empty nodes lead to the survivor, and join it after its recove
 
 test('--peers: the directory of a refused node is no vote, and the others return with --join', {
   skip,
-  timeout,
+  timeout: TEST_MS,
 }, async (t) => {
   const { address, dataDir, own, health, run, printed, ...cluster } = await machines(t);
   const peers = ids.map((id) => `${id}=${address(id, 1)}`).join(',');
