@@ -42,8 +42,7 @@ class Scene {
   /** Lets time pass until the work is done. */
   async drive<T>(work: Promise<T>): Promise<T> {
     let isDone = false;
-    const done = (): void => void (isDone = true);
-    work.then(done, done);
+    void Promise.allSettled([work]).then(() => (isDone = true));
     assert.ok(await this.staged.until(() => isDone, 60_000));
     return work;
   }

@@ -5,11 +5,11 @@ import { readTime, type TimeMessage, timeBytes, writeTime } from './time-codec.j
 import { ByteReader, ProtocolError, UnknownKindError } from './wire.js';
 
 const time = { term: 2, keyMs: 3, aheadMs: 4, limitMs: 5, heardMs: 2 ** 53 - 1 };
-const timeHex = '0200000000000000030000000000000004000000000000000500000000000000ffffffffffff1f00';
+const TIME_HEX = '0200000000000000030000000000000004000000000000000500000000000000ffffffffffff1f00';
 const samples: readonly (readonly [TimeMessage, string])[] = [
   [{ kind: 'ask', term: 9 }, '01000000000900000000000000'],
-  [{ kind: 'report', term: 9, time }, `01000000010900000000000000${timeHex}`],
-  [{ kind: 'tell', term: 9, time, index: 7 }, `01000000020900000000000000${timeHex}0700000000000000`],
+  [{ kind: 'report', term: 9, time }, `01000000010900000000000000${TIME_HEX}`],
+  [{ kind: 'tell', term: 9, time, index: 7 }, `01000000020900000000000000${TIME_HEX}0700000000000000`],
 ];
 
 test('each message has fixed bytes, and is read back from them', () => {
