@@ -16,7 +16,7 @@ function reportsOf(mutation: Mutation, seed: number, isPlanted: boolean): Promis
 }
 
 const planted: readonly (readonly [Mutation, RegExp])[] = [
-  ['sessionIdsFromIndexes', /histories: writes\/old\S+ was acknowledged at revision/],
+  ['sessionIdsFromIndexes', /histories: \S+ was acknowledged at revision/],
   ['watchResumedInOtherHistory', /histories: a watch of|followers: silent in history \d: the watch/],
   ['writeResentInOtherHistory', /histories: \S+ was written in histories/],
   ['restoreKeepsRevision', /histories: \S+ got token/],

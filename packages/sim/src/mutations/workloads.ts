@@ -47,7 +47,7 @@ const workloads: { readonly [Name in Mutation]?: FixedKnobs } = {
     faultLastsMs: 2000,
     faultsMs: 20_000,
   },
-  sessionIdsFromIndexes: replaced,
+  sessionIdsFromIndexes: { ...replaced, replacements: 8 },
   watchResumedInOtherHistory: replaced,
   writeResentInOtherHistory: replaced,
   restoreKeepsRevision: replaced,
