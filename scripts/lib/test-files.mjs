@@ -22,6 +22,8 @@ export const LONG = [
   // A node or a store that is started again for each kind of damage.
   /^packages\/server\/src\/env\/native-store-files\./,
   /^packages\/server\/src\/node\/(damaged-store|directory-access|host-trouble)\./,
+  // Requests at the size of each limit.
+  /^packages\/server\/src\/api\/limits\./,
   // The demo and the command as processes.
   /^packages\/cli\/src\/(backup\/|recovery\/|lock\/locked-command\.|demo\/demo\.|main\.)/,
   /^scripts\/start\./,
