@@ -44,6 +44,18 @@ test('the first id of an upgraded cluster is no change, and the next one is', as
   await clock.until(client.close());
 });
 
+test('if only the cluster id changes, the client keeps its session and still learns of a new leader', async () => {
+  const { cluster, client, clock } = await connected(['a:1']);
+  cluster.clusterId = 2n;
+  cluster.leader = 'b:1';
+  cluster.term = 2;
+  await clock.advance(6_000);
+  await clock.until(client.set('k', '2'));
+  assert.equal(cluster.seen('OpenSession').length, 1);
+  assert.equal(cluster.seen('Set').at(-1), 'b:1 Set');
+  await clock.until(client.close());
+});
+
 test('one server with another history is avoided, also during an election', async () => {
   const { cluster, client, clock } = await connected(['a:1', 'b:1', 'c:1']);
   cluster.historyOf = (address) => (address === 'a:1' ? 2 : 1);

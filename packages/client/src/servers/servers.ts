@@ -139,7 +139,8 @@ export class Servers {
     if (!endpoint.isOfOurCluster) return false;
     this.learnHistoryId(answer.historyId, endpoint);
     if (hasLeader(answer)) this.#onlyOthersSinceMs = undefined;
-    this.#take(newerList(this.#list, answer));
+    // The history id has decided: a single node gets a new cluster id when it is opened to others.
+    this.#take(isOtherCluster(this.#list, answer) ? answer : newerList(this.#list, answer));
     return true;
   }
 
