@@ -5,6 +5,8 @@ import { once } from 'node:events';
 import { test, type TestContext } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { connect } from '@kvorum/client';
+import { startNode } from '@kvorum/server';
+import { freePorts } from '@kvorum/server/internal/testing/free-ports.js';
 import { startMemoryNode } from '../testing/memory-node.js';
 import { run, start } from '../testing/run.js';
 import { createTestTerminal } from '../testing/test-terminal.js';
@@ -106,4 +108,22 @@ test('after it was suspended for too long, lock says that it lost the lock, and 
   assert.equal(String(await said), `kvorum: a was lost: stopping ${process.execPath}\n`);
   assert.deepEqual(await once(child, 'exit'), [137, null]);
   await next.release();
+});
+
+test('in a new history the lock is free, so its command is killed at once, whatever the ttl', async (context) => {
+  const address = `127.0.0.1:${(await freePorts(1))[0]}`;
+  const options = { storage: 'memory', clientAddress: address, peerAddress: '127.0.0.1:0' } as const;
+  let node = await startNode(options);
+  context.after(() => node.close());
+  const stubborn = "process.on('SIGTERM', () => {}); setTimeout(() => {}, 30_000); console.log('runs')";
+  const args = [bin, 'lock', 'a', '--ttl', '1h', '-e', address, '--', process.execPath, '-e', stubborn];
+  const child = spawn(process.execPath, args, { stdio: ['ignore', 'pipe', 'pipe'] });
+  context.after(() => child.kill('SIGKILL'));
+  await once(child.stdout, 'data');
+  const [said, exit] = [once(child.stderr, 'data'), once(child, 'exit')];
+  await node.close();
+  node = await startNode(options);
+  const why = 'because the cluster was restored, recovered or emptied';
+  assert.equal(String(await said), `kvorum: a was lost, ${why}: stopping ${process.execPath}\n`);
+  assert.deepEqual(await exit, [137, null]);
 });

@@ -27,6 +27,13 @@ const LOOK_MS_MAX = 1_000;
 /** Lets a program that handles Ctrl-Z finish stopping itself before it is continued. */
 const RESUME_MS = 250;
 
+/** After these errors of the lease, the next holder may already be running. */
+const losses: Readonly<Partial<Record<string, string>>> = {
+  // It was revoked, or expired while this process was suspended.
+  LEASE_NOT_FOUND: 'was lost',
+  HISTORY_CHANGED: 'was lost, because the cluster was restored, recovered or emptied',
+};
+
 const stopSignals: readonly NodeJS.Signals[] = ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGQUIT'];
 /** These would suspend kvorum, so that the lock would expire. */
 const suspendSignals: readonly NodeJS.Signals[] = ['SIGTSTP', 'SIGTTIN', 'SIGTTOU'];
@@ -118,13 +125,12 @@ class LockedCommand {
 
   onLost(): void {
     const { held, ttlMs } = this.#options;
-    // The lease was revoked, or expired while this process was suspended, so the next holder may already be running.
-    const isGone = held.signal.reason instanceof ClientError && held.signal.reason.code === 'LEASE_NOT_FOUND';
-    this.#report(`${this.#name} ${isGone ? 'was lost' : 'is about to expire'}: stopping ${this.#program}`);
+    const loss = held.signal.reason instanceof ClientError ? losses[held.signal.reason.code] : undefined;
+    this.#report(`${this.#name} ${loss ?? 'is about to expire'}: stopping ${this.#program}`);
     // The first process has succeeded, but the work that it left running is cut short.
     if (this.#code === exitCodes.ok.code) this.#code = exitCodes.failed.code;
     this.#hasSentTerm = false;
-    this.#terminate(isGone ? 0 : ttlMs * LOST_GRACE_PART);
+    this.#terminate(loss === undefined ? ttlMs * LOST_GRACE_PART : 0);
   }
 
   #onFirstExit(code: number | null, signal: NodeJS.Signals | null): void {
