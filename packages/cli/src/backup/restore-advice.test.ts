@@ -74,6 +74,20 @@ for (const areGiven of [true, false]) {
   });
 }
 
+test('--join, on a node other than the one with --bootstrap', async (t) => {
+  const { address, own, restore, start, serves, allVote } = await machines(t);
+  const joining = (id: number, seed: number) =>
+    `${own(id)} --gossip-address ${address(id, 2)} --join ${address(seed, 2)}`;
+  const { stdout, next } = await restore(joining(2, 1));
+  assert.match(stdout, /If another node has --bootstrap, replace that with --join and the gossip address of this node/);
+  start(next);
+  await serves(2);
+  start(`kvorum serve ${joining(1, 2)}`);
+  start(`kvorum serve ${joining(3, 1)}`);
+  for (const id of ids) await serves(id);
+  await allVote();
+});
+
 test('--peers', async (t) => {
   const { address, own, restore, start, serves, allVote } = await machines(t);
   const peers = ids.map((id) => `--peers ${id}=${address(id, 1)}`).join(' ');

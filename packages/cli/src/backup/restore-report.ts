@@ -12,6 +12,8 @@ export interface RestoreContext {
 }
 
 const NEXT_BUMP_MORE = 1_000_000_000;
+const OTHER_BOOTSTRAP =
+  'If another node has --bootstrap, replace that with --join and the gossip address of this node, or it creates an empty cluster.';
 
 export function reportRestore(restored: RestoredNode, context: RestoreContext): readonly string[] {
   const { nodeId, dataDir, clusterId, revision, bumpedRevision, records } = restored;
@@ -33,7 +35,7 @@ export function reportRestore(restored: RestoredNode, context: RestoreContext): 
 }
 
 function nextSteps(nodeId: number, context: RestoreContext): readonly string[] {
-  const { peers, join, bootstrap } = context.settings.node;
+  const { peers, join, bootstrap, bootstrapExpect } = context.settings.node;
   const serve = `  ${serveLine(context)}`;
   const others = [...peers.keys()].filter((id) => id !== nodeId);
   if (others.length > 0) {
@@ -48,13 +50,15 @@ function nextSteps(nodeId: number, context: RestoreContext): readonly string[] {
       'Start this node first, with its usual options:',
       serve,
       'When it runs, start the other nodes as usual, with empty data directories: they join it. Do not restore on them.',
+      ...(bootstrap || bootstrapExpect !== undefined ? [] : [OTHER_BOOTSTRAP]),
     ];
   }
   return [
     'Start the node, with its usual options added:',
     serve,
     'If the cluster uses --join, start the other nodes after it, with empty data directories. Do not restore on them.',
-    'If it uses --peers, restore the same file on every node, with the same --bump-revision.',
+    OTHER_BOOTSTRAP,
+    'If the cluster uses --peers, restore the same file on every node, with the same --bump-revision.',
   ];
 }
 
