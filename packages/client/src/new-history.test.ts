@@ -62,6 +62,8 @@ for (const way of ways) {
     const watch = kv.watch({ key: 'shop/max' });
     await watch.started();
     const held = [await kv.lease({ ttl: '1h' }), await kv.lock('report', { ttl: '1h' })];
+    await kv.queue('taken').add('job');
+    const taken = (await kv.queue('taken').take()) ?? assert.fail();
     const aborted = held.map(({ signal }) => once(signal, 'abort'));
     const waiter = kv.lock('report', { ttl: '1h' });
     // If the test fails before it waits for this, report that failure.
@@ -76,6 +78,7 @@ for (const way of ways) {
     assert.equal((await failure(watch.next())).code, 'HISTORY_CHANGED');
     await Promise.all(aborted);
     for (const { signal } of held) assert.match(String(signal.reason), /restored from a backup, recovered or emptied/);
+    assert.equal((await failure(taken.done())).code, 'HISTORY_CHANGED');
     await kv.queue('mail').add('job');
     await kv.elect('boss', 'me');
     assert.equal((await leaders.next()).value?.value, 'me');

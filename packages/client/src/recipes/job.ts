@@ -5,6 +5,7 @@ import { checkOptions } from '../base/call-options-check.js';
 import { type Duration, durationMs } from '../kv/call-options.js';
 import type { Lease } from '../kv/leases.js';
 import type { Txn } from '../kv/txn.js';
+import { isHistoryChanged } from '../servers/history.js';
 import type { RecipeDeps } from './recipe.js';
 
 /** The keys of one job. */
@@ -102,6 +103,8 @@ export class Job<T = unknown> {
 
   async #end(change: (txn: Txn) => Txn): Promise<void> {
     const { kv, keys, revision, lease } = this.#parts;
+    // In another history, the same revision may belong to the mark of another worker.
+    if (isHistoryChanged(lease.signal.reason)) lease.signal.throwIfAborted();
     let succeeded: boolean;
     try {
       ({ succeeded } = await change(kv.txn().if(keys.mark, 'modRevision', '=', revision)).commit());
