@@ -13,7 +13,6 @@ test('empty input is a usage error', async (t) => {
     [['txn', '-'], '', noTxn],
     [['txn', '-'], ' \n\n', noTxn],
     [['txn', '-'], '{}', noTxn],
-    [['txn', '-'], '{"if": [], "then": []}', noTxn],
     [['lock', 'a', '--'], '', noCommand],
     [['elect', 'a', 'me', '--', ''], '', noCommand],
     [['watch', 'a', '--'], '', noCommand],
@@ -26,4 +25,10 @@ test('empty input is a usage error', async (t) => {
     assert.deepEqual([code, out], [exitCodes.usage.code, ''], `${args.join(' ')}: ${err}`);
     assert.ok(err.startsWith(`kvorum: ${message}`), err);
   }
+});
+
+test('a transaction whose lists are empty succeeds, because a program may have nothing to change', async (t) => {
+  const env = { KVORUM_ENDPOINTS: await startMemoryNode(t) };
+  const { code, err } = await run(['txn', '-'], { env, stdin: '{"if": [], "then": []}' });
+  assert.deepEqual([code, err], [exitCodes.ok.code, '']);
 });

@@ -34,10 +34,6 @@ const sentTxn = z.record(z.string(), sentBranch).catch({});
 /** The same limit as on the nodes. */
 const TXN_BYTES_MAX = 4 * 1024 * 1024;
 
-const emptyTxn = z.partialRecord(z.enum(['if', 'then', 'else']), z.tuple([]));
-/** Larger input is not parsed just to see whether it is empty. */
-const EMPTY_BYTES_MAX = 4_096;
-
 const EXAMPLES = `
 Examples:
   kvorum txn --if 'stock = 42' --then 'put stock 41' 'put sold 1' --else 'get stock'
@@ -69,13 +65,6 @@ export function txnCommand(terminal: Terminal): Command {
     .action(async (file: string | undefined, flags: TxnFlags) => {
       const body = file === undefined ? bodyOf(flags) : await readTransaction(terminal, file, flags);
       if (body.length > TXN_BYTES_MAX) throw inputTooLarge(TXN_BYTES_MAX);
-      if (file !== undefined && isEmpty(body)) {
-        const source = file === '-' ? 'the standard input' : file;
-        throw usage(
-          `${source} has no comparisons and no requests`,
-          'To see what a transaction looks like: kvorum txn --help',
-        );
-      }
       const { shown, raw } = await askKeys(terminal, flags, { method: 'POST', target: '/txn', body }, answer);
       if (flags.json === true) printJson(terminal.stdout, raw);
       else print(terminal, shown, sentTxn.parse(parseJson(body.toString().trimStart())));
@@ -83,11 +72,6 @@ export function txnCommand(terminal: Terminal): Command {
       const done = shown.results.length === 0 ? 'nothing was written' : 'the requests of --else were carried out';
       throw new CommandError('failed', `a comparison is false; ${done}`, { code: 'CONDITION_FAILED' });
     });
-}
-
-/** The node would answer "ok", although the program that wrote the input has probably failed. */
-function isEmpty(body: Buffer): boolean {
-  return body.length <= EMPTY_BYTES_MAX && emptyTxn.safeParse(parseJson(body)).success;
 }
 
 function bodyOf(flags: TxnFlags): Buffer {
@@ -103,7 +87,12 @@ async function readTransaction(terminal: Terminal, file: string, flags: TxnFlags
     throw usage('a file cannot be combined with --if, --then and --else');
   const bytes = Buffer.from(file === '-' ? await readInput(terminal, TXN_BYTES_MAX) : read(file));
   if (bytes.length > TXN_BYTES_MAX) throw inputTooLarge(TXN_BYTES_MAX);
-  const text = bytes.toString('utf8').trimStart();
+  const text = bytes.toString('utf8').trim();
+  // The program that wrote it has probably failed. One with nothing to change writes empty lists.
+  if (/^(\{\s*\})?$/.test(text)) {
+    const message = `${file === '-' ? 'the standard input' : file} has no comparisons and no requests`;
+    throw usage(message, 'To see what a transaction looks like: kvorum txn --help');
+  }
   return text.startsWith('{') ? bytes : Buffer.from(JSON.stringify(readLines(bytes.toString('utf8'))));
 }
 
