@@ -87,9 +87,12 @@ export class CommandProcesses {
     for (const target of this.#targets()) send(target, signal);
   }
 
-  /** Like {@link CommandProcesses.signal}, but skips the processes to which the terminal sends Ctrl-C itself. */
+  /**
+   * Like {@link CommandProcesses.signal}, but skips the processes to which the terminal sends Ctrl-C itself. The sender
+   * of a signal is unknown; if stderr is not the terminal, it may be the program that reads it.
+   */
   interrupt(): void {
-    const isTyped = !this.#hasOwnSession && this.#isForeground;
+    const isTyped = isatty(2) && this.#isForeground;
     for (const target of this.#targets()) if (!isTyped || target < 0) send(target, 'SIGINT');
   }
 

@@ -176,6 +176,26 @@ describe('the command of kvorum lock', { skip, concurrency: 3 }, () => {
     assert.equal(await lock.code, 143);
   });
 
+  test('if the store comes back empty, the command is killed at once, because the lock is free', async (t) => {
+    const rig = await setUp(t, `exec ./worker first 'trap "" TERM'`);
+    const lock = rig.plain(`${LOCK} --ttl 6s -- ./job`);
+    await rig.pidOf('first');
+    const { clientAddress = assert.fail() } = rig.node;
+    await rig.node.close();
+    const emptied = await startNode({ storage: 'memory', clientAddress, peerAddress: '127.0.0.1:0' });
+    t.after(() => emptied.close());
+    await lock.printed('kvorum: a was lost, because the cluster was restored');
+    assert.equal(await lock.code, 137);
+  });
+
+  test('in a terminal, SIGINT from a program that collects the output reaches the command', async (t) => {
+    const rig = await setUp(t, `exec ./worker first 'trap "exit 5" INT'`);
+    const lock = rig.inTerminal(`${LOCK} -- ./job 2>log`);
+    await rig.pidOf('first');
+    process.kill(await rig.pidOf('kvorum.pid'), 'SIGINT');
+    assert.equal(await lock.code, 5);
+  });
+
   test('if kvorum is killed, so is the command', async (t) => {
     const rig = await setUp(t, `./worker child 'trap "" TERM' & wait`);
     const lock = rig.plain(`${LOCK} --ttl 2s -- ./job`);
