@@ -78,6 +78,7 @@ test('if no server answers, the signal aborts a tenth of the ttl before the serv
       await clock.advance(4);
       assert.equal(lease.signal.aborted, true);
       assert.match(String(lease.signal.reason), /ClientError/);
+      assert.doesNotMatch(String(lease.signal.reason), /suspended/, 'the lease has not expired yet');
       rig.seen();
       await clock.advance(ttlMs);
       assert.ok(!rig.seen().some((call) => call.endsWith('KeepAliveLease')), 'nobody renews a lease that is lost');

@@ -298,18 +298,20 @@ class KeptLease implements Lease {
     return this.ttlMs * (1 - MARGIN_PART) - msSince(this.#lived, this.#deps.clock);
   }
 
-  #keepAliveIn(delayMs: number): void {
+  /** @param failure why the last keep-alive failed, if it did */
+  #keepAliveIn(delayMs: number, failure?: unknown): void {
     if (this.#lost.signal.aborted) return;
     this.#timer?.cancel();
-    this.#timer = this.#deps.clock.schedule(Math.max(0, delayMs), () => void this.#keepAlive());
+    this.#timer = this.#deps.clock.schedule(Math.max(0, delayMs), () => void this.#keepAlive(failure));
   }
 
   /** Never rejects. */
-  async #keepAlive(): Promise<void> {
+  async #keepAlive(failure: unknown): Promise<void> {
     this.#timer = undefined;
     const leftMs = this.#leftMs();
     if (leftMs <= 0) {
-      this.#abandon(tooLate());
+      const hasExpired = leftMs <= -this.ttlMs * MARGIN_PART;
+      this.#abandon(failure === undefined || hasExpired ? tooLate() : failure);
       return;
     }
     // The same for all leases with the same `ttlMs`, because calls with equal timeouts share a timer.
@@ -320,7 +322,7 @@ class KeptLease implements Lease {
       const pauseMs = Math.min(this.#leftMs(), this.ttlMs * PAUSE_PART, PAUSE_MS_MAX);
       if (cause instanceof ClientError && cause.code === 'LEASE_NOT_FOUND') this.end(cause);
       else if (pauseMs <= 0) this.#abandon(cause);
-      else this.#keepAliveIn(pauseMs);
+      else this.#keepAliveIn(pauseMs, cause);
     }
   }
 
