@@ -66,7 +66,8 @@ test('a lease is renewed every third of its ttl, until it is revoked', async () 
 });
 
 test('if no server answers, the signal aborts a tenth of the ttl before the servers end the lease', async () => {
-  for (const fate of ['silent', 'lost', 'notSent', new KvorumError('INTERNAL', 'a bug')] satisfies Fate[]) {
+  const errors = [new KvorumError('INTERNAL', 'a bug'), new KvorumError('INVALID_ARGUMENT', 'not repeated')];
+  for (const fate of ['silent', 'lost', 'notSent', ...errors] satisfies Fate[]) {
     for (const ttlMs of [100, 1_000, 10_000]) {
       const rig = await start();
       const { clock } = rig.cluster;
