@@ -3,7 +3,7 @@
  * can restore that, or by chance the file's present content. Paths need not exist: the files are in one real directory,
  * so that the rest of the node can run on a memory disk.
  */
-import { copyFileSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { closeSync, mkdirSync, openSync, readFileSync, readSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Random } from '../../env/env.js';
 import { openLmdbStore } from '../lmdb-revision-store.js';
@@ -45,8 +45,7 @@ export class PowerCutStores implements StoreKind {
       mkdirSync(directory, { recursive: true });
       const file = join(directory, 'data.mdb');
       // Copied in one blocking call: a running commit writes only pages that the file's meta pages do not refer to yet.
-      if (random.float() < 0.5) copyFileSync(join(this.#directoryOf(path), 'data.mdb'), file);
-      else writeFileSync(file, flushed);
+      writeFileSync(file, random.float() < 0.5 ? readToEnd(join(this.#directoryOf(path), 'data.mdb')) : flushed);
       after.#flushed.set(path, readFileSync(file));
     }
     return after;
@@ -54,6 +53,25 @@ export class PowerCutStores implements StoreKind {
 
   #directoryOf(path: string): string {
     return join(this.#root, path.replaceAll('/', '_'));
+  }
+}
+
+/**
+ * Reads a file that may grow meanwhile. Other ways to copy take its size first, so they can get the meta page of a
+ * commit without the pages that this commit has appended.
+ */
+function readToEnd(path: string): Buffer {
+  const descriptor = openSync(path, 'r');
+  try {
+    const chunks: Buffer[] = [];
+    for (;;) {
+      const chunk = Buffer.allocUnsafe(64 * 1024);
+      const length = readSync(descriptor, chunk);
+      if (length === 0) return Buffer.concat(chunks);
+      chunks.push(chunk.subarray(0, length));
+    }
+  } finally {
+    closeSync(descriptor);
   }
 }
 
