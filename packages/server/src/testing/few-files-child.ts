@@ -48,10 +48,14 @@ async function isTaken(): Promise<boolean> {
 }
 
 const isTakenBefore = await isTaken();
-takeAll();
-// For the client's own end.
-for (const descriptor of held.splice(0, 1)) closeSync(descriptor);
-const isTakenWithout = await isTaken();
+let isTakenWithout = true;
+// Files that the node writes after its start, and earlier connections, may still close and free a descriptor.
+for (let attempt = 0; isTakenWithout && attempt < 50; attempt += 1) {
+  takeAll();
+  // For the client's own end.
+  for (const descriptor of held.splice(0, 1)) closeSync(descriptor);
+  isTakenWithout = await isTaken();
+}
 takeAll();
 const value = 'x'.repeat(8 * KIB);
 for (let i = 0; i < 60; i += 1) await node.put(`key-${i}`, value);

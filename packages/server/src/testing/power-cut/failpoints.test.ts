@@ -6,8 +6,8 @@ import { FailpointRun } from './cut-at-failpoint.js';
 import { CutWorld } from './cut-world.js';
 import type { Machine } from '../machines/machine.js';
 
-/** Reached during the creation of a data directory: each needs a new one. */
-const isOfCreation = (name: Failpoint) => /^(identity|registry|format)/.test(name);
+/** Reached during the creation of a data directory, or its first start: each needs a new one. */
+const isOfCreation = (name: Failpoint) => /^(identity|registry|format|clock)/.test(name);
 /** Not reached by a running node: restore-cuts.test.ts. */
 const isOfRestore = (name: Failpoint) => name.startsWith('restore');
 /** Nothing is corrupt here: corruption-mark.test.ts. */
