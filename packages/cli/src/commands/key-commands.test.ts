@@ -89,10 +89,12 @@ test('exit 1: an error from a node is not a usage error', async (context) => {
   const at = ['-e', await startMemoryNode(context), '--json'];
   const future = await run(['get', 'k', '--revision', '999999', ...at]);
   assert.deepEqual([future.code, JSON.parse(future.err).error.code], [1, 'FUTURE_REVISION']);
-  const long = await run(['ls', '--prefix', 'x'.repeat(keyBytesMax + 1), ...at]);
-  assert.deepEqual([long.code, JSON.parse(long.err).error.code], [1, 'KEY_TOO_LARGE']);
-  const unsent = await run(['get', 'x'.repeat(keyBytesMax + 1), ...at]);
-  assert.deepEqual([unsent.code, JSON.parse(unsent.err).error.code], [2, 'KEY_TOO_LARGE']);
+  const twice = await run(['txn', '--then', 'put k 1', '--then', 'put k 2', ...at]);
+  assert.deepEqual([twice.code, JSON.parse(twice.err).error.code], [1, 'INVALID_ARGUMENT']);
+  for (const words of [['get'], ['ls', '--prefix']]) {
+    const unsent = await run([...words, 'x'.repeat(keyBytesMax + 1), ...at]);
+    assert.deepEqual([unsent.code, JSON.parse(unsent.err).error.code], [2, 'KEY_TOO_LARGE']);
+  }
 });
 
 test('ls in pages: says when there are more keys, and the next page has the same revision', async (context) => {
