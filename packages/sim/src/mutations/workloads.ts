@@ -30,7 +30,8 @@ const workloads: { readonly [Name in Mutation]?: FixedKnobs } = {
     ...{ faults: ['isolateLeader', 'pause'], faultsMs: 8000, faultLastsMs: 2000 },
   },
   leaderCountsTimeTwice: expiring,
-  expiredKeyComesBack: expiring,
+  // The leader deletes expired keys once per heartbeat: until then a read and a write can disagree.
+  expiredKeyComesBack: { ...expiring, lifeEveryMs: 20, heartbeatMs: 200, electionTimeoutMs: 1000, latencyMs: 1 },
   electionResetsTime: { ...expiring, idleMinutes: 1 },
   leaseEndsInOutage: { ...expiring, faults: ['outage'], faultEveryMs: 3000, faultsMs: 20_000 },
   keyExpiresAfterClockJump: { ...expiring, faults: ['clockJump'] },
