@@ -56,20 +56,22 @@ export class CommandProcesses {
     this.#isGroupPrivate = before.filter(({ group }) => group === process.pid).length === 1;
     const markFd = !this.#hasOwnSession && hasProc() ? openSync(this.#mark.file, 'r') : undefined;
     const marked = markFd === undefined ? [] : [...Array<'ignore'>(MARK_FD - 3).fill('ignore'), markFd];
+    // First, because the command would be unguarded for as long as it takes to start the guard.
+    this.#guard = startGuard();
     try {
       this.first = spawn(program, args, {
         stdio: ['inherit', 'inherit', 'inherit', ...marked],
         detached: this.#hasOwnSession,
         env: { ...env, [MARKS_VARIABLE]: `${outerMarks ?? ''} ${this.#mark.text}`.trim() },
       });
+    } catch (error) {
+      this.close();
+      throw error;
     } finally {
       if (markFd !== undefined) closeSync(markFd);
     }
-    if (this.first.pid === undefined || process.platform === 'win32') return;
+    if (this.first.pid === undefined) return;
     if (this.#hasOwnSession) this.#groups = new Set([this.first.pid]);
-    this.#guard = spawn('/bin/sh', ['-c', GUARD_SCRIPT], { stdio: ['pipe', 'ignore', 'ignore'], detached: true });
-    // An image without a shell has no guard. Everything else works without it.
-    this.#guard.on('error', () => undefined).stdin?.on('error', () => undefined);
     this.#updateGuard();
   }
 
@@ -152,6 +154,14 @@ export class CommandProcesses {
     const targets = [...this.#targets(), ...(this.#isGroupPrivate ? [-process.pid] : [])];
     this.#guard?.stdin?.write(`${targets.join(' ')}\n`);
   }
+}
+
+function startGuard(): ChildProcess | undefined {
+  if (process.platform === 'win32') return undefined;
+  const guard = spawn('/bin/sh', ['-c', GUARD_SCRIPT], { stdio: ['pipe', 'ignore', 'ignore'], detached: true });
+  // An image without a shell has no guard. Everything else works without it.
+  guard.on('error', () => undefined).stdin?.on('error', () => undefined);
+  return guard;
 }
 
 /** Whether the command may want to prompt. Under `nohup` it must not be in the session of a terminal that closes. */

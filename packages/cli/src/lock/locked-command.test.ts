@@ -199,6 +199,10 @@ describe('the command of kvorum lock', { skip, concurrency: 3 }, () => {
   test('if kvorum is killed, so is the command', async (t) => {
     const rig = await setUp(t, `./worker child 'trap "" TERM' & wait`);
     const lock = rig.plain(`${LOCK} --ttl 2s -- ./job`);
+    // The command can run a moment before kvorum learns its id. An answer to a signal comes after that.
+    await rig.pidOf('child');
+    lock.child.kill('SIGTSTP');
+    await lock.printed('cannot be suspended');
     assert.deepEqual(await rig.runningBesideNext(['child'], () => lock.child.kill('SIGKILL')), []);
   });
 
