@@ -271,7 +271,11 @@ export async function renewCandidate(deps: DataDirectoryDeps, root: string): Pro
     const { identity, replaces } = await readContent(deps, root, path);
     assert(identity === undefined, 'a member keeps its incarnation');
     // The old promises were for a cluster that exists by now.
-    if (await deps.disk.exists(`${path}/PROMISES`)) await deps.disk.remove(`${path}/PROMISES`);
+    if (await deps.disk.exists(`${path}/PROMISES`)) {
+      await deps.disk.remove(`${path}/PROMISES`);
+      // Beside the new incarnation, they would count as damaged.
+      await deps.disk.syncDir(path);
+    }
     await createCandidate(deps, path, replaces);
     return new MemberDirectory(deps, root, lock, await readContent(deps, root, path));
   });
