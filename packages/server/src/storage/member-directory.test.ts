@@ -4,7 +4,7 @@ import type { Failpoint } from '../env/failpoints.js';
 import { MemoryDisk } from '../env/testing/memory-disk.js';
 import { createSeededRandom } from '../env/testing/seeded-random.js';
 import type { DataDirectoryErrorCode } from './data-directory.js';
-import { beginBesideOldData, type MemberData, openMemberDirectory } from './member-directory.js';
+import { beginBesideOldData, type MemberData, openMemberDirectory, renewCandidate } from './member-directory.js';
 import { readOldIdentity } from './old-data.js';
 import { seal, unseal } from './sealed-file.js';
 
@@ -303,4 +303,24 @@ test('a full disk delays the conversion at any step, and the node can start mean
     });
     assert.equal(await formatOf(disk), 2);
   }
+});
+
+test('a power failure never leaves the old promises beside a new incarnation', async () => {
+  const disk = new MemoryDisk();
+  const old = await using(openMemberDirectory(depsOf(disk), ROOT), async (directory) => {
+    await directory.write('PROMISES', Uint8Array.of(1));
+    return directory.incarnation;
+  });
+  const rests: MemoryDisk[] = [];
+  const hit = (): void => {
+    for (let seed = 1; seed <= 20; seed += 1) rests.push(disk.cut(createSeededRandom(seed)));
+  };
+  await using(renewCandidate({ ...depsOf(disk), failpoints: { hit } }, ROOT), () => undefined);
+  const found = new Set<string>();
+  for (const rest of rests) {
+    await using(openMemberDirectory(depsOf(rest), ROOT), async (directory) => {
+      if (directory.incarnation !== old) found.add(`promises: ${String(await directory.read('PROMISES'))}`);
+    });
+  }
+  assert.deepEqual([...found], ['promises: undefined']);
 });
