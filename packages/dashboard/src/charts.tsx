@@ -1,5 +1,5 @@
 /** Charts of the last hour's metrics, with one line per node. */
-import { mergedLines } from '@kvorum/server/internal/membership/service/merged-lines.js';
+import { mergedLines } from '@kvorum/server/internal/cluster/charts/merged-lines.js';
 import { logMessages } from '@kvorum/server/internal/shard/log-messages.js';
 import type { JSX } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';

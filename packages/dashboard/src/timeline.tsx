@@ -1,5 +1,5 @@
 /** The Timeline page: the merged logs of all nodes. */
-import { mergedLines } from '@kvorum/server/internal/membership/service/merged-lines.js';
+import { mergedLines } from '@kvorum/server/internal/cluster/charts/merged-lines.js';
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
 import type { MemberHistory } from './cluster.js';

@@ -1,7 +1,7 @@
 /** `kvorum top`: the dashboard's first page in a terminal. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { showQuantity } from '@kvorum/client/internal/base/quantity.js';
-import { mergedLines } from '@kvorum/server/internal/membership/service/merged-lines.js';
+import { mergedLines } from '@kvorum/server/internal/cluster/charts/merged-lines.js';
 import { Command } from 'commander';
 import { showOnOneLine } from '../bytes-text.js';
 import { fetchHealth, fetchHistory, type SeenHealth, type SeenHistory } from '../client/cluster.js';

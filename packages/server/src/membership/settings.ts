@@ -4,11 +4,20 @@
  */
 import { KvorumError } from '@kvorum/protocol';
 import { integer, type OptionKind } from '../options/option-kinds.js';
-import type { HistoryLimits } from './history/history-keeper.js';
 import type { ClusterRow } from './registry/registry.js';
 
 /** The fields of the cluster's row with settings. */
 export type SettingFields = Pick<ClusterRow, 'historyMs' | 'historyBytes'>;
+
+/** How much history is kept. */
+export interface HistoryLimits {
+  readonly keepMs: number;
+  /**
+   * History is allowed this many bytes, or `HISTORY_PER_LIVE_BYTE` per live byte if that is more. Above that, the
+   * oldest history is removed early.
+   */
+  readonly keepBytes: number;
+}
 
 /** Each setting as text, in the form in which it can be changed. */
 export interface ClusterSettings {

@@ -5,12 +5,12 @@
 import { resolve } from 'node:path';
 import { EMPTY_CONF_STATE } from '@kvorum/core/raft/snapshot.js';
 import type { NodeRow } from '../membership/registry/registry.js';
-import type { PeersPart, RegistryPart, ShardsPart } from '../membership/service/cluster-parts.js';
-import { NodeClusterService } from '../membership/service/node-cluster-service.js';
-import type { HistorySource } from '../membership/service/recent-history.js';
-import type { NodeFigures } from '../membership/service/node-figures.js';
-import { RecentSyncs } from '../membership/service/recent-syncs.js';
-import { VoterSpace } from '../membership/service/voter-space.js';
+import type { PeersPart, RegistryPart, ShardsPart } from '../cluster/cluster-parts.js';
+import { NodeClusterService } from '../cluster/node-cluster-service.js';
+import type { HistorySource } from '../cluster/charts/recent-history.js';
+import type { NodeFigures } from '../cluster/health/node-figures.js';
+import { RecentSyncs } from '../cluster/health/recent-syncs.js';
+import { VoterSpace } from '../cluster/health/voter-space.js';
 import type { NodeGossipKeys } from './gossip-keys.js';
 import { firstSettings, firstWantedVoters } from './registration.js';
 import type { RunningNode } from './running-node.js';

@@ -16,7 +16,7 @@ import type { StartDeps } from './start-deps.js';
 import { DEFAULT_SHARD } from './status.js';
 import type { NodeStorage } from './storage.js';
 import { formatAddress } from '../options/address.js';
-import type { RecentHistory } from '../membership/service/recent-history.js';
+import type { RecentHistory } from '../cluster/charts/recent-history.js';
 import type { ResolvedNodeOptions } from '../options/node-options.js';
 import { ShardKvService } from '../service/shard-kv-service.js';
 import { ShardLoop } from '../shard/shard-loop.js';

@@ -32,7 +32,7 @@ import { formatAddress } from '../options/address.js';
 import type { NodeOptions, ResolvedNodeOptions } from '../options/node-options.js';
 import { kubernetesRunner } from '../membership/kubernetes-runner.js';
 import type { NodeRunner } from '../membership/node-runner.js';
-import { RecentHistory } from '../membership/service/recent-history.js';
+import { RecentHistory } from '../cluster/charts/recent-history.js';
 import { resolveOptions } from '../options/resolve-options.js';
 import { requireAccess } from '../storage/directory-access.js';
 

@@ -2,7 +2,7 @@
 import { FEATURE_LEVEL_MIN } from '@kvorum/core/kv/feature-level.js';
 import { hashText } from '@kvorum/core/kv/state-hash.js';
 import type { NodeAddresses } from './membership.js';
-import { waitingToStart } from '../membership/service/diagnose.js';
+import { waitingToStart } from '../cluster/health/diagnose.js';
 import type { MemberStatus, NodeStatus, ShardStatus } from '../service/kv-service.js';
 import type { ConfState } from '@kvorum/core/raft/snapshot.js';
 import type { Introduction } from '../transport/transport.js';

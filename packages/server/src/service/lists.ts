@@ -7,7 +7,7 @@ import type { KeyRange, Pin, ShardTimes } from '@kvorum/core/kv/read-types.js';
 import type { StateMachine } from '@kvorum/core/kv/state-machine.js';
 import { prefixEnd } from '@kvorum/protocol';
 import type { Clock } from '../env/env.js';
-import { HELD_MS_MAX } from '../membership/service/limits.js';
+import { HELD_MS_MAX } from '../compaction/limits.js';
 import type { KeyValue, Listing, ListOptions, ReadOptions } from './kv-service.js';
 import { checkListOptions } from './request-checks.js';
 import { copyRow, isLinearizable, type ShardReader } from './shard-reader.js';

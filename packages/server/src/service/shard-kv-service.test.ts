@@ -5,7 +5,7 @@ import { buildBatch } from '@kvorum/core/kv/entry-codec.js';
 import { LIFETIMES_LEVEL } from '@kvorum/core/kv/feature-level.js';
 import { EMPTY_STORE } from '@kvorum/core/kv/ports.js';
 import { createStateMachine } from '@kvorum/core/kv/state-machine.js';
-import { HELD_MS_MAX } from '../membership/service/limits.js';
+import { HELD_MS_MAX } from '../compaction/limits.js';
 import { createSeededRandom } from '../env/testing/seeded-random.js';
 import { ManualClock } from '../env/testing/manual-clock.js';
 import type { LeaseHold } from '../shard/reads/leader-lease.js';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { encodeCompact, encodeDelete } from '@kvorum/core/kv/command.js';
-import { HELD_MS_MAX } from '../../membership/service/limits.js';
+import { HELD_MS_MAX } from '../../compaction/limits.js';
 import { bytes, put, readAll, show, WatchRig } from './testing/watch-rig.js';
 
 test('before a compaction, each watch reports its position once, also under load; an unread one delays it for a while', async () => {

@@ -17,7 +17,7 @@ import type { HistoryOptions, HistoryRecord } from '@kvorum/core/kv/history.js';
 import type { Revision } from '@kvorum/core/kv/revision.js';
 import type { StateMachine } from '@kvorum/core/kv/state-machine.js';
 import { KvorumError } from '@kvorum/protocol';
-import { HELD_MS_MAX } from '../../membership/service/limits.js';
+import { HELD_MS_MAX } from '../../compaction/limits.js';
 import type { Clock, Timer } from '../../env/env.js';
 import { definite } from '../../shard/outcome.js';
 import type { ShardAccess } from '../../shard/shard-requests.js';

@@ -1,8 +1,8 @@
 /** A node's last hour, for the dashboard: a sample of its metrics every ten seconds, and its log lines. */
 import type { Clock, Log, LogFields, Timer } from '../../env/env.js';
 import { isObject, type SealedContent } from '../../storage/sealed-file.js';
-import type { HistoryLine, HistorySample, NodeHistory } from '../cluster-service.js';
-import { quantile } from './recent-syncs.js';
+import type { HistoryLine, HistorySample, NodeHistory } from '../../membership/cluster-service.js';
+import { quantile } from '../health/recent-syncs.js';
 
 /** Counters and current values. */
 export interface HistorySource {

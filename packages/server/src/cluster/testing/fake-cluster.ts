@@ -6,15 +6,15 @@
 import { type ConfState, confStateOf } from '@kvorum/core/raft/snapshot.js';
 import type { Clock } from '../../env/env.js';
 import type { TransferResult } from '../../shard/configuration/membership.js';
-import type { ClusterChange, WantedNodeChange } from '../registry/changes.js';
-import type { ClusterRow, NodeRow, Registry } from '../registry/registry.js';
-import { RegistryError } from '../registry/registry-error.js';
-import type { ClusterParts } from '../service/cluster-parts.js';
-import { NodeClusterService } from '../service/node-cluster-service.js';
-import type { NodeFigures, NodeIdentity } from '../service/node-figures.js';
+import type { ClusterChange, WantedNodeChange } from '../../membership/registry/changes.js';
+import type { ClusterRow, NodeRow, Registry } from '../../membership/registry/registry.js';
+import { RegistryError } from '../../membership/registry/registry-error.js';
+import type { ClusterParts } from '../cluster-parts.js';
+import { NodeClusterService } from '../node-cluster-service.js';
+import type { NodeFigures, NodeIdentity } from '../health/node-figures.js';
 import { PeerCallError } from '../../transport/calls/peer-call-error.js';
-import { fakeMember } from './fake-cluster-service.js';
-import { FakeGossipKeys } from './fake-gossip-keys.js';
+import { fakeMember } from '../../membership/testing/fake-cluster-service.js';
+import { FakeGossipKeys } from '../../membership/testing/fake-gossip-keys.js';
 
 export class FakeCluster {
   registry: Registry;

@@ -2,9 +2,9 @@
  * The members of a cluster as one node sees them, from the registry, the shards' membership, connections and gossip.
  * Reads only.
  */
-import { memberKind } from '../../shard/configuration/membership.js';
-import type { ClusterMember, ClusterView } from '../cluster-service.js';
-import type { NodeRow, Registry } from '../registry/registry.js';
+import { memberKind } from '../shard/configuration/membership.js';
+import type { ClusterMember, ClusterView } from '../membership/cluster-service.js';
+import type { NodeRow, Registry } from '../membership/registry/registry.js';
 import type { ClusterParts } from './cluster-parts.js';
 
 /** @param registry the one to show, ordered by node id */

@@ -4,9 +4,10 @@ import { encodeCompact, encodePut } from '@kvorum/core/kv/command.js';
 import { buildBatch } from '@kvorum/core/kv/entry-codec.js';
 import { EMPTY_STORE } from '@kvorum/core/kv/ports.js';
 import { createStateMachine } from '@kvorum/core/kv/state-machine.js';
-import { silentLog } from '../../env/silent-log.js';
-import { ManualClock } from '../../env/testing/manual-clock.js';
-import { HistoryKeeper, type HistoryLimits } from './history-keeper.js';
+import { silentLog } from '../env/silent-log.js';
+import { ManualClock } from '../env/testing/manual-clock.js';
+import type { HistoryLimits } from '../membership/settings.js';
+import { HistoryKeeper } from './history-keeper.js';
 
 const key = new TextEncoder().encode('key');
 

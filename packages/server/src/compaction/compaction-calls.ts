@@ -3,13 +3,13 @@
  * report their position to their readers, and returns the first revision that a reader still needs. So a reader that
  * loses its node can resume on another one.
  */
-import type { Clock } from '../../env/env.js';
-import { isCount } from '../../storage/sealed-file.js';
-import { PeerCallError } from '../../transport/calls/peer-call-error.js';
-import { badBody, decodeBody, encodeBody } from '../calls/peer-calls.js';
-import type { ClusterMember } from '../cluster-service.js';
-import type { PeersPart } from '../service/cluster-parts.js';
-import { HELD_MS_MAX } from '../service/limits.js';
+import type { Clock } from '../env/env.js';
+import { isCount } from '../storage/sealed-file.js';
+import { PeerCallError } from '../transport/calls/peer-call-error.js';
+import { badBody, decodeBody, encodeBody } from '../membership/calls/peer-calls.js';
+import type { ClusterMember } from '../membership/cluster-service.js';
+import type { PeersPart } from '../cluster/cluster-parts.js';
+import { HELD_MS_MAX } from './limits.js';
 
 /** Asks a node how far a compaction may go. */
 export const COMPACTION_CALL = 'compaction';

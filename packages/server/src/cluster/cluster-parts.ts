@@ -1,12 +1,12 @@
 /** What the cluster service needs from its node. Types only. */
-import type { Clock } from '../../env/env.js';
-import type { MembershipStatus, TransferResult } from '../../shard/configuration/membership.js';
-import type { ClusterMember, NodeHistory } from '../cluster-service.js';
-import type { GossipKeyService } from '../gossip-keys/gossip-key-service.js';
-import type { ClusterChange, WantedNodeChange } from '../registry/changes.js';
-import type { ClusterRow, NodeRow, Registry } from '../registry/registry.js';
-import type { SettingFields } from '../settings.js';
-import type { NodeFigures } from './node-figures.js';
+import type { Clock } from '../env/env.js';
+import type { MembershipStatus, TransferResult } from '../shard/configuration/membership.js';
+import type { ClusterMember, NodeHistory } from '../membership/cluster-service.js';
+import type { GossipKeyService } from '../membership/gossip-keys/gossip-key-service.js';
+import type { ClusterChange, WantedNodeChange } from '../membership/registry/changes.js';
+import type { ClusterRow, NodeRow, Registry } from '../membership/registry/registry.js';
+import type { SettingFields } from '../membership/settings.js';
+import type { NodeFigures } from './health/node-figures.js';
 
 export interface ClusterParts {
   readonly clock: Clock;

@@ -1,5 +1,5 @@
 /** The cluster's health in a sentence or two, for the dashboard and the command. Pure. */
-import type { ClusterHealth } from '../cluster-service.js';
+import type { ClusterHealth } from '../../membership/cluster-service.js';
 
 type Summarized = Pick<ClusterHealth, 'status' | 'toleratedFailures' | 'nodes'>;
 

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { ManualClock } from '../../env/testing/manual-clock.js';
-import { PeerCallError } from '../../transport/calls/peer-call-error.js';
-import { encodeBody } from '../calls/peer-calls.js';
-import { HELD_MS_MAX } from '../service/limits.js';
+import { ManualClock } from '../env/testing/manual-clock.js';
+import { PeerCallError } from '../transport/calls/peer-call-error.js';
+import { encodeBody } from '../membership/calls/peer-calls.js';
+import { HELD_MS_MAX } from './limits.js';
 import { CompactionCalls } from './compaction-calls.js';
 
 /** Node 1 of three, with the answers of the others by id. */

@@ -3,18 +3,18 @@
  * leaders have applied it. Impossible changes are refused before anything is written.
  */
 import { KvorumError } from '@kvorum/protocol';
-import { wantedVotersAllowed } from '../../options/voters.js';
-import { memberKind } from '../../shard/configuration/membership.js';
-import type { ClusterHealth, ClusterMember, ClusterView } from '../cluster-service.js';
-import type { WantedNodeChange } from '../registry/changes.js';
-import { takeBackLeaveOnStop, wishToLeaveOnStop } from '../registry/leave-on-stop.js';
-import type { NodeState, Registry } from '../registry/registry.js';
-import { notManaged, RegistryError } from '../registry/registry-error.js';
+import { wantedVotersAllowed } from '../options/voters.js';
+import { memberKind } from '../shard/configuration/membership.js';
+import type { ClusterHealth, ClusterMember, ClusterView } from '../membership/cluster-service.js';
+import type { WantedNodeChange } from '../membership/registry/changes.js';
+import { takeBackLeaveOnStop, wishToLeaveOnStop } from '../membership/registry/leave-on-stop.js';
+import type { NodeState, Registry } from '../membership/registry/registry.js';
+import { notManaged, RegistryError } from '../membership/registry/registry-error.js';
 import type { ClusterParts } from './cluster-parts.js';
 import { viewOf } from './cluster-view.js';
 import { membersUnwritten, noSuchNode, refusedChange } from './member-errors.js';
 import { whyNeeded } from './seat-rules.js';
-import { waitUntil } from '../../env/wait-until.js';
+import { waitUntil } from '../env/wait-until.js';
 
 export interface MemberChangesDeps {
   readonly parts: ClusterParts;

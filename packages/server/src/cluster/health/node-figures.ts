@@ -3,8 +3,8 @@
  * node may run at the address of a former one.
  */
 import { isCount, isObject } from '../../storage/sealed-file.js';
-import { type RingView, ringViewIn } from '../gossip-keys/shared-ring.js';
-import { badBody, decodeBody, encodeBody } from '../calls/peer-calls.js';
+import { type RingView, ringViewIn } from '../../membership/gossip-keys/shared-ring.js';
+import { badBody, decodeBody, encodeBody } from '../../membership/calls/peer-calls.js';
 import type { SyncFigures } from './recent-syncs.js';
 
 /** The permanent identity of a node: its id, its data directory and its cluster. */

@@ -4,8 +4,8 @@
  */
 import { shellWord } from '../../options/shell-word.js';
 import { oddUpTo } from '../../options/voters.js';
-import type { ClusterHealth, ClusterMember, ClusterView, NodeHealth } from '../cluster-service.js';
-import { isNewerRing, isSameRing, type RingView } from '../gossip-keys/shared-ring.js';
+import type { ClusterHealth, ClusterMember, ClusterView, NodeHealth } from '../../membership/cluster-service.js';
+import { isNewerRing, isSameRing, type RingView } from '../../membership/gossip-keys/shared-ring.js';
 import { summaryOf } from './health-summary.js';
 import type { AwaitedNode, NodeFigures } from './node-figures.js';
 

@@ -3,14 +3,14 @@
  * registry.
  */
 import { KvorumError } from '@kvorum/protocol';
-import { waitUntil } from '../../env/wait-until.js';
-import { decodeBody, encodeBody } from '../calls/peer-calls.js';
-import type { ClusterHealth, ClusterService, ClusterView, MemberHistory } from '../cluster-service.js';
-import type { GossipKeyService } from '../gossip-keys/gossip-key-service.js';
-import { type ClusterSettings, readSettings, showSettings, suggestSettings } from '../settings.js';
+import { waitUntil } from '../env/wait-until.js';
+import { decodeBody, encodeBody } from '../membership/calls/peer-calls.js';
+import type { ClusterHealth, ClusterService, ClusterView, MemberHistory } from '../membership/cluster-service.js';
+import type { GossipKeyService } from '../membership/gossip-keys/gossip-key-service.js';
+import { type ClusterSettings, readSettings, showSettings, suggestSettings } from '../membership/settings.js';
 import type { ClusterParts } from './cluster-parts.js';
 import { viewOf } from './cluster-view.js';
-import { diagnose } from './diagnose.js';
+import { diagnose } from './health/diagnose.js';
 import { LeaderTransfer, TRANSFER_CALL } from './leader-transfer.js';
 import {
   HEALTH_MS_DEFAULT,
@@ -22,8 +22,8 @@ import {
 } from './limits.js';
 import { MemberChanges } from './member-changes.js';
 import { explainRegistryError } from './member-errors.js';
-import { askFigures, askHistory, HEALTH_CALL, HISTORY_CALL } from './ask-figures.js';
-import { encodeFigures } from './node-figures.js';
+import { askFigures, askHistory, HEALTH_CALL, HISTORY_CALL } from './health/ask-figures.js';
+import { encodeFigures } from './health/node-figures.js';
 
 export class NodeClusterService implements ClusterService {
   readonly gossipKeys: GossipKeyService;

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { fakeHealth } from '../testing/fake-cluster-service.js';
+import { fakeHealth } from '../../membership/testing/fake-cluster-service.js';
 import { summaryOf } from './health-summary.js';
 
 const [one, two, three] = [fakeHealth(1), fakeHealth(2), fakeHealth(3)];

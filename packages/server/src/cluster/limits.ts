@@ -15,8 +15,3 @@ export const LEAVE_ON_STOP_MS_MAX = 15_000;
 export const REGISTRY_WAIT_MS = 3_000;
 /** Membership changes that one node can run at once. */
 export const MEMBER_CHANGES_MAX = 16;
-/**
- * How long a compaction waits for open watches, lists and cursors, and for a node that does not answer, in
- * milliseconds.
- */
-export const HELD_MS_MAX = 300_000;

@@ -1,11 +1,11 @@
 /** Asks a member for its figures, and checks that the right node answers. */
 import { NetworkError } from '../../env/network.js';
 import { PeerCallError } from '../../transport/calls/peer-call-error.js';
-import { type AnswerCall, decodeBody, encodeBody, stillStarting } from '../calls/peer-calls.js';
-import type { ClusterMember, MemberHistory } from '../cluster-service.js';
-import type { ClusterParts } from './cluster-parts.js';
+import { type AnswerCall, decodeBody, encodeBody, stillStarting } from '../../membership/calls/peer-calls.js';
+import type { ClusterMember, MemberHistory } from '../../membership/cluster-service.js';
+import type { ClusterParts } from '../cluster-parts.js';
 import type { NodeAnswer } from './diagnose.js';
-import { historyIn } from './recent-history.js';
+import { historyIn } from '../charts/recent-history.js';
 import { decodeFigures, type NodeIdentity } from './node-figures.js';
 
 /** Asks a node for its last hour. */

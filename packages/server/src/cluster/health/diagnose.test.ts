@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { ClusterMember, ClusterView } from '../cluster-service.js';
-import { fakeMember } from '../testing/fake-cluster-service.js';
+import type { ClusterMember, ClusterView } from '../../membership/cluster-service.js';
+import { fakeMember } from '../../membership/testing/fake-cluster-service.js';
 import { diagnose, type NodeAnswer } from './diagnose.js';
 import type { NodeFigures } from './node-figures.js';
 

@@ -6,9 +6,9 @@
 import { jointVoteResult } from '@kvorum/core/raft/quorum/joint.js';
 import type { ConfState } from '@kvorum/core/raft/snapshot.js';
 import type { Clock, Log, Timer } from '../../env/env.js';
-import type { ClusterMember } from '../cluster-service.js';
+import type { ClusterMember } from '../../membership/cluster-service.js';
 import { askFigures } from './ask-figures.js';
-import type { ClusterParts } from './cluster-parts.js';
+import type { ClusterParts } from '../cluster-parts.js';
 import { listed, nameOf, type NodeAnswer } from './diagnose.js';
 
 export interface VoterSpaceDeps extends Pick<ClusterParts, 'self' | 'shards' | 'peers'> {

@@ -4,19 +4,10 @@
  */
 import { encodeCompact } from '@kvorum/core/kv/command.js';
 import type { StateMachine } from '@kvorum/core/kv/state-machine.js';
-import type { Clock, Log } from '../../env/env.js';
-import type { ShardAccess } from '../../shard/shard-requests.js';
+import type { Clock, Log } from '../env/env.js';
+import type { HistoryLimits } from '../membership/settings.js';
+import type { ShardAccess } from '../shard/shard-requests.js';
 import { RevisionMarks } from './revision-marks.js';
-
-/** How much history is kept. */
-export interface HistoryLimits {
-  readonly keepMs: number;
-  /**
-   * History is allowed this many bytes, or {@link HISTORY_PER_LIVE_BYTE} per live byte if that is more. Above that, the
-   * oldest history is removed early.
-   */
-  readonly keepBytes: number;
-}
 
 export interface HistoryKeeperDeps {
   readonly clock: Clock;

@@ -3,15 +3,15 @@
  * changes, the new one is asked in the next round.
  */
 import { type ErrorCode, KvorumError } from '@kvorum/protocol';
-import { oddUpTo } from '../../options/voters.js';
-import type { TransferResult } from '../../shard/configuration/membership.js';
-import { isCount } from '../../storage/sealed-file.js';
-import { badBody, decodeBody, encodeBody } from '../calls/peer-calls.js';
-import type { ClusterView } from '../cluster-service.js';
+import { oddUpTo } from '../options/voters.js';
+import type { TransferResult } from '../shard/configuration/membership.js';
+import { isCount } from '../storage/sealed-file.js';
+import { badBody, decodeBody, encodeBody } from '../membership/calls/peer-calls.js';
+import type { ClusterView } from '../membership/cluster-service.js';
 import type { ClusterParts } from './cluster-parts.js';
 import { viewOf } from './cluster-view.js';
 import { noSuchNode, refusedChange } from './member-errors.js';
-import { waitUntil } from '../../env/wait-until.js';
+import { waitUntil } from '../env/wait-until.js';
 
 /** Asks a node to transfer the leadership that it has. */
 export const TRANSFER_CALL = 'transferLeader';
