@@ -29,6 +29,10 @@ export class AddressBook implements Names {
     this.#moves.set(name, ((this.#moves.get(name) ?? 0) + 1) % 256);
   }
 
+  hasMoved(name: string): boolean {
+    return this.#moves.has(name);
+  }
+
   addresses(host: string): Promise<readonly string[]> {
     return Promise.resolve([this.ipOf(host)]);
   }

@@ -97,6 +97,8 @@ export class Machine {
   isDoomed = false;
   /** A call failed on purpose, and this ends the node. */
   isFailureExpected = false;
+  /** Its node was last started with `bootstrap`, so its options name no other node. */
+  hasBootstrap = false;
   /** Where the newest appends to the log are, in order. */
   appends: AppendPlace[] = [];
   /** Applies one entry incorrectly, once armed. */
@@ -281,7 +283,9 @@ export class Machine {
     const { name, id, starts } = this;
     const ip = this.#deps.addresses.ipOf(name);
     const now = { id, name, ip, starts, isFormed: this.#wasFormed, isReplacement: this.#directories > 1 };
-    return nodeOptionsOf(now, this.#deps.knobs);
+    const options = nodeOptionsOf(now, this.#deps.knobs);
+    this.hasBootstrap = options.bootstrap === true;
+    return options;
   }
 
   /** The data directory now belongs to another node of the cluster. */

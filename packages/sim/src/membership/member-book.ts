@@ -17,6 +17,9 @@ export interface Wanted {
   readonly upTo: number;
 }
 
+/** An operator's request that a node gives up its vote (leave, demote) or gets one (promote). */
+export type VoteMove = { readonly from: number } | { readonly to: number };
+
 export interface MemberBookOptions {
   readonly nowMs: () => number;
   /** How long an unreported membership change may take; 0 if every change is reported. */
@@ -39,9 +42,9 @@ export class MemberBook {
   readonly #options: MemberBookOptions;
   #wanted: Wanted[] = [];
   #votersWanted = Number.POSITIVE_INFINITY;
-  #seatsMovedMs = Number.NEGATIVE_INFINITY;
-  /** Nodes that were asked to leave. They go on with it after the request has timed out. */
-  readonly #leavers = new Set<number>();
+  #moveRequestedMs = Number.NEGATIVE_INFINITY;
+  /** The cluster keeps these requests after they have timed out, and follows them when a learner is ready. */
+  readonly #moves = new Set<VoteMove>();
   #lostBefore = 0;
   #lostMs = Number.NEGATIVE_INFINITY;
 
@@ -89,15 +92,14 @@ export class MemberBook {
    * An operator makes a request that may make another node a voter, in a cluster that manages its own members. Call
    * the returned function if it is refused.
    */
-  seatsMove(leaver?: number): () => void {
-    const isNewLeaver = leaver !== undefined && !this.#leavers.has(leaver);
-    if (isNewLeaver) this.#leavers.add(leaver);
-    const before = this.#seatsMovedMs;
+  requestMove(move: VoteMove): () => void {
+    this.#moves.add(move);
+    const before = this.#moveRequestedMs;
     const nowMs = this.#options.nowMs();
-    this.#seatsMovedMs = nowMs;
+    this.#moveRequestedMs = nowMs;
     return () => {
-      if (isNewLeaver) this.#leavers.delete(leaver);
-      if (this.#seatsMovedMs === nowMs) this.#seatsMovedMs = before;
+      this.#moves.delete(move);
+      if (this.#moveRequestedMs === nowMs) this.#moveRequestedMs = before;
     };
   }
 
@@ -121,7 +123,7 @@ export class MemberBook {
     if (machine.nodeId === 0 || this.#isLossFresh()) return false;
     // Voters are about to be removed, and this machine might be the one that remains.
     if ([...this.#shards.keys()].some((shard) => this.newest(shard).voters.length > this.#votersWanted)) return false;
-    if (this.#isOnlySeatMoving()) return false;
+    if (this.#isOnlyVoteMoving()) return false;
     const lost = new Set([...this.lost(), machine.nodeId]);
     return [...this.#shards.keys()].every((shard) =>
       this.#possible(shard).every((confState) => isMinorityLost(confState, lost)),
@@ -129,12 +131,14 @@ export class MemberBook {
   }
 
   /** Whether the only voter of a shard may be about to hand its vote to another node. */
-  #isOnlySeatMoving(): boolean {
+  #isOnlyVoteMoving(): boolean {
     const { nowMs, settleMs } = this.#options;
-    const isRecent = nowMs() - this.#seatsMovedMs < settleMs;
+    const isRecent = nowMs() - this.#moveRequestedMs < settleMs;
     return [...this.#shards.keys()].some((shard) => {
-      const [only, other] = this.newest(shard).voters;
-      return only !== undefined && other === undefined && (isRecent || this.#leavers.has(only));
+      const { voters, learners } = this.newest(shard);
+      const isOpen = (move: VoteMove): boolean =>
+        'from' in move ? voters.includes(move.from) : learners.includes(move.to);
+      return voters.length === 1 && (isRecent || [...this.#moves].some(isOpen));
     });
   }
 

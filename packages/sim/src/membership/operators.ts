@@ -12,7 +12,7 @@ import { textOf } from '../words.js';
 import { chance, exponential, pick } from '../world/chance.js';
 import type { Tally } from '../world/tally.js';
 import { wantedVotersDrawn } from './draw-founding.js';
-import type { MemberBook } from './member-book.js';
+import type { MemberBook, VoteMove } from './member-book.js';
 
 export interface OperatorsDeps {
   readonly cluster: SimCluster;
@@ -42,7 +42,7 @@ interface Wish {
   /** The node that leaves; its machine can be used again afterwards. */
   readonly leaver?: number;
   /** The request may make another node a voter. */
-  readonly movesSeats?: boolean;
+  readonly move?: VoteMove;
 }
 
 export class Operators {
@@ -80,7 +80,7 @@ export class Operators {
       const wish = this.#isStopped ? undefined : this.#wishFor(await service.members());
       if (wish === undefined || this.#isStopped) return;
       cluster.log.add('--', `operator at ${name}: ${wish.kind}`);
-      const takeBack = wish.movesSeats === true ? book.seatsMove(wish.leaver) : undefined;
+      const takeBack = wish.move === undefined ? undefined : book.requestMove(wish.move);
       await wish.ask(service, requestTimeoutMs).catch((error: unknown) => {
         if (error instanceof KvorumError && error.details.mayHaveHappened === false) takeBack?.();
         throw error;
@@ -120,11 +120,11 @@ export class Operators {
     const isLeaving = chance(random, 0.3);
     if (isOneWrong && members.filter((one) => one.membership === 'voter').length === 1) return undefined;
     if (isLeaving) {
-      return { kind: 'leave', ask: (service, ms) => service.leave(nodeId, ms), leaver: nodeId, movesSeats: true };
+      return { kind: 'leave', ask: (service, ms) => service.leave(nodeId, ms), leaver: nodeId, move: { from: nodeId } };
     }
     return membership === 'voter'
-      ? { kind: 'demote', ask: (service, ms) => service.demote(nodeId, ms), movesSeats: true }
-      : { kind: 'promote', ask: (service, ms) => service.promote(nodeId, ms), movesSeats: true };
+      ? { kind: 'demote', ask: (service, ms) => service.demote(nodeId, ms), move: { from: nodeId } }
+      : { kind: 'promote', ask: (service, ms) => service.promote(nodeId, ms), move: { to: nodeId } };
   }
 
   /** Until the outcome is known, the cluster may already aim at the smaller number of voters. */

@@ -44,13 +44,28 @@ export async function settleMembers(
   let missing: string | undefined = 'nobody tells who is a member';
   const ask = (): void => {
     if (missing === undefined || queue.nowMs >= untilMs) return;
-    askLeader(cluster, (view) => (missing = unsettled(view, runningNodes(cluster))));
+    askLeader(cluster, (view) => {
+      missing = unsettled(view, runningNodes(cluster));
+      queue.after(0, () => restartStrandedFounder(cluster, view));
+    });
     queue.after(ASK_EVERY_MS, ask);
   };
   ask();
   if (!(await until(() => missing === undefined || queue.nowMs >= untilMs))) return;
   counts.add('ms until members were as wanted', Math.round(queue.nowMs - fromMs));
   if (missing !== undefined) violate('membership settles', `${queue.nowMs - fromMs} ms after the healing: ${missing}`);
+}
+
+/**
+ * A removed node without `join` cannot confirm its removal if all members have moved. As the manual says, the operator
+ * restarts it: every second start of the first machine has `join`.
+ */
+function restartStrandedFounder({ machines, addresses }: SimCluster, { members }: ClusterView): void {
+  const isMember = ({ nodeId }: Machine): boolean => members.some((member) => member.nodeId === nodeId);
+  const founder = machines.find((machine) => machine.isUp && machine.hasBootstrap && !isMember(machine));
+  if (founder === undefined || !machines.filter(isMember).every(({ name }) => addresses.hasMoved(name))) return;
+  founder.kill();
+  founder.start();
 }
 
 function askLeader(cluster: SimCluster, onView: (view: ClusterView) => void): void {
