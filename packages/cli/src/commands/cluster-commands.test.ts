@@ -247,7 +247,7 @@ history-bytes  64MiB  space for old versions of keys; if they need more, the old
 
 test('compact: to a revision or all; repeating it changes nothing; history in use is reported', async (t) => {
   const face = await startTestFace(t);
-  for (const value of ['1', '2', '3', '4']) await face.kv.put(Buffer.from('key'), Buffer.from(value));
+  for (const value of ['1', '2', '3', '4']) await face.node.kv.put(Buffer.from('key'), Buffer.from(value));
   for (const [args, out] of [
     [['3'], 'the oldest revision that can be read is 3\n'],
     [[], 'the oldest revision that can be read is 5\n'],
@@ -259,7 +259,7 @@ test('compact: to a revision or all; repeating it changes nothing; history in us
   }
   assert.equal((await ask(face, 'compact', '100')).code, exitCodes.failed.code);
   assert.equal((await ask(face, 'compact', 'all')).code, exitCodes.usage.code);
-  face.kv.compact = (revision) => Promise.resolve({ revision, compactRevision: 5 });
+  face.node.kv.compact = (revision) => Promise.resolve({ revision, compactRevision: 5 });
   const held = await ask(face, 'compact', '9');
   assert.equal(held.code, 0);
   assert.match(

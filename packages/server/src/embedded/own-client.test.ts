@@ -4,18 +4,19 @@ import { test } from 'node:test';
 import { createClient } from '@kvorum/client';
 import { createRealEnv } from '../env/real-env.js';
 import { silentLog } from '../env/silent-log.js';
-import { MemoryKvService } from '../service/testing/memory-kv-service.js';
+import { startGatedNode } from '../service/testing/gated-node.js';
 import { ADDRESS, ownClientDeps } from './own-client.js';
 
 const member = { nodeId: 1, isSelf: true, isLeader: true, clientAddress: ADDRESS };
 
-test('a list that does not open in time is given up, and releases its revision afterwards', async () => {
-  const kv = new MemoryKvService();
+test('a list that does not open in time is given up, and releases its revision afterwards', async (t) => {
+  const node = await startGatedNode();
+  t.after(() => node.close());
   const status = (): never => Object({ members: [member] }) as never;
   const client = createClient(
     ADDRESS.replace(' ', '-'),
     {},
-    ownClientDeps({ kv, info: { historyId: () => 0, status }, env: createRealEnv({ log: silentLog }) }),
+    ownClientDeps({ kv: node.gated, info: { historyId: () => 0, status }, env: createRealEnv({ log: silentLog }) }),
   );
   await client.set('a', '1');
   let open: () => void = () => undefined;
@@ -26,7 +27,7 @@ test('a list that does not open in time is given up, and releases its revision a
   const isRead = new Promise<void>((resolve) => {
     read = resolve;
   });
-  kv.gate = (operation) => {
+  node.gate = (operation) => {
     if (operation === 'page') read();
     return operation === 'list' ? opened : undefined;
   };
@@ -37,5 +38,5 @@ test('a list that does not open in time is given up, and releases its revision a
   open();
   await isRead;
   await client.close();
-  assert.equal(kv.openListings, 0);
+  assert.equal(node.openListings, 0);
 });

@@ -88,7 +88,7 @@ test('the only keyspace is default', async (t) => {
 
 test('a list streams its rows in order, at the one revision in its headers', async (t) => {
   const { client, face } = await startForeign(t);
-  face.kv.pageRows = 3;
+  face.node.pageRows = 3;
   const empty = await client.list(KV, {});
   assert.deepEqual([empty.rows.length, empty.headers?.get('kvorum-revision')], [0, ['1']]);
   const names = ['a', 'b/1', 'b/2', 'b/3', 'b/4', 'c', 'd'];
@@ -158,12 +158,12 @@ test('UNAVAILABLE says whether a write may have happened, and who leads', async 
     [true, '(unknown)'],
     [false, '(not_sent)'],
   ] as const) {
-    face.kv.gate = () => Promise.reject(new KvorumError('UNAVAILABLE', 'no leader', { mayHaveHappened }));
+    face.node.gate = () => Promise.reject(new KvorumError('UNAVAILABLE', 'no leader', { mayHaveHappened }));
     const { code, message, error } = await client.failure(KV, 'Set', { key: bytes('k') });
     assert.deepEqual([code, message], [14, `no leader ${suffix}`]);
     assert.deepEqual(error.details, { mayHaveHappened, leader: '127.0.0.1:2379' });
   }
-  face.kv.gate = () => Promise.reject(new Error('a bug'));
+  face.node.gate = () => Promise.reject(new Error('a bug'));
   const bug = await client.failure(KV, 'Set', { key: bytes('k') });
   assert.deepEqual([bug.code, bug.error.details.mayHaveHappened], [13, true]);
   assert.ok(!bug.message.includes('a bug'));
@@ -173,7 +173,7 @@ test('UNAVAILABLE says whether a write may have happened, and who leads', async 
 test('the service gets no more time than a call has left', async (t) => {
   const { client, face } = await startForeign(t);
   const times: (number | undefined)[] = [];
-  face.kv.gate = (_operation, options) => {
+  face.node.gate = (_operation, options) => {
     times.push(options.timeoutMs);
     return undefined;
   };
@@ -183,7 +183,7 @@ test('the service gets no more time than a call has left', async (t) => {
   const [short = 0, long, none] = times;
   assert.ok(short > 1 && short <= 2_000);
   assert.deepEqual([long, none], [60_000, undefined]);
-  face.kv.gate = () => new Promise<void>(() => undefined);
+  face.node.gate = () => new Promise<void>(() => undefined);
   assert.equal((await client.failure(KV, 'Set', { key: bytes('k') }, { deadlineMs: 50 })).code, 4);
 });
 
@@ -246,7 +246,7 @@ test('close asks clients to reconnect elsewhere, finishes running calls, and acc
   t.after(() => client.close());
   let release: (() => void) | undefined;
   const entered = new Promise<void>((resolve) => {
-    face.kv.gate = () => {
+    face.node.gate = () => {
       resolve();
       return new Promise((done) => {
         release = () => done(undefined);

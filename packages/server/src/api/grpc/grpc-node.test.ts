@@ -246,7 +246,7 @@ test('a connection can have watchesPerConnectionMax watches and not one more; ot
   const { node } = await start(t);
   const face = await startTestFace(t);
   const connections = new Set<object | undefined>();
-  face.kv.watch = (options) => {
+  face.node.watch = (options) => {
     connections.add(options?.connection);
     return node.kv.watch(options);
   };

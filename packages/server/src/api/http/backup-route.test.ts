@@ -7,9 +7,9 @@ const chunks = [1, 2, 3].map((byte) => new Uint8Array(100_000).fill(byte));
 
 test('a backup is streamed with its revision and an estimated size', async (t) => {
   const face = await startTestFace(t);
-  face.kv.backupChunks = chunks;
+  face.node.backupChunks = chunks;
   const asked: unknown[] = [];
-  face.kv.gate = (operation, options) => {
+  face.node.gate = (operation, options) => {
     if (operation === 'backup') asked.push(options);
     return undefined;
   };
@@ -24,34 +24,34 @@ test('a backup is streamed with its revision and an estimated size', async (t) =
     { consistency: 'linearizable', timeoutMs: 700 },
     { consistency: 'serializable', timeoutMs: undefined },
   ]);
-  assert.equal(face.kv.openBackups, 0);
+  assert.equal(face.node.openBackups, 0);
 });
 
 test('a backup that fails early has its own status, one that fails late is truncated', async (t) => {
   const face = await startTestFace(t);
-  face.kv.backupChunks = chunks;
-  face.kv.gate = (operation) => {
+  face.node.backupChunks = chunks;
+  face.node.gate = (operation) => {
     if (operation === 'backup') throw new KvorumError('TOO_MANY_REQUESTS', 'one at a time');
     return undefined;
   };
   assert.equal((await face.call('GET', '/backup')).status, 429);
   let passed = 0;
-  face.kv.gate = (operation) => {
+  face.node.gate = (operation) => {
     if (operation === 'chunk' && (passed += 1) === 3) throw new Error('too slow');
     return undefined;
   };
   await assert.rejects(face.call('GET', '/backup'), { code: 'ECONNRESET' });
-  assert.equal(face.kv.openBackups, 0);
+  assert.equal(face.node.openBackups, 0);
 });
 
 test('a disconnected client ends its backup', async (t) => {
   const face = await startTestFace(t);
-  face.kv.backupChunks = Array.from({ length: 1000 }, () => new Uint8Array(256 * 1024));
+  face.node.backupChunks = Array.from({ length: 1000 }, () => new Uint8Array(256 * 1024));
   const socket = await face.open();
   socket.write('GET /backup HTTP/1.1\r\nHost: x\r\n\r\n');
   await new Promise((resolve) => socket.once('data', resolve));
   socket.destroy();
-  while (face.kv.openBackups > 0) await new Promise((resolve) => setImmediate(resolve));
+  while (face.node.openBackups > 0) await new Promise((resolve) => setImmediate(resolve));
 });
 
 test('invalid methods, parameters and keyspaces are refused', async (t) => {

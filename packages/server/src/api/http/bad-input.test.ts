@@ -188,7 +188,7 @@ test('each invalid request gets an error with its field and what is allowed', as
     assert.match(String(answer.error['message']), row.says, where);
     if (row.status === 405) assert.ok(answer.headers.allow, where);
   }
-  assert.equal(face.kv.revision, 1, 'nothing was written');
+  assert.equal(await face.node.revision(), 1, 'nothing was written');
 });
 
 test('a key of 65,536 bytes is accepted in any encoding, one of 65,537 is refused', async (t) => {
@@ -230,7 +230,7 @@ test('key and value of 1.5 MiB together are accepted, one byte more is refused',
   assert.equal(answer.error['code'], 'REQUEST_TOO_LARGE');
   assert.equal(answer.error['mayHaveHappened'], false);
   assert.match(String(answer.error['allowed']), /1572864 bytes/);
-  assert.equal(face.kv.revision, 2);
+  assert.equal(await face.node.revision(), 2);
 });
 
 test('a chunked value up to 1.5 MiB with its key is accepted, one byte more is refused while it arrives', async (t) => {
@@ -243,7 +243,7 @@ test('a chunked value up to 1.5 MiB with its key is accepted, one byte more is r
   const over = await face.raw(`${head}${chunk(1_000_000)}${chunk(requestBytesMax - 1_000_000)}`);
   assert.match(over, /^HTTP\/1.1 413 /);
   assert.match(over, /REQUEST_TOO_LARGE/);
-  assert.equal(face.kv.revision, 2);
+  assert.equal(await face.node.revision(), 2);
 });
 
 test('a value announced as too large is refused before any of it is sent', async (t) => {
@@ -289,7 +289,7 @@ test('a missing Host and an unknown Expect return errors in the usual form', asy
     assert.ok(answer.includes(`"field":"${field}"`), answer);
     assert.match(answer, /"code":"INVALID_ARGUMENT"/);
   }
-  assert.equal(face.kv.revision, 1, 'nothing was written');
+  assert.equal(await face.node.revision(), 1, 'nothing was written');
   assert.match(await face.raw('GET /livez HTTP/1.0\r\n\r\n'), /^HTTP\/1.1 200 /);
 });
 

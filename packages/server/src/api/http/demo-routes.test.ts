@@ -52,13 +52,14 @@ test('demo routes change nothing by other methods, and describe failures in word
     assert.equal(answer.status, 405);
     assert.equal(answer.headers.allow, 'GET');
   }
-  assert.equal((await face.kv.get(Buffer.from('a'))).kv, undefined);
-  face.kv.gate = () => Promise.reject(new KvorumError('UNAVAILABLE', 'no leader is known', { mayHaveHappened: false }));
+  assert.equal((await face.node.kv.get(Buffer.from('a'))).kv, undefined);
+  face.node.gate = () =>
+    Promise.reject(new KvorumError('UNAVAILABLE', 'no leader is known', { mayHaveHappened: false }));
   const answer = await face.call('GET', '/Set/a/b');
   assert.equal(answer.status, 503);
   assert.equal(answer.text, 'no leader is known\nThe write did not happen\n');
   for (const error of [new KvorumError('TIMEOUT', 'late', { mayHaveHappened: true }), new Error('a defect')]) {
-    face.kv.gate = () => Promise.reject(error);
+    face.node.gate = () => Promise.reject(error);
     const unclear = await face.call('GET', '/Delete/a');
     assert.match(unclear.text, /^[^\n]+\nThe write may have happened: read the key before trying again\n$/);
   }

@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { KvorumError } from '@kvorum/protocol';
 import { PIPELINED_REQUESTS_MAX } from './limits.js';
 import { completeHttpOptions, httpOptionRanges, type HttpNumericOption } from './options.js';
-import { readToEnd, readUntil, startTestFace, TestFace } from './testing/test-face.js';
+import { createTestFace, readToEnd, readUntil, startTestFace } from './testing/test-face.js';
 
 /** A promise with the function that resolves it. */
 function hold(): { readonly promise: Promise<void>; readonly release: () => void } {
@@ -53,7 +53,7 @@ test('each numeric option outside its range is refused, with option, value and r
 
 test('a port in use is reported with its number and option', async (t) => {
   const first = await startTestFace(t);
-  const second = new TestFace({ port: first.port });
+  const second = await createTestFace(t, { port: first.port });
   await assert.rejects(second.start(), (error) => {
     assert.ok(error instanceof KvorumError);
     assert.equal(error.details.field, 'port');
@@ -61,7 +61,7 @@ test('a port in use is reported with its number and option', async (t) => {
     return true;
   });
   await second.face.close();
-  const elsewhere = new TestFace({ host: '192.0.2.1' });
+  const elsewhere = await createTestFace(t, { host: '192.0.2.1' });
   await assert.rejects(elsewhere.start(), /cannot listen on 192\.0\.2\.1/);
 });
 
@@ -82,7 +82,7 @@ test('more than 256 pipelined requests behind a waiting one end the connection',
   const face = await startTestFace(t);
   const gate = hold();
   let reads = 0;
-  face.kv.gate = () => {
+  face.node.gate = () => {
     reads += 1;
     return gate.promise;
   };
@@ -114,14 +114,14 @@ test('a client that disconnects within its body has written nothing', async (t) 
   await until(() => face.metrics.http.openRequests === 1);
   socket.destroy();
   await until(() => face.metrics.http.openRequests === 0);
-  assert.equal(face.kv.revision, 1);
+  assert.equal(await face.node.revision(), 1);
   assert.equal(face.metrics.http.routes.put.answers[0], 1);
 });
 
 test('a client that disconnects while its request waits is counted, and its request dropped', async (t) => {
   const face = await startTestFace(t);
   const gate = hold();
-  face.kv.gate = () => gate.promise;
+  face.node.gate = () => gate.promise;
   const socket = await face.open();
   socket.write('GET /kv/a HTTP/1.1\r\nHost: x\r\n\r\n');
   await until(() => face.metrics.http.openRequests === 1);
@@ -154,13 +154,13 @@ test('headers or a body that arrive too slowly return 408', async (t) => {
   assert.match(slowHeader, /^HTTP\/1.1 408 [\s\S]*REQUEST_TOO_SLOW/);
   const slowBody = await face.raw('PUT /kv/a HTTP/1.1\r\nHost: x\r\nContent-Length: 5\r\n\r\nab');
   assert.match(slowBody, /^HTTP\/1.1 408 [\s\S]*REQUEST_TOO_SLOW/);
-  assert.equal(face.kv.revision, 1);
+  assert.equal(await face.node.revision(), 1);
 });
 
 test('invalid bytes behind a waiting request are never taken for its response', async (t) => {
   const face = await startTestFace(t);
   const gate = hold();
-  face.kv.gate = () => gate.promise;
+  face.node.gate = () => gate.promise;
   const answer = await face.raw('GET /kv/a HTTP/1.1\r\nHost: x\r\n\r\nnonsense\r\n\r\n');
   assert.equal(answer, '');
   gate.release();
@@ -177,11 +177,10 @@ test('a reset connection does not affect others', async (t) => {
   assert.equal((await face.call('GET', '/livez')).status, 200);
 });
 
-test('close finishes running requests, closes idle connections, and accepts no new ones', async () => {
-  const face = new TestFace({});
-  await face.start();
+test('close finishes running requests, closes idle connections, and accepts no new ones', async (t) => {
+  const face = await startTestFace(t);
   const gate = hold();
-  face.kv.gate = () => gate.promise;
+  face.node.gate = () => gate.promise;
   const idle = await face.open();
   const idleClosed = closed(idle);
   const running = face.call('PUT', '/kv/a', { body: 'v' });
@@ -198,11 +197,10 @@ test('close finishes running requests, closes idle connections, and accepts no n
   await until(() => face.metrics.http.openConnections === 0);
 });
 
-test('close ends what still runs after the drain time', async () => {
-  const face = new TestFace({ drainTimeoutMs: 20 });
-  await face.start();
+test('close ends what still runs after the drain time', async (t) => {
+  const face = await startTestFace(t, { drainTimeoutMs: 20 });
   const gate = hold();
-  face.kv.gate = () => gate.promise;
+  face.node.gate = () => gate.promise;
   const socket = await face.open();
   const answer = readToEnd(socket);
   socket.write('GET /kv/a HTTP/1.1\r\nHost: x\r\n\r\n');

@@ -51,7 +51,7 @@ const apart = new Set([':status', 'connection', 'date', 'keep-alive', 'transfer-
 
 test('every route returns the same over HTTP/2 as over HTTP/1.1', async (t) => {
   const [one, two] = [await startTestFace(t), await startTestFace(t)];
-  for (const { kv } of [one, two]) kv.backupChunks = [Buffer.alloc(300_000, 1), Buffer.alloc(300_000, 2)];
+  for (const { node } of [one, two]) node.backupChunks = [Buffer.alloc(300_000, 1), Buffer.alloc(300_000, 2)];
   const session = openSession(two.port);
   t.after(() => session.destroy());
   for (const [method, path, options] of requests) {
@@ -81,9 +81,9 @@ test('many requests share a connection without waiting for each other', async (t
   assert.ok((await Promise.all(puts)).every(({ status }) => status === 200));
   await callOn(session, 'PUT', '/kv/w', { body: 'seen' });
   while (!events.includes('"value":"seen"')) await once(watch, 'data');
-  assert.equal(face.kv.watches.open, 1);
+  assert.equal(face.node.openWatches, 1);
   watch.close(constants.NGHTTP2_CANCEL);
-  while (face.kv.watches.open > 0) await new Promise((resolve) => setImmediate(resolve));
+  while (face.node.openWatches > 0) await new Promise((resolve) => setImmediate(resolve));
   assert.equal((await callOn(session, 'GET', '/kv/w')).body.toString(), 'seen');
 });
 
@@ -91,9 +91,9 @@ test('an aborted response does not look complete, and an endless request is ende
   const face = await startTestFace(t, { headersTimeoutMs: 100, receiveTimeoutMs: 200 });
   const session = openSession(face.port);
   t.after(() => session.destroy());
-  face.kv.backupChunks = [1, 2, 3].map((byte) => new Uint8Array(100_000).fill(byte));
+  face.node.backupChunks = [1, 2, 3].map((byte) => new Uint8Array(100_000).fill(byte));
   let passed = 0;
-  face.kv.gate = (operation) => {
+  face.node.gate = (operation) => {
     if (operation === 'chunk' && (passed += 1) === 3) throw new KvorumError('UNAVAILABLE', 'gone');
     return undefined;
   };

@@ -71,7 +71,7 @@ test('the options revision, serializable and timeout reach the service', async (
   await face.call('PUT', '/kv/a', { body: 'old' });
   await face.call('PUT', '/kv/a', { body: 'new' });
   assert.equal((await face.call('GET', '/kv/a?revision=2')).text, 'old');
-  face.kv.gate = (_operation, options) => {
+  face.node.gate = (_operation, options) => {
     seen.push(options);
     return undefined;
   };
@@ -183,14 +183,10 @@ test('a write whose precondition needs a read never overwrites a newer value, an
   const face = await startTestFace(t);
   await face.call('PUT', '/kv/a', { body: 'first' });
   let others = 2;
-  face.kv.gate = (operation) => {
+  face.node.gate = (operation) => {
     if (operation !== 'put' || others === 0) return undefined;
     others -= 1;
-    const { gate } = face.kv;
-    face.kv.gate = () => undefined;
-    const written = face.kv.put(Buffer.from('a'), Buffer.from('of another'));
-    face.kv.gate = gate;
-    return written.then(() => undefined);
+    return face.node.kv.put(Buffer.from('a'), Buffer.from('of another')).then(() => undefined);
   };
   const put = (timeoutMs: number) =>
     face.call('PUT', `/kv/a?timeout=${timeoutMs}`, { body: 'mine', headers: { 'If-Match': '*' } });
@@ -224,10 +220,10 @@ test('the key is every byte between /kv/ and ?, without normalising', async (t) 
       `PUT ${target} HTTP/1.1\r\nHost: x\r\nConnection: close\r\nContent-Length: 1\r\n\r\nv`,
     );
     assert.match(answer, /^HTTP\/1.1 200 /, target);
-    const { kv } = await face.kv.get(Buffer.from(key, 'latin1'));
+    const { kv } = await face.node.kv.get(Buffer.from(key, 'latin1'));
     assert.ok(kv !== undefined, `${target} did not write ${JSON.stringify(key)}`);
   }
-  const listed = await face.kv.count();
+  const listed = await face.node.kv.count();
   assert.equal(listed.count, new Set(sameKey.map(([, key]) => key)).size);
 });
 
@@ -245,7 +241,7 @@ test('a key of any bytes can be written and read', async (t) => {
       const hex = Buffer.from(key).toString('hex');
       const escaped = (isUpper ? hex.toUpperCase() : hex).replaceAll(/../g, '%$&');
       assert.equal((await face.call('PUT', `/kv/${escaped}`, { body: value })).status, 200);
-      assert.deepEqual(Buffer.from((await face.kv.get(key)).kv?.value ?? []), Buffer.from(value));
+      assert.deepEqual(Buffer.from((await face.node.kv.get(key)).kv?.value ?? []), Buffer.from(value));
       const got = await face.call('GET', `/kv/${escaped}`);
       assert.deepEqual(got.body, Buffer.from(value));
     }),
@@ -289,7 +285,7 @@ test('an error of the service keeps its code, status and information about the w
     [new KvorumError('TOO_MANY_REQUESTS', 'busy', { mayHaveHappened: false }), 429, false],
   ] as const;
   for (const [error, status, mayHaveHappened] of rows) {
-    face.kv.gate = () => Promise.reject(error);
+    face.node.gate = () => Promise.reject(error);
     const answer = await face.call('PUT', '/kv/a', { body: 'v' });
     assert.equal(answer.status, status);
     assert.deepEqual(answer.error, { code: error.code, message: error.message, mayHaveHappened });
@@ -298,7 +294,7 @@ test('an error of the service keeps its code, status and information about the w
 
 test('an unexpected error returns INTERNAL without details, may have happened, and is logged', async (t) => {
   const face = await startTestFace(t);
-  face.kv.gate = () => Promise.reject(new TypeError('secret detail'));
+  face.node.gate = () => Promise.reject(new TypeError('secret detail'));
   const answer = await face.call('PUT', '/kv/a', { body: 'v' });
   assert.equal(answer.status, 500);
   assert.equal(answer.error['code'], 'INTERNAL');

@@ -6,7 +6,8 @@ import { decodeCursor, encodeCursor } from './cursor.js';
 import { readToEnd, startTestFace, type TestFace } from './testing/test-face.js';
 
 async function fill(face: TestFace, names: readonly string[]): Promise<void> {
-  for (const name of names) await face.kv.put(Buffer.from(name, 'latin1'), Buffer.from(`value of ${name}`, 'latin1'));
+  for (const name of names)
+    await face.node.kv.put(Buffer.from(name, 'latin1'), Buffer.from(`value of ${name}`, 'latin1'));
 }
 
 test('a list has one JSON line per key, in order, at one revision', async (t) => {
@@ -28,8 +29,8 @@ test('a list has one JSON line per key, in order, at one revision', async (t) =>
 
 test('keys and values that are not UTF-8 are base64; text is unchanged', async (t) => {
   const face = await startTestFace(t);
-  await face.kv.put(Buffer.from([0xff, 0x00]), Buffer.from('\ufeff"\\\u2028é\u0000'));
-  await face.kv.put(Buffer.from('é'), Buffer.from([0xc3]));
+  await face.node.kv.put(Buffer.from([0xff, 0x00]), Buffer.from('\ufeff"\\\u2028é\u0000'));
+  await face.node.kv.put(Buffer.from('é'), Buffer.from([0xc3]));
   const lines = (await face.call('GET', '/kv/')).text
     .trim()
     .split('\n')
@@ -66,8 +67,8 @@ test('pages by cursor continue at the revision of the first page', async (t) => 
     }
     assert.equal(cursor !== undefined, page < 2, 'only a cut page ends with a cursor');
     query = `prefix=k&limit=2&cursor=${cursor}`;
-    await face.kv.delete(Buffer.from('k5'));
-    await face.kv.put(Buffer.from('k9'), Buffer.from('later'));
+    await face.node.kv.delete(Buffer.from('k5'));
+    await face.node.kv.put(Buffer.from('k9'), Buffer.from('later'));
   }
   assert.deepEqual(seen, ['k1', 'k2', 'k3', 'k4', 'k5']);
 });
@@ -119,7 +120,7 @@ test('a failure before the first row has its own status', async (t) => {
   const face = await startTestFace(t);
   await fill(face, ['a', 'b']);
   const cursor = encodeCursor({ revision: 2, key: Buffer.from('a') });
-  await face.kv.compact(3);
+  await face.node.kv.compact(3);
   const answer = await face.call('GET', `/kv/?cursor=${cursor}`);
   assert.equal(answer.status, 410);
   assert.equal(answer.error['code'], 'COMPACTED');
@@ -127,10 +128,10 @@ test('a failure before the first row has its own status', async (t) => {
 
 test('a failure in the middle ends with an error line and an incomplete response', async (t) => {
   const face = await startTestFace(t);
-  face.kv.pageRows = 1;
+  face.node.pageRows = 1;
   await fill(face, ['a', 'b', 'c']);
   let pages = 0;
-  face.kv.gate = (operation) => {
+  face.node.gate = (operation) => {
     if (operation !== 'page') return undefined;
     pages += 1;
     return pages < 3 ? undefined : Promise.reject(new KvorumError('UNAVAILABLE', 'the node is stopping'));
@@ -142,16 +143,15 @@ test('a failure in the middle ends with an error line and an incomplete response
   assert.ok(!answer.endsWith('0\r\n\r\n'), 'the chunked body must not look complete');
   pages = 0;
   await assert.rejects(face.call('GET', '/kv/'), 'a client that checks sees the break');
-  assert.equal(face.kv.openListings, 0);
+  assert.equal(face.node.openListings, 0);
 });
 
 test('a reader that stops reading a list of 200 MB costs a few pages, which are released when it disconnects', async (t) => {
   const face = await startTestFace(t);
-  face.kv.pageRows = 4;
   const value = Buffer.alloc(100_000, 'v');
-  for (let key = 0; key < 2000; key += 1) await face.kv.put(Buffer.from(`k${key}`), value);
+  for (let key = 0; key < 2000; key += 1) await face.node.kv.put(Buffer.from(`k${key}`), value);
   let pages = 0;
-  face.kv.gate = (operation) => {
+  face.node.gate = (operation) => {
     if (operation === 'page') pages += 1;
     return undefined;
   };
@@ -165,19 +165,19 @@ test('a reader that stops reading a list of 200 MB costs a few pages, which are 
     await face.call('GET', '/livez');
     for (let turn = 0; turn < 50; turn += 1) await new Promise((resolve) => setImmediate(resolve));
   }
-  assert.ok(pages < 250, `${pages} of 500 pages were made for a reader that reads nothing`);
-  assert.equal(face.kv.openListings, 1);
+  assert.ok(pages < 250, `${pages} pages of at most three rows were made for a reader that reads nothing`);
+  assert.equal(face.node.openListings, 1);
   const closed = readToEnd(socket);
   socket.destroy();
   await closed;
-  while (face.kv.openListings > 0) await new Promise((resolve) => setImmediate(resolve));
+  while (face.node.openListings > 0) await new Promise((resolve) => setImmediate(resolve));
 });
 
 test('a long list lets other requests run', async (t) => {
   const face = await startTestFace(t);
-  face.kv.pageRows = 10;
+  face.node.pageRows = 10;
   const value = Buffer.alloc(10_000, 'v');
-  for (let key = 0; key < 3000; key += 1) await face.kv.put(Buffer.from(`k${key}`), value);
+  for (let key = 0; key < 3000; key += 1) await face.node.kv.put(Buffer.from(`k${key}`), value);
   let isDone = false;
   const list = face.call('GET', '/kv/').then((answer) => {
     isDone = true;

@@ -29,15 +29,15 @@ function bodyOf(answer: string): string {
 
 test('a watch of a key, byte for byte', async (t) => {
   const face = await startTestFace(t);
-  await face.kv.put(bytes('a'), bytes('1'));
+  await face.node.kv.put(bytes('a'), bytes('1'));
   const socket = await face.open();
   const answer = readUntil(socket, (text) => text.includes('id: 6\n') && text.endsWith('\n\n\r\n'));
   socket.write('GET /kv/a?watch HTTP/1.1\r\nHost: x\r\n\r\n');
-  await until(() => face.kv.watches.open === 1);
-  await face.kv.put(bytes('a'), bytes('zwölf'));
-  await face.kv.put(bytes('b'), bytes('other'));
-  await face.kv.put(bytes('a'), Uint8Array.of(0xff));
-  await face.kv.delete(bytes('a'));
+  await until(() => face.node.openWatches === 1);
+  await face.node.kv.put(bytes('a'), bytes('zwölf'));
+  await face.node.kv.put(bytes('b'), bytes('other'));
+  await face.node.kv.put(bytes('a'), Uint8Array.of(0xff));
+  await face.node.kv.delete(bytes('a'));
   const text = Buffer.from(await answer, 'latin1').toString('utf8');
   socket.destroy();
   const head = text.slice(0, text.indexOf('\r\n\r\n')).replace(/\r\nDate: [^\r]*/, '');
@@ -70,7 +70,7 @@ test('a watch of a prefix starts at a given revision and reports previous values
     ['n/a', '3'],
     ['n/b', '4'],
   ] as const)
-    await face.kv.put(bytes(key), bytes(value));
+    await face.node.kv.put(bytes(key), bytes(value));
   const source = new TestEventSource(face.port, '/kv/?prefix=n/&watch&from=4&prev');
   await source.until(() => source.events.length === 2);
   assert.deepEqual(source.events, ['put n/a=3@4', 'put n/b=4@5']);
@@ -83,7 +83,7 @@ test('a watch of a prefix starts at a given revision and reports previous values
     /"prev":\{"value":"1","modRevision":2,"createRevision":2,"version":1\}\}$/,
   );
   source.drop();
-  await until(() => face.kv.watches.open === 0);
+  await until(() => face.node.openWatches === 0);
 });
 
 test('an EventSource that loses its connection repeatedly sees each event once and in order', async (t) => {
@@ -95,7 +95,7 @@ test('an EventSource that loses its connection repeatedly sees each event once a
     // Dropped with events in flight, without new ones, and while it is disconnected.
     if (round % 4 !== 3) source.drop();
     for (let write = 0; write <= round % 3; write += 1) {
-      const { revision } = await face.kv.put(bytes(`k${round}`), bytes(`${write}`));
+      const { revision } = await face.node.kv.put(bytes(`k${round}`), bytes(`${write}`));
       wanted.push(`put k${round}=${write}@${revision}`);
     }
     if (round % 4 === 3) source.drop();
@@ -115,15 +115,16 @@ test('if the connection is lost within a revision of several events, the watch r
   const script = new ScriptedWatch((asked) =>
     asked === 0 ? { revision: 5, events: events.slice(0, 2), isFragment: true } : undefined,
   );
-  face.kv.watch = script.watch;
+  face.node.watch = script.watch;
   const source = new TestEventSource(face.port, '/kv/?watch');
   await source.until(() => source.events.length === 2);
   source.drop();
   await source.until(() => source.state === 'connecting');
   assert.equal(source.messages.at(-1)?.lastEventId, '6.2');
   const rest = new ScriptedWatch((asked) => (asked === 0 ? { revision: 7, events, isFragment: false } : undefined));
-  face.kv.watch = rest.watch;
-  face.kv.count = () => Promise.resolve({ count: 4, revision: 7 });
+  face.node.watch = rest.watch;
+  // A watch resumes only at a revision that the node has.
+  while ((await face.node.revision()) < 7) await face.node.kv.put(bytes('other'), bytes(''));
   source.reconnect();
   await source.until(() => source.events.length === 4);
   assert.deepEqual(source.events, ['put a=1@6', 'put b=2@6', 'put c=3@6', 'put d=4@7']);
@@ -145,7 +146,7 @@ async function pausedReader(
     events: [putEvent('k', value, asked + 6)],
     isFragment: false,
   }));
-  face.kv.watch = script.watch;
+  face.node.watch = script.watch;
   const source = new TestEventSource(face.port, '/kv/k?watch');
   await source.until(() => source.messages.length > 1);
   source.pause();
@@ -179,7 +180,7 @@ test('a client that disconnects, before or after its watch has started, leaves n
   const held = new Promise<void>((resolve) => {
     release = resolve;
   });
-  face.kv.gate = (operation) => (operation === 'watch' ? held : undefined);
+  face.node.gate = (operation) => (operation === 'watch' ? held : undefined);
   const early = new TestEventSource(face.port, '/kv/?watch');
   await until(() => face.metrics.http.openRequests === 1);
   early.drop();
@@ -187,9 +188,9 @@ test('a client that disconnects, before or after its watch has started, leaves n
   release();
   const late = new TestEventSource(face.port, '/kv/?watch');
   await late.until(() => late.state === 'open');
-  assert.equal(face.kv.watches.open, 1);
+  assert.equal(face.node.openWatches, 1);
   late.drop();
-  await until(() => face.kv.watches.open === 0);
+  await until(() => face.node.openWatches === 0);
   assert.equal(face.metrics.http.routes.watch.answers[0], 2);
   assert.deepEqual(face.logged, []);
 });
@@ -202,7 +203,7 @@ test('a compaction past a running watch ends it with the compact revision, and a
       ? { revision: 6, events: [putEvent('k', 'v', 6)], isFragment: false }
       : new KvorumError('COMPACTED', 'events before revision 9 have been compacted', details),
   );
-  face.kv.watch = script.watch;
+  face.node.watch = script.watch;
   const source = new TestEventSource(face.port, '/kv/k?watch&from=5');
   await source.until(() => source.types.includes('compacted') && source.state === 'connecting');
   assert.deepEqual(source.types, ['progress', 'put', 'compacted']);
@@ -222,8 +223,8 @@ test('a compaction past a running watch ends it with the compact revision, and a
 
 test('a watch from before the compaction returns 410, or an event for an EventSource', async (t) => {
   const face = await startTestFace(t);
-  for (const value of ['1', '2', '3']) await face.kv.put(bytes('k'), bytes(value));
-  await face.kv.compact(4);
+  for (const value of ['1', '2', '3']) await face.node.kv.put(bytes('k'), bytes(value));
+  await face.node.kv.compact(4);
   const answer = await face.call('GET', '/kv/k?watch&from=3');
   assert.equal(answer.status, 410);
   assert.deepEqual(answer.error, {
@@ -282,7 +283,7 @@ test('a watch without a reader delays a stop by a second at most', async (t) => 
 
 test('a node that stops while a watch is being opened refuses it at once', async (t) => {
   const face = await startTestFace(t);
-  face.kv.gate = () => new Promise(() => undefined);
+  face.node.gate = () => new Promise(() => undefined);
   const answer = face.call('GET', '/kv/?watch');
   const source = new TestEventSource(face.port, '/kv/?watch');
   await until(() => face.metrics.http.openRequests === 2);
@@ -304,7 +305,7 @@ test('a watch above watchStreamsMax is refused; when another one ends, there is 
   await told.until(() => told.types.length === 1 && told.state === 'connecting');
   assert.deepEqual(told.types, ['failure']);
   sources[0]?.drop();
-  await until(() => face.kv.watches.open === 1);
+  await until(() => face.node.openWatches === 1);
   told.reconnect();
   await told.until(() => told.types.includes('progress'));
   for (const source of [...sources, told]) source.drop();
@@ -313,7 +314,7 @@ test('a watch above watchStreamsMax is refused; when another one ends, there is 
 test('a watch counts for its connection', async (t) => {
   const face = await startTestFace(t);
   const script = new ScriptedWatch(() => undefined);
-  face.kv.watch = script.watch;
+  face.node.watch = script.watch;
   const sources = [new TestEventSource(face.port, '/kv/?watch'), new TestEventSource(face.port, '/kv/?watch')];
   for (const source of sources) await source.until(() => source.types.length === 1);
   const [first, second] = script.opened.map(({ connection }) => connection);
@@ -332,7 +333,7 @@ test('a silent watch gets a comment at every second heartbeat, an active one lat
   face.beat(WATCH_HEARTBEAT_MS);
   assert.equal(await beaten, '3\r\n:\n\n\r\n');
   const told = readUntil(socket, (text) => text.includes('event: put'));
-  await face.kv.put(bytes('a'), bytes('1'));
+  await face.node.kv.put(bytes('a'), bytes('1'));
   await told;
   const again = readUntil(socket, (text) => text.includes(':\n\n'));
   face.beat(WATCH_HEARTBEAT_MS);
@@ -361,5 +362,5 @@ test('an invalid watch request is refused before the watch starts', async (t) =>
   assert.deepEqual([long.status, long.error['field']], [414, 'prefix']);
   const head = await face.call('HEAD', '/kv/a?watch');
   assert.deepEqual([head.status, head.headers.allow], [405, 'GET']);
-  assert.equal(face.kv.watches.open, 0);
+  assert.equal(face.node.openWatches, 0);
 });

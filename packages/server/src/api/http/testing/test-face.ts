@@ -1,4 +1,4 @@
-/** A running HTTP server over fakes, and clients that send exactly the given bytes. */
+/** A running HTTP server over a node in memory and a fake cluster, and clients that send exactly the given bytes. */
 import { Buffer } from 'node:buffer';
 import { type IncomingHttpHeaders, request } from 'node:http';
 import { connect, type Socket } from 'node:net';
@@ -10,7 +10,7 @@ import type { Clock, Log } from '../../../env/env.js';
 import type { NodeRunner } from '../../../membership/node-runner.js';
 import { FakeClusterService } from '../../../membership/testing/fake-cluster-service.js';
 import { FakeNodeInfo } from '../../../service/testing/fake-node-info.js';
-import { MemoryKvService } from '../../../service/testing/memory-kv-service.js';
+import { type GatedNode, startGatedNode } from '../../../service/testing/gated-node.js';
 import { type ClientPort, createClientPort } from '../../client-port.js';
 import type { HttpFaceOptions } from '../options.js';
 
@@ -29,7 +29,7 @@ export interface CallOptions {
 }
 
 export class TestFace {
-  readonly kv = new MemoryKvService();
+  readonly node: GatedNode;
   readonly info = new FakeNodeInfo();
   readonly cluster = new FakeClusterService();
   readonly metrics: NodeMetrics = createNodeMetrics();
@@ -39,8 +39,10 @@ export class TestFace {
   /** Interval callbacks, by interval. */
   readonly #intervals = new Map<number, Set<() => void>>();
 
-  constructor(options: HttpFaceOptions, runner?: NodeRunner) {
-    const { kv, info, cluster, metrics } = this;
+  constructor(node: GatedNode, options: HttpFaceOptions, runner?: NodeRunner) {
+    this.node = node;
+    const kv = node.gated;
+    const { info, cluster, metrics } = this;
     const clock = this.#withIntervals(createRealEnv({ log: silentLog }).clock);
     const log: Log = { ...silentLog, error: (message) => this.logged.push(message) };
     this.face = createClientPort({ kv, info, cluster, runner, clock, log, metrics }, { port: 0, ...options });
@@ -117,15 +119,29 @@ export class TestFace {
   }
 }
 
+/** A server that is not started yet, and closes with the test. */
+export async function createTestFace(
+  t: TestContext,
+  options: HttpFaceOptions = {},
+  runner?: NodeRunner,
+): Promise<TestFace> {
+  const node = await startGatedNode();
+  const face = new TestFace(node, options, runner);
+  t.after(async () => {
+    await face.face.close();
+    await node.close();
+  });
+  return face;
+}
+
 /** A started server that closes with the test. */
 export async function startTestFace(
   t: TestContext,
   options: HttpFaceOptions = {},
   runner?: NodeRunner,
 ): Promise<TestFace> {
-  const face = new TestFace(options, runner);
+  const face = await createTestFace(t, options, runner);
   await face.start();
-  t.after(() => face.face.close());
   return face;
 }
 
