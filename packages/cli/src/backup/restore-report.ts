@@ -1,7 +1,7 @@
 /** What `kvorum restore` prints: what it did, and the next step for the set-up that its options describe. */
 import type { RestoredNode } from '@kvorum/server';
-import { describeSetting } from '../config/setting-rows.js';
-import { type Settings, settingNames } from '../config/settings.js';
+import { describeSetting, settingNames } from '../config/setting-rows.js';
+import type { Settings } from '../config/settings.js';
 import { shellWord } from '@kvorum/server/options/shell-word.js';
 
 export interface RestoreContext {

@@ -6,7 +6,7 @@ import { backupBytes, readBackupFile } from '../backup/backup-file.js';
 import { reportRestore } from '../backup/restore-report.js';
 import { type Progress, showBytes, showProgress } from '../progress.js';
 import { requireConfig } from '../config/read-config.js';
-import { type SettingName, settingNames } from '../config/settings.js';
+import { type SettingName, settingNames } from '../config/setting-rows.js';
 import { printJson, printLine, printLines } from '../output.js';
 import type { Terminal } from '../terminal.js';
 import { addSettingFlags } from './setting-flags.js';

@@ -1,8 +1,8 @@
 /** `kvorum serve`, `kvorum join` and `kvorum dev`: run a node in this process. */
 import { Command, Option } from 'commander';
-import { processNames } from '../config/process-options.js';
 import { requireConfig } from '../config/read-config.js';
-import { type Settings, settingNames } from '../config/settings.js';
+import { settingNames } from '../config/setting-rows.js';
+import type { Settings } from '../config/settings.js';
 import { exitCodesHelp } from '../exit-codes.js';
 import { createLog } from '../node/log.js';
 import type { RunningNode, StartNode } from '../node/node-face.js';
@@ -73,7 +73,7 @@ export function devCommand(deps: ServeDeps): Command {
     .description('Runs a cluster of one node in this process, with its data in .kvorum/dev.')
     .option('--memory', 'keep data only in memory (same as --storage memory)')
     .option('--json', 'same as --log-format json; the start message is JSON, too');
-  const names = ['clientAddress', 'peerAddress', 'dataDir', 'storage', 'demoRoutes', ...processNames] as const;
+  const names = ['clientAddress', 'peerAddress', 'dataDir', 'storage', 'demoRoutes', 'logLevel', 'logFormat'] as const;
   const { dataDir, peerAddress, logLevel } = devDefaults;
   addSettingFlags(command, names, { dataDir, peerAddress, logLevel });
   return command.addHelpText('after', DEV_HELP).action(async (flags: ServeFlags) => {

@@ -1,7 +1,6 @@
 /** Creates flags from the table of settings. */
 import { type Command, Option } from 'commander';
-import { describeSetting, settingRows } from '../config/setting-rows.js';
-import type { SettingName } from '../config/settings.js';
+import { describeSetting, settingRows, type SettingName } from '../config/setting-rows.js';
 
 /**
  * Adds a flag for each setting.

@@ -1,36 +1,23 @@
 /** Options for logging. They apply to the process, not to the node, but are set in the same way. */
-import { type OptionKind, oneOf } from '@kvorum/server/options/option-kinds.js';
+import { oneOf } from '@kvorum/server/options/option-kinds.js';
+import { option, type OptionValues } from '@kvorum/server/options/option-table.js';
 
-export const logLevels = ['trace', 'debug', 'info', 'warn', 'error', 'silent'] as const;
-export type LogLevelName = (typeof logLevels)[number];
-export type LogFormat = 'auto' | 'json' | 'pretty';
-
-export interface ProcessOptions {
-  readonly logLevel: LogLevelName;
-  readonly logFormat: LogFormat;
-}
-
-export type ProcessOptionName = keyof ProcessOptions;
-
-export interface ProcessOptionRow<T> {
-  readonly kind: OptionKind<T>;
-  readonly default: T;
-  readonly defaultWords?: string;
-  readonly description: string;
-}
-
-export const processTable: { readonly [Name in ProcessOptionName]: ProcessOptionRow<ProcessOptions[Name]> } = {
-  logLevel: {
-    kind: oneOf(logLevels, { warning: 'warn' }),
+export const processTable = {
+  logLevel: option({
+    group: 'Process',
+    kind: oneOf(['trace', 'debug', 'info', 'warn', 'error', 'silent'], { warning: 'warn' }),
     default: 'info',
     description: 'lowest level to log',
-  },
-  logFormat: {
+  }),
+  logFormat: option({
+    group: 'Process',
     kind: oneOf(['auto', 'json', 'pretty']),
     default: 'auto',
     defaultWords: 'auto: pretty on a terminal, else json',
     description: 'format of the log on stderr',
-  },
+  }),
 };
 
-export const processNames: readonly ProcessOptionName[] = ['logLevel', 'logFormat'];
+export type ProcessOptions = OptionValues<typeof processTable>;
+export type LogLevelName = ProcessOptions['logLevel'];
+export type LogFormat = ProcessOptions['logFormat'];

@@ -1,14 +1,17 @@
 /** Describes all settings for flags, help and docs. */
-import {
-  envOf,
-  flagOf,
-  isOptionName,
-  optionNames,
-  optionTable,
-  showDefault,
-} from '@kvorum/server/options/option-table.js';
-import { processNames, processTable } from './process-options.js';
-import type { SettingName } from './settings.js';
+import { envOf, flagOf, type OptionRow, optionTable } from '@kvorum/server/options/option-table.js';
+import { processTable } from './process-options.js';
+
+const settingTable = { ...optionTable, ...processTable };
+
+export type SettingName = keyof typeof settingTable;
+
+/** All settings in the order of the docs. */
+export const settingNames: readonly SettingName[] = Object.keys(settingTable).filter(isSettingName);
+
+export function isSettingName(name: string): name is SettingName {
+  return Object.hasOwn(settingTable, name);
+}
 
 export interface SettingRow {
   readonly name: SettingName;
@@ -24,26 +27,11 @@ export interface SettingRow {
 }
 
 export function describeSetting(name: SettingName): SettingRow {
-  if (isOptionName(name)) {
-    const { group, kind, description } = optionTable[name];
-    const { name: kindName, placeholder, allowed } = kind;
-    const names = { name, group, flag: kind.isSecret === true ? undefined : flagOf(name), variable: envOf(name) };
-    return { ...names, kind: kindName, placeholder, allowed, defaultWords: showDefault(name), description };
-  }
-  const { kind, description, defaultWords, default: value } = processTable[name];
-  const kebab = name.replaceAll(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`);
-  return {
-    name,
-    group: 'Process',
-    flag: `--${kebab}`,
-    variable: `KVORUM_${kebab.replaceAll('-', '_').toUpperCase()}`,
-    kind: kind.name,
-    placeholder: kind.placeholder,
-    allowed: kind.allowed,
-    defaultWords: defaultWords ?? value,
-    description,
-  };
+  const row: OptionRow<unknown> = settingTable[name];
+  const { group, kind, description, defaultWords = kind.show(row.default) } = row;
+  const { placeholder, allowed } = kind;
+  const flag = kind.isSecret === true ? undefined : flagOf(name);
+  return { name, group, flag, variable: envOf(name), kind: kind.name, placeholder, allowed, defaultWords, description };
 }
 
-/** All settings in the order of the docs. */
-export const settingRows: readonly SettingRow[] = [...optionNames, ...processNames].map(describeSetting);
+export const settingRows: readonly SettingRow[] = settingNames.map(describeSetting);

@@ -3,17 +3,15 @@
  * each value came from, and collects all problems.
  */
 import { closestName } from '@kvorum/server/options/closest-name.js';
-import type { OptionName, ResolvedNodeOptions } from '@kvorum/server/options/node-options.js';
-import { notAllowed, type OptionProblem, showGiven } from '@kvorum/server/options/option-error.js';
-import { isOptionName, optionNames, showOption } from '@kvorum/server/options/option-table.js';
-import { checkOptions } from '@kvorum/server/options/resolve-options.js';
+import type { ResolvedNodeOptions } from '@kvorum/server/options/node-options.js';
+import { type OptionProblem, showGiven } from '@kvorum/server/options/option-error.js';
+import { isOptionName, showOption } from '@kvorum/server/options/option-table.js';
+import { checkOptions, readOptions } from '@kvorum/server/options/resolve-options.js';
 import { tlsVariables } from '../client/tls-files.js';
-import { type ProcessOptionName, type ProcessOptions, processNames, processTable } from './process-options.js';
-import { describeSetting } from './setting-rows.js';
+import { type ProcessOptions, processTable } from './process-options.js';
+import { describeSetting, isSettingName, type SettingName, settingNames } from './setting-rows.js';
 import { readVariable, type Variables } from './variables.js';
 import type { FileContent } from './yaml-file.js';
-
-export type SettingName = OptionName | ProcessOptionName;
 
 /** Where a value came from. */
 export type Origin =
@@ -46,9 +44,6 @@ export interface Sources {
   readonly defaults?: Readonly<Partial<Record<SettingName, unknown>>> | undefined;
 }
 
-/** All settings in the order of the docs. */
-export const settingNames: readonly SettingName[] = [...optionNames, ...processNames];
-
 /** Merges and checks all sources. Never throws. */
 export function loadSettings(sources: Sources): SettingsCheck {
   const values: Record<string, unknown> = {};
@@ -58,11 +53,12 @@ export function loadSettings(sources: Sources): SettingsCheck {
     if (value !== undefined) values[name] = value;
     origins.set(name, origin);
   }
-  const problems = [...(sources.file?.content.problems ?? []), ...unknownKeys(sources)];
-  const processOptions = readProcess(values, origins, problems);
+  const ofProcess: OptionProblem[] = [];
+  const processOptions = readOptions(processTable, values, ofProcess);
   const nodeValues = Object.fromEntries(Object.entries(values).filter(([name]) => isOptionName(name)));
   const check = checkOptions(nodeValues);
-  problems.push(...check.problems.map((problem) => locate(origins, problem)));
+  const ofValues = [...ofProcess, ...check.problems].map((problem) => locate(origins, problem));
+  const problems = [...(sources.file?.content.problems ?? []), ...unknownKeys(sources), ...ofValues];
   const warnings = [...unknownVariables(sources.env), ...comments(sources.env)];
   if (check.options === undefined || problems.length > 0) return { settings: undefined, problems, warnings };
   const settings = { node: check.options, process: processOptions, origins };
@@ -71,8 +67,7 @@ export function loadSettings(sources: Sources): SettingsCheck {
 
 /** The message of a problem, after the flag, variable or line with the wrong value. */
 export function locate(origins: Settings['origins'], { option, message, reason = message }: OptionProblem): string {
-  const name = settingNames.find((each) => each === option);
-  const origin = name && origins.get(name);
+  const origin = isSettingName(option) ? origins.get(option) : undefined;
   // A flag or a variable names the option already.
   const isNamed = origin?.source === 'flag' || origin?.source === 'env';
   return `${where(origin)}${isNamed ? reason : message}`;
@@ -108,23 +103,6 @@ function pick(name: SettingName, { flags, env, file, defaults }: Sources): [unkn
   return [defaults?.[name], { source: 'default' }];
 }
 
-function readProcess(
-  values: Readonly<Record<string, unknown>>,
-  origins: ReadonlyMap<SettingName, Origin>,
-  problems: string[],
-): ProcessOptions {
-  const read = <Name extends ProcessOptionName>(name: Name): ProcessOptions[Name] => {
-    const row = processTable[name];
-    const given = values[name];
-    if (given === undefined) return row.default;
-    const result = row.kind.read(given);
-    if (result !== undefined) return result.value;
-    problems.push(locate(origins, notAllowed(name, given, row.kind.allowed)));
-    return row.default;
-  };
-  return { logLevel: read('logLevel'), logFormat: read('logFormat') };
-}
-
 function where(origin: Origin | undefined): string {
   switch (origin?.source) {
     case 'flag':
@@ -140,7 +118,7 @@ function where(origin: Origin | undefined): string {
 
 function unknownKeys({ file }: Sources): string[] {
   if (file === undefined) return [];
-  const unknown = [...file.content.entries].filter(([name]) => !settingNames.some((known) => known === name));
+  const unknown = [...file.content.entries].filter(([name]) => !isSettingName(name));
   return unknown.map(([name, { line }]) => {
     const meant = closestName(name, settingNames);
     const hint = meant === undefined ? 'kvorum config print lists all options' : `did you mean ${meant}?`;

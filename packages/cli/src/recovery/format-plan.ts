@@ -1,8 +1,7 @@
 /** What `kvorum recover` prints. Its commands can be typed as they are. */
 import type { RecoveredNode, RecoveryPlan } from '@kvorum/server';
 import { shellWord } from '@kvorum/server/options/shell-word.js';
-import { describeSetting } from '../config/setting-rows.js';
-import { settingNames } from '../config/settings.js';
+import { describeSetting, settingNames } from '../config/setting-rows.js';
 import { formatTable } from '../output.js';
 
 const header = ['KEYSPACE', 'LAST ENTRY', 'TERM', 'COMMITTED', 'IN STORE', 'REVISION', 'KEYS', 'VOTERS', 'LEARNERS'];

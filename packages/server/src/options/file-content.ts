@@ -2,7 +2,23 @@
  * Detects the content of a file in place of its path, a common mistake with container variables. It may be secret, so
  * it must never be repeated in a message.
  */
-import { isKey } from './membership-kinds.js';
+import { isKey } from './list-kinds.js';
+import { type OptionKind, path } from './option-kinds.js';
+
+/** The path of a file with keys or certificates, or "none". */
+export function fileOrNone(): OptionKind<string | undefined> {
+  const kind = path();
+  return {
+    ...kind,
+    allowed: 'the path of a file, or "none"',
+    slip: contentForPath,
+    read(given) {
+      if (given === 'none') return { value: undefined };
+      return contentForPath(given) === undefined ? kind.read(given) : undefined;
+    },
+    show: (value) => value ?? 'none',
+  };
+}
 
 /** What is given instead of a path; undefined if it may be a path. */
 export function contentForPath(given: unknown): 'a key' | 'a certificate' | undefined {

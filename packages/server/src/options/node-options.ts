@@ -4,8 +4,7 @@
  *
  * Types only.
  */
-import type { Address } from '../env/network.js';
-import type { JoinTarget } from './join-target.js';
+import type { optionTable, OptionValues } from './option-table.js';
 
 /**
  * Options of a node. All are optional: `{}` is a single node with its data in `./kvorum-data`. Numbers outside their
@@ -228,81 +227,7 @@ export interface NodeOptions {
 }
 
 /** Every option with its value, parsed and checked. */
-export interface ResolvedNodeOptions {
-  /** 0: from the data directory, or assigned by the cluster. */
-  readonly nodeId: number;
-  readonly clusterName: string;
-  /** Undefined: none. */
-  readonly zone: string | undefined;
-  readonly dataDir: string;
-  readonly storage: 'disk' | 'memory';
-  /** All nodes that create the cluster together, including this one, by ascending id; empty if others can join it. */
-  readonly peers: ReadonlyMap<number, Address>;
-  readonly peerAddress: Address;
-  /** Undefined: no client port. */
-  readonly clientAddress: Address | undefined;
-  /** Undefined: the client address as bound. */
-  readonly advertiseClientAddress: Address | undefined;
-  readonly join: readonly JoinTarget[];
-  readonly bootstrap: boolean;
-  /** Undefined: nodes without a cluster do not create one together. */
-  readonly bootstrapExpect: number | undefined;
-  readonly voters: 1 | 3 | 5 | 7;
-  readonly role: 'voter' | 'learner';
-  readonly deadNodeGraceMs: number;
-  readonly leaveOnStop: boolean;
-  /** Undefined: the peer address as bound. */
-  readonly advertisePeerAddress: Address | undefined;
-  /** Undefined: no gossip. */
-  readonly gossipAddress: Address | undefined;
-  /** Undefined: the gossip address as bound. */
-  readonly advertiseGossipAddress: Address | undefined;
-  /** As base64, the first one encrypts; never logged. */
-  readonly gossipKeys: readonly string[];
-  /** Undefined: none. */
-  readonly gossipLabel: string | undefined;
-  readonly gossipPreset: 'lan' | 'wan' | 'local';
-  readonly gossipProtocol: 'serf' | 'memberlist';
-  /** Undefined: the client port does not use TLS. */
-  readonly tlsCert: string | undefined;
-  readonly tlsKey: string | undefined;
-  /** Undefined: clients need no certificate. */
-  readonly tlsClientCa: string | undefined;
-  /** Undefined: no TLS between nodes. */
-  readonly peerTlsCert: string | undefined;
-  readonly peerTlsKey: string | undefined;
-  readonly peerTlsCa: string | undefined;
-  readonly peerTlsNames: readonly string[];
-  /** Undefined: the keys are in `gossipKeys`, if there are any. */
-  readonly gossipKeysFile: string | undefined;
-  /** Undefined: no such port. */
-  readonly opsAddress: Address | undefined;
-  /** Undefined: the dashboard cannot change pods. */
-  readonly statefulset: string | undefined;
-  readonly browserHosts: readonly string[];
-  readonly demoRoutes: boolean;
-  readonly tracing: boolean;
-  readonly heartbeatMs: number;
-  readonly electionTimeoutMs: number;
-  readonly linearizableReads: 'readIndex' | 'lease';
-  readonly clockDriftBound: number;
-  readonly requestTimeoutMs: number;
-  readonly connectTimeoutMs: number;
-  readonly drainTimeoutMs: number;
-  readonly walSegmentBytes: number;
-  readonly logRetainBytes: number;
-  readonly logRetainBytesNode: number;
-  readonly logWindowBytes: number;
-  readonly ringBytes: number;
-  readonly diskReserveBytes: number;
-  readonly maxInflightMessages: number;
-  readonly maxInflightBytes: number;
-  readonly peerQueueBytes: number;
-  readonly requestQueueBytes: number;
-  readonly requestQueueCount: number;
-  readonly maxConnections: number;
-  readonly snapshotBytesPerSecond: number;
-}
+export interface ResolvedNodeOptions extends OptionValues<typeof optionTable> {}
 
 /** The name of an option: its property in {@link NodeOptions} and its key in a YAML file. */
-export type OptionName = keyof ResolvedNodeOptions;
+export type OptionName = keyof NodeOptions;

@@ -50,6 +50,18 @@ export function integer(min: number, max: number, unit: Unit): OptionKind<number
   };
 }
 
+/** An integer, or the word for none, which is stored as `none`. */
+export function integerOr<const None>(min: number, max: number, word: string, none: None): OptionKind<number | None> {
+  const kind = integer(min, max, 'count');
+  return {
+    ...kind,
+    allowed: `${kind.allowed}, or "${word}"`,
+    placeholder: `${kind.placeholder}|${word}`,
+    read: (given) => (given === word ? { value: none } : kind.read(given)),
+    show: (value) => (typeof value === 'number' && value >= min ? kind.show(value) : word),
+  };
+}
+
 /** A number from `min` to `max`. Text can be in percent: `5%`. */
 export function fraction(min: number, max: number): OptionKind<number> {
   return {
@@ -114,6 +126,20 @@ export function oneOf<const T extends string>(
   };
 }
 
+/** One of a few numbers. */
+export function oneOfNumbers<const T extends number>(values: readonly T[]): OptionKind<T> {
+  return {
+    name: 'enum',
+    allowed: values.join(' or '),
+    placeholder: values.join('|'),
+    read(given) {
+      const value = values.find((candidate) => candidate === given || String(candidate) === given);
+      return value === undefined ? undefined : { value };
+    },
+    show: String,
+  };
+}
+
 /** YAML or JavaScript may have converted a word to a number or a boolean. */
 function wordOf(given: unknown): string | undefined {
   return ['string', 'number', 'boolean'].includes(typeof given) ? String(given) : undefined;
@@ -161,17 +187,6 @@ export function path(): OptionKind<string> {
       return isPath ? { value: given } : undefined;
     },
     show: String,
-  };
-}
-
-/** A path of the file system, or the word for none. */
-export function pathOr(none: string): OptionKind<string | undefined> {
-  const kind = path();
-  return {
-    ...kind,
-    allowed: `${kind.allowed}; or "${none}"`,
-    read: (given) => (given === none ? { value: undefined } : kind.read(given)),
-    show: (value) => value ?? none,
   };
 }
 

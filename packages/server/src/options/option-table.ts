@@ -1,25 +1,30 @@
 /**
- * The table of all node options. Flags, environment variables, YAML keys, defaults, range checks, `kvorum config` and
- * the tables in docs/configuration.md are created from it.
+ * The table of all node options. Flags, environment variables, YAML keys, defaults, range checks, the type of the
+ * resolved options, `kvorum config` and the tables in docs/configuration.md are created from it. The comment on a row
+ * describes the resolved value.
+ *
+ * Longer than 400 lines because it is one table.
  */
-import { clientPortDefault, peerPortDefault } from '@kvorum/protocol';
-import { integerOr } from './membership-kinds.js';
-import { membershipOptions } from './membership-options.js';
-import type { OptionName, ResolvedNodeOptions } from './node-options.js';
+import { clientPortDefault, gossipPortDefault, peerPortDefault } from '@kvorum/protocol';
+import { certificateNames, hostNames, joinTargets, secretKeys } from './list-kinds.js';
+import { fileOrNone } from './file-content.js';
+import type { NodeOptions, OptionName, ResolvedNodeOptions } from './node-options.js';
 import {
   address,
   addressOr,
   boolean,
   fraction,
   integer,
+  integerOr,
   nameOr,
   nameText,
   oneOf,
+  oneOfNumbers,
+  type OptionKind,
   path,
   peerMap,
 } from './option-kinds.js';
-import type { OptionRow } from './option-row.js';
-import { securityOptions } from './security-options.js';
+import { wantedVotersAllowed } from './voters.js';
 
 const KIB = 1024;
 const MIB = 1024 * KIB;
@@ -30,208 +35,419 @@ const TIB = 1024 * GIB;
 export const nodeIdMax = 65_535;
 /** The most nodes that can create a cluster together. */
 export const votersMax = 9;
+/** Places to look for a cluster. */
+const JOIN_TARGETS_MAX = 32;
+/** Limit of `bootstrapExpect`. */
+const EXPECTED_NODES_MAX = 9;
+/** Limit of gossip keys. */
+const GOSSIP_KEYS_MAX = 8;
+/** Limit of `peerTlsNames` and `browserHosts`. */
+const NAMES_MAX = 16;
 
-export type OptionTable = { readonly [Name in OptionName]: OptionRow<ResolvedNodeOptions[Name]> };
+/** One option, whose resolved value is a T. */
+export interface OptionRow<T> {
+  readonly group: 'Identity' | 'Network' | 'Membership' | 'Security' | 'Timing' | 'Storage' | 'Limits' | 'Process';
+  readonly kind: OptionKind<T>;
+  readonly default: NoInfer<T>;
+  /** The default in words, if the value alone is not clear. */
+  readonly defaultWords?: string;
+  /** One line, no period. */
+  readonly description: string;
+}
 
-export const optionTable: OptionTable = {
-  nodeId: {
+/** Takes the type of the value from the row's kind, and checks the default against it. */
+export function option<T>(row: OptionRow<T>): OptionRow<T> {
+  return row;
+}
+
+/** The value of each row of a table. */
+export type OptionValues<Table> = {
+  readonly [Name in keyof Table]: Table[Name] extends OptionRow<infer T> ? T : never;
+};
+
+export const optionTable = {
+  /** 0: from the data directory, or assigned by the cluster. */
+  nodeId: option({
     group: 'Identity',
     kind: integerOr(1, nodeIdMax, 'auto', 0),
     default: 0,
     defaultWords: 'auto',
     description:
       "the node's id, unique in the cluster. With auto, the first node is 1, and the cluster numbers the others. You cannot change it later",
-  },
-  clusterName: {
+  }),
+  clusterName: option({
     group: 'Identity',
     kind: nameText(64),
     default: 'kvorum',
     description: 'name of the cluster, the same on all its nodes',
-  },
-  zone: {
+  }),
+  /** Undefined: none. */
+  zone: option({
     group: 'Identity',
     kind: nameOr(64, 'none'),
     default: undefined,
     description: 'where the node runs, such as a data center; clients can prefer nodes of their own zone',
-  },
-  dataDir: {
+  }),
+  dataDir: option({
     group: 'Storage',
     kind: path(),
     default: './kvorum-data',
     description: 'directory for the data of this node; created if missing, used by one process at a time',
-  },
-  storage: {
+  }),
+  storage: option({
     group: 'Storage',
     kind: oneOf(['disk', 'memory']),
     default: 'disk',
     description: 'where the data is kept: on disk, or only in memory until the process ends',
-  },
-  peers: {
+  }),
+  /** All nodes that create the cluster together, including this one, by ascending id; empty if others can join it. */
+  peers: option({
     group: 'Network',
     kind: peerMap(votersMax, nodeIdMax),
     default: new Map(),
     defaultWords: 'this node alone',
     description:
       'fixed list of all nodes of the cluster, with their peer addresses; the same on every node; cannot be combined with the option join',
-  },
-  peerAddress: {
+  }),
+  peerAddress: option({
     group: 'Network',
     kind: address(0),
     default: { host: '127.0.0.1', port: peerPortDefault },
     defaultWords: `the node's address in the option peers, else 127.0.0.1:${peerPortDefault}`,
     description: 'address on which this node accepts connections from other nodes',
-  },
-  clientAddress: {
+  }),
+  /** Undefined: no client port. */
+  clientAddress: option({
     group: 'Network',
     kind: addressOr(0, 'off'),
     default: { host: '127.0.0.1', port: clientPortDefault },
     description: 'address on which this node accepts connections from clients; with "off", it accepts no clients',
-  },
-  advertiseClientAddress: {
+  }),
+  /** Undefined: the client address as bound. */
+  advertiseClientAddress: option({
     group: 'Network',
     kind: addressOr(1, 'auto'),
     default: undefined,
     defaultWords: 'clientAddress',
     description: 'client address that this node advertises to clients and other nodes',
-  },
-  ...membershipOptions,
-  ...securityOptions,
-  demoRoutes: {
+  }),
+  join: option({
+    group: 'Membership',
+    kind: joinTargets(JOIN_TARGETS_MAX),
+    default: [],
+    defaultWords: 'none',
+    description: `gossip addresses of nodes of the cluster to join; the address of one running node is enough; the default port is ${gossipPortDefault}`,
+  }),
+  bootstrap: option({
+    group: 'Membership',
+    kind: boolean(),
+    default: false,
+    description:
+      'create a new cluster with this node, which other nodes can join; ignored if the data directory already belongs to a cluster',
+  }),
+  /** Undefined: nodes without a cluster do not create one together. */
+  bootstrapExpect: option({
+    group: 'Membership',
+    kind: integerOr(1, EXPECTED_NODES_MAX, 'off', undefined),
+    default: undefined,
+    description:
+      'number of nodes to wait for before creating a new cluster. Set it to the number of nodes that you start. If you start twice this number or more, two clusters can form. Needs the option join',
+  }),
+  voters: option({
+    group: 'Membership',
+    kind: oneOfNumbers(wantedVotersAllowed),
+    default: 3,
+    description:
+      'number of voters in a new cluster; any other nodes are learners, which copy the data, serve requests, and replace voters that fail',
+  }),
+  role: option({
+    group: 'Membership',
+    kind: oneOf(['voter', 'learner']),
+    default: 'voter',
+    description:
+      'role of a joining node. voter: the cluster can make it a voter when one is needed. learner: it copies the data and serves requests, but votes only after kvorum promote',
+  }),
+  deadNodeGraceMs: option({
+    group: 'Membership',
+    kind: integer(1000, 604_800_000, 'ms'),
+    default: 600_000,
+    description: 'how long a voter may be down before a learner takes its place; it then becomes a learner itself',
+  }),
+  leaveOnStop: option({
+    group: 'Membership',
+    kind: boolean(),
+    default: false,
+    description:
+      'on SIGTERM or Ctrl-C, leave the cluster for good; if no other node can take over its vote, the node stops but stays a member',
+  }),
+  /** Undefined: the peer address as bound. */
+  advertisePeerAddress: option({
+    group: 'Membership',
+    kind: addressOr(1, 'auto'),
+    default: undefined,
+    defaultWords: 'peerAddress',
+    description: 'address that other nodes use for this node; needed if peerAddress is 0.0.0.0 or [::]',
+  }),
+  /** Undefined: no gossip. */
+  gossipAddress: option({
+    group: 'Membership',
+    kind: addressOr(0, 'off'),
+    default: undefined,
+    defaultWords: `port ${gossipPortDefault} on the host of peerAddress if the node joins or bootstraps a cluster, otherwise off`,
+    description:
+      'address on which this node accepts gossip, over UDP and TCP; nodes use gossip to find each other and detect failures',
+  }),
+  /** Undefined: the gossip address as bound. */
+  advertiseGossipAddress: option({
+    group: 'Membership',
+    kind: addressOr(1, 'auto'),
+    default: undefined,
+    defaultWords: 'gossipAddress',
+    description: 'address to which other nodes send gossip for this node; needed if gossipAddress is 0.0.0.0 or [::]',
+  }),
+  /** As base64, the first one encrypts; never logged. */
+  gossipKeys: option({
+    group: 'Membership',
+    kind: secretKeys(GOSSIP_KEYS_MAX),
+    default: [],
+    defaultWords: 'none: no encryption',
+    description:
+      'keys for the encryption of gossip: the first key encrypts, and all keys can decrypt; there is no flag for the keys, and they are never logged',
+  }),
+  /** Undefined: none. */
+  gossipLabel: option({
+    group: 'Membership',
+    kind: nameOr(64, 'none'),
+    default: undefined,
+    description:
+      'ignore all gossip without this label, such as that of other clusters on the network; must be the same on all nodes',
+  }),
+  gossipPreset: option({
+    group: 'Membership',
+    kind: oneOf(['lan', 'wan', 'local']),
+    default: 'lan',
+    description: 'how fast gossip finds failures: lan for one network, wan for several regions, local for one machine',
+  }),
+  gossipProtocol: option({
+    group: 'Membership',
+    kind: oneOf(['serf', 'memberlist']),
+    default: 'serf',
+    description:
+      'format of gossip; matters only if other programs join the gossip: "serf" for Serf agents, "memberlist" for programs built on memberlist. Must be the same on all nodes',
+  }),
+  /** Undefined: the client port does not use TLS. */
+  tlsCert: option({
+    group: 'Security',
+    kind: fileOrNone(),
+    default: undefined,
+    description: 'PEM file with the certificate and chain of the client port; turns TLS on for that port',
+  }),
+  tlsKey: option({
+    group: 'Security',
+    kind: fileOrNone(),
+    default: undefined,
+    description: 'PEM file with the key of tlsCert',
+  }),
+  /** Undefined: clients need no certificate. */
+  tlsClientCa: option({
+    group: 'Security',
+    kind: fileOrNone(),
+    default: undefined,
+    description: 'PEM file with CA certificates; clients need a certificate from one of these CAs',
+  }),
+  /** Undefined: no TLS between nodes. */
+  peerTlsCert: option({
+    group: 'Security',
+    kind: fileOrNone(),
+    default: undefined,
+    description: 'PEM file with the certificate and chain for other nodes; turns mutual TLS on between nodes',
+  }),
+  peerTlsKey: option({
+    group: 'Security',
+    kind: fileOrNone(),
+    default: undefined,
+    description: 'PEM file with the key of peerTlsCert',
+  }),
+  peerTlsCa: option({
+    group: 'Security',
+    kind: fileOrNone(),
+    default: undefined,
+    description: "PEM file with the CA certificates that signed the nodes' certificates",
+  }),
+  peerTlsNames: option({
+    group: 'Security',
+    kind: certificateNames(NAMES_MAX),
+    default: [],
+    defaultWords: 'node.CLUSTERNAME.kvorum',
+    description: 'the certificate of every other node must have one of these DNS names',
+  }),
+  /** Undefined: the keys are in `gossipKeys`, if there are any. */
+  gossipKeysFile: option({
+    group: 'Security',
+    kind: fileOrNone(),
+    default: undefined,
+    description: 'file with the gossip keys, instead of gossipKeys: one per line, in base64; the first key encrypts',
+  }),
+  /** Undefined: no such port. */
+  opsAddress: option({
+    group: 'Security',
+    kind: addressOr(0, 'off'),
+    default: undefined,
+    description:
+      'second HTTP port without TLS, for probes and Prometheus: serves only /livez, /readyz, /health, /version, /metrics and a read-only dashboard',
+  }),
+  /** Undefined: the dashboard cannot change pods. */
+  statefulset: option({
+    group: 'Security',
+    kind: nameOr(63, 'none'),
+    default: undefined,
+    description:
+      'on Kubernetes: name of the StatefulSet of this cluster, so that dashboard users can stop, add and remove its pods; needs tlsClientCa',
+  }),
+  browserHosts: option({
+    group: 'Security',
+    kind: hostNames(NAMES_MAX),
+    default: [],
+    defaultWords: 'none',
+    description:
+      'host names at which a browser may use the dashboard and the HTTP API, such as that of an Ingress. With this option, unlisted names are refused. Without it, a browser can read at any name, but cannot write. localhost, IP addresses and the host of advertiseClientAddress are always allowed',
+  }),
+  demoRoutes: option({
     group: 'Network',
     kind: boolean(),
     default: false,
     description:
       'also serve /Set/{key}/{value}, /Get, /Delete, /isLeader and /Health; only for trying kvorum, because a GET request can write',
-  },
-  tracing: {
+  }),
+  tracing: option({
     group: 'Network',
     kind: boolean(),
     default: false,
     description:
       'create OpenTelemetry spans for requests; they are exported only if you load an OpenTelemetry SDK into the process, for example with NODE_OPTIONS',
-  },
-  heartbeatMs: {
+  }),
+  heartbeatMs: option({
     group: 'Timing',
     kind: integer(10, 10_000, 'ms'),
     default: 100,
     description: 'how often a leader sends heartbeats',
-  },
-  electionTimeoutMs: {
+  }),
+  electionTimeoutMs: option({
     group: 'Timing',
     kind: integer(30, 100_000, 'ms'),
     default: 700,
     description:
       'how long a follower waits for the leader before it starts an election (randomized, up to twice as long); must be at least 3 × heartbeatMs',
-  },
-  linearizableReads: {
+  }),
+  linearizableReads: option({
     group: 'Timing',
     kind: oneOf(['readIndex', 'lease']),
     default: 'readIndex',
     description:
       'how the leader makes sure that reads are up to date. readIndex: it asks a majority of the voters. lease: it uses a leader lease, which is faster, but needs clocks that run at the same rate, within clockDriftBound',
-  },
-  clockDriftBound: {
+  }),
+  clockDriftBound: option({
     group: 'Timing',
     kind: fraction(0.001, 0.5),
     default: 0.05,
     description:
       'how much faster or slower the clock of a node may run (0.05 is 5%). Used only with a leader lease (linearizableReads); with more drift, reads can return stale data',
-  },
-  requestTimeoutMs: {
+  }),
+  requestTimeoutMs: option({
     group: 'Timing',
     kind: integer(100, 60_000, 'ms'),
     default: 5000,
     description: 'time limit of a request',
-  },
-  connectTimeoutMs: {
+  }),
+  connectTimeoutMs: option({
     group: 'Timing',
     kind: integer(10, 60_000, 'ms'),
     default: 1000,
     description: 'time limit for connecting to another node',
-  },
-  drainTimeoutMs: {
+  }),
+  drainTimeoutMs: option({
     group: 'Timing',
     kind: integer(0, 600_000, 'ms'),
     default: 5000,
     description: 'how long a stopping node waits for open requests to finish',
-  },
-  walSegmentBytes: {
+  }),
+  walSegmentBytes: option({
     group: 'Storage',
     kind: integer(4 * KIB, GIB, 'bytes'),
     default: 16 * MIB,
     description: 'size of one file of the write-ahead log',
-  },
-  logRetainBytes: {
+  }),
+  logRetainBytes: option({
     group: 'Storage',
     kind: integer(4 * KIB, 64 * GIB, 'bytes'),
     default: 64 * MIB,
     description:
       'how much of the Raft log a node keeps for slow followers, per shard (Raft group); a follower that is further behind gets a snapshot',
-  },
-  logRetainBytesNode: {
+  }),
+  logRetainBytesNode: option({
     group: 'Storage',
     kind: integer(4 * KIB, TIB, 'bytes'),
     default: 256 * MIB,
     description:
       'how much of the Raft log a node keeps for slow followers, for all shards (Raft groups) together; must not be less than logRetainBytes, the limit for each shard',
-  },
-  logWindowBytes: {
+  }),
+  logWindowBytes: option({
     group: 'Storage',
     kind: integer(0, 16 * GIB, 'bytes'),
     default: 16 * MIB,
     description: 'memory for caching the newest Raft log entries, per shard (Raft group)',
-  },
-  ringBytes: {
+  }),
+  ringBytes: option({
     group: 'Storage',
     kind: integer(4 * MIB, 16 * GIB, 'bytes'),
     default: 64 * MIB,
     description:
       'size of the memory buffer for recent writes, per shard (Raft group). Writes wait while it is full of data that is in the write-ahead log, but not yet in the database file',
-  },
-  diskReserveBytes: {
+  }),
+  diskReserveBytes: option({
     group: 'Storage',
     kind: integer(0, TIB, 'bytes'),
     default: 256 * MIB,
     description:
       'disk space to keep free; if the leader or too many voters have less free space, writes fail with NO_SPACE, but deletes work',
-  },
-  maxInflightMessages: {
+  }),
+  maxInflightMessages: option({
     group: 'Limits',
     kind: integer(1, 1024, 'count'),
     default: 8,
     description: 'how many log messages the leader sends to a follower without waiting for answers',
-  },
-  maxInflightBytes: {
+  }),
+  maxInflightBytes: option({
     group: 'Limits',
     kind: integer(64 * KIB, GIB, 'bytes'),
     default: 8 * MIB,
     description: 'how much log data the leader sends to a follower without waiting for answers',
-  },
-  peerQueueBytes: {
+  }),
+  peerQueueBytes: option({
     group: 'Limits',
     kind: integer(4 * MIB, 4 * GIB, 'bytes'),
     default: 64 * MIB,
     description: 'size of the queue of messages to one other node; if the queue is full, messages are dropped',
-  },
-  requestQueueBytes: {
+  }),
+  requestQueueBytes: option({
     group: 'Limits',
     kind: integer(2 * MIB, 4 * GIB, 'bytes'),
     default: 64 * MIB,
     description: 'maximum total size of waiting requests; further requests are refused with TOO_MANY_REQUESTS',
-  },
-  requestQueueCount: {
+  }),
+  requestQueueCount: option({
     group: 'Limits',
     kind: integer(1, 1_000_000, 'count'),
     default: 20_000,
     description: 'maximum number of waiting requests; further requests are refused with TOO_MANY_REQUESTS',
-  },
-  maxConnections: {
+  }),
+  maxConnections: option({
     group: 'Limits',
     kind: integer(1, 1_000_000, 'count'),
     default: 10_000,
     description: 'maximum number of client connections; further connections are closed at once',
-  },
-  snapshotBytesPerSecond: {
+  }),
+  snapshotBytesPerSecond: option({
     group: 'Limits',
     kind: integer(0, 64 * GIB, 'bytesPerSecond'),
     // Sending takes the leader's event loop 4 ms per MB: an eighth of its time at this rate. For the effect on puts,
@@ -239,8 +455,8 @@ export const optionTable: OptionTable = {
     default: 32 * MIB,
     description:
       'maximum rate at which a node sends snapshots (copies of all data); 0 means no limit. Keep it above 4 MiB per second, or large snapshots time out',
-  },
-};
+  }),
+} satisfies Record<keyof NodeOptions, unknown>;
 
 /** The names of all options, in table order. */
 export const optionNames: readonly OptionName[] = Object.keys(optionTable).filter(isOptionName);
@@ -252,30 +468,17 @@ export function isOptionName(name: string): name is OptionName {
 
 /** The option's value in the form that people write. */
 export function showOption(options: ResolvedNodeOptions, name: OptionName): string {
-  return showAs(optionTable, options, name);
-}
-
-/** The option's default in words. */
-export function showDefault(name: OptionName): string {
-  return optionTable[name].defaultWords ?? showDefaultAs(optionTable, name);
-}
-
-function showDefaultAs<Name extends OptionName>(table: OptionTable, name: Name): string {
-  return table[name].kind.show(table[name].default);
-}
-
-// Generic, so that TypeScript knows that row and value match.
-function showAs<Name extends OptionName>(table: OptionTable, options: ResolvedNodeOptions, name: Name): string {
-  return table[name].kind.show(options[name]);
+  const kind: OptionKind<unknown> = optionTable[name].kind;
+  return kind.show(options[name]);
 }
 
 /** The command line flag of an option: `heartbeatMs` → `--heartbeat-ms`. */
-export function flagOf(name: OptionName): string {
+export function flagOf(name: string): string {
   return `--${kebab(name)}`;
 }
 
 /** The environment variable of an option: `heartbeatMs` → `KVORUM_HEARTBEAT_MS`. */
-export function envOf(name: OptionName): string {
+export function envOf(name: string): string {
   return `KVORUM_${kebab(name).replaceAll('-', '_').toUpperCase()}`;
 }
 

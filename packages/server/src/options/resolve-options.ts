@@ -11,7 +11,15 @@ import type { NodeOptions, OptionName, ResolvedNodeOptions } from './node-option
 import { notAllowed, OptionError, type OptionProblem, optionProblem } from './option-error.js';
 import { type OptionKind, sortById } from './option-kinds.js';
 import { brokenSecurityRules, defaultPeerName } from './security-rules.js';
-import { isOptionName, optionNames, optionTable, showOption, votersMax } from './option-table.js';
+import {
+  isOptionName,
+  optionNames,
+  type OptionRow,
+  optionTable,
+  type OptionValues,
+  showOption,
+  votersMax,
+} from './option-table.js';
 
 /** Either `options` without problems, or at least one problem. */
 export type OptionsCheck =
@@ -35,7 +43,7 @@ export function resolveOptions(input: NodeOptions): ResolvedNodeOptions {
 /** Like {@link resolveOptions} for unchecked input (a file, flags), and without throwing: returns all problems. */
 export function checkOptions(input: Readonly<Record<string, unknown>>): OptionsCheck {
   const problems: OptionProblem[] = unknownNames(input);
-  const given = readAll(input, problems);
+  const given = readOptions(optionTable, input, problems);
   const options = settle(given, input, problems);
   const [first, ...others] = problems;
   return first === undefined ? { options, problems: [] } : { options: undefined, problems: [first, ...others] };
@@ -43,25 +51,18 @@ export function checkOptions(input: Readonly<Record<string, unknown>>): OptionsC
 
 /** The options in the form for callers, for example to start a node with settings that were checked before. */
 export function toNodeOptions(options: ResolvedNodeOptions): NodeOptions {
-  const { peers, peerAddress, clientAddress, advertiseClientAddress, ...others } = options;
-  const { nodeId, join, advertisePeerAddress, gossipAddress, advertiseGossipAddress, opsAddress, ...rest } = others;
-  const shown = (address: Address | undefined) => (address === undefined ? undefined : formatAddress(address));
-  const own = formatAddress(peerAddress);
+  const { nodeId, join, peers, peerAddress } = options;
+  const given = (name: OptionName) =>
+    optionTable[name].kind.name === 'address' ? showOption(options, name) : options[name];
+  const all = Object.fromEntries(optionNames.map((name) => [name, given(name)])) as NodeOptions;
+  // This node's own address is left out if it equals peerAddress, because port 0 is allowed only there.
   const pairs = [...peers].map(([id, peer]): [number, string] => [id, formatAddress(peer)]);
+  const listed = pairs.filter(([id, peer]) => id !== nodeId || peer !== formatAddress(peerAddress));
   return {
-    ...rest,
+    ...all,
     nodeId: nodeId === 0 ? undefined : nodeId,
     join: join.map(formatJoinTarget),
-    advertisePeerAddress: shown(advertisePeerAddress),
-    gossipAddress: shown(gossipAddress) ?? 'off',
-    advertiseGossipAddress: shown(advertiseGossipAddress),
-    // This node's own address is left out if it equals peerAddress, because port 0 is allowed only there.
-    peers:
-      peers.size === 0 ? undefined : Object.fromEntries(pairs.filter(([id, peer]) => id !== nodeId || peer !== own)),
-    peerAddress: own,
-    clientAddress: shown(clientAddress) ?? 'off',
-    opsAddress: shown(opsAddress) ?? 'off',
-    advertiseClientAddress: shown(advertiseClientAddress),
+    peers: peers.size === 0 ? undefined : Object.fromEntries(listed),
   };
 }
 
@@ -80,11 +81,7 @@ function unknownNames(input: Readonly<Record<string, unknown>>): OptionProblem[]
 }
 
 /** The problem with a value that its kind refuses. */
-function refusalOf(
-  name: OptionName,
-  given: unknown,
-  kind: Pick<OptionKind<unknown>, 'allowed' | 'isSecret' | 'slip'>,
-): OptionProblem {
+function refusalOf(name: string, given: unknown, kind: OptionKind<unknown>): OptionProblem {
   const { allowed } = kind;
   const likeness = kind.slip?.(given);
   if (likeness === undefined && kind.isSecret !== true) return notAllowed(name, given, allowed);
@@ -98,74 +95,22 @@ function refusalOf(
   );
 }
 
-function readAll(input: Readonly<Record<string, unknown>>, problems: OptionProblem[]): ResolvedNodeOptions {
-  const read = <Name extends OptionName>(name: Name): ResolvedNodeOptions[Name] => {
-    const row = optionTable[name];
+/** Reads the value of each row of a table. One that is not allowed is added to `problems`, and replaced by the default. */
+export function readOptions<Table extends Readonly<Record<string, OptionRow<unknown>>>>(
+  table: Table,
+  input: Readonly<Record<string, unknown>>,
+  problems: OptionProblem[],
+): OptionValues<Table> {
+  const values = Object.entries(table).map(([name, row]): [string, unknown] => {
     const given = input[name];
-    if (given === undefined) return row.default;
+    if (given === undefined) return [name, row.default];
     const result = row.kind.read(given);
-    if (result !== undefined) return result.value;
+    if (result !== undefined) return [name, result.value];
     problems.push(refusalOf(name, given, row.kind));
-    return row.default;
-  };
-  return {
-    nodeId: read('nodeId'),
-    clusterName: read('clusterName'),
-    zone: read('zone'),
-    dataDir: read('dataDir'),
-    storage: read('storage'),
-    peers: read('peers'),
-    peerAddress: read('peerAddress'),
-    clientAddress: read('clientAddress'),
-    advertiseClientAddress: read('advertiseClientAddress'),
-    join: read('join'),
-    bootstrap: read('bootstrap'),
-    bootstrapExpect: read('bootstrapExpect'),
-    voters: read('voters'),
-    role: read('role'),
-    deadNodeGraceMs: read('deadNodeGraceMs'),
-    leaveOnStop: read('leaveOnStop'),
-    advertisePeerAddress: read('advertisePeerAddress'),
-    gossipAddress: read('gossipAddress'),
-    advertiseGossipAddress: read('advertiseGossipAddress'),
-    gossipKeys: read('gossipKeys'),
-    gossipLabel: read('gossipLabel'),
-    gossipPreset: read('gossipPreset'),
-    gossipProtocol: read('gossipProtocol'),
-    tlsCert: read('tlsCert'),
-    tlsKey: read('tlsKey'),
-    tlsClientCa: read('tlsClientCa'),
-    peerTlsCert: read('peerTlsCert'),
-    peerTlsKey: read('peerTlsKey'),
-    peerTlsCa: read('peerTlsCa'),
-    peerTlsNames: read('peerTlsNames'),
-    gossipKeysFile: read('gossipKeysFile'),
-    opsAddress: read('opsAddress'),
-    statefulset: read('statefulset'),
-    browserHosts: read('browserHosts'),
-    demoRoutes: read('demoRoutes'),
-    tracing: read('tracing'),
-    heartbeatMs: read('heartbeatMs'),
-    electionTimeoutMs: read('electionTimeoutMs'),
-    linearizableReads: read('linearizableReads'),
-    clockDriftBound: read('clockDriftBound'),
-    requestTimeoutMs: read('requestTimeoutMs'),
-    connectTimeoutMs: read('connectTimeoutMs'),
-    drainTimeoutMs: read('drainTimeoutMs'),
-    walSegmentBytes: read('walSegmentBytes'),
-    logRetainBytes: read('logRetainBytes'),
-    logRetainBytesNode: read('logRetainBytesNode'),
-    logWindowBytes: read('logWindowBytes'),
-    ringBytes: read('ringBytes'),
-    diskReserveBytes: read('diskReserveBytes'),
-    maxInflightMessages: read('maxInflightMessages'),
-    maxInflightBytes: read('maxInflightBytes'),
-    peerQueueBytes: read('peerQueueBytes'),
-    requestQueueBytes: read('requestQueueBytes'),
-    requestQueueCount: read('requestQueueCount'),
-    maxConnections: read('maxConnections'),
-    snapshotBytesPerSecond: read('snapshotBytesPerSecond'),
-  };
+    return [name, row.default];
+  });
+  // TypeScript cannot see that each value has the type of its own row.
+  return Object.fromEntries(values) as OptionValues<Table>;
 }
 
 /**

@@ -4,7 +4,7 @@
  * are never shown; people use their fingerprints.
  */
 import { createHash, createSecretKey, type KeyObject } from 'node:crypto';
-import { isKey } from '../../options/membership-kinds.js';
+import { isKey } from '../../options/list-kinds.js';
 
 /** Limit of keys; each one costs another decryption attempt for a foreign packet. */
 export const GOSSIP_KEYS_MAX = 8;

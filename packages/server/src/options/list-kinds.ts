@@ -1,32 +1,6 @@
-/** Value kinds that only options for membership and gossip use. */
+/** The kinds of option values that are lists. */
 import { formatJoinTarget, type JoinTarget, parseJoinTarget } from './join-target.js';
-import { integer, type OptionKind } from './option-kinds.js';
-
-/** An integer, or the word for none, which is stored as `none`. */
-export function integerOr<const None>(min: number, max: number, word: string, none: None): OptionKind<number | None> {
-  const kind = integer(min, max, 'count');
-  return {
-    ...kind,
-    allowed: `${kind.allowed}, or "${word}"`,
-    placeholder: `${kind.placeholder}|${word}`,
-    read: (given) => (given === word ? { value: none } : kind.read(given)),
-    show: (value) => (typeof value === 'number' && value >= min ? kind.show(value) : word),
-  };
-}
-
-/** One of a few numbers. */
-export function oneOfNumbers<const T extends number>(values: readonly T[]): OptionKind<T> {
-  return {
-    name: 'enum',
-    allowed: values.join(' or '),
-    placeholder: values.join('|'),
-    read(given) {
-      const value = values.find((candidate) => candidate === given || String(candidate) === given);
-      return value === undefined ? undefined : { value };
-    },
-    show: String,
-  };
-}
+import type { OptionKind } from './option-kinds.js';
 
 /** Places to look for a cluster: a list, or text with commas. */
 export function joinTargets(countMax: number): OptionKind<readonly JoinTarget[]> {
@@ -72,8 +46,41 @@ export function isKey(text: string): boolean {
   return keyLengths.has(bytes.length) && bytes.toString('base64') === text;
 }
 
+/** DNS names; `*.` in front matches one label. */
+export function certificateNames(countMax: number): OptionKind<readonly string[]> {
+  return {
+    name: 'list',
+    allowed: `up to ${countMax} DNS names; "*." at the beginning stands for any one label`,
+    placeholder: 'name,…',
+    read(given) {
+      const names = readList(given);
+      if (names === undefined || names.length > countMax) return undefined;
+      return names.every(isCertificateName) ? { value: names } : undefined;
+    },
+    show: (value) => value.join(','),
+  };
+}
+
+/** DNS names without wildcards. */
+export function hostNames(countMax: number): OptionKind<readonly string[]> {
+  const kind = certificateNames(countMax);
+  return {
+    ...kind,
+    allowed: `up to ${countMax} host names, without scheme and port`,
+    read(given) {
+      const names = kind.read(given);
+      return names?.value.some((name) => name.includes('*')) === true ? undefined : names;
+    },
+  };
+}
+
+// They can include names of clusters, which may have underscores.
+function isCertificateName(name: string): boolean {
+  return name.length <= 253 && /^(\*\.)?[A-Za-z0-9_-]+(\.[A-Za-z0-9_-]+)*$/.test(name);
+}
+
 /** A list, or text with commas; undefined if a part is missing or not text. */
-export function readList(given: unknown): readonly string[] | undefined {
+function readList(given: unknown): readonly string[] | undefined {
   const parts: readonly unknown[] = Array.isArray(given) ? given : [given];
   if (!parts.every((part) => typeof part === 'string')) return undefined;
   const words = parts.flatMap((part) => part.split(',')).map((word) => word.trim());
