@@ -157,6 +157,35 @@ test('lists of numbers can be packed, unpacked or mixed', () => {
   assert.throws(() => decodeEverything(Uint8Array.of(0x72, 2, 1, 0x80, 1)), malformed);
 });
 
+const TEXTS = [0xaa, 0x01];
+const BLOBS = [0xb2, 0x01];
+
+test('lists of text and of bytes keep their order and their empty items, also between other fields', () => {
+  const lists = { texts: ['a', '', 'é'], blobs: [Uint8Array.of(0xff), new Uint8Array(), Uint8Array.of(0, 1)] };
+  const { texts, blobs } = decodeEverything(encodeEverything(lists));
+  assert.deepEqual({ texts, blobs }, lists);
+  const bytes = Uint8Array.of(...TEXTS, 1, 0x61, ...BLOBS, 1, 7, 0x18, 1, ...TEXTS, 0, ...BLOBS, 1, 8);
+  const mixed = decodeEverything(bytes);
+  assert.deepEqual(mixed.texts, ['a', '']);
+  assert.deepEqual(mixed.blobs, [Uint8Array.of(7), Uint8Array.of(8)]);
+  assert.ok(mixed.blobs.every(({ buffer }) => buffer === bytes.buffer));
+  const empty = decodeEverything(new Uint8Array());
+  assert.deepEqual([empty.texts, empty.blobs], [[], []]);
+});
+
+test('lists of text and of bytes refuse claimed lengths, invalid text and too many items', () => {
+  assert.throws(() => decodeEverything(Uint8Array.of(...TEXTS, 1, 0x61, ...TEXTS, 1, 0xff)), malformed);
+  for (const tag of [TEXTS, BLOBS]) {
+    for (const length of [[2], [0xff, 0xff, 0xff, 0xff, 0x07], [0x80, 0x80, 0x80, 0x80, 0x10]]) {
+      assert.throws(() => decodeEverything(Uint8Array.of(...tag, ...length, 0x61)), malformed);
+    }
+    const emptyItems = (count: number) => new Uint8Array(3 * count).map((_, at) => tag[at % 3] ?? 0);
+    const { texts, blobs } = decodeEverything(emptyItems(messageItemsMax));
+    assert.equal(texts.length + blobs.length, messageItemsMax);
+    assert.throws(() => decodeEverything(emptyItems(messageItemsMax + 1)), malformed);
+  }
+});
+
 test('text that is not UTF-8 is refused', () => {
   for (const text of [[0xff], [0xc0, 0x80], [0xed, 0xa0, 0x80], [0x61, 0xe2, 0x82], [0xf4, 0x90, 0x80, 0x80]]) {
     assert.throws(() => api.decodeGetRequest(Uint8Array.of(0x0a, text.length, ...text)), malformed);

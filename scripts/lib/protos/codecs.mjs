@@ -94,10 +94,11 @@ ${lines.join('')}}
 `;
 }
 
-function writeLine({ name, tag, method, single, isMessage, isList, isPresence }) {
+function writeLine({ name, tag, method, single, isMessage, isList, isPacked, isPresence }) {
   const value = `message.${name}`;
   if (isList && isMessage) return `if (${value}) writer.messages(${tag}, ${value}, write${single});`;
-  if (isList) return `if (${value}) writer.packed(${tag}, ${value});`;
+  if (isPacked) return `if (${value}) writer.packed(${tag}, ${value});`;
+  if (isList) return `if (${value}) writer.list(${tag}, ${value});`;
   if (isMessage) return `if (${value}) writer.message(${tag}, ${value}, write${single});`;
   if (isPresence) return `if (${value} !== undefined) writer.${method}(${tag}, ${value});`;
   if (method === 'bytes') return `if (${value}?.length) writer.bytes(${tag}, ${value});`;
@@ -134,9 +135,10 @@ ${loop}}
 `;
 }
 
-function readCase({ local, tag, itemTag, method, single, isMessage, isList, others }, fields) {
+function readCase({ local, tag, itemTag, method, single, isMessage, isList, isPacked, others }, fields) {
   if (isList && isMessage) return `      case ${tag}: ${local}.push(reader.item().message(read${single})); break;\n`;
-  if (isList) {
+  if (isList && !isPacked) return `      case ${tag}: ${local}.push(reader.item().${method}()); break;\n`;
+  if (isPacked) {
     const all = `for (const outer = reader.open(); ; ) {
         if (reader.at >= reader.end) {
           reader.close(outer);

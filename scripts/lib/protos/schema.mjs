@@ -78,7 +78,8 @@ export function fieldOf(field) {
     throw new Error(`${where}: ${field.type} is not supported`);
   if (field.options?.proto3_optional) throw new Error(`${where}: optional is not supported`);
   const method = isNumber ? `${type}Number` : type;
-  const isPacked = field.repeated && !isMessage;
+  // Only numbers can be packed. In other lists, each item has its own tag.
+  const isPacked = field.repeated && !isMessage && WIRE[type] !== 2;
   if (isPacked && !PACKED.has(method) && !isEnum) throw new Error(`${where}: a list of ${field.type} is not supported`);
   const name = camelCase(field.name);
   const single = isMessage ? field.resolvedType.name : isNumber || isEnum ? 'number' : (SCRIPT_TYPES[type] ?? 'number');
@@ -89,6 +90,7 @@ export function fieldOf(field) {
     comment: field.comment,
     isMessage,
     isList: field.repeated,
+    isPacked,
     /** Whether a missing value differs from zero. */
     isPresence: isMessage || (field.partOf !== null && field.partOf !== undefined),
     others: field.partOf?.fieldsArray.filter((other) => other !== field).map((other) => camelCase(other.name)) ?? [],

@@ -30,6 +30,8 @@ export interface Everything {
   readonly chosenNumber: number | undefined;
   readonly chosenBytes: Uint8Array | undefined;
   readonly chosenMessage: Everything | undefined;
+  readonly texts: readonly string[];
+  readonly blobs: readonly Uint8Array[];
   readonly chosenText: string | undefined;
 }
 
@@ -54,6 +56,8 @@ const emptyEverything: Everything = {
   chosenNumber: undefined,
   chosenBytes: undefined,
   chosenMessage: undefined,
+  texts: [],
+  blobs: [],
   chosenText: undefined,
 };
 
@@ -64,6 +68,8 @@ export function encodeEverything(message: Init<Everything>): Uint8Array {
 /** Writes the fields in descending order, as ProtoWriter requires. */
 export function writeEverything(writer: ProtoWriter, message: Init<Everything>): void {
   if (message.chosenText !== undefined) writer.string(16002, message.chosenText);
+  if (message.blobs) writer.list(178, message.blobs);
+  if (message.texts) writer.list(170, message.texts);
   if (message.chosenMessage) writer.message(162, message.chosenMessage, writeEverything);
   if (message.chosenBytes !== undefined) writer.bytes(154, message.chosenBytes);
   if (message.chosenNumber !== undefined) writer.uint64Number(144, message.chosenNumber);
@@ -111,6 +117,8 @@ export function readEverything(reader: ProtoReader, base: Everything = emptyEver
   let chosenNumber: number | undefined = base.chosenNumber;
   let chosenBytes: Uint8Array | undefined = base.chosenBytes;
   let chosenMessage: Everything | undefined = base.chosenMessage;
+  const texts: string[] = base === emptyEverything ? [] : (base.texts as string[]);
+  const blobs: Uint8Array[] = base === emptyEverything ? [] : (base.blobs as Uint8Array[]);
   let chosenText: string | undefined = base.chosenText;
   while (reader.at < reader.end) {
     const tag = reader.tag();
@@ -167,11 +175,13 @@ export function readEverything(reader: ProtoReader, base: Everything = emptyEver
       case 144: chosenNumber = reader.uint64Number(); chosenBytes = undefined; chosenMessage = undefined; chosenText = undefined; break;
       case 154: chosenBytes = reader.bytes(); chosenNumber = undefined; chosenMessage = undefined; chosenText = undefined; break;
       case 162: chosenMessage = reader.message(readEverything, chosenMessage); chosenNumber = undefined; chosenBytes = undefined; chosenText = undefined; break;
+      case 170: texts.push(reader.item().string()); break;
+      case 178: blobs.push(reader.item().bytes()); break;
       case 16002: chosenText = reader.string(); chosenNumber = undefined; chosenBytes = undefined; chosenMessage = undefined; break;
       default: reader.skip(tag);
     }
   }
-  return { bytesField, stringField, boolField, uint32Field, int32Field, uint64Field, int64Field, uint64Number, int64Number, fixed64Field, color, inner, items, numbers, counters, flags, colors, chosenNumber, chosenBytes, chosenMessage, chosenText };
+  return { bytesField, stringField, boolField, uint32Field, int32Field, uint64Field, int64Field, uint64Number, int64Number, fixed64Field, color, inner, items, numbers, counters, flags, colors, chosenNumber, chosenBytes, chosenMessage, texts, blobs, chosenText };
 }
 
 export type Nothing = Readonly<Record<string, never>>;

@@ -124,6 +124,15 @@ export class ProtoWriter {
     }
   }
 
+  /** Writes a repeated field of text or bytes. Empty items are written, too. */
+  list(tag: number, items: readonly (string | Uint8Array)[]): void {
+    for (let index = items.length - 1; index >= 0; index -= 1) {
+      const item = items[index];
+      if (typeof item === 'string') this.string(tag, item);
+      else if (item !== undefined) this.bytes(tag, item);
+    }
+  }
+
   /** Writes a packed repeated field of booleans, or of numbers below 2^53. */
   packed(tag: number, items: readonly (number | boolean)[]): void {
     if (items.length === 0) return;
