@@ -140,14 +140,14 @@ export interface PutOptions {
 
 /** What to delete, and under which conditions. */
 export interface DeleteOptions {
-  readonly session?: SessionStamp;
+  readonly session?: SessionStamp | undefined;
   /**
    * Delete [key, rangeEnd) instead of one key; {@link RANGE_END_OPEN} for all keys from `key` on. Not with
    * `ifModRevision`.
    */
   readonly rangeEnd?: Uint8Array;
   /** Delete only if the key's modRevision is this one. */
-  readonly ifModRevision?: number;
+  readonly ifModRevision?: number | undefined;
   /** For the leader of this term: delete the key only if it has expired. Not with `rangeEnd`. */
   readonly expiredInTerm?: number;
 }

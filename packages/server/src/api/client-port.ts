@@ -8,7 +8,6 @@ import type { GrpcMetrics, HttpMetrics } from '../env/node-metrics.js';
 import type { TlsMaterial } from '../env/tls.js';
 import { LogLimiter } from '../env/log-limiter.js';
 import { CallTracer } from './tracing/call-tracer.js';
-import { traceWrites } from './tracing/traced-writes.js';
 import { GrpcFace } from './grpc/grpc-face.js';
 import { listenError } from './listen-error.js';
 import { createHttpFace, type HttpFace, type HttpFaceDeps } from './http/http-face.js';
@@ -50,7 +49,7 @@ export function createClientPort(deps: ClientPortDeps, options: HttpFaceOptions 
   const { tracedVersion } = deps;
   if (tracedVersion === undefined) return new NodeClientPort(deps, complete);
   const tracer = new CallTracer(tracedVersion);
-  return new NodeClientPort({ ...deps, kv: traceWrites(tracer, deps.kv), tracer }, complete);
+  return new NodeClientPort({ ...deps, tracer }, complete);
 }
 
 type PortDeps = Omit<ClientPortDeps, 'tracedVersion'> & Pick<HttpFaceDeps, 'tracer'>;

@@ -2,6 +2,8 @@
 import type { ClusterService } from '../membership/cluster-service.js';
 import type { RunningNode } from './running-node.js';
 import { stopNode } from './shutdown.js';
+import type { Execute } from '../service/execute.js';
+import { createKv } from '../service/kv-facade.js';
 import type {
   DeleteResult,
   GetResult,
@@ -52,6 +54,7 @@ export interface KvorumNode {
 
 /** Accepts text where the service needs bytes, and hides the parts of the node. */
 export class LocalNode implements KvorumNode {
+  readonly execute: Execute;
   readonly kv: KvService;
   readonly cluster: ClusterService;
   readonly closed: Promise<void>;
@@ -62,7 +65,8 @@ export class LocalNode implements KvorumNode {
 
   constructor(node: RunningNode) {
     this.#node = node;
-    this.kv = node.kv;
+    this.execute = node.execute;
+    this.kv = createKv(node.execute);
     this.cluster = node.membership.cluster.service;
     this.closed = node.lifecycle.closed;
     this.clientAddress = node.clientAddress;

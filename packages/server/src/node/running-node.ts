@@ -1,6 +1,7 @@
 /** The parts of a node, which find each other here. `start.ts` opens them in order, `shutdown.ts` closes them. */
 import type { ClientPort } from '../api/client-port.js';
 import type { OpsPort } from '../api/ops-port.js';
+import { CallTracer } from '../api/tracing/call-tracer.js';
 import type { Env, Timer } from '../env/env.js';
 import type { NodeMetrics } from '../env/node-metrics.js';
 import { createProcessProbe, type ProcessProbe } from '../env/process-probe.js';
@@ -15,9 +16,11 @@ import type { NodeSockets } from './sockets.js';
 import type { StartDeps } from './start-deps.js';
 import { DEFAULT_SHARD } from './status.js';
 import type { NodeStorage } from './storage.js';
+import { version } from './version.js';
 import { formatAddress } from '../options/address.js';
 import type { RecentHistory } from '../cluster/charts/recent-history.js';
 import type { ResolvedNodeOptions } from '../options/node-options.js';
+import { createExecute, DEFAULT_KEYSPACE, type Execute } from '../service/execute.js';
 import { ShardKvService } from '../service/shard-kv-service.js';
 import { ShardLoop } from '../shard/shard-loop.js';
 import type { PeerTransport } from '../transport/peer-transport.js';
@@ -48,6 +51,7 @@ export class RunningNode implements OpenedParts {
   readonly host: ShardLoop;
   readonly membership: NodeMembership;
   readonly kv: ShardKvService;
+  readonly execute: Execute;
   readonly info: RunningNodeInfo;
   readonly #refusals: Refusals;
   /** This and the following fields are undefined until the start reaches them, and if the options turn them off. */
@@ -85,6 +89,10 @@ export class RunningNode implements OpenedParts {
       { shard: this.host.requests(DEFAULT_SHARD), clock: this.env.clock, random: this.env.random },
       { requestTimeoutMs, ...this.membership.decisions },
     );
+    this.execute = createExecute({
+      findService: (keyspace) => (keyspace === DEFAULT_KEYSPACE ? this.kv : undefined),
+      tracer: this.options.tracing ? new CallTracer(version) : undefined,
+    });
     this.info = new RunningNodeInfo(this);
   }
 

@@ -34,6 +34,7 @@ import { kubernetesRunner } from '../membership/kubernetes-runner.js';
 import type { NodeRunner } from '../membership/node-runner.js';
 import { RecentHistory } from '../cluster/charts/recent-history.js';
 import { resolveOptions } from '../options/resolve-options.js';
+import { createKv } from '../service/kv-facade.js';
 import { requireAccess } from '../storage/directory-access.js';
 
 /** Options for programs that embed a node. */
@@ -143,23 +144,41 @@ function throwStartError(error: unknown): never {
 }
 
 async function openOpsPort(node: RunningNode): Promise<void> {
-  const { kv, info, membership, metrics, options } = node;
+  const { execute, info, membership, metrics, options } = node;
   const { clock, log } = node.env;
   if (options.opsAddress === undefined) return;
-  const services = { kv, info, cluster: membership.cluster.service, clock, log, metrics: metrics.http };
+  const services = {
+    execute,
+    kv: createKv(execute, 'remote'),
+    info,
+    cluster: membership.cluster.service,
+    clock,
+    log,
+    metrics: metrics.http,
+  };
   const { drainTimeoutMs } = options;
   node.opsPort = new OpsPort(services, options.opsAddress, { drainTimeoutMs, hostNames: hostNamesOf(options) });
   log.info('port for probes and metrics opened (opsAddress)', { address: formatAddress(await node.opsPort.start()) });
 }
 
 async function openClientPort(node: RunningNode): Promise<void> {
-  const { kv, info, membership, metrics, security } = node;
+  const { execute, info, membership, metrics, security } = node;
   const { clock, log } = node.env;
   const { clientAddress, demoRoutes, drainTimeoutMs, maxConnections, tracing } = node.options;
   if (clientAddress === undefined) return;
   const tracedVersion = tracing ? version : undefined;
   const { runner = podRunner(node) } = node.deps;
-  const services = { kv, info, cluster: membership.cluster.service, runner, clock, log, metrics, tracedVersion };
+  const services = {
+    execute,
+    kv: createKv(execute, 'remote'),
+    info,
+    cluster: membership.cluster.service,
+    runner,
+    clock,
+    log,
+    metrics,
+    tracedVersion,
+  };
   node.clientPort = createClientPort(
     { ...services, certificates: security.client },
     {

@@ -11,7 +11,9 @@ import type { NodeMetrics } from '../env/node-metrics.js';
 import type { NodeSecurity } from './security.js';
 import { formatAddress } from '../options/address.js';
 import type { ResolvedNodeOptions } from '../options/node-options.js';
-import type { KvService, NodeInfo, NodeStatus } from '../service/kv-service.js';
+import { createExecute } from '../service/execute.js';
+import { createKv } from '../service/kv-facade.js';
+import type { NodeInfo, NodeStatus } from '../service/kv-service.js';
 import { version } from './version.js';
 
 export interface WaitingPorts {
@@ -36,12 +38,11 @@ export async function openWaitingPorts(
   const common = { drainTimeoutMs: 0, hostNames: hostNamesOf(options) };
   const startMs = clock.nowMs();
   let text = 'this node has not joined a cluster yet, and will look for one in a moment';
-  const message = (): string => text;
-  const refuse = (): Promise<never> =>
-    Promise.reject(new KvorumError('UNAVAILABLE', message(), { mayHaveHappened: false }));
+  const refusal = (): KvorumError => new KvorumError('UNAVAILABLE', text, { mayHaveHappened: false });
+  const refuse = (): Promise<never> => Promise.reject(refusal());
   const status = (): NodeStatus => ({
     ...noNode,
-    warnings: [message()],
+    warnings: [text],
     clientAddress: clientAddress && formatAddress(clientAddress),
     storage: options.storage,
     uptimeMs: Math.round(clock.nowMs() - startMs),
@@ -53,7 +54,8 @@ export async function openWaitingPorts(
     isLive: () => true,
     metricsText: () => Promise.resolve(''),
   };
-  const services = { kv: refusingKv(refuse), cluster: refusingCluster(refuse), info, clock, log };
+  const execute = createExecute({ findService: () => undefined, refusal });
+  const services = { execute, kv: createKv(execute, 'remote'), cluster: refusingCluster(refuse), info, clock, log };
   const opened: (ClientPort | OpsPort)[] = [];
   const close = async (): Promise<void> => {
     await Promise.all(opened.map((port) => port.close()));
@@ -96,32 +98,6 @@ const noNode = {
   members: [],
   peerAddress: undefined,
 } as const;
-
-function refusingKv(refuse: () => Promise<never>): KvService {
-  return {
-    get: refuse,
-    put: refuse,
-    delete: refuse,
-    batch: refuse,
-    increment: refuse,
-    txn: refuse,
-    grantLease: refuse,
-    keepLease: refuse,
-    revokeLease: refuse,
-    getLease: refuse,
-    leases: refuse,
-    listLeases: refuse,
-    listLeaseKeys: refuse,
-    openSession: refuse,
-    keepSession: refuse,
-    closeSession: refuse,
-    list: refuse,
-    watch: refuse,
-    count: refuse,
-    backup: refuse,
-    compact: refuse,
-  };
-}
 
 function refusingCluster(refuse: () => Promise<never>): ClusterService {
   return {

@@ -1,13 +1,9 @@
-/**
- * What a node offers to gRPC, HTTP and embedders: the key-value operations of one keyspace, and the node's status. The
- * interfaces decode requests and validate their form; the service checks limits, sends commands to the shard and waits.
- * All failures are `KvorumError`s.
- *
- * Types only. Longer than 400 lines because they describe one interface.
- */
-
+/** Options and results of the operations, and a node's status. Types only. */
 import type { Compare, DeleteOperation, GetOperation, PutOperation } from '@kvorum/core/kv/transaction.js';
 import type { KvorumError } from '@kvorum/protocol';
+import type { createKv } from './kv-facade.js';
+
+export type KvService = ReturnType<typeof createKv>;
 
 /** A key's state at a revision. Byte fields belong to the caller. */
 export interface KeyValue {
@@ -295,60 +291,6 @@ export interface Watch {
   readonly requestProgress: () => void;
   /** Ends `batches` without an error. Idempotent. */
   readonly close: () => void;
-}
-
-export interface KvService {
-  get(key: Uint8Array, options?: GetOptions): Promise<GetResult>;
-  /** `value` may be empty. */
-  put(key: Uint8Array, value: Uint8Array, options?: PutOptions): Promise<PutResult>;
-  delete(key: Uint8Array, options?: WriteOptions): Promise<DeleteResult>;
-  /** Adds to a decimal integer; a missing key counts as 0. */
-  increment(key: Uint8Array, options?: IncrementOptions): Promise<IncrementResult>;
-  /** Reads and writes at one revision, all or nothing. */
-  txn(txn: Txn, options?: Pick<WriteOptions, 'session' | 'timeoutMs'>): Promise<TxnResult>;
-  /** @param id 0n or absent: a free one */
-  grantLease(ttlMs: number, id?: bigint, options?: Pick<WriteOptions, 'timeoutMs'>): Promise<LeaseInfo>;
-  /**
-   * Resets the lease to its full ttl. This method and the next two reject with LEASE_NOT_FOUND if the lease has ended.
-   */
-  keepLease(id: bigint, options?: Pick<WriteOptions, 'timeoutMs'>): Promise<LeaseInfo>;
-  /** Ends the lease and deletes its keys. */
-  revokeLease(id: bigint, options?: Pick<WriteOptions, 'timeoutMs'>): Promise<DeleteResult>;
-  /** With its keys in order, if requested. */
-  getLease(id: bigint, wantsKeys?: boolean): Promise<LeaseInfo & { readonly keys: readonly Uint8Array[] }>;
-  leases(): Promise<readonly LeaseInfo[]>;
-  /** Like the two methods above, but in pages, which need little memory. */
-  listLeases(options?: LeaseListOptions): Promise<AsyncIterable<LeasePage>>;
-  listLeaseKeys(id: bigint, start?: Uint8Array): Promise<LeaseKeyListing>;
-  /**
-   * Many independent writes in one request, up to `BATCH_OPERATIONS_MAX`. Not atomic: each has its own result and
-   * revision, and others see them one by one. They run in this order unless some fail. Rejects only if an operation is
-   * invalid; then nothing was written.
-   */
-  batch(
-    operations: readonly BatchOperation[],
-    options?: Pick<WriteOptions, 'timeoutMs'>,
-  ): Promise<readonly BatchResult[]>;
-  /** Opens a session for {@link WriteOptions.session}. An unused one ends by itself. */
-  openSession(options?: Pick<WriteOptions, 'timeoutMs'>): Promise<SessionInfo>;
-  /** Rejects with SESSION_EXPIRED if the session has ended. */
-  keepSession(id: number, options?: Pick<WriteOptions, 'timeoutMs'>): Promise<void>;
-  /** Succeeds also if it has ended already. */
-  closeSession(id: number, options?: Pick<WriteOptions, 'timeoutMs'>): Promise<void>;
-  list(options?: ListOptions): Promise<Listing>;
-  /** Rejects with COMPACTED if `fromRevision` is below the compact revision. Starts when this node has caught up. */
-  watch(options?: WatchOptions): Promise<Watch>;
-  /** Counts the keys with the prefix, without reading them. */
-  count(
-    options?: Pick<ListOptions, 'prefix' | keyof ReadOptions>,
-  ): Promise<{ readonly count: number; readonly revision: number }>;
-  /** One at a time per node; another one fails with TOO_MANY_REQUESTS. */
-  backup(options?: BackupOptions): Promise<Backup>;
-  /**
-   * Removes versions older than `revision` (revision compaction). Versions that open watches or lists need are kept for
-   * up to five minutes.
-   */
-  compact(revision: number): Promise<CompactResult>;
 }
 
 export type NodeRole = 'leader' | 'follower' | 'candidate' | 'preCandidate' | 'learner';

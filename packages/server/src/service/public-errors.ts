@@ -85,8 +85,11 @@ export function conditionFailed(modRevision: number): KvorumError {
   });
 }
 
-/** Any outcome other than success. */
-export function outcomeError(outcome: Outcome): KvorumError {
+/**
+ * Any outcome other than success.
+ * @param write the kind of write, if it can have a session: a reused sequence gets the outcome of the earlier write
+ */
+export function outcomeError(outcome: Outcome, write?: string): KvorumError {
   switch (outcome.kind) {
     case 'conditionFailed':
       return conditionFailed(outcome.modRevision);
@@ -136,20 +139,8 @@ export function outcomeError(outcome: Outcome): KvorumError {
               mayHaveHappened: false,
             },
           );
-    case 'sessionOpened':
-    case 'sessionKept':
-    case 'sessionsEnded':
-    case 'put':
-    case 'delete':
-    case 'compact':
-    case 'compare':
-    case 'featureLevel':
-    case 'historyId':
-    case 'keyTime':
-    case 'increment':
-    case 'transaction':
-    case 'lease':
-    case 'leaseRevoked':
+    default:
+      if (write !== undefined) return sequenceReused(outcome.kind, write);
       return new KvorumError('INTERNAL', `bug in kvorum, please report it: unexpected outcome ${outcome.kind}`);
   }
 }
@@ -167,12 +158,17 @@ export function answerFull(): KvorumError {
   return new KvorumError('TOO_MANY_REQUESTS', message, { field: 'operations' });
 }
 
+export function keyspaceNotFound(keyspace: string, isWrite: boolean): KvorumError {
+  const details = isWrite ? { field: 'keyspace', mayHaveHappened: false } : { field: 'keyspace' };
+  return new KvorumError('KEYSPACE_NOT_FOUND', `unknown keyspace ${JSON.stringify(keyspace.slice(0, 64))}`, details);
+}
+
 export function leaseNotFound(): KvorumError {
   return new KvorumError('LEASE_NOT_FOUND', 'no such lease; it may have expired', { mayHaveHappened: false });
 }
 
 /** The session used this sequence before, for another kind of write, so the saved result does not fit. */
-export function sequenceReused(first: string, kind: string): KvorumError {
+function sequenceReused(first: string, kind: string): KvorumError {
   const message = `the ${kind} was not executed: its sequence number was already used in this session, for a ${first}. Give each write a new number`;
   return new KvorumError('SEQUENCE_REFUSED', message, {
     field: 'sequence',

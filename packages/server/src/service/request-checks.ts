@@ -92,7 +92,6 @@ export function checkReadOptions(options: ReadOptions): void {
 
 export function checkWriteOptions(options: WriteOptions, names = writeNames): void {
   checkNames(options, names);
-  checkTimeout(options.timeoutMs);
   checkConditions(options);
   if (options.session !== undefined) checkSession(options.session);
 }
@@ -122,9 +121,7 @@ export function checkLease(lease: unknown, least: bigint): void {
 }
 
 export function checkIncrement(options: IncrementOptions): void {
-  checkNames(options, ['by', 'min', 'max', 'ttlMs', 'session', 'timeoutMs']);
-  checkTimeout(options.timeoutMs);
-  if (options.session !== undefined) checkSession(options.session);
+  checkWriteOptions(options, ['by', 'min', 'max', 'ttlMs', 'session', 'timeoutMs']);
   if (options.ttlMs !== undefined) checkTtl(options.ttlMs, TTL_MS_MAX);
   for (const name of ['by', 'min', 'max'] as const) {
     const value = options[name];
@@ -143,9 +140,7 @@ const problems = {
 } as const;
 
 export function checkTxn(txn: Txn, options: Pick<WriteOptions, 'session' | 'timeoutMs'>): void {
-  checkNames(options, ['session', 'timeoutMs']);
-  checkTimeout(options.timeoutMs);
-  if (options.session !== undefined) checkSession(options.session);
+  checkWriteOptions(options, ['session', 'timeoutMs']);
   const problem = sizeProblem(txn);
   if (problem !== undefined) throw txnRefused(problem);
   checkTotalBytes(checkTxnParts(txn), 'transaction');
@@ -182,29 +177,25 @@ function checkRange(key: Uint8Array, rangeEnd: Uint8Array | undefined): void {
   if (rangeEnd !== undefined) checkBound(rangeEnd, 'end');
 }
 
-export function checkBatch(operations: unknown): void {
+export function checkBatch(operations: readonly BatchOperation[]): void {
   if (!Array.isArray(operations)) throw refused('operations', 'the batch is not an array', 'an array of writes');
   if (operations.length > BATCH_OPERATIONS_MAX) {
     const message = `the batch has ${operations.length} operations`;
     throw refused('operations', message, `up to ${BATCH_OPERATIONS_MAX} operations`);
   }
+  const bytes = operations.reduce((sum, operation) => sum + checkOperation(operation), 0);
+  checkTotalBytes(bytes, 'batch');
 }
 
 /** Checks one operation of a batch; returns the size of its key and value. */
-export function checkOperation(operation: BatchOperation): number {
-  checkNames(operation, operationNames);
-  checkKey(operation.key);
-  const { key, ifModRevision, ifAbsent, session } = operation;
-  checkWriteOptions({ ifModRevision, ifAbsent, session });
+function checkOperation(operation: BatchOperation): number {
+  checkWriteOptions(operation, operationNames);
+  const { key } = operation;
+  checkKey(key);
   if (operation.kind === 'delete') return key.length;
   if (operation.kind !== 'put') throw refused('kind', 'an operation is neither put nor delete', 'put, delete');
   checkValue(key, operation.value);
   return key.length + operation.value.length;
-}
-
-/** The total size of a batch. */
-export function checkBatchBytes(bytes: number): void {
-  checkTotalBytes(bytes, 'batch');
 }
 
 function checkTotalBytes(bytes: number, what: 'batch' | 'transaction'): void {
@@ -250,7 +241,6 @@ export function checkLimit(limit: number, field: string): void {
 
 export function checkWatchOptions(options: WatchOptions): void {
   checkNames(options, watchNames);
-  checkTimeout(options.timeoutMs);
   const { key, prefix, range, fromRevision, only } = options;
   if ([key, prefix, range].filter((part) => part !== undefined).length > 1) {
     throw conflict('key', 'key, prefix and range');
@@ -284,7 +274,6 @@ export function checkTimeout(timeoutMs: unknown): void {
 }
 
 function checkRead(options: ReadOptions): void {
-  checkTimeout(options.timeoutMs);
   if (options.revision !== undefined) checkRevision(options.revision, 'revision');
   const { consistency = 'linearizable', maxStalenessMs } = options;
   if (!consistencies.includes(consistency)) {

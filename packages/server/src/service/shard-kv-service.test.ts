@@ -11,6 +11,8 @@ import { ManualClock } from '../env/testing/manual-clock.js';
 import type { LeaseHold } from '../shard/reads/leader-lease.js';
 import type { FailureReason } from '../shard/outcome.js';
 import type { ShardAccess } from '../shard/shard-requests.js';
+import { createExecute } from './execute.js';
+import { createKv } from './kv-facade.js';
 import type { KeyValue, Listing, PutOptions } from './kv-service.js';
 import { ShardKvService } from './shard-kv-service.js';
 
@@ -27,6 +29,7 @@ class Rig {
   /** For each barrier, whether it could have used a lease. */
   readonly barriers: boolean[] = [];
   readonly service: ShardKvService;
+  readonly kv = createKv(createExecute({ findService: () => this.service }));
 
   constructor() {
     const shard: ShardAccess = {
@@ -71,7 +74,7 @@ async function restOf(pages: AsyncIterator<readonly KeyValue[]>): Promise<number
 }
 
 async function begun(rig: Rig): Promise<{ listing: Listing; pages: AsyncIterator<readonly KeyValue[]> }> {
-  const listing = await rig.service.list();
+  const listing = await rig.kv.list();
   const pages = listing.pages[Symbol.asyncIterator]();
   await pages.next();
   return { listing, pages };
@@ -80,7 +83,7 @@ async function begun(rig: Rig): Promise<{ listing: Listing; pages: AsyncIterator
 test('a list protects its revision from compaction for a while, even without a reader, but not for ever', async () => {
   const rig = new Rig();
   const { pages } = await begun(rig);
-  await rig.service.list();
+  await rig.kv.list();
   rig.apply(encodePut(bytes('key0'), bytes('newer')));
   rig.apply(encodeCompact(rig.machine.currentRevision));
   rig.clock.advance(HELD_MS_MAX - 1);
@@ -96,7 +99,7 @@ test('a list that was read to its end, stopped early or ended by the node releas
   assert.equal(await restOf(read.pages), 2000);
   const left = await begun(rig);
   await left.pages.return?.();
-  await rig.service.list();
+  await rig.kv.list();
   rig.service.close();
   rig.apply(encodePut(bytes('key0'), bytes('newer')));
   rig.apply(encodeCompact(rig.machine.currentRevision));
@@ -116,12 +119,12 @@ test('a compaction keeps what a list needs, also one stopped with a cursor, unti
   assert.equal(await restOf(open.pages), 2000);
   assert.equal(await neededFrom(), revision + 2);
 
-  const cut = await rig.service.list({ limit: 10 });
+  const cut = await rig.kv.list({ limit: 10 });
   assert.equal(await restOf(cut.pages[Symbol.asyncIterator]()), 10);
   write();
   rig.clock.advance(HELD_MS_MAX - 1);
   assert.equal(await neededFrom(), cut.revision);
-  const next = await rig.service.list({ limit: 10, revision: cut.revision, from: cut.nextKey() });
+  const next = await rig.kv.list({ limit: 10, revision: cut.revision, from: cut.nextKey() });
   assert.equal(await restOf(next.pages[Symbol.asyncIterator]()), 10);
   rig.clock.advance(20_000);
   assert.equal(await neededFrom(), revision + 3, 'a page after the first holds nothing longer');
@@ -144,8 +147,8 @@ test('a node that has stopped or failed, or is installing a snapshot, answers no
   ] as const;
   for (const [reason, code] of cases) {
     rig.unreadable = reason;
-    await assert.rejects(rig.service.get(bytes('key1'), { consistency: 'serializable' }), { code });
-    await assert.rejects(rig.service.list({ consistency: 'serializable' }), { code });
+    await assert.rejects(rig.kv.get(bytes('key1'), { consistency: 'serializable' }), { code });
+    await assert.rejects(rig.kv.list({ consistency: 'serializable' }), { code });
   }
   await assert.rejects(restOf(pages), { code: 'UNAVAILABLE' });
 });
@@ -153,8 +156,8 @@ test('a node that has stopped or failed, or is installing a snapshot, answers no
 test('a list by prefix shows the keys with it, also for a prefix in a Buffer', async () => {
   const rig = new Rig();
   for (const prefix of [bytes('key299'), Buffer.from('key299')]) {
-    assert.deepEqual(await rig.service.count({ prefix }), { count: 11, revision: rig.machine.currentRevision });
-    const listing = await rig.service.list({ prefix });
+    assert.deepEqual(await rig.kv.count({ prefix }), { count: 11, revision: rig.machine.currentRevision });
+    const listing = await rig.kv.list({ prefix });
     assert.equal(await restOf(listing.pages[Symbol.asyncIterator]()), 11);
   }
 });
@@ -169,7 +172,7 @@ test('a list has the keys from `from` to before `end`, within its prefix, and a 
     ['key299', 'z', '', 0],
     ['', 'key2993', 'key2990', 0],
   ] as const) {
-    const listing = await rig.service.list({ prefix: bytes(prefix), from: bytes(from), end: bytes(end) });
+    const listing = await rig.kv.list({ prefix: bytes(prefix), from: bytes(from), end: bytes(end) });
     const name = `${prefix} ${from} ${end}`;
     assert.equal(await restOf(listing.pages[Symbol.asyncIterator]()), rows, name);
     rig.apply(encodePut(bytes('key0'), bytes('newer')));
@@ -193,11 +196,11 @@ test('a value read under a lease is returned if the lease is still held afterwar
     },
   });
   rig.holds = [hold(true)];
-  assert.equal((await rig.service.get(bytes('key1'))).kv?.version, 1);
+  assert.equal((await rig.kv.get(bytes('key1'))).kv?.version, 1);
   assert.deepEqual([reads, readsWhenAsked, rig.barriers], [1, 1, [true]]);
 
   rig.holds = [hold(false)];
-  assert.equal((await rig.service.get(bytes('key1'))).kv?.version, 1);
+  assert.equal((await rig.kv.get(bytes('key1'))).kv?.version, 1);
   assert.deepEqual([reads, readsWhenAsked, rig.barriers], [3, 2, [true, true, false]]);
 });
 
@@ -207,12 +210,12 @@ test('lists, counts and errors can also depend on a lease; a backup never does',
   rig.holds = [lapsed, lapsed, lapsed];
   const { pages } = await begun(rig);
   await pages.return?.();
-  assert.equal((await rig.service.count()).count, 3000);
-  await assert.rejects(rig.service.get(bytes('key1'), { revision: 1_000_000 }), { code: 'FUTURE_REVISION' });
+  assert.equal((await rig.kv.count()).count, 3000);
+  await assert.rejects(rig.kv.get(bytes('key1'), { revision: 1_000_000 }), { code: 'FUTURE_REVISION' });
   assert.deepEqual(rig.barriers, [true, false, true, false, true, false]);
   rig.apply(encodeCompact(2000));
   assert.ok(rig.canCompact(), 'what was pinned in vain was let go');
-  await assert.rejects(rig.service.backup());
+  await assert.rejects(rig.kv.backup());
   assert.equal(rig.barriers.at(-1), false);
 });
 
@@ -227,7 +230,7 @@ test('a read with maxStaleness is answered at once or refused with the known age
   ];
   for (const [known, message] of cases) {
     rig.stalenessMs = known;
-    for (const read of [() => rig.service.get(bytes('key1'), bounded), () => rig.service.count(bounded)]) {
+    for (const read of [() => rig.kv.get(bytes('key1'), bounded), () => rig.kv.count(bounded)]) {
       if (message === undefined) await read();
       else {
         const details = { field: 'maxStalenessMs' };
@@ -238,12 +241,12 @@ test('a read with maxStaleness is answered at once or refused with the known age
   assert.deepEqual(rig.barriers, []);
   rig.stalenessMs = 0;
   rig.unreadable = 'corrupt';
-  await assert.rejects(rig.service.get(bytes('key1'), bounded), { code: 'CORRUPT' });
+  await assert.rejects(rig.kv.get(bytes('key1'), bounded), { code: 'CORRUPT' });
 });
 
 test('leases and ttls are refused while a node may be too old for them; keeping a ttl is allowed', async () => {
-  const { service, clock } = new Rig();
-  const put = (options: PutOptions) => service.put(bytes('key'), bytes('value'), options);
+  const { kv, clock } = new Rig();
+  const put = (options: PutOptions) => kv.put(bytes('key'), bytes('value'), options);
   for (const options of [{ lease: 7n }, { ttlMs: 1_000 }, { ttlMs: 1_000, timeoutMs: 60 }]) {
     const refused = assert.rejects(put(options), { code: 'UNAVAILABLE', details: { mayHaveHappened: false } });
     clock.advance(options.timeoutMs === undefined ? 500 : 100);
@@ -254,7 +257,7 @@ test('leases and ttls are refused while a node may be too old for them; keeping 
 
 test('a write that needs a feature level waits briefly for it, as after the start of a cluster', async () => {
   const rig = new Rig();
-  const waiting = assert.rejects(rig.service.grantLease(1_000), /no command is expected/, 'it is proposed');
+  const waiting = assert.rejects(rig.kv.grantLease(1_000), /no command is expected/, 'it is proposed');
   rig.clock.advance(200);
   rig.apply(encodeSetFeatureLevel(LIFETIMES_LEVEL));
   rig.clock.advance(50);

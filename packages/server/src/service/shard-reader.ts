@@ -15,7 +15,6 @@ import type { OnReadReady } from '../shard/reads/read-queue.js';
 import type { ShardAccess } from '../shard/shard-requests.js';
 import type { KeyValue, ReadOptions } from './kv-service.js';
 import { failureError, readError, staleError } from './public-errors.js';
-import { checkTimeout } from './request-checks.js';
 
 /** How often a read checks whether the entry that it waits for was applied, in milliseconds. */
 const LOOK_MS = 5;
@@ -49,15 +48,16 @@ export class ShardReader {
    */
   async read<T>(
     options: ReadOptions,
+    timeoutMs: number | undefined,
     look: (machine: StateMachine) => T,
     drop: (found: T) => void = () => undefined,
   ): Promise<T> {
-    const timeoutMs = this.timeoutMs(options.timeoutMs);
     this.requireServing();
     if (options.consistency === 'serializable') return look(this.machine());
     if (options.maxStalenessMs !== undefined) return look(this.#freshMachine(options.maxStalenessMs));
-    const untilMs = this.#clock.nowMs() + timeoutMs;
-    const hold = await this.#allowed(timeoutMs, true);
+    const limitMs = timeoutMs ?? this.#requestTimeoutMs;
+    const untilMs = this.#clock.nowMs() + limitMs;
+    const hold = await this.#allowed(limitMs, true);
     const isGood = (): boolean => hold === undefined || hold.isHeld();
     try {
       const found = look(this.machine());
@@ -78,7 +78,7 @@ export class ShardReader {
    * @param isCheck only whether the node is ready: allowed also when other requests are refused
    */
   async barrier(timeoutMs: number | undefined, isCheck = false): Promise<void> {
-    await this.#allowed(this.timeoutMs(timeoutMs), false, isCheck);
+    await this.#allowed(timeoutMs ?? this.#requestTimeoutMs, false, isCheck);
     const hasBegun = (): boolean => {
       const machine = this.#shard.machine();
       return typeof machine === 'string' || !isBeginning(machine);
@@ -88,24 +88,25 @@ export class ShardReader {
 
   /**
    * Waits until expired keys are deleted, or until the state cannot be read, which the next read then reports. Resolves
-   * with the options for that read, whose timeout is the remaining time. `areDeleted` gets the present expiry time,
-   * which can go backwards under a new leader.
+   * with the time that remains for that read. `areDeleted` gets the present expiry time, which can go backwards under a
+   * new leader.
    *
    * @param sinceMs when the request began
    */
   async untilExpired(
     areDeleted: (machine: StateMachine, now: ShardTimes) => boolean,
     options: ReadOptions,
+    timeoutMs: number | undefined,
     sinceMs: number,
-  ): Promise<ReadOptions> {
+  ): Promise<number> {
     const isDone = (): boolean => {
       const machine = this.#shard.machine();
       const now = this.expiryTime(options);
       return typeof machine === 'string' || now === undefined || areDeleted(machine, now);
     };
-    const untilMs = sinceMs + this.timeoutMs(options.timeoutMs);
+    const untilMs = sinceMs + (timeoutMs ?? this.#requestTimeoutMs);
     if (await waitUntil(this.#clock, untilMs, isDone, LOOK_MS))
-      return { ...options, timeoutMs: Math.max(1, Math.ceil(untilMs - this.#clock.nowMs())) };
+      return Math.max(1, Math.ceil(untilMs - this.#clock.nowMs()));
     throw new KvorumError(
       'TIMEOUT',
       isLinearizable(options)
@@ -161,10 +162,9 @@ export class ShardReader {
     }
   }
 
-  /** The time limit of a request. */
-  timeoutMs(asked: number | undefined): number {
-    checkTimeout(asked);
-    return asked ?? this.#requestTimeoutMs;
+  /** Lets other work run between two slices of a long read. */
+  nextTurn(): Promise<void> {
+    return new Promise((resolve) => this.#clock.defer(resolve));
   }
 
   /** The state, if it is known to be fresh enough. Does not wait. */

@@ -8,8 +8,15 @@ import { EMPTY_STORE } from '@kvorum/core/kv/ports.js';
 import { SLICE_COST_MAX } from '@kvorum/core/kv/reader.js';
 import { createStateMachine } from '@kvorum/core/kv/state-machine.js';
 import { KvorumError } from '@kvorum/protocol';
-import type { ShardReader } from './shard-reader.js';
-import { Transactions } from './transactions.js';
+import { createExecute } from './execute.js';
+import { createKv } from './kv-facade.js';
+import type { KvService } from './kv-service.js';
+import type { ShardKvService } from './shard-kv-service.js';
+
+function kvOver(propose: ShardKvService['propose'], reader: object): KvService {
+  const service = { propose, reader, pool: new BytePool() } as unknown as ShardKvService;
+  return createKv(createExecute({ findService: () => service }));
+}
 
 const key = new Uint8Array([0x61]);
 const reads = {
@@ -25,12 +32,8 @@ test('an executed transaction is reported as executed, even if its reads fail', 
     },
   };
   const outcome = { kind: 'transaction', revision: 7, succeeded: true, results: [0] } as const;
-  const transactions = new Transactions(
-    () => Promise.resolve(outcome),
-    reader as unknown as ShardReader,
-    new BytePool(),
-  );
-  await assert.rejects(transactions.txn(reads, {}), {
+  const kv = kvOver(() => Promise.resolve(outcome), reader);
+  await assert.rejects(kv.txn(reads, {}), {
     code: 'UNAVAILABLE',
     message:
       /was committed at revision 7, but .*: a snapshot is being installed\. Do not send it again; read the keys separately$/,
@@ -61,11 +64,10 @@ test('the lists of a transaction share one budget for skipping deleted keys; a r
   const reader = { machine: () => machine, now: (read: () => unknown) => read() };
   const results = Array.from({ length: 128 }, () => 1);
   const outcome = { kind: 'transaction', revision: machine.currentRevision, succeeded: true, results } as const;
-  const service = reader as unknown as ShardReader;
-  const transactions = new Transactions(() => Promise.resolve(outcome), service, new BytePool());
+  const kv = kvOver(() => Promise.resolve(outcome), reader);
   const list = { kind: 'get', key: nameOf(0), rangeEnd: Buffer.from('gone0'), limit: 0, keysOnly: false } as const;
   const success = [...Array.from({ length: 127 }, () => list), ...reads.success];
-  const answer = await transactions.txn({ compares: [], success, failure: [] }, {});
+  const answer = await kv.txn({ compares: [], success, failure: [] }, {});
 
   assert.ok(cost < SLICE_COST_MAX + 10 * 128, `cost ${cost}`);
   const found = answer.results.map((result) => result.kind === 'get' && [result.rows.length, result.isMore]);
@@ -88,12 +90,12 @@ test('one lease above the limit is refused, until another lease ends', async () 
     assert.ok('outcomes' in result);
     return Promise.resolve(result.outcomes[0] ?? assert.fail());
   };
-  const transactions = new Transactions(propose, {} as ShardReader, new BytePool());
+  const kv = kvOver(propose, {});
   apply([encodeSetFeatureLevel(3)]);
   const grants = new Array<Uint8Array>(500).fill(encodeGrantLease(0n, 60_000));
   for (let left = LEASES_MAX - 1; left > 0; left -= grants.length) apply(grants.slice(0, left));
-  await transactions.grantLease(60_000, 1n, {});
-  await assert.rejects(transactions.grantLease(60_000, 2n, {}), { code: 'TOO_MANY_LEASES' });
-  await transactions.revokeLease(1n, {});
-  assert.equal((await transactions.grantLease(60_000, 2n, {})).id, 2n);
+  await kv.grantLease(60_000, 1n, {});
+  await assert.rejects(kv.grantLease(60_000, 2n, {}), { code: 'TOO_MANY_LEASES' });
+  await kv.revokeLease(1n, {});
+  assert.equal((await kv.grantLease(60_000, 2n, {})).id, 2n);
 });

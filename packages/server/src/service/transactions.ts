@@ -1,106 +1,59 @@
-/** Transactions, counters and leases: proposes their commands, and completes the results with reads of the state. */
-import type { BytePool } from '@kvorum/core/base/byte-pool.js';
-import {
-  encodeGrantLease,
-  encodeIncrement,
-  encodeKeepLease,
-  encodeRevokeLease,
-  LEASE_TTL_MS_MAX,
-  limitOf,
-  type SessionStamp,
-} from '@kvorum/core/kv/command.js';
+/** The operation `txn`: proposes a transaction, and completes its result with reads of the state. */
 import { CompactedError } from '@kvorum/core/kv/errors.js';
-import type { Outcome, TransactionOutcome } from '@kvorum/core/kv/outcome.js';
+import type { TransactionOutcome } from '@kvorum/core/kv/outcome.js';
 import { SLICE_COST_MAX } from '@kvorum/core/kv/reader.js';
 import type { StateMachine } from '@kvorum/core/kv/state-machine.js';
 import { encodeTransaction } from '@kvorum/core/kv/transaction-codec.js';
-import { keyAfter, KvorumError } from '@kvorum/protocol';
-import type {
-  DeleteResult,
-  IncrementOptions,
-  IncrementResult,
-  LeaseInfo,
-  Txn,
-  TxnOperation,
-  TxnOperationResult,
-  TxnResult,
-  WriteOptions,
-  WriteSession,
-} from './kv-service.js';
-import { outcomeError, sequenceReused, withoutAdvice } from './public-errors.js';
-import { checkIncrement, checkKey, checkLease, checkTtl, checkTxn } from './request-checks.js';
+import { KvorumError } from '@kvorum/protocol';
+import type { Txn, TxnOperation, TxnOperationResult, TxnResult, WriteOptions } from './kv-service.js';
+import { defineOperation, touched, type TouchedRange } from './operation.js';
+import { outcomeError, withoutAdvice } from './public-errors.js';
+import { checkTxn } from './request-checks.js';
+import { stampOf } from './shard-kv-service.js';
 import { copyRow, type ShardReader } from './shard-reader.js';
 
 /** Maximum rows that all reads of one transaction return together; reading them takes about 2 ms. */
 const ROWS_MAX = 1_000;
 const BYTES_MAX = 1024 * 1024;
 
-/** Proposes a command to the shard, and resolves with its outcome. */
-export type Propose = (command: Uint8Array, timeoutMs: number | undefined) => Promise<Outcome>;
+export const txn = defineOperation<{ readonly txn: Txn; readonly options: Pick<WriteOptions, 'session'> }, TxnResult>({
+  name: 'txn',
+  access: 'write',
+  ranges: ({ txn }) => rangesOf(txn),
+  check: ({ txn, options }) => checkTxn(txn, options),
+  async run(service, { txn, options }, timeoutMs) {
+    const outcome = await service.propose(encodeTransaction(txn, stampOf(options.session), service.pool), timeoutMs);
+    if (outcome.kind !== 'transaction') throw outcomeError(outcome, 'transaction');
+    return resultOf(service.reader, txn, outcome);
+  },
+});
 
-/** One per service. */
-export class Transactions {
-  readonly #propose: Propose;
-  readonly #reader: ShardReader;
-  readonly #pool: BytePool;
+/** Includes both branches, because only the state decides which one runs. */
+function rangesOf({ compares, success, failure }: Txn): TouchedRange[] {
+  const ofOperations = [...success, ...failure].flatMap((operation) => {
+    if (operation.kind === 'transaction') return rangesOf(operation.transaction);
+    if (operation.kind === 'put') return touched('write', operation.key);
+    return touched(operation.kind === 'get' ? 'read' : 'write', operation.key, operation.rangeEnd);
+  });
+  return [...compares.map(({ key, rangeEnd }) => touched('read', key, rangeEnd)), ...ofOperations];
+}
 
-  constructor(propose: Propose, reader: ShardReader, pool: BytePool) {
-    this.#propose = propose;
-    this.#reader = reader;
-    this.#pool = pool;
-  }
-
-  async increment(key: Uint8Array, options: IncrementOptions): Promise<IncrementResult> {
-    checkKey(key);
-    checkIncrement(options);
-    const { by, min, max, ttlMs, timeoutMs } = options;
-    const { session } = stampOf(options.session);
-    const outcome = await this.#propose(encodeIncrement(key, { by, min, max, ttlMs, session }, this.#pool), timeoutMs);
-    if (outcome.kind !== 'increment') throw otherOutcome(outcome, 'increment');
-    return { revision: outcome.revision, value: outcome.value };
-  }
-
-  async txn(txn: Txn, options: Pick<WriteOptions, 'session' | 'timeoutMs'>): Promise<TxnResult> {
-    checkTxn(txn, options);
-    const outcome = await this.#propose(
-      encodeTransaction(txn, stampOf(options.session).session, this.#pool),
-      options.timeoutMs,
-    );
-    if (outcome.kind !== 'transaction') throw otherOutcome(outcome, 'transaction');
-    const { revision, succeeded } = outcome;
-    try {
-      const machine = this.#reader.machine();
-      return this.#reader.now(() => {
-        try {
-          return { succeeded, results: new TxnReader(outcome, machine).results(txn), revision, isCompacted: false };
-        } catch (error) {
-          if (!(error instanceof CompactedError)) throw error;
-          return { succeeded, results: new TxnReader(outcome, undefined).results(txn), revision, isCompacted: true };
-        }
-      });
-    } catch (error) {
-      if (!(error instanceof KvorumError)) throw error;
-      const message = `the transaction was committed at revision ${revision}, but its reads failed: ${withoutAdvice(error.message)}. Do not send it again; read the keys separately`;
-      throw new KvorumError(error.code, message, { ...error.details, mayHaveHappened: true }, error);
-    }
-  }
-
-  async grantLease(ttlMs: number, id: bigint, { timeoutMs }: Pick<WriteOptions, 'timeoutMs'>): Promise<LeaseInfo> {
-    checkTtl(ttlMs, LEASE_TTL_MS_MAX);
-    checkLease(id, 0n);
-    return leaseInfo(await this.#propose(encodeGrantLease(id, ttlMs), timeoutMs));
-  }
-
-  async keepLease(id: bigint, { timeoutMs }: Pick<WriteOptions, 'timeoutMs'>): Promise<LeaseInfo> {
-    checkLease(id, 1n);
-    return leaseInfo(await this.#propose(encodeKeepLease(id, this.#pool), timeoutMs));
-  }
-
-  async revokeLease(id: bigint, { timeoutMs }: Pick<WriteOptions, 'timeoutMs'>): Promise<DeleteResult> {
-    checkLease(id, 1n);
-    const outcome = await this.#propose(encodeRevokeLease(id), timeoutMs);
-    if (outcome.kind !== 'leaseRevoked') throw outcomeError(outcome);
-    return { revision: outcome.revision, deleted: outcome.deleted };
+function resultOf(reader: ShardReader, txn: Txn, outcome: TransactionOutcome): TxnResult {
+  const { revision, succeeded } = outcome;
+  try {
+    const machine = reader.machine();
+    return reader.now(() => {
+      try {
+        return { succeeded, results: new TxnReader(outcome, machine).results(txn), revision, isCompacted: false };
+      } catch (error) {
+        if (!(error instanceof CompactedError)) throw error;
+        return { succeeded, results: new TxnReader(outcome, undefined).results(txn), revision, isCompacted: true };
+      }
+    });
+  } catch (error) {
+    if (!(error instanceof KvorumError)) throw error;
+    const message = `the transaction was committed at revision ${revision}, but its reads failed: ${withoutAdvice(error.message)}. Do not send it again; read the keys separately`;
+    throw new KvorumError(error.code, message, { ...error.details, mayHaveHappened: true }, error);
   }
 }
 
@@ -153,7 +106,7 @@ class TxnReader {
     if (this.#machine === undefined) return { kind: 'get', rows: [], isMore: false };
     if (this.#rowsLeft <= 0 || this.#bytesLeft <= 0) return { kind: 'get', rows: [], isMore: true };
     const most = limit === 0 ? this.#rowsLeft : Math.min(limit, this.#rowsLeft);
-    const range = { start: key, end: rangeEnd === undefined ? keyAfter(key) : limitOf(rangeEnd) };
+    const range = touched('read', key, rangeEnd);
     const { revision } = this.#outcome;
     const limits = { rowsMax: most, bytesMax: this.#bytesLeft, costMax: Math.max(1, this.#costLeft) };
     const slice = this.#machine.range(range, { revision, subEnd, keysOnly, ...limits });
@@ -163,25 +116,4 @@ class TxnReader {
     for (const row of rows) this.#bytesLeft -= row.key.length + row.value.length;
     return { kind: 'get', rows, isMore: slice.nextKey !== undefined };
   }
-}
-
-function leaseInfo(outcome: Outcome): LeaseInfo {
-  if (outcome.kind !== 'lease') throw outcomeError(outcome);
-  return { id: outcome.lease, ttlMs: outcome.ttlMs, remainingMs: outcome.ttlMs };
-}
-
-/**
- * The error for an unexpected outcome. A reused sequence gets the saved outcome, which may be from another kind of
- * write.
- */
-function otherOutcome(outcome: Outcome, kind: 'increment' | 'transaction'): Error {
-  const isWrite = outcome.kind === 'put' || outcome.kind === 'delete' || outcome.kind === 'increment';
-  return isWrite || outcome.kind === 'transaction' ? sequenceReused(outcome.kind, kind) : outcomeError(outcome);
-}
-
-/** The session of a write, in the form that command encoders take. */
-export function stampOf(session: WriteSession | undefined): { readonly session?: SessionStamp } {
-  if (session === undefined) return {};
-  const { id, sequence, firstUnacknowledged } = session;
-  return { session: { session: id, sequence, firstUnacknowledged } };
 }

@@ -176,20 +176,20 @@ export const bugs = {
     changes: [
       {
         file: 'server/src/service/transactions.ts',
-        find: 'const outcome = await this.#propose(encodeTransaction(txn, stampOf(options.session).session, this.#pool), options.timeoutMs);',
+        find: 'const outcome = await service.propose(encodeTransaction(txn, stampOf(options.session), service.pool), timeoutMs);',
         replace: `
           const inParts = async () => {
-            const part = (success) => encodeTransaction({ compares: [], success, failure: [] }, stampOf(options.session).session);
+            const part = (success) => encodeTransaction({ compares: [], success, failure: [] }, stampOf(options.session));
             const [held, failed] = [part(txn.success), part(txn.failure)];
-            const compared = await this.#propose(encodeTransaction({ compares: txn.compares, success: [], failure: [] }), options.timeoutMs);
+            const compared = await service.propose(encodeTransaction({ compares: txn.compares, success: [], failure: [] }), timeoutMs);
             if (compared.kind !== 'transaction') return compared;
             const { succeeded } = compared;
-            const written = await this.#propose(succeeded ? held : failed, options.timeoutMs);
+            const written = await service.propose(succeeded ? held : failed, timeoutMs);
             return written.kind === 'transaction' ? { ...written, succeeded } : written;
           };
           const outcome = planted
             ? await inParts()
-            : await this.#propose(encodeTransaction(txn, stampOf(options.session).session, this.#pool), options.timeoutMs);`,
+            : await service.propose(encodeTransaction(txn, stampOf(options.session), service.pool), timeoutMs);`,
       },
     ],
   },
@@ -300,7 +300,7 @@ export const bugs = {
     story: 'an expired key comes back',
     changes: [
       {
-        file: 'server/src/service/shard-kv-service.ts',
+        file: 'server/src/service/key-operations.ts',
         find: 'const { modRevision } = result.kv ?? {};',
         replace:
           'if (planted) return { kv: undefined, revision: result.revision }; const { modRevision } = result.kv ?? {};',

@@ -6,7 +6,7 @@ export const historyBugs = {
     story: 'session ids from indexes',
     changes: [
       {
-        file: 'server/src/service/shard-kv-service.ts',
+        file: 'server/src/service/session-operations.ts',
         find: 'const command = isRandom ?',
         replace: 'const command = isRandom && !planted ?',
       },

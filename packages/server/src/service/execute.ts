@@ -1,0 +1,60 @@
+/**
+ * The one path of all requests to a keyspace. Every interface decodes a request and calls `execute` with a row of
+ * `operations.ts`. What applies to all operations is a step here.
+ */
+import type { KvorumError } from '@kvorum/protocol';
+import type { Operation } from './operation.js';
+import { keyspaceNotFound } from './public-errors.js';
+import { checkTimeout } from './request-checks.js';
+import type { ShardKvService } from './shard-kv-service.js';
+
+export const DEFAULT_KEYSPACE = 'default';
+
+/** What every request has, whatever its operation. */
+export interface Call {
+  /** Its name; empty for the default keyspace. */
+  readonly keyspace: string;
+  /** `local` is the program that embeds the node. */
+  readonly caller: 'remote' | 'local';
+  /** Time until the caller's deadline; undefined: the node's request timeout. */
+  readonly timeoutMs: number | undefined;
+}
+
+/** Never throws. Rejects with a `KvorumError`; only bugs cause other errors. */
+export type Execute = <Request, Result>(
+  operation: Operation<Request, Result>,
+  request: Request,
+  call: Call,
+) => Promise<Result>;
+
+export interface ExecuteDeps {
+  /** Undefined if there is no keyspace with this name. */
+  readonly findService: (keyspace: string) => ShardKvService | undefined;
+  /** Why the node serves no request yet; undefined if it does. */
+  readonly refusal?: (() => KvorumError | undefined) | undefined;
+  /** Runs work in a span. Default: no tracing. */
+  readonly tracer?: { inside<T>(name: string, work: () => Promise<T>): Promise<T> } | undefined;
+}
+
+/** One per node. Every put and get runs through it, so it adds no promise, and without a tracer no closure. */
+export function createExecute({ findService, refusal, tracer }: ExecuteDeps): Execute {
+  const execute: Execute = (operation, request, { keyspace, timeoutMs }) => {
+    try {
+      const refused = refusal?.();
+      if (refused !== undefined) throw refused;
+      const service = findService(keyspace === '' ? DEFAULT_KEYSPACE : keyspace);
+      if (service === undefined) throw keyspaceNotFound(keyspace, operation.access !== 'read');
+      operation.check?.(request);
+      checkTimeout(timeoutMs);
+      return operation.run(service, request, timeoutMs);
+    } catch (error) {
+      return Promise.reject(error instanceof Error ? error : new Error(String(error)));
+    }
+  };
+  if (tracer === undefined) return execute;
+  return (operation, request, call) => {
+    const { name, access, hasSpan = access !== 'read' } = operation;
+    if (!hasSpan || call.caller === 'local') return execute(operation, request, call);
+    return tracer.inside(`kvorum.${name}`, () => execute(operation, request, call));
+  };
+}

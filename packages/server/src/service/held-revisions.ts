@@ -1,0 +1,59 @@
+/** Keeps compaction from removing what lists still read. */
+import type { Pin } from '@kvorum/core/kv/read-types.js';
+import type { Clock } from '../env/env.js';
+import { HELD_MS_MAX } from '../compaction/limits.js';
+
+/** Lists that started within this many milliseconds share one record, so that memory stays bounded. */
+const SLOT_MS = 10_000;
+
+/**
+ * Revisions that lists of this node still need: running lists, and those that were stopped early, because their reader
+ * may continue at that revision, here or on another node. Each is held for {@link HELD_MS_MAX} at most, from the start
+ * of the list. One per service.
+ */
+export class HeldRevisions {
+  readonly #clock: Clock;
+  /** The release function of each pin, with its revision. */
+  readonly #pins = new Map<() => void, number>();
+  /** Lists that were stopped early: the lowest revision by start time, in slots. */
+  readonly #left = new Map<number, number>();
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  /** The same pin, which is released after a while, so that an abandoned reader cannot block compaction. */
+  hold(pin: Pin): Pin {
+    const release = (): void => {
+      timer.cancel();
+      this.#pins.delete(release);
+      pin.release();
+    };
+    const timer = this.#clock.setTimer(HELD_MS_MAX, release);
+    this.#pins.set(release, pin.revision);
+    return { revision: pin.revision, release };
+  }
+
+  /** A list at `revision` that started at `sinceMs` was stopped early. */
+  leave(revision: number, sinceMs: number): void {
+    this.#forgetOld();
+    const slot = Math.floor(sinceMs / SLOT_MS);
+    this.#left.set(slot, Math.min(revision, this.#left.get(slot) ?? revision));
+  }
+
+  /** The lowest held revision, or `revision` if that is lower. */
+  neededFrom(revision: number): number {
+    this.#forgetOld();
+    return [...this.#pins.values(), ...this.#left.values()].reduce((lowest, held) => Math.min(lowest, held), revision);
+  }
+
+  /** Releases all pins. */
+  close(): void {
+    for (const release of this.#pins.keys()) release();
+  }
+
+  #forgetOld(): void {
+    const oldest = Math.floor((this.#clock.nowMs() - HELD_MS_MAX) / SLOT_MS);
+    for (const slot of this.#left.keys()) if (slot < oldest) this.#left.delete(slot);
+  }
+}

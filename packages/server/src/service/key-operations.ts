@@ -1,0 +1,143 @@
+/** Operations on one key. */
+import { encodeDelete, encodeIncrement, encodePut } from '@kvorum/core/kv/command.js';
+import { LIFETIMES_LEVEL } from '@kvorum/core/kv/feature-level.js';
+import type { Row, ShardTimes } from '@kvorum/core/kv/read-types.js';
+import type { StateMachine } from '@kvorum/core/kv/state-machine.js';
+import type * as Kv from './kv-service.js';
+import { defineOperation, touched, type Untimed } from './operation.js';
+import { answerFull, outcomeError, tooOldNodes } from './public-errors.js';
+import {
+  checkIncrement,
+  checkKey,
+  checkPutOptions,
+  checkReadOptions,
+  checkValue,
+  checkWriteOptions,
+} from './request-checks.js';
+import { type ShardKvService, stampOf } from './shard-kv-service.js';
+import { copyRow } from './shard-reader.js';
+
+export interface KeyRequest<Options> {
+  readonly key: Uint8Array;
+  readonly options: Untimed<Options>;
+}
+
+export interface PutRequest extends KeyRequest<Kv.PutOptions> {
+  readonly value: Uint8Array;
+}
+
+export const keyOperations = {
+  get: defineOperation<KeyRequest<Kv.GetOptions>, Kv.GetResult>({
+    name: 'get',
+    access: 'read',
+    ranges: ({ key }) => [touched('read', key)],
+    check({ key, options }) {
+      checkKey(key);
+      checkReadOptions(options);
+    },
+    run: readKey,
+  }),
+
+  put: defineOperation<PutRequest, Kv.PutResult>({
+    name: 'put',
+    access: 'write',
+    ranges: ({ key }) => [touched('write', key)],
+    check({ key, value, options }) {
+      checkKey(key);
+      checkValue(key, value);
+      checkPutOptions(options);
+    },
+    async run(service, request, timeoutMs) {
+      const outcome = await service.propose(putCommand(service, request), timeoutMs);
+      if (outcome.kind !== 'put') throw outcomeError(outcome, 'put');
+      return { revision: outcome.revision, createRevision: outcome.createRevision, version: outcome.version };
+    },
+  }),
+
+  delete: defineOperation<KeyRequest<Kv.WriteOptions>, Kv.DeleteResult>({
+    name: 'delete',
+    access: 'write',
+    ranges: ({ key }) => [touched('write', key)],
+    check({ key, options }) {
+      checkKey(key);
+      checkWriteOptions(options);
+    },
+    async run(service, { key, options }, timeoutMs) {
+      // A missing key has modRevision 0.
+      const ifModRevision = options.ifAbsent === true ? 0 : options.ifModRevision;
+      const command = encodeDelete(key, { ifModRevision, session: stampOf(options.session) });
+      const outcome = await service.propose(command, timeoutMs);
+      if (outcome.kind !== 'delete') throw outcomeError(outcome, 'delete');
+      return { revision: outcome.revision, deleted: outcome.deleted };
+    },
+  }),
+
+  increment: defineOperation<KeyRequest<Kv.IncrementOptions>, Kv.IncrementResult>({
+    name: 'increment',
+    access: 'write',
+    ranges: ({ key }) => [touched('read', key), touched('write', key)],
+    check({ key, options }) {
+      checkKey(key);
+      checkIncrement(options);
+    },
+    async run(service, { key, options: { by, min, max, ttlMs, session } }, timeoutMs) {
+      const command = encodeIncrement(key, { by, min, max, ttlMs, session: stampOf(session) }, service.pool);
+      const outcome = await service.propose(command, timeoutMs);
+      if (outcome.kind !== 'increment') throw outcomeError(outcome, 'increment');
+      return { revision: outcome.revision, value: outcome.value };
+    },
+  }),
+};
+
+async function readKey(
+  { reader, clock }: ShardKvService,
+  { key, options }: KeyRequest<Kv.GetOptions>,
+  timeoutMs: number | undefined,
+): Promise<Kv.GetResult> {
+  const { revision, budget } = options;
+  const sinceMs = clock.nowMs();
+  const look = (machine: StateMachine): { readonly result: Kv.GetResult; readonly isExpired: boolean } => {
+    if (budget !== undefined && budget.bytesLeft < 0) throw answerFull();
+    const row = reader.now(() => machine.get(key, revision));
+    if (budget !== undefined && row !== undefined) budget.bytesLeft -= row.key.length + row.value.length;
+    const result = { kv: row === undefined ? undefined : copyRow(row), revision: machine.currentRevision };
+    if (row === undefined || revision !== undefined || !hasDeadline(row, machine)) return { result, isExpired: false };
+    const lifetime =
+      row.lease === 0n ? { ttlMs: Math.max(1, row.deadlineMs - reader.time().keyMs) } : { lease: row.lease };
+    return { result: { ...result, ...lifetime }, isExpired: isPast(row, machine, reader.expiryTime(options)) };
+  };
+  const { result, isExpired } = await reader.read(options, timeoutMs, look);
+  if (!isExpired) return result;
+  // The key has expired, but its delete is not applied yet. This read waits for the delete, so that the key cannot
+  // reappear in a later read.
+  const { modRevision } = result.kv ?? {};
+  const range = touched('read', key);
+  const isDeleted = (machine: StateMachine, now: ShardTimes): boolean => {
+    const [row] = machine.range(range, { keysOnly: true }).rows;
+    return row === undefined || row.modRevision !== modRevision || !isPast(row, machine, now);
+  };
+  const leftMs = await reader.untilExpired(isDeleted, options, timeoutMs, sinceMs);
+  return (await reader.read(options, leftMs, look)).result;
+}
+
+/** Below feature level 3, a key could name a lease that does not exist. */
+function hasDeadline({ deadlineMs, lease }: Row, machine: StateMachine): boolean {
+  return lease === 0n ? deadlineMs !== 0 : machine.lease(lease) !== undefined;
+}
+
+/** Whether a key with a deadline, its own or its lease's, has expired. */
+function isPast({ deadlineMs, lease }: Row, machine: StateMachine, now: ShardTimes | undefined): boolean {
+  if (now === undefined) return false;
+  return lease === 0n ? deadlineMs <= now.keyMs : (machine.lease(lease)?.deadlineMs ?? 0) <= now.shardMs;
+}
+
+function putCommand({ reader, pool }: ShardKvService, { key, value, options }: PutRequest): Uint8Array {
+  const { ifModRevision, ifAbsent, session, ttlMs, lease } = options;
+  const hasLifetime = ttlMs !== undefined || lease !== undefined;
+  const isTooOld = hasLifetime && reader.machine().featureLevel < LIFETIMES_LEVEL;
+  // At an older feature level, the state machine would accept any lease without checking it.
+  if (isTooOld && lease !== undefined) throw tooOldNodes();
+  // At an older feature level, no key has a ttl to keep, so `keep` is fine.
+  const ownMs = isTooOld && ttlMs === 'keep' ? undefined : ttlMs;
+  return encodePut(key, value, { session: stampOf(session), lease, ttlMs: ownMs, ifModRevision, ifAbsent }, pool);
+}

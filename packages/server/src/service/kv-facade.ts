@@ -1,0 +1,91 @@
+/** `node.kv`: the operations on the default keyspace as methods. All failures are `KvorumError`s. */
+import { KvorumError } from '@kvorum/protocol';
+import { runBatch } from './batch.js';
+import type { Call, Execute } from './execute.js';
+import type * as Kv from './kv-service.js';
+import type { Operation } from './operation.js';
+import { operations } from './operations.js';
+import { checkBatch, checkTimeout } from './request-checks.js';
+
+type Timed = Pick<Kv.WriteOptions, 'timeoutMs'>;
+
+export function createKv(execute: Execute, caller: Call['caller'] = 'local') {
+  const callOf = (options?: Timed): Call => ({ keyspace: '', caller, timeoutMs: options?.timeoutMs });
+  const run = <Request, Result>(operation: Operation<Request, Result>, request: NoInfer<Request>, options?: Timed) =>
+    execute(operation, request, callOf(options));
+  return {
+    get: (key: Uint8Array, options: Kv.GetOptions = {}) => run(operations.get, { key, options }, options),
+    /** `value` may be empty. */
+    put: (key: Uint8Array, value: Uint8Array, options: Kv.PutOptions = {}) =>
+      run(operations.put, { key, value, options }, options),
+    delete: (key: Uint8Array, options: Kv.WriteOptions = {}) => run(operations.delete, { key, options }, options),
+    /** Adds to a decimal integer; a missing key counts as 0. */
+    increment: (key: Uint8Array, options: Kv.IncrementOptions = {}) =>
+      run(operations.increment, { key, options }, options),
+    /** Reads and writes at one revision, all or nothing. */
+    txn: (txn: Kv.Txn, options: Pick<Kv.WriteOptions, 'session' | 'timeoutMs'> = {}) =>
+      run(operations.txn, { txn, options }, options),
+    /** @param id 0n or absent: a free one */
+    grantLease: (ttlMs: number, id = 0n, options?: Timed) => run(operations.grantLease, { ttlMs, id }, options),
+    /** Resets the lease to its full ttl. This method and the next two reject with LEASE_NOT_FOUND if it has ended. */
+    keepLease: (id: bigint, options?: Timed) => run(operations.keepLease, { id }, options),
+    /** Ends the lease and deletes its keys. */
+    revokeLease: (id: bigint, options?: Timed) => run(operations.revokeLease, { id }, options),
+    /** With its keys in order, if requested. */
+    async getLease(id: bigint, wantsKeys = false): Promise<Kv.LeaseInfo & { readonly keys: readonly Uint8Array[] }> {
+      const { lease, pages } = await run(operations.listLeaseKeys, { id });
+      const keys: Uint8Array[] = [];
+      if (wantsKeys) for await (const page of pages) keys.push(...page);
+      return { ...lease, keys };
+    },
+    async leases(): Promise<readonly Kv.LeaseInfo[]> {
+      const all: Kv.LeaseInfo[] = [];
+      for await (const { leases } of await run(operations.listLeases, {})) all.push(...leases);
+      return all;
+    },
+    /** Like the two methods above, but in pages, which need little memory. */
+    listLeases: (options: Kv.LeaseListOptions = {}) => run(operations.listLeases, options),
+    listLeaseKeys: (id: bigint, start?: Uint8Array) => run(operations.listLeaseKeys, { id, start }),
+    /**
+     * Many independent writes in one request, up to `BATCH_OPERATIONS_MAX`. Not atomic: each has its own result and
+     * revision, and others see them one by one. They run in this order unless some fail. Rejects only if an operation
+     * is invalid; then nothing was written.
+     */
+    async batch(writes: readonly Kv.BatchOperation[], options: Timed = {}): Promise<readonly Kv.BatchResult[]> {
+      checkBatch(writes);
+      checkTimeout(options.timeoutMs);
+      return runBatch(writes, (write) => runWrite(execute, write, callOf(options)), failedResult);
+    },
+    /** Opens a session for {@link Kv.WriteOptions.session}. An unused one ends by itself. */
+    openSession: (options?: Timed) => run(operations.openSession, {}, options),
+    /** Rejects with SESSION_EXPIRED if the session has ended. */
+    keepSession: (id: number, options?: Timed) => run(operations.keepSession, { id }, options),
+    /** Succeeds also if it has ended already. */
+    closeSession: (id: number, options?: Timed) => run(operations.closeSession, { id }, options),
+    list: (options: Kv.ListOptions = {}) => run(operations.list, options, options),
+    /** Rejects with COMPACTED if `fromRevision` is below the compact revision. Starts when this node has caught up. */
+    watch: (options: Kv.WatchOptions = {}) => run(operations.watch, options, options),
+    /** Counts the keys with the prefix, without reading them. */
+    count: (options: Pick<Kv.ListOptions, 'prefix' | keyof Kv.ReadOptions> = {}) =>
+      run(operations.count, options, options),
+    /** One at a time per node; another one fails with TOO_MANY_REQUESTS. */
+    backup: (options: Kv.BackupOptions = {}) => run(operations.backup, options, options),
+    /**
+     * Removes versions older than `revision` (revision compaction). Versions that open watches or lists need are kept
+     * for up to five minutes.
+     */
+    compact: (revision: number) => run(operations.compact, { revision }),
+  };
+}
+
+async function runWrite(execute: Execute, write: Kv.BatchOperation, call: Call): Promise<Kv.BatchResult> {
+  const { kind, key, ifModRevision, ifAbsent, session } = write;
+  const options = { ifModRevision, ifAbsent, session };
+  if (kind === 'delete') return { kind, ...(await execute(operations.delete, { key, options }, call)) };
+  return { kind, ...(await execute(operations.put, { key, value: write.value, options }, call)) };
+}
+
+function failedResult(error: unknown): Kv.BatchResult {
+  if (error instanceof KvorumError) return { kind: 'failed', error };
+  throw error;
+}

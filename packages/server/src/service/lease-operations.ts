@@ -1,0 +1,144 @@
+/**
+ * Operations on leases. Lists come in pages, with other work in between. Leases have no history, so a list is not a
+ * snapshot: it has everything that exists from its start to its end once, and may miss what comes or goes meanwhile.
+ */
+import { encodeGrantLease, encodeKeepLease, encodeRevokeLease, LEASE_TTL_MS_MAX } from '@kvorum/core/kv/command.js';
+import type { Outcome } from '@kvorum/core/kv/outcome.js';
+import type { StateMachine } from '@kvorum/core/kv/state-machine.js';
+import { keyAfter, keyBytesMax } from '@kvorum/protocol';
+import { randomLeaseId } from '../env/random-ids.js';
+import type { DeleteResult, LeaseInfo, LeaseKeyListing, LeaseListOptions, LeasePage } from './kv-service.js';
+import { defineOperation } from './operation.js';
+import { leaseNotFound, outcomeError } from './public-errors.js';
+import { checkBound, checkLease, checkLimit, checkTtl } from './request-checks.js';
+import type { ShardReader } from './shard-reader.js';
+
+/** What is read and encoded in less than 5 ms. */
+const PAGE_ITEMS_MAX = 1_000;
+const PAGE_BYTES_MAX = 256 * 1024;
+/** Keys that are read at a time, so that even the longest ones fit into a page. */
+const KEYS_STEP = PAGE_BYTES_MAX / keyBytesMax;
+
+export const leaseOperations = {
+  /** With the id 0n, the lease gets a free one. */
+  grantLease: defineOperation<{ readonly ttlMs: number; readonly id: bigint }, LeaseInfo>({
+    name: 'grantLease',
+    access: 'write',
+    ranges: () => [],
+    check({ ttlMs, id }) {
+      checkTtl(ttlMs, LEASE_TTL_MS_MAX);
+      checkLease(id, 0n);
+    },
+    run: (service, { ttlMs, id }, timeoutMs) =>
+      service
+        .propose(encodeGrantLease(id === 0n ? randomLeaseId(service.random) : id, ttlMs), timeoutMs)
+        .then(leaseInfo),
+  }),
+
+  keepLease: defineOperation<{ readonly id: bigint }, LeaseInfo>({
+    name: 'keepLease',
+    access: 'write',
+    ranges: () => [],
+    check: ({ id }) => checkLease(id, 1n),
+    run: (service, { id }, timeoutMs) => service.propose(encodeKeepLease(id, service.pool), timeoutMs).then(leaseInfo),
+  }),
+
+  revokeLease: defineOperation<{ readonly id: bigint }, DeleteResult>({
+    name: 'revokeLease',
+    access: 'write',
+    ranges: () => [],
+    check: ({ id }) => checkLease(id, 1n),
+    async run(service, { id }, timeoutMs) {
+      const outcome = await service.propose(encodeRevokeLease(id), timeoutMs);
+      if (outcome.kind !== 'leaseRevoked') throw outcomeError(outcome);
+      return { revision: outcome.revision, deleted: outcome.deleted };
+    },
+  }),
+
+  listLeases: defineOperation<LeaseListOptions, AsyncIterable<LeasePage>>({
+    name: 'listLeases',
+    access: 'read',
+    ranges: () => [],
+    check({ cursor = 0, limit = 0 }) {
+      checkLimit(cursor, 'cursor');
+      checkLimit(limit, 'limit');
+    },
+    run: ({ reader }, { cursor = 0, limit = 0 }, timeoutMs) =>
+      reader.read({}, timeoutMs, () => leasePages(reader, cursor, limit === 0 ? Number.POSITIVE_INFINITY : limit)),
+  }),
+
+  listLeaseKeys: defineOperation<{ readonly id: bigint; readonly start?: Uint8Array | undefined }, LeaseKeyListing>({
+    name: 'listLeaseKeys',
+    access: 'read',
+    ranges: () => [],
+    check({ id, start }) {
+      checkLease(id, 1n);
+      if (start !== undefined) checkBound(start, 'start');
+    },
+    async run({ reader }, { id, start }, timeoutMs) {
+      const lease = await reader.read({}, timeoutMs, (machine) => requireLease(reader, machine, id));
+      return { lease, pages: keyPages(reader, id, start) };
+    },
+  }),
+};
+
+function leaseInfo(outcome: Outcome): LeaseInfo {
+  if (outcome.kind !== 'lease') throw outcomeError(outcome);
+  return { id: outcome.lease, ttlMs: outcome.ttlMs, remainingMs: outcome.ttlMs };
+}
+
+/** A cursor is a place in the table of leases. A lease keeps its place, which is the same on all replicas. */
+async function* leasePages(reader: ShardReader, first: number, limit: number): AsyncGenerator<LeasePage> {
+  for (let from = first, left = limit; ; await reader.nextTurn()) {
+    const slice = reader.machine().leases(from, Math.min(left, PAGE_ITEMS_MAX));
+    const nowMs = reader.time().shardMs;
+    const leases = slice.leases
+      .filter(({ deadlineMs }) => deadlineMs > nowMs)
+      .map(({ id, ttlMs, deadlineMs }) => ({ id, ttlMs, remainingMs: deadlineMs - nowMs }));
+    left -= leases.length;
+    yield { leases, cursor: slice.next };
+    if (slice.next === undefined || left === 0) return;
+    from = slice.next;
+  }
+}
+
+async function* keyPages(
+  reader: ShardReader,
+  id: bigint,
+  start: Uint8Array | undefined,
+): AsyncGenerator<readonly Uint8Array[]> {
+  for (let from = start; ; await reader.nextTurn()) {
+    const machine = reader.machine();
+    // Otherwise the list of a lease that has ended meanwhile would look complete.
+    requireLease(reader, machine, id);
+    const { keys, next } = keyPage(machine, id, from);
+    yield keys;
+    if (next === undefined) return;
+    from = next;
+  }
+}
+
+function requireLease(reader: ShardReader, machine: StateMachine, id: bigint): LeaseInfo {
+  const lease = machine.lease(id);
+  const remainingMs = lease === undefined ? 0 : lease.deadlineMs - reader.time().shardMs;
+  if (lease === undefined || remainingMs <= 0) throw leaseNotFound();
+  return { id, ttlMs: lease.ttlMs, remainingMs };
+}
+
+function keyPage(
+  machine: StateMachine,
+  id: bigint,
+  from: Uint8Array | undefined,
+): { readonly keys: readonly Uint8Array[]; readonly next: Uint8Array | undefined } {
+  const keys: Uint8Array[] = [];
+  let next = from;
+  for (let bytes = 0; keys.length < PAGE_ITEMS_MAX && bytes < PAGE_BYTES_MAX; ) {
+    const step = machine.leaseKeys(id, next, KEYS_STEP);
+    keys.push(...step);
+    const last = step[KEYS_STEP - 1];
+    if (last === undefined) return { keys, next: undefined };
+    for (const key of step) bytes += key.length;
+    next = keyAfter(last);
+  }
+  return { keys, next };
+}

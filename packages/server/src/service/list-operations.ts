@@ -1,0 +1,156 @@
+/**
+ * Lists and counts of one keyspace. Each shows one revision, which is protected from compaction meanwhile. The work is
+ * done in slices of a few milliseconds, so that other work can run in between.
+ */
+import { compareBytes, EMPTY_BYTES } from '@kvorum/core/base/bytes.js';
+import type { KeyRange, Pin, ShardTimes } from '@kvorum/core/kv/read-types.js';
+import type { StateMachine } from '@kvorum/core/kv/state-machine.js';
+import { prefixEnd } from '@kvorum/protocol';
+import type { KeyValue, Listing, ListOptions, ReadOptions } from './kv-service.js';
+import { defineOperation, type Untimed } from './operation.js';
+import { checkListOptions } from './request-checks.js';
+import type { ShardKvService } from './shard-kv-service.js';
+import { copyRow, isLinearizable, type ShardReader } from './shard-reader.js';
+
+/** Rows of a list, and index entries of a count, that one slice handles in less than 5 ms. */
+const SLICE_ROWS_MAX = 1000;
+const SLICE_BYTES_MAX = 256 * 1024;
+
+type CountRequest = Untimed<Pick<ListOptions, 'prefix' | keyof ReadOptions>>;
+
+interface Pinned {
+  readonly machine: StateMachine;
+  readonly pin: Pin;
+}
+
+interface ListRun {
+  readonly range: KeyRange;
+  readonly limit: number;
+  readonly keysOnly: boolean;
+  /** When the list started. Undefined if compaction need not wait for the list to be continued. */
+  readonly beganMs: number | undefined;
+  nextKey: Uint8Array | undefined;
+}
+
+export const listOperations = {
+  list: defineOperation<Untimed<ListOptions>, Listing>({
+    name: 'list',
+    access: 'read',
+    ranges: (options) => [{ access: 'read', ...rangeOf(options) }],
+    check: checkListOptions,
+    async run(service, options, timeoutMs) {
+      const { machine, pin } = await pinned(service, options, timeoutMs);
+      const run: ListRun = {
+        range: rangeOf(options),
+        limit: options.limit ?? 0,
+        keysOnly: options.keysOnly === true,
+        // A list at a given revision either continues a list whose revision is already held, or has no known start time.
+        beganMs: options.revision === undefined ? service.clock.nowMs() : undefined,
+        nextKey: undefined,
+      };
+      return { revision: pin.revision, pages: pagesOf(service, machine, pin, run), nextKey: () => run.nextKey };
+    },
+  }),
+
+  count: defineOperation<CountRequest, { readonly count: number; readonly revision: number }>({
+    name: 'count',
+    access: 'read',
+    ranges: (options) => [{ access: 'read', ...rangeOf(options) }],
+    check: checkListOptions,
+    async run(service, options, timeoutMs) {
+      const { machine, pin } = await pinned(service, options, timeoutMs);
+      const { reader } = service;
+      try {
+        let range = rangeOf(options);
+        let count = 0;
+        for (;;) {
+          const slice = reader.now(() => machine.count(range, pin.revision, SLICE_ROWS_MAX));
+          count += slice.count;
+          if (slice.nextKey === undefined) return { count, revision: pin.revision };
+          range = { start: slice.nextKey, end: range.end };
+          await reader.nextTurn();
+          reader.requireSame(machine);
+        }
+      } finally {
+        pin.release();
+      }
+    },
+  }),
+};
+
+async function* pagesOf(
+  { reader, held }: ShardKvService,
+  machine: StateMachine,
+  pin: Pin,
+  run: ListRun,
+): AsyncGenerator<readonly KeyValue[]> {
+  let isComplete = false;
+  try {
+    let left = run.limit === 0 ? Number.POSITIVE_INFINITY : run.limit;
+    let range = run.range;
+    for (;;) {
+      reader.requireSame(machine);
+      const rowsMax = Math.min(left, SLICE_ROWS_MAX);
+      const slice = reader.now(() =>
+        machine.range(range, { revision: pin.revision, keysOnly: run.keysOnly, rowsMax, bytesMax: SLICE_BYTES_MAX }),
+      );
+      left -= slice.rows.length;
+      run.nextKey = slice.nextKey;
+      const page = slice.rows.map(copyRow);
+      isComplete = slice.nextKey === undefined;
+      if (page.length > 0) yield page;
+      if (slice.nextKey === undefined || left === 0) return;
+      range = { start: slice.nextKey, end: range.end };
+      await reader.nextTurn();
+    }
+  } finally {
+    if (!isComplete && run.beganMs !== undefined) held.leave(pin.revision, run.beganMs);
+    pin.release();
+  }
+}
+
+/** The replica's state with the revision to read, pinned. Waits for the deletion of expired keys in the range. */
+async function pinned(
+  { reader, held, clock }: ShardKvService,
+  options: ListOptions,
+  timeoutMs: number | undefined,
+): Promise<Pinned> {
+  const pinIn = (machine: StateMachine): Pinned => ({
+    machine,
+    pin: held.hold(reader.now(() => machine.pin(options.revision))),
+  });
+  const pinUnlessExpired = (machine: StateMachine) => expiredBy(reader, machine, options) ?? pinIn(machine);
+  const drop = (found: Pinned | ShardTimes): void => {
+    if ('pin' in found) found.pin.release();
+  };
+  const sinceMs = clock.nowMs();
+  const found = await reader.read(options, timeoutMs, pinUnlessExpired, drop);
+  if ('pin' in found) return found;
+  const areDeleted = (machine: StateMachine, { shardMs, keyMs }: ShardTimes): boolean =>
+    !machine.hasDue({ shardMs: Math.min(found.shardMs, shardMs), keyMs: Math.min(found.keyMs, keyMs) });
+  return reader.read(options, await reader.untilExpired(areDeleted, options, timeoutMs, sinceMs), pinIn, drop);
+}
+
+/** The present time, if the read would return expired keys and must not; otherwise undefined. */
+function expiredBy(reader: ShardReader, machine: StateMachine, options: ListOptions): ShardTimes | undefined {
+  const now = machine.hasDeadlines ? reader.expiryTime(options) : undefined;
+  if (now === undefined || !machine.hasDue(now)) return undefined;
+  // While an entry is only partly applied, the state cannot tell which keys have expired.
+  if (machine.isApplying) return now;
+  const { start, end } = rangeOf(options);
+  const { keys, leases } = reader.now(() => machine.due(now, SLICE_ROWS_MAX, SLICE_BYTES_MAX));
+  const isPart = keys.length === SLICE_ROWS_MAX || keys.reduce((sum, key) => sum + key.length, 0) >= SLICE_BYTES_MAX;
+  // Such a read waits only after a start, when any number of keys may have expired.
+  if (isPart && !isLinearizable(options)) return now;
+  const expired = [...keys, ...leases.flatMap((lease) => machine.leaseKeys(lease, start, 1))];
+  const isListed = (key: Uint8Array): boolean =>
+    compareBytes(key, start) >= 0 && (end === undefined || compareBytes(key, end) < 0);
+  return expired.some(isListed) ? now : undefined;
+}
+
+/** The keys that a list selects. */
+export function rangeOf({ prefix = EMPTY_BYTES, from = prefix, end = EMPTY_BYTES }: ListOptions): KeyRange {
+  const last = prefixEnd(prefix);
+  const isEarlier = end.length > 0 && (last === undefined || compareBytes(end, last) < 0);
+  return { start: compareBytes(from, prefix) < 0 ? prefix : from, end: isEarlier ? end : last };
+}

@@ -1,0 +1,36 @@
+/** The form of a row in the table of operations. */
+import { limitOf } from '@kvorum/core/kv/command.js';
+import type { KeyRange } from '@kvorum/core/kv/read-types.js';
+import { keyAfter } from '@kvorum/protocol';
+import type { ShardKvService } from './shard-kv-service.js';
+
+export interface Operation<Request, Result> {
+  /** The same as its key in the table. */
+  readonly name: string;
+  readonly access: 'read' | 'write' | 'admin';
+  /** Whether a traced call gets the span `kvorum.NAME` for it. Default: yes, unless it is a read. */
+  readonly hasSpan?: boolean;
+  /** Throws if the request is invalid. */
+  readonly check?: (request: Request) => void;
+  /** The keys that a checked request may touch, as far as it names them: a lease's keys are not included. */
+  readonly ranges: (request: Request) => readonly TouchedRange[];
+  /** Runs a checked request. A write encodes its command at once, so the caller can then reuse its bytes. */
+  readonly run: (service: ShardKvService, request: Request, timeoutMs: number | undefined) => Promise<Result>;
+}
+
+export interface TouchedRange extends KeyRange {
+  readonly access: 'read' | 'write';
+}
+
+/** Options in a request. The time limit belongs to the call. */
+export type Untimed<Options> = Omit<Options, 'timeoutMs'>;
+
+/** Gives a row its types. */
+export function defineOperation<Request, Result>(row: Operation<Request, Result>): Operation<Request, Result> {
+  return row;
+}
+
+/** One key, or [key, rangeEnd) as in a transaction. */
+export function touched(access: TouchedRange['access'], key: Uint8Array, rangeEnd?: Uint8Array): TouchedRange {
+  return { access, start: key, end: rangeEnd === undefined ? keyAfter(key) : limitOf(rangeEnd) };
+}

@@ -1,0 +1,71 @@
+/** The table of operations. A new one is a row in the file of its subject, or here if there is none. */
+import { EMPTY_BYTES } from '@kvorum/core/base/bytes.js';
+import { encodeCompact } from '@kvorum/core/kv/command.js';
+import { keyOperations } from './key-operations.js';
+import type { Backup, BackupOptions, CompactResult, Watch, WatchOptions } from './kv-service.js';
+import { leaseOperations } from './lease-operations.js';
+import { listOperations, rangeOf } from './list-operations.js';
+import { defineOperation, touched, type Untimed } from './operation.js';
+import { outcomeError } from './public-errors.js';
+import { checkRevision, checkWatchOptions } from './request-checks.js';
+import { sessionOperations } from './session-operations.js';
+import { txn } from './transactions.js';
+import { openWatch } from './watch/open-watch.js';
+
+export const operations = {
+  ...keyOperations,
+  ...listOperations,
+  ...leaseOperations,
+  ...sessionOperations,
+  txn,
+
+  /** Only passes the steps of `execute`: for answers about a keyspace that do not come from its shard. */
+  findKeyspace: defineOperation<Record<string, never>, void>({
+    name: 'findKeyspace',
+    access: 'read',
+    ranges: () => [],
+    run: () => Promise.resolve(),
+  }),
+
+  watch: defineOperation<Untimed<WatchOptions>, Watch>({
+    name: 'watch',
+    access: 'read',
+    ranges({ key, prefix, range }) {
+      if (key !== undefined) return [touched('read', key)];
+      const { start, end } = range ?? rangeOf({ prefix });
+      return [{ access: 'read', start, end }];
+    },
+    check: checkWatchOptions,
+    async run({ reader, hub }, options, timeoutMs) {
+      if ((options.fromRevision ?? 0) === 0) await reader.barrier(timeoutMs);
+      reader.requireServing();
+      return openWatch(hub, options);
+    },
+  }),
+
+  backup: defineOperation<Untimed<BackupOptions>, Backup>({
+    name: 'backup',
+    access: 'admin',
+    hasSpan: false,
+    ranges: () => [{ access: 'read', start: EMPTY_BYTES, end: undefined }],
+    run: (service, { consistency }, timeoutMs) => service.openBackup(consistency !== 'serializable', timeoutMs),
+  }),
+
+  compact: defineOperation<{ readonly revision: number }, CompactResult>({
+    name: 'compact',
+    access: 'admin',
+    ranges: () => [{ access: 'write', start: EMPTY_BYTES, end: undefined }],
+    check: ({ revision }) => checkRevision(revision, 'revision'),
+    async run(service, { revision }, timeoutMs) {
+      await service.reader.barrier(timeoutMs);
+      const { currentRevision, compactRevision } = service.reader.machine();
+      // An invalid revision is still proposed, so that the state machine reports the error.
+      const isValid = revision > compactRevision && revision <= currentRevision;
+      const allowed = isValid ? await service.compactable(revision) : revision;
+      if (isValid && allowed <= compactRevision) return { revision: currentRevision, compactRevision };
+      const outcome = await service.propose(encodeCompact(allowed), timeoutMs);
+      if (outcome.kind !== 'compact') throw outcomeError(outcome);
+      return { revision: outcome.revision, compactRevision: outcome.compactRevision };
+    },
+  }),
+};

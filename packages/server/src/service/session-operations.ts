@@ -1,0 +1,73 @@
+/** Operations on sessions, which make retries of writes safe. */
+import {
+  encodeCloseSession,
+  encodeKeepSession,
+  encodeOpenSession,
+  encodeStartSession,
+} from '@kvorum/core/kv/command.js';
+import { HISTORY_ID_LEVEL } from '@kvorum/core/kv/feature-level.js';
+import { SESSION_IDLE_MS, SESSIONS_MAX } from '@kvorum/core/kv/session-codec.js';
+import { KvorumError } from '@kvorum/protocol';
+import { randomId } from '../env/random-ids.js';
+import { definite } from '../shard/outcome.js';
+import type { SessionInfo } from './kv-service.js';
+import { defineOperation } from './operation.js';
+import { failureError, outcomeError } from './public-errors.js';
+import { checkRevision } from './request-checks.js';
+import type { ShardKvService } from './shard-kv-service.js';
+
+export const sessionOperations = {
+  openSession: defineOperation<Record<string, never>, SessionInfo>({
+    name: 'openSession',
+    access: 'write',
+    hasSpan: false,
+    ranges: () => [],
+    async run(service, _request, timeoutMs) {
+      const isRandom = await hasRandomSessions(service, timeoutMs);
+      const command = isRandom
+        ? encodeStartSession(randomId(service.random.float()), SESSIONS_MAX)
+        : encodeOpenSession(SESSIONS_MAX);
+      const outcome = await service.propose(command, timeoutMs);
+      if (outcome.kind !== 'sessionOpened') throw outcomeError(outcome);
+      return { id: outcome.session, idleMs: SESSION_IDLE_MS };
+    },
+  }),
+
+  keepSession: defineOperation<{ readonly id: number }, void>({
+    name: 'keepSession',
+    access: 'write',
+    hasSpan: false,
+    ranges: () => [],
+    check: ({ id }) => checkRevision(id, 'session.id'),
+    async run(service, { id }, timeoutMs) {
+      const outcome = await service.propose(encodeKeepSession(id), timeoutMs);
+      if (outcome.kind !== 'sessionKept') throw outcomeError(outcome);
+    },
+  }),
+
+  closeSession: defineOperation<{ readonly id: number }, void>({
+    name: 'closeSession',
+    access: 'write',
+    hasSpan: false,
+    ranges: () => [],
+    check: ({ id }) => checkRevision(id, 'session.id'),
+    async run(service, { id }, timeoutMs) {
+      const outcome = await service.propose(encodeCloseSession(id), timeoutMs);
+      if (outcome.kind !== 'sessionsEnded') throw outcomeError(outcome);
+    },
+  }),
+};
+
+/**
+ * Whether the shard takes session ids from its nodes. Below that level they come from log indexes, which repeat in
+ * every history, so make sure that this replica is not just behind, and the cluster not just new.
+ */
+async function hasRandomSessions({ reader, shard }: ShardKvService, timeoutMs: number | undefined): Promise<boolean> {
+  if (reader.machine().featureLevel >= HISTORY_ID_LEVEL) return true;
+  await reader.barrier(timeoutMs).catch((error: unknown) => {
+    // Without a leader, say what a write would say.
+    const isLate = error instanceof KvorumError && error.code === 'TIMEOUT';
+    throw isLate && !shard.isInTouch() ? failureError(definite('noLeader'), true) : error;
+  });
+  return reader.machine().featureLevel >= HISTORY_ID_LEVEL;
+}
