@@ -1,4 +1,7 @@
-/** The result of a command: plain data, one per command, in the order of the batch. Equal on all replicas. */
+/**
+ * The result of a command: plain data, one per command, in the order of the batch. Equal on all replicas. The table at
+ * the end says how a session stores the result of a write.
+ */
 
 /** The key was written. `createRevision` and `version` are the new ones. */
 export interface PutOutcome {
@@ -195,3 +198,66 @@ export type Outcome =
 export type ApplyResult =
   | { readonly status: 'done'; readonly outcomes: readonly Outcome[] }
   | { readonly status: 'more' };
+
+/** An outcome as numbers, besides its revision. `session-codec.ts` stores them. */
+export interface StoredForm<Stored extends WriteOutcome = WriteOutcome> {
+  /** Stands for the kind. Never change it. */
+  readonly code: number;
+  /** Whether the first number may be negative. */
+  readonly isSigned?: true;
+  /** At least two numbers. */
+  pack(outcome: Stored): readonly number[];
+  /** Need not check the numbers: the decoder refuses them unless `pack` gives the same ones. */
+  unpack(revision: number, first: number, second: number, more: readonly number[]): Stored;
+}
+
+export const storedForms: { readonly [Stored in WriteOutcome as Stored['kind']]: StoredForm<Stored> } = {
+  put: {
+    code: 1,
+    pack: ({ createRevision, version }) => [createRevision, version],
+    unpack: (revision, createRevision, version) => ({ kind: 'put', revision, createRevision, version }),
+  },
+  delete: {
+    code: 2,
+    pack: ({ deleted }) => [deleted, 0],
+    unpack: (revision, deleted) => ({ kind: 'delete', revision, deleted }),
+  },
+  conditionFailed: {
+    code: 3,
+    pack: ({ modRevision }) => [modRevision, 0],
+    unpack: (revision, modRevision) => ({ kind: 'conditionFailed', revision, modRevision }),
+  },
+  increment: {
+    code: 4,
+    isSigned: true,
+    pack: ({ value }) => [value, 0],
+    unpack: (revision, value) => ({ kind: 'increment', revision, value }),
+  },
+  incrementRefused: {
+    code: 5,
+    isSigned: true,
+    pack: ({ value, reason }) => [value, reason === 'outOfBounds' ? 1 : 0],
+    unpack: (revision, value, reason) => ({
+      kind: 'incrementRefused',
+      reason: reason === 1 ? 'outOfBounds' : 'notANumber',
+      revision,
+      value,
+    }),
+  },
+  transaction: {
+    code: 6,
+    pack: ({ succeeded, results }) => [succeeded ? 1 : 0, 0, ...results],
+    unpack: (revision, succeeded, _, results) => ({
+      kind: 'transaction',
+      revision,
+      succeeded: succeeded === 1,
+      results,
+    }),
+  },
+  leaseNotFound: { code: 7, pack: () => [0, 0], unpack: (revision) => ({ kind: 'leaseNotFound', revision }) },
+};
+
+/** Whether a session stores this outcome, so that any write with the same sequence gets it. */
+export function isWriteOutcome(outcome: Outcome): outcome is WriteOutcome {
+  return outcome.kind in storedForms;
+}

@@ -11,20 +11,10 @@
  * | 32 | outcomes in order of their sequences |
  *
  * An outcome: sequence u64, kind u32, number of results u32, revision u64, two fields of 8 bytes, results u64 each.
- * Only transactions have results.
- *
- * | kind | fields |
- * |---|---|
- * | 1 put | createRevision, version |
- * | 2 delete | deleted, 0 |
- * | 3 conditionFailed | modRevision, 0 |
- * | 4 increment | value i64, 0 |
- * | 5 incrementRefused | value i64, 1 when it is out of bounds |
- * | 6 transaction | 1 when it succeeded, 0 |
- * | 7 leaseNotFound | 0, 0 |
+ * Only transactions have results. `storedForms` in `outcome.ts` has the kinds and their fields.
  */
 import { isSafeU64, readI64, readU32, readU64, writeI64, writeU32, writeU64 } from '../base/bytes.js';
-import type { WriteOutcome } from './outcome.js';
+import { type StoredForm, storedForms, type WriteOutcome } from './outcome.js';
 import { isSideRow, SIDE_ROW_HEADER_BYTES, startSideRow } from './side-row.js';
 
 /** How far a sequence may be ahead of the first unacknowledged one: the number of outcomes that a session stores. */
@@ -39,15 +29,7 @@ export const SESSION_IDLE_MS = 3_600_000;
 const HEAD_BYTES = 32;
 const OUTCOME_BYTES = 40;
 const RESULT_BYTES = 8;
-const KINDS = [
-  'put',
-  'delete',
-  'conditionFailed',
-  'increment',
-  'incrementRefused',
-  'transaction',
-  'leaseNotFound',
-] as const;
+const formsByCode = new Map<number, StoredForm>(Object.values(storedForms).map((form) => [form.code, form]));
 
 export interface SessionState {
   readonly id: number;
@@ -104,68 +86,29 @@ function bytesOf(outcome: WriteOutcome): number {
 }
 
 function writeOutcome(row: Uint8Array, at: number, sequence: number, outcome: WriteOutcome): void {
+  const form: StoredForm = storedForms[outcome.kind];
+  const numbers = form.pack(outcome);
   writeU64(row, at, sequence);
-  writeU32(row, at + 8, KINDS.indexOf(outcome.kind) + 1);
+  writeU32(row, at + 8, form.code);
+  writeU32(row, at + 12, numbers.length - 2);
   writeU64(row, at + 16, outcome.revision);
-  switch (outcome.kind) {
-    case 'put':
-      writeU64(row, at + 24, outcome.createRevision);
-      writeU64(row, at + 32, outcome.version);
-      return;
-    case 'delete':
-      writeU64(row, at + 24, outcome.deleted);
-      return;
-    case 'conditionFailed':
-      writeU64(row, at + 24, outcome.modRevision);
-      return;
-    case 'increment':
-      writeI64(row, at + 24, outcome.value);
-      return;
-    case 'incrementRefused':
-      writeI64(row, at + 24, outcome.value);
-      writeU64(row, at + 32, outcome.reason === 'outOfBounds' ? 1 : 0);
-      return;
-    case 'transaction':
-      writeU32(row, at + 12, outcome.results.length);
-      writeU64(row, at + 24, outcome.succeeded ? 1 : 0);
-      for (const [index, result] of outcome.results.entries())
-        writeU64(row, at + OUTCOME_BYTES + index * RESULT_BYTES, result);
-      return;
-    case 'leaseNotFound':
-      return;
-  }
+  for (let index = 0; index < numbers.length; index += 1) writeI64(row, at + 24 + index * 8, numbers[index] ?? 0);
 }
 
 function readOutcome(row: Uint8Array, at: number): WriteOutcome | undefined {
-  const kind = KINDS[readU32(row, at + 8) - 1];
-  const results = readU32(row, at + 12);
-  const isNumber = kind === 'increment' || kind === 'incrementRefused';
-  if (kind === undefined || !isSafeU64(row, at + 16) || !isSafeU64(row, at + 32)) return undefined;
-  const revision = readU64(row, at + 16);
-  const first = isNumber ? readI64(row, at + 24) : readU64(row, at + 24);
-  const second = readU64(row, at + 32);
-  if (!Number.isSafeInteger(first) || (results !== 0 && kind !== 'transaction')) return undefined;
-  if (kind === 'put') return { kind, revision, createRevision: first, version: second };
-  if (kind === 'incrementRefused') {
-    if (second > 1) return undefined;
-    return { kind, reason: second === 1 ? 'outOfBounds' : 'notANumber', revision, value: first };
+  const form = formsByCode.get(readU32(row, at + 8));
+  const end = at + OUTCOME_BYTES + readU32(row, at + 12) * RESULT_BYTES;
+  if (form === undefined || end > row.length || !isSafeU64(row, at + 16)) return undefined;
+  const numbers: number[] = [];
+  for (let next = at + 24; next < end; next += 8) {
+    const number = readI64(row, next);
+    const mayBeNegative = form.isSigned === true && numbers.length === 0;
+    if (!Number.isSafeInteger(number) || (number < 0 && !mayBeNegative)) return undefined;
+    numbers.push(number);
   }
-  if (second !== 0) return undefined;
-  if (kind === 'delete') return { kind, revision, deleted: first };
-  if (kind === 'conditionFailed') return { kind, revision, modRevision: first };
-  if (kind === 'increment') return { kind, revision, value: first };
-  if (kind === 'leaseNotFound') return first === 0 ? { kind, revision } : undefined;
-  const numbers = readResults(row, at + OUTCOME_BYTES, results);
-  return numbers === undefined || first > 1 ? undefined : { kind, revision, succeeded: first === 1, results: numbers };
-}
-
-function readResults(row: Uint8Array, start: number, count: number): readonly number[] | undefined {
-  const end = start + count * RESULT_BYTES;
-  if (end > row.length) return undefined;
-  const results: number[] = [];
-  for (let at = start; at < end; at += RESULT_BYTES) {
-    if (!isSafeU64(row, at)) return undefined;
-    results.push(readU64(row, at));
-  }
-  return results;
+  const [first = 0, second = 0, ...more] = numbers;
+  const outcome = form.unpack(readU64(row, at + 16), first, second, more);
+  const packed = form.pack(outcome);
+  const isSame = packed.length === numbers.length && packed.every((number, index) => number === numbers[index]);
+  return isSame ? outcome : undefined;
 }
