@@ -15,8 +15,9 @@ import { assert } from '../base/assert.js';
 import { byteAt, isSafeU64, readU32, readU64, writeU32, writeU64 } from '../base/bytes.js';
 import { COMMAND_HEAD_BYTES, COMMAND_TRANSACTION, FLAG_EXPIRED } from './command.js';
 import { CommandFields } from './command-fields.js';
-import { type CommandRow, commandRow, levelWithFlags } from './command-table.js';
+import { commandRow, levelWithFlags } from './command-table.js';
 import { DecodeError } from './errors.js';
+import type { CommandRow } from './execution.js';
 import { transactionProblem } from './transaction.js';
 import { TransactionDecoder } from './transaction-codec.js';
 
@@ -67,7 +68,7 @@ export function shardTimeOf(batch: Uint8Array): number {
 export function checkCommand(command: Uint8Array): void {
   const row = checkCursor.openCommand(command);
   const { type, flags, restStart, restEnd } = checkCursor;
-  if (row.isLeaderOnly) refuse(`only the leader may propose command ${type}`);
+  if (row.isLeaderOnly === true) refuse(`only the leader may propose command ${type}`);
   if ((flags & FLAG_EXPIRED) !== 0) refuse('only the leader may end expired keys and leases');
   if (type !== COMMAND_TRANSACTION) return;
   const problem = transactionProblem(new TransactionDecoder().decode(command, restStart, restEnd, 'BAD_COMMAND'));

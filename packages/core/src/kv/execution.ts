@@ -1,4 +1,4 @@
-/** What a command works with while it is applied. */
+/** What describes a command, and what it works with while it is applied. */
 import type { CommandFields } from './command-fields.js';
 import { KeyBudget, KeyWriter } from './key-writer.js';
 import type { Outcome } from './outcome.js';
@@ -9,6 +9,24 @@ import { TransactionRunner } from './transaction-runner.js';
 
 /** A command that may need several slices: it yields when the budget is used up. Unlike an outcome, it has no kind. */
 export type Task<Result extends Outcome = Outcome> = Generator<void, Result> & { readonly kind?: undefined };
+
+/** A row of `command-table.ts`. */
+export interface CommandRow {
+  /** The feature level from which all replicas know the command. */
+  readonly level: number;
+  /** The flags that it may have, each with its feature level. */
+  readonly flags?: readonly (readonly [flag: number, level: number])[];
+  /** Whether an overloaded node still accepts it. Only for small commands that keep or end something. */
+  readonly isPriority?: true;
+  /** Whether it stores new data, so that a node without disk space refuses it. A function decides by the bytes. */
+  readonly needsRoom: boolean | ((bytes: Uint8Array) => boolean);
+  /** Whether only a leader may propose it, because only the leader knows when it is right. */
+  readonly isLeaderOnly?: true;
+  /** Decodes the body. @throws DecodeError */
+  readonly decode: (fields: CommandFields) => void;
+  /** Changes the state, or leaves it as it is and says why in the outcome. */
+  readonly run: (execution: Execution) => Outcome | Task;
+}
 
 /** One per shard, used again for every command. */
 export class Execution {

@@ -1,20 +1,78 @@
 /** Runs the commands that write keys. Each has its own revision; its records are numbered by `sub`, from 0. */
-import { cloneBytes, readI64 } from '../base/bytes.js';
+import { byteAt, cloneBytes, readI64 } from '../base/bytes.js';
 import {
+  COMMAND_DELETE,
+  COMMAND_HEAD_BYTES,
+  COMMAND_INCREMENT,
+  COMMAND_PUT,
+  COMMAND_TRANSACTION,
   FLAG_EXPIRED,
   FLAG_IF_ABSENT,
   FLAG_IF_MOD_REVISION,
   FLAG_KEEP_LIFETIME,
+  FLAG_LEASE,
   FLAG_RANGE_END,
+  FLAG_SESSION,
+  FLAG_TTL,
   limitOf,
+  SESSION_STAMP_BYTES,
 } from './command.js';
-import type { CommandFields } from './command-fields.js';
+import { type CommandFields, decodeDelete, decodeIncrement, decodePut, decodeStamp } from './command-fields.js';
 import { formatCounter, parseCounter } from './counter.js';
-import type { Execution, Task } from './execution.js';
+import type { CommandRow, Execution, Task } from './execution.js';
 import { LIFETIMES_LEVEL } from './feature-level.js';
 import type { WriteOutcome } from './outcome.js';
+import { runOnce } from './session-commands.js';
+import { hasPut } from './transaction.js';
+import { TransactionDecoder } from './transaction-codec.js';
 
-export function runPut(execution: Execution): WriteOutcome {
+export const keyCommands = {
+  [COMMAND_PUT]: {
+    level: 1,
+    flags: [
+      [FLAG_SESSION, 1],
+      [FLAG_IF_MOD_REVISION, 1],
+      [FLAG_IF_ABSENT, 1],
+      [FLAG_LEASE, 1],
+      [FLAG_TTL, 3],
+      [FLAG_KEEP_LIFETIME, 3],
+    ],
+    needsRoom: true,
+    decode: decodePut,
+    run: (execution) => runOnce(execution, runPut),
+  },
+  [COMMAND_DELETE]: {
+    level: 1,
+    flags: [
+      [FLAG_SESSION, 1],
+      [FLAG_IF_MOD_REVISION, 1],
+      [FLAG_RANGE_END, 1],
+      [FLAG_EXPIRED, 3],
+    ],
+    needsRoom: false,
+    decode: decodeDelete,
+    run: (execution) => runOnce(execution, runDelete),
+  },
+  [COMMAND_INCREMENT]: {
+    level: 3,
+    flags: [
+      [FLAG_SESSION, 3],
+      [FLAG_TTL, 3],
+    ],
+    needsRoom: true,
+    decode: decodeIncrement,
+    run: (execution) => runOnce(execution, runIncrement),
+  },
+  [COMMAND_TRANSACTION]: {
+    level: 3,
+    flags: [[FLAG_SESSION, 3]],
+    needsRoom: transactionHasPut,
+    decode: decodeStamp,
+    run: (execution) => runOnce(execution, runTransaction),
+  },
+} satisfies Record<number, CommandRow>;
+
+function runPut(execution: Execution): WriteOutcome {
   const { state, fields, writer } = execution;
   const { index, currentRevision: revision } = state;
   const { source } = writer;
@@ -31,11 +89,11 @@ export function runPut(execution: Execution): WriteOutcome {
   return { kind: 'put', revision: revision + 1, createRevision: source.createRevision, version: source.version };
 }
 
-export function runDelete(execution: Execution): WriteOutcome | Task<WriteOutcome> {
+function runDelete(execution: Execution): WriteOutcome | Task<WriteOutcome> {
   return (execution.fields.flags & FLAG_RANGE_END) === 0 ? deleteKey(execution) : deleteRange(execution);
 }
 
-export function runIncrement(execution: Execution): WriteOutcome {
+function runIncrement(execution: Execution): WriteOutcome {
   const { state, fields, writer } = execution;
   const { index, currentRevision: revision } = state;
   const { bytes, keyStart, keyEnd, restStart } = fields;
@@ -56,7 +114,7 @@ export function runIncrement(execution: Execution): WriteOutcome {
   return { kind: 'increment', revision: revision + 1, value };
 }
 
-export function runTransaction({ fields, decoder, transactions }: Execution): WriteOutcome | Task<WriteOutcome> {
+function runTransaction({ fields, decoder, transactions }: Execution): WriteOutcome | Task<WriteOutcome> {
   return transactions.run(decoder.decode(fields.bytes, fields.restStart, fields.restEnd, 'BAD_ENTRY'));
 }
 
@@ -107,4 +165,10 @@ function locatedValue({ state, rows }: Execution): Uint8Array {
 function conditionHolds({ flags, revision }: CommandFields, modRevision: number): boolean {
   if ((flags & FLAG_IF_ABSENT) !== 0) return modRevision === 0;
   return (flags & FLAG_IF_MOD_REVISION) === 0 || modRevision === revision;
+}
+
+function transactionHasPut(bytes: Uint8Array): boolean {
+  const stampBytes = (byteAt(bytes, 1) & FLAG_SESSION) === 0 ? 0 : SESSION_STAMP_BYTES;
+  const start = COMMAND_HEAD_BYTES + stampBytes;
+  return hasPut(new TransactionDecoder().decode(bytes, start, bytes.length, 'BAD_COMMAND'));
 }

@@ -1,12 +1,26 @@
 /** Runs the commands on leases. */
 import { TWO_POW_32 } from '../base/bytes.js';
-import { FLAG_EXPIRED } from './command.js';
-import type { Execution, Task } from './execution.js';
+import { COMMAND_GRANT_LEASE, COMMAND_KEEP_LEASE, COMMAND_REVOKE_LEASE, FLAG_EXPIRED } from './command.js';
+import { decodeGrantLease, decodeLeaseId } from './command-fields.js';
+import type { CommandRow, Execution, Task } from './execution.js';
 import { LEASES_MAX } from './leases.js';
 import type { Outcome } from './outcome.js';
 import { leaseOf } from './row-reader.js';
 
-export function runGrantLease(execution: Execution): Outcome {
+export const leaseCommands = {
+  [COMMAND_GRANT_LEASE]: { level: 3, needsRoom: true, decode: decodeGrantLease, run: runGrantLease },
+  [COMMAND_REVOKE_LEASE]: {
+    level: 3,
+    flags: [[FLAG_EXPIRED, 3]],
+    isPriority: true,
+    needsRoom: false,
+    decode: decodeLeaseId,
+    run: runRevokeLease,
+  },
+  [COMMAND_KEEP_LEASE]: { level: 3, isPriority: true, needsRoom: false, decode: decodeLeaseId, run: runKeepLease },
+} satisfies Record<number, CommandRow>;
+
+function runGrantLease(execution: Execution): Outcome {
   const { leaseLow, leaseHigh } = execution.fields;
   const { lifetimes, currentRevision: revision } = execution.state;
   const { leases } = lifetimes;
@@ -22,7 +36,7 @@ export function runGrantLease(execution: Execution): Outcome {
 }
 
 /** An expired lease can't be renewed, even if its keys still exist: for its owner it has ended. */
-export function runKeepLease({ state, fields }: Execution): Outcome {
+function runKeepLease({ state, fields }: Execution): Outcome {
   const { lifetimes, shardTimeMs, currentRevision: revision } = state;
   const place = lifetimes.leases.find(fields.leaseLow, fields.leaseHigh);
   if (place === undefined) return { kind: 'leaseNotFound', revision };
@@ -33,7 +47,7 @@ export function runKeepLease({ state, fields }: Execution): Outcome {
 }
 
 /** Ends a lease and its keys, at one revision. An expiry does so only if the deadline has passed. */
-export function* runRevokeLease(execution: Execution): Task {
+function* runRevokeLease(execution: Execution): Task {
   const { state, writer } = execution;
   const { leaseLow, leaseHigh, flags } = execution.fields;
   const { leases } = state.lifetimes;

@@ -1,34 +1,68 @@
 /** Runs the commands on sessions, and makes writes with a session stamp happen once. */
-import { FLAG_SESSION } from './command.js';
-import type { Execution, Task } from './execution.js';
+import {
+  COMMAND_CLOSE_SESSION,
+  COMMAND_EXPIRE_SESSIONS,
+  COMMAND_KEEP_SESSION,
+  COMMAND_OPEN_SESSION,
+  COMMAND_START_SESSION,
+  FLAG_SESSION,
+} from './command.js';
+import { decodeNumber, decodeOpenSession, decodeSessionId, decodeStartSession } from './command-fields.js';
+import type { CommandRow, Execution, Task } from './execution.js';
 import type { Outcome, WriteOutcome } from './outcome.js';
 
+export const sessionCommands = {
+  [COMMAND_OPEN_SESSION]: { level: 1, needsRoom: false, decode: decodeOpenSession, run: runOpenSession },
+  [COMMAND_KEEP_SESSION]: {
+    level: 1,
+    isPriority: true,
+    needsRoom: false,
+    decode: decodeSessionId,
+    run: runKeepSession,
+  },
+  [COMMAND_CLOSE_SESSION]: {
+    level: 1,
+    isPriority: true,
+    needsRoom: false,
+    decode: decodeSessionId,
+    run: runCloseSession,
+  },
+  [COMMAND_EXPIRE_SESSIONS]: {
+    level: 1,
+    isPriority: true,
+    needsRoom: false,
+    decode: decodeNumber,
+    run: runExpireSessions,
+  },
+  [COMMAND_START_SESSION]: { level: 4, needsRoom: false, decode: decodeStartSession, run: runStartSession },
+} satisfies Record<number, CommandRow>;
+
 /** Opens a session as feature levels 1 to 3 do: a full table refuses it. */
-export function runOpenSession(execution: Execution): Outcome {
+function runOpenSession(execution: Execution): Outcome {
   const { sessions, shardTimeMs, currentRevision: revision } = execution.state;
   if (sessions.isFull(execution.fields.number)) return { kind: 'sessionRefused', reason: 'tooManySessions', revision };
   return { kind: 'sessionOpened', revision, session: sessions.open(execution.idFromIndex(), shardTimeMs) };
 }
 
 /** Opens a session with the id that the node has drawn. A full table evicts the session that was idle longest. */
-export function runStartSession({ state, fields }: Execution): Outcome {
+function runStartSession({ state, fields }: Execution): Outcome {
   const { sessions, shardTimeMs, currentRevision: revision } = state;
   if (sessions.isFull(fields.number)) sessions.evict();
   return { kind: 'sessionOpened', revision, session: sessions.open(fields.session, shardTimeMs) };
 }
 
-export function runKeepSession({ state, fields }: Execution): Outcome {
+function runKeepSession({ state, fields }: Execution): Outcome {
   const { sessions, shardTimeMs, currentRevision: revision } = state;
   if (sessions.keep(fields.session, shardTimeMs)) return { kind: 'sessionKept', revision };
   return { kind: 'sessionRefused', reason: 'sessionExpired', revision };
 }
 
-export function runCloseSession({ state, fields }: Execution): Outcome {
+function runCloseSession({ state, fields }: Execution): Outcome {
   const sessions = state.sessions.close(fields.session) ? 1 : 0;
   return { kind: 'sessionsEnded', revision: state.currentRevision, sessions };
 }
 
-export function runExpireSessions({ state, fields }: Execution): Outcome {
+function runExpireSessions({ state, fields }: Execution): Outcome {
   const sessions = state.sessions.expire(fields.number, state.shardTimeMs);
   return { kind: 'sessionsEnded', revision: state.currentRevision, sessions };
 }

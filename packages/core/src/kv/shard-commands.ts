@@ -1,11 +1,45 @@
 /** Runs the commands on the shard as a whole. None of them uses a revision. */
+import {
+  COMMAND_ADVANCE_KEY_TIME,
+  COMMAND_COMPACT,
+  COMMAND_COMPARE,
+  COMMAND_SET_FEATURE_LEVEL,
+  COMMAND_SET_HISTORY_ID,
+} from './command.js';
+import { decodeEmpty, decodeFeatureLevel, decodeNumber } from './command-fields.js';
 import { noteCompaction } from './compactor.js';
-import type { Execution } from './execution.js';
+import type { CommandRow, Execution } from './execution.js';
 import { requireFeatureLevel } from './feature-level.js';
 import { gapEndAt } from './gaps.js';
 import type { Outcome } from './outcome.js';
 
-export function runCompact({ state, fields: { number: revision } }: Execution): Outcome {
+export const shardCommands = {
+  [COMMAND_COMPACT]: { level: 1, needsRoom: false, decode: decodeNumber, run: runCompact },
+  [COMMAND_COMPARE]: { level: 1, needsRoom: false, decode: decodeEmpty, run: runCompare },
+  [COMMAND_SET_FEATURE_LEVEL]: {
+    level: 2,
+    needsRoom: false,
+    isLeaderOnly: true,
+    decode: decodeFeatureLevel,
+    run: runSetFeatureLevel,
+  },
+  [COMMAND_SET_HISTORY_ID]: {
+    level: 4,
+    needsRoom: false,
+    isLeaderOnly: true,
+    decode: (decoded) => decodeNumber(decoded, 1),
+    run: runSetHistoryId,
+  },
+  [COMMAND_ADVANCE_KEY_TIME]: {
+    level: 4,
+    needsRoom: false,
+    isLeaderOnly: true,
+    decode: decodeNumber,
+    run: runAdvanceKeyTime,
+  },
+} satisfies Record<number, CommandRow>;
+
+function runCompact({ state, fields: { number: revision } }: Execution): Outcome {
   const { currentRevision, compactRevision } = state;
   if (revision <= compactRevision)
     return { kind: 'failed', reason: 'compacted', revision: currentRevision, compactRevision };
@@ -18,24 +52,24 @@ export function runCompact({ state, fields: { number: revision } }: Execution): 
   return { kind: 'compact', revision: currentRevision, compactRevision: oldest };
 }
 
-export function runCompare({ state }: Execution): Outcome {
+function runCompare({ state }: Execution): Outcome {
   return { kind: 'compare', revision: state.currentRevision };
 }
 
-export function runSetFeatureLevel({ state, fields, featureLevelMax }: Execution): Outcome {
+function runSetFeatureLevel({ state, fields, featureLevelMax }: Execution): Outcome {
   requireFeatureLevel(fields.number, featureLevelMax);
   state.featureLevel = Math.max(state.featureLevel, fields.number);
   return { kind: 'featureLevel', revision: state.currentRevision, featureLevel: state.featureLevel };
 }
 
 /** Two leaders may each have proposed an id: the first one stays. */
-export function runSetHistoryId({ state, fields }: Execution): Outcome {
+function runSetHistoryId({ state, fields }: Execution): Outcome {
   if (state.historyId === 0) state.historyId = fields.number;
   return { kind: 'historyId', revision: state.currentRevision, historyId: state.historyId };
 }
 
 /** Brings the end of all keys with a time to live nearer at once, and of no lease or session. */
-export function runAdvanceKeyTime({ state, fields }: Execution): Outcome {
+function runAdvanceKeyTime({ state, fields }: Execution): Outcome {
   state.keyTimeAheadMs = Math.max(state.keyTimeAheadMs, fields.number);
   return { kind: 'keyTime', revision: state.currentRevision };
 }
