@@ -29,25 +29,33 @@ export async function runProgram(given: readonly string[], deps: ProgramDeps): P
     if (error instanceof ParsingEnd && error.reason.exitCode === 0) return exitCodes.ok.code;
     if (error instanceof ParsingEnd && error.reason.code === 'commander.help') return exitCodes.usage.code;
     const failure = error instanceof ParsingEnd ? await explain(error, args) : toCommandError(error);
-    printError(terminal.stderr, asTyped(failure, terminal.commandName), isJson);
+    printError(terminal.stderr, await asTyped(failure, { ...deps, exitWith }), isJson);
     return failure.exitCode;
   }
 }
 
 /** Replaces `kvorum` in hints by what this user types, such as `npx kvorum`. */
-function asTyped(error: CommandError, commandName: string): CommandError {
+async function asTyped(error: CommandError, deps: CommandDeps): Promise<CommandError> {
   const { exit, code, message, hint, fields } = error;
-  const names = commandGroups.flatMap((group) => group.names).join('|');
-  const typed = hint?.replace(new RegExp(`\\bkvorum (?=(?:${names})\\b)`, 'g'), `${commandName} `);
+  if (hint === undefined) return error;
+  const groups = await Promise.all(commandGroups.map(async ({ names, load }) => names ?? namesOf(await load(deps))));
+  const names = groups.flat().join('|');
+  const typed = hint.replace(new RegExp(`\\bkvorum (?=(?:${names})\\b)`, 'g'), `${deps.terminal.commandName} `);
   return new CommandError(exit, message, { code, fields, hint: typed, cause: error.cause });
 }
 
 /** Loads the requested command and those in the same module, or all commands if there is none with this name. */
-export async function loadCommands(deps: CommandDeps, asked: string | undefined): Promise<readonly Command[]> {
+export async function loadCommands(deps: CommandDeps, asked = ''): Promise<readonly Command[]> {
+  const group =
+    commandGroups.find(({ names }) => names?.includes(asked)) ?? commandGroups.find(({ names }) => names === undefined);
+  const commands = (await group?.load(deps)) ?? [];
   // The script for a shell needs all commands.
-  const group = asked === 'completion' ? undefined : commandGroups.find(({ names }) => names.includes(asked ?? ''));
-  const loaded = await Promise.all((group === undefined ? commandGroups : [group]).map(({ load }) => load(deps)));
-  return loaded.flat();
+  if (asked !== 'completion' && namesOf(commands).includes(asked)) return commands;
+  return (await Promise.all(commandGroups.map(({ load }) => load(deps)))).flat();
+}
+
+function namesOf(commands: readonly Command[]): readonly string[] {
+  return commands.flatMap((command) => [command.name(), ...command.aliases()]);
 }
 
 /** Creates the command line with these commands. */

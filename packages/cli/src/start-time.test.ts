@@ -58,10 +58,18 @@ test('get loads the client and no other command', async (context) => {
   );
 });
 
+test('put, whose name is in no list, loads only the commands that write', async (context) => {
+  const { out, urls } = await loadedBy(['put', 'a', '1', '-e', await startMemoryNode(context)]);
+  assert.equal(out, 'ok, revision 2\n');
+  const commands = urls.flatMap((url) => /\/commands\/(.*)\.js$/.exec(url)?.[1] ?? []);
+  assert.deepEqual(commands.sort(), ['all-commands', 'client-flags', 'writes']);
+});
+
 test('the list of names has all names and aliases of the commands', async () => {
   const { terminal } = createTestTerminal();
   const deps = { terminal, loadStartNode: () => assert.fail(), nodeScript: '', exitWith: () => undefined };
   for (const { names, load } of commandGroups) {
+    if (names === undefined) continue;
     const commands = await load(deps);
     assert.deepEqual(
       commands.flatMap((command) => [command.name(), ...command.aliases()]),

@@ -6,8 +6,8 @@ import type { ServeDeps } from './serve.js';
 export type CommandDeps = ServeDeps & DemoDeps;
 
 interface CommandGroup {
-  /** Names and aliases of all commands from `load`. */
-  readonly names: readonly string[];
+  /** Names and aliases of all commands from `load`. A group without them is loaded for any name that no group has. */
+  readonly names?: readonly string[];
   readonly load: (deps: CommandDeps) => Promise<readonly Command[]>;
 }
 
@@ -23,9 +23,7 @@ export const commandGroups: readonly CommandGroup[] = [
   { names: ['demo'], load: async (deps) => [(await import('./demo.js')).demoCommand(deps)] },
   { names: ['config'], load: async ({ terminal }) => [(await import('./config.js')).configCommand(terminal)] },
   { names: ['get'], load: async ({ terminal }) => [(await import('./get.js')).getCommand(terminal)] },
-  { names: ['put', 'set'], load: async ({ terminal }) => [(await import('./put.js')).putCommand(terminal)] },
-  { names: ['incr', 'incrby'], load: async ({ terminal }) => [(await import('./incr.js')).incrCommand(terminal)] },
-  { names: ['del', 'delete', 'rm'], load: async ({ terminal }) => [(await import('./del.js')).delCommand(terminal)] },
+  { load: async ({ terminal }) => (await import('./writes.js')).writeCommands(terminal) },
   { names: ['ls', 'list'], load: async ({ terminal }) => [(await import('./ls.js')).lsCommand(terminal)] },
   { names: ['lease'], load: async ({ terminal }) => [(await import('./lease.js')).leaseCommand(terminal)] },
   { names: ['txn'], load: async ({ terminal }) => [(await import('./txn.js')).txnCommand(terminal)] },

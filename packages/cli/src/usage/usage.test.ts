@@ -2,7 +2,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Command } from 'commander';
-import { commandGroups } from '../commands/all-commands.js';
 import { createProgram, loadCommands } from '../program.js';
 import { startMemoryNode } from '../testing/memory-node.js';
 import { run } from '../testing/run.js';
@@ -134,7 +133,7 @@ test('suggested commands exist, and no real command has a hint', async () => {
   for (const meant of familiarOptions.values()) {
     if (meant.startsWith('--')) for (const option of meant.split(' ')) assert.ok(options.has(option), option);
   }
-  const names = new Set(commandGroups.flatMap((group) => group.names));
+  const names = new Set(program.commands.flatMap((command) => [command.name(), ...command.aliases()]));
   assert.deepEqual(
     [...familiarCommands.keys()].filter((word) => names.has(word)),
     [],

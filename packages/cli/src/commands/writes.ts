@@ -1,0 +1,164 @@
+/** The commands that write a key. */
+import { requestBytesMax } from '@kvorum/protocol';
+import { Command, InvalidArgumentError, Option } from 'commander';
+import { byteField } from '../bytes-text.js';
+import { withClient } from '../client/connection.js';
+import { CommandError } from '../command-error.js';
+import { readInput } from '../input.js';
+import { printJson, printLine } from '../output.js';
+import type { Terminal } from '../terminal.js';
+import {
+  addClientFlags,
+  addKeyFlags,
+  type KeyFlags,
+  prefixText,
+  readKey,
+  readLease,
+  readTtl,
+  revisionOption,
+} from './client-flags.js';
+
+/** In the order of the help. */
+export function writeCommands(terminal: Terminal): readonly Command[] {
+  return [putCommand(terminal), incrCommand(terminal), delCommand(terminal)];
+}
+
+interface PutFlags extends KeyFlags {
+  readonly ifRevision?: number;
+  readonly ifAbsent?: boolean;
+  readonly ttl?: number | 'keep';
+  readonly lease?: bigint;
+}
+
+const PUT_EXAMPLES = `
+Examples:
+  kvorum put hello world
+  kvorum put config/app - < app.json
+  kvorum put lock me --if-absent --ttl 30s
+  kvorum put hello again --if-revision 7`;
+
+function putCommand(terminal: Terminal): Command {
+  const command = new Command('put')
+    .alias('set')
+    .summary('write a value')
+    .description('Writes the value, and prints the new revision as soon as a majority of the voters has it on disk.')
+    .argument('<key>', 'the key')
+    .argument('<value>', 'the value, or "-" to read the value from stdin')
+    .addOption(
+      revisionOption('--if-revision <n>', 'write only if the key was last changed at this revision').conflicts(
+        'ifAbsent',
+      ),
+    )
+    .option('--if-absent', 'write only if the key does not exist')
+    .addOption(
+      new Option(
+        '--ttl <time>',
+        'the key expires after this time, such as 30s or 12h; with "keep", the key keeps its current expiry time',
+      )
+        .argParser((text) => (text === 'keep' ? text : readTtl(text)))
+        .conflicts('lease'),
+    )
+    .addOption(new Option('--lease <id>', 'delete the key when this lease expires or is revoked').argParser(readLease));
+  return addClientFlags(addKeyFlags(command))
+    .addHelpText('after', PUT_EXAMPLES)
+    .action(async (text: string, valueText: string, flags: PutFlags) => {
+      const key = readKey(text, flags.base64);
+      const value = valueText === '-' ? await readInput(terminal, requestBytesMax) : Buffer.from(valueText, 'utf8');
+      const { ifRevision, ifAbsent, ttl, lease } = flags;
+      const lifetime = { ttl, lease: lease === undefined ? undefined : { id: lease } };
+      const condition = ifRevision === undefined ? { ifAbsent } : { ifModRevision: ifRevision };
+      const result = await withClient(terminal, flags, (client) =>
+        client.set(key, value, { ...condition, ...lifetime }),
+      );
+      if (flags.json === true) printJson(terminal.stdout, { ...byteField('key', key), ...result });
+      else printLine(terminal.stdout, `ok, revision ${result.revision}`);
+    });
+}
+
+interface IncrFlags extends KeyFlags {
+  readonly min?: number;
+  readonly max?: number;
+  readonly ttl?: number;
+}
+
+const INCR_EXAMPLES = `
+Examples:
+  kvorum incr visits
+  kvorum incr stock -3 --min 0       exit code 1 if there are fewer than three
+  kvorum incr tries/ann --ttl 10m    the count starts again at 0 ten minutes after the first try`;
+
+function incrCommand(terminal: Terminal): Command {
+  const command = new Command('incr')
+    .alias('incrby')
+    .summary('add to the number in a key')
+    .description('Adds to an integer and prints the result. A missing key counts as 0.')
+    .argument('<key>', 'the key')
+    .argument('[by]', 'what to add; can be negative (default: 1)', readWhole)
+    .addOption(new Option('--min <n>', 'fail if the result would be lower than this').argParser(readWhole))
+    .addOption(new Option('--max <n>', 'fail if the result would be higher than this').argParser(readWhole))
+    .addOption(
+      new Option('--ttl <time>', 'if the key is new, it expires after this time, such as 30s').argParser(readTtl),
+    );
+  return addClientFlags(addKeyFlags(command))
+    .addHelpText('after', INCR_EXAMPLES)
+    .action(async (text: string, by: number | undefined, flags: IncrFlags) => {
+      const key = readKey(text, flags.base64);
+      const { min, max, ttl } = flags;
+      const result = await withClient(terminal, flags, (client) => client.increment(key, { by, min, max, ttl }));
+      if (flags.json === true) printJson(terminal.stdout, { ...byteField('key', key), ...result });
+      else printLine(terminal.stdout, String(result.value));
+    });
+}
+
+function readWhole(text: string): number {
+  const value = /^[+-]?[0-9]{1,16}$/.test(text) ? Number(text) : Number.NaN;
+  if (Number.isSafeInteger(value)) return value;
+  throw new InvalidArgumentError('Allowed: an integer between -2^53 and 2^53.');
+}
+
+interface DelFlags extends KeyFlags {
+  readonly ifRevision?: number;
+  readonly prefix?: boolean;
+}
+
+function delCommand(terminal: Terminal): Command {
+  const command = new Command('del')
+    .aliases(['delete', 'rm'])
+    .summary('delete a key')
+    .description('Deletes the key. Exit code 1 if it does not exist.')
+    .argument('<key>', 'the key')
+    .addOption(
+      revisionOption('--if-revision <n>', 'delete only if the key was last changed at this revision').conflicts(
+        'prefix',
+      ),
+    )
+    .option('--prefix', 'delete all keys that begin with KEY');
+  return addClientFlags(addKeyFlags(command))
+    .addHelpText(
+      'after',
+      '\nExamples:\n  kvorum del hello\n  kvorum del hello --if-revision 7\n  kvorum del jobs/ --prefix',
+    )
+    .action(async (text: string, flags: DelFlags) => {
+      if (flags.prefix === true) {
+        await deleteAll(terminal, flags, prefixText(text, flags.base64));
+        return;
+      }
+      const key = readKey(text, flags.base64);
+      const done = await withClient(terminal, flags, (client) =>
+        client.delete(key, flags.ifRevision === undefined ? {} : { ifModRevision: flags.ifRevision }),
+      );
+      const result = { revision: done.revision, deleted: done.deleted ? 1 : 0 };
+      if (!done.deleted) {
+        throw new CommandError('failed', 'key not found', { code: 'KEY_NOT_FOUND', fields: { ...result } });
+      }
+      if (flags.json === true) printJson(terminal.stdout, { ...byteField('key', key), ...result });
+      else printLine(terminal.stdout, `deleted, revision ${result.revision}`);
+    });
+}
+
+/** No error if there are no keys. */
+async function deleteAll(terminal: Terminal, flags: DelFlags, prefix: string): Promise<void> {
+  const { deleted, revision } = await withClient(terminal, flags, (client) => client.deletePrefix(prefix));
+  if (flags.json === true) printJson(terminal.stdout, { prefix, deleted, revision });
+  else printLine(terminal.stdout, deleted === 0 ? 'no keys to delete' : `deleted ${deleted}, revision ${revision}`);
+}
