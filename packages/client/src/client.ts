@@ -7,10 +7,8 @@ import { checkTimeout, type ClientOptions, type ResolvedClientOptions, resolveCl
 import { parseTarget } from './base/target.js';
 import { tlsOf } from './base/tls.js';
 import { Dispatcher } from './calls/dispatcher.js';
-import type { CallOptions, ReadOptions, SetOptions, UpdateOptions, WriteOptions } from './kv/call-options.js';
-import { type DeleteResult, deleteKey } from './kv/delete.js';
-import { getKey } from './kv/get.js';
-import { incrementKey, type IncrementOptions, type IncrementResult } from './kv/increment.js';
+import type { CallOptions, ReadOptions, UpdateOptions } from './kv/call-options.js';
+import { KeyCalls } from './kv/key-calls.js';
 import { type JsonDeps, JsonView } from './json/json-view.js';
 import type { KeyValue } from './base/key-value.js';
 import type { Kv } from './kv-interface.js';
@@ -18,7 +16,6 @@ import type { KeyList } from './kv/key-list.js';
 import { type Lease, type LeaseInfo, type LeaseOptions, Leases } from './kv/leases.js';
 import { type ListOptions, listKeys } from './kv/list.js';
 import { deletePrefix, type DeletePrefixResult, getMany } from './kv/many.js';
-import { type SetResult, setKey } from './kv/set.js';
 import { type Txn, TxnBuilder } from './kv/txn.js';
 import { type UpdateResult, Updates } from './kv/update.js';
 import type { VerbDeps } from './kv/verb-deps.js';
@@ -30,7 +27,7 @@ import { rateLimit, type RateLimitOptions, type RateLimitResult } from './recipe
 import type { RecipeDeps } from './recipes/recipe.js';
 import type { ServerInfo, ServerStats } from './servers/endpoint.js';
 import type { History } from './servers/history.js';
-import { LIFETIMES_LEVEL, Resolver } from './servers/resolver.js';
+import { Resolver } from './servers/resolver.js';
 import { Servers } from './servers/servers.js';
 import type { Watch } from './watch/watch.js';
 import type { WatchOptions } from './watch/watch-types.js';
@@ -50,7 +47,7 @@ const none = {};
  * A client of one cluster. All methods reject with a {@link ClientError} on failure. Writes to the same key may be
  * reordered by retries, unless you await each before the next.
  */
-export class Client implements Kv {
+export class Client extends KeyCalls implements Kv {
   readonly #deps: ClientDeps;
   readonly #options: ResolvedClientOptions;
   readonly #servers: Servers;
@@ -68,17 +65,22 @@ export class Client implements Kv {
 
   /** Use {@link connect}, or `createClient` with your own clock, random numbers and connections. */
   constructor(deps: ClientDeps, seeds: readonly string[], options: ResolvedClientOptions) {
+    const servers = new Servers(deps, { seeds, zone: options.zone });
+    const resolver = new Resolver(deps, servers, options);
+    const dispatcher = new Dispatcher(deps, servers, options);
+    const verbs: VerbDeps = {
+      dispatcher,
+      timeoutMs: options.timeoutMs,
+      untilLevel: (level, timeoutMs, signal) =>
+        servers.featureLevel >= level ? undefined : resolver.untilLevel(level, timeoutMs, signal),
+    };
+    super(verbs);
     this.#deps = deps;
     this.#options = options;
-    this.#servers = new Servers(deps, { seeds, zone: options.zone });
-    this.#resolver = new Resolver(deps, this.#servers, options);
-    this.#dispatcher = new Dispatcher(deps, this.#servers, options);
-    this.#verbs = {
-      dispatcher: this.#dispatcher,
-      timeoutMs: options.timeoutMs,
-      untilLifetimes: (timeoutMs, signal) =>
-        this.#servers.featureLevel >= LIFETIMES_LEVEL ? undefined : this.#resolver.untilLifetimes(timeoutMs, signal),
-    };
+    this.#servers = servers;
+    this.#resolver = resolver;
+    this.#dispatcher = dispatcher;
+    this.#verbs = verbs;
     this.#leases = new Leases(deps, this.#verbs);
     this.#watches = new Watches(deps, this.#servers, options);
     const history = (): History => this.#servers.history;
@@ -98,22 +100,6 @@ export class Client implements Kv {
     this.json = new JsonView({ ...ownCalls, updates: this.#updates });
     this.#recipes = { kv: this, clock: deps.clock, random: deps.random, aborts: this.#aborts, history };
     this.#resolver.start();
-  }
-
-  get(key: Bytes, options: ReadOptions = none): Promise<KeyValue | undefined> {
-    return getKey(this.#verbs, key, options);
-  }
-
-  set(key: Bytes, value: Bytes, options: SetOptions = none): Promise<SetResult> {
-    return setKey(this.#verbs, key, value, options);
-  }
-
-  delete(key: Bytes, options: WriteOptions = none): Promise<DeleteResult> {
-    return deleteKey(this.#verbs, key, options);
-  }
-
-  increment(key: Bytes, options: IncrementOptions = none): Promise<IncrementResult> {
-    return incrementKey(this.#verbs, key, options);
   }
 
   update<Value extends Bytes>(

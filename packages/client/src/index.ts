@@ -25,16 +25,14 @@ export type {
   UpdateOptions,
   WriteOptions,
 } from './kv/call-options.js';
-export type { DeleteResult } from './kv/delete.js';
 export type { JsonValue, JsonView } from './json/json-view.js';
 export type { KeyMeta, KeyValue } from './base/key-value.js';
-export type { IncrementOptions, IncrementResult } from './kv/increment.js';
+export type * from './kv/key-calls.js';
 export type { KeyList } from './kv/key-list.js';
 export type { Kv } from './kv-interface.js';
 export type { Lease, LeaseInfo, LeaseOptions } from './kv/leases.js';
 export type { ListOptions } from './kv/list.js';
 export type { DeletePrefixResult } from './kv/many.js';
-export type { SetResult } from './kv/set.js';
 export type { Txn, TxnListOptions, TxnResult, TxnRows, TxnTargets } from './kv/txn.js';
 export type { UpdateResult } from './kv/update.js';
 export type { Config, ConfigChange, ConfigOptions } from './recipes/config.js';

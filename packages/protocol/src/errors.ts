@@ -7,6 +7,11 @@ export interface ErrorRow {
   readonly grpc: number;
   /** Whether the same request may succeed later. */
   readonly retryable: boolean;
+  /**
+   * The error is the result of a write that was run and changed nothing. With a session, it is the result of the first
+   * attempt that arrived.
+   */
+  readonly isResult?: true;
 }
 
 export const errorTable = {
@@ -19,7 +24,7 @@ export const errorTable = {
   NODE_NOT_FOUND: { http: 404, grpc: 5, retryable: false },
   METHOD_NOT_ALLOWED: { http: 405, grpc: 12, retryable: false },
   /** The condition of a write was not met. Nothing was written. */
-  CONDITION_FAILED: { http: 412, grpc: 9, retryable: false },
+  CONDITION_FAILED: { http: 412, grpc: 9, retryable: false, isResult: true },
   /** The requested revision was compacted. `compactRevision` is the oldest that can be read. */
   COMPACTED: { http: 410, grpc: 11, retryable: false },
   FUTURE_REVISION: { http: 400, grpc: 11, retryable: false },
@@ -46,15 +51,15 @@ export const errorTable = {
    */
   SEQUENCE_REFUSED: { http: 409, grpc: 9, retryable: false },
   /** The lease does not exist or has expired. Nothing was done. */
-  LEASE_NOT_FOUND: { http: 404, grpc: 5, retryable: false },
+  LEASE_NOT_FOUND: { http: 404, grpc: 5, retryable: false, isResult: true },
   /** A lease with this id already exists. */
   LEASE_EXISTS: { http: 409, grpc: 9, retryable: false },
   /** The limit for leases is reached. Nothing was done. */
   TOO_MANY_LEASES: { http: 429, grpc: 8, retryable: true },
   /** The key's value is not an integer in decimal digits. */
-  NOT_A_NUMBER: { http: 409, grpc: 9, retryable: false },
+  NOT_A_NUMBER: { http: 409, grpc: 9, retryable: false, isResult: true },
   /** The result would be below the minimum or above the maximum. Nothing was written. */
-  OUT_OF_BOUNDS: { http: 409, grpc: 11, retryable: false },
+  OUT_OF_BOUNDS: { http: 409, grpc: 11, retryable: false, isResult: true },
   /**
    * The change of members would weaken the cluster or is not possible. The message says what would help. Nothing was
    * changed.

@@ -10,14 +10,8 @@ export function deliver(operation: Operation, response: Uint8Array): void {
     case 'get':
       operation.resolve(kvMethods.get.response.decode(response));
       return;
-    case 'set':
-      operation.resolve(kvMethods.set.response.decode(response));
-      return;
-    case 'delete':
-      operation.resolve(kvMethods.delete.response.decode(response));
-      return;
-    case 'increment':
-      operation.resolve(kvMethods.increment.response.decode(response));
+    case 'write':
+      operation.resolve(operation.method.response.decode(response));
       return;
     case 'single':
       operation.resolve(response);
@@ -40,15 +34,15 @@ export function deliverResult(operation: Operation, result: BatchResult): Failur
     operation.resolve(undefined);
     return undefined;
   }
+  const written = operation.kind === 'write' ? operation.method.fromBatch(result) : undefined;
   if (operation.kind === 'get' && result.get !== undefined) operation.resolve(result.get);
-  else if (operation.kind === 'set' && result.set !== undefined) operation.resolve(result.set);
-  else if (operation.kind === 'delete' && result.delete !== undefined) operation.resolve(result.delete);
-  else if (operation.kind === 'increment' && result.increment !== undefined) operation.resolve(result.increment);
-  else
-    return failureOf(
-      new Error(
-        `the server answered a ${operation.kind} with another kind of result; check that the address belongs to a kvorum node`,
-      ),
-    );
+  else if (operation.kind === 'write' && written !== undefined) operation.resolve(written);
+  else return wrongResult(operation);
   return undefined;
+}
+
+function wrongResult(operation: Operation): Failure {
+  const name = operation.kind === 'write' ? operation.method.path.replace(/.*\//, '').toLowerCase() : operation.kind;
+  const advice = 'check that the address belongs to a kvorum node';
+  return failureOf(new Error(`the server answered a ${name} with another kind of result; ${advice}`));
 }

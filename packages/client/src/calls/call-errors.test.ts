@@ -9,7 +9,7 @@ test("the error for a write that may have happened omits the server's advice to 
   for (const advice of ['try again', 'send the request to another node']) {
     const last = new KvorumError('UNAVAILABLE', `no leader; ${advice}`);
     const messageOf = (isMaybeDone: boolean): string =>
-      timeoutError({ ...newState(), kind: 'set', timeoutMs: 5, isMaybeDone } as Operation, last).message;
+      timeoutError({ ...newState(), kind: 'write', timeoutMs: 5, isMaybeDone } as Operation, last).message;
     assert.match(messageOf(true), /may or may not have happened; one attempt failed with: no leader$/);
     assert.equal(
       messageOf(false),

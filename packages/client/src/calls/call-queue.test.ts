@@ -1,15 +1,16 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { kvMethods } from '@kvorum/protocol/kvorum/v1/kv.js';
 import { Lane } from '../servers/endpoint.js';
 import { Session } from '../session/session.js';
 import { CallQueue } from './call-queue.js';
 import { newState, type Operation } from './operation.js';
 
 function write(): Operation {
-  const key = new Uint8Array(1);
-  const condition = { ifModRevision: 0, ifAbsent: false };
+  const request = { key: new Uint8Array(1), keyspace: '', session: 0, sequence: 0, firstUnacknowledged: 0 };
+  const method = { ...kvMethods.delete, toBatch: () => ({}), fromBatch: () => undefined };
   const ends = { resolve: () => undefined, reject: () => undefined };
-  return { kind: 'delete', lane: Lane.write, key, write: condition, timeoutMs: 1, ...ends, ...newState() };
+  return { kind: 'write', lane: Lane.write, method, request, timeoutMs: 1, ...ends, ...newState() };
 }
 
 test('a retry that needs a new session does not block writes that have one', () => {

@@ -11,7 +11,7 @@ const CALL_BYTES = 64;
 const SHARE_MIN = 32;
 
 function bytesOf(operation: Operation): number {
-  if (operation.kind === 'set') return operation.key.length + operation.value.length;
+  if (operation.kind === 'write') return operation.request.key.length + (operation.request.value?.length ?? 0);
   return operation.kind === 'single' ? 0 : operation.key.length;
 }
 

@@ -1,13 +1,9 @@
 /** The state of one call, from its start until its promise settles. */
+import type { Init } from '@kvorum/protocol';
+import type { BatchOperation, BatchResult } from '@kvorum/protocol/kvorum/v1/batch.js';
 import type { ClientError } from '../base/errors.js';
 import type { LaneIndex } from '../servers/endpoint.js';
 import { Consistency, type GetResponse } from '@kvorum/protocol/kvorum/v1/read.js';
-import type {
-  DeleteResponse,
-  IncrementRequest,
-  IncrementResponse,
-  SetResponse,
-} from '@kvorum/protocol/kvorum/v1/write.js';
 import type { Failure } from '../servers/failure.js';
 import type { Session } from '../session/session.js';
 
@@ -91,28 +87,31 @@ export interface GetOperation extends OperationBase {
   readonly resolve: (response: GetResponse | undefined) => void;
 }
 
-export interface SetOperation extends OperationBase {
-  readonly kind: 'set';
+/** The request of a write, as in the protocol. The keyspace and the session are filled in before each attempt. */
+export interface WriteRequest {
   readonly key: Uint8Array;
-  readonly value: Uint8Array;
-  readonly write: WriteFields;
-  /** Undefined if the key does not expire. */
-  readonly lifetime: LifetimeFields | undefined;
-  readonly resolve: (response: SetResponse) => void;
+  readonly value?: Uint8Array;
+  keyspace: string;
+  session: number;
+  sequence: number;
+  firstUnacknowledged: number;
 }
 
-export interface DeleteOperation extends OperationBase {
-  readonly kind: 'delete';
-  readonly key: Uint8Array;
-  readonly write: WriteFields;
-  readonly resolve: (response: DeleteResponse) => void;
+/** A method that writes one key, alone or in a batch. */
+export interface WriteMethod<Request, Response> {
+  readonly path: string;
+  readonly request: { encode(request: Request): Uint8Array };
+  readonly response: { decode(bytes: Uint8Array): Response };
+  toBatch(request: Request): Init<BatchOperation>;
+  /** Undefined if the result belongs to another method. */
+  fromBatch(result: BatchResult): Response | undefined;
 }
 
-export interface IncrementOperation extends OperationBase {
-  readonly kind: 'increment';
-  readonly key: Uint8Array;
-  readonly change: Pick<IncrementRequest, 'by' | 'min' | 'max' | 'ttlMs'>;
-  readonly resolve: (response: IncrementResponse) => void;
+export interface WriteOperation<Response = unknown> extends OperationBase {
+  readonly kind: 'write';
+  readonly method: WriteMethod<WriteRequest, Response>;
+  readonly request: WriteRequest;
+  resolve(response: Response): void;
 }
 
 /** A call that can't be batched. */
@@ -124,7 +123,7 @@ export interface SingleOperation extends OperationBase {
   readonly resolve: (response: Uint8Array) => void;
 }
 
-export type Operation = GetOperation | SetOperation | DeleteOperation | IncrementOperation | SingleOperation;
+export type Operation = GetOperation | WriteOperation | SingleOperation;
 
 /** The initial values of the mutable fields. */
 export function newState(): Pick<

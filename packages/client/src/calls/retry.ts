@@ -1,4 +1,5 @@
 /** Decides whether a failed call is retried. */
+import { type ErrorRow, errorTable } from '@kvorum/protocol';
 import type { Failure } from '../servers/failure.js';
 
 /** What the decision depends on. */
@@ -50,15 +51,10 @@ export function decideRetry(call: RetryCase, { error, isAnswer, isNotDone }: Fai
   return isNotDone && error.code !== 'TOO_MANY_REQUESTS' ? 'elsewhere' : 'again';
 }
 
-/**
- * The servers refused the write, so it changed nothing. With a session, this is the result of the first attempt that
- * arrived.
- */
-const refusals: ReadonlySet<string> = new Set(['CONDITION_FAILED', 'LEASE_NOT_FOUND', 'NOT_A_NUMBER', 'OUT_OF_BOUNDS']);
-
 /** Whether a failed write may have been carried out. */
 export function mayHaveHappened(call: RetryCase, { error, isNotDone }: Failure): boolean {
-  if (!call.isWrite || refusals.has(error.code)) return false;
+  const row: ErrorRow = errorTable[error.code];
+  if (!call.isWrite || row.isResult === true) return false;
   return call.isMaybeDone || !isNotDone;
 }
 

@@ -5,7 +5,7 @@ import type { KeyMeta, KeyValue } from '../base/key-value.js';
 import type { ReadOptions, SetOptions, UpdateOptions } from '../kv/call-options.js';
 import type { KeyList } from '../kv/key-list.js';
 import type { ListOptions } from '../kv/list.js';
-import type { SetResult } from '../kv/set.js';
+import type { SetResult } from '../kv/key-calls.js';
 import type { UpdateResult, Updates } from '../kv/update.js';
 import type { Watch } from '../watch/watch.js';
 import { type WatchBatch, WatchChange, type WatchEvent, type WatchOptions } from '../watch/watch-types.js';

@@ -3,7 +3,7 @@ import { type Bytes, toBytes } from '../base/bytes.js';
 import { ClientError } from '../base/errors.js';
 import type { KeyValue } from '../base/key-value.js';
 import type { CallOptions, ReadOptions, WriteOptions } from './call-options.js';
-import type { DeleteResult } from './delete.js';
+import type { DeleteResult } from './key-calls.js';
 import type { ListOptions } from './list.js';
 
 export interface ManyDeps {

@@ -3,7 +3,7 @@ import { newCall } from '../base/caller-line.js';
 import { newState, type SingleOperation } from '../calls/operation.js';
 import type { LaneIndex } from '../servers/endpoint.js';
 import { type CallOptions, timeoutOf } from './call-options.js';
-import { submitWhenKnown, type VerbDeps } from './verb-deps.js';
+import { LIFETIMES_LEVEL, submitWhenKnown, type VerbDeps } from './verb-deps.js';
 
 export interface SingleCall extends Pick<SingleOperation, 'path' | 'encode'> {
   readonly lane: LaneIndex;
@@ -13,6 +13,7 @@ export interface SingleCall extends Pick<SingleOperation, 'path' | 'encode'> {
 export function singleCall(deps: VerbDeps, call: SingleCall, options: CallOptions): Promise<Uint8Array> {
   return newCall((resolve, reject) => {
     const timeoutMs = timeoutOf(options, deps.timeoutMs);
-    submitWhenKnown(deps, { kind: 'single', ...call, timeoutMs, resolve, reject, ...newState() }, options.signal);
+    const operation: SingleOperation = { kind: 'single', ...call, timeoutMs, resolve, reject, ...newState() };
+    submitWhenKnown(deps, LIFETIMES_LEVEL, operation, options.signal);
   });
 }

@@ -8,7 +8,7 @@ import { createClient } from '../client.js';
 import { failure } from '../testing/client-error.js';
 import { FakeCluster } from '../testing/fake-cluster.js';
 import type { Txn } from './txn.js';
-import type { SetResult } from './set.js';
+import type { SetResult } from './key-calls.js';
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 const { request, response } = kvMethods.txn;

@@ -16,10 +16,9 @@ import { ClientError, invalidArgument } from '../base/errors.js';
 import { KeyValue } from '../base/key-value.js';
 import { Lane } from '../servers/endpoint.js';
 import { type CallOptions, checkCallOptions, type LifetimeOptions, lifetimeFields } from './call-options.js';
-import type { DeleteResult } from './delete.js';
+import type { DeleteResult, SetResult } from './key-calls.js';
 import type { ListOptions } from './list.js';
 import type { DeletePrefixResult } from './many.js';
-import type { SetResult } from './set.js';
 import { singleCall } from './single-call.js';
 import type { VerbDeps } from './verb-deps.js';
 

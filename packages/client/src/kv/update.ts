@@ -5,7 +5,7 @@ import { ClientError } from '../base/errors.js';
 import type { KeyValue } from '../base/key-value.js';
 import type { History } from '../servers/history.js';
 import { checkUpdateOptions, type ReadOptions, type SetOptions, type UpdateOptions } from './call-options.js';
-import type { SetResult } from './set.js';
+import type { SetResult } from './key-calls.js';
 import { Turns } from './turns.js';
 
 /** The revision of the write, and the value that was written. */

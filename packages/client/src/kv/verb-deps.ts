@@ -1,22 +1,30 @@
 /** How single calls reach the dispatcher. */
 import type { Operation } from '../calls/operation.js';
 
+/** The feature level with transactions, counters, leases and expiring keys. */
+export const LIFETIMES_LEVEL = 3;
+
 /** What a call needs from its client. */
 export interface VerbDeps {
   readonly dispatcher: { submit(operation: Operation, signal: AbortSignal | undefined): void };
-  /** Waits until all servers support leases and expiring keys; see `Resolver`. Returns undefined if they already do. */
-  readonly untilLifetimes: (timeoutMs: number, signal: AbortSignal | undefined) => Promise<number> | undefined;
+  /** Waits until all servers have a feature level; see `Resolver`. Returns undefined if they already do. */
+  readonly untilLevel: (
+    level: number,
+    timeoutMs: number,
+    signal: AbortSignal | undefined,
+  ) => Promise<number> | undefined;
   /** The default time limit. */
   readonly timeoutMs: number;
 }
 
-/** Submits a call that older servers don't know, or would carry out wrongly. */
+/** Submits a call that servers below a feature level don't know, or would carry out wrongly. */
 export function submitWhenKnown(
-  { dispatcher, untilLifetimes }: VerbDeps,
+  { dispatcher, untilLevel }: VerbDeps,
+  level: number,
   operation: Operation,
   signal: AbortSignal | undefined,
 ): void {
-  const waiting = untilLifetimes(operation.timeoutMs, signal);
+  const waiting = untilLevel(level, operation.timeoutMs, signal);
   if (waiting === undefined) dispatcher.submit(operation, signal);
   else waiting.then((timeoutMs) => dispatcher.submit({ ...operation, timeoutMs }, signal), operation.reject);
 }

@@ -1,35 +1,20 @@
 /** The calls that recipes are built on. Types only. */
 import type { Bytes } from '../base/bytes.js';
 import type { KeyValue } from '../base/key-value.js';
-import type { CallOptions, ReadOptions, SetOptions, UpdateOptions, WriteOptions } from '../kv/call-options.js';
-import type { DeleteResult } from '../kv/delete.js';
-import type { IncrementOptions, IncrementResult } from '../kv/increment.js';
+import type { CallOptions, ReadOptions, UpdateOptions } from '../kv/call-options.js';
+import type { KeyCalls } from '../kv/key-calls.js';
 import type { KeyList } from '../kv/key-list.js';
 import type { JsonView } from '../json/json-view.js';
 import type { Lease, LeaseOptions } from '../kv/leases.js';
 import type { ListOptions } from '../kv/list.js';
 import type { DeletePrefixResult } from '../kv/many.js';
-import type { SetResult } from '../kv/set.js';
 import type { Txn } from '../kv/txn.js';
 import type { UpdateResult } from '../kv/update.js';
 import type { Watch } from '../watch/watch.js';
 import type { WatchOptions } from '../watch/watch-types.js';
 
 /** Reads, writes and watches keys. */
-export interface Keys {
-  /** Reads a key. Resolves with undefined if the key does not exist. */
-  get(key: Bytes, options?: ReadOptions): Promise<KeyValue | undefined>;
-  /** Writes a key. Resolves once the write is on disk on a majority of servers. */
-  set(key: Bytes, value: Bytes, options?: SetOptions): Promise<SetResult>;
-  /** Deletes a key. No error if it does not exist. */
-  delete(key: Bytes, options?: WriteOptions): Promise<DeleteResult>;
-  /**
-   * Adds to an integer that is stored as text. A missing key counts as 0. Retries never add twice. Rejects with
-   * NOT_A_NUMBER if the value is not an integer.
-   * @example
-   * const { value } = await kv.increment('visits');
-   */
-  increment(key: Bytes, options?: IncrementOptions): Promise<IncrementResult>;
+export interface Keys extends Pick<KeyCalls, keyof KeyCalls> {
   /**
    * Reads a value, calls `change`, and writes the result. Starts over if the key was written in between. `change` gets
    * undefined if the key does not exist, and may be called many times. `options.timeoutMs` applies to each read and

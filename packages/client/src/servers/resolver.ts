@@ -23,8 +23,6 @@ const HEAD_START_MS = 250;
 const JITTER = 0.2;
 const tooLate = failureOf(new Error('timed out before a request could be sent to any node'));
 
-/** The feature level with leases and expiring keys. */
-export const LIFETIMES_LEVEL = 3;
 const OLDER_NODES =
   'this request works only after every node has reported a version of kvorum that supports it: upgrade older nodes, and start those that are down';
 
@@ -109,24 +107,24 @@ export class Resolver {
   }
 
   /**
-   * Waits until all servers support leases and expiring keys: an older one would silently write a key that never
+   * Waits until all servers have a feature level: an older one would, for example, silently write a key that never
    * expires. Resolves with the remaining time, or soon after `signal` aborts, which the caller has to check. Rejects
    * with TIMEOUT.
    */
-  async untilLifetimes(timeoutMs: number, signal: AbortSignal | undefined): Promise<number> {
+  async untilLevel(level: number, timeoutMs: number, signal: AbortSignal | undefined): Promise<number> {
     const { clock, random } = this.#deps;
     const untilMs = clock.nowMs() + timeoutMs;
     for (let attempt = 1; ; attempt += 1) {
       const leftMs = Math.ceil(untilMs - clock.nowMs());
       if (leftMs <= 0) throw new ClientError('TIMEOUT', `nothing was written (waited ${timeoutMs} ms): ${OLDER_NODES}`);
-      if (this.#servers.featureLevel >= LIFETIMES_LEVEL || signal?.aborted === true) return leftMs;
+      if (this.#servers.featureLevel >= level || signal?.aborted === true) return leftMs;
       // All waiting calls share one request. Its errors are not reported.
       this.#levelRound ??= this.refresh(leftMs).finally(() => {
         this.#levelRound = undefined;
       });
       await this.#levelRound.catch(() => undefined);
       if (this.#isClosed) throw closedError(this.#deps);
-      if (this.#servers.featureLevel < LIFETIMES_LEVEL) await this.#sleep(Math.min(leftMs, backoffMs(attempt, random)));
+      if (this.#servers.featureLevel < level) await this.#sleep(Math.min(leftMs, backoffMs(attempt, random)));
     }
   }
 

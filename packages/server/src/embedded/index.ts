@@ -3,6 +3,7 @@
  * `@kvorum/server`, whose `get`, `delete` and `list` return other results.
  */
 export * from '../index.js';
+export type * from '@kvorum/client/internal/kv/key-calls.js';
 export { type KvorumNode, startNode, type StartOptions } from './node.js';
 export {
   type AddOptions,
@@ -43,7 +44,6 @@ export {
   type ReadOptions,
   type RetryOptions,
   type SetOptions,
-  type SetResult,
   type TakeOptions,
   type Txn,
   type TxnListOptions,

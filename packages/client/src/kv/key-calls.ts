@@ -1,0 +1,206 @@
+/** The calls on one key, which can share a batch. Everything that this file exports is a public type. */
+import type { Init } from '@kvorum/protocol';
+import { kvMethods } from '@kvorum/protocol/kvorum/v1/kv.js';
+import type {
+  DeleteRequest,
+  DeleteResponse,
+  IncrementRequest,
+  IncrementResponse,
+  SetRequest,
+  SetResponse,
+} from '@kvorum/protocol/kvorum/v1/write.js';
+import { type Bytes, copyOf, keyBytes, valueBytes } from '../base/bytes.js';
+import { checkOptions } from '../base/call-options-check.js';
+import { newCall } from '../base/caller-line.js';
+import { invalidArgument } from '../base/errors.js';
+import { type KeyValue, keyValueOf } from '../base/key-value.js';
+import { newState, type WriteMethod, type WriteOperation, type WriteRequest } from '../calls/operation.js';
+import { Lane } from '../servers/endpoint.js';
+import {
+  type CallOptions,
+  type Duration,
+  durationMs,
+  laneOf,
+  lifetimeFields,
+  type ReadOptions,
+  readFields,
+  type SetOptions,
+  setNames,
+  timeoutOf,
+  type WriteOptions,
+  writeFields,
+} from './call-options.js';
+import { LIFETIMES_LEVEL, submitWhenKnown, type VerbDeps } from './verb-deps.js';
+
+export interface SetResult {
+  /** The revision of the write, and the key's new modRevision. */
+  readonly revision: number;
+  /** The revision that created the key. */
+  readonly createRevision: number;
+  /** The number of writes to the key since it was created, including this one. */
+  readonly version: number;
+}
+
+export interface DeleteResult {
+  /** The revision of the deletion, or the current revision if the key did not exist. */
+  readonly revision: number;
+  /** Whether the key existed. */
+  readonly deleted: boolean;
+}
+
+/** All numbers are integers between -2^53 and 2^53. */
+export interface IncrementOptions extends CallOptions {
+  /** What to add; may be negative. Default 1. */
+  readonly by?: number | undefined;
+  /** If the result would be below this, the call rejects with OUT_OF_BOUNDS and changes nothing. */
+  readonly min?: number | undefined;
+  /** If the result would be above this, the call rejects with OUT_OF_BOUNDS and changes nothing. */
+  readonly max?: number | undefined;
+  /** If the key is new, it expires after this time. An existing key keeps its time to live or its lease. */
+  readonly ttl?: Duration | undefined;
+}
+
+export interface IncrementResult {
+  /** The value after the increment. */
+  readonly value: number;
+  /** The revision of the write, and the key's new modRevision. */
+  readonly revision: number;
+}
+
+/** The part of a client, and of an embedded node, that reads or writes one key. */
+export class KeyCalls {
+  readonly #deps: VerbDeps;
+
+  constructor(deps: VerbDeps) {
+    this.#deps = deps;
+  }
+
+  /** Reads a key. Resolves with undefined if the key does not exist. */
+  get(key: Bytes, options: ReadOptions = none): Promise<KeyValue | undefined> {
+    return newCall((resolve, reject) => {
+      const read = readFields(options);
+      const bytes = keyBytes(key);
+      this.#deps.dispatcher.submit(
+        {
+          kind: 'get',
+          lane: laneOf(read),
+          key: bytes,
+          read,
+          timeoutMs: timeoutOf(options, this.#deps.timeoutMs),
+          // The caller may reuse its own bytes after the call.
+          resolve: (response) =>
+            resolve(response === undefined ? undefined : keyValueOf(bytes === key ? copyOf(bytes) : bytes, response)),
+          reject,
+          ...newState(),
+        },
+        options.signal,
+      );
+    });
+  }
+
+  /** Writes a key. Resolves once the write is on disk on a majority of servers. */
+  set(key: Bytes, value: Bytes, options: SetOptions = none): Promise<SetResult> {
+    return newCall((resolve, reject) => {
+      const { ifModRevision, ifAbsent } = writeFields(options, setNames);
+      const lifetime = lifetimeFields(options);
+      // Written out because most writes take this path.
+      const request = {
+        key: keyBytes(key),
+        value: valueBytes(value),
+        ifModRevision,
+        ifAbsent,
+        ttlMs: lifetime?.ttlMs,
+        keepTtl: lifetime?.keepTtl,
+        lease: lifetime?.lease,
+        keyspace: '',
+        session: 0,
+        sequence: 0,
+        firstUnacknowledged: 0,
+      };
+      const level = lifetime?.keepTtl === false ? LIFETIMES_LEVEL : ANY_LEVEL;
+      this.#write(setMethod, request, level, options, reject, ({ revision, createRevision, version }) =>
+        resolve({ revision, createRevision, version }),
+      );
+    });
+  }
+
+  /** Deletes a key. No error if it does not exist. */
+  delete(key: Bytes, options: WriteOptions = none): Promise<DeleteResult> {
+    return newCall((resolve, reject) => {
+      const request = { key: keyBytes(key), ...writeFields(options), ...unsent };
+      this.#write(deleteMethod, request, ANY_LEVEL, options, reject, ({ revision, deleted }) =>
+        resolve({ revision, deleted: deleted > 0 }),
+      );
+    });
+  }
+
+  /**
+   * Adds to an integer that is stored as text. A missing key counts as 0. Retries never add twice. Rejects with
+   * NOT_A_NUMBER if the value is not an integer.
+   * @example
+   * const { value } = await kv.increment('visits');
+   */
+  increment(key: Bytes, options: IncrementOptions = none): Promise<IncrementResult> {
+    return newCall((resolve, reject) => {
+      checkOptions(options, incrementNames);
+      const request = { key: keyBytes(key), ...changeOf(options), ...unsent };
+      this.#write(incrementMethod, request, LIFETIMES_LEVEL, options, reject, ({ value, revision }) =>
+        resolve({ value, revision }),
+      );
+    });
+  }
+
+  /** Queues a write once all servers have the feature level `level`. */
+  #write<Request extends WriteRequest, Response>(
+    method: WriteMethod<NoInfer<Request>, Response>,
+    request: Request,
+    level: number,
+    options: CallOptions,
+    reject: (error: unknown) => void,
+    resolve: (response: Response) => void,
+  ): void {
+    const operation: WriteOperation<Response> = {
+      kind: 'write',
+      lane: Lane.write,
+      method,
+      request,
+      timeoutMs: timeoutOf(options, this.#deps.timeoutMs),
+      resolve,
+      reject,
+      ...newState(),
+    };
+    submitWhenKnown(this.#deps, level, operation, options.signal);
+  }
+}
+
+const ANY_LEVEL = 0;
+const none = {};
+const unsent = { keyspace: '', session: 0, sequence: 0, firstUnacknowledged: 0 };
+const incrementNames: ReadonlySet<string> = new Set(['signal', 'timeoutMs', 'by', 'min', 'max', 'ttl']);
+
+const setMethod: WriteMethod<Init<SetRequest>, SetResponse> = {
+  ...kvMethods.set,
+  toBatch: (request) => ({ set: request }),
+  fromBatch: (result) => result.set,
+};
+
+const deleteMethod: WriteMethod<Init<DeleteRequest>, DeleteResponse> = {
+  ...kvMethods.delete,
+  toBatch: (request) => ({ delete: request }),
+  fromBatch: (result) => result.delete,
+};
+
+const incrementMethod: WriteMethod<Init<IncrementRequest>, IncrementResponse> = {
+  ...kvMethods.increment,
+  toBatch: (request) => ({ increment: request }),
+  fromBatch: (result) => result.increment,
+};
+
+function changeOf({ by = 1, min, max, ttl }: IncrementOptions): Pick<IncrementRequest, 'by' | 'min' | 'max' | 'ttlMs'> {
+  for (const [name, value] of Object.entries({ by, min, max })) {
+    if (value === undefined || Number.isSafeInteger(value)) continue;
+    throw invalidArgument(name, `the option "${name}" is ${String(value)}; allowed: integers between -2^53 and 2^53`);
+  }
+  if (by === 0) throw invalidArgument('by', 'the option "by" is 0, which changes nothing; to read a number, use get()');
+  return { by, min, max, ttlMs: ttl === undefined ? 0 : durationMs('ttl', ttl) };
+}
