@@ -1,29 +1,21 @@
 /**
- * The decoders of command bodies (`command.ts`); `command-table.ts` says which one a command has. Decoding allocates
+ * The decoders of command bodies (`command.ts`), and of the parts that the commands on keys share. Decoding allocates
  * nothing: fields are numbers, or offsets into the bytes.
  */
-import { EMPTY_BYTES, isSafeU64, readI64, readU32, readU64, TWO_POW_32 } from '../base/bytes.js';
+import { EMPTY_BYTES, isSafeU64, readU32, readU64, TWO_POW_32 } from '../base/bytes.js';
 import {
   FLAG_EXPIRED,
-  FLAG_IF_ABSENT,
   FLAG_IF_MOD_REVISION,
-  FLAG_KEEP_LIFETIME,
   FLAG_LEASE,
-  FLAG_RANGE_END,
   FLAG_SESSION,
   FLAG_TTL,
-  INCREMENT_BYTES,
   KEY_BYTES_MAX,
   LEASE_TTL_MS_MAX,
-  RANGE_END_BYTES_MAX,
   SESSION_STAMP_BYTES,
   TTL_MS_MAX,
 } from './command.js';
 import { DecodeError } from './errors.js';
 import { FEATURE_LEVEL_BOUND, FEATURE_LEVEL_MIN } from './feature-level.js';
-
-const LIFETIME_FLAGS = FLAG_LEASE | FLAG_TTL | FLAG_KEEP_LIFETIME;
-const CONDITION_FLAGS = FLAG_IF_MOD_REVISION | FLAG_IF_ABSENT;
 
 /** One decoded command. A decoder sets only the fields that its command has. */
 export class CommandFields {
@@ -63,28 +55,6 @@ export class CommandFields {
     if (!condition)
       throw new DecodeError(this.errorCode, `${message} (command ${this.commandIndex}, offset ${this.bodyEnd})`);
   }
-}
-
-export function decodePut(fields: CommandFields): void {
-  const lifetime = fields.flags & LIFETIME_FLAGS;
-  fields.check((fields.flags & CONDITION_FLAGS) !== CONDITION_FLAGS, 'more than one condition');
-  fields.check((lifetime & (lifetime - 1)) === 0, 'more than one lifetime');
-  decodeKeyed(fields);
-}
-
-export function decodeDelete(fields: CommandFields): void {
-  const isRange = (fields.flags & FLAG_RANGE_END) !== 0;
-  fields.check(!isRange || (fields.flags & (FLAG_IF_MOD_REVISION | FLAG_EXPIRED)) === 0, 'condition on a range');
-  decodeKeyed(fields);
-  const length = fields.restEnd - fields.restStart;
-  fields.check(isRange ? length > 0 && length <= RANGE_END_BYTES_MAX : length === 0, 'bad range end');
-}
-
-export function decodeIncrement(fields: CommandFields): void {
-  decodeKeyed(fields);
-  fields.check(fields.restEnd - fields.restStart === INCREMENT_BYTES, 'an increment has three numbers');
-  for (let at = fields.restStart; at < fields.restEnd; at += 8)
-    fields.check(Number.isSafeInteger(readI64(fields.bytes, at)), 'number out of range');
 }
 
 /** Decodes the session stamp, if there is one. The rest of the body follows it. */
@@ -150,7 +120,7 @@ export function decodeLeaseId(fields: CommandFields): void {
 }
 
 /** Decodes the optional fields and the key. The rest of the body follows them. */
-function decodeKeyed(fields: CommandFields): void {
+export function decodeKeyed(fields: CommandFields): void {
   fields.leaseLow = 0;
   fields.leaseHigh = 0;
   fields.revision = 0;

@@ -1,4 +1,4 @@
-/** Runs the commands that write keys. Each has its own revision; its records are numbered by `sub`, from 0. */
+/** The commands that write keys. Each has its own revision; its records are numbered by `sub`, from 0. */
 import { byteAt, cloneBytes, readI64 } from '../base/bytes.js';
 import {
   COMMAND_DELETE,
@@ -14,10 +14,12 @@ import {
   FLAG_RANGE_END,
   FLAG_SESSION,
   FLAG_TTL,
+  INCREMENT_BYTES,
   limitOf,
+  RANGE_END_BYTES_MAX,
   SESSION_STAMP_BYTES,
 } from './command.js';
-import { type CommandFields, decodeDelete, decodeIncrement, decodePut, decodeStamp } from './command-fields.js';
+import { type CommandFields, decodeKeyed, decodeStamp } from './command-fields.js';
 import { formatCounter, parseCounter } from './counter.js';
 import type { CommandRow, Execution, Task } from './execution.js';
 import { LIFETIMES_LEVEL } from './feature-level.js';
@@ -25,6 +27,9 @@ import type { WriteOutcome } from './outcome.js';
 import { runOnce } from './session-commands.js';
 import { hasPut } from './transaction.js';
 import { TransactionDecoder } from './transaction-codec.js';
+
+const LIFETIME_FLAGS = FLAG_LEASE | FLAG_TTL | FLAG_KEEP_LIFETIME;
+const CONDITION_FLAGS = FLAG_IF_MOD_REVISION | FLAG_IF_ABSENT;
 
 export const keyCommands = {
   [COMMAND_PUT]: {
@@ -72,6 +77,13 @@ export const keyCommands = {
   },
 } satisfies Record<number, CommandRow>;
 
+function decodePut(fields: CommandFields): void {
+  const lifetime = fields.flags & LIFETIME_FLAGS;
+  fields.check((fields.flags & CONDITION_FLAGS) !== CONDITION_FLAGS, 'more than one condition');
+  fields.check((lifetime & (lifetime - 1)) === 0, 'more than one lifetime');
+  decodeKeyed(fields);
+}
+
 function runPut(execution: Execution): WriteOutcome {
   const { state, fields, writer } = execution;
   const { index, currentRevision: revision } = state;
@@ -89,8 +101,23 @@ function runPut(execution: Execution): WriteOutcome {
   return { kind: 'put', revision: revision + 1, createRevision: source.createRevision, version: source.version };
 }
 
+function decodeDelete(fields: CommandFields): void {
+  const isRange = (fields.flags & FLAG_RANGE_END) !== 0;
+  fields.check(!isRange || (fields.flags & (FLAG_IF_MOD_REVISION | FLAG_EXPIRED)) === 0, 'condition on a range');
+  decodeKeyed(fields);
+  const length = fields.restEnd - fields.restStart;
+  fields.check(isRange ? length > 0 && length <= RANGE_END_BYTES_MAX : length === 0, 'bad range end');
+}
+
 function runDelete(execution: Execution): WriteOutcome | Task<WriteOutcome> {
   return (execution.fields.flags & FLAG_RANGE_END) === 0 ? deleteKey(execution) : deleteRange(execution);
+}
+
+function decodeIncrement(fields: CommandFields): void {
+  decodeKeyed(fields);
+  fields.check(fields.restEnd - fields.restStart === INCREMENT_BYTES, 'an increment has three numbers');
+  for (let at = fields.restStart; at < fields.restEnd; at += 8)
+    fields.check(Number.isSafeInteger(readI64(fields.bytes, at)), 'number out of range');
 }
 
 function runIncrement(execution: Execution): WriteOutcome {
