@@ -4,7 +4,7 @@ import { z } from 'zod';
 import { CommandError } from '../command-error.js';
 import { parseJson } from '../parse-json.js';
 import { exitOf, NOBODY_THERE_HINT } from './client-failure.js';
-import { BODY_FAILED, type HttpAnswer, readBody } from './request.js';
+import { type HttpAnswer, readBody } from './request.js';
 import { tlsHints } from './tls-hints.js';
 
 const errorBody = z.object({
@@ -49,6 +49,8 @@ export interface EndpointFailure {
   readonly error?: CommandError;
   /** Something other than a kvorum node answered. */
   readonly isForeign?: boolean;
+  /** The answer began, but did not end. */
+  readonly isIncomplete?: boolean;
   /** Why the TLS connection failed, if that is the reason. */
   readonly tls?: TlsErrorCode | undefined;
 }
@@ -66,7 +68,7 @@ export function noEndpoint(failures: readonly EndpointFailure[], outcome = ''): 
     return new CommandError('unavailable', message, { code: answered.code, fields: { mayHaveHappened: false } });
   }
   const tls = failures.find((failure) => failure.tls !== undefined)?.tls;
-  if (failures.some(({ reason }) => reason.startsWith(BODY_FAILED))) {
+  if (failures.some(({ isIncomplete }) => isIncomplete === true)) {
     return new CommandError('unavailable', `no complete answer from ${reasons.join(', ')}${outcome}`, {
       code: 'NO_ENDPOINT',
       fields: { mayHaveHappened: false, tls },

@@ -6,7 +6,7 @@ import { CommandError } from '../command-error.js';
 import { type EndpointFailure, noEndpoint, readAnswerError } from './answer-error.js';
 import { answering } from './answering.js';
 import type { Endpoint } from './endpoint.js';
-import { ask, type HttpAnswer, type HttpMethod, NoAnswerError } from './request.js';
+import { ask, type HttpAnswer, type HttpMethod, IncompleteAnswerError, NoAnswerError } from './request.js';
 
 export interface AnyRequest {
   /** Everything except GET changes something. */
@@ -43,7 +43,12 @@ export async function askAny(endpoints: readonly Endpoint[], request: AnyRequest
     } catch (error) {
       if (!(error instanceof NoAnswerError)) throw error;
       if (method !== 'GET' && error.wasSent) throw unknownOutcome(url, error, unknownHint);
-      failures.push({ url, reason: error.message, tls: error.tls });
+      failures.push({
+        url,
+        reason: error.message,
+        isIncomplete: error instanceof IncompleteAnswerError,
+        tls: error.tls,
+      });
     }
   }
   throw noEndpoint(failures, method !== 'GET' ? '; nothing was changed' : '');

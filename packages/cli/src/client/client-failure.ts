@@ -50,6 +50,7 @@ export function explainFailure(error: unknown, endpoints?: readonly Endpoint[]):
   }
   // The request was refused before it was sent.
   const exit = server === undefined && wrongRequestCodes.has(code) ? 'usage' : exitOf(code);
+  // A timeout of the client may quote a node's advice, which arrives only as text.
   const isUnexplained = exit === 'unavailable' && server === undefined && !error.message.includes(HEALTH);
   const hint = isUnexplained ? `To see the state of the cluster: ${HEALTH}` : undefined;
   return new CommandError(exit, error.message, { ...details, hint });

@@ -28,9 +28,6 @@ const CONNECT_TIMEOUT_MS = 3000;
 /** How long reading a body may take. */
 const BODY_TIMEOUT_MS = 60_000;
 
-/** The start of the error message when the headers arrived but the body was incomplete. */
-export const BODY_FAILED = 'cannot read the body';
-
 /** There was no answer to the request. */
 export class NoAnswerError extends Error {
   override readonly name = 'NoAnswerError';
@@ -45,6 +42,9 @@ export class NoAnswerError extends Error {
     this.wasSent = wasSent && this.tls === undefined;
   }
 }
+
+/** The headers arrived, but the body was incomplete. */
+export class IncompleteAnswerError extends NoAnswerError {}
 
 export interface AskOptions {
   readonly body?: Uint8Array | undefined;
@@ -152,7 +152,7 @@ export async function readBody(answer: HttpAnswer, bytesMax: number): Promise<Bu
       chunks.push(bytes);
     }
   } catch (error) {
-    throw new NoAnswerError(`${BODY_FAILED}: ${wordsOf(error)}`, error);
+    throw new IncompleteAnswerError(`cannot read the body: ${wordsOf(error)}`, error);
   } finally {
     clearTimeout(timer);
   }

@@ -3,7 +3,7 @@ import { Command } from 'commander';
 import { type EndpointFailure, noEndpoint } from '../client/answer-error.js';
 import { type Endpoint, readEndpoints } from '../client/endpoint.js';
 import { defaultShard, fetchStatus, type SeenStatus, showRole } from '../client/node-status.js';
-import { NoAnswerError } from '../client/request.js';
+import { IncompleteAnswerError, NoAnswerError } from '../client/request.js';
 import { CommandError, wordsOf } from '../command-error.js';
 import { formatTable, printJson, printLines } from '../output.js';
 import type { Terminal } from '../terminal.js';
@@ -60,6 +60,7 @@ async function ask(endpoint: Endpoint, timeoutMs: number): Promise<Seen> {
       status: undefined,
       reason,
       isForeign: error instanceof CommandError,
+      isIncomplete: error instanceof IncompleteAnswerError,
       tls: error instanceof NoAnswerError ? error.tls : undefined,
     };
   }

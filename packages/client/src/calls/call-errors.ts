@@ -34,6 +34,7 @@ function describeLast({ code, message, cause }: KvorumError, isMaybeDone: boolea
   // An attempt that timed out without an answer adds nothing.
   if (code === 'TIMEOUT' && cause !== undefined) return '';
   if (!isMaybeDone) return `; last error: ${message}`;
+  // Nodes of every version send their advice only as part of the message, after a semicolon.
   return `; one attempt failed with: ${message.replace(/; (send the request|try again).*$/, '')}`;
 }
 
