@@ -3,9 +3,9 @@
  * its network is worse: messages are repeated and overtake each other, which streams between nodes exclude. It also
  * varies options that the product does not change.
  */
-import { AssertionError } from 'node:assert/strict';
 import type { RaftConfig } from '@kvorum/core/raft/config.js';
 import { Cluster } from '@kvorum/core/raft/testing/cluster.js';
+import { InvariantError } from '@kvorum/core/raft/testing/invariants.js';
 import { USUAL_WEATHER, type Weather } from '@kvorum/core/raft/testing/weather.js';
 import { chance, integerIn, pick, stream } from '../world/chance.js';
 import type { Violation } from '../checkers/violation.js';
@@ -29,22 +29,6 @@ export interface GroupOptions {
 
 const STEPS = 30_000;
 const SETTLE_ROUNDS_MAX = 2000;
-/** The error message of a group that did not converge after the faults. */
-const NO_AGREEMENT = 'no agreement after the faults ended';
-
-/**
- * Messages of the group's checks, and the guarantee behind each. Agreement after the faults is not one of them: if a
- * leader loses its vote and dies before anybody knows, the group may have no node that can be elected.
- */
-const invariants: readonly (readonly [text: string, checker: string])[] = [
-  ['two leaders in term', 'election safety'],
-  ['applies another', 'state machine safety'],
-  ['a snapshot holds another state', 'state machine safety'],
-  ['applies out of order', 'apply order'],
-  ['misses what was applied', 'read freshness'],
-  ['a vote was changed', 'one vote per term'],
-  ['logs differ', 'log matching'],
-];
 
 /** Runs one group until its end or the first problem. */
 export function runGroup(seed: number, { goesOnAfterBugs = false }: GroupOptions = {}): GroupRun {
@@ -61,9 +45,10 @@ export function runGroup(seed: number, { goesOnAfterBugs = false }: GroupOptions
     cluster.settle(SETTLE_ROUNDS_MAX);
     return { violation: undefined, bugs: cluster.bugs, endedBy: undefined };
   } catch (error) {
-    const violation = violationOf(error);
-    const isBug = violation === undefined && !textOf(error).includes(NO_AGREEMENT);
-    return { violation, bugs: cluster.bugs + 1, endedBy: isBug ? textOf(error) : undefined };
+    const bugs = cluster.bugs + 1;
+    // An assertion of the core is not a checker.
+    if (!(error instanceof InvariantError)) return { violation: undefined, bugs, endedBy: textOf(error) };
+    return { violation: violationOf(error), bugs, endedBy: undefined };
   }
 }
 
@@ -114,12 +99,12 @@ function drawOptions(random: Random): Partial<RaftConfig> {
   };
 }
 
-/** Undefined for anything except a broken guarantee: an assertion of the core is not a checker. */
-function violationOf(error: unknown): Violation | undefined {
-  const checked = error instanceof AssertionError ? error.message : '';
-  const found = invariants.find(([text]) => checked.includes(text));
-  if (found === undefined) return undefined;
+/**
+ * Agreement after the faults is no guarantee: if a leader loses its vote and dies before anybody knows, the group may
+ * have no node that can be elected.
+ */
+function violationOf({ invariant, message }: InvariantError): Violation | undefined {
+  if (invariant === 'agreement after faults') return undefined;
   // The core's group calls its number a seed; here, seeds belong to whole clusters.
-  const message = (checked.split('\n', 1)[0] ?? '').replace(/^seed (?=\d)/, 'group ');
-  return { checker: found[1], message };
+  return { checker: invariant, message: message.replace(/^seed (?=\d)/, 'group ') };
 }

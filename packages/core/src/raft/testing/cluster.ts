@@ -18,6 +18,7 @@ import { type ConfState, confStateOf, type Snapshot } from '../snapshot.js';
 import { APPEND_THREAD, APPLY_THREAD, type HardState, type LogIndex, type NodeId } from '../types.js';
 import { Dice } from './dice.js';
 import { Links } from './links.js';
+import { checkInvariant, InvariantError } from './invariants.js';
 import { AMBUSH_STEPS_MAX, chancesOf, USUAL_WEATHER, WAIT_STEPS_MAX, type Weather } from './weather.js';
 
 export interface ClusterOptions {
@@ -160,7 +161,10 @@ export class Cluster {
       if (round % 20 === 19) for (const replica of this.replicas) this.#propose(replica);
       if (round > 100 && this.#hasAgreed()) return;
     }
-    assert.fail(`seed ${this.#options.seed}: no agreement after the faults ended: ${this.describe()}`);
+    throw new InvariantError(
+      'agreement after faults',
+      `seed ${this.#options.seed}: no agreement after the faults ended: ${this.describe()}`,
+    );
   }
 
   describe(): string {
@@ -218,7 +222,11 @@ export class Cluster {
     for (const { index, context } of ready.readStates) {
       const floor = this.#reads.get(context);
       if (floor === undefined) continue;
-      assert.ok(index >= floor, `seed ${this.#options.seed}: a read at ${index} misses what was applied at ${floor}`);
+      checkInvariant(
+        'read freshness',
+        index >= floor,
+        `seed ${this.#options.seed}: a read at ${index} misses what was applied at ${floor}`,
+      );
       this.#reads.delete(context);
       this.counts.reads += 1;
     }
@@ -243,7 +251,8 @@ export class Cluster {
 
   #storeHardState({ storage }: Replica, state: HardState): void {
     const { term, vote } = storage.initialState().hardState;
-    assert.ok(state.term > term || (state.term === term && (vote === 0 || vote === state.vote)), 'a vote was changed');
+    const keepsVote = state.term > term || (state.term === term && (vote === 0 || vote === state.vote));
+    checkInvariant('one vote per term', keepsVote, 'a vote was changed');
     storage.setHardState(state);
   }
 
@@ -256,7 +265,8 @@ export class Cluster {
     machine.applied = snapshot.index;
     machine.chain = readU64(snapshot.data, 0);
     machine.confState = snapshot.confState;
-    assert.equal(machine.chain, this.#applied[snapshot.index]?.chain, 'a snapshot holds another state');
+    const isSame = machine.chain === this.#applied[snapshot.index]?.chain;
+    checkInvariant('state machine safety', isSame, 'a snapshot holds another state');
   }
 
   #apply(replica: Replica): void {
@@ -268,7 +278,7 @@ export class Cluster {
 
   #applyEntry({ id, machine, node }: Replica, entry: Entry): void {
     const seed = this.#options.seed;
-    assert.equal(entry.index, machine.applied + 1, `seed ${seed}: node ${id} applies out of order`);
+    checkInvariant('apply order', entry.index === machine.applied + 1, `seed ${seed}: node ${id} applies out of order`);
     const change = confChangeOf(entry);
     if (change !== null) {
       machine.confState = node.applyConfChange(change);
@@ -281,8 +291,8 @@ export class Cluster {
     this.counts.applied += 1;
     const known = this.#applied[entry.index];
     if (known === undefined) this.#applied[entry.index] = { term: entry.term, chain };
-    else
-      assert.deepEqual({ term: entry.term, chain }, known, `seed ${seed}: node ${id} applies another ${entry.index}`);
+    const isSame = known === undefined || (known.term === entry.term && known.chain === chain);
+    checkInvariant('state machine safety', isSame, `seed ${seed}: node ${id} applies another ${entry.index}`);
   }
 
   /** Messages to the node itself arrive at once and in order, others use the network. */
@@ -406,7 +416,8 @@ export class Cluster {
         const within = 1 + this.#below(AMBUSH_STEPS_MAX);
         this.#ambush = { victim: id, at: this.#steps + this.#below(within) };
       }
-    } else assert.equal(known, id, `seed ${this.#options.seed}: two leaders in term ${node.term}`);
+    } else
+      checkInvariant('election safety', known === id, `seed ${this.#options.seed}: two leaders in term ${node.term}`);
   }
 
   #drain(): void {
@@ -447,7 +458,7 @@ export class Cluster {
       assert.equal(machine.chain, leader.machine.chain);
       const first = Math.max(storage.firstIndex(), leader.storage.firstIndex());
       for (let index = first; index <= machine.applied; index += 1) {
-        assert.equal(storage.term(index), leader.storage.term(index), `logs differ at ${index}`);
+        checkInvariant('log matching', storage.term(index) === leader.storage.term(index), `logs differ at ${index}`);
       }
     }
     return true;
