@@ -1,6 +1,6 @@
 /** Charts of the last hour's metrics, with one line per node. */
 import { mergedLines } from '@kvorum/server/internal/cluster/charts/merged-lines.js';
-import { logMessages } from '@kvorum/server/internal/shard/log-messages.js';
+import { logEvents } from '@kvorum/server/internal/shard/log-events.js';
 import type { JSX } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
 import uPlot from 'uplot';
@@ -55,9 +55,9 @@ interface Mark {
 
 /** Returns the most important marks last, so that they are drawn on top. */
 function marksOf(nodes: readonly MemberHistory[]): readonly Mark[] {
-  const marks = mergedLines(nodes).map(({ atMs, who, level, message, fields }): Mark => {
+  const marks = mergedLines(nodes).map(({ atMs, who, level, message, event, fields }): Mark => {
     const atS = atMs / 1_000;
-    if (message === logMessages.roleChanged && fields['role'] === 'leader') {
+    if (event === logEvents.roleChanged && fields['role'] === 'leader') {
       return { atS, kind: markKinds.leader, text: `${who} became the leader` };
     }
     return { atS, kind: level === 'info' ? markKinds.other : markKinds.warning, text: `${who}: ${message}` };

@@ -1,8 +1,8 @@
 /** Nodes that exit on their own: as expected after a fault, or because of a bug. */
 import type { Random } from '@kvorum/server/internal/env/env.js';
 import { NodeFailedError } from '@kvorum/server/internal/node/errors.js';
-import { logMessages } from '@kvorum/server/internal/shard/log-messages.js';
-import type { Machine } from './machine/machine.js';
+import { logEvents } from '@kvorum/server/internal/shard/log-events.js';
+import type { LoggedEvent, Machine } from './machine/machine.js';
 import type { Violate } from './run-report.js';
 import { codeOf, textOf } from './words.js';
 import { exponential } from './world/chance.js';
@@ -69,10 +69,10 @@ export class NodeEnds {
   }
 
   /** A line of a node's log. A node with damaged data does not end if it can join as a new one. */
-  said(machine: Machine, what: string): void {
+  logged(machine: Machine, { event, text }: LoggedEvent): void {
     const hasCause = machine.isDamaged || machine.misreader.hasMisread;
-    if (what.startsWith(logMessages.damaged) && !hasCause)
-      this.#deps.violate('no damage without a cause', `${machine.name}: ${what}`);
+    if (event === logEvents.dataDamaged && !hasCause)
+      this.#deps.violate('no damage without a cause', `${machine.name}: ${text}`);
   }
 
   /** The node joins again as a new one and keeps its old data. If even that is damaged, operators wipe the machine. */

@@ -24,10 +24,7 @@ export interface SimClusterOptions {
 }
 
 /** Events of the cluster. */
-export interface ClusterEvents extends Omit<MachineEvents, 'log'> {
-  /** A machine has written a line to the event log. */
-  onSaid(machine: Machine, what: string): void;
-}
+export type ClusterEvents = Omit<MachineEvents, 'log'>;
 
 /** The system shard and the shard of the default keyspace. */
 const SHARDS: readonly number[] = [SYSTEM_SHARD, DEFAULT_SHARD];
@@ -60,11 +57,7 @@ export class SimCluster {
     };
     this.timing = new SimTiming(queue, stream(seed, 'network'), inputOf, knobs);
     this.network = new MemoryNetwork(this.timing);
-    const log = (who: string, what: string): void => {
-      this.log.add(who, what);
-      const machine = byName.get(who);
-      if (machine !== undefined) events.onSaid(machine, what);
-    };
+    const log = (who: string, what: string): void => this.log.add(who, what);
     const deps = { seed, knobs, queue, network: this.network, addresses: this.addresses, events: { ...events, log } };
     this.machines = Array.from({ length: knobs.nodes }, (_, i) => new Machine(i + 1, deps));
     for (const machine of this.machines) byName.set(machine.name, machine);

@@ -5,7 +5,7 @@
  *
  * Longer than 400 lines because each phase uses the state of the phase before.
  */
-import { logMessages } from '@kvorum/server/internal/shard/log-messages.js';
+import { logEvents } from '@kvorum/server/internal/shard/log-events.js';
 import { confStateOf } from '@kvorum/core/raft/snapshot.js';
 import { DEFAULT_SHARD } from '@kvorum/server/internal/node/status.js';
 import { clientsOf, watchesOf } from './all-clients.js';
@@ -17,7 +17,7 @@ import { checkStaleness } from './checkers/staleness.js';
 import type { Violation } from './checkers/violation.js';
 import { FailpointCuts } from './faults/failpoint-cuts.js';
 import { faultyClusterOf } from './faults/faulty-cluster.js';
-import { Moments } from './faults/moments.js';
+import { Moments, NODE_UP } from './faults/moments.js';
 import { FaultSchedule } from './faults/schedule.js';
 import { SureFaults } from './faults/sure-faults.js';
 import { InsideChecks } from './inside-checks.js';
@@ -321,21 +321,22 @@ class Simulation {
 
   #clusterEvents(): ClusterEvents {
     return {
-      onSaid: (machine, what) => {
+      onLogged: (machine, logged) => {
         const { id, starts, nodeId } = machine;
-        if (what.startsWith(logMessages.snapshotInstalled))
+        if (logged.event === logEvents.snapshotInstalled)
           this.counts.add(this.isLoaded ? 'snapshots during load' : 'snapshots after load');
-        this.moments.said(machine, what);
-        this.ends.said(machine, what);
-        this.checks.corrupt.said(
+        this.moments.happened(machine, logged);
+        this.ends.logged(machine, logged);
+        this.checks.corrupt.logged(
           { id, starts, nodeId, isWrong: machine.misreader.hasMisread },
-          what,
+          logged,
           this.cluster.queue.nowMs,
         );
-        if (machine.misreader.hasMisread && what.startsWith(logMessages.sendingSnapshot))
+        if (machine.misreader.hasMisread && logged.event === logEvents.sendingSnapshot)
           this.#endBeforeSnapshot(machine);
       },
       onUp: (machine) => {
+        this.moments.happened(machine, NODE_UP);
         this.counts.add('starts');
         this.checks.runs(machine, this.cluster.queue.nowMs);
       },

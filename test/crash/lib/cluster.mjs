@@ -3,7 +3,7 @@ import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { logMessages } from '../../../packages/server/dist/shard/log-messages.js';
+import { logEvents } from '../../../packages/server/dist/shard/log-events.js';
 import { NodeProcess } from './node-process.mjs';
 import { freePeerPorts } from './ports.mjs';
 
@@ -110,7 +110,8 @@ export class Cluster {
   wear() {
     const snapshots = this.#nodes.map(
       ({ id }) =>
-        readFileSync(join(this.root, `node-${id}.log`), 'utf8').split(logMessages.snapshotInstalled).length - 1,
+        readFileSync(join(this.root, `node-${id}.log`), 'utf8').split(`"event":"${logEvents.snapshotInstalled}"`)
+          .length - 1,
     );
     const freed = this.#nodes.map(
       ({ id }) => Number.parseInt(readdirSync(join(this.root, `node-${id}`, 'wal')).sort()[0], 10) - 1,

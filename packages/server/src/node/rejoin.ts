@@ -15,7 +15,7 @@ import { askPeer } from '../membership/calls/peer-calls.js';
 import { NodeFailedError } from './errors.js';
 import { formatAddress } from '../options/address.js';
 import type { ResolvedNodeOptions } from '../options/node-options.js';
-import { logMessages } from '../shard/log-messages.js';
+import { logEvents } from '../shard/log-events.js';
 import { DataDirectoryError } from '../storage/data-directory.js';
 import { damagedFolders, NEXT } from '../storage/directory-moves.js';
 import { beginBesideOldData, type MemberData, openMemberDirectory } from '../storage/member-directory.js';
@@ -101,7 +101,10 @@ export async function beginAnewAfter(env: Env, options: ResolvedNodeOptions, err
     const advice = `start the node with the option join and a new data directory on another disk. Keep the old directory "${dataDir}" until kvorum health reports no problem`;
     throw new DataDirectoryError('DATA_DIR_DAMAGED', dataDir, `${what}: ${advice}. Latest damage: ${message}`, error);
   }
-  env.log.error(logMessages.damaged, { message });
+  env.log.error(
+    'the data of this node is damaged, so it rejoins with a new id and copies the data from the other nodes. The damaged files are set aside in the data directory. Check the disk',
+    { event: logEvents.dataDamaged, message },
+  );
   const data = await beginBesideOldData(env, dataDir, old ?? (await readOldIdentity(env, dataDir)), 'damaged');
   await data.close();
   return true;

@@ -5,7 +5,7 @@
  *
  * An exception in a turn is a bug or damaged data: the node stops, and the data stays.
  */
-import { logMessages } from './log-messages.js';
+import { logEvents } from './log-events.js';
 import type { Clock, Log, Timer } from '../env/env.js';
 import { LOG_AGAIN_MS } from '../env/log-limiter.js';
 import type { ShardMetrics } from '../env/node-metrics.js';
@@ -146,7 +146,13 @@ export class ShardLoop {
       this.hasHadLeader = true;
       this.#deps.metrics.leaderChanges += 1;
     }
-    this.#deps.log.info(logMessages.roleChanged, { shard, role: role.current, leader, term: raw.term });
+    this.#deps.log.info('role changed', {
+      event: logEvents.roleChanged,
+      shard,
+      role: role.current,
+      leader,
+      term: raw.term,
+    });
   }
 
   /**

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { logMessages } from '@kvorum/server/internal/shard/log-messages.js';
+import { logEvents } from '@kvorum/server/internal/shard/log-events.js';
 import { History } from '../workload/history.js';
 import { CorruptReplicas } from './corrupt-replicas.js';
 
-const STOPS = `${logMessages.corrupt} {"shard":1,"cause":"minority","index":9,"detail":"x"}`;
+const STOPS = { event: logEvents.replicaCorrupt, shard: 1, role: '', text: 'corrupt' };
 
 function setup() {
   const reports: string[] = [];
@@ -27,15 +27,15 @@ function setup() {
 
 test('a correct replica that is called corrupt is a violation, a wrong one is not', () => {
   const { reports, checker } = setup();
-  checker.said({ id: 1, starts: 1, nodeId: 1, isWrong: true }, STOPS, 5);
+  checker.logged({ id: 1, starts: 1, nodeId: 1, isWrong: true }, STOPS, 5);
   assert.deepEqual([reports.length, checker.found], [0, 1]);
-  checker.said({ id: 2, starts: 1, nodeId: 2, isWrong: false }, STOPS, 5);
+  checker.logged({ id: 2, starts: 1, nodeId: 2, isWrong: false }, STOPS, 5);
   assert.match(reports.join(), /^sound: node 2/);
 });
 
 test('an answer from a process whose replica was called corrupt is a violation', () => {
   const { reports, checker, history, answered } = setup();
-  checker.said({ id: 1, starts: 2, nodeId: 1, isWrong: true }, STOPS, 5);
+  checker.logged({ id: 1, starts: 2, nodeId: 1, isWrong: true }, STOPS, 5);
   answered(1, 2, 4);
   answered(1, 2, 6, 'CORRUPT');
   answered(2, 2, 6);
@@ -49,7 +49,7 @@ test('an answer from a process whose replica was called corrupt is a violation',
 
 test('a process that continues as another node may answer, because it has new data', () => {
   const { reports, checker, history, answered } = setup();
-  checker.said({ id: 1, starts: 2, nodeId: 1, isWrong: true }, STOPS, 5);
+  checker.logged({ id: 1, starts: 2, nodeId: 1, isWrong: true }, STOPS, 5);
   checker.runs({ id: 1, starts: 2, nodeId: 7 }, 10);
   answered(1, 2, 11);
   // Asked earlier by a client that retried, and answered by the new node.

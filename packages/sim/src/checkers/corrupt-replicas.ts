@@ -2,7 +2,8 @@
  * When replicas compare their states, only one that the simulator corrupted may be declared corrupt, and its process
  * must then stop answering. Undetected corruption shows at the end, when all serving replicas must be equal.
  */
-import { logMessages } from '@kvorum/server/internal/shard/log-messages.js';
+import { logEvents } from '@kvorum/server/internal/shard/log-events.js';
+import type { LoggedEvent } from '../machine/machine.js';
 import { isDefinite, type Operation } from '../workload/history.js';
 import type { Report } from './violation.js';
 
@@ -31,15 +32,15 @@ export class CorruptReplicas {
     return this.#stopped.length;
   }
 
-  /** A node has written a log message. */
-  said(
+  /** A node has logged an event. */
+  logged(
     node: { readonly id: number; readonly starts: number; readonly nodeId: number; readonly isWrong: boolean },
-    what: string,
+    { event, shard, text }: LoggedEvent,
     nowMs: number,
   ): void {
-    if (!what.startsWith(logMessages.corrupt)) return;
-    if (!node.isWrong) this.#reportSound(`node ${node.id}: ${what}`);
-    if (!what.startsWith(`${logMessages.corrupt} {"shard":1,`)) return;
+    if (event !== logEvents.replicaCorrupt) return;
+    if (!node.isWrong) this.#reportSound(`node ${node.id}: ${text}`);
+    if (shard !== 1) return;
     const { id, starts: process, nodeId } = node;
     this.#stopped.push({ node: id, process, nodeId, atMs: nowMs, untilMs: Number.POSITIVE_INFINITY });
   }

@@ -2,8 +2,8 @@
  * Faults triggered by an event that random timing rarely hits: a power failure or kill within milliseconds of an
  * election, a snapshot transfer or a start, often with a quick restart.
  */
-import type { Moment } from './moments.js';
-import { logMessages } from '@kvorum/server/internal/shard/log-messages.js';
+import { type Moment, NODE_UP } from './moments.js';
+import { logEvents } from '@kvorum/server/internal/shard/log-events.js';
 import type { FaultKind } from '../knobs.js';
 import type { Machine } from '../machine/machine.js';
 import { chance, pick } from '../world/chance.js';
@@ -12,9 +12,9 @@ import type { FaultyCluster } from './cluster-faults.js';
 type AmbushFault = 'cutNewLeader' | 'cutInElection' | 'cutInSnapshot' | 'cutAfterStart' | 'cutAtVoteSync';
 
 const hasRole =
-  (role: string): Moment =>
-  (what) =>
-    what.startsWith(logMessages.roleChanged) && what.includes(`"role":"${role}"`);
+  (wanted: string): Moment =>
+  ({ event, role }) =>
+    event === logEvents.roleChanged && role === wanted;
 
 /** Longest delay between the trigger and the fault. */
 const DELAY_MS_MAX = 30;
@@ -23,9 +23,8 @@ const DELAY_MS_MAX = 30;
 export const ambushFaults: Record<AmbushFault & FaultKind, (cluster: FaultyCluster) => boolean> = {
   cutNewLeader: (cluster) => lieInWait(cluster, 'cutNewLeader', hasRole('leader')),
   cutInElection: (cluster) => lieInWait(cluster, 'cutInElection', hasRole('candidate')),
-  cutInSnapshot: (cluster) =>
-    lieInWait(cluster, 'cutInSnapshot', (what) => what.startsWith(logMessages.sendingSnapshot)),
-  cutAfterStart: (cluster) => lieInWait(cluster, 'cutAfterStart', (what) => what === 'up'),
+  cutInSnapshot: (cluster) => lieInWait(cluster, 'cutInSnapshot', ({ event }) => event === logEvents.sendingSnapshot),
+  cutAfterStart: (cluster) => lieInWait(cluster, 'cutAfterStart', (event) => event === NODE_UP),
   /**
    * A candidate or voter loses power while it syncs its term and vote: nothing that it has already sent may depend on
    * them.

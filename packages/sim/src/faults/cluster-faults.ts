@@ -31,7 +31,7 @@ export interface FaultyCluster {
   start(machine: Machine): void;
   /** Calls `strike` after `delayMs`, if faults are still on then. */
   later(delayMs: number, strike: () => void): void;
-  /** Calls `strike` once, when a node writes a matching log message. */
+  /** Calls `strike` once, at the next matching event of a node. */
   when(moment: Moment, strike: (machine: Machine) => void): void;
   log(what: string): void;
   /**

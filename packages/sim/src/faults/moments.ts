@@ -1,8 +1,13 @@
-/** Events that trigger faults, recognized by log messages: a new role, or a snapshot transfer. */
-import type { Machine } from '../machine/machine.js';
+/** Events that trigger faults: a start, a new role, or a snapshot transfer. */
+import type { LoggedEvent, Machine } from '../machine/machine.js';
 
-/** Whether a log message matches the event. */
-export type Moment = (what: string) => boolean;
+type NodeEvent = Pick<LoggedEvent, 'event' | 'role'>;
+
+/** A node has started. The simulator sees this itself, not in the node's log. */
+export const NODE_UP: NodeEvent = { event: 'up', role: '' };
+
+/** Whether an event is the one to wait for. */
+export type Moment = (happened: NodeEvent) => boolean;
 
 interface Waiting {
   readonly moment: Moment;
@@ -18,14 +23,13 @@ export class Moments {
     return this.#isOver;
   }
 
-  /** Calls `strike` once, when a machine writes a matching log message. */
+  /** Calls `strike` once, at the next matching event. */
   when(moment: Moment, strike: (machine: Machine) => void): void {
     this.#waiting = [...this.#waiting, { moment, strike }];
   }
 
-  /** A machine has written a log message. */
-  said(machine: Machine, what: string): void {
-    const due = this.#waiting.filter(({ moment }) => moment(what));
+  happened(machine: Machine, event: NodeEvent): void {
+    const due = this.#waiting.filter(({ moment }) => moment(event));
     if (due.length === 0) return;
     this.#waiting = this.#waiting.filter((one) => !due.includes(one));
     if (!this.#isOver) for (const { strike } of due) strike(machine);

@@ -4,7 +4,7 @@
  *
  * Longer than 400 lines because every way to start and end a process changes the same state.
  */
-import { logMessages } from '@kvorum/server/internal/shard/log-messages.js';
+import { logEvents } from '@kvorum/server/internal/shard/log-events.js';
 import type { Env, Log, Random } from '@kvorum/server/internal/env/env.js';
 import type { Network } from '@kvorum/server/internal/env/network.js';
 import type { Failpoint } from '@kvorum/server/internal/env/failpoints.js';
@@ -31,9 +31,20 @@ import { firstVotersOf, nodeOptionsOf } from './node-options.js';
 import { type Pace, Processor } from './processor.js';
 import { wholeLog } from './whole-log.js';
 
+/** A line of a node's log that has one of `logEvents`. */
+export interface LoggedEvent {
+  readonly event: string;
+  /** 0 and empty if the line has none. */
+  readonly shard: number;
+  readonly role: string;
+  /** The whole line, for reports. */
+  readonly text: string;
+}
+
 /** Events of a machine. */
 export interface MachineEvents {
   log(who: string, what: string): void;
+  onLogged(machine: Machine, logged: LoggedEvent): void;
   /** The node of the machine runs. */
   onUp(machine: Machine): void;
   /** The node ended by itself, or could not start. */
@@ -397,10 +408,11 @@ export class Machine {
       if (processor.isDead) return;
       // A stack has file names and differs between versions of Node.js.
       const all = { ...fields, ...more, stack: undefined };
-      this.#say(`${message} ${JSON.stringify(all)}`);
-      if (message !== logMessages.roleChanged) return;
-      const { shard, role, term } = Object.assign({ shard: 0, role: '', term: 0 }, all);
-      this.#deps.events.onRole(this, shard, role, term);
+      const text = `${message} ${JSON.stringify(all)}`;
+      this.#say(text);
+      const { event, shard, role, term } = Object.assign({ event: '', shard: 0, role: '', term: 0 }, all);
+      if (event !== '') this.#deps.events.onLogged(this, { event, shard, role, text });
+      if (event === logEvents.roleChanged) this.#deps.events.onRole(this, shard, role, term);
     };
     return {
       debug: () => undefined,

@@ -59,7 +59,7 @@ export class RestoreRun {
     this.#goesOnAfterBugs = goesOnAfterBugs;
     this.#random = stream(seed, 'restores');
     const ignore = (): void => undefined;
-    const ignored = { onSaid: ignore, onUp: ignore, onRole: ignore, onCut: ignore, onReadBack: ignore };
+    const ignored = { onLogged: ignore, onUp: ignore, onRole: ignore, onCut: ignore, onReadBack: ignore };
     const onFailed = ({ name }: Machine, error: unknown): void =>
       this.#violate('nodes run', `${name} ended: ${textOf(error)}`);
     this.#cluster = new SimCluster({ seed, knobs: this.#knobs, print }, { ...ignored, onFailpoint: ignore, onFailed });

@@ -64,7 +64,7 @@ export class StagedCluster {
     this.cluster = new SimCluster(
       { seed, knobs: this.knobs },
       {
-        onSaid: ignore,
+        onLogged: ignore,
         onUp: ignore,
         onCut: ignore,
         onReadBack: ignore,

@@ -22,3 +22,24 @@ test('identical lines from several nodes within ten seconds are merged; all othe
     ],
   );
 });
+
+test('the event of a line is taken from its fields, whatever the message says', () => {
+  const [merged] = mergedLines([
+    { nodeId: 1, lines: [line(1, 'new words', { event: 'roleChanged', role: 'leader' })] },
+  ]);
+  assert.deepEqual([merged?.event, merged?.fields], ['roleChanged', { role: 'leader' }]);
+});
+
+test('a change of role on an older node, which sends no event, is recognized and merged', () => {
+  const merged = mergedLines([
+    { nodeId: 1, lines: [line(1, 'role changed', { role: 'follower' }), line(3, 'suspected')] },
+    { nodeId: 2, lines: [line(2, 'role changed', { event: 'roleChanged', role: 'follower' })] },
+  ]);
+  assert.deepEqual(
+    merged.map(({ who, event }) => [who, event]),
+    [
+      ['node 1', undefined],
+      ['nodes 1, 2', 'roleChanged'],
+    ],
+  );
+});

@@ -1,4 +1,5 @@
 /** The log lines of all nodes as one list, for the dashboard and `kvorum top`. Pure. */
+import { logEvents } from '../../shard/log-events.js';
 
 interface Line {
   readonly atMs: number;
@@ -7,8 +8,12 @@ interface Line {
   readonly fields: Readonly<Record<string, string>>;
 }
 
-/** A line, and the nodes that logged it: `node 1`, or `nodes 1, 3`. */
-type MergedLine<T extends Line> = T & { readonly who: string };
+type MergedLine<T extends Line> = T & {
+  /** The nodes that logged it: `node 1`, or `nodes 1, 3`. */
+  readonly who: string;
+  /** One of `logEvents`, if the line has one. It is for programs, so it is no longer among the fields. */
+  readonly event: string | undefined;
+};
 
 /** Identical lines from different nodes within this time describe the same event. */
 const SAME_MS = 10_000;
@@ -21,10 +26,10 @@ export function mergedLines<T extends Line>(
   nodes: readonly { readonly nodeId: number; readonly lines: readonly T[] }[],
 ): readonly MergedLine<T>[] {
   const all = nodes
-    .flatMap(({ nodeId, lines }) => lines.map((line) => ({ nodeId, line })))
+    .flatMap(({ nodeId, lines }) => lines.map((line) => ({ nodeId, line: withEvent(line) })))
     .filter(({ line }) => line.fields['shard'] !== '0')
     .sort((a, b) => a.line.atMs - b.line.atMs);
-  const merged: { readonly line: T; readonly nodeIds: number[] }[] = [];
+  const merged: { readonly line: (typeof all)[number]['line']; readonly nodeIds: number[] }[] = [];
   const latest = new Map<string, (typeof merged)[number]>();
   for (const { nodeId, line } of all) {
     const text = JSON.stringify([line.level, line.message, line.fields]);
@@ -42,4 +47,11 @@ export function mergedLines<T extends Line>(
     ...line,
     who: `${nodeIds.length === 1 ? 'node' : 'nodes'} ${nodeIds.sort((a, b) => a - b).join(', ')}`,
   }));
+}
+
+function withEvent<T extends Line>(line: T): T & { readonly event: string | undefined } {
+  const { event, ...fields } = line.fields;
+  // During an upgrade, older nodes send lines without the field. The charts need only this one of their events.
+  const ofOlderNode = line.message === 'role changed' ? logEvents.roleChanged : undefined;
+  return { ...line, fields, event: event ?? ofOlderNode };
 }

@@ -4,7 +4,7 @@
  * state machine, response. One at a time. A failure before the core's decision has no effect; a later one stops the
  * node.
  */
-import { logMessages } from '../log-messages.js';
+import { logEvents } from '../log-events.js';
 import { assert } from '@kvorum/core/base/assert.js';
 import type { StateMachineOptions } from '@kvorum/core/kv/state-machine.js';
 import type { Message } from '@kvorum/core/raft/message.js';
@@ -139,7 +139,8 @@ export class SnapshotReceiver {
     const machine = await rebuildMachine(store.store, clock, this.#machineOptions, confState);
     assert(machine.appliedIndex === snapshot.index, 'an installed snapshot must be at its index');
     this.#replica.installed(machine);
-    log.info(logMessages.snapshotInstalled, {
+    log.info('copied all data from another node (snapshot installed)', {
+      event: logEvents.snapshotInstalled,
       shard: this.#replica.shard,
       index: snapshot.index,
     });

@@ -3,7 +3,7 @@
  * store does not have the newest membership yet, and exactly its content is offered. It is streamed once the core has
  * chosen a receiver. One offered reader is open at a time; a second follower gets its own after the first.
  */
-import { logMessages } from '../log-messages.js';
+import { logEvents } from '../log-events.js';
 import { decodeMeta } from '@kvorum/core/kv/meta.js';
 import type { Message } from '@kvorum/core/raft/message.js';
 import type { StoreSnapshot } from '../../storage/revision-store.js';
@@ -166,7 +166,8 @@ export class SnapshotSender {
   /** Reads nothing before the receiver has agreed, because that may take several attempts. */
   async *#logged(message: Message, chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
     const { index = 0 } = message.snapshot ?? {};
-    this.#deps.log.info(logMessages.sendingSnapshot, {
+    this.#deps.log.info('sending all data to another node (snapshot)', {
+      event: logEvents.sendingSnapshot,
       shard: this.#replica.shard,
       to: message.to,
       index,

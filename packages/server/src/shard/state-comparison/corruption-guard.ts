@@ -2,7 +2,7 @@
  * Stops a corrupt replica from serving: it gets the results of comparisons and reads, stops the replica, and marks it
  * on disk, so that it also stops after a restart. The data stays as it is.
  */
-import { logMessages } from '../log-messages.js';
+import { logEvents } from '../log-events.js';
 import type { CorruptError } from '@kvorum/core/kv/errors.js';
 import type { Corruption } from '../../storage/corruption-mark.js';
 import type { Replica } from '../replica.js';
@@ -106,7 +106,10 @@ export class CorruptionGuard {
   #stop(corruption: Corruption, suspects: readonly number[]): void {
     this.#found = corruption;
     const { shard } = this.#replica;
-    this.#deps.log.error(logMessages.corrupt, { shard, ...corruption });
+    this.#deps.log.error(
+      "this node's copy of the data is corrupt, so it has stopped serving it; kvorum health says whether you have to act",
+      { event: logEvents.replicaCorrupt, shard, ...corruption },
+    );
     this.#replica.stopServing(suspects);
   }
 }

@@ -9,7 +9,7 @@ import { below } from '../../env/testing/seeded-random.js';
 import type { KvorumNode } from '../../node/kvorum-node.js';
 import type { StartOptions } from '../../node/start.js';
 import type { StartDeps } from '../../node/start-deps.js';
-import { logMessages } from '../../shard/log-messages.js';
+import { logEvents } from '../../shard/log-events.js';
 import { MemoryStoreDisk } from '../../storage/memory-revision-store.js';
 import { defaultShardOf } from '../cluster.js';
 import { KeptWrites, Violation } from './kept-writes.js';
@@ -143,8 +143,8 @@ export class CutWorld extends World {
   override logOf(): Log {
     return {
       ...silentLog,
-      info: (message) => {
-        if (message === logMessages.snapshotInstalled) this.counts.snapshots += 1;
+      info: (_message, fields) => {
+        if (fields?.['event'] === logEvents.snapshotInstalled) this.counts.snapshots += 1;
       },
     };
   }

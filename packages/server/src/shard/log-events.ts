@@ -1,0 +1,11 @@
+/**
+ * Values of the field `event` of log lines. Programs recognize a line by it, so that its message is free to change.
+ * They are public (docs/operations.md) and cross versions in the dashboard: never change one.
+ */
+export const logEvents = {
+  roleChanged: 'roleChanged',
+  sendingSnapshot: 'sendingSnapshot',
+  snapshotInstalled: 'snapshotInstalled',
+  replicaCorrupt: 'replicaCorrupt',
+  dataDamaged: 'dataDamaged',
+} as const;
