@@ -1,12 +1,13 @@
 /** What the cluster service needs from its node. Types only. */
 import type { Clock } from '../env/env.js';
 import type { MembershipStatus, TransferResult } from '../shard/configuration/membership.js';
+import type { NodeFigures } from '../membership/calls/call-table.js';
+import type { CallDefinition } from '../membership/calls/peer-calls.js';
 import type { ClusterMember, NodeHistory } from '../membership/cluster-service.js';
 import type { GossipKeyService } from '../membership/gossip-keys/gossip-key-service.js';
 import type { ClusterChange, WantedNodeChange } from '../membership/registry/changes.js';
 import type { ClusterRow, NodeRow, Registry } from '../membership/registry/registry.js';
 import type { SettingFields } from '../membership/settings.js';
-import type { NodeFigures } from './health/node-figures.js';
 
 export interface ClusterParts {
   readonly clock: Clock;
@@ -61,5 +62,10 @@ export interface PeersPart {
   isConnected(nodeId: number): boolean;
   gossipOf(nodeId: number): ClusterMember['gossip'];
   /** One small request; rejects if there is no answer in time. */
-  call(nodeId: number, name: string, body: Uint8Array, timeoutMs: number): Promise<Uint8Array>;
+  call<Request, Answer>(
+    nodeId: number,
+    call: CallDefinition<Request, Answer>,
+    request: NoInfer<Request>,
+    timeoutMs: number,
+  ): Promise<Answer>;
 }

@@ -5,16 +5,12 @@
 import { type ErrorCode, KvorumError } from '@kvorum/protocol';
 import { oddUpTo } from '../options/voters.js';
 import type { TransferResult } from '../shard/configuration/membership.js';
-import { isCount } from '../storage/sealed-file.js';
-import { badBody, decodeBody, encodeBody } from '../membership/calls/peer-calls.js';
+import { type TransferAnswer, transferCall } from '../membership/calls/call-table.js';
 import type { ClusterView } from '../membership/cluster-service.js';
 import type { ClusterParts } from './cluster-parts.js';
 import { viewOf } from './cluster-view.js';
 import { noSuchNode, refusedChange } from './member-errors.js';
 import { waitUntil } from '../env/wait-until.js';
-
-/** Asks a node to transfer the leadership that it has. */
-export const TRANSFER_CALL = 'transferLeader';
 
 /** Time limit of one attempt, in milliseconds: longer than an election. */
 const ATTEMPT_MS = 2_000;
@@ -49,16 +45,14 @@ export class LeaderTransfer {
     }
   }
 
-  /** Answers another node's {@link TRANSFER_CALL}: transfers the leadership that this node has. */
-  async answer(body: Uint8Array): Promise<Uint8Array> {
-    const { to } = decodeBody(body);
-    if (!isCount(to, 1)) throw badBody('no node id');
+  /** Answers another node's {@link transferCall}: transfers the leadership that this node has. */
+  async answer(to: number): Promise<TransferAnswer> {
     try {
       await this.#handOver(to);
-      return encodeBody({});
+      return {};
     } catch (error) {
       if (!(error instanceof KvorumError)) throw error;
-      return encodeBody({ code: error.code, message: error.message });
+      return { code: error.code, message: error.message };
     }
   }
 
@@ -69,9 +63,9 @@ export class LeaderTransfer {
       await this.#handOver(to);
       return undefined;
     }
-    let answer: ReturnType<typeof decodeBody>;
+    let answer: TransferAnswer;
     try {
-      answer = decodeBody(await peers.call(leader, TRANSFER_CALL, encodeBody({ to }), ATTEMPT_MS));
+      answer = await peers.call(leader, transferCall, { to }, ATTEMPT_MS);
     } catch (error) {
       return `the request to the current leader, node ${leader}, failed: ${error instanceof Error ? error.message : String(error)}`;
     }

@@ -4,14 +4,15 @@
  */
 import { KvorumError } from '@kvorum/protocol';
 import { waitUntil } from '../env/wait-until.js';
-import { decodeBody, encodeBody } from '../membership/calls/peer-calls.js';
+import { healthCall, historyCall, transferCall } from '../membership/calls/call-table.js';
+import { type AnswerCall, answerCall } from '../membership/calls/peer-calls.js';
 import type { ClusterHealth, ClusterService, ClusterView, MemberHistory } from '../membership/cluster-service.js';
 import type { GossipKeyService } from '../membership/gossip-keys/gossip-key-service.js';
 import { type ClusterSettings, readSettings, showSettings, suggestSettings } from '../membership/settings.js';
 import type { ClusterParts } from './cluster-parts.js';
 import { viewOf } from './cluster-view.js';
 import { diagnose } from './health/diagnose.js';
-import { LeaderTransfer, TRANSFER_CALL } from './leader-transfer.js';
+import { LeaderTransfer } from './leader-transfer.js';
 import {
   HEALTH_MS_DEFAULT,
   HEALTHS_MAX,
@@ -22,13 +23,12 @@ import {
 } from './limits.js';
 import { MemberChanges } from './member-changes.js';
 import { explainRegistryError } from './member-errors.js';
-import { askFigures, askHistory, HEALTH_CALL, HISTORY_CALL } from './health/ask-figures.js';
-import { encodeFigures } from './health/node-figures.js';
+import { askFigures, askHistory } from './health/ask-figures.js';
 
 export class NodeClusterService implements ClusterService {
   readonly gossipKeys: GossipKeyService;
   /** Calls from the services of other nodes, by name. */
-  readonly calls: ReadonlyMap<string, (body: Uint8Array) => Promise<Uint8Array>>;
+  readonly calls: ReadonlyMap<string, AnswerCall>;
   readonly #parts: ClusterParts;
   readonly #changes: MemberChanges;
   readonly #transfer: LeaderTransfer;
@@ -41,16 +41,10 @@ export class NodeClusterService implements ClusterService {
     this.gossipKeys = parts.gossipKeys;
     this.#changes = new MemberChanges({ parts, health: () => this.health() });
     this.#transfer = new LeaderTransfer(parts);
-    this.calls = new Map<string, (body: Uint8Array) => Promise<Uint8Array>>([
-      [
-        HISTORY_CALL,
-        async (body) => {
-          const { sinceMs } = decodeBody(body);
-          return encodeBody(parts.self.history(typeof sinceMs === 'number' ? sinceMs : 0));
-        },
-      ],
-      [HEALTH_CALL, () => Promise.resolve(encodeFigures(parts.self.figures()))],
-      [TRANSFER_CALL, (body) => this.#transfer.answer(body)],
+    this.calls = new Map([
+      answerCall(historyCall, ({ sinceMs }) => parts.self.history(sinceMs)),
+      answerCall(healthCall, () => parts.self.figures()),
+      answerCall(transferCall, ({ to }) => this.#transfer.answer(to)),
     ]);
   }
 

@@ -20,11 +20,11 @@ class Rig {
     clock: this.clock,
     nodeId: 1,
     members: () => Promise.resolve([1, 2, 3].map((nodeId) => ({ nodeId, isConnected: !this.away.includes(nodeId) }))),
-    call: async (nodeId) => {
+    call: async (nodeId, call) => {
       this.asked.push(nodeId);
       const answer = this.answers.get(nodeId);
       if (answer instanceof PeerCallError) throw answer;
-      return encodeBody({ neededFrom: answer });
+      return call.answer.decode(encodeBody({ neededFrom: answer }));
     },
     neededFrom: (revision) => Promise.resolve(Math.min(revision, this.own)),
   });
@@ -62,9 +62,9 @@ test('a node that does not answer delays automatic compaction for five minutes, 
 });
 
 test('requests of other nodes are read, or refused', async () => {
-  const { calls } = new Rig();
-  assert.deepEqual(await calls.answer(encodeBody({ revision: 7 })), encodeBody({ neededFrom: 7 }));
+  const answer = new Rig().calls.calls().get('compaction') ?? assert.fail();
+  assert.deepEqual(await answer(encodeBody({ revision: 7 })), encodeBody({ neededFrom: 7 }));
   for (const body of [{}, { revision: 0 }, { revision: '7' }, { revision: 1.5 }]) {
-    await assert.rejects(calls.answer(encodeBody(body)), { code: 'INVALID' });
+    await assert.rejects(answer(encodeBody(body)), { code: 'INVALID' });
   }
 });

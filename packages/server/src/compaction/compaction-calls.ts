@@ -4,15 +4,12 @@
  * loses its node can resume on another one.
  */
 import type { Clock } from '../env/env.js';
-import { isCount } from '../storage/sealed-file.js';
 import { PeerCallError } from '../transport/calls/peer-call-error.js';
-import { badBody, decodeBody, encodeBody } from '../membership/calls/peer-calls.js';
+import { compactionCall } from '../membership/calls/call-table.js';
+import { type AnswerCall, answerCall } from '../membership/calls/peer-calls.js';
 import type { ClusterMember } from '../membership/cluster-service.js';
 import type { PeersPart } from '../cluster/cluster-parts.js';
 import { HELD_MS_MAX } from './limits.js';
-
-/** Asks a node how far a compaction may go. */
-export const COMPACTION_CALL = 'compaction';
 
 export interface CompactionCallsDeps {
   readonly clock: Clock;
@@ -55,19 +52,16 @@ export class CompactionCalls {
     return Math.min(await this.#deps.neededFrom(revision), ...(await Promise.all(asked)));
   }
 
-  /** Answers another node. */
-  async answer(body: Uint8Array): Promise<Uint8Array> {
-    const { revision } = decodeBody(body);
-    if (!isCount(revision, 1)) throw badBody('invalid revision');
-    return encodeBody({ neededFrom: await this.#deps.neededFrom(revision) });
+  /** Calls from other nodes. */
+  calls(): ReadonlyMap<string, AnswerCall> {
+    const { neededFrom } = this.#deps;
+    return new Map([answerCall(compactionCall, async ({ revision }) => ({ neededFrom: await neededFrom(revision) }))]);
   }
 
   /** Undefined if there is no answer. */
   async #ask(nodeId: number, revision: number): Promise<number | undefined> {
     try {
-      const answer = await this.#deps.call(nodeId, COMPACTION_CALL, encodeBody({ revision }), ANSWER_MS_MAX);
-      const { neededFrom } = decodeBody(answer);
-      return isCount(neededFrom, 0) ? neededFrom : undefined;
+      return (await this.#deps.call(nodeId, compactionCall, { revision }, ANSWER_MS_MAX)).neededFrom;
     } catch (error) {
       if (!(error instanceof PeerCallError)) throw error;
       // The node runs an older version, so its readers are ignored.

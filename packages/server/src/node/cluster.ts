@@ -8,16 +8,16 @@ import type { NodeRow } from '../membership/registry/registry.js';
 import type { PeersPart, RegistryPart, ShardsPart } from '../cluster/cluster-parts.js';
 import { NodeClusterService } from '../cluster/node-cluster-service.js';
 import type { HistorySource } from '../cluster/charts/recent-history.js';
-import type { NodeFigures } from '../cluster/health/node-figures.js';
+import type { NodeFigures } from '../membership/calls/call-table.js';
 import { RecentSyncs } from '../cluster/health/recent-syncs.js';
 import { VoterSpace } from '../cluster/health/voter-space.js';
 import type { NodeGossipKeys } from './gossip-keys.js';
 import { firstSettings, firstWantedVoters } from './registration.js';
 import type { RunningNode } from './running-node.js';
 import { corruptionWarnings, DEFAULT_SHARD, noSpaceWarning, SYSTEM_SHARD } from './status.js';
+import { askPeer } from '../membership/calls/peer-calls.js';
 import { parseAddress } from '../options/address.js';
 import type { ShardLoop } from '../shard/shard-loop.js';
-import { callPeer } from '../transport/calls/call-peer.js';
 import { PeerCallError } from '../transport/calls/peer-call-error.js';
 
 /** What membership knows. */
@@ -132,10 +132,10 @@ export class NodeCluster {
     return {
       gossipOf: this.#deps.gossipOf,
       isConnected: (nodeId) => memberOf(nodeId)?.isConnected ?? false,
-      call: async (nodeId, name, body, timeoutMs) => {
-        const address = parseAddress(memberOf(nodeId)?.peerAddress ?? '', 1);
-        if (address === undefined) throw new PeerCallError('UNREACHABLE', 'unknown address', true);
-        return callPeer(env, address, { name, body }, timeoutMs);
+      call: async (nodeId, call, request, timeoutMs) => {
+        const address = memberOf(nodeId)?.peerAddress ?? '';
+        if (parseAddress(address, 1) === undefined) throw new PeerCallError('UNREACHABLE', 'unknown address', true);
+        return askPeer(env, timeoutMs)(address, call, request);
       },
     };
   }

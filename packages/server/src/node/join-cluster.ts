@@ -6,12 +6,12 @@
 import { KvorumError } from '@kvorum/protocol';
 import { Coordination } from '../membership/bootstrap/coordination.js';
 import { EMPTY_BOOK } from '../membership/bootstrap/promise-book.js';
-import { decodeBook } from '../membership/bootstrap/promise-messages.js';
+import { decodeBook } from '../membership/bootstrap/promise-file.js';
 import { type AskPeer, askPeer } from '../membership/calls/peer-calls.js';
 import { ringOf } from '../membership/gossip-keys/ring-store.js';
 import { ClusterSearch, type Found, JoinRefusedError } from '../membership/join/cluster-search.js';
 import { findSeeds } from '../membership/join/find-seeds.js';
-import type { JoinRequest } from '../membership/join/join-messages.js';
+import type { JoinRequest } from '../membership/calls/call-table.js';
 import { encodeNodes, nodesOfRows } from '../membership/known-nodes.js';
 import { saveAddresses } from '../membership/recovery/last-addresses.js';
 import type { NodeRow } from '../membership/registry/registry.js';

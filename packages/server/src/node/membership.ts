@@ -4,8 +4,8 @@
  */
 import { KvorumError } from '@kvorum/protocol';
 import { minimumVotersOf } from '../membership/bootstrap/first-registry.js';
-import { GossipRejoin, GOSSIP_CALL } from '../membership/gossip/gossip-rejoin.js';
-import { CompactionCalls, COMPACTION_CALL } from '../compaction/compaction-calls.js';
+import { GossipRejoin } from '../membership/gossip/gossip-rejoin.js';
+import { CompactionCalls } from '../compaction/compaction-calls.js';
 import { HistoryKeeper } from '../compaction/history-keeper.js';
 import { joinCalls } from '../membership/join/join-calls.js';
 import { Autopilot } from '../membership/autopilot/autopilot.js';
@@ -18,7 +18,8 @@ import { RegistryError } from '../membership/registry/registry-error.js';
 import { RegistryStore } from '../membership/registry/registry-store.js';
 import type { RegistryPart } from '../cluster/cluster-parts.js';
 import { historyLimits, type SettingFields } from '../membership/settings.js';
-import { type AnswerCall, askPeer, encodeBody, routeCalls } from '../membership/calls/peer-calls.js';
+import { gossipCall } from '../membership/calls/call-table.js';
+import { type AnswerCall, answerCall, askPeer, routeCalls } from '../membership/calls/peer-calls.js';
 import { membersUnwritten } from '../cluster/member-errors.js';
 import { NodeCluster } from './cluster.js';
 import { NodeGossipKeys } from './gossip-keys.js';
@@ -299,14 +300,12 @@ export class NodeMembership {
   #calls(): ReadonlyMap<string, AnswerCall> {
     const { data, sockets } = this.#node;
     const { gossip } = sockets ?? {};
-    const gossipAnswers: [string, AnswerCall][] =
-      gossip === undefined ? [] : [[GOSSIP_CALL, () => Promise.resolve(encodeBody({ address: gossip.address }))]];
     return new Map([
       ...joinCalls({ identity: data, registry: this.registry, directory: this.directory }),
       ...this.cluster.service.calls,
       ...this.#gossipKeys.calls,
-      [COMPACTION_CALL, (body: Uint8Array) => this.#compactions.answer(body)] as const,
-      ...gossipAnswers,
+      ...this.#compactions.calls(),
+      ...(gossip === undefined ? [] : [answerCall(gossipCall, () => ({ address: gossip.address }))]),
     ]);
   }
 

@@ -5,7 +5,7 @@
  */
 import { founderOf } from '../membership/bootstrap/founder.js';
 import { checkMembership, isStranger } from '../membership/join/check-membership.js';
-import type { MembershipRequest } from '../membership/join/join-messages.js';
+import type { MembershipRequest } from '../membership/calls/call-table.js';
 import { decodeNodes, type KnownNode, type KnownNodes, witnessesOf } from '../membership/known-nodes.js';
 import { type StoppedIdentity, readStoppedIdentity } from '../membership/recovery/stopped-node.js';
 import { DiskError } from '../env/disk.js';

@@ -5,8 +5,8 @@ import { ClusterGossip } from '../membership/gossip/cluster-gossip.js';
 import type { GossipMeta } from '../membership/gossip-meta.js';
 import { type AnswerCall, routeCalls } from '../membership/calls/peer-calls.js';
 import { ipOf } from '../membership/join/find-seeds.js';
-import type { JoinRequest } from '../membership/join/join-messages.js';
-import { answerWhileStarting, HEALTH_CALL } from '../cluster/health/ask-figures.js';
+import type { JoinRequest } from '../membership/calls/call-table.js';
+import { answerWhileStarting } from '../cluster/health/ask-figures.js';
 import type { Env } from '../env/env.js';
 import { formatAddress } from '../options/address.js';
 import type { ResolvedNodeOptions } from '../options/node-options.js';
@@ -47,7 +47,7 @@ export interface SocketsOwner
 export async function openSockets(env: Env, options: ResolvedNodeOptions, owner: SocketsOwner): Promise<NodeSockets> {
   const { incarnation, nodeId, clusterId, expectedNodes, isRestored, hasCluster, ringStore } = owner;
   const port = await PeerPort.open(env.network, options.peerAddress);
-  const calls = new Map<string, AnswerCall>([[HEALTH_CALL, answerWhileStarting(incarnation)]]);
+  const calls = new Map([answerWhileStarting(incarnation)]);
   const listener = new CallListener({ env, port, onCall: routeCalls(calls) });
   try {
     const { advertisePeerAddress, advertiseClientAddress, clientAddress, zone = '' } = options;

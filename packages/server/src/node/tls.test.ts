@@ -12,6 +12,7 @@ import { createRealClock, createRuntime, GrpcClient, socketConnector } from '@kv
 import { decodeSetResponse, encodeSetRequest, type SetResponse } from '@kvorum/protocol/kvorum/v1/write.js';
 import type { Env, Log } from '../env/env.js';
 import { createRealEnv } from '../env/real-env.js';
+import { gossipCall } from '../membership/calls/call-table.js';
 import { askPeer } from '../membership/calls/peer-calls.js';
 import type { KvorumNode } from './kvorum-node.js';
 import { type StartOptions, startNode } from './start.js';
@@ -171,7 +172,7 @@ test('a request to a node with TLS says so if this node has none', async (t) => 
   const node = await startNode({ ...alone, peerAddress: '127.0.0.1:0', ...options });
   t.after(() => node.close());
   const ask = askPeer(createRealEnv({ log: recorder().log }), 10_000);
-  await assert.rejects(ask(node.peerAddress ?? '', 'any', new Uint8Array()), {
+  await assert.rejects(ask(node.peerAddress ?? '', gossipCall, {}), {
     message: /needs TLS|uses TLS/,
   });
 });

@@ -1,7 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ManualClock } from '../../env/testing/manual-clock.js';
-import { historyIn, type HistorySource, RecentHistory } from './recent-history.js';
+import { historyCall } from '../../membership/calls/call-table.js';
+import { encodeBody } from '../../membership/calls/peer-calls.js';
+import { type HistorySource, RecentHistory } from './recent-history.js';
 
 const idle: HistorySource = {
   ...{ requests: 0, writes: 0, requestCounts: [0, 0], syncCounts: [0, 0], boundsMs: [1], memoryBytes: 0, dataBytes: 0 },
@@ -26,12 +28,12 @@ test('the leader records compactions, at most one in five minutes', () => {
 test('samples of other nodes are read with and without missing entries, if those are numbers', () => {
   const [sample] = hourOf(() => ({})).samples;
   const samples = [undefined, { 2: 7 }, { 2: 'seven' }, null].map((missingEntries) => ({ ...sample, missingEntries }));
-  assert.deepEqual(historyIn({ samples }).samples, samples.slice(0, 2));
+  assert.deepEqual(historyCall.answer.decode(encodeBody({ samples })).samples, samples.slice(0, 2));
 });
 
 test('samples of other nodes are read with and without disk use, if that is a number', () => {
   const [sample] = hourOf(() => ({ diskBytes: 4_096 })).samples;
   assert.equal(sample?.diskBytes, 4_096);
   const samples = [4_096, undefined, 'much', null].map((diskBytes) => ({ ...sample, diskBytes }));
-  assert.deepEqual(historyIn({ samples }).samples, samples.slice(0, 2));
+  assert.deepEqual(historyCall.answer.decode(encodeBody({ samples })).samples, samples.slice(0, 2));
 });

@@ -1,6 +1,5 @@
 /** A node's last hour, for the dashboard: a sample of its metrics every ten seconds, and its log lines. */
 import type { Clock, Log, LogFields, Timer } from '../../env/env.js';
-import { isObject, type SealedContent } from '../../storage/sealed-file.js';
 import type { HistoryLine, HistorySample, NodeHistory } from '../../membership/cluster-service.js';
 import { quantile } from '../health/recent-syncs.js';
 
@@ -115,42 +114,6 @@ export class RecentHistory {
       diskBytes,
     };
   }
-}
-
-/** Reads another node's answer. Unknown parts are left out, because newer versions may send more. */
-export function historyIn({ startedMs, samples, lines }: SealedContent): NodeHistory {
-  return {
-    startedMs: typeof startedMs === 'number' ? startedMs : 0,
-    samples: (Array.isArray(samples) ? samples : []).filter(isSample),
-    lines: (Array.isArray(lines) ? lines : []).filter(isLine),
-  };
-}
-
-function isSample(value: unknown): value is HistorySample {
-  if (!isObject(value)) return false;
-  const { missingEntries = {}, diskBytes = 0 } = value;
-  if (!isObject(missingEntries)) return false;
-  const figures = [...sampleNames.map((name) => value[name]), ...Object.values(missingEntries), diskBytes];
-  return figures.every((figure) => typeof figure === 'number');
-}
-
-const sampleNames: readonly (keyof HistorySample)[] = [
-  'atMs',
-  'requestsPerS',
-  'writesPerS',
-  'requestP50Ms',
-  'requestP99Ms',
-  'syncP99Ms',
-  'loopDelayMs',
-  'behindEntries',
-  'memoryBytes',
-  'dataBytes',
-];
-
-function isLine(value: unknown): value is HistoryLine {
-  if (!isObject(value) || !isObject(value['fields'])) return false;
-  const texts = [value['message'], value['level'], ...Object.values(value['fields'])];
-  return typeof value['atMs'] === 'number' && texts.every((text) => typeof text === 'string');
 }
 
 function difference(now: readonly number[], before: readonly number[]): number[] {

@@ -5,11 +5,12 @@ import { createRealEnv } from '../../env/real-env.js';
 import { silentLog } from '../../env/silent-log.js';
 import { callPeer } from '../../transport/calls/call-peer.js';
 import { PeerCallError } from '../../transport/calls/peer-call-error.js';
+import type { PeersPart } from '../cluster-parts.js';
 import { askFigures } from './ask-figures.js';
 import type { NodeAnswer } from './diagnose.js';
 
 /** What node 1 learns about node 2 if its call ends like this. */
-function ask(call: () => Promise<Uint8Array>): Promise<NodeAnswer> {
+function ask(send: () => Promise<Uint8Array>): Promise<NodeAnswer> {
   const identity = { nodeId: 1, incarnation: '', clusterId: '', clusterName: 'test', epoch: 1 };
   const self = {
     ...identity,
@@ -20,7 +21,11 @@ function ask(call: () => Promise<Uint8Array>): Promise<NodeAnswer> {
     history: () => assert.fail(),
     metNodes: () => [],
   };
-  const peers = { isConnected: () => false, gossipOf: () => undefined, call };
+  const peers: PeersPart = {
+    isConnected: () => false,
+    gossipOf: () => undefined,
+    call: async (_, call) => call.answer.decode(await send()),
+  };
   return askFigures({ self, peers }, { nodeId: 2, incarnation: '' }, 50);
 }
 

@@ -1,17 +1,12 @@
 /** Asks a member for its figures, and checks that the right node answers. */
 import { NetworkError } from '../../env/network.js';
 import { PeerCallError } from '../../transport/calls/peer-call-error.js';
-import { type AnswerCall, decodeBody, encodeBody, stillStarting } from '../../membership/calls/peer-calls.js';
+import { healthCall, historyCall, type NodeIdentity } from '../../membership/calls/call-table.js';
+import { type AnswerCall, answerCall, stillStarting } from '../../membership/calls/peer-calls.js';
 import type { ClusterMember, MemberHistory } from '../../membership/cluster-service.js';
 import type { ClusterParts } from '../cluster-parts.js';
 import type { NodeAnswer } from './diagnose.js';
-import { historyIn } from '../charts/recent-history.js';
-import { decodeFigures, type NodeIdentity } from './node-figures.js';
 
-/** Asks a node for its last hour. */
-export const HISTORY_CALL = 'history';
-/** Asks a node for its figures. */
-export const HEALTH_CALL = 'health';
 const OTHER_NODE = 'OTHER_NODE';
 
 /** Always resolves, after `timeoutMs` at the latest. */
@@ -22,8 +17,7 @@ export async function askFigures(
 ): Promise<NodeAnswer> {
   if (member.nodeId === self.nodeId) return { figures: self.figures() };
   try {
-    const body = encodeBody({ incarnation: member.incarnation });
-    const figures = decodeFigures(await peers.call(member.nodeId, HEALTH_CALL, body, timeoutMs));
+    const figures = await peers.call(member.nodeId, healthCall, { incarnation: member.incarnation }, timeoutMs);
     const other = otherThan({ ...member, clusterId: self.clusterId }, figures);
     return other === undefined ? { figures } : { error: `its address is now used by ${other}`, absence: 'gone' };
   } catch (error) {
@@ -41,8 +35,7 @@ export async function askHistory(
 ): Promise<MemberHistory> {
   if (nodeId === self.nodeId) return { nodeId, ...self.history(sinceMs), error: undefined };
   try {
-    const body = decodeBody(await peers.call(nodeId, HISTORY_CALL, encodeBody({ sinceMs }), timeoutMs));
-    return { nodeId, ...historyIn(body), error: undefined };
+    return { nodeId, ...(await peers.call(nodeId, historyCall, { sinceMs }, timeoutMs)), error: undefined };
   } catch (error) {
     const known = error instanceof PeerCallError ? noAnswerOf(error) : undefined;
     const why = known !== undefined && 'error' in known ? known.error : String(error);
@@ -51,16 +44,14 @@ export async function askHistory(
 }
 
 /**
- * Answers {@link HEALTH_CALL} before a node runs. A new node at the address of a lost one must not pass for that node
+ * Answers {@link healthCall} before a node runs. A new node at the address of a lost one must not pass for that node
  * starting, because without a quorum it waits for ever.
  */
-export function answerWhileStarting(own: string): AnswerCall {
-  return async (body) => {
-    // Older versions send no body, and the directory of a node that has never connected is unknown.
-    const { incarnation = '' } = body.length === 0 ? {} : decodeBody(body);
+export function answerWhileStarting(own: string): [string, AnswerCall] {
+  return answerCall(healthCall, ({ incarnation }) => {
     if (incarnation === '' || incarnation === own) throw stillStarting();
     throw new PeerCallError(OTHER_NODE, 'its address is now used by a new node that has not joined yet', true);
-  };
+  });
 }
 
 /** The node that answered instead; undefined if it was the right one. */

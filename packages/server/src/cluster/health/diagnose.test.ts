@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import type { ClusterMember, ClusterView } from '../../membership/cluster-service.js';
 import { fakeMember } from '../../membership/testing/fake-cluster-service.js';
 import { diagnose, type NodeAnswer } from './diagnose.js';
-import type { NodeFigures } from './node-figures.js';
+import type { NodeFigures } from '../../membership/calls/call-table.js';
 
 function view(members: readonly ClusterMember[], wantedVoters = 3): ClusterView {
   return { clusterId: '00000000000000aa', name: 'test', epoch: 1, wantedVoters, revision: 9, members, removed: [] };

@@ -7,7 +7,7 @@ import { oddUpTo } from '../../options/voters.js';
 import type { ClusterHealth, ClusterMember, ClusterView, NodeHealth } from '../../membership/cluster-service.js';
 import { isNewerRing, isSameRing, type RingView } from '../../membership/gossip-keys/shared-ring.js';
 import { summaryOf } from './health-summary.js';
-import type { AwaitedNode, NodeFigures } from './node-figures.js';
+import type { AwaitedNode, NodeFigures } from '../../membership/calls/call-table.js';
 
 /** A node's answer, or why there is none. */
 export type NodeAnswer =

@@ -11,7 +11,7 @@ import type { ClusterRow, NodeRow, Registry } from '../../membership/registry/re
 import { RegistryError } from '../../membership/registry/registry-error.js';
 import type { ClusterParts } from '../cluster-parts.js';
 import { NodeClusterService } from '../node-cluster-service.js';
-import type { NodeFigures, NodeIdentity } from '../health/node-figures.js';
+import type { NodeFigures, NodeIdentity } from '../../membership/calls/call-table.js';
 import { PeerCallError } from '../../transport/calls/peer-call-error.js';
 import { fakeMember } from '../../membership/testing/fake-cluster-service.js';
 import { FakeGossipKeys } from '../../membership/testing/fake-gossip-keys.js';
@@ -113,13 +113,13 @@ export class FakeCluster {
       peers: {
         isConnected: (id) => !this.dead.has(id),
         gossipOf: (id) => (this.dead.has(id) ? 'dead' : 'alive'),
-        call: async (id, name, body) => {
+        call: async (id, { name, request, answer }, message) => {
           this.calls += 1;
           if (this.starting.has(id))
             throw new PeerCallError('UNKNOWN_CALL', `this node cannot answer ${name} yet`, true);
           const handler = this.dead.has(id) ? undefined : this.service(id).calls.get(name);
           if (handler === undefined) throw new Error('connection refused');
-          return handler(body);
+          return answer.decode(await handler(request.encode(message)));
         },
       },
       gossipKeys: new FakeGossipKeys(),

@@ -2,9 +2,10 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { silentLog } from '../../env/silent-log.js';
 import { PeerCallError } from '../../transport/calls/peer-call-error.js';
+import { releaseCall } from '../calls/call-table.js';
 import type { AskPeer } from '../calls/peer-calls.js';
+import { fakeAsk } from '../testing/fake-ask.js';
 import { Coordination } from './coordination.js';
-import { encodePromise, RELEASE_CALL } from './promise-messages.js';
 
 const [a, b, c] = ['aaaaaaaaaaaaaaaa', 'bbbbbbbbbbbbbbbb', 'cccccccccccccccc'] as const;
 const PHANTOM = '0000000000000000';
@@ -12,11 +13,11 @@ const PHANTOM = '0000000000000000';
 /** Nodes whose address is their incarnation; other addresses do not answer. */
 function nodesOf(...names: readonly string[]): ReadonlyMap<string, Coordination> {
   const nodes = new Map<string, Coordination>();
-  const ask: AskPeer = async (address, name, body) => {
+  const ask = fakeAsk(async (address, name, body) => {
     const answer = nodes.get(address)?.calls().get(name);
     if (answer === undefined) throw new PeerCallError('UNREACHABLE', `cannot connect to ${address}`, true);
     return answer(body);
-  };
+  });
   for (const own of names) {
     const deps = { log: silentLog, ask, save: () => Promise.resolve() };
     nodes.set(own, new Coordination(deps, { own, clusterName: 'kvorum', expected: 3 }, undefined));
@@ -48,8 +49,8 @@ test('a promise whose release was lost is made again, and delays nobody', async 
   const nodes = nodesOf(a, b, c);
   const seen = new Map([a, b, c].map((name) => [name, name]));
   await nodes.get(b)?.step(seen);
-  const release = encodePromise({ to: a, from: b, number: 1, clusterName: 'kvorum', expected: 3 });
-  await nodes.get(a)?.calls().get(RELEASE_CALL)?.(release);
+  const release = releaseCall.request.encode({ to: a, from: b, number: 1, clusterName: 'kvorum', expected: 3 });
+  await nodes.get(a)?.calls().get(releaseCall.name)?.(release);
   const makers = new Set<string>();
   for (const _ of [1, 2, 3, 4]) for (const [name, node] of nodes) if (await node.step(seen)) makers.add(name);
   assert.deepEqual([...makers], [a]);
@@ -63,7 +64,7 @@ test('a node that cannot save its promises stops, even if it notices while it an
     { own: a, clusterName: 'kvorum', expected: 3 },
     undefined,
   );
-  const release = encodePromise({ to: a, from: b, number: 1, clusterName: 'kvorum', expected: 3 });
-  await assert.rejects(node.calls().get(RELEASE_CALL)?.(release) ?? Promise.resolve(), /EIO/);
+  const release = releaseCall.request.encode({ to: a, from: b, number: 1, clusterName: 'kvorum', expected: 3 });
+  await assert.rejects(node.calls().get(releaseCall.name)?.(release) ?? Promise.resolve(), /EIO/);
   await assert.rejects(node.step(new Map([[a, a]])), /EIO/);
 });

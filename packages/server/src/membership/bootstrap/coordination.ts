@@ -6,7 +6,8 @@ import { assert } from '@kvorum/core/base/assert.js';
 import type { Log } from '../../env/env.js';
 import { LatestSave } from '../../storage/latest-save.js';
 import { PeerCallError } from '../../transport/calls/peer-call-error.js';
-import { type AnswerCall, type AskPeer, decodeBody, encodeBody } from '../calls/peer-calls.js';
+import { presenceCall, promiseCall, type PromiseMessage, releaseCall } from '../calls/call-table.js';
+import { type AnswerCall, answerCall, type AskPeer, type CallDefinition } from '../calls/peer-calls.js';
 import {
   EMPTY_BOOK,
   giveBack,
@@ -18,15 +19,7 @@ import {
   takeBack,
   wasReturned,
 } from './promise-book.js';
-import {
-  decodeBook,
-  decodePromise,
-  encodeBook,
-  encodePromise,
-  PRESENCE_CALL,
-  PROMISE_CALL,
-  RELEASE_CALL,
-} from './promise-messages.js';
+import { decodeBook, encodeBook } from './promise-file.js';
 
 /** Nodes whose promises one coordinator records; more are refused. */
 export const PROMISING_NODES_MAX = 256;
@@ -84,18 +77,21 @@ export class Coordination {
       await this.#keep(next.book);
       const { holder, number } = next.book;
       assert(holder !== undefined, 'a promise has a holder');
-      await this.#speak(PROMISE_CALL, candidates, holder, number);
-    } else if (next.kind === 'tell') await this.#speak(PROMISE_CALL, candidates, next.holder, next.number);
-    else if (next.kind === 'askBack') await this.#speak(RELEASE_CALL, candidates, next.holder, next.number);
+      await this.#speak(promiseCall, candidates, holder, number);
+    } else if (next.kind === 'tell') await this.#speak(promiseCall, candidates, next.holder, next.number);
+    else if (next.kind === 'askBack') await this.#speak(releaseCall, candidates, next.holder, next.number);
     return false;
   }
 
   /** Calls from other nodes. */
   calls(): ReadonlyMap<string, AnswerCall> {
-    return new Map<string, AnswerCall>([
-      [PRESENCE_CALL, (body) => this.#onPresence(body)],
-      [PROMISE_CALL, (body) => this.#onPromise(body)],
-      [RELEASE_CALL, (body) => this.#onRelease(body)],
+    return new Map([
+      answerCall(presenceCall, (message) => {
+        this.#check(message);
+        return {};
+      }),
+      answerCall(promiseCall, (message) => this.#onPromise(this.#check(message))),
+      answerCall(releaseCall, (message) => this.#onRelease(this.#check(message))),
     ]);
   }
 
@@ -109,37 +105,29 @@ export class Coordination {
     for (const best of [...real].sort()) {
       const isCertain = best === own || best === this.#book.holder;
       if (isCertain || real.size < expected) break;
-      if ((await this.#askHolder(candidates, PRESENCE_CALL, best, this.#book.number + 1)) !== undefined) break;
+      if ((await this.#askHolder(candidates, presenceCall, best, this.#book.number + 1)) !== undefined) break;
       real.delete(best);
     }
     return real;
   }
 
-  async #onPresence(body: Uint8Array): Promise<Uint8Array> {
-    this.#read(body);
-    return encodeBody({});
-  }
-
-  async #onPromise(body: Uint8Array): Promise<Uint8Array> {
-    const { from, number } = this.#read(body);
+  async #onPromise({ from, number }: PromiseMessage) {
     this.#held = hold(this.#book, this.#held, from, number);
     const isReturned = wasReturned(this.#book, from, number);
     if (isReturned) await this.#file.saved();
-    return encodeBody({ isReturned });
+    return { isReturned };
   }
 
-  async #onRelease(body: Uint8Array): Promise<Uint8Array> {
-    const { from, number } = this.#read(body);
-    if (this.#isMaking) return encodeBody({ isReturned: false });
+  async #onRelease({ from, number }: PromiseMessage) {
+    if (this.#isMaking) return { isReturned: false };
     const after = giveBack(this.#book, this.#held, from, number);
     this.#held = after.held;
     await this.#keep(after.book);
-    return encodeBody({ isReturned: true });
+    return { isReturned: true };
   }
 
-  #read(body: Uint8Array) {
+  #check(message: PromiseMessage): PromiseMessage {
     const { own, clusterName, expected } = this.#options;
-    const message = decodePromise(body);
     if (message.to !== own || message.clusterName !== clusterName || message.expected !== expected) {
       throw new PeerCallError(
         'OTHER_NODE',
@@ -160,21 +148,24 @@ export class Coordination {
   }
 
   /** Tells the holder about a promise, or asks for its release, and records the release. */
-  async #speak(name: string, candidates: ReadonlyMap<string, string>, holder: string, number: number) {
+  async #speak(call: typeof promiseCall, candidates: ReadonlyMap<string, string>, holder: string, number: number) {
     if (holder === this.#options.own) return;
-    const answer = await this.#askHolder(candidates, name, holder, number);
-    if (answer?.['isReturned'] === true) await this.#keep(takeBack(this.#book, holder, number));
+    const answer = await this.#askHolder(candidates, call, holder, number);
+    if (answer?.isReturned === true) await this.#keep(takeBack(this.#book, holder, number));
   }
 
   /** Undefined if the holder does not answer: the next step asks again. */
-  async #askHolder(candidates: ReadonlyMap<string, string>, name: string, holder: string, number: number) {
+  async #askHolder<Answer>(
+    candidates: ReadonlyMap<string, string>,
+    call: CallDefinition<PromiseMessage, Answer>,
+    holder: string,
+    number: number,
+  ) {
     const address = candidates.get(holder);
     if (address === undefined) return undefined;
     const { own, clusterName, expected } = this.#options;
     try {
-      return decodeBody(
-        await this.#deps.ask(address, name, encodePromise({ to: holder, from: own, number, clusterName, expected })),
-      );
+      return await this.#deps.ask(address, call, { to: holder, from: own, number, clusterName, expected });
     } catch (error) {
       if (!(error instanceof PeerCallError)) throw error;
       this.#deps.log.debug('bootstrap request to another node failed; retrying', {

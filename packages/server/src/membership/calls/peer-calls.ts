@@ -1,6 +1,6 @@
 /**
- * Small calls between nodes: how they are sent and answered, and their JSON bodies. The caller may not be a member of
- * any cluster, so every field of a body is checked.
+ * Small calls between nodes: how they are defined (for call-table.ts), sent and answered, and their JSON bodies. The
+ * caller may not be a member of any cluster, so every field of a body is checked where it comes in.
  */
 import type { Env } from '../../env/env.js';
 import { parseAddress } from '../../options/address.js';
@@ -8,21 +8,59 @@ import { isObject, type SealedContent } from '../../storage/sealed-file.js';
 import type { CallHandler } from '../../transport/calls/call-host.js';
 import { callPeer } from '../../transport/calls/call-peer.js';
 import { PeerCallError } from '../../transport/calls/peer-call-error.js';
+import { type Fields, Invalid, type Message, object } from './fields.js';
 
-/** Calls the node at a peer address. Rejects with a {@link PeerCallError}, also on a timeout. */
-export type AskPeer = (to: string, name: string, body: Uint8Array) => Promise<Uint8Array>;
+/** A kind of call. */
+export interface CallDefinition<Request, Answer> {
+  readonly name: string;
+  readonly request: BodyCodec<Request>;
+  readonly answer: BodyCodec<Answer>;
+}
+
+interface BodyCodec<T> {
+  /** Writes only the defined fields, so `message` can be a larger object. */
+  encode(message: T): Uint8Array;
+  /** @throws PeerCallError */
+  decode(bytes: Uint8Array): T;
+}
+
+/** Calls the node at a peer address. Rejects with a {@link PeerCallError}, also on a timeout or an invalid answer. */
+export type AskPeer = <Request, Answer>(
+  to: string,
+  call: CallDefinition<Request, Answer>,
+  request: NoInfer<Request>,
+) => Promise<Answer>;
 
 /** Answers the calls of one name. Rejects with a {@link PeerCallError} for errors that the caller should see. */
 export type AnswerCall = (body: Uint8Array) => Promise<Uint8Array>;
 
+export function defineCall<Request extends Fields, Answer extends Fields>(
+  name: string,
+  request: Request,
+  answer: Answer,
+): CallDefinition<Message<Request>, Message<Answer>> {
+  return { name, request: codecOf(request), answer: codecOf(answer) };
+}
+
 /** Calls with a fixed time limit. */
 export function askPeer(env: Pick<Env, 'clock' | 'network' | 'plainNetwork'>, timeoutMs: number): AskPeer {
-  return async (to, name, body) => {
+  return async (to, call, request) => {
     const address = parseAddress(to, 1);
     if (address === undefined)
       throw new PeerCallError('UNREACHABLE', `${JSON.stringify(to)} is not a full address: it must be host:port`, true);
-    return callPeer(env, address, { name, body }, timeoutMs);
+    const body = call.request.encode(request);
+    return call.answer.decode(await callPeer(env, address, { name: call.name, body }, timeoutMs));
   };
+}
+
+/** The name of a call with its handler, which gets only valid requests: an entry for {@link routeCalls}. */
+export function answerCall<Request, Answer>(
+  call: CallDefinition<Request, Answer>,
+  handle: (request: Request) => NoInfer<Answer> | Promise<NoInfer<Answer>>,
+): [string, AnswerCall] {
+  // Older versions ask for health without a body.
+  const read = (body: Uint8Array): Request => call.request.decode(body.length === 0 ? encodeBody({}) : body);
+  return [call.name, async (body) => call.answer.encode(await handle(read(body)))];
 }
 
 /** Routes each call to the handler of its name. */
@@ -63,4 +101,17 @@ export function badBody(what: string): PeerCallError {
     `invalid message between nodes (${what}): run the same version of kvorum on all nodes`,
     false,
   );
+}
+
+function codecOf<F extends Fields>(fields: F): BodyCodec<Message<F>> {
+  const read = object(fields);
+  return {
+    encode: (message: SealedContent) =>
+      encodeBody(Object.fromEntries(Object.keys(fields).map((name) => [name, message[name]]))),
+    decode(bytes) {
+      const message = read(decodeBody(bytes), 'body');
+      if (message instanceof Invalid) throw badBody(message.field);
+      return message;
+    },
+  };
 }

@@ -7,12 +7,12 @@ import { KvorumError } from '@kvorum/protocol';
 import type { Clock } from '../../env/env.js';
 import { GossipKeyError, KeyRing } from '../../transport/gossip/key-ring.js';
 import { PeerCallError } from '../../transport/calls/peer-call-error.js';
-import { type AskPeer, encodeBody } from '../calls/peer-calls.js';
+import { ringCall, type RingState, takeRingCall } from '../calls/call-table.js';
+import type { AskPeer } from '../calls/peer-calls.js';
 import type { ClusterMember } from '../cluster-service.js';
 import type { GossipKeys } from './gossip-keys.js';
 import type { GossipKeyChange, GossipKeyReport, GossipKeyService, NodeGossipKeys } from './gossip-key-service.js';
 import type { RingExchange } from './ring-exchange.js';
-import { decodeRingAnswer, RING_CALL, type RingState, TAKE_RING_CALL } from './ring-messages.js';
 import { isNewerRing, isSameRing, viewOfRing } from './shared-ring.js';
 
 /** Time for a node to report its keys, or to take over new ones, in milliseconds. */
@@ -51,7 +51,7 @@ export class GossipKeyChanges implements GossipKeyService {
   }
 
   async list(): Promise<GossipKeyReport> {
-    return this.#report(await this.#askAll(RING_CALL, {}));
+    return this.#report(await this.#askAll((to) => this.#deps.ask(to, ringCall, {})));
   }
 
   install(key: string, change: GossipKeyChange = {}): Promise<GossipKeyReport> {
@@ -166,7 +166,7 @@ export class GossipKeyChanges implements GossipKeyService {
   }
 
   #spread(): Promise<readonly Seen[]> {
-    return this.#askAll(TAKE_RING_CALL, { from: this.#nodeId });
+    return this.#askAll((to) => this.#deps.ask(to, takeRingCall, { from: this.#nodeId }));
   }
 
   #problemOf(node: Seen): readonly string[] {
@@ -181,16 +181,16 @@ export class GossipKeyChanges implements GossipKeyService {
    * The answers of all members, including this node. Lost nodes are skipped, because they can only return under a new
    * id.
    */
-  async #askAll(name: string, body: object): Promise<readonly Seen[]> {
+  async #askAll(ask: (to: string) => Promise<RingState>): Promise<readonly Seen[]> {
     const members = (await this.#deps.members()).filter(({ state }) => state !== 'lost');
-    return Promise.all(members.map((member) => this.#askOne(member, name, encodeBody(body))));
+    return Promise.all(members.map((member) => this.#askOne(member, ask)));
   }
 
-  async #askOne({ nodeId, peerAddress }: Member, name: string, body: Uint8Array): Promise<Seen> {
-    const { ask, exchange } = this.#deps;
+  async #askOne({ nodeId, peerAddress }: Member, ask: (to: string) => Promise<RingState>): Promise<Seen> {
+    const { exchange } = this.#deps;
     if (nodeId === this.#nodeId) return { nodeId, peerAddress, ringState: exchange.ringState };
     try {
-      return { nodeId, peerAddress, ringState: decodeRingAnswer(await ask(peerAddress, name, body)) };
+      return { nodeId, peerAddress, ringState: await ask(peerAddress) };
     } catch (error) {
       if (!(error instanceof PeerCallError)) throw error;
       const isUnknown = error.code === 'UNKNOWN_CALL';

@@ -5,10 +5,11 @@ import { ManualClock } from '../../env/testing/manual-clock.js';
 import { MemoryDisk } from '../../env/testing/memory-disk.js';
 import { createSeededRandom } from '../../env/testing/seeded-random.js';
 import { PeerCallError } from '../../transport/calls/peer-call-error.js';
+import { ringCall, takeRingCall } from '../calls/call-table.js';
 import { decodeBody, encodeBody } from '../calls/peer-calls.js';
+import { fakeAsk } from '../testing/fake-ask.js';
 import { GossipKeys } from './gossip-keys.js';
 import { RING_MS, RingExchange } from './ring-exchange.js';
-import { TAKE_RING_CALL } from './ring-messages.js';
 import { fingerprintOf, keyOf } from '../../transport/gossip/testing/gossip-keys.js';
 
 /** Nodes 1, 2, … with instant calls. */
@@ -38,11 +39,11 @@ class World {
       {
         ...{ clock: this.clock, log: silentLog, random: createSeededRandom(own), keys },
         peers: () => new Map(this.#exchanges.map((_, index) => addressOf(index + 1)).filter(([id]) => id !== own)),
-        ask: async (to, name, body) => {
+        ask: fakeAsk(async (to, name, body) => {
           const answer = this.#exchanges[Number(to.slice(2)) - 1]?.calls.get(name);
           assert.ok(answer !== undefined, name);
           return this.tamper(await answer(body));
-        },
+        }),
         fail: (error) => assert.fail(String(error)),
       },
       { isPeerTls: this.#isPeerTls },
@@ -117,8 +118,16 @@ test('an old answer cannot be replayed', async () => {
 test('a node that is told to ask another one only asks known nodes', async () => {
   const world = new World();
   const { exchange } = await world.node(1);
-  const take = exchange.calls.get(TAKE_RING_CALL);
+  const take = exchange.calls.get(takeRingCall.name);
   assert.ok(take !== undefined);
   await assert.rejects(take(encodeBody({ from: 5 })), { code: 'UNREACHABLE' });
   for (const from of ['10.0.0.1:2380', 0, undefined]) await assert.rejects(take(encodeBody({ from })), PeerCallError);
+});
+
+test('a question without the fingerprints of the caller is refused', async () => {
+  const { exchange } = await new World(false).node(1);
+  const answer = exchange.calls.get(ringCall.name) ?? assert.fail();
+  for (const holds of [undefined, ['f']]) {
+    await assert.rejects(answer(encodeBody({ question: 'a'.repeat(32), holds })), { code: 'INVALID' });
+  }
 });

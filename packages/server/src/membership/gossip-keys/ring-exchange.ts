@@ -6,19 +6,11 @@
 import type { Clock, Log, Random, Timer } from '../../env/env.js';
 import type { Address } from '../../env/network.js';
 import { formatAddress } from '../../options/address.js';
-import { isCount } from '../../storage/sealed-file.js';
 import { PeerCallError } from '../../transport/calls/peer-call-error.js';
 import { inRandomTurn } from '../calls/ask-order.js';
-import { type AnswerCall, type AskPeer, badBody, decodeBody, encodeBody } from '../calls/peer-calls.js';
+import { type RingAnswer, ringCall, type RingQuestion, type RingState, takeRingCall } from '../calls/call-table.js';
+import { type AnswerCall, answerCall, type AskPeer, badBody } from '../calls/peer-calls.js';
 import type { GossipKeys } from './gossip-keys.js';
-import {
-  decodeRingAnswer,
-  decodeRingQuestion,
-  type RingAnswer,
-  RING_CALL,
-  type RingState,
-  TAKE_RING_CALL,
-} from './ring-messages.js';
 import { openRing, sealRing } from './ring-seal.js';
 import { isNewerRing, type RingView, viewOfRing } from './shared-ring.js';
 
@@ -57,9 +49,9 @@ export class RingExchange {
   constructor(deps: RingExchangeDeps, options: RingExchangeOptions) {
     this.#deps = deps;
     this.#options = options;
-    this.calls = new Map<string, AnswerCall>([
-      [RING_CALL, (body) => Promise.resolve(this.#answer(body))],
-      [TAKE_RING_CALL, (body) => this.#takeFrom(body)],
+    this.calls = new Map([
+      answerCall(ringCall, (request) => this.#answer(request)),
+      answerCall(takeRingCall, ({ from }) => this.#takeFrom(from)),
     ]);
   }
 
@@ -98,7 +90,7 @@ export class RingExchange {
       throw new PeerCallError('UNREACHABLE', `it has not discovered node ${nodeId} yet; wait a moment`, true);
     const question = Buffer.from(random.bytes(16)).toString('hex');
     const holds = [...keys.view.keys, ...keys.extras];
-    const answer = decodeRingAnswer(await ask(formatAddress(address), RING_CALL, encodeBody({ question, holds })));
+    const answer = await ask(formatAddress(address), ringCall, { question, holds });
     this.#missed = undefined;
     if (!isNewerRing(answer, keys.view)) return;
     const ring = this.#ringOf(answer, question);
@@ -128,28 +120,26 @@ export class RingExchange {
     }
   }
 
-  #answer(body: Uint8Array): Uint8Array {
+  #answer({ question, holds }: RingQuestion): RingAnswer {
     const { keys, random } = this.#deps;
-    const { question, holds = [] } = decodeRingQuestion(body);
-    if (question === undefined) return encodeBody(this.ringState);
+    if (question === undefined) return this.ringState;
+    if (holds === undefined) throw badBody('holds');
     const { shared, view } = keys;
     // Never encrypts with a decrypt-only key, because such a key may have been replaced after a leak.
     const [writing = ''] = shared.keys;
     const sealed = holds.includes(view.keys[0] ?? '') ? sealRing(shared, writing, question, random) : undefined;
     const ring = this.#options.isPeerTls ? { ...shared } : undefined;
-    return encodeBody({ ...this.ringState, sealed, ring });
+    return { ...this.ringState, sealed, ring };
   }
 
   /** Anybody may send this: the ring itself comes from a known node, and only a newer one is used. */
-  async #takeFrom(body: Uint8Array): Promise<Uint8Array> {
-    const { from } = decodeBody(body);
-    if (!isCount(from, 1)) throw badBody('from');
+  async #takeFrom(from: number): Promise<RingState> {
     try {
       await this.follow(from);
     } catch (error) {
       if (!(error instanceof PeerCallError)) this.#deps.fail(error);
       throw error;
     }
-    return encodeBody(this.ringState);
+    return this.ringState;
   }
 }

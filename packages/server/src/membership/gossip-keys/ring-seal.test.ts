@@ -6,8 +6,8 @@ import { decrypt, encrypt } from '../../transport/gossip/encryption.js';
 import { SealError } from '../../transport/gossip/refusal.js';
 import { KeyRing } from '../../transport/gossip/key-ring.js';
 import { PeerCallError } from '../../transport/calls/peer-call-error.js';
+import { ringCall } from '../calls/call-table.js';
 import { encodeBody } from '../calls/peer-calls.js';
-import { decodeRingAnswer, decodeRingQuestion } from './ring-messages.js';
 import { openRing, sealRing } from './ring-seal.js';
 import { isNewerRing, ringIn, viewOfRing } from './shared-ring.js';
 import { fingerprintOf, keyOf } from '../../transport/gossip/testing/gossip-keys.js';
@@ -53,11 +53,15 @@ test('any bytes sent as an encrypted ring are a valid ring or none', () => {
 test('messages about keys, changed, cut or random, are read or refused', () => {
   const ringState = { generation: 3, keys: [fingerprintOf(2)], extras: [fingerprintOf(1)] };
   const asked = { question, holds: [fingerprintOf(1)] };
-  assert.deepEqual(decodeRingQuestion(encodeBody(asked)), asked);
-  assert.deepEqual(decodeRingAnswer(encodeBody({ ...ringState, ring })), { ...ringState, sealed: undefined, ring });
+  assert.deepEqual(ringCall.request.decode(encodeBody(asked)), asked);
+  assert.deepEqual(ringCall.answer.decode(encodeBody({ ...ringState, ring })), {
+    ...ringState,
+    sealed: undefined,
+    ring,
+  });
   for (const [whole, decode] of [
-    [encodeBody(asked), decodeRingQuestion],
-    [encodeBody({ ...ringState, ring }), decodeRingAnswer],
+    [encodeBody(asked), ringCall.request.decode],
+    [encodeBody({ ...ringState, ring }), ringCall.answer.decode],
   ] as const) {
     const survives = (bytes: Uint8Array): void => {
       try {

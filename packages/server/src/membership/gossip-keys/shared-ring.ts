@@ -4,7 +4,7 @@
  * what a node started with, from its options.
  */
 import { isCount, type SealedContent } from '../../storage/sealed-file.js';
-import { GOSSIP_KEYS_MAX, GossipKeyError, KeyRing } from '../../transport/gossip/key-ring.js';
+import { GossipKeyError, KeyRing } from '../../transport/gossip/key-ring.js';
 
 export interface SharedRing {
   readonly generation: number;
@@ -45,17 +45,6 @@ export function ringIn({ generation, keys }: SealedContent): SharedRing | undefi
     if (error instanceof GossipKeyError) return undefined;
     throw error;
   }
-}
-
-/** The same for a ring with fingerprints only. */
-export function ringViewIn({ generation, keys }: SealedContent): RingView | undefined {
-  const isView = isCount(generation, 0) && isFingerprints(keys) && keys.length > 0;
-  return isView ? { generation, keys } : undefined;
-}
-
-/** Whether the value is a list of fingerprints, no longer than a ring and the options allow. */
-export function isFingerprints(value: unknown): value is readonly string[] {
-  return isTexts(value) && value.length <= 2 * GOSSIP_KEYS_MAX && value.every((text) => /^[0-9a-f]{12}$/.test(text));
 }
 
 function isTexts(value: unknown): value is readonly string[] {

@@ -5,6 +5,7 @@ import { ManualClock } from '../../env/testing/manual-clock.js';
 import { formatAddress, parseAddress } from '../../options/address.js';
 import { PeerCallError } from '../../transport/calls/peer-call-error.js';
 import { encodeBody } from '../calls/peer-calls.js';
+import { fakeAsk } from '../testing/fake-ask.js';
 import type { GossipMeta } from '../gossip-meta.js';
 import { GossipRejoin, REJOIN_ASKED_MAX, REJOIN_MS } from './gossip-rejoin.js';
 
@@ -49,12 +50,12 @@ async function look(
         onChange: nothing,
         peers: () => new Map(ids.map((id) => [id, parseAddress(`n${id}:2380`, 1)])),
       },
-      ask: (peer) => {
+      ask: fakeAsk((peer) => {
         asked.push(peer);
         const isThere = answering.some((id) => peer === `n${id}:2380`);
         if (isThere) return Promise.resolve(encodeBody({ address: peer.replace('2380', '7946') }));
         return Promise.reject(new PeerCallError('TIMEOUT', 'no answer', true));
-      },
+      }),
       onStranger: () => undefined,
       fail: (error) => assert.fail(String(error)),
     },

@@ -10,13 +10,11 @@ import { formatAddress, parseAddress } from '../../options/address.js';
 import type { JoinTarget } from '../../options/join-target.js';
 import { PeerCallError } from '../../transport/calls/peer-call-error.js';
 import { inRandomTurn } from '../calls/ask-order.js';
-import { type AskPeer, decodeBody, encodeBody } from '../calls/peer-calls.js';
+import { gossipCall } from '../calls/call-table.js';
+import type { AskPeer } from '../calls/peer-calls.js';
 import { findSeeds } from '../join/find-seeds.js';
 import type { NodeDirectory } from '../node-directory.js';
 import type { ClusterGossip } from './cluster-gossip.js';
-
-/** Asks a node for its gossip address. */
-export const GOSSIP_CALL = 'gossip';
 
 /** Time between two searches for nodes that gossip has lost, in milliseconds. */
 export const REJOIN_MS = 10_000;
@@ -156,8 +154,8 @@ export class GossipRejoin {
   async #joinBy(peer: Address): Promise<boolean> {
     const { gossip, ask, log } = this.#deps;
     try {
-      const { address } = decodeBody(await ask(formatAddress(peer), GOSSIP_CALL, encodeBody({})));
-      const found = typeof address === 'string' ? parseAddress(address, 1) : undefined;
+      const { address } = await ask(formatAddress(peer), gossipCall, {});
+      const found = parseAddress(address, 1);
       if (found !== undefined) gossip.join([found]);
       return found !== undefined;
     } catch (error) {

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { PeerCallError } from '../../transport/calls/peer-call-error.js';
 import { encodeBody } from '../calls/peer-calls.js';
+import { fakeAsk } from '../testing/fake-ask.js';
 import { checkMembership, MEMBERSHIP_ASKED_MAX } from './check-membership.js';
 
 const request = { clusterId: 'a'.repeat(16), epoch: 1, nodeId: 3, incarnation: 'b'.repeat(16) };
@@ -13,7 +14,7 @@ async function believed(...memberships: readonly string[]): Promise<string | und
     if (peer === 'silent') throw new PeerCallError('TIMEOUT', 'no answer', true);
     return encodeBody({ standing: peer });
   };
-  return checkMembership(ask, memberships, request);
+  return checkMembership(fakeAsk(ask), memberships, request);
 }
 
 test('a node is a member if any other node says so, whatever the rest says, and without further waiting', async () => {
@@ -33,7 +34,7 @@ test('if the first known nodes are all gone, others are asked', async () => {
 test('a member gets its answer from the first node that knows, and waits for nobody else', async () => {
   const never = new Promise<Uint8Array>(() => undefined);
   const ask = (peer: string) => (peer === 'a' ? never : Promise.resolve(encodeBody({ standing: 'member' })));
-  assert.equal(await checkMembership(ask, ['a', 'b'], request), 'member');
+  assert.equal(await checkMembership(fakeAsk(ask), ['a', 'b'], request), 'member');
 });
 
 test('a bug does not count as a missing answer', async () => {

@@ -1,13 +1,7 @@
 /** Asks the nodes of a cluster whether one still belongs to it. Any node that can read the registry knows. */
 import { PeerCallError } from '../../transport/calls/peer-call-error.js';
+import { type MembershipAnswer, membershipCall, type MembershipRequest } from '../calls/call-table.js';
 import type { AskPeer } from '../calls/peer-calls.js';
-import {
-  decodeMembershipAnswer,
-  encodeMembershipRequest,
-  type MembershipAnswer,
-  MEMBERSHIP_CALL,
-  type MembershipRequest,
-} from './join-messages.js';
 
 /** Addresses that are asked at once: a node may have two. Further ones are asked if none of these knew. */
 export const MEMBERSHIP_ASKED_MAX = 10;
@@ -63,10 +57,7 @@ function askEach(
   peers: readonly string[],
   request: MembershipRequest,
 ): readonly Promise<MembershipAnswer>[] {
-  const body = encodeMembershipRequest(request);
-  return peers
-    .slice(0, MEMBERSHIP_ASKED_MAX)
-    .map(async (peer) => decodeMembershipAnswer(await ask(peer, MEMBERSHIP_CALL, body)));
+  return peers.slice(0, MEMBERSHIP_ASKED_MAX).map(async (peer) => (await ask(peer, membershipCall, request)).standing);
 }
 
 /** Leaves out nodes that did not answer. Rejects on a bug. */

@@ -4,10 +4,11 @@ import { silentLog } from '../../env/silent-log.js';
 import { ManualClock } from '../../env/testing/manual-clock.js';
 import { resolveOptions } from '../../options/resolve-options.js';
 import { PeerCallError } from '../../transport/calls/peer-call-error.js';
+import { joinCall, type JoinRequest } from '../calls/call-table.js';
 import { encodeBody } from '../calls/peer-calls.js';
+import { fakeAsk } from '../testing/fake-ask.js';
 import type { GossipMeta } from '../gossip-meta.js';
 import { ClusterSearch, JoinRefusedError } from './cluster-search.js';
-import { decodeJoinRequest, type JoinRequest } from './join-messages.js';
 
 const id = (digit: number): string => `${digit}`.repeat(16);
 const request = {
@@ -59,7 +60,7 @@ class Search {
       livingAt: () => this.#living().filter(({ peerAddress }) => this.named.includes(peerAddress)),
       onChange: () => () => undefined,
     };
-    const ask = (to: string, _name: string, body: Uint8Array) => this.#answer(to, decodeJoinRequest(body));
+    const ask = fakeAsk((to, _name, body) => this.#answer(to, joinCall.request.decode(body)));
     const targets = resolveOptions({ join }).join;
     const search = new ClusterSearch(
       { clock: this.clock, log, gossip, ask },

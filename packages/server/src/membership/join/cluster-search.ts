@@ -12,11 +12,11 @@ import { formatJoinTarget } from '../../options/join-target.js';
 import { shellWord } from '../../options/shell-word.js';
 import type { Coordination } from '../bootstrap/coordination.js';
 import { PeerCallError } from '../../transport/calls/peer-call-error.js';
+import { type JoinAnswer, joinCall, type JoinRequest } from '../calls/call-table.js';
 import type { AskPeer } from '../calls/peer-calls.js';
 import type { GossipMeta } from '../gossip-meta.js';
 import { findSeeds } from './find-seeds.js';
 import { ReachableClusters } from './reachable-clusters.js';
-import { decodeJoinAnswer, encodeJoinRequest, type JoinAnswer, JOIN_CALL, type JoinRequest } from './join-messages.js';
 
 /** The part of gossip that a search needs. */
 export interface GossipView {
@@ -191,7 +191,7 @@ export class ClusterSearch {
     let noQuorum: string | undefined;
     for (const contact of contacts) {
       try {
-        return decodeJoinAnswer(await this.#deps.ask(contact, JOIN_CALL, encodeJoinRequest(this.#request)));
+        return await this.#deps.ask(contact, joinCall, this.#request);
       } catch (error) {
         if (!(error instanceof PeerCallError)) throw error;
         this.#options.signal?.throwIfAborted();

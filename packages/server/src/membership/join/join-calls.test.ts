@@ -1,17 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { membershipCall, nodesCall } from '../calls/call-table.js';
 import { type AnswerCall, encodeBody } from '../calls/peer-calls.js';
 import { nextEpoch } from '../recovery/epoch.js';
 import { EMPTY_REGISTRY, type Registry } from '../registry/registry.js';
 import { joinCalls } from './join-calls.js';
-import {
-  decodeNodesAnswer,
-  decodeMembershipAnswer,
-  encodeNodesRequest,
-  encodeMembershipRequest,
-  NODES_CALL,
-  MEMBERSHIP_CALL,
-} from './join-messages.js';
 
 const identity = { clusterId: 'aaaaaaaaaaaaaaaa', epoch: nextEpoch(1, 5) };
 const OWN = '1111111111111111';
@@ -33,10 +26,10 @@ function callOf(of: Registry, name: string): AnswerCall {
 }
 
 async function membershipIn(of: Registry, changes: object): Promise<string> {
-  const ask = callOf(of, MEMBERSHIP_CALL);
+  const ask = callOf(of, membershipCall.name);
   const request = { ...identity, nodeId: 1, incarnation: OWN, ...changes };
-  return ask(encodeMembershipRequest(request)).then(
-    decodeMembershipAnswer,
+  return ask(membershipCall.request.encode(request)).then(
+    (answer) => membershipCall.answer.decode(answer).standing,
     (error: { readonly code: string }) => error.code,
   );
 }
@@ -55,13 +48,13 @@ test('a node can ask whether it still is a member; one of an earlier epoch is no
 });
 
 test('only a node of the same cluster and epoch gets the list of nodes', async () => {
-  const ask = callOf(EMPTY_REGISTRY, NODES_CALL);
-  assert.deepEqual(decodeNodesAnswer(await ask(encodeNodesRequest(identity))), nodes);
-  await assert.rejects(ask(encodeNodesRequest({ ...identity, epoch: 1 })), { code: 'OTHER_CLUSTER' });
-  await assert.rejects(ask(encodeNodesRequest({ ...identity, clusterId: 'bbbbbbbbbbbbbbbb' })), {
+  const ask = callOf(EMPTY_REGISTRY, nodesCall.name);
+  assert.deepEqual(nodesCall.answer.decode(await ask(nodesCall.request.encode(identity))), { nodes });
+  await assert.rejects(ask(nodesCall.request.encode({ ...identity, epoch: 1 })), { code: 'OTHER_CLUSTER' });
+  await assert.rejects(ask(nodesCall.request.encode({ ...identity, clusterId: 'bbbbbbbbbbbbbbbb' })), {
     code: 'OTHER_CLUSTER',
   });
   for (const wrong of [{ nodes: 1 }, { nodes: [{}] }, { nodes: [{ ...nodes[0], peerAddress: 'no port' }] }]) {
-    assert.throws(() => decodeNodesAnswer(encodeBody(wrong)), { code: 'INVALID' });
+    assert.throws(() => nodesCall.answer.decode(encodeBody(wrong)), { code: 'INVALID' });
   }
 });

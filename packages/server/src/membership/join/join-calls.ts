@@ -4,23 +4,21 @@
  */
 import { PROTOCOL_MAX, PROTOCOL_MIN } from '../../transport/handshake-codec.js';
 import { PeerCallError } from '../../transport/calls/peer-call-error.js';
-import { type AnswerCall, encodeBody } from '../calls/peer-calls.js';
+import {
+  type ClusterEpoch,
+  type JoinAnswer,
+  joinCall,
+  type JoinRequest,
+  type MembershipAnswer,
+  membershipCall,
+  type MembershipRequest,
+  nodesCall,
+} from '../calls/call-table.js';
+import { type AnswerCall, answerCall } from '../calls/peer-calls.js';
 import { areRivals } from '../recovery/epoch.js';
 import type { RegistryStore } from '../registry/registry-store.js';
 import { RegistryError } from '../registry/registry-error.js';
-import type { VouchedNode } from '../known-nodes.js';
 import type { NodeDirectory } from '../node-directory.js';
-import {
-  type ClusterEpoch,
-  decodeJoinRequest,
-  decodeNodesRequest,
-  decodeMembershipRequest,
-  type JoinAnswer,
-  JOIN_CALL,
-  NODES_CALL,
-  type MembershipAnswer,
-  MEMBERSHIP_CALL,
-} from './join-messages.js';
 
 export interface JoinCallsDeps {
   readonly identity: ClusterEpoch;
@@ -30,15 +28,20 @@ export interface JoinCallsDeps {
 
 /** The calls and their handlers. */
 export function joinCalls(deps: JoinCallsDeps): ReadonlyMap<string, AnswerCall> {
-  return new Map<string, AnswerCall>([
-    [JOIN_CALL, (body) => answer(() => admit(deps, body))],
-    [MEMBERSHIP_CALL, (body) => answer(async () => ({ standing: await membershipOf(deps, body) }))],
-    [NODES_CALL, (body) => answer(async () => ({ nodes: nodesFor(deps, body) }))],
+  return new Map([
+    answerCall(joinCall, (request) => admit(deps, request).catch(refuse)),
+    answerCall(membershipCall, async (request) => ({ standing: await membershipOf(deps, request).catch(refuse) })),
+    answerCall(nodesCall, (request) => {
+      requireSame(deps.identity, request);
+      // This node can answer from its own list, because identities never change; the caller learns about newer nodes
+      // later.
+      return { nodes: deps.directory.vouched() };
+    }),
   ]);
 }
 
-async function admit({ identity, registry }: JoinCallsDeps, body: Uint8Array): Promise<JoinAnswer> {
-  const { clusterName, clusterId: wanted, protocolMin, protocolMax, ...request } = decodeJoinRequest(body);
+async function admit({ identity, registry }: JoinCallsDeps, asked: JoinRequest): Promise<JoinAnswer> {
+  const { clusterName, clusterId: wanted, protocolMin, protocolMax, ...request } = asked;
   const { clusterId, epoch } = identity;
   if (wanted !== undefined && wanted !== clusterId) {
     const message = `the cluster has the id ${clusterId}, but the joining node has data of cluster ${wanted}: start the joining node with an empty data directory`;
@@ -63,8 +66,11 @@ async function admit({ identity, registry }: JoinCallsDeps, body: Uint8Array): P
   return { clusterId, epoch, nodeId, firstVoters: after.cluster?.firstVoters ?? [], nodes: [...after.nodes.values()] };
 }
 
-async function membershipOf({ identity, registry }: JoinCallsDeps, body: Uint8Array): Promise<MembershipAnswer> {
-  const { clusterId, epoch, nodeId, incarnation } = decodeMembershipRequest(body);
+async function membershipOf(
+  { identity, registry }: JoinCallsDeps,
+  asked: MembershipRequest,
+): Promise<MembershipAnswer> {
+  const { clusterId, epoch, nodeId, incarnation } = asked;
   // A node that was not part of a new epoch has no place in it: an operator decided so with `kvorum recover`. If two
   // nodes were recovered separately, neither can say that about the other.
   const isSucceeded = epoch < identity.epoch && !areRivals(epoch, identity.epoch);
@@ -79,14 +85,6 @@ async function membershipOf({ identity, registry }: JoinCallsDeps, body: Uint8Ar
   return gone?.incarnation === incarnation ? gone.why : 'unknown';
 }
 
-/**
- * This node can answer from its own list, because identities never change; the caller learns about newer nodes later.
- */
-function nodesFor({ identity, directory }: JoinCallsDeps, body: Uint8Array): readonly VouchedNode[] {
-  requireSame(identity, decodeNodesRequest(body));
-  return directory.vouched();
-}
-
 function requireSame({ clusterId, epoch }: ClusterEpoch, asked: ClusterEpoch): void {
   if (clusterId === asked.clusterId && epoch === asked.epoch) return;
   throw new PeerCallError(
@@ -96,13 +94,10 @@ function requireSame({ clusterId, epoch }: ClusterEpoch, asked: ClusterEpoch): v
   );
 }
 
-async function answer(run: () => Promise<object>): Promise<Uint8Array> {
-  try {
-    return encodeBody(await run());
-  } catch (error) {
-    if (!(error instanceof RegistryError)) throw error;
-    // A cluster that was just created, or whose nodes do not have the registry yet, will get one.
-    const isForNow = error.retryable || error.code === 'NOT_MANAGED';
-    throw new PeerCallError(error.code, error.message, isForNow, error);
-  }
+/** Passes an error of the registry on to the caller. */
+function refuse(error: unknown): never {
+  if (!(error instanceof RegistryError)) throw error;
+  // A cluster that was just created, or whose nodes do not have the registry yet, will get one.
+  const isForNow = error.retryable || error.code === 'NOT_MANAGED';
+  throw new PeerCallError(error.code, error.message, isForNow, error);
 }

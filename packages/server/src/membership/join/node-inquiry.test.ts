@@ -4,6 +4,7 @@ import { silentLog } from '../../env/silent-log.js';
 import { ManualClock } from '../../env/testing/manual-clock.js';
 import { PeerCallError } from '../../transport/calls/peer-call-error.js';
 import { encodeBody } from '../calls/peer-calls.js';
+import { fakeAsk } from '../testing/fake-ask.js';
 import type { GossipMeta } from '../gossip-meta.js';
 import { namedPeers } from './named-peers.js';
 import { INQUIRY_ASKED_MAX, INQUIRY_MS, NodeInquiry } from './node-inquiry.js';
@@ -29,11 +30,11 @@ function rig(known: readonly string[], answering: readonly string[]) {
     log: { ...silentLog, warn: (message: string) => void warnings.push(message) },
     directory: { witnesses: () => known, meet: (news: unknown) => void met.push(news) },
     named: () => namedPeers({ gossip }, { clusterId: 'a'.repeat(16), targets }),
-    ask: (peer: string) => {
+    ask: fakeAsk((peer) => {
       asked.push(peer);
       if (answering.includes(peer)) return Promise.resolve(encodeBody({ nodes }));
       return Promise.reject(new PeerCallError('TIMEOUT', 'no answer', true));
-    },
+    }),
     fail: (error: unknown) => assert.fail(String(error)),
   };
   const inquiry = new NodeInquiry(deps, { clusterId: 'a'.repeat(16), epoch: 1 });

@@ -8,10 +8,10 @@
 import type { Clock, Log, Random, Timer } from '../../env/env.js';
 import { PeerCallError } from '../../transport/calls/peer-call-error.js';
 import { inRandomTurn } from '../calls/ask-order.js';
+import { type ClusterEpoch, nodesCall } from '../calls/call-table.js';
 import type { AskPeer } from '../calls/peer-calls.js';
 import type { GossipMeta } from '../gossip-meta.js';
 import type { NodeDirectory } from '../node-directory.js';
-import { type ClusterEpoch, decodeNodesAnswer, encodeNodesRequest, NODES_CALL } from './join-messages.js';
 
 /** Time limit of one answer, and time between two inquiries, in milliseconds. */
 export const INQUIRY_MS = 1_000;
@@ -92,7 +92,7 @@ export class NodeInquiry {
     for (const peer of peers.slice(0, INQUIRY_ASKED_MAX)) {
       if (this.#isClosed) return true;
       try {
-        const nodes = decodeNodesAnswer(await ask(peer, NODES_CALL, encodeNodesRequest(this.#options)));
+        const { nodes } = await ask(peer, nodesCall, this.#options);
         if (!this.#isClosed) directory.meet(nodes);
         return true;
       } catch (error) {

@@ -2,6 +2,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ManualClock } from '../../env/testing/manual-clock.js';
 import { PeerCallError } from '../../transport/calls/peer-call-error.js';
+import { encodeBody } from '../calls/peer-calls.js';
+import { fakeAsk } from '../testing/fake-ask.js';
 import type { GossipMeta } from '../gossip-meta.js';
 import { CLUSTERS_ASKED_MAX, ReachableClusters, UNREACHED_MS } from './reachable-clusters.js';
 
@@ -17,9 +19,11 @@ function rig(answers: Readonly<Record<string, string>>) {
   const ask = (peer: string) => {
     asked.push(peer);
     const code = answers[peer] ?? 'UNREACHABLE';
-    return code === 'ok' ? Promise.resolve(new Uint8Array(0)) : Promise.reject(new PeerCallError(code, '', true));
+    return code === 'ok'
+      ? Promise.resolve(encodeBody({ nodes: [] }))
+      : Promise.reject(new PeerCallError(code, '', true));
   };
-  const reachable = new ReachableClusters({ clock, ask });
+  const reachable = new ReachableClusters({ clock, ask: fakeAsk(ask) });
   const present = async (members: readonly GossipMeta[]) =>
     (await reachable.present(members)).map(({ peerAddress }) => peerAddress);
   return { clock, asked, present };

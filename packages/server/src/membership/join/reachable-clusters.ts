@@ -4,9 +4,9 @@
  */
 import type { Clock } from '../../env/env.js';
 import { PeerCallError } from '../../transport/calls/peer-call-error.js';
+import { nodesCall } from '../calls/call-table.js';
 import type { AskPeer } from '../calls/peer-calls.js';
 import type { GossipMeta } from '../gossip-meta.js';
-import { encodeNodesRequest, NODES_CALL } from './join-messages.js';
 
 /** A cluster that has not answered for this long is ignored while another one answers, in milliseconds. */
 export const UNREACHED_MS = 10_000;
@@ -59,7 +59,7 @@ export class ReachableClusters {
 
   async #isThere(clusterId: string, { peerAddress }: GossipMeta): Promise<boolean> {
     try {
-      await this.#deps.ask(peerAddress, NODES_CALL, encodeNodesRequest({ clusterId, epoch: 1 }));
+      await this.#deps.ask(peerAddress, nodesCall, { clusterId, epoch: 1 });
       return true;
     } catch (error) {
       if (!(error instanceof PeerCallError)) throw error;

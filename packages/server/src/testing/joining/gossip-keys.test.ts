@@ -1,8 +1,8 @@
 /** Gossip keys that change while complete nodes use them, in virtual time. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { askPeer, encodeBody } from '../../membership/calls/peer-calls.js';
-import { decodeRingAnswer, RING_CALL } from '../../membership/gossip-keys/ring-messages.js';
+import { ringCall } from '../../membership/calls/call-table.js';
+import { askPeer } from '../../membership/calls/peer-calls.js';
 import { openRing } from '../../membership/gossip-keys/ring-seal.js';
 import type { KvorumNode } from '../../node/kvorum-node.js';
 import type { StartOptions } from '../../node/start.js';
@@ -196,14 +196,13 @@ test('an outsider with the old key learns no new one that the nodes have from th
       const learned = new Set<number>();
       let answers = 0;
       const thief = world.clock.setInterval(5, () => {
-        const asked = askPeer(env, 1000)(
-          '10.0.0.2:2380',
-          RING_CALL,
-          encodeBody({ question, holds: [fingerprintOf(1), fingerprintOf(2)] }),
-        );
-        void asked.then((body) => {
+        const asked = askPeer(env, 1000)('10.0.0.2:2380', ringCall, {
+          question,
+          holds: [fingerprintOf(1), fingerprintOf(2)],
+        });
+        void asked.then(({ sealed }) => {
           answers += 1;
-          const ring = openRing(decodeRingAnswer(body).sealed ?? '', [keyOf(1)], question);
+          const ring = openRing(sealed ?? '', [keyOf(1)], question);
           if (ring !== undefined) learned.add(ring.keys.length);
         });
       });

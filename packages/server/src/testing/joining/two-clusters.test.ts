@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { EMPTY_BOOK } from '../../membership/bootstrap/promise-book.js';
-import { encodeBook } from '../../membership/bootstrap/promise-messages.js';
+import { encodeBook } from '../../membership/bootstrap/promise-file.js';
 import { isHexId, unseal } from '../../storage/sealed-file.js';
 import { JoiningWorld } from './joining-world.js';
 

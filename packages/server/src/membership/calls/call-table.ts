@@ -1,0 +1,225 @@
+/**
+ * Every call between nodes: its name, and the fields of its request and its answer.
+ *
+ * Nodes of different versions call each other during an upgrade. So names stay, a new field is `optional` or has a
+ * fallback (`orElse`), and the caller of a new call expects `UNKNOWN_CALL`.
+ */
+import { parseAddress } from '../../options/address.js';
+import { isCount, isObject } from '../../storage/sealed-file.js';
+import { GOSSIP_KEYS_MAX } from '../../transport/gossip/key-ring.js';
+import type { HistoryLine, HistorySample } from '../cluster-service.js';
+import { ringIn, type SharedRing } from '../gossip-keys/shared-ring.js';
+import type { NodeRow } from '../registry/registry.js';
+import { BadRowError, parseNode } from '../registry/row-codec.js';
+import {
+  boolean,
+  checked,
+  count,
+  hexId,
+  Invalid,
+  list,
+  type Message,
+  number,
+  object,
+  oneOf,
+  optional,
+  orElse,
+  record,
+  text,
+  where,
+} from './fields.js';
+import { defineCall } from './peer-calls.js';
+
+// Creating a cluster (bootstrap/coordination.ts). Nodes are named by their incarnations.
+
+/** Both nodes must wait for the same number of nodes: `expected`. */
+const promise = { to: hexId, from: hexId, number: count(1), clusterName: text, expected: count(1) };
+export type PromiseMessage = Message<typeof promise>;
+
+/** A node asks whether a candidate exists, before it promises itself to it. */
+export const presenceCall = defineCall('candidate', promise, {});
+/** A node tells the coordinator about its promise. */
+export const promiseCall = defineCall('promise', promise, { isReturned: orElse(boolean, false) });
+/** A node asks for the release of its promise. */
+export const releaseCall = defineCall('release', promise, { isReturned: orElse(boolean, false) });
+
+// Joining (join/join-calls.ts).
+
+/** A cluster, and how often it was recovered. */
+const clusterEpoch = { clusterId: hexId, epoch: count(1) };
+export type ClusterEpoch = Message<typeof clusterEpoch>;
+
+const node = { nodeId: count(1), incarnation: hexId };
+
+const joinRequest = {
+  incarnation: hexId,
+  // The registry checks its rows; here these only have to be text.
+  peerAddress: text,
+  clientAddress: text,
+  zone: text,
+  version: text,
+  clusterName: text,
+  /** The cluster whose data the machine has: others may have the same name. */
+  clusterId: optional(hexId),
+  protocolMin: count(1),
+  protocolMax: count(1),
+  /** The id that it would like to have. */
+  nodeId: optional(count(1)),
+  /** Set on a node that should never vote. Voters are chosen by the cluster. */
+  pin: optional(oneOf(['learner'])),
+  /** The node whose data this machine has lost. */
+  replaces: optional(object(node)),
+};
+export type JoinRequest = Message<typeof joinRequest>;
+
+/** `nodes` includes the new one. */
+const joinAnswer = { ...clusterEpoch, nodeId: count(1), firstVoters: list(count(1)), nodes: list(nodeRow) };
+export type JoinAnswer = Message<typeof joinAnswer>;
+
+/** A node asks to join. A repeated request with the same incarnation gets the same answer. */
+export const joinCall = defineCall('join', joinRequest, joinAnswer);
+
+const membershipRequest = { ...clusterEpoch, ...node };
+export type MembershipRequest = Message<typeof membershipRequest>;
+
+/** `unknown`: as far as the answering node knows, the cluster never had this node. */
+const memberships = ['member', 'unknown', 'left', 'replaced', 'operator'] as const;
+export type MembershipAnswer = (typeof memberships)[number];
+
+/** A node that its peers refuse asks whether that is final. */
+export const membershipCall = defineCall('standing', membershipRequest, { standing: oneOf(memberships) });
+
+/** A node asks another one of its cluster for the list of nodes. */
+export const nodesCall = defineCall('nodes', clusterEpoch, {
+  nodes: list(object({ ...node, peerAddress: where(text, (address) => parseAddress(address, 1) !== undefined) })),
+});
+
+// Gossip and its keys (gossip-keys/ring-exchange.ts). Keys are sent only encrypted, or over mutual TLS.
+
+/** Asks a node for its gossip address. */
+export const gossipCall = defineCall('gossip', {}, { address: orElse(text, '') });
+
+const fingerprint = where(text, (digits) => /^[0-9a-f]{12}$/.test(digits));
+/** No more than a ring and the options allow together. */
+const fingerprints = where(list(fingerprint), ({ length }) => length <= 2 * GOSSIP_KEYS_MAX);
+const ringView = { generation: count(0), keys: where(fingerprints, ({ length }) => length > 0) };
+
+const ringRequest = {
+  /** Random, for this call only. Without it, the answer has only fingerprints. */
+  question: optional(where(text, (digits) => /^[0-9a-f]{32}$/.test(digits))),
+  /** The caller's keys; required with `question`. */
+  holds: orElse(fingerprints, undefined),
+};
+export type RingQuestion = Message<typeof ringRequest>;
+
+/** What a node reports about its keys. It only decrypts with the `extras`, which its options have. */
+const ringState = { ...ringView, extras: fingerprints };
+export type RingState = Message<typeof ringState>;
+
+const ringAnswer = {
+  ...ringState,
+  /** The ring, encrypted with the key in use, if the caller has that. */
+  sealed: orElse(text, undefined),
+  /** The ring in clear, over mutual TLS. */
+  ring: (value: unknown): SharedRing | undefined => (isObject(value) ? ringIn(value) : undefined),
+};
+export type RingAnswer = Message<typeof ringAnswer>;
+
+/** Asks a node for its ring. */
+export const ringCall = defineCall('gossipRing', ringRequest, ringAnswer);
+/** Tells a node to ask the node `from` for its ring now. */
+export const takeRingCall = defineCall('takeGossipRing', { from: count(1) }, ringState);
+
+// Running a cluster (the folders cluster and compaction).
+
+/** Asks a node how far a compaction may go. */
+export const compactionCall = defineCall('compaction', { revision: count(1) }, { neededFrom: count(0) });
+
+/** Has a `code` if the node refuses. */
+const transferAnswer = { code: optional(text), message: optional(text) };
+export type TransferAnswer = Message<typeof transferAnswer>;
+
+/** Asks a node to transfer the leadership that it has. */
+export const transferCall = defineCall('transferLeader', { to: count(1) }, transferAnswer);
+
+/** The permanent identity of a node: its id, its data directory and its cluster. */
+const identity = { nodeId: count(1), incarnation: text, clusterId: text };
+export type NodeIdentity = Message<typeof identity>;
+
+/** `obstacle`: why it is not connected; empty if unknown. */
+const awaitedNode = { nodeId: count(1), obstacle: text };
+export type AwaitedNode = Message<typeof awaitedNode>;
+
+/** Starts with the node's identity, because another node may run at the address of a former one. */
+const figures = {
+  ...identity,
+  /** Can serve linearizable requests now. */
+  isReady: boolean,
+  /** For the default keyspace, like leader and indexes. */
+  role: text,
+  leader: orElse(count(1), undefined),
+  appliedIndex: count(0),
+  lastIndex: count(0),
+  syncs: orElse(object({ count: count(1), p50: number, p99: number }), undefined),
+  gossipHealthScore: orElse(count(0), undefined),
+  /** Undefined if gossip is not encrypted, or the node has an older version. */
+  gossipKeys: orElse(object(ringView), undefined),
+  /** Nodes that it waits for before its new cluster starts; undefined after that, or from an older version. */
+  awaited: orElse(list(object(awaitedNode), 'skip'), undefined),
+  /** Its disk is full (`diskReserveBytes`); undefined if the node has an older version. */
+  isNoSpace: orElse(boolean, undefined),
+  /** Absolute path; undefined if its data is in memory, or the node has an older version. */
+  dataDir: orElse(text, undefined),
+  /** Problems that only the node itself can know, each as a sentence with what to do. */
+  warnings: list(text, 'skip'),
+};
+export type NodeFigures = Message<typeof figures>;
+
+/** Asks a node about its health. `incarnation` is empty if the caller does not know it, or has an older version. */
+export const healthCall = defineCall('health', { incarnation: orElse(text, '') }, figures);
+
+const sample = {
+  atMs: number,
+  requestsPerS: number,
+  writesPerS: number,
+  requestP50Ms: number,
+  requestP99Ms: number,
+  syncP99Ms: number,
+  loopDelayMs: number,
+  behindEntries: number,
+  missingEntries: optional(record((value) => typeof value === 'number')),
+  memoryBytes: number,
+  dataBytes: number,
+  diskBytes: optional(number),
+} satisfies Record<keyof HistorySample, unknown>;
+
+const line = {
+  atMs: number,
+  // Any text, so that a line with a level of a newer version is still shown.
+  level: checked((value): value is HistoryLine['level'] => typeof value === 'string'),
+  message: text,
+  fields: record((value) => typeof value === 'string'),
+} satisfies Record<keyof HistoryLine, unknown>;
+
+/** Asks a node for its last hour. */
+export const historyCall = defineCall(
+  'history',
+  { sinceMs: orElse(number, 0) },
+  {
+    startedMs: orElse(number, 0),
+    samples: orElse(list(object(sample), 'skip'), []),
+    lines: orElse(list(object(line), 'skip'), []),
+  },
+);
+
+/** A row of the registry, for a node that is not removed. */
+function nodeRow(value: unknown, name: string): NodeRow | Invalid {
+  if (!isObject(value) || !isCount(value['nodeId'], 1)) return new Invalid(name);
+  try {
+    const parsed = parseNode(value, value['nodeId']);
+    return parsed.kind === 'node' ? parsed.row : new Invalid(name);
+  } catch (error) {
+    if (error instanceof BadRowError) return new Invalid(name);
+    throw error;
+  }
+}
