@@ -2,7 +2,7 @@
 import { CompactedError, FutureRevisionError, KvError } from '@kvorum/core/kv/errors.js';
 import type { Outcome, SessionRefusal } from '@kvorum/core/kv/outcome.js';
 import { SESSION_WINDOW, SESSIONS_MAX } from '@kvorum/core/kv/session-codec.js';
-import { type ErrorCode, KvorumError } from '@kvorum/protocol';
+import { type ErrorCode, type ErrorDetails, KvorumError } from '@kvorum/protocol';
 import type { Failure, FailureReason } from '../shard/outcome.js';
 
 /** Advice comes after a semicolon, so that {@link withoutAdvice} can remove it. */
@@ -76,12 +76,16 @@ export function staleError(stalenessMs: number | undefined, maxStalenessMs: numb
   return new KvorumError('UNAVAILABLE', message, { field: 'maxStalenessMs' });
 }
 
+/** A write that has certainly not happened. */
+export function notWritten(code: ErrorCode, message: string, details: ErrorDetails = {}): KvorumError {
+  return new KvorumError(code, message, { ...details, mayHaveHappened: false });
+}
+
 /** A failed condition on a key with this modRevision, 0 if it does not exist. */
 export function conditionFailed(modRevision: number): KvorumError {
   const state = modRevision === 0 ? 'the key does not exist' : `the key was last changed at revision ${modRevision}`;
-  return new KvorumError('CONDITION_FAILED', `${state}, so the condition failed; nothing was written`, {
+  return notWritten('CONDITION_FAILED', `${state}, so the condition failed; nothing was written`, {
     currentRevision: modRevision,
-    mayHaveHappened: false,
   });
 }
 
@@ -95,23 +99,15 @@ export function outcomeError(outcome: Outcome, write?: string): KvorumError {
       return conditionFailed(outcome.modRevision);
     case 'failed':
       return outcome.reason === 'compacted'
-        ? new KvorumError(
+        ? notWritten(
             'COMPACTED',
             `this revision was deleted by compaction; the oldest revision that can be read is ${outcome.compactRevision}`,
-            {
-              field: 'revision',
-              compactRevision: outcome.compactRevision,
-              mayHaveHappened: false,
-            },
+            { field: 'revision', compactRevision: outcome.compactRevision },
           )
-        : new KvorumError(
+        : notWritten(
             'FUTURE_REVISION',
             `this revision does not exist yet; the newest revision is ${outcome.revision}`,
-            {
-              field: 'revision',
-              currentRevision: outcome.revision,
-              mayHaveHappened: false,
-            },
+            { field: 'revision', currentRevision: outcome.revision },
           );
     case 'sessionRefused':
       return sessionError(outcome.reason);
@@ -119,25 +115,17 @@ export function outcomeError(outcome: Outcome, write?: string): KvorumError {
       return leaseNotFound();
     case 'leaseRefused':
       return outcome.reason === 'leaseExists'
-        ? new KvorumError('LEASE_EXISTS', 'a lease with this id exists already', { mayHaveHappened: false })
-        : new KvorumError(
+        ? notWritten('LEASE_EXISTS', 'a lease with this id exists already')
+        : notWritten(
             'TOO_MANY_LEASES',
             'the cluster has reached its limit of leases: revoke unused ones (kvorum lease list)',
-            {
-              mayHaveHappened: false,
-            },
           );
     case 'incrementRefused':
       return outcome.reason === 'notANumber'
-        ? new KvorumError('NOT_A_NUMBER', 'the value of the key is not a decimal integer', {
-            mayHaveHappened: false,
-          })
-        : new KvorumError(
+        ? notWritten('NOT_A_NUMBER', 'the value of the key is not a decimal integer')
+        : notWritten(
             'OUT_OF_BOUNDS',
             `the result would be outside the given min and max, so the value stays ${outcome.value}`,
-            {
-              mayHaveHappened: false,
-            },
           );
     default:
       if (write !== undefined) return sequenceReused(outcome.kind, write);
@@ -149,7 +137,7 @@ export function outcomeError(outcome: Outcome, write?: string): KvorumError {
 export function tooOldNodes(): KvorumError {
   const message =
     'this request works only after every node has reported a version of kvorum that supports it: upgrade older nodes, and start those that are down';
-  return new KvorumError('UNAVAILABLE', message, { mayHaveHappened: false });
+  return notWritten('UNAVAILABLE', message);
 }
 
 /** A read of a batch has no room in the answer. The field tells clients that the node is not overloaded. */
@@ -164,55 +152,39 @@ export function keyspaceNotFound(keyspace: string, isWrite: boolean): KvorumErro
 }
 
 export function leaseNotFound(): KvorumError {
-  return new KvorumError('LEASE_NOT_FOUND', 'no such lease; it may have expired', { mayHaveHappened: false });
+  return notWritten('LEASE_NOT_FOUND', 'no such lease; it may have expired');
 }
 
 /** The session used this sequence before, for another kind of write, so the saved result does not fit. */
 function sequenceReused(first: string, kind: string): KvorumError {
   const message = `the ${kind} was not executed: its sequence number was already used in this session, for a ${first}. Give each write a new number`;
-  return new KvorumError('SEQUENCE_REFUSED', message, {
-    field: 'sequence',
-    allowed: 'a new sequence for each write',
-    mayHaveHappened: false,
-  });
+  return notWritten('SEQUENCE_REFUSED', message, { field: 'sequence', allowed: 'a new sequence for each write' });
 }
 
 /** A refused session, or a refused write in one. This request was not executed; an earlier copy of it may have been. */
 function sessionError(reason: SessionRefusal): KvorumError {
   switch (reason) {
     case 'sessionExpired':
-      return new KvorumError(
+      return notWritten(
         'SESSION_EXPIRED',
         'the session, which makes retries of writes safe, has expired or was closed. Open a new one; if this write is a retry, first read the key to see whether it happened',
-        {
-          mayHaveHappened: false,
-        },
       );
     case 'tooManySessions':
-      return new KvorumError(
+      return notWritten(
         'TOO_MANY_SESSIONS',
         `the cluster has ${SESSIONS_MAX} client sessions, which is the limit: use one client for many requests, and close clients that are not needed`,
-        { mayHaveHappened: false },
       );
     case 'sequenceAcknowledged':
-      return new KvorumError(
+      return notWritten(
         'SEQUENCE_REFUSED',
         'the write was not executed: its sequence number belongs to an earlier, finished write of this session. Give each write a higher number',
-        {
-          field: 'sequence',
-          allowed: 'a new sequence for each write',
-          mayHaveHappened: false,
-        },
+        { field: 'sequence', allowed: 'a new sequence for each write' },
       );
     case 'sequenceBeyondWindow':
-      return new KvorumError(
+      return notWritten(
         'SEQUENCE_REFUSED',
         `too many writes in flight in this session (limit: ${SESSION_WINDOW}): wait for their answers, then set firstUnacknowledged to the oldest write that has no answer`,
-        {
-          field: 'sequence',
-          allowed: `less than ${SESSION_WINDOW} above firstUnacknowledged`,
-          mayHaveHappened: false,
-        },
+        { field: 'sequence', allowed: `less than ${SESSION_WINDOW} above firstUnacknowledged` },
       );
   }
 }

@@ -12,7 +12,7 @@ import { randomId } from '../env/random-ids.js';
 import { definite } from '../shard/outcome.js';
 import type { SessionInfo } from './kv-service.js';
 import { defineOperation } from './operation.js';
-import { failureError, outcomeError } from './public-errors.js';
+import { failureError, notWritten, outcomeError } from './public-errors.js';
 import { checkRevision } from './request-checks.js';
 import type { ShardKvService } from './shard-kv-service.js';
 
@@ -64,10 +64,12 @@ export const sessionOperations = {
  */
 async function hasRandomSessions({ reader, shard }: ShardKvService, timeoutMs: number | undefined): Promise<boolean> {
   if (reader.machine().featureLevel >= HISTORY_ID_LEVEL) return true;
-  await reader.barrier(timeoutMs).catch((error: unknown) => {
+  const hasWaited = await reader.barrier(timeoutMs).catch((error: unknown) => {
     // Without a leader, say what a write would say.
     const isLate = error instanceof KvorumError && error.code === 'TIMEOUT';
     throw isLate && !shard.isInTouch() ? failureError(definite('noLeader'), true) : error;
   });
-  return reader.machine().featureLevel >= HISTORY_ID_LEVEL;
+  if (reader.machine().featureLevel >= HISTORY_ID_LEVEL) return true;
+  if (hasWaited) return false;
+  throw notWritten('TIMEOUT', 'the cluster is new, and could not open a session within the request timeout; try again');
 }

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { setImmediate } from 'node:timers/promises';
 import { encodeCompact, encodePut, encodeSetFeatureLevel } from '@kvorum/core/kv/command.js';
 import { buildBatch } from '@kvorum/core/kv/entry-codec.js';
 import { LIFETIMES_LEVEL } from '@kvorum/core/kv/feature-level.js';
@@ -262,4 +263,26 @@ test('a write that needs a feature level waits briefly for it, as after the star
   rig.apply(encodeSetFeatureLevel(LIFETIMES_LEVEL));
   rig.clock.advance(50);
   await waiting;
+});
+
+test('in a new cluster, the wait for a history id ends with the timeout of the request', async () => {
+  const rig = new Rig();
+  rig.machine = createStateMachine({ store: EMPTY_STORE });
+  const ended: string[] = [];
+  const ready = rig.service.checkServing(100).then(() => ended.push('ready'));
+  const session = assert
+    .rejects(rig.kv.openSession({ timeoutMs: 100 }), { code: 'TIMEOUT', details: { mayHaveHappened: false } })
+    .then(() => ended.push('session'));
+  const patient = assert.rejects(rig.kv.openSession(), /no command is expected/).then(() => ended.push('patient'));
+  const advance = async (ms: number): Promise<void> => {
+    await setImmediate();
+    rig.clock.advance(ms);
+    await setImmediate();
+  };
+  await advance(95);
+  assert.equal(ended.length, 0);
+  await advance(5);
+  assert.deepEqual(ended.toSorted(), ['ready', 'session']);
+  await advance(400);
+  await Promise.all([ready, session, patient]);
 });

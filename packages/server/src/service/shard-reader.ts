@@ -73,17 +73,21 @@ export class ShardReader {
 
   /**
    * Resolves when the replica's state has every write acknowledged before the call. In a history that has just begun,
-   * it also waits a moment for the first leader to commit the feature level and the history id.
+   * it also waits a moment for the first leader to commit the feature level and the history id. Resolves with
+   * false if the timeout has cut that moment short.
    *
    * @param isCheck only whether the node is ready: allowed also when other requests are refused
    */
-  async barrier(timeoutMs: number | undefined, isCheck = false): Promise<void> {
-    await this.#allowed(timeoutMs ?? this.#requestTimeoutMs, false, isCheck);
+  async barrier(timeoutMs = this.#requestTimeoutMs, isCheck = false): Promise<boolean> {
+    const deadlineMs = this.#clock.nowMs() + timeoutMs;
+    await this.#allowed(timeoutMs, false, isCheck);
     const hasBegun = (): boolean => {
       const machine = this.#shard.machine();
       return typeof machine === 'string' || !isBeginning(machine);
     };
-    if (!hasBegun()) await waitUntil(this.#clock, this.#clock.nowMs() + BEGINNING_MS_MAX, hasBegun, LOOK_MS);
+    if (hasBegun()) return true;
+    const untilMs = Math.min(deadlineMs, this.#clock.nowMs() + BEGINNING_MS_MAX);
+    return (await waitUntil(this.#clock, untilMs, hasBegun, LOOK_MS)) || untilMs < deadlineMs;
   }
 
   /**
