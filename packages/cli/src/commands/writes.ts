@@ -23,6 +23,18 @@ export function writeCommands(terminal: Terminal): readonly Command[] {
   return [putCommand(terminal), incrCommand(terminal), delCommand(terminal)];
 }
 
+/** Commands of other tools, and how to do the same with these; see `familiarCommands`. */
+export const familiarWrites: readonly (readonly [words: string, meant: string])[] = [
+  ['write, store, update, apply, kv put, kv set', 'kvorum put KEY VALUE'],
+  ['mset', 'kvorum put KEY VALUE, once for each key'],
+  ['create, add, insert, setnx', 'kvorum put KEY VALUE --if-absent'],
+  ['cas, edit, append', 'kvorum put KEY VALUE --if-revision N'],
+  ['decr, decrby', 'kvorum incr KEY -1'],
+  ['setex, psetex, expire, pexpire', 'kvorum put KEY VALUE --ttl 30s'],
+  ['unlink, erase, kv delete, kv del', 'kvorum del KEY'],
+  ['deleteall, rmr, flushall, flushdb', 'kvorum del PREFIX --prefix'],
+];
+
 interface PutFlags extends KeyFlags {
   readonly ifRevision?: number;
   readonly ifAbsent?: boolean;

@@ -1,4 +1,5 @@
 /** Commands and options of etcdctl, redis-cli, consul, zkcli and kubectl, and their names here. */
+import { familiarWrites } from '../commands/writes.js';
 
 /**
  * Commands of one to three words; the longest match counts. The meaning is a command to type, if it begins with
@@ -10,16 +11,9 @@ export const familiarCommands: ReadonlyMap<string, string> = rows(
   ['kv, kv get, kv read', 'kvorum get KEY'],
   ['mget, hgetall', 'kvorum get PREFIX --prefix'],
   ['exists, stat, type, strlen, describe, object, ttl, pttl', 'kvorum get KEY --json'],
-  ['write, store, update, apply, kv put, kv set', 'kvorum put KEY VALUE'],
-  ['mset', 'kvorum put KEY VALUE, once for each key'],
-  ['create, add, insert, setnx', 'kvorum put KEY VALUE --if-absent'],
-  ['cas, edit, append', 'kvorum put KEY VALUE --if-revision N'],
-  ['decr, decrby', 'kvorum incr KEY -1'],
-  ['setex, psetex, expire, pexpire', 'kvorum put KEY VALUE --ttl 30s'],
+  ...familiarWrites,
   ['multi, exec, transaction', "kvorum txn --if 'KEY = VALUE' --then 'put KEY VALUE'"],
   ['session, session create', 'kvorum lease grant 30s'],
-  ['unlink, erase, kv delete, kv del', 'kvorum del KEY'],
-  ['deleteall, rmr, flushall, flushdb', 'kvorum del PREFIX --prefix'],
   ['keys, scan', 'kvorum ls PREFIX, without *'],
   ['find, search, dir, range, kv list, kv ls', 'kvorum ls PREFIX'],
   ['count, dbsize, getallchildrennumber', 'kvorum ls --count'],
