@@ -21,7 +21,7 @@ interface BodyCodec<T> {
   /** Writes only the defined fields, so `message` can be a larger object. */
   encode(message: T): Uint8Array;
   /** @throws PeerCallError */
-  decode(bytes: Uint8Array): T;
+  readonly decode: (bytes: Uint8Array) => T;
 }
 
 /** Calls the node at a peer address. Rejects with a {@link PeerCallError}, also on a timeout or an invalid answer. */
