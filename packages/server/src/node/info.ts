@@ -159,7 +159,7 @@ function withAway(error: unknown, members: readonly MemberStatus[]): unknown {
   const away = awayWarning(members);
   const isOfQuorum = error instanceof KvorumError && (error.code === 'UNAVAILABLE' || error.code === 'TIMEOUT');
   if (!isOfQuorum || away === undefined) return error;
-  return new KvorumError(error.code, `${withoutAdvice(error.message)}; ${away}`, error.details, error);
+  return new KvorumError(error.code, `${withoutAdvice(error)}; ${away}`, error.details, error);
 }
 
 function stoppedError(cause: NodeFailedError | undefined): KvorumError {

@@ -5,46 +5,65 @@ import { SESSION_WINDOW, SESSIONS_MAX } from '@kvorum/core/kv/session-codec.js';
 import { type ErrorCode, type ErrorDetails, KvorumError } from '@kvorum/protocol';
 import type { Failure, FailureReason } from '../shard/outcome.js';
 
-/** Advice comes after a semicolon, so that {@link withoutAdvice} can remove it. */
-const failureTable: Record<FailureReason, { readonly code: ErrorCode; readonly message: string }> = {
+interface FailureRow {
+  readonly code: ErrorCode;
+  readonly problem: string;
+  /** Follows after a semicolon. Clients remove advice to retry by its first words, so keep them. */
+  readonly advice?: string;
+  /** Instead of `advice`: where to send the request. */
+  readonly elsewhere?: string;
+}
+
+const failureTable: Record<FailureReason, FailureRow> = {
   noLeader: {
     code: 'UNAVAILABLE',
-    message: 'no leader was found within the request timeout; to see the reason: kvorum health',
+    problem: 'no leader was found within the request timeout',
+    advice: 'to see the reason: kvorum health',
   },
-  overloaded: { code: 'TOO_MANY_REQUESTS', message: 'too many requests are waiting; try again in a moment' },
+  overloaded: { code: 'TOO_MANY_REQUESTS', problem: 'too many requests are waiting', advice: 'try again in a moment' },
   noSpace: {
     code: 'NO_SPACE',
-    message: 'writes are refused, because a disk is almost full. Free some space; deletes and compaction still work',
+    problem: 'writes are refused, because a disk is almost full. Free some space; deletes and compaction still work',
   },
-  stopping: { code: 'STOPPED', message: 'the node is stopping; send the request to another node' },
-  superseded: { code: 'UNAVAILABLE', message: 'the leader changed, so the request was not executed; try again' },
+  stopping: { code: 'STOPPED', problem: 'the node is stopping', elsewhere: 'another node' },
+  superseded: {
+    code: 'UNAVAILABLE',
+    problem: 'the leader changed, so the request was not executed',
+    advice: 'try again',
+  },
   timeout: {
     code: 'TIMEOUT',
-    message: 'no quorum answered within the request timeout; to see the reason: kvorum health',
+    problem: 'no quorum answered within the request timeout',
+    advice: 'to see the reason: kvorum health',
   },
   disconnected: {
     code: 'UNAVAILABLE',
-    message: 'the connection to the leader was lost before the answer came; a write may or may not have happened',
+    problem: 'the connection to the leader was lost before the answer came; a write may or may not have happened',
   },
   snapshotInstalled: {
     code: 'UNAVAILABLE',
-    message: 'this node fell behind and does not know the result; a write may or may not have happened',
+    problem: 'this node fell behind and does not know the result; a write may or may not have happened',
   },
   catchingUp: {
     code: 'UNAVAILABLE',
-    message: 'this node is still copying its data from another node; send the request to a different node',
+    problem: 'this node is still copying its data from another node',
+    elsewhere: 'a different node',
   },
-  notMember: { code: 'UNAVAILABLE', message: 'this node has no copy of the data; send the request to another node' },
+  notMember: { code: 'UNAVAILABLE', problem: 'this node has no copy of the data', elsewhere: 'another node' },
   failed: {
     code: 'STOPPED',
-    message: 'this node has stopped after an error (see its log); send the request to another node',
+    problem: 'this node has stopped after an error (see its log)',
+    elsewhere: 'another node',
   },
-  corrupt: { code: 'CORRUPT', message: "this node's data is corrupt; send the request to another node" },
+  corrupt: { code: 'CORRUPT', problem: "this node's data is corrupt", elsewhere: 'another node' },
 };
 
-/** The cause alone, for a message that quotes it and gives its own advice. */
-export function withoutAdvice(message: string): string {
-  return message.replace(/; (send the request|try again|to see the reason).*$/, '');
+/** For each error of {@link failureError}, its message without the advice. */
+const problems = new WeakMap<KvorumError, string>();
+
+/** The problem alone, for a message that quotes it and gives its own advice. */
+export function withoutAdvice(error: KvorumError): string {
+  return problems.get(error) ?? error.message;
 }
 
 /**
@@ -52,16 +71,18 @@ export function withoutAdvice(message: string): string {
  * if known.
  */
 export function failureError(failure: Failure, isWrite: boolean, fullDisks?: string): KvorumError {
-  const { code, message: plain } = failureTable[failure.reason];
-  const usual =
-    isWrite && failure.mayHaveHappened
-      ? plain.replace('; send the request', '; the write may have happened, so check before you send it')
-      : plain;
-  const message =
-    fullDisks === undefined
-      ? usual
-      : `writes are refused, because ${fullDisks}. Free some space; deletes and compaction still work`;
-  return new KvorumError(code, message, isWrite ? { mayHaveHappened: failure.mayHaveHappened } : {});
+  const { code, problem, advice, elsewhere } = failureTable[failure.reason];
+  const details = isWrite ? { mayHaveHappened: failure.mayHaveHappened } : {};
+  if (fullDisks !== undefined) {
+    const message = `writes are refused, because ${fullDisks}. Free some space; deletes and compaction still work`;
+    return new KvorumError(code, message, details);
+  }
+  const send =
+    details.mayHaveHappened === true ? 'the write may have happened, so check before you send it' : 'send the request';
+  const next = elsewhere === undefined ? advice : `${send} to ${elsewhere}`;
+  const error = new KvorumError(code, next === undefined ? problem : `${problem}; ${next}`, details);
+  problems.set(error, problem);
+  return error;
 }
 
 /**

@@ -7,10 +7,11 @@ import { LEASES_MAX } from '@kvorum/core/kv/leases.js';
 import { EMPTY_STORE } from '@kvorum/core/kv/ports.js';
 import { SLICE_COST_MAX } from '@kvorum/core/kv/reader.js';
 import { createStateMachine } from '@kvorum/core/kv/state-machine.js';
-import { KvorumError } from '@kvorum/protocol';
+import { definite } from '../shard/outcome.js';
 import { createExecute } from './execute.js';
 import { createKv } from './kv-facade.js';
 import type { KvService } from './kv-service.js';
+import { failureError } from './public-errors.js';
 import type { ShardKvService } from './shard-kv-service.js';
 
 function kvOver(propose: ShardKvService['propose'], reader: object): KvService {
@@ -28,7 +29,7 @@ const reads = {
 test('an executed transaction is reported as executed, even if its reads fail', async () => {
   const reader = {
     machine: () => {
-      throw new KvorumError('UNAVAILABLE', 'a snapshot is being installed; send the request to another node');
+      throw failureError(definite('catchingUp'), false);
     },
   };
   const outcome = { kind: 'transaction', revision: 7, succeeded: true, results: [0] } as const;
@@ -36,7 +37,7 @@ test('an executed transaction is reported as executed, even if its reads fail', 
   await assert.rejects(kv.txn(reads, {}), {
     code: 'UNAVAILABLE',
     message:
-      /was committed at revision 7, but .*: a snapshot is being installed\. Do not send it again; read the keys separately$/,
+      /was committed at revision 7, but .*: this node is still copying its data from another node\. Do not send it again; read the keys separately$/,
     details: { mayHaveHappened: true },
   });
 });

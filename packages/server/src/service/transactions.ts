@@ -52,7 +52,7 @@ function resultOf(reader: ShardReader, txn: Txn, outcome: TransactionOutcome): T
     });
   } catch (error) {
     if (!(error instanceof KvorumError)) throw error;
-    const message = `the transaction was committed at revision ${revision}, but its reads failed: ${withoutAdvice(error.message)}. Do not send it again; read the keys separately`;
+    const message = `the transaction was committed at revision ${revision}, but its reads failed: ${withoutAdvice(error)}. Do not send it again; read the keys separately`;
     throw new KvorumError(error.code, message, { ...error.details, mayHaveHappened: true }, error);
   }
 }
