@@ -28,12 +28,17 @@ test('the leader records compactions, at most one in five minutes', () => {
 test('samples of other nodes are read with and without missing entries, if those are numbers', () => {
   const [sample] = hourOf(() => ({})).samples;
   const samples = [undefined, { 2: 7 }, { 2: 'seven' }, null].map((missingEntries) => ({ ...sample, missingEntries }));
-  assert.deepEqual(historyCall.answer.decode(encodeBody({ samples })).samples, samples.slice(0, 2));
+  assert.deepEqual(historyCall.answer.decode(encodeBody({ samples })).samples, asSent(samples.slice(0, 2)));
 });
 
 test('samples of other nodes are read with and without disk use, if that is a number', () => {
   const [sample] = hourOf(() => ({ diskBytes: 4_096 })).samples;
   assert.equal(sample?.diskBytes, 4_096);
   const samples = [4_096, undefined, 'much', null].map((diskBytes) => ({ ...sample, diskBytes }));
-  assert.deepEqual(historyCall.answer.decode(encodeBody({ samples })).samples, samples.slice(0, 2));
+  assert.deepEqual(historyCall.answer.decode(encodeBody({ samples })).samples, asSent(samples.slice(0, 2)));
 });
+
+/** Without undefined fields. */
+function asSent(value: object): unknown {
+  return JSON.parse(JSON.stringify(value));
+}

@@ -4,7 +4,7 @@ import fc from 'fast-check';
 import { PeerCallError } from '../../transport/calls/peer-call-error.js';
 import { GOSSIP_KEYS_MAX } from '../../transport/gossip/key-ring.js';
 import * as calls from './call-table.js';
-import { answerCall, type CallDefinition, encodeBody } from './peer-calls.js';
+import { answerCall, type CallDefinition, decodeBody, encodeBody } from './peer-calls.js';
 
 /** A body as released versions send it. Its fields are required, unless they are listed. */
 interface Example {
@@ -153,6 +153,7 @@ for (const [key, [name, request, answer]] of Object.entries(examples)) {
     ['answer', call.answer, answer],
   ] as const) {
     const read = (changes: object): object => codec.decode(encodeBody({ ...body, ...changes }));
+    const bodyWith = (changes: object): object => decodeBody(encodeBody({ ...body, ...changes }));
 
     test(`the ${side} of ${name} is written and read like its example, without unknown fields`, () => {
       assert.equal(call.name, name);
@@ -165,9 +166,8 @@ for (const [key, [name, request, answer]] of Object.entries(examples)) {
         const others = [null, 'text', 1, true, [], {}].filter((value) => kindOf(value) !== kindOf(good));
         for (const value of [undefined, ...others]) {
           const changed = { [field]: value };
-          if (field in fallbacks) assert.deepEqual(read(changed), { ...body, [field]: fallbacks[field] });
-          else if (value === undefined && optional.includes(field))
-            assert.deepEqual(read(changed), { ...body, ...changed });
+          if (field in fallbacks) assert.deepEqual(read(changed), bodyWith({ [field]: fallbacks[field] }));
+          else if (value === undefined && optional.includes(field)) assert.deepEqual(read(changed), bodyWith(changed));
           else assert.throws(() => read(changed), { ...invalid, message: new RegExp(`\\(${field}\\)`) });
         }
       }

@@ -5,18 +5,16 @@
  * fallback (`orElse`), and the caller of a new call expects `UNKNOWN_CALL`.
  */
 import { parseAddress } from '../../options/address.js';
-import { isCount, isObject } from '../../storage/sealed-file.js';
+import { isObject } from '../../storage/sealed-file.js';
 import { GOSSIP_KEYS_MAX } from '../../transport/gossip/key-ring.js';
 import type { HistoryLine, HistorySample } from '../cluster-service.js';
 import { ringIn, type SharedRing } from '../gossip-keys/shared-ring.js';
-import type { NodeRow } from '../registry/registry.js';
-import { BadRowError, parseNode } from '../registry/row-codec.js';
+import { nodeRow } from '../registry/row-codec.js';
 import {
   boolean,
   checked,
   count,
   hexId,
-  Invalid,
   list,
   type Message,
   number,
@@ -27,7 +25,7 @@ import {
   record,
   text,
   where,
-} from './fields.js';
+} from '../json-fields.js';
 import { defineCall } from './peer-calls.js';
 
 // Creating a cluster (bootstrap/coordination.ts). Nodes are named by their incarnations.
@@ -211,15 +209,3 @@ export const historyCall = defineCall(
     lines: orElse(list(object(line), 'skip'), []),
   },
 );
-
-/** A row of the registry, for a node that is not removed. */
-function nodeRow(value: unknown, name: string): NodeRow | Invalid {
-  if (!isObject(value) || !isCount(value['nodeId'], 1)) return new Invalid(name);
-  try {
-    const parsed = parseNode(value, value['nodeId']);
-    return parsed.kind === 'node' ? parsed.row : new Invalid(name);
-  } catch (error) {
-    if (error instanceof BadRowError) return new Invalid(name);
-    throw error;
-  }
-}

@@ -56,7 +56,6 @@ test('messages about keys, changed, cut or random, are read or refused', () => {
   assert.deepEqual(ringCall.request.decode(encodeBody(asked)), asked);
   assert.deepEqual(ringCall.answer.decode(encodeBody({ ...ringState, ring })), {
     ...ringState,
-    sealed: undefined,
     ring,
   });
   for (const [whole, decode] of [

@@ -6,8 +6,21 @@ import { Buffer } from 'node:buffer';
 import { parseAddress } from '../../options/address.js';
 import { nodeIdMax } from '../../options/option-table.js';
 import { wantedVotersAllowed } from '../../options/voters.js';
-import { isCount, isHexId, isObject } from '../../storage/sealed-file.js';
+import { isCount, isObject } from '../../storage/sealed-file.js';
 import { CLIENT_ADDRESS_BYTES_MAX, VERSION_BYTES_MAX, ZONE_BYTES_MAX } from '../../transport/handshake-codec.js';
+import {
+  checked,
+  count,
+  type Field,
+  hexId,
+  Invalid,
+  list,
+  object,
+  oneOf,
+  optional,
+  text,
+  where,
+} from '../json-fields.js';
 import type { ClusterRow, NodeRow, RemovedRow } from './registry.js';
 
 /** A row as it is stored, with all its fields. */
@@ -26,9 +39,38 @@ export class BadRowError extends Error {
 }
 
 const CLUSTER_NAME_BYTES_MAX = 64;
-const states = ['active', 'leaving', 'lost'] as const;
-const pins = ['voter', 'learner'] as const;
-const reasons = ['left', 'replaced', 'operator'] as const;
+
+const nodeIds = where(list(checked(isNodeId)), (ids) => ids.length > 0 && new Set(ids).size === ids.length);
+
+const clusterRow: Field<ClusterRow> = object({
+  format: oneOf([1]),
+  name: textOfBytes(1, CLUSTER_NAME_BYTES_MAX),
+  wantedVoters: oneOf(wantedVotersAllowed),
+  firstVoters: nodeIds,
+  minimumVoters: count(0),
+  historyMs: optional(count(0)),
+  historyBytes: optional(count(0)),
+});
+
+/** The row of a node that is not removed. */
+export const nodeRow: Field<NodeRow> = object({
+  nodeId: count(1),
+  incarnation: hexId,
+  // A single node has port 0, because no other node connects to it.
+  peerAddress: where(textOfBytes(1, CLIENT_ADDRESS_BYTES_MAX), (at) => parseAddress(at, 0) !== undefined),
+  clientAddress: where(
+    textOfBytes(0, CLIENT_ADDRESS_BYTES_MAX),
+    (at) => at === '' || parseAddress(at, 1) !== undefined,
+  ),
+  zone: textOfBytes(0, ZONE_BYTES_MAX),
+  version: textOfBytes(0, VERSION_BYTES_MAX),
+  state: oneOf(['active', 'leaving', 'lost']),
+  leaveOnStop: optional(oneOf([true])),
+  pin: optional(oneOf(['voter', 'learner'])),
+  replaces: optional(checked(isNodeId)),
+});
+
+const removedRow = object({ nodeId: count(1), incarnation: hexId, why: oneOf(['left', 'replaced', 'operator']) });
 
 /** Leaves out undefined fields. */
 export function encodeRow(row: object): Uint8Array {
@@ -49,43 +91,16 @@ export function decodeRow(bytes: Uint8Array): RawRow {
 
 /** @throws BadRowError */
 export function parseCluster(raw: RawRow): ClusterRow {
-  const { format, name, wantedVoters, firstVoters, minimumVoters, historyMs, historyBytes } = raw;
+  const { format } = raw;
   if (format !== 1) throw new BadRowError(`its format is ${String(format)}; this version reads format 1`);
-  return {
-    format,
-    name: text('name', name, 1, CLUSTER_NAME_BYTES_MAX),
-    wantedVoters: oneOf('wantedVoters', wantedVoters, wantedVotersAllowed),
-    firstVoters: nodeIds('firstVoters', firstVoters),
-    minimumVoters: isCount(minimumVoters, 0) ? minimumVoters : bad('minimumVoters'),
-    ...(historyMs === undefined ? {} : { historyMs: isCount(historyMs, 0) ? historyMs : bad('historyMs') }),
-    ...(historyBytes === undefined
-      ? {}
-      : { historyBytes: isCount(historyBytes, 0) ? historyBytes : bad('historyBytes') }),
-  };
+  return parse(clusterRow, raw);
 }
 
 /** @param nodeId from the row's key @throws BadRowError */
 export function parseNode(raw: RawRow, nodeId: number): ParsedNode {
-  if (raw['nodeId'] !== nodeId) bad('nodeId');
-  const incarnation = isHexId(raw['incarnation']) ? raw['incarnation'] : bad('incarnation');
-  if (raw['state'] === 'removed') {
-    return { kind: 'removed', row: { nodeId, incarnation, why: oneOf('why', raw['why'], reasons) } };
-  }
-  const { leaveOnStop, pin, replaces } = raw;
-  const row = {
-    nodeId,
-    incarnation,
-    // A single node has port 0, because no other node connects to it.
-    peerAddress: address('peerAddress', raw['peerAddress'], 0),
-    clientAddress: raw['clientAddress'] === '' ? '' : address('clientAddress', raw['clientAddress'], 1),
-    zone: text('zone', raw['zone'], 0, ZONE_BYTES_MAX),
-    version: text('version', raw['version'], 0, VERSION_BYTES_MAX),
-    state: oneOf('state', raw['state'], states),
-    ...(leaveOnStop === undefined ? {} : { leaveOnStop: oneOf('leaveOnStop', leaveOnStop, [true]) }),
-    ...(pin === undefined ? {} : { pin: oneOf('pin', pin, pins) }),
-    ...(replaces === undefined ? {} : { replaces: isNodeId(replaces) ? replaces : bad('replaces') }),
-  };
-  return { kind: 'node', row };
+  if (raw['nodeId'] !== nodeId) throw badField('nodeId');
+  if (raw['state'] === 'removed') return { kind: 'removed', row: parse(removedRow, raw) };
+  return { kind: 'node', row: parse(nodeRow, raw) };
 }
 
 /** Whether `value` can be the id of a node. */
@@ -93,28 +108,16 @@ export function isNodeId(value: unknown): value is number {
   return isCount(value, 1) && value <= nodeIdMax;
 }
 
-function nodeIds(field: string, value: unknown): readonly number[] {
-  if (!Array.isArray(value) || value.length === 0) return bad(field);
-  const ids: readonly unknown[] = value;
-  const valid = ids.filter(isNodeId);
-  return valid.length === ids.length && new Set(valid).size === valid.length ? valid : bad(field);
+function textOfBytes(min: number, max: number): Field<string> {
+  return where(text, (value) => Buffer.byteLength(value) >= min && Buffer.byteLength(value) <= max);
 }
 
-function address(field: string, value: unknown, portMin: number): string {
-  const found = text(field, value, 1, CLIENT_ADDRESS_BYTES_MAX);
-  return parseAddress(found, portMin) === undefined ? bad(field) : found;
+function parse<Row>(read: Field<Row>, raw: RawRow): Row {
+  const row = read(raw, 'row');
+  if (row instanceof Invalid) throw badField(row.field);
+  return row;
 }
 
-function text(field: string, value: unknown, bytesMin: number, bytesMax: number): string {
-  if (typeof value !== 'string') return bad(field);
-  const bytes = Buffer.byteLength(value);
-  return bytes >= bytesMin && bytes <= bytesMax ? value : bad(field);
-}
-
-function oneOf<const T>(field: string, value: unknown, allowed: readonly T[]): T {
-  return allowed.find((one) => one === value) ?? bad(field);
-}
-
-function bad(field: string): never {
-  throw new BadRowError(`missing or invalid field ${field}`);
+function badField(field: string): BadRowError {
+  return new BadRowError(`missing or invalid field ${field}`);
 }

@@ -1,8 +1,9 @@
 /**
- * Readers for the fields of messages between nodes. Unknown fields are left out, because newer versions may send more.
- * A reader returns {@link Invalid} instead of throwing, so that a long list of invalid items costs little.
+ * Readers for the fields of JSON: messages between nodes, and rows of the registry. Unknown fields are left out,
+ * because newer versions may write more. A reader returns {@link Invalid} instead of throwing, so that a long list of
+ * invalid items costs little.
  */
-import { isCount, isHexId, isObject } from '../../storage/sealed-file.js';
+import { isCount, isHexId, isObject } from '../storage/sealed-file.js';
 
 /** A missing or invalid value. */
 export class Invalid {
@@ -43,8 +44,8 @@ export function count(min: number): Field<number> {
   return checked((value): value is number => isCount(value, min));
 }
 
-export function oneOf<const T extends string>(words: readonly T[]): Field<T> {
-  return (value, name) => words.find((word) => word === value) ?? new Invalid(name);
+export function oneOf<const T>(allowed: readonly T[]): Field<T> {
+  return (value, name) => allowed.find((one) => one === value) ?? new Invalid(name);
 }
 
 /** A valid value that also meets a condition. */
@@ -87,6 +88,7 @@ export function record<T>(isValid: (value: unknown) => value is T): Field<Readon
   return checked((value): value is Record<string, T> => isObject(value) && Object.values(value).every(isValid));
 }
 
+/** Fields that are read as undefined are left out. */
 export function object<F extends Fields>(fields: F): Field<Message<F>> {
   const readers = Object.entries(fields);
   return (value, name) => {
@@ -95,7 +97,7 @@ export function object<F extends Fields>(fields: F): Field<Message<F>> {
     for (const [key, field] of readers) {
       const read = field(value[key], key);
       if (read instanceof Invalid) return read;
-      message[key] = read;
+      if (read !== undefined) message[key] = read;
     }
     // TypeScript cannot see that each value comes from the reader of its name.
     return message as Message<F>;
