@@ -7,6 +7,7 @@ import { GrpcListener } from '@kvorum/grpc';
 import type { GrpcMetrics, HttpMetrics } from '../env/node-metrics.js';
 import type { TlsMaterial } from '../env/tls.js';
 import { LogLimiter } from '../env/log-limiter.js';
+import type { Execute } from '../service/execute.js';
 import { CallTracer } from './tracing/call-tracer.js';
 import { GrpcFace } from './grpc/grpc-face.js';
 import { listenError } from './listen-error.js';
@@ -14,6 +15,7 @@ import { createHttpFace, type HttpFace, type HttpFaceDeps } from './http/http-fa
 import { type CompleteHttpOptions, completeHttpOptions, type HttpFaceOptions } from './http/options.js';
 
 export interface ClientPortDeps extends Omit<HttpFaceDeps, 'metrics' | 'tracer'> {
+  readonly execute: Execute;
   readonly metrics: { readonly http: HttpMetrics; readonly grpc: GrpcMetrics };
   /** Undefined: the port does not use TLS. */
   readonly certificates?: PortCertificates | undefined;

@@ -5,7 +5,7 @@ import { Client } from '@kvorum/client/internal/client.js';
 import { createRealEnv } from '../env/real-env.js';
 import { logOver, type PlainLog } from './plain-log.js';
 import { silentLog } from '../env/silent-log.js';
-import type { KvorumNode as ServerNode } from '../node/kvorum-node.js';
+import { executeOf, type KvorumNode as ServerNode } from '../node/kvorum-node.js';
 import { startNode as startServerNode, type StartOptions as ServerOptions } from '../node/start.js';
 import { ADDRESS, ownClientDeps } from './own-client.js';
 
@@ -47,7 +47,7 @@ export async function startNode(options: StartOptions = {}): Promise<KvorumNode>
   node.closed.catch((error: Error) => {
     whyClosed = `the node has stopped: ${error.message}`;
   });
-  const deps = { ...ownClientDeps({ kv: node.kv, info: node, env }), whyClosed: () => whyClosed };
+  const deps = { ...ownClientDeps({ execute: executeOf(node), info: node, env }), whyClosed: () => whyClosed };
   return new EmbeddedNode(node, deps);
 }
 

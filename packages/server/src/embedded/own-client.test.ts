@@ -16,7 +16,11 @@ test('a list that does not open in time is given up, and releases its revision a
   const client = createClient(
     ADDRESS.replace(' ', '-'),
     {},
-    ownClientDeps({ kv: node.gated, info: { historyId: () => 0, status }, env: createRealEnv({ log: silentLog }) }),
+    ownClientDeps({
+      execute: node.execute,
+      info: { historyId: () => 0, status },
+      env: createRealEnv({ log: silentLog }),
+    }),
   );
   await client.set('a', '1');
   let open: () => void = () => undefined;

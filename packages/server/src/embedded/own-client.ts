@@ -13,15 +13,16 @@ import {
   type ServiceTable,
   Status,
 } from '@kvorum/grpc';
-import { grpcStatus } from '@kvorum/protocol';
 import type { ListRequest } from '@kvorum/protocol/kvorum/v1/read.js';
-import { openRange } from '../api/grpc/list.js';
-import { kvServiceTable } from '../api/grpc/kv-service-table.js';
-import { ServedCalls } from '../api/grpc/served-calls.js';
-import { WatchStreams } from '../api/grpc/watch.js';
-import type { Clock, Env } from '../env/env.js';
+import { kvStatus } from '../api/grpc/kv-errors.js';
+import { kvRows } from '../api/grpc/kv-service-table.js';
+import { listOptions } from '../api/grpc/list.js';
+import { publicError, ServedCalls, type ServedCallsDeps } from '../api/grpc/served-calls.js';
+import type { Env } from '../env/env.js';
 import { createNodeMetrics } from '../env/node-metrics.js';
-import type { KvService, NodeInfo, NodeStatus } from '../service/kv-service.js';
+import type { Execute } from '../service/execute.js';
+import type { NodeInfo, NodeStatus } from '../service/kv-service.js';
+import { operations } from '../service/operations.js';
 
 /** The name of the client's only server, for errors. */
 export const ADDRESS = 'this node';
@@ -30,18 +31,19 @@ const never = new AbortController().signal;
 const noMetadata = new Metadata();
 
 export interface OwnNode {
-  readonly kv: KvService;
+  readonly execute: Execute;
   readonly info: Pick<NodeInfo, 'status' | 'historyId'>;
   readonly env: Pick<Env, 'clock' | 'random' | 'log'>;
 }
 
 /** What a client of `address` needs: the node, with its clock and random numbers. */
-export function ownClientDeps({ kv, info, env }: OwnNode): ClientDeps {
+export function ownClientDeps({ execute, info, env }: OwnNode): ClientDeps {
   const { clock, random, log } = env;
   const ownInfo = { status: () => alone(info.status()), historyId: () => info.historyId() };
   // The node's metrics only count network requests.
-  const calls = new ServedCalls({ info: ownInfo, clock, log, metrics: createNodeMetrics().grpc });
-  const methods = kvServiceTable({ kv, info: ownInfo, calls, watches: new WatchStreams(kv, info) });
+  const served = { execute, info: ownInfo, clock, log, metrics: createNodeMetrics().grpc };
+  const calls = new ServedCalls(served, 'local');
+  const methods = new Map(kvRows.map((row) => [row.path, calls.serve(row)]));
   return {
     clock: {
       nowMs: () => clock.nowMs(),
@@ -49,7 +51,7 @@ export function ownClientDeps({ kv, info, env }: OwnNode): ClientDeps {
       schedule: (delayMs, run) => clock.setTimer(delayMs, run),
     },
     random: { next: () => random.float() },
-    connections: { open: () => new OwnChannel({ kv, calls, methods, clock }) },
+    connections: { open: () => new OwnChannel(served, methods) },
   };
 }
 
@@ -59,23 +61,18 @@ function alone(status: NodeStatus): NodeStatus {
   return { ...status, members: self.map((member) => ({ ...member, clientAddress: ADDRESS, isLeader: true })) };
 }
 
-interface OwnChannelDeps {
-  readonly kv: KvService;
-  readonly calls: ServedCalls;
-  readonly methods: ServiceTable;
-  readonly clock: Clock;
-}
-
 /** The node's methods as a server that is always available. */
 class OwnChannel implements Channel {
-  readonly #deps: OwnChannelDeps;
+  readonly #deps: ServedCallsDeps;
+  readonly #methods: ServiceTable;
 
-  constructor(deps: OwnChannelDeps) {
+  constructor(deps: ServedCallsDeps, methods: ServiceTable) {
     this.#deps = deps;
+    this.#methods = methods;
   }
 
   async unary(path: string, request: Uint8Array, options: AttemptOptions): Promise<Uint8Array> {
-    const method = this.#deps.methods.get(path);
+    const method = this.#methods.get(path);
     if (method?.kind !== 'unary')
       throw new Error(`bug in kvorum, please report it: ${path} was called as a unary method`);
     try {
@@ -86,7 +83,7 @@ class OwnChannel implements Channel {
   }
 
   async *stream(path: string, request: Uint8Array, options: AttemptOptions): AsyncGenerator<Uint8Array> {
-    const method = this.#deps.methods.get(path);
+    const method = this.#methods.get(path);
     if (method?.kind !== 'serverStream')
       throw new Error(`bug in kvorum, please report it: ${path} was called as a streaming method`);
     try {
@@ -107,7 +104,8 @@ class OwnChannel implements Channel {
 
   /** An open list is always read, at least its first page, so that its resources are released. */
   async *#pages(request: ListRequest): AsyncGenerator<KeyPage> {
-    const { revision, pages } = await openRange(this.#deps.kv, request, undefined);
+    const call = { keyspace: request.keyspace, caller: 'local', timeoutMs: undefined } as const;
+    const { revision, pages } = await this.#deps.execute(operations.list, listOptions(request), call);
     let isEmpty = true;
     for await (const rows of pages) {
       isEmpty = false;
@@ -122,7 +120,8 @@ class OwnChannel implements Channel {
   /** The error that the node itself reports. */
   #answer(cause: unknown): CallError {
     if (cause instanceof CallError) return cause;
-    const status = cause instanceof GrpcError ? cause : grpcStatus(this.#deps.calls.publicError(cause));
+    const { info, log } = this.#deps;
+    const status = cause instanceof GrpcError ? cause : kvStatus(publicError(cause, log), info);
     return new CallError(status.code, status.message, 'answered', { details: status.details, cause });
   }
 

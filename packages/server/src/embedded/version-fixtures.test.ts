@@ -14,7 +14,7 @@ import type { Env } from '../env/env.js';
 import { createRealEnv } from '../env/real-env.js';
 import { silentLog } from '../env/silent-log.js';
 import { MemoryNetwork } from '../env/testing/memory-network.js';
-import type { KvorumNode } from '../node/kvorum-node.js';
+import { executeOf, type KvorumNode } from '../node/kvorum-node.js';
 import { type StartOptions, startNode } from '../node/start.js';
 import { restoreBackup } from '../offline/restore.js';
 import { defaultShardOf, waitFor } from '../testing/cluster.js';
@@ -174,7 +174,11 @@ async function requireEvents(node: KvorumNode, events: readonly Change[]): Promi
 /** A program of this version continues where the writer's program died. */
 async function requireWork(t: TestContext, node: KvorumNode, fixture: Fixture): Promise<void> {
   const env = createRealEnv({ log: silentLog });
-  const kv = new Client(ownClientDeps({ kv: node.kv, info: node, env }), [ADDRESS], resolveClientOptions({}));
+  const kv = new Client(
+    ownClientDeps({ execute: executeOf(node), info: node, env }),
+    [ADDRESS],
+    resolveClientOptions({}),
+  );
   t.after(() => kv.close());
   const lasting = fixture.count - (fixture.featureLevel < LIFETIMES_LEVEL ? 0 : 1);
   await waitFor(() => defaultShardOf(node).keys === lasting || undefined, 'one key to expire', WAIT_MS);

@@ -68,28 +68,6 @@ export interface HttpMetrics {
   badRequests: number;
 }
 
-/** Methods of gRPC calls, for kvorum.v1.KV and api.KV together. */
-export const grpcMethodNames = [
-  'Get',
-  'Set',
-  'Delete',
-  'List',
-  'Batch',
-  'Watch',
-  'GetServers',
-  'OpenSession',
-  'KeepAliveSession',
-  'CloseSession',
-  'Increment',
-  'Txn',
-  'GrantLease',
-  'KeepAliveLease',
-  'RevokeLease',
-  'GetLease',
-  'ListLeases',
-] as const;
-export type GrpcMethodName = (typeof grpcMethodNames)[number];
-
 /** The names of gRPC's status codes, by number. */
 export const grpcStatusNames = [
   'OK',
@@ -118,7 +96,8 @@ export interface GrpcMethodMetrics {
 }
 
 export interface GrpcMetrics {
-  readonly methods: Readonly<Record<GrpcMethodName, GrpcMethodMetrics>>;
+  /** By name; see {@link grpcMethodMetrics}. */
+  readonly methods: Map<string, GrpcMethodMetrics>;
   openCalls: number;
   openConnections: number;
 }
@@ -204,7 +183,7 @@ export interface CertificateMetrics {
 export function createNodeMetrics(): NodeMetrics {
   return {
     http: createHttpMetrics(),
-    grpc: createGrpcMetrics(),
+    grpc: { methods: new Map(), openCalls: 0, openConnections: 0 },
     wal: {
       appendedEntries: 0,
       appendedBytes: 0,
@@ -248,34 +227,14 @@ export function createNodeMetrics(): NodeMetrics {
   };
 }
 
-function createGrpcMetrics(): GrpcMetrics {
-  const method = (): GrpcMethodMetrics => ({
+/** The counts of a method, which start at zero. */
+export function grpcMethodMetrics({ methods }: GrpcMetrics, name: string): GrpcMethodMetrics {
+  const counts = methods.get(name) ?? {
     answers: new Array<number>(grpcStatusNames.length).fill(0),
     latencyMs: new HistogramCounts(latencyBoundsMs),
-  });
-  return {
-    methods: {
-      Get: method(),
-      Set: method(),
-      Delete: method(),
-      List: method(),
-      Batch: method(),
-      Watch: method(),
-      GetServers: method(),
-      OpenSession: method(),
-      KeepAliveSession: method(),
-      CloseSession: method(),
-      Increment: method(),
-      Txn: method(),
-      GrantLease: method(),
-      KeepAliveLease: method(),
-      RevokeLease: method(),
-      GetLease: method(),
-      ListLeases: method(),
-    },
-    openCalls: 0,
-    openConnections: 0,
   };
+  methods.set(name, counts);
+  return counts;
 }
 
 function createHttpMetrics(): HttpMetrics {

@@ -2,6 +2,8 @@
  * The cluster service of a running node, built from the node's parts, and the calls between the services of several
  * nodes.
  */
+import { grpcKeyMethodNames } from '../api/grpc/method-table.js';
+import { grpcMethodMetrics } from '../env/node-metrics.js';
 import { resolve } from 'node:path';
 import { EMPTY_CONF_STATE } from '@kvorum/core/raft/snapshot.js';
 import type { NodeRow } from '../membership/registry/registry.js';
@@ -145,7 +147,7 @@ function historySource({ host, info, metrics, probe, storage }: RunningNode): Hi
   const { grpc, http, shard, wal } = metrics;
   // Excludes long-lived streams, such as watches.
   const served = [
-    ...(['Get', 'Set', 'Delete', 'Batch', 'Increment', 'Txn'] as const).map((name) => grpc.methods[name]),
+    ...grpcKeyMethodNames.map((name) => grpcMethodMetrics(grpc, name)),
     ...(['get', 'put', 'delete', 'increment', 'txn'] as const).map((name) => http.routes[name]),
   ];
   const data = info.status().shards.find(({ shard: id }) => id === DEFAULT_SHARD);

@@ -1,4 +1,5 @@
 /** A running node, for programs that embed it. */
+import { assert } from '@kvorum/core/base/assert.js';
 import type { ClusterService } from '../membership/cluster-service.js';
 import type { RunningNode } from './running-node.js';
 import { stopNode } from './shutdown.js';
@@ -50,6 +51,12 @@ export interface KvorumNode {
   readonly clientAddress: string | undefined;
   /** `host:port` as bound; undefined for a single node. */
   readonly peerAddress: string | undefined;
+}
+
+/** The `execute` of a node from `startNode`; it is not part of the public type. */
+export function executeOf(node: KvorumNode): Execute {
+  assert(node instanceof LocalNode, 'the node was not made by startNode');
+  return node.execute;
 }
 
 /** Accepts text where the service needs bytes, and hides the parts of the node. */

@@ -2,8 +2,9 @@
  * All metrics of a node: name, type, meaning and source. docs/metrics.md has a row for each (checked by a test). Units
  * are those of Prometheus: seconds, bytes.
  */
+import { grpcMethodNames } from '../api/grpc/method-table.js';
 import type { HistogramCounts, NodeMetrics } from '../env/node-metrics.js';
-import { grpcMethodNames, grpcStatusNames, httpRoutes } from '../env/node-metrics.js';
+import { grpcMethodMetrics, grpcStatusNames, httpRoutes } from '../env/node-metrics.js';
 import type { ProcessFigures } from '../env/process-probe.js';
 import type { NodeStatus, ShardStatus } from '../service/kv-service.js';
 import { gossipMetricRows } from './gossip-metric-rows.js';
@@ -213,7 +214,7 @@ function grpcRows(): MetricRow[] {
       read: ({ counts }) =>
         grpcMethodNames.flatMap((method) =>
           grpcStatusNames.map(
-            (code, index): Sample => [{ method, code }, counts.grpc.methods[method].answers[index] ?? 0],
+            (code, index): Sample => [{ method, code }, grpcMethodMetrics(counts.grpc, method).answers[index] ?? 0],
           ),
         ),
     },
@@ -223,7 +224,8 @@ function grpcRows(): MetricRow[] {
       help: 'Time from the request of a gRPC call until the last message of the answer was sent.',
       labels: ['method'],
       scale: 0.001,
-      read: ({ counts }) => grpcMethodNames.map((method) => [{ method }, counts.grpc.methods[method].latencyMs]),
+      read: ({ counts }) =>
+        grpcMethodNames.map((method) => [{ method }, grpcMethodMetrics(counts.grpc, method).latencyMs]),
     },
     gauge('kvorum_grpc_open_calls', 'Open gRPC calls, including watches.', ({ counts }) => counts.grpc.openCalls),
     gauge(

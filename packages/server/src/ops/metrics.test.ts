@@ -100,8 +100,7 @@ test('every series exists from the start, so that the first error is an increase
   const { counts, metrics, probe } = registry();
   const seriesOf = async () => (await metrics.text()).split('\n').map((line) => line.replace(/ \S+$/, ''));
   const before = await seriesOf();
-  for (const { answers } of [...Object.values(counts.http.routes), ...Object.values(counts.grpc.methods)])
-    answers.fill(1);
+  for (const { answers } of [...Object.values(counts.http.routes), ...counts.grpc.methods.values()]) answers.fill(1);
   counts.gossip.refused = new Map(gossipRefusals.map((reason) => [reason, 1]));
   counts.gossip.members = new Map([['dead', 1]]);
   assert.deepEqual(await seriesOf(), before);

@@ -3,10 +3,10 @@ import type { Log } from '@kvorum/server/internal/env/env.js';
 import type { Network } from '@kvorum/server/internal/env/network.js';
 import { createNodeMetrics } from '@kvorum/server/internal/env/node-metrics.js';
 import { GrpcFace } from '@kvorum/server/internal/api/grpc/grpc-face.js';
-import type { KvorumNode } from '@kvorum/server/internal/node/kvorum-node.js';
+import { executeOf, type KvorumNode } from '@kvorum/server/internal/node/kvorum-node.js';
 import type { Processor } from '../machine/processor.js';
 import { StreamBytes } from './stream-bytes.js';
-import { trustedKv } from './trusted-kv.js';
+import { trustedExecute } from './trusted-execute.js';
 
 export const CLIENT_PORT = 2379;
 
@@ -21,7 +21,7 @@ export interface ClientFaceDeps {
 /** Accepts clients until the process ends. There is no graceful shutdown. */
 export function serveClients(host: string, { node, processor, network, log, misreader }: ClientFaceDeps): void {
   const metrics = createNodeMetrics().grpc;
-  const kv = trustedKv(node.kv, misreader);
-  const face = new GrpcFace({ kv, info: node, clock: processor, log, metrics }, { drainTimeoutMs: 1_000 });
+  const execute = trustedExecute(executeOf(node), misreader);
+  const face = new GrpcFace({ execute, info: node, clock: processor, log, metrics }, { drainTimeoutMs: 1_000 });
   void network.listen({ host, port: CLIENT_PORT }, (connection) => face.server.accept(new StreamBytes(connection)));
 }

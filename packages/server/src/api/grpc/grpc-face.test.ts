@@ -236,8 +236,11 @@ test('gRPC and HTTP/1.1 share the port, and calls are counted by method and stat
   await client.failure(KV, 'Get', { key: bytes('missing') });
   await client.list(KV, {});
   const { methods, openCalls } = face.metrics.grpc;
-  assert.deepEqual([methods.Set.answers[0], methods.Get.answers[0], methods.Get.answers[5]], [1, 1, 1]);
-  assert.deepEqual([methods.List.answers[0], openCalls], [1, 0]);
+  assert.deepEqual(
+    [methods.get('Set')?.answers[0], methods.get('Get')?.answers[0], methods.get('Get')?.answers[5]],
+    [1, 1, 1],
+  );
+  assert.deepEqual([methods.get('List')?.answers[0], openCalls], [1, 0]);
 });
 
 test('close asks clients to reconnect elsewhere, finishes running calls, and accepts no new ones', async (t) => {

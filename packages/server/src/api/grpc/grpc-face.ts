@@ -1,5 +1,6 @@
 /** The gRPC interface: kvorum.v1.KV, api.KV, health and reflection. The client port passes it connections. */
 import { Buffer } from 'node:buffer';
+import { assert } from '@kvorum/core/base/assert.js';
 import {
   createRuntime,
   GrpcServer,
@@ -15,27 +16,14 @@ import {
 } from '@kvorum/grpc';
 import { grpcStatus } from '@kvorum/protocol';
 import { fileDescriptors } from '@kvorum/protocol/file-descriptors.js';
-import type { Clock, Log, Timer } from '../../env/env.js';
-import type { GrpcMetrics } from '../../env/node-metrics.js';
-import type { KvService, NodeInfo } from '../../service/kv-service.js';
+import type { Timer } from '../../env/env.js';
 import { refused } from '../../service/refused.js';
-import type { CallTracer } from '../tracing/call-tracer.js';
-import { tracedTable } from '../tracing/traced-methods.js';
-import { apiKvTable } from './api-kv-table.js';
-import { kvServiceTable } from './kv-service-table.js';
 import { HEADER_BYTES_MAX } from '../http/limits.js';
 import { CONTINUATION_FRAMES_MAX, HEALTH_POLL_MS, MESSAGE_BYTES_MAX } from './limits.js';
-import { ServedCalls } from './served-calls.js';
-import { WatchStreams } from './watch.js';
+import { methodTable } from './method-table.js';
+import { ServedCalls, type ServedCallsDeps } from './served-calls.js';
 
-export interface GrpcFaceDeps {
-  readonly kv: KvService;
-  readonly info: Pick<NodeInfo, 'status' | 'historyId'>;
-  readonly clock: Clock;
-  readonly log: Log;
-  readonly metrics: GrpcMetrics;
-  /** Undefined: no tracing. */
-  readonly tracer?: CallTracer | undefined;
+export interface GrpcFaceDeps extends ServedCallsDeps {
   /** Answers requests that are not gRPC. */
   readonly onRequest?: OnRequest | undefined;
 }
@@ -45,7 +33,8 @@ export interface GrpcFaceOptions {
   readonly drainTimeoutMs: number;
 }
 
-const services = ['', 'kvorum.v1.KV', 'api.KV'] as const;
+/** The services whose health is reported; the empty name means the whole server. */
+const services = new Set(['', ...methodTable.flatMap((row) => (row.kind === 'builtIn' ? [] : [row.service]))]);
 
 export class GrpcFace {
   /** Takes connections. */
@@ -53,13 +42,13 @@ export class GrpcFace {
   readonly runtime: Runtime;
   readonly #deps: GrpcFaceDeps;
   readonly #health = new HealthService();
-  readonly #watches: WatchStreams;
+  readonly #calls: ServedCalls;
   #poll: Timer | undefined;
 
   constructor(deps: GrpcFaceDeps, { drainTimeoutMs }: GrpcFaceOptions) {
     this.#deps = deps;
-    const { kv, clock, log } = deps;
-    this.#watches = new WatchStreams(kv, deps.info);
+    const { clock, log } = deps;
+    this.#calls = new ServedCalls(deps, 'remote');
     this.runtime = createRuntime({
       now: () => clock.nowMs(),
       setTimer: (delayMs, run) => clock.setTimer(delayMs, run),
@@ -98,23 +87,20 @@ export class GrpcFace {
   close(): Promise<void> {
     this.#poll?.cancel();
     this.#health.shutDown();
-    this.#watches.stop();
+    this.#calls.stop();
     return this.server.close();
   }
 
   #table(): ServiceTable {
-    const { kv, info, tracer } = this.#deps;
-    const calls = new ServedCalls(this.#deps);
     const files = fileDescriptors.map(({ base64 }) => Buffer.from(base64, 'base64'));
-    const services = new Map([
-      ...kvServiceTable({ kv, info, calls, watches: this.#watches }),
-      ...apiKvTable({ kv, info, calls }),
-    ]);
-    return new Map([
-      ...(tracer === undefined ? services : tracedTable(tracer, services)),
-      ...this.#health.table,
-      ...reflectionTable({ files }),
-    ]);
+    const builtIn = new Map([...this.#health.table, ...reflectionTable({ files })]);
+    return new Map(
+      methodTable.map((row) => {
+        const method = row.kind === 'builtIn' ? builtIn.get(row.path) : this.#calls.serve(row);
+        assert(method !== undefined, `the gRPC package has no method ${row.path}`);
+        return [row.path, method];
+      }),
+    );
   }
 
   #tellHealth(): void {

@@ -1,184 +1,123 @@
 /**
- * The methods of kvorum.v1.KV. Byte fields of a request are only valid until the first `await`, so fields that are
- * needed later are copied.
+ * The methods of kvorum.v1.KV. Byte fields of a unary request are only valid until the first `await`, so fields that
+ * are needed later are copied.
  */
-import { Metadata, type Method, type ServiceTable } from '@kvorum/grpc';
 import { SESSION_IDLE_MS, SESSION_WINDOW } from '@kvorum/core/kv/session-codec.js';
 import { type Init, KvorumError, errorDetail, grpcStatus } from '@kvorum/protocol';
 import type { BatchOperation, BatchRequest, BatchResponse, BatchResult } from '@kvorum/protocol/kvorum/v1/batch.js';
 import { kvMethods } from '@kvorum/protocol/kvorum/v1/kv.js';
+import type { KeepAliveLeaseRequest, KeepAliveLeaseResponse } from '@kvorum/protocol/kvorum/v1/lease.js';
 import type { GetRequest, GetResponse } from '@kvorum/protocol/kvorum/v1/read.js';
-import type { DeleteRequest, DeleteResponse, SetRequest, SetResponse } from '@kvorum/protocol/kvorum/v1/write.js';
-import type { DeleteResult, GetOptions, GetResult, KvService, NodeInfo, PutResult } from '../../service/kv-service.js';
-import { BATCH_OPERATIONS_MAX } from '../../service/request-checks.js';
+import type * as write from '@kvorum/protocol/kvorum/v1/write.js';
+import { runBatch } from '../../service/batch.js';
+import type { DeleteResult, GetOptions, GetResult, PutResult } from '../../service/kv-service.js';
+import { operations } from '../../service/operations.js';
 import { refused } from '../../service/refused.js';
-import { keepLease, leaseMethods } from './leases.js';
+import { BATCH_OPERATIONS_MAX } from '../../service/request-checks.js';
+import { kvError, kvStatus } from './kv-errors.js';
+import { getLease, listLeases } from './leases.js';
 import { BATCH_ANSWER_BYTES_MAX } from './limits.js';
-import { type Rows, openList } from './list.js';
-import { checkKeyspace, lifetimeOf, readOptions, writeOptions } from './requests.js';
-import type { ServedCalls } from './served-calls.js';
+import { listKeys } from './list.js';
+import { type MethodCall, serviceRows } from './method-row.js';
+import { lifetimeOf, readOptions, sessionOf, writeOptions } from './requests.js';
 import { getServers } from './servers.js';
-import { incrementKey, txnMethods } from './txn.js';
-import type { WatchStreams } from './watch.js';
+import { runTxn } from './txn.js';
+import { watchKeys } from './watch.js';
 
-/** The response header of List with the revision that it shows. */
-export const REVISION_HEADER = 'kvorum-revision';
-
-export interface TableDeps {
-  readonly kv: KvService;
-  readonly info: Pick<NodeInfo, 'status' | 'historyId'>;
-  readonly calls: ServedCalls;
-  readonly watches: WatchStreams;
-}
-
-/** Methods by path. */
-export function kvServiceTable({ kv, info, calls, watches }: TableDeps): ServiceTable {
-  const { get, set, list, batch, watch, getServers: servers } = kvMethods;
-  const publicError = (cause: unknown) => calls.publicError(cause);
-  return new Map<string, Method>([
-    [get.path, calls.unary('Get', get, (request, timeoutMs) => getKey(kv, request, timeoutMs))],
-    [set.path, calls.unary('Set', set, (request, timeoutMs) => setKey(kv, request, timeoutMs))],
-    [
-      kvMethods.delete.path,
-      calls.unary('Delete', kvMethods.delete, (request, timeoutMs) => deleteKey(kv, request, timeoutMs)),
-    ],
-    [batch.path, calls.unary('Batch', batch, (request, timeoutMs) => runBatch(kv, request, timeoutMs, publicError))],
-    [
-      list.path,
-      calls.stream('List', list, (request, timeoutMs, call) => {
-        const opened = openList(kv, request, timeoutMs);
-        return streamed(opened, (revision) =>
-          call.sendMetadata(new Metadata().append(REVISION_HEADER, String(revision))),
-        );
-      }),
-    ],
-    [
-      servers.path,
-      calls.unary('GetServers', servers, ({ keyspace }) => {
-        checkKeyspace(keyspace, false);
-        return getServers(info);
-      }),
-    ],
-    [watch.path, calls.stream('Watch', watch, (request, timeoutMs, call) => watches.open(request, timeoutMs, call))],
-    ...sessionMethods(kv, calls),
-    ...txnMethods(kv, calls),
-    ...leaseMethods(kv, calls),
-  ]);
-}
-
-function sessionMethods(kv: KvService, calls: ServedCalls): [string, Method][] {
-  const { openSession, keepAliveSession, closeSession } = kvMethods;
-  return [
-    [
-      openSession.path,
-      calls.unary('OpenSession', openSession, async ({ keyspace }, timeoutMs) => {
-        checkKeyspace(keyspace, true);
-        const { id, idleMs } = await kv.openSession({ timeoutMs });
-        return { session: id, idleMs, window: SESSION_WINDOW };
-      }),
-    ],
-    [
-      keepAliveSession.path,
-      calls.unary('KeepAliveSession', keepAliveSession, async ({ keyspace, session }, timeoutMs) => {
-        checkKeyspace(keyspace, true);
-        await kv.keepSession(session, { timeoutMs });
-        return { idleMs: SESSION_IDLE_MS };
-      }),
-    ],
-    [
-      closeSession.path,
-      calls.unary('CloseSession', closeSession, async ({ keyspace, session }, timeoutMs) => {
-        checkKeyspace(keyspace, true);
-        await kv.closeSession(session, { timeoutMs });
-        return {};
-      }),
-    ],
-  ];
-}
-
-/** The rows of a list; `onOpened` runs before the first one. */
-async function* streamed(
-  opened: Promise<Rows>,
-  onOpened: (revision: number) => void,
-): AsyncGenerator<Init<GetResponse>> {
-  const { revision, rows } = await opened;
-  onOpened(revision);
-  yield* rows;
-}
-
-type Reads = Pick<KvService, 'get'>;
-type Writes = Pick<KvService, 'put' | 'delete' | 'increment' | 'keepLease'>;
+export const kvRows = serviceRows(kvMethods, kvStatus, {
+  get: { access: 'read', answer: getKey },
+  set: { access: 'write', answer: setKey },
+  delete: { access: 'write', answer: deleteKey },
+  list: { access: 'read', answer: listKeys },
+  batch: { access: 'write', answer: batch },
+  watch: { access: 'read', answer: watchKeys },
+  getServers: { access: 'user', answer: ({ keyspace }, call) => getServers(keyspace, call) },
+  openSession: {
+    access: 'user',
+    answer: async ({ keyspace }, call) => {
+      const { id, idleMs } = await call.execute(operations.openSession, keyspace, {});
+      return { session: id, idleMs, window: SESSION_WINDOW };
+    },
+  },
+  keepAliveSession: {
+    access: 'user',
+    answer: ({ keyspace, session }, call) =>
+      call.execute(operations.keepSession, keyspace, { id: session }).then(() => ({ idleMs: SESSION_IDLE_MS })),
+  },
+  closeSession: {
+    access: 'user',
+    answer: ({ keyspace, session }, call) =>
+      call.execute(operations.closeSession, keyspace, { id: session }).then(() => ({})),
+  },
+  increment: { access: 'write', answer: incrementKey },
+  txn: { access: 'write', answer: runTxn },
+  grantLease: {
+    access: 'user',
+    answer: async ({ keyspace, ttlMs, lease }, call) => {
+      const granted = await call.execute(operations.grantLease, keyspace, { ttlMs, id: lease });
+      return { lease: granted.id, ttlMs: granted.ttlMs };
+    },
+  },
+  keepAliveLease: { access: 'user', answer: keepLease },
+  revokeLease: {
+    access: 'user',
+    answer: ({ keyspace, lease }, call) => call.execute(operations.revokeLease, keyspace, { id: lease }),
+  },
+  getLease: { access: 'user', answer: getLease },
+  listLeases: { access: 'user', answer: listLeases },
+});
 
 /** Fails with KEY_NOT_FOUND if the key does not exist; the error has the revision of the read. */
-export function getKey(
-  kv: Reads,
-  request: GetRequest,
-  timeoutMs: number | undefined,
-  budget?: GetOptions['budget'],
-): Promise<Init<GetResponse>> {
-  const { consistency = 'linearizable', maxStalenessMs, revision } = readOptions(request, timeoutMs);
-  return kv.get(request.key.slice(), { consistency, maxStalenessMs, revision, timeoutMs, budget }).then(getResponse);
+function getKey(request: GetRequest, call: MethodCall, budget?: GetOptions['budget']): Promise<Init<GetResponse>> {
+  const { consistency = 'linearizable', maxStalenessMs, revision } = readOptions(request);
+  const options = { consistency, maxStalenessMs, revision, budget };
+  return call.execute(operations.get, request.keyspace, { key: request.key.slice(), options }).then(getResponse);
 }
 
-export function setKey(kv: Writes, request: SetRequest, timeoutMs: number | undefined): Promise<Init<SetResponse>> {
-  const options = writeOptions(request, timeoutMs);
+function setKey(request: write.SetRequest, call: MethodCall): Promise<Init<write.SetResponse>> {
+  const { keyspace, key, value } = request;
+  const { ifModRevision, ifAbsent, session } = writeOptions(request);
   const { ttlMs, lease } = lifetimeOf(request);
-  if (ttlMs === undefined && lease === undefined) return kv.put(request.key, request.value, options).then(setResponse);
   // Copied field by field, because an object spread would take half the time of the whole call.
-  const { ifModRevision, ifAbsent, session } = options;
-  const all = { ifModRevision, ifAbsent, session, timeoutMs, ttlMs, lease };
-  return kv.put(request.key, request.value, all).then(setResponse);
+  const options = { ifModRevision, ifAbsent, session, ttlMs, lease };
+  return call.execute(operations.put, keyspace, { key, value, options }).then(setResponse);
 }
 
-export function deleteKey(
-  kv: Writes,
-  request: DeleteRequest,
-  timeoutMs: number | undefined,
-): Promise<Init<DeleteResponse>> {
-  return kv.delete(request.key, writeOptions(request, timeoutMs)).then(deleteResponse);
+function deleteKey(request: write.DeleteRequest, call: MethodCall): Promise<Init<write.DeleteResponse>> {
+  const { keyspace, key } = request;
+  return call.execute(operations.delete, keyspace, { key, options: writeOptions(request) }).then(deleteResponse);
 }
 
-/** All operations start in this turn, so that writes share log entries and reads share one leadership check. */
-export async function runBatch(
-  kv: Reads & Writes,
-  { operations }: BatchRequest,
-  timeoutMs: number | undefined,
-  publicError: (cause: unknown) => KvorumError,
-): Promise<Init<BatchResponse>> {
-  if (operations.length === 0 || operations.length > BATCH_OPERATIONS_MAX) {
+function incrementKey(request: write.IncrementRequest, call: MethodCall): Promise<Init<write.IncrementResponse>> {
+  const { keyspace, key, by, ttlMs, min, max } = request;
+  const ownMs = ttlMs === 0 ? undefined : ttlMs;
+  const options = { by: by === 0 ? 1 : by, min, max, ttlMs: ownMs, session: sessionOf(request) };
+  return call.execute(operations.increment, keyspace, { key, options });
+}
+
+function keepLease({ keyspace, lease }: KeepAliveLeaseRequest, call: MethodCall): Promise<KeepAliveLeaseResponse> {
+  return call.execute(operations.keepLease, keyspace, { id: lease });
+}
+
+/** Each operation has its own keyspace and its own result. */
+async function batch({ operations: items }: BatchRequest, call: MethodCall): Promise<Init<BatchResponse>> {
+  if (items.length === 0 || items.length > BATCH_OPERATIONS_MAX) {
     const allowed = `1 to ${BATCH_OPERATIONS_MAX} operations`;
-    const message = `the batch has ${operations.length} operations; allowed: ${allowed}`;
+    const message = `the batch has ${items.length} operations; allowed: ${allowed}`;
     throw new KvorumError('INVALID_ARGUMENT', message, { field: 'operations', allowed, mayHaveHappened: false });
   }
-  const failed = (cause: unknown): Init<BatchResult> => failedResult(publicError(cause));
   const budget = { bytesLeft: BATCH_ANSWER_BYTES_MAX };
-  const run = (operation: BatchOperation): Promise<Init<BatchResult>> => {
-    try {
-      return start(kv, operation, timeoutMs, budget).catch(failed);
-    } catch (cause) {
-      return Promise.resolve(failed(cause));
-    }
-  };
-  return { results: await Promise.all(operations.map(run)) };
+  const failed = (cause: unknown): Init<BatchResult> => failedResult(kvError(call.publicError(cause), call.info));
+  return { results: await runBatch(items, (item) => startItem(item, call, budget), failed) };
 }
 
-function start(
-  kv: Reads & Writes,
-  operation: BatchOperation,
-  timeoutMs: number | undefined,
-  budget: GetOptions['budget'],
-): Promise<Init<BatchResult>> {
-  if (operation.set !== undefined) return setKey(kv, operation.set, timeoutMs).then((set) => ({ set }));
-  if (operation.get !== undefined) return getKey(kv, operation.get, timeoutMs, budget).then((get) => ({ get }));
-  if (operation.delete !== undefined) {
-    return deleteKey(kv, operation.delete, timeoutMs).then((deleted) => ({ delete: deleted }));
-  }
-  if (operation.increment !== undefined) {
-    return incrementKey(kv, operation.increment, timeoutMs).then((increment) => ({ increment }));
-  }
-  if (operation.keepAliveLease !== undefined) {
-    return keepLease(kv, operation.keepAliveLease, timeoutMs).then((keepAliveLease) => ({ keepAliveLease }));
-  }
+function startItem(item: BatchOperation, call: MethodCall, budget: GetOptions['budget']): Promise<Init<BatchResult>> {
+  if (item.set !== undefined) return setKey(item.set, call).then((set) => ({ set }));
+  if (item.get !== undefined) return getKey(item.get, call, budget).then((get) => ({ get }));
+  if (item.delete !== undefined) return deleteKey(item.delete, call).then((deleted) => ({ delete: deleted }));
+  if (item.increment !== undefined) return incrementKey(item.increment, call).then((increment) => ({ increment }));
+  if (item.keepAliveLease !== undefined)
+    return keepLease(item.keepAliveLease, call).then((keepAliveLease) => ({ keepAliveLease }));
   throw refused('operation', 'empty operation', 'one of get, set, delete, increment and keep_alive_lease');
 }
 
@@ -198,10 +137,10 @@ export function keyNotFound(revision: number): KvorumError {
   return new KvorumError('KEY_NOT_FOUND', 'key not found', { currentRevision: revision });
 }
 
-function setResponse({ revision, createRevision, version }: PutResult): Init<SetResponse> {
+function setResponse({ revision, createRevision, version }: PutResult): Init<write.SetResponse> {
   return { ok: true, revision, createRevision, version };
 }
 
-function deleteResponse({ revision, deleted }: DeleteResult): Init<DeleteResponse> {
+function deleteResponse({ revision, deleted }: DeleteResult): Init<write.DeleteResponse> {
   return { ok: true, revision, deleted };
 }

@@ -1,84 +1,36 @@
-/** The lease methods of kvorum.v1. */
+/**
+ * GetLease and ListLeases. A long response is encoded page by page, so that it does not block the node. In protobuf,
+ * messages that follow each other are one message with the items of all.
+ */
 import { Buffer } from 'node:buffer';
-import type { Method } from '@kvorum/grpc';
 import { kvMethods } from '@kvorum/protocol/kvorum/v1/kv.js';
-import type {
-  GetLeaseRequest,
-  KeepAliveLeaseRequest,
-  KeepAliveLeaseResponse,
-  ListLeasesRequest,
-} from '@kvorum/protocol/kvorum/v1/lease.js';
-import type { KvService } from '../../service/kv-service.js';
+import type { GetLeaseRequest, ListLeasesRequest } from '@kvorum/protocol/kvorum/v1/lease.js';
+import { operations } from '../../service/operations.js';
 import { refused } from '../../service/refused.js';
 import { LEASE_KEYS_BYTES_MAX, LEASE_KEYS_PAGE_BYTES } from './limits.js';
-import { checkKeyspace } from './requests.js';
-import type { ServedCalls } from './served-calls.js';
+import type { MethodCall } from './method-row.js';
 
-/** Methods by path. */
-export function leaseMethods(kv: KvService, calls: ServedCalls): [string, Method][] {
-  const { grantLease, keepAliveLease, revokeLease, getLease, listLeases } = kvMethods;
-  return [
-    [
-      grantLease.path,
-      calls.unary('GrantLease', grantLease, async ({ keyspace, ttlMs, lease }, timeoutMs) => {
-        checkKeyspace(keyspace, true);
-        const granted = await kv.grantLease(ttlMs, lease, { timeoutMs });
-        return { lease: granted.id, ttlMs: granted.ttlMs };
-      }),
-    ],
-    [
-      keepAliveLease.path,
-      calls.unary('KeepAliveLease', keepAliveLease, (request, timeoutMs) => keepLease(kv, request, timeoutMs)),
-    ],
-    [
-      revokeLease.path,
-      calls.unary('RevokeLease', revokeLease, ({ keyspace, lease }, timeoutMs) => {
-        checkKeyspace(keyspace, true);
-        return kv.revokeLease(lease, { timeoutMs });
-      }),
-    ],
-    [getLease.path, calls.unary('GetLease', { ...getLease, response: inParts }, (request) => leaseParts(kv, request))],
-    [
-      listLeases.path,
-      calls.unary('ListLeases', { ...listLeases, response: inParts }, (request) => listParts(kv, request)),
-    ],
-  ];
-}
-
-export function keepLease(
-  kv: Pick<KvService, 'keepLease'>,
-  { keyspace, lease }: KeepAliveLeaseRequest,
-  timeoutMs: number | undefined,
-): Promise<KeepAliveLeaseResponse> {
-  checkKeyspace(keyspace, true);
-  return kv.keepLease(lease, { timeoutMs });
-}
-
-/**
- * A long response is encoded page by page, so that it does not block the node. In protobuf, messages that follow each
- * other are one message with the items of all.
- */
-const inParts = { encode: (parts: readonly Uint8Array[]): Uint8Array => Buffer.concat(parts) };
-
-async function listParts(kv: KvService, { keyspace, cursor, limit }: ListLeasesRequest): Promise<Uint8Array[]> {
-  checkKeyspace(keyspace, false);
+export async function listLeases(
+  { keyspace, cursor, limit }: ListLeasesRequest,
+  call: MethodCall,
+): Promise<Uint8Array> {
   const { response } = kvMethods.listLeases;
   const parts: Uint8Array[] = [];
   let next: number | undefined;
-  for await (const page of await kv.listLeases({ cursor, limit })) {
+  for await (const page of await call.execute(operations.listLeases, keyspace, { cursor, limit })) {
     const leases = page.leases.map(({ id, ttlMs, remainingMs }) => ({ lease: id, ttlMs, remainingMs }));
     parts.push(response.encode({ leases }));
     next = page.cursor;
   }
-  return [...parts, response.encode({ cursor: next })];
+  return Buffer.concat([...parts, response.encode({ cursor: next })]);
 }
 
-async function leaseParts(kv: KvService, request: GetLeaseRequest): Promise<Uint8Array[]> {
-  checkKeyspace(request.keyspace, false);
+export async function getLease(request: GetLeaseRequest, call: MethodCall): Promise<Uint8Array> {
   const { response } = kvMethods.getLease;
-  const { lease, pages } = await kv.listLeaseKeys(request.lease, Uint8Array.from(request.start));
+  const wanted = { id: request.lease, start: Uint8Array.from(request.start) };
+  const { lease, pages } = await call.execute(operations.listLeaseKeys, request.keyspace, wanted);
   const parts = [response.encode({ lease: lease.id, ttlMs: lease.ttlMs, remainingMs: lease.remainingMs })];
-  if (!request.keys) return parts;
+  if (!request.keys) return Buffer.concat(parts);
   const isPaged = request.limit > 0;
   let left = isPaged ? request.limit : Number.POSITIVE_INFINITY;
   let bytes = 0;
@@ -95,5 +47,5 @@ async function leaseParts(kv: KvService, request: GetLeaseRequest): Promise<Uint
       throw refused('limit', problem, `up to ${LEASE_KEYS_BYTES_MAX} bytes of keys`, 'REQUEST_TOO_LARGE');
     }
   }
-  return parts;
+  return Buffer.concat(parts);
 }

@@ -1,13 +1,11 @@
 /**
  * Converts requests of kvorum.v1 for the service. Fails with INVALID_ARGUMENT naming the field as in the .proto file.
  */
-import { KvorumError } from '@kvorum/protocol';
 import { Consistency } from '@kvorum/protocol/kvorum/v1/read.js';
 import type { PutOptions, ReadOptions, WriteOptions, WriteSession } from '../../service/kv-service.js';
 import { conflict, refused, refusedWith } from '../../service/refused.js';
 
 interface ReadFields {
-  readonly keyspace: string;
   readonly consistency: number;
   readonly maxStalenessMs: number;
   readonly revision: number;
@@ -20,7 +18,6 @@ interface LifetimeFields {
 }
 
 interface WriteFields {
-  readonly keyspace: string;
   readonly ifModRevision: number;
   readonly ifAbsent: boolean;
   readonly session: number;
@@ -32,40 +29,22 @@ const consistencies: Readonly<Record<number, ReadOptions['consistency']>> = {
   [Consistency.SERIALIZABLE]: 'serializable',
   [Consistency.MAX_STALENESS]: 'maxStaleness',
 };
-const unconditional: WriteOptions = {};
-const newest: ReadOptions = {};
 
-/** There is only one keyspace so far, under two names. */
-export function checkKeyspace(keyspace: string, isWrite: boolean): void {
-  if (keyspace === '' || keyspace === 'default') return;
-  throw new KvorumError('KEYSPACE_NOT_FOUND', `unknown keyspace ${JSON.stringify(keyspace.slice(0, 64))}`, {
-    field: 'keyspace',
-    ...(isWrite ? { mayHaveHappened: false } : {}),
-  });
-}
-
-/** @param timeoutMs the remaining time of the call; undefined: the node's limit */
-export function readOptions(request: ReadFields, timeoutMs: number | undefined): ReadOptions {
-  checkKeyspace(request.keyspace, false);
+export function readOptions(request: ReadFields): ReadOptions {
   const { consistency, maxStalenessMs, revision } = request;
   checkStaleness(request);
-  if (consistency === Consistency.LINEARIZABLE && revision === 0 && timeoutMs === undefined) return newest;
   return {
     consistency: consistencies[consistency] ?? 'linearizable',
     maxStalenessMs: maxStalenessMs === 0 ? undefined : maxStalenessMs,
     revision: revision === 0 ? undefined : revision,
-    timeoutMs,
   };
 }
 
-/** @param timeoutMs as for {@link readOptions} */
-export function writeOptions(request: WriteFields, timeoutMs: number | undefined): WriteOptions {
-  checkKeyspace(request.keyspace, true);
+export function writeOptions(request: WriteFields): WriteOptions {
   const { ifModRevision, ifAbsent } = request;
   const session = sessionOf(request);
-  if (ifModRevision === 0 && !ifAbsent && session === undefined && timeoutMs === undefined) return unconditional;
   if (ifModRevision !== 0 && ifAbsent) throw conflict('if_absent', 'if_mod_revision and if_absent');
-  return { ifModRevision: ifModRevision === 0 ? undefined : ifModRevision, ifAbsent, session, timeoutMs };
+  return { ifModRevision: ifModRevision === 0 ? undefined : ifModRevision, ifAbsent, session };
 }
 
 function checkStaleness({ consistency, maxStalenessMs }: ReadFields): void {

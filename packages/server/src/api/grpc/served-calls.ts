@@ -1,191 +1,218 @@
-/** Common parts of every method: history id, deadline, metrics, and public errors as gRPC statuses. */
-import { type Codec, GrpcError, serverStream, type ServerCall, Status, unary } from '@kvorum/grpc';
-import type { Method } from '@kvorum/grpc';
+/** Serves rows of the method table. Adds what all calls share: history id, deadline, errors, metrics and spans. */
 import {
-  grpcStatus,
-  historyIdHeader,
-  type Init,
-  KvorumError,
-  type MessageCodec,
-  type MethodShape,
-  ProtoError,
-} from '@kvorum/protocol';
+  bidi,
+  bytesCodec,
+  type Codec,
+  GrpcError,
+  type Method,
+  type ServerCall,
+  serverStream,
+  Status,
+  unary,
+} from '@kvorum/grpc';
+import { historyIdHeader, type Init, KvorumError, ProtoError } from '@kvorum/protocol';
 import type { Clock, Log } from '../../env/env.js';
-import type { GrpcMethodName, GrpcMetrics } from '../../env/node-metrics.js';
+import { type GrpcMethodMetrics, type GrpcMetrics, grpcMethodMetrics } from '../../env/node-metrics.js';
+import type { Call, Execute } from '../../service/execute.js';
 import { checkHistoryId } from '../../service/history-id.js';
-import type { NodeInfo } from '../../service/kv-service.js';
+import type { Operation } from '../../service/operation.js';
 import { REQUEST_TIMEOUT_MS_MAX } from '../../service/request-checks.js';
+import type { CallSpan, CallTracer } from '../tracing/call-tracer.js';
+import { endSpan, startSpan } from '../tracing/traced-methods.js';
+import type { MethodCall, MethodRow, ServedInfo } from './method-row.js';
 
 export interface ServedCallsDeps {
-  readonly info: Pick<NodeInfo, 'status' | 'historyId'>;
+  readonly execute: Execute;
+  readonly info: ServedInfo;
   readonly clock: Clock;
   readonly log: Log;
   readonly metrics: GrpcMetrics;
+  /** Undefined: no tracing. */
+  readonly tracer?: CallTracer | undefined;
 }
 
-/** Answers one request. The request's byte fields are only valid until the first `await`. */
-export type Answer<Request, Response> = (
-  request: Request,
-  timeoutMs: number | undefined,
-  call: ServerCall,
-) => Response | Promise<Response>;
-
-/** Answers with a stream. Must copy the request fields that it needs before it returns. */
-export type StreamAnswer<Request, Response> = (
-  request: Request,
-  timeoutMs: number | undefined,
-  call: ServerCall,
-) => AsyncIterable<Response>;
-
-interface Encoder<Response> {
-  encode(response: Response): Uint8Array;
-}
-
-/** With these errors, the client should ask the leader next. */
-const leaderCodes: ReadonlySet<string> = new Set(['UNAVAILABLE', 'STOPPED', 'CORRUPT', 'TIMEOUT']);
-
+/** The calls of one port, or of an embedded node's client. */
 export class ServedCalls {
-  readonly #deps: ServedCallsDeps;
+  readonly deps: ServedCallsDeps;
+  readonly caller: Call['caller'];
+  /** What open streams have passed to {@link MethodCall.onClose}. */
+  readonly closers = new Set<() => void>();
+  isStopping = false;
 
-  constructor(deps: ServedCallsDeps) {
-    this.#deps = deps;
+  constructor(deps: ServedCallsDeps, caller: Call['caller']) {
+    this.deps = deps;
+    this.caller = caller;
   }
 
-  unary<Request, Response>(
-    name: GrpcMethodName,
-    shape: { readonly request: MessageCodec<Request>; readonly response: Encoder<Response> },
-    answer: Answer<Request, NoInfer<Response>>,
-  ): Method {
-    return unary(requestCodec(shape.request), responseCodec(shape.response), (request, call) => {
-      const startMs = this.#begin();
-      try {
-        checkHistoryId(this.#deps.info, call.metadata.get(historyIdHeader));
-        const response = answer(request, timeLeft(call.deadlineMs, startMs), call);
-        if (!(response instanceof Promise)) return this.#answered(name, startMs, response);
-        return response.then(
-          (value) => this.#answered(name, startMs, value),
-          (cause: unknown) => {
-            throw this.#failed(name, startMs, cause);
-          },
-        );
-      } catch (cause) {
-        throw this.#failed(name, startMs, cause);
-      }
-    });
-  }
-
-  stream<Request, Response>(
-    name: GrpcMethodName,
-    shape: MethodShape<Request, Response>,
-    answer: StreamAnswer<Request, Init<Response>>,
-  ): Method {
-    return serverStream(requestCodec(shape.request), responseCodec(shape.response), (request, call) => {
-      const startMs = this.#begin();
-      try {
-        checkHistoryId(this.#deps.info, call.metadata.get(historyIdHeader));
-        const messages = answer(request, timeLeft(call.deadlineMs, startMs), call);
-        return this.#streamed(name, startMs, messages);
-      } catch (cause) {
-        throw this.#failed(name, startMs, cause);
-      }
-    });
-  }
-
-  /** Anything but a `KvorumError` is a bug: it is logged, and the client gets INTERNAL. */
-  publicError(cause: unknown): KvorumError {
-    if (cause instanceof KvorumError) return this.#withLeader(cause);
-    const message = cause instanceof Error ? (cause.stack ?? cause.message) : String(cause);
-    this.#deps.log.error('bug in kvorum, please report it: unexpected error in a call', { cause: message });
-    const details = { mayHaveHappened: true };
-    return new KvorumError('INTERNAL', 'unexpected error in this node: see the log of the node', details, cause);
-  }
-
-  async *#streamed<T>(name: GrpcMethodName, startMs: number, messages: AsyncIterable<T>): AsyncGenerator<T> {
-    let isOver = false;
-    try {
-      yield* messages;
-      isOver = true;
-      this.#answered(name, startMs, undefined);
-    } catch (cause) {
-      isOver = true;
-      throw this.#failed(name, startMs, cause);
-    } finally {
-      if (!isOver) this.#count(name, startMs, Status.CANCELLED);
+  /** A row's method, for a gRPC server. */
+  serve(row: MethodRow): Method {
+    const counts = grpcMethodMetrics(this.deps.metrics, row.name);
+    const begin = (server: ServerCall): ServedCall => new ServedCall(this, row, counts, server);
+    const [request, response] = codecsOf(row, this.deps.info);
+    switch (row.kind) {
+      case 'unary':
+        return unary(request, response, (message, server) => begin(server).answer(row.answer, message));
+      case 'serverStream':
+        return serverStream(request, response, (message, server) => begin(server).stream(row.answer, message));
+      case 'bidi':
+        return bidi(request, response, (messages, server) => {
+          const call = begin(server);
+          call.onClose(() => void messages[Symbol.asyncIterator]().return?.());
+          return call.stream(row.answer, messages);
+        });
     }
   }
 
-  #begin(): number {
-    this.#deps.metrics.openCalls += 1;
-    return this.#deps.clock.nowMs();
+  /** Ends the streams that would not end by themselves, also those that open later. */
+  stop(): void {
+    this.isStopping = true;
+    for (const close of this.closers) close();
+  }
+}
+
+/** See {@link MethodCall.publicError}. */
+export function publicError(cause: unknown, log: Log): KvorumError {
+  if (cause instanceof KvorumError) return cause;
+  const message = cause instanceof Error ? (cause.stack ?? cause.message) : String(cause);
+  log.error('bug in kvorum, please report it: unexpected error in a call', { cause: message });
+  const details = { mayHaveHappened: true };
+  return new KvorumError('INTERNAL', 'unexpected error in this node: see the log of the node', details, cause);
+}
+
+/** One call, from its start until it is counted. */
+class ServedCall implements MethodCall {
+  readonly server: ServerCall;
+  readonly #calls: ServedCalls;
+  readonly #row: MethodRow;
+  readonly #counts: GrpcMethodMetrics;
+  readonly #span: CallSpan | undefined;
+  readonly #startMs: number;
+  #closers: (() => void)[] | undefined;
+
+  constructor(calls: ServedCalls, row: MethodRow, counts: GrpcMethodMetrics, server: ServerCall) {
+    const { clock, metrics, tracer } = calls.deps;
+    this.server = server;
+    this.#calls = calls;
+    this.#row = row;
+    this.#counts = counts;
+    this.#span = tracer && startSpan(tracer, server);
+    this.#startMs = clock.nowMs();
+    metrics.openCalls += 1;
   }
 
-  #answered<T>(name: GrpcMethodName, startMs: number, response: T): T {
-    this.#count(name, startMs, Status.OK);
+  get info(): ServedInfo {
+    return this.#calls.deps.info;
+  }
+
+  execute<Request, Result>(operation: Operation<Request, Result>, keyspace: string, request: Request): Promise<Result> {
+    const { deps, caller } = this.#calls;
+    const call = { keyspace, caller, timeoutMs: timeLeft(this.server.deadlineMs, this.#startMs) };
+    if (this.#span === undefined) return deps.execute(operation, request, call);
+    return this.#span.run(() => deps.execute(operation, request, call));
+  }
+
+  publicError(cause: unknown): KvorumError {
+    return publicError(cause, this.#calls.deps.log);
+  }
+
+  onClose(close: () => void): void {
+    this.#closers = [...(this.#closers ?? []), close];
+    this.#calls.closers.add(close);
+    this.server.signal.addEventListener('abort', close);
+    if (this.server.signal.aborted || this.#calls.isStopping) close();
+  }
+
+  answer(answer: (request: unknown, call: MethodCall) => unknown, request: unknown): unknown {
+    try {
+      checkHistoryId(this.info, this.server.metadata.get(historyIdHeader));
+      const response = answer(request, this);
+      if (!(response instanceof Promise)) return this.#answered(response);
+      return response.then(
+        (value) => this.#answered(value),
+        (cause: unknown) => {
+          throw this.#failed(cause);
+        },
+      );
+    } catch (cause) {
+      throw this.#failed(cause);
+    }
+  }
+
+  async *stream<Input>(
+    answer: (input: Input, call: MethodCall) => AsyncIterable<unknown>,
+    input: Input,
+  ): AsyncGenerator<unknown> {
+    const { server } = this;
+    // Remains if the stream is abandoned while it waits for room.
+    let code: number = Status.CANCELLED;
+    let failure: GrpcError | undefined;
+    try {
+      checkHistoryId(this.info, server.metadata.get(historyIdHeader));
+      yield* answer(input, this);
+      if (this.#closers !== undefined && this.#calls.isStopping)
+        throw new KvorumError('STOPPED', 'the node is stopping; continue on another node');
+      code = Status.OK;
+    } catch (cause) {
+      // A stream of requests fails with the reason why its call is over.
+      failure = cause instanceof GrpcError && cause === server.signal.reason ? cause : this.#statusOf(cause);
+      code = failure.code;
+      throw failure;
+    } finally {
+      this.#end(code, server.isOver ? server.signal.reason : failure);
+      for (const close of this.#closers ?? []) {
+        server.signal.removeEventListener('abort', close);
+        this.#calls.closers.delete(close);
+        close();
+      }
+    }
+  }
+
+  #answered(response: unknown): unknown {
+    this.#end(Status.OK, this.server.isOver ? this.server.signal.reason : undefined);
     return response;
   }
 
-  #failed(name: GrpcMethodName, startMs: number, cause: unknown): GrpcError {
-    const status = grpcStatus(this.publicError(cause));
-    this.#count(name, startMs, status.code);
-    return new GrpcError(status.code, status.message, { details: status.details, cause });
+  #failed(cause: unknown): GrpcError {
+    const failure = this.#statusOf(cause);
+    this.#end(failure.code, failure);
+    return failure;
   }
 
-  #count(name: GrpcMethodName, startMs: number, code: number): void {
-    const { clock, metrics } = this.#deps;
+  #statusOf(cause: unknown): GrpcError {
+    return this.#row.mapError(this.publicError(cause), this.info);
+  }
+
+  /** @param failure what the client got instead of a complete answer */
+  #end(code: number, failure: unknown): void {
+    const { clock, metrics } = this.#calls.deps;
+    const { answers, latencyMs } = this.#counts;
     metrics.openCalls -= 1;
-    const { answers, latencyMs } = metrics.methods[name];
     answers[code] = (answers[code] ?? 0) + 1;
-    latencyMs.observe(clock.nowMs() - startMs);
-  }
-
-  /** Names fields as in the .proto files, and adds the leader if another node may be able to help. */
-  #withLeader(error: KvorumError): KvorumError {
-    const { field } = error.details;
-    const named = field === undefined ? undefined : protoField(field);
-    const leader = leaderCodes.has(error.code) ? leaderAddress(this.#deps.info) : undefined;
-    if (named === field && leader === undefined) return error;
-    const message = field === undefined ? error.message : error.message.replaceAll(field, named ?? field);
-    return new KvorumError(error.code, message, { ...error.details, field: named, leader }, error.cause);
+    latencyMs.observe(clock.nowMs() - this.#startMs);
+    if (this.#span !== undefined) endSpan(this.#span, failure);
   }
 }
 
-function leaderAddress(info: Pick<NodeInfo, 'status'>): string | undefined {
-  return info.status().members.find(({ isLeader }) => isLeader)?.clientAddress;
-}
-
-/** `session.firstUnacknowledged` of the service is `first_unacknowledged` in a message. */
-function protoField(field: string): string {
-  if (field === 'session.id') return 'session';
-  return field.replace(/^.*\./, '').replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`);
-}
-
-function requestCodec<Request>(codec: MessageCodec<Request>): Codec<Request> {
-  return {
-    encode: () => {
-      throw new Error('the server tried to encode a request');
-    },
-    decode: (bytes) => {
-      try {
-        return codec.decode(bytes);
-      } catch (cause) {
-        if (!(cause instanceof ProtoError)) throw cause;
-        const error = new KvorumError('INVALID_ARGUMENT', `malformed request: ${cause.message}`, {
-          mayHaveHappened: false,
-        });
-        const { code, message, details } = grpcStatus(error);
-        throw new GrpcError(code, message, { details, cause });
-      }
-    },
+/** The codecs of requests and responses. */
+function codecsOf(
+  { kind, request, response, mapError }: MethodRow,
+  info: ServedInfo,
+): [Codec<unknown>, Codec<unknown>] {
+  const decode = (bytes: Uint8Array, isOwned?: boolean): unknown => {
+    try {
+      // Streams use their requests later, when the connection has reused the bytes.
+      return request.decode(kind === 'unary' ? bytes : bytesCodec.decode(bytes, isOwned));
+    } catch (cause) {
+      if (!(cause instanceof ProtoError)) throw cause;
+      const message = `malformed request: ${cause.message}`;
+      throw mapError(new KvorumError('INVALID_ARGUMENT', message, { mayHaveHappened: false }, cause), info);
+    }
   };
-}
-
-function responseCodec<Response>(codec: Encoder<Response>): Codec<Response> {
-  return {
-    encode: (response) => codec.encode(response),
-    decode: () => {
-      throw new Error('the server tried to decode a response');
-    },
-  };
+  const encode = (reply: Init<unknown>): Uint8Array => (reply instanceof Uint8Array ? reply : response.encode(reply));
+  return [
+    { ...request, decode },
+    { ...response, encode },
+  ];
 }
 
 /** The time left until a deadline, limited to the maximum of a request. */

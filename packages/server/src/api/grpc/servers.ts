@@ -1,17 +1,16 @@
 /** GetServers: the nodes as this one knows them, from its status. */
-import { type Init, KvorumError } from '@kvorum/protocol';
+import type { Init } from '@kvorum/protocol';
 import { type GetServersResponse, type Server, ServerRole } from '@kvorum/protocol/kvorum/v1/servers.js';
-import type { MemberStatus, NodeInfo, ShardStatus } from '../../service/kv-service.js';
+import { DEFAULT_KEYSPACE } from '../../service/execute.js';
+import type { MemberStatus, ShardStatus } from '../../service/kv-service.js';
+import { operations } from '../../service/operations.js';
+import type { MethodCall } from './method-row.js';
 
-/**
- * The response of GetServers for the keyspace `default`. Fails on a node without a cluster, because another one may
- * know more.
- */
-export function getServers(info: Pick<NodeInfo, 'status'>): Init<GetServersResponse> {
-  const status = info.status();
-  if (status.clusterId === '')
-    throw new KvorumError('UNAVAILABLE', status.warnings.join('; '), { mayHaveHappened: false });
-  const shard = status.shards.find(({ keyspace }) => keyspace === 'default');
+/** Fails on a node without a cluster, because another one may know more. */
+export async function getServers(keyspace: string, call: MethodCall): Promise<Init<GetServersResponse>> {
+  await call.execute(operations.findKeyspace, keyspace, {});
+  const status = call.info.status();
+  const shard = status.shards.find((each) => each.keyspace === DEFAULT_KEYSPACE);
   return {
     servers: status.members.map((member) => serverOf(member, shard)),
     clusterId: BigInt(`0x${status.clusterId}`),

@@ -1,59 +1,29 @@
 /**
- * Transactions and counters of kvorum.v1. Byte fields of a request are only valid until the first `await`, so
+ * Transactions of kvorum.v1. Byte fields of a request are only valid until the first `await`, so
  * fields that are needed later are copied.
  */
-import type { Method } from '@kvorum/grpc';
 import type { Compare } from '@kvorum/core/kv/transaction.js';
 import { type Init, txnOperationsMax } from '@kvorum/protocol';
-import { kvMethods } from '@kvorum/protocol/kvorum/v1/kv.js';
 import type {
   Txn as TxnMessage,
   TxnCompare,
   TxnOperation as TxnOperationMessage,
+  TxnRequest,
   TxnResponse,
   TxnResult as TxnResultMessage,
 } from '@kvorum/protocol/kvorum/v1/txn.js';
-import type { IncrementRequest } from '@kvorum/protocol/kvorum/v1/write.js';
-import type {
-  IncrementResult,
-  KvService,
-  Txn,
-  TxnBranchResult,
-  TxnOperation,
-  TxnOperationResult,
-} from '../../service/kv-service.js';
+import type { Txn, TxnBranchResult, TxnOperation, TxnOperationResult } from '../../service/kv-service.js';
+import { operations } from '../../service/operations.js';
 import { refused } from '../../service/refused.js';
 import { txnRefused } from '../../service/request-checks.js';
 import { openBound, type TxnRange, withPrefix } from '../txn-range.js';
-import { checkKeyspace, lifetimeOf, sessionOf } from './requests.js';
-import type { ServedCalls } from './served-calls.js';
+import type { MethodCall } from './method-row.js';
+import { lifetimeOf, sessionOf } from './requests.js';
 
-/** Methods by path. */
-export function txnMethods(kv: KvService, calls: ServedCalls): [string, Method][] {
-  const { increment, txn } = kvMethods;
-  return [
-    [increment.path, calls.unary('Increment', increment, (request, timeoutMs) => incrementKey(kv, request, timeoutMs))],
-    [
-      txn.path,
-      calls.unary('Txn', txn, async (request, timeoutMs) => {
-        checkKeyspace(request.keyspace, true);
-        const result = await kv.txn(txnOf(request.txn), { session: sessionOf(request), timeoutMs });
-        return txnResponse(result, result.revision, result.isCompacted);
-      }),
-    ],
-  ];
-}
-
-export function incrementKey(
-  kv: Pick<KvService, 'increment'>,
-  request: IncrementRequest,
-  timeoutMs: number | undefined,
-): Promise<IncrementResult> {
-  checkKeyspace(request.keyspace, true);
-  const { key, by, ttlMs, min, max } = request;
-  const session = sessionOf(request);
-  const ownMs = ttlMs === 0 ? undefined : ttlMs;
-  return kv.increment(key, { by: by === 0 ? 1 : by, min, max, ttlMs: ownMs, session, timeoutMs });
+export async function runTxn(request: TxnRequest, call: MethodCall): Promise<Init<TxnResponse>> {
+  const converted = { txn: txnOf(request.txn), options: { session: sessionOf(request) } };
+  const result = await call.execute(operations.txn, request.keyspace, converted);
+  return txnResponse(result, result.revision, result.isCompacted);
 }
 
 function txnOf(message: TxnMessage | undefined): Txn {

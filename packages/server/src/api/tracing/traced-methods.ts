@@ -1,5 +1,5 @@
-/** Adds a span to each call of a gRPC service. */
-import { GrpcError, type Messages, type Method, type ServerCall, type ServiceTable, Status } from '@kvorum/grpc';
+/** The span of a gRPC call. */
+import { GrpcError, type ServerCall, Status } from '@kvorum/grpc';
 import { SpanStatusCode } from '@opentelemetry/api';
 import { grpcStatusNames } from '../../env/node-metrics.js';
 import type { CallSpan, CallTracer, Origin } from './call-tracer.js';
@@ -17,31 +17,8 @@ const serverErrors: ReadonlySet<number> = new Set([
 
 const nowhere: Origin = { traceparent: undefined, tracestate: undefined };
 
-/** The same methods, each call with a span. */
-export function tracedTable(tracer: CallTracer, table: ServiceTable): ServiceTable {
-  return new Map([...table].map(([path, method]) => [path, traced(tracer, method)]));
-}
-
-function traced(tracer: CallTracer, method: Method): Method {
-  switch (method.kind) {
-    case 'unary':
-      return {
-        ...method,
-        handle: (request: unknown, call: ServerCall) => answered(tracer, call, () => method.handle(request, call)),
-      };
-    case 'serverStream':
-      return {
-        ...method,
-        handle: (request: unknown, call: ServerCall) => streamed(tracer, call, () => method.handle(request, call)),
-      };
-    case 'clientStream':
-    case 'bidi':
-      // The key-value services have no such methods.
-      return method;
-  }
-}
-
-function startSpan(tracer: CallTracer, call: ServerCall): CallSpan {
+/** Named by the path of the method. */
+export function startSpan(tracer: CallTracer, call: ServerCall): CallSpan {
   const method = call.path.slice(1);
   return tracer.startCall(method, readableOrigin(call), {
     'rpc.system.name': 'grpc',
@@ -82,54 +59,8 @@ function readableOrigin(call: ServerCall): Origin {
   }
 }
 
-function answered<T>(tracer: CallTracer, call: ServerCall, answer: () => T | Promise<T>): T | Promise<T> {
-  const span = startSpan(tracer, call);
-  try {
-    const response = span.run(answer);
-    if (!(response instanceof Promise)) {
-      end(span, undefined);
-      return response;
-    }
-    return response.then(
-      (value) => {
-        end(span, call.isOver ? call.signal.reason : undefined);
-        return value;
-      },
-      (error: unknown) => {
-        end(span, error);
-        throw error;
-      },
-    );
-  } catch (error) {
-    end(span, error);
-    throw error;
-  }
-}
-
-function streamed<T>(tracer: CallTracer, call: ServerCall, stream: () => Messages<T>): Messages<T> {
-  const span = startSpan(tracer, call);
-  try {
-    return until(span.run(stream), call, (error) => end(span, error));
-  } catch (error) {
-    end(span, error);
-    throw error;
-  }
-}
-
-/** Reports how a stream ended: normally, by a failure, or because the client stopped reading. */
-async function* until<T>(messages: Messages<T>, call: ServerCall, onEnd: (error: unknown) => void): AsyncGenerator<T> {
-  let failure: unknown;
-  try {
-    yield* messages;
-  } catch (error) {
-    failure = error;
-    throw error;
-  } finally {
-    onEnd(call.isOver ? call.signal.reason : failure);
-  }
-}
-
-function end({ span }: CallSpan, error: unknown): void {
+/** @param error undefined if the call succeeded */
+export function endSpan({ span }: CallSpan, error: unknown): void {
   const code = error === undefined ? Status.OK : error instanceof GrpcError ? error.code : Status.UNKNOWN;
   const name = grpcStatusNames[code] ?? 'UNKNOWN';
   span.setAttribute('rpc.response.status_code', name);

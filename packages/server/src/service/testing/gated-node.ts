@@ -2,18 +2,19 @@
  * A real node in memory, for tests of the interfaces above it. Its operations first pass `gate`, where a test can
  * observe them, delay them or make them fail, and it counts the streams that an interface has not released.
  */
-import type { KvorumNode } from '../../node/kvorum-node.js';
+import { executeOf, type KvorumNode } from '../../node/kvorum-node.js';
 import { startNode } from '../../node/start.js';
-import type { Backup, KeyValue, KvService, Listing, Watch } from '../kv-service.js';
+import type { Execute } from '../execute.js';
+import { createKv } from '../kv-facade.js';
+import type { Backup, KeyValue, KvService, Listing, Watch, WatchOptions } from '../kv-service.js';
+import type { Operation } from '../operation.js';
+import { operations } from '../operations.js';
 
 /**
- * Called before each operation, each `page` of a list and each `chunk` of a backup. It can throw, or return a promise
+ * Called before each operation with its name, each `page` of a list and each `chunk` of a backup. It can throw, or return a promise
  * to wait for.
  */
-export type Gate = (
-  step: keyof KvService | 'page' | 'chunk',
-  options: { readonly timeoutMs?: number | undefined },
-) => Promise<void> | undefined;
+export type Gate = (step: string, options: { readonly timeoutMs?: number | undefined }) => Promise<void> | undefined;
 
 /** A node that is ready; its first write has revision 2. It listens on no client port. */
 export async function startGatedNode(): Promise<GatedNode> {
@@ -29,48 +30,36 @@ export class GatedNode {
   /** Replaces the content of backups. */
   backupChunks: readonly Uint8Array[] | undefined;
   /** Replaces the node's watches. */
-  watch: KvService['watch'] | undefined;
+  watch: ((options: WatchOptions) => Promise<Watch>) | undefined;
   openListings = 0;
   openBackups = 0;
   openWatches = 0;
   /** The node's own service, which passes no gate: for a test's own reads and writes. */
   readonly kv: KvService;
-  /** The service for the interface under test. */
+  /** For the interface under test. */
+  readonly execute: Execute;
   readonly gated: KvService;
   readonly #node: KvorumNode;
 
   constructor(node: KvorumNode) {
-    const { kv } = node;
+    const execute = executeOf(node);
     this.#node = node;
-    this.kv = kv;
-    const after = async <T>(step: keyof KvService, options: Parameters<Gate>[1] | undefined, run: () => Promise<T>) => {
-      await this.gate(step, options ?? {});
-      return run();
+    this.kv = node.kv;
+    const replaced = new Map<unknown, unknown>();
+    const replace = <Request, Result>(
+      row: Operation<Request, Result>,
+      run: (own: () => Promise<Result>, request: Request) => Promise<Result>,
+    ): unknown => replaced.set(row, run);
+    replace(operations.list, async (own) => this.#listing(await own()));
+    replace(operations.backup, async (own) => this.#backup(await own()));
+    replace(operations.watch, async (own, options) => this.#watch(await (this.watch?.(options) ?? own())));
+    this.execute = async (operation, request, call) => {
+      await this.gate(operation.name, call);
+      const own = () => execute(operation, request, call);
+      const run = replaced.get(operation);
+      return typeof run === 'function' ? run(own, request) : own();
     };
-    this.gated = {
-      get: (key, options) => after('get', options, () => kv.get(key, options)),
-      put: (key, value, options) => after('put', options, () => kv.put(key, value, options)),
-      delete: (key, options) => after('delete', options, () => kv.delete(key, options)),
-      increment: (key, options) => after('increment', options, () => kv.increment(key, options)),
-      txn: (txn, options) => after('txn', options, () => kv.txn(txn, options)),
-      grantLease: (ttlMs, id, options) => after('grantLease', options, () => kv.grantLease(ttlMs, id, options)),
-      keepLease: (id, options) => after('keepLease', options, () => kv.keepLease(id, options)),
-      revokeLease: (id, options) => after('revokeLease', options, () => kv.revokeLease(id, options)),
-      getLease: (id, wantsKeys) => after('getLease', {}, () => kv.getLease(id, wantsKeys)),
-      leases: () => after('leases', {}, () => kv.leases()),
-      listLeases: (options) => after('listLeases', {}, () => kv.listLeases(options)),
-      listLeaseKeys: (id, start) => after('listLeaseKeys', {}, () => kv.listLeaseKeys(id, start)),
-      batch: (writes, options) => after('batch', options, () => kv.batch(writes, options)),
-      openSession: (options) => after('openSession', options, () => kv.openSession(options)),
-      keepSession: (id, options) => after('keepSession', options, () => kv.keepSession(id, options)),
-      closeSession: (id, options) => after('closeSession', options, () => kv.closeSession(id, options)),
-      count: (options) => after('count', options, () => kv.count(options)),
-      compact: (revision) => after('compact', {}, () => kv.compact(revision)),
-      list: (options) => after('list', options, async () => this.#listing(await kv.list(options))),
-      backup: (options) => after('backup', options, async () => this.#backup(await kv.backup(options))),
-      watch: (options) =>
-        after('watch', options, async () => this.#watch(await (this.watch?.(options) ?? kv.watch(options)))),
-    };
+    this.gated = createKv(this.execute);
   }
 
   /** The newest revision, after all acknowledged writes. */

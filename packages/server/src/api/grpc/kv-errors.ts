@@ -1,0 +1,30 @@
+/** How kvorum.v1.KV and api.KV report errors. */
+import { GrpcError } from '@kvorum/grpc';
+import { grpcStatus, KvorumError } from '@kvorum/protocol';
+import type { ServedInfo } from './method-row.js';
+
+/** With these errors, the client should ask the leader next. */
+const leaderCodes: ReadonlySet<string> = new Set(['UNAVAILABLE', 'STOPPED', 'CORRUPT', 'TIMEOUT']);
+
+/** The status of a failed call, with the error in its details. */
+export function kvStatus(error: KvorumError, info: ServedInfo): GrpcError {
+  const { code, message, details } = grpcStatus(kvError(error, info));
+  return new GrpcError(code, message, { details, cause: error });
+}
+
+/** Names fields as in the .proto files, and adds the leader if another node may be able to help. */
+export function kvError(error: KvorumError, info: ServedInfo): KvorumError {
+  const { field } = error.details;
+  const named = field === undefined ? undefined : protoField(field);
+  const members = leaderCodes.has(error.code) ? info.status().members : undefined;
+  const leader = members?.find(({ isLeader }) => isLeader)?.clientAddress;
+  if (named === field && leader === undefined) return error;
+  const message = field === undefined ? error.message : error.message.replaceAll(field, named ?? field);
+  return new KvorumError(error.code, message, { ...error.details, field: named, leader }, error.cause);
+}
+
+/** `session.firstUnacknowledged` of the service is `first_unacknowledged` in a message. */
+function protoField(field: string): string {
+  if (field === 'session.id') return 'session';
+  return field.replace(/^.*\./, '').replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`);
+}

@@ -1,0 +1,74 @@
+/** What the table of gRPC methods says about each method, and what a method gets from its call. */
+import type { GrpcError, ServerCall } from '@kvorum/grpc';
+import type { Init, KvorumError, MethodShape } from '@kvorum/protocol';
+import type { Access } from '../../service/access.js';
+import type { NodeInfo } from '../../service/kv-service.js';
+import type { Operation } from '../../service/operation.js';
+
+export type ServedInfo = Pick<NodeInfo, 'status' | 'historyId'>;
+
+/** A running call, for the method that answers it. */
+export interface MethodCall {
+  readonly info: ServedInfo;
+  readonly server: ServerCall;
+  /** Runs an operation for this caller, within the deadline of the call. */
+  execute<Request, Result>(operation: Operation<Request, Result>, keyspace: string, request: Request): Promise<Result>;
+  /** Anything but a `KvorumError` is a bug: it is logged, and becomes INTERNAL. */
+  publicError(cause: unknown): KvorumError;
+  /**
+   * For a stream that does not end by itself. `close` must make it end, and runs at least once: when the call is over,
+   * or when the node stops. In that case the client gets STOPPED, and continues on another node.
+   */
+  onClose(close: () => void): void;
+}
+
+/** How a service reports an error to its clients. */
+export type ErrorMapping = (error: KvorumError, info: ServedInfo) => GrpcError;
+
+/** A message, or its encoded bytes. */
+type Reply<Response> = Init<Response> | Uint8Array;
+
+/** A method's function, by its kind. Streams are read only as fast as the other end takes their messages. */
+interface Answers<Request, Response> {
+  /** The request's byte fields are only valid until the first `await`. */
+  unary: (request: Request, call: MethodCall) => Reply<Response> | Promise<Reply<Response>>;
+  serverStream: (request: Request, call: MethodCall) => AsyncIterable<Reply<Response>>;
+  /** `requests` ends when the client has sent everything, or the node stops. */
+  bidi: (requests: AsyncIterable<Request>, call: MethodCall) => AsyncIterable<Reply<Response>>;
+}
+type Kind = keyof Answers<unknown, unknown>;
+
+/** A row for each generated method of a service. */
+type ServiceRows<Methods> = {
+  readonly [Name in keyof Methods]: Methods[Name] extends MethodShape<infer Request, infer Response> & {
+    readonly kind: infer Own extends Kind;
+  }
+    ? { readonly access: Access; readonly answer: Answers<Request, Response>[Own] }
+    : never;
+};
+
+/** A row together with its generated method, and the error mapping of its service. */
+export type MethodRow = {
+  [Own in Kind]: MethodShape<unknown, unknown> & {
+    readonly kind: Own;
+    readonly service: string;
+    /** The name in metrics. Methods of the same name are counted together. */
+    readonly name: string;
+    readonly access: Access;
+    readonly answer: Answers<unknown, unknown>[Own];
+    readonly mapError: ErrorMapping;
+  };
+}[Kind];
+
+/** The rows of one service, in the order of `rows`. */
+export function serviceRows<Methods extends Record<keyof Methods, MethodShape<unknown, unknown>>>(
+  methods: Methods,
+  mapError: ErrorMapping,
+  rows: NoInfer<ServiceRows<Methods>>,
+): MethodRow[] {
+  return (Object.keys(rows) as (keyof Methods)[]).map((key) => {
+    const [, service, name] = methods[key].path.split('/');
+    // The type of `rows` has matched each function with the kind and the messages of its method.
+    return { ...methods[key], ...rows[key], service, name, mapError } as MethodRow;
+  });
+}
