@@ -1,6 +1,9 @@
 // No import cycles between files. `import type` statements don't count: they are removed by the compiler, and between
-// folders the import levels forbid them anyway.
+// folders the import levels forbid them anyway. They do count where a node is wired, because there such a cycle means
+// that a part takes the whole node instead of what it needs.
 import { importsOf, isCode, sourceOf } from '../lib/source.mjs';
+
+const WIRING = 'packages/server/src/node/';
 
 export const title = 'import cycles';
 
@@ -10,7 +13,7 @@ export function check(files) {
   const graph = new Map();
   for (const file of files.filter((each) => isCode(each.path))) {
     const targets = importsOf(file)
-      .filter(({ specifier, typeOnly }) => !typeOnly && specifier.startsWith('.'))
+      .filter(({ specifier, typeOnly }) => specifier.startsWith('.') && (!typeOnly || file.path.startsWith(WIRING)))
       .map(({ specifier, line }) => ({ line, target: sourceOf(file.path, specifier, (path) => paths.has(path)) }));
     graph.set(file.path, targets);
   }

@@ -76,6 +76,11 @@ test('import cycles', () => {
   ]);
   const typed = { 'packages/core/src/a.ts': a, 'packages/core/src/b.ts': "import type { a } from './a.js';" };
   assert.deepEqual(found(importCycles, typed), []);
+  const wiring = {
+    'packages/server/src/node/a.ts': a,
+    'packages/server/src/node/b.ts': "import type { a } from './a.js';",
+  };
+  assert.match(found(importCycles, wiring).join(), /^packages\/server\/src\/node\/b.ts:1 cycle: /);
 });
 
 test('file size', () => {

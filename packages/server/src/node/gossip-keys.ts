@@ -6,7 +6,6 @@ import { GossipKeyChanges, RING_ANSWER_MS } from '../membership/gossip-keys/goss
 import type { GossipKeyService } from '../membership/gossip-keys/gossip-key-service.js';
 import type { GossipKeys } from '../membership/gossip-keys/gossip-keys.js';
 import { RING_ASK_MS, RingExchange } from '../membership/gossip-keys/ring-exchange.js';
-import type { RingView } from '../membership/gossip-keys/shared-ring.js';
 import type { Env } from '../env/env.js';
 import type { Address } from '../env/network.js';
 
@@ -54,11 +53,6 @@ export class NodeGossipKeys {
   /** Idempotent. */
   close(): void {
     this.#exchange?.close();
-  }
-
-  /** For health reports; undefined if gossip is not encrypted. */
-  get ring(): RingView | undefined {
-    return this.#keys?.view;
   }
 
   /** Problems, each as a sentence with what to do. */

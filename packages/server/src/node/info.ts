@@ -1,156 +1,217 @@
-/** What a running node reports: its status, whether it is ready, its metrics. Changes nothing. */
+/** What a running node reports: its status, whether it is ready, its health, its metrics. */
+import { resolve } from 'node:path';
 import { KvorumError } from '@kvorum/protocol';
+import type { NodeFigures } from '../membership/calls/call-table.js';
+import { RecentSyncs } from '../cluster/health/recent-syncs.js';
 import type { Timer } from '../env/env.js';
 import type { TransportMetrics } from '../env/node-metrics.js';
 import { waitUntil } from '../env/wait-until.js';
+import { MetricsRegistry } from '../ops/metrics.js';
+import type { MemberStatus, NodeInfo, NodeStatus } from '../service/kv-service.js';
 import { withoutAdvice } from '../service/public-errors.js';
+import type { Replica } from '../shard/replica.js';
+import type { PeerTransport } from '../transport/peer-transport.js';
+import { historySource } from './chart-source.js';
 import type { NodeFailedError } from './errors.js';
+import type { Keyspace, Keyspaces } from './keyspace.js';
+import type { NodeMembership } from './membership.js';
 import { nearlyFullWarnings } from './nearly-full.js';
+import type { NodeParts } from './node-parts.js';
 import {
   awayWarning,
-  corruptionWarnings,
-  DEFAULT_SHARD,
+  corruptionWarning,
   formingWarning,
-  memberStatus,
+  noSpaceWarning,
   shardStatus,
   statusWarnings,
+  SYSTEM_KEYSPACE,
+  SYSTEM_SHARD,
 } from './status.js';
-import { MetricsRegistry } from '../ops/metrics.js';
-import type { RunningNode } from './running-node.js';
-import type { Replica } from '../shard/replica.js';
-import type { MemberStatus, NodeInfo, NodeStatus } from '../service/kv-service.js';
-import type { PeerTransport } from '../transport/peer-transport.js';
 import { version } from './version.js';
+
+/** Every part has something to report. */
+export interface NodeInfoDeps extends NodeParts {
+  readonly membership: NodeMembership;
+  readonly keyspaces: Keyspaces;
+  /** The keyspace that leader, members and readiness refer to. */
+  readonly defaultKeyspace: Keyspace;
+}
 
 /** Nodes that start together connect within this time, in milliseconds. */
 const FIRST_MISSING_LOG_MS = 3_000;
 const MISSING_LOG_MS = 30_000;
 
+/** Use it when the shards are open. */
 export class RunningNodeInfo implements NodeInfo {
-  readonly #node: RunningNode;
+  readonly #deps: NodeInfoDeps;
   readonly #metricsRegistry: MetricsRegistry;
+  readonly #syncs: RecentSyncs;
   readonly #startedMs: number;
+  #missingNodesTimer: Timer | undefined;
 
-  constructor(node: RunningNode) {
-    this.#node = node;
-    this.#startedMs = node.env.clock.nowMs();
-    const { metrics: counts, probe } = node;
-    this.#metricsRegistry = new MetricsRegistry({ counts, status: () => this.status(), probe });
+  constructor(deps: NodeInfoDeps) {
+    const { env, metrics, probe } = deps;
+    this.#deps = deps;
+    this.#startedMs = env.clock.nowMs();
+    this.#metricsRegistry = new MetricsRegistry({ counts: metrics, status: () => this.status(), probe });
+    this.#syncs = new RecentSyncs(env.clock, metrics.wal.syncMs);
+  }
+
+  /** Begins to take samples for health reports and charts. */
+  start(): void {
+    const { defaultKeyspace, history } = this.#deps;
+    this.#syncs.start();
+    history.start(() => historySource(this.#deps, shardStatus(defaultKeyspace.replica, defaultKeyspace.name)));
+  }
+
+  /** Idempotent. */
+  close(): void {
+    this.#missingNodesTimer?.cancel();
+    this.#syncs.close();
+    this.#deps.history.close();
   }
 
   status(): NodeStatus {
-    const { clientAddress, data, env, host, lifecycle, membership, options, peerAddress, security, transport } =
-      this.#node;
-    const shards = [...host.all].map(shardStatus);
-    const corrupt = corruptionWarnings(host.all);
-    const refusal = membership.readyRefusal();
-    const { leader, isMember = false, raw } = host.shard(DEFAULT_SHARD) ?? {};
-    const members = memberStatus({
-      nodeId: data.nodeId,
-      zone: options.zone ?? '',
-      nodes: membership.nodes(),
-      leader,
-      ownClientAddress: this.#node.advertisedClientAddress || undefined,
-      isConnected: (nodeId) => transport?.isConnected(nodeId) ?? false,
-      introductionOf: (nodeId) => transport?.introductionOf(nodeId),
-      obstacleTo: (nodeId) => transport?.obstacleTo(nodeId),
-      confState: raw?.confState(),
-    });
+    const { data, env, host, lifecycle, options, ports } = this.#deps;
+    const members = this.#members();
     return {
       nodeId: data.nodeId,
       clusterId: data.clusterId,
       version,
       state: lifecycle.state,
-      isReady:
-        lifecycle.state === 'running' &&
-        leader !== undefined &&
-        isMember &&
-        corrupt.length === 0 &&
-        refusal === undefined,
-      warnings: [
-        ...corrupt,
-        ...(refusal === undefined ? [] : [refusal.message]),
-        ...statusWarnings(lifecycle.state, members, leader),
-        ...membership.cluster.spaceWarnings(),
-        ...security.warnings(),
-        ...this.nearlyFullWarnings(),
-      ],
-      shards,
+      isReady: this.#isReady(),
+      warnings: this.#warnings('status', members),
+      shards: [...host.all].map((replica) => shardStatus(replica, this.#keyspaceOf(replica))),
       members,
-      clientAddress,
-      peerAddress,
+      clientAddress: ports.clientAddress,
+      peerAddress: ports.peerAddress,
       storage: options.storage,
       uptimeMs: Math.round(env.clock.nowMs() - this.#startedMs),
     };
   }
 
-  /** Sessions and leases are the same on all nodes, so only the leader reports them. */
-  nearlyFullWarnings(): readonly string[] {
-    const { host, kv, metrics, options } = this.#node;
-    const { isLeader, machine } = host.shard(DEFAULT_SHARD) ?? {};
-    const { openConnections: connections, openWatches: httpWatches, openDashboards: dashboards } = metrics.http;
-    const shared = isLeader === true &&
-      machine !== undefined && { sessions: machine.sessionCount, leases: machine.leaseCount };
-    const usage = { ...shared, connections, watches: kv.watchCount, httpWatches, dashboards };
-    return nearlyFullWarnings(usage, options.maxConnections);
+  /** This node's part of the cluster's health. */
+  figures(): NodeFigures {
+    const { data, defaultKeyspace, lifecycle, options, sockets, storage } = this.#deps;
+    const { nodeId, incarnation, clusterId } = data;
+    const { role, leader, appliedIndex, lastIndex } = shardStatus(defaultKeyspace.replica, defaultKeyspace.name);
+    const members = this.#members();
+    const away = members.flatMap(({ nodeId: id, isConnected, obstacle = '' }) =>
+      isConnected ? [] : { nodeId: id, obstacle },
+    );
+    return {
+      ...{ nodeId, incarnation, clusterId, isReady: this.#isReady(), role, leader, appliedIndex, lastIndex },
+      syncs: this.#syncs.figures(),
+      gossipHealthScore: sockets?.gossip?.healthScore,
+      gossipKeys: sockets?.gossip?.keys?.view,
+      awaited: lifecycle.state === 'forming' ? away : undefined,
+      isNoSpace: storage.nodeLog.isNoSpace,
+      dataDir: options.storage === 'disk' ? resolve(options.dataDir) : undefined,
+      warnings: this.#warnings('health', members),
+    };
   }
 
   /** As {@link RunningNodeInfo.checkReady}, but waits until the node is ready. */
-  async ready(timeoutMs = this.#node.options.requestTimeoutMs): Promise<void> {
-    const { env, host, lifecycle, membership } = this.#node;
+  async ready(timeoutMs = this.#deps.options.requestTimeoutMs): Promise<void> {
+    const { defaultKeyspace, env, lifecycle, membership } = this.#deps;
     const { clock } = env;
     const untilMs = clock.nowMs() + timeoutMs;
     // A node that has just joined waits until the leader adds it to the shard, and a new cluster waits for its first
     // voters.
-    const isIn = () => host.shard(DEFAULT_SHARD)?.isMember === true && membership.readyRefusal() === undefined;
+    const isIn = () => defaultKeyspace.replica.isMember && membership.readyRefusal() === undefined;
     await waitUntil(clock, untilMs, () => lifecycle.state !== 'forming' && (lifecycle.state !== 'running' || isIn()));
     await this.checkReady(Math.max(1, untilMs - clock.nowMs()));
   }
 
   async checkReady(timeoutMs: number): Promise<void> {
-    const { host, kv, lifecycle, membership } = this.#node;
+    const { defaultKeyspace, lifecycle, membership } = this.#deps;
     if (lifecycle.state !== 'running' && lifecycle.state !== 'forming') throw stoppedError(lifecycle.failure);
-    const { members } = this.status();
-    if (lifecycle.state === 'forming') throw new KvorumError('UNAVAILABLE', formingWarning(members));
-    const [corrupt] = corruptionWarnings(host.all);
+    if (lifecycle.state === 'forming') throw new KvorumError('UNAVAILABLE', formingWarning(this.#members()));
+    const [corrupt] = this.#corruptionWarnings();
     if (corrupt !== undefined) throw new KvorumError('CORRUPT', corrupt);
     const refusal = membership.readyRefusal();
     if (refusal !== undefined) throw refusal;
-    await kv.checkServing(timeoutMs).catch((error: unknown) => {
-      throw withAway(error, this.status().members);
+    await defaultKeyspace.service.checkServing(timeoutMs).catch((error: unknown) => {
+      throw withAway(error, this.#members());
     });
   }
 
-  /** Logs which nodes a new cluster waits for, until it has started. Cancel the timer when the node stops. */
-  logMissingNodes(): Timer {
-    const { env, lifecycle } = this.#node;
-    const log = (): void => {
+  /** Logs which nodes a new cluster waits for, until it has started. */
+  logMissingNodes(afterMs = FIRST_MISSING_LOG_MS): void {
+    const { env, lifecycle } = this.#deps;
+    this.#missingNodesTimer = env.clock.setTimer(afterMs, () => {
       if (lifecycle.state !== 'forming') return;
-      env.log.warn(formingWarning(this.status().members));
-      timer = env.clock.setTimer(MISSING_LOG_MS, log);
-    };
-    let timer = env.clock.setTimer(FIRST_MISSING_LOG_MS, log);
-    return { cancel: () => timer.cancel() };
+      env.log.warn(formingWarning(this.#members()));
+      this.logMissingNodes(MISSING_LOG_MS);
+    });
   }
 
   historyId(): number {
-    return this.#node.host.shard(DEFAULT_SHARD)?.machine?.historyId ?? 0;
+    return this.#deps.defaultKeyspace.replica.machine?.historyId ?? 0;
   }
 
   isLive(): boolean {
-    return this.#node.lifecycle.failure === undefined;
+    return this.#deps.lifecycle.failure === undefined;
   }
 
   metricsText(): Promise<string> {
-    const { clientPort, env, host, membership, metrics, security, transport } = this.#node;
+    const { env, host, membership, metrics, ports, security, sockets } = this.#deps;
+    const { clientPort, transport } = ports;
     if (transport !== undefined)
       Object.assign(metrics.transport, transportMetrics(transport, membership.directory.peers().keys()));
-    Object.assign(metrics.gossip, membership.gossipMetrics);
+    Object.assign(metrics.gossip, sockets?.gossip?.metrics);
     metrics.certificates.expiriesMs = security.expiries();
     metrics.grpc.openConnections = clientPort?.grpcConnections ?? 0;
-    metrics.store.ringBytes = unflushedBytes(host.all);
+    metrics.store.ringBytes = [...host.all].reduce((sum, { machine }) => sum + (machine?.unflushedBytes ?? 0), 0);
     metrics.log.lostLines = env.log.lostLines ?? 0;
     return this.#metricsRegistry.text();
+  }
+
+  #members(): readonly MemberStatus[] {
+    const { leader, raw } = this.#deps.defaultKeyspace.replica;
+    return this.#deps.membership.peers.members(leader, raw.confState());
+  }
+
+  #isReady(): boolean {
+    const { defaultKeyspace, lifecycle, membership } = this.#deps;
+    const { leader, isMember } = defaultKeyspace.replica;
+    const isRefusing = membership.readyRefusal() !== undefined || this.#corruptionWarnings().length > 0;
+    return lifecycle.state === 'running' && leader !== undefined && isMember && !isRefusing;
+  }
+
+  /**
+   * Problems, each as a sentence with what to do. A health report leaves out those of the whole cluster, such as
+   * missing nodes: the node that collects the reports finds them, and names them once.
+   */
+  #warnings(reader: 'status' | 'health', members: readonly MemberStatus[]): readonly string[] {
+    const { defaultKeyspace, keyspaces, lifecycle, membership, metrics, options, security, storage } = this.#deps;
+    const { isLeader, leader, machine } = defaultKeyspace.replica;
+    const isHealth = reader === 'health';
+    const ownDisk = storage.nodeLog.isNoSpace ? noSpaceWarning(isLeader) : undefined;
+    const { openConnections: connections, openWatches: httpWatches, openDashboards: dashboards } = metrics.http;
+    const watches = keyspaces.all.reduce((sum, { service }) => sum + service.watchCount, 0);
+    // Sessions and leases are the same on all nodes, so only the leader reports them.
+    const shared = isLeader && machine !== undefined && { sessions: machine.sessionCount, leases: machine.leaseCount };
+    return [
+      isHealth ? membership.readRefusal()?.message : undefined,
+      ...this.#corruptionWarnings(),
+      ...(isHealth ? [] : [membership.readyRefusal()?.message, ...statusWarnings(lifecycle.state, members, leader)]),
+      defaultKeyspace.voterSpace.warning() ?? ownDisk,
+      ...(isHealth ? membership.gossipKeys.warnings() : []),
+      ...security.warnings(),
+      ...nearlyFullWarnings({ ...shared, connections, watches, httpWatches, dashboards }, options.maxConnections),
+    ].filter((warning) => warning !== undefined);
+  }
+
+  #corruptionWarnings(): readonly string[] {
+    return [...this.#deps.host.all].flatMap((replica) => {
+      const { corruption } = replica.guard;
+      return corruption === undefined ? [] : corruptionWarning(this.#keyspaceOf(replica), corruption);
+    });
+  }
+
+  #keyspaceOf({ shard }: Replica): string {
+    return shard === SYSTEM_SHARD ? SYSTEM_KEYSPACE : (this.#deps.keyspaces.ofShard(shard)?.name ?? String(shard));
   }
 }
 
@@ -184,11 +245,4 @@ function transportMetrics(transport: PeerTransport, nodeIds: Iterable<number>): 
     sum.connects += counters.connections;
   }
   return sum;
-}
-
-/** Bytes of records that are not yet written to a store. */
-function unflushedBytes(shards: Iterable<Replica>): number {
-  let bytes = 0;
-  for (const { machine } of shards) bytes += machine?.unflushedBytes ?? 0;
-  return bytes;
 }

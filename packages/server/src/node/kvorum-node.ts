@@ -74,10 +74,10 @@ export class LocalNode implements KvorumNode {
     this.#node = node;
     this.execute = node.execute;
     this.kv = createKv(node.execute);
-    this.cluster = node.membership.cluster.service;
+    this.cluster = node.cluster;
     this.closed = node.lifecycle.closed;
-    this.clientAddress = node.clientAddress;
-    this.peerAddress = node.peerAddress;
+    this.clientAddress = node.ports.clientAddress;
+    this.peerAddress = node.ports.peerAddress;
   }
 
   get(key: string | Uint8Array, options?: ReadOptions): Promise<GetResult> {

@@ -12,7 +12,8 @@ function refusedNode(state: 'forming' | 'running', hasRegistry: boolean) {
     clock,
     log: { error: (_, fields) => events.push([fields?.['peer'], fields?.['reason']]) },
     lifecycle: { state, fail: () => events.push('ends') },
-    membership: { directory: { hasRegistry }, suspectRemoval: () => events.push('asks the cluster') },
+    directory: { hasRegistry },
+    removalWatch: { suspectRemoval: () => events.push('asks the cluster') },
   });
   const refuse = (peer: number, ...reasons: Refusal['reason'][]): readonly unknown[] => {
     for (const reason of reasons) refusals.handle(peer, { reason, message: 'no' });

@@ -12,14 +12,12 @@ export interface RefusalsDeps {
   readonly clock: Pick<Clock, 'nowMs'>;
   readonly log: Pick<Log, 'error'>;
   readonly lifecycle: Pick<Lifecycle, 'state' | 'fail'>;
-  readonly membership: {
-    /**
-     * With a registry, a new node may run at the address of a replaced one, and peers with the old address give up by
-     * themselves. A peer that does not know a new node yet learns of it soon.
-     */
-    readonly directory: { readonly hasRegistry: boolean };
-    suspectRemoval(): void;
-  };
+  /**
+   * With a registry, a new node may run at the address of a replaced one, and peers with the old address give up by
+   * themselves. A peer that does not know a new node yet learns of it soon.
+   */
+  readonly directory: { readonly hasRegistry: boolean };
+  readonly removalWatch: { suspectRemoval(): void };
 }
 
 export class Refusals {
@@ -33,7 +31,7 @@ export class Refusals {
   }
 
   handle(peer: number, refusal: Refusal): void {
-    const { lifecycle, membership } = this.#deps;
+    const { lifecycle, removalWatch } = this.#deps;
     const { reason, message } = refusal;
     // A refused identity stops this node only while it is forming. A wiped node never finishes forming, so a later
     // refusal means that the other node has old data.
@@ -42,14 +40,14 @@ export class Refusals {
       lifecycle.fail(new NodeFailedError('identityRefused', message));
       return;
     }
-    if (reason === 'removed' || reason === 'otherEpoch') membership.suspectRemoval();
+    if (reason === 'removed' || reason === 'otherEpoch') removalWatch.suspectRemoval();
     this.#logUnlessPassing(peer, refusal);
   }
 
   /** Leaves out refusals that resolve themselves, and logs each kind at most once a minute. */
   #logUnlessPassing(peer: number, { reason, message }: Refusal): void {
-    const { log, membership } = this.#deps;
-    const isOutdated = (reason === 'wrongNode' || reason === 'unknownNode') && membership.directory.hasRegistry;
+    const { log, directory } = this.#deps;
+    const isOutdated = (reason === 'wrongNode' || reason === 'unknownNode') && directory.hasRegistry;
     if (PASSING_REASONS.has(reason) || isOutdated) return;
     if (this.#limiter.isDue(`${peer} ${reason}`))
       log.error(`node ${peer} rejects this node: ${message}`, { peer, reason, detail: message });

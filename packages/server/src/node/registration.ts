@@ -1,25 +1,23 @@
 /** What a node writes to the registry: its own row, and the first registry of a cluster. */
 import type { NodeData } from './node-data.js';
-import type { RunningNode } from './running-node.js';
+import type { NodeParts } from './node-parts.js';
 import { SYSTEM_SHARD } from './status.js';
-import { version } from './version.js';
 import { type FirstRegistry, firstRegistry } from '../membership/bootstrap/first-registry.js';
 import type { NodeChange } from '../membership/registry/changes.js';
 import { takeBackLeaveOnStop } from '../membership/registry/leave-on-stop.js';
 import type { NodeRow } from '../membership/registry/registry.js';
 import { newClusterSettings, type SettingFields } from '../membership/settings.js';
-import { formatAddress } from '../options/address.js';
 import type { ResolvedNodeOptions } from '../options/node-options.js';
 import { wantedVotersFor } from '../options/voters.js';
 
 /** The first feature level with a registry (core/kv/feature-level.ts). */
 const REGISTRY_LEVEL = 2;
 
-/** How this node's row should change, given its present content. */
-export function ownChange(node: RunningNode, row: NodeRow, isLeaving: boolean): NodeChange {
-  const pin = node.options.role === 'learner' && row.pin === undefined ? ({ pin: 'learner' } as const) : {};
+/** How this node's pin and state should change, given its present row. */
+export function ownChange({ role }: Pick<ResolvedNodeOptions, 'role'>, row: NodeRow, isLeaving: boolean): NodeChange {
+  const pin = role === 'learner' && row.pin === undefined ? ({ pin: 'learner' } as const) : {};
   // An interrupted stop may have left the node marked as leaving.
-  return { ...ownRow(node), ...pin, ...(isLeaving ? {} : takeBackLeaveOnStop(row)) };
+  return { ...pin, ...(isLeaving ? {} : takeBackLeaveOnStop(row)) };
 }
 
 /**
@@ -27,21 +25,17 @@ export function ownChange(node: RunningNode, row: NodeRow, isLeaving: boolean): 
  * it.
  */
 export function registryToMake(
-  node: RunningNode,
-  incarnationOf: (nodeId: number) => string | undefined,
+  { data, deps, host, options }: Pick<NodeParts, 'data' | 'deps' | 'host' | 'options'>,
+  rows: readonly NodeRow[],
 ): FirstRegistry | undefined {
-  const { data, deps, host, options } = node;
   const { firstVoters, nodeId } = data;
   const { featureLevel = 0 } = host.shard(SYSTEM_SHARD)?.machine ?? {};
   const isReadable = firstVoters.length === 1 || featureLevel >= REGISTRY_LEVEL;
   if (deps.firstMembers !== undefined || !isReadable || !firstVoters.includes(nodeId)) return undefined;
-  const nodes = firstVoters.flatMap((id) => {
-    const incarnation = incarnationOf(id);
-    return incarnation === undefined ? [] : { nodeId: id, incarnation, ...rowOf(node, id) };
-  });
+  const nodes = firstVoters.flatMap((id) => rows.filter((row) => row.nodeId === id && row.incarnation !== ''));
   if (nodes.length < firstVoters.length) return undefined;
   const { clusterName: name } = options;
-  const expectedNodes = expectedNodesOf(node);
+  const expectedNodes = expectedNodesOf({ data, options });
   const registry = firstRegistry({ name, wantedVoters: firstWantedVoters(data, options), expectedNodes, nodes });
   return { ...registry, cluster: { ...registry.cluster, ...firstSettings(data) } };
 }
@@ -52,7 +46,7 @@ export function firstSettings({ directory }: Pick<NodeData, 'directory'>): Setti
 }
 
 /** Nodes that a new cluster needs before it accepts writes. A restored node serves alone, as a recovered one does. */
-export function expectedNodesOf({ data, options }: Pick<RunningNode, 'data' | 'options'>): number {
+export function expectedNodesOf({ data, options }: Pick<NodeParts, 'data' | 'options'>): number {
   return data.directory.restored === undefined ? (options.bootstrapExpect ?? 1) : 1;
 }
 
@@ -62,19 +56,4 @@ export function firstWantedVoters(
   { voters }: Pick<ResolvedNodeOptions, 'voters'>,
 ): number {
   return directory.expectsOthers ? voters : wantedVotersFor(firstVoters.length);
-}
-
-type RowOfProgram = Pick<NodeRow, 'peerAddress' | 'clientAddress' | 'zone' | 'version'>;
-
-function ownRow(node: RunningNode): RowOfProgram {
-  const { advertisedClientAddress: clientAddress, data, options } = node;
-  return { peerAddress: data.peerAddress, clientAddress, zone: options.zone ?? '', version };
-}
-
-/** For a node that has not connected since the start, only its address is known. */
-function rowOf(node: RunningNode, nodeId: number): RowOfProgram {
-  if (nodeId === node.data.nodeId) return ownRow(node);
-  const address = node.membership.directory.peers().get(nodeId);
-  const { clientAddress = '', zone = '', version: runs = '' } = node.transport?.introductionOf(nodeId) ?? {};
-  return { peerAddress: address === undefined ? '' : formatAddress(address), clientAddress, zone, version: runs };
 }

@@ -1,47 +1,54 @@
-/** Opens the shards of a node and hands them to its loop. */
+/** Opens the shards of a node and hands them to its loop; closes them. */
 import { confStateOf } from '@kvorum/core/raft/snapshot.js';
-import type { RunningNode } from './running-node.js';
-import { DEFAULT_SHARD, SYSTEM_SHARD } from './status.js';
+import type { Keyspaces } from './keyspace.js';
+import type { NodeParts } from './node-parts.js';
+import { SYSTEM_SHARD } from './status.js';
+import type { NodeDirectory } from '../membership/node-directory.js';
 import type { ResolvedNodeOptions } from '../options/node-options.js';
 import { encodeConfState } from '../shard/configuration/conf-state-codec.js';
 import { Replica } from '../shard/replica.js';
-import type { ReplicaDeps } from '../shard/replica-deps.js';
 import type { ShardAppend, NodeLog } from '../shard/log/node-log.js';
 import { QUIET_AFTER_TICKS_DEFAULT } from '../shard/quiet-pace.js';
 import { type OpenedShard, openShard } from '../shard/recovery/open-shard.js';
 import { COMPARE_EVERY_ENTRIES, COMPARE_EVERY_MS } from '../shard/state-comparison/state-comparison.js';
-import type { ShardStore } from '../storage/shard-stores.js';
 import { featureLevelOf } from '../transport/feature-protocols.js';
 import { PROTOCOL_MAX } from '../transport/handshake-codec.js';
 
-/** Members of all shards of a new cluster, among the configured nodes; the same on all nodes. */
-export interface FirstMembers {
-  readonly voters: readonly number[];
-  readonly learners?: readonly number[] | undefined;
+export interface ShardsDeps
+  extends Pick<
+    NodeParts,
+    'data' | 'deps' | 'env' | 'host' | 'lifecycle' | 'metrics' | 'options' | 'ports' | 'storage'
+  > {
+  readonly directory: NodeDirectory;
+  readonly keyspaces: Keyspaces;
 }
 
-/** Every node has these shards. */
-const shardIds: readonly number[] = [SYSTEM_SHARD, DEFAULT_SHARD];
-
-/** Restores each shard from its store and the log. Fails with a ShardDamagedError, KvError or StoreError. */
-export async function openShards(node: RunningNode): Promise<void> {
-  const { host, storage } = node;
+/**
+ * Restores the system shard and those of the open keyspaces from their stores and the log. Fails with a
+ * ShardDamagedError, KvError or StoreError.
+ */
+export async function openShards(parts: ShardsDeps): Promise<void> {
+  const { host, keyspaces, storage } = parts;
+  const shards = [SYSTEM_SHARD, ...keyspaces.all.map(({ shard }) => shard)];
   const repairs: ShardAppend[] = [];
-  for (const shard of shardIds) {
-    const { replica, repair } = await openReplica(node, shard);
-    if (repair !== undefined) repairs.push(repair);
+  for (const shard of shards) {
+    const { replica, opened } = await openReplica(parts, shard, shards.length);
+    if (opened.mustRepairWal) repairs.push(repairOf(shard, opened));
     host.add(replica);
   }
   // The log is repaired from the stores before the node takes part.
-  if (repairs.length > 0) await appended(storage.nodeLog, repairs);
+  await appendAll(storage.nodeLog, repairs);
   await storage.hasStarted();
 }
 
-async function openReplica(
-  node: RunningNode,
-  shard: number,
-): Promise<{ readonly replica: Replica; readonly repair: ShardAppend | undefined }> {
-  const { data, deps, env, options, storage } = node;
+/** Writes what the shards still owe the log, then flushes and closes them. */
+export async function closeShards({ host, storage }: Pick<NodeParts, 'host' | 'storage'>): Promise<void> {
+  await appendAll(storage.nodeLog, host.unwritten());
+  for (const shard of host.all) await shard.close();
+}
+
+async function openReplica(parts: ShardsDeps, shard: number, shardCount: number) {
+  const { data, deps, directory, env, host, keyspaces, lifecycle, metrics, options, ports, storage } = parts;
   const { firstMembers, misread, protocolMax = PROTOCOL_MAX } = deps;
   const { voters = data.firstVoters, learners } = firstMembers ?? {};
   const featureLevelMax = featureLevelOf(protocolMax);
@@ -61,53 +68,39 @@ async function openReplica(
     confStateOf(voters, learners),
   );
   await store.wasRead();
+  const { voterSpace } = keyspaces.ofShard(shard) ?? {};
+  const electionTicks = Math.max(3, Math.round(options.electionTimeoutMs / options.heartbeatMs));
   const replica = new Replica(
-    replicaDeps(node, shard, store),
     {
-      ...{ shard, machine, featureLevelMax },
+      ...{ clock: env.clock, log: env.log, failpoints: env.failpoints, store, loop: host },
+      random: () => env.random.float(),
+      nodeLog: storage.nodeLog,
+      // Membership changes continue: a node with a larger disk may have to join.
+      refusesPuts: voterSpace && (() => voterSpace.refusesPuts()),
+      gate: storage.gate,
+      storeMetrics: metrics.store,
+      metrics: metrics.shard,
+      transport: () => ports.transport,
+      fail: lifecycle.fail,
+    },
+    {
+      ...{ shard, machine, featureLevelMax, electionTicks, nodeId: data.nodeId },
       hasDeadlines: shard !== SYSTEM_SHARD,
       comparison: deps.comparison ?? { entries: COMPARE_EVERY_ENTRIES, ms: COMPARE_EVERY_MS },
       quietAfterTicks: deps.quietAfterTicks ?? QUIET_AFTER_TICKS_DEFAULT,
       flushPolicy: deps.flushPolicy,
-      ...replicaOptions(node),
+      isKnownNode: (id) => id === data.nodeId || directory.peers().has(id),
+      tickMs: options.heartbeatMs,
+      leaderLease: options.linearizableReads === 'lease' ? leaseOptions(options, electionTicks) : undefined,
+      inflightMessagesMax: options.maxInflightMessages,
+      inflightBytesMax: options.maxInflightBytes,
+      queueBytesMax: options.requestQueueBytes,
+      queueCommandsMax: options.requestQueueCount,
+      logCapBytes: Math.min(options.logRetainBytes, options.logRetainBytesNode / shardCount),
     },
     opened,
   );
-  return { replica, repair: opened.mustRepairWal ? repairOf(shard, opened) : undefined };
-}
-
-function replicaDeps(node: RunningNode, shard: number, store: ShardStore): ReplicaDeps {
-  const { env, host, lifecycle, membership, metrics, storage } = node;
-  const { clock, log, failpoints } = env;
-  return {
-    ...{ clock, log, failpoints, store, loop: host },
-    random: () => env.random.float(),
-    nodeLog: storage.nodeLog,
-    // Membership changes continue: a node with a larger disk may have to join.
-    refusesPuts: shard === DEFAULT_SHARD ? () => membership.cluster.voterSpace.refusesPuts() : undefined,
-    gate: storage.gate,
-    storeMetrics: metrics.store,
-    metrics: metrics.shard,
-    transport: () => node.transport,
-    fail: lifecycle.fail,
-  };
-}
-
-function replicaOptions({ data, membership, options }: RunningNode) {
-  const { nodeId } = data;
-  const electionTicks = Math.max(3, Math.round(options.electionTimeoutMs / options.heartbeatMs));
-  return {
-    nodeId,
-    isKnownNode: (id: number) => id === nodeId || membership.directory.peers().has(id),
-    tickMs: options.heartbeatMs,
-    electionTicks,
-    leaderLease: options.linearizableReads === 'lease' ? leaseOptions(options, electionTicks) : undefined,
-    inflightMessagesMax: options.maxInflightMessages,
-    inflightBytesMax: options.maxInflightBytes,
-    queueBytesMax: options.requestQueueBytes,
-    queueCommandsMax: options.requestQueueCount,
-    logCapBytes: Math.min(options.logRetainBytes, options.logRetainBytesNode / shardIds.length),
-  };
+  return { replica, opened };
 }
 
 /**
@@ -132,6 +125,6 @@ function repairOf(shard: number, opened: OpenedShard): ShardAppend {
   return { shard, hardState: opened.hardState, entries: [], snapshot: { ...opened.log.startPosition, confState } };
 }
 
-function appended(nodeLog: NodeLog, updates: readonly ShardAppend[]): Promise<void> {
-  return new Promise((resolve) => nodeLog.append(updates, resolve));
+async function appendAll(nodeLog: NodeLog, updates: readonly ShardAppend[]): Promise<void> {
+  if (updates.length > 0) await new Promise<void>((resolve) => nodeLog.append(updates, resolve));
 }

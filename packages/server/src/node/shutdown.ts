@@ -4,13 +4,14 @@
  */
 import type { Clock } from '../env/env.js';
 import type { RunningNode } from './running-node.js';
+import { closeShards } from './shards.js';
 import { closeSockets } from './sockets.js';
 
 /** Resolves when everything is closed; `lifecycle` says whether the node had failed. */
 export async function stopNode(node: RunningNode): Promise<void> {
-  const { lifecycle, membership, options, sockets } = node;
+  const { cluster, lifecycle, membership, options, sockets } = node;
   // First, because only a running member can be replaced in an orderly way.
-  if (options.leaveOnStop && sockets !== undefined && lifecycle.state === 'running') await membership.leave();
+  if (options.leaveOnStop && sockets !== undefined && lifecycle.state === 'running') await membership.leave(cluster);
   await endNode(node, 'stopping');
 }
 
@@ -24,7 +25,7 @@ export function endNode(node: RunningNode, reason: 'stopping' | 'failed'): Promi
 
 async function end(node: RunningNode, reason: 'stopping' | 'failed'): Promise<void> {
   const { env, lifecycle, options } = node;
-  node.missingNodesTimer?.cancel();
+  node.info.close();
   if (reason === 'stopping') {
     await Promise.race([closeInOrder(node).catch(lifecycle.fail), lifecycle.failed]);
   }
@@ -33,53 +34,38 @@ async function end(node: RunningNode, reason: 'stopping' | 'failed'): Promise<vo
     await within(env.clock, options.drainTimeoutMs, closeAtOnce(node));
   }
   // Late, so that probes get answers while the node stops.
-  await node.opsPort?.close();
+  await node.ports.opsPort?.close();
   node.probe.close();
   await node.security.close();
   lifecycle.ended();
 }
 
 async function closeInOrder(node: RunningNode): Promise<void> {
-  const { host, kv, lifecycle, membership, options, storage } = node;
+  const { host, keyspaces, lifecycle, membership, options, ports, storage } = node;
   // Leadership moves before this node goes silent, so that clients need not wait for an election.
   if (lifecycle.state === 'running') await host.handOver(options.electionTimeoutMs);
   if (lifecycle.failure === undefined) lifecycle.state = 'stopping';
   // Running requests finish while the shards still serve them.
-  await node.clientPort?.close();
+  await ports.clientPort?.close();
   await membership.close();
   host.end('stopping');
-  kv.close();
+  // They stay in the map, so that a late request learns that the node has stopped.
+  for (const keyspace of keyspaces.all) keyspace.close();
   // Before the shards, because a snapshot to a slow node would delay the end of its shard.
-  await node.transport?.close();
+  await ports.transport?.close();
   await closeShards(node);
   // Log, stores and data directory: the next process may open them.
   await storage.close();
 }
 
 /** Writes nothing. The first cause is reported, so later failures are ignored. */
-async function closeAtOnce({
-  host,
-  kv,
-  membership,
-  clientPort,
-  transport,
-  sockets,
-  storage,
-}: RunningNode): Promise<void> {
+async function closeAtOnce({ host, keyspaces, membership, ports, sockets, storage }: RunningNode): Promise<void> {
   host.end('failed');
-  kv.close();
+  for (const keyspace of keyspaces.all) keyspace.close();
   await Promise.allSettled([...host.all].map((shard) => shard.abandon()));
-  await Promise.allSettled([membership.close(), clientPort?.close(), transport?.close()]);
+  await Promise.allSettled([membership.close(), ports.clientPort?.close(), ports.transport?.close()]);
   if (sockets !== undefined) await closeSockets(sockets);
   await Promise.allSettled([storage.close()]);
-}
-
-async function closeShards({ host, storage }: RunningNode): Promise<void> {
-  const unwritten = host.unwritten();
-  if (unwritten.length > 0) {
-    await new Promise<void>((resolve) => storage.nodeLog.append(unwritten, resolve));
-  }
-  for (const shard of host.all) await shard.close();
 }
 
 /** Waits for `work` for at most `limitMs`. */

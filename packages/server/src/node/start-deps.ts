@@ -1,7 +1,6 @@
 /** What tests and the simulator can replace. */
 import type { Env } from '../env/env.js';
 import type { ProcessProbe } from '../env/process-probe.js';
-import type { FirstMembers } from './shards.js';
 import type { NodeRunner } from '../membership/node-runner.js';
 import type { ShardLoop } from '../shard/shard-loop.js';
 import type { ComparisonCadence } from '../shard/state-comparison/state-comparison.js';
@@ -9,6 +8,12 @@ import type { FlushPolicy } from '../storage/flush-policy.js';
 import type { StoreKind } from '../storage/revision-store.js';
 import type { RewriteOptions } from '../storage/store-rewriter.js';
 import type { WalTestSwitches } from '../storage/wal/wal.js';
+
+/** Members of all shards of a new cluster, among the configured nodes; the same on all nodes. */
+export interface FirstMembers {
+  readonly voters: readonly number[];
+  readonly learners?: readonly number[] | undefined;
+}
 
 /** For tests and the simulator: another machine, or faults on purpose. */
 export interface StartDeps {

@@ -18,7 +18,8 @@ import { type JoinedNode, joinCluster } from './join-cluster.js';
 import { type KvorumNode, LocalNode } from './kvorum-node.js';
 import { Lifecycle } from './lifecycle.js';
 import { beginAnewAfter } from './rejoin.js';
-import { type OpenedParts, RunningNode } from './running-node.js';
+import type { NodeParts } from './node-parts.js';
+import { createNode, type RunningNode } from './running-node.js';
 import { NodeSecurity } from './security.js';
 import { openShards } from './shards.js';
 import { endNode } from './shutdown.js';
@@ -30,6 +31,7 @@ import { version } from './version.js';
 import { openWaitingPorts, type WaitingPorts } from './waiting-ports.js';
 import { formatAddress } from '../options/address.js';
 import type { NodeOptions, ResolvedNodeOptions } from '../options/node-options.js';
+import { routeCalls } from '../membership/calls/peer-calls.js';
 import { kubernetesRunner } from '../membership/kubernetes-runner.js';
 import type { NodeRunner } from '../membership/node-runner.js';
 import { RecentHistory } from '../cluster/charts/recent-history.js';
@@ -83,7 +85,7 @@ export async function startNode(options: StartOptions = {}, deps: StartDeps = {}
 
 /** One attempt. If a step fails, everything opened before is closed. */
 async function startOnce(
-  { security, history, deps }: Pick<OpenedParts, 'security' | 'history' | 'deps'>,
+  { security, history, deps }: Pick<NodeParts, 'security' | 'history' | 'deps'>,
   given: ResolvedNodeOptions,
   signal: AbortSignal | undefined,
 ): Promise<KvorumNode> {
@@ -105,30 +107,38 @@ async function startOnce(
     waitingPorts?.joined();
     // The log is read to its end, because writes there count even if the process was killed.
     const storage = await openNodeStorage(env, joined, deps, metrics.wal, lifecycle.fail);
-    node = new RunningNode({ ...joined, security, lifecycle, storage, metrics, history, deps });
+    node = createNode({ ...joined, env, security, lifecycle, storage, metrics, history, deps });
+    const { host, info, keyspaces, membership, ports } = node;
     // Each shard is restored from its store and the log. A failed log no longer answers, so its failure ends the wait.
-    await Promise.race([openShards(node), lifecycle.failed]);
+    await Promise.race([openShards({ ...node, directory: membership.directory }), lifecycle.failed]);
     lifecycle.throwIfFailed();
-    deps.inspect?.(node.host);
+    deps.inspect?.(host);
+    info.start();
     // The registry in the system shard has the peers, which the transport needs.
-    node.membership.start();
+    membership.start();
+    for (const keyspace of keyspaces.all) keyspace.start();
     lifecycle.throwIfFailed();
     await waitingPorts?.close();
     // Probes and clients get responses while the node still waits for its peers.
     await openOpsPort(node);
     await openClientPort(node);
+    const activate = (): void => {
+      if (lifecycle.state !== 'forming') return;
+      lifecycle.state = 'running';
+      host.activate();
+    };
+    const calls = new Map([...membership.calls(), ...node.cluster.calls, ...node.defaultKeyspace.compactions.calls()]);
     // After the client port, because peers are told its address.
-    await openTransport(node);
+    await openTransport({ ...node, onCall: routeCalls(calls), onComplete: activate });
     // A new cluster of fixed peers starts when all have connected once, so that a node that lost its data cannot vote
     // twice.
     if (lifecycle.failure === undefined) lifecycle.state = 'forming';
-    if (node.transport === undefined || node.membership.directory.isComplete()) node.activate();
-    node.missingNodesTimer = node.info.logMissingNodes();
+    if (ports.transport === undefined || membership.directory.isComplete()) activate();
+    info.logMissingNodes();
     // From now on a failure closes the node.
     const running = node;
     lifecycle.whenFailed(() => void endNode(running, 'failed'));
-    const { clientAddress: client, peerAddress: peer } = node;
-    env.log.info('node started', { nodeId: node.data.nodeId, client, peer });
+    env.log.info('node started', { nodeId: node.data.nodeId, client: ports.clientAddress, peer: ports.peerAddress });
     return new LocalNode(node);
   } catch (error) {
     await waitingPorts?.close();
@@ -144,25 +154,17 @@ function throwStartError(error: unknown): never {
 }
 
 async function openOpsPort(node: RunningNode): Promise<void> {
-  const { execute, info, membership, metrics, options } = node;
+  const { cluster, execute, info, metrics, options, ports } = node;
   const { clock, log } = node.env;
   if (options.opsAddress === undefined) return;
-  const services = {
-    execute,
-    kv: createKv(execute, 'remote'),
-    info,
-    cluster: membership.cluster.service,
-    clock,
-    log,
-    metrics: metrics.http,
-  };
+  const services = { execute, kv: createKv(execute, 'remote'), info, cluster, clock, log, metrics: metrics.http };
   const { drainTimeoutMs } = options;
-  node.opsPort = new OpsPort(services, options.opsAddress, { drainTimeoutMs, hostNames: hostNamesOf(options) });
-  log.info('port for probes and metrics opened (opsAddress)', { address: formatAddress(await node.opsPort.start()) });
+  ports.opsPort = new OpsPort(services, options.opsAddress, { drainTimeoutMs, hostNames: hostNamesOf(options) });
+  log.info('port for probes and metrics opened (opsAddress)', { address: formatAddress(await ports.opsPort.start()) });
 }
 
 async function openClientPort(node: RunningNode): Promise<void> {
-  const { execute, info, membership, metrics, security } = node;
+  const { cluster, execute, info, metrics, ports, security } = node;
   const { clock, log } = node.env;
   const { clientAddress, demoRoutes, drainTimeoutMs, maxConnections, tracing } = node.options;
   if (clientAddress === undefined) return;
@@ -172,14 +174,14 @@ async function openClientPort(node: RunningNode): Promise<void> {
     execute,
     kv: createKv(execute, 'remote'),
     info,
-    cluster: membership.cluster.service,
+    cluster,
     runner,
     clock,
     log,
     metrics,
     tracedVersion,
   };
-  node.clientPort = createClientPort(
+  ports.clientPort = createClientPort(
     { ...services, certificates: security.client },
     {
       ...clientAddress,
@@ -189,22 +191,15 @@ async function openClientPort(node: RunningNode): Promise<void> {
       hostNames: hostNamesOf(node.options),
     },
   );
-  const { address } = await node.clientPort.start();
-  node.clientAddress = formatAddress(address);
+  const { address } = await ports.clientPort.start();
+  ports.clientAddress = formatAddress(address);
 }
 
 /** Undefined unless the node may change the pods of its cluster. */
-function podRunner({ data, env, membership, options }: RunningNode): NodeRunner | undefined {
+function podRunner({ cluster, data, env, options }: RunningNode): NodeRunner | undefined {
   const { statefulset, bootstrapExpect } = options;
   if (statefulset === undefined) return undefined;
-  const { service: cluster } = membership.cluster;
   const { nodeId } = data;
-  return kubernetesRunner({
-    kubernetes: ownKubernetes(),
-    cluster,
-    clock: env.clock,
-    nodeId,
-    statefulset,
-    bootstrapExpect,
-  });
+  const { clock } = env;
+  return kubernetesRunner({ kubernetes: ownKubernetes(), cluster, clock, nodeId, statefulset, bootstrapExpect });
 }

@@ -1,12 +1,8 @@
 /** Builds a node's status from its parts. Pure. */
 import { FEATURE_LEVEL_MIN } from '@kvorum/core/kv/feature-level.js';
 import { hashText } from '@kvorum/core/kv/state-hash.js';
-import type { NodeAddresses } from './membership.js';
 import { waitingToStart } from '../cluster/health/diagnose.js';
 import type { MemberStatus, NodeStatus, ShardStatus } from '../service/kv-service.js';
-import type { ConfState } from '@kvorum/core/raft/snapshot.js';
-import type { Introduction } from '../transport/transport.js';
-import { version } from './version.js';
 import type { Replica } from '../shard/replica.js';
 import type { Corruption } from '../storage/corruption-mark.js';
 
@@ -14,18 +10,16 @@ import type { Corruption } from '../storage/corruption-mark.js';
 export const SYSTEM_SHARD = 0;
 export const DEFAULT_SHARD = 1;
 
-export const keyspaceNames: ReadonlyMap<number, string> = new Map([
-  [SYSTEM_SHARD, 'system'],
-  [DEFAULT_SHARD, 'default'],
-]);
+/** What the system shard is called where keyspaces are listed. */
+export const SYSTEM_KEYSPACE = 'system';
 
-export function shardStatus(replica: Replica): ShardStatus {
+export function shardStatus(replica: Replica, keyspace: string): ShardStatus {
   const { shard, machine } = replica;
   const { corruption } = replica.guard;
   const raft = replica.raw.basicStatus();
   return {
     shard,
-    keyspace: keyspaceNames.get(shard) ?? String(shard),
+    keyspace,
     // A replica that has stopped serving takes no part, whatever its Raft core says.
     role: replica.isServing ? raft.role : 'follower',
     leader: replica.leader,
@@ -49,49 +43,6 @@ export function shardStatus(replica: Replica): ShardStatus {
 /** The highest feature level of the shards here: what a node must support to take part. */
 export function featureLevel(shards: Iterable<Replica>): number {
   return Math.max(FEATURE_LEVEL_MIN, ...[...shards].map(({ machine }) => machine?.featureLevel ?? 0));
-}
-
-export interface MemberInput {
-  readonly nodeId: number;
-  readonly zone: string;
-  /** All nodes of the cluster, by ascending id. */
-  readonly nodes: readonly NodeAddresses[];
-  readonly leader: number | undefined;
-  readonly ownClientAddress: string | undefined;
-  readonly isConnected: (nodeId: number) => boolean;
-  readonly introductionOf: (nodeId: number) => Introduction | undefined;
-  readonly obstacleTo: (nodeId: number) => string | undefined;
-  /** Of the default keyspace, as applied on this node. */
-  readonly confState: ConfState | undefined;
-}
-
-export function memberStatus(input: MemberInput): readonly MemberStatus[] {
-  const { nodes, confState } = input;
-  const self = { clientAddress: input.ownClientAddress, zone: input.zone, version };
-  return nodes.map(({ nodeId, peerAddress, registered }) => {
-    const isSelf = nodeId === input.nodeId;
-    const { clientAddress, zone, version: program } = isSelf ? self : (input.introductionOf(nodeId) ?? registered);
-    return {
-      nodeId,
-      peerAddress,
-      clientAddress,
-      zone,
-      version: program,
-      membership: membershipOf(nodeId, confState),
-      isSelf,
-      isConnected: isSelf || input.isConnected(nodeId),
-      obstacle: isSelf ? undefined : input.obstacleTo(nodeId),
-      isLeader: nodeId === input.leader,
-    };
-  });
-}
-
-/** A node that is becoming a learner still votes until then. */
-function membershipOf(nodeId: number, confState: ConfState | undefined): MemberStatus['membership'] {
-  if (confState === undefined) return 'none';
-  const { voters, votersOutgoing, learners } = confState;
-  if (voters.includes(nodeId) || votersOutgoing.includes(nodeId)) return 'voter';
-  return learners.includes(nodeId) ? 'learner' : 'none';
 }
 
 /** Problems of a node, each as a sentence with what to do. */
@@ -143,13 +94,10 @@ export function noSpaceWarning(isLeader: boolean): string {
   return `the disk is almost full (free space is below diskReserveBytes); ${effect}. Free some space, enlarge the disk, or delete keys`;
 }
 
-/** For all corrupt replicas on this node. */
-export function corruptionWarnings(replicas: Iterable<Pick<Replica, 'shard' | 'guard'>>): readonly string[] {
-  return [...replicas].flatMap(({ shard, guard: { corruption } }) => {
-    if (corruption === undefined) return [];
-    const what = `this node has stopped serving the keyspace "${keyspaceNames.get(shard) ?? shard}"`;
-    return [`${what}: ${describeCorruption(corruption)}. ${corruption.cause === 'noMajority' ? DECIDE : COPY_AGAIN}`];
-  });
+/** For a corrupt replica on this node. */
+export function corruptionWarning(keyspace: string, corruption: Corruption): string {
+  const advice = corruption.cause === 'noMajority' ? DECIDE : COPY_AGAIN;
+  return `this node has stopped serving the keyspace "${keyspace}": ${describeCorruption(corruption)}. ${advice}`;
 }
 
 const COPY_AGAIN =

@@ -1,27 +1,36 @@
 /** Opens the transport of a node, which connects its shards to those of other nodes. */
-import type { RunningNode } from './running-node.js';
+import type { NodeMembership } from './membership.js';
+import type { NodeParts } from './node-parts.js';
 import { featureLevel } from './status.js';
 import { version } from './version.js';
 import { formatAddress } from '../options/address.js';
+import type { CallHandler } from '../transport/calls/call-host.js';
 import { protocolFor } from '../transport/feature-protocols.js';
 import { PROTOCOL_MAX } from '../transport/handshake-codec.js';
 import { PeerTransport } from '../transport/peer-transport.js';
 import type { IncarnationRegistry } from '../transport/transport.js';
 import { TRANSPORT_DEFAULTS } from '../transport/transport-options.js';
 
+export interface TransportDeps
+  extends Pick<NodeParts, 'data' | 'deps' | 'env' | 'host' | 'lifecycle' | 'options' | 'ports' | 'sockets'> {
+  readonly membership: Pick<NodeMembership, 'directory' | 'inquiry' | 'peers'>;
+  readonly onCall: CallHandler;
+  /** Called when all configured nodes are known. */
+  readonly onComplete: () => void;
+}
+
 /**
  * A single node needs no transport. With `peers` in the options it has one even if it removed the others, because they
  * look for their cluster here. Fails with a NetworkError if the peer address is in use.
  */
-export async function openTransport(node: RunningNode): Promise<void> {
-  const { data, deps, env, host, membership, options, sockets } = node;
+export async function openTransport(parts: TransportDeps): Promise<void> {
+  const { data, deps, env, host, membership, onCall, options, ports, sockets } = parts;
   const { directory } = membership;
   const peers = directory.peers();
   if (peers.size === 0 && sockets === undefined && options.peers.size <= 1) return;
   const { clusterId, epoch, nodeId, incarnation } = data;
   const { protocolMax = PROTOCOL_MAX } = deps;
-  const { zone = '' } = options;
-  const clientAddress = node.advertisedClientAddress;
+  const { clientAddress, zone } = membership.peers.self;
   const identity = {
     ...{ clusterId, epoch, nodeId, incarnation, clientAddress, zone, version, protocolMax },
     // A peer must be able to read what the shards here contain.
@@ -33,8 +42,8 @@ export async function openTransport(node: RunningNode): Promise<void> {
     {
       env,
       identity,
-      registry: incarnationsOf(node),
-      onCall: membership.onCall,
+      registry: incarnationsOf(parts),
+      onCall,
       onVainDial: (peer, address) => directory.dialedInVain(peer, address),
       port: sockets?.port,
     },
@@ -48,25 +57,25 @@ export async function openTransport(node: RunningNode): Promise<void> {
     },
   );
   directory.onChange(() => transport.setPeers(directory.peers()));
-  node.peerAddress = formatAddress(await transport.start(host.inbox));
+  ports.peerAddress = formatAddress(await transport.start(host.inbox));
   await sockets?.listener.close();
-  node.transport = transport;
+  ports.transport = transport;
 }
 
 /**
  * Known nodes, for handshakes. Also reacts to new information: the last node has connected, a node is unknown, the disk
  * fails.
  */
-function incarnationsOf(node: RunningNode): IncarnationRegistry {
-  const { directory, inquiry } = node.membership;
+function incarnationsOf({ lifecycle, membership, onComplete }: TransportDeps): IncarnationRegistry {
+  const { directory, inquiry } = membership;
   const saved = async (change: Promise<void>): Promise<void> => {
     try {
       await change;
     } catch (error) {
-      node.lifecycle.fail(error);
+      lifecycle.fail(error);
       throw error;
     }
-    if (directory.isComplete()) node.activate();
+    if (directory.isComplete()) onComplete();
   };
   return {
     lookup: (nodeId) => {

@@ -15,7 +15,8 @@ import type { Env } from '../env/env.js';
 import { hostTroubleOf } from '../env/host-trouble.js';
 import { createRealEnv } from '../env/real-env.js';
 import { silentLog } from '../env/silent-log.js';
-import { DEFAULT_SHARD, keyspaceNames, SYSTEM_SHARD } from '../node/status.js';
+import { DEFAULT_SHARD, SYSTEM_KEYSPACE, SYSTEM_SHARD } from '../node/status.js';
+import { DEFAULT_KEYSPACE } from '../service/execute.js';
 import {
   asUnusable,
   DataDirectoryError,
@@ -82,9 +83,10 @@ export interface RecoveredNode {
 }
 
 /** Shards that every node has, the most important one first. */
-const keyspaces = new Map(
-  [DEFAULT_SHARD, SYSTEM_SHARD].map((shard) => [shard, keyspaceNames.get(shard) ?? String(shard)]),
-);
+const keyspaces = new Map([
+  [DEFAULT_SHARD, DEFAULT_KEYSPACE],
+  [SYSTEM_SHARD, SYSTEM_KEYSPACE],
+]);
 
 /**
  * Reads the data directories of stopped nodes, including their folders with older or newer data. Changes nothing. Fails

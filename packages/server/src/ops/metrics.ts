@@ -17,11 +17,11 @@ export interface MetricsDeps {
 export class MetricsRegistry {
   readonly #deps: MetricsDeps;
   readonly #registry = new Registry();
-  #source: MetricSource;
+  /** The values of the present scrape, read once for all rows. */
+  #source: MetricSource | undefined;
 
   constructor(deps: MetricsDeps) {
     this.#deps = deps;
-    this.#source = this.#take();
     for (const row of metricList) {
       if (row.type === 'histogram') this.#addHistogram(row);
       else this.#addNumber(row);
@@ -30,19 +30,20 @@ export class MetricsRegistry {
 
   /** The present values as Prometheus text. */
   async text(): Promise<string> {
-    this.#source = this.#take();
+    this.#source = undefined;
     return await this.#registry.metrics();
   }
 
   #take(): MetricSource {
     const { counts, status, probe } = this.#deps;
-    return { counts, status: status(), process: probe.read() };
+    this.#source ??= { counts, status: status(), process: probe.read() };
+    return this.#source;
   }
 
   #addNumber(row: NumberMetric): void {
     const { name, help } = row;
     const options = { name, help, labelNames: [...row.labels], registers: [this.#registry] };
-    const samples = () => row.read(this.#source);
+    const samples = () => row.read(this.#take());
     if (row.type !== 'counter') {
       const gauge = new Gauge({
         ...options,
@@ -71,7 +72,7 @@ export class MetricsRegistry {
     const { name, help } = row;
     const histogram = new Histogram({ name, help, labelNames: [...row.labels], registers: [this.#registry] });
     const get = () => {
-      const values = row.read(this.#source).flatMap(([labels, counts]) => histogramValues(row, labels, counts));
+      const values = row.read(this.#take()).flatMap(([labels, counts]) => histogramValues(row, labels, counts));
       return Promise.resolve({ name, help, type: 'histogram', values, aggregator: 'sum' });
     };
     Object.assign(histogram, { get, getForPromString: get });

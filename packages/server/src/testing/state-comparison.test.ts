@@ -7,7 +7,7 @@ import { createSeededRandom } from '../env/testing/seeded-random.js';
 import type { KvorumNode } from '../node/kvorum-node.js';
 import { startNode } from '../node/start.js';
 import { DEFAULT_SHARD } from '../node/status.js';
-import type { FirstMembers } from '../node/shards.js';
+import type { FirstMembers } from '../node/start-deps.js';
 import type { ComparisonCadence } from '../shard/state-comparison/state-comparison.js';
 import { MemoryStoreDisk } from '../storage/memory-revision-store.js';
 import type { StoreKind } from '../storage/revision-store.js';

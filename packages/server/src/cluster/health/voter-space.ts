@@ -14,6 +14,8 @@ import { listed, nameOf, type NodeAnswer } from './diagnose.js';
 export interface VoterSpaceDeps extends Pick<ClusterParts, 'self' | 'shards' | 'peers'> {
   readonly clock: Clock;
   readonly log: Log;
+  /** The shard whose voters are asked. */
+  readonly shard: number;
   readonly members: () => Promise<readonly ClusterMember[]>;
   /** Bytes written to this node's log since its start. */
   readonly loggedBytes: () => number;
@@ -32,7 +34,7 @@ const ASK_AGAIN_MS = 1_000;
 /** Time limit of one node's answer, in milliseconds. */
 const ANSWER_MS_MAX = 2_000;
 
-/** One per node. */
+/** One per keyspace and node. */
 export class VoterSpace {
   readonly #deps: VoterSpaceDeps;
   readonly #askedBytes: number;
@@ -88,7 +90,7 @@ export class VoterSpace {
   }
 
   async #askAll(): Promise<void> {
-    const { clock, loggedBytes, members, self, shards } = this.#deps;
+    const { clock, loggedBytes, members, self, shard, shards } = this.#deps;
     if (this.#isClosed) return;
     this.#timer?.cancel();
     this.#askedAtBytes = loggedBytes();
@@ -100,7 +102,7 @@ export class VoterSpace {
     if (this.#isClosed) return;
     this.#askedAtMs = clock.nowMs();
     this.#full = voters.filter(({ nodeId }) => hasRoom(answers.get(nodeId)) === false);
-    const { confState, leader } = shards.membership(shards.defaultShard);
+    const { confState, leader } = shards.membership(shard);
     // If only its own disk is full, a leader refuses puts anyway.
     const isOtherFull = this.#full.some(({ nodeId }) => nodeId !== self.nodeId);
     this.#refuse(leader === self.nodeId && isOtherFull && isQuorumShort(confState, answers));

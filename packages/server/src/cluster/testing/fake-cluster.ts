@@ -30,6 +30,8 @@ export class FakeCluster {
   readonly starting = new Set<number>();
   /** Nodes that answer no calls. */
   readonly dead = new Set<number>();
+  /** Nodes that report a full disk. */
+  readonly full = new Set<number>();
   /** Calls between nodes so far. */
   calls = 0;
   /** Called after each write, in place of the shards' leaders. */
@@ -57,7 +59,7 @@ export class FakeCluster {
   }
 
   service(nodeId: number): NodeClusterService {
-    const made = this.#services.get(nodeId) ?? new NodeClusterService(this.#partsOf(nodeId));
+    const made = this.#services.get(nodeId) ?? new NodeClusterService(this.partsOf(nodeId));
     this.#services.set(nodeId, made);
     return made;
   }
@@ -84,7 +86,7 @@ export class FakeCluster {
     };
   }
 
-  #partsOf(nodeId: number): ClusterParts {
+  partsOf(nodeId: number): ClusterParts {
     return {
       clock: this.#clock(),
       self: {
@@ -130,7 +132,8 @@ export class FakeCluster {
     const role = nodeId === this.leader ? 'leader' : 'follower';
     const indexes = { leader: this.leader, appliedIndex: 7, lastIndex: 7 };
     const identity = this.others.get(nodeId) ?? identityOf(nodeId);
-    return { ...identity, isReady: true, role, ...indexes, syncs: undefined, gossipHealthScore: 0, warnings: [] };
+    const state = { isReady: true, isNoSpace: this.full.has(nodeId) };
+    return { ...identity, ...state, role, ...indexes, syncs: undefined, gossipHealthScore: 0, warnings: [] };
   }
 
   async #update(nodeId: number, change: WantedNodeChange): Promise<NodeRow> {

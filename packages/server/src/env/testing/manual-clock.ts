@@ -23,6 +23,11 @@ export class ManualClock implements Clock {
     this.#isStepped = options.isStepped ?? false;
   }
 
+  /** Timers that have neither fired nor been cancelled. */
+  get timerCount(): number {
+    return this.#timers.size;
+  }
+
   nowMs(): number {
     return this.#nowMs;
   }

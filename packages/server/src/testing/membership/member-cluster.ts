@@ -13,7 +13,7 @@ import type { ConfState } from '@kvorum/core/raft/snapshot.js';
 import { below } from '../../env/testing/seeded-random.js';
 import type { KvorumNode } from '../../node/kvorum-node.js';
 import type { StartOptions } from '../../node/start.js';
-import type { FirstMembers } from '../../node/shards.js';
+import type { FirstMembers } from '../../node/start-deps.js';
 import type { Replica } from '../../shard/replica.js';
 import { type ConfChangeResult, membersOf } from '../../shard/configuration/membership.js';
 import type { ShardLoop } from '../../shard/shard-loop.js';

@@ -1,0 +1,47 @@
+/** Reads the counters and values that the dashboard's charts are computed from. */
+import { grpcKeyMethodNames } from '../api/grpc/method-table.js';
+import type { HistorySource } from '../cluster/charts/recent-history.js';
+import { grpcMethodMetrics } from '../env/node-metrics.js';
+import type { ShardStatus } from '../service/kv-service.js';
+import type { ShardLoop } from '../shard/shard-loop.js';
+import type { NodeParts } from './node-parts.js';
+
+/** @param data the status of the shard that the charts show */
+export function historySource(
+  { host, metrics, probe, storage }: Pick<NodeParts, 'host' | 'metrics' | 'probe' | 'storage'>,
+  data: ShardStatus,
+): HistorySource {
+  const { grpc, http, shard, wal } = metrics;
+  // Excludes long-lived streams, such as watches.
+  const served = [
+    ...grpcKeyMethodNames.map((name) => grpcMethodMetrics(grpc, name)),
+    ...(['get', 'put', 'delete', 'increment', 'txn'] as const).map((name) => http.routes[name]),
+  ];
+  const isLeader = data.role === 'leader';
+  return {
+    requests: sumOf(served.flatMap(({ answers }) => answers)),
+    writes: shard.appliedCommands,
+    requestCounts: wal.syncMs.counts.map((_, at) => sumOf(served.map(({ latencyMs }) => latencyMs.counts[at] ?? 0))),
+    syncCounts: [...wal.syncMs.counts],
+    boundsMs: wal.syncMs.bounds,
+    behindEntries: data.commitIndex - data.appliedIndex,
+    missingEntries: isLeader ? missingEntriesOf(host, data) : undefined,
+    isLeader,
+    compactRevision: data.compactRevision,
+    memoryBytes: probe.memoryBytes(),
+    dataBytes: data.liveBytes + data.historyBytes,
+    diskBytes: storage.diskBytes(),
+  };
+}
+
+/** Only the leader knows how far each node lags: a node that is cut off cannot tell what it is missing. */
+function missingEntriesOf(host: ShardLoop, { shard, lastIndex }: ShardStatus): HistorySource['missingEntries'] {
+  const progress = host.shard(shard)?.membershipStatus().progress ?? [];
+  // Skips members that have not yet reported their log position to this leader.
+  const known = progress.filter(({ match }) => match > 0);
+  return Object.fromEntries(known.map(({ nodeId, match }) => [nodeId, lastIndex - match]));
+}
+
+function sumOf(counts: readonly number[]): number {
+  return counts.reduce((sum, count) => sum + count, 0);
+}
