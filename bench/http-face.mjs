@@ -1,4 +1,4 @@
-// CPU per request of the HTTP API alone: with a KvService in memory, and the load in a separate process with persistent
+// CPU per request of the HTTP API alone: with values in a Map, and the load in a separate process with persistent
 // connections. `node bench/http-face.mjs [connections] [seconds]`; build first.
 import { createClientPort } from '../packages/server/dist/api/client-port.js';
 import { createNodeMetrics } from '../packages/server/dist/env/node-metrics.js';
@@ -13,7 +13,7 @@ const seconds = Number(process.argv[3] ?? 4);
 const { clock } = createRealEnv({ log: silentLog });
 const info = new FakeNodeInfo();
 const metrics = createNodeMetrics();
-const face = createClientPort({ kv: lastValues(), info, clock, log: silentLog, metrics }, { port: 0 });
+const face = createClientPort({ execute: lastValues(), info, clock, log: silentLog, metrics }, { port: 0 });
 const { address } = await face.start();
 for (const method of ['PUT', 'GET']) {
   const load = { ports: [address.port], connections, method, keys: 10_000 };
@@ -26,18 +26,14 @@ for (const method of ['PUT', 'GET']) {
 }
 await face.close();
 
-// Only the part of a service that the API needs, at almost no cost.
+// An `execute` for gets and puts, at almost no cost.
 function lastValues() {
   const values = new Map();
   let revision = 1;
-  return {
-    async get(key) {
-      return { kv: values.get(key.toString('latin1')), revision };
-    },
-    async put(key, value) {
-      revision += 1;
-      values.set(key.toString('latin1'), { key, value, modRevision: revision, createRevision: 2, version: 1 });
-      return { revision, createRevision: 2, version: 1 };
-    },
+  return async ({ name }, { key, value }) => {
+    if (name === 'get') return { kv: values.get(key.toString('latin1')), revision };
+    revision += 1;
+    values.set(key.toString('latin1'), { key, value, modRevision: revision, createRevision: 2, version: 1 });
+    return { revision, createRevision: 2, version: 1 };
   };
 }

@@ -7,15 +7,13 @@ import { GrpcListener } from '@kvorum/grpc';
 import type { GrpcMetrics, HttpMetrics } from '../env/node-metrics.js';
 import type { TlsMaterial } from '../env/tls.js';
 import { LogLimiter } from '../env/log-limiter.js';
-import type { Execute } from '../service/execute.js';
 import { CallTracer } from './tracing/call-tracer.js';
 import { GrpcFace } from './grpc/grpc-face.js';
 import { listenError } from './listen-error.js';
-import { createHttpFace, type HttpFace, type HttpFaceDeps } from './http/http-face.js';
+import { HttpFace, type HttpFaceDeps } from './http/http-face.js';
 import { type CompleteHttpOptions, completeHttpOptions, type HttpFaceOptions } from './http/options.js';
 
 export interface ClientPortDeps extends Omit<HttpFaceDeps, 'metrics' | 'tracer'> {
-  readonly execute: Execute;
   readonly metrics: { readonly http: HttpMetrics; readonly grpc: GrpcMetrics };
   /** Undefined: the port does not use TLS. */
   readonly certificates?: PortCertificates | undefined;
@@ -68,7 +66,7 @@ class NodeClientPort implements ClientPort {
     const limiter = new LogLimiter(deps.clock);
     const { host, port, connectionsMax, headersTimeoutMs } = options;
     this.#options = options;
-    this.#http = createHttpFace({ ...deps, metrics: metrics.http }, options);
+    this.#http = new HttpFace({ ...deps, metrics: metrics.http }, options);
     this.#grpc = new GrpcFace({ ...deps, metrics: metrics.grpc, onRequest: this.#http.onRequest }, options);
     this.#listener = new GrpcListener(
       {

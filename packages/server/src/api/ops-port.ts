@@ -4,7 +4,7 @@
  */
 import { type Listening, listenOn } from '@kvorum/grpc';
 import type { Address } from '../env/network.js';
-import { createHttpFace, type HttpFace, type HttpFaceDeps } from './http/http-face.js';
+import { HttpFace, type HttpFaceDeps } from './http/http-face.js';
 import { completeHttpOptions, type HttpFaceOptions } from './http/options.js';
 import { listenError } from './listen-error.js';
 
@@ -17,31 +17,27 @@ export class OpsPort {
   #listening: Listening | undefined;
 
   constructor(deps: HttpFaceDeps, address: Address, options: Pick<HttpFaceOptions, 'drainTimeoutMs' | 'hostNames'>) {
-    this.#face = createHttpFace(deps, completeHttpOptions({ ...options, opsOnly: true }));
+    this.#face = new HttpFace(deps, completeHttpOptions({ ...options, opsOnly: true }));
     this.#face.server.maxConnections = OPS_CONNECTIONS_MAX;
     this.#address = address;
   }
 
   /** Resolves with the bound address. Fails with INVALID_ARGUMENT if it cannot listen there. */
   async start(): Promise<Address> {
+    const { server } = this.#face;
     try {
-      return await this.#listen();
+      this.#listening = await listenOn(server, this.#address, { noDelay: true, allowHalfOpen: true });
     } catch (error) {
       throw listenError(error, 'ops port', this.#address);
     }
+    // A failed accept does not affect open connections.
+    server.on('error', () => undefined);
+    return { host: this.#address.host, port: this.#listening.port };
   }
 
   /** Idempotent. */
   close(): Promise<void> {
     this.#listening?.close();
     return this.#face.close();
-  }
-
-  async #listen(): Promise<Address> {
-    const { server } = this.#face;
-    this.#listening = await listenOn(server, this.#address, { noDelay: true, allowHalfOpen: true });
-    // A failed accept does not affect open connections.
-    server.on('error', () => undefined);
-    return { host: this.#address.host, port: this.#listening.port };
   }
 }

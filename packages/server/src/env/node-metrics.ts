@@ -27,25 +27,6 @@ export const latencyBoundsMs: readonly number[] = [0.25, 0.5, 1, 2, 4, 8, 16, 32
 /** Bounds for batch sizes. */
 export const batchBounds: readonly number[] = [1, 2, 4, 8, 16, 32, 64, 128, 256, 512, 1024];
 
-/** Categories of HTTP requests. */
-export const httpRoutes = [
-  'get',
-  'put',
-  'delete',
-  'increment',
-  'txn',
-  'lease',
-  'list',
-  'watch',
-  'compact',
-  'backup',
-  'cluster',
-  'demo',
-  'ops',
-  'other',
-] as const;
-export type HttpRoute = (typeof httpRoutes)[number];
-
 /**
  * One HTTP route: responses by status class (index 2 is 2xx, …; 0 is "client left") and time until the response was
  * passed to the socket.
@@ -56,7 +37,8 @@ export interface HttpRouteMetrics {
 }
 
 export interface HttpMetrics {
-  readonly routes: Readonly<Record<HttpRoute, HttpRouteMetrics>>;
+  /** By name; see {@link httpRouteMetrics}. */
+  readonly routes: Map<string, HttpRouteMetrics>;
   openRequests: number;
   /** Of the open requests: watches, and streams for dashboards. */
   openWatches: number;
@@ -237,28 +219,16 @@ export function grpcMethodMetrics({ methods }: GrpcMetrics, name: string): GrpcM
   return counts;
 }
 
+/** The counts of a route, which start at zero. */
+export function httpRouteMetrics({ routes }: HttpMetrics, name: string): HttpRouteMetrics {
+  const counts = routes.get(name) ?? { answers: [0, 0, 0, 0, 0, 0], latencyMs: new HistogramCounts(latencyBoundsMs) };
+  routes.set(name, counts);
+  return counts;
+}
+
 function createHttpMetrics(): HttpMetrics {
-  const route = (): HttpRouteMetrics => ({
-    answers: [0, 0, 0, 0, 0, 0],
-    latencyMs: new HistogramCounts(latencyBoundsMs),
-  });
   return {
-    routes: {
-      get: route(),
-      put: route(),
-      delete: route(),
-      increment: route(),
-      txn: route(),
-      lease: route(),
-      list: route(),
-      watch: route(),
-      compact: route(),
-      backup: route(),
-      cluster: route(),
-      demo: route(),
-      ops: route(),
-      other: route(),
-    },
+    routes: new Map(),
     openRequests: 0,
     openWatches: 0,
     openDashboards: 0,

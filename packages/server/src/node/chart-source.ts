@@ -1,7 +1,8 @@
 /** Reads the counters and values that the dashboard's charts are computed from. */
 import { grpcKeyMethodNames } from '../api/grpc/method-table.js';
+import { httpKeyRouteNames } from '../api/http/routes.js';
 import type { HistorySource } from '../cluster/charts/recent-history.js';
-import { grpcMethodMetrics } from '../env/node-metrics.js';
+import { grpcMethodMetrics, httpRouteMetrics } from '../env/node-metrics.js';
 import type { ShardStatus } from '../service/kv-service.js';
 import type { ShardLoop } from '../shard/shard-loop.js';
 import type { NodeParts } from './node-parts.js';
@@ -15,7 +16,7 @@ export function historySource(
   // Excludes long-lived streams, such as watches.
   const served = [
     ...grpcKeyMethodNames.map((name) => grpcMethodMetrics(grpc, name)),
-    ...(['get', 'put', 'delete', 'increment', 'txn'] as const).map((name) => http.routes[name]),
+    ...httpKeyRouteNames.map((name) => httpRouteMetrics(http, name)),
   ];
   const isLeader = data.role === 'leader';
   return {

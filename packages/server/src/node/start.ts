@@ -36,7 +36,6 @@ import { kubernetesRunner } from '../membership/kubernetes-runner.js';
 import type { NodeRunner } from '../membership/node-runner.js';
 import { RecentHistory } from '../cluster/charts/recent-history.js';
 import { resolveOptions } from '../options/resolve-options.js';
-import { createKv } from '../service/kv-facade.js';
 import { requireAccess } from '../storage/directory-access.js';
 
 /** Options for programs that embed a node. */
@@ -157,7 +156,7 @@ async function openOpsPort(node: RunningNode): Promise<void> {
   const { cluster, execute, info, metrics, options, ports } = node;
   const { clock, log } = node.env;
   if (options.opsAddress === undefined) return;
-  const services = { execute, kv: createKv(execute, 'remote'), info, cluster, clock, log, metrics: metrics.http };
+  const services = { execute, info, cluster, clock, log, metrics: metrics.http };
   const { drainTimeoutMs } = options;
   ports.opsPort = new OpsPort(services, options.opsAddress, { drainTimeoutMs, hostNames: hostNamesOf(options) });
   log.info('port for probes and metrics opened (opsAddress)', { address: formatAddress(await ports.opsPort.start()) });
@@ -172,7 +171,6 @@ async function openClientPort(node: RunningNode): Promise<void> {
   const { runner = podRunner(node) } = node.deps;
   const services = {
     execute,
-    kv: createKv(execute, 'remote'),
     info,
     cluster,
     runner,

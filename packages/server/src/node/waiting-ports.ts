@@ -12,7 +12,6 @@ import type { NodeSecurity } from './security.js';
 import { formatAddress } from '../options/address.js';
 import type { ResolvedNodeOptions } from '../options/node-options.js';
 import { createExecute } from '../service/execute.js';
-import { createKv } from '../service/kv-facade.js';
 import type { NodeInfo, NodeStatus } from '../service/kv-service.js';
 import { version } from './version.js';
 
@@ -55,7 +54,7 @@ export async function openWaitingPorts(
     metricsText: () => Promise.resolve(''),
   };
   const execute = createExecute({ findService: () => undefined, refusal });
-  const services = { execute, kv: createKv(execute, 'remote'), cluster: refusingCluster(refuse), info, clock, log };
+  const services = { execute, cluster: refusingCluster(refuse), info, clock, log };
   const opened: (ClientPort | OpsPort)[] = [];
   const close = async (): Promise<void> => {
     await Promise.all(opened.map((port) => port.close()));

@@ -3,8 +3,9 @@
  * are those of Prometheus: seconds, bytes.
  */
 import { grpcMethodNames } from '../api/grpc/method-table.js';
+import { httpMetricNames } from '../api/http/routes.js';
 import type { HistogramCounts, NodeMetrics } from '../env/node-metrics.js';
-import { grpcMethodMetrics, grpcStatusNames, httpRoutes } from '../env/node-metrics.js';
+import { grpcMethodMetrics, grpcStatusNames, httpRouteMetrics } from '../env/node-metrics.js';
 import type { ProcessFigures } from '../env/process-probe.js';
 import type { NodeStatus, ShardStatus } from '../service/kv-service.js';
 import { gossipMetricRows } from './gossip-metric-rows.js';
@@ -171,9 +172,9 @@ function httpRows(): MetricRow[] {
       help: 'HTTP requests by route and status class; "gone" means that the client left before the answer.',
       labels: ['route', 'status'],
       read: ({ counts }) =>
-        httpRoutes.flatMap((route) =>
+        httpMetricNames.flatMap((route) =>
           statusClasses.map(
-            (status, index): Sample => [{ route, status }, counts.http.routes[route].answers[index] ?? 0],
+            (status, index): Sample => [{ route, status }, httpRouteMetrics(counts.http, route).answers[index] ?? 0],
           ),
         ),
     },
@@ -183,7 +184,7 @@ function httpRows(): MetricRow[] {
       help: 'Time from the headers of an HTTP request until its answer was sent.',
       labels: ['route'],
       scale: 0.001,
-      read: ({ counts }) => httpRoutes.map((route) => [{ route }, counts.http.routes[route].latencyMs]),
+      read: ({ counts }) => httpMetricNames.map((route) => [{ route }, httpRouteMetrics(counts.http, route).latencyMs]),
     },
     gauge('kvorum_http_open_requests', 'Open HTTP requests.', ({ counts }) => counts.http.openRequests),
     gauge(

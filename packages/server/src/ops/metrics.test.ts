@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
-import { createNodeMetrics } from '../env/node-metrics.js';
+import { createNodeMetrics, httpRouteMetrics } from '../env/node-metrics.js';
 import { createProcessProbe } from '../env/process-probe.js';
 import { FakeNodeInfo } from '../service/testing/fake-node-info.js';
 import { gossipRefusals } from '../transport/gossip/refusals.js';
@@ -18,7 +18,7 @@ function registry() {
 
 test('a scrape shows all counts so far, also the second time', async () => {
   const { counts, metrics, probe } = registry();
-  counts.http.routes.put.answers[2] = 5;
+  httpRouteMetrics(counts.http, 'put').answers[2] = 5;
   counts.wal.syncMs.observe(0.2);
   counts.wal.syncMs.observe(3);
   counts.wal.syncMs.observe(99_999);
@@ -100,7 +100,7 @@ test('every series exists from the start, so that the first error is an increase
   const { counts, metrics, probe } = registry();
   const seriesOf = async () => (await metrics.text()).split('\n').map((line) => line.replace(/ \S+$/, ''));
   const before = await seriesOf();
-  for (const { answers } of [...Object.values(counts.http.routes), ...counts.grpc.methods.values()]) answers.fill(1);
+  for (const { answers } of [...counts.http.routes.values(), ...counts.grpc.methods.values()]) answers.fill(1);
   counts.gossip.refused = new Map(gossipRefusals.map((reason) => [reason, 1]));
   counts.gossip.members = new Map([['dead', 1]]);
   assert.deepEqual(await seriesOf(), before);

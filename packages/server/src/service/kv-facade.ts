@@ -9,8 +9,8 @@ import { checkBatch, checkTimeout } from './request-checks.js';
 
 type Timed = Pick<Kv.WriteOptions, 'timeoutMs'>;
 
-export function createKv(execute: Execute, caller: Call['caller'] = 'local') {
-  const callOf = (options?: Timed): Call => ({ keyspace: '', caller, timeoutMs: options?.timeoutMs });
+export function createKv(execute: Execute) {
+  const callOf = (options?: Timed): Call => ({ keyspace: '', caller: 'local', timeoutMs: options?.timeoutMs });
   const run = <Request, Result>(operation: Operation<Request, Result>, request: NoInfer<Request>, options?: Timed) =>
     execute(operation, request, callOf(options));
   return {

@@ -4,26 +4,30 @@
  * backup is incomplete.
  */
 import { KvorumError } from '@kvorum/protocol';
-import type { Backup, KvService } from '../../service/kv-service.js';
+import type { Backup } from '../../service/kv-service.js';
+import { operations } from '../../service/operations.js';
 import { asFormat1 } from '../../storage/format-1-backup.js';
 import { drained } from './drained.js';
 import type { Exchange } from './exchange.js';
-import { parseQuery } from './query.js';
+import { parseFlag, parseText, parseTimeout } from './query.js';
+import { route } from './route.js';
 
-export function streamBackup(exchange: Exchange, kv: KvService, queryText: string | undefined): void {
-  exchange.route = 'backup';
-  const { keyspace, serializable, timeout } = parseQuery(queryText, ['keyspace', 'serializable', 'timeout']);
-  if (keyspace !== undefined && keyspace !== 'default') {
-    throw new KvorumError('KEYSPACE_NOT_FOUND', `unknown keyspace ${JSON.stringify(keyspace.slice(0, 64))}`, {
-      field: 'keyspace',
-      allowed: 'default',
-    });
-  }
-  const consistency = serializable === true ? 'serializable' : 'linearizable';
-  kv.backup({ consistency, timeoutMs: timeout })
-    .then((backup) => send(exchange, backup))
-    .catch((error: unknown) => exchange.fail(error));
-}
+const PATH = '/backup';
+const parameters = { keyspace: parseText, serializable: parseFlag, timeout: parseTimeout };
+
+export const backupRoute = route(
+  { name: 'backup', methods: ['GET'], path: PATH, parameters, access: 'backup', ports: 'client', hint: PATH },
+  async (exchange, { keyspace, serializable, timeout }) => {
+    if (keyspace !== undefined && keyspace !== 'default') {
+      throw new KvorumError('KEYSPACE_NOT_FOUND', `unknown keyspace ${JSON.stringify(keyspace.slice(0, 64))}`, {
+        field: 'keyspace',
+        allowed: 'default',
+      });
+    }
+    const consistency = serializable === true ? 'serializable' : 'linearizable';
+    await send(exchange, await exchange.execute(operations.backup, { consistency }, timeout));
+  },
+);
 
 /** The headers are sent with the first chunk, so that an early failure has its own status. */
 async function send(exchange: Exchange, { revision, bytesEstimate, chunks, close }: Backup): Promise<void> {
@@ -48,9 +52,6 @@ async function send(exchange: Exchange, { revision, bytesEstimate, chunks, close
       if (!response.write(chunk)) await drained(exchange);
     }
     response.end();
-  } catch (error) {
-    if (!response.headersSent) throw error;
-    exchange.breakOff(error);
   } finally {
     close();
   }

@@ -5,6 +5,7 @@ import { ServerResponse, STATUS_CODES } from 'node:http';
 import { errorBody, errorTable, KvorumError } from '@kvorum/protocol';
 import type { Clock } from '../../env/env.js';
 import type { HttpResponse } from './exchange.js';
+import { invalidWith } from './invalid.js';
 import { HEADER_BYTES_MAX, LINGER_MS } from './limits.js';
 
 /** Answers once, then closes. `code` is from Node's parser. */
@@ -48,10 +49,7 @@ function describe(code: string | undefined): KvorumError {
     case 'ERR_HTTP_REQUEST_TIMEOUT':
       return new KvorumError('REQUEST_TOO_SLOW', 'the request took too long to arrive', { mayHaveHappened: false });
     default:
-      return new KvorumError('INVALID_ARGUMENT', `not an HTTP/1.1 request (${code ?? 'unknown'})`, {
-        field: 'request',
-        allowed: 'HTTP/1.1',
-      });
+      return invalidWith('request', `not an HTTP/1.1 request (${code ?? 'unknown'})`, 'HTTP/1.1');
   }
 }
 

@@ -41,6 +41,11 @@ export function collectBody(
   if (exchange.isContinueExpected) response.writeContinue();
 }
 
+/** {@link collectBody} as a promise, which stays pending if the request has ended without a whole body. */
+export function readBody(exchange: Exchange, bytesMax: number, tooLarge = valueTooLarge): Promise<Uint8Array> {
+  return new Promise((resolve) => collectBody(exchange, bytesMax, resolve, tooLarge));
+}
+
 function valueTooLarge(bytesMax: number): KvorumError {
   const allowed = `${requestBytesMax} bytes for key and value together, so ${bytesMax} for this value`;
   return new KvorumError('REQUEST_TOO_LARGE', `value too large; allowed: ${allowed}`, {

@@ -33,7 +33,7 @@ test('each change is a PUT with a node id, and returns the new state', async (t)
     assert.deepEqual([status, JSON.parse(text)], [200, answer], path);
     assert.deepEqual(face.cluster.asked.at(-1), asked);
   }
-  assert.equal(face.metrics.http.routes.cluster.answers[2], 8);
+  assert.equal(face.metrics.http.routes.get('cluster')?.answers[2], 8);
 });
 
 test('settings: GET returns all, PUT changes the given ones, and an invalid value is refused with what is allowed', async (t) => {

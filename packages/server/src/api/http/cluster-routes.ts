@@ -2,179 +2,139 @@
  * `/cluster/…`: the cluster's members and health, and changes of them. Changes are PUTs that describe the wanted state,
  * so that they can be repeated, and pages of other sites cannot cause them.
  */
-import { KvorumError, requestBytesMax } from '@kvorum/protocol';
-import type { Log } from '../../env/env.js';
-import type { ClusterService } from '../../membership/cluster-service.js';
+import { KvorumError } from '@kvorum/protocol';
 import type { NodeRunner } from '../../membership/node-runner.js';
-import type { NodeInfo } from '../../service/kv-service.js';
+import { nodeIdMax } from '../../options/option-table.js';
 import { refusedWith } from '../../service/refused.js';
-import { collectBody } from './body.js';
 import type { Exchange } from './exchange.js';
-import { gossipKeyRoutes, requirePrivacy } from './gossip-key-routes.js';
-import type { LiveStreams } from './live-route.js';
-import { parseQuery, type Query, type QueryName } from './query.js';
-
-export const CLUSTER_PATH = '/cluster/';
+import { invalid, invalidWith } from './invalid.js';
+import { integerIn, parseQuery, parseText, parseTimeout, type QueryParameters } from './query.js';
+import type { Route, RouteDeps } from './route.js';
 
 /** The actions that a runner may support. */
 const runActions = ['start', 'stop', 'kill', 'add', 'retire'] as const;
 type RunAction = (typeof runActions)[number];
 
-export interface ClusterRouteDeps {
-  readonly cluster: ClusterService;
-  readonly info: NodeInfo;
-  readonly live: LiveStreams;
-  readonly log: Pick<Log, 'error'>;
-  readonly runner?: NodeRunner | undefined;
-}
+const parseNode = integerIn(1, nodeIdMax);
+const nodeParameters = { node: parseNode, timeout: parseTimeout };
 
-interface ClusterRoute {
-  /** The PUT route with the same path, if the path has both GET and PUT. */
-  readonly change?: ClusterRoute;
-  readonly isChange: boolean;
-  readonly parameters: readonly QueryName[];
-  /** Resolves with the response's body. */
-  readonly answer: (deps: ClusterRouteDeps, query: Query) => Promise<unknown>;
-}
+/**
+ * For routes that the dashboard can read without a client certificate. They reveal no more than `/health`; logs and
+ * keys need the client port.
+ */
+const DASHBOARD_PORTS = 'allForGet';
 
-/** Serves the route after `/cluster/`. */
-export function serveCluster(
-  exchange: Exchange,
-  deps: ClusterRouteDeps,
-  name: string,
-  queryText: string | undefined,
-): void {
-  const { method = '' } = exchange.request;
-  if (name === 'live') {
-    exchange.route = 'cluster';
-    if (method === 'GET') deps.live.serve(exchange);
-    else exchange.refuseMethod(`${CLUSTER_PATH}live`, 'GET');
-    return;
-  }
-  const named = clusterRoutes.get(name);
-  const route = (method === 'PUT' ? named?.change : undefined) ?? named;
-  const keyRoute = gossipKeyRoutes.get(name);
-  const found = route ?? keyRoute;
-  if (found === undefined) throw unknownRoute();
-  exchange.route = 'cluster';
-  const { isChange, parameters } = found;
-  const allowed = isChange ? ['PUT'] : ['GET', 'HEAD', ...(named?.change === undefined ? [] : ['PUT'])];
-  if (!allowed.includes(method)) {
-    const list = allowed.join(', ');
-    exchange.refuseMethod(`${CLUSTER_PATH}${name}`, list);
-    return;
-  }
-  if (keyRoute !== undefined) requirePrivacy(exchange.request.socket);
-  if (isChange) exchange.beginWrite();
-  if (runActions.some((action) => action === name)) requireActionHeader(exchange);
-  const query = parseQuery(queryText, parameters);
-  const send = (answering: Promise<unknown>): void => {
-    answering.then(
-      (body) => exchange.sendJson(200, body, ['Cache-Control', 'no-store']),
-      (error: unknown) => exchange.fail(error),
-    );
+export const clusterRoutes: readonly Route[] = [
+  {
+    group: 'cluster',
+    methods: ['GET'],
+    path: '/cluster/live',
+    parameters: {},
+    access: 'observe',
+    ports: DASHBOARD_PORTS,
+    serve: (exchange, { live }) => live.serve(exchange),
+  },
+  {
+    ...read('members', {}, ({ cluster }) => cluster.members()),
+    access: 'user',
+    ports: DASHBOARD_PORTS,
+    hint: '/cluster/members',
+  },
+  {
+    ...read('health', { timeout: parseTimeout }, ({ cluster }, { timeout }) => cluster.health(timeout)),
+    ports: DASHBOARD_PORTS,
+    hint: '/cluster/health',
+  },
+  // `since` is in milliseconds since 1970.
+  read('history', { since: integerIn(1, Number.MAX_SAFE_INTEGER) }, async ({ cluster }, { since }) => ({
+    nodes: await cluster.history(since),
+  })),
+  nodeChange('promote', async ({ cluster }, nodeId, timeoutMs) => {
+    await cluster.promote(nodeId, timeoutMs);
+    return { nodeId, membership: 'voter' };
+  }),
+  nodeChange('demote', async ({ cluster }, nodeId, timeoutMs) => {
+    await cluster.demote(nodeId, timeoutMs);
+    return { nodeId, membership: 'learner' };
+  }),
+  nodeChange('unpin', async ({ cluster }, nodeId) => {
+    await cluster.unpin(nodeId);
+    return { nodeId };
+  }),
+  nodeChange('remove', async ({ cluster }, nodeId, timeoutMs) => {
+    await cluster.remove(nodeId, timeoutMs);
+    return { nodeId, membership: 'none' };
+  }),
+  read('runner', {}, async ({ runner }) => ({
+    runner: runner?.kind ?? null,
+    actions: runActions.filter((name) => runner?.[name]),
+  })),
+  ...runActions.filter((action) => action !== 'add').map(processChange),
+  guarded(
+    requireActionHeader,
+    change('add', {}, async ({ runner }) => {
+      await run(runner, 'add');
+      return {};
+    }),
+  ),
+  // Without `node`, the node that received the request leaves.
+  change('leave', nodeParameters, async ({ cluster, info }, { node, timeout }) => {
+    const nodeId = node ?? info.status().nodeId;
+    await cluster.leave(nodeId, timeout);
+    return { nodeId, membership: 'none' };
+  }),
+  nodeChange('transfer-leader', async ({ cluster }, nodeId, timeoutMs) => ({
+    leader: await cluster.transferLeader(nodeId, timeoutMs),
+  })),
+  change('wanted-voters', { voters: parseNode }, async ({ cluster }, { voters }) => {
+    const wantedVoters = given(voters, 'voters', '1, 3, 5 or 7');
+    await cluster.setWantedVoters(wantedVoters);
+    return { wantedVoters };
+  }),
+  read('settings', {}, ({ cluster }) => cluster.settings()),
+  change('settings', { history: parseText, historyBytes: parseText }, ({ cluster }, settings) => {
+    if (Object.keys(settings).length > 0) return cluster.changeSettings(settings);
+    // Settings in a body would otherwise be answered with 200 and ignored.
+    const message = 'no setting to change; give it in the query, as in /cluster/settings?history=10m';
+    throw refusedWith('history', message, 'the query parameters history and historyBytes');
+  }),
+];
+
+/** Resolves with the response's body. */
+type Answer<Query> = (deps: RouteDeps, query: Partial<Query>, exchange: Exchange) => Promise<unknown>;
+
+/** `GET /cluster/{name}`. */
+export function read<Query>(name: string, parameters: QueryParameters<Query>, answer: Answer<Query>): Route {
+  const serve = async (exchange: Exchange, deps: RouteDeps): Promise<void> => {
+    const body = await answer(deps, parseQuery(exchange.query, parameters), exchange);
+    exchange.sendJson(200, body, ['Cache-Control', 'no-store']);
   };
-  if (route !== undefined) send(route.answer(deps, query));
-  if (keyRoute === undefined) return;
-  collectBody(exchange, requestBytesMax, (body) => {
-    send(keyRoute.answer(deps.cluster.gossipKeys, query, new TextDecoder().decode(body)));
-  });
+  const path = `/cluster/${name}`;
+  return { group: 'cluster', methods: ['GET', 'HEAD'], path, parameters, access: 'observe', ports: 'client', serve };
 }
 
-const clusterRoutes: ReadonlyMap<string, ClusterRoute> = new Map<string, ClusterRoute>([
-  ['members', { isChange: false, parameters: [], answer: ({ cluster }) => cluster.members() }],
-  [
-    'health',
-    { isChange: false, parameters: ['timeout'], answer: ({ cluster }, { timeout }) => cluster.health(timeout) },
-  ],
-  [
-    'history',
-    {
-      isChange: false,
-      parameters: ['since'],
-      answer: async ({ cluster }, { since }) => ({ nodes: await cluster.history(since) }),
-    },
-  ],
-  [
-    'promote',
-    changeOf(async ({ cluster }, nodeId, timeoutMs) => {
-      await cluster.promote(nodeId, timeoutMs);
-      return { nodeId, membership: 'voter' };
-    }),
-  ],
-  [
-    'demote',
-    changeOf(async ({ cluster }, nodeId, timeoutMs) => {
-      await cluster.demote(nodeId, timeoutMs);
-      return { nodeId, membership: 'learner' };
-    }),
-  ],
-  [
-    'unpin',
-    changeOf(async ({ cluster }, nodeId) => {
-      await cluster.unpin(nodeId);
-      return { nodeId };
-    }),
-  ],
-  [
-    'remove',
-    changeOf(async ({ cluster }, nodeId, timeoutMs) => {
-      await cluster.remove(nodeId, timeoutMs);
-      return { nodeId, membership: 'none' };
-    }),
-  ],
-  [
-    'runner',
-    {
-      isChange: false,
-      parameters: [],
-      answer: ({ runner }) =>
-        Promise.resolve({ runner: runner?.kind ?? null, actions: runActions.filter((name) => runner?.[name]) }),
-    },
-  ],
-  ['start', runOf('start')],
-  ['stop', runOf('stop')],
-  ['kill', runOf('kill')],
-  ['retire', runOf('retire')],
-  [
-    'add',
-    {
-      isChange: true,
-      parameters: [],
-      answer: async ({ runner }) => {
-        await run(runner, 'add');
-        return {};
-      },
-    },
-  ],
-  ['leave', { isChange: true, parameters: ['node', 'timeout'], answer: leave }],
-  [
-    'transfer-leader',
-    changeOf(async ({ cluster }, nodeId, timeoutMs) => ({ leader: await cluster.transferLeader(nodeId, timeoutMs) })),
-  ],
-  ['wanted-voters', { isChange: true, parameters: ['voters'], answer: setWantedVoters }],
-  [
-    'settings',
-    {
-      isChange: false,
-      parameters: [],
-      answer: ({ cluster }) => cluster.settings(),
-      change: {
-        isChange: true,
-        parameters: ['history', 'historyBytes'],
-        answer: changeSettings,
-      },
-    },
-  ],
-]);
+/** `PUT /cluster/{name}`. */
+export function change<Query>(name: string, parameters: QueryParameters<Query>, answer: Answer<Query>): Route {
+  return { ...read(name, parameters, answer), methods: ['PUT'], access: 'operate' };
+}
+
+/** `check` runs first, and throws to refuse the request. */
+export function guarded(check: (exchange: Exchange) => void, route: Route): Route {
+  const serve: Route['serve'] = (exchange, deps) => {
+    check(exchange);
+    return route.serve(exchange, deps);
+  };
+  return { ...route, serve };
+}
 
 /** A change of one node, which must be named. */
-function changeOf(
-  change: (deps: ClusterRouteDeps, nodeId: number, timeoutMs: number | undefined) => Promise<unknown>,
-): ClusterRoute {
-  const answer = (deps: ClusterRouteDeps, { node, timeout }: Query) =>
-    change(deps, given(node, 'node', 'a node id from /cluster/members'), timeout);
-  return { isChange: true, parameters: ['node', 'timeout'], answer };
+function nodeChange(
+  name: string,
+  answer: (deps: RouteDeps, nodeId: number, timeoutMs: number | undefined) => Promise<unknown>,
+): Route {
+  return change(name, nodeParameters, (deps, { node, timeout }) =>
+    answer(deps, given(node, 'node', 'a node id from /cluster/members'), timeout),
+  );
 }
 
 /**
@@ -183,13 +143,12 @@ function changeOf(
  */
 function requireActionHeader({ request }: Exchange): void {
   if (request.headers['x-kvorum-dashboard'] === '1') return;
-  const message = 'to start or stop nodes, send the header "X-Kvorum-Dashboard: 1"';
-  throw new KvorumError('INVALID_ARGUMENT', message, { field: 'X-Kvorum-Dashboard', allowed: '1' });
+  throw invalidWith('X-Kvorum-Dashboard', 'to start or stop nodes, send the header "X-Kvorum-Dashboard: 1"', '1');
 }
 
 /** Starts or ends the process of one node. */
-function runOf(action: Exclude<RunAction, 'add'>): ClusterRoute {
-  return changeOf(async ({ runner, info, log }, nodeId) => {
+function processChange(action: RunAction): Route {
+  const route = nodeChange(action, async ({ runner, info, log }, nodeId) => {
     const done = run(runner, action, nodeId);
     const isOwnEnd = action !== 'start' && nodeId === info.status().nodeId;
     if (!isOwnEnd || runner?.resolvesBeforeEnd === true) await done;
@@ -200,6 +159,7 @@ function runOf(action: Exclude<RunAction, 'add'>): ClusterRoute {
       );
     return { nodeId };
   });
+  return guarded(requireActionHeader, route);
 }
 
 /** Throws synchronously if the runner does not support the action. */
@@ -213,37 +173,7 @@ function run(runner: NodeRunner | undefined, action: RunAction, nodeId = 0): Pro
   throw new KvorumError('ROUTE_NOT_FOUND', message);
 }
 
-/** Without `node`, the node that received the request leaves. */
-async function leave({ cluster, info }: ClusterRouteDeps, { node, timeout }: Query): Promise<unknown> {
-  const nodeId = node ?? info.status().nodeId;
-  await cluster.leave(nodeId, timeout);
-  return { nodeId, membership: 'none' };
-}
-
-/** Settings in a body would otherwise be answered with 200 and ignored. */
-async function changeSettings({ cluster }: ClusterRouteDeps, settings: Query): Promise<unknown> {
-  if (Object.keys(settings).length > 0) return cluster.changeSettings(settings);
-  const message = 'no setting to change; give it in the query, as in /cluster/settings?history=10m';
-  throw refusedWith('history', message, 'the query parameters history and historyBytes');
-}
-
-async function setWantedVoters({ cluster }: ClusterRouteDeps, { voters }: Query): Promise<unknown> {
-  const wantedVoters = given(voters, 'voters', '1, 3, 5 or 7');
-  await cluster.setWantedVoters(wantedVoters);
-  return { wantedVoters };
-}
-
-function given(value: number | undefined, field: QueryName, allowed: string): number {
+function given(value: number | undefined, field: string, allowed: string): number {
   if (value !== undefined) return value;
-  throw new KvorumError('INVALID_ARGUMENT', `missing query parameter ${field}; allowed: ${allowed}`, {
-    field,
-    allowed,
-  });
-}
-
-function unknownRoute(): KvorumError {
-  const allowed = ['live', ...clusterRoutes.keys(), ...gossipKeyRoutes.keys()]
-    .map((name) => `${CLUSTER_PATH}${name}`)
-    .join(', ');
-  return new KvorumError('ROUTE_NOT_FOUND', 'no such route', { allowed });
+  throw invalid(field, `missing query parameter ${field}`, allowed);
 }

@@ -1,21 +1,20 @@
 /** `POST /compact?revision=N`: removes versions older than a revision. */
-import { KvorumError } from '@kvorum/protocol';
-import type { KvService } from '../../service/kv-service.js';
-import type { Exchange } from './exchange.js';
-import { parseQuery } from './query.js';
+import { operations } from '../../service/operations.js';
+import { invalidWith } from './invalid.js';
+import { parseRevision } from './query.js';
+import { route } from './route.js';
 
-export function compactRevisions(exchange: Exchange, kv: KvService, queryText: string | undefined): void {
-  exchange.route = 'compact';
-  exchange.beginWrite();
-  const { revision } = parseQuery(queryText, ['revision']);
-  if (revision === undefined) {
-    throw new KvorumError('INVALID_ARGUMENT', 'missing query parameter revision: the oldest revision to keep', {
-      field: 'revision',
-      allowed: 'the oldest revision to keep',
-    });
-  }
-  kv.compact(revision).then(
-    ({ compactRevision, revision: newest }) => exchange.sendJson(200, { compactRevision, revision: newest }),
-    (error: unknown) => exchange.fail(error),
-  );
-}
+const PATH = '/compact';
+const parameters = { revision: parseRevision };
+
+export const compactRoute = route(
+  { name: 'compact', methods: ['POST'], path: PATH, parameters, access: 'operate', ports: 'client', hint: PATH },
+  async (exchange, query) => {
+    if (query.revision === undefined) {
+      const allowed = 'the oldest revision to keep';
+      throw invalidWith('revision', `missing query parameter revision: ${allowed}`, allowed);
+    }
+    const { compactRevision, revision } = await exchange.execute(operations.compact, { revision: query.revision });
+    exchange.sendJson(200, { compactRevision, revision });
+  },
+);

@@ -4,9 +4,11 @@
  */
 import type { IncomingHttpHeaders } from 'node:http';
 import { KvorumError } from '@kvorum/protocol';
-import type { Clock } from '../../env/env.js';
+import { operations } from '../../service/operations.js';
 import { conditionFailed } from '../../service/public-errors.js';
-import type { KvService, WriteOptions } from '../../service/kv-service.js';
+import type { WriteOptions } from '../../service/kv-service.js';
+import type { Exchange } from './exchange.js';
+import { invalidValue } from './invalid.js';
 import { CONTENDED_WRITE_MS, revisionMax } from './limits.js';
 
 interface EntityTag {
@@ -54,8 +56,8 @@ export function failedPrecondition(
   return noneMatch !== undefined && isNamed(noneMatch, modRevision, true) ? 'noneMatch' : undefined;
 }
 
-/** A write's condition for the state machine, and its time limit. */
-export type ConditionalOptions = Pick<WriteOptions, 'ifAbsent' | 'ifModRevision' | 'timeoutMs'>;
+/** A write's condition for the state machine. */
+type Condition = Pick<WriteOptions, 'ifAbsent' | 'ifModRevision'>;
 
 /**
  * Writes if the preconditions are fulfilled. The state machine can only compare with one modRevision. Other
@@ -63,20 +65,22 @@ export type ConditionalOptions = Pick<WriteOptions, 'ifAbsent' | 'ifModRevision'
  * repeated.
  */
 export async function writeIf<Result>(
-  { kv, clock }: { readonly kv: KvService; readonly clock: Clock },
+  exchange: Exchange,
   key: Uint8Array,
-  { preconditions, timeoutMs }: { preconditions: Preconditions | undefined; timeoutMs: number | undefined },
-  write: (options: ConditionalOptions) => Promise<Result>,
+  preconditions: Preconditions | undefined,
+  timeoutMs: number | undefined,
+  write: (condition: Condition, timeoutMs: number | undefined) => Promise<Result>,
 ): Promise<Result> {
   const direct = preconditions === undefined ? {} : directCondition(preconditions);
-  if (preconditions === undefined || direct !== undefined) return write({ ...direct, timeoutMs });
+  if (preconditions === undefined || direct !== undefined) return write(direct ?? {}, timeoutMs);
+  const { clock } = exchange;
   const endMs = clock.nowMs() + (timeoutMs ?? CONTENDED_WRITE_MS);
   for (let leftMs = endMs - clock.nowMs(); leftMs > 0; leftMs = endMs - clock.nowMs()) {
-    const left = { timeoutMs: Math.ceil(leftMs) };
-    const modRevision = (await kv.get(key, left)).kv?.modRevision ?? 0;
+    const left = Math.ceil(leftMs);
+    const modRevision = (await exchange.execute(operations.get, { key, options: {} }, left)).kv?.modRevision ?? 0;
     if (failedPrecondition(preconditions, modRevision) !== undefined) throw conditionFailed(modRevision);
     try {
-      return await write({ ...left, ...(modRevision === 0 ? { ifAbsent: true } : { ifModRevision: modRevision }) });
+      return await write(modRevision === 0 ? { ifAbsent: true } : { ifModRevision: modRevision }, left);
     } catch (error) {
       if (!(error instanceof KvorumError) || error.code !== 'CONDITION_FAILED') throw error;
     }
@@ -86,7 +90,7 @@ export async function writeIf<Result>(
 }
 
 /** The preconditions in the state machine's form; undefined if it has none. */
-function directCondition({ match, noneMatch }: Preconditions): ConditionalOptions | undefined {
+function directCondition({ match, noneMatch }: Preconditions): Condition | undefined {
   if (match === undefined) return noneMatch === '*' ? { ifAbsent: true } : undefined;
   if (noneMatch !== undefined || match === '*' || match.length !== 1) return undefined;
   const [tag] = match;
@@ -125,6 +129,5 @@ function isRevision(text: string): boolean {
 
 function malformed(field: string, value: string): KvorumError {
   const allowed = `*, or the ETag of the key, which is its modRevision (1 to ${revisionMax}); several ETags are separated by commas`;
-  const message = `${field} is ${JSON.stringify(value.slice(0, 64))}; allowed: ${allowed}`;
-  return new KvorumError('INVALID_ARGUMENT', message, { field, allowed });
+  return invalidValue(field, value, allowed);
 }

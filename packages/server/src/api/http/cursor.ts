@@ -1,6 +1,7 @@
 /** The cursor of a list: key and revision of the next page. Opaque to clients: base64url of (format, revision, key). */
 import { Buffer } from 'node:buffer';
-import { KvorumError, keyBytesMax } from '@kvorum/protocol';
+import { keyBytesMax } from '@kvorum/protocol';
+import { invalidWith } from './invalid.js';
 
 export interface Cursor {
   readonly revision: number;
@@ -31,8 +32,6 @@ export function decodeCursor(text: string, prefix: Uint8Array): Cursor {
     key.length <= keyBytesMax &&
     key.subarray(0, prefix.length).equals(prefix);
   if (isOurs) return { revision, key };
-  throw new KvorumError('INVALID_ARGUMENT', 'invalid cursor', {
-    field: 'cursor',
-    allowed: 'the cursor from the last line of the previous page, with the same prefix',
-  });
+  const allowed = 'the cursor from the last line of the previous page, with the same prefix';
+  throw invalidWith('cursor', 'invalid cursor', allowed);
 }

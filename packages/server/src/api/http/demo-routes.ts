@@ -4,88 +4,63 @@
  */
 import { Buffer } from 'node:buffer';
 import { errorTable, KvorumError } from '@kvorum/protocol';
-import type { KvService, NodeInfo } from '../../service/kv-service.js';
+import type { Access } from '../../service/access.js';
+import { operations } from '../../service/operations.js';
 import type { Exchange } from './exchange.js';
 import { decodeKey } from './kv-routes.js';
 import { decodePercent } from './percent.js';
+import type { Route } from './route.js';
 
-export interface DemoDeps {
-  readonly kv: KvService;
-  readonly info: NodeInfo;
+export const demoRoutes: readonly Route[] = [
+  dataRoute('Set', '{key}/{value}', 'write', set),
+  dataRoute('Get', '{key}', 'read', get),
+  dataRoute('Delete', '{key}', 'write', remove),
+  demoRoute('/isLeader', 'user', (exchange, { info }) => {
+    const isLeader = info.status().shards.some((shard) => shard.keyspace === 'default' && shard.role === 'leader');
+    exchange.sendText(200, isLeader ? 'I am the leader' : 'I am not the leader');
+  }),
+  demoRoute('/Health', 'open', (exchange) => exchange.sendText(200, 'OK')),
+];
+
+function demoRoute(path: string, access: Access, serve: Route['serve']): Route {
+  const refuseMethod = (exchange: Exchange, allow: string): void =>
+    exchange.sendText(405, `Method not allowed. Expected ${allow}`, ['Allow', allow]);
+  return { group: 'demo', methods: ['GET'], path, parameters: {}, access, ports: 'client', refuseMethod, serve };
 }
 
-/** These routes write although their method is GET. */
-export function isDemoWrite(path: string): boolean {
-  return path.startsWith('/Set/') || path.startsWith('/Delete/');
+/** The path contains keys and values, and a query is the rest of one with a question mark. */
+function dataRoute(verb: string, parts: string, access: Access, handle: (exchange: Exchange) => Promise<void>): Route {
+  const serve = (exchange: Exchange) => handle(exchange).catch((error: unknown) => failInText(exchange, error));
+  return { ...demoRoute(`/${verb}/${parts}`, access, serve), aliases: [`/${verb}`], secretPart: 'path' };
 }
 
-/**
- * Answers and returns true if the path is a demo route. `rest` is the path split at its slashes; a slash in a key is
- * `%2F`.
- */
-export function serveDemo(exchange: Exchange, deps: DemoDeps, path: string, query: string | undefined): boolean {
-  const [, verb, ...parts] = path.split('/');
-  if (verb !== 'Set' && verb !== 'Get' && verb !== 'Delete' && verb !== 'isLeader' && verb !== 'Health') return false;
-  if ((verb === 'isLeader' || verb === 'Health') && parts.length > 0) return false;
-  exchange.route = 'demo';
-  if (exchange.request.method !== 'GET') {
-    exchange.sendText(405, 'Method not allowed. Expected GET', ['Allow', 'GET']);
-    return true;
-  }
-  run(exchange, deps, verb, query === undefined ? parts : []).catch((error: unknown) => failInText(exchange, error));
-  return true;
-}
-
-type Verb = 'Set' | 'Get' | 'Delete' | 'isLeader' | 'Health';
-
-async function run(exchange: Exchange, deps: DemoDeps, verb: Verb, parts: readonly string[]): Promise<void> {
-  switch (verb) {
-    case 'Set':
-      return await set(exchange, deps.kv, parts);
-    case 'Get':
-      return await get(exchange, deps.kv, parts);
-    case 'Delete':
-      return await remove(exchange, deps.kv, parts);
-    case 'isLeader':
-      exchange.sendText(200, isLeader(deps.info) ? 'I am the leader' : 'I am not the leader');
-      return;
-    case 'Health':
-      exchange.sendText(200, 'OK');
-      return;
-  }
-}
-
-async function set(exchange: Exchange, kv: KvService, parts: readonly string[]): Promise<void> {
+async function set(exchange: Exchange): Promise<void> {
   exchange.beginWrite();
-  const [key, value] = decodeParts(parts, 2, 'Set/{key}/{value}');
-  await kv.put(key, value);
+  const [key, value] = decodeParts(exchange, 2, 'Set/{key}/{value}');
+  await exchange.execute(operations.put, { key, value, options: {} });
   exchange.send(200, textHeaders(), Buffer.concat([text("Set key '"), key, text("' to value '"), value, text("'\n")]));
 }
 
-async function get(exchange: Exchange, kv: KvService, parts: readonly string[]): Promise<void> {
-  const [key] = decodeParts(parts, 1, 'Get/{key}');
-  const { kv: found } = await kv.get(key);
+async function get(exchange: Exchange): Promise<void> {
+  const [key] = decodeParts(exchange, 1, 'Get/{key}');
+  const { kv: found } = await exchange.execute(operations.get, { key, options: {} });
   if (found === undefined) exchange.sendText(404, 'Key not found');
   else exchange.send(200, textHeaders(), found.value);
 }
 
-async function remove(exchange: Exchange, kv: KvService, parts: readonly string[]): Promise<void> {
+async function remove(exchange: Exchange): Promise<void> {
   exchange.beginWrite();
-  const [key] = decodeParts(parts, 1, 'Delete/{key}');
-  const { deleted } = await kv.delete(key);
+  const [key] = decodeParts(exchange, 1, 'Delete/{key}');
+  const { deleted } = await exchange.execute(operations.delete, { key, options: {} });
   if (deleted === 0) exchange.sendText(404, 'Key not found');
   else exchange.send(200, textHeaders(), Buffer.concat([text("Deleted key '"), key, text("'\n")]));
 }
 
-/** Whether this node leads the `default` keyspace. */
-function isLeader(info: NodeInfo): boolean {
-  return info.status().shards.some((shard) => shard.keyspace === 'default' && shard.role === 'leader');
-}
-
-/** Key and, if expected, value. Empty parts are invalid. */
-function decodeParts(parts: readonly string[], count: number, expected: string): [Uint8Array, Uint8Array] {
+/** Key and, if expected, value. Empty parts are invalid; a slash in a part is `%2F`. */
+function decodeParts({ pathPart, query }: Exchange, count: number, expected: string): [Uint8Array, Uint8Array] {
   const malformed = () => new KvorumError('INVALID_ARGUMENT', `Invalid URL format. Expected ${expected}`);
-  if (parts.length !== count || parts.includes('')) throw malformed();
+  const parts = pathPart.split('/');
+  if (query !== undefined || parts.length !== count || parts.includes('')) throw malformed();
   const [key = '', value = ''] = parts;
   try {
     return [decodeKey(key), decodePercent(value, 'value')];

@@ -5,8 +5,9 @@
  * last have `<revision>.<n>`, which means that n events of that revision and everything before it were delivered. So a
  * client that resumes anywhere misses nothing and sees nothing twice.
  */
-import { errorBody, KvorumError } from '@kvorum/protocol';
+import { errorBody, type KvorumError } from '@kvorum/protocol';
 import type { WatchBatch, WatchEvent } from '../../service/kv-service.js';
+import { invalidValue } from './invalid.js';
 import { revisionMax, WATCH_RETRY_MS } from './limits.js';
 import { byteField, revisionFields } from './ndjson.js';
 
@@ -42,10 +43,7 @@ export function readEventId(id: string): Resumption | 'ended' {
   const skipped = Number(skippedText);
   const fromRevision = Number(revisionText) + (skipped === 0 ? 1 : 0);
   if (fromRevision >= 1 && fromRevision <= revisionMax) return { id, fromRevision, skipped };
-  const field = 'Last-Event-ID';
-  const allowed = 'the id of an event of this watch';
-  const shown = JSON.stringify(id.slice(0, 64));
-  throw new KvorumError('INVALID_ARGUMENT', `${field} is ${shown}; allowed: ${allowed}`, { field, allowed });
+  throw invalidValue('Last-Event-ID', id, 'the id of an event of this watch');
 }
 
 /** Every requested event up to `revision` was delivered. */

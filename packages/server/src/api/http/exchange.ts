@@ -7,7 +7,9 @@ import type { IncomingMessage } from 'node:http';
 import type { Readable, Writable } from 'node:stream';
 import { errorBody, type ErrorCode, errorTable, KvorumError } from '@kvorum/protocol';
 import type { Clock, Log } from '../../env/env.js';
-import type { HttpMetrics, HttpRoute } from '../../env/node-metrics.js';
+import { type HttpMetrics, httpRouteMetrics } from '../../env/node-metrics.js';
+import type { Execute } from '../../service/execute.js';
+import type { Operation } from '../../service/operation.js';
 import { refuseForeignPage } from './foreign-page.js';
 import { LINGER_BYTES_MAX, LINGER_MS } from './limits.js';
 
@@ -34,6 +36,7 @@ export interface HttpResponse extends Writable {
 
 /** What all exchanges of a server share. */
 export interface ExchangeContext {
+  readonly execute: Execute;
   readonly clock: Clock;
   readonly log: Log;
   readonly metrics: HttpMetrics;
@@ -50,8 +53,14 @@ export class Exchange {
   readonly request: HttpRequest;
   readonly response: HttpResponse;
   readonly isContinueExpected: boolean;
-  /** The route in metrics. */
-  route: HttpRoute = 'other';
+  readonly path: string;
+  /** What follows `?`; undefined without one. */
+  readonly query: string | undefined;
+  /** The path of the route, with its placeholders; undefined until the request has reached one. */
+  routePath: string | undefined;
+  /** What the route's placeholder stands for, still encoded. */
+  pathPart = '';
+  metricName = 'other';
   /** The code of the error that ended the response, also after its status was sent. */
   errorCode: ErrorCode | undefined;
   readonly #context: ExchangeContext;
@@ -64,6 +73,12 @@ export class Exchange {
     this.request = request;
     this.response = response;
     this.isContinueExpected = isContinueExpected;
+    // A proxy may send the absolute form `http://host/path`. A `#` is not special.
+    const { url = '/' } = request;
+    const target = url.startsWith('/') ? url : url.replace(/^https?:\/\/[^/?]*\/?/i, '/');
+    const mark = target.indexOf('?');
+    this.path = mark < 0 ? target : target.slice(0, mark);
+    this.query = mark < 0 ? undefined : target.slice(mark + 1);
     this.#startedMs = context.clock.nowMs();
     context.metrics.openRequests += 1;
     response.on('close', () => this.#count());
@@ -83,6 +98,15 @@ export class Exchange {
   beginWrite(): void {
     refuseForeignPage(this.request);
     this.#isWrite = true;
+  }
+
+  /** Runs an operation for this request. Only here does an HTTP request get its keyspace and its caller. */
+  execute<Request, Result>(
+    operation: Operation<Request, Result>,
+    request: Request,
+    timeoutMs?: number,
+  ): Promise<Result> {
+    return this.#context.execute(operation, request, { keyspace: '', caller: 'remote', timeoutMs });
   }
 
   get clock(): Clock {
@@ -130,12 +154,13 @@ export class Exchange {
   }
 
   /** `what`, such as a path, exists, but not with this method. */
-  refuseMethod(what: string, allowed: string): void {
-    this.fail(new KvorumError('METHOD_NOT_ALLOWED', `${what} allows ${allowed}`), ['Allow', allowed]);
+  refuseMethod(what: string, allow: string, inWords = allow): void {
+    this.fail(new KvorumError('METHOD_NOT_ALLOWED', `${what} allows ${inWords}`), ['Allow', allow]);
   }
 
   /** Sends an error. Anything but a `KvorumError` is a bug: it is logged, and the client gets INTERNAL. */
   fail(cause: unknown, headers: HeaderList = []): void {
+    if (this.response.headersSent) this.#breakOff(cause);
     if (this.isGone) return;
     const error = this.publicError(cause);
     // RFC 9110, 12.5.3.
@@ -144,11 +169,11 @@ export class Exchange {
   }
 
   /** Aborts a response that cannot be finished: its last chunk is never sent. Logs the cause. */
-  breakOff(cause: unknown): void {
+  #breakOff(cause: unknown): void {
     if (this.isGone) return;
     this.#noteError(cause);
     const reason = cause instanceof Error ? cause.message : String(cause);
-    this.#context.log.warn('response aborted', { route: this.route, cause: reason });
+    this.#context.log.warn('response aborted', { route: this.metricName, cause: reason });
     this.response.destroy();
   }
 
@@ -157,7 +182,7 @@ export class Exchange {
     if (cause instanceof KvorumError) return cause;
     const message = cause instanceof Error ? (cause.stack ?? cause.message) : String(cause);
     this.#context.log.error('bug in kvorum, please report it: unexpected error in an HTTP request', {
-      route: this.route,
+      route: this.metricName,
       cause: message,
     });
     const details = this.isWrite ? { mayHaveHappened: true } : {};
@@ -192,7 +217,7 @@ export class Exchange {
 
   #count(): void {
     const { metrics, clock } = this.#context;
-    const route = metrics.routes[this.route];
+    const route = httpRouteMetrics(metrics, this.metricName);
     const statusClass = this.response.writableFinished ? Math.trunc(this.#status / 100) : 0;
     metrics.openRequests -= 1;
     route.answers[statusClass] = (route.answers[statusClass] ?? 0) + 1;

@@ -3,9 +3,9 @@
  * use them: by a cross-site request, which browsers mark, or through a host name that points to this machine (DNS
  * rebinding), which the `Host` header shows.
  */
-import { KvorumError } from '@kvorum/protocol';
 import type { ResolvedNodeOptions } from '../../options/node-options.js';
 import type { HttpRequest } from './exchange.js';
+import { invalidWith } from './invalid.js';
 
 type Head = Pick<HttpRequest, 'method' | 'headers'>;
 
@@ -16,15 +16,11 @@ type Head = Pick<HttpRequest, 'method' | 'headers'>;
 export function refuseForeignPage({ headers }: Pick<Head, 'headers'>): void {
   const site = headers['sec-fetch-site'];
   if (site === 'cross-site' || site === 'same-site')
-    throw foreignPage(
-      'cross-site writes from a browser are refused; send the request from your server instead',
+    throw invalidWith(
       'Sec-Fetch-Site',
+      'cross-site writes from a browser are refused; send the request from your server instead',
       '"Sec-Fetch-Site: same-origin", "Sec-Fetch-Site: none", or no such header',
     );
-}
-
-function foreignPage(message: string, field: string, allowed: string): KvorumError {
-  return new KvorumError('INVALID_ARGUMENT', message, { field, allowed });
 }
 
 type OwnHosts = Pick<ResolvedNodeOptions, 'clientAddress' | 'advertiseClientAddress' | 'opsAddress' | 'browserHosts'>;
@@ -58,16 +54,16 @@ export function refuseForeignHost({ method, headers }: Head, isWrite: boolean, {
     const shown = JSON.stringify(name.slice(0, 253));
     const message = `browsers are not allowed to ${isWrite ? 'change' : 'read'} anything through the host name ${shown}; if the name is yours, add it to the option browserHosts`;
     const allowed = 'an IP address, localhost, the host of advertiseClientAddress, and names in browserHosts';
-    throw new KvorumError('INVALID_ARGUMENT', message, { field: 'Host', allowed });
+    throw invalidWith('Host', message, allowed);
   }
   // Over plain HTTP, browsers send Sec-Fetch-Site only to localhost, so Origin is checked. Writes other than POST need
   // a CORS preflight, which nodes never allow.
   if (method !== 'POST' || origin === undefined || headers['sec-fetch-site'] !== undefined) return;
   const from = origin.replace(/^https?:\/\//, '').toLowerCase();
   if (from === host.toLowerCase() || trusted.includes(hostOf(from))) return;
-  throw foreignPage(
-    `cross-site writes from a browser are refused (Origin: ${origin.slice(0, 253)}); to allow a site of yours, add its host name to the option browserHosts`,
+  throw invalidWith(
     'Origin',
+    `cross-site writes from a browser are refused (Origin: ${origin.slice(0, 253)}); to allow a site of yours, add its host name to the option browserHosts`,
     'an Origin with the address in the header Host, or with a name in the option browserHosts',
   );
 }

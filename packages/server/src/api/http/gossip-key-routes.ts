@@ -3,32 +3,30 @@
  * body, because logs and proxies keep URLs. The routes need a connection from the same machine, or TLS, because others
  * could read the keys.
  */
-import { KvorumError } from '@kvorum/protocol';
+import { requestBytesMax } from '@kvorum/protocol';
 import { keysInText } from '../../membership/gossip-keys/configured-keys.js';
-import type {
-  GossipKeyChange,
-  GossipKeyReport,
-  GossipKeyService,
-} from '../../membership/gossip-keys/gossip-key-service.js';
 import { isLoopback } from '../../options/address.js';
+import { refusedWith } from '../../service/refused.js';
 import { GossipKeyError } from '../../transport/gossip/key-ring.js';
-import type { Query, QueryName } from './query.js';
+import { readBody } from './body.js';
+import { change, guarded, read } from './cluster-routes.js';
+import { invalid } from './invalid.js';
+import { parseFlag, parseText } from './query.js';
+import type { Route } from './route.js';
 
-export interface GossipKeyRoute {
-  readonly isChange: boolean;
-  readonly parameters: readonly QueryName[];
-  /** `body` is the request's body, as text. */
-  readonly answer: (keys: GossipKeyService, query: Query, body: string) => Promise<GossipKeyReport>;
-}
-
-/** Routes by the path after `/cluster/`. */
-export const gossipKeyRoutes: ReadonlyMap<string, GossipKeyRoute> = new Map<string, GossipKeyRoute>([
-  ['gossip-keys', { isChange: false, parameters: [], answer: (keys) => keys.list() }],
-  ['gossip-keys/install', withKey((keys, key, change) => keys.install(key, change))],
-  ['gossip-keys/rotate', withKey((keys, key, change) => keys.rotate(key, change))],
-  ['gossip-keys/use', withFingerprint((keys, fingerprint, change) => keys.use(fingerprint, change))],
-  ['gossip-keys/remove', withFingerprint((keys, fingerprint, change) => keys.remove(fingerprint, change))],
-]);
+export const gossipKeyRoutes: readonly Route[] = [
+  read('gossip-keys', {}, ({ cluster }) => cluster.gossipKeys.list()),
+  withKey('install'),
+  withKey('rotate'),
+  withFingerprint('use'),
+  withFingerprint('remove'),
+].map((route) => ({
+  ...guarded(({ request }) => requirePrivacy(request.socket), route),
+  access: 'root',
+  // Somebody may pass a key instead of its fingerprint.
+  secretParameters: ['key'],
+  secretPart: 'query',
+}));
 
 /**
  * The body has the format of a key file, and the first key counts. So the nodes' own key file can be sent unchanged.
@@ -38,30 +36,24 @@ function firstKeyIn(body: string): string {
     return keysInText(body)[0] ?? '';
   } catch (error) {
     if (!(error instanceof GossipKeyError)) throw error;
-    const allowed = 'a base64 gossip key in the first line of the body';
-    throw new KvorumError('INVALID_ARGUMENT', `${error.message}; allowed: ${allowed}`, { field: 'body', allowed });
+    throw invalid('body', error.message, 'a base64 gossip key in the first line of the body');
   }
 }
 
-type Change = (keys: GossipKeyService, key: string, change: GossipKeyChange) => Promise<GossipKeyReport>;
-
-function withKey(change: Change): GossipKeyRoute {
-  const answer = async (keys: GossipKeyService, { force }: Query, body: string) =>
-    change(keys, firstKeyIn(body), { isForced: force });
-  return { isChange: true, parameters: ['force'], answer };
+function withKey(step: 'install' | 'rotate'): Route {
+  return change(`gossip-keys/${step}`, { force: parseFlag }, async ({ cluster }, { force }, exchange) => {
+    const body = new TextDecoder().decode(await readBody(exchange, requestBytesMax));
+    return cluster.gossipKeys[step](firstKeyIn(body), { isForced: force });
+  });
 }
 
-function withFingerprint(change: Change): GossipKeyRoute {
-  const answer = async (keys: GossipKeyService, { key = '', force }: Query) => {
-    if (/^[0-9a-f]{12}$/.test(key)) return change(keys, key, { isForced: force });
+function withFingerprint(step: 'use' | 'remove'): Route {
+  return change(`gossip-keys/${step}`, { key: parseText, force: parseFlag }, ({ cluster }, { key = '', force }) => {
+    if (/^[0-9a-f]{12}$/.test(key)) return cluster.gossipKeys[step](key, { isForced: force });
     const allowed = 'the fingerprint of a gossip key: 12 hex digits, from /cluster/gossip-keys';
     // The error does not include the value, because it may be a key.
-    throw new KvorumError('INVALID_ARGUMENT', `the query parameter "key" has an invalid value; allowed: ${allowed}`, {
-      field: 'key',
-      allowed,
-    });
-  };
-  return { isChange: true, parameters: ['key', 'force'], answer };
+    throw invalid('key', 'the query parameter "key" has an invalid value', allowed);
+  });
 }
 
 /** What a socket says about the connection to the client. */
@@ -80,5 +72,5 @@ export function requirePrivacy({ remoteAddress = '', localAddress, encrypted = f
   const allowed = 'a connection from the same machine, or TLS';
   const message =
     'requests about gossip keys are accepted only over TLS, or from the machine of the node. If this request contained a key, others could have read it: generate a new one';
-  throw new KvorumError('INVALID_ARGUMENT', message, { field: 'connection', allowed, mayHaveHappened: false });
+  throw refusedWith('connection', message, allowed);
 }

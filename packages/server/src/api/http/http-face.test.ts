@@ -115,7 +115,7 @@ test('a client that disconnects within its body has written nothing', async (t) 
   socket.destroy();
   await until(() => face.metrics.http.openRequests === 0);
   assert.equal(await face.node.revision(), 1);
-  assert.equal(face.metrics.http.routes.put.answers[0], 1);
+  assert.equal(face.metrics.http.routes.get('put')?.answers[0], 1);
 });
 
 test('a client that disconnects while its request waits is counted, and its request dropped', async (t) => {
@@ -218,11 +218,11 @@ test('requests are counted by route and status class, with their duration', asyn
   await face.call('GET', '/nowhere');
   const { routes } = face.metrics.http;
   await until(() => face.metrics.http.openRequests === 0);
-  assert.equal(routes.put.answers[2], 1);
-  assert.deepEqual([routes.get.answers[2], routes.get.answers[4]], [1, 1]);
-  assert.equal(routes.other.answers[4], 1);
+  assert.equal(routes.get('put')?.answers[2], 1);
+  assert.deepEqual([routes.get('get')?.answers[2], routes.get('get')?.answers[4]], [1, 1]);
+  assert.equal(routes.get('other')?.answers[4], 1);
   assert.equal(
-    routes.get.latencyMs.counts.reduce((sum, count) => sum + count, 0),
+    routes.get('get')?.latencyMs.counts.reduce((sum, count) => sum + count, 0),
     2,
   );
 });

@@ -5,57 +5,28 @@
 import { createServer, type Server } from 'node:http';
 import type { Socket } from 'node:net';
 import type { OnRequest } from '@kvorum/grpc';
-import type { ClusterService } from '../../membership/cluster-service.js';
-import type { NodeRunner } from '../../membership/node-runner.js';
-import type { Clock, Log } from '../../env/env.js';
-import type { HttpMetrics } from '../../env/node-metrics.js';
 import { waitUntil } from '../../env/wait-until.js';
-import type { KvService, NodeInfo } from '../../service/kv-service.js';
-import type { CallTracer } from '../tracing/call-tracer.js';
 import { splitPeer } from '../tracing/traced-ends.js';
 import { answerBadRequest, answerTooSlow } from './bad-request.js';
 import type { HttpRequest, HttpResponse } from './exchange.js';
-import { createRequestHandler, type HandlerDeps, type RequestHandler } from './handler.js';
+import { createRequestHandler, type RequestHandler } from './handler.js';
 import { takeStream } from './http2-exchange.js';
-import { LiveStreams } from './live-route.js';
 import { HEADER_BYTES_MAX } from './limits.js';
+import { LiveStreams } from './live-streams.js';
 import type { CompleteHttpOptions } from './options.js';
-import { HttpWatches } from './watch-route.js';
+import { ReadyCheck } from './ready-check.js';
+import type { RouteDeps } from './route.js';
+import { HttpWatches } from './watch-streams.js';
 
 /** Interval of checks for running requests while draining, in milliseconds. */
 const DRAIN_LOOK_MS = 5;
 
-export interface HttpFaceDeps {
-  readonly kv: KvService;
-  readonly info: NodeInfo;
-  readonly cluster: ClusterService;
-  /** Undefined: nodes cannot be started and stopped here. */
-  readonly runner?: NodeRunner | undefined;
-  readonly clock: Clock;
-  readonly log: Log;
-  readonly metrics: HttpMetrics;
-  /** Undefined: no tracing. */
-  readonly tracer?: CallTracer | undefined;
-}
+export type HttpFaceDeps = Omit<RouteDeps, 'isDraining' | 'watches' | 'live' | 'ready'>;
 
-export interface HttpFace {
-  /** Gets connections as `connection` events. */
-  readonly server: Server;
-  /** Gets the requests of HTTP/2 connections. */
-  readonly onRequest: OnRequest;
-  /** Starts the timeouts of connections. */
-  open(): void;
-  /** Finishes running requests for up to `drainTimeoutMs`, then closes the rest. Idempotent. */
-  close(): Promise<void>;
-}
-
-export function createHttpFace(deps: HttpFaceDeps, options: CompleteHttpOptions): HttpFace {
-  return new NodeHttpFace(deps, options);
-}
-
-class NodeHttpFace implements HttpFace {
-  readonly #deps: HandlerDeps;
+export class HttpFace {
+  readonly #deps: RouteDeps;
   readonly #options: CompleteHttpOptions;
+  /** Gets connections as `connection` events. */
   readonly server: Server;
   readonly #handle: RequestHandler;
   /** By HTTP/2 connection. */
@@ -68,12 +39,14 @@ class NodeHttpFace implements HttpFace {
       isDraining: false,
       watches: new HttpWatches(deps, options),
       live: new LiveStreams(deps),
+      ready: new ReadyCheck(deps, options),
     };
     this.#options = options;
     this.#handle = createRequestHandler(this.#deps, options);
     this.server = this.#createServer();
   }
 
+  /** Gets the requests of HTTP/2 connections. */
   readonly onRequest: OnRequest = (stream, headers, isEnd, client) => {
     let socket = this.#sockets.get(client);
     if (socket === undefined) {
@@ -90,11 +63,13 @@ class NodeHttpFace implements HttpFace {
     return takeStream(context, stream, headers, isEnd, this.#handle);
   };
 
+  /** Starts the timeouts of connections. */
   open(): void {
     // Node starts request timeouts when a server listens, which this one never does.
     this.server.emit('listening');
   }
 
+  /** Finishes running requests for up to `drainTimeoutMs`, then closes the rest. Idempotent. */
   close(): Promise<void> {
     this.#closed ??= this.#drain();
     return this.#closed;

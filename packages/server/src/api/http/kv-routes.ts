@@ -3,18 +3,12 @@
  * `/kv/` and `?`, whatever its bytes.
  */
 import { KvorumError, keyBytesMax, requestBytesMax } from '@kvorum/protocol';
-import type {
-  DeleteResult,
-  GetResult,
-  IncrementResult,
-  KvService,
-  PutOptions,
-  PutResult,
-  ReadOptions,
-} from '../../service/kv-service.js';
+import type { GetResult, PutResult, ReadOptions } from '../../service/kv-service.js';
+import { operations } from '../../service/operations.js';
 import { conditionFailed } from '../../service/public-errors.js';
 import { conflict, refusedWith } from '../../service/refused.js';
-import { collectBody } from './body.js';
+import { MAX_STALENESS_MS_MAX } from '../../service/request-checks.js';
+import { collectBody, readBody } from './body.js';
 import {
   failedPrecondition,
   type Preconditions,
@@ -23,56 +17,163 @@ import {
   writePreconditions,
 } from './conditions.js';
 import type { Exchange } from './exchange.js';
+import { invalid } from './invalid.js';
 import { decodePercent } from './percent.js';
-import { parseQuery, type Query, type QueryName } from './query.js';
+import {
+  integerIn,
+  parseFlag,
+  parseLease,
+  parseQuery,
+  parseRevision,
+  parseSigned,
+  parseTimeout,
+  parseTtlOrKeep,
+  type QueryOf,
+} from './query.js';
+import type { Route, Row, Served } from './route.js';
 
-const readNames: readonly QueryName[] = ['revision', 'serializable', 'timeout', 'maxStaleness'];
-const putNames: readonly QueryName[] = ['ttl', 'lease', 'timeout'];
-const deleteNames: readonly QueryName[] = ['timeout'];
-const incrementNames: readonly QueryName[] = ['increment', 'by', 'min', 'max', 'ttl', 'timeout'];
-const newest: ReadOptions = {};
+/** For single reads and lists. */
+export const readParameters = {
+  revision: parseRevision,
+  serializable: parseFlag,
+  timeout: parseTimeout,
+  maxStaleness: integerIn(1, MAX_STALENESS_MS_MAX),
+};
+
+const get = keyRoute(
+  {
+    name: 'get',
+    access: 'read',
+    methods: ['GET', 'HEAD'],
+    parameters: readParameters,
+    conditions: 'supported',
+    hint: '/kv/{key}',
+  },
+  (exchange, key, query) => {
+    const options = readOptions(query);
+    const preconditions = readPreconditions(exchange.request.headers);
+    exchange.execute(operations.get, { key, options }, query.timeout).then(
+      (result) => answerGet(exchange, result, preconditions),
+      (error: unknown) => exchange.fail(error),
+    );
+  },
+);
+
+const put = keyRoute(
+  {
+    name: 'put',
+    access: 'write',
+    methods: ['PUT'],
+    parameters: { ttl: parseTtlOrKeep, lease: parseLease, timeout: parseTimeout },
+    conditions: 'supported',
+  },
+  (exchange, key, { ttl, lease, timeout }) => {
+    if (ttl !== undefined && lease !== undefined) throw conflict('lease', 'ttl and lease');
+    const lifetime = ttl === undefined && lease === undefined ? undefined : { ttlMs: ttl, lease };
+    const preconditions = writePreconditions(exchange.request.headers);
+    collectBody(exchange, requestBytesMax - key.length, (value) => {
+      writeIf(exchange, key, preconditions, timeout, (condition, timeoutMs) =>
+        exchange.execute(operations.put, { key, value, options: { ...condition, ...lifetime } }, timeoutMs),
+      ).then(
+        (result) => answerPut(exchange, result),
+        (error: unknown) => exchange.fail(error),
+      );
+    });
+  },
+);
+
+const remove = keyRoute(
+  {
+    name: 'delete',
+    access: 'write',
+    methods: ['DELETE'],
+    parameters: { timeout: parseTimeout },
+    conditions: 'supported',
+  },
+  async (exchange, key, { timeout }) => {
+    const preconditions = writePreconditions(exchange.request.headers);
+    const { revision, deleted } = await writeIf(exchange, key, preconditions, timeout, (options, timeoutMs) =>
+      exchange.execute(operations.delete, { key, options }, timeoutMs),
+    );
+    exchange.send(200, ['X-Kvorum-Revision', String(revision), 'X-Kvorum-Deleted', String(deleted)], '');
+  },
+);
+
+/** The response's body is the new number. POST alone is refused, because the client may want to store a value. */
+const increment = keyRoute(
+  {
+    name: 'increment',
+    access: 'write',
+    methods: ['POST'],
+    selector: 'increment',
+    parameters: {
+      increment: parseFlag,
+      by: parseSigned,
+      min: parseSigned,
+      max: parseSigned,
+      ttl: parseTtlOrKeep,
+      timeout: parseTimeout,
+    },
+    // They reveal the stored number.
+    secretParameters: ['by', 'min', 'max'],
+    conditions: () => {
+      const allowed = 'the query parameters min and max';
+      const message = `increments do not support If-Match and If-None-Match; to limit the result, use ${allowed}`;
+      return refusedWith('If-Match', message, allowed);
+    },
+  },
+  async (exchange, key, { increment, by, min, max, ttl, timeout }) => {
+    if (increment !== true) {
+      const message = 'increment=false is not supported; to write a value, use PUT';
+      throw refusedWith('increment', message, 'increment or increment=true');
+    }
+    // Unsupported options are refused, because ignoring them could surprise the caller.
+    if (ttl === 'keep') {
+      const message = 'omit ttl=keep: an increment never changes the ttl of an existing key';
+      throw refusedWith('ttl', message, 'a duration, used if the counter is new');
+    }
+    if ((await readBody(exchange, requestBytesMax)).length > 0) {
+      const message = 'an increment takes no body; give the amount in the query, as in ?increment&by=5';
+      throw refusedWith('body', message, 'the query parameter by, such as by=5');
+    }
+    const options = { by, min, max, ttlMs: ttl };
+    const { value, revision } = await exchange.execute(operations.increment, { key, options }, timeout);
+    exchange.sendJson(200, value, ['ETag', `"${revision}"`, 'X-Kvorum-Revision', String(revision)]);
+  },
+);
+
+export const keyRoutes: readonly Route[] = [get, put, remove, increment];
+
+/** A route at `/kv/{key}`, whose handler gets the key and the parsed query. */
+function keyRoute<Query>(
+  row: Omit<Row<Query>, 'path' | 'ports'>,
+  handle: (exchange: Exchange, key: Uint8Array, query: Partial<Query>) => Served,
+): Route {
+  const serve = (exchange: Exchange): Served =>
+    handle(exchange, decodeKey(exchange.pathPart), parseQuery(exchange.query, row.parameters));
+  return { ...row, path: '/kv/{key}', ports: 'client', serve };
+}
 
 /** Decodes the key in `text` (the target after `/kv/`). Fails with INVALID_ARGUMENT or KEY_TOO_LARGE. */
 export function decodeKey(text: string): Uint8Array {
   const key = decodePercent(text, 'key');
-  if (key.length === 0) {
-    const allowed = `1 to ${keyBytesMax} bytes`;
-    throw new KvorumError('INVALID_ARGUMENT', `empty key; allowed: ${allowed}`, {
-      field: 'key',
-      allowed,
-    });
-  }
+  if (key.length === 0) throw invalid('key', 'empty key', `1 to ${keyBytesMax} bytes`);
   if (key.length > keyBytesMax) throw keyTooLarge(key.length, 'key');
   return key;
 }
 
 export function keyTooLarge(bytes: number, field: string): KvorumError {
   const allowed = field === 'key' ? `1 to ${keyBytesMax} bytes` : `at most ${keyBytesMax} bytes`;
-  return new KvorumError('KEY_TOO_LARGE', `the ${field} has ${bytes} bytes; allowed: ${allowed}`, {
-    field,
-    allowed,
-  });
+  return new KvorumError('KEY_TOO_LARGE', `the ${field} has ${bytes} bytes; allowed: ${allowed}`, { field, allowed });
 }
 
 /** The read options of a query, for single reads and lists. */
-export function readOptions(query: Query): ReadOptions {
-  const { serializable: isSerializable, maxStaleness: maxStalenessMs } = query;
+export function readOptions(query: QueryOf<typeof readParameters>): Omit<ReadOptions, 'timeoutMs'> {
+  const { serializable: isSerializable, maxStaleness: maxStalenessMs, revision } = query;
   if (isSerializable === true && maxStalenessMs !== undefined)
     throw conflict('maxStaleness', 'serializable and maxStaleness');
-  const { revision, timeout: timeoutMs } = query;
-  if (maxStalenessMs !== undefined) return { consistency: 'maxStaleness', maxStalenessMs, revision, timeoutMs };
-  return { consistency: isSerializable === true ? 'serializable' : 'linearizable', revision, timeoutMs };
-}
-
-export function getKey(exchange: Exchange, kv: KvService, keyText: string, queryText: string | undefined): void {
-  exchange.route = 'get';
-  const key = decodeKey(keyText);
-  const options = queryText === undefined ? newest : readOptions(parseQuery(queryText, readNames));
-  const preconditions = readPreconditions(exchange.request.headers);
-  kv.get(key, options).then(
-    (result) => answerGet(exchange, result, preconditions),
-    (error: unknown) => exchange.fail(error),
-  );
+  if (maxStalenessMs !== undefined) return { consistency: 'maxStaleness', maxStalenessMs, revision };
+  return { consistency: isSerializable === true ? 'serializable' : 'linearizable', revision };
 }
 
 function answerGet(
@@ -116,33 +217,6 @@ function answerGet(
   exchange.send(200, headers, kv.value);
 }
 
-export function putKey(exchange: Exchange, kv: KvService, keyText: string, queryText: string | undefined): void {
-  exchange.route = 'put';
-  exchange.beginWrite();
-  const key = decodeKey(keyText);
-  const { timeout: timeoutMs, ttl, lease } = parseQuery(queryText, putNames);
-  const lifetime = lifetimeOf(ttl, lease);
-  const preconditions = writePreconditions(exchange.request.headers);
-  collectBody(exchange, requestBytesMax - key.length, (value) => {
-    const put = writeIf({ kv, clock: exchange.clock }, key, { preconditions, timeoutMs }, (options) =>
-      kv.put(key, value, { ...options, ...lifetime }),
-    );
-    put.then(
-      (result) => answerPut(exchange, result),
-      (error: unknown) => exchange.fail(error),
-    );
-  });
-}
-
-function lifetimeOf(
-  ttlMs: PutOptions['ttlMs'],
-  lease: bigint | undefined,
-): Pick<PutOptions, 'ttlMs' | 'lease'> | undefined {
-  if (lease === undefined) return ttlMs === undefined ? undefined : { ttlMs };
-  if (ttlMs === undefined) return { lease };
-  throw conflict('lease', 'ttl and lease');
-}
-
 function answerPut(exchange: Exchange, result: PutResult): void {
   const revision = String(result.revision);
   exchange.send(
@@ -159,64 +233,4 @@ function answerPut(exchange: Exchange, result: PutResult): void {
     ],
     '',
   );
-}
-
-export function deleteKey(exchange: Exchange, kv: KvService, keyText: string, queryText: string | undefined): void {
-  exchange.route = 'delete';
-  exchange.beginWrite();
-  const key = decodeKey(keyText);
-  const timeoutMs = parseQuery(queryText, deleteNames).timeout;
-  const preconditions = writePreconditions(exchange.request.headers);
-  const deleted = writeIf({ kv, clock: exchange.clock }, key, { preconditions, timeoutMs }, (options) =>
-    kv.delete(key, options),
-  );
-  deleted.then(
-    (result) => answerDelete(exchange, result),
-    (error: unknown) => exchange.fail(error),
-  );
-}
-
-function answerDelete(exchange: Exchange, result: DeleteResult): void {
-  exchange.send(200, ['X-Kvorum-Revision', String(result.revision), 'X-Kvorum-Deleted', String(result.deleted)], '');
-}
-
-/** The response's body is the new number. */
-export function incrementKey(exchange: Exchange, kv: KvService, keyText: string, queryText: string | undefined): void {
-  exchange.route = 'increment';
-  exchange.beginWrite();
-  const key = decodeKey(keyText);
-  const { increment, by, min, max, ttl, timeout: timeoutMs } = parseQuery(queryText, incrementNames);
-  if (increment !== true)
-    throw refusedWith(
-      'increment',
-      'increment=false is not supported; to write a value, use PUT',
-      'increment or increment=true',
-    );
-  // Unsupported options are refused, because ignoring them could surprise the caller.
-  if (ttl === 'keep')
-    throw refusedWith(
-      'ttl',
-      'omit ttl=keep: an increment never changes the ttl of an existing key',
-      'a duration, used if the counter is new',
-    );
-  collectBody(exchange, requestBytesMax, (body) => {
-    if (body.length > 0) {
-      exchange.fail(
-        refusedWith(
-          'body',
-          'an increment takes no body; give the amount in the query, as in ?increment&by=5',
-          'the query parameter by, such as by=5',
-        ),
-      );
-      return;
-    }
-    kv.increment(key, { by, min, max, ttlMs: ttl, timeoutMs }).then(
-      (result) => answerIncrement(exchange, result),
-      (error: unknown) => exchange.fail(error),
-    );
-  });
-}
-
-function answerIncrement(exchange: Exchange, { value, revision }: IncrementResult): void {
-  exchange.sendJson(200, value, ['ETag', `"${revision}"`, 'X-Kvorum-Revision', String(revision)]);
 }

@@ -1,62 +1,63 @@
 /** `/leases`: keys that are put with a lease are deleted together, when it is revoked or expires. */
-import { KvorumError } from '@kvorum/protocol';
-import type { KvService, LeaseInfo } from '../../service/kv-service.js';
+import type { LeaseInfo } from '../../service/kv-service.js';
+import { operations } from '../../service/operations.js';
 import { refused } from '../../service/refused.js';
 import type { Exchange } from './exchange.js';
 import { byteField } from './ndjson.js';
 import { PacedWriter } from './paced-writer.js';
-import { parseLease, parseQuery, type Query, type QueryName } from './query.js';
+import { parseFlag, parseLease, parseLimit, parseTimeout, parseTtlOrKeep } from './query.js';
+import { type Route, route } from './route.js';
 
-export const LEASES_PATH = '/leases';
+const all = { group: 'lease', path: '/leases', access: 'user', ports: 'client' } as const;
+const one = { ...all, path: '/leases/{id}', parameters: { timeout: parseTimeout } };
+const grantParameters = { ttl: parseTtlOrKeep, id: parseLease, timeout: parseTimeout };
 
-interface LeaseRoute {
-  readonly isChange: boolean;
-  readonly parameters: readonly QueryName[];
-  /** Resolves with the response's JSON; in pieces if it can be long. */
-  readonly answer: (kv: KvService, query: Query, id: bigint) => Promise<string | AsyncIterable<string>>;
+export const leaseRoutes: readonly Route[] = [
+  route({ ...all, methods: ['GET', 'HEAD'], parameters: { limit: parseLimit } }, async (exchange, { limit }) => {
+    const pages = await exchange.execute(operations.listLeases, { limit });
+    await send(
+      exchange,
+      withList('{"leases":', pages, ({ leases }) => leases.map(leaseFields)),
+    );
+  }),
+  route({ ...all, methods: ['POST'], parameters: grantParameters, hint: all.path }, async (exchange, query) => {
+    const { ttl, id = 0n, timeout } = query;
+    if (typeof ttl !== 'number') throw refused('ttl', 'missing ttl', 'a duration with a unit: ttl=30s');
+    sendLease(exchange, await exchange.execute(operations.grantLease, { ttlMs: ttl, id }, timeout));
+  }),
+  route({ ...one, methods: ['GET', 'HEAD'], parameters: { keys: parseFlag } }, async (exchange, query) => {
+    const { lease, pages } = await exchange.execute(operations.listLeaseKeys, leaseOf(exchange));
+    const keyFields = (keys: readonly Uint8Array[]) => keys.map((key) => byteField('key', key));
+    if (query.keys === true) await send(exchange, withList(`{${leaseFields(lease)},"keys":`, pages, keyFields));
+    else sendLease(exchange, lease);
+  }),
+  route({ ...one, methods: ['DELETE'] }, async (exchange, { timeout }) => {
+    const { deleted, revision } = await exchange.execute(operations.revokeLease, leaseOf(exchange), timeout);
+    exchange.sendJson(200, { deleted, revision }, ['Cache-Control', 'no-store']);
+  }),
+  route({ ...one, methods: ['POST'], path: '/leases/{id}/keep-alive' }, async (exchange, { timeout }) => {
+    sendLease(exchange, await exchange.execute(operations.keepLease, leaseOf(exchange), timeout));
+  }),
+];
+
+function leaseOf({ pathPart }: Exchange): { readonly id: bigint } {
+  return { id: parseLease(pathPart, 'id') };
 }
 
-type LeaseRoutes = Readonly<Record<string, LeaseRoute>>;
-
-/** @param rest of the path, after `/leases` */
-export function serveLeases(exchange: Exchange, kv: KvService, rest: string, queryText: string | undefined): void {
-  exchange.route = 'lease';
-  const { method = '' } = exchange.request;
-  const [, idText, verb] = /^\/([^/]+)(\/keep-alive)?$/.exec(rest) ?? [];
-  if (rest !== '' && idText === undefined) {
-    const allowed = '/leases, /leases/{id}, /leases/{id}/keep-alive';
-    throw new KvorumError('ROUTE_NOT_FOUND', 'no such route', { allowed });
-  }
-  const routes = idText === undefined ? allLeases : verb === undefined ? oneLease : keepAlive;
-  const route = routes[method === 'HEAD' ? 'GET' : method];
-  if (route === undefined) {
-    const allowed = Object.keys(routes).join(', ').replace('GET', 'GET, HEAD');
-    const path = idText === undefined ? LEASES_PATH : `${LEASES_PATH}/{id}${verb ?? ''}`;
-    exchange.refuseMethod(path, allowed);
-    return;
-  }
-  if (route.isChange) exchange.beginWrite();
-  const query = parseQuery(queryText, route.parameters);
-  const id = idText === undefined ? 0n : parseLease(idText, 'id');
-  route
-    .answer(kv, query, id)
-    .then((json) => send(exchange, json))
-    .catch((error: unknown) => (exchange.response.headersSent ? exchange.breakOff(error) : exchange.fail(error)));
+function sendLease(exchange: Exchange, lease: LeaseInfo): void {
+  exchange.sendJsonText(200, `{${leaseFields(lease)}}`, ['Cache-Control', 'no-store']);
 }
 
 /** A short answer is sent whole, a long one as fast as the client reads. */
-async function send(exchange: Exchange, json: string | AsyncIterable<string>): Promise<void> {
+async function send(exchange: Exchange, json: AsyncIterable<string>): Promise<void> {
   const { response } = exchange;
   const headers = ['Cache-Control', 'no-store'];
   const writer = new PacedWriter(exchange);
-  if (typeof json === 'string') writer.add(json);
-  else {
-    for await (const piece of json) {
-      if (exchange.isGone) return;
-      if (!writer.add(piece)) continue;
-      if (!response.headersSent) exchange.begin(200, [...headers, 'Content-Type', 'application/json']);
-      await writer.flush();
-    }
+  for await (const piece of json) {
+    if (exchange.isGone) return;
+    if (!writer.add(piece)) continue;
+    if (!response.headersSent) exchange.begin(200, [...headers, 'Content-Type', 'application/json']);
+    await writer.flush();
   }
   if (response.headersSent) response.end(`${writer.takeRest()}\n`);
   else exchange.sendJsonText(200, writer.takeRest(), headers);
@@ -78,51 +79,6 @@ async function* withList<Page>(
   }
   yield ']}';
 }
-
-const allLeases: LeaseRoutes = {
-  GET: {
-    isChange: false,
-    parameters: ['limit'],
-    answer: async (kv, { limit }) =>
-      withList('{"leases":', await kv.listLeases({ limit }), ({ leases }) => leases.map(leaseFields)),
-  },
-  POST: {
-    isChange: true,
-    parameters: ['ttl', 'id', 'timeout'],
-    answer: async (kv, { ttl, id, timeout: timeoutMs }) => {
-      if (typeof ttl !== 'number') throw refused('ttl', 'missing ttl', 'a duration with a unit: ttl=30s');
-      return `{${leaseFields(await kv.grantLease(ttl, id, { timeoutMs }))}}`;
-    },
-  },
-};
-
-const oneLease: LeaseRoutes = {
-  GET: {
-    isChange: false,
-    parameters: ['keys'],
-    answer: async (kv, { keys: wantsKeys = false }, id) => {
-      const { lease, pages } = await kv.listLeaseKeys(id);
-      if (!wantsKeys) return `{${leaseFields(lease)}}`;
-      return withList(`{${leaseFields(lease)},"keys":`, pages, (keys) => keys.map((key) => byteField('key', key)));
-    },
-  },
-  DELETE: {
-    isChange: true,
-    parameters: ['timeout'],
-    answer: async (kv, { timeout: timeoutMs }, id) => {
-      const { deleted, revision } = await kv.revokeLease(id, { timeoutMs });
-      return JSON.stringify({ deleted, revision });
-    },
-  },
-};
-
-const keepAlive: LeaseRoutes = {
-  POST: {
-    isChange: true,
-    parameters: ['timeout'],
-    answer: async (kv, { timeout: timeoutMs }, id) => `{${leaseFields(await kv.keepLease(id, { timeoutMs }))}}`,
-  },
-};
 
 /** The id is text, because many languages cannot represent JSON numbers above 2^53 exactly. */
 function leaseFields({ id, ttlMs, remainingMs }: LeaseInfo): string {

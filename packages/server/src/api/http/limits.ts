@@ -1,5 +1,4 @@
 /** Fixed limits of the HTTP interface. */
-import { MAX_STALENESS_MS_MAX as serviceStalenessMsMax, REQUEST_TIMEOUT_MS_MAX } from '../../service/request-checks.js';
 
 /** Request line and headers together; a percent-encoded key of 64 KiB takes up to 192 KiB. */
 export const HEADER_BYTES_MAX = 256 * 1024;
@@ -9,9 +8,6 @@ export const PIPELINED_REQUESTS_MAX = 256;
 export const TXN_BYTES_MAX = 4 * 1024 * 1024;
 /** `?timeout=` in milliseconds. */
 export const TIMEOUT_MS_MIN = 1;
-export const timeoutMsMax = REQUEST_TIMEOUT_MS_MAX;
-/** `?maxStaleness=` in milliseconds. */
-export const maxStalenessMsMax = serviceStalenessMsMax;
 /** `?limit=` of a list. */
 export const LIST_LIMIT_MAX = 2_147_483_647;
 /** `?revision=` and `If-Match`. */

@@ -2,131 +2,110 @@
  * `GET /kv/?…`: keys in order as an NDJSON stream, at one revision. It is sent as fast as the client reads, and pauses
  * every few milliseconds for other work, so that memory and delays stay bounded.
  */
-import { errorBody, keyBytesMax, KvorumError } from '@kvorum/protocol';
-import type { KeyValue, KvService, Listing } from '../../service/kv-service.js';
+import { errorBody, keyBytesMax } from '@kvorum/protocol';
+import type { Listing } from '../../service/kv-service.js';
+import { operations } from '../../service/operations.js';
 import { checkBound } from '../../service/request-checks.js';
 import { decodeCursor, encodeCursor } from './cursor.js';
 import type { Exchange } from './exchange.js';
-import { keyTooLarge, readOptions } from './kv-routes.js';
-import { rowLine } from './ndjson.js';
+import { invalidWith } from './invalid.js';
+import { keyTooLarge, readOptions, readParameters } from './kv-routes.js';
+import { rowJson } from './ndjson.js';
 import { PacedWriter } from './paced-writer.js';
-import { parseQuery, type Query, type QueryName } from './query.js';
+import { parseBytes, parseFlag, parseLimit, parseText, type QueryOf } from './query.js';
+import { route } from './route.js';
 
-const listNames: readonly QueryName[] = [
-  'prefix',
-  'limit',
-  'cursor',
-  'keys',
-  'count',
-  'revision',
-  'serializable',
-  'maxStaleness',
-  'timeout',
-  'start',
-  'end',
-];
+const { timeout, ...readModes } = readParameters;
+const parameters = {
+  prefix: parseBytes,
+  limit: parseLimit,
+  cursor: parseText,
+  keys: parseFlag,
+  count: parseFlag,
+  ...readModes,
+  timeout,
+  start: parseBytes,
+  end: parseBytes,
+};
+type Query = QueryOf<typeof parameters>;
 const allKeys = new Uint8Array(0);
 
-export function listKeys(exchange: Exchange, kv: KvService, queryText: string | undefined): void {
-  exchange.route = 'list';
-  const query = parseQuery(queryText, listNames);
-  const prefix = query.prefix ?? allKeys;
-  if (prefix.length > keyBytesMax) throw keyTooLarge(prefix.length, 'prefix');
-  if (query.prefix !== undefined) refuseBeside(query, 'prefix', ['start', 'end']);
-  if (query.start !== undefined) checkBound(query.start, 'start');
-  if (query.end !== undefined) checkBound(query.end, 'end');
-  if (query.count === true) countKeys(exchange, kv, query, prefix);
-  else openListing(exchange, kv, query, prefix);
-}
+export const listRoute = route(
+  {
+    name: 'list',
+    methods: ['GET', 'HEAD'],
+    path: '/kv/',
+    parameters,
+    access: 'read',
+    ports: 'client',
+    hint: '/kv/?prefix=',
+  },
+  (exchange, query) => {
+    const prefix = query.prefix ?? allKeys;
+    if (prefix.length > keyBytesMax) throw keyTooLarge(prefix.length, 'prefix');
+    if (query.prefix !== undefined) refuseBeside(query, 'prefix', ['start', 'end']);
+    if (query.start !== undefined) checkBound(query.start, 'start');
+    if (query.end !== undefined) checkBound(query.end, 'end');
+    return query.count === true ? countKeys(exchange, query, prefix) : listKeys(exchange, query, prefix);
+  },
+);
 
-function countKeys(exchange: Exchange, kv: KvService, query: Query, prefix: Uint8Array): void {
+async function countKeys(exchange: Exchange, query: Query, prefix: Uint8Array): Promise<void> {
   refuseBeside(query, 'count', ['limit', 'cursor', 'keys', 'start', 'end']);
-  kv.count({ ...readOptions(query), prefix }).then(
-    ({ count, revision }) => exchange.sendJson(200, { count, revision }, ['X-Kvorum-Revision', String(revision)]),
-    (error: unknown) => exchange.fail(error),
+  const { count, revision } = await exchange.execute(
+    operations.count,
+    { ...readOptions(query), prefix },
+    query.timeout,
   );
+  exchange.sendJson(200, { count, revision }, ['X-Kvorum-Revision', String(revision)]);
 }
 
-function openListing(exchange: Exchange, kv: KvService, query: Query, prefix: Uint8Array): void {
+async function listKeys(exchange: Exchange, query: Query, prefix: Uint8Array): Promise<void> {
   const isKeysOnly = query.keys === true;
   const { start: from, end, limit } = query;
   const options = { ...readOptions(query), prefix, from, end, limit, keysOnly: isKeysOnly };
   if (query.cursor !== undefined) refuseBeside(query, 'cursor', ['revision']);
   const cursor = query.cursor === undefined ? undefined : decodeCursor(query.cursor, prefix);
-  const opened = kv.list(cursor === undefined ? options : { ...options, revision: cursor.revision, from: cursor.key });
-  opened
-    .then((listing) => new ListStream(exchange, listing, isKeysOnly).run())
-    .catch((error: unknown) => exchange.fail(error));
+  const request = cursor === undefined ? options : { ...options, revision: cursor.revision, from: cursor.key };
+  await sendListing(exchange, await exchange.execute(operations.list, request, query.timeout), isKeysOnly);
 }
 
-function refuseBeside(query: Query, name: QueryName, others: readonly QueryName[]): void {
+function refuseBeside(query: Query, name: keyof Query, others: readonly (keyof Query)[]): void {
   const other = others.find((each) => query[each] !== undefined);
   if (other === undefined) return;
   const allowed = `${name} without any of: ${others.join(', ')}`;
-  throw new KvorumError('INVALID_ARGUMENT', `${name} and ${other} cannot be combined`, { field: other, allowed });
+  throw invalidWith(other, `${name} and ${other} cannot be combined`, allowed);
 }
 
-class ListStream {
-  readonly #exchange: Exchange;
-  readonly #listing: Listing;
-  readonly #isKeysOnly: boolean;
-  readonly #writer: PacedWriter;
-
-  constructor(exchange: Exchange, listing: Listing, isKeysOnly: boolean) {
-    this.#exchange = exchange;
-    this.#listing = listing;
-    this.#isKeysOnly = isKeysOnly;
-    this.#writer = new PacedWriter(exchange);
-  }
-
-  /** The headers are sent after the first page, so that an early failure has its own status. */
-  async run(): Promise<void> {
-    const { revision } = this.#listing;
-    const pages = this.#listing.pages[Symbol.asyncIterator]();
-    try {
-      let page = await pages.next();
-      if (this.#exchange.isGone) return;
-      this.#exchange.begin(200, [
-        'Content-Type',
-        'application/x-ndjson',
-        'Cache-Control',
-        'no-store',
-        'X-Kvorum-Revision',
-        String(revision),
-      ]);
-      while (page.done !== true) {
-        await this.#writePage(page.value);
-        if (this.#exchange.isGone) return;
-        page = await pages.next();
+/** The headers are sent after the first page, so that an early failure has its own status. */
+async function sendListing(exchange: Exchange, listing: Listing, isKeysOnly: boolean): Promise<void> {
+  const { response } = exchange;
+  const { revision } = listing;
+  const writer = new PacedWriter(exchange);
+  const headers = ['Content-Type', 'application/x-ndjson', 'Cache-Control', 'no-store'];
+  const pages = listing.pages[Symbol.asyncIterator]();
+  try {
+    let page = await pages.next();
+    if (exchange.isGone) return;
+    exchange.begin(200, [...headers, 'X-Kvorum-Revision', String(revision)]);
+    for (; page.done !== true; page = await pages.next()) {
+      for (const row of page.value) {
+        if (!writer.add(`${rowJson(row, isKeysOnly)}\n`)) continue;
+        await writer.flush();
+        if (exchange.isGone) return;
       }
-      this.#end(revision);
-    } catch (error) {
-      if (!this.#exchange.response.headersSent) throw error;
-      this.#breakOff(error);
-    } finally {
-      await pages.return?.();
+      if (exchange.isGone) return;
     }
-  }
-
-  async #writePage(rows: readonly KeyValue[]): Promise<void> {
-    for (const row of rows) {
-      if (!this.#writer.add(rowLine(row, this.#isKeysOnly))) continue;
-      await this.#writer.flush();
-      if (this.#exchange.isGone) return;
-    }
-  }
-
-  #end(revision: number): void {
-    const nextKey = this.#listing.nextKey();
+    const nextKey = listing.nextKey();
     const last = nextKey === undefined ? '' : `{"cursor":"${encodeCursor({ revision, key: nextKey })}"}\n`;
-    this.#exchange.response.end(this.#writer.takeRest() + last);
-  }
-
-  /** The final chunk is never sent, so that clients can tell that the list is incomplete. */
-  #breakOff(cause: unknown): void {
-    const { response } = this.#exchange;
-    if (this.#exchange.isGone) return;
-    const line = `${JSON.stringify(errorBody(this.#exchange.publicError(cause)))}\n`;
-    response.write(this.#writer.takeRest() + line, () => response.socket?.destroySoon());
+    response.end(writer.takeRest() + last);
+  } catch (error) {
+    if (!response.headersSent) throw error;
+    if (exchange.isGone) return;
+    // The final chunk is never sent, so that clients can tell that the list is incomplete.
+    const line = `${JSON.stringify(errorBody(exchange.publicError(error)))}\n`;
+    response.write(writer.takeRest() + line, () => response.socket?.destroySoon());
+  } finally {
+    await pages.return?.();
   }
 }

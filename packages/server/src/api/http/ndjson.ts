@@ -5,11 +5,6 @@
 import { Buffer, isUtf8 } from 'node:buffer';
 import type { KeyValue } from '../../service/kv-service.js';
 
-/** One row with its newline. */
-export function rowLine(kv: KeyValue, isKeysOnly: boolean): string {
-  return `${rowJson(kv, isKeysOnly)}\n`;
-}
-
 export function rowJson(kv: KeyValue, isKeysOnly: boolean): string {
   const value = isKeysOnly ? '' : `${byteField('value', kv.value)},`;
   return `{${byteField('key', kv.key)},${value}${revisionFields(kv)}}`;

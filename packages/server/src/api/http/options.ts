@@ -1,7 +1,8 @@
 /** Options of the HTTP interface, with defaults and ranges. */
+import { invalid, invalidWith } from './invalid.js';
 import { WATCH_STREAMS_MAX } from './limits.js';
 import type { HostNames } from './foreign-page.js';
-import { clientPortDefault, KvorumError } from '@kvorum/protocol';
+import { clientPortDefault } from '@kvorum/protocol';
 
 /** A numeric option: default and inclusive range. */
 export interface OptionRange {
@@ -54,52 +55,29 @@ export interface HttpFaceOptions extends Partial<Readonly<Record<HttpNumericOpti
 }
 
 /** All options with defaults filled. */
-export type CompleteHttpOptions = Readonly<Record<HttpNumericOption, number>> & {
-  readonly host: string;
-  readonly demoRoutes: boolean;
-  readonly opsOnly: boolean;
-  readonly isSecure: boolean;
-  readonly hostNames: HostNames;
-};
+export type CompleteHttpOptions = Required<HttpFaceOptions>;
 
 /** Fills defaults; fails with INVALID_ARGUMENT naming the option, its value and the range. */
 export function completeHttpOptions(options: HttpFaceOptions): CompleteHttpOptions {
-  const number = (name: HttpNumericOption): number => {
-    const range = httpOptionRanges[name];
-    const value = options[name] ?? range.standard;
-    if (Number.isInteger(value) && value >= range.min && value <= range.max) return value;
-    const allowed = `${range.min} to ${range.max}`;
-    throw new KvorumError('INVALID_ARGUMENT', `${name} is ${value}; allowed: an integer from ${allowed}`, {
-      field: name,
-      allowed,
-    });
-  };
-  checkTimeouts(number('headersTimeoutMs'), number('receiveTimeoutMs'));
+  const numbers = Object.fromEntries(
+    Object.entries(httpOptionRanges).map(([name, { standard, min, max }]) => {
+      const value = options[name as HttpNumericOption] ?? standard;
+      if (Number.isInteger(value) && value >= min && value <= max) return [name, value];
+      throw invalidWith(name, `${name} is ${value}; allowed: an integer from ${min} to ${max}`, `${min} to ${max}`);
+    }),
+  ) as Record<HttpNumericOption, number>;
+  const { headersTimeoutMs, receiveTimeoutMs } = numbers;
+  // Headers are part of the request.
+  if (headersTimeoutMs > receiveTimeoutMs) {
+    const allowed = `at most receiveTimeoutMs, ${receiveTimeoutMs}`;
+    throw invalid('headersTimeoutMs', `headersTimeoutMs is ${headersTimeoutMs}`, allowed);
+  }
   return {
+    ...numbers,
     host: options.host ?? '127.0.0.1',
     demoRoutes: options.demoRoutes ?? false,
     opsOnly: options.opsOnly ?? false,
     isSecure: options.isSecure ?? false,
     hostNames: options.hostNames ?? { own: [], trusted: [] },
-    port: number('port'),
-    connectionsMax: number('connectionsMax'),
-    watchStreamsMax: number('watchStreamsMax'),
-    headersTimeoutMs: number('headersTimeoutMs'),
-    receiveTimeoutMs: number('receiveTimeoutMs'),
-    keepAliveTimeoutMs: number('keepAliveTimeoutMs'),
-    stallTimeoutMs: number('stallTimeoutMs'),
-    drainTimeoutMs: number('drainTimeoutMs'),
-    readyCacheMs: number('readyCacheMs'),
-    readyTimeoutMs: number('readyTimeoutMs'),
   };
-}
-
-/** Headers are part of the request. */
-function checkTimeouts(headersTimeoutMs: number, receiveTimeoutMs: number): void {
-  if (headersTimeoutMs <= receiveTimeoutMs) return;
-  const allowed = `at most receiveTimeoutMs, ${receiveTimeoutMs}`;
-  throw new KvorumError('INVALID_ARGUMENT', `headersTimeoutMs is ${headersTimeoutMs}; allowed: ${allowed}`, {
-    field: 'headersTimeoutMs',
-    allowed,
-  });
 }

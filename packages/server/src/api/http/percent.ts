@@ -3,7 +3,8 @@
  * `+` is a plus sign. Paths are never normalised: `//`, `.` and `..` are part of the key.
  */
 import { Buffer } from 'node:buffer';
-import { KvorumError } from '@kvorum/protocol';
+import type { KvorumError } from '@kvorum/protocol';
+import { invalidWith } from './invalid.js';
 
 const PERCENT = 0x25;
 
@@ -40,8 +41,6 @@ function hexDigit(byte: number | undefined): number {
 /** `bytes` is decoded up to `at`; the rest is unchanged. */
 function brokenEscape(bytes: Buffer, at: number, field: string): KvorumError {
   const shown = JSON.stringify(bytes.toString('latin1', at, at + 3));
-  return new KvorumError('INVALID_ARGUMENT', `invalid percent-encoding ${shown} at byte ${at} of ${field}`, {
-    field,
-    allowed: '% followed by two hex digits; a literal % is written %25',
-  });
+  const allowed = '% followed by two hex digits; a literal % is written %25';
+  return invalidWith(field, `invalid percent-encoding ${shown} at byte ${at} of ${field}`, allowed);
 }

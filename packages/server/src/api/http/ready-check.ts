@@ -1,16 +1,14 @@
 /** One readiness check for many probes: one runs at a time, and its result is reused for a short while. */
 import type { NodeInfo } from '../../service/kv-service.js';
 import type { Clock } from '../../env/env.js';
+import type { CompleteHttpOptions } from './options.js';
 
 export interface ReadyCheckDeps {
   readonly info: NodeInfo;
   readonly clock: Clock;
 }
 
-export interface ReadyCheckOptions {
-  readonly readyCacheMs: number;
-  readonly readyTimeoutMs: number;
-}
+type ReadyCheckOptions = Pick<CompleteHttpOptions, 'readyCacheMs' | 'readyTimeoutMs'>;
 
 export class ReadyCheck {
   readonly #deps: ReadyCheckDeps;

@@ -3,8 +3,8 @@
  * ignoring them would do something that the caller did not ask for.
  */
 import type { IncomingHttpHeaders } from 'node:http';
+import type { KvorumError } from '@kvorum/protocol';
 import { refusedWith } from '../../service/refused.js';
-import { mentions } from './query.js';
 
 /** Throws if a write's body is not the whole content as it is. */
 export function checkContentHeaders(headers: IncomingHttpHeaders): void {
@@ -28,25 +28,16 @@ export function checkContentHeaders(headers: IncomingHttpHeaders): void {
  * For everything but a single key, which alone has an ETag. A read can have conditions that hold without one: caches
  * add `If-None-Match` by themselves.
  */
-export function refuseConditions(
-  headers: IncomingHttpHeaders,
-  { path, query, mayWrite }: { readonly path: string; readonly query: string | undefined; readonly mayWrite: boolean },
-): void {
+export function refuseConditions(headers: IncomingHttpHeaders, mayWrite: boolean, errorOf = conditionRefused): void {
   const { 'if-match': match, 'if-none-match': noneMatch } = headers;
   const hasMatch = match !== undefined && (mayWrite || match !== '*');
   if (!hasMatch && (noneMatch === undefined || (!mayWrite && noneMatch !== '*'))) return;
-  const field = hasMatch ? 'If-Match' : 'If-None-Match';
-  if (mentions(query, 'increment')) {
-    const message =
-      'increments do not support If-Match and If-None-Match; to limit the result, use the query parameters min and max';
-    throw refusedWith('If-Match', message, 'the query parameters min and max');
-  }
-  const advice =
-    path === '/txn'
-      ? 'put the condition into "if", as in {"if": [{"key": "a", "modRevision": 3}]}'
-      : 'leave out the header';
+  throw errorOf(hasMatch ? 'If-Match' : 'If-None-Match');
+}
+
+export function conditionRefused(field: string, advice = 'leave out the header'): KvorumError {
   const message = `${field} works only for GET, PUT and DELETE of one key: ${advice}`;
-  throw refusedWith(field, message, `a request without ${field}`);
+  return refusedWith(field, message, `a request without ${field}`);
 }
 
 /**

@@ -1,29 +1,33 @@
 /** `POST /txn`: reads and writes that happen together, chosen by comparisons. */
 import { KvorumError } from '@kvorum/protocol';
-import type { KvService, Txn, TxnOperation, TxnOperationResult, TxnResult } from '../../service/kv-service.js';
-import { collectBody } from './body.js';
-import type { Exchange } from './exchange.js';
+import type { Txn, TxnOperation, TxnOperationResult, TxnResult } from '../../service/kv-service.js';
+import { operations } from '../../service/operations.js';
+import { readBody } from './body.js';
 import { TXN_BYTES_MAX } from './limits.js';
 import { revisionFields, rowJson } from './ndjson.js';
-import { parseQuery } from './query.js';
+import { parseTimeout } from './query.js';
+import { conditionRefused } from './request-headers.js';
+import { route } from './route.js';
 import { readTxn } from './txn-json.js';
 
-export function commitTxn(exchange: Exchange, kv: KvService, queryText: string | undefined): void {
-  exchange.route = 'txn';
-  exchange.beginWrite();
-  const { timeout: timeoutMs } = parseQuery(queryText, ['timeout']);
-  const commit = async (body: Uint8Array): Promise<string> => {
-    const txn = readTxn(body);
-    return answerOf(txn, await kv.txn(txn, { timeoutMs }));
-  };
-  const onBody = (body: Uint8Array): void => {
-    commit(body).then(
-      (json) => exchange.sendJsonText(200, json),
-      (error: unknown) => exchange.fail(error),
-    );
-  };
-  collectBody(exchange, TXN_BYTES_MAX, onBody, tooLarge);
-}
+export const txnRoute = route(
+  {
+    name: 'txn',
+    methods: ['POST'],
+    path: '/txn',
+    parameters: { timeout: parseTimeout },
+    access: 'write',
+    ports: 'client',
+    hint: '/txn',
+    conditions: (header) =>
+      conditionRefused(header, 'put the condition into "if", as in {"if": [{"key": "a", "modRevision": 3}]}'),
+  },
+  async (exchange, { timeout }) => {
+    const txn = readTxn(await readBody(exchange, TXN_BYTES_MAX, tooLarge));
+    const result = await exchange.execute(operations.txn, { txn, options: {} }, timeout);
+    exchange.sendJsonText(200, answerOf(txn, result));
+  },
+);
 
 function answerOf(txn: Txn, { succeeded, revision, results, isCompacted }: TxnResult): string {
   if (isCompacted) throw lostReads('COMPACTED', revision, 'compaction has deleted this revision in the meantime');

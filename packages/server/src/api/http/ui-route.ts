@@ -5,8 +5,9 @@ import { KvorumError } from '@kvorum/protocol';
 import { uiFile } from '../../env/ui-files.js';
 import type { Exchange, HeaderList } from './exchange.js';
 import { weightOf } from './request-headers.js';
+import type { Route } from './route.js';
 
-export const UI_PATH = '/ui';
+const UI_PATH = '/ui';
 
 /** The page loads nothing from other sites, but may connect to other nodes; no other page can show it in a frame. */
 const POLICY = "default-src 'self'; connect-src 'self' http: https:; frame-ancestors 'none'; base-uri 'none'";
@@ -17,27 +18,29 @@ const pageHeaders = [
   ['Vary', 'Accept-Encoding'],
 ].flat();
 
-/** @param path `/`, or starts with {@link UI_PATH} */
-export function serveUi(exchange: Exchange, path: string): void {
-  const { method, headers } = exchange.request;
-  if (method !== 'GET' && method !== 'HEAD') {
-    exchange.refuseMethod(UI_PATH, 'GET, HEAD');
-    return;
-  }
+export const uiRoute: Route = {
+  methods: ['GET', 'HEAD'],
+  path: `${UI_PATH}/{file}`,
+  aliases: ['/', UI_PATH],
+  parameters: {},
+  access: 'open',
+  ports: 'all',
+  refuseMethod: (exchange, allow) => exchange.refuseMethod(UI_PATH, allow),
+  serve: sendFile,
+};
+
+async function sendFile(exchange: Exchange): Promise<void> {
+  const { path, pathPart, request } = exchange;
   // The page refers to its files relative to the folder.
   if (path === '/' || path === UI_PATH) {
     // Browsers would remember a permanent redirect for whatever runs at this port next.
     exchange.send(307, ['Location', `${UI_PATH}/`], '');
     return;
   }
-  const name = path.slice(UI_PATH.length + 1) || 'index.html';
-  const accepted = headers['accept-encoding'];
+  const name = pathPart || 'index.html';
+  const accepted = request.headers['accept-encoding'];
   const gzipWeight = weightOf(accepted, ['gzip', 'x-gzip', '*']) ?? 0;
   const isGzip = gzipWeight > 0 && gzipWeight >= (weightOf(accepted, ['identity', '*']) ?? 0);
-  send(exchange, name, isGzip).catch((error: unknown) => exchange.fail(error));
-}
-
-async function send(exchange: Exchange, name: string, isGzip: boolean): Promise<void> {
   const file = await uiFile(name);
   if (file === undefined) {
     const message =

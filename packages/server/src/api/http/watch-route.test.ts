@@ -191,7 +191,7 @@ test('a client that disconnects, before or after its watch has started, leaves n
   assert.equal(face.node.openWatches, 1);
   late.drop();
   await until(() => face.node.openWatches === 0);
-  assert.equal(face.metrics.http.routes.watch.answers[0], 2);
+  assert.equal(face.metrics.http.routes.get('watch')?.answers[0], 2);
   assert.deepEqual(face.logged, []);
 });
 

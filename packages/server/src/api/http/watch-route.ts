@@ -1,280 +1,48 @@
-/**
- * `GET /kv/{key}?watch` and `GET /kv/?prefix=…&watch`: changes as server-sent events. The next batch is read only after
- * the client has received the previous one, so the node keeps just one chunk of text and a cursor for a slow client.
- */
-import { errorTable, KvorumError, keyBytesMax } from '@kvorum/protocol';
-import type { Clock, Timer } from '../../env/env.js';
-import type { HttpMetrics } from '../../env/node-metrics.js';
-import { historyChanged } from '../../service/history-id.js';
-import type { KvService, Watch, WatchOptions } from '../../service/kv-service.js';
-import {
-  EventTexts,
-  eventStreamHeaders,
-  failureText,
-  HEARTBEAT,
-  isFinal,
-  progressText,
-  readEventId,
-  type Resumption,
-  RETRY_LINE,
-} from './event-stream.js';
+/** `GET /kv/{key}?watch` and `GET /kv/?prefix=…&watch`: changes as server-sent events. */
+import { keyBytesMax } from '@kvorum/protocol';
+import { readEventId, type Resumption } from './event-stream.js';
 import type { Exchange } from './exchange.js';
+import { invalidWith } from './invalid.js';
 import { decodeKey, keyTooLarge } from './kv-routes.js';
-import { WATCH_HEARTBEAT_MS, WATCH_STOP_MS } from './limits.js';
-import { PacedWriter } from './paced-writer.js';
-import { parseQuery, type QueryName } from './query.js';
-import { weightOf } from './request-headers.js';
+import { parseBytes, parseFlag, parseRevision, parseTimeout, type QueryOf } from './query.js';
+import { type Route, type RouteDeps, route } from './route.js';
+import { EVENT_ID } from './watch-streams.js';
 
-const keyNames: readonly QueryName[] = ['watch', 'from', 'prev', 'timeout'];
-const prefixNames: readonly QueryName[] = ['prefix', ...keyNames];
+const ofKey = { watch: parseFlag, from: parseRevision, prev: parseFlag, timeout: parseTimeout };
+const ofPrefix = { prefix: parseBytes, ...ofKey };
+const watch = { name: 'watch', selector: 'watch', path: '/kv/{key}', access: 'read', ports: 'client' } as const;
 
-const EVENT_ID = 'Last-Event-ID';
+export const watchRoutes: readonly Route[] = [
+  route({ ...watch, methods: ['GET'], parameters: ofKey }, (exchange, query, deps) =>
+    startWatch(exchange, query, deps),
+  ),
+  route({ ...watch, methods: ['GET'], path: '/kv/', parameters: ofPrefix, hint: '/kv/?watch' }, startWatch),
+  { ...watch, methods: ['HEAD'], parameters: {}, serve: (exchange) => exchange.refuseMethod('a watch', 'GET') },
+];
 
-/** The requested watch. */
-interface Asked {
-  readonly options: WatchOptions;
-  /** Undefined: starts now. */
-  readonly resumption: Resumption | undefined;
-  /** The parameter or header with the start revision, for errors. */
-  readonly field: string;
-}
-
-export interface WatchStreamsDeps {
-  readonly kv: Pick<KvService, 'watch' | 'count'>;
-  readonly clock: Clock;
-  readonly metrics: Pick<HttpMetrics, 'openWatches'>;
-}
-
-/** All watches of an HTTP server. */
-export class HttpWatches {
-  readonly #deps: WatchStreamsDeps;
-  readonly #watchStreamsMax: number;
-  readonly #open = new Set<WatchStream>();
-  #isStopping = false;
-  #heartbeats: Timer | undefined;
-  #cut: Timer | undefined;
-
-  constructor({ kv, clock, metrics }: WatchStreamsDeps, { watchStreamsMax }: { readonly watchStreamsMax: number }) {
-    this.#deps = { kv, clock, metrics };
-    this.#watchStreamsMax = watchStreamsMax;
-  }
-
-  /** Serves a request with `watch` in its query. An empty key means a prefix. */
-  serve(exchange: Exchange, keyText: string, queryText: string | undefined): void {
-    exchange.route = 'watch';
-    if (exchange.request.method !== 'GET') {
-      exchange.refuseMethod('a watch', 'GET');
-      return;
-    }
-    const asked = readRequest(exchange, keyText, queryText);
-    if (asked === 'ended') {
-      exchange.sendNothing(204);
-      return;
-    }
-    const stream = new WatchStream(exchange, asked);
-    const room = this.#refusal();
-    if (room !== undefined) {
-      stream.fail(room);
-      return;
-    }
-    this.#add(stream, exchange);
-    void stream.run(this.#deps.kv);
-  }
-
-  /** Ends all watches with STOPPED. A client that does not read that event is disconnected after `WATCH_STOP_MS`. */
-  stop(): void {
-    this.#isStopping = true;
-    if (this.#open.size === 0) return;
-    for (const stream of this.#open) stream.stop(stopped());
-    this.#cut = this.#deps.clock.setTimer(WATCH_STOP_MS, () => {
-      for (const stream of this.#open) stream.cut();
-    });
-  }
-
-  #refusal(): KvorumError | undefined {
-    if (this.#isStopping) return stopped();
-    if (this.#open.size < this.#watchStreamsMax) return undefined;
-    const allowed = `${this.#watchStreamsMax} at a time`;
-    return new KvorumError('TOO_MANY_REQUESTS', `too many HTTP watches on this node; allowed: ${allowed}`);
-  }
-
-  #add(stream: WatchStream, { response }: Exchange): void {
-    this.#open.add(stream);
-    this.#deps.metrics.openWatches += 1;
-    this.#heartbeats ??= this.#deps.clock.setInterval(WATCH_HEARTBEAT_MS, () => {
-      for (const each of this.#open) each.beat();
-    });
-    response.on('close', () => {
-      if (this.#open.delete(stream)) this.#deps.metrics.openWatches -= 1;
-      stream.leave();
-      if (this.#open.size > 0) return;
-      this.#heartbeats?.cancel();
-      this.#heartbeats = undefined;
-      this.#cut?.cancel();
-    });
-  }
-}
-
-/** One watch of one client, from its request to the end of its response. */
-class WatchStream {
-  readonly #exchange: Exchange;
-  readonly #asked: Asked;
-  readonly #writer: PacedWriter;
-  #watch: Watch | undefined;
-  #failure: KvorumError | undefined;
-  /** Something was sent since the last heartbeat. */
-  #hasSent = true;
-
-  constructor(exchange: Exchange, asked: Asked) {
-    this.#exchange = exchange;
-    this.#asked = asked;
-    this.#writer = new PacedWriter(exchange);
-  }
-
-  /** Never rejects. */
-  async run(kv: WatchStreamsDeps['kv']): Promise<void> {
-    const { resumption, options } = this.#asked;
-    try {
-      if (resumption !== undefined && this.#asked.field === EVENT_ID) await checkWasSent(kv, resumption, options);
-      const watch = await kv.watch(options);
-      this.#watch = watch;
-      if (this.#exchange.isGone) return;
-      this.#begin(progressText(watch.fromRevision - 1, resumption?.id));
-      await this.#deliver(watch, new EventTexts(resumption ?? { fromRevision: watch.fromRevision, skipped: 0 }));
-    } catch (cause) {
-      this.fail(cause);
-    } finally {
-      this.#watch?.close();
-    }
-  }
-
-  /**
-   * Ends the stream with a failure. Before the stream has started, the response has the status of the failure. An
-   * EventSource cannot read that and would never retry, so it gets an event instead if a retry can help, or if there is
-   * nothing to resume from.
-   */
-  fail(cause: unknown): void {
-    const { response, request, isGone } = this.#exchange;
-    if (isGone) return;
-    const error = this.#named(this.#exchange.publicError(cause));
-    const isSentAsEvent = errorTable[error.code].retryable || isFinal(error);
-    if (!response.headersSent && !(isSentAsEvent && isEventSource(request.headers.accept))) {
-      this.#exchange.fail(error);
-      return;
-    }
-    if (!response.headersSent) this.#begin('');
-    response.end(this.#writer.takeRest() + failureText(error));
-  }
-
-  /** Ends the stream as soon as the client has read everything sent. */
-  stop(failure: KvorumError): void {
-    this.#failure = failure;
-    if (this.#watch === undefined) this.fail(failure);
-    else this.#watch.close();
-  }
-
-  cut(): void {
-    this.#exchange.response.destroy();
-  }
-
-  /** The client has disconnected. */
-  leave(): void {
-    this.#watch?.close();
-  }
-
-  /** Sends a comment if nothing else was sent. A client that is behind needs none. */
-  beat(): void {
-    const { response, isGone } = this.#exchange;
-    const isIdle = !this.#hasSent && response.headersSent && !response.writableNeedDrain;
-    if (isIdle && !isGone) response.write(HEARTBEAT);
-    this.#hasSent = false;
-  }
-
-  /** @param text the first event, in one block with the reconnect time */
-  #begin(text: string): void {
-    this.#exchange.begin(200, [...eventStreamHeaders]);
-    this.#writer.add(RETRY_LINE + text);
-  }
-
-  async #deliver(watch: Watch, texts: EventTexts): Promise<void> {
-    await this.#writer.flush();
-    for await (const batch of watch.batches) {
-      this.#writer.resume();
-      for (const text of texts.of(batch)) {
-        if (!this.#writer.add(text)) continue;
-        await this.#writer.flush();
-        if (this.#isOver) break;
-      }
-      if (this.#isOver) break;
-      this.#hasSent = true;
-      await this.#writer.flush();
-    }
-    // The watch ends only if this stream stopped it, or the client left.
-    this.fail(this.#failure ?? stopped());
-  }
-
-  get #isOver(): boolean {
-    return this.#failure !== undefined || this.#exchange.isGone;
-  }
-
-  /** Uses the client's name of the field. */
-  #named(error: KvorumError): KvorumError {
-    const { details } = error;
-    if (details.field !== 'fromRevision') return error;
-    return new KvorumError(error.code, error.message, { ...details, field: this.#asked.field }, error.cause);
-  }
-}
-
-function readRequest(exchange: Exchange, keyText: string, queryText: string | undefined): Asked | 'ended' {
-  const query = parseQuery(queryText, keyText === '' ? prefixNames : keyNames);
+function startWatch(exchange: Exchange, query: QueryOf<typeof ofPrefix>, { watches }: RouteDeps): void {
   if (query.watch !== true) {
-    const allowed = 'watch or watch=true; omit it to read without watching';
-    throw new KvorumError(
-      'INVALID_ARGUMENT',
-      'watch=false is not supported; to read without watching, omit the parameter watch',
-      { field: 'watch', allowed },
-    );
+    const message = 'watch=false is not supported; to read without watching, omit the parameter watch';
+    throw invalidWith('watch', message, 'watch or watch=true; omit it to read without watching');
   }
   const { prefix = new Uint8Array(0) } = query;
   if (prefix.length > keyBytesMax) throw keyTooLarge(prefix.length, 'prefix');
-  const keys = keyText === '' ? { prefix } : { key: decodeKey(keyText) };
+  const keys = exchange.pathPart === '' ? { prefix } : { key: decodeKey(exchange.pathPart) };
   const { headers, socket } = exchange.request;
   const id = headers['last-event-id'];
   // A proxy or library may send the header without a value before there is an id.
   const resumed = typeof id === 'string' && id !== '' ? readEventId(id) : undefined;
-  if (resumed === 'ended') return 'ended';
+  if (resumed === 'ended') {
+    exchange.sendNothing(204);
+    return;
+  }
   const resumption = resumed ?? (query.from === undefined ? undefined : resumptionFrom(query.from));
-  return {
-    options: {
-      ...keys,
-      fromRevision: resumption?.fromRevision,
-      prevKv: query.prev,
-      timeoutMs: query.timeout,
-      progress: true,
-      fragment: true,
-      connection: socket,
-    },
-    resumption,
-    field: resumed === undefined ? 'from' : EVENT_ID,
-  };
-}
-
-/** An event id has no history id. But if its revision does not exist yet, it is from another history. */
-async function checkWasSent(kv: WatchStreamsDeps['kv'], resumption: Resumption, options: WatchOptions): Promise<void> {
-  const sent = resumption.fromRevision - (resumption.skipped === 0 ? 1 : 0);
-  if ((await kv.count({ consistency: 'serializable' })).revision >= sent) return;
-  const { revision } = await kv.count({ timeoutMs: options.timeoutMs });
-  if (revision < sent) throw historyChanged(`${EVENT_ID} names revision ${sent}, but the newest one is ${revision}`);
+  const start = { fromRevision: resumption?.fromRevision, prevKv: query.prev };
+  const options = { ...keys, ...start, progress: true, fragment: true, connection: socket };
+  const field = resumed === undefined ? 'from' : EVENT_ID;
+  watches.serve(exchange, { options, timeoutMs: query.timeout, resumption, field });
 }
 
 function resumptionFrom(fromRevision: number): Resumption {
   return { id: String(fromRevision - 1), fromRevision, skipped: 0 };
-}
-
-function isEventSource(accept: string | undefined): boolean {
-  return (weightOf(accept, ['text/event-stream']) ?? 0) > 0;
-}
-
-function stopped(): KvorumError {
-  return new KvorumError('STOPPED', 'the node is stopping; continue on another node');
 }

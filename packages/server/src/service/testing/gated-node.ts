@@ -5,7 +5,6 @@
 import { executeOf, type KvorumNode } from '../../node/kvorum-node.js';
 import { startNode } from '../../node/start.js';
 import type { Execute } from '../execute.js';
-import { createKv } from '../kv-facade.js';
 import type { Backup, KeyValue, KvService, Listing, Watch, WatchOptions } from '../kv-service.js';
 import type { Operation } from '../operation.js';
 import { operations } from '../operations.js';
@@ -38,7 +37,6 @@ export class GatedNode {
   readonly kv: KvService;
   /** For the interface under test. */
   readonly execute: Execute;
-  readonly gated: KvService;
   readonly #node: KvorumNode;
 
   constructor(node: KvorumNode) {
@@ -54,12 +52,12 @@ export class GatedNode {
     replace(operations.backup, async (own) => this.#backup(await own()));
     replace(operations.watch, async (own, options) => this.#watch(await (this.watch?.(options) ?? own())));
     this.execute = async (operation, request, call) => {
-      await this.gate(operation.name, call);
+      const { options = request } = Object(request);
+      await this.gate(operation.name, { ...options, timeoutMs: call.timeoutMs });
       const own = () => execute(operation, request, call);
       const run = replaced.get(operation);
       return typeof run === 'function' ? run(own, request) : own();
     };
-    this.gated = createKv(this.execute);
   }
 
   /** The newest revision, after all acknowledged writes. */

@@ -41,11 +41,11 @@ export class TestFace {
 
   constructor(node: GatedNode, options: HttpFaceOptions, runner?: NodeRunner) {
     this.node = node;
-    const { execute, gated: kv } = node;
+    const { execute } = node;
     const { info, cluster, metrics } = this;
     const clock = this.#withIntervals(createRealEnv({ log: silentLog }).clock);
     const log: Log = { ...silentLog, error: (message) => this.logged.push(message) };
-    this.face = createClientPort({ execute, kv, info, cluster, runner, clock, log, metrics }, { port: 0, ...options });
+    this.face = createClientPort({ execute, info, cluster, runner, clock, log, metrics }, { port: 0, ...options });
   }
 
   async start(): Promise<void> {

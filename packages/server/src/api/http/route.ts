@@ -1,0 +1,68 @@
+/** A row of the table of HTTP routes: which requests it takes, who may send them, and what answers them. */
+import type { KvorumError } from '@kvorum/protocol';
+import type { ClusterService } from '../../membership/cluster-service.js';
+import type { NodeRunner } from '../../membership/node-runner.js';
+import type { Access } from '../../service/access.js';
+import type { NodeInfo } from '../../service/kv-service.js';
+import type { CallTracer } from '../tracing/call-tracer.js';
+import type { Exchange, ExchangeContext } from './exchange.js';
+import type { LiveStreams } from './live-streams.js';
+import { parseQuery, type QueryParameters } from './query.js';
+import type { ReadyCheck } from './ready-check.js';
+import type { HttpWatches } from './watch-streams.js';
+
+export interface RouteDeps extends ExchangeContext {
+  readonly info: NodeInfo;
+  readonly cluster: ClusterService;
+  /** Undefined: nodes cannot be started and stopped here. */
+  readonly runner?: NodeRunner | undefined;
+  /** Undefined: no tracing. */
+  readonly tracer?: CallTracer | undefined;
+  readonly watches: HttpWatches;
+  readonly live: LiveStreams;
+  readonly ready: ReadyCheck;
+}
+
+export interface Row<Query> {
+  /** Any method but GET and HEAD is a write. */
+  readonly methods: readonly ('GET' | 'HEAD' | 'PUT' | 'POST' | 'DELETE')[];
+  /** Also the name in spans. `{id}` stands for one segment, any other placeholder for the rest of the path. */
+  readonly path: string;
+  readonly parameters: QueryParameters<Query>;
+  readonly access: Access;
+  /** `allForGet`: on the ops port, the path does not exist for other methods. */
+  readonly ports: 'client' | 'all' | 'allForGet';
+  /** The label in metrics; default: the group, or `other`. */
+  readonly name?: string;
+  /** The label of a family of paths, also for requests with a wrong method. */
+  readonly group?: 'lease' | 'cluster' | 'demo' | 'ops';
+  /** The route takes only requests with this query parameter, such as `watch`. */
+  readonly selector?: string;
+  /** Further paths, without placeholders. */
+  readonly aliases?: readonly string[];
+  /** How the answer to an unknown path lists this route; default: not at all. */
+  readonly hint?: string;
+  /** `If-Match` and `If-None-Match` are refused unless they are supported; a function gives a better error. */
+  readonly conditions?: 'supported' | ((header: string) => KvorumError);
+  /** Spans do not show the values of these parameters. */
+  readonly secretParameters?: readonly string[];
+  /** Spans do not show the query, or the path and the query, of any request that starts like this path. */
+  readonly secretPart?: 'query' | 'path';
+  /** Replaces the usual answer to a wrong method. */
+  readonly refuseMethod?: (exchange: Exchange, allow: string) => void;
+}
+
+/** What a handler throws or rejects with is sent as an error. */
+export type Served = Promise<void> | void;
+
+export interface Route extends Row<Record<string, unknown>> {
+  readonly serve: (exchange: Exchange, deps: RouteDeps) => Served;
+}
+
+/** A route whose handler gets the parsed query. */
+export function route<Query>(
+  row: Row<Query>,
+  handle: (exchange: Exchange, query: Partial<Query>, deps: RouteDeps) => Served,
+): Route {
+  return { ...row, serve: (exchange, deps) => handle(exchange, parseQuery(exchange.query, row.parameters), deps) };
+}
