@@ -7,18 +7,15 @@ import { GrpcListener } from '@kvorum/grpc';
 import type { GrpcMetrics, HttpMetrics } from '../env/node-metrics.js';
 import type { TlsMaterial } from '../env/tls.js';
 import { LogLimiter } from '../env/log-limiter.js';
-import { CallTracer } from './tracing/call-tracer.js';
 import { GrpcFace } from './grpc/grpc-face.js';
 import { listenError } from './listen-error.js';
 import { HttpFace, type HttpFaceDeps } from './http/http-face.js';
 import { type CompleteHttpOptions, completeHttpOptions, type HttpFaceOptions } from './http/options.js';
 
-export interface ClientPortDeps extends Omit<HttpFaceDeps, 'metrics' | 'tracer'> {
+export interface ClientPortDeps extends Omit<HttpFaceDeps, 'metrics'> {
   readonly metrics: { readonly http: HttpMetrics; readonly grpc: GrpcMetrics };
   /** Undefined: the port does not use TLS. */
   readonly certificates?: PortCertificates | undefined;
-  /** Version to report in spans; undefined: no tracing. */
-  readonly tracedVersion?: string | undefined;
 }
 
 /** Certificates of a port, which can change while it is open. */
@@ -45,14 +42,8 @@ export interface ClientPortAddress {
 
 /** Creates the client port; fails with INVALID_ARGUMENT if an option is out of range. */
 export function createClientPort(deps: ClientPortDeps, options: HttpFaceOptions = {}): ClientPort {
-  const complete = completeHttpOptions({ ...options, isSecure: deps.certificates !== undefined });
-  const { tracedVersion } = deps;
-  if (tracedVersion === undefined) return new NodeClientPort(deps, complete);
-  const tracer = new CallTracer(tracedVersion);
-  return new NodeClientPort({ ...deps, tracer }, complete);
+  return new NodeClientPort(deps, completeHttpOptions({ ...options, isSecure: deps.certificates !== undefined }));
 }
-
-type PortDeps = Omit<ClientPortDeps, 'tracedVersion'> & Pick<HttpFaceDeps, 'tracer'>;
 
 class NodeClientPort implements ClientPort {
   readonly #http: HttpFace;
@@ -61,7 +52,7 @@ class NodeClientPort implements ClientPort {
   readonly #options: CompleteHttpOptions;
   #closed: Promise<void> | undefined;
 
-  constructor(deps: PortDeps, options: CompleteHttpOptions) {
+  constructor(deps: ClientPortDeps, options: CompleteHttpOptions) {
     const { metrics, log, certificates } = deps;
     const limiter = new LogLimiter(deps.clock);
     const { host, port, connectionsMax, headersTimeoutMs } = options;

@@ -24,6 +24,8 @@ export interface RunningNode extends NodeParts {
   readonly defaultKeyspace: Keyspace;
   readonly info: RunningNodeInfo;
   readonly execute: Execute;
+  /** Undefined without tracing. */
+  readonly tracer: CallTracer | undefined;
   /** Settles when everything is closed; missing while the node runs. */
   ending?: Promise<void>;
 }
@@ -60,9 +62,7 @@ export function createNode(opened: Omit<NodeParts, 'host' | 'ports' | 'probe'>):
   const keyspaces = new Keyspaces({ ...parts, nodeLog, fail, cluster: forCluster, members, membership });
   const defaultKeyspace = keyspaces.open(DEFAULT_KEYSPACE, DEFAULT_SHARD);
   const info: RunningNodeInfo = new RunningNodeInfo({ ...parts, membership, keyspaces, defaultKeyspace });
-  const execute = createExecute({
-    findService: (name) => keyspaces.get(name)?.service,
-    tracer: options.tracing ? new CallTracer(version) : undefined,
-  });
-  return { ...parts, membership, cluster, keyspaces, defaultKeyspace, info, execute };
+  const tracer = options.tracing ? new CallTracer(version) : undefined;
+  const execute = createExecute({ findService: (name) => keyspaces.get(name)?.service, tracer });
+  return { ...parts, membership, cluster, keyspaces, defaultKeyspace, info, execute, tracer };
 }

@@ -27,7 +27,6 @@ import { closeSockets } from './sockets.js';
 import type { StartDeps } from './start-deps.js';
 import { openNodeStorage } from './storage.js';
 import { openTransport } from './transport.js';
-import { version } from './version.js';
 import { openWaitingPorts, type WaitingPorts } from './waiting-ports.js';
 import { formatAddress } from '../options/address.js';
 import type { NodeOptions, ResolvedNodeOptions } from '../options/node-options.js';
@@ -163,22 +162,12 @@ async function openOpsPort(node: RunningNode): Promise<void> {
 }
 
 async function openClientPort(node: RunningNode): Promise<void> {
-  const { cluster, execute, info, metrics, ports, security } = node;
+  const { cluster, execute, info, metrics, ports, security, tracer } = node;
   const { clock, log } = node.env;
-  const { clientAddress, demoRoutes, drainTimeoutMs, maxConnections, tracing } = node.options;
+  const { clientAddress, demoRoutes, drainTimeoutMs, maxConnections } = node.options;
   if (clientAddress === undefined) return;
-  const tracedVersion = tracing ? version : undefined;
   const { runner = podRunner(node) } = node.deps;
-  const services = {
-    execute,
-    info,
-    cluster,
-    runner,
-    clock,
-    log,
-    metrics,
-    tracedVersion,
-  };
+  const services = { execute, info, cluster, runner, clock, log, metrics, tracer };
   ports.clientPort = createClientPort(
     { ...services, certificates: security.client },
     {

@@ -57,6 +57,9 @@ nodeTest('a sequence reused for another kind of write is refused, alone and in a
   await assert.rejects(kv.delete(key, { session: stamp(1) }), isRefused);
   await kv.delete(bytes('b'), { session: stamp(2) });
   await assert.rejects(kv.put(key, bytes('2'), { session: stamp(2) }), isRefused);
+  await kv.increment(bytes('counter'), { session: stamp(9) });
+  await assert.rejects(kv.put(key, bytes('2'), { session: stamp(9) }), isRefused);
+  await assert.rejects(kv.delete(key, { session: stamp(9) }), isRefused);
   const results = await kv.batch([
     { kind: 'delete', key, session: stamp(1) },
     { kind: 'put', key, value: bytes('2'), session: stamp(2) },
