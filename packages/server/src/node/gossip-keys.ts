@@ -1,71 +1,42 @@
 /** The gossip keys of a node: it takes over changes by other nodes, makes its own, and reports problems. */
 import { KvorumError } from '@kvorum/protocol';
-import { type AnswerCall, askPeer } from '../membership/calls/peer-calls.js';
+import { askPeer } from '../membership/calls/peer-calls.js';
 import type { ClusterMember } from '../membership/cluster-service.js';
 import { GossipKeyChanges, RING_ANSWER_MS } from '../membership/gossip-keys/gossip-key-changes.js';
 import type { GossipKeyService } from '../membership/gossip-keys/gossip-key-service.js';
-import type { GossipKeys } from '../membership/gossip-keys/gossip-keys.js';
 import { RING_ASK_MS, RingExchange } from '../membership/gossip-keys/ring-exchange.js';
-import type { Env } from '../env/env.js';
-import type { Address } from '../env/network.js';
+import type { NodeDirectory } from '../membership/node-directory.js';
+import type { NodeParts } from './node-parts.js';
 
-export interface NodeGossipKeysDeps {
-  readonly env: Env;
-  /** Undefined if gossip is off or not encrypted. */
-  readonly keys: GossipKeys | undefined;
-  readonly peers: () => ReadonlyMap<number, Address | undefined>;
+export interface NodeGossipKeysDeps extends Pick<NodeParts, 'data' | 'env' | 'lifecycle' | 'options' | 'sockets'> {
+  readonly directory: NodeDirectory;
   readonly members: () => Promise<readonly ClusterMember[]>;
-  readonly fail: (error: unknown) => void;
 }
 
-export interface NodeGossipKeysOptions {
-  readonly nodeId: number;
-  /** Nodes use mutual TLS among themselves. */
-  readonly isPeerTls: boolean;
-}
-
-export class NodeGossipKeys {
+export interface NodeGossipKeys {
   readonly service: GossipKeyService;
-  /** Calls from other nodes, by name. */
-  readonly calls: ReadonlyMap<string, AnswerCall>;
-  readonly #keys: GossipKeys | undefined;
-  readonly #exchange: RingExchange | undefined;
-
-  constructor(deps: NodeGossipKeysDeps, { nodeId, isPeerTls }: NodeGossipKeysOptions) {
-    const { env, keys } = deps;
-    this.#keys = keys;
-    if (keys === undefined) {
-      this.service = noKeys;
-      this.calls = new Map();
-      return;
-    }
-    const exchange = new RingExchange({ ...env, ...deps, keys, ask: askPeer(env, RING_ASK_MS) }, { isPeerTls });
-    this.#exchange = exchange;
-    this.calls = exchange.calls;
-    const ask = askPeer(env, RING_ANSWER_MS);
-    this.service = new GossipKeyChanges({ ...env, ...deps, keys, exchange, ask }, nodeId);
-  }
-
-  start(): void {
-    this.#exchange?.start();
-  }
-
-  /** Idempotent. */
-  close(): void {
-    this.#exchange?.close();
-  }
-
+  /** Missing if gossip is off or not encrypted. */
+  readonly exchange?: RingExchange;
   /** Problems, each as a sentence with what to do. */
-  warnings(): readonly string[] {
-    const keys = this.#keys;
-    const exchange = this.#exchange;
-    if (keys === undefined || exchange === undefined) return [];
+  warnings(): readonly string[];
+}
+
+export function createGossipKeys(deps: NodeGossipKeysDeps): NodeGossipKeys {
+  const { data, directory, env, lifecycle, members, options, sockets } = deps;
+  const keys = sockets?.gossip?.keys;
+  if (keys === undefined) return { service: noKeys, warnings: () => [] };
+  const shared = { ...env, keys, members, peers: () => directory.peers(), fail: lifecycle.fail };
+  const isPeerTls = options.peerTlsCert !== undefined;
+  const exchange = new RingExchange({ ...shared, ask: askPeer(env, RING_ASK_MS) }, { isPeerTls });
+  const service = new GossipKeyChanges({ ...shared, exchange, ask: askPeer(env, RING_ANSWER_MS) }, data.nodeId);
+  const warnings = () => {
     const { lacking } = exchange;
     if (lacking === undefined) return keys.warnings();
     return [
       `other nodes use a gossip key that this node does not have: add the key with the fingerprint ${lacking} to ${keys.source}${keys.isReadAgain ? '' : ', and restart the node'}`,
     ];
-  }
+  };
+  return { service, exchange, warnings };
 }
 
 const refuse = (): Promise<never> => {

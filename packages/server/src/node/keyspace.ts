@@ -45,7 +45,7 @@ export class Keyspace {
       clock,
       nodeId: cluster.self.nodeId,
       members,
-      call: cluster.peers.call,
+      call: (...call) => cluster.peers.call(...call),
       neededFrom: (revision) => this.service.neededFrom(revision),
     });
     this.#history = new HistoryKeeper({

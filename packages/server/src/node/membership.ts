@@ -20,7 +20,7 @@ import { RegistryError } from '../membership/registry/registry-error.js';
 import { RegistryStore } from '../membership/registry/registry-store.js';
 import type { SettingFields } from '../membership/settings.js';
 import { PROTOCOL_MAX } from '../transport/handshake-codec.js';
-import { NodeGossipKeys } from './gossip-keys.js';
+import { createGossipKeys, type NodeGossipKeys } from './gossip-keys.js';
 import type { NodeParts } from './node-parts.js';
 import { NodePeers } from './peers.js';
 import { expectedNodesOf, firstSettings, ownChange, registryToMake } from './registration.js';
@@ -51,7 +51,7 @@ export class NodeMembership {
 
   constructor(deps: NodeMembershipDeps) {
     this.#deps = deps;
-    const { data, env, host, members, options, ports } = deps;
+    const { data, env, host, options, ports } = deps;
     const { fail } = deps.lifecycle;
     const { gossip } = deps.sockets ?? {};
     const { nodeId, incarnation, saveNodes: save, clusterId, epoch } = data;
@@ -65,10 +65,7 @@ export class NodeMembership {
     const { directory, registry } = this;
     this.peers = new NodePeers({ data, options, directory, registry, ports });
     if (gossip !== undefined) gossip.suspicions.isRemoved = (id) => directory.lookup(id) === 'removed';
-    this.gossipKeys = new NodeGossipKeys(
-      { env, fail, keys: gossip?.keys, peers: () => directory.peers(), members },
-      { nodeId, isPeerTls: options.peerTlsCert !== undefined },
-    );
+    this.gossipKeys = createGossipKeys({ ...deps, directory });
     const own = (row: NodeRow) => ({ ...this.peers.self, ...ownChange(options, row, this.#isLeaving) });
     const missingRegistry = () => registryToMake(deps, this.peers.rows());
     this.#autopilot = new Autopilot(
@@ -107,7 +104,7 @@ export class NodeMembership {
     this.#autopilot.start();
     this.#restoredRivals?.start();
     this.#gossipRejoin?.start();
-    this.gossipKeys.start();
+    this.gossipKeys.exchange?.start();
     removalWatch.start();
   }
 
@@ -153,7 +150,7 @@ export class NodeMembership {
     const { gossip } = sockets ?? {};
     return new Map([
       ...joinCalls({ identity: data, registry: this.registry, directory: this.directory }),
-      ...this.gossipKeys.calls,
+      ...(this.gossipKeys.exchange?.calls ?? []),
       ...(gossip === undefined ? [] : [answerCall(gossipCall, () => ({ address: gossip.address }))]),
     ]);
   }
@@ -184,7 +181,7 @@ export class NodeMembership {
     this.#unsubscribe?.();
     this.#restoredRivals?.close();
     this.#gossipRejoin?.close();
-    this.gossipKeys.close();
+    this.gossipKeys.exchange?.close();
     this.inquiry.close();
     this.removalWatch.close();
     void this.#autopilot.close();

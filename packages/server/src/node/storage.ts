@@ -24,12 +24,10 @@ import type { ShardStores } from '../storage/shard-stores.js';
 import { StoreGenerations } from '../storage/store-generations.js';
 import { StoreRewriter } from '../storage/store-rewriter.js';
 import { openWal } from '../storage/wal/open-wal.js';
-import type { RecoveredShard, Wal, WalStats } from '../storage/wal/wal.js';
+import type { RecoveredShard, Wal } from '../storage/wal/wal.js';
 
 export interface NodeStorage {
   readonly nodeLog: NodeLog;
-  /** Undefined for memory storage. */
-  readonly walStats: WalStats | undefined;
   /** Size of the log and of the stores in use, without a call to the disk. Undefined for memory storage. */
   diskBytes(): number | undefined;
   /** The recovered log of a shard. Only the first call gets it, so that the entries do not stay in memory. */
@@ -86,7 +84,6 @@ export async function openNodeStorage(
     rewriter.start();
     return {
       nodeLog: wal,
-      walStats: wal.stats,
       diskBytes: () => diskBytesOf(wal, stores),
       takeRecovered: (shard) => {
         const found = recovered.get(shard);
@@ -129,7 +126,6 @@ function openMemory(env: Env, data: NodeData): NodeStorage {
   const stores = new MemoryShardStores();
   return {
     nodeLog: new MemoryNodeLog(env.clock),
-    walStats: undefined,
     diskBytes: () => undefined,
     takeRecovered: () => undefined,
     hasStarted: () => Promise.resolve(),
