@@ -23,7 +23,7 @@ export class TimeRecord {
   /** When all nodes first knew the time. */
   allCaughtUpMs = Number.POSITIVE_INFINITY;
   readonly #cluster: SimCluster;
-  #last = { atMs: 0, outage: '' };
+  #last = { atMs: 0, outage: '', starts: 0 };
   #hasKeyTime = false;
   readonly #wallOffsets = new Map<Machine, number>();
   /** Machines whose wall clock has jumped. */
@@ -52,8 +52,10 @@ export class TimeRecord {
     const mayMislead = this.#hasDrifted || faults >= (this.#hasHadOneVoter ? 1 : 2);
     const isStarting = replicas.some((replica) => replica?.time.hasCaughtUp !== true);
     if (this.#hasKeyTime && !isStarting) this.allCaughtUpMs = Math.min(this.allCaughtUpMs, queue.nowMs);
-    if (mayMislead && isStarting) extend(this.misledStarts, span);
-    this.#last = { atMs: queue.nowMs, outage };
+    // A quick start can begin and end between two samples.
+    const starts = machines.reduce((sum, machine) => sum + machine.starts, 0);
+    if (mayMislead && (isStarting || starts !== this.#last.starts)) extend(this.misledStarts, span);
+    this.#last = { atMs: queue.nowMs, outage, starts };
   }
 
   #lookAtClocks(machine: Machine): void {
