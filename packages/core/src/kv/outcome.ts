@@ -2,6 +2,7 @@
  * The result of a command: plain data, one per command, in the order of the batch. Equal on all replicas. The table at
  * the end says how a session stores the result of a write.
  */
+import { assert } from '../base/assert.js';
 
 /** The key was written. `createRevision` and `version` are the new ones. */
 export interface PutOutcome {
@@ -201,6 +202,7 @@ export type ApplyResult =
 
 /** An outcome as numbers, besides its revision. `session-codec.ts` stores them. */
 export interface StoredForm<Stored extends WriteOutcome = WriteOutcome> {
+  readonly kind: Stored['kind'];
   /** Stands for the kind. Never change it. */
   readonly code: number;
   /** Whether the first number may be negative. */
@@ -211,29 +213,37 @@ export interface StoredForm<Stored extends WriteOutcome = WriteOutcome> {
   unpack(revision: number, first: number, second: number, more: readonly number[]): Stored;
 }
 
-export const storedForms: { readonly [Stored in WriteOutcome as Stored['kind']]: StoredForm<Stored> } = {
-  put: {
+/** The form of one kind of outcome. */
+type FormOf<Stored> = Stored extends WriteOutcome ? StoredForm<Stored> : never;
+
+const storedForms = [
+  {
+    kind: 'put',
     code: 1,
     pack: ({ createRevision, version }) => [createRevision, version],
     unpack: (revision, createRevision, version) => ({ kind: 'put', revision, createRevision, version }),
   },
-  delete: {
+  {
+    kind: 'delete',
     code: 2,
     pack: ({ deleted }) => [deleted, 0],
     unpack: (revision, deleted) => ({ kind: 'delete', revision, deleted }),
   },
-  conditionFailed: {
+  {
+    kind: 'conditionFailed',
     code: 3,
     pack: ({ modRevision }) => [modRevision, 0],
     unpack: (revision, modRevision) => ({ kind: 'conditionFailed', revision, modRevision }),
   },
-  increment: {
+  {
+    kind: 'increment',
     code: 4,
     isSigned: true,
     pack: ({ value }) => [value, 0],
     unpack: (revision, value) => ({ kind: 'increment', revision, value }),
   },
-  incrementRefused: {
+  {
+    kind: 'incrementRefused',
     code: 5,
     isSigned: true,
     pack: ({ value, reason }) => [value, reason === 'outOfBounds' ? 1 : 0],
@@ -244,7 +254,8 @@ export const storedForms: { readonly [Stored in WriteOutcome as Stored['kind']]:
       value,
     }),
   },
-  transaction: {
+  {
+    kind: 'transaction',
     code: 6,
     pack: ({ succeeded, results }) => [succeeded ? 1 : 0, 0, ...results],
     unpack: (revision, succeeded, _, results) => ({
@@ -254,10 +265,19 @@ export const storedForms: { readonly [Stored in WriteOutcome as Stored['kind']]:
       results,
     }),
   },
-  leaseNotFound: { code: 7, pack: () => [0, 0], unpack: (revision) => ({ kind: 'leaseNotFound', revision }) },
-};
+  { kind: 'leaseNotFound', code: 7, pack: () => [0, 0], unpack: (revision) => ({ kind: 'leaseNotFound', revision }) },
+] satisfies readonly FormOf<WriteOutcome>[];
 
-/** Whether a session stores this outcome, so that any write with the same sequence gets it. */
-export function isWriteOutcome(outcome: Outcome): outcome is WriteOutcome {
-  return outcome.kind in storedForms;
+const formsByKind = new Map<string, StoredForm>(storedForms.map((form) => [form.kind, form]));
+
+/** Does not compile for an outcome without a row above. */
+export function formOfKind(kind: (typeof storedForms)[number]['kind']): StoredForm {
+  const form = formsByKind.get(kind);
+  assert(form !== undefined, 'each kind has a row');
+  return form;
+}
+
+/** Undefined for an unknown code. */
+export function formOfCode(code: number): StoredForm | undefined {
+  return storedForms.find((form) => form.code === code);
 }

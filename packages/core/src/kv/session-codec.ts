@@ -14,7 +14,7 @@
  * Only transactions have results. `storedForms` in `outcome.ts` has the kinds and their fields.
  */
 import { isSafeU64, readI64, readU32, readU64, writeI64, writeU32, writeU64 } from '../base/bytes.js';
-import { type StoredForm, storedForms, type WriteOutcome } from './outcome.js';
+import { formOfCode, formOfKind, type WriteOutcome } from './outcome.js';
 import { isSideRow, SIDE_ROW_HEADER_BYTES, startSideRow } from './side-row.js';
 
 /** How far a sequence may be ahead of the first unacknowledged one: the number of outcomes that a session stores. */
@@ -29,7 +29,6 @@ export const SESSION_IDLE_MS = 3_600_000;
 const HEAD_BYTES = 32;
 const OUTCOME_BYTES = 40;
 const RESULT_BYTES = 8;
-const formsByCode = new Map<number, StoredForm>(Object.values(storedForms).map((form) => [form.code, form]));
 
 export interface SessionState {
   readonly id: number;
@@ -86,7 +85,7 @@ function bytesOf(outcome: WriteOutcome): number {
 }
 
 function writeOutcome(row: Uint8Array, at: number, sequence: number, outcome: WriteOutcome): void {
-  const form: StoredForm = storedForms[outcome.kind];
+  const form = formOfKind(outcome.kind);
   const numbers = form.pack(outcome);
   writeU64(row, at, sequence);
   writeU32(row, at + 8, form.code);
@@ -96,7 +95,7 @@ function writeOutcome(row: Uint8Array, at: number, sequence: number, outcome: Wr
 }
 
 function readOutcome(row: Uint8Array, at: number): WriteOutcome | undefined {
-  const form = formsByCode.get(readU32(row, at + 8));
+  const form = formOfCode(readU32(row, at + 8));
   const end = at + OUTCOME_BYTES + readU32(row, at + 12) * RESULT_BYTES;
   if (form === undefined || end > row.length || !isSafeU64(row, at + 16)) return undefined;
   const numbers: number[] = [];
