@@ -38,11 +38,7 @@ export function createKv(execute: Execute) {
       if (wantsKeys) for await (const page of pages) keys.push(...page);
       return { ...lease, keys };
     },
-    async leases(): Promise<readonly Kv.LeaseInfo[]> {
-      const all: Kv.LeaseInfo[] = [];
-      for await (const { leases } of await run(operations.listLeases, {})) all.push(...leases);
-      return all;
-    },
+    leases: () => run(operations.listLeases, {}).then(allLeases),
     /** Like the two methods above, but in pages, which need little memory. */
     listLeases: (options: Kv.LeaseListOptions = {}) => run(operations.listLeases, options),
     listLeaseKeys: (id: bigint, start?: Uint8Array) => run(operations.listLeaseKeys, { id, start }),
@@ -76,6 +72,12 @@ export function createKv(execute: Execute) {
      */
     compact: (revision: number) => run(operations.compact, { revision }),
   };
+}
+
+async function allLeases(pages: AsyncIterable<Kv.LeasePage>): Promise<readonly Kv.LeaseInfo[]> {
+  const all: Kv.LeaseInfo[] = [];
+  for await (const { leases } of pages) all.push(...leases);
+  return all;
 }
 
 async function runWrite(execute: Execute, write: Kv.BatchOperation, call: Call): Promise<Kv.BatchResult> {
