@@ -11,6 +11,7 @@ const ROWS = {
   'key and value of one write': ['protocol/src/limits.ts', 'requestBytesMax'],
   'operations in a batch': ['server/src/service/request-checks.ts', 'BATCH_OPERATIONS_MAX'],
   'data that the reads of a batch return': ['server/src/api/grpc/limits.ts', 'BATCH_ANSWER_BYTES_MAX'],
+  'values that the `expire` calls of one log entry copy': ['core/src/kv/execution.ts', 'ENTRY_COPY_BYTES_MAX'],
   'operations in a branch of a transaction': ['core/src/kv/transaction.ts', 'TRANSACTION_OPERATIONS_MAX'],
   'nested transactions': ['core/src/kv/transaction.ts', 'TRANSACTION_DEPTH_MAX'],
   'keys that the reads of a transaction return': ['server/src/service/transactions.ts', 'ROWS_MAX'],

@@ -382,6 +382,29 @@ const steps: Readonly<Record<keyof Kv, readonly Step[]>> = {
     [(kv) => kv.rateLimit('login', { limit: 1, per: '1h' }).then(({ retryAfterMs }) => retryAfterMs > 3_500_000), true],
     [(kv) => kv.rateLimit('login', { limit: 0, per: '1h' }), 'INVALID_ARGUMENT field=limit'],
   ],
+  expire: [
+    [
+      (kv) =>
+        kv
+          .set('e', 'kept')
+          .then(() => kv.expire('e', '2h'))
+          .then(({ existed }) => existed),
+      true,
+    ],
+    [(kv) => hoursLeft(kv, 'e'), 2],
+    [async (kv) => (await kv.expire('e', 'never')).revision === (await kv.get('e'))?.modRevision, true],
+    [(kv) => hoursLeft(kv, 'e'), undefined],
+    [(kv) => kv.get('e').then((found) => [found?.text(), found?.version]), ['kept', 3]],
+    [(kv) => kv.expire('nothing', 1_000).then(({ existed }) => existed), false],
+    [(kv) => kv.expire('e', 0), 'INVALID_ARGUMENT field=ttl'],
+    [(kv) => kv.expire('e', 'keep'), 'INVALID_ARGUMENT field=ttl'],
+    [(kv) => kv.expire('', '1s'), 'INVALID_ARGUMENT field=key'],
+    [(kv) => kv.expire('e', '1s', Object({ ifAbsent: true })), 'INVALID_ARGUMENT field=ifAbsent'],
+    [
+      async (kv) => kv.set('e', '', { lease: await kv.lease({ ttl: '1m' }) }).then(() => kv.expire('e', 'never')),
+      'KEY_HAS_LEASE',
+    ],
+  ],
   close: [
     [(kv) => kv.close(), undefined],
     [(kv) => kv.get('a'), 'CANCELLED'],

@@ -56,6 +56,8 @@ export const errorTable = {
   LEASE_EXISTS: { http: 409, grpc: 9, retryable: false },
   /** The limit for leases is reached. Nothing was done. */
   TOO_MANY_LEASES: { http: 429, grpc: 8, retryable: true },
+  /** The key ends with its lease, so it can't get or lose a time to live. Nothing was written. */
+  KEY_HAS_LEASE: { http: 409, grpc: 9, retryable: false, isResult: true },
   /** The key's value is not an integer in decimal digits. */
   NOT_A_NUMBER: { http: 409, grpc: 9, retryable: false, isResult: true },
   /** The result would be below the minimum or above the maximum. Nothing was written. */

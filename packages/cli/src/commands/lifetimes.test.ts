@@ -28,6 +28,25 @@ test('incr prints only the new number', async (context) => {
   }
 });
 
+test('expire sets and removes the time to live, and fails for a missing key or one with a lease', async (context) => {
+  const at = ['-e', await startMemoryNode(context)];
+  const ttlOf = async (): Promise<number> => JSON.parse((await run(['get', 'a', '--json', ...at])).out).ttlMs;
+  await run(['put', 'a', '1', ...at]);
+  assert.deepEqual(await run(['expire', 'a', '1h', ...at]), { code: 0, out: 'ok, revision 3\n', err: '' });
+  assert.equal(Math.ceil((await ttlOf()) / 600_000), 6);
+  assert.equal((await run(['expire', 'a', 'never', '--json', ...at])).out, '{"key":"a","existed":true,"revision":4}\n');
+  assert.equal(await ttlOf(), undefined);
+  assert.deepEqual(await run(['expire', 'b', '1h', ...at]), { code: 1, out: '', err: 'kvorum: key not found\n' });
+  const unitless = await run(['expire', 'a', '30', ...at]);
+  assert.equal(unitless.code, 2);
+  assert.match(unitless.err, /with a unit, .* To remove the time to live: never\./);
+  const lease = (await run(['lease', 'grant', '1m', ...at])).out.trim();
+  await run(['put', 'a', '2', '--lease', lease, ...at]);
+  const leased = await run(['expire', 'a', '1h', ...at]);
+  assert.equal(leased.code, 1);
+  assert.match(leased.err, /the key has a lease.*write the key again without it/);
+});
+
 test('put --ttl: get --json shows the remaining time, and watch the expiry', async (context) => {
   const at = ['-e', await startMemoryNode(context)];
   assert.equal((await run(['put', 'a', '1', '--ttl', '1h30m', ...at])).out, 'ok, revision 2\n');

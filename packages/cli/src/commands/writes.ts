@@ -20,7 +20,7 @@ import {
 
 /** In the order of the help. */
 export function writeCommands(terminal: Terminal): readonly Command[] {
-  return [putCommand(terminal), incrCommand(terminal), delCommand(terminal)];
+  return [putCommand(terminal), incrCommand(terminal), expireCommand(terminal), delCommand(terminal)];
 }
 
 /** Commands of other tools, and how to do the same with these; see `familiarCommands`. */
@@ -30,7 +30,9 @@ export const familiarWrites: readonly (readonly [words: string, meant: string])[
   ['create, add, insert, setnx', 'kvorum put KEY VALUE --if-absent'],
   ['cas, edit, append', 'kvorum put KEY VALUE --if-revision N'],
   ['decr, decrby', 'kvorum incr KEY -1'],
-  ['setex, psetex, expire, pexpire', 'kvorum put KEY VALUE --ttl 30s'],
+  ['setex, psetex', 'kvorum put KEY VALUE --ttl 30s'],
+  ['pexpire, expireat, pexpireat', 'kvorum expire KEY 30s'],
+  ['persist', 'kvorum expire KEY never'],
   ['unlink, erase, kv delete, kv del', 'kvorum del KEY'],
   ['deleteall, rmr, flushall, flushdb', 'kvorum del PREFIX --prefix'],
 ];
@@ -126,6 +128,41 @@ function readWhole(text: string): number {
   const value = /^[+-]?[0-9]{1,16}$/.test(text) ? Number(text) : Number.NaN;
   if (Number.isSafeInteger(value)) return value;
   throw new InvalidArgumentError('Allowed: an integer between -2^53 and 2^53.');
+}
+
+const EXPIRE_EXAMPLES = `
+Examples:
+  kvorum expire session/ann 30m
+  kvorum expire session/ann never
+  kvorum get session/ann --json      shows the time that is left`;
+
+function expireCommand(terminal: Terminal): Command {
+  const command = new Command('expire')
+    .summary("set or remove a key's time to live")
+    .description('Sets when the key expires, and keeps its value. Exit code 1 if it does not exist, or has a lease.')
+    .argument('<key>', 'the key')
+    .argument('<ttl>', 'the time from now, such as 30s or 12h, or "never"', readTtlOrNever);
+  return addClientFlags(addKeyFlags(command))
+    .addHelpText('after', EXPIRE_EXAMPLES)
+    .action(async (text: string, ttl: number | 'never', flags: KeyFlags) => {
+      const key = readKey(text, flags.base64);
+      const result = await withClient(terminal, flags, (client) => client.expire(key, ttl));
+      if (!result.existed) {
+        throw new CommandError('failed', 'key not found', { code: 'KEY_NOT_FOUND', fields: { ...result } });
+      }
+      if (flags.json === true) printJson(terminal.stdout, { ...byteField('key', key), ...result });
+      else printLine(terminal.stdout, `ok, revision ${result.revision}`);
+    });
+}
+
+function readTtlOrNever(text: string): number | 'never' {
+  if (text === 'never') return text;
+  try {
+    return readTtl(text);
+  } catch (error) {
+    if (!(error instanceof InvalidArgumentError)) throw error;
+    throw new InvalidArgumentError(`${error.message} To remove the time to live: never.`);
+  }
 }
 
 interface DelFlags extends KeyFlags {

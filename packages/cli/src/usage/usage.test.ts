@@ -52,7 +52,8 @@ const typed: readonly (readonly [args: string, problem: string, hint: string])[]
   ['set a b EX 10', "too many arguments for 'put'. Expected 2 arguments but got 4.", putUsage()],
   ['set a b --ex 10', "unknown option '--ex'", 'Did you mean --ttl?'],
   ['decr stock', "unknown command 'decr'", 'Try: kvorum incr KEY -1'],
-  ['expire a 10', "unknown command 'expire'", 'Try: kvorum put KEY VALUE --ttl 30s'],
+  ['setex a 10 b', "unknown command 'setex'", 'Try: kvorum put KEY VALUE --ttl 30s'],
+  ['persist a', "unknown command 'persist'", 'Try: kvorum expire KEY never'],
   ['-p 6379 get a', "unknown option '-p'", 'Did you mean --endpoint?'],
   // consul
   ['kv get a', "unknown command 'kv'", 'Try: kvorum get KEY'],

@@ -4,6 +4,8 @@ import { kvMethods } from '@kvorum/protocol/kvorum/v1/kv.js';
 import type {
   DeleteRequest,
   DeleteResponse,
+  ExpireRequest,
+  ExpireResponse,
   IncrementRequest,
   IncrementResponse,
   SetRequest,
@@ -12,12 +14,13 @@ import type {
 import { type Bytes, copyOf, keyBytes, valueBytes } from '../base/bytes.js';
 import { checkOptions } from '../base/call-options-check.js';
 import { newCall } from '../base/caller-line.js';
-import { invalidArgument } from '../base/errors.js';
+import { ClientError, invalidArgument } from '../base/errors.js';
 import { type KeyValue, keyValueOf } from '../base/key-value.js';
 import { newState, type WriteMethod, type WriteOperation, type WriteRequest } from '../calls/operation.js';
 import { Lane } from '../servers/endpoint.js';
 import {
   type CallOptions,
+  checkCallOptions,
   type Duration,
   durationMs,
   laneOf,
@@ -64,6 +67,13 @@ export interface IncrementResult {
   /** The value after the increment. */
   readonly value: number;
   /** The revision of the write, and the key's new modRevision. */
+  readonly revision: number;
+}
+
+export interface ExpireResult {
+  /** Whether the key existed. If not, it was not created. */
+  readonly existed: boolean;
+  /** The key's new modRevision, or the current revision if the key did not exist. */
   readonly revision: number;
 }
 
@@ -150,6 +160,22 @@ export class KeyCalls {
     });
   }
 
+  /**
+   * Lets a key expire after `ttl` from now, or with `'never'` removes its time to live. The key keeps its value and gets
+   * a new version, which watches see. No error if it does not exist. Rejects with KEY_HAS_LEASE if it has a lease.
+   * @example
+   * const { existed } = await kv.expire('session/ann', '30m');
+   */
+  expire(key: Bytes, ttl: Duration, options: CallOptions = none): Promise<ExpireResult> {
+    return newCall((resolve, reject) => {
+      checkCallOptions(options);
+      const request = { key: keyBytes(key), ...expiryOf(ttl), ...unsent };
+      this.#write(expireMethod, request, EXPIRE_LEVEL, options, reject, ({ existed, revision }) =>
+        resolve({ existed, revision }),
+      );
+    });
+  }
+
   /** Queues a write once all servers have the feature level `level`. */
   #write<Request extends WriteRequest, Response>(
     method: WriteMethod<NoInfer<Request>, Response>,
@@ -174,6 +200,7 @@ export class KeyCalls {
 }
 
 const ANY_LEVEL = 0;
+const EXPIRE_LEVEL = 4;
 const none = {};
 const unsent = { keyspace: '', session: 0, sequence: 0, firstUnacknowledged: 0 };
 const incrementNames: ReadonlySet<string> = new Set(['signal', 'timeoutMs', 'by', 'min', 'max', 'ttl']);
@@ -196,6 +223,12 @@ const incrementMethod: WriteMethod<Init<IncrementRequest>, IncrementResponse> = 
   fromBatch: (result) => result.increment,
 };
 
+const expireMethod: WriteMethod<Init<ExpireRequest>, ExpireResponse> = {
+  ...kvMethods.expire,
+  toBatch: (request) => ({ expire: request }),
+  fromBatch: (result) => result.expire,
+};
+
 function changeOf({ by = 1, min, max, ttl }: IncrementOptions): Pick<IncrementRequest, 'by' | 'min' | 'max' | 'ttlMs'> {
   for (const [name, value] of Object.entries({ by, min, max })) {
     if (value === undefined || Number.isSafeInteger(value)) continue;
@@ -203,4 +236,13 @@ function changeOf({ by = 1, min, max, ttl }: IncrementOptions): Pick<IncrementRe
   }
   if (by === 0) throw invalidArgument('by', 'the option "by" is 0, which changes nothing; to read a number, use get()');
   return { by, min, max, ttlMs: ttl === undefined ? 0 : durationMs('ttl', ttl) };
+}
+
+function expiryOf(ttl: Duration): Init<Pick<ExpireRequest, 'ttlMs' | 'never'>> {
+  if (ttl === 'never') return { never: true };
+  try {
+    return { ttlMs: durationMs('ttl', ttl) };
+  } catch (error) {
+    throw error instanceof ClientError ? invalidArgument('ttl', `${error.message}, or 'never'`) : error;
+  }
 }

@@ -23,6 +23,7 @@
  * - setHistoryId: id u64
  * - advanceKeyTime: how far key time is ahead of shard time, in ms u64
  * - increment: [session stamp] [ttl ms u64] key length u32, key, then i64 each: by, min, max
+ * - expire: [session stamp] [ttl ms u64] key length u32, key
  * - transaction: [session stamp], then as in `transaction-codec.ts`
  * - grantLease: lease u64 (0: choose a free id), ttl ms u64
  * - revokeLease: [term u64] lease u64
@@ -31,7 +32,7 @@
  * A session stamp is session u64, sequence u64, firstUnacknowledged u64.
  *
  * Each command has a row in `command-table.ts`. Decoding is strict, so that a replica never guesses what an unknown
- * command means.
+ * command means. Longer than 400 lines because it has the encoder of every command.
  */
 import { assert } from '../base/assert.js';
 import type { BytePool } from '../base/byte-pool.js';
@@ -54,6 +55,7 @@ export const COMMAND_KEEP_LEASE = 14;
 export const COMMAND_START_SESSION = 15;
 export const COMMAND_SET_HISTORY_ID = 16;
 export const COMMAND_ADVANCE_KEY_TIME = 17;
+export const COMMAND_EXPIRE = 18;
 
 /** Only these can be encoded, and each must have a row in `command-table.ts`. */
 export type CommandType =
@@ -73,7 +75,8 @@ export type CommandType =
   | typeof COMMAND_KEEP_LEASE
   | typeof COMMAND_START_SESSION
   | typeof COMMAND_SET_HISTORY_ID
-  | typeof COMMAND_ADVANCE_KEY_TIME;
+  | typeof COMMAND_ADVANCE_KEY_TIME
+  | typeof COMMAND_EXPIRE;
 
 export const FLAG_LEASE = 1;
 export const FLAG_IF_MOD_REVISION = 2;
@@ -310,21 +313,25 @@ export function encodeAdvanceKeyTime(aheadMs: number): Uint8Array {
 /** Encodes an increment of the counter `key`, which starts at 0. */
 export function encodeIncrement(key: Uint8Array, options: IncrementOptions = {}, pool?: BytePool): Uint8Array {
   const { by = 1, min = Number.MIN_SAFE_INTEGER, max = Number.MAX_SAFE_INTEGER, ttlMs, session } = options;
-  const flags = (session === undefined ? 0 : FLAG_SESSION) | (ttlMs === undefined ? 0 : FLAG_TTL);
-  const optional = (session === undefined ? 0 : SESSION_STAMP_BYTES) + (ttlMs === undefined ? 0 : 8);
-  const command = startCommand(COMMAND_INCREMENT, flags, optional + 4 + key.length + INCREMENT_BYTES, pool);
-  let at = writeStamp(command, session);
-  if (ttlMs !== undefined) {
-    writeU64(command, at, ttlMs);
-    at += 8;
-  }
-  writeU32(command, at, key.length);
-  command.set(key, at + 4);
-  at += 4 + key.length;
+  const command = startKeyCommand(COMMAND_INCREMENT, key, ttlMs, session, INCREMENT_BYTES, pool);
+  const at = command.length - INCREMENT_BYTES;
   writeI64(command, at, by);
   writeI64(command, at + 8, min);
   writeI64(command, at + 16, max);
   return command;
+}
+
+/**
+ * Encodes a new time to live for a key that keeps its value.
+ * @param ttlMs from 1 to {@link TTL_MS_MAX}
+ */
+export function encodeExpire(
+  key: Uint8Array,
+  ttlMs: number | 'never',
+  session?: SessionStamp,
+  pool?: BytePool,
+): Uint8Array {
+  return startKeyCommand(COMMAND_EXPIRE, key, ttlMs === 'never' ? undefined : ttlMs, session, 0, pool);
 }
 
 /**
@@ -362,6 +369,28 @@ export function writeLease(command: Uint8Array, at: number, lease: bigint): void
   assert(lease >= 0n && lease < 1n << 64n, 'lease out of range');
   writeU32(command, at, Number(lease & 0xffff_ffffn));
   writeU32(command, at + 4, Number(lease >> 32n));
+}
+
+/** A command with session stamp, ttl and key. The caller fills the last `restBytes`. */
+function startKeyCommand(
+  type: CommandType,
+  key: Uint8Array,
+  ttlMs: number | undefined,
+  session: SessionStamp | undefined,
+  restBytes: number,
+  pool: BytePool | undefined,
+): Uint8Array {
+  const flags = (session === undefined ? 0 : FLAG_SESSION) | (ttlMs === undefined ? 0 : FLAG_TTL);
+  const optional = (session === undefined ? 0 : SESSION_STAMP_BYTES) + (ttlMs === undefined ? 0 : 8);
+  const command = startCommand(type, flags, optional + 4 + key.length + restBytes, pool);
+  let at = writeStamp(command, session);
+  if (ttlMs !== undefined) {
+    writeU64(command, at, ttlMs);
+    at += 8;
+  }
+  writeU32(command, at, key.length);
+  command.set(key, at + 4);
+  return command;
 }
 
 function encodeNumber(type: CommandType, value: number): Uint8Array {

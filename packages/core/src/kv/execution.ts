@@ -28,6 +28,12 @@ export interface CommandRow {
   readonly run: (execution: Execution) => Outcome | Task;
 }
 
+/**
+ * An entry stops copying stored values when it has copied this many bytes. Its records stay in memory until it is done,
+ * and a thousand short commands could otherwise copy a gigabyte. All replicas must have the same limit.
+ */
+export const ENTRY_COPY_BYTES_MAX = 16 << 20;
+
 /** One per shard, used again for every command. */
 export class Execution {
   readonly state: ShardState;
@@ -43,6 +49,9 @@ export class Execution {
   /** The entry that has the command. */
   entryIndex = 0;
   entryTerm = 0;
+  /** Bytes of stored values that the entry `#copyingIndex` has written again. */
+  #copiedBytes = 0;
+  #copyingIndex = 0;
 
   constructor(state: ShardState, fields: CommandFields, featureLevelMax: number) {
     this.state = state;
@@ -58,6 +67,18 @@ export class Execution {
    */
   isDue(deadlineMs: number, nowMs: number): boolean {
     return deadlineMs !== 0 && deadlineMs <= nowMs && this.fields.term === this.entryTerm;
+  }
+
+  /** Whether this entry may write another stored value again; see {@link ENTRY_COPY_BYTES_MAX}. */
+  get mayCopy(): boolean {
+    return this.#copyingIndex !== this.entryIndex || this.#copiedBytes < ENTRY_COPY_BYTES_MAX;
+  }
+
+  /** Counts a stored value that the command writes again. */
+  countCopy(bytes: number): void {
+    this.#copiedBytes = bytes + (this.#copyingIndex === this.entryIndex ? this.#copiedBytes : 0);
+    this.#copyingIndex = this.entryIndex;
+    this.budget.spend(bytes);
   }
 
   /** The id that commands of feature levels 1 to 3 give to a session or lease. Other histories have the same ones. */

@@ -2,6 +2,7 @@
 import { byteAt, cloneBytes, readI64 } from '../base/bytes.js';
 import {
   COMMAND_DELETE,
+  COMMAND_EXPIRE,
   COMMAND_HEAD_BYTES,
   COMMAND_INCREMENT,
   COMMAND_PUT,
@@ -23,7 +24,7 @@ import { type CommandFields, decodeKeyed, decodeStamp } from './command-fields.j
 import { formatCounter, parseCounter } from './counter.js';
 import type { CommandRow, Execution, Task } from './execution.js';
 import { LIFETIMES_LEVEL } from './feature-level.js';
-import type { WriteOutcome } from './outcome.js';
+import type { Outcome, WriteOutcome } from './outcome.js';
 import { runOnce } from './session-commands.js';
 import { hasPut } from './transaction.js';
 import { TransactionDecoder } from './transaction-codec.js';
@@ -74,6 +75,17 @@ export const keyCommands = {
     needsRoom: transactionHasPut,
     decode: decodeStamp,
     run: (execution) => runOnce(execution, runTransaction),
+  },
+  [COMMAND_EXPIRE]: {
+    level: 4,
+    flags: [
+      [FLAG_SESSION, 4],
+      [FLAG_TTL, 4],
+    ],
+    // The new record has the whole value.
+    needsRoom: true,
+    decode: decodeExpire,
+    run: runExpire,
   },
 } satisfies Record<number, CommandRow>;
 
@@ -139,6 +151,44 @@ function runIncrement(execution: Execution): WriteOutcome {
   writer.put(isKnown, revision + 1, 0, isLive ? deadlineMs : deadlineOf(execution));
   state.currentRevision = revision + 1;
   return { kind: 'increment', revision: revision + 1, value };
+}
+
+function decodeExpire(fields: CommandFields): void {
+  decodeKeyed(fields);
+  fields.check(fields.restEnd === fields.restStart, 'bytes after the key');
+}
+
+/** The session does not store `entryFull`, so that the write can be repeated with the same sequence. */
+function runExpire(execution: Execution): Outcome | Task {
+  if (!execution.mayCopy) return { kind: 'entryFull', revision: execution.state.currentRevision };
+  return runOnce(execution, changeDeadline);
+}
+
+/** Writes the key again, with its value and a new deadline. */
+function* changeDeadline(execution: Execution): Task<WriteOutcome> {
+  if (execution.budget.left === 0) yield;
+  const { state, fields, writer } = execution;
+  const { index, currentRevision: revision } = state;
+  const { bytes, keyStart, keyEnd } = fields;
+  if (!index.locate(bytes, keyStart, keyEnd) || index.state.isTombstone)
+    return { kind: 'expire', result: 'missing', revision };
+  // A key from before feature level 3 can name a lease that does not exist.
+  const { leaseLow, leaseHigh } = index.state;
+  if ((leaseLow | leaseHigh) !== 0 && state.lifetimes.leases.find(leaseLow, leaseHigh) !== undefined)
+    return { kind: 'expire', result: 'hasLease', revision };
+  const isPast = writer.isPast();
+  // An expired key is deleted here instead of by the leader, so that no later write sees a key that was reported missing.
+  if (isPast) writer.bury(revision + 1, 0, bytes, keyStart, keyEnd, true);
+  else {
+    const value = locatedValue(execution);
+    execution.countCopy(value.length);
+    writer.source.setKey(bytes, keyStart, keyEnd);
+    writer.source.setValue(value, 0, value.length);
+    writer.source.setLease(0, 0);
+    writer.put(true, revision + 1, 0, deadlineOf(execution));
+  }
+  state.currentRevision = revision + 1;
+  return { kind: 'expire', result: isPast ? 'missing' : 'changed', revision: revision + 1 };
 }
 
 function runTransaction({ fields, decoder, transactions }: Execution): WriteOutcome | Task<WriteOutcome> {

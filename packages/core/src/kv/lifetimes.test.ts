@@ -4,6 +4,7 @@ import fc from 'fast-check';
 import {
   encodeAdvanceKeyTime,
   encodeDelete,
+  encodeExpire,
   encodeGrantLease,
   encodeIncrement,
   encodeKeepLease,
@@ -90,6 +91,14 @@ const step = fc.oneof(
     }),
   },
   {
+    weight: 4,
+    arbitrary: fc.record({
+      kind: fc.constant('setTtl' as const),
+      key,
+      ttlMs: fc.constantFrom('never' as const, 1, 30, 100),
+    }),
+  },
+  {
     weight: 2,
     arbitrary: fc.record({ kind: fc.constant('grant' as const), id: lease, ttlMs: fc.constantFrom(40, 90) }),
   },
@@ -140,6 +149,8 @@ class Bench {
         const encoded = encodeIncrement(bytes(next.key), { by, max: 20, ...(ttlMs === undefined ? {} : { ttlMs }) });
         return this.#check([encoded], [expected]);
       }
+      case 'setTtl':
+        return this.#check([encodeExpire(bytes(next.key), next.ttlMs)], [model.expire(next.key, next.ttlMs)]);
       case 'transaction':
         return this.#transaction(next.transaction);
       case 'grant':

@@ -38,6 +38,22 @@ export interface IncrementRefusedOutcome {
 }
 
 /**
+ * `changed`: the key has its new time to live, or none, as of `revision`. `missing`: it does not exist, or had expired.
+ * `hasLease`: nothing changed, because a lease ends the key.
+ */
+export interface ExpireOutcome {
+  readonly kind: 'expire';
+  readonly result: 'changed' | 'missing' | 'hasLease';
+  readonly revision: number;
+}
+
+/** This command was not executed, because its entry has copied too many values. It can be sent again. */
+export interface EntryFullOutcome {
+  readonly kind: 'entryFull';
+  readonly revision: number;
+}
+
+/**
  * The transaction was executed; `revision` is that of all its writes. `results` has numbers for each operation of the
  * chosen branch; those of a nested transaction follow its own number:
  * - get: which records of `revision` the read sees: the `subEnd` (`RangeOptions`) for a read at `revision`, which works
@@ -175,12 +191,14 @@ export type WriteOutcome =
   | ConditionFailedOutcome
   | IncrementOutcome
   | IncrementRefusedOutcome
+  | ExpireOutcome
   | TransactionOutcome
   | LeaseNotFoundOutcome;
 
 /** `revision` is the shard's revision right after the command, or for a repeated write, after its first execution. */
 export type Outcome =
   | WriteOutcome
+  | EntryFullOutcome
   | CompactOutcome
   | CompareOutcome
   | FeatureLevelOutcome
@@ -215,6 +233,8 @@ export interface StoredForm<Stored extends WriteOutcome = WriteOutcome> {
 
 /** The form of one kind of outcome. */
 type FormOf<Stored> = Stored extends WriteOutcome ? StoredForm<Stored> : never;
+
+const EXPIRE_RESULTS = ['changed', 'missing', 'hasLease'] as const;
 
 const storedForms = [
   {
@@ -266,6 +286,12 @@ const storedForms = [
     }),
   },
   { kind: 'leaseNotFound', code: 7, pack: () => [0, 0], unpack: (revision) => ({ kind: 'leaseNotFound', revision }) },
+  {
+    kind: 'expire',
+    code: 8,
+    pack: ({ result }) => [EXPIRE_RESULTS.indexOf(result), 0],
+    unpack: (revision, index) => ({ kind: 'expire', result: EXPIRE_RESULTS[index] ?? 'changed', revision }),
+  },
 ] satisfies readonly FormOf<WriteOutcome>[];
 
 const formsByKind = new Map<string, StoredForm>(storedForms.map((form) => [form.kind, form]));

@@ -1,8 +1,9 @@
 /** Operations on one key. */
-import { encodeDelete, encodeIncrement, encodePut } from '@kvorum/core/kv/command.js';
+import { encodeDelete, encodeExpire, encodeIncrement, encodePut, TTL_MS_MAX } from '@kvorum/core/kv/command.js';
 import { LIFETIMES_LEVEL } from '@kvorum/core/kv/feature-level.js';
 import type { Row, ShardTimes } from '@kvorum/core/kv/read-types.js';
 import type { StateMachine } from '@kvorum/core/kv/state-machine.js';
+import { KvorumError } from '@kvorum/protocol';
 import type * as Kv from './kv-service.js';
 import { defineOperation, touched, type Untimed } from './operation.js';
 import { answerFull, outcomeError, tooOldNodes } from './public-errors.js';
@@ -11,6 +12,7 @@ import {
   checkKey,
   checkPutOptions,
   checkReadOptions,
+  checkTtl,
   checkValue,
   checkWriteOptions,
 } from './request-checks.js';
@@ -24,6 +26,10 @@ export interface KeyRequest<Options> {
 
 export interface PutRequest extends KeyRequest<Kv.PutOptions> {
   readonly value: Uint8Array;
+}
+
+export interface ExpireRequest extends KeyRequest<Pick<Kv.WriteOptions, 'session' | 'timeoutMs'>> {
+  readonly ttlMs: number | 'never';
 }
 
 export const keyOperations = {
@@ -87,6 +93,27 @@ export const keyOperations = {
       return { revision: outcome.revision, value: outcome.value };
     },
   }),
+
+  expire: defineOperation<ExpireRequest, { readonly existed: boolean; readonly revision: number }>({
+    name: 'expire',
+    access: 'write',
+    ranges: ({ key }) => [touched('write', key)],
+    check({ key, ttlMs, options }) {
+      checkKey(key);
+      if (ttlMs !== 'never') checkTtl(ttlMs, TTL_MS_MAX);
+      checkWriteOptions(options, ['session', 'timeoutMs']);
+    },
+    async run(service, { key, ttlMs, options }, timeoutMs) {
+      const outcome = await service.propose(
+        encodeExpire(key, ttlMs, stampOf(options.session), service.pool),
+        timeoutMs,
+      );
+      if (outcome.kind === 'entryFull') throw tooManyCopies();
+      if (outcome.kind !== 'expire') throw outcomeError(outcome, 'expire');
+      if (outcome.result === 'hasLease') throw keyHasLease();
+      return { existed: outcome.result === 'changed', revision: outcome.revision };
+    },
+  }),
 };
 
 async function readKey(
@@ -140,4 +167,15 @@ function putCommand({ reader, pool }: ShardKvService, { key, value, options }: P
   // At an older feature level, no key has a ttl to keep, so `keep` is fine.
   const ownMs = isTooOld && ttlMs === 'keep' ? undefined : ttlMs;
   return encodePut(key, value, { session: stampOf(session), lease, ttlMs: ownMs, ifModRevision, ifAbsent }, pool);
+}
+
+function keyHasLease(): KvorumError {
+  const message =
+    'the key has a lease, which decides when it ends, so nothing was changed. Renew or revoke the lease, or write the key again without it';
+  return new KvorumError('KEY_HAS_LEASE', message, { mayHaveHappened: false });
+}
+
+function tooManyCopies(): KvorumError {
+  const message = 'too many large keys are getting a new time to live at once; try again in a moment';
+  return new KvorumError('TOO_MANY_REQUESTS', message, { mayHaveHappened: false });
 }

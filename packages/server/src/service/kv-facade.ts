@@ -22,6 +22,9 @@ export function createKv(execute: Execute) {
     /** Adds to a decimal integer; a missing key counts as 0. */
     increment: (key: Uint8Array, options: Kv.IncrementOptions = {}) =>
       run(operations.increment, { key, options }, options),
+    /** Sets or removes the time to live of a key, which keeps its value. Rejects with KEY_HAS_LEASE if it has a lease. */
+    expire: (key: Uint8Array, ttlMs: number | 'never', options: Pick<Kv.WriteOptions, 'session' | 'timeoutMs'> = {}) =>
+      run(operations.expire, { key, ttlMs, options }, options),
     /** Reads and writes at one revision, all or nothing. */
     txn: (txn: Kv.Txn, options: Pick<Kv.WriteOptions, 'session' | 'timeoutMs'> = {}) =>
       run(operations.txn, { txn, options }, options),

@@ -53,6 +53,7 @@ const examples = [
   example(operations.put, { key, value: key, options: {} }, 'write k..k\0'),
   example(operations.delete, { key, options: {} }, 'write k..k\0'),
   example(operations.increment, { key, options: {} }, 'read k..k\0', 'write k..k\0'),
+  example(operations.expire, { key, ttlMs: 'never', options: {} }, 'write k..k\0'),
   example(operations.txn, { txn, options: {} }, 'read a..a\0', 'write p..p\0', 'read c..d', 'write x..', 'read g..h'),
   example(operations.list, {}, 'read ..'),
   example(operations.list, { prefix: key, from: bytes('k1'), end: bytes('k5') }, 'read k1..k5'),
@@ -118,7 +119,7 @@ test('writes and compactions of remote callers have spans; sessions, reads and l
   for (const { send } of examples) await assert.rejects(send(execute, { ...remote, caller: 'local' }));
   assert.equal(spans.length, 0);
   for (const { send } of examples) await assert.rejects(send(execute, remote));
-  const names = ['put', 'delete', 'increment', 'txn', 'compact', 'grantLease', 'keepLease', 'revokeLease'];
+  const names = ['put', 'delete', 'increment', 'expire', 'txn', 'compact', 'grantLease', 'keepLease', 'revokeLease'];
   assert.deepEqual(
     spans,
     names.map((name) => `kvorum.${name}`),

@@ -47,6 +47,7 @@ test('the leader refuses puts while too few voters have disk space, names the fu
       );
     }
     await until(async () => (await warningsOf(leader)) === warning);
+    await assert.rejects(third.kv.expire(Buffer.from('key-0'), 1), { code: 'NO_SPACE' });
     const { revision } = await third.delete('key-0');
     await leader.kv.compact(revision);
 

@@ -63,6 +63,17 @@ export class LifetimeModel {
     return { kind: 'increment', revision: this.revision, value: value + by };
   }
 
+  expire(key: string, ttlMs: number | 'never'): Record<string, unknown> {
+    const found = this.keys.get(key);
+    if (found === undefined || this.#isPast(found)) {
+      this.delete(key);
+      return { kind: 'expire', result: 'missing', revision: this.revision };
+    }
+    if (found.lease !== 0n) return { kind: 'expire', result: 'hasLease', revision: this.revision };
+    this.put(key, { value: found.value, ttlMs: ttlMs === 'never' ? undefined : ttlMs });
+    return { kind: 'expire', result: 'changed', revision: this.revision };
+  }
+
   transaction(transaction: Transaction): Record<string, unknown> {
     this.seen = [];
     const results: number[] = [];

@@ -5,7 +5,7 @@ import { type ErrorDetail, readErrorDetail, writeErrorDetail } from './error.js'
 import { type GetRequest, readGetRequest, writeGetRequest, type GetResponse, readGetResponse, writeGetResponse } from './read.js';
 import { type KeepAliveLeaseRequest, readKeepAliveLeaseRequest, writeKeepAliveLeaseRequest, type KeepAliveLeaseResponse, readKeepAliveLeaseResponse, writeKeepAliveLeaseResponse } from './lease.js';
 import { type ProtoWriter, sharedWriter } from '../../wire/proto-writer.js';
-import { type SetRequest, readSetRequest, writeSetRequest, type DeleteRequest, readDeleteRequest, writeDeleteRequest, type IncrementRequest, readIncrementRequest, writeIncrementRequest, type SetResponse, readSetResponse, writeSetResponse, type DeleteResponse, readDeleteResponse, writeDeleteResponse, type IncrementResponse, readIncrementResponse, writeIncrementResponse } from './write.js';
+import { type SetRequest, readSetRequest, writeSetRequest, type DeleteRequest, readDeleteRequest, writeDeleteRequest, type IncrementRequest, readIncrementRequest, writeIncrementRequest, type ExpireRequest, readExpireRequest, writeExpireRequest, type SetResponse, readSetResponse, writeSetResponse, type DeleteResponse, readDeleteResponse, writeDeleteResponse, type IncrementResponse, readIncrementResponse, writeIncrementResponse, type ExpireResponse, readExpireResponse, writeExpireResponse } from './write.js';
 
 export interface BatchRequest {
   /** 1 to 1,000 operations. */
@@ -47,6 +47,7 @@ export interface BatchOperation {
   readonly delete: DeleteRequest | undefined;
   readonly increment: IncrementRequest | undefined;
   readonly keepAliveLease: KeepAliveLeaseRequest | undefined;
+  readonly expire: ExpireRequest | undefined;
 }
 
 const emptyBatchOperation: BatchOperation = {
@@ -55,6 +56,7 @@ const emptyBatchOperation: BatchOperation = {
   delete: undefined,
   increment: undefined,
   keepAliveLease: undefined,
+  expire: undefined,
 };
 
 export function encodeBatchOperation(message: Init<BatchOperation>): Uint8Array {
@@ -63,6 +65,7 @@ export function encodeBatchOperation(message: Init<BatchOperation>): Uint8Array 
 
 /** Writes the fields in descending order, as ProtoWriter requires. */
 export function writeBatchOperation(writer: ProtoWriter, message: Init<BatchOperation>): void {
+  if (message.expire) writer.message(50, message.expire, writeExpireRequest);
   if (message.keepAliveLease) writer.message(42, message.keepAliveLease, writeKeepAliveLeaseRequest);
   if (message.increment) writer.message(34, message.increment, writeIncrementRequest);
   if (message.delete) writer.message(26, message.delete, writeDeleteRequest);
@@ -80,18 +83,20 @@ export function readBatchOperation(reader: ProtoReader, base: BatchOperation = e
   let delete_: DeleteRequest | undefined = base.delete;
   let increment: IncrementRequest | undefined = base.increment;
   let keepAliveLease: KeepAliveLeaseRequest | undefined = base.keepAliveLease;
+  let expire: ExpireRequest | undefined = base.expire;
   while (reader.at < reader.end) {
     const tag = reader.tag();
     switch (tag) {
-      case 10: get = reader.message(readGetRequest, get); set = undefined; delete_ = undefined; increment = undefined; keepAliveLease = undefined; break;
-      case 18: set = reader.message(readSetRequest, set); get = undefined; delete_ = undefined; increment = undefined; keepAliveLease = undefined; break;
-      case 26: delete_ = reader.message(readDeleteRequest, delete_); get = undefined; set = undefined; increment = undefined; keepAliveLease = undefined; break;
-      case 34: increment = reader.message(readIncrementRequest, increment); get = undefined; set = undefined; delete_ = undefined; keepAliveLease = undefined; break;
-      case 42: keepAliveLease = reader.message(readKeepAliveLeaseRequest, keepAliveLease); get = undefined; set = undefined; delete_ = undefined; increment = undefined; break;
+      case 10: get = reader.message(readGetRequest, get); set = undefined; delete_ = undefined; increment = undefined; keepAliveLease = undefined; expire = undefined; break;
+      case 18: set = reader.message(readSetRequest, set); get = undefined; delete_ = undefined; increment = undefined; keepAliveLease = undefined; expire = undefined; break;
+      case 26: delete_ = reader.message(readDeleteRequest, delete_); get = undefined; set = undefined; increment = undefined; keepAliveLease = undefined; expire = undefined; break;
+      case 34: increment = reader.message(readIncrementRequest, increment); get = undefined; set = undefined; delete_ = undefined; keepAliveLease = undefined; expire = undefined; break;
+      case 42: keepAliveLease = reader.message(readKeepAliveLeaseRequest, keepAliveLease); get = undefined; set = undefined; delete_ = undefined; increment = undefined; expire = undefined; break;
+      case 50: expire = reader.message(readExpireRequest, expire); get = undefined; set = undefined; delete_ = undefined; increment = undefined; keepAliveLease = undefined; break;
       default: reader.skip(tag);
     }
   }
-  return { get, set, delete: delete_, increment, keepAliveLease };
+  return { get, set, delete: delete_, increment, keepAliveLease, expire };
 }
 
 export interface BatchResponse {
@@ -140,6 +145,7 @@ export interface BatchResult {
   readonly delete: DeleteResponse | undefined;
   readonly increment: IncrementResponse | undefined;
   readonly keepAliveLease: KeepAliveLeaseResponse | undefined;
+  readonly expire: ExpireResponse | undefined;
 }
 
 const emptyBatchResult: BatchResult = {
@@ -151,6 +157,7 @@ const emptyBatchResult: BatchResult = {
   delete: undefined,
   increment: undefined,
   keepAliveLease: undefined,
+  expire: undefined,
 };
 
 export function encodeBatchResult(message: Init<BatchResult>): Uint8Array {
@@ -159,6 +166,7 @@ export function encodeBatchResult(message: Init<BatchResult>): Uint8Array {
 
 /** Writes the fields in descending order, as ProtoWriter requires. */
 export function writeBatchResult(writer: ProtoWriter, message: Init<BatchResult>): void {
+  if (message.expire) writer.message(74, message.expire, writeExpireResponse);
   if (message.keepAliveLease) writer.message(66, message.keepAliveLease, writeKeepAliveLeaseResponse);
   if (message.increment) writer.message(58, message.increment, writeIncrementResponse);
   if (message.delete) writer.message(50, message.delete, writeDeleteResponse);
@@ -182,19 +190,21 @@ export function readBatchResult(reader: ProtoReader, base: BatchResult = emptyBa
   let delete_: DeleteResponse | undefined = base.delete;
   let increment: IncrementResponse | undefined = base.increment;
   let keepAliveLease: KeepAliveLeaseResponse | undefined = base.keepAliveLease;
+  let expire: ExpireResponse | undefined = base.expire;
   while (reader.at < reader.end) {
     const tag = reader.tag();
     switch (tag) {
       case 8: code = reader.uint32(); break;
       case 18: message = reader.string(); break;
       case 26: error = reader.message(readErrorDetail, error); break;
-      case 34: get = reader.message(readGetResponse, get); set = undefined; delete_ = undefined; increment = undefined; keepAliveLease = undefined; break;
-      case 42: set = reader.message(readSetResponse, set); get = undefined; delete_ = undefined; increment = undefined; keepAliveLease = undefined; break;
-      case 50: delete_ = reader.message(readDeleteResponse, delete_); get = undefined; set = undefined; increment = undefined; keepAliveLease = undefined; break;
-      case 58: increment = reader.message(readIncrementResponse, increment); get = undefined; set = undefined; delete_ = undefined; keepAliveLease = undefined; break;
-      case 66: keepAliveLease = reader.message(readKeepAliveLeaseResponse, keepAliveLease); get = undefined; set = undefined; delete_ = undefined; increment = undefined; break;
+      case 34: get = reader.message(readGetResponse, get); set = undefined; delete_ = undefined; increment = undefined; keepAliveLease = undefined; expire = undefined; break;
+      case 42: set = reader.message(readSetResponse, set); get = undefined; delete_ = undefined; increment = undefined; keepAliveLease = undefined; expire = undefined; break;
+      case 50: delete_ = reader.message(readDeleteResponse, delete_); get = undefined; set = undefined; increment = undefined; keepAliveLease = undefined; expire = undefined; break;
+      case 58: increment = reader.message(readIncrementResponse, increment); get = undefined; set = undefined; delete_ = undefined; keepAliveLease = undefined; expire = undefined; break;
+      case 66: keepAliveLease = reader.message(readKeepAliveLeaseResponse, keepAliveLease); get = undefined; set = undefined; delete_ = undefined; increment = undefined; expire = undefined; break;
+      case 74: expire = reader.message(readExpireResponse, expire); get = undefined; set = undefined; delete_ = undefined; increment = undefined; keepAliveLease = undefined; break;
       default: reader.skip(tag);
     }
   }
-  return { code, message, error, get, set, delete: delete_, increment, keepAliveLease };
+  return { code, message, error, get, set, delete: delete_, increment, keepAliveLease, expire };
 }

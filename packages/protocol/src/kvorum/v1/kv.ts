@@ -5,7 +5,7 @@ import { type GetRequest, decodeGetRequest, encodeGetRequest, type GetResponse, 
 import { type GetServersRequest, decodeGetServersRequest, encodeGetServersRequest, type GetServersResponse, decodeGetServersResponse, encodeGetServersResponse } from './servers.js';
 import { type GrantLeaseRequest, decodeGrantLeaseRequest, encodeGrantLeaseRequest, type GrantLeaseResponse, decodeGrantLeaseResponse, encodeGrantLeaseResponse, type KeepAliveLeaseRequest, decodeKeepAliveLeaseRequest, encodeKeepAliveLeaseRequest, type KeepAliveLeaseResponse, decodeKeepAliveLeaseResponse, encodeKeepAliveLeaseResponse, type RevokeLeaseRequest, decodeRevokeLeaseRequest, encodeRevokeLeaseRequest, type RevokeLeaseResponse, decodeRevokeLeaseResponse, encodeRevokeLeaseResponse, type GetLeaseRequest, decodeGetLeaseRequest, encodeGetLeaseRequest, type GetLeaseResponse, decodeGetLeaseResponse, encodeGetLeaseResponse, type ListLeasesRequest, decodeListLeasesRequest, encodeListLeasesRequest, type ListLeasesResponse, decodeListLeasesResponse, encodeListLeasesResponse } from './lease.js';
 import { type OpenSessionRequest, decodeOpenSessionRequest, encodeOpenSessionRequest, type OpenSessionResponse, decodeOpenSessionResponse, encodeOpenSessionResponse, type KeepAliveSessionRequest, decodeKeepAliveSessionRequest, encodeKeepAliveSessionRequest, type KeepAliveSessionResponse, decodeKeepAliveSessionResponse, encodeKeepAliveSessionResponse, type CloseSessionRequest, decodeCloseSessionRequest, encodeCloseSessionRequest, type CloseSessionResponse, decodeCloseSessionResponse, encodeCloseSessionResponse } from './session.js';
-import { type SetRequest, decodeSetRequest, encodeSetRequest, type SetResponse, decodeSetResponse, encodeSetResponse, type DeleteRequest, decodeDeleteRequest, encodeDeleteRequest, type DeleteResponse, decodeDeleteResponse, encodeDeleteResponse, type IncrementRequest, decodeIncrementRequest, encodeIncrementRequest, type IncrementResponse, decodeIncrementResponse, encodeIncrementResponse } from './write.js';
+import { type SetRequest, decodeSetRequest, encodeSetRequest, type SetResponse, decodeSetResponse, encodeSetResponse, type DeleteRequest, decodeDeleteRequest, encodeDeleteRequest, type DeleteResponse, decodeDeleteResponse, encodeDeleteResponse, type IncrementRequest, decodeIncrementRequest, encodeIncrementRequest, type IncrementResponse, decodeIncrementResponse, encodeIncrementResponse, type ExpireRequest, decodeExpireRequest, encodeExpireRequest, type ExpireResponse, decodeExpireResponse, encodeExpireResponse } from './write.js';
 import { type TxnRequest, decodeTxnRequest, encodeTxnRequest, type TxnResponse, decodeTxnResponse, encodeTxnResponse } from './txn.js';
 import { type WatchRequest, decodeWatchRequest, encodeWatchRequest, type WatchResponse, decodeWatchResponse, encodeWatchResponse } from './watch.js';
 
@@ -43,6 +43,13 @@ export const kvMethods = {
     request: { encode: encodeIncrementRequest, decode: decodeIncrementRequest },
     response: { encode: encodeIncrementResponse, decode: decodeIncrementResponse },
   } satisfies MethodShape<IncrementRequest, IncrementResponse>,
+  /** Sets or removes the time to live of a key, which keeps its value. No error if it does not exist. */
+  expire: {
+    path: '/kvorum.v1.KV/Expire',
+    kind: 'unary',
+    request: { encode: encodeExpireRequest, decode: decodeExpireRequest },
+    response: { encode: encodeExpireResponse, decode: decodeExpireResponse },
+  } satisfies MethodShape<ExpireRequest, ExpireResponse>,
   /** Compares keys, then reads and writes atomically, at one revision. */
   txn: {
     path: '/kvorum.v1.KV/Txn',

@@ -389,3 +389,117 @@ export function readIncrementResponse(reader: ProtoReader, base: IncrementRespon
   }
   return { value, revision };
 }
+
+/**
+ * Sets or removes the time to live of a key. The key keeps its value and create_revision, and gets a new version, as
+ * with a Set. FAILED_PRECONDITION (`KEY_HAS_LEASE`) if it has a lease.
+ */
+export interface ExpireRequest {
+  /** 1 to 65,536 bytes. */
+  readonly key: Uint8Array;
+  /** Empty means `default`. A keyspace that does not exist is NOT_FOUND. */
+  readonly keyspace: string;
+  /** The session's id, from OpenSession. */
+  readonly session: number;
+  /** Numbers the session's writes from 1. */
+  readonly sequence: number;
+  /** The lowest sequence without a known result. The server deletes the results below it. */
+  readonly firstUnacknowledged: number;
+  /** The key expires after this time from now: 1 ms to 100 years. Set either this or `never`. */
+  readonly ttlMs: number;
+  /** The key no longer expires. */
+  readonly never: boolean;
+}
+
+const emptyExpireRequest: ExpireRequest = {
+  key: EMPTY_BYTES,
+  keyspace: '',
+  session: 0,
+  sequence: 0,
+  firstUnacknowledged: 0,
+  ttlMs: 0,
+  never: false,
+};
+
+export function encodeExpireRequest(message: Init<ExpireRequest>): Uint8Array {
+  return sharedWriter.encode(message, writeExpireRequest);
+}
+
+/** Writes the fields in descending order, as ProtoWriter requires. */
+export function writeExpireRequest(writer: ProtoWriter, message: Init<ExpireRequest>): void {
+  if (message.never) writer.bool(136, message.never);
+  if (message.ttlMs) writer.uint64Number(96, message.ttlMs);
+  if (message.firstUnacknowledged) writer.uint64Number(72, message.firstUnacknowledged);
+  if (message.sequence) writer.uint64Number(64, message.sequence);
+  if (message.session) writer.uint64Number(56, message.session);
+  if (message.keyspace) writer.string(26, message.keyspace);
+  if (message.key?.length) writer.bytes(10, message.key);
+}
+
+export function decodeExpireRequest(bytes: Uint8Array): ExpireRequest {
+  return readExpireRequest(new ProtoReader(bytes));
+}
+
+export function readExpireRequest(reader: ProtoReader, base: ExpireRequest = emptyExpireRequest): ExpireRequest {
+  let key = base.key;
+  let keyspace = base.keyspace;
+  let session = base.session;
+  let sequence = base.sequence;
+  let firstUnacknowledged = base.firstUnacknowledged;
+  let ttlMs = base.ttlMs;
+  let never = base.never;
+  while (reader.at < reader.end) {
+    const tag = reader.tag();
+    switch (tag) {
+      case 10: key = reader.bytes(); break;
+      case 26: keyspace = reader.string(); break;
+      case 56: session = reader.uint64Number(); break;
+      case 64: sequence = reader.uint64Number(); break;
+      case 72: firstUnacknowledged = reader.uint64Number(); break;
+      case 96: ttlMs = reader.uint64Number(); break;
+      case 136: never = reader.bool(); break;
+      default: reader.skip(tag);
+    }
+  }
+  return { key, keyspace, session, sequence, firstUnacknowledged, ttlMs, never };
+}
+
+export interface ExpireResponse {
+  /** False if the key does not exist or has expired. It is not created. */
+  readonly existed: boolean;
+  /** The key's new mod_revision, or the newest revision if the key did not exist. */
+  readonly revision: number;
+}
+
+const emptyExpireResponse: ExpireResponse = {
+  existed: false,
+  revision: 0,
+};
+
+export function encodeExpireResponse(message: Init<ExpireResponse>): Uint8Array {
+  return sharedWriter.encode(message, writeExpireResponse);
+}
+
+/** Writes the fields in descending order, as ProtoWriter requires. */
+export function writeExpireResponse(writer: ProtoWriter, message: Init<ExpireResponse>): void {
+  if (message.revision) writer.uint64Number(48, message.revision);
+  if (message.existed) writer.bool(16, message.existed);
+}
+
+export function decodeExpireResponse(bytes: Uint8Array): ExpireResponse {
+  return readExpireResponse(new ProtoReader(bytes));
+}
+
+export function readExpireResponse(reader: ProtoReader, base: ExpireResponse = emptyExpireResponse): ExpireResponse {
+  let existed = base.existed;
+  let revision = base.revision;
+  while (reader.at < reader.end) {
+    const tag = reader.tag();
+    switch (tag) {
+      case 16: existed = reader.bool(); break;
+      case 48: revision = reader.uint64Number(); break;
+      default: reader.skip(tag);
+    }
+  }
+  return { existed, revision };
+}

@@ -12,7 +12,7 @@ import type * as write from '@kvorum/protocol/kvorum/v1/write.js';
 import { runBatch } from '../../service/batch.js';
 import type { DeleteResult, GetOptions, GetResult, PutResult } from '../../service/kv-service.js';
 import { operations } from '../../service/operations.js';
-import { refused } from '../../service/refused.js';
+import { conflict, refused } from '../../service/refused.js';
 import { BATCH_OPERATIONS_MAX } from '../../service/request-checks.js';
 import { kvError, kvStatus } from './kv-errors.js';
 import { getLease, listLeases } from './leases.js';
@@ -50,6 +50,7 @@ export const kvRows = serviceRows(kvMethods, kvStatus, {
       call.execute(operations.closeSession, keyspace, { id: session }).then(() => ({})),
   },
   increment: { access: 'write', answer: incrementKey },
+  expire: { access: 'write', answer: expireKey },
   txn: { access: 'write', answer: runTxn },
   grantLease: {
     access: 'user',
@@ -95,6 +96,15 @@ function incrementKey(request: write.IncrementRequest, call: MethodCall): Promis
   return call.execute(operations.increment, keyspace, { key, options });
 }
 
+/** A `ttl_ms` of 0 is refused: a forgotten field must not make the key permanent. */
+function expireKey(request: write.ExpireRequest, call: MethodCall): Promise<Init<write.ExpireResponse>> {
+  const { keyspace, key, ttlMs, never } = request;
+  if (never && ttlMs !== 0) throw conflict('never', 'ttl_ms and never');
+  if (!never && ttlMs === 0) throw refused('ttl_ms', 'neither ttl_ms nor never is set', 'one of them');
+  const options = { session: sessionOf(request) };
+  return call.execute(operations.expire, keyspace, { key, ttlMs: never ? 'never' : ttlMs, options });
+}
+
 function keepLease({ keyspace, lease }: KeepAliveLeaseRequest, call: MethodCall): Promise<KeepAliveLeaseResponse> {
   return call.execute(operations.keepLease, keyspace, { id: lease });
 }
@@ -116,9 +126,10 @@ function startItem(item: BatchOperation, call: MethodCall, budget: GetOptions['b
   if (item.get !== undefined) return getKey(item.get, call, budget).then((get) => ({ get }));
   if (item.delete !== undefined) return deleteKey(item.delete, call).then((deleted) => ({ delete: deleted }));
   if (item.increment !== undefined) return incrementKey(item.increment, call).then((increment) => ({ increment }));
+  if (item.expire !== undefined) return expireKey(item.expire, call).then((expire) => ({ expire }));
   if (item.keepAliveLease !== undefined)
     return keepLease(item.keepAliveLease, call).then((keepAliveLease) => ({ keepAliveLease }));
-  throw refused('operation', 'empty operation', 'one of get, set, delete, increment and keep_alive_lease');
+  throw refused('operation', 'empty operation', 'one of get, set, delete, increment, expire and keep_alive_lease');
 }
 
 function failedResult(error: KvorumError): Init<BatchResult> {

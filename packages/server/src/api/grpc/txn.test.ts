@@ -148,3 +148,23 @@ test('counters and times to live work at their limits, and are refused one beyon
     assert.equal((await client.failure(KV, method, { ...request, ttlMs: ttlMs + 1 })).error.code, 'INVALID_ARGUMENT');
   }
 });
+
+test('Expire takes either a ttl or never, and happens once in a session', async (t) => {
+  const { client } = await start(t);
+  const { session } = await client.call(KV, 'OpenSession', {});
+  await client.call(KV, 'Set', { key, value: bytes('kept') });
+  const request = { key, ttlMs: TTL_MS_MAX, session, sequence: 1, firstUnacknowledged: 1 };
+  assert.deepEqual(await client.call(KV, 'Expire', request), { existed: true, revision: 3 });
+  assert.deepEqual(await client.call(KV, 'Expire', { key, never: true }), { existed: true, revision: 4 });
+  assert.deepEqual(await client.call(KV, 'Expire', request), { existed: true, revision: 3 });
+  for (const [wrong, field] of [
+    [{}, 'ttl_ms'],
+    [{ ttlMs: TTL_MS_MAX + 1 }, 'ttl_ms'],
+    [{ ttlMs: 1, never: true }, 'never'],
+  ] as const) {
+    const { code, error } = await client.failure(KV, 'Expire', { key, ...wrong });
+    assert.deepEqual([code, error.details.field], [3, field]);
+  }
+  const { value, ttlMs, modRevision } = await client.call(KV, 'Get', { key });
+  assert.deepEqual([value, ttlMs, modRevision], [bytes('kept'), 0, 4]);
+});

@@ -58,3 +58,31 @@ test('a key with a ttl reports it, and a watch reports the expiry', async (t) =>
   assert.match(watch.text, /event: delete\nid: 8\ndata: \{"key":"b","modRevision":8,"expired":true\}\n/);
   assert.equal((await call('GET /kv/b')).status, 404);
 });
+
+test('expire: exact responses, and nothing changes after a wrong request', async (t) => {
+  const call = await startHttpNode(t);
+  await call('PUT /kv/a', 'kept');
+  const { status, text, headers } = await call('POST /kv/a?expire=1h');
+  assert.deepEqual([status, text.trimEnd(), headers['etag']], [200, '{"existed":true,"revision":3}', '"3"']);
+  assert.ok(Number((await call('GET /kv/a')).headers['x-kvorum-ttl-ms']) > 3_000_000);
+  assert.equal((await call('POST /kv/a?expire=never')).text.trimEnd(), '{"existed":true,"revision":4}');
+  const missing = await call('POST /kv/b?expire=1h');
+  assert.deepEqual(
+    [missing.status, missing.text.trimEnd(), missing.headers['etag']],
+    [200, '{"existed":false,"revision":4}', undefined],
+  );
+  for (const query of ['expire', 'expire=', 'expire=30', 'expire=0s', 'expire=-1s', 'expire=keep', 'expire=36526d']) {
+    const wrong = await call(`POST /kv/a?${query}`);
+    assert.deepEqual([wrong.status, wrong.error['field']], [400, 'expire'], query);
+    assert.match(String(wrong.error['message']), /with a unit, .*, or never$/);
+  }
+  for (const query of ['expire=1s&increment', 'expire=1s&ttl=1s', 'expire=1s&expire=2s'])
+    assert.equal((await call(`POST /kv/a?${query}`)).status, 400, query);
+  assert.equal((await call('POST /kv/a?expire=1s', 'value')).error['field'], 'body');
+  const after = await call('GET /kv/a');
+  assert.deepEqual([after.text, after.headers['etag'], after.headers['x-kvorum-ttl-ms']], ['kept', '"4"', undefined]);
+  await call('POST /leases?ttl=1h&id=7');
+  await call('PUT /kv/a?lease=7', '');
+  const leased = await call('POST /kv/a?expire=never');
+  assert.deepEqual([leased.status, leased.error['code']], [409, 'KEY_HAS_LEASE']);
+});

@@ -1,7 +1,8 @@
 /**
- * `GET/HEAD/PUT/DELETE /kv/{key}` and `POST /kv/{key}?increment`: one key, raw bytes. The key is everything between
- * `/kv/` and `?`, whatever its bytes.
+ * `GET/HEAD/PUT/DELETE /kv/{key}`, and `POST` with `?increment` or `?expire`: one key, raw bytes. The key is everything
+ * between `/kv/` and `?`, whatever its bytes.
  */
+import { assert } from '@kvorum/core/base/assert.js';
 import { KvorumError, keyBytesMax, requestBytesMax } from '@kvorum/protocol';
 import type { GetResult, PutResult, ReadOptions } from '../../service/kv-service.js';
 import { operations } from '../../service/operations.js';
@@ -26,7 +27,9 @@ import {
   parseQuery,
   parseRevision,
   parseSigned,
+  parseText,
   parseTimeout,
+  parseTtl,
   parseTtlOrKeep,
   type QueryOf,
 } from './query.js';
@@ -142,7 +145,28 @@ const increment = keyRoute(
   },
 );
 
-export const keyRoutes: readonly Route[] = [get, put, remove, increment];
+/** A missing key is no error, as with DELETE. */
+const expire = keyRoute(
+  {
+    name: 'expire',
+    access: 'write',
+    methods: ['POST'],
+    selector: 'expire',
+    parameters: { expire: parseTtlOrNever, timeout: parseTimeout },
+  },
+  async (exchange, key, { expire: ttlMs, timeout }) => {
+    assert(ttlMs !== undefined, 'the query has the selector');
+    if ((await readBody(exchange, requestBytesMax)).length > 0) {
+      const message = 'expire takes no body; to write a value with a time to live, use PUT with ?ttl=30s';
+      throw refusedWith('body', message, 'no body');
+    }
+    const { existed, revision } = await exchange.execute(operations.expire, { key, ttlMs, options: {} }, timeout);
+    const headers = ['X-Kvorum-Revision', String(revision)];
+    exchange.sendJson(200, { existed, revision }, existed ? ['ETag', `"${revision}"`, ...headers] : headers);
+  },
+);
+
+export const keyRoutes: readonly Route[] = [get, put, remove, increment, expire];
 
 /** A route at `/kv/{key}`, whose handler gets the key and the parsed query. */
 function keyRoute<Query>(
@@ -174,6 +198,17 @@ export function readOptions(query: QueryOf<typeof readParameters>): Omit<ReadOpt
     throw conflict('maxStaleness', 'serializable and maxStaleness');
   if (maxStalenessMs !== undefined) return { consistency: 'maxStaleness', maxStalenessMs, revision };
   return { consistency: isSerializable === true ? 'serializable' : 'linearizable', revision };
+}
+
+function parseTtlOrNever(text: string | undefined, field: string): number | 'never' {
+  if (text === 'never') return text;
+  const given = parseText(text ?? '', field);
+  try {
+    return parseTtl(given, field);
+  } catch (error) {
+    if (!(error instanceof KvorumError)) throw error;
+    throw refusedWith(field, `${error.message}, or never`, `${error.details.allowed}, or never`);
+  }
 }
 
 function answerGet(
