@@ -99,11 +99,17 @@ async function writeRecipes(node, part) {
   const { Client } = await load('client', 'client.js');
   const { resolveClientOptions } = await load('client', 'base/options.js');
   const { ADDRESS, ownClientDeps } = await load('server', 'embedded/own-client.js');
-  const deps = ownClientDeps({ kv: node.kv, info: node, env: createRealEnv({ log: silentLog }) });
+  // Older commits have no `executeOf`, and take `kv`.
+  const { executeOf } = existsSync(pathOf('server', 'node/kvorum-node.js'))
+    ? await load('server', 'node/kvorum-node.js')
+    : {};
+  const execute = executeOf?.(node);
+  const deps = ownClientDeps({ execute, kv: node.kv, info: node, env: createRealEnv({ log: silentLog }) });
   const kv = new Client(deps, [ADDRESS], resolveClientOptions({}));
   await kv.txn().set(`${part}/left`, '1').set(`${part}/right`, '2').commit();
   await kv.increment(`${part}/counter`, { by: 41 });
-  await kv.set(`${part}/for-a-day`, 'x', { ttl: DAY_MS });
+  await kv.set(`${part}/for-a-day`, 'x', { ttl: kv.expire === undefined ? DAY_MS : 2 * DAY_MS });
+  await kv.expire?.(`${part}/for-a-day`, DAY_MS);
   const lease = await kv.lease({ ttl: '30m' });
   await kv.set(`${part}/leased`, 'x', { lease });
   const { token } = await kv.lock(part, { ttl: '30m' });
