@@ -61,15 +61,15 @@ function benchIndex() {
 }
 
 /**
- * Applies entries. Every 2,000 records, makes a flush cut and marks it as done immediately. `sink` receives the cuts.
+ * Applies entries. Every 2,000 records, takes a flush batch and marks it as done at once. `sink` receives the batches.
  */
 function applyEntries(machine, entries, sink) {
   for (const entry of entries) {
     machine.apply(entry, machine.appliedIndex + 1, 1);
     if (machine.unflushedRecords < 2_000) continue;
-    const cut = machine.cutFlush();
-    sink?.(cut);
-    machine.flushDone(cut);
+    const batch = machine.takeFlushBatch();
+    sink?.(batch);
+    machine.flushDone(batch);
   }
 }
 
@@ -144,7 +144,7 @@ function benchLeases() {
       machine,
       entries.map((commands) => buildBatch(header, commands)),
     );
-    machine.flushDone(machine.cutFlush());
+    machine.flushDone(machine.takeFlushBatch());
     entries.length = 0;
     collectGarbage();
     const { heapUsed, arrayBuffers } = process.memoryUsage();
@@ -202,14 +202,14 @@ function benchRebuild() {
   let used = 0;
   let count = 0;
   let meta = INITIAL_META;
-  filledMachine(keys, (cut) => {
-    for (const { record } of cut.records()) {
+  filledMachine(keys, (batch) => {
+    for (const { record } of batch.records()) {
       block.set(record, used);
       used += record.length;
       ends[count] = used;
       count += 1;
     }
-    meta = decodeMeta(cut.meta);
+    meta = decodeMeta(batch.meta);
   });
   const rebuilt = bestOf(3, count, () => {
     const rebuild = new Rebuild({ store: EMPTY_STORE }, meta);
@@ -237,9 +237,9 @@ function benchChain() {
   const entry = buildBatch({ shardTimeMs: 0, wallClockMs: 0 }, commands);
   for (let n = 0; n < 1_000; n += 1) {
     machine.apply(entry, n + 1, 1);
-    const cut = machine.cutFlush();
-    for (const row of cut.records()) stored.set(revisionKeyMain(row.key), row.record.slice());
-    machine.flushDone(cut);
+    const batch = machine.takeFlushBatch();
+    for (const row of batch.records()) stored.set(revisionKeyMain(row.key), row.record.slice());
+    machine.flushDone(batch);
   }
   let most = 0;
   for (let n = 0; n < 2_000; n += 1) {

@@ -4,7 +4,7 @@ import { newMessage } from '../packages/core/dist/raft/message.js';
 import { createRealEnv } from '../packages/server/dist/env/real-env.js';
 import { silentLog } from '../packages/server/dist/env/silent-log.js';
 import { PeerTransport } from '../packages/server/dist/transport/peer-transport.js';
-import { identityOf, MemoryRegistry } from '../packages/server/dist/transport/testing/rig.js';
+import { identityOf, MemoryIdentities } from '../packages/server/dist/transport/testing/rig.js';
 import { TRANSPORT_DEFAULTS } from '../packages/server/dist/transport/transport-options.js';
 import { usedBy } from './lib/cpu.mjs';
 import { figure } from './lib/report.mjs';
@@ -27,7 +27,7 @@ function makeHandler(onMessage) {
 }
 
 function makeTransport(env, nodeId, peers) {
-  const deps = { env, identity: identityOf(nodeId), registry: new MemoryRegistry([...peers.keys()]) };
+  const deps = { env, identity: identityOf(nodeId), identities: new MemoryIdentities([...peers.keys()]) };
   return new PeerTransport(deps, { ...TRANSPORT_DEFAULTS, listen: LOOPBACK, peers });
 }
 

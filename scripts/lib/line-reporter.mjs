@@ -8,7 +8,7 @@ import { inspect } from 'node:util';
 export const endOfFile = '\u0000 end of the file';
 
 /** Writes synchronously, so that nothing is lost if the process ends at once. */
-export function tell(found) {
+export function report(found) {
   writeSync(3, `${JSON.stringify(found)}\n`);
 }
 
@@ -49,6 +49,6 @@ function outcome({ type, data }) {
 export default async function* lines(events) {
   for await (const event of events) {
     const found = event.type === 'test:diagnostic' ? note(event) : outcome(event);
-    if (found !== undefined) tell(found);
+    if (found !== undefined) report(found);
   }
 }

@@ -4,7 +4,7 @@ import { createHook } from 'node:async_hooks';
 import { test } from 'node:test';
 import { pathToFileURL } from 'node:url';
 import { inspect } from 'node:util';
-import { endOfFile, tell } from './line-reporter.mjs';
+import { endOfFile, report } from './line-reporter.mjs';
 
 /**
  * node:test uses hooks to follow every promise, to know which test an error belongs to. They slow down simulated
@@ -20,7 +20,7 @@ prototype.enable = function enableAndNote() {
 
 /** An error that no test has caught ends the process, as it would end a node. */
 function fail(error) {
-  tell({ name: 'the file itself', state: 'failed', error: inspect(error, { depth: 5 }) });
+  report({ name: 'the file itself', state: 'failed', error: inspect(error, { depth: 5 }) });
   process.exit(1);
 }
 

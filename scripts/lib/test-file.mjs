@@ -59,7 +59,7 @@ class Results {
       this.ended += 1;
       this.#cpuNow = cpuSeconds;
       // The last file is complete when its process has ended: it may have left something running.
-      if (this.ended > 0 && this.ended < this.#paths.length) this.#tell(this.ended - 1);
+      if (this.ended > 0 && this.ended < this.#paths.length) this.#report(this.ended - 1);
     }
   }
 
@@ -70,11 +70,11 @@ class Results {
     const { tests } = this.#file;
     const isReported = tests.some(({ state }) => state === 'failed') || (isWhole && this.#hasFailed);
     if (how !== undefined && !isReported) tests.push({ name: 'the file itself', state: 'failed', error: how });
-    this.#tell(at);
+    this.#report(at);
     return this.#paths.slice(at + 1);
   }
 
-  #tell(at) {
+  #report(at) {
     const seconds = (performance.now() - this.#startedMs) / 1000;
     this.#hasFailed ||= this.#file.tests.some(({ state }) => state === 'failed');
     this.#onFile({ path: this.#paths[at], ...this.#file, seconds, cpuSeconds: this.#cpuNow - this.#cpuBefore });

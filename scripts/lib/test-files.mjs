@@ -21,7 +21,7 @@ export const LONG = [
   /^packages\/server\/src\/(api\/grpc\/grpc-node|embedded\/version-fixtures)\./,
   // A node or a store that is started again for each kind of damage.
   /^packages\/server\/src\/env\/native-store-files\./,
-  /^packages\/server\/src\/node\/(damaged-store|directory-access|host-trouble)\./,
+  /^packages\/server\/src\/node\/(damaged-store|directory-access|resource-error)\./,
   // Requests at the size of each limit.
   /^packages\/server\/src\/api\/limits\./,
   // The demo and the command as processes.

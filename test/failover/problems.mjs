@@ -4,10 +4,10 @@ const TEXTS_MAX = 5;
 
 export class Problems {
   byKind = new Map();
-  #tellFirst;
+  #reportFirst;
   /** Resolves at the first report. */
   reported = new Promise((resolve) => {
-    this.#tellFirst = resolve;
+    this.#reportFirst = resolve;
   });
 
   get isClean() {
@@ -19,7 +19,7 @@ export class Problems {
     found.count += 1;
     if (found.texts.length < TEXTS_MAX) found.texts.push(text);
     this.byKind.set(kind, found);
-    this.#tellFirst();
+    this.#reportFirst();
   }
 
   get lines() {

@@ -2,7 +2,7 @@
 import type { Failpoint } from '@kvorum/server/internal/env/failpoints.js';
 import { OptionError, showGiven } from '@kvorum/server/internal/options/option-error.js';
 import { simulatedFailpoints } from './faults/failpoint-deal.js';
-import { type SureFault, sureFaultKinds } from './faults/sure-deal.js';
+import { type SureFault, sureFaultKinds } from './faults/required-faults.js';
 import { allowedOf } from './knob-ranges.js';
 import { drawKnobs, type FaultKind, faultKinds, type FixedKnobs } from './knobs.js';
 

@@ -5,7 +5,7 @@
 import type { Random } from '@kvorum/server/internal/env/env.js';
 import type { Failpoint } from '@kvorum/server/internal/env/failpoints.js';
 import { dealFailpoints, needsSegments, needsSnapshots } from './faults/failpoint-deal.js';
-import { dealSureFaults, type SureFault } from './faults/sure-deal.js';
+import { dealSureFaults, type SureFault } from './faults/required-faults.js';
 import {
   drawFounding,
   type FoundingKnobs,

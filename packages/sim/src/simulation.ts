@@ -9,7 +9,7 @@ import { logEvents } from '@kvorum/server/internal/shard/log-events.js';
 import { confStateOf } from '@kvorum/core/raft/snapshot.js';
 import { DEFAULT_SHARD } from '@kvorum/server/internal/node/status.js';
 import { clientsOf, watchesOf } from './all-clients.js';
-import { AllLives } from './all-lives.js';
+import { ExpiringKeys } from './expiring-keys.js';
 import { AllRecipes } from './all-recipes.js';
 import { ApiClient } from './api-clients/api-client.js';
 import type { ApiWatch } from './api-clients/api-watch.js';
@@ -21,7 +21,7 @@ import { Moments, NODE_UP } from './faults/moments.js';
 import { FaultSchedule } from './faults/schedule.js';
 import { SureFaults } from './faults/sure-faults.js';
 import { InsideChecks } from './inside-checks.js';
-import { type Activity, isBehind, missedFloors } from './floors.js';
+import { type Activity, isBehind, missedMinimums } from './minimum-activity.js';
 import { drawKnobs, type FaultKind, faultKinds, type Knobs } from './knobs.js';
 import type { Machine } from './machine/machine.js';
 import { firstVotersOf } from './machine/node-options.js';
@@ -82,7 +82,7 @@ class Simulation {
   readonly checks: InsideChecks;
   readonly clients: readonly (Client | ApiClient)[];
   readonly watches: readonly (WatchClient | ApiWatch)[];
-  readonly lives: AllLives;
+  readonly expiringKeys: ExpiringKeys;
   readonly recipes: AllRecipes;
   readonly ends: NodeEnds;
   readonly moments = new Moments();
@@ -121,7 +121,7 @@ class Simulation {
     const ofClients = { seed, knobs, cluster, history, isQuiet: () => this.#isQuiet(), onDone };
     this.clients = clientsOf(ofClients);
     this.watches = watchesOf(ofClients);
-    this.lives = new AllLives(ofClients, this.watches);
+    this.expiringKeys = new ExpiringKeys(ofClients, this.watches);
     this.recipes = new AllRecipes(this);
     const isQuiet = (): boolean => isBehind(this.#activity(), 'faults', FAULTS_MARGIN);
     const areNodesNeeded = (): boolean => this.failpoints.areNodesNeeded;
@@ -172,7 +172,7 @@ class Simulation {
     cluster.start();
     for (const client of clients) client.start();
     for (const watch of this.watches) watch.start();
-    this.lives.start();
+    this.expiringKeys.start();
     this.recipes.start();
     this.#lookEvery();
     this.schedule.start();
@@ -186,20 +186,20 @@ class Simulation {
     if (knobs.founding !== 'static') await awaitFounding(recovery);
     await serveAgain(recovery, knobs);
     if (knobs.founding !== 'static') await settleMembers(recovery, knobs);
-    this.lives.calm();
+    this.expiringKeys.calm();
     const loadUntilMs = Math.max(queue.nowMs + RECOVERY_LOAD_MS, RUN_MS_MIN);
     // Transactions can become possible late, when a lost member has been removed.
     const isEnough = (): boolean => !this.#isQuiet() && this.#activity().neverDone.length === 0;
     await this.#until(() => queue.nowMs >= loadUntilMs && (isEnough() || queue.nowMs >= RUN_MS_MAX));
     const { neverDone } = this.#activity();
     this.isLoaded = false;
-    for (const client of [...clients, this.lives]) client.stop();
+    for (const client of [...clients, this.expiringKeys]) client.stop();
     await this.recipes.drain(recovery);
     await converge(recovery);
     if (this.#isCutShort) return;
     // Counted now, because no requests are made while watches finish.
     const activity = { ...this.#activity(), neverDone };
-    await this.lives.passIdleMinutes(recovery);
+    await this.expiringKeys.passIdleMinutes(recovery);
     await this.#finishWatches();
     if (this.#isCutShort) return;
     // Requests that were active when the load ended may have been executed after replicas were equal.
@@ -207,7 +207,7 @@ class Simulation {
     if (this.#isCutShort) return;
     // Clients whose transactions are always refused do little.
     if (this.isFloored && cluster.canTransact())
-      for (const missed of missedFloors(activity)) this.violate('enough happens', missed);
+      for (const missed of missedMinimums(activity)) this.violate('enough happens', missed);
     for (const machine of cluster.machines) this.checks.look(machine);
   }
 
@@ -291,9 +291,9 @@ class Simulation {
     const violate = this.violate.bind(this);
     checkWatchReports(this.watches, this.history.operations, { counts: this.counts, violate });
     this.#checkStaleness();
-    this.counts.add('keys seen to expire', this.lives.check(violate));
-    this.recipes.check((from, to) => this.lives.mostMs(from, to), { counts: this.counts, violate });
-    const others = this.lives.history.revisionsMax + this.recipes.revisionsMax;
+    this.counts.add('keys seen to expire', this.expiringKeys.check(violate));
+    this.recipes.check((from, to) => this.expiringKeys.mostMs(from, to), { counts: this.counts, violate });
+    const others = this.expiringKeys.history.revisionsMax + this.recipes.revisionsMax;
     const { keys, undecided } = checkHistory(this.history.operations, violate, others);
     this.counts.add('keys searched for an order', keys);
     this.counts.add('keys left undecided', undecided);
@@ -313,7 +313,7 @@ class Simulation {
         this.checks.look(machine);
         this.book.look(machine);
       }
-      this.lives.look();
+      this.expiringKeys.look();
       this.cluster.noteFormed();
       this.#lookEvery();
     });
@@ -382,11 +382,11 @@ class Simulation {
   #report(): RunReport {
     const { seed, knobs, violations, history, checks, counts } = this;
     const { log, queue, machines, timing } = this.cluster;
-    for (const client of this.clients) if (client instanceof ApiClient) client.tell(counts);
+    for (const client of this.clients) if (client instanceof ApiClient) client.reportStats(counts);
     counts.add('elections', checks.elections.elections);
     counts.add('states compared', checks.states.comparisons);
     counts.add('corrupt replicas found', checks.corrupt.found);
-    const diskSpikes = machines.reduce((sum, { weather }) => sum + weather.spikes, 0);
+    const diskSpikes = machines.reduce((sum, { diskLatency }) => sum + diskLatency.spikes, 0);
     counts.add('disk spikes', diskSpikes);
     counts.add('network spikes', timing.spikes);
     counts.add('split chunks', timing.splits);

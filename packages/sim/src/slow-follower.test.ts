@@ -50,8 +50,8 @@ function calmP99(): Promise<number> {
 
 const stalls: readonly (readonly [string, (machine: Machine, staged: StagedCluster) => void])[] = [
   ['process', ({ processor }) => processor?.pause(STALL_MS)],
-  ['log disk', ({ weather }, { nowMs }) => (weather.stalledUntilMs = nowMs + STALL_MS)],
-  ['store', ({ weather }, { nowMs }) => (weather.storeStalledUntilMs = nowMs + STALL_MS)],
+  ['log disk', ({ diskLatency }, { nowMs }) => (diskLatency.stalledUntilMs = nowMs + STALL_MS)],
+  ['store', ({ diskLatency }, { nowMs }) => (diskLatency.storeStalledUntilMs = nowMs + STALL_MS)],
 ];
 
 for (const [what, stall] of stalls) {
@@ -79,7 +79,7 @@ test('a leader whose log stalls longer than an election timeout is replaced, and
     const leader = staged.leader();
     const [other] = staged.others(leader);
     assert.ok(other !== undefined);
-    leader.weather.stalledUntilMs = staged.nowMs + STALL_MS;
+    leader.diskLatency.stalledUntilMs = staged.nowMs + STALL_MS;
     const fromMs = staged.nowMs;
     let isServed = false;
     staged.askLater(leader, { kind: 'put', key: 'k', value: 'meets the stall' }, () => undefined);
@@ -99,7 +99,7 @@ test('if all disks are slow, leadership rarely changes, and writes continue', as
   try {
     const leader = staged.leader();
     // 600 ms per call on average: every third takes longer than an election timeout.
-    for (const { weather } of staged.machines) weather.slowness = 600 / CALM_DISK_MS;
+    for (const { diskLatency } of staged.machines) diskLatency.slowness = 600 / CALM_DISK_MS;
     const fromMs = staged.nowMs;
     let written = 0;
     const onAnswer = ({ kind }: Answer): void => {

@@ -24,7 +24,7 @@ export async function startMemberlist(program, name, { timings, keys = [], label
     news.add({ type: event, node, meta: text ?? '', text, port, error });
   });
   const { port } = await news.until({ type: 'started' });
-  const tell = async (command) => {
+  const send = async (command) => {
     const sinceMs = performance.now();
     child.stdin.write(`${JSON.stringify(command)}\n`);
     const { error } = await news.until({ type: 'done', text: command.Do }, { sinceMs });
@@ -36,12 +36,12 @@ export async function startMemberlist(program, name, { timings, keys = [], label
     port,
     news,
     kill,
-    join: (ports) => tell({ Do: 'join', To: ports.map((each) => `127.0.0.1:${each}`) }),
-    setMeta: (text) => tell({ Do: 'meta', Text: text }),
-    say: (text) => tell({ Do: 'tell', Text: text }),
-    key: (step, key) => tell({ Do: `${step}Key`, Text: key }),
+    join: (ports) => send({ Do: 'join', To: ports.map((each) => `127.0.0.1:${each}`) }),
+    setMeta: (text) => send({ Do: 'meta', Text: text }),
+    say: (text) => send({ Do: 'tell', Text: text }),
+    key: (step, key) => send({ Do: `${step}Key`, Text: key }),
     leave: async () => {
-      await tell({ Do: 'leave', Timed: 5000 });
+      await send({ Do: 'leave', Timed: 5000 });
       await kill();
     },
   };

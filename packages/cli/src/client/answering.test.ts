@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { test } from 'node:test';
-import { startTestFace } from '@kvorum/server/internal/api/http/testing/test-face.js';
+import { startTestApi } from '@kvorum/server/internal/api/http/testing/test-api.js';
 import { startFrozenEndpoint } from '../testing/frozen-endpoint.js';
 import type { EndpointFailure } from './answer-error.js';
 import { answering } from './answering.js';
@@ -10,10 +10,10 @@ import { readEndpoints } from './endpoint.js';
 const at = (...ports: readonly number[]) => readEndpoints({ endpoint: ports.map((port) => `127.0.0.1:${port}`) }, {});
 
 test('an endpoint that answers does not wait for a silent one before it', async (t) => {
-  const [frozen, face] = [await startFrozenEndpoint(t), await startTestFace(t)];
+  const [frozen, api] = [await startFrozenEndpoint(t), await startTestApi(t)];
   const failures: EndpointFailure[] = [];
-  for await (const { port } of answering(at(1, frozen.port, face.port), 60_000, failures)) {
-    assert.equal(port, face.port);
+  for await (const { port } of answering(at(1, frozen.port, api.port), 60_000, failures)) {
+    assert.equal(port, api.port);
     break;
   }
   const [silent = assert.fail('nobody waits there any more')] = frozen.waiting;
@@ -22,7 +22,7 @@ test('an endpoint that answers does not wait for a silent one before it', async 
 });
 
 test('all endpoints that answer are returned in order, then the failures', async (t) => {
-  const [frozen, one, two] = [await startFrozenEndpoint(t), await startTestFace(t), await startTestFace(t)];
+  const [frozen, one, two] = [await startFrozenEndpoint(t), await startTestApi(t), await startTestApi(t)];
   const failures: EndpointFailure[] = [];
   const ports: number[] = [];
   for await (const { port } of answering(at(one.port, frozen.port, two.port), 100, failures)) ports.push(port);

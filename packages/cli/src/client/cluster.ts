@@ -120,7 +120,7 @@ export async function changeCluster(
   const target = `/cluster/${verb}${given.length === 0 ? '' : `?${given.join('&')}`}`;
   const waitMs = (flags.timeout ?? CHANGE_MS) + GRACE_MS;
   const answer = await askAny(readEndpoints(flags, terminal.env), { method: 'PUT', target, waitMs });
-  return (await readShown(answer, z.looseObject({}), strangerAt(target))).raw;
+  return (await readShown(answer, z.looseObject({}), foreignAnswerAt(target))).raw;
 }
 
 async function read<T>(
@@ -131,9 +131,9 @@ async function read<T>(
 ): Promise<ShownAnswer<T>> {
   const waitMs = (flags.timeout ?? READ_MS) + GRACE_MS;
   const answer = await askAny(readEndpoints(flags, terminal.env), { method: 'GET', target, waitMs });
-  return readShown(answer, schema, strangerAt(target));
+  return readShown(answer, schema, foreignAnswerAt(target));
 }
 
-function strangerAt(target: string): string {
+function foreignAnswerAt(target: string): string {
   return `unexpected answer to ${target}; check that --endpoint is the address of a kvorum node`;
 }

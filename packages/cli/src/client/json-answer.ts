@@ -13,11 +13,11 @@ export interface ShownAnswer<T> {
   readonly raw: unknown;
 }
 
-/** Throws a {@link CommandError}; with the message `stranger` if the answer has another format. */
+/** Throws a {@link CommandError}; with the message `foreignAnswer` if the answer has another format. */
 export async function readShown<T>(
   answer: HttpAnswer,
   schema: z.ZodType<T>,
-  stranger: string,
+  foreignAnswer: string,
 ): Promise<ShownAnswer<T>> {
   const body = await readBody(answer, ANSWER_BYTES_MAX).catch((cause: unknown) => {
     throw incomplete(answer, cause);
@@ -25,7 +25,7 @@ export async function readShown<T>(
   const raw = parseJson(body);
   const parsed = schema.safeParse(raw);
   if (parsed.success) return { shown: parsed.data, raw };
-  throw new CommandError('failed', stranger);
+  throw new CommandError('failed', foreignAnswer);
 }
 
 /** Only the answers of changes that succeeded are read here. */

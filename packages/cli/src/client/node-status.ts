@@ -48,8 +48,8 @@ export async function fetchStatus(
   timeoutMs: number,
 ): Promise<{ status: SeenStatus; raw: unknown }> {
   const answer = await getFrom(endpoint, '/health', timeoutMs);
-  const stranger = `unexpected answer to /health (HTTP ${answer.status}); is this a kvorum node?`;
-  const { shown: status, raw } = await readShown(answer, nodeStatus, stranger);
+  const foreignAnswer = `unexpected answer to /health (HTTP ${answer.status}); is this a kvorum node?`;
+  const { shown: status, raw } = await readShown(answer, nodeStatus, foreignAnswer);
   return { status, raw };
 }
 

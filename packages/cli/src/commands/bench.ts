@@ -120,7 +120,7 @@ async function bench({ terminal, exitWith }: BenchDeps, kind: BenchKind, flags: 
     const running = runBench(planOf(kind, flags), clients, terminal, isJson, ended.signal);
     const run = await Promise.race([running, stop.second.then(() => undefined)]);
     if (run === undefined) exitWith(exitCodes.interrupted.code);
-    else tell(terminal, run, isJson);
+    else printResult(terminal, run, isJson);
   } finally {
     stop.close();
     await Promise.all(clients.map((client) => client.close()));
@@ -143,7 +143,7 @@ function planOf(kind: BenchKind, flags: BenchFlags): BenchPlan {
   };
 }
 
-function tell({ stdout, env }: Terminal, { report, isGivenUp }: BenchRun, isJson: boolean): void {
+function printResult({ stdout, env }: Terminal, { report, isGivenUp }: BenchRun, isJson: boolean): void {
   if (isJson) printJson(stdout, report);
   else printLines(stdout, reportLines(report, PLOT_WIDTH, isUnicode(env)));
   const failed = Object.values(report.failures).reduce((sum, count) => sum + count, 0);

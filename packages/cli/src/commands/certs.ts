@@ -87,7 +87,7 @@ function authorityCommand(terminal: Terminal): Command {
   return addMakeFlags(command, AUTHORITY_DAYS_DEFAULT)
     .addHelpText('after', '\nExamples:\n  kvorum certs ca --out certs\n  kvorum certs ca --days 1825')
     .action(async (flags: MakeFlags) => {
-      tell(terminal, flags, [await makeAuthority(orderOf(flags))]);
+      printResult(terminal, flags, [await makeAuthority(orderOf(flags))]);
     });
 }
 
@@ -145,14 +145,14 @@ async function make(
   nodes: readonly NodeNames[],
   clients: readonly string[],
 ): Promise<void> {
-  tell(terminal, flags, await makeCertificates({ ...orderOf(flags), nodes, clients }));
+  printResult(terminal, flags, await makeCertificates({ ...orderOf(flags), nodes, clients }));
 }
 
 function orderOf({ out, clusterName, days, force }: MakeFlags): Parameters<typeof makeAuthority>[0] {
   return { folder: out, clusterName, days, isForced: force === true };
 }
 
-function tell({ stdout, commandName }: Terminal, flags: MakeFlags, made: readonly Made[]): void {
+function printResult({ stdout, commandName }: Terminal, flags: MakeFlags, made: readonly Made[]): void {
   const { out: folder, clusterName, json } = flags;
   if (json === true) {
     printJson(stdout, { made });

@@ -3,19 +3,19 @@ import { createServer } from 'node:http';
 import { test } from 'node:test';
 import { KvorumError } from '@kvorum/protocol';
 import { fakeHealth, fakeMember } from '@kvorum/server/internal/membership/testing/fake-cluster-service.js';
-import { startTestFace, type TestFace } from '@kvorum/server/internal/api/http/testing/test-face.js';
+import { startTestApi, type TestApi } from '@kvorum/server/internal/api/http/testing/test-api.js';
 import { exitCodes } from '../exit-codes.js';
 import { startFrozenEndpoint } from '../testing/frozen-endpoint.js';
 import { type Ran, run } from '../testing/run.js';
 
-function ask(face: TestFace, ...args: string[]): Promise<Ran> {
-  return run([...args, '-e', `127.0.0.1:${face.port}`]);
+function ask(api: TestApi, ...args: string[]): Promise<Ran> {
+  return run([...args, '-e', `127.0.0.1:${api.port}`]);
 }
 
 test('members: roles, states and removed nodes', async (t) => {
-  const face = await startTestFace(t);
-  const { view } = face.cluster;
-  face.cluster.view = {
+  const api = await startTestApi(t);
+  const { view } = api.cluster;
+  api.cluster.view = {
     ...view,
     members: [
       fakeMember(1, { isLeader: true, zone: 'a' }),
@@ -26,7 +26,7 @@ test('members: roles, states and removed nodes', async (t) => {
     ],
     removed: [...view.removed, { nodeId: 7, incarnation: '00000000000000f7', why: 'left' }],
   };
-  const { code, out } = await ask(face, 'members');
+  const { code, out } = await ask(api, 'members');
   assert.equal(code, 0);
   assert.equal(
     out,
@@ -42,29 +42,29 @@ NODE  ROLE             STATE                 PEER           CLIENT         ZONE 
 removed: node 4 (replaced), 7 (left, or was down too long)
 `,
   );
-  const json = await ask(face, 'members', '--json');
-  assert.deepEqual(JSON.parse(json.out), JSON.parse(JSON.stringify(face.cluster.view)));
+  const json = await ask(api, 'members', '--json');
+  assert.deepEqual(JSON.parse(json.out), JSON.parse(JSON.stringify(api.cluster.view)));
 });
 
 test('members --voters sets the number of voters, then shows the progress', async (t) => {
-  const face = await startTestFace(t);
+  const api = await startTestApi(t);
   const noted = /\n\nThe cluster adjusts the number of voters in the background, .*\n$/;
   for (const [voters, head] of [
     ['5', 'cluster test: 3 of 5 voters\n'],
     ['1', 'cluster test: 3 voters, target 1\n'],
   ] as const) {
-    const { out } = await ask(face, 'members', '--voters', voters);
+    const { out } = await ask(api, 'members', '--voters', voters);
     assert.ok(out.startsWith(head), out);
     assert.match(out, noted);
   }
-  assert.doesNotMatch((await ask(face, 'members', '--voters', '3')).out, noted);
-  assert.equal((await ask(face, 'members', '--voters', '4')).code, exitCodes.usage.code);
+  assert.doesNotMatch((await ask(api, 'members', '--voters', '3')).out, noted);
+  assert.equal((await ask(api, 'members', '--voters', '4')).code, exitCodes.usage.code);
 });
 
 test('health: a healthy cluster', async (t) => {
-  const face = await startTestFace(t);
+  const api = await startTestApi(t);
   const bare = { lagEntries: 0, syncMs: undefined, gossipHealthScore: undefined };
-  const well = { ...face.cluster.report, summary: 'All is well.' };
+  const well = { ...api.cluster.report, summary: 'All is well.' };
   for (const [report, out] of [
     [
       { ...well, nodes: [fakeHealth(1, { role: 'leader', ...bare }), fakeHealth(2, { role: 'learner', ...bare })] },
@@ -86,13 +86,13 @@ All is well.
 `,
     ],
   ] as const) {
-    face.cluster.report = report;
-    assert.deepEqual(await ask(face, 'health'), { code: 0, out, err: '' });
+    api.cluster.report = report;
+    assert.deepEqual(await ask(api, 'health'), { code: 0, out, err: '' });
   }
 });
 
 test('health: a table, then warnings; exit code 1 if something needs attention', async (t) => {
-  const face = await startTestFace(t);
+  const api = await startTestApi(t);
   const nodes = [
     fakeHealth(1, { role: 'leader' }),
     fakeHealth(2, {
@@ -106,9 +106,9 @@ test('health: a table, then warnings; exit code 1 if something needs attention',
   ];
   const warnings = ['node 3 (10.0.0.3:2380) does not answer (no answer within 2000 ms): start it'];
   const summary = 'The cluster works, but needs attention. If one more voter fails, the cluster goes down.';
-  face.cluster.report = { status: 'degraded', summary, toleratedFailures: 0, nodes, warnings, suggestions: [] };
-  const degraded = await ask(face, 'health', '--timeout', '2000');
-  assert.deepEqual(face.cluster.asked.at(-1), ['health', 2000]);
+  api.cluster.report = { status: 'degraded', summary, toleratedFailures: 0, nodes, warnings, suggestions: [] };
+  const degraded = await ask(api, 'health', '--timeout', '2000');
+  assert.deepEqual(api.cluster.asked.at(-1), ['health', 2000]);
   assert.equal(degraded.code, exitCodes.failed.code);
   assert.equal(
     degraded.out,
@@ -123,15 +123,15 @@ ${summary}
 `,
   );
   assert.equal(degraded.err, 'kvorum: the cluster is not healthy: see above\n');
-  const json = await ask(face, 'health', '--json');
-  assert.deepEqual(JSON.parse(json.out), JSON.parse(JSON.stringify(face.cluster.report)));
+  const json = await ask(api, 'health', '--json');
+  assert.deepEqual(JSON.parse(json.out), JSON.parse(JSON.stringify(api.cluster.report)));
   assert.equal(JSON.parse(json.err).error.code, 'DEGRADED');
-  face.cluster.report = { ...face.cluster.report, summary: '' };
-  assert.match((await ask(face, 'health')).out, /^Voters that can still fail: 0$/m, 'a node of an earlier version');
+  api.cluster.report = { ...api.cluster.report, summary: '' };
+  assert.match((await ask(api, 'health')).out, /^Voters that can still fail: 0$/m, 'a node of an earlier version');
 });
 
 test('each change of a node is sent, and answered when it is done', async (t) => {
-  const face = await startTestFace(t);
+  const api = await startTestApi(t);
   for (const [args, asked, out] of [
     [['demote', '2', '--timeout', '900'], ['demote', 2, 900], 'node 2 is a learner'],
     [['promote', '2'], ['promote', 2, undefined], 'node 2 is a voter'],
@@ -141,32 +141,32 @@ test('each change of a node is sent, and answered when it is done', async (t) =>
     [['leave', '3'], ['leave', 3, undefined], 'node 3 has left'],
     [['leave'], ['leave', 1, undefined], 'the node has left'],
   ] as const) {
-    const ran = await ask(face, ...args);
+    const ran = await ask(api, ...args);
     assert.deepEqual([ran.code, ran.out], [0, `${out}\n`], ran.err);
-    assert.deepEqual(face.cluster.asked.at(-1), asked);
+    assert.deepEqual(api.cluster.asked.at(-1), asked);
   }
-  const json = await ask(face, 'transfer-leader', '3', '--json');
+  const json = await ask(api, 'transfer-leader', '3', '--json');
   assert.equal(json.out, '');
   assert.equal(JSON.parse(json.err).error.code, 'NODE_NOT_FOUND');
 });
 
 test('exit codes: 1 for a refusal, 8 for a change that continues, 2 for wrong ids', async (t) => {
-  const face = await startTestFace(t);
-  face.cluster.failure = new KvorumError('MEMBERSHIP_REFUSED', 'no learner can take its seat', {
+  const api = await startTestApi(t);
+  api.cluster.failure = new KvorumError('MEMBERSHIP_REFUSED', 'no learner can take its seat', {
     mayHaveHappened: false,
   });
-  const refused = await ask(face, 'leave', '1');
+  const refused = await ask(api, 'leave', '1');
   assert.deepEqual([refused.code, refused.err], [1, 'kvorum: no learner can take its seat\n']);
-  face.cluster.failure = new KvorumError('TIMEOUT', 'not done within 900 ms, but noted', { mayHaveHappened: true });
-  const noted = await ask(face, 'promote', '2');
+  api.cluster.failure = new KvorumError('TIMEOUT', 'not done within 900 ms, but noted', { mayHaveHappened: true });
+  const noted = await ask(api, 'promote', '2');
   assert.deepEqual([noted.code, noted.err], [8, 'kvorum: not done within 900 ms, but noted\n']);
   for (const args of [['promote'], ['promote', '0'], ['remove', 'three']]) {
-    assert.equal((await ask(face, ...args)).code, exitCodes.usage.code);
+    assert.equal((await ask(api, ...args)).code, exitCodes.usage.code);
   }
 });
 
 test('an unreachable endpoint is skipped, but not one that fails in the middle of a change', async (t) => {
-  const face = await startTestFace(t);
+  const api = await startTestApi(t);
   const breaks = createServer(({ url, socket }, response) => {
     if (url === '/livez') response.end();
     else socket.destroy();
@@ -175,7 +175,7 @@ test('an unreachable endpoint is skipped, but not one that fails in the middle o
   t.after(() => breaks.close());
   const address = breaks.address();
   const port = typeof address === 'object' && address !== null ? address.port : assert.fail();
-  const there = `127.0.0.1:${face.port}`;
+  const there = `127.0.0.1:${api.port}`;
   assert.equal((await run(['promote', '2', '-e', '127.0.0.1:1', '-e', there])).code, 0);
   assert.equal((await run(['members', '-e', `127.0.0.1:${port}`, '-e', there])).code, 0);
   const unknown = await run(['promote', '2', '-e', `127.0.0.1:${port}`, '-e', there]);
@@ -185,10 +185,10 @@ test('an unreachable endpoint is skipped, but not one that fails in the middle o
 });
 
 test('a frozen endpoint delays nobody, and gets no change', async (t) => {
-  const [frozen, face] = [await startFrozenEndpoint(t), await startTestFace(t)];
+  const [frozen, api] = [await startFrozenEndpoint(t), await startTestApi(t)];
   const silent = `127.0.0.1:${frozen.port}`;
   for (const args of [['members'], ['health'], ['promote', '2']]) {
-    const { code, err } = await run([...args, '--timeout', '100', '-e', silent, '-e', `127.0.0.1:${face.port}`]);
+    const { code, err } = await run([...args, '--timeout', '100', '-e', silent, '-e', `127.0.0.1:${api.port}`]);
     assert.deepEqual([code, err], [0, ''], args.join(' '));
   }
   const alone = await run(['promote', '2', '--timeout', '100', '-e', silent]);
@@ -202,19 +202,19 @@ test('a frozen endpoint delays nobody, and gets no change', async (t) => {
 });
 
 test('leave without a node needs a single endpoint, because others are other nodes', async (t) => {
-  const face = await startTestFace(t);
-  const { code, err } = await ask(face, 'leave', '-e', '127.0.0.1:1');
+  const api = await startTestApi(t);
+  const { code, err } = await ask(api, 'leave', '-e', '127.0.0.1:1');
   assert.equal(code, exitCodes.usage.code);
   const words = 'give the id of the node: kvorum leave NODE. It can be omitted only with one endpoint, but there are 2';
   assert.equal(err, `kvorum: ${words}\n`);
-  assert.deepEqual(face.cluster.asked, []);
-  assert.equal((await ask(face, 'leave', '3', '-e', '127.0.0.1:1')).code, 0);
+  assert.deepEqual(api.cluster.asked, []);
+  assert.equal((await ask(api, 'leave', '3', '-e', '127.0.0.1:1')).code, 0);
 });
 
 test('settings: shows all or one, and accepts changes in several formats', async (t) => {
-  const face = await startTestFace(t);
+  const api = await startTestApi(t);
   assert.equal(
-    (await ask(face, 'settings')).out,
+    (await ask(api, 'settings')).out,
     `SETTING        VALUE  MEANING
 history        1h     how long old versions of keys are kept
 history-bytes  64MiB  space for old versions of keys; if they need more, the oldest are deleted early. The effective limit is at least four times the size of the current data
@@ -230,37 +230,37 @@ history-bytes  64MiB  space for old versions of keys; if they need more, the old
     [['--json'], '{"history":"everything","historyBytes":"1GiB"}\n'],
     [['history', '--json'], '{"history":"everything"}\n'],
   ] as const) {
-    const ran = await ask(face, 'settings', ...args);
+    const ran = await ask(api, 'settings', ...args);
     assert.deepEqual([ran.code, ran.out], [0, out], args.join(' '));
   }
-  const { out } = await ask(face, 'settings');
+  const { out } = await ask(api, 'settings');
   assert.match(out, /^history-bytes +1GiB +not used while the setting history is "everything"$/m);
-  assert.equal((await ask(face, 'settings', 'history-bytes', '1GB')).out, 'history-bytes is 1GB\n');
-  const unknown = await ask(face, 'settings', 'histery', '1h');
+  assert.equal((await ask(api, 'settings', 'history-bytes', '1GB')).out, 'history-bytes is 1GB\n');
+  const unknown = await ask(api, 'settings', 'histery', '1h');
   assert.deepEqual(
     [unknown.code, unknown.err],
     [exitCodes.usage.code, 'kvorum: unknown setting "histery"; allowed: history, history-bytes\n'],
   );
-  const wrong = await ask(face, 'settings', 'history', 'soon');
+  const wrong = await ask(api, 'settings', 'history', 'soon');
   assert.deepEqual([wrong.code, wrong.err.includes('allowed: a time from 1s')], [exitCodes.usage.code, true]);
 });
 
 test('compact: to a revision or all; repeating it changes nothing; history in use is reported', async (t) => {
-  const face = await startTestFace(t);
-  for (const value of ['1', '2', '3', '4']) await face.node.kv.put(Buffer.from('key'), Buffer.from(value));
+  const api = await startTestApi(t);
+  for (const value of ['1', '2', '3', '4']) await api.node.kv.put(Buffer.from('key'), Buffer.from(value));
   for (const [args, out] of [
     [['3'], 'the oldest revision that can be read is 3\n'],
     [[], 'the oldest revision that can be read is 5\n'],
     [[], 'the oldest revision that can be read is 5\n'],
     [['2'], 'the oldest revision that can be read is 5\n'],
   ] as const) {
-    const ran = await ask(face, 'compact', ...args);
+    const ran = await ask(api, 'compact', ...args);
     assert.deepEqual([ran.code, ran.out, ran.err], [0, out, '']);
   }
-  assert.equal((await ask(face, 'compact', '100')).code, exitCodes.failed.code);
-  assert.equal((await ask(face, 'compact', 'all')).code, exitCodes.usage.code);
-  face.node.kv.compact = (revision) => Promise.resolve({ revision, compactRevision: 5 });
-  const held = await ask(face, 'compact', '9');
+  assert.equal((await ask(api, 'compact', '100')).code, exitCodes.failed.code);
+  assert.equal((await ask(api, 'compact', 'all')).code, exitCodes.usage.code);
+  api.node.kv.compact = (revision) => Promise.resolve({ revision, compactRevision: 5 });
+  const held = await ask(api, 'compact', '9');
   assert.equal(held.code, 0);
   assert.match(
     held.out,

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { startTestFace } from '@kvorum/server/internal/api/http/testing/test-face.js';
+import { startTestApi } from '@kvorum/server/internal/api/http/testing/test-api.js';
 import { temporaryDirectory } from '@kvorum/server/internal/testing/temporary-directory.js';
 import { exitCodes } from '../exit-codes.js';
 import { run } from '../testing/run.js';
@@ -10,8 +10,8 @@ import { run } from '../testing/run.js';
 const key = Buffer.alloc(32, 1).toString('base64');
 
 test('a key is read from a file or stdin, and only fingerprints are printed', async (t) => {
-  const face = await startTestFace(t);
-  const { gossipKeys } = face.cluster;
+  const api = await startTestApi(t);
+  const { gossipKeys } = api.cluster;
   const folder = await temporaryDirectory();
   const file = join(folder, 'new.key');
   await writeFile(file, `${key}\n`);
@@ -38,7 +38,7 @@ test('a key is read from a file or stdin, and only fingerprints are printed', as
     ],
     [['list'], ['list']],
   ] as const) {
-    const command = ['gossip-keys', ...args, '-e', `127.0.0.1:${face.port}`];
+    const command = ['gossip-keys', ...args, '-e', `127.0.0.1:${api.port}`];
     const { code, out, err } = await run(command, { stdin: `${key}\n` });
     assert.deepEqual([code, err], [0, ''], args.join(' '));
     assert.deepEqual(gossipKeys.asked.at(-1), asked);
@@ -48,9 +48,9 @@ test('a key is read from a file or stdin, and only fingerprints are printed', as
 });
 
 test('list shows where nodes differ, and then ends with exit code 1', async (t) => {
-  const face = await startTestFace(t);
+  const api = await startTestApi(t);
   const at = (nodeId: number) => ({ nodeId, peerAddress: `10.0.0.${nodeId}:2380`, error: undefined });
-  face.cluster.gossipKeys.report = {
+  api.cluster.gossipKeys.report = {
     isSame: false,
     nodes: [
       { ...at(1), keys: ['aaaaaaaaaaaa', 'bbbbbbbbbbbb'], extras: [] },
@@ -58,7 +58,7 @@ test('list shows where nodes differ, and then ends with exit code 1', async (t) 
       { ...at(3), keys: [], extras: [], error: 'nobody was reached' },
     ],
   };
-  const { code, out, err } = await run(['gossip-keys', 'list', '-e', `127.0.0.1:${face.port}`]);
+  const { code, out, err } = await run(['gossip-keys', 'list', '-e', `127.0.0.1:${api.port}`]);
   assert.equal(code, exitCodes.failed.code);
   assert.equal(
     err,

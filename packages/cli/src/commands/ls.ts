@@ -78,7 +78,7 @@ async function list(terminal: Terminal, client: Client, flags: LsFlags, options:
   try {
     for await (const row of client.list(options)) {
       if (rows === limit) {
-        tellMore(terminal, flags, row);
+        reportMore(terminal, flags, row);
         return;
       }
       rows += 1;
@@ -117,7 +117,7 @@ function refusedCursor(message: string): CommandError {
   return new CommandError('usage', message, { code: 'INVALID_ARGUMENT', fields: { field: 'cursor' } });
 }
 
-function tellMore({ stdout, stderr }: Terminal, flags: LsFlags, { revision, key }: KeyValue): void {
+function reportMore({ stdout, stderr }: Terminal, flags: LsFlags, { revision, key }: KeyValue): void {
   if (flags.json === true) printJson(stdout, { cursor: encodeCursor({ revision, key }) });
   else printLine(stderr, `(there are more keys than --limit ${flags.limit})`);
 }

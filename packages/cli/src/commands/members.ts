@@ -56,7 +56,7 @@ function countVoters({ members }: SeenCluster): number {
 function describeMembers(cluster: SeenCluster): readonly string[] {
   const { name, wantedVoters, members, removed } = cluster;
   const voters = countVoters(cluster);
-  const seats =
+  const voterCounts =
     voters > wantedVoters ? `${voters} voters, target ${wantedVoters}` : `${voters} of ${wantedVoters} voters`;
   const rows = members.map((member) =>
     [
@@ -71,7 +71,7 @@ function describeMembers(cluster: SeenCluster): readonly string[] {
   );
   const gone = removed.map(({ nodeId, why }) => `${nodeId} (${reasons[why] ?? why})`);
   return [
-    `cluster ${name}: ${seats}`,
+    `cluster ${name}: ${voterCounts}`,
     '',
     ...formatTable(header, rows),
     ...(gone.length === 0 ? [] : ['', `removed: node ${gone.join(', ')}`]),

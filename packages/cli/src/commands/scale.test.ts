@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { fakeMember } from '@kvorum/server/internal/membership/testing/fake-cluster-service.js';
-import { startTestFace } from '@kvorum/server/internal/api/http/testing/test-face.js';
+import { startTestApi } from '@kvorum/server/internal/api/http/testing/test-api.js';
 import { ordinalOf } from '@kvorum/server/internal/membership/pods.js';
 import { votersOf } from '../client/pods.js';
 import { exitCodes } from '../exit-codes.js';
@@ -9,13 +9,13 @@ import { type Ran, run } from '../testing/run.js';
 
 /** A cluster of five pods. `given` changes the node of a pod. Node ids are one higher than the pods' ordinals. */
 async function fivePods(context: TestContext, given: Readonly<Record<number, object>> = {}, wantedVoters = 5) {
-  const face = await startTestFace(context);
+  const api = await startTestApi(context);
   const members = [0, 1, 2, 3, 4].map((pod) =>
     fakeMember(pod + 1, { peerAddress: `kvorum-${pod}.kvorum-peers.shop.svc:2380`, ...given[pod] }),
   );
-  face.cluster.view = { ...face.cluster.view, wantedVoters, members };
-  const scale = (...args: string[]): Promise<Ran> => run(['scale', ...args, '-e', `127.0.0.1:${face.port}`]);
-  return { scale, asked: face.cluster.asked };
+  api.cluster.view = { ...api.cluster.view, wantedVoters, members };
+  const scale = (...args: string[]): Promise<Ran> => run(['scale', ...args, '-e', `127.0.0.1:${api.port}`]);
+  return { scale, asked: api.cluster.asked };
 }
 
 test('scale: lowers the number of voters first, then replaces voters; learners are pinned before that', async (t) => {

@@ -5,7 +5,7 @@ import { settingNames } from '../config/setting-rows.js';
 import type { Settings } from '../config/settings.js';
 import { exitCodesHelp } from '../exit-codes.js';
 import { createLog } from '../node/log.js';
-import type { RunningNode, StartNode } from '../node/node-face.js';
+import type { NodeHandle, StartNode } from '../node/node-handle.js';
 import { runNode } from '../node/run-node.js';
 import { listenForStop, type StopRequests } from '../node/stop-requests.js';
 import { printJson, printLine } from '../output.js';
@@ -116,7 +116,7 @@ async function run(
   const { logLevel, logFormat } = settings.process;
   const log = createLog(terminal.stderr, { level: logLevel, format: logFormat, isTty: terminal.isErrorTty });
   const startNode = await loadStartNode();
-  const onReady = (node: RunningNode): void => printReady(terminal, node, settings, isJson);
+  const onReady = (node: NodeHandle): void => printReady(terminal, node, settings, isJson);
   return runNode(
     { startNode, log, control: terminal.control, requests, onReady },
     {
@@ -127,7 +127,7 @@ async function run(
   );
 }
 
-function printReady({ stdout, commandName }: Terminal, node: RunningNode, settings: Settings, isJson: boolean): void {
+function printReady({ stdout, commandName }: Terminal, node: NodeHandle, settings: Settings, isJson: boolean): void {
   const { storage, dataDir, tlsCert } = settings.node;
   const { clientAddress, peerAddress } = node;
   const { nodeId } = node.status();

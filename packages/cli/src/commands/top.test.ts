@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { type AddressInfo, createServer } from 'node:net';
 import { test } from 'node:test';
-import { startTestFace } from '@kvorum/server/internal/api/http/testing/test-face.js';
+import { startTestApi } from '@kvorum/server/internal/api/http/testing/test-api.js';
 import { fakeHealth } from '@kvorum/server/internal/membership/testing/fake-cluster-service.js';
 import { run, start } from '../testing/run.js';
 import { createTestTerminal } from '../testing/test-terminal.js';
@@ -22,13 +22,13 @@ const sample = {
 };
 
 test('top prints load and events once to a file, and live to a terminal', async (t) => {
-  const face = await startTestFace(t);
+  const api = await startTestApi(t);
   const atMs = new Date('2026-01-01T12:00:00').getTime();
   const line = (after: number, fields: Record<string, string>) =>
     ({ atMs: atMs + after, level: 'info', message: 'role changed', fields }) as const;
   const lines = [line(0, { shard: '0' }), line(1_000, { shard: '1', role: 'a\nb' }), line(2_000, {})];
-  face.cluster.histories = [{ nodeId: 1, startedMs: 1, samples: [sample], lines, error: undefined }];
-  const at = ['-e', `127.0.0.1:${face.port}`];
+  api.cluster.histories = [{ nodeId: 1, startedMs: 1, samples: [sample], lines, error: undefined }];
+  const at = ['-e', `127.0.0.1:${api.port}`];
   const { code, out } = await run(['top', ...at]);
   assert.equal(code, 0);
   assert.equal(
@@ -45,22 +45,22 @@ test('top prints load and events once to a file, and live to a terminal', async 
   const terminal = createTestTerminal({ isTty: true });
   const running = start(['top', ...at], terminal);
   await terminal.printed('\u001b[H\u001b[J');
-  face.cluster.report = { ...face.cluster.report, nodes: [fakeHealth(1, { error: 'no answer in time' })] };
+  api.cluster.report = { ...api.cluster.report, nodes: [fakeHealth(1, { error: 'no answer in time' })] };
   await terminal.printed('no answer');
   terminal.signal('SIGINT');
   assert.equal(await running, 0);
 });
 
 test('in a small terminal, top cuts events and leaves out the oldest', async (t) => {
-  const face = await startTestFace(t);
+  const api = await startTestApi(t);
   const lines = Array.from({ length: 10 }, (_, at) => ({
     ...{ atMs: at * 1_000, level: 'info' as const, message: `event ${at}` },
     fields: { reason: 'long '.repeat(30) },
   }));
-  face.cluster.histories = [{ nodeId: 1, startedMs: 1, samples: [sample], lines, error: undefined }];
+  api.cluster.histories = [{ nodeId: 1, startedMs: 1, samples: [sample], lines, error: undefined }];
   const terminal = createTestTerminal({ isTty: true });
   Object.assign(terminal.terminal.stdout, { columns: 60, rows: 16 });
-  const running = start(['top', '-e', `127.0.0.1:${face.port}`], terminal);
+  const running = start(['top', '-e', `127.0.0.1:${api.port}`], terminal);
   await terminal.printed('event 9');
   terminal.signal('SIGINT');
   assert.equal(await running, 0);

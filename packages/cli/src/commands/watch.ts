@@ -113,7 +113,7 @@ async function follow(terminal: Terminal, client: Client, options: WatchOptions,
       if (count === limit) return;
     }
   } catch (error) {
-    if (!ended.signal.aborted) throw withWayOn(error);
+    if (!ended.signal.aborted) throw withResumeHint(error);
   } finally {
     stop.close();
   }
@@ -138,7 +138,7 @@ function watchOptions(
 }
 
 /** Adds a hint to the error if the next changes were compacted. */
-function withWayOn(error: unknown): unknown {
+function withResumeHint(error: unknown): unknown {
   if (!(error instanceof ClientError) || error.code !== 'COMPACTED') return error;
   const { code, compactRevision } = error;
   return new CommandError('failed', error.message, {

@@ -42,7 +42,7 @@ export class DemoScreen {
   starting(places: readonly NodePlace[], hasLastPorts: boolean): void {
     const { isJson, dir, isFixed } = this.#options;
     if (isJson) return;
-    if (isFixed) this.#tellFixed();
+    if (isFixed) this.#reportFixed();
     const [first = 0, last = first] = [places[0]?.port, places.at(-1)?.port];
     const nodes =
       places.length === 1 ? `1 node on port ${first}` : `${places.length} nodes on ports ${first} to ${last}`;
@@ -50,7 +50,7 @@ export class DemoScreen {
     printLine(this.#output, `Their data is in ${dir}`);
   }
 
-  #tellFixed(): void {
+  #reportFixed(): void {
     const { commandName, dir } = this.#options;
     printLine(
       this.#output,

@@ -44,7 +44,7 @@ export async function runDemo(terminal: Terminal, script: string, asked: DemoReq
 async function runIn(terminal: Terminal, script: string, asked: DemoRequest): Promise<number> {
   const { dir } = asked;
   const running: { demo?: RunningDemo } = {};
-  const control = await listenControl(dir, (request) => carryOut(running.demo, request));
+  const control = await listenControl(dir, (request) => execute(running.demo, request));
   const stop = listenForSignals(terminal);
   try {
     const setup = await DemoSetup.settle(asked);
@@ -104,7 +104,7 @@ async function follow(
 }
 
 /** Handles a request from another terminal. */
-async function carryOut(demo: RunningDemo | undefined, { command, node }: ControlRequest): Promise<ControlDone> {
+async function execute(demo: RunningDemo | undefined, { command, node }: ControlRequest): Promise<ControlDone> {
   if (command === 'info') return { ok: true, message: `process ${process.pid}` };
   if (demo === undefined)
     throw new CommandError('failed', 'the demo is still starting; try again in a moment', { code: 'STARTING' });

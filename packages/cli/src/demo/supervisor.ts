@@ -95,7 +95,7 @@ export class Supervisor {
   async start({ voters, patienceMs }: StartRequest): Promise<void> {
     const starting = this.#slots.map((slot) => this.#spawn(slot, false).ready);
     this.#poll();
-    const isThere = (): boolean => this.#haveSeats(voters) && this.#areMembersReady();
+    const isThere = (): boolean => this.#haveVoters(voters) && this.#areMembersReady();
     const all = Promise.all(starting).then((ups) =>
       ups.some((id) => id !== undefined) ? this.#until(isThere, patienceMs) : undefined,
     );
@@ -200,9 +200,9 @@ export class Supervisor {
   }
 
   /** Whether there are this many voters, and the nodes themselves know it. */
-  #haveSeats(count: number): boolean {
-    const seated = this.#slots.filter(({ role }) => role === 'leader' || role === 'follower');
-    return this.#observer.voters.length >= count && seated.length >= count;
+  #haveVoters(count: number): boolean {
+    const voting = this.#slots.filter(({ role }) => role === 'leader' || role === 'follower');
+    return this.#observer.voters.length >= count && voting.length >= count;
   }
 
   /** Whether there is a leader, and all running members are ready. */

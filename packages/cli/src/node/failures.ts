@@ -1,6 +1,6 @@
 /** Converts errors of a node, at start or later, to messages with a solution and an exit code. */
 import { systemWords } from '@kvorum/protocol';
-import { hostTroubleOf } from '@kvorum/server/internal/env/host-trouble.js';
+import { resourceErrorOf } from '@kvorum/server/internal/env/resource-error.js';
 import type { ResolvedNodeOptions } from '@kvorum/server/options/node-options.js';
 import { OptionError } from '@kvorum/server/options/option-error.js';
 import { flagOf, showOption } from '@kvorum/server/options/option-table.js';
@@ -84,7 +84,7 @@ export function explainNodeFailure(error: unknown): CommandError {
   const exit = failureExits[kind ?? ''] ?? exitByName(name, code);
   if (exit === 'internal') return toCommandError(error);
   // These errors already say what to do, and the disk is fine.
-  const ownHint = hostTroubleOf(error) === undefined ? (hints[kind ?? ''] ?? hints[exit]) : undefined;
+  const ownHint = resourceErrorOf(error) === undefined ? (hints[kind ?? ''] ?? hints[exit]) : undefined;
   const isGone = error instanceof Error && partsOf(error.cause).code === 'ENOENT';
   const hint = isGone ? hints['dataGone'] : ownHint;
   return new CommandError(exit, `the node stopped: ${message}`, {

@@ -6,7 +6,7 @@ import type { Settings } from '../config/settings.js';
 import { exitCodes } from '../exit-codes.js';
 import type { ProcessControl } from '../terminal.js';
 import { explainNodeFailure, explainStartError } from './failures.js';
-import type { RunningNode, StartNode } from './node-face.js';
+import type { NodeHandle, StartNode } from './node-handle.js';
 import type { StopRequests } from './stop-requests.js';
 import type { FromNode } from './supervised.js';
 
@@ -16,7 +16,7 @@ export interface RunNodeDeps {
   readonly control: ProcessControl;
   readonly requests: StopRequests;
   /** Called when the node has started. */
-  readonly onReady: (node: RunningNode) => void;
+  readonly onReady: (node: NodeHandle) => void;
 }
 
 export interface RunNodeOptions {
@@ -30,14 +30,14 @@ export interface RunNodeOptions {
 
 /** Resolves with the exit code after a clean stop. Rejects with a `CommandError` if the node can't start or fails. */
 export async function runNode(deps: RunNodeDeps, options: RunNodeOptions): Promise<number> {
-  const tell = (message: FromNode): void => {
+  const notifyParent = (message: FromNode): void => {
     if (options.isSupervised) deps.control.sendParent(message);
   };
   try {
-    return await untilStopped(deps, options, tell);
+    return await untilStopped(deps, options, notifyParent);
   } catch (error) {
     const failure = explainStartError(error, options.settings);
-    tell({ type: 'failed', exitCode: failure.exitCode, code: failure.code, message: failure.message });
+    notifyParent({ type: 'failed', exitCode: failure.exitCode, code: failure.code, message: failure.message });
     throw failure;
   }
 }
@@ -46,11 +46,11 @@ export async function runNode(deps: RunNodeDeps, options: RunNodeOptions): Promi
 async function untilStopped(
   deps: RunNodeDeps,
   { settings, warnings, runner }: RunNodeOptions,
-  tell: (message: FromNode) => void,
+  notifyParent: (message: FromNode) => void,
 ): Promise<number> {
   for (const warning of warnings) deps.log.warn(warning);
   for (;;) {
-    const end = await runOnce(deps, { settings, runner }, tell);
+    const end = await runOnce(deps, { settings, runner }, notifyParent);
     if (end !== 'again') return end;
   }
 }
@@ -58,7 +58,7 @@ async function untilStopped(
 async function runOnce(
   { startNode, log, requests, onReady }: RunNodeDeps,
   { settings, runner }: Pick<RunNodeOptions, 'settings' | 'runner'>,
-  tell: (message: FromNode) => void,
+  notifyParent: (message: FromNode) => void,
 ): Promise<number | 'again'> {
   const interrupted = requests.second.then((): 'interrupted' => 'interrupted');
   // A node may search for its cluster forever, so a stop must abort that.
@@ -71,12 +71,12 @@ async function runOnce(
     log.info('stopped before the node had found a cluster');
     return exitCodes.ok.code;
   }
-  tell({ type: 'ready', nodeId: node.status().nodeId, clientAddress: node.clientAddress });
+  notifyParent({ type: 'ready', nodeId: node.status().nodeId, clientAddress: node.clientAddress });
   onReady(node);
   const ending = ended(node, log);
   const reason = await Promise.race([requests.first, ending]);
   if (typeof reason !== 'string') {
-    if (reason.next !== 'again') tell({ type: 'removed' });
+    if (reason.next !== 'again') notifyParent({ type: 'removed' });
     return reason.next;
   }
   log.info('stopping: waiting for open requests to finish', { reason, drainTimeoutMs: settings.node.drainTimeoutMs });
@@ -99,7 +99,7 @@ function toGivenUp(error: unknown): 'givenUp' {
 }
 
 /** Resolves when the node has stopped or left its cluster. Rejects with an explanation if it failed. */
-async function ended(node: RunningNode, log: Log): Promise<string | { readonly next: number | 'again' }> {
+async function ended(node: NodeHandle, log: Log): Promise<string | { readonly next: number | 'again' }> {
   try {
     await node.closed;
   } catch (error) {

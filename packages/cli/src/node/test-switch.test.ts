@@ -22,10 +22,10 @@ test('without the variable, the node starts normally', () => {
 test('a switch reaches the node, and the log has a warning', async () => {
   const { start, given } = recorder();
   const lines: string[] = [];
-  const tell = (message: string): void => {
+  const logLine = (message: string): void => {
     lines.push(message);
   };
-  const log: Log = { debug: tell, info: tell, warn: tell, error: tell, isDebug: false, child: () => log };
+  const log: Log = { debug: logLine, info: logLine, warn: logLine, error: logLine, isDebug: false, child: () => log };
   const switched = withTestSwitch(start, { KVORUM_TEST_SWITCH: 'ack-before-append' });
   await assert.rejects(switched({ log }), /not started/);
   assert.deepEqual(given, [{ ackBeforeAppend: true }]);

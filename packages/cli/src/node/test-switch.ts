@@ -4,7 +4,7 @@
  */
 import type { startNode as startServerNode } from '@kvorum/server';
 import { CommandError } from '../command-error.js';
-import type { StartNode } from './node-face.js';
+import type { StartNode } from './node-handle.js';
 
 const VARIABLE = 'KVORUM_TEST_SWITCH';
 

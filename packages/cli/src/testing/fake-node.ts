@@ -12,7 +12,7 @@ import { createConnection, createServer, type Server } from 'node:net';
 import { formatAddress } from '@kvorum/server/options/address.js';
 import type { ResolvedNodeOptions } from '@kvorum/server/options/node-options.js';
 import { resolveOptions } from '@kvorum/server/options/resolve-options.js';
-import type { RunningNode, StartNode } from '../node/node-face.js';
+import type { NodeHandle, StartNode } from '../node/node-handle.js';
 
 export interface FakeFaults {
   /** The start fails with this error. */
@@ -49,7 +49,7 @@ async function untilAborted(signal: AbortSignal | undefined): Promise<void> {
   signal?.throwIfAborted();
 }
 
-class FakeNode implements RunningNode {
+class FakeNode implements NodeHandle {
   readonly closed: Promise<void>;
   clientAddress: string | undefined;
   peerAddress: string | undefined;

@@ -66,13 +66,13 @@ export function kvorumStore<Store extends object>(
   const { kv, close } = keysOf(given);
   const sessions = new Sessions(kv, options.prefix ?? 'session/', ttlMs);
   const store: KvorumSessions = {
-    get: (id, callback) => tell(sessions.get(id), callback),
-    set: (id, data, callback) => tell(sessions.set(id, data), callback),
-    touch: (id, data, callback) => tell(sessions.touch(id, data), callback),
-    destroy: (id, callback) => tell(sessions.destroy(id), callback),
-    all: (callback) => tell(sessions.all(), callback),
-    length: (callback) => tell(sessions.length(), callback),
-    clear: (callback) => tell(sessions.clear(), callback),
+    get: (id, callback) => notifyCallback(sessions.get(id), callback),
+    set: (id, data, callback) => notifyCallback(sessions.set(id, data), callback),
+    touch: (id, data, callback) => notifyCallback(sessions.touch(id, data), callback),
+    destroy: (id, callback) => notifyCallback(sessions.destroy(id), callback),
+    all: (callback) => notifyCallback(sessions.all(), callback),
+    length: (callback) => notifyCallback(sessions.length(), callback),
+    clear: (callback) => notifyCallback(sessions.clear(), callback),
     close,
   };
   // `Store` is abstract only in its types; the methods are added below.
@@ -84,7 +84,7 @@ export function kvorumStore<Store extends object>(
  * Errors thrown by the callback don't affect the call. The promise may be ignored, as `request.session.destroy()` does,
  * without an unhandled rejection.
  */
-function tell<Result>(outcome: Promise<Result>, callback: Callback<Result> | undefined): Promise<Result> {
+function notifyCallback<Result>(outcome: Promise<Result>, callback: Callback<Result> | undefined): Promise<Result> {
   if (callback === undefined) outcome.catch(() => undefined);
   else callbackify(() => outcome)(callback);
   return outcome;

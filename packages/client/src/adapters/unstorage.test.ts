@@ -107,12 +107,12 @@ test('a watch reports changes by others until it is ended', async (t) => {
   const driver = kvorumDriver({ url: kv.clientAddress });
   t.after(() => driver.dispose());
   const seen: string[] = [];
-  let tellLast = (): void => undefined;
+  let notifyLast = (): void => undefined;
   const last = new Promise<void>((resolve) => {
-    tellLast = resolve;
+    notifyLast = resolve;
   });
   const unwatch = await driver.watch((event, key) => seen.push(`${event} ${key}`));
-  await driver.watch((_, key) => key === 'last' && tellLast());
+  await driver.watch((_, key) => key === 'last' && notifyLast());
   await kv.set('unstorage:a:b', '1');
   await kv.set('other', '1');
   await kv.delete('unstorage:a:b');

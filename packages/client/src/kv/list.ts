@@ -171,10 +171,10 @@ async function* pagesFrom(
     for await (const part of partsFrom(endpoint.channel, requestOf(list, listing), {
       signal: AbortSignal.any([stall.signal, listing.signal]),
       historyId: listing.history.id,
-      onHeaders: (headers) => tell(listing, Number(headers.get(REVISION_HEADER) ?? 0)),
+      onHeaders: (headers) => pinRevision(listing, Number(headers.get(REVISION_HEADER) ?? 0)),
     })) {
       const page = part instanceof Uint8Array ? pageOf([part]) : part;
-      tell(listing, page.revision);
+      pinRevision(listing, page.revision);
       const last = page.rows.at(-1);
       if (last === undefined) continue;
       giveUpMs = Number.POSITIVE_INFINITY;
@@ -202,7 +202,7 @@ function partsFrom(
 }
 
 /** Pins the revision for the rest of the list, even if it continues on another server. */
-function tell(listing: Listing, revision: number): void {
+function pinRevision(listing: Listing, revision: number): void {
   if (listing.revision !== undefined || !(revision > 0)) return;
   listing.revision = revision;
   listing.firstRevision.resolve(revision);

@@ -24,7 +24,7 @@ const ANSWERED_BEFORE = 10;
 const UNWELL = 20;
 const NEVER_ANSWERED = 30;
 const AVOIDED = 40;
-const STRANGER = 50;
+const UNKNOWN_SERVER = 50;
 
 /**
  * The best server, assuming that every address is reachable. An advertised address may be behind a firewall or NAT, so
@@ -96,7 +96,7 @@ function rankOf(candidate: Candidate, request: PickRequest): number {
 }
 
 function preferenceOf({ info, isOfOurCluster, avoidUntilMs }: Candidate, { lane, zone, nowMs }: PickRequest): number {
-  if (!(isOfOurCluster ?? info !== undefined)) return STRANGER;
+  if (!(isOfOurCluster ?? info !== undefined)) return UNKNOWN_SERVER;
   if (nowMs < avoidUntilMs) return AVOIDED;
   if (info === undefined) return 5;
   if (lane !== Lane.read && lane !== Lane.localRead) return info.isLeader ? 0 : info.isConnected ? 1 : 4;

@@ -140,11 +140,11 @@ export class FakeCluster implements Connections {
       } else if (fate === 'notSent') end(new Failed(UNAVAILABLE, 'refused', 'not_sent'));
       else if (fate === 'lost') end(new Failed(UNAVAILABLE, 'lost', 'unknown'));
       else if (fate === 'late') {
-        this.clock.schedule(LATE_MS, () => this.#carryOut(call));
+        this.clock.schedule(LATE_MS, () => this.#execute(call));
         end(new Failed(UNAVAILABLE, 'lost', 'unknown'));
       } else {
         this.clock.schedule(LATENCY_MS, () => {
-          const answer = fate instanceof KvorumError ? fate : this.#carryOut(call);
+          const answer = fate instanceof KvorumError ? fate : this.#execute(call);
           if (fate === 'answerLost') reject(new Failed(UNAVAILABLE, 'lost', 'unknown'));
           else if (answer instanceof KvorumError) reject(answered(answer));
           else resolve(answer);
@@ -153,7 +153,7 @@ export class FakeCluster implements Connections {
     });
   }
 
-  #carryOut({ address, path, request }: FakeCall): Uint8Array | KvorumError {
+  #execute({ address, path, request }: FakeCall): Uint8Array | KvorumError {
     try {
       return path === kvMethods.getServers.path ? this.#servers(address) : this.store.handle(path, request);
     } catch (error) {

@@ -49,7 +49,7 @@ interface Position<E> {
 }
 
 /** Failed attempts since a stream last worked. */
-interface Misfortune {
+interface Setback {
   readonly failures: number;
   /** The failures that were not caused by a server being down. */
   readonly oddFailures: number;
@@ -57,11 +57,11 @@ interface Misfortune {
 
 export type ResumeState<E> =
   /** A stream was opened, and nothing has arrived. */
-  | { readonly name: 'opening'; readonly at: Position<E>; readonly misfortune: Misfortune }
+  | { readonly name: 'opening'; readonly at: Position<E>; readonly setback: Setback }
   /** The stream's first response has arrived. */
-  | { readonly name: 'following'; readonly at: Position<E>; readonly misfortune: Misfortune }
+  | { readonly name: 'following'; readonly at: Position<E>; readonly setback: Setback }
   /** Waiting before the next stream. */
-  | { readonly name: 'pausing'; readonly at: Position<E>; readonly misfortune: Misfortune }
+  | { readonly name: 'pausing'; readonly at: Position<E>; readonly setback: Setback }
   | { readonly name: 'ended' };
 
 export type ResumeEvent<E, F extends Failure> =
@@ -115,7 +115,7 @@ export interface ResumeStep<E, F extends Failure> {
   readonly outputs: readonly ResumeOutput<E, F>[];
 }
 
-const noMisfortune: Misfortune = { failures: 0, oddFailures: 0 };
+const noSetback: Setback = { failures: 0, oddFailures: 0 };
 
 /** The server is down, slow or not ours; the watch itself is fine. */
 const awayCodes: ReadonlySet<string> = new Set(['UNAVAILABLE', 'STOPPED', 'TIMEOUT', 'HISTORY_CHANGED']);
@@ -133,7 +133,7 @@ const finalCodes: ReadonlySet<string> = new Set([
 /** Starts a watch at `fromRevision`. 0: only new changes. */
 export function startWatch<E, F extends Failure>(fromRevision: number): ResumeStep<E, F> {
   const at: Position<E> = { next: fromRevision, hasBegun: false, delivered: 0, toSkip: 0, held: [], heldBytes: 0 };
-  return open(at, noMisfortune);
+  return open(at, noSetback);
 }
 
 /** Handles an event. Late events of a closed stream change nothing. */
@@ -145,16 +145,16 @@ export function stepWatch<E extends Revisioned, F extends Failure>(
   if (state.name === 'ended') return { state, outputs: [] };
   if (event.kind === 'cancelled') return end(event.failure);
   if (state.name === 'pausing') {
-    return event.kind === 'paused' ? open(state.at, state.misfortune) : { state, outputs: [] };
+    return event.kind === 'paused' ? open(state.at, state.setback) : { state, outputs: [] };
   }
   switch (event.kind) {
     case 'paused':
       return { state, outputs: [] };
     case 'failed':
-      return failed(state.at, state.misfortune, event.failure);
+      return failed(state.at, state.setback, event.failure);
     case 'finished':
     case 'silent':
-      return goOnLater(state.at, state.misfortune, false);
+      return resumeLater(state.at, state.setback, false);
     case 'response':
       return state.name === 'opening' ? opened(state, event, options) : followed(state, event, options);
   }
@@ -164,25 +164,25 @@ type Response<E> = Extract<ResumeEvent<E, Failure>, { kind: 'response' }>;
 
 /** The first response sets the start of the watch. A stream that starts later than requested would leave a gap. */
 function opened<E extends Revisioned, F extends Failure>(
-  { at, misfortune }: Extract<ResumeState<E>, { name: 'opening' }>,
+  { at, setback }: Extract<ResumeState<E>, { name: 'opening' }>,
   response: Response<E>,
   options: ResumeOptions,
 ): ResumeStep<E, F> {
-  if (at.next > 0 && response.revision >= at.next) return outOfOrder(at, misfortune);
+  if (at.next > 0 && response.revision >= at.next) return outOfOrder(at, setback);
   const next = at.next === 0 ? response.revision + 1 : at.next;
   const outputs: ResumeOutput<E, F>[] = [];
   if (!at.hasBegun) outputs.push({ kind: 'started', fromRevision: next });
   if (!at.hasBegun && options.wantsProgress)
     outputs.push(deliver({ revision: next - 1, events: [], isFragment: false }));
-  return { state: { name: 'following', at: { ...at, next, hasBegun: true }, misfortune }, outputs };
+  return { state: { name: 'following', at: { ...at, next, hasBegun: true }, setback }, outputs };
 }
 
 function followed<E extends Revisioned, F extends Failure>(
-  { at, misfortune }: Extract<ResumeState<E>, { name: 'following' }>,
+  { at, setback }: Extract<ResumeState<E>, { name: 'following' }>,
   response: Response<E>,
   options: ResumeOptions,
 ): ResumeStep<E, F> {
-  if (!isInOrder(response.events)) return outOfOrder(at, misfortune);
+  if (!isInOrder(response.events)) return outOfOrder(at, setback);
   const { fresh, toSkip } = withoutDelivered(at, response.events);
   // Events are in order, so all earlier revisions are complete.
   const lastRevision = fresh.at(-1)?.revision ?? 0;
@@ -207,7 +207,7 @@ function followed<E extends Revisioned, F extends Failure>(
   const isBetween = !response.isFragment && after.delivered === 0;
   const isProgress = options.wantsProgress && isBetween && response.revision === next - 1;
   return {
-    state: { name: 'following', at: after, misfortune: noMisfortune },
+    state: { name: 'following', at: after, setback: noSetback },
     outputs: events.length > 0 || isProgress ? [deliver(batch)] : [],
   };
 }
@@ -228,27 +228,27 @@ function withoutDelivered<E extends Revisioned>(
   return { fresh: events.slice(from + skipped), toSkip: toSkip - skipped };
 }
 
-function failed<E, F extends Failure>(at: Position<E>, misfortune: Misfortune, failure: F): ResumeStep<E, F> {
+function failed<E, F extends Failure>(at: Position<E>, setback: Setback, failure: F): ResumeStep<E, F> {
   if (finalCodes.has(failure.code)) return end(failure);
   const isOdd = !awayCodes.has(failure.code);
-  if (isOdd && misfortune.oddFailures + 1 >= WATCH_ODD_FAILURES_MAX) return end(failure);
-  return goOnLater(at, misfortune, isOdd);
+  if (isOdd && setback.oddFailures + 1 >= WATCH_ODD_FAILURES_MAX) return end(failure);
+  return resumeLater(at, setback, isOdd);
 }
 
-function outOfOrder<E, F extends Failure>(at: Position<E>, misfortune: Misfortune): ResumeStep<E, F> {
-  if (misfortune.oddFailures + 1 >= WATCH_ODD_FAILURES_MAX) return endBy('outOfOrder');
-  return goOnLater(at, misfortune, true);
+function outOfOrder<E, F extends Failure>(at: Position<E>, setback: Setback): ResumeStep<E, F> {
+  if (setback.oddFailures + 1 >= WATCH_ODD_FAILURES_MAX) return endBy('outOfOrder');
+  return resumeLater(at, setback, true);
 }
 
-function goOnLater<E, F extends Failure>(at: Position<E>, before: Misfortune, isOdd: boolean): ResumeStep<E, F> {
+function resumeLater<E, F extends Failure>(at: Position<E>, before: Setback, isOdd: boolean): ResumeStep<E, F> {
   const failures = before.failures + 1;
-  const misfortune = { failures, oddFailures: before.oddFailures + (isOdd ? 1 : 0) };
-  return { state: { name: 'pausing', at, misfortune }, outputs: [{ kind: 'leave' }, { kind: 'pause', failures }] };
+  const setback = { failures, oddFailures: before.oddFailures + (isOdd ? 1 : 0) };
+  return { state: { name: 'pausing', at, setback }, outputs: [{ kind: 'leave' }, { kind: 'pause', failures }] };
 }
 
-function open<E, F extends Failure>(before: Position<E>, misfortune: Misfortune): ResumeStep<E, F> {
+function open<E, F extends Failure>(before: Position<E>, setback: Setback): ResumeStep<E, F> {
   const at: Position<E> = { ...before, toSkip: before.delivered, held: [], heldBytes: 0 };
-  return { state: { name: 'opening', at, misfortune }, outputs: [{ kind: 'open', fromRevision: at.next }] };
+  return { state: { name: 'opening', at, setback }, outputs: [{ kind: 'open', fromRevision: at.next }] };
 }
 
 function deliver<E, F extends Failure>(batch: Delivery<E>): ResumeOutput<E, F> {

@@ -33,7 +33,7 @@ test('the first history id stays, uses no revision, and is stored', () => {
   const machine = store.open({});
   const commands = [encodeSetFeatureLevel(4), encodeSetHistoryId(2 ** 53 - 1), encodeSetHistoryId(5)];
   machine.apply(buildBatch({ shardTimeMs: 0, wallClockMs: 0 }, commands), 1, 1);
-  store.commit(machine.cutFlush());
+  store.commit(machine.takeFlushBatch());
   const { historyId, currentRevision } = store.open({});
   assert.deepEqual([historyId, currentRevision], [2 ** 53 - 1, 1]);
   assert.throws(() => checkCommand(encodeSetHistoryId(5)), /only the leader/);

@@ -27,7 +27,7 @@ interface Scanned {
   readonly previousMain: number;
   readonly previousSub: number;
   /** The key, if the record is a tombstone. */
-  readonly buriedKey: Uint8Array | undefined;
+  readonly tombstoneKey: Uint8Array | undefined;
 }
 
 /** Sets the compactRevision to `revision`. Tombstones at the previous one, which had to stay, are handled again. */
@@ -104,13 +104,13 @@ export class Compactor {
   #look(main: number, sub: number, record: Uint8Array): Scanned {
     this.#links.read(record, 0);
     const { previousMain, previousSub } = this.#links;
-    let buriedKey: Uint8Array | undefined;
+    let tombstoneKey: Uint8Array | undefined;
     if (isTombstone(record)) {
       if (!this.#keyValue.read(record, RECORD_HEADER_BYTES, record.length))
         throw new CorruptError(`record ${main}.${sub} is malformed`);
-      buriedKey = cloneBytes(record, this.#keyValue.keyStart, this.#keyValue.keyEnd);
+      tombstoneKey = cloneBytes(record, this.#keyValue.keyStart, this.#keyValue.keyEnd);
     }
-    return { main, sub, previousMain, previousSub, buriedKey };
+    return { main, sub, previousMain, previousSub, tombstoneKey };
   }
 
   #handle(record: Scanned): void {
@@ -121,10 +121,10 @@ export class Compactor {
       if (previous !== undefined && !isTombstone(previous))
         this.#remove(record.previousMain, record.previousSub, previous);
     }
-    if (record.buriedKey === undefined || record.main >= state.compactRevision) return;
+    if (record.tombstoneKey === undefined || record.main >= state.compactRevision) return;
     this.#remove(record.main, record.sub, state.requireRecord(record.main, record.sub));
     const { index } = state;
-    if (index.locate(record.buriedKey) && index.state.main === record.main && index.state.sub === record.sub)
+    if (index.locate(record.tombstoneKey) && index.state.main === record.main && index.state.sub === record.sub)
       index.remove();
   }
 

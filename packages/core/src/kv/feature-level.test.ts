@@ -122,7 +122,7 @@ class Replica {
   }
 
   flush(): void {
-    const cut = this.machine.cutFlush();
+    const cut = this.machine.takeFlushBatch();
     this.store.commit(cut);
     this.machine.flushDone(cut);
   }

@@ -43,7 +43,7 @@ class Shard {
 
   /** Afterwards everything is only in the store. */
   reopen(): void {
-    this.store.commit(this.machine.cutFlush());
+    this.store.commit(this.machine.takeFlushBatch());
     this.machine = this.store.open({});
   }
 }

@@ -178,7 +178,7 @@ function* changeDeadline(execution: Execution): Task<WriteOutcome> {
     return { kind: 'expire', result: 'hasLease', revision };
   const isPast = writer.isPast();
   // An expired key is deleted here instead of by the leader, so that no later write sees a key that was reported missing.
-  if (isPast) writer.bury(revision + 1, 0, bytes, keyStart, keyEnd, true);
+  if (isPast) writer.writeTombstone(revision + 1, 0, bytes, keyStart, keyEnd, true);
   else {
     const value = locatedValue(execution);
     execution.countCopy(value.length);
@@ -205,7 +205,7 @@ function deleteKey(execution: Execution): WriteOutcome {
   const isExpiry = (flags & FLAG_EXPIRED) !== 0;
   if (!isLive || (isExpiry && !execution.isDue(lifetimes.deadlines.timeOf(index.state.deadlineSlot), state.keyTimeMs)))
     return { kind: 'delete', revision, deleted: 0 };
-  writer.bury(revision + 1, 0, bytes, keyStart, keyEnd, isExpiry);
+  writer.writeTombstone(revision + 1, 0, bytes, keyStart, keyEnd, isExpiry);
   state.currentRevision = revision + 1;
   return { kind: 'delete', revision: revision + 1, deleted: 1 };
 }

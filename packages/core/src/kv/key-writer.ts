@@ -107,7 +107,7 @@ export class KeyWriter {
       }
       this.#budget.spend(key.length);
       index.load();
-      this.bury(main, sub + deleted, key, 0, key.length, false);
+      this.writeTombstone(main, sub + deleted, key, 0, key.length, false);
       deleted += 1;
     }
     return deleted;
@@ -123,7 +123,7 @@ export class KeyWriter {
         if (this.#budget.left === 0) yield;
         this.#budget.spend(key.length);
         assert(index.locate(key) && !index.state.isTombstone, 'a key of a lease lives');
-        this.bury(main, deleted, key, 0, key.length, isExpired);
+        this.writeTombstone(main, deleted, key, 0, key.length, isExpired);
         deleted += 1;
       }
       if (keys.length < LEASE_KEYS_STEP) return deleted;
@@ -134,7 +134,7 @@ export class KeyWriter {
    * Writes the tombstone {main, sub} of the live key `bytes[start, end)`, which is at the index's position. The
    * position stays valid.
    */
-  bury(main: number, sub: number, bytes: Uint8Array, start: number, end: number, isExpired: boolean): void {
+  writeTombstone(main: number, sub: number, bytes: Uint8Array, start: number, end: number, isExpired: boolean): void {
     const { index, lifetimes } = this.#state;
     const { source } = this;
     const key = index.state;

@@ -42,7 +42,7 @@ export class Leases {
   #taken = new Uint32Array(FIRST_CAPACITY / 32);
   #firstFree = 0;
   #places = new PlaceTable(this.#idsLow, this.#idsHigh);
-  /** Places whose rows changed since the last flush cut. */
+  /** Places whose rows changed since the last flush batch. */
   #unflushed = new Set<number>();
   /** Buffer for rows that are only hashed: two for each keep-alive. */
   readonly #scratch = startSideRow(BODY_BYTES);

@@ -117,7 +117,7 @@ class Bench {
   readonly log: Uint8Array[] = [];
   store = new MemoryStore();
   machine: StateMachine = this.store.open(options);
-  #cut: ReturnType<StateMachine['cutFlush']> | undefined;
+  #cut: ReturnType<StateMachine['takeFlushBatch']> | undefined;
 
   constructor() {
     this.apply(encodeSetFeatureLevel(KEY_TIME_LEVEL));
@@ -172,7 +172,7 @@ class Bench {
       case 'expire':
         return this.#expire(next.isOld ? TERM - 1 : TERM);
       case 'cut':
-        this.#cut ??= this.machine.cutFlush();
+        this.#cut ??= this.machine.takeFlushBatch();
         return;
       case 'done':
         if (this.#cut === undefined) return;

@@ -13,7 +13,7 @@ function apply(machine: StateMachine, ...commands: Uint8Array[]): void {
 }
 
 function flush(store: MemoryStore, machine: StateMachine): void {
-  const cut = machine.cutFlush();
+  const cut = machine.takeFlushBatch();
   store.commit(cut);
   machine.flushDone(cut);
 }

@@ -37,7 +37,7 @@ class Bench {
   }
 
   flush(): void {
-    const cut = this.machine.cutFlush();
+    const cut = this.machine.takeFlushBatch();
     this.store.commit(cut);
     this.machine.flushDone(cut);
   }

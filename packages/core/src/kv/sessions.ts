@@ -35,7 +35,7 @@ export class Sessions {
   readonly #hashes = new Map<number, Hash64>();
   /** Places that changed since their row was hashed. */
   readonly #unhashed = new Set<number>();
-  /** Rows that changed since the last flush cut. */
+  /** Rows that changed since the last flush batch. */
   #unflushed = new Map<number, Uint8Array | undefined>();
 
   constructor(content: ContentHash) {

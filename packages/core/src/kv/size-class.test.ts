@@ -25,7 +25,7 @@ function applied(store: MemoryStore, ...commands: readonly Uint8Array[]): StateM
   for (const [at, command] of commands.entries()) {
     machine.apply(buildBatch({ shardTimeMs: 0, wallClockMs: 0 }, [command]), at + 1, 1);
     while (machine.compactSlice());
-    const cut = machine.cutFlush();
+    const cut = machine.takeFlushBatch();
     store.commit(cut);
     machine.flushDone(cut);
   }

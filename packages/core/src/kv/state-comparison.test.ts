@@ -37,7 +37,7 @@ class TestReplica {
   go({ slices, isFlushed, isRestarted }: Pace, records: number): void {
     for (let slice = 0; slice < slices; slice += 1) this.machine.compactSlice(records);
     if (isFlushed || isRestarted) {
-      const cut = this.machine.cutFlush();
+      const cut = this.machine.takeFlushBatch();
       this.store.commit(cut);
       this.machine.flushDone(cut);
     }

@@ -115,14 +115,14 @@ class Bench {
   store = new MemoryStore();
   machine: StateMachine = this.store.open(RING);
   flushes: MemoryStore[] = [new MemoryStore()];
-  cut: ReturnType<StateMachine['cutFlush']> | undefined;
+  cut: ReturnType<StateMachine['takeFlushBatch']> | undefined;
 
   run(step: Step): void {
     switch (step.kind) {
       case 'entry':
         return this.#entry(step.commands);
       case 'cut':
-        if (this.cut === undefined) this.cut = this.machine.cutFlush();
+        if (this.cut === undefined) this.cut = this.machine.takeFlushBatch();
         return;
       case 'done':
         return this.#done();
@@ -312,7 +312,7 @@ test('a revision that is only partly in the ring is not reported as in memory', 
   const store = new MemoryStore();
   const machine = store.open({ ringBytesMax: 2 << 20 });
   const flush = (): void => {
-    const cut = machine.cutFlush();
+    const cut = machine.takeFlushBatch();
     store.commit(cut);
     machine.flushDone(cut);
   };

@@ -3,12 +3,12 @@
  *
  * Everything is synchronous, and the only I/O are reads of `deps.store`. Only `apply*` (log entries), `compactSlice`
  * (removes compacted records) and `flushDone` change the state. This file only connects the parts: `applier`, `reader`,
- * `compactor`, `flush-cut` and `rebuild`.
+ * `compactor`, `flush-batch` and `rebuild`.
  */
 import { Applier } from './applier.js';
 import { Compactor } from './compactor.js';
 import { FEATURE_LEVEL_MAX } from './feature-level.js';
-import { type FlushCut, FlushCutter } from './flush-cut.js';
+import { type FlushBatch, FlushBatcher } from './flush-batch.js';
 import { gapEndAt } from './gaps.js';
 import { History, type HistoryOptions, type HistoryRecord } from './history.js';
 import { type Hash64, INITIAL_META, type ShardMeta, type StateHashes } from './meta.js';
@@ -68,7 +68,7 @@ export class StateMachine {
   readonly #reader: Reader;
   readonly #history: History;
   readonly #compactor: Compactor;
-  readonly #flushCutter: FlushCutter;
+  readonly #flushBatcher: FlushBatcher;
 
   /** Use {@link createStateMachine} or `Rebuild` instead. */
   constructor(state: ShardState, options: StateMachineOptions = {}) {
@@ -78,7 +78,7 @@ export class StateMachine {
     this.#reader = new Reader(state);
     this.#history = new History(state);
     this.#compactor = new Compactor(state);
-    this.#flushCutter = new FlushCutter(state);
+    this.#flushBatcher = new FlushBatcher(state);
   }
 
   /** Index and term of the last entry that was applied completely. */
@@ -219,12 +219,12 @@ export class StateMachine {
 
   /** Applied index of the store. */
   get flushedIndex(): number {
-    return this.#flushCutter.flushedIndex;
+    return this.#flushBatcher.flushedIndex;
   }
 
-  /** A flush cut has been made and is not done yet. */
+  /** A flush batch has been made and is not done yet. */
   get isFlushing(): boolean {
-    return this.#flushCutter.isCutOpen;
+    return this.#flushBatcher.isBatchOpen;
   }
 
   /** Number and size of the records that are not in the store. */
@@ -339,13 +339,13 @@ export class StateMachine {
   }
 
   /** Starts a flush after the last applied entry. Not while `isApplying` or while another flush is running. */
-  cutFlush(): FlushCut {
-    return this.#flushCutter.cut();
+  takeFlushBatch(): FlushBatch {
+    return this.#flushBatcher.take();
   }
 
-  /** Reports that the cut is committed and synced, so its records may leave the ring. */
-  flushDone(cut: FlushCut): void {
-    this.#flushCutter.done(cut);
+  /** Reports that the batch is committed and synced, so its records may leave the ring. */
+  flushDone(batch: FlushBatch): void {
+    this.#flushBatcher.done(batch);
   }
 
   /**

@@ -173,7 +173,7 @@ export class TransactionRunner {
     const { index } = this.#state;
     this.#located = undefined;
     if (!index.locate(key) || index.state.isTombstone) return 0;
-    this.#writer.bury(main, this.#subs, key, 0, key.length, false);
+    this.#writer.writeTombstone(main, this.#subs, key, 0, key.length, false);
     return 1;
   }
 }

@@ -147,7 +147,7 @@ test('every kind of write happens once in its session, also after a restart, and
     { kind: 'leaseNotFound', revision: 4 },
     { kind: 'leaseNotFound', revision: 4 },
   ]);
-  const cut = machine.cutFlush();
+  const cut = machine.takeFlushBatch();
   store.commit(cut);
   machine = store.open();
   apply(encodePut(bytes('n'), bytes('5')));

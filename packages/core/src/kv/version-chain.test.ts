@@ -26,7 +26,7 @@ test('any version of a key written 40,000 times is found in few steps, even if m
   );
   for (let n = 0; n < VERSIONS / 500; n += 1) {
     machine.apply(entry, n + 1, 1);
-    const cut = machine.cutFlush();
+    const cut = machine.takeFlushBatch();
     for (const { key, record } of cut.records()) stored.set(revisionKeyMain(key), new Uint8Array(record));
     machine.flushDone(cut);
   }

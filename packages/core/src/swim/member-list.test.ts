@@ -68,9 +68,9 @@ test('random members are distinct and evenly distributed', () => {
 
 test('in a list of mostly invented members, those that have answered are drawn first, others only if there are too few', () => {
   const list = listOf(names(100), (at) => ({ hasAnswered: at < 20 }));
-  let strangers = 0;
+  let unknownPeers = 0;
   for (let round = 0; round < 100; round += 1)
-    strangers += list.draw(3, 1, everybody).filter((one) => !one.hasAnswered).length;
-  assert.ok(strangers > 50 && strangers < 110, `${strangers}`);
+    unknownPeers += list.draw(3, 1, everybody).filter((one) => !one.hasAnswered).length;
+  assert.ok(unknownPeers > 50 && unknownPeers < 110, `${unknownPeers}`);
   assert.equal(listOf(names(5), () => ({ hasAnswered: false })).draw(3, 0, everybody).length, 3);
 });

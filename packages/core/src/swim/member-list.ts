@@ -128,17 +128,17 @@ export class MemberList {
 
   /**
    * Up to `count` different random members for which `isWanted` is true. In a long list with few of them, some may be
-   * missed. Prefers members that have answered before, apart from up to `strangers` others, so that a list full of
+   * missed. Prefers members that have answered before, apart from up to `unknownPeers` others, so that a list full of
    * forged members does not partition the real ones.
    */
-  draw(count: number, strangers: number, isWanted: (member: MemberRecord) => boolean): MemberRecord[] {
+  draw(count: number, unknownPeers: number, isWanted: (member: MemberRecord) => boolean): MemberRecord[] {
     const drawn: MemberRecord[] = [];
     const spare: MemberRecord[] = [];
-    let room = strangers;
+    let room = unknownPeers;
     const size = this.#order.length;
     const each = size <= SHUFFLED_MAX ? this.#shuffled() : undefined;
     const drawsMax = each === undefined ? DRAWS_PER_MEMBER * size : size;
-    const drawsForKnown = strangers === 0 ? drawsMax : DRAWS_FOR_KNOWN * count;
+    const drawsForKnown = unknownPeers === 0 ? drawsMax : DRAWS_FOR_KNOWN * count;
     for (let draws = 0; draws < drawsMax && drawn.length < count; draws += 1) {
       if (draws >= drawsForKnown && drawn.length + spare.length >= count) break;
       const member = each === undefined ? this.#order[this.#below(size)] : each[draws];

@@ -29,8 +29,8 @@ export function hearAccusation(state: SwimState, nowMs: number, incarnation: num
   if (accuser === undefined || accuser === own) return;
   if (!accuser.hasAnswered) {
     // The accuser may be forged, with a victim's address. So all unverified accusers share one answer per interval.
-    if (nowMs - state.strangerAnsweredMs < options.timings.gossipIntervalMs) return;
-    state.strangerAnsweredMs = nowMs;
+    if (nowMs - state.unknownPeerAnsweredMs < options.timings.gossipIntervalMs) return;
+    state.unknownPeerAnsweredMs = nowMs;
   }
   outputs.sendTogether(accuser.address, [lifeOf(own)], accuser);
 }

@@ -77,7 +77,7 @@ export interface SwimState {
   /** How many times this node has refuted a wrong address. */
   contradictions: number;
   /** When an accuser that has never answered was last corrected. */
-  strangerAnsweredMs: number;
+  unknownPeerAnsweredMs: number;
   /** A member with an implausible claim. The next push/pull is with this member. */
   doubted: MemberRecord | undefined;
   /** The timer for the next gossip round; undefined while there is nothing to broadcast. */

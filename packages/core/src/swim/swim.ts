@@ -41,7 +41,7 @@ const LEAVE_MS_MAX = 5_000;
  * @example
  * const swim = new Swim({ random, codec }, { node: 'a', address, meta, versions, incarnation, timings: timingPresets.lan, packetBytesMax: 1_400 });
  * swim.start(clock.now());
- * for (const output of swim.takeOutputs()) carryOut(output);
+ * for (const output of swim.takeOutputs()) execute(output);
  */
 export class Swim {
   readonly #state: SwimState;
@@ -68,7 +68,7 @@ export class Swim {
       questions: new Map(),
       probe: undefined,
       contradictions: 0,
-      strangerAnsweredMs: Number.NEGATIVE_INFINITY,
+      unknownPeerAnsweredMs: Number.NEGATIVE_INFINITY,
       doubted: undefined,
       gossipTimer: undefined,
     };
@@ -204,7 +204,7 @@ export class Swim {
         callSuspect(state, task.member);
         return;
       case 'suspicionEnd':
-        bury(state, nowMs, task.member);
+        declareDead(state, nowMs, task.member);
         return;
       case 'relayEnd':
         endRelay(state, task.relay);
@@ -247,7 +247,7 @@ function answerTo(state: SwimState, nowMs: number, message: StreamMessage): Stre
 }
 
 /** The accused has not refuted in time, and is declared dead. */
-function bury(state: SwimState, nowMs: number, { incarnation, node }: MemberRecord): void {
+function declareDead(state: SwimState, nowMs: number, { incarnation, node }: MemberRecord): void {
   hearDead(state, nowMs, { incarnation, node, from: state.own.node });
 }
 

@@ -141,8 +141,8 @@ export class MessageInput {
     }
     this.#waiting ??= [];
     result.then(
-      (opened) => this.#goOn(() => this.#owner.onMessage(opened, held, true)),
-      (error: unknown) => this.#goOn(() => this.#fail(error)),
+      (opened) => this.#resume(() => this.#owner.onMessage(opened, held, true)),
+      (error: unknown) => this.#resume(() => this.#fail(error)),
     );
   }
 
@@ -152,7 +152,7 @@ export class MessageInput {
   }
 
   /** Runs the event after a decompression, then the waiting ones, up to the next decompression. */
-  #goOn(first: () => void): void {
+  #resume(first: () => void): void {
     if (this.#isOver) return;
     const waiting = this.#waiting ?? [];
     this.#waiting = undefined;

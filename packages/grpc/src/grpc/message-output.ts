@@ -53,7 +53,7 @@ export class MessageOutput {
     if (!(result instanceof Promise)) return sendMessage(this.#stream, result, true, isEnd);
     this.#isCompressing = true;
     result.then(
-      (packed) => this.#goOn(packed, isEnd),
+      (packed) => this.#resume(packed, isEnd),
       (error: unknown) => this.#owner.onError(error),
     );
     return false;
@@ -70,7 +70,7 @@ export class MessageOutput {
     return this.#isCompressing;
   }
 
-  #goOn(packed: Uint8Array, isEnd: boolean): void {
+  #resume(packed: Uint8Array, isEnd: boolean): void {
     this.#isCompressing = false;
     const isWritable = sendMessage(this.#stream, packed, true, isEnd);
     const afterwards = this.#afterwards;

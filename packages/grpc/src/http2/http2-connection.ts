@@ -329,7 +329,7 @@ export class Http2Connection {
     let isMore: boolean;
     do {
       if (!this.#output.isBlocked) queue.pump(Math.min(budget, WRITE_BYTES));
-      this.#streams.tell();
+      this.#streams.notifyHandlers();
       budget -= this.#output.pendingBytes;
       this.#output.flush();
       isMore = this.#streams.hasNews || (!this.#output.isBlocked && (queue.canSend || this.#output.pendingBytes > 0));
@@ -441,7 +441,7 @@ export class Http2Connection {
     this.#closeStreams();
     for (const timer of [this.#startTimer, this.#frameTimer, this.#stallTimer, this.#endTimer])
       this.#runtime.timers.cancel(timer);
-    this.#streams.tell();
+    this.#streams.notifyHandlers();
     this.#output.clear();
     this.#isOver = true;
     this.#pings.close(this.#error ?? new Http2Error(ErrorCode.noError, 'the connection was closed'));

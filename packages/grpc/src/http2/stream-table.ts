@@ -183,7 +183,7 @@ export class StreamTable {
   }
 
   /** Reports events to the streams' handlers, which may call anything. */
-  tell(): void {
+  notifyHandlers(): void {
     while (this.#ended.length > 0) {
       const ended = this.#ended;
       this.#ended = [];

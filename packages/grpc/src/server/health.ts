@@ -81,7 +81,7 @@ export class HealthService {
   #change(service: string, status: ServingStatus): void {
     if (this.#statuses.get(service) === status) return;
     this.#statuses.set(service, status);
-    for (const watch of this.#watches.get(service) ?? []) watch.tell(status);
+    for (const watch of this.#watches.get(service) ?? []) watch.notify(status);
   }
 
   #check(service: string): ServingStatus {
@@ -104,7 +104,7 @@ export class HealthService {
       if (all.size === 0) this.#watches.delete(service);
     });
     all.add(watch);
-    watch.tell(this.#statuses.get(service) ?? ServingStatus.SERVICE_UNKNOWN);
+    watch.notify(this.#statuses.get(service) ?? ServingStatus.SERVICE_UNKNOWN);
     if (this.#isShutDown) watch.end();
     return watch;
   }
@@ -124,7 +124,7 @@ class StatusWatch implements AsyncIterableIterator<ServingStatus, undefined, und
     this.#onReturn = onReturn;
   }
 
-  tell(status: ServingStatus): void {
+  notify(status: ServingStatus): void {
     this.#newest = status;
     this.#wake?.();
   }

@@ -7,12 +7,12 @@ import { GrpcListener } from '@kvorum/grpc';
 import type { GrpcMetrics, HttpMetrics } from '../env/node-metrics.js';
 import type { TlsMaterial } from '../env/tls.js';
 import { LogLimiter } from '../env/log-limiter.js';
-import { GrpcFace } from './grpc/grpc-face.js';
+import { GrpcApi } from './grpc/grpc-api.js';
 import { listenError } from './listen-error.js';
-import { HttpFace, type HttpFaceDeps } from './http/http-face.js';
-import { type CompleteHttpOptions, completeHttpOptions, type HttpFaceOptions } from './http/options.js';
+import { HttpApi, type HttpApiDeps } from './http/http-api.js';
+import { type CompleteHttpOptions, completeHttpOptions, type HttpApiOptions } from './http/options.js';
 
-export interface ClientPortDeps extends Omit<HttpFaceDeps, 'metrics'> {
+export interface ClientPortDeps extends Omit<HttpApiDeps, 'metrics'> {
   readonly metrics: { readonly http: HttpMetrics; readonly grpc: GrpcMetrics };
   /** Undefined: the port does not use TLS. */
   readonly certificates?: PortCertificates | undefined;
@@ -41,13 +41,13 @@ export interface ClientPortAddress {
 }
 
 /** Creates the client port; fails with INVALID_ARGUMENT if an option is out of range. */
-export function createClientPort(deps: ClientPortDeps, options: HttpFaceOptions = {}): ClientPort {
+export function createClientPort(deps: ClientPortDeps, options: HttpApiOptions = {}): ClientPort {
   return new NodeClientPort(deps, completeHttpOptions({ ...options, isSecure: deps.certificates !== undefined }));
 }
 
 class NodeClientPort implements ClientPort {
-  readonly #http: HttpFace;
-  readonly #grpc: GrpcFace;
+  readonly #http: HttpApi;
+  readonly #grpc: GrpcApi;
   readonly #listener: GrpcListener;
   readonly #options: CompleteHttpOptions;
   #closed: Promise<void> | undefined;
@@ -57,8 +57,8 @@ class NodeClientPort implements ClientPort {
     const limiter = new LogLimiter(deps.clock);
     const { host, port, connectionsMax, headersTimeoutMs } = options;
     this.#options = options;
-    this.#http = new HttpFace({ ...deps, metrics: metrics.http }, options);
-    this.#grpc = new GrpcFace({ ...deps, metrics: metrics.grpc, onRequest: this.#http.onRequest }, options);
+    this.#http = new HttpApi({ ...deps, metrics: metrics.http }, options);
+    this.#grpc = new GrpcApi({ ...deps, metrics: metrics.grpc, onRequest: this.#http.onRequest }, options);
     this.#listener = new GrpcListener(
       {
         runtime: this.#grpc.runtime,

@@ -4,27 +4,27 @@
  */
 import { type Listening, listenOn } from '@kvorum/grpc';
 import type { Address } from '../env/network.js';
-import { HttpFace, type HttpFaceDeps } from './http/http-face.js';
-import { completeHttpOptions, type HttpFaceOptions } from './http/options.js';
+import { HttpApi, type HttpApiDeps } from './http/http-api.js';
+import { completeHttpOptions, type HttpApiOptions } from './http/options.js';
 import { listenError } from './listen-error.js';
 
 /** Open connections; there are few probes and scrapers. */
 const OPS_CONNECTIONS_MAX = 100;
 
 export class OpsPort {
-  readonly #face: HttpFace;
+  readonly #api: HttpApi;
   readonly #address: Address;
   #listening: Listening | undefined;
 
-  constructor(deps: HttpFaceDeps, address: Address, options: Pick<HttpFaceOptions, 'drainTimeoutMs' | 'hostNames'>) {
-    this.#face = new HttpFace(deps, completeHttpOptions({ ...options, opsOnly: true }));
-    this.#face.server.maxConnections = OPS_CONNECTIONS_MAX;
+  constructor(deps: HttpApiDeps, address: Address, options: Pick<HttpApiOptions, 'drainTimeoutMs' | 'hostNames'>) {
+    this.#api = new HttpApi(deps, completeHttpOptions({ ...options, opsOnly: true }));
+    this.#api.server.maxConnections = OPS_CONNECTIONS_MAX;
     this.#address = address;
   }
 
   /** Resolves with the bound address. Fails with INVALID_ARGUMENT if it cannot listen there. */
   async start(): Promise<Address> {
-    const { server } = this.#face;
+    const { server } = this.#api;
     try {
       this.#listening = await listenOn(server, this.#address, { noDelay: true, allowHalfOpen: true });
     } catch (error) {
@@ -38,6 +38,6 @@ export class OpsPort {
   /** Idempotent. */
   close(): Promise<void> {
     this.#listening?.close();
-    return this.#face.close();
+    return this.#api.close();
   }
 }

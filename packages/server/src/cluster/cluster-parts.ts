@@ -1,7 +1,7 @@
 /** What the cluster service needs from its node. Types only. */
 import type { Clock } from '../env/env.js';
 import type { MembershipStatus, TransferResult } from '../shard/configuration/membership.js';
-import type { NodeFigures } from '../membership/calls/call-table.js';
+import type { NodeStats } from '../membership/calls/call-table.js';
 import type { CallDefinition } from '../membership/calls/peer-calls.js';
 import type { ClusterMember, NodeHistory } from '../membership/cluster-service.js';
 import type { GossipKeyService } from '../membership/gossip-keys/gossip-key-service.js';
@@ -31,7 +31,7 @@ export interface SelfPart {
   readonly firstSettings: SettingFields;
   /** Whether the cluster has a registry, as far as this node has heard; its own copy may not have arrived yet. */
   hasRegistry(): boolean;
-  figures(): NodeFigures;
+  stats(): NodeStats;
   history(sinceMs: number): NodeHistory;
   /**
    * The known nodes of a cluster without a registry, which it gets when all of them can read it; at most one row each.

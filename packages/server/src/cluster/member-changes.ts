@@ -13,7 +13,7 @@ import { notManaged, RegistryError } from '../membership/registry/registry-error
 import type { ClusterParts } from './cluster-parts.js';
 import { viewOf } from './cluster-view.js';
 import { membersUnwritten, noSuchNode, refusedChange } from './member-errors.js';
-import { whyNeeded } from './seat-rules.js';
+import { whyNeeded } from './removal-rules.js';
 import { waitUntil } from '../env/wait-until.js';
 
 export interface MemberChangesDeps {
@@ -38,7 +38,7 @@ export class MemberChanges {
       throw refusedChange(
         `node ${nodeId} ${member.state === 'lost' ? 'has lost its data' : 'is leaving'}, so it cannot become a voter`,
       );
-    requireFreeSeat(view, member);
+    requireRemovable(view, member);
     await this.#write(nodeId, { pin: 'voter' }, timeoutMs, {
       isDone: () => this.#isEverywhere(nodeId, 'voter'),
       wish: `node ${nodeId} will become a voter as soon as it has caught up. Voters are added in pairs to keep their number odd, so you may have to start one more node`,
@@ -157,8 +157,8 @@ export class MemberChanges {
   }
 }
 
-/** A voter with a pin keeps its seat, unless it is dead. */
-function requireFreeSeat({ members, wantedVoters }: ClusterView, { nodeId, membership }: ClusterMember): void {
+/** A voter with a pin keeps its vote, unless it is dead. */
+function requireRemovable({ members, wantedVoters }: ClusterView, { nodeId, membership }: ClusterMember): void {
   const pinned = members.filter(
     (each) => each.membership === 'voter' && each.pin === 'voter' && each.gossip !== 'dead',
   );

@@ -23,7 +23,7 @@ import {
 } from './limits.js';
 import { MemberChanges } from './member-changes.js';
 import { explainRegistryError } from './member-errors.js';
-import { askFigures, askHistory } from './health/ask-figures.js';
+import { fetchStats, fetchHistory } from './health/fetch-stats.js';
 
 export class NodeClusterService implements ClusterService {
   readonly gossipKeys: GossipKeyService;
@@ -43,7 +43,7 @@ export class NodeClusterService implements ClusterService {
     this.#transfer = new LeaderTransfer(parts);
     this.calls = new Map([
       answerCall(historyCall, ({ sinceMs }) => parts.self.history(sinceMs)),
-      answerCall(healthCall, () => parts.self.figures()),
+      answerCall(healthCall, () => parts.self.stats()),
       answerCall(transferCall, ({ to }) => this.#transfer.answer(to)),
     ]);
   }
@@ -72,7 +72,7 @@ export class NodeClusterService implements ClusterService {
 
   async history(sinceMs = 0): Promise<readonly MemberHistory[]> {
     const { members } = await this.members();
-    return Promise.all(members.map((member) => askHistory(this.#parts, member, sinceMs, HEALTH_MS_DEFAULT)));
+    return Promise.all(members.map((member) => fetchHistory(this.#parts, member, sinceMs, HEALTH_MS_DEFAULT)));
   }
 
   promote(nodeId: number, timeoutMs = MEMBER_CHANGE_MS_DEFAULT): Promise<void> {
@@ -123,7 +123,7 @@ export class NodeClusterService implements ClusterService {
   async #report(timeoutMs: number): Promise<ClusterHealth> {
     const view = await this.members();
     const asked = view.members.map(
-      async (member) => [member.nodeId, await askFigures(this.#parts, member, timeoutMs)] as const,
+      async (member) => [member.nodeId, await fetchStats(this.#parts, member, timeoutMs)] as const,
     );
     const suggestions = suggestSettings(this.#parts.registry.local().cluster);
     return { ...diagnose(view, new Map(await Promise.all(asked))), suggestions };

@@ -9,7 +9,7 @@ import type { Failpoints } from './failpoints.js';
 import type { Names } from './names.js';
 import type { Network } from './network.js';
 import type { Tls } from './tls.js';
-import type { RunTrial } from './trial.js';
+import type { RunSubprocess } from './subprocess.js';
 
 /** Everything outside a node's own memory. */
 export interface Env {
@@ -23,7 +23,7 @@ export interface Env {
   /** Undefined: hosts are used as they are, because a simulated network knows them by name. */
   readonly names?: Names | undefined;
   /** Undefined: nothing is tested in another process, because simulated stores cannot crash one. */
-  readonly runTrial?: RunTrial | undefined;
+  readonly runSubprocess?: RunSubprocess | undefined;
   /** Undefined: TLS options are refused, because a simulated machine has no TLS. */
   readonly tls?: Tls | undefined;
   /** `network` without TLS, for gossip, which has its own encryption. */

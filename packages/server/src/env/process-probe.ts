@@ -2,7 +2,7 @@
 import { createHistogram, PerformanceObserver } from 'node:perf_hooks';
 import process from 'node:process';
 
-export interface ProcessFigures {
+export interface ProcessStats {
   readonly cpuUserSeconds: number;
   readonly cpuSystemSeconds: number;
   readonly residentBytes: number;
@@ -22,7 +22,7 @@ export interface ProcessFigures {
 export interface ProcessProbe {
   /** A timer of the node was late by this time. So the delay of the loop is measured without extra wake-ups. */
   delayed(ms: number): void;
-  read(): ProcessFigures;
+  read(): ProcessStats;
   memoryBytes(): number;
   /** Stops measuring. Idempotent. */
   close(): void;
@@ -47,7 +47,7 @@ export function createProcessProbe(): ProcessProbe {
     read() {
       const { user, system } = process.cpuUsage();
       const memory = process.memoryUsage();
-      const figures: ProcessFigures = {
+      const stats: ProcessStats = {
         cpuUserSeconds: user / 1e6,
         cpuSystemSeconds: system / 1e6,
         residentBytes: memory.rss,
@@ -62,7 +62,7 @@ export function createProcessProbe(): ProcessProbe {
       };
       delay.reset();
       gc.max = 0;
-      return figures;
+      return stats;
     },
     memoryBytes: () => process.memoryUsage.rss(),
     close() {

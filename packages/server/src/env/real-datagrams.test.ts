@@ -10,13 +10,13 @@ const { network } = createRealEnv({ log: silentLog });
 /** A socket that returns its datagrams one by one. */
 async function bind(host: string, port = 0) {
   const got: { readonly bytes: Uint8Array; readonly from: Address }[] = [];
-  let tell = (): void => undefined;
+  let notify = (): void => undefined;
   const socket = await network.bindDatagrams({ host, port }, (bytes, from) => {
     got.push({ bytes: Uint8Array.from(bytes), from });
-    tell();
+    notify();
   });
   const next = async () => {
-    while (got.length === 0) await new Promise<void>((resolve) => (tell = resolve));
+    while (got.length === 0) await new Promise<void>((resolve) => (notify = resolve));
     return got.shift();
   };
   return { socket, next };

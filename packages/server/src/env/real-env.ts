@@ -7,7 +7,7 @@ import { realNames } from './real-names.js';
 import { createRealNetwork } from './real-network.js';
 import { createRealRandom } from './real-random.js';
 import { createRealTls } from './real-tls.js';
-import { runTrial } from './real-trial.js';
+import { runSubprocess } from './real-subprocess.js';
 
 /** One Env per node; its parts share the end of the loop turn. */
 export function createRealEnv(options: { readonly log: Log }): Env {
@@ -21,6 +21,6 @@ export function createRealEnv(options: { readonly log: Log }): Env {
     tls: createRealTls(turn),
     names: realNames,
     descriptors: readDescriptors(),
-    runTrial,
+    runSubprocess,
   };
 }

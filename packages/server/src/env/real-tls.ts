@@ -12,7 +12,7 @@ import { RealConnection, WRITE_MARK_BYTES } from './real-connection.js';
 import { bindDatagrams } from './real-datagrams.js';
 import { connectSocket, listenForSockets, toNetworkError } from './real-sockets.js';
 import type { Turn } from './real-clock.js';
-import type { OnUnfit, PeerNetwork, PeerRules, Tls, TlsMaterial } from './tls.js';
+import type { OnRejected, PeerNetwork, PeerRules, Tls, TlsMaterial } from './tls.js';
 
 /** Time limit of the TLS handshake of an incoming connection. */
 const PEER_TLS_TIMEOUT_MS = 10_000;
@@ -23,7 +23,7 @@ const PEER_TLS_HANDSHAKES_MAX = 64;
 export function createRealTls(turn: Turn): Tls {
   return {
     inspect: inspectCertificates,
-    createPeerNetwork: (material, rules, onUnfit) => new RealPeerNetwork(turn, material, rules, onUnfit),
+    createPeerNetwork: (material, rules, onRejected) => new RealPeerNetwork(turn, material, rules, onRejected),
   };
 }
 
@@ -31,16 +31,16 @@ class RealPeerNetwork implements PeerNetwork {
   readonly bindDatagrams = bindDatagrams;
   readonly #turn: Turn;
   readonly #rules: PeerRules;
-  readonly #onUnfit: OnUnfit;
+  readonly #onRejected: OnRejected;
   /** One per open listener. */
   readonly #gates = new Set<TlsGate>();
   #material: TlsMaterial;
   #context: SecureContext;
 
-  constructor(turn: Turn, material: TlsMaterial, rules: PeerRules, onUnfit: OnUnfit) {
+  constructor(turn: Turn, material: TlsMaterial, rules: PeerRules, onRejected: OnRejected) {
     this.#turn = turn;
     this.#rules = rules;
-    this.#onUnfit = onUnfit;
+    this.#onRejected = onRejected;
     this.#material = material;
     this.#context = createSecureContext(contextOf(material));
   }
@@ -59,7 +59,7 @@ class RealPeerNetwork implements PeerNetwork {
           if (this.#isPeer(socket, connection.remote.host)) onConnection(connection);
           else connection.destroy();
         },
-        onFailed: this.#onUnfit,
+        onFailed: this.#onRejected,
         onRefused: () => undefined,
       },
       {
@@ -105,7 +105,7 @@ class RealPeerNetwork implements PeerNetwork {
       }, timeoutMs);
       const refuse = (error: Error) => {
         clearTimeout(timer);
-        this.#onUnfit(
+        this.#onRejected(
           describeTlsFailure(errorCode(error)) ??
             'the other node closed the connection during the TLS handshake: check that it uses TLS (peerTlsCert)',
           address.host,
@@ -119,7 +119,7 @@ class RealPeerNetwork implements PeerNetwork {
         socket.off('error', refuse);
         if (this.#isPeer(socket, address.host)) {
           // In TLS 1.3, the other end checks this certificate after this end has finished.
-          socket.on('error', (error) => this.#tellRefusal(error, address.host));
+          socket.on('error', (error) => this.#reportRefusal(error, address.host));
           resolve(connection);
           return;
         }
@@ -138,7 +138,7 @@ class RealPeerNetwork implements PeerNetwork {
     const certificate = socket.getPeerX509Certificate();
     const objection = certificate && objectionTo(certificate, this.#rules);
     if (socket.authorized && certificate !== undefined && objection === undefined) return true;
-    this.#onUnfit(
+    this.#onRejected(
       certificate === undefined
         ? 'the other node sent no certificate'
         : `the certificate of the other node ${objection ?? 'could not be verified'}`,
@@ -147,9 +147,9 @@ class RealPeerNetwork implements PeerNetwork {
     return false;
   }
 
-  #tellRefusal(error: Error, host: string): void {
+  #reportRefusal(error: Error, host: string): void {
     const reason = describeTlsFailure(errorCode(error));
-    if (reason !== undefined) this.#onUnfit(reason, host);
+    if (reason !== undefined) this.#onRejected(reason, host);
   }
 }
 

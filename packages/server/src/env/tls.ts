@@ -36,11 +36,11 @@ export interface Tls {
    */
   inspect(material: TlsMaterial, rules: PeerRules | undefined): CertificateFacts;
   /** A network with mutual TLS 1.3 on its streams, among nodes with the same rules. Its datagrams are not encrypted. */
-  createPeerNetwork(material: TlsMaterial, rules: PeerRules, onUnfit: OnUnfit): PeerNetwork;
+  createPeerNetwork(material: TlsMaterial, rules: PeerRules, onRejected: OnRejected): PeerNetwork;
 }
 
 /** A refused peer. `reason` is human-readable, and refers to the peer as "it". */
-export type OnUnfit = (reason: string, remoteHost: string) => void;
+export type OnRejected = (reason: string, remoteHost: string) => void;
 
 export interface PeerNetwork extends Network {
   /** For new connections. Open ones stay. `material` must have been inspected. */

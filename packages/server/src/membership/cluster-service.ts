@@ -29,7 +29,7 @@ export interface ClusterView {
   readonly removed: readonly RemovedRow[];
 }
 
-/** One node's own figures, or an `error` if it did not answer in time. */
+/** One node's own stats, or an `error` if it did not answer in time. */
 export interface NodeHealth {
   readonly nodeId: number;
   readonly isReady: boolean;
@@ -43,7 +43,7 @@ export interface NodeHealth {
   readonly error: string | undefined;
 }
 
-/** A node's figures over ten seconds. */
+/** A node's stats over ten seconds. */
 export interface HistorySample {
   /** The end of the ten seconds, by the node's wall clock. */
   readonly atMs: number;

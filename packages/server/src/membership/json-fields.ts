@@ -3,7 +3,7 @@
  * because newer versions may write more. A reader returns {@link Invalid} instead of throwing, so that a long list of
  * invalid items costs little.
  */
-import { isCount, isHexId, isObject } from '../storage/sealed-file.js';
+import { isCount, isHexId, isObject } from '../storage/checksummed-file.js';
 
 /** A missing or invalid value. */
 export class Invalid {

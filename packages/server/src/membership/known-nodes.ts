@@ -1,5 +1,12 @@
 /** The list of nodes that each node keeps in its data directory (file NODES), to find its cluster again. */
-import { isHexId, isObject, requireFormat, seal, SealedFileError, unseal } from '../storage/sealed-file.js';
+import {
+  isHexId,
+  isObject,
+  requireFormat,
+  encodeChecksummed,
+  ChecksummedFileError,
+  decodeChecksummed,
+} from '../storage/checksummed-file.js';
 import type { Address } from '../env/network.js';
 import { formatAddress } from '../options/address.js';
 import type { NodeRow } from './registry/registry.js';
@@ -23,7 +30,7 @@ export interface KnownNode {
 }
 
 /** A node, as reported by one that is certain of it. */
-export type VouchedNode = Pick<NodeRow, 'nodeId' | 'incarnation' | 'peerAddress'>;
+export type ReportedNode = Pick<NodeRow, 'nodeId' | 'incarnation' | 'peerAddress'>;
 
 export interface KnownNodes {
   /** The cluster has a registry of its nodes, according to a node that can read it. */
@@ -48,7 +55,7 @@ export function witnessesOf(nodes: Iterable<KnownNode>, own: number | undefined)
 }
 
 /** Nodes from the registry, a join answer or another member. */
-export function nodesOfRows(rows: Iterable<VouchedNode>): KnownNodes {
+export function nodesOfRows(rows: Iterable<ReportedNode>): KnownNodes {
   const nodes = [...rows].map(({ nodeId, incarnation, peerAddress }) => {
     return { nodeId, incarnation, peerAddress, addressFrom: { registry: peerAddress } };
   });
@@ -68,12 +75,17 @@ export function nodesOfPeers(peers: ReadonlyMap<number, Address>): KnownNodes {
 export function encodeNodes(owner: string, { hasRegistry, nodes }: KnownNodes): Uint8Array {
   // `isManaged` and `told` are the names in the file, which older versions read, too.
   const lines = nodes.map(({ addressFrom, ...node }) => ({ ...node, told: addressFrom }));
-  return seal({ format: FORMAT, owner, isManaged: hasRegistry, nodes: lines.sort((a, b) => a.nodeId - b.nodeId) });
+  return encodeChecksummed({
+    format: FORMAT,
+    owner,
+    isManaged: hasRegistry,
+    nodes: lines.sort((a, b) => a.nodeId - b.nodeId),
+  });
 }
 
-/** @throws SealedFileError */
+/** @throws ChecksummedFileError */
 export function decodeNodes(owner: string, bytes: Uint8Array): KnownNodes {
-  const { format, owner: writtenBy, isManaged: hasRegistry, nodes } = unseal(FILE_NAME, bytes);
+  const { format, owner: writtenBy, isManaged: hasRegistry, nodes } = decodeChecksummed(FILE_NAME, bytes);
   requireFormat(FILE_NAME, format, FORMAT);
   if (writtenBy !== owner) throw damaged('belongs to another data directory');
   if (typeof hasRegistry !== 'boolean' || !Array.isArray(nodes)) throw damaged('has no list of nodes');
@@ -93,6 +105,6 @@ function parseNode(line: unknown): KnownNode {
   return { nodeId, incarnation, peerAddress, addressFrom: Object.fromEntries(addresses) };
 }
 
-function damaged(reason: string): SealedFileError {
-  return new SealedFileError(FILE_NAME, reason);
+function damaged(reason: string): ChecksummedFileError {
+  return new ChecksummedFileError(FILE_NAME, reason);
 }

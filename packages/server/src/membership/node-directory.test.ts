@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { formatAddress } from '../options/address.js';
-import { IncarnationRegistry } from '../storage/incarnation-registry.js';
+import { PeerIdentities } from '../storage/peer-identities.js';
 import { nobodyToMeet } from '../storage/member-directory.js';
-import { seal, SealedFileError } from '../storage/sealed-file.js';
+import { encodeChecksummed, ChecksummedFileError } from '../storage/checksummed-file.js';
 import { decodeNodes, encodeNodes, type KnownNodes, nodesOfPeers, nodesOfRows } from './known-nodes.js';
 import { NodeDirectory } from './node-directory.js';
 import { EMPTY_REGISTRY, type NodeRow, type Registry } from './registry/registry.js';
@@ -80,7 +80,7 @@ test('an address without the node gives way to other sources, however often goss
   gossip();
   directory.learn(registry([rowOf(1), rowOf(2, 'new:2')]));
   assert.deepEqual(addresses(), ['2=old:1'], 'gossip says that it lives there');
-  const fail = (host: string, port: number): void => directory.dialedInVain(2, { host, port });
+  const fail = (host: string, port: number): void => directory.dialFailed(2, { host, port });
   fail('elsewhere', 1);
   assert.deepEqual(addresses(), ['2=old:1']);
   fail('old', 1);
@@ -130,7 +130,7 @@ test('a node becomes known from the registry or a reliable member, never from go
     incarnation: incarnation(nodeId),
     peerAddress: `n${nodeId}:2380`,
   }));
-  assert.deepEqual(directory.vouched(), sure);
+  assert.deepEqual(directory.reported(), sure);
   await new Promise(setImmediate);
   assert.equal(restart().lookup(4), incarnation(4));
   directory.learn(registry([rowOf(1), rowOf(2), { ...rowOf(4), incarnation: incarnation(8) }], [3]));
@@ -151,7 +151,7 @@ test('the list survives a restart', async () => {
 
 test('nodes in the options become known when they connect; others from the registry', async () => {
   const owner = { nodeId: 1, incarnation: incarnation(1), configuredNodes: [1, 2] };
-  const introductions = new IncarnationRegistry(owner, () => Promise.resolve());
+  const introductions = new PeerIdentities(owner, () => Promise.resolve());
   const { directory, addresses } = rig(nodesOfPeers(new Map([[2, { host: 'n2', port: 1 }]])), introductions);
   assert.deepEqual([directory.lookup(2), directory.lookup(3)], [undefined, 'unknownNode']);
   directory.hint(2, incarnation(2), 'liar:1');
@@ -177,7 +177,7 @@ test('a file of another directory, with another format or an invalid line is ref
     isManaged: true,
     nodes: [{ nodeId: 2, peerAddress: 'a:1', told: { other: 'x' } }],
   };
-  assert.deepEqual(decodeNodes(owner, seal(whole)).nodes, [
+  assert.deepEqual(decodeNodes(owner, encodeChecksummed(whole)).nodes, [
     { nodeId: 2, incarnation: undefined, peerAddress: 'a:1', addressFrom: {} },
   ]);
   const wrong = [
@@ -187,7 +187,8 @@ test('a file of another directory, with another format or an invalid line is ref
     { ...whole, nodes: [{ nodeId: 0, peerAddress: 'a:1', told: {} }] },
     { ...whole, nodes: [{ nodeId: 2, peerAddress: 'a:1' }] },
   ];
-  for (const content of wrong) assert.throws(() => decodeNodes(owner, seal(content)), SealedFileError);
+  for (const content of wrong)
+    assert.throws(() => decodeNodes(owner, encodeChecksummed(content)), ChecksummedFileError);
 });
 
 test('the file keeps the names of its fields, which older versions read', () => {
@@ -196,6 +197,6 @@ test('the file keeps the names of its fields, which older versions read', () => 
   const stored = [{ nodeId: 2, peerAddress: 'a:1', told: { gossip: 'a:1' } }];
   assert.deepEqual(
     encodeNodes(owner, { hasRegistry: true, nodes }),
-    seal({ format: 1, owner, isManaged: true, nodes: stored }),
+    encodeChecksummed({ format: 1, owner, isManaged: true, nodes: stored }),
   );
 });

@@ -10,16 +10,16 @@
 import { isDiskFull } from '../env/disk.js';
 import type { Address } from '../env/network.js';
 import { formatAddress, parseAddress } from '../options/address.js';
-import type { IncarnationStore } from '../storage/incarnation-registry.js';
+import type { IncarnationStore } from '../storage/peer-identities.js';
 import { LatestSave } from '../storage/latest-save.js';
-import type { IncarnationRegistry } from '../transport/transport.js';
+import type { PeerIdentities } from '../transport/transport.js';
 import {
   encodeNodes,
   type KnownNode,
   type KnownNodes,
   type NewsSource,
   nodesOfRows,
-  type VouchedNode,
+  type ReportedNode,
   witnessesOf,
 } from './known-nodes.js';
 import type { Registry } from './registry/registry.js';
@@ -36,13 +36,13 @@ export interface NodeDirectoryDeps {
 }
 
 /** One per node. Call `learn` with the local registry before the transport starts. */
-export class NodeDirectory implements IncarnationRegistry {
+export class NodeDirectory implements PeerIdentities {
   readonly #deps: NodeDirectoryDeps;
   readonly #nodes: Map<number, KnownNode>;
   readonly #file = new LatestSave(() => this.#deps.save(this.encode()));
   readonly #listeners = new Set<() => void>();
   /** Addresses at which a node was not found recently. Only in memory: a restart has to check them again anyway. */
-  readonly #vain = new Map<number, ReadonlySet<string>>();
+  readonly #failed = new Map<number, ReadonlySet<string>>();
   #removed: ReadonlySet<number> = new Set();
   #hasRegistry: boolean;
 
@@ -70,7 +70,7 @@ export class NodeDirectory implements IncarnationRegistry {
   }
 
   /** The nodes that this one is certain of, for other nodes that ask; without addresses that only gossip claims. */
-  vouched(): readonly VouchedNode[] {
+  reported(): readonly ReportedNode[] {
     return [...this.#nodes.values()].flatMap(({ nodeId, incarnation, addressFrom }) => {
       const peerAddress = addressFrom.registry ?? addressFrom.options;
       return incarnation === undefined || peerAddress === undefined ? [] : [{ nodeId, incarnation, peerAddress }];
@@ -133,7 +133,7 @@ export class NodeDirectory implements IncarnationRegistry {
   }
 
   /** Takes over nodes from a reliable member. What this node knows itself takes precedence. */
-  meet(nodes: readonly VouchedNode[]): void {
+  meet(nodes: readonly ReportedNode[]): void {
     const unknown = nodes.filter(({ nodeId }) => this.lookup(nodeId) === 'unknownNode');
     for (const node of nodesOfRows(unknown).nodes) this.#nodes.set(node.nodeId, node);
     if (unknown.length > 0) this.#changed();
@@ -153,16 +153,16 @@ export class NodeDirectory implements IncarnationRegistry {
    * The node was not found at this address, so the next address from another source is preferred. That way, a wrong
    * address that gossip keeps repeating cannot keep nodes apart.
    */
-  dialedInVain(nodeId: number, address: Address): void {
+  dialFailed(nodeId: number, address: Address): void {
     const entry = this.#entry(nodeId);
-    const vain = formatAddress(address);
-    if (entry.peerAddress !== vain) return;
-    const others = Object.values(entry.addressFrom).filter((other) => other !== vain);
-    const tried = this.#vain.get(nodeId) ?? new Set();
+    const failed = formatAddress(address);
+    if (entry.peerAddress !== failed) return;
+    const others = Object.values(entry.addressFrom).filter((other) => other !== failed);
+    const tried = this.#failed.get(nodeId) ?? new Set();
     const untried = others.find((other) => !tried.has(other));
     const next = untried ?? others[0];
     if (next === undefined) return;
-    this.#vain.set(nodeId, new Set(untried === undefined ? [vain] : [...tried, vain]));
+    this.#failed.set(nodeId, new Set(untried === undefined ? [failed] : [...tried, failed]));
     this.#nodes.set(nodeId, { ...entry, peerAddress: next });
     this.#notify();
   }
@@ -205,7 +205,7 @@ export class NodeDirectory implements IncarnationRegistry {
     const entry = this.#entry(nodeId);
     // A live member reports its present address; a registry that catches up reports former ones.
     const isThere =
-      source !== 'gossip' || entry.peerAddress === peerAddress || this.#vain.get(nodeId)?.has(peerAddress);
+      source !== 'gossip' || entry.peerAddress === peerAddress || this.#failed.get(nodeId)?.has(peerAddress);
     const isKnown = entry.addressFrom[source] === peerAddress && isThere === true;
     if (isKnown || parseAddress(peerAddress, 1) === undefined) return false;
     this.#nodes.set(nodeId, { ...entry, peerAddress, addressFrom: { ...entry.addressFrom, [source]: peerAddress } });

@@ -16,7 +16,7 @@ before(async () => {
 /** Files in memory, and the log about them. */
 function world(files: Record<string, string>, port: 'peer' | 'client' = 'peer') {
   const lines: string[] = [];
-  const tell = (message: string, fields?: object) => void lines.push(`${message} ${JSON.stringify(fields)}`);
+  const logLine = (message: string, fields?: object) => void lines.push(`${message} ${JSON.stringify(fields)}`);
   const clock = { now: Date.now(), wallMs: () => clock.now };
   const readFile = (path: string) => {
     const text = files[path];
@@ -24,7 +24,12 @@ function world(files: Record<string, string>, port: 'peer' | 'client' = 'peer') 
       ? Promise.reject(new DiskError('read', path, 'ENOENT'))
       : Promise.resolve(Buffer.from(text));
   };
-  const deps = { disk: { readFile }, clock, log: { info: tell, warn: tell }, tls: { inspect: inspectCertificates } };
+  const deps = {
+    disk: { readFile },
+    clock,
+    log: { info: logLine, warn: logLine },
+    tls: { inspect: inspectCertificates },
+  };
   const options: CertificateFilesOptions = {
     port,
     files: {

@@ -1,17 +1,17 @@
 /** Reads the counters and values that the dashboard's charts are computed from. */
 import { grpcKeyMethodNames } from '../api/grpc/method-table.js';
 import { httpKeyRouteNames } from '../api/http/routes.js';
-import type { HistorySource } from '../cluster/charts/recent-history.js';
+import type { TelemetrySource } from '../cluster/charts/telemetry.js';
 import { grpcMethodMetrics, httpRouteMetrics } from '../env/node-metrics.js';
 import type { ShardStatus } from '../service/kv-service.js';
 import type { ShardLoop } from '../shard/shard-loop.js';
 import type { NodeParts } from './node-parts.js';
 
 /** @param data the status of the shard that the charts show */
-export function historySource(
-  { host, metrics, probe, storage }: Pick<NodeParts, 'host' | 'metrics' | 'probe' | 'storage'>,
+export function telemetrySource(
+  { loop, metrics, probe, storage }: Pick<NodeParts, 'loop' | 'metrics' | 'probe' | 'storage'>,
   data: ShardStatus,
-): HistorySource {
+): TelemetrySource {
   const { grpc, http, shard, wal } = metrics;
   // Excludes long-lived streams, such as watches.
   const served = [
@@ -26,7 +26,7 @@ export function historySource(
     syncCounts: [...wal.syncMs.counts],
     boundsMs: wal.syncMs.bounds,
     behindEntries: data.commitIndex - data.appliedIndex,
-    missingEntries: isLeader ? missingEntriesOf(host, data) : undefined,
+    missingEntries: isLeader ? missingEntriesOf(loop, data) : undefined,
     isLeader,
     compactRevision: data.compactRevision,
     memoryBytes: probe.memoryBytes(),
@@ -36,8 +36,8 @@ export function historySource(
 }
 
 /** Only the leader knows how far each node lags: a node that is cut off cannot tell what it is missing. */
-function missingEntriesOf(host: ShardLoop, { shard, lastIndex }: ShardStatus): HistorySource['missingEntries'] {
-  const progress = host.shard(shard)?.membershipStatus().progress ?? [];
+function missingEntriesOf(loop: ShardLoop, { shard, lastIndex }: ShardStatus): TelemetrySource['missingEntries'] {
+  const progress = loop.shard(shard)?.membershipStatus().progress ?? [];
   // Skips members that have not yet reported their log position to this leader.
   const known = progress.filter(({ match }) => match > 0);
   return Object.fromEntries(known.map(({ nodeId, match }) => [nodeId, lastIndex - match]));

@@ -1,7 +1,7 @@
 /** Checks the files that options name, as a start would, but starts nothing. For `kvorum config check`. */
 import { keysProblem, readConfiguredKeys } from '../membership/gossip-keys/configured-keys.js';
 import type { Disk } from '../env/disk.js';
-import { hostTroubleOf } from '../env/host-trouble.js';
+import { resourceErrorOf } from '../env/resource-error.js';
 import { createRealEnv } from '../env/real-env.js';
 import { silentLog } from '../env/silent-log.js';
 import { NodeSecurity } from './security.js';
@@ -47,8 +47,8 @@ async function accessWarnings(disk: Disk, dataDir: string): Promise<readonly str
     await requireAccess(disk, dataDir);
     return [];
   } catch (error) {
-    const trouble = hostTroubleOf(error);
-    if (trouble === undefined) throw error;
-    return [`a node started by this user cannot use its data directory: ${trouble.message}`];
+    const resourceError = resourceErrorOf(error);
+    if (resourceError === undefined) throw error;
+    return [`a node started by this user cannot use its data directory: ${resourceError.message}`];
   }
 }

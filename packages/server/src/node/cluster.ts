@@ -1,7 +1,7 @@
 /** Gives the cluster service what it needs from its node. */
 import { EMPTY_CONF_STATE } from '@kvorum/core/raft/snapshot.js';
 import type { ClusterParts } from '../cluster/cluster-parts.js';
-import type { NodeFigures } from '../membership/calls/call-table.js';
+import type { NodeStats } from '../membership/calls/call-table.js';
 import { askPeer } from '../membership/calls/peer-calls.js';
 import { parseAddress } from '../options/address.js';
 import { PeerCallError } from '../transport/calls/peer-call-error.js';
@@ -10,15 +10,15 @@ import type { NodeParts } from './node-parts.js';
 import { firstSettings, firstWantedVoters } from './registration.js';
 import { SYSTEM_SHARD } from './status.js';
 
-export interface ClusterPartsDeps extends Pick<NodeParts, 'data' | 'env' | 'history' | 'host' | 'options'> {
+export interface ClusterPartsDeps extends Pick<NodeParts, 'data' | 'env' | 'telemetry' | 'loop' | 'options'> {
   readonly membership: NodeMembership;
   /** The shard whose voters and leader are shown as those of the cluster. */
   readonly defaultShard: number;
-  readonly figures: () => NodeFigures;
+  readonly stats: () => NodeStats;
 }
 
 export function clusterParts(deps: ClusterPartsDeps): ClusterParts {
-  const { data, defaultShard, env, figures, history, host, membership, options } = deps;
+  const { data, defaultShard, env, stats, telemetry, loop, membership, options } = deps;
   const { nodeId, incarnation, clusterId, epoch } = data;
   const { directory, peers, registry, removalWatch } = membership;
   const memberOf = (id: number) => peers.members().find((member) => member.nodeId === id);
@@ -26,11 +26,11 @@ export function clusterParts(deps: ClusterPartsDeps): ClusterParts {
     clock: env.clock,
     gossipKeys: membership.gossipKeys.service,
     self: {
-      ...{ nodeId, incarnation, clusterId, epoch, clusterName: options.clusterName, figures },
+      ...{ nodeId, incarnation, clusterId, epoch, clusterName: options.clusterName, stats },
       wantedVoters: firstWantedVoters(data, options),
       firstSettings: firstSettings(data),
       hasRegistry: () => directory.hasRegistry,
-      history: (sinceMs) => history.since(sinceMs),
+      history: (sinceMs) => telemetry.since(sinceMs),
       metNodes: () => peers.rows(),
     },
     registry: {
@@ -49,10 +49,10 @@ export function clusterParts(deps: ClusterPartsDeps): ClusterParts {
       systemShard: SYSTEM_SHARD,
       defaultShard,
       membership: (shard) => {
-        const { raw, leader } = host.shard(shard) ?? {};
+        const { raw, leader } = loop.shard(shard) ?? {};
         return { confState: raw?.confState() ?? EMPTY_CONF_STATE, leader };
       },
-      transferLeader: (shard, to, timeoutMs) => host.requests(shard).transferLeader(to, timeoutMs),
+      transferLeader: (shard, to, timeoutMs) => loop.requests(shard).transferLeader(to, timeoutMs),
     },
     peers: {
       gossipOf: membership.gossipOf,

@@ -2,10 +2,10 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { DiskError } from '../env/disk.js';
 import { failureOf } from './errors.js';
-import { SealedFileError } from '../storage/sealed-file.js';
+import { ChecksummedFileError } from '../storage/checksummed-file.js';
 
 test('a damaged small file ends the node as damage, not as a bug', () => {
-  const failure = failureOf(new SealedFileError('/data/shards/shard-0/CURRENT', 'has a wrong checksum'));
+  const failure = failureOf(new ChecksummedFileError('/data/shards/shard-0/CURRENT', 'has a wrong checksum'));
   assert.equal(failure.kind, 'damaged');
   assert.match(failure.message, /CURRENT has a wrong checksum/);
 });
@@ -23,7 +23,7 @@ test('a message has only the cause, because the caller adds that the node stoppe
     new DiskError('write', path, 'ENOSPC'),
     new DiskError('open', path, 'ENOENT'),
     new DiskError('sync', path, 'EIO'),
-    new SealedFileError(path, 'has a wrong checksum'),
+    new ChecksummedFileError(path, 'has a wrong checksum'),
     new Error('an invariant'),
   ];
   for (const { message } of errors.map(failureOf)) assert.doesNotMatch(message, /\bended\b/);

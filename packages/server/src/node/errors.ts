@@ -2,11 +2,11 @@
 import { FeatureLevelError, KvError } from '@kvorum/core/kv/errors.js';
 import { KvorumError } from '@kvorum/protocol';
 import { DiskError } from '../env/disk.js';
-import { failedCall, hostTroubleOf } from '../env/host-trouble.js';
+import { failedCall, resourceErrorOf } from '../env/resource-error.js';
 import { ShardDamagedError } from '../shard/recovery/open-shard.js';
 import { asUnusable, DataDirectoryError } from '../storage/data-directory.js';
 import { StoreError } from '../storage/revision-store.js';
-import { SealedFileError } from '../storage/sealed-file.js';
+import { ChecksummedFileError } from '../storage/checksummed-file.js';
 import { SnapshotError } from '../storage/snapshot-format.js';
 import { WalDamagedError } from '../storage/wal/wal-errors.js';
 
@@ -56,8 +56,8 @@ export class NodeFailedError extends Error {
  */
 export function failureOf(error: unknown): NodeFailedError {
   if (error instanceof NodeFailedError) return error;
-  const trouble = hostTroubleOf(error);
-  if (trouble !== undefined) return new NodeFailedError('disk', trouble.message, error);
+  const resourceError = resourceErrorOf(error);
+  if (resourceError !== undefined) return new NodeFailedError('disk', resourceError.message, error);
   const message = error instanceof Error ? error.message : String(error);
   if (error instanceof FeatureLevelError) return new NodeFailedError('tooOld', message, error);
   if (isDamage(error)) {
@@ -80,7 +80,7 @@ function isDamage(error: unknown): boolean {
   return (
     error instanceof WalDamagedError ||
     error instanceof ShardDamagedError ||
-    error instanceof SealedFileError ||
+    error instanceof ChecksummedFileError ||
     error instanceof SnapshotError ||
     error instanceof KvError
   );

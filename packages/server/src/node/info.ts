@@ -1,7 +1,7 @@
 /** What a running node reports: its status, whether it is ready, its health, its metrics. */
 import { resolve } from 'node:path';
 import { KvorumError } from '@kvorum/protocol';
-import type { NodeFigures } from '../membership/calls/call-table.js';
+import type { NodeStats } from '../membership/calls/call-table.js';
 import { RecentSyncs } from '../cluster/health/recent-syncs.js';
 import type { Timer } from '../env/env.js';
 import type { TransportMetrics } from '../env/node-metrics.js';
@@ -11,7 +11,7 @@ import type { MemberStatus, NodeInfo, NodeStatus } from '../service/kv-service.j
 import { withoutAdvice } from '../service/public-errors.js';
 import type { Replica } from '../shard/replica.js';
 import type { PeerTransport } from '../transport/peer-transport.js';
-import { historySource } from './chart-source.js';
+import { telemetrySource } from './chart-source.js';
 import type { NodeFailedError } from './errors.js';
 import type { Keyspace, Keyspaces } from './keyspace.js';
 import type { NodeMembership } from './membership.js';
@@ -59,20 +59,20 @@ export class RunningNodeInfo implements NodeInfo {
 
   /** Begins to take samples for health reports and charts. */
   start(): void {
-    const { defaultKeyspace, history } = this.#deps;
+    const { defaultKeyspace, telemetry } = this.#deps;
     this.#syncs.start();
-    history.start(() => historySource(this.#deps, shardStatus(defaultKeyspace.replica, defaultKeyspace.name)));
+    telemetry.start(() => telemetrySource(this.#deps, shardStatus(defaultKeyspace.replica, defaultKeyspace.name)));
   }
 
   /** Idempotent. */
   close(): void {
     this.#missingNodesTimer?.cancel();
     this.#syncs.close();
-    this.#deps.history.close();
+    this.#deps.telemetry.close();
   }
 
   status(): NodeStatus {
-    const { data, env, host, lifecycle, options, ports } = this.#deps;
+    const { data, env, loop, lifecycle, options, ports } = this.#deps;
     const members = this.#members();
     return {
       nodeId: data.nodeId,
@@ -81,7 +81,7 @@ export class RunningNodeInfo implements NodeInfo {
       state: lifecycle.state,
       isReady: this.#isReady(),
       warnings: this.#warnings('status', members),
-      shards: [...host.all].map((replica) => shardStatus(replica, this.#keyspaceOf(replica))),
+      shards: [...loop.all].map((replica) => shardStatus(replica, this.#keyspaceOf(replica))),
       members,
       clientAddress: ports.clientAddress,
       peerAddress: ports.peerAddress,
@@ -91,7 +91,7 @@ export class RunningNodeInfo implements NodeInfo {
   }
 
   /** This node's part of the cluster's health. */
-  figures(): NodeFigures {
+  stats(): NodeStats {
     const { data, defaultKeyspace, lifecycle, options, sockets, storage } = this.#deps;
     const { nodeId, incarnation, clusterId } = data;
     const { role, leader, appliedIndex, lastIndex } = shardStatus(defaultKeyspace.replica, defaultKeyspace.name);
@@ -101,7 +101,7 @@ export class RunningNodeInfo implements NodeInfo {
     );
     return {
       ...{ nodeId, incarnation, clusterId, isReady: this.#isReady(), role, leader, appliedIndex, lastIndex },
-      syncs: this.#syncs.figures(),
+      syncs: this.#syncs.stats(),
       gossipHealthScore: sockets?.gossip?.healthScore,
       gossipKeys: sockets?.gossip?.keys?.view,
       awaited: lifecycle.state === 'forming' ? away : undefined,
@@ -155,14 +155,14 @@ export class RunningNodeInfo implements NodeInfo {
   }
 
   metricsText(): Promise<string> {
-    const { env, host, membership, metrics, ports, security, sockets } = this.#deps;
+    const { env, loop, membership, metrics, ports, security, sockets } = this.#deps;
     const { clientPort, transport } = ports;
     if (transport !== undefined)
       Object.assign(metrics.transport, transportMetrics(transport, membership.directory.peers().keys()));
     Object.assign(metrics.gossip, sockets?.gossip?.metrics);
     metrics.certificates.expiriesMs = security.expiries();
     metrics.grpc.openConnections = clientPort?.grpcConnections ?? 0;
-    metrics.store.ringBytes = [...host.all].reduce((sum, { machine }) => sum + (machine?.unflushedBytes ?? 0), 0);
+    metrics.store.ringBytes = [...loop.all].reduce((sum, { machine }) => sum + (machine?.unflushedBytes ?? 0), 0);
     metrics.log.lostLines = env.log.lostLines ?? 0;
     return this.#metricsRegistry.text();
   }
@@ -204,7 +204,7 @@ export class RunningNodeInfo implements NodeInfo {
   }
 
   #corruptionWarnings(): readonly string[] {
-    return [...this.#deps.host.all].flatMap((replica) => {
+    return [...this.#deps.loop.all].flatMap((replica) => {
       const { corruption } = replica.guard;
       return corruption === undefined ? [] : corruptionWarning(this.#keyspaceOf(replica), corruption);
     });

@@ -24,7 +24,7 @@ import { formatAddress } from '../options/address.js';
 import { gossipBeside } from '../options/membership-rules.js';
 import type { ResolvedNodeOptions } from '../options/node-options.js';
 import { optionWarnings } from '../options/option-warnings.js';
-import { drawHexId } from '../storage/data-directory.js';
+import { randomHexId } from '../storage/data-directory.js';
 import { type MemberData, renewCandidate } from '../storage/member-directory.js';
 import { MemoryDirectory } from '../storage/memory-directory.js';
 import { PROTOCOL_MAX, PROTOCOL_MIN } from '../transport/handshake-codec.js';
@@ -101,7 +101,7 @@ async function openAdmitted(joining: Joining): Promise<JoinedNode> {
         await sockets.gossip?.keys?.join();
       }
       const { nodeId = 0, clusterId } = directory.identity ?? {};
-      sockets.gossip?.tell({ nodeId, clusterId, expectedNodes: 0 });
+      sockets.gossip?.announce({ nodeId, clusterId, expectedNodes: 0 });
     }
     const peerAddress = sockets?.self.peerAddress ?? listedAddress(options) ?? formatAddress(options.peerAddress);
     const data = await readNodeData(directory, options, peerAddress);
@@ -163,7 +163,7 @@ async function becomeMember(joining: Joining, sockets: NodeSockets): Promise<voi
   }
   const nodeId = options.nodeId === 0 ? 1 : options.nodeId;
   const row: NodeRow = { nodeId, ...sockets.self, state: 'active' };
-  const identity = { nodeId, clusterId: drawHexId(env.random), epoch: 1, firstVoters: [nodeId] };
+  const identity = { nodeId, clusterId: randomHexId(env.random), epoch: 1, firstVoters: [nodeId] };
   await directory.becomeMember(identity, encodeNodes(directory.incarnation, nodesOfRows([row])));
   env.log.info('created a new cluster', { cluster: identity.clusterId, name: options.clusterName, nodeId });
 }
@@ -206,7 +206,7 @@ async function findCluster(
     replaces: directory.replaces,
   };
   const ports = await search.openPorts();
-  const deps = { ...env, gossip, ask, coordination, onWait: ports.tell };
+  const deps = { ...env, gossip, ask, coordination, onWait: ports.reportWait };
   const { signal } = search;
   return new ClusterSearch(deps, { request, targets: options.join, knownPeers, expected, signal }).run();
 }

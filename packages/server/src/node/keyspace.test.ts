@@ -20,15 +20,15 @@ async function keyspacesOfNode(t: TestContext) {
   const node = await startNode({ storage: 'memory', clientAddress: 'off' }, { inspect: (loop) => loops.push(loop) });
   t.after(() => node.close());
   await node.ready();
-  const [host] = loops;
-  assert.ok(host !== undefined);
+  const [loop] = loops;
+  assert.ok(loop !== undefined);
   const clock = new ManualClock();
   const cluster = new FakeCluster([1, 2, 3]);
   cluster.full.add(2).add(3);
   const keyspaces = new Keyspaces({
     env: { ...createRealEnv({ log: silentLog }), clock },
     options: { diskReserveBytes: 1, requestTimeoutMs: 5_000 },
-    host,
+    loop,
     metrics: createNodeMetrics(),
     nodeLog: { isNoSpace: false },
     fail: assert.ifError,

@@ -12,7 +12,7 @@ import type { Replica } from '../shard/replica.js';
 import type { NodeMembership } from './membership.js';
 import type { NodeParts } from './node-parts.js';
 
-export interface KeyspaceDeps extends Pick<NodeParts, 'host' | 'metrics'> {
+export interface KeyspaceDeps extends Pick<NodeParts, 'loop' | 'metrics'> {
   readonly env: Pick<Env, 'clock' | 'log' | 'random'>;
   readonly options: Pick<NodeParts['options'], 'diskReserveBytes' | 'requestTimeoutMs'>;
   readonly nodeLog: { readonly isNoSpace: boolean };
@@ -29,14 +29,14 @@ export class Keyspace {
   readonly voterSpace: VoterSpace;
   readonly compactions: CompactionCalls;
   readonly #history: HistoryKeeper;
-  readonly #host: NodeParts['host'];
+  readonly #loop: NodeParts['loop'];
 
   constructor(name: string, shard: number, deps: KeyspaceDeps) {
-    const { cluster, env, fail, host, members, membership, metrics, nodeLog, options } = deps;
+    const { cluster, env, fail, loop, members, membership, metrics, nodeLog, options } = deps;
     const { clock, log, random } = env;
     this.name = name;
     this.shard = shard;
-    this.#host = host;
+    this.#loop = loop;
     this.voterSpace = new VoterSpace(
       { ...cluster, clock, log, shard, members, loggedBytes: () => metrics.wal.appendedBytes, fail },
       options.diskReserveBytes,
@@ -50,14 +50,14 @@ export class Keyspace {
     });
     this.#history = new HistoryKeeper({
       ...env,
-      shard: host.requests(shard),
+      shard: loop.requests(shard),
       isLeader: () => this.replica.isLeader,
       limits: () => historyLimits(cluster.registry.local().cluster),
       isNoSpace: () => nodeLog.isNoSpace || this.voterSpace.warning() !== undefined,
       compactable: (revision) => this.compactions.compactable(revision, true),
     });
     this.service = new ShardKvService(
-      { shard: host.requests(shard), clock, random },
+      { shard: loop.requests(shard), clock, random },
       {
         requestTimeoutMs: options.requestTimeoutMs,
         readRefusal: membership.readRefusal,
@@ -70,7 +70,7 @@ export class Keyspace {
   }
 
   get replica(): Replica {
-    const replica = this.#host.shard(this.shard);
+    const replica = this.#loop.shard(this.shard);
     assert(replica !== undefined, 'the shard is open');
     return replica;
   }

@@ -28,7 +28,7 @@ import { RemovalWatch } from './removal-watch.js';
 import { SYSTEM_SHARD } from './status.js';
 
 export interface NodeMembershipDeps
-  extends Pick<NodeParts, 'data' | 'deps' | 'env' | 'host' | 'lifecycle' | 'options' | 'ports' | 'sockets'> {
+  extends Pick<NodeParts, 'data' | 'deps' | 'env' | 'loop' | 'lifecycle' | 'options' | 'ports' | 'sockets'> {
   readonly members: () => Promise<readonly ClusterMember[]>;
 }
 
@@ -51,7 +51,7 @@ export class NodeMembership {
 
   constructor(deps: NodeMembershipDeps) {
     this.#deps = deps;
-    const { data, env, host, options, ports } = deps;
+    const { data, env, loop, options, ports } = deps;
     const { fail } = deps.lifecycle;
     const { gossip } = deps.sockets ?? {};
     const { nodeId, incarnation, saveNodes: save, clusterId, epoch } = data;
@@ -61,7 +61,7 @@ export class NodeMembership {
     this.#name = options.clusterName;
     this.directory = new NodeDirectory({ nodeId, incarnation, introductions, save, fail }, data.known);
     this.directory.configure(new Map([...options.peers].filter(([id]) => id !== options.nodeId)));
-    this.registry = new RegistryStore({ ...env, shard: host.requests(SYSTEM_SHARD) }, { timeoutMs });
+    this.registry = new RegistryStore({ ...env, shard: loop.requests(SYSTEM_SHARD) }, { timeoutMs });
     const { directory, registry } = this;
     this.peers = new NodePeers({ data, options, directory, registry, ports });
     if (gossip !== undefined) gossip.suspicions.isRemoved = (id) => directory.lookup(id) === 'removed';
@@ -69,7 +69,7 @@ export class NodeMembership {
     const own = (row: NodeRow) => ({ ...this.peers.self, ...ownChange(options, row, this.#isLeaving) });
     const missingRegistry = () => registryToMake(deps, this.peers.rows());
     this.#autopilot = new Autopilot(
-      { ...env, host, registry, gossipStateOf: this.gossipOf, own, missingRegistry, fail },
+      { ...env, loop, registry, gossipStateOf: this.gossipOf, own, missingRegistry, fail },
       { nodeId, electionTimeoutMs, deadNodeGraceMs, timeoutMs, systemShard: SYSTEM_SHARD },
     );
     const named = () => namedPeers({ ...env, gossip }, { clusterId, targets });
@@ -77,11 +77,11 @@ export class NodeMembership {
       { ...env, named, directory, ask: askPeer(env, INQUIRY_MS), fail },
       { clusterId, epoch },
     );
-    const onStranger = () => this.inquiry.strangerSeen();
+    const onUnknownPeer = () => this.inquiry.unknownPeerSeen();
     this.#gossipRejoin =
-      gossip && new GossipRejoin({ ...env, gossip, directory, ask, onStranger, fail }, { clusterId, targets });
+      gossip && new GossipRejoin({ ...env, gossip, directory, ask, onUnknownPeer, fail }, { clusterId, targets });
     this.removalWatch = new RemovalWatch(
-      { env, data, host, directory, registry, ask, named, fail, protocolOf: (id) => this.#protocolOf(id) },
+      { env, data, loop, directory, registry, ask, named, fail, protocolOf: (id) => this.#protocolOf(id) },
       { deadNodeGraceMs },
     );
     if (gossip !== undefined && restored !== undefined && data.firstVoters.length <= 1) {
@@ -197,7 +197,7 @@ export class NodeMembership {
       clusterName: this.#name,
     });
     this.#name = cluster.name;
-    sockets?.gossip?.tell({ clusterName: cluster.name });
+    sockets?.gossip?.announce({ clusterName: cluster.name });
   }
 
   #protocolOf(nodeId: number): number | undefined {

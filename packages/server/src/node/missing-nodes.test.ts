@@ -12,8 +12,8 @@ const at = (port = 0): string => `127.0.0.1:${port}`;
 
 test('health, readiness, status and log name the node that a new cluster waits for', async (t) => {
   const [closed, foreign, ...ports] = await freePorts(8);
-  const stranger = await startNode({ ...small, nodeId: 3, peers: { 3: at(foreign), 9: at(closed) } });
-  t.after(() => stranger.close());
+  const unknownPeer = await startNode({ ...small, nodeId: 3, peers: { 3: at(foreign), 9: at(closed) } });
+  t.after(() => unknownPeer.close());
   const check = async (what: string, third: string, why: string): Promise<void> => {
     const peers = { 1: at(ports.pop()), 2: at(ports.pop()), 3: third };
     const lines: string[] = [];

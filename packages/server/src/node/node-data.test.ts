@@ -8,7 +8,7 @@ import { createSeededRandom } from '../env/testing/seeded-random.js';
 import { readNodeData } from './node-data.js';
 import { openOwnData } from './rejoin.js';
 import { resolveOptions } from '../options/resolve-options.js';
-import { seal } from '../storage/sealed-file.js';
+import { encodeChecksummed } from '../storage/checksummed-file.js';
 
 const options = resolveOptions({ dataDir: 'data' });
 
@@ -26,7 +26,7 @@ test('a file from a newer version is not taken for damaged', async () => {
     [2, 'DATA_DIR_NEWER_FORMAT'],
     ['2', 'DATA_DIR_DAMAGED'],
   ] as const) {
-    await directory.write('NODES', seal({ format }));
+    await directory.write('NODES', encodeChecksummed({ format }));
     await assert.rejects(readNodeData(directory, options, 'a:1'), { code });
   }
 });

@@ -8,7 +8,7 @@ import type { ResolvedNodeOptions } from '../options/node-options.js';
 import { refusedFile } from '../storage/data-directory.js';
 import type { MemberData } from '../storage/member-directory.js';
 import type { MemberIdentity } from '../storage/member-files.js';
-import { SealedFileError } from '../storage/sealed-file.js';
+import { ChecksummedFileError } from '../storage/checksummed-file.js';
 
 export interface NodeData extends MemberIdentity {
   /** `host:port` where other nodes connect to this one. */
@@ -41,7 +41,7 @@ export async function readNodeData(
       close: () => directory.close(),
     });
   } catch (error) {
-    if (!(error instanceof SealedFileError)) throw error;
+    if (!(error instanceof ChecksummedFileError)) throw error;
     throw refusedFile(dataDir, error);
   }
 }
@@ -50,7 +50,7 @@ async function readKnownNodes(directory: MemberData, peers: ResolvedNodeOptions[
   const saved = await directory.read('NODES');
   if (saved !== undefined) return decodeNodes(directory.incarnation, saved);
   // With fixed peers, a node may have no saved list yet: its options name the others.
-  if (directory.expectsOthers) throw new SealedFileError('NODES', 'is missing');
+  if (directory.expectsOthers) throw new ChecksummedFileError('NODES', 'is missing');
   return nodesOfPeers(peers);
 }
 

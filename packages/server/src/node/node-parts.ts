@@ -1,7 +1,7 @@
 /** What the start of a node opens for its other parts. Each part picks what it needs from here, by name. */
 import type { ClientPort } from '../api/client-port.js';
 import type { OpsPort } from '../api/ops-port.js';
-import type { RecentHistory } from '../cluster/charts/recent-history.js';
+import type { Telemetry } from '../cluster/charts/telemetry.js';
 import type { Env } from '../env/env.js';
 import type { NodeMetrics } from '../env/node-metrics.js';
 import type { ProcessProbe } from '../env/process-probe.js';
@@ -20,10 +20,10 @@ export interface NodeParts extends JoinedNode {
   readonly lifecycle: Lifecycle;
   readonly storage: NodeStorage;
   readonly metrics: NodeMetrics;
-  readonly history: RecentHistory;
+  readonly telemetry: Telemetry;
   readonly probe: ProcessProbe;
   readonly deps: StartDeps;
-  readonly host: ShardLoop;
+  readonly loop: ShardLoop;
   readonly ports: Ports;
 }
 

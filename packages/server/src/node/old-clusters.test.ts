@@ -13,7 +13,7 @@ import { silentLog } from '../env/silent-log.js';
 import { MemoryNetwork } from '../env/testing/memory-network.js';
 import type { KvorumNode } from './kvorum-node.js';
 import { type StartOptions, startNode } from './start.js';
-import { unseal } from '../storage/sealed-file.js';
+import { decodeChecksummed } from '../storage/checksummed-file.js';
 import { waitFor } from '../testing/cluster.js';
 import { readFixture, unpackFiles } from '../testing/fixtures.js';
 import { temporaryDirectory } from '../testing/temporary-directory.js';
@@ -116,7 +116,7 @@ class OldCluster {
   /** Whether each directory has the common format, without leftovers. */
   async areOfOneFormat(): Promise<boolean> {
     for (const [at] of this.#options.entries()) {
-      const { format } = unseal('FORMAT', await readFile(join(this.pathOf(at + 1), 'FORMAT')));
+      const { format } = decodeChecksummed('FORMAT', await readFile(join(this.pathOf(at + 1), 'FORMAT')));
       if (format !== 2 || (await readdir(this.pathOf(at + 1))).includes('INCARNATIONS')) return false;
     }
     return true;

@@ -25,11 +25,11 @@ export function ownChange({ role }: Pick<ResolvedNodeOptions, 'role'>, row: Node
  * it.
  */
 export function registryToMake(
-  { data, deps, host, options }: Pick<NodeParts, 'data' | 'deps' | 'host' | 'options'>,
+  { data, deps, loop, options }: Pick<NodeParts, 'data' | 'deps' | 'loop' | 'options'>,
   rows: readonly NodeRow[],
 ): FirstRegistry | undefined {
   const { firstVoters, nodeId } = data;
-  const { featureLevel = 0 } = host.shard(SYSTEM_SHARD)?.machine ?? {};
+  const { featureLevel = 0 } = loop.shard(SYSTEM_SHARD)?.machine ?? {};
   const isReadable = firstVoters.length === 1 || featureLevel >= REGISTRY_LEVEL;
   if (deps.firstMembers !== undefined || !isReadable || !firstVoters.includes(nodeId)) return undefined;
   const nodes = firstVoters.flatMap((id) => rows.filter((row) => row.nodeId === id && row.incarnation !== ''));

@@ -4,13 +4,13 @@
  * damage instead, and a person decides.
  */
 import { founderOf } from '../membership/bootstrap/founder.js';
-import { checkMembership, isStranger } from '../membership/join/check-membership.js';
+import { checkMembership, isUnknownToCluster } from '../membership/join/check-membership.js';
 import type { MembershipRequest } from '../membership/calls/call-table.js';
 import { decodeNodes, type KnownNode, type KnownNodes, witnessesOf } from '../membership/known-nodes.js';
 import { type StoppedIdentity, readStoppedIdentity } from '../membership/recovery/stopped-node.js';
 import { DiskError } from '../env/disk.js';
 import type { Env } from '../env/env.js';
-import { hostTroubleOf } from '../env/host-trouble.js';
+import { resourceErrorOf } from '../env/resource-error.js';
 import { askPeer } from '../membership/calls/peer-calls.js';
 import { NodeFailedError } from './errors.js';
 import { formatAddress } from '../options/address.js';
@@ -21,7 +21,7 @@ import { damagedFolders, NEXT } from '../storage/directory-moves.js';
 import { beginBesideOldData, type MemberData, openMemberDirectory } from '../storage/member-directory.js';
 import { MemoryDirectory } from '../storage/memory-directory.js';
 import { type NodeOfData, readOldIdentity } from '../storage/old-data.js';
-import { SealedFileError } from '../storage/sealed-file.js';
+import { ChecksummedFileError } from '../storage/checksummed-file.js';
 
 /**
  * How long a starting member waits to hear whether it still is one, in milliseconds. Without an answer it continues as
@@ -67,7 +67,7 @@ async function wasWiped(
   others: readonly string[],
 ): Promise<boolean> {
   if (introductions.isComplete() || others.length === 0) return false;
-  if (!(await isStranger(askPeer(env, MEMBERSHIP_CHECK_MS), others, node))) return false;
+  if (!(await isUnknownToCluster(askPeer(env, MEMBERSHIP_CHECK_MS), others, node))) return false;
   const message =
     'the data directory of this node was emptied or replaced, so this node joins the cluster as a new node';
   env.log.warn(message, { nodeId: node.nodeId });
@@ -86,7 +86,7 @@ async function witnessesIn(data: MemberData): Promise<readonly KnownNode[]> {
  * `error` is something else, or the node knows no others: then the error stands. Fails with a DataDirectoryError if
  * this has happened too often.
  */
-export async function beginAnewAfter(env: Env, options: ResolvedNodeOptions, error: unknown): Promise<boolean> {
+export async function rejoinAfter(env: Env, options: ResolvedNodeOptions, error: unknown): Promise<boolean> {
   const { dataDir, storage, join } = options;
   if (storage === 'memory' || !isDamage(error)) return false;
   const hasNext = await env.disk.exists(`${dataDir}/${NEXT}`);
@@ -163,8 +163,8 @@ async function identityIn({ disk }: Env, path: string): Promise<StoppedIdentity 
   try {
     return await readStoppedIdentity(disk, path);
   } catch (error) {
-    if (hostTroubleOf(error) !== undefined) throw error;
-    if (error instanceof SealedFileError || error instanceof DiskError) return undefined;
+    if (resourceErrorOf(error) !== undefined) throw error;
+    if (error instanceof ChecksummedFileError || error instanceof DiskError) return undefined;
     throw error;
   }
 }
@@ -194,7 +194,7 @@ async function readOldList(env: Env, path: string, owner: NodeOfData): Promise<K
   try {
     return readNodes(owner.incarnation, await env.disk.readFile(`${path}/NODES`));
   } catch (error) {
-    if (error instanceof DiskError && hostTroubleOf(error) === undefined) return undefined;
+    if (error instanceof DiskError && resourceErrorOf(error) === undefined) return undefined;
     throw error;
   }
 }
@@ -204,7 +204,7 @@ function readNodes(owner: string, bytes: Uint8Array): KnownNodes | undefined {
   try {
     return decodeNodes(owner, bytes);
   } catch (error) {
-    if (error instanceof SealedFileError) return undefined;
+    if (error instanceof ChecksummedFileError) return undefined;
     throw error;
   }
 }

@@ -17,12 +17,12 @@ import type { ShardLoop } from '../shard/shard-loop.js';
 import type { OldData } from '../storage/old-data.js';
 import { ONE_FORMAT_PROTOCOL } from '../transport/handshake-codec.js';
 
-type Removal = RemovedRow['why'];
+type RemovalReason = RemovedRow['why'];
 
 export interface RemovalWatchDeps {
   readonly env: Pick<Env, 'clock' | 'log'>;
   readonly data: NodeData;
-  readonly host: Pick<ShardLoop, 'all' | 'hasHadLeader'>;
+  readonly loop: Pick<ShardLoop, 'all' | 'hasHadLeader'>;
   readonly directory: NodeDirectory;
   readonly registry: RegistryStore;
   readonly ask: AskPeer;
@@ -52,7 +52,7 @@ export class RemovalWatch {
   readonly #timers = new Set<Timer>();
   #isAsking = false;
   #retiring: Promise<void> | undefined;
-  #reason: Removal | undefined;
+  #reason: RemovalReason | undefined;
   #isExpected = false;
   #isUpdating = false;
   #hasLoggedFullDisk = false;
@@ -81,7 +81,7 @@ export class RemovalWatch {
   }
 
   /** Why the cluster has removed this node; undefined if it has not, as far as this node knows. */
-  get removal(): Removal | undefined {
+  get removal(): RemovalReason | undefined {
     return this.#reason;
   }
 
@@ -116,7 +116,7 @@ export class RemovalWatch {
   }
 
   /** The known addresses may be outdated, so the ones in the options are asked. */
-  async #askNamed(): Promise<Removal | 'member' | undefined> {
+  async #askNamed(): Promise<RemovalReason | 'member' | undefined> {
     const { ask, directory, data, named } = this.#deps;
     const nodes = (await named()).filter(({ nodeId, incarnation }) => directory.lookup(nodeId) === incarnation);
     const addresses = nodes.map(({ peerAddress }) => peerAddress);
@@ -128,10 +128,10 @@ export class RemovalWatch {
   }
 
   #checkReplicas(): void {
-    const { host, directory, fail } = this.#deps;
+    const { loop, directory, fail } = this.#deps;
     // Without other nodes, or while they accept no new one, the node continues and reports the problem.
     if (!directory.hasRegistry || directory.peers().size === 0) return;
-    const shards = [...host.all];
+    const shards = [...loop.all];
     this.#checksWithoutLeader = shards.some(({ leader }) => leader !== undefined) ? 0 : this.#checksWithoutLeader + 1;
     for (const { shard, guard } of shards) {
       const { corruption } = guard;
@@ -179,14 +179,14 @@ export class RemovalWatch {
     return state !== 'active';
   }
 
-  #removed(why: Removal): void {
+  #removed(why: RemovalReason): void {
     if (this.#reason !== undefined) return;
     this.#reason = why;
     if (this.#isExpected) return;
-    const { env, fail, host } = this.#deps;
+    const { env, fail, loop } = this.#deps;
     // After so long without a leader the node was removed as dead, and returns like one that was stopped.
     const wasCutOff = !this.#isLeaving && this.#checksWithoutLeader * CHECK_MS >= this.#options.deadNodeGraceMs;
-    const removal = host.hasHadLeader && !wasCutOff ? why : 'away';
+    const removal = loop.hasHadLeader && !wasCutOff ? why : 'away';
     const message = `${reasons[why]}; at its next start, it joins again with a new id`;
     const end = (): void => fail(new NodeFailedError('removed', message, undefined, removal));
     this.#timers.add(env.clock.setTimer(REMOVAL_NOTICE_MS, end));
@@ -217,7 +217,7 @@ export class RemovalWatch {
   }
 }
 
-const reasons: Readonly<Record<Removal, string>> = {
+const reasons: Readonly<Record<RemovalReason, string>> = {
   left: 'this node is no longer a member (it left, or was down for days)',
   operator: 'an operator has removed this node from the cluster',
   replaced: 'another node has replaced this node in the cluster',

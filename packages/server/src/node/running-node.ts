@@ -30,21 +30,21 @@ export interface RunningNode extends NodeParts {
   ending?: Promise<void>;
 }
 
-/** Opens no file and no port. The parts call `onRefusedBy`, `members` and `figures` only after the start. */
-export function createNode(opened: Omit<NodeParts, 'host' | 'ports' | 'probe'>): RunningNode {
-  const { deps, env, history, lifecycle, metrics, options, storage } = opened;
+/** Opens no file and no port. The parts call `onRefusedBy`, `members` and `stats` only after the start. */
+export function createNode(opened: Omit<NodeParts, 'loop' | 'ports' | 'probe'>): RunningNode {
+  const { deps, env, telemetry, lifecycle, metrics, options, storage } = opened;
   const { fail } = lifecycle;
   const { nodeLog } = storage;
   const probe = deps.probe ?? createProcessProbe();
   const ports: Ports = {};
-  const host = new ShardLoop(
+  const loop = new ShardLoop(
     {
       ...env,
       nodeLog,
       metrics: metrics.shard,
       onLoopDelay: (ms) => {
         probe.delayed(ms);
-        history.delayed(ms);
+        telemetry.delayed(ms);
       },
       flushTransport: () => ports.transport?.flush(),
       onFailed: fail,
@@ -52,12 +52,12 @@ export function createNode(opened: Omit<NodeParts, 'host' | 'ports' | 'probe'>):
     },
     { tickMs: options.heartbeatMs, electionTimeoutMs: options.electionTimeoutMs },
   );
-  const parts = { ...opened, host, ports, probe };
+  const parts = { ...opened, loop, ports, probe };
   const members = async () => (await cluster.members()).members;
   const membership = new NodeMembership({ ...parts, members });
   const { directory, removalWatch } = membership;
   const refusals: Refusals = new Refusals({ ...env, lifecycle, directory, removalWatch });
-  const forCluster = clusterParts({ ...parts, membership, defaultShard: DEFAULT_SHARD, figures: () => info.figures() });
+  const forCluster = clusterParts({ ...parts, membership, defaultShard: DEFAULT_SHARD, stats: () => info.stats() });
   const cluster: NodeClusterService = new NodeClusterService(forCluster);
   const keyspaces = new Keyspaces({ ...parts, nodeLog, fail, cluster: forCluster, members, membership });
   const defaultKeyspace = keyspaces.open(DEFAULT_KEYSPACE, DEFAULT_SHARD);

@@ -8,7 +8,7 @@ import type { ResolvedNodeOptions } from '../options/node-options.js';
 import { encodeConfState } from '../shard/configuration/conf-state-codec.js';
 import { Replica } from '../shard/replica.js';
 import type { ShardAppend, NodeLog } from '../shard/log/node-log.js';
-import { QUIET_AFTER_TICKS_DEFAULT } from '../shard/quiet-pace.js';
+import { QUIET_AFTER_TICKS_DEFAULT } from '../shard/idle-heartbeats.js';
 import { type OpenedShard, openShard } from '../shard/recovery/open-shard.js';
 import { COMPARE_EVERY_ENTRIES, COMPARE_EVERY_MS } from '../shard/state-comparison/state-comparison.js';
 import { featureLevelOf } from '../transport/feature-protocols.js';
@@ -17,7 +17,7 @@ import { PROTOCOL_MAX } from '../transport/handshake-codec.js';
 export interface ShardsDeps
   extends Pick<
     NodeParts,
-    'data' | 'deps' | 'env' | 'host' | 'lifecycle' | 'metrics' | 'options' | 'ports' | 'storage'
+    'data' | 'deps' | 'env' | 'loop' | 'lifecycle' | 'metrics' | 'options' | 'ports' | 'storage'
   > {
   readonly directory: NodeDirectory;
   readonly keyspaces: Keyspaces;
@@ -28,13 +28,13 @@ export interface ShardsDeps
  * ShardDamagedError, KvError or StoreError.
  */
 export async function openShards(parts: ShardsDeps): Promise<void> {
-  const { host, keyspaces, storage } = parts;
+  const { loop, keyspaces, storage } = parts;
   const shards = [SYSTEM_SHARD, ...keyspaces.all.map(({ shard }) => shard)];
   const repairs: ShardAppend[] = [];
   for (const shard of shards) {
     const { replica, opened } = await openReplica(parts, shard, shards.length);
     if (opened.mustRepairWal) repairs.push(repairOf(shard, opened));
-    host.add(replica);
+    loop.add(replica);
   }
   // The log is repaired from the stores before the node takes part.
   await appendAll(storage.nodeLog, repairs);
@@ -42,13 +42,13 @@ export async function openShards(parts: ShardsDeps): Promise<void> {
 }
 
 /** Writes what the shards still owe the log, then flushes and closes them. */
-export async function closeShards({ host, storage }: Pick<NodeParts, 'host' | 'storage'>): Promise<void> {
-  await appendAll(storage.nodeLog, host.unwritten());
-  for (const shard of host.all) await shard.close();
+export async function closeShards({ loop, storage }: Pick<NodeParts, 'loop' | 'storage'>): Promise<void> {
+  await appendAll(storage.nodeLog, loop.unwritten());
+  for (const shard of loop.all) await shard.close();
 }
 
 async function openReplica(parts: ShardsDeps, shard: number, shardCount: number) {
-  const { data, deps, directory, env, host, keyspaces, lifecycle, metrics, options, ports, storage } = parts;
+  const { data, deps, directory, env, loop, keyspaces, lifecycle, metrics, options, ports, storage } = parts;
   const { firstMembers, misread, protocolMax = PROTOCOL_MAX } = deps;
   const { voters = data.firstVoters, learners } = firstMembers ?? {};
   const featureLevelMax = featureLevelOf(protocolMax);
@@ -72,7 +72,7 @@ async function openReplica(parts: ShardsDeps, shard: number, shardCount: number)
   const electionTicks = Math.max(3, Math.round(options.electionTimeoutMs / options.heartbeatMs));
   const replica = new Replica(
     {
-      ...{ clock: env.clock, log: env.log, failpoints: env.failpoints, store, loop: host },
+      ...{ clock: env.clock, log: env.log, failpoints: env.failpoints, store, loop },
       random: () => env.random.float(),
       nodeLog: storage.nodeLog,
       // Membership changes continue: a node with a larger disk may have to join.

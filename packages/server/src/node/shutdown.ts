@@ -41,14 +41,14 @@ async function end(node: RunningNode, reason: 'stopping' | 'failed'): Promise<vo
 }
 
 async function closeInOrder(node: RunningNode): Promise<void> {
-  const { host, keyspaces, lifecycle, membership, options, ports, storage } = node;
+  const { loop, keyspaces, lifecycle, membership, options, ports, storage } = node;
   // Leadership moves before this node goes silent, so that clients need not wait for an election.
-  if (lifecycle.state === 'running') await host.handOver(options.electionTimeoutMs);
+  if (lifecycle.state === 'running') await loop.handOver(options.electionTimeoutMs);
   if (lifecycle.failure === undefined) lifecycle.state = 'stopping';
   // Running requests finish while the shards still serve them.
   await ports.clientPort?.close();
   await membership.close();
-  host.end('stopping');
+  loop.end('stopping');
   // They stay in the map, so that a late request learns that the node has stopped.
   for (const keyspace of keyspaces.all) keyspace.close();
   // Before the shards, because a snapshot to a slow node would delay the end of its shard.
@@ -59,10 +59,10 @@ async function closeInOrder(node: RunningNode): Promise<void> {
 }
 
 /** Writes nothing. The first cause is reported, so later failures are ignored. */
-async function closeAtOnce({ host, keyspaces, membership, ports, sockets, storage }: RunningNode): Promise<void> {
-  host.end('failed');
+async function closeAtOnce({ loop, keyspaces, membership, ports, sockets, storage }: RunningNode): Promise<void> {
+  loop.end('failed');
   for (const keyspace of keyspaces.all) keyspace.close();
-  await Promise.allSettled([...host.all].map((shard) => shard.abandon()));
+  await Promise.allSettled([...loop.all].map((shard) => shard.abandon()));
   await Promise.allSettled([membership.close(), ports.clientPort?.close(), ports.transport?.close()]);
   if (sockets !== undefined) await closeSockets(sockets);
   await Promise.allSettled([storage.close()]);

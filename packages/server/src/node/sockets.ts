@@ -6,7 +6,7 @@ import type { GossipMeta } from '../membership/gossip-meta.js';
 import { type AnswerCall, routeCalls } from '../membership/calls/peer-calls.js';
 import { ipOf } from '../membership/join/find-seeds.js';
 import type { JoinRequest } from '../membership/calls/call-table.js';
-import { answerWhileStarting } from '../cluster/health/ask-figures.js';
+import { answerWhileStarting } from '../cluster/health/fetch-stats.js';
 import type { Env } from '../env/env.js';
 import { formatAddress } from '../options/address.js';
 import type { ResolvedNodeOptions } from '../options/node-options.js';

@@ -29,13 +29,15 @@ export interface StartDeps {
   /** When a store is rewritten to free disk space. Default: the constants in `store-rewriter.ts`. */
   readonly rewrite?: RewriteOptions | undefined;
   /** Called with the open shards, which it must not change. */
-  readonly inspect?: ((host: ShardLoop) => void) | undefined;
+  readonly inspect?: ((loop: ShardLoop) => void) | undefined;
   readonly testing?: WalTestSwitches | undefined;
   /** Starts and stops node processes. Default: not available. */
   readonly runner?: NodeRunner | undefined;
   /** How often replicas compare their states. Default: the constants in `state-comparison.ts`. */
   readonly comparison?: ComparisonCadence | undefined;
-  /** Ticks without writes after which a leader sends fewer heartbeats. Default: the constant in `quiet-pace.ts`. */
+  /**
+   * Ticks without writes after which a leader sends fewer heartbeats. Default: the constant in `idle-heartbeats.ts`.
+   */
   readonly quietAfterTicks?: number | undefined;
   /**
    * The newest peer protocol of this node, to simulate an older version; it also limits the feature level. Default: the

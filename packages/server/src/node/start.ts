@@ -5,7 +5,7 @@
  * A library: it never exits the process, installs signal handlers or prints.
  */
 import { createClientPort } from '../api/client-port.js';
-import { hostNamesOf } from '../api/http/foreign-page.js';
+import { hostNamesOf } from '../api/http/cross-site.js';
 import { OpsPort } from '../api/ops-port.js';
 import type { Log } from '../env/env.js';
 import { ownKubernetes } from '../env/kubernetes-api.js';
@@ -17,7 +17,7 @@ import { startError } from './errors.js';
 import { type JoinedNode, joinCluster } from './join-cluster.js';
 import { type KvorumNode, LocalNode } from './kvorum-node.js';
 import { Lifecycle } from './lifecycle.js';
-import { beginAnewAfter } from './rejoin.js';
+import { rejoinAfter } from './rejoin.js';
 import type { NodeParts } from './node-parts.js';
 import { createNode, type RunningNode } from './running-node.js';
 import { NodeSecurity } from './security.js';
@@ -33,7 +33,7 @@ import type { NodeOptions, ResolvedNodeOptions } from '../options/node-options.j
 import { routeCalls } from '../membership/calls/peer-calls.js';
 import { kubernetesRunner } from '../membership/kubernetes-runner.js';
 import type { NodeRunner } from '../membership/node-runner.js';
-import { RecentHistory } from '../cluster/charts/recent-history.js';
+import { Telemetry } from '../cluster/charts/telemetry.js';
 import { resolveOptions } from '../options/resolve-options.js';
 import { requireAccess } from '../storage/directory-access.js';
 
@@ -62,17 +62,17 @@ export interface StartOptions extends NodeOptions {
 export async function startNode(options: StartOptions = {}, deps: StartDeps = {}): Promise<KvorumNode> {
   const { log, signal, runner = deps.runner, ...given } = options;
   const world = deps.env ?? createRealEnv({ log: log ?? silentLog });
-  const history = new RecentHistory(world.clock);
-  const machine = { ...world, log: history.listenTo(world.log) };
+  const telemetry = new Telemetry(world.clock);
+  const machine = { ...world, log: telemetry.listenTo(world.log) };
   // A node without file descriptors has to stop, so clients get only what it can spare.
   const resolved = withinDescriptors(machine, resolveOptions(given));
   // Nothing may listen or connect before the certificates are read.
   const security = await NodeSecurity.open(machine, resolved);
-  const start = () => startOnce({ security, history, deps: { ...deps, runner } }, resolved, signal);
+  const start = () => startOnce({ security, telemetry, deps: { ...deps, runner } }, resolved, signal);
   try {
     return await start().catch(async (error: unknown) => {
       // Damaged data is kept, and the node joins its cluster as a new one if it knows other nodes.
-      if (!(await beginAnewAfter(security.env, resolved, error).catch(throwStartError))) throw error;
+      if (!(await rejoinAfter(security.env, resolved, error).catch(throwStartError))) throw error;
       return start();
     });
   } catch (error) {
@@ -83,7 +83,7 @@ export async function startNode(options: StartOptions = {}, deps: StartDeps = {}
 
 /** One attempt. If a step fails, everything opened before is closed. */
 async function startOnce(
-  { security, history, deps }: Pick<NodeParts, 'security' | 'history' | 'deps'>,
+  { security, telemetry, deps }: Pick<NodeParts, 'security' | 'telemetry' | 'deps'>,
   given: ResolvedNodeOptions,
   signal: AbortSignal | undefined,
 ): Promise<KvorumNode> {
@@ -105,12 +105,12 @@ async function startOnce(
     waitingPorts?.joined();
     // The log is read to its end, because writes there count even if the process was killed.
     const storage = await openNodeStorage(env, joined, deps, metrics.wal, lifecycle.fail);
-    node = createNode({ ...joined, env, security, lifecycle, storage, metrics, history, deps });
-    const { host, info, keyspaces, membership, ports } = node;
+    node = createNode({ ...joined, env, security, lifecycle, storage, metrics, telemetry, deps });
+    const { loop, info, keyspaces, membership, ports } = node;
     // Each shard is restored from its store and the log. A failed log no longer answers, so its failure ends the wait.
     await Promise.race([openShards({ ...node, directory: membership.directory }), lifecycle.failed]);
     lifecycle.throwIfFailed();
-    deps.inspect?.(host);
+    deps.inspect?.(loop);
     info.start();
     // The registry in the system shard has the peers, which the transport needs.
     membership.start();
@@ -123,7 +123,7 @@ async function startOnce(
     const activate = (): void => {
       if (lifecycle.state !== 'forming') return;
       lifecycle.state = 'running';
-      host.activate();
+      loop.activate();
     };
     const calls = new Map([...membership.calls(), ...node.cluster.calls, ...node.defaultKeyspace.compactions.calls()]);
     // After the client port, because peers are told its address.

@@ -19,7 +19,7 @@ import { lmdbStoreKind } from '../storage/lmdb-revision-store.js';
 import { MemoryShardStores } from '../storage/memory-shard-stores.js';
 import { isNameOfDisk } from '../storage/names-of-disk.js';
 import { StoreError } from '../storage/revision-store.js';
-import { seal } from '../storage/sealed-file.js';
+import { encodeChecksummed } from '../storage/checksummed-file.js';
 import type { ShardStores } from '../storage/shard-stores.js';
 import { StoreGenerations } from '../storage/store-generations.js';
 import { StoreRewriter } from '../storage/store-rewriter.js';
@@ -61,7 +61,7 @@ export async function openNodeStorage(
   metrics: WalMetrics,
   fail: (error: unknown) => void,
 ): Promise<NodeStorage> {
-  const { disk, log, failpoints, runTrial } = env;
+  const { disk, log, failpoints, runSubprocess } = env;
   const { paths } = data.directory;
   if (paths === undefined) return openMemory(env, data);
   try {
@@ -76,7 +76,7 @@ export async function openNodeStorage(
     if (hasStarted && !(await hasFiles(disk, paths.wal))) throw missingLog(paths.wal);
     await disk.makeDir(paths.wal);
     const gate = new FlushGate();
-    const stores = new StoreGenerations({ disk, kind: storeKind, gate, log, failpoints, runTrial }, paths.stores);
+    const stores = new StoreGenerations({ disk, kind: storeKind, gate, log, failpoints, runSubprocess }, paths.stores);
     const walDeps = { ...env, metrics, unusedStoreBytes: () => stores.unusedBytes };
     const events = { onFailure: fail, onSpace: () => undefined };
     const { wal, recovered } = await openWal(walDeps, paths.wal, walOptions, events);
@@ -91,7 +91,7 @@ export async function openNodeStorage(
         return found;
       },
       hasStarted: async () => {
-        if (!hasStarted) await replaceFile(env, startedFile, seal({ format: 1 }), 'identity');
+        if (!hasStarted) await replaceFile(env, startedFile, encodeChecksummed({ format: 1 }), 'identity');
       },
       stores,
       gate,

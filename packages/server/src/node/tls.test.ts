@@ -30,13 +30,13 @@ const set = {
 /** Everything logged, as text. */
 function recorder(): { readonly log: Log; readonly lines: string[] } {
   const lines: string[] = [];
-  const tell =
+  const logLine =
     (level: string) =>
     (message: string, fields: object = {}): void => {
       const text = JSON.stringify(fields, (_, value: unknown) => (typeof value === 'bigint' ? String(value) : value));
       lines.push(`${level} ${message} ${text}`);
     };
-  const levels = { debug: tell('debug'), info: tell('info'), warn: tell('warn'), error: tell('error') };
+  const levels = { debug: logLine('debug'), info: logLine('info'), warn: logLine('warn'), error: logLine('error') };
   const log: Log = { ...levels, isDebug: true, child: () => log };
   return { log, lines };
 }

@@ -8,11 +8,11 @@ import type { CallHandler } from '../transport/calls/call-host.js';
 import { protocolFor } from '../transport/feature-protocols.js';
 import { PROTOCOL_MAX } from '../transport/handshake-codec.js';
 import { PeerTransport } from '../transport/peer-transport.js';
-import type { IncarnationRegistry } from '../transport/transport.js';
+import type { PeerIdentities } from '../transport/transport.js';
 import { TRANSPORT_DEFAULTS } from '../transport/transport-options.js';
 
 export interface TransportDeps
-  extends Pick<NodeParts, 'data' | 'deps' | 'env' | 'host' | 'lifecycle' | 'options' | 'ports' | 'sockets'> {
+  extends Pick<NodeParts, 'data' | 'deps' | 'env' | 'loop' | 'lifecycle' | 'options' | 'ports' | 'sockets'> {
   readonly membership: Pick<NodeMembership, 'directory' | 'inquiry' | 'peers'>;
   readonly onCall: CallHandler;
   /** Called when all configured nodes are known. */
@@ -24,7 +24,7 @@ export interface TransportDeps
  * look for their cluster here. Fails with a NetworkError if the peer address is in use.
  */
 export async function openTransport(parts: TransportDeps): Promise<void> {
-  const { data, deps, env, host, membership, onCall, options, ports, sockets } = parts;
+  const { data, deps, env, loop, membership, onCall, options, ports, sockets } = parts;
   const { directory } = membership;
   const peers = directory.peers();
   if (peers.size === 0 && sockets === undefined && options.peers.size <= 1) return;
@@ -35,16 +35,16 @@ export async function openTransport(parts: TransportDeps): Promise<void> {
     ...{ clusterId, epoch, nodeId, incarnation, clientAddress, zone, version, protocolMax },
     // A peer must be able to read what the shards here contain.
     get protocolMin() {
-      return protocolFor(featureLevel(host.all));
+      return protocolFor(featureLevel(loop.all));
     },
   };
   const transport = new PeerTransport(
     {
       env,
       identity,
-      registry: incarnationsOf(parts),
+      identities: incarnationsOf(parts),
       onCall,
-      onVainDial: (peer, address) => directory.dialedInVain(peer, address),
+      onDialFailed: (peer, address) => directory.dialFailed(peer, address),
       port: sockets?.port,
     },
     {
@@ -57,7 +57,7 @@ export async function openTransport(parts: TransportDeps): Promise<void> {
     },
   );
   directory.onChange(() => transport.setPeers(directory.peers()));
-  ports.peerAddress = formatAddress(await transport.start(host.inbox));
+  ports.peerAddress = formatAddress(await transport.start(loop.inbox));
   await sockets?.listener.close();
   ports.transport = transport;
 }
@@ -66,7 +66,7 @@ export async function openTransport(parts: TransportDeps): Promise<void> {
  * Known nodes, for handshakes. Also reacts to new information: the last node has connected, a node is unknown, the disk
  * fails.
  */
-function incarnationsOf({ lifecycle, membership, onComplete }: TransportDeps): IncarnationRegistry {
+function incarnationsOf({ lifecycle, membership, onComplete }: TransportDeps): PeerIdentities {
   const { directory, inquiry } = membership;
   const saved = async (change: Promise<void>): Promise<void> => {
     try {
@@ -80,7 +80,7 @@ function incarnationsOf({ lifecycle, membership, onComplete }: TransportDeps): I
   return {
     lookup: (nodeId) => {
       const known = directory.lookup(nodeId);
-      if (known === 'unknownNode') inquiry.strangerSeen();
+      if (known === 'unknownNode') inquiry.unknownPeerSeen();
       return known;
     },
     register: (nodeId, incarnation) => saved(directory.register(nodeId, incarnation)),

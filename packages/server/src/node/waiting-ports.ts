@@ -4,7 +4,7 @@
  */
 import { KvorumError } from '@kvorum/protocol';
 import { type ClientPort, createClientPort } from '../api/client-port.js';
-import { hostNamesOf } from '../api/http/foreign-page.js';
+import { hostNamesOf } from '../api/http/cross-site.js';
 import { OpsPort } from '../api/ops-port.js';
 import type { ClusterService } from '../membership/cluster-service.js';
 import type { NodeMetrics } from '../env/node-metrics.js';
@@ -17,7 +17,7 @@ import { version } from './version.js';
 
 export interface WaitingPorts {
   /** Sets what the node waits for, in words. */
-  readonly tell: (reason: string) => void;
+  readonly reportWait: (reason: string) => void;
   /** The node has joined a cluster and is about to open its data. */
   readonly joined: () => void;
   /** Frees the addresses for the node. */
@@ -66,8 +66,8 @@ export async function openWaitingPorts(
       await port.start();
     }
     if (clientAddress !== undefined && clientAddress.port !== 0) {
-      const face = { ...clientAddress, ...common, demoRoutes, connectionsMax: maxConnections };
-      const port = createClientPort({ ...services, metrics, certificates }, face);
+      const portOptions = { ...clientAddress, ...common, demoRoutes, connectionsMax: maxConnections };
+      const port = createClientPort({ ...services, metrics, certificates }, portOptions);
       opened.push(port);
       await port.start();
     }
@@ -76,7 +76,7 @@ export async function openWaitingPorts(
     throw error;
   }
   return {
-    tell: (reason) => {
+    reportWait: (reason) => {
       text = `this node has not joined a cluster yet; its status: ${reason}`;
     },
     joined: () => {

@@ -161,7 +161,7 @@ test('after a recovery, a node with data of the earlier epoch joins as a new one
 });
 
 /** The stores here are intact. Testing them in separate processes would take most of the time. */
-const quickEnv: Env = { ...createRealEnv({ log: silentLog }), runTrial: undefined };
+const quickEnv: Env = { ...createRealEnv({ log: silentLog }), runSubprocess: undefined };
 
 /** From the `count`th rename on, every one fails, as if the process had died. */
 function dyingEnv(count: number): Env {

@@ -12,7 +12,7 @@ import { finishMoves, recoverNode, type RecoverNodeDeps } from '../membership/re
 import { type DirectorySurvey, surveyNode } from '../membership/recovery/survey.js';
 import type { DiskLock } from '../env/disk.js';
 import type { Env } from '../env/env.js';
-import { hostTroubleOf } from '../env/host-trouble.js';
+import { resourceErrorOf } from '../env/resource-error.js';
 import { createRealEnv } from '../env/real-env.js';
 import { silentLog } from '../env/silent-log.js';
 import { DEFAULT_SHARD, SYSTEM_KEYSPACE, SYSTEM_SHARD } from '../node/status.js';
@@ -28,7 +28,7 @@ import { requireAccess } from '../storage/directory-access.js';
 import { NEXT, settleMoves } from '../storage/directory-moves.js';
 import { lmdbStoreKind } from '../storage/lmdb-revision-store.js';
 import type { StoreKind } from '../storage/revision-store.js';
-import { SealedFileError } from '../storage/sealed-file.js';
+import { ChecksummedFileError } from '../storage/checksummed-file.js';
 import { WalVersionError } from '../storage/wal/wal-errors.js';
 
 /** Default of {@link RecoveryOptions.raiseBy}: more than a cluster writes in a day. */
@@ -177,7 +177,7 @@ async function newestEpoch(env: Env, root: string): Promise<number> {
     try {
       newest = Math.max(newest, (await readStoppedIdentity(env.disk, path)).epoch);
     } catch (error) {
-      if (!(error instanceof SealedFileError)) throw error;
+      if (!(error instanceof ChecksummedFileError)) throw error;
     }
   }
   return newest;
@@ -211,7 +211,7 @@ async function surveyAll(
       if (error instanceof FeatureLevelError || error instanceof WalVersionError) {
         throw refusal('DATA_DIR_NEWER_FORMAT', path, `cannot read ${path}: ${error.message}`);
       }
-      if (hostTroubleOf(error) !== undefined) throw error;
+      if (resourceErrorOf(error) !== undefined) throw error;
       unreadable.push({ path, problem: error instanceof Error ? error.message : String(error) });
     }
   }
@@ -230,7 +230,7 @@ function completeDeps({
 }
 
 function leftDeps({ env, storeKind }: RecoverNodeDeps): StoppedNodeDeps {
-  return { disk: env.disk, log: env.log, runTrial: env.runTrial, storeKind };
+  return { disk: env.disk, log: env.log, runSubprocess: env.runSubprocess, storeKind };
 }
 
 /** Folders of a data directory with separate data. */

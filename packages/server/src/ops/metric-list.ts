@@ -6,7 +6,7 @@ import { grpcMethodNames } from '../api/grpc/method-table.js';
 import { httpMetricNames } from '../api/http/routes.js';
 import type { HistogramCounts, NodeMetrics } from '../env/node-metrics.js';
 import { grpcMethodMetrics, grpcStatusNames, httpRouteMetrics } from '../env/node-metrics.js';
-import type { ProcessFigures } from '../env/process-probe.js';
+import type { ProcessStats } from '../env/process-probe.js';
 import type { NodeStatus, ShardStatus } from '../service/kv-service.js';
 import { gossipMetricRows } from './gossip-metric-rows.js';
 
@@ -14,7 +14,7 @@ import { gossipMetricRows } from './gossip-metric-rows.js';
 export interface MetricSource {
   readonly counts: NodeMetrics;
   readonly status: NodeStatus;
-  readonly process: ProcessFigures;
+  readonly process: ProcessStats;
 }
 
 export type Labels = Readonly<Record<string, string>>;

@@ -36,7 +36,7 @@ export interface ServiceOptions {
 }
 
 /** How long a compaction waits for watches here to report their position to their readers, in milliseconds. */
-const TELL_MS_MAX = 500;
+const REPORT_MS_MAX = 500;
 
 /** How long a write waits for the feature level that it needs, in milliseconds. */
 const LEVEL_MS_MAX = 500;
@@ -112,8 +112,13 @@ export class ShardKvService {
    * Resolves with the first earlier revision that a watch or a list still needs, or with `revision`.
    */
   async neededFrom(revision: number): Promise<number> {
-    this.hub.tellBefore(revision);
-    await waitUntil(this.clock, this.clock.nowMs() + TELL_MS_MAX, () => this.hub.neededFrom(revision) === revision, 20);
+    this.hub.reportBefore(revision);
+    await waitUntil(
+      this.clock,
+      this.clock.nowMs() + REPORT_MS_MAX,
+      () => this.hub.neededFrom(revision) === revision,
+      20,
+    );
     return this.held.neededFrom(this.hub.neededFrom(revision));
   }
 

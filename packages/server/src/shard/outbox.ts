@@ -41,13 +41,13 @@ export class Outbox {
   }
 
   /** Sends the age of states. */
-  tellFreshness(to: number, message: FreshnessMessage): void {
-    this.#transport()?.tellFreshness(to, this.#shard, message);
+  sendFreshness(to: number, message: FreshnessMessage): void {
+    this.#transport()?.sendFreshness(to, this.#shard, message);
   }
 
   /** Sends the shard's time, or asks for it. */
-  tellTime(to: number, message: TimeMessage): void {
-    this.#transport()?.tellTime(to, this.#shard, message);
+  sendTime(to: number, message: TimeMessage): void {
+    this.#transport()?.sendTime(to, this.#shard, message);
   }
 
   /** The newest feature level that a node supports, from its handshake; undefined while it is not connected. */

@@ -116,9 +116,9 @@ export class PeerInbox implements TransportHandler {
     return this.#loop.state === 'active' ? this.#loop.shard(shardId) : undefined;
   }
 
-  #forEach(tell: (replica: Replica) => void): void {
+  #forEach(notify: (replica: Replica) => void): void {
     for (const replica of this.#loop.all) {
-      this.#loop.guard(() => tell(replica));
+      this.#loop.guard(() => notify(replica));
       this.#loop.schedule(replica);
     }
   }

@@ -93,8 +93,8 @@ class StuckTransport implements Transport {
   forward = (): boolean => false;
   answer = (): void => undefined;
   compare = (): void => undefined;
-  tellFreshness = (): void => undefined;
-  tellTime = (): void => undefined;
+  sendFreshness = (): void => undefined;
+  sendTime = (): void => undefined;
   flush = (): void => undefined;
   isConnected = (): boolean => false;
   introductionOf = (): undefined => undefined;

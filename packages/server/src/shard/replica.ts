@@ -18,14 +18,14 @@ import { MembershipChanges } from './configuration/membership-changes.js';
 import type { MembershipStatus } from './configuration/membership.js';
 import { LeaderTasks } from './leader-tasks.js';
 import { Appender, type AppendUpdate } from './log/appender.js';
-import { LogCutter } from './log/log-cutter.js';
+import { LogTruncator } from './log/log-truncator.js';
 import { LogFetcher } from './log/log-fetcher.js';
 import type { LogWindow } from './log/log-window.js';
 import { definite, type EndReason } from './outcome.js';
 import { Outbox } from './outbox.js';
 import { LeaderEntries } from './proposals/leader-entries.js';
 import { Proposer } from './proposals/proposer.js';
-import { QuietPace } from './quiet-pace.js';
+import { IdleHeartbeats } from './idle-heartbeats.js';
 import { Freshness } from './reads/freshness.js';
 import { ReadQueue, ReadRounds } from './reads/read-queue.js';
 import type { OpenedShard } from './recovery/open-shard.js';
@@ -64,10 +64,10 @@ export class Replica {
   readonly backups: BackupSource;
   readonly #appliedMembership: AppliedMembership;
   readonly #applying: ApplyQueue;
-  readonly #cutter: LogCutter;
+  readonly #truncator: LogTruncator;
   readonly #entries: LeaderEntries;
   readonly #fetcher: LogFetcher;
-  readonly #pace: QuietPace;
+  readonly #heartbeats: IdleHeartbeats;
   readonly #rounds: ReadRounds;
   readonly #leaderTasks: LeaderTasks;
   readonly #deps: ReplicaDeps;
@@ -100,8 +100,8 @@ export class Replica {
     this.reads = new ReadQueue(options.electionTicks, options.queueCommandsMax);
     this.#rounds = new ReadRounds({ clock, raw, reads: this.reads, outbox, metrics }, options.leaderLease);
     this.freshness = new Freshness({ clock, raw, outbox, random, appliedIndex: () => this.machine?.appliedIndex ?? 0 });
-    this.#pace = new QuietPace(options);
-    this.#cutter = new LogCutter(this, nodeLog, options);
+    this.#heartbeats = new IdleHeartbeats(options);
+    this.#truncator = new LogTruncator(this, nodeLog, options);
     this.#fetcher = new LogFetcher(this, deps);
     this.guard = new CorruptionGuard(this, deps);
     this.comparison = new StateComparison(this, this.#entries, clock, options.comparison);
@@ -163,7 +163,7 @@ export class Replica {
 
   /** Every write that was acknowledged longer ago is in this replica's state; undefined if unknown. */
   stalenessMs(): number | undefined {
-    this.#pace.stir();
+    this.#heartbeats.noteActivity();
     const { machine } = this;
     return machine === undefined || !this.time.hasCaughtUp
       ? undefined
@@ -212,7 +212,7 @@ export class Replica {
   tick(number: number): void {
     if (!this.role.isSilent) this.#tickCore(number);
     this.snapshots.tick();
-    this.#cutter.tick(this.flushedIndex);
+    this.#truncator.tick(this.flushedIndex);
   }
 
   /** Ends requests that have timed out. Called once per tick, also before the node takes part. */
@@ -235,9 +235,9 @@ export class Replica {
   }
 
   /** Calls the core between turns; if it throws, that is a bug, and the node stops. */
-  tellCore(tell: (raw: RawNode) => void): void {
+  notifyCore(notify: (raw: RawNode) => void): void {
     try {
-      tell(this.raw);
+      notify(this.raw);
     } catch (error) {
       this.#deps.fail(error);
     }
@@ -277,7 +277,7 @@ export class Replica {
 
   /** Everything up to `appliedIndex` is in the store: the log can be truncated, and the ring has space again. */
   flushed(appliedIndex: number): void {
-    this.#cutter.flushed(appliedIndex);
+    this.#truncator.flushed(appliedIndex);
     this.schedule();
   }
 
@@ -356,7 +356,7 @@ export class Replica {
   }
 
   #tickCore(number: number): void {
-    const speaks = this.#pace.tick(number, this.log.lastIndex());
+    const speaks = this.#heartbeats.tick(number, this.log.lastIndex());
     if (speaks) this.freshness.tick();
     this.raw.tick(!speaks);
     this.role.tick();

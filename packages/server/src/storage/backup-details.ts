@@ -2,7 +2,7 @@
  * What a backup has beside the state of its shard: a JSON object in the header of format 2 (snapshot-format.ts). Unknown
  * fields are skipped, so later versions may add some.
  */
-import { isCount, isObject } from './sealed-file.js';
+import { isCount, isObject } from './checksummed-file.js';
 import { SnapshotError } from './snapshot-format.js';
 
 /** A cluster's settings, as in its registry. Without `historyMs`, all history is kept. */

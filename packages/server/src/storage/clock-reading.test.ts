@@ -4,7 +4,7 @@ import { replaceFile } from '../env/replace-file.js';
 import { silentLog } from '../env/silent-log.js';
 import { MemoryDisk } from '../env/testing/memory-disk.js';
 import { readClockReading, writeClockReading } from './clock-reading.js';
-import { seal } from './sealed-file.js';
+import { encodeChecksummed } from './checksummed-file.js';
 
 const reading = { wallMs: 1_760_000_000_000, keyTimeMs: 5_000 };
 
@@ -27,11 +27,11 @@ test('a reading is stored in format 1 and read back; a missing one is no problem
 });
 
 test('a damaged reading counts as none, with a warning', async () => {
-  const good = seal({ format: 1, ...reading });
+  const good = encodeChecksummed({ format: 1, ...reading });
   for (const bytes of [
     good.subarray(1),
-    seal({ format: 1, wallMs: -1, keyTimeMs: 0 }),
-    seal({ ...reading, format: 2 }),
+    encodeChecksummed({ format: 1, wallMs: -1, keyTimeMs: 0 }),
+    encodeChecksummed({ ...reading, format: 2 }),
   ]) {
     const deps = await setup();
     await replaceFile(deps, 'shard/CLOCK', bytes, 'clock');

@@ -5,7 +5,13 @@
 import { type Disk, isDiskFull } from '../env/disk.js';
 import type { Log } from '../env/env.js';
 import { replaceFile, type ReplaceFileDeps } from '../env/replace-file.js';
-import { isCount, readSealed, requireFormat, seal, SealedFileError } from './sealed-file.js';
+import {
+  isCount,
+  readChecksummed,
+  requireFormat,
+  encodeChecksummed,
+  ChecksummedFileError,
+} from './checksummed-file.js';
 
 const CLOCK_FORMAT = 1;
 
@@ -22,14 +28,14 @@ export async function readClockReading(
 ): Promise<ClockReading | undefined> {
   const path = `${shardPath}/CLOCK`;
   try {
-    const content = await readSealed(disk, path);
+    const content = await readChecksummed(disk, path);
     if (content === undefined) return undefined;
     const { format, wallMs, keyTimeMs } = content;
     requireFormat(path, format, CLOCK_FORMAT);
-    if (!isCount(wallMs, 0) || !isCount(keyTimeMs, 0)) throw new SealedFileError(path, 'has an invalid field');
+    if (!isCount(wallMs, 0) || !isCount(keyTimeMs, 0)) throw new ChecksummedFileError(path, 'has an invalid field');
     return { wallMs, keyTimeMs };
   } catch (error) {
-    if (!(error instanceof SealedFileError)) throw error;
+    if (!(error instanceof ChecksummedFileError)) throw error;
     log.warn('this node cannot tell how long it was stopped, so keys with a ttl may expire late', {
       error: error.message,
     });
@@ -48,7 +54,7 @@ export async function writeClockReading(
 ): Promise<void> {
   const path = `${shardPath}/CLOCK`;
   try {
-    await replaceFile(deps, path, seal({ format: CLOCK_FORMAT, wallMs, keyTimeMs }), 'clock');
+    await replaceFile(deps, path, encodeChecksummed({ format: CLOCK_FORMAT, wallMs, keyTimeMs }), 'clock');
   } catch (error) {
     if (isDiskFull(error)) {
       await deps.disk.remove(path);

@@ -8,7 +8,7 @@ import { createSeededRandom } from '../env/testing/seeded-random.js';
 import { readCorruption, writeCorruption } from './corruption-mark.js';
 import { FlushGate } from './flush-gate.js';
 import { MemoryStoreDisk } from './memory-revision-store.js';
-import { seal, SealedFileError } from './sealed-file.js';
+import { encodeChecksummed, ChecksummedFileError } from './checksummed-file.js';
 import { StoreGenerations } from './store-generations.js';
 
 const mark = { cause: 'minority', index: 12, detail: 'it differs in its content' } as const;
@@ -68,7 +68,7 @@ test('an unreadable mark counts as damage', async () => {
       'd/shards',
     );
     await disk.makeDir('d/shards/shard-1');
-    await replaceFile({ disk }, 'd/shards/shard-1/CORRUPT', seal(content), 'corrupt');
-    await assert.rejects(stores.open(1), SealedFileError);
+    await replaceFile({ disk }, 'd/shards/shard-1/CORRUPT', encodeChecksummed(content), 'corrupt');
+    await assert.rejects(stores.open(1), ChecksummedFileError);
   }
 });

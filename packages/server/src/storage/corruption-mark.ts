@@ -1,10 +1,10 @@
 /**
- * The sealed file CORRUPT in a shard's directory: this replica was found corrupt and must not serve again, whatever its
- * store says. It stays until the replica is rebuilt.
+ * The checksummed file CORRUPT in a shard's directory: this replica was found corrupt and must not serve again,
+ * whatever its store says. It stays until the replica is rebuilt.
  */
 import type { Disk } from '../env/disk.js';
 import { replaceFile, type ReplaceFileDeps } from '../env/replace-file.js';
-import { isCount, readSealed, seal, SealedFileError } from './sealed-file.js';
+import { isCount, readChecksummed, encodeChecksummed, ChecksummedFileError } from './checksummed-file.js';
 
 const CORRUPTION_FORMAT = 1;
 
@@ -21,16 +21,16 @@ export interface Corruption {
   readonly detail: string;
 }
 
-/** Undefined without a mark. Fails with SealedFileError or DiskError. */
+/** Undefined without a mark. Fails with ChecksummedFileError or DiskError. */
 export async function readCorruption(disk: Disk, path: string, shard: number): Promise<Corruption | undefined> {
-  const content = await readSealed(disk, path);
+  const content = await readChecksummed(disk, path);
   if (content === undefined) return undefined;
   const { format, shard: markedShard, cause, index, detail } = content;
   const isKnown = cause === 'minority' || cause === 'noMajority' || cause === 'record';
   if (format !== CORRUPTION_FORMAT || markedShard !== shard || !isKnown) {
-    throw new SealedFileError(path, 'has an invalid field');
+    throw new ChecksummedFileError(path, 'has an invalid field');
   }
-  if (!isCount(index, 0) || typeof detail !== 'string') throw new SealedFileError(path, 'has an invalid field');
+  if (!isCount(index, 0) || typeof detail !== 'string') throw new ChecksummedFileError(path, 'has an invalid field');
   return { cause, index, detail };
 }
 
@@ -42,6 +42,6 @@ export function writeCorruption(
   corruption: Corruption,
 ): Promise<void> {
   const { cause, index, detail } = corruption;
-  const content = seal({ format: CORRUPTION_FORMAT, shard, cause, index, detail });
+  const content = encodeChecksummed({ format: CORRUPTION_FORMAT, shard, cause, index, detail });
   return replaceFile(deps, path, content, 'corrupt');
 }

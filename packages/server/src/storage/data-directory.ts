@@ -5,9 +5,9 @@
 import { type Disk, DiskError, type DiskLock } from '../env/disk.js';
 import type { Clock, Random } from '../env/env.js';
 import type { Failpoints } from '../env/failpoints.js';
-import { hostTroubleOf } from '../env/host-trouble.js';
+import { resourceErrorOf } from '../env/resource-error.js';
 import { isNameOfDisk } from './names-of-disk.js';
-import type { SealedFileError } from './sealed-file.js';
+import type { ChecksummedFileError } from './checksummed-file.js';
 
 /** Marks a data directory whose log has had content. */
 export const STARTED = 'STARTED';
@@ -48,7 +48,7 @@ export class DataDirectoryError extends Error {
 }
 
 /** The error for a directory with a file that cannot be used. */
-export function refusedFile(path: string, error: SealedFileError): DataDirectoryError {
+export function refusedFile(path: string, error: ChecksummedFileError): DataDirectoryError {
   return error.isNewer
     ? new DataDirectoryError('DATA_DIR_NEWER_FORMAT', path, `in the data directory ${path}, ${error.message}`, error)
     : new DataDirectoryError(
@@ -102,14 +102,14 @@ export async function requireEmptyDirectory(disk: Disk, path: string): Promise<v
 }
 
 /** 8 random bytes as 16 hex digits: an incarnation, or the id of a new cluster. */
-export function drawHexId(random: Random): string {
+export function randomHexId(random: Random): string {
   return Array.from(random.bytes(8), (byte) => byte.toString(16).padStart(2, '0')).join('');
 }
 
 /** Converts the error of a first look at a path that cannot be a data directory; returns other errors unchanged. */
 export function unusable(path: string, error: unknown): unknown {
   const reason = error instanceof DiskError ? unusableReasons.get(error.code) : undefined;
-  const why = reason ?? hostTroubleOf(error)?.message;
+  const why = reason ?? resourceErrorOf(error)?.message;
   if (why === undefined) return error;
   return new DataDirectoryError('DATA_DIR_UNUSABLE', path, `cannot use ${path} as data directory: ${why}`, error);
 }
@@ -120,10 +120,10 @@ export function unusable(path: string, error: unknown): unknown {
  */
 export function asUnusable(error: unknown): unknown {
   if (error instanceof DataDirectoryError) return error;
-  const trouble = hostTroubleOf(error);
-  return trouble === undefined
+  const resourceError = resourceErrorOf(error);
+  return resourceError === undefined
     ? error
-    : new DataDirectoryError('DATA_DIR_UNUSABLE', trouble.path, trouble.message, error);
+    : new DataDirectoryError('DATA_DIR_UNUSABLE', resourceError.path, resourceError.message, error);
 }
 
 const unusableReasons: ReadonlyMap<string, string> = new Map([

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { FlushCut } from '@kvorum/core/kv/flush-cut.js';
+import type { FlushBatch } from '@kvorum/core/kv/flush-batch.js';
 import { ManualClock } from '../env/testing/manual-clock.js';
 import { FlushGate } from './flush-gate.js';
 import { type FlushSource, Flusher } from './flusher.js';
@@ -41,7 +41,7 @@ class FakeMachine implements FlushSource {
     return this.unflushedRecords * 20;
   }
 
-  cutFlush(): FlushCut {
+  takeFlushBatch(): FlushBatch {
     assert.equal(this.#isCut || this.isApplying, false, 'one cut at a time, never inside a command');
     this.#isCut = true;
     const records = Array.from({ length: this.unflushedRecords }, (_, at) => putOf(this.#cutIndex + at + 1));
@@ -60,7 +60,7 @@ class FakeMachine implements FlushSource {
     };
   }
 
-  flushDone(cut: FlushCut): void {
+  flushDone(cut: FlushBatch): void {
     this.#isCut = false;
     this.done.push(cut.appliedIndex);
   }

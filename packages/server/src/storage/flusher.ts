@@ -1,11 +1,11 @@
 /**
- * Flushes one shard in the background: decides when to take the unflushed changes of its state machine (a cut), commits
- * them as one transaction, and reports the result.
+ * Flushes one shard in the background: decides when to take the unflushed changes of its state machine (a batch),
+ * commits them as one transaction, and reports the result.
  *
- * Only one flush runs per node (the gate), and the cut is taken when its turn comes, so it has everything applied until
- * then. A failed commit is never retried: `onFailed` stops the node.
+ * Only one flush runs per node (the gate), and the batch is taken when its turn comes, so it has everything applied
+ * until then. A failed commit is never retried: `onFailed` stops the node.
  */
-import type { FlushCut } from '@kvorum/core/kv/flush-cut.js';
+import type { FlushBatch } from '@kvorum/core/kv/flush-batch.js';
 import { assert } from '@kvorum/core/base/assert.js';
 import type { Clock, Timer } from '../env/env.js';
 import type { Failpoints } from '../env/failpoints.js';
@@ -24,8 +24,8 @@ export interface FlushSource {
   readonly unflushedBytes: number;
   /** True within a sliced command, whose changes must not be split. */
   readonly isApplying: boolean;
-  cutFlush(): FlushCut;
-  flushDone(cut: FlushCut): void;
+  takeFlushBatch(): FlushBatch;
+  flushDone(batch: FlushBatch): void;
 }
 
 /** Parts that a flusher uses. */
@@ -148,18 +148,18 @@ export class Flusher {
     const { clock, metrics, failpoints } = this.#deps;
     const startedMs = clock.nowMs();
     failpoints?.hit('flushBeforeCut');
-    const cut = source.cutFlush();
-    const compacts = cut.deletes.length > 0;
+    const batch = source.takeFlushBatch();
+    const compacts = batch.deletes.length > 0;
     failpoints?.hit(compacts ? 'compactionBeforeCommit' : 'flushBeforeCommit');
-    await store.commit({ puts: cut.records(), deletes: cut.deletes, meta: cut.meta });
+    await store.commit({ puts: batch.records(), deletes: batch.deletes, meta: batch.meta });
     failpoints?.hit(compacts ? 'compactionAfterCommit' : 'flushAfterCommit');
-    source.flushDone(cut);
+    source.flushDone(batch);
     if (metrics !== undefined) {
-      metrics.flushedRecords += cut.recordCount;
+      metrics.flushedRecords += batch.recordCount;
       metrics.flushMs.observe(clock.nowMs() - startedMs);
     }
-    this.#flushedIndex = cut.appliedIndex;
-    this.#deps.onFlushed(cut.appliedIndex, cut.appliedTerm);
+    this.#flushedIndex = batch.appliedIndex;
+    this.#deps.onFlushed(batch.appliedIndex, batch.appliedTerm);
     failpoints?.hit('flushAfterRelease');
   }
 
@@ -186,7 +186,7 @@ export class Flusher {
   }
 }
 
-/** Rows that a cut would write or remove. */
+/** Rows that a batch would write or remove. */
 function rowsOf(source: FlushSource): number {
   return source.unflushedRecords + source.unflushedDeletes;
 }

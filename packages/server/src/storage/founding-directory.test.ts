@@ -8,7 +8,7 @@ import { DataDirectoryError, type DataDirectoryErrorCode } from './data-director
 import { createRestoredDirectory } from './founding-directory.js';
 import { openMemberDirectory } from './member-directory.js';
 import { MemoryDirectory } from './memory-directory.js';
-import { seal } from './sealed-file.js';
+import { encodeChecksummed } from './checksummed-file.js';
 
 const CLUSTER_ID = 'aaaaaaaaaaaaaaaa';
 let drawn = 0;
@@ -81,14 +81,14 @@ test('the directory of another node or cluster is refused with both names', () =
 test('a newer format is refused with both formats', () =>
   withPath(async (path) => {
     await (await open(path)).close();
-    await writeFile(`${path}/FORMAT`, seal({ program: 'kvorum', format: 3 }));
+    await writeFile(`${path}/FORMAT`, encodeChecksummed({ program: 'kvorum', format: 3 }));
     await assert.rejects(open(path), isRefused('DATA_DIR_NEWER_FORMAT', path, 'format 3', 'format 2'));
   }));
 
 test('a newer format of INCARNATIONS is not taken for damage', () =>
   withPath(async (path) => {
     await (await open(path)).close();
-    await writeFile(`${path}/INCARNATIONS`, seal({ format: 2 }));
+    await writeFile(`${path}/INCARNATIONS`, encodeChecksummed({ format: 2 }));
     await assert.rejects(open(path), isRefused('DATA_DIR_NEWER_FORMAT', 'INCARNATIONS', 'format 2', 'format 1'));
   }));
 

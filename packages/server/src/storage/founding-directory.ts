@@ -5,7 +5,7 @@
  * ```
  * FORMAT        1; written last when it is created
  * IDENTITY      node, cluster and incarnation
- * INCARNATIONS  which nodes have met (incarnation-registry.ts)
+ * INCARNATIONS  which nodes have met (peer-identities.ts)
  * ```
  * Everything else is as in other data directories (member-files.ts). It is converted to the newer format when the nodes
  * no longer need the introductions; until then, older versions can use it.
@@ -15,14 +15,21 @@ import type { BackupDetails } from './backup-details.js';
 import {
   DataDirectoryError,
   type DataDirectoryDeps,
-  drawHexId,
+  randomHexId,
   lockDirectory,
   requireEmptyDirectory,
 } from './data-directory.js';
-import { IncarnationRegistry, type IncarnationStore } from './incarnation-registry.js';
+import { PeerIdentities, type IncarnationStore } from './peer-identities.js';
 import { restoredClusterId } from './restored-cluster-id.js';
 import { type RestoredData, writeRestored } from './restored-data.js';
-import { isCount, isHexId, readSealed, type SealedContent, seal, SealedFileError } from './sealed-file.js';
+import {
+  isCount,
+  isHexId,
+  readChecksummed,
+  type JsonObject,
+  encodeChecksummed,
+  ChecksummedFileError,
+} from './checksummed-file.js';
 
 /** The layout above. */
 export const FOUNDING_FORMAT = 1;
@@ -49,7 +56,7 @@ export interface FoundingContent {
   /** False if a version created it whose clusters kept all history. */
   readonly limitsHistory: boolean;
   /** The content of IDENTITY. */
-  readonly made: SealedContent;
+  readonly made: JsonObject;
 }
 
 /** The initial content of a restored directory. */
@@ -74,7 +81,7 @@ export async function createRestoredDirectory(
   const { disk, failpoints } = deps;
   const restored = {
     origin,
-    ownOrigin: drawHexId(deps.random),
+    ownOrigin: randomHexId(deps.random),
     founder: founder.voters.length > 1 ? founder : undefined,
     settings: details?.settings ?? {},
   };
@@ -107,27 +114,32 @@ export async function createFounding(
 ): Promise<void> {
   const { nodeId, voters } = founder;
   const origin = voters.length === 1 ? restored?.ownOrigin : restored?.origin;
-  const incarnation = drawHexId(deps.random);
+  const incarnation = randomHexId(deps.random);
   const made = { createdMs: Math.floor(deps.clock.wallMs()), limitsHistory: true, origin };
   const identity = { format: IDENTITY_FORMAT, nodeId, clusterId: clusterIdOf(founder, origin), incarnation, ...made };
-  await replaceFile(deps, `${path}/IDENTITY`, seal(identity), 'identity');
+  await replaceFile(deps, `${path}/IDENTITY`, encodeChecksummed(identity), 'identity');
   const nobody = introductionsOf(founder, incarnation, () => Promise.resolve());
   await replaceFile(deps, `${path}/INCARNATIONS`, nobody.encode(), 'registry');
-  await replaceFile(deps, `${path}/FORMAT`, seal({ program: 'kvorum', format: FOUNDING_FORMAT }), 'format');
+  await replaceFile(
+    deps,
+    `${path}/FORMAT`,
+    encodeChecksummed({ program: 'kvorum', format: FOUNDING_FORMAT }),
+    'format',
+  );
 }
 
-/** Fails with {@link DataDirectoryError}, SealedFileError or DiskError. */
+/** Fails with {@link DataDirectoryError}, ChecksummedFileError or DiskError. */
 export async function readFounding(deps: DataDirectoryDeps, path: string, founder: Founder): Promise<FoundingContent> {
   const { disk } = deps;
-  const made = await readSealed(disk, `${path}/IDENTITY`);
-  if (made === undefined) throw new SealedFileError(`${path}/IDENTITY`, 'is missing');
+  const made = await readChecksummed(disk, `${path}/IDENTITY`);
+  if (made === undefined) throw new ChecksummedFileError(`${path}/IDENTITY`, 'is missing');
   const { format, nodeId, clusterId, incarnation, limitsHistory = false } = made;
   if (format !== IDENTITY_FORMAT || !isCount(nodeId, 1) || !isHexId(clusterId) || !isHexId(incarnation)) {
-    throw new SealedFileError(`${path}/IDENTITY`, 'has an invalid field');
+    throw new ChecksummedFileError(`${path}/IDENTITY`, 'has an invalid field');
   }
   requireFounder(path, made, founder);
   const file = `${path}/INCARNATIONS`;
-  if (!(await disk.exists(file))) throw new SealedFileError(file, 'is missing');
+  if (!(await disk.exists(file))) throw new ChecksummedFileError(file, 'is missing');
   const save = (lines: Uint8Array) => replaceFile(deps, file, lines, 'registry');
   const introductions = introductionsOf(founder, incarnation, save, await disk.readFile(file));
   return { nodeId, clusterId, incarnation, introductions, limitsHistory: limitsHistory === true, made };
@@ -138,14 +150,14 @@ export async function readFounding(deps: DataDirectoryDeps, path: string, founde
  * was restored. Resolves with the new content of IDENTITY, in either format. Only one file changes, so a crash leaves
  * the old id or the new one.
  */
-export async function drawOwnCluster(deps: DataDirectoryDeps, path: string): Promise<SealedContent> {
+export async function drawOwnCluster(deps: DataDirectoryDeps, path: string): Promise<JsonObject> {
   const file = `${path}/IDENTITY`;
-  const made = (await readSealed(deps.disk, file)) ?? {};
+  const made = (await readChecksummed(deps.disk, file)) ?? {};
   const { clusterId, origin } = made;
   if (origin !== undefined || !isHexId(clusterId)) return made;
-  const drawn = drawHexId(deps.random);
+  const drawn = randomHexId(deps.random);
   const own = { ...made, clusterId: restoredClusterId(clusterId, drawn), origin: drawn };
-  await replaceFile(deps, file, seal(own), 'identity');
+  await replaceFile(deps, file, encodeChecksummed(own), 'identity');
   return own;
 }
 
@@ -154,9 +166,10 @@ export async function drawOwnCluster(deps: DataDirectoryDeps, path: string): Pro
  *
  * @param identity the content of its IDENTITY
  */
-export function requireFounder(path: string, identity: SealedContent, founder: Founder): void {
+export function requireFounder(path: string, identity: JsonObject, founder: Founder): void {
   const { nodeId, clusterId, origin } = identity;
-  if (origin !== undefined && !isHexId(origin)) throw new SealedFileError(`${path}/IDENTITY`, 'has an invalid field');
+  if (origin !== undefined && !isHexId(origin))
+    throw new ChecksummedFileError(`${path}/IDENTITY`, 'has an invalid field');
   const expected = clusterIdOf(founder, origin);
   if (nodeId !== founder.nodeId) {
     const what = `the data directory ${path} belongs to node ${String(nodeId)}, not to node ${founder.nodeId}`;
@@ -174,8 +187,8 @@ export function introductionsOf(
   incarnation: string,
   save: (content: Uint8Array) => Promise<void>,
   saved?: Uint8Array,
-): IncarnationRegistry {
-  return new IncarnationRegistry({ nodeId, incarnation, configuredNodes: voters }, save, saved);
+): PeerIdentities {
+  return new PeerIdentities({ nodeId, incarnation, configuredNodes: voters }, save, saved);
 }
 
 function clusterIdOf({ clusterId }: Founder, origin: string | undefined): string {

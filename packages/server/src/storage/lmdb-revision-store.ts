@@ -23,7 +23,7 @@ import { prepareStoreFiles } from '../env/native-store-files.js';
 import { withDescriptors } from '../env/spare-descriptors.js';
 import { checkLmdbStore } from './lmdb-file.js';
 import { countPages, type PageCounts, pagesBesideReader } from './lmdb-pages.js';
-import { StoreLife } from './store-life.js';
+import { StoreLifecycle } from './store-lifecycle.js';
 import { commitFailure, openFailure, readFailure } from './lmdb-failure.js';
 
 /** Initial address space of an environment; LMDB doubles it when needed. Uses no memory. */
@@ -57,7 +57,7 @@ export const lmdbStoreKind: StoreKind = {
 
 class LmdbRevisionStore implements RevisionStore {
   readonly #path: string;
-  readonly #life: StoreLife;
+  readonly #life: StoreLifecycle;
   readonly #root: RootDatabase<Uint8Array, Uint8Array>;
   readonly #records: Database<Uint8Array, Uint8Array>;
   readonly #meta: Database<Uint8Array, Uint8Array>;
@@ -71,7 +71,7 @@ class LmdbRevisionStore implements RevisionStore {
 
   constructor(path: string) {
     this.#path = path;
-    this.#life = new StoreLife(path);
+    this.#life = new StoreLifecycle(path);
     this.#root = open<Uint8Array, Uint8Array>({ ...ENVIRONMENT_OPTIONS, path });
     try {
       const options = { encoder: this.#codec, keyEncoder: this.#codec, compression: false };

@@ -6,7 +6,7 @@ import { createSeededRandom } from '../env/testing/seeded-random.js';
 import type { DataDirectoryErrorCode } from './data-directory.js';
 import { beginBesideOldData, type MemberData, openMemberDirectory, renewCandidate } from './member-directory.js';
 import { readOldIdentity } from './old-data.js';
-import { seal, unseal } from './sealed-file.js';
+import { encodeChecksummed, decodeChecksummed } from './checksummed-file.js';
 
 const CLUSTER_ID = 'aaaaaaaaaaaaaaaa';
 const admitted = { nodeId: 4, clusterId: CLUSTER_ID, epoch: 1, firstVoters: [1] };
@@ -66,7 +66,7 @@ test('directories that are in use, newer or foreign are refused, and a node that
   await using(openMemberDirectory(depsOf(disk), ROOT), async () => {
     await assert.rejects(openMemberDirectory(depsOf(disk), ROOT), refused('DATA_DIR_LOCKED'));
   });
-  await disk.placeFile(`${ROOT}/FORMAT`, seal({ program: 'kvorum', format: 3 }));
+  await disk.placeFile(`${ROOT}/FORMAT`, encodeChecksummed({ program: 'kvorum', format: 3 }));
   await assert.rejects(openMemberDirectory(depsOf(disk), ROOT), refused('DATA_DIR_NEWER_FORMAT'));
   const other = new MemoryDisk();
   await oldData(other);
@@ -238,7 +238,8 @@ test('interrupted at each step, a damaged new start is set aside complete, and a
 test('interrupted at each step, a directory of format 1 is converted, and its node keeps its identity', async () => {
   const founder = { nodeId: 2, clusterId: CLUSTER_ID, voters: [1, 2] };
   const points = new Set<Failpoint>();
-  const format = async (disk: MemoryDisk) => unseal('FORMAT', await disk.readFile(`${ROOT}/FORMAT`))['format'];
+  const format = async (disk: MemoryDisk) =>
+    decodeChecksummed('FORMAT', await disk.readFile(`${ROOT}/FORMAT`))['format'];
   for (let seed = 1; seed <= 4; seed += 1) {
     for (let passed = 0, isCut = true; isCut; passed += 1) {
       isCut = false;
@@ -281,7 +282,8 @@ test('interrupted at each step, a directory of format 1 is converted, and its no
 
 test('a full disk delays the conversion at any step, and the node can start meanwhile', async () => {
   const founder = { nodeId: 1, clusterId: CLUSTER_ID, voters: [1] };
-  const formatOf = async (disk: MemoryDisk) => unseal('FORMAT', await disk.readFile(`${ROOT}/FORMAT`))['format'];
+  const formatOf = async (disk: MemoryDisk) =>
+    decodeChecksummed('FORMAT', await disk.readFile(`${ROOT}/FORMAT`))['format'];
   for (const file of ['CANDIDATE', 'IDENTITY', 'FORMAT']) {
     const disk = new MemoryDisk();
     let isFull = true;

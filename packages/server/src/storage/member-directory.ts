@@ -11,7 +11,7 @@ import { replaceFile } from '../env/replace-file.js';
 import { DataDirectoryError, type DataDirectoryDeps, lockDirectory, refusedFile } from './data-directory.js';
 import { NEXT, renameFolder, retireOldData, settleMoves } from './directory-moves.js';
 import { createFounding, drawOwnCluster, type Founder, type FoundingContent } from './founding-directory.js';
-import { IncarnationRegistry, type IncarnationStore } from './incarnation-registry.js';
+import { PeerIdentities, type IncarnationStore } from './peer-identities.js';
 import {
   adaptRestored,
   createCandidate,
@@ -25,7 +25,7 @@ import {
 import { isNameOfDisk } from './names-of-disk.js';
 import type { NodeOfData, OldData } from './old-data.js';
 import type { RestoredData } from './restored-data.js';
-import { isHexId, SealedFileError } from './sealed-file.js';
+import { isHexId, ChecksummedFileError } from './checksummed-file.js';
 
 /** What a creation that was interrupted before FORMAT may leave, beside data that was moved away. */
 const OWN_BEFORE_FORMAT = /^(\.?LOCK.*|(CANDIDATE|IDENTITY|INCARNATIONS)(\.tmp)?|FORMAT\.tmp|(removed|damaged)-.*)$/;
@@ -204,7 +204,7 @@ class MemberDirectory implements MemberData {
 
 /** For a node that joined others, which know each other already. */
 export function nobodyToMeet(incarnation: string): IncarnationStore {
-  return new IncarnationRegistry({ nodeId: 0, incarnation, configuredNodes: [] }, () => Promise.resolve());
+  return new PeerIdentities({ nodeId: 0, incarnation, configuredNodes: [] }, () => Promise.resolve());
 }
 
 /**
@@ -292,7 +292,7 @@ async function withLock(
     return await open(lock);
   } catch (error) {
     await lock.release();
-    if (!(error instanceof SealedFileError)) throw error;
+    if (!(error instanceof ChecksummedFileError)) throw error;
     throw refusedFile(root, error);
   }
 }

@@ -24,7 +24,7 @@
  */
 import { type Disk, isDiskFull } from '../env/disk.js';
 import { replaceFile } from '../env/replace-file.js';
-import { DataDirectoryError, type DataDirectoryDeps, drawHexId, STARTED } from './data-directory.js';
+import { DataDirectoryError, type DataDirectoryDeps, randomHexId, STARTED } from './data-directory.js';
 import {
   createFounding,
   type Founder,
@@ -40,11 +40,11 @@ import {
   isHexId,
   isNodeIds,
   isObject,
-  readSealed,
-  type SealedContent,
-  seal,
-  SealedFileError,
-} from './sealed-file.js';
+  readChecksummed,
+  type JsonObject,
+  encodeChecksummed,
+  ChecksummedFileError,
+} from './checksummed-file.js';
 
 /** The layout above: written by this version, and the newest that it reads. */
 export const MEMBER_FORMAT = 2;
@@ -92,7 +92,7 @@ export async function leaveFoundingFormat(
   deps: DataDirectoryDeps,
   path: string,
   member: MemberIdentity,
-  made: SealedContent,
+  made: JsonObject,
 ): Promise<void> {
   await writeCandidate(deps, path, member.incarnation);
   await writeIdentity(deps, path, member, { expectsOthers: false, ...made });
@@ -100,9 +100,9 @@ export async function leaveFoundingFormat(
 }
 
 /** Records in IDENTITY, in either format, that others have joined the node. Resolves with the new content. */
-export async function saveExpectation(deps: DataDirectoryDeps, path: string): Promise<SealedContent> {
-  const made = { ...(await readSealed(deps.disk, `${path}/IDENTITY`)), expectsOthers: true };
-  await replaceFile(deps, `${path}/IDENTITY`, seal(made), 'identity');
+export async function saveExpectation(deps: DataDirectoryDeps, path: string): Promise<JsonObject> {
+  const made = { ...(await readChecksummed(deps.disk, `${path}/IDENTITY`)), expectsOthers: true };
+  await replaceFile(deps, `${path}/IDENTITY`, encodeChecksummed(made), 'identity');
   return made;
 }
 
@@ -115,7 +115,7 @@ async function endFoundingFormat(deps: DataDirectoryDeps, path: string): Promise
 /** Other nodes see this incarnation only after FORMAT exists, so an interrupted creation is simply repeated. */
 export async function createCandidate(deps: DataDirectoryDeps, path: string, replaces?: NodeOfData): Promise<void> {
   await deps.disk.remove(`${path}/IDENTITY`);
-  await writeCandidate(deps, path, drawHexId(deps.random), replaces);
+  await writeCandidate(deps, path, randomHexId(deps.random), replaces);
   await writeFormat(deps, path);
 }
 
@@ -145,7 +145,7 @@ function writeCandidate(
   incarnation: string,
   replaces?: NodeOfData,
 ): Promise<void> {
-  const content = seal({ format: CANDIDATE_FORMAT, incarnation, replaces });
+  const content = encodeChecksummed({ format: CANDIDATE_FORMAT, incarnation, replaces });
   return replaceFile(deps, `${path}/CANDIDATE`, content, 'identity');
 }
 
@@ -153,17 +153,17 @@ export function writeIdentity(
   deps: DataDirectoryDeps,
   path: string,
   member: MemberIdentity,
-  made: SealedContent = { createdMs: Math.floor(deps.clock.wallMs()) },
+  made: JsonObject = { createdMs: Math.floor(deps.clock.wallMs()) },
 ): Promise<void> {
-  const content = seal({ ...made, ...member, format: IDENTITY_FORMAT });
+  const content = encodeChecksummed({ ...made, ...member, format: IDENTITY_FORMAT });
   return replaceFile(deps, `${path}/IDENTITY`, content, 'identity');
 }
 
 function writeFormat(deps: DataDirectoryDeps, path: string): Promise<void> {
-  return replaceFile(deps, `${path}/FORMAT`, seal({ program: 'kvorum', format: MEMBER_FORMAT }), 'format');
+  return replaceFile(deps, `${path}/FORMAT`, encodeChecksummed({ program: 'kvorum', format: MEMBER_FORMAT }), 'format');
 }
 
-/** Fails with {@link DataDirectoryError}, SealedFileError or DiskError. */
+/** Fails with {@link DataDirectoryError}, ChecksummedFileError or DiskError. */
 export async function readContent(
   deps: DataDirectoryDeps,
   root: string,
@@ -175,7 +175,7 @@ export async function readContent(
   const isFounding = (await readFormat(disk, path)) === FOUNDING_FORMAT;
   const restored = await readRestored(disk, path);
   if (isFounding) {
-    const { format } = (await readSealed(disk, `${path}/IDENTITY`)) ?? {};
+    const { format } = (await readChecksummed(disk, `${path}/IDENTITY`)) ?? {};
     if (format !== IDENTITY_FORMAT) return { path, oldData, restored, ...(await readFounder(deps, path, founder)) };
     try {
       await endFoundingFormat(deps, path);
@@ -185,8 +185,9 @@ export async function readContent(
     }
   }
   const file = `${path}/CANDIDATE`;
-  const { format, incarnation, replaces } = (await readSealed(disk, file)) ?? {};
-  if (format !== CANDIDATE_FORMAT || !isHexId(incarnation)) throw new SealedFileError(file, 'is missing or invalid');
+  const { format, incarnation, replaces } = (await readChecksummed(disk, file)) ?? {};
+  if (format !== CANDIDATE_FORMAT || !isHexId(incarnation))
+    throw new ChecksummedFileError(file, 'is missing or invalid');
   const member = await readMember(disk, path, incarnation, founder);
   if (member.identity === undefined) await refuseFormerMember(disk, path, restored !== undefined);
   return { path, incarnation, replaces: nodeOfData(file, replaces), oldData, restored, ...member };
@@ -211,8 +212,8 @@ async function readFounder(
 
 async function readFormat(disk: Disk, path: string): Promise<number> {
   const file = `${path}/FORMAT`;
-  const { program, format } = (await readSealed(disk, file)) ?? {};
-  if (program !== 'kvorum' || !isCount(format, 1)) throw new SealedFileError(file, 'has no format number');
+  const { program, format } = (await readChecksummed(disk, file)) ?? {};
+  if (program !== 'kvorum' || !isCount(format, 1)) throw new ChecksummedFileError(file, 'has no format number');
   if (format <= MEMBER_FORMAT) return format;
   const what = `the data directory ${path} has format ${format}; this version of kvorum reads up to format ${MEMBER_FORMAT}`;
   throw new DataDirectoryError('DATA_DIR_NEWER_FORMAT', path, what);
@@ -225,12 +226,12 @@ async function readMember(
   founder: Founder | undefined,
 ): Promise<Pick<MemberContent, 'identity' | 'expectsOthers'>> {
   const file = `${path}/IDENTITY`;
-  const content = await readSealed(disk, file);
+  const content = await readChecksummed(disk, file);
   if (content === undefined) return { identity: undefined, expectsOthers: true };
   const { format, nodeId, clusterId, epoch, incarnation, firstVoters } = content;
   const isWhole = format === IDENTITY_FORMAT && isCount(nodeId, 1) && isHexId(clusterId) && isCount(epoch, 1);
   if (!isWhole || !isNodeIds(firstVoters) || incarnation !== ownIncarnation)
-    throw new SealedFileError(file, 'has an invalid field');
+    throw new ChecksummedFileError(file, 'has an invalid field');
   const expectsOthers = content['expectsOthers'] !== false;
   if (!expectsOthers && founder !== undefined) requireFounder(path, content, founder);
   return { identity: { nodeId, clusterId, epoch, incarnation: ownIncarnation, firstVoters }, expectsOthers };
@@ -240,18 +241,21 @@ async function readMember(
  * A member without its IDENTITY must not join as a new node. Its cluster would recognise the incarnation and return the
  * old id, although votes may be lost, and it could create a cluster on the log of another one.
  *
- * @throws SealedFileError
+ * @throws ChecksummedFileError
  */
 async function refuseFormerMember(disk: Disk, path: string, isRestored: boolean): Promise<void> {
   for (const name of isRestored ? [STARTED, 'wal'] : [STARTED, 'wal', 'shards']) {
     if (!(await disk.exists(`${path}/${name}`))) continue;
-    throw new SealedFileError(`${path}/IDENTITY`, `is missing, although the node has run before ("${name}" exists)`);
+    throw new ChecksummedFileError(
+      `${path}/IDENTITY`,
+      `is missing, although the node has run before ("${name}" exists)`,
+    );
   }
 }
 
 function nodeOfData(file: string, value: unknown): NodeOfData | undefined {
   if (value === undefined) return undefined;
   const node = isObject(value) ? nodeOf(value) : undefined;
-  if (node === undefined) throw new SealedFileError(file, 'has an invalid field');
+  if (node === undefined) throw new ChecksummedFileError(file, 'has an invalid field');
   return node;
 }

@@ -1,8 +1,8 @@
 /** The data directory of a node in memory: a new node at each start. */
 import type { Random } from '../env/env.js';
-import { drawHexId } from './data-directory.js';
+import { randomHexId } from './data-directory.js';
 import { type Founder, introductionsOf } from './founding-directory.js';
-import type { IncarnationStore } from './incarnation-registry.js';
+import type { IncarnationStore } from './peer-identities.js';
 import { type MemberData, type MemberFile, nobodyToMeet } from './member-directory.js';
 import type { MemberIdentity } from './member-files.js';
 
@@ -21,7 +21,7 @@ export class MemoryDirectory implements MemberData {
 
   /** @param founder as for a directory on disk */
   constructor(random: Random, founder?: Founder) {
-    const incarnation = drawHexId(random);
+    const incarnation = randomHexId(random);
     this.incarnation = incarnation;
     this.expectsOthers = founder === undefined;
     this.introductions =

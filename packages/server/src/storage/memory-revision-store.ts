@@ -19,7 +19,7 @@ import {
   type StoreKind,
   type StoreSnapshot,
 } from './revision-store.js';
-import { StoreLife } from './store-life.js';
+import { StoreLifecycle } from './store-lifecycle.js';
 
 /**
  * Steps that a test or the simulator can delay or fail; a rejection is a failed commit. Reject with a {@link
@@ -48,7 +48,7 @@ const nothing = (): Promise<void> => Promise.resolve();
 
 /** A store in memory. */
 export class MemoryRevisionStore implements RevisionStore {
-  readonly #life: StoreLife;
+  readonly #life: StoreLifecycle;
   readonly #steps: MemoryStoreSteps;
   readonly #rows: MemoryRows;
   #meta: Uint8Array | undefined;
@@ -62,7 +62,7 @@ export class MemoryRevisionStore implements RevisionStore {
   #closed: Promise<void> | undefined;
 
   constructor(name: string, steps: MemoryStoreSteps = {}, image?: MemoryStoreImage) {
-    this.#life = new StoreLife(name);
+    this.#life = new StoreLifecycle(name);
     this.#steps = steps;
     this.#rows = image === undefined ? new MemoryRows() : image.rows.copy();
     this.#meta = image?.meta;

@@ -3,9 +3,9 @@
  * `damaged-…` (directory-moves.ts). Reads only, as far as damage allows.
  */
 import { type Disk, DiskError } from '../env/disk.js';
-import { hostTroubleOf } from '../env/host-trouble.js';
+import { resourceErrorOf } from '../env/resource-error.js';
 import { damagedFolders, NEXT } from './directory-moves.js';
-import { isCount, isHexId, isObject, readSealed, SealedFileError } from './sealed-file.js';
+import { isCount, isHexId, isObject, readChecksummed, ChecksummedFileError } from './checksummed-file.js';
 
 /** A node by its data directory. */
 export interface NodeOfData {
@@ -38,20 +38,20 @@ export async function readOldIdentity(
   path: string,
 ): Promise<NodeOfData | undefined> {
   try {
-    const identity = await readSealed(disk, `${path}/IDENTITY`);
+    const identity = await readChecksummed(disk, `${path}/IDENTITY`);
     if (identity === undefined) return await findInNodes(disk, path);
     return nodeOf(identity);
   } catch (error) {
-    if (hostTroubleOf(error) !== undefined) throw error;
-    if (error instanceof SealedFileError || error instanceof DiskError) return undefined;
+    if (resourceErrorOf(error) !== undefined) throw error;
+    if (error instanceof ChecksummedFileError || error instanceof DiskError) return undefined;
     throw error;
   }
 }
 
 /** Without IDENTITY, the incarnation is also in CANDIDATE, and the list of nodes has its id. */
 async function findInNodes(disk: Disk, path: string): Promise<NodeOfData | undefined> {
-  const { incarnation } = (await readSealed(disk, `${path}/CANDIDATE`)) ?? {};
-  const { nodes } = (await readSealed(disk, `${path}/NODES`)) ?? {};
+  const { incarnation } = (await readChecksummed(disk, `${path}/CANDIDATE`)) ?? {};
+  const { nodes } = (await readChecksummed(disk, `${path}/NODES`)) ?? {};
   const rows: readonly unknown[] = Array.isArray(nodes) ? nodes : [];
   const own = rows.find((row) => isObject(row) && row['incarnation'] === incarnation);
   return isObject(own) ? nodeOf(own) : undefined;

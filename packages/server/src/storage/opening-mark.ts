@@ -8,7 +8,7 @@
  */
 import type { Disk } from '../env/disk.js';
 import type { Log } from '../env/env.js';
-import type { RunTrial } from '../env/trial.js';
+import type { RunSubprocess } from '../env/subprocess.js';
 import { StoreError, type StoreKind } from './revision-store.js';
 
 export interface OpeningDeps {
@@ -16,7 +16,7 @@ export interface OpeningDeps {
   readonly kind: StoreKind;
   readonly log: Log;
   /** Undefined if no store can end the process: then nothing is marked. */
-  readonly runTrial?: RunTrial | undefined;
+  readonly runSubprocess?: RunSubprocess | undefined;
 }
 
 /** Signals of a process that crashed by itself: abort, and invalid memory access. Other signals come from outside. */
@@ -27,8 +27,8 @@ const crashes: ReadonlySet<string> = new Set(['SIGABRT', 'SIGSEGV', 'SIGBUS', 'S
  * start, or with a DiskError.
  */
 export async function markOpening(deps: OpeningDeps, mark: string, storePath: string): Promise<void> {
-  const { disk, kind, runTrial } = deps;
-  if (kind.readProgram === undefined || runTrial === undefined) return;
+  const { disk, kind, runSubprocess } = deps;
+  if (kind.readProgram === undefined || runSubprocess === undefined) return;
   if (await disk.exists(mark)) {
     deps.log.warn(
       'the previous start was interrupted while reading this store; checking the store for damage before opening it',
@@ -49,9 +49,12 @@ export function clearOpening({ disk }: Pick<OpeningDeps, 'disk'>, mark: string):
 }
 
 /** Refuses a store that crashes the process which reads it. Fails with a {@link StoreError}. */
-export async function tryReading({ kind, runTrial, log }: Omit<OpeningDeps, 'disk'>, storePath: string): Promise<void> {
-  if (kind.readProgram === undefined || runTrial === undefined) return;
-  const { hasBegun, exitCode, signal, lastWords } = await runTrial(kind.readProgram, storePath);
+export async function tryReading(
+  { kind, runSubprocess, log }: Omit<OpeningDeps, 'disk'>,
+  storePath: string,
+): Promise<void> {
+  if (kind.readProgram === undefined || runSubprocess === undefined) return;
+  const { hasBegun, exitCode, signal, lastWords } = await runSubprocess(kind.readProgram, storePath);
   if (exitCode === 0) return;
   if (hasBegun && signal !== undefined && crashes.has(signal)) {
     const words = lastWords === '' ? '' : `: ${lastWords}`;

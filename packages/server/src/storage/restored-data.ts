@@ -12,11 +12,11 @@ import {
   isHexId,
   isNodeIds,
   isObject,
-  readSealed,
+  readChecksummed,
   requireFormat,
-  seal,
-  SealedFileError,
-} from './sealed-file.js';
+  encodeChecksummed,
+  ChecksummedFileError,
+} from './checksummed-file.js';
 
 const FORMAT = 1;
 
@@ -32,20 +32,20 @@ export interface RestoredData {
 
 /** Durable when it resolves. */
 export function writeRestored(deps: DataDirectoryDeps, path: string, restored: RestoredData): Promise<void> {
-  return replaceFile(deps, fileIn(path), seal({ format: FORMAT, ...restored }), 'identity');
+  return replaceFile(deps, fileIn(path), encodeChecksummed({ format: FORMAT, ...restored }), 'identity');
 }
 
-/** Undefined if the data in `path` was not restored. Fails with SealedFileError or DiskError. */
+/** Undefined if the data in `path` was not restored. Fails with ChecksummedFileError or DiskError. */
 export async function readRestored(disk: Disk, path: string): Promise<RestoredData | undefined> {
   const file = fileIn(path);
-  const content = await readSealed(disk, file);
+  const content = await readChecksummed(disk, file);
   if (content === undefined) return undefined;
   const { format, origin, ownOrigin, founder } = content;
   requireFormat(file, format, FORMAT);
   const settings = storedSettingsOf(content['settings']);
   const isWhole = isHexId(origin) && isHexId(ownOrigin);
   if (!isWhole || settings === undefined || !(founder === undefined || isFounder(founder))) {
-    throw new SealedFileError(file, 'has an invalid field');
+    throw new ChecksummedFileError(file, 'has an invalid field');
   }
   return { origin, ownOrigin, founder, settings };
 }

@@ -13,7 +13,7 @@ import { lmdbStoreKind } from './lmdb-revision-store.js';
 import { MemoryStoreDisk } from './memory-revision-store.js';
 import { MemoryShardStores } from './memory-shard-stores.js';
 import { type RevisionStore, StoreError, type StoreKind } from './revision-store.js';
-import { seal, SealedFileError } from './sealed-file.js';
+import { encodeChecksummed, ChecksummedFileError } from './checksummed-file.js';
 import type { ShardStores } from './shard-stores.js';
 import { StoreGenerations } from './store-generations.js';
 import { metaOf, putOf, revisionsOf } from './testing/revision-store-suite.js';
@@ -138,7 +138,7 @@ test('a CURRENT that is damaged, of another shard or names a missing store is re
     const bad = good.slice();
     bad[at] = (bad[at] ?? 0) ^ 2;
     await disk.placeFile('d/shards/shard-1/CURRENT', bad);
-    await assert.rejects(stores.open(1), SealedFileError);
+    await assert.rejects(stores.open(1), ChecksummedFileError);
   }
   const contents = [
     { format: 2, shard: 1, generation: 1, lastGeneration: 1 },
@@ -147,7 +147,7 @@ test('a CURRENT that is damaged, of another shard or names a missing store is re
     { format: 1, shard: 1, generation: 2, lastGeneration: 1 },
   ];
   for (const content of contents) {
-    await disk.placeFile('d/shards/shard-1/CURRENT', seal(content));
+    await disk.placeFile('d/shards/shard-1/CURRENT', encodeChecksummed(content));
     await assert.rejects(stores.open(1), StoreError);
   }
 });

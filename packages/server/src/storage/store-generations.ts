@@ -1,7 +1,7 @@
 /**
- * Stores on disk. A shard's store is in `shard-N/store-<generation>`. The sealed file CURRENT has the valid generation
- * and the last one ever used, so that no path is used twice: an open LMDB environment is known by its path, and a
- * removed path may reappear after a power failure.
+ * Stores on disk. A shard's store is in `shard-N/store-<generation>`. The checksummed file CURRENT has the valid
+ * generation and the last one ever used, so that no path is used twice: an open LMDB environment is known by its path,
+ * and a removed path may reappear after a power failure.
  *
  * A store counts only if CURRENT names it, and CURRENT names it only after its directory, files and content are synced.
  * So other stores are leftovers, and are removed. A missing store that CURRENT names is damage, never an empty store.
@@ -13,7 +13,7 @@ import { type ClockReading, readClockReading, writeClockReading } from './clock-
 import { type Current, readCurrent, writeCurrent } from './current-file.js';
 import { type Corruption, readCorruption, writeCorruption } from './corruption-mark.js';
 import type { Failpoints } from '../env/failpoints.js';
-import type { RunTrial } from '../env/trial.js';
+import type { RunSubprocess } from '../env/subprocess.js';
 import type { FlushGate } from './flush-gate.js';
 import { MovableStore } from './movable-store.js';
 import { clearOpening, markOpening, tryReading } from './opening-mark.js';
@@ -29,7 +29,7 @@ export interface StoreGenerationsDeps {
   readonly gate: FlushGate;
   readonly log: Log;
   readonly failpoints?: Failpoints | undefined;
-  readonly runTrial?: RunTrial | undefined;
+  readonly runSubprocess?: RunSubprocess | undefined;
 }
 
 /** All shards' stores below the directory `root`, which is created if necessary. */
@@ -109,7 +109,7 @@ export interface StoppedStore {
 
 /** Opens the current store of a shard of a stopped node, without changing anything. Undefined if the shard has none. */
 export async function openLeftStore(
-  deps: Pick<StoreGenerationsDeps, 'disk' | 'kind' | 'log' | 'runTrial'>,
+  deps: Pick<StoreGenerationsDeps, 'disk' | 'kind' | 'log' | 'runSubprocess'>,
   root: string,
   shard: number,
 ): Promise<StoppedStore | undefined> {

@@ -23,7 +23,7 @@ interface Setup {
   readonly cluster: TestCluster;
   readonly env: Env;
   readonly disk: MemoryDisk;
-  readonly hosts: ShardLoop[];
+  readonly loops: ShardLoop[];
   readonly said: string[];
 }
 
@@ -33,10 +33,10 @@ async function setup(options: object = {}): Promise<Setup> {
   const said: string[] = [];
   const log: Log = { ...silentLog, info: (message) => said.push(message), child: () => log };
   const env: Env = { ...createRealEnv({ log }), disk };
-  const hosts: ShardLoop[] = [];
-  const deps = { env, storeKind: new MemoryStoreDisk(), inspect: (host: ShardLoop) => hosts.push(host) };
+  const loops: ShardLoop[] = [];
+  const deps = { env, storeKind: new MemoryStoreDisk(), inspect: (loop: ShardLoop) => loops.push(loop) };
   const cluster = await startCluster(3, { logWindowBytes: WINDOW_BYTES, walSegmentBytes: 32 * 1024, ...options }, deps);
-  return { cluster, env, disk, hosts, said };
+  return { cluster, env, disk, loops, said };
 }
 
 /** Stops a follower and writes more than fits into a window. */
@@ -53,7 +53,7 @@ async function caughtUp(node: KvorumNode, revision: number): Promise<void> {
 }
 
 const snapshotsIn = (said: readonly string[]): number => said.filter((message) => /snapshot/.test(message)).length;
-const windowsOf = (hosts: readonly ShardLoop[]) => hosts.flatMap((host) => [...host.all].map((replica) => replica.log));
+const windowsOf = (loops: readonly ShardLoop[]) => loops.flatMap((loop) => [...loop.all].map((replica) => replica.log));
 
 async function readsOf(node: KvorumNode): Promise<number> {
   return Number(/^kvorum_shard_log_reads_total (\d+)$/m.exec(await node.metricsText())?.[1]);
@@ -61,17 +61,17 @@ async function readsOf(node: KvorumNode): Promise<number> {
 
 test('a follower that lags further than memory reaches gets entries from disk, and no snapshot', async () => {
   const all = await setup();
-  const { cluster, hosts, said } = all;
+  const { cluster, loops, said } = all;
   try {
     const { leader, away } = await leaveBehind(all);
-    for (const log of windowsOf(hosts)) assert.ok(log.bytesInMemory <= WINDOW_BYTES, `${log.bytesInMemory} bytes`);
+    for (const log of windowsOf(loops)) assert.ok(log.bytesInMemory <= WINDOW_BYTES, `${log.bytesInMemory} bytes`);
     assert.equal(await readsOf(leader), 0, 'what is applied at once is never read back');
     const back = await cluster.start(away);
     await caughtUp(back, PUTS + 1);
     assert.ok((await readsOf(leader)) > 0);
     assert.equal(snapshotsIn(said), 0);
     assert.equal((await back.get('key-0')).kv?.version, 1);
-    for (const log of windowsOf(hosts)) assert.ok(log.bytesInMemory <= WINDOW_BYTES, `${log.bytesInMemory} bytes`);
+    for (const log of windowsOf(loops)) assert.ok(log.bytesInMemory <= WINDOW_BYTES, `${log.bytesInMemory} bytes`);
   } finally {
     await cluster.close();
   }
@@ -105,8 +105,8 @@ test('a read by a leader that loses its leadership has no effect, and the follow
     const back = await cluster.start(away);
     await waitFor(() => (defaultShardOf(back).leader === nodeId ? true : undefined), 'the follower to be seen');
     await leader.put('while it waits', 'x');
-    const host = all.hosts.find((one) => one.shard(1)?.isLeader === true);
-    host?.shard(1)?.handOver();
+    const loop = all.loops.find((one) => one.shard(1)?.isLeader === true);
+    loop?.shard(1)?.handOver();
     await waitFor(() => (defaultShardOf(leader).role === 'leader' ? undefined : true), 'another leader');
     await caughtUp(back, PUTS + 2);
     release();
@@ -145,7 +145,7 @@ test('a follower whose entries are freed during the read gets a snapshot', async
 
 test('a write through a follower that is installing a snapshot gets its result afterwards', async () => {
   const all = await setup({ logRetainBytes: 32 * 1024, electionTimeoutMs: 1_000 });
-  const { cluster, disk, hosts } = all;
+  const { cluster, disk, loops } = all;
   let release: (() => void) | undefined;
   try {
     const { away } = await leaveBehind(all);
@@ -160,7 +160,7 @@ test('a write through a follower that is installing a snapshot gets its result a
     cluster.depsOf = () => ({ ...deps, env: { ...all.env, failpoints: { hit } } });
     const back = await cluster.start(away);
     const resume = await waitFor(() => release, 'the install to begin');
-    const replica = hosts.at(-1)?.shard(1);
+    const replica = loops.at(-1)?.shard(1);
     const answered = waitFor(() => replica?.proposer.placed.commands === 1 || undefined, "the leader's answer");
     const [{ version }] = await Promise.all([
       back.put('during the install', 'x'),

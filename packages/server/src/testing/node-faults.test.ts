@@ -13,7 +13,7 @@ import { NodeFailedError } from '../node/errors.js';
 import { MEMBER_FORMAT } from '../storage/member-files.js';
 import { MemoryStoreDisk } from '../storage/memory-revision-store.js';
 import { StoreError, type StoreKind } from '../storage/revision-store.js';
-import { seal } from '../storage/sealed-file.js';
+import { encodeChecksummed } from '../storage/checksummed-file.js';
 import { defaultShardOf, fastTimings, startCluster, waitFor } from './cluster.js';
 
 const options = { dataDir: 'data', clientAddress: 'off', diskReserveBytes: 0, walSegmentBytes: 64 * 1024 } as const;
@@ -136,7 +136,7 @@ test('a second process on the directory, another node id and a newer format are 
     assert.match(String(error.code), /DATA_DIR_OTHER_(NODE|CLUSTER)/);
     return true;
   });
-  await disk.placeFile('data/FORMAT', seal({ program: 'kvorum', format: MEMBER_FORMAT + 1 }));
+  await disk.placeFile('data/FORMAT', encodeChecksummed({ program: 'kvorum', format: MEMBER_FORMAT + 1 }));
   await assert.rejects(start(disk), { code: 'DATA_DIR_NEWER_FORMAT' });
 });
 

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { newMessage } from '@kvorum/core/raft/message.js';
 import { confStateOf } from '@kvorum/core/raft/snapshot.js';
 import { Cluster } from './testing/cluster.js';
-import { identityOf, incarnationOf, MemoryRegistry, type TestNode } from './testing/rig.js';
+import { identityOf, incarnationOf, MemoryIdentities, type TestNode } from './testing/rig.js';
 
 /** The addresses of the others for node `own`. */
 function others(cluster: Cluster, own: number, ...ids: number[]): Map<number, { host: string; port: number }> {
@@ -14,8 +14,8 @@ function others(cluster: Cluster, own: number, ...ids: number[]): Map<number, { 
 async function startTwoOfThree(): Promise<{ cluster: Cluster; one: TestNode; two: TestNode }> {
   const cluster = new Cluster(3);
   const [one, two] = [
-    await cluster.start(1, identityOf(1), new MemoryRegistry([2]), { peers: others(cluster, 1, 2) }),
-    await cluster.start(2, identityOf(2), new MemoryRegistry([1]), { peers: others(cluster, 2, 1) }),
+    await cluster.start(1, identityOf(1), new MemoryIdentities([2]), { peers: others(cluster, 1, 2) }),
+    await cluster.start(2, identityOf(2), new MemoryIdentities([1]), { peers: others(cluster, 2, 1) }),
   ];
   await cluster.pass(300);
   assert.ok(one.transport.isFormed && two.transport.isFormed);
@@ -24,10 +24,10 @@ async function startTwoOfThree(): Promise<{ cluster: Cluster; one: TestNode; two
 
 test('a new peer is connected, in either direction, without disturbing the others', async () => {
   const { cluster, one, two } = await startTwoOfThree();
-  const three = await cluster.start(3, identityOf(3), new MemoryRegistry([1, 2]));
+  const three = await cluster.start(3, identityOf(3), new MemoryIdentities([1, 2]));
   for (const [own, node] of [one, two].entries()) {
     assert.equal(node.transport.send(3, 0, newMessage('MsgVote', 3, own + 1)), false);
-    node.registry.add(3);
+    node.identities.add(3);
     node.transport.setPeers(others(cluster, own + 1, 1, 2, 3));
   }
   await cluster.pass(100);
@@ -46,7 +46,7 @@ test('a removed peer gets what was queued, is reported as disconnected at once, 
   const [one, two, three] = (await cluster.startAll()) as [TestNode, TestNode, TestNode];
   two.handler.events.length = 0;
   assert.ok(two.transport.forward(3, 0, 1, [new Uint8Array(1)]));
-  for (const node of [one, two]) node.registry.remove(3);
+  for (const node of [one, two]) node.identities.remove(3);
   one.transport.setPeers(others(cluster, 1, 2));
   two.transport.setPeers(others(cluster, 2, 1));
   assert.deepEqual(two.handler.events, ['disconnected 3']);
@@ -72,9 +72,9 @@ test('a node that gets no connection asks why, and hears nothing if all is well'
   const two = await cluster.start(2);
   await cluster.pass(11_000);
   for (const node of [one, two]) {
-    assert.deepEqual([node.handler.events, node.handler.refusals, node.registry.syncs], [[], [], []]);
+    assert.deepEqual([node.handler.events, node.handler.refusals, node.identities.syncs], [[], [], []]);
   }
-  one.registry.remove(2);
+  one.identities.remove(2);
   await cluster.pass(5000);
   assert.deepEqual(
     two.handler.refusals.map(({ refusal }) => refusal.reason),
@@ -90,7 +90,7 @@ test('a new address does not affect a working connection, and is used after its 
   await cluster.pass(500);
   assert.equal(one.transport.countersOf(2)?.connections, 1);
   await cluster.kill(2, two);
-  const again = await cluster.start(2, identityOf(2), two.registry, { listen: moved });
+  const again = await cluster.start(2, identityOf(2), two.identities, { listen: moved });
   await cluster.pass(1500);
   assert.ok(one.transport.isConnected(2) && again.transport.isConnected(1));
 });
@@ -123,14 +123,14 @@ test('peers can be set before the start', async () => {
 
 test('a node that is removed during a handshake or a snapshot is disconnected', async () => {
   const cluster = new Cluster(2);
-  const registry = new MemoryRegistry([1]);
-  registry.hold();
-  const two = await cluster.start(2, identityOf(2), registry);
+  const identities = new MemoryIdentities([1]);
+  identities.hold();
+  const two = await cluster.start(2, identityOf(2), identities);
   const one = await cluster.start(1);
   await cluster.pass(50);
-  assert.equal(one.registry.lookup(2), incarnationOf(2));
+  assert.equal(one.identities.lookup(2), incarnationOf(2));
   one.transport.setPeers(new Map());
-  registry.release();
+  identities.release();
   await cluster.pass(50);
   assert.deepEqual(one.handler.events, []);
   one.transport.setPeers(others(cluster, 1, 2));

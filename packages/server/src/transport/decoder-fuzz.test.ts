@@ -50,8 +50,8 @@ function sampleBatch(): Uint8Array {
   connection.answer(5, 7, { kind: 'refused', reason: 'stopping' });
   connection.compare(6, sampleComparison);
   const proof = { echoRun: 1, echoMs: 2, ageMs: 3, commit: 4 };
-  connection.tellFreshness(7, { kind: 'round', term: 1, roundMs: 5, proof });
-  connection.tellFreshness(7, { kind: 'answer', term: 1, roundMs: 5, run: 6, sentMs: 7 });
+  connection.sendFreshness(7, { kind: 'round', term: 1, roundMs: 5, proof });
+  connection.sendFreshness(7, { kind: 'answer', term: 1, roundMs: 5, run: 6, sentMs: 7 });
   connection.flush();
   const [frame] = frames;
   assert.ok(frame !== undefined && frames.length === 1);

@@ -20,7 +20,7 @@ export interface DialerDeps {
   /** Nobody listens at the address: the process has ended. */
   onRefused(): void;
   /** The peer was not found there, at least twice in a row: another address may be known. Can call `setAddress`. */
-  onVain(address: Address): void;
+  onDialFailed(address: Address): void;
 }
 
 type DialOptions = Pick<TransportOptions, 'connectTimeoutMs' | 'handshakeMsMax' | 'redialMsMin' | 'redialMsMax'>;
@@ -63,7 +63,7 @@ export class Dialer {
       return;
     }
     this.#connect(this.#address, (error) => {
-      this.#tellRefusal(error);
+      this.#reportRefusal(error);
       this.dialAgain();
     });
   }
@@ -78,7 +78,7 @@ export class Dialer {
     if (this.#isClosed || this.#timer !== undefined) return;
     const { redialMsMin, redialMsMax } = this.#options;
     const pauseMs = Math.min(redialMsMax, redialMsMin * 2 ** this.#failures);
-    if (this.#failures > 0 && this.#address !== undefined) this.#deps.onVain(this.#address);
+    if (this.#failures > 0 && this.#address !== undefined) this.#deps.onDialFailed(this.#address);
     this.#failures = Math.min(this.#failures + 1, 30);
     // A random part of the pause, at least half, so that nodes do not retry in step.
     this.#timer = this.#deps.clock.setTimer(pauseMs * (0.5 + this.#deps.random.float() / 2), () => {
@@ -92,14 +92,14 @@ export class Dialer {
     if (this.#isClosed || this.#address === undefined) return;
     this.#deps.network.connect(this.#address, this.#options.connectTimeoutMs).then(
       (connection) => connection.destroy(),
-      (error: unknown) => this.#tellRefusal(error),
+      (error: unknown) => this.#reportRefusal(error),
     );
   }
 
   /** Connects once, without retries. */
   knock(): void {
     if (this.#isClosed || this.#address === undefined) return;
-    this.#connect(this.#address, (error) => this.#tellRefusal(error));
+    this.#connect(this.#address, (error) => this.#reportRefusal(error));
   }
 
   /** Stops, and closes a connection that is just being made. Idempotent. */
@@ -123,7 +123,7 @@ export class Dialer {
     );
   }
 
-  #tellRefusal(error: unknown): void {
+  #reportRefusal(error: unknown): void {
     if (!this.#isClosed && error instanceof NetworkError && error.code === 'ECONNREFUSED') this.#deps.onRefused();
   }
 }

@@ -43,7 +43,7 @@ test('a node with versions 1 to 2 connects to this one: unchanged frames, and ve
   old.write(WELCOME_TO_2);
   await cluster.pass(20);
   assert.deepEqual(two.handler.events, ['connected 1']);
-  assert.equal(two.registry.lookup(1), incarnationOf(1));
+  assert.equal(two.identities.lookup(1), incarnationOf(1));
   assert.ok(two.transport.isFormed);
 });
 
@@ -86,11 +86,11 @@ test('the refusal `removed` is sent only to nodes that know it', async () => {
   const answerTo = async (hello: string) => {
     const cluster = new Cluster(2);
     const two = await cluster.start(2);
-    two.registry.remove(1);
-    const stranger = new HandWorked(await cluster.network.host('n1').connect({ host: 'n2', port: 2380 }, 1000));
-    stranger.write(hello);
+    two.identities.remove(1);
+    const unknownPeer = new HandWorked(await cluster.network.host('n1').connect({ host: 'n2', port: 2380 }, 1000));
+    unknownPeer.write(hello);
     await cluster.pass(20);
-    const frame = Buffer.from(stranger.take(), 'hex');
+    const frame = Buffer.from(unknownPeer.take(), 'hex');
     assert.equal(frame[FRAME_HEADER_BYTES - 1], FrameType.refusal);
     return { number: frame[FRAME_HEADER_BYTES], ...decodeRefusal(frame.subarray(FRAME_HEADER_BYTES)) };
   };

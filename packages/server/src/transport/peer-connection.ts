@@ -130,14 +130,14 @@ export class PeerConnection implements FrameLinkHandler {
   }
 
   /** Queues a message about ages. It is dropped if the queue is full, or if the peer's version does not know it. */
-  tellFreshness(shard: number, message: FreshnessMessage): void {
+  sendFreshness(shard: number, message: FreshnessMessage): void {
     if (this.pair.protocol < FRESHNESS_PROTOCOL) return;
     const at = this.#sendQueue.reserve(RecordKind.freshness, freshnessBytes(message), true);
     if (at >= 0) writeFreshness(this.#sendQueue.frame, at, shard, message);
   }
 
   /** Queues a message about time. It is dropped if the queue is full, or if the peer's version does not know it. */
-  tellTime(shard: number, message: TimeMessage): void {
+  sendTime(shard: number, message: TimeMessage): void {
     if (this.pair.protocol < TIME_PROTOCOL) return;
     const at = this.#sendQueue.reserve(RecordKind.time, timeBytes(message), true);
     if (at >= 0) writeTime(this.#sendQueue.frame, at, shard, message);

@@ -6,7 +6,7 @@ import { encodeHello } from './handshake-codec.js';
 import { RecordKind } from './records.js';
 import { HandWorked } from './testing/by-hand.js';
 import { at, Cluster } from './testing/cluster.js';
-import { identityOf, incarnationOf, MemoryRegistry } from './testing/rig.js';
+import { identityOf, incarnationOf, MemoryIdentities } from './testing/rig.js';
 
 test('no node votes or acknowledges before it has connected to every other; a formed cluster restarts without all of them', async () => {
   const cluster = new Cluster(3);
@@ -22,8 +22,8 @@ test('no node votes or acknowledges before it has connected to every other; a fo
   assert.ok(one.transport.send(2, 0, newMessage('MsgVote', 2, 1)));
   for (const [n, node] of [one, two, three].entries()) await cluster.kill(n + 1, node);
   const [again1, again2] = [
-    await cluster.start(1, identityOf(1), one.registry),
-    await cluster.start(2, identityOf(2), two.registry),
+    await cluster.start(1, identityOf(1), one.identities),
+    await cluster.start(2, identityOf(2), two.identities),
   ];
   await cluster.pass(1100);
   assert.ok(again1.transport.isFormed && again2.transport.isFormed);
@@ -32,23 +32,23 @@ test('no node votes or acknowledges before it has connected to every other; a fo
 
 test('a node is not formed while a peer has not synced it, even if it knows them all', async () => {
   const cluster = new Cluster(2, { handshakeMsMax: 1000 });
-  const registry = new MemoryRegistry([1]);
-  registry.hold();
+  const identities = new MemoryIdentities([1]);
+  identities.hold();
   const one = await cluster.start(1);
-  const two = await cluster.start(2, identityOf(2), registry);
+  const two = await cluster.start(2, identityOf(2), identities);
   await cluster.pass(100);
-  assert.equal(one.registry.lookup(2), incarnationOf(2));
+  assert.equal(one.identities.lookup(2), incarnationOf(2));
   assert.equal(one.transport.isFormed, false);
-  registry.release();
+  identities.release();
   await cluster.pass(3000);
   assert.ok(one.transport.isFormed && two.transport.isFormed);
-  assert.deepEqual(one.registry.syncs, ['register 2', 'confirm 2']);
+  assert.deepEqual(one.identities.syncs, ['register 2', 'confirm 2']);
 });
 
 test('messages that reach a node before it is formed are dropped', async () => {
   const cluster = new Cluster(3);
   const [one, two] = [await cluster.start(1), await cluster.start(2)];
-  one.registry.meet(3);
+  one.identities.meet(3);
   await cluster.pass(300);
   assert.ok(one.transport.isFormed);
   assert.ok(one.transport.send(2, 0, newMessage('MsgVote', 2, 1)));
@@ -76,7 +76,7 @@ test('a wiped node is refused by every other node, learns why, and none of its m
     assert.equal(returned.transport.isFormed, false);
     for (const other of others) {
       assert.equal(at(nodes, other - 1).transport.isConnected(wiped), false);
-      assert.equal(at(nodes, other - 1).registry.lookup(wiped), incarnationOf(wiped));
+      assert.equal(at(nodes, other - 1).identities.lookup(wiped), incarnationOf(wiped));
     }
   }
 });
@@ -113,14 +113,14 @@ test('invalid bytes close the connection and have no other effect', async () => 
   for (const [n, bytes] of cases.entries()) {
     const cluster = new Cluster(2);
     const two = await cluster.start(2);
-    two.registry.meet(1);
-    const stranger = await dialByHand(cluster);
+    two.identities.meet(1);
+    const unknownPeer = await dialByHand(cluster);
     for (const part of bytes) {
-      stranger.connection.write(part);
+      unknownPeer.connection.write(part);
       await cluster.pass(20);
     }
     await cluster.pass(20);
-    assert.ok(stranger.isClosed, `case ${n}`);
+    assert.ok(unknownPeer.isClosed, `case ${n}`);
     assert.deepEqual(two.handler.messages, []);
     await cluster.start(1);
     await cluster.pass(100);
@@ -145,10 +145,10 @@ test('unknown connections are limited in number and time', async () => {
 
 test('a peer whose incarnation could not be synced gets no connection', async () => {
   const cluster = new Cluster(2);
-  const registry = new MemoryRegistry([1]);
-  registry.register = () => Promise.reject(new Error('EIO'));
+  const identities = new MemoryIdentities([1]);
+  identities.register = () => Promise.reject(new Error('EIO'));
   const one = await cluster.start(1);
-  const two = await cluster.start(2, identityOf(2), registry);
+  const two = await cluster.start(2, identityOf(2), identities);
   await cluster.pass(2000);
   assert.equal(two.transport.isConnected(1), false);
   assert.equal(one.transport.isConnected(2), false);

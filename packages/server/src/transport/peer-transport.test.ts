@@ -19,7 +19,7 @@ function append(from: number, to: number, index: number, bytes = 10): Message {
 test('three nodes connect, each pair with one connection, and report their client addresses', async () => {
   const cluster = new Cluster(3);
   const nodes = await cluster.startAll();
-  for (const [n, { transport, registry, handler }] of nodes.entries()) {
+  for (const [n, { transport, identities, handler }] of nodes.entries()) {
     const others = [1, 2, 3].filter((id) => id !== n + 1);
     assert.deepEqual(transport.metPeers(), others);
     assert.ok(transport.isFormed);
@@ -32,7 +32,7 @@ test('three nodes connect, each pair with one connection, and report their clien
         protocolMax: PROTOCOL_MAX,
       };
       assert.deepEqual(transport.introductionOf(other), reported);
-      assert.equal(registry.lookup(other), incarnationOf(other));
+      assert.equal(identities.lookup(other), incarnationOf(other));
       assert.equal(transport.countersOf(other)?.connections, 1);
     }
     assert.deepEqual(handler.refusals, []);
@@ -119,7 +119,7 @@ test('a lost connection is retried with growing pauses until it works', async ()
   await cluster.pass(10_000);
   const dials = one.handler.events.length;
   assert.ok(dials >= 10 && dials <= 25, `${dials} dials in 10 s`);
-  const again = await cluster.start(2, identityOf(2), two.registry);
+  const again = await cluster.start(2, identityOf(2), two.identities);
   await cluster.pass(1100);
   assert.ok(one.transport.isConnected(2));
   assert.ok(again.transport.isConnected(1));
@@ -148,7 +148,7 @@ test('a new connection replaces one that the other side has given up', async () 
   await cluster.kill(1, one);
   assert.ok(two.transport.isConnected(1));
   cluster.network.heal();
-  const again = await cluster.start(1, identityOf(1), one.registry);
+  const again = await cluster.start(1, identityOf(1), one.identities);
   await cluster.pass(100);
   assert.ok(two.transport.isConnected(1));
   assert.deepEqual(two.handler.events, ['connected 1', 'disconnected 1', 'connected 1']);

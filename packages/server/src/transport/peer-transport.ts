@@ -14,18 +14,18 @@ import type { ComparisonMessage } from './comparison-codec.js';
 import type { FreshnessMessage } from './freshness-codec.js';
 import type { TimeMessage } from './time-codec.js';
 import type { FrameLink } from './frame-link.js';
-import { Greeter } from './greeter.js';
+import { PeerHandshakes } from './peer-handshakes.js';
 import { CLIENT_ADDRESS_BYTES_MAX, type Hello, VERSION_BYTES_MAX, ZONE_BYTES_MAX } from './handshake-codec.js';
 import { LinkSet } from './link-set.js';
 import { PeerPort } from './peer-port.js';
 import { Peer, type PeerCounters, type PeerDeps } from './peer.js';
-import { type FirstFrame, Reception } from './reception.js';
+import { type FirstFrame, PeerListener } from './peer-listener.js';
 import { SnapshotStreams } from './snapshot-streams.js';
-import { StrangerLog } from './stranger-log.js';
+import { UnknownPeerLog } from './unknown-peer-log.js';
 import {
   type ForwardAnswer,
   type Identity,
-  type IncarnationRegistry,
+  type PeerIdentities,
   type Introduction,
   type OutgoingSnapshot,
   type Transport,
@@ -42,24 +42,24 @@ export const LINKS_PER_PEER_MAX = 8;
 export interface PeerTransportDeps {
   readonly env: Pick<Env, 'clock' | 'random' | 'network' | 'log'>;
   readonly identity: Identity;
-  readonly registry: IncarnationRegistry;
+  readonly identities: PeerIdentities;
   /** Answers calls, also before this node is formed; undefined: no calls. */
   readonly onCall?: CallHandler | undefined;
   /** The port to serve, and to close at the end; default: one is opened at `listen`. */
   readonly port?: PeerPort | undefined;
   /** A peer was not found at its address, at least twice in a row; `setPeers` can provide another one at once. */
-  readonly onVainDial?: ((peer: number, address: Address) => void) | undefined;
+  readonly onDialFailed?: ((peer: number, address: Address) => void) | undefined;
 }
 
 /** See {@link Transport}. */
 export class PeerTransport implements Transport {
   readonly #deps: PeerTransportDeps;
   readonly #options: TransportOptions;
-  readonly #greeter: Greeter;
+  readonly #handshakes: PeerHandshakes;
   readonly #snapshots: SnapshotStreams;
   readonly #peers = new Map<number, Peer>();
   readonly #links: LinkSet;
-  readonly #reception: Reception;
+  readonly #peerListener: PeerListener;
   readonly #dirty = new Set<Peer>();
   readonly #flush = () => this.flush();
   /** The peers to put into `#peers` once there is a handler. */
@@ -76,11 +76,11 @@ export class PeerTransport implements Transport {
     checkIdentity(deps.identity);
     this.#deps = deps;
     this.#options = options;
-    const { env, identity, registry, onCall } = deps;
+    const { env, identity, identities, onCall } = deps;
     this.#links = new LinkSet(env.clock, options);
-    this.#greeter = new Greeter({
+    this.#handshakes = new PeerHandshakes({
       log: env.log,
-      registry,
+      identities,
       identity,
       canTakeSnapshot: () => this.#snapshots.canReceive,
       isFormed: () => this.isFormed,
@@ -91,19 +91,19 @@ export class PeerTransport implements Transport {
       {
         env,
         ownId: identity.nodeId,
-        greeter: this.#greeter,
+        handshakes: this.#handshakes,
         links: this.#links,
         isPeer: (peer) => this.#isPeer(peer),
       },
       options,
     );
-    const strangers = new StrangerLog(env);
-    this.#reception = new Reception(
+    const unknownPeers = new UnknownPeerLog(env);
+    this.#peerListener = new PeerListener(
       {
         links: this.#links,
         calls: new CallHost(env.log, onCall),
         onNode: (link, first) => this.#onNode(link, first),
-        onSilent: (reason, host) => strangers.tell(reason, host),
+        onSilent: (reason, host) => unknownPeers.log(reason, host),
       },
       options.handshakesMax,
     );
@@ -123,7 +123,7 @@ export class PeerTransport implements Transport {
       onDialed: (peer: Peer, connection: Connection) => this.#onDialed(peer, connection),
       onLost: (peer: Peer, reason: string) =>
         this.#deps.env.log.info('connection with another node ended', { peer: peer.id, reason }),
-      onVainDial: (peer: Peer, address: Address) => this.#deps.onVainDial?.(peer.id, address),
+      onDialFailed: (peer: Peer, address: Address) => this.#deps.onDialFailed?.(peer.id, address),
     };
     this.setPeers(this.#wanted);
     const port = this.#deps.port ?? (await PeerPort.open(network, this.#options.listen));
@@ -170,7 +170,7 @@ export class PeerTransport implements Transport {
 
   /** Whether this node can vote and acknowledge. */
   get isFormed(): boolean {
-    this.#isFormed ||= this.#deps.registry.isComplete();
+    this.#isFormed ||= this.#deps.identities.isComplete();
     return this.#isFormed;
   }
 
@@ -210,17 +210,17 @@ export class PeerTransport implements Transport {
     this.#mark(peer);
   }
 
-  tellFreshness(to: number, shard: number, message: FreshnessMessage): void {
+  sendFreshness(to: number, shard: number, message: FreshnessMessage): void {
     const peer = this.#peers.get(to);
     if (peer?.connection === undefined || !this.isFormed) return;
-    peer.connection.tellFreshness(shard, message);
+    peer.connection.sendFreshness(shard, message);
     this.#mark(peer);
   }
 
-  tellTime(to: number, shard: number, message: TimeMessage): void {
+  sendTime(to: number, shard: number, message: TimeMessage): void {
     const peer = this.#peers.get(to);
     if (peer?.connection === undefined || !this.isFormed) return;
-    peer.connection.tellTime(shard, message);
+    peer.connection.sendTime(shard, message);
     this.#mark(peer);
   }
 
@@ -275,7 +275,7 @@ export class PeerTransport implements Transport {
   }
 
   #tick(): void {
-    this.#greeter.tick();
+    this.#handshakes.tick();
     for (const peer of this.#peers.values()) peer.tick();
   }
 
@@ -288,7 +288,7 @@ export class PeerTransport implements Transport {
   }
 
   #onDialed(peer: Peer, connection: Connection): void {
-    this.#greeter.greet(
+    this.#handshakes.greet(
       this.#links.add(connection),
       { kind: 'dialer', expectedNodeId: peer.id, purpose: 'peer' },
       {
@@ -308,7 +308,7 @@ export class PeerTransport implements Transport {
       return;
     }
     const linksMax = this.#options.handshakesMax + CALLS_MAX + this.#peers.size * LINKS_PER_PEER_MAX;
-    this.#reception.receive(connection, linksMax);
+    this.#peerListener.receive(connection, linksMax);
   }
 
   #onNode(link: FrameLink, first: FirstFrame): void {
@@ -316,7 +316,7 @@ export class PeerTransport implements Transport {
       onEstablished: (_: FrameLink, hello: Hello) => this.#onVisitor(link, hello),
       onFailed: (reason: string) => this.#deps.env.log.debug('handshake failed', { reason }),
     };
-    this.#greeter.greet(link, { kind: 'acceptor' }, greeting, first);
+    this.#handshakes.greet(link, { kind: 'acceptor' }, greeting, first);
   }
 
   #onVisitor(link: FrameLink, hello: Hello): void {

@@ -26,7 +26,7 @@ export interface PeerDeps {
   /** A new connection, which needs a handshake. */
   onDialed(peer: Peer, connection: Connection): void;
   onLost(peer: Peer, reason: string): void;
-  onVainDial(peer: Peer, address: Address): void;
+  onDialFailed(peer: Peer, address: Address): void;
 }
 
 type PeerOptions = Omit<TransportOptions, 'listen' | 'peers'>;
@@ -69,7 +69,7 @@ export class Peer {
         this.obstacle = reason;
       },
       onRefused: () => deps.handler.onDialRefused(id),
-      onVain: (vain: Address) => deps.onVainDial(this, vain),
+      onDialFailed: (failed: Address) => deps.onDialFailed(this, failed),
     };
     this.#dialer = new Dialer(dialerDeps, address, options);
   }

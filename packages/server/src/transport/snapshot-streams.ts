@@ -5,7 +5,7 @@
 import type { Env } from '../env/env.js';
 import type { Connection } from '../env/network.js';
 import type { FrameLink } from './frame-link.js';
-import type { Greeter } from './greeter.js';
+import type { PeerHandshakes } from './peer-handshakes.js';
 import type { Hello } from './handshake-codec.js';
 import type { LinkSet } from './link-set.js';
 import { Pacer } from './pacer.js';
@@ -20,7 +20,7 @@ import type { TransportOptions } from './transport-options.js';
 export interface SnapshotStreamsDeps {
   readonly env: Pick<Env, 'clock' | 'network' | 'log'>;
   readonly ownId: number;
-  readonly greeter: Pick<Greeter, 'greet'>;
+  readonly handshakes: Pick<PeerHandshakes, 'greet'>;
   readonly links: LinkSet;
   /** False once the node has left, or the transport is closed. */
   isPeer(peer: Peer): boolean;
@@ -126,7 +126,7 @@ export class SnapshotStreams {
       const fail = (reason: string) =>
         reject(new TransportError('SNAPSHOT_LOST', `cannot send a snapshot to node ${peer.id}: ${reason}`));
       const link = this.#deps.links.add(connection);
-      this.#deps.greeter.greet(
+      this.#deps.handshakes.greet(
         link,
         { kind: 'dialer', expectedNodeId: peer.id, purpose: 'snapshot' },
         {

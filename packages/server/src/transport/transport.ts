@@ -28,9 +28,9 @@ export interface Transport {
   /** Queues state hashes or a verdict on them. Dropped if the peer is not connected. */
   compare(to: number, shard: number, message: ComparisonMessage): void;
   /** Queues a message about the age of a replica's state. Dropped if the peer is not connected. */
-  tellFreshness(to: number, shard: number, message: FreshnessMessage): void;
+  sendFreshness(to: number, shard: number, message: FreshnessMessage): void;
   /** Queues a message about the shard's time. Dropped if the peer is not connected. */
-  tellTime(to: number, shard: number, message: TimeMessage): void;
+  sendTime(to: number, shard: number, message: TimeMessage): void;
   /**
    * Sends everything queued, with one write per peer. The host calls it at the end of its turn; the rest is sent
    * automatically at the end of the next loop turn.
@@ -150,7 +150,7 @@ export interface Identity {
  * Remembers the incarnation of each node, and who has synced this node's; durable before it answers. A rejection means
  * that the disk failed: the owner stops the node, the transport only closes the connection.
  */
-export interface IncarnationRegistry {
+export interface PeerIdentities {
   /**
    * The registered incarnation of a node; undefined: not met yet; `unknownNode`: not a node of this cluster, as far as
    * is known here; `removed`: it was one and never will be again.

@@ -70,7 +70,7 @@ export class ApiClient {
   }
 
   /** Adds the client's statistics to `counts`. */
-  tell(counts: Tally): void {
+  reportStats(counts: Tally): void {
     const { servers, retries } = this.#client.stats();
     counts.add('client retries', retries);
     for (const { reads, writes, batches, failures } of servers) {

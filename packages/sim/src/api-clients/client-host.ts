@@ -5,7 +5,7 @@ import type { Random } from '@kvorum/server/internal/env/env.js';
 import type { Network } from '@kvorum/server/internal/env/network.js';
 import type { Processor } from '../machine/processor.js';
 import { chance, integerIn, shuffled, spread } from '../world/chance.js';
-import { CLIENT_PORT } from './client-face.js';
+import { CLIENT_PORT } from './client-port.js';
 import { StreamBytes } from './stream-bytes.js';
 
 export interface ClientHost {

@@ -1,8 +1,8 @@
 /** Adapts a stream of the simulated network to the connections of the gRPC package. */
-import type { GrpcFace } from '@kvorum/server/internal/api/grpc/grpc-face.js';
+import type { GrpcApi } from '@kvorum/server/internal/api/grpc/grpc-api.js';
 import type { Connection } from '@kvorum/server/internal/env/network.js';
 
-type ByteConnection = Parameters<GrpcFace['server']['accept']>[0];
+type ByteConnection = Parameters<GrpcApi['server']['accept']>[0];
 type ByteConnectionHandler = NonNullable<ByteConnection['handler']>;
 
 export class StreamBytes implements ByteConnection {

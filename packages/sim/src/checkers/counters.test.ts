@@ -14,7 +14,7 @@ const asked = (by: number, bounds: Pick<IncrementRequest, 'min' | 'max'> = {}): 
 });
 
 function add(script: Script, by: number, revision: number, value: number): Operation {
-  return script.tell(asked(by), { kind: 'incremented', revision, value });
+  return script.record(asked(by), { kind: 'incremented', revision, value });
 }
 
 const unknown = { kind: 'unknown', code: 'TIMEOUT' } as const;
@@ -32,28 +32,28 @@ function batchOf(values: Readonly<Record<number, number>>): WatchStep {
 }
 
 /** The violations when a watch reported these steps. */
-function on(tell: (script: Script) => void, ...steps: readonly WatchStep[]): string[] {
+function on(play: (script: Script) => void, ...steps: readonly WatchStep[]): string[] {
   const script = new Script();
-  tell(script);
+  play(script);
   const watch = { prefix: '', fromRevision: 2, steps };
   return reportsOf((report) => checkCounters(script.operations, [watch], undefined, report));
 }
 
 test('counters: accepts acknowledged increments, and unknown ones that happened or did not', () => {
-  const tell = (script: Script): void => {
+  const play = (script: Script): void => {
     add(script, 5, 2, 5);
-    script.tell(asked(7), unknown);
-    script.tell(asked(-100, { min: 0 }), outOfBounds);
+    script.record(asked(7), unknown);
+    script.record(asked(-100, { min: 0 }), outOfBounds);
     add(script, -3, 6, 9);
   };
-  assert.deepEqual(on(tell, batchOf({ 2: 5, 4: 12, 6: 9 })), []);
-  assert.deepEqual(on(tell, { kind: 'missed', compactRevision: 6 }, batchOf({ 6: 9 })), []);
+  assert.deepEqual(on(play, batchOf({ 2: 5, 4: 12, 6: 9 })), []);
+  assert.deepEqual(on(play, { kind: 'missed', compactRevision: 6 }, batchOf({ 6: 9 })), []);
 });
 
 test('counters: a watch of other keys does not show what happened', () => {
   const script = new Script();
   add(script, 5, 2, 5);
-  script.tell(asked(7), unknown);
+  script.record(asked(7), unknown);
   add(script, -3, 6, 9);
   const watch = { prefix: 'other', fromRevision: 2, steps: [batchOf({})] };
   assert.deepEqual(
@@ -77,24 +77,24 @@ test('counters: each increment counts once', () => {
   assert.deepEqual(on(lost, batchOf({ 2: 5, 3: 7 })), [
     'n went from 5 to 7 at revision 3, where operation 1 was to add 7',
   ]);
-  const unknownTwice = (script: Script): void => void script.tell(asked(5), unknown);
+  const unknownTwice = (script: Script): void => void script.record(asked(5), unknown);
   assert.deepEqual(on(unknownTwice, batchOf({ 2: 5, 3: 10 })), [
     'n went from 5 to 10 at revision 3, which no increment explains',
   ]);
   const tooEarly = (script: Script): void => {
     script.put('k', '1', 4);
-    script.tell(asked(5), unknown);
+    script.record(asked(5), unknown);
   };
   assert.deepEqual(on(tooEarly, batchOf({ 3: 5 })), ['n went from 0 to 5 at revision 3, which no increment explains']);
 });
 
 test('counters: limits hold, and nothing else is refused', () => {
   const beyond = (script: Script): void =>
-    void script.tell(asked(5, { max: 4 }), { kind: 'incremented', revision: 2, value: 5 });
+    void script.record(asked(5, { max: 4 }), { kind: 'incremented', revision: 2, value: 5 });
   assert.deepEqual(on(beyond, batchOf({ 2: 5 })), ['n went from 0 to 5 at revision 2, where operation 0 was to add 5']);
   const refused = (script: Script): void => {
     add(script, 5, 2, 5);
-    script.tell(asked(-5, { min: 0 }), outOfBounds);
+    script.record(asked(-5, { min: 0 }), outOfBounds);
     add(script, -1, 3, 4);
   };
   assert.deepEqual(on(refused, batchOf({ 2: 5, 3: 4 })), ['operation 1 was refused, though n was within its bounds']);
@@ -108,6 +108,6 @@ test('counters: limits hold, and nothing else is refused', () => {
 });
 
 test('counters: finds an answer and a watch with different values', () => {
-  const tell = (script: Script): void => void add(script, 5, 2, 5);
-  assert.deepEqual(on(tell, batchOf({ 2: 6 })), ['n is told to be 5 and 6 at revision 2']);
+  const play = (script: Script): void => void add(script, 5, 2, 5);
+  assert.deepEqual(on(play, batchOf({ 2: 6 })), ['n is told to be 5 and 6 at revision 2']);
 });

@@ -3,9 +3,9 @@ import { test } from 'node:test';
 import { checkLinearizability } from './linearizability.js';
 import { reportsOf, rowOf, Script } from './testing/script.js';
 
-function reportsOn(tell: (script: Script) => void): string[] {
+function reportsOn(play: (script: Script) => void): string[] {
   const script = new Script();
-  tell(script);
+  play(script);
   return reportsOf((report) => checkLinearizability(script.operations, report));
 }
 
@@ -17,14 +17,14 @@ test('linearizability: accepts the answers of a single copy of the data', () => 
   const open = script.ask({ kind: 'put', key: 'a', value: '3' });
   script.put('a', '1', 2);
   script.get('a', 2, ['1', 2]);
-  script.tell({ kind: 'put', key: 'a', value: '2', ifModRevision: 9 }, { kind: 'conditionFailed', modRevision: 2 });
-  script.tell({ kind: 'put', key: 'a', value: '2', ifAbsent: true }, { kind: 'conditionFailed', modRevision: 2 });
+  script.record({ kind: 'put', key: 'a', value: '2', ifModRevision: 9 }, { kind: 'conditionFailed', modRevision: 2 });
+  script.record({ kind: 'put', key: 'a', value: '2', ifAbsent: true }, { kind: 'conditionFailed', modRevision: 2 });
   script.delete('a', 3);
-  script.tell({ kind: 'delete', key: 'a' }, { kind: 'deleted', revision: 3, deleted: 0 });
+  script.record({ kind: 'delete', key: 'a' }, { kind: 'deleted', revision: 3, deleted: 0 });
   script.get('a', 3);
   script.get('a', 4, ['3', 4]);
   script.answer(open, unknown);
-  script.tell({ kind: 'put', key: 'b', value: '4' }, refused);
+  script.record({ kind: 'put', key: 'b', value: '4' }, refused);
   const { keys, undecided } = checkLinearizability(script.operations, assert.fail);
   assert.deepEqual({ keys, undecided }, { keys: 2, undecided: 0 });
 });
@@ -61,7 +61,7 @@ test('linearizability: finds two winners of one compare-and-set', () => {
 
 test('linearizability: finds a refused write that happened', () => {
   const reports = reportsOn((script) => {
-    script.tell({ kind: 'put', key: 'a', value: '1' }, refused);
+    script.record({ kind: 'put', key: 'a', value: '1' }, refused);
     script.get('a', 2, ['1', 2]);
   });
   assert.equal(reports.length, 1);
@@ -69,7 +69,7 @@ test('linearizability: finds a refused write that happened', () => {
 
 test('linearizability: a write with unknown outcome happens once at most', () => {
   const reports = reportsOn((script) => {
-    script.tell({ kind: 'put', key: 'a', value: '1' }, unknown);
+    script.record({ kind: 'put', key: 'a', value: '1' }, unknown);
     script.get('a', 2, ['1', 2]);
     script.put('a', '2', 3);
     script.get('a', 4, ['1', 4]);
@@ -79,13 +79,13 @@ test('linearizability: a write with unknown outcome happens once at most', () =>
 
 test('linearizability: a read of many keys is checked for each of them', () => {
   const list = { kind: 'list', prefix: 'a', isSerializable: false } as const;
-  const tell = (script: Script): void => {
+  const play = (script: Script): void => {
     script.put('a1', '1', 2);
     script.put('a2', '2', 3);
-    script.tell(list, { kind: 'seen', revision: 3, keys: [rowOf('a1', '1', 2)] });
+    script.record(list, { kind: 'seen', revision: 3, keys: [rowOf('a1', '1', 2)] });
   };
   assert.deepEqual(
-    reportsOn(tell).map((report) => report.slice(0, 42)),
+    reportsOn(play).map((report) => report.slice(0, 42)),
     ['no order explains what was told of a2: ope'],
   );
 });
@@ -95,8 +95,8 @@ test('linearizability: reads with weaker guarantees are not checked', () => {
     script.put('a', '1', 2);
     script.put('a', '2', 3);
     const keys = [rowOf('a', '1', 2)];
-    script.tell({ kind: 'get', key: 'a', isSerializable: true }, { kind: 'seen', revision: 2, keys });
-    script.tell({ kind: 'get', key: 'a', isSerializable: false, revision: 2 }, { kind: 'seen', revision: 2, keys });
+    script.record({ kind: 'get', key: 'a', isSerializable: true }, { kind: 'seen', revision: 2, keys });
+    script.record({ kind: 'get', key: 'a', isSerializable: false, revision: 2 }, { kind: 'seen', revision: 2, keys });
   });
   assert.deepEqual(reports, []);
 });

@@ -5,15 +5,15 @@ import { checkRevisionTimes } from './revision-times.js';
 import { checkRevisionWitness } from './revision-witness.js';
 import { reportsOf, rowOf, Script } from './testing/script.js';
 
-function witnessOn(tell: (script: Script) => void): string[] {
+function witnessOn(play: (script: Script) => void): string[] {
   const script = new Script();
-  tell(script);
+  play(script);
   return reportsOf((report) => checkRevisionWitness(script.operations, report));
 }
 
-function timesOn(tell: (script: Script) => void): string[] {
+function timesOn(play: (script: Script) => void): string[] {
   const script = new Script();
-  tell(script);
+  play(script);
   return reportsOf((report) => checkRevisionTimes(script.operations, report));
 }
 
@@ -81,8 +81,8 @@ test('revision times: finds a process that goes back, even in reads without a qu
   const reports = timesOn((script) => {
     const read = { kind: 'get', key: 'a', isSerializable: true } as const;
     script.put('a', '1', 2);
-    script.tell(read, { kind: 'seen', revision: 2, keys: [rowOf('a', '1', 2)] }, 2);
-    script.tell(read, { kind: 'seen', revision: 1, keys: [] }, 2);
+    script.record(read, { kind: 'seen', revision: 2, keys: [rowOf('a', '1', 2)] }, 2);
+    script.record(read, { kind: 'seen', revision: 1, keys: [] }, 2);
   });
   assert.deepEqual(reports, ['operation 2 went back on node 2 from revision 2 (operation 1) to 1']);
 });
@@ -109,7 +109,7 @@ test('revision witness: finds a read of many keys that saw two moments', () => {
     script.put('b', '2', 3);
     script.put('a', '3', 4);
     const keys = [rowOf('a', '3', 4)];
-    script.tell({ kind: 'list', prefix: '', isSerializable: false }, { kind: 'seen', revision: 4, keys });
+    script.record({ kind: 'list', prefix: '', isSerializable: false }, { kind: 'seen', revision: 4, keys });
   });
   assert.match(reports[0] ?? '', /operation 3 read b at revision 4 as absent/);
 });
@@ -119,7 +119,7 @@ test('revision witness: finds a compare-and-set on an old state', () => {
     script.put('a', '1', 2);
     script.put('a', '2', 3);
     const cas = { kind: 'put', key: 'a', value: '3', ifModRevision: 2 } as const;
-    script.tell(cas, { kind: 'written', revision: 4, createRevision: 2, version: 3 });
+    script.record(cas, { kind: 'written', revision: 4, createRevision: 2, version: 3 });
   });
   assert.match(reports[0] ?? '', /asked for a at modRevision 2 and was carried out at 4, though the key changed at 3/);
 });

@@ -65,19 +65,19 @@ function checkKey(
   if (row === undefined) {
     if (newest === undefined || newest.value === undefined) return;
     if (writes.mayBeDeleted(key, operation.answeredAt)) return;
-    report(`${where} as absent; ${tell(newest)}`);
+    report(`${where} as absent; ${describeWrite(newest)}`);
     return;
   }
   if (row.key !== key) report(`${where} and got ${row.key}`);
   if (row.modRevision > revision) report(`${where} and saw revision ${row.modRevision}, which is later`);
   else if (newest !== undefined && newest.revision !== row.modRevision) {
-    report(`${where} and saw revision ${row.modRevision}; ${tell(newest)}`);
+    report(`${where} and saw revision ${row.modRevision}; ${describeWrite(newest)}`);
   } else if (newest !== undefined && newest.value !== row.value) {
-    report(`${where} and saw ${row.value.slice(0, 60)}; ${tell(newest)}`);
+    report(`${where} and saw ${row.value.slice(0, 60)}; ${describeWrite(newest)}`);
   }
 }
 
-function tell({ revision, value, operation }: KnownWrite): string {
+function describeWrite({ revision, value, operation }: KnownWrite): string {
   const what = value === undefined ? 'deleted' : `written (${value.slice(0, 60)})`;
   return `it was ${what} at ${revision}${operation === undefined ? '' : ` by operation ${operation}`}`;
 }

@@ -12,8 +12,8 @@ function readAt10(maxStalenessMs: number, answer: Answer, rateMin = 1): readonly
   script.put('a', '1', 2);
   script.put('a', '2', 3);
   for (let n = 0; n < 3; n += 1)
-    script.tell({ kind: 'get', key: 'b', isSerializable: false }, { kind: 'refused', code: '' });
-  script.tell({ kind: 'get', key: 'a', isSerializable: true, maxStalenessMs }, answer);
+    script.record({ kind: 'get', key: 'b', isSerializable: false }, { kind: 'refused', code: '' });
+  script.record({ kind: 'get', key: 'a', isSerializable: true, maxStalenessMs }, answer);
   return reportsOf((report) => checkStaleness(script.operations, rateMin, report));
 }
 
@@ -38,7 +38,7 @@ test('a refused read, and one without a maximum age, are not checked', () => {
   assert.deepEqual(readAt10(1, { kind: 'refused', code: 'UNAVAILABLE' }), []);
   const script = new Script();
   script.put('a', '1', 2);
-  script.tell({ kind: 'get', key: 'a', isSerializable: true }, seen(1));
+  script.record({ kind: 'get', key: 'a', isSerializable: true }, seen(1));
   assert.deepEqual(
     reportsOf((report) => checkStaleness(script.operations, 1, report)),
     [],

@@ -32,40 +32,40 @@ function finalOf(revision: number, ...rows: readonly SeenKey[]): FinalState {
 }
 
 /** What is reported for a history; without a final state, the run was cut short. */
-function on(tell: (script: Script) => void, final?: FinalState): string[] {
+function on(play: (script: Script) => void, final?: FinalState): string[] {
   const script = new Script();
-  tell(script);
+  play(script);
   return reportsOf((report) => checkTransactions(script.operations, final, report));
 }
 
 /** Writes a and b at revision 2. */
 function writeBoth(script: Script): Operation {
-  return script.tell(txn([put('a', '1'), put('b', '1')]), done(2, [wrote(2), wrote(2)]));
+  return script.record(txn([put('a', '1'), put('b', '1')]), done(2, [wrote(2), wrote(2)]));
 }
 
 const both = [row('a', '1', 2), row('b', '1', 2)];
 
 test('transactions: accepts reads, both branches, deletes and versions that fit', () => {
-  const tell = (script: Script): void => {
+  const play = (script: Script): void => {
     writeBoth(script);
     const append = txn([put('a', '[2'), get('a')], [isAt('a', 2)], [get('a')]);
-    script.tell(append, done(3, [wrote(2, 2), saw(row('a', '[2', 3, 2, 2))]));
-    script.tell(txn([put('a', '3')], [isAt('a', 2)], [get('a')]), done(3, [saw(row('a', '[2', 3, 2, 2))], false));
+    script.record(append, done(3, [wrote(2, 2), saw(row('a', '[2', 3, 2, 2))]));
+    script.record(txn([put('a', '3')], [isAt('a', 2)], [get('a')]), done(3, [saw(row('a', '[2', 3, 2, 2))], false));
     const clear = txn([{ kind: 'deletePrefix', prefix: 'b' }, { kind: 'list', prefix: '' }, put('c', '4')]);
-    script.tell(clear, done(4, [{ kind: 'deleted', deleted: 1 }, saw(), wrote(4)]));
-    script.tell(txn([{ kind: 'delete', key: 'b' }, get('b')]), done(4, [{ kind: 'deleted', deleted: 0 }, saw()]));
+    script.record(clear, done(4, [{ kind: 'deleted', deleted: 1 }, saw(), wrote(4)]));
+    script.record(txn([{ kind: 'delete', key: 'b' }, get('b')]), done(4, [{ kind: 'deleted', deleted: 0 }, saw()]));
   };
-  assert.deepEqual(on(tell, finalOf(4, row('a', '[2', 3, 2, 2), row('c', '4', 4))), []);
+  assert.deepEqual(on(play, finalOf(4, row('a', '[2', 3, 2, 2), row('c', '4', 4))), []);
 });
 
 test('transactions: a comparison of a prefix is true for all its keys, or false', () => {
   const compare = (key: string, operand: number): TxnCompare => ({ ...isAt(key, operand), isPrefix: true });
-  const tell = (script: Script): void => {
-    script.tell(txn([put('a1', '1'), put('a2', '1')]), done(2, [wrote(2), wrote(2)]));
-    script.tell(txn([put('a2', '2')], [compare('a', 2), compare('b', 0)]), done(3, [wrote(2, 2)]));
-    script.tell(txn([], [compare('a', 2)]), done(3, [], false));
+  const play = (script: Script): void => {
+    script.record(txn([put('a1', '1'), put('a2', '1')]), done(2, [wrote(2), wrote(2)]));
+    script.record(txn([put('a2', '2')], [compare('a', 2), compare('b', 0)]), done(3, [wrote(2, 2)]));
+    script.record(txn([], [compare('a', 2)]), done(3, [], false));
   };
-  assert.deepEqual(on(tell), []);
+  assert.deepEqual(on(play), []);
 });
 
 test('transactions: one without an answer happened completely, or not at all', () => {
@@ -81,13 +81,13 @@ test('transactions: one without an answer happened completely, or not at all', (
   ]);
 });
 
-const anomalies: readonly (readonly [name: string, expected: RegExp, tell: (script: Script) => void, FinalState?])[] = [
+const anomalies: readonly (readonly [name: string, expected: RegExp, play: (script: Script) => void, FinalState?])[] = [
   [
     'a part of a transaction is read',
     /operation 1 at revision 2: b is absent, not 1 .*: of revision 2 only a part is there, as a/,
     (script) => {
       writeBoth(script);
-      script.tell(txn([get('a'), get('b')]), done(2, [saw(row('a', '1', 2)), saw()]));
+      script.record(txn([get('a'), get('b')]), done(2, [saw(row('a', '1', 2)), saw()]));
     },
   ],
   [
@@ -117,7 +117,7 @@ const anomalies: readonly (readonly [name: string, expected: RegExp, tell: (scri
     /operation 1 took the wrong branch at revision 2: all of its comparisons hold/,
     (script) => {
       writeBoth(script);
-      script.tell(txn([get('a')], [isAt('a', 2)]), done(2, [], false));
+      script.record(txn([get('a')], [isAt('a', 2)]), done(2, [], false));
     },
   ],
   [
@@ -125,8 +125,8 @@ const anomalies: readonly (readonly [name: string, expected: RegExp, tell: (scri
     /operation 2 stands at revision 2, though 3 was told before it was asked/,
     (script) => {
       writeBoth(script);
-      script.tell(txn([put('a', '2')]), done(3, [wrote(2, 2)]));
-      script.tell(txn([get('a')]), done(2, [saw(row('a', '1', 2))]));
+      script.record(txn([put('a', '2')]), done(3, [wrote(2, 2)]));
+      script.record(txn([get('a')]), done(2, [saw(row('a', '1', 2))]));
     },
   ],
   [
@@ -134,35 +134,35 @@ const anomalies: readonly (readonly [name: string, expected: RegExp, tell: (scri
     /operation 2 at revision 3: a is 1 .*, not 2/,
     (script) => {
       writeBoth(script);
-      script.tell(txn([put('a', '2')]), done(3, [wrote(2, 2)]));
-      script.tell(txn([get('a')]), done(3, [saw(row('a', '1', 2))]));
+      script.record(txn([put('a', '2')]), done(3, [wrote(2, 2)]));
+      script.record(txn([get('a')]), done(3, [saw(row('a', '1', 2))]));
     },
   ],
   [
     'a read of what was told not to have happened',
     /operation 1 saw a = 1 of revision 2, which operation 0 was told not to have written/,
     (script) => {
-      script.tell(txn([put('a', '1')]), { kind: 'refused', code: 'UNAVAILABLE' });
-      script.tell(txn([get('a')]), done(2, [saw(row('a', '1', 2))]));
+      script.record(txn([put('a', '1')]), { kind: 'refused', code: 'UNAVAILABLE' });
+      script.record(txn([get('a')]), done(2, [saw(row('a', '1', 2))]));
     },
   ],
   [
     'a read of what nobody wrote',
     /operation 0 saw a = 9 of revision 2, which nobody wrote/,
-    (script) => void script.tell(txn([get('a')]), done(2, [saw(row('a', '9', 2))])),
+    (script) => void script.record(txn([get('a')]), done(2, [saw(row('a', '9', 2))])),
   ],
   [
     'carried out twice: at two revisions',
     /operation 0 was carried out twice, at revisions 2 and 3/,
     (script) => {
       writeBoth(script);
-      script.tell(txn([get('a')]), done(3, [saw(row('a', '1', 3, 2, 2))]));
+      script.record(txn([get('a')]), done(3, [saw(row('a', '1', 3, 2, 2))]));
     },
   ],
   [
     'carried out twice: the receipt is written again',
     /operation 0 was carried out twice/,
-    (script) => void script.tell(txn([put('receipt/1.1', 'success')]), done(3, [wrote(2, 2)])),
+    (script) => void script.record(txn([put('receipt/1.1', 'success')]), done(3, [wrote(2, 2)])),
     finalOf(3, row('receipt/1.1', 'success', 3, 2, 2)),
   ],
   [
@@ -187,21 +187,21 @@ const anomalies: readonly (readonly [name: string, expected: RegExp, tell: (scri
   [
     'a put that tells a wrong version',
     /it was told \{.*"version":2\}, not \{.*"version":1\}/,
-    (script) => void script.tell(txn([put('a', '1')]), done(2, [wrote(2, 2)])),
+    (script) => void script.record(txn([put('a', '1')]), done(2, [wrote(2, 2)])),
   ],
 ];
 
-for (const [name, expected, tell, final] of anomalies) {
+for (const [name, expected, play, final] of anomalies) {
   test(`transactions: finds ${name}`, () => {
-    assert.match(on(tell, final)[0] ?? 'nothing', expected);
+    assert.match(on(play, final)[0] ?? 'nothing', expected);
   });
 }
 
 test('transactions: if a run was cut short, only those before the first unknown one are checked', () => {
-  const tell = (script: Script): void => {
+  const play = (script: Script): void => {
     writeBoth(script);
     script.ask(txn([{ kind: 'delete', key: 'a' }, put('c', '2')]));
-    script.tell(txn([get('a')]), done(3, [saw()]));
+    script.record(txn([get('a')]), done(3, [saw()]));
   };
-  assert.deepEqual(on(tell), []);
+  assert.deepEqual(on(play), []);
 });

@@ -11,7 +11,7 @@ const updatedTo = (revision: number, value: string): Answer => ({ kind: 'updated
 /** What is reported when elements were appended to one key with these answers. */
 function on(...updates: readonly (readonly [element: string, answer: Answer])[]): string[] {
   const script = new Script();
-  for (const [element, answer] of updates) script.tell({ kind: 'update', key: 'u', element: `${element},` }, answer);
+  for (const [element, answer] of updates) script.record({ kind: 'update', key: 'u', element: `${element},` }, answer);
   return reportsOf((report) => checkUpdates(script.operations, undefined, report));
 }
 

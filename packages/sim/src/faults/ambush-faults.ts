@@ -33,7 +33,7 @@ export const ambushFaults: Record<AmbushFault & FaultKind, (cluster: FaultyClust
     const { random, machines } = cluster;
     cluster.when(hasRole('candidate'), (candidate) => {
       const victim = chance(random, 0.5) ? candidate : pick(random, machines);
-      victim.weather.fail({
+      victim.diskLatency.fail({
         operations: ['append'],
         code: undefined,
         skip: 0,

@@ -36,18 +36,18 @@ const TRIES = 30;
 /** Each function returns whether it injected a fault. A delayed fault is counted when it happens. */
 export const diskFaults: Record<DiskFault & FaultKind, (cluster: FaultyCluster) => boolean> = {
   diskSlow(cluster) {
-    const { weather, name } = pick(cluster.random, cluster.machines);
+    const { diskLatency, name } = pick(cluster.random, cluster.machines);
     const forMs = cluster.duration();
-    weather.slowness = spread(cluster.random, 2, 50);
-    cluster.log(`${name} disk slower by ${weather.slowness} for ${forMs}`);
-    cluster.queue.after(forMs, () => (weather.slowness = 1));
+    diskLatency.slowness = spread(cluster.random, 2, 50);
+    cluster.log(`${name} disk slower by ${diskLatency.slowness} for ${forMs}`);
+    cluster.queue.after(forMs, () => (diskLatency.slowness = 1));
     return true;
   },
   diskStall(cluster) {
-    const { weather, name } = pick(cluster.random, cluster.machines);
+    const { diskLatency, name } = pick(cluster.random, cluster.machines);
     const forMs = cluster.duration() * integerIn(cluster.random, 1, 4);
     cluster.log(`${name} disk stalls for ${forMs}`);
-    weather.stalledUntilMs = cluster.queue.nowMs + forMs;
+    diskLatency.stalledUntilMs = cluster.queue.nowMs + forMs;
     return true;
   },
   failedRead: (cluster) => planFailure(cluster, 'failedRead', ['read', 'readFile']),
@@ -72,15 +72,15 @@ export const diskFaults: Record<DiskFault & FaultKind, (cluster: FaultyCluster) 
     const forMs = cluster.duration() * integerIn(cluster.random, 1, 4);
     cluster.log(`${machine.name} has ${code} for ${forMs}`);
     machine.isFailureExpected = true;
-    machine.weather.trouble = { code, calls };
-    cluster.queue.after(forMs, () => (machine.weather.trouble = undefined));
+    machine.diskLatency.trouble = { code, calls };
+    cluster.queue.after(forMs, () => (machine.diskLatency.trouble = undefined));
     return true;
   },
   storeStalled(cluster) {
-    const { weather, name } = pick(cluster.random, cluster.machines);
+    const { diskLatency, name } = pick(cluster.random, cluster.machines);
     const forMs = cluster.duration() * integerIn(cluster.random, 1, 4);
     cluster.log(`${name} store stalls for ${forMs}`);
-    weather.storeStalledUntilMs = cluster.queue.nowMs + forMs;
+    diskLatency.storeStalledUntilMs = cluster.queue.nowMs + forMs;
     return true;
   },
   bitFlip: (cluster) =>
@@ -100,7 +100,7 @@ export const diskFaults: Record<DiskFault & FaultKind, (cluster: FaultyCluster) 
 function planFailure(cluster: FaultyCluster, kind: FaultKind, operations: readonly string[]): false {
   const machine = pick(cluster.random, cluster.machines);
   const skip = integerIn(cluster.random, 0, 5);
-  machine.weather.fail({
+  machine.diskLatency.fail({
     operations,
     code: 'EIO',
     skip,

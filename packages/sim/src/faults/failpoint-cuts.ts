@@ -10,7 +10,7 @@ import { chance } from '../world/chance.js';
 import { Tally } from '../world/tally.js';
 import type { FaultyCluster } from './cluster-faults.js';
 import { needsSnapshots, simulatedFailpoints } from './failpoint-deal.js';
-import { leadInTo, wayTo } from './failpoint-ways.js';
+import { leadInTo, triggerOf } from './failpoint-triggers.js';
 
 /** The machine restarts at once, within this time, or as late as after other faults. */
 const QUICK_RETURN_MS_MAX = 30;
@@ -100,7 +100,7 @@ export class FailpointCuts {
     if (this.#isOver || !this.#armed.has(name)) return;
     const leadIn = leadInTo(name);
     if (leadIn !== undefined && !this.#leadIns.includes(leadIn)) this.#leadIns = [...this.#leadIns, leadIn];
-    wayTo(name)?.(this.#cluster);
+    triggerOf(name)?.(this.#cluster);
     this.#cluster.queue.after(TRY_EVERY_MS, () => this.#tryToReach(name));
   }
 }

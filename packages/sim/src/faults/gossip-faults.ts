@@ -7,7 +7,7 @@ import type { PacketMessage } from '@kvorum/core/swim/message.js';
 import { encodePacketMessage } from '@kvorum/core/swim/wire/packet-message.js';
 import { SERF_VERSIONS } from '@kvorum/core/swim/versions.js';
 import { encodeGossipMeta } from '@kvorum/server/internal/membership/gossip-meta.js';
-import { drawHexId } from '@kvorum/server/internal/storage/data-directory.js';
+import { randomHexId } from '@kvorum/server/internal/storage/data-directory.js';
 import type { FaultKind } from '../knobs.js';
 import type { Machine } from '../machine/machine.js';
 import { hasPeers } from '../membership/draw-founding.js';
@@ -63,18 +63,18 @@ function drawLie(cluster: FaultyCluster): Uint8Array {
 function drawMessage(cluster: FaultyCluster, about: Machine, other: Machine): PacketMessage {
   const { random, addresses, queue } = cluster;
   const node = chance(random, 0.8) ? about.directoryId() : undefined;
-  const name = node ?? drawHexId(random);
+  const name = node ?? randomHexId(random);
   const incarnation =
     Math.floor((about.processor?.wallMs() ?? queue.nowMs) / 1000) + integerIn(random, 0, INCARNATION_GUESS_MAX);
-  const from = other.directoryId() ?? drawHexId(random);
+  const from = other.directoryId() ?? randomHexId(random);
   const kind = pick(random, ['suspect', 'dead', 'left', 'alive', 'alive'] as const);
   if (kind === 'suspect') return { type: 'suspect', incarnation, node: name, from };
   if (kind !== 'alive') return { type: 'dead', incarnation, node: name, from: kind === 'left' ? name : from };
   const host = chance(random, 0.5) ? addresses.ipOf(other.name) : `10.9.9.${integerIn(random, 1, 254)}`;
   const meta = encodeGossipMeta({
     nodeId: pick(random, [0, about.nodeId, other.nodeId, integerIn(random, 1, 20)]),
-    incarnation: chance(random, 0.7) ? name : drawHexId(random),
-    clusterId: chance(random, 0.7) ? other.node?.status().clusterId : drawHexId(random),
+    incarnation: chance(random, 0.7) ? name : randomHexId(random),
+    clusterId: chance(random, 0.7) ? other.node?.status().clusterId : randomHexId(random),
     clusterName: chance(random, 0.9) ? 'kvorum' : 'other',
     peerAddress: `${host}:${PEER_PORT}`,
     clientAddress: '',

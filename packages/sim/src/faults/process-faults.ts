@@ -130,7 +130,7 @@ function endAtDiskCall(cluster: FaultyCluster, kind: FaultKind, end: (machine: M
     cluster.startLater(machine);
     return true;
   }
-  machine.weather.fail({
+  machine.diskLatency.fail({
     operations: [pick(cluster.random, CALLS)],
     code: undefined,
     skip: integerIn(cluster.random, 0, 3),

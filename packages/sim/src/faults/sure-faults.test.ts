@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { drawKnobs, faultKinds } from '../knobs.js';
 import { runSeed } from '../simulation.js';
 import { fewFeatures } from '../few-features.js';
-import { dealSureFaults, sureFaultKinds } from './sure-deal.js';
+import { dealSureFaults, sureFaultKinds } from './required-faults.js';
 
 test('any fifty consecutive seeds must have every rare kind of fault several times', () => {
   for (const base of [0, 1, 777, 54_321, 123_456_789, 268_435_455, 2 ** 32 - 50]) {

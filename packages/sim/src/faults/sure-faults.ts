@@ -3,7 +3,7 @@
  */
 import type { FaultyCluster } from './cluster-faults.js';
 import { injectors } from './injectors.js';
-import { isSureKind, type SureFault } from './sure-deal.js';
+import { isSureKind, type SureFault } from './required-faults.js';
 
 const TRY_EVERY_MS = 300;
 /** The first attempt is made within this fraction of the fault phase. */

@@ -44,7 +44,7 @@ export class GossipNode {
       return;
     }
     call(this.#queue.nowMs);
-    for (const output of this.swim.takeOutputs()) this.#carryOut(output);
+    for (const output of this.swim.takeOutputs()) this.#execute(output);
   }
 
   /** Pauses everything for some time. */
@@ -64,7 +64,7 @@ export class GossipNode {
     if (!this.#isStalled) this.do((nowMs) => this.swim.wake(nowMs));
   }
 
-  #carryOut(output: SwimOutput): void {
+  #execute(output: SwimOutput): void {
     switch (output.kind) {
       case 'sendPacket':
         this.sentBytes += output.bytes.length;

@@ -88,9 +88,9 @@ export function readHistory(text: string): History {
   if (first === undefined) throw new HistoryError(1, 'the file holds no operation');
   const isRegister = REGISTER_ACTIONS.has(first.invocation.action);
   const actions = isRegister ? REGISTER_ACTIONS : KV_ACTIONS;
-  const stranger = pairs.find(({ invocation }) => !actions.has(invocation.action))?.invocation;
-  if (stranger !== undefined) {
-    throw new HistoryError(stranger.line, `:${stranger.action} is not one of ${[...actions].join(', ')}`);
+  const unknownAction = pairs.find(({ invocation }) => !actions.has(invocation.action))?.invocation;
+  if (unknownAction !== undefined) {
+    throw new HistoryError(unknownAction.line, `:${unknownAction.action} is not one of ${[...actions].join(', ')}`);
   }
   return isRegister
     ? { model: 'register', operations: pairs.flatMap(registerOperation) }

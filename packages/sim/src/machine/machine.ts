@@ -18,13 +18,13 @@ import type { LogWindow } from '@kvorum/server/internal/shard/log/log-window.js'
 import type { ShardLoop } from '@kvorum/server/internal/shard/shard-loop.js';
 import { MemoryStoreDisk } from '@kvorum/server/internal/storage/memory-revision-store.js';
 import type { StoreKind } from '@kvorum/server/internal/storage/revision-store.js';
-import { serveClients } from '../api-clients/client-face.js';
+import { serveClients } from '../api-clients/client-port.js';
 import type { Knobs } from '../knobs.js';
 import { hasPeers } from '../membership/draw-founding.js';
 import { stream } from '../world/chance.js';
 import type { EventQueue } from '../world/event-queue.js';
 import { type AddressBook, addressedNetwork } from './address-book.js';
-import { DiskWeather } from './disk-weather.js';
+import { DiskLatency } from './disk-latency.js';
 import { loggedNetwork } from './logged-network.js';
 import { Misreader } from './misreader.js';
 import { firstVotersOf, nodeOptionsOf } from './node-options.js';
@@ -84,7 +84,7 @@ export class Machine {
   /** The machine's number. */
   readonly id: number;
   readonly name: string;
-  readonly weather: DiskWeather;
+  readonly diskLatency: DiskLatency;
   readonly pace: Pace;
   disk = new MemoryDisk();
   node: KvorumNode | undefined;
@@ -127,9 +127,9 @@ export class Machine {
     this.nodeId = hasPeers(deps.knobs) ? id : 0;
     this.#random = stream(deps.seed, this.name);
     this.pace = { rate: 1, turnMsMax: deps.knobs.turnMs, lookMsMax: 0, wallOffsetMs: 0 };
-    this.weather = new DiskWeather(deps.queue, stream(deps.seed, `${this.name} disk`), deps.knobs.diskMs);
+    this.diskLatency = new DiskLatency(deps.queue, stream(deps.seed, `${this.name} disk`), deps.knobs.diskMs);
     this.#stores = this.#newStores();
-    this.misreader = new Misreader((index) => this.#say(`carries out entry ${index} wrongly`));
+    this.misreader = new Misreader((index) => this.#logLine(`carries out entry ${index} wrongly`));
   }
 
   get isOn(): boolean {
@@ -186,14 +186,14 @@ export class Machine {
       quietAfterTicks: this.#deps.knobs.quietAfterTicks,
       misread: this.misreader.read,
       firstMembers: this.#isManaged ? undefined : { voters: firstVotersOf(this.#deps.knobs) },
-      inspect: (host) => whenMine(() => this.#inspect(host)),
+      inspect: (loop) => whenMine(() => this.#inspect(loop)),
     }).then(
       (node) =>
         whenMine(() => {
           this.node = node;
           if (this.#servesClients) this.#serveClients(node, processor);
           node.closed.catch((error: unknown) => whenMine(() => this.#failed(error)));
-          this.#say('up');
+          this.#logLine('up');
           events.onUp(this);
         }),
       (error: unknown) => whenMine(() => this.#failed(error)),
@@ -203,14 +203,14 @@ export class Machine {
   /** Kills the process; the operating system and its caches stay. */
   kill(): void {
     if (!this.isOn) return;
-    this.#say('killed');
+    this.#logLine('killed');
     this.#endProcess();
     this.disk = this.disk.afterProcess();
   }
 
   /** A power failure: some or all unsynced data is lost. */
   cutPower(): void {
-    this.#say('power cut');
+    this.#logLine('power cut');
     this.#endProcess();
     const tally = {};
     this.disk = this.disk.cut(this.#random, tally);
@@ -230,7 +230,7 @@ export class Machine {
 
   /** Ends all faults of the machine, except that destroyed data stays destroyed. */
   heal(): void {
-    this.weather.clear();
+    this.diskLatency.clear();
     this.setCapacity(undefined);
     this.pace.turnMsMax = this.#deps.knobs.turnMs;
     this.pace.lookMsMax = 0;
@@ -241,7 +241,7 @@ export class Machine {
 
   /** Deletes everything on the disk. */
   wipe(): void {
-    this.#say('wiped');
+    this.#logLine('wiped');
     this.#endProcess();
     this.disk = new MemoryDisk();
     this.#stores = this.#newStores();
@@ -275,18 +275,18 @@ export class Machine {
   #startProcess(): { readonly processor: Processor; readonly random: Random } {
     const { queue } = this.#deps;
     this.starts += 1;
-    this.#say(`start ${this.starts}`);
+    this.#logLine(`start ${this.starts}`);
     const random = stream(this.#deps.seed, `${this.name} process ${this.starts}`);
     const log = (what: string): void => {
-      if (!processor.isDead) this.#say(what);
+      if (!processor.isDead) this.#logLine(what);
     };
     const processor: Processor = new Processor({ queue, random, pace: this.pace, log });
     this.processor = processor;
     const { disk } = this;
     disk.onRename = (from, to) => this.#stores.moved(from, to);
     disk.onNewDirectory = (path) => this.#stores.cleared(path);
-    disk.faults.trouble = (operation) => this.weather.troubleOf(operation);
-    disk.faults.delay = (operation, path) => this.weather.pass(processor, operation, path, log);
+    disk.faults.trouble = (operation) => this.diskLatency.troubleOf(operation);
+    disk.faults.delay = (operation, path) => this.diskLatency.pass(processor, operation, path, log);
     return { processor, random };
   }
 
@@ -312,15 +312,15 @@ export class Machine {
     this.misreader.disarm();
   }
 
-  #inspect(host: ShardLoop): void {
-    this.shards = host;
-    for (const { raw } of host.all) this.#belongsTo(raw.basicStatus().id);
+  #inspect(loop: ShardLoop): void {
+    this.shards = loop;
+    for (const { raw } of loop.all) this.#belongsTo(raw.basicStatus().id);
     const onReadBack = (entries: number): void => this.#deps.events.onReadBack(entries);
-    this.logs = new Map([...host.all].map(({ shard, log }) => [shard, wholeLog(log, onReadBack)]));
+    this.logs = new Map([...loop.all].map(({ shard, log }) => [shard, wholeLog(log, onReadBack)]));
   }
 
   #failed(error: unknown): void {
-    this.#say(`failed: ${error instanceof Error ? error.message : String(error)}`);
+    this.#logLine(`failed: ${error instanceof Error ? error.message : String(error)}`);
     this.#endProcess();
     this.disk = this.disk.afterProcess();
     this.#deps.events.onFailed(this, error);
@@ -341,7 +341,7 @@ export class Machine {
       const { processor } = this;
       return processor === undefined
         ? new Promise(() => {})
-        : this.weather.pass(processor, name, 'store', (what) => this.#say(what));
+        : this.diskLatency.pass(processor, name, 'store', (what) => this.#logLine(what));
     };
     return new MemoryStoreDisk({ commit: step('storeCommit'), flush: step('storeFlush') });
   }
@@ -362,7 +362,7 @@ export class Machine {
 
   #network(processor: Processor): Network {
     const log = (what: string): void => {
-      if (!processor.isDead) this.#say(what);
+      if (!processor.isDead) this.#logLine(what);
     };
     return loggedNetwork({ network: this.#deps.network.host(this.name), processor, log });
   }
@@ -409,7 +409,7 @@ export class Machine {
       // A stack has file names and differs between versions of Node.js.
       const all = { ...fields, ...more, stack: undefined };
       const text = `${message} ${JSON.stringify(all)}`;
-      this.#say(text);
+      this.#logLine(text);
       const { event, shard, role, term } = Object.assign({ event: '', shard: 0, role: '', term: 0 }, all);
       if (event !== '') this.#deps.events.onLogged(this, { event, shard, role, text });
       if (event === logEvents.roleChanged) this.#deps.events.onRole(this, shard, role, term);
@@ -424,7 +424,7 @@ export class Machine {
     };
   }
 
-  #say(what: string): void {
+  #logLine(what: string): void {
     this.#deps.events.log(this.name, what);
   }
 }

@@ -61,8 +61,8 @@ export function drawChange(from: DrawFrom): Drawn | undefined {
 
 type Draw = (from: DrawFrom) => Drawn | undefined;
 
-const addVoter: Draw = (from) => single('add voter', 'addVoter', strangers(from));
-const addLearner: Draw = (from) => single('add learner', 'addLearner', strangers(from));
+const addVoter: Draw = (from) => single('add voter', 'addVoter', nonMembers(from));
+const addLearner: Draw = (from) => single('add learner', 'addLearner', nonMembers(from));
 const promote: Draw = (from) => {
   const learners = shuffled(from.random, from.confState.learners);
   return single('promote learner', 'addVoter', learners);
@@ -76,7 +76,7 @@ const removeLeader: Draw = ({ random, leader }) =>
 const replace: Draw = (from) => {
   const { random, confState } = from;
   const [leaving] = shuffled(random, confState.voters);
-  const [coming] = shuffled(random, [...confState.learners, ...strangers(from)]);
+  const [coming] = shuffled(random, [...confState.learners, ...nonMembers(from)]);
   if (leaving === undefined || coming === undefined) return undefined;
   const changes = [
     { type: chance(random, 0.7) ? ('remove' as const) : ('addLearner' as const), nodeId: leaving },
@@ -125,7 +125,7 @@ const all: readonly DrawnKind[] = [
   ...(['replace voter', 'replace voter', 'enter joint', 'enter joint'] as const),
 ];
 
-function strangers({ random, confState, sound }: DrawFrom): number[] {
+function nonMembers({ random, confState, sound }: DrawFrom): number[] {
   const members = [...confState.voters, ...confState.votersOutgoing, ...confState.learners];
   return shuffled(random, sound).filter((id) => !members.includes(id));
 }

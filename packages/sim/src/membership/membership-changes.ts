@@ -50,7 +50,7 @@ export class MembershipChanges {
     cluster.queue.after(exponential(random, this.#options.membershipEveryMs), () => {
       if (this.#isStopped) return;
       const shard = chance(random, SYSTEM_SHARE) ? 0 : DEFAULT_SHARD;
-      this.#ask(shard, (machine, host) => this.#draw(shard, machine, host));
+      this.#ask(shard, (machine, loop) => this.#draw(shard, machine, loop));
       this.start();
     });
   }
@@ -60,21 +60,21 @@ export class MembershipChanges {
   }
 
   /** Asks the leader, in its own process and time. */
-  #ask(shard: number, draw: (machine: Machine, host: ShardLoop) => Drawn | undefined, asked = 1): void {
+  #ask(shard: number, draw: (machine: Machine, loop: ShardLoop) => Drawn | undefined, asked = 1): void {
     const machine = this.#deps.cluster.leaderOf(shard);
-    const { processor, shards: host } = machine ?? {};
-    if (machine === undefined || processor === undefined || host === undefined) return;
+    const { processor, shards: loop } = machine ?? {};
+    if (machine === undefined || processor === undefined || loop === undefined) return;
     processor.input(() => {
-      const drawn = this.#isStopped ? undefined : draw(machine, host);
+      const drawn = this.#isStopped ? undefined : draw(machine, loop);
       if (drawn === undefined) return;
-      if (drawn.kind === 'transfer leader') this.#transfer(shard, machine, host, drawn.to);
-      else this.#change(shard, machine, host, drawn, asked);
+      if (drawn.kind === 'transfer leader') this.#transfer(shard, machine, loop, drawn.to);
+      else this.#change(shard, machine, loop, drawn, asked);
     });
   }
 
-  #draw(shard: number, machine: Machine, host: ShardLoop): Drawn | undefined {
+  #draw(shard: number, machine: Machine, loop: ShardLoop): Drawn | undefined {
     const { random, book, cluster } = this.#deps;
-    const replica = host.shard(shard);
+    const replica = loop.shard(shard);
     if (replica === undefined) return undefined;
     const lost = book.lost();
     const sound = cluster.machines.map(({ id }) => id).filter((id) => !lost.has(id));
@@ -85,13 +85,13 @@ export class MembershipChanges {
   #change(
     shard: number,
     machine: Machine,
-    host: ShardLoop,
+    loop: ShardLoop,
     drawn: Exclude<Drawn, { to: number }>,
     asked: number,
   ): void {
     const { book, cluster, counts } = this.#deps;
     const { kind, change } = drawn;
-    const raw = host.shard(shard)?.raw;
+    const raw = loop.shard(shard)?.raw;
     const preview = raw?.previewConfChange(change);
     if (raw === undefined || preview === undefined) return;
     if (preview.problem !== null) {
@@ -100,7 +100,7 @@ export class MembershipChanges {
     }
     if (!isMinorityLost(preview.confState, book.lost())) return;
     cluster.log.add('--', `ask ${machine.name} shard ${shard}: ${kind} ${JSON.stringify(preview.confState)}`);
-    const answer = host.requests(shard).changeMembership(change, this.#options.requestTimeoutMs);
+    const answer = loop.requests(shard).changeMembership(change, this.#options.requestTimeoutMs);
     const { term, lastIndex } = raw.basicStatus();
     const wanted = { shard, target: preview.confState, term, upTo: lastIndex };
     book.want(wanted);
@@ -116,10 +116,10 @@ export class MembershipChanges {
     });
   }
 
-  #transfer(shard: number, machine: Machine, host: ShardLoop, to: number): void {
+  #transfer(shard: number, machine: Machine, loop: ShardLoop, to: number): void {
     const { cluster, counts } = this.#deps;
     cluster.log.add('--', `ask ${machine.name} shard ${shard}: transfer leader to ${to}`);
-    void host
+    void loop
       .requests(shard)
       .transferLeader(to, this.#options.requestTimeoutMs)
       .then((result) => {

@@ -30,8 +30,8 @@ export function unsettled(
   if (outside !== undefined) return `node ${outside} runs and is no member`;
   // A node that is not a voter of the default keyspace may keep its vote in the system shard until another node takes
   // it.
-  const isSeatWanted = !spares.some(({ nodeId }) => systemLearners.has(nodeId));
-  const mayStay = isSeatWanted ? ['voter', 'none'] : ['voter'];
+  const isVoteWanted = !spares.some(({ nodeId }) => systemLearners.has(nodeId));
+  const mayStay = isVoteWanted ? ['voter', 'none'] : ['voter'];
   const dismissed = members.find(({ state, membership }) => state !== 'active' && !mayStay.includes(membership));
   if (dismissed !== undefined) return `node ${dismissed.nodeId} is ${dismissed.state} and still there`;
   const isEven = voters.length % 2 === 0;

@@ -29,9 +29,9 @@ export const bugs = {
     changes: [
       {
         file: 'server/src/storage/flusher.ts',
-        find: 'await store.commit({ puts: cut.records(), deletes: cut.deletes, meta: cut.meta });',
+        find: 'await store.commit({ puts: batch.records(), deletes: batch.deletes, meta: batch.meta });',
         replace:
-          'if (planted) await store.commit({ puts: [], deletes: [], meta: cut.meta }); await store.commit({ puts: cut.records(), deletes: cut.deletes, meta: cut.meta });',
+          'if (planted) await store.commit({ puts: [], deletes: [], meta: batch.meta }); await store.commit({ puts: batch.records(), deletes: batch.deletes, meta: batch.meta });',
       },
     ],
   },
@@ -39,7 +39,7 @@ export const bugs = {
     story: 'side tables newer than the applied index',
     changes: [
       {
-        file: `${KV}flush-cut.ts`,
+        file: `${KV}flush-batch.ts`,
         find: 'const meta = encodeMeta(state.meta());',
         replace:
           'const meta = encodeMeta(planted ? { ...state.meta(), ...this.before } : state.meta()); this.before = { appliedIndex: state.appliedIndex, appliedTerm: state.appliedTerm };',
@@ -50,7 +50,7 @@ export const bugs = {
     story: 'a transaction is on disk in part after a crash',
     changes: [
       {
-        file: `${KV}flush-cut.ts`,
+        file: `${KV}flush-batch.ts`,
         find: 'const to = ring.nextNumber;',
         replace:
           'const isShort = planted && state.appliedIndex > this.#flushedIndex && ring.find(state.currentRevision, 1); const to = Math.max(from, ring.nextNumber - (isShort ? 1 : 0));',
@@ -135,9 +135,9 @@ export const bugs = {
     changes: [
       {
         file: `${KV}compactor.ts`,
-        find: 'if (record.buriedKey === undefined || record.main >= state.compactRevision) return;',
+        find: 'if (record.tombstoneKey === undefined || record.main >= state.compactRevision) return;',
         replace:
-          'if (planted && record.main === state.compactRevision) this.#remove(record.main, record.sub, state.requireRecord(record.main, record.sub)); if (record.buriedKey === undefined || record.main >= state.compactRevision) return;',
+          'if (planted && record.main === state.compactRevision) this.#remove(record.main, record.sub, state.requireRecord(record.main, record.sub)); if (record.tombstoneKey === undefined || record.main >= state.compactRevision) return;',
       },
     ],
   },

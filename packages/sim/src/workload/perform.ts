@@ -64,7 +64,7 @@ async function call(kv: KvService, request: Request, session: WriteSession | und
     case 'compact':
       return { kind: 'compacted', ...(await kv.compact(request.revision)) };
     case 'txn':
-      return carryOut(kv, request, session);
+      return execute(kv, request, session);
     case 'update':
       throw new Error('only clients make updates');
     case 'increment': {
@@ -74,7 +74,7 @@ async function call(kv: KvService, request: Request, session: WriteSession | und
   }
 }
 
-async function carryOut(kv: KvService, txn: TxnRequest, session: WriteSession | undefined): Promise<Answer> {
+async function execute(kv: KvService, txn: TxnRequest, session: WriteSession | undefined): Promise<Answer> {
   const parts = {
     compares: txn.compares.map(compareOf),
     success: txn.success.map(operationOf),

@@ -108,7 +108,7 @@ export class ScriptedServers {
           await this.#change(signal);
           continue;
         }
-        for (const update of this.#tell(next, known(), script)) {
+        for (const update of this.#updates(next, known(), script)) {
           count += 1;
           if (count > script.messages) break;
           yield this.#message(update);
@@ -136,7 +136,7 @@ export class ScriptedServers {
   }
 
   /** The next revisions that fit into a message, or parts of one. */
-  *#tell(from: number, known: number, { eventsMax, fragments }: StreamScript): Generator<Update> {
+  *#updates(from: number, known: number, { eventsMax, fragments }: StreamScript): Generator<Update> {
     const named = (revision: number): Update['events'] =>
       (this.history[revision - 1] ?? []).map((name) => ({ revision, name }));
     const first = named(from);

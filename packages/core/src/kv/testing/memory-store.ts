@@ -1,8 +1,8 @@
 /**
- * A revision store in plain maps, for tests. It commits flush cuts, and its views become invalid with the next call, as
- * those of the real store may.
+ * A revision store in plain maps, for tests. It commits flush batches, and its views become invalid with the next call,
+ * as those of the real store may.
  */
-import type { FlushCut } from '../flush-cut.js';
+import type { FlushBatch } from '../flush-batch.js';
 import { decodeMeta, INITIAL_META, type ShardMeta } from '../meta.js';
 import type { RecordStore, RecordVisitor } from '../ports.js';
 import { Rebuild } from '../rebuild.js';
@@ -22,10 +22,10 @@ export class MemoryStore implements RecordStore {
     return copy;
   }
 
-  commit(cut: FlushCut): void {
-    for (const { key, record } of cut.records()) this.records.set(hex(key), record.slice());
-    for (const key of cut.deletes) this.records.delete(hex(key));
-    this.meta = decodeMeta(cut.meta);
+  commit(batch: FlushBatch): void {
+    for (const { key, record } of batch.records()) this.records.set(hex(key), record.slice());
+    for (const key of batch.deletes) this.records.delete(hex(key));
+    this.meta = decodeMeta(batch.meta);
   }
 
   get(main: number, sub: number): Uint8Array | undefined {

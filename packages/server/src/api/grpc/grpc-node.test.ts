@@ -4,7 +4,7 @@ import { bytesCodec, createRealClock, createRuntime, GrpcClient, socketConnector
 import { keyBytesMax, requestBytesMax } from '@kvorum/protocol';
 import { decodeWatchResponse, encodeWatchRequest } from '@kvorum/protocol/kvorum/v1/watch.js';
 import { failureOf, ForeignClient } from './testing/foreign-client.js';
-import { startTestFace } from '../http/testing/test-face.js';
+import { startTestApi } from '../http/testing/test-api.js';
 import type { KvorumNode } from '../../node/kvorum-node.js';
 import { startNode } from '../../node/start.js';
 import { WATCHES_PER_CONNECTION_MAX } from '../../service/watch/limits.js';
@@ -244,13 +244,13 @@ test('a watch from before the compaction returns the compact revision', async (t
 
 test('a connection can have watchesPerConnectionMax watches and not one more; other connections are not affected', async (t) => {
   const { node } = await start(t);
-  const face = await startTestFace(t);
+  const api = await startTestApi(t);
   const connections = new Set<object | undefined>();
-  face.node.watch = (options) => {
+  api.node.watch = (options) => {
     connections.add(options?.connection);
     return node.kv.watch(options);
   };
-  const [one, two] = [new ForeignClient(face.port), new ForeignClient(face.port)];
+  const [one, two] = [new ForeignClient(api.port), new ForeignClient(api.port)];
   t.after(() => [one, two].map((client) => client.close()));
   const first = one.watch({});
   await first.begun();

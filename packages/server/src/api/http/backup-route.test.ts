@@ -1,63 +1,63 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { KvorumError } from '@kvorum/protocol';
-import { startTestFace } from './testing/test-face.js';
+import { startTestApi } from './testing/test-api.js';
 
 const chunks = [1, 2, 3].map((byte) => new Uint8Array(100_000).fill(byte));
 
 test('a backup is streamed with its revision and an estimated size', async (t) => {
-  const face = await startTestFace(t);
-  face.node.backupChunks = chunks;
+  const api = await startTestApi(t);
+  api.node.backupChunks = chunks;
   const asked: unknown[] = [];
-  face.node.gate = (operation, options) => {
+  api.node.gate = (operation, options) => {
     if (operation === 'backup') asked.push(options);
     return undefined;
   };
-  const { status, headers, body } = await face.call('GET', '/backup?keyspace=default&timeout=700');
+  const { status, headers, body } = await api.call('GET', '/backup?keyspace=default&timeout=700');
   assert.equal(status, 200);
   assert.equal(headers['content-type'], 'application/octet-stream');
   assert.equal(headers['x-kvorum-revision'], '1');
   assert.equal(headers['x-kvorum-bytes-estimate'], '300000');
   assert.ok(body.equals(Buffer.concat(chunks)));
-  await face.call('GET', '/backup?serializable');
+  await api.call('GET', '/backup?serializable');
   assert.deepEqual(asked, [
     { consistency: 'linearizable', timeoutMs: 700 },
     { consistency: 'serializable', timeoutMs: undefined },
   ]);
-  assert.equal(face.node.openBackups, 0);
+  assert.equal(api.node.openBackups, 0);
 });
 
 test('a backup that fails early has its own status, one that fails late is truncated', async (t) => {
-  const face = await startTestFace(t);
-  face.node.backupChunks = chunks;
-  face.node.gate = (operation) => {
+  const api = await startTestApi(t);
+  api.node.backupChunks = chunks;
+  api.node.gate = (operation) => {
     if (operation === 'backup') throw new KvorumError('TOO_MANY_REQUESTS', 'one at a time');
     return undefined;
   };
-  assert.equal((await face.call('GET', '/backup')).status, 429);
+  assert.equal((await api.call('GET', '/backup')).status, 429);
   let passed = 0;
-  face.node.gate = (operation) => {
+  api.node.gate = (operation) => {
     if (operation === 'chunk' && (passed += 1) === 3) throw new Error('too slow');
     return undefined;
   };
-  await assert.rejects(face.call('GET', '/backup'), { code: 'ECONNRESET' });
-  assert.equal(face.node.openBackups, 0);
+  await assert.rejects(api.call('GET', '/backup'), { code: 'ECONNRESET' });
+  assert.equal(api.node.openBackups, 0);
 });
 
 test('a disconnected client ends its backup', async (t) => {
-  const face = await startTestFace(t);
-  face.node.backupChunks = Array.from({ length: 1000 }, () => new Uint8Array(256 * 1024));
-  const socket = await face.open();
+  const api = await startTestApi(t);
+  api.node.backupChunks = Array.from({ length: 1000 }, () => new Uint8Array(256 * 1024));
+  const socket = await api.open();
   socket.write('GET /backup HTTP/1.1\r\nHost: x\r\n\r\n');
   await new Promise((resolve) => socket.once('data', resolve));
   socket.destroy();
-  while (face.node.openBackups > 0) await new Promise((resolve) => setImmediate(resolve));
+  while (api.node.openBackups > 0) await new Promise((resolve) => setImmediate(resolve));
 });
 
 test('invalid methods, parameters and keyspaces are refused', async (t) => {
-  const face = await startTestFace(t);
-  const put = await face.call('PUT', '/backup');
+  const api = await startTestApi(t);
+  const put = await api.call('PUT', '/backup');
   assert.deepEqual([put.status, put.headers.allow], [405, 'GET']);
-  assert.equal((await face.call('GET', '/backup?keyspace=other')).error['code'], 'KEYSPACE_NOT_FOUND');
-  assert.equal((await face.call('GET', '/backup?prefix=a')).status, 400);
+  assert.equal((await api.call('GET', '/backup?keyspace=other')).error['code'], 'KEYSPACE_NOT_FOUND');
+  assert.equal((await api.call('GET', '/backup?prefix=a')).status, 400);
 });

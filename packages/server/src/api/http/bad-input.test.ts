@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { Buffer } from 'node:buffer';
 import { test } from 'node:test';
 import { keyBytesMax, requestBytesMax } from '@kvorum/protocol';
-import { readToEnd, readUntil, startTestFace } from './testing/test-face.js';
+import { readToEnd, readUntil, startTestApi } from './testing/test-api.js';
 
 interface Row {
   readonly method?: string;
@@ -176,11 +176,11 @@ const rows: readonly Row[] = [
 ];
 
 test('each invalid request gets an error with its field and what is allowed', async (t) => {
-  const face = await startTestFace(t);
+  const api = await startTestApi(t);
   for (const row of rows) {
     const { method = 'GET', path, headers = {} } = row;
     const where = `${method} ${path} ${JSON.stringify(headers)}`;
-    const answer = await face.call(method, path, { headers, ...(method === 'PUT' ? { body: 'v' } : {}) });
+    const answer = await api.call(method, path, { headers, ...(method === 'PUT' ? { body: 'v' } : {}) });
     assert.equal(answer.status, row.status, where);
     assert.equal(answer.headers['content-type'], 'application/json', where);
     assert.equal(answer.error['code'], row.code, where);
@@ -188,75 +188,75 @@ test('each invalid request gets an error with its field and what is allowed', as
     assert.match(String(answer.error['message']), row.says, where);
     if (row.status === 405) assert.ok(answer.headers.allow, where);
   }
-  assert.equal(await face.node.revision(), 1, 'nothing was written');
+  assert.equal(await api.node.revision(), 1, 'nothing was written');
 });
 
 test('a key of 65,536 bytes is accepted in any encoding, one of 65,537 is refused', async (t) => {
-  const face = await startTestFace(t);
+  const api = await startTestApi(t);
   const limit = { headers: {}, body: 'v' };
-  assert.equal((await face.call('PUT', `/kv/${'%ff'.repeat(keyBytesMax)}`, limit)).status, 200);
-  assert.equal((await face.call('GET', `/kv/${'%FF'.repeat(keyBytesMax)}`)).text, 'v');
-  assert.equal((await face.call('PUT', `/kv/${'k'.repeat(keyBytesMax)}`, limit)).status, 200);
+  assert.equal((await api.call('PUT', `/kv/${'%ff'.repeat(keyBytesMax)}`, limit)).status, 200);
+  assert.equal((await api.call('GET', `/kv/${'%FF'.repeat(keyBytesMax)}`)).text, 'v');
+  assert.equal((await api.call('PUT', `/kv/${'k'.repeat(keyBytesMax)}`, limit)).status, 200);
   for (const path of [`/kv/${'%ff'.repeat(keyBytesMax + 1)}`, `/kv/${'k'.repeat(keyBytesMax + 1)}`]) {
     for (const method of ['PUT', 'GET', 'DELETE']) {
-      const answer = await face.call(method, path, method === 'PUT' ? limit : {});
+      const answer = await api.call(method, path, method === 'PUT' ? limit : {});
       assert.equal(answer.status, 414);
       assert.equal(answer.error['code'], 'KEY_TOO_LARGE');
       assert.match(String(answer.error['message']), /65537 bytes; allowed: 1 to 65536 bytes/);
     }
   }
-  const prefix = await face.call('GET', `/kv/?prefix=${'k'.repeat(keyBytesMax + 1)}`);
+  const prefix = await api.call('GET', `/kv/?prefix=${'k'.repeat(keyBytesMax + 1)}`);
   assert.equal(prefix.status, 414);
-  assert.equal((await face.call('GET', `/kv/?prefix=${'k'.repeat(keyBytesMax)}`)).status, 200);
+  assert.equal((await api.call('GET', `/kv/?prefix=${'k'.repeat(keyBytesMax)}`)).status, 200);
 });
 
 test('headers above 256 KiB return 431 with the limit', async (t) => {
-  const face = await startTestFace(t);
-  const answer = await face.raw(`GET /kv/${'k'.repeat(270_000)} HTTP/1.1\r\nHost: x\r\n\r\n`);
+  const api = await startTestApi(t);
+  const answer = await api.raw(`GET /kv/${'k'.repeat(270_000)} HTTP/1.1\r\nHost: x\r\n\r\n`);
   assert.match(answer, /^HTTP\/1.1 431 /);
   assert.match(answer, /HEADERS_TOO_LARGE.*262144 bytes/);
-  assert.equal(face.metrics.http.badRequests, 1);
+  assert.equal(api.metrics.http.badRequests, 1);
 });
 
 test('key and value of 1.5 MiB together are accepted, one byte more is refused', async (t) => {
-  const face = await startTestFace(t);
+  const api = await startTestApi(t);
   const value = Buffer.alloc(requestBytesMax - 1, 7);
-  assert.equal((await face.call('PUT', '/kv/k', { body: value })).status, 200);
-  assert.deepEqual((await face.call('GET', '/kv/k')).body, value);
+  assert.equal((await api.call('PUT', '/kv/k', { body: value })).status, 200);
+  assert.deepEqual((await api.call('GET', '/kv/k')).body, value);
   const over = Buffer.alloc(requestBytesMax, 7);
-  const answer = await face.call('PUT', '/kv/k', { body: over });
+  const answer = await api.call('PUT', '/kv/k', { body: over });
   assert.equal(answer.status, 413);
   assert.equal(answer.headers.connection, 'close');
   assert.equal(answer.error['code'], 'REQUEST_TOO_LARGE');
   assert.equal(answer.error['mayHaveHappened'], false);
   assert.match(String(answer.error['allowed']), /1572864 bytes/);
-  assert.equal(await face.node.revision(), 2);
+  assert.equal(await api.node.revision(), 2);
 });
 
 test('a chunked value up to 1.5 MiB with its key is accepted, one byte more is refused while it arrives', async (t) => {
-  const face = await startTestFace(t);
+  const api = await startTestApi(t);
   const head = 'PUT /kv/k HTTP/1.1\r\nHost: x\r\nConnection: close\r\nTransfer-Encoding: chunked\r\n\r\n';
   const chunk = (bytes: number) => `${bytes.toString(16)}\r\n${'v'.repeat(bytes)}\r\n`;
-  const exact = await face.raw(`${head}${chunk(1_000_000)}${chunk(requestBytesMax - 1_000_001)}0\r\n\r\n`);
+  const exact = await api.raw(`${head}${chunk(1_000_000)}${chunk(requestBytesMax - 1_000_001)}0\r\n\r\n`);
   assert.match(exact, /^HTTP\/1.1 200 /);
   // The last chunk is never sent: the response must not wait for it.
-  const over = await face.raw(`${head}${chunk(1_000_000)}${chunk(requestBytesMax - 1_000_000)}`);
+  const over = await api.raw(`${head}${chunk(1_000_000)}${chunk(requestBytesMax - 1_000_000)}`);
   assert.match(over, /^HTTP\/1.1 413 /);
   assert.match(over, /REQUEST_TOO_LARGE/);
-  assert.equal(await face.node.revision(), 2);
+  assert.equal(await api.node.revision(), 2);
 });
 
 test('a value announced as too large is refused before any of it is sent', async (t) => {
-  const face = await startTestFace(t);
+  const api = await startTestApi(t);
   const head = `PUT /kv/k HTTP/1.1\r\nHost: x\r\nContent-Length: ${requestBytesMax}\r\nExpect: 100-continue\r\n\r\n`;
-  const answer = await face.raw(head);
+  const answer = await api.raw(head);
   assert.match(answer, /^HTTP\/1.1 413 /);
   assert.match(answer, /Connection: close/);
 });
 
 test('Expect: 100-continue is answered before the value is sent', async (t) => {
-  const face = await startTestFace(t);
-  const socket = await face.open();
+  const api = await startTestApi(t);
+  const socket = await api.open();
   socket.write(
     'PUT /kv/k HTTP/1.1\r\nHost: x\r\nContent-Length: 2\r\nExpect: 100-continue\r\nConnection: close\r\n\r\n',
   );
@@ -264,12 +264,12 @@ test('Expect: 100-continue is answered before the value is sent', async (t) => {
   const rest = readToEnd(socket);
   socket.write('ok');
   assert.match(await rest, /^HTTP\/1.1 200 /);
-  assert.equal((await face.call('GET', '/kv/k')).text, 'ok');
+  assert.equal((await api.call('GET', '/kv/k')).text, 'ok');
 });
 
 test('a client that sends far too much can still read the response', async (t) => {
-  const face = await startTestFace(t);
-  const socket = await face.open();
+  const api = await startTestApi(t);
+  const socket = await api.open();
   const answer = readToEnd(socket);
   socket.write('PUT /kv/k HTTP/1.1\r\nHost: x\r\nContent-Length: 8000000\r\n\r\n');
   socket.write(Buffer.alloc(8_000_000));
@@ -277,33 +277,33 @@ test('a client that sends far too much can still read the response', async (t) =
 });
 
 test('a missing Host and an unknown Expect return errors in the usual form', async (t) => {
-  const face = await startTestFace(t);
+  const api = await startTestApi(t);
   const close = 'Connection: close\r\n\r\n';
   const rows: [string, string][] = [
     [`GET /livez HTTP/1.1\r\n${close}`, 'Host'],
     [`PUT /kv/k HTTP/1.1\r\nHost: x\r\nExpect: a-miracle\r\nContent-Length: 1\r\n${close}v`, 'Expect'],
   ];
   for (const [bytes, field] of rows) {
-    const answer = await face.raw(bytes);
+    const answer = await api.raw(bytes);
     assert.match(answer, /^HTTP\/1.1 400 [\s\S]*Content-Type: application\/json\r\n/);
     assert.ok(answer.includes(`"field":"${field}"`), answer);
     assert.match(answer, /"code":"INVALID_ARGUMENT"/);
   }
-  assert.equal(await face.node.revision(), 1, 'nothing was written');
-  assert.match(await face.raw('GET /livez HTTP/1.0\r\n\r\n'), /^HTTP\/1.1 200 /);
+  assert.equal(await api.node.revision(), 1, 'nothing was written');
+  assert.match(await api.raw('GET /livez HTTP/1.0\r\n\r\n'), /^HTTP\/1.1 200 /);
 });
 
 test('anything but HTTP/1.1 gets 400 and a closed connection', async (t) => {
-  const face = await startTestFace(t);
+  const api = await startTestApi(t);
   for (const bytes of ['PRX * HTTP/2.0\r\n\r\nSM\r\n\r\n', '\x16\x03\x01\x00\x05hello', 'x\r\n\r\n']) {
-    const answer = await face.raw(bytes);
+    const answer = await api.raw(bytes);
     assert.match(answer, /^HTTP\/1.1 400 [\s\S]*INVALID_ARGUMENT/, JSON.stringify(bytes));
   }
 });
 
 test('raw bytes above 0x7f in a target are refused or accepted, and the server continues', async (t) => {
-  const face = await startTestFace(t);
-  const answer = await face.raw('GET /kv/\xff\xfe HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n');
+  const api = await startTestApi(t);
+  const answer = await api.raw('GET /kv/\xff\xfe HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n');
   assert.match(answer, /^HTTP\/1.1 (400|404) /);
-  assert.equal((await face.call('GET', '/livez')).status, 200);
+  assert.equal((await api.call('GET', '/livez')).status, 200);
 });

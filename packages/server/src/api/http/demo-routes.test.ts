@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { Buffer } from 'node:buffer';
 import { test } from 'node:test';
 import { KvorumError } from '@kvorum/protocol';
-import { startTestFace } from './testing/test-face.js';
+import { startTestApi } from './testing/test-api.js';
 
 const rows: readonly (readonly [path: string, status: number, text: string])[] = [
   ['/Get/hello', 404, 'Key not found'],
@@ -35,40 +35,40 @@ const rows: readonly (readonly [path: string, status: number, text: string])[] =
 ];
 
 test('the demo routes answer exactly as documented', async (t) => {
-  const face = await startTestFace(t, { demoRoutes: true });
+  const api = await startTestApi(t, { demoRoutes: true });
   for (const [path, status, text] of rows) {
-    const answer = await face.call('GET', path);
+    const answer = await api.call('GET', path);
     assert.equal(answer.status, status, path);
     assert.equal(answer.text, text, path);
   }
-  face.info.isLeader = false;
-  assert.equal((await face.call('GET', '/isLeader')).text, 'I am not the leader');
+  api.info.isLeader = false;
+  assert.equal((await api.call('GET', '/isLeader')).text, 'I am not the leader');
 });
 
 test('demo routes change nothing by other methods, and describe failures in words', async (t) => {
-  const face = await startTestFace(t, { demoRoutes: true });
+  const api = await startTestApi(t, { demoRoutes: true });
   for (const method of ['HEAD', 'POST', 'PUT']) {
-    const answer = await face.call(method, '/Set/a/b');
+    const answer = await api.call(method, '/Set/a/b');
     assert.equal(answer.status, 405);
     assert.equal(answer.headers.allow, 'GET');
   }
-  assert.equal((await face.node.kv.get(Buffer.from('a'))).kv, undefined);
-  face.node.gate = () =>
+  assert.equal((await api.node.kv.get(Buffer.from('a'))).kv, undefined);
+  api.node.gate = () =>
     Promise.reject(new KvorumError('UNAVAILABLE', 'no leader is known', { mayHaveHappened: false }));
-  const answer = await face.call('GET', '/Set/a/b');
+  const answer = await api.call('GET', '/Set/a/b');
   assert.equal(answer.status, 503);
   assert.equal(answer.text, 'no leader is known\nThe write did not happen\n');
   for (const error of [new KvorumError('TIMEOUT', 'late', { mayHaveHappened: true }), new Error('a defect')]) {
-    face.node.gate = () => Promise.reject(error);
-    const unclear = await face.call('GET', '/Delete/a');
+    api.node.gate = () => Promise.reject(error);
+    const unclear = await api.call('GET', '/Delete/a');
     assert.match(unclear.text, /^[^\n]+\nThe write may have happened: read the key before trying again\n$/);
   }
-  assert.doesNotMatch((await face.call('GET', '/Get/a')).text, /write/, 'a read has no outcome to tell');
+  assert.doesNotMatch((await api.call('GET', '/Get/a')).text, /write/, 'a read has no outcome to tell');
 });
 
 test('demo routes are off by default', async (t) => {
-  const face = await startTestFace(t);
+  const api = await startTestApi(t);
   for (const path of ['/Set/a/b', '/Get/a', '/Delete/a', '/isLeader', '/Health']) {
-    assert.equal((await face.call('GET', path)).status, 404, path);
+    assert.equal((await api.call('GET', path)).status, 404, path);
   }
 });

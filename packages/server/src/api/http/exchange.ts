@@ -10,7 +10,7 @@ import type { Clock, Log } from '../../env/env.js';
 import { type HttpMetrics, httpRouteMetrics } from '../../env/node-metrics.js';
 import type { Execute } from '../../service/execute.js';
 import type { Operation } from '../../service/operation.js';
-import { refuseForeignPage } from './foreign-page.js';
+import { refuseCrossSite } from './cross-site.js';
 import { LINGER_BYTES_MAX, LINGER_MS } from './limits.js';
 
 /** A request as routes use it: from `node:http`, or a stream of HTTP/2. */
@@ -96,7 +96,7 @@ export class Exchange {
 
   /** Call it before any write. Throws if the request is a cross-site request from a browser. */
   beginWrite(): void {
-    refuseForeignPage(this.request);
+    refuseCrossSite(this.request);
     this.#isWrite = true;
   }
 

@@ -5,7 +5,7 @@ import { historyIdHeader } from '@kvorum/protocol';
 import { checkHistoryId } from '../../service/history-id.js';
 import { traceRequest } from '../tracing/traced-requests.js';
 import { Exchange, type HttpRequest, type HttpResponse } from './exchange.js';
-import { refuseForeignHost } from './foreign-page.js';
+import { refuseForeignHost } from './cross-site.js';
 import { invalid } from './invalid.js';
 import { PIPELINED_REQUESTS_MAX } from './limits.js';
 import type { CompleteHttpOptions } from './options.js';

@@ -65,7 +65,7 @@ class StreamEnds implements StreamHandler {
   }
 
   onWritable(): void {
-    this.#response.goOn();
+    this.#response.resume();
   }
 
   onClose(): void {
@@ -159,7 +159,7 @@ class StreamResponse extends Writable implements HttpResponse {
   }
 
   /** The client accepts more data. */
-  goOn(): void {
+  resume(): void {
     const onTaken = this.#onTaken;
     this.#onTaken = undefined;
     onTaken?.();
@@ -185,7 +185,7 @@ class StreamResponse extends Writable implements HttpResponse {
   /** An incomplete response must not look complete. */
   override _destroy(error: Error | null, onDone: (error?: Error | null) => void): void {
     if (!this.writableFinished) this.#stream.reset(ErrorCode.internalError);
-    this.goOn();
+    this.resume();
     onDone(error);
   }
 

@@ -14,7 +14,7 @@ import { startNode } from '../../node/start.js';
 import { temporaryDirectory } from '../../testing/temporary-directory.js';
 import { writePair } from '@kvorum/grpc/internal/node/testing/certificates.js';
 import { callOn, openSession } from './testing/http2-call.js';
-import { type CallOptions, startTestFace } from './testing/test-face.js';
+import { type CallOptions, startTestApi } from './testing/test-api.js';
 
 const long = 'k'.repeat(65_536);
 const requests: readonly [string, string, CallOptions?][] = [
@@ -50,7 +50,7 @@ const requests: readonly [string, string, CallOptions?][] = [
 const apart = new Set([':status', 'connection', 'date', 'keep-alive', 'transfer-encoding']);
 
 test('every route returns the same over HTTP/2 as over HTTP/1.1', async (t) => {
-  const [one, two] = [await startTestFace(t), await startTestFace(t)];
+  const [one, two] = [await startTestApi(t), await startTestApi(t)];
   for (const { node } of [one, two]) node.backupChunks = [Buffer.alloc(300_000, 1), Buffer.alloc(300_000, 2)];
   const session = openSession(two.port);
   t.after(() => session.destroy());
@@ -69,8 +69,8 @@ test('every route returns the same over HTTP/2 as over HTTP/1.1', async (t) => {
 });
 
 test('many requests share a connection without waiting for each other', async (t) => {
-  const face = await startTestFace(t);
-  const session = openSession(face.port);
+  const api = await startTestApi(t);
+  const session = openSession(api.port);
   t.after(() => session.destroy());
   const watch = session.request({ ':path': '/kv/w?watch' });
   let events = '';
@@ -81,19 +81,19 @@ test('many requests share a connection without waiting for each other', async (t
   assert.ok((await Promise.all(puts)).every(({ status }) => status === 200));
   await callOn(session, 'PUT', '/kv/w', { body: 'seen' });
   while (!events.includes('"value":"seen"')) await once(watch, 'data');
-  assert.equal(face.node.openWatches, 1);
+  assert.equal(api.node.openWatches, 1);
   watch.close(constants.NGHTTP2_CANCEL);
-  while (face.node.openWatches > 0) await new Promise((resolve) => setImmediate(resolve));
+  while (api.node.openWatches > 0) await new Promise((resolve) => setImmediate(resolve));
   assert.equal((await callOn(session, 'GET', '/kv/w')).body.toString(), 'seen');
 });
 
 test('an aborted response does not look complete, and an endless request is ended', async (t) => {
-  const face = await startTestFace(t, { headersTimeoutMs: 100, receiveTimeoutMs: 200 });
-  const session = openSession(face.port);
+  const api = await startTestApi(t, { headersTimeoutMs: 100, receiveTimeoutMs: 200 });
+  const session = openSession(api.port);
   t.after(() => session.destroy());
-  face.node.backupChunks = [1, 2, 3].map((byte) => new Uint8Array(100_000).fill(byte));
+  api.node.backupChunks = [1, 2, 3].map((byte) => new Uint8Array(100_000).fill(byte));
   let passed = 0;
-  face.node.gate = (operation) => {
+  api.node.gate = (operation) => {
     if (operation === 'chunk' && (passed += 1) === 3) throw new KvorumError('UNAVAILABLE', 'gone');
     return undefined;
   };

@@ -3,11 +3,11 @@ import { Buffer } from 'node:buffer';
 import { test } from 'node:test';
 import fc from 'fast-check';
 import { KvorumError } from '@kvorum/protocol';
-import { startTestFace } from './testing/test-face.js';
+import { startTestApi } from './testing/test-api.js';
 
 test('put, get and delete return revisions in headers', async (t) => {
-  const face = await startTestFace(t);
-  const created = await face.call('PUT', '/kv/a', { body: 'one' });
+  const api = await startTestApi(t);
+  const created = await api.call('PUT', '/kv/a', { body: 'one' });
   assert.equal(created.status, 200);
   assert.equal(created.text, '');
   assert.equal(created.headers['x-kvorum-revision'], '2');
@@ -15,13 +15,13 @@ test('put, get and delete return revisions in headers', async (t) => {
   assert.equal(created.headers['x-kvorum-version'], '1');
   assert.equal(created.headers.etag, '"2"');
 
-  const changed = await face.call('PUT', '/kv/a', { body: 'two' });
+  const changed = await api.call('PUT', '/kv/a', { body: 'two' });
   assert.equal(changed.headers['x-kvorum-revision'], '3');
   assert.equal(changed.headers['x-kvorum-create-revision'], '2');
   assert.equal(changed.headers['x-kvorum-version'], '2');
-  await face.call('PUT', '/kv/b', { body: 'x' });
+  await api.call('PUT', '/kv/b', { body: 'x' });
 
-  const got = await face.call('GET', '/kv/a');
+  const got = await api.call('GET', '/kv/a');
   assert.equal(got.status, 200);
   assert.equal(got.text, 'two');
   assert.equal(got.headers['content-type'], 'application/octet-stream');
@@ -31,70 +31,70 @@ test('put, get and delete return revisions in headers', async (t) => {
   assert.equal(got.headers['x-kvorum-version'], '2');
   assert.equal(got.headers.etag, '"3"');
 
-  const deleted = await face.call('DELETE', '/kv/a');
+  const deleted = await api.call('DELETE', '/kv/a');
   assert.equal(deleted.status, 200);
   assert.equal(deleted.headers['x-kvorum-deleted'], '1');
   assert.equal(deleted.headers['x-kvorum-revision'], '5');
-  const again = await face.call('DELETE', '/kv/a');
+  const again = await api.call('DELETE', '/kv/a');
   assert.equal(again.status, 200);
   assert.equal(again.headers['x-kvorum-deleted'], '0');
   assert.equal(again.headers['x-kvorum-revision'], '5');
 
-  const missing = await face.call('GET', '/kv/a');
+  const missing = await api.call('GET', '/kv/a');
   assert.equal(missing.status, 404);
   assert.equal(missing.headers['x-kvorum-revision'], '5');
   assert.deepEqual(missing.error, { code: 'KEY_NOT_FOUND', message: 'key not found' });
 });
 
 test('HEAD returns the same as GET, without the body', async (t) => {
-  const face = await startTestFace(t);
-  await face.call('PUT', '/kv/a', { body: 'four' });
-  const answer = await face.call('HEAD', '/kv/a');
+  const api = await startTestApi(t);
+  await api.call('PUT', '/kv/a', { body: 'four' });
+  const answer = await api.call('HEAD', '/kv/a');
   assert.equal(answer.status, 200);
   assert.equal(answer.headers['content-length'], '4');
   assert.equal(answer.headers['x-kvorum-version'], '1');
   assert.equal(answer.body.length, 0);
-  assert.equal((await face.call('HEAD', '/kv/none')).status, 404);
+  assert.equal((await api.call('HEAD', '/kv/none')).status, 404);
 });
 
 test('an empty value is a valid value', async (t) => {
-  const face = await startTestFace(t);
-  assert.equal((await face.call('PUT', '/kv/e')).status, 200);
-  const got = await face.call('GET', '/kv/e');
+  const api = await startTestApi(t);
+  assert.equal((await api.call('PUT', '/kv/e')).status, 200);
+  const got = await api.call('GET', '/kv/e');
   assert.equal(got.status, 200);
   assert.equal(got.headers['content-length'], '0');
 });
 
 test('the options revision, serializable and timeout reach the service', async (t) => {
-  const face = await startTestFace(t);
+  const api = await startTestApi(t);
   const seen: unknown[] = [];
-  await face.call('PUT', '/kv/a', { body: 'old' });
-  await face.call('PUT', '/kv/a', { body: 'new' });
-  assert.equal((await face.call('GET', '/kv/a?revision=2')).text, 'old');
-  face.node.gate = (_operation, options) => {
+  await api.call('PUT', '/kv/a', { body: 'old' });
+  await api.call('PUT', '/kv/a', { body: 'new' });
+  assert.equal((await api.call('GET', '/kv/a?revision=2')).text, 'old');
+  api.node.gate = (_operation, options) => {
     seen.push(options);
     return undefined;
   };
-  await face.call('GET', '/kv/a?serializable&timeout=60000');
-  await face.call('PUT', '/kv/a?timeout=1', { body: 'x' });
-  await face.call('GET', '/kv/a?maxStaleness=500');
+  await api.call('GET', '/kv/a?serializable&timeout=60000');
+  await api.call('PUT', '/kv/a?timeout=1', { body: 'x' });
+  await api.call('GET', '/kv/a?maxStaleness=500');
   assert.deepEqual(seen, [
     { consistency: 'serializable', revision: undefined, timeoutMs: 60000 },
     { timeoutMs: 1 },
     { consistency: 'maxStaleness', maxStalenessMs: 500, revision: undefined, timeoutMs: undefined },
   ]);
-  const future = await face.call('GET', '/kv/a?revision=99');
+  const future = await api.call('GET', '/kv/a?revision=99');
   assert.equal(future.status, 400);
   assert.equal(future.error['code'], 'FUTURE_REVISION');
-  assert.equal((await face.call('POST', '/compact?revision=3')).text, '{"compactRevision":3,"revision":4}\n');
-  const compacted = await face.call('GET', '/kv/a?revision=2');
+  assert.equal((await api.call('POST', '/compact?revision=3')).text, '{"compactRevision":3,"revision":4}\n');
+  const compacted = await api.call('GET', '/kv/a?revision=2');
   assert.equal(compacted.status, 410);
   assert.equal(compacted.error['compactRevision'], 3);
 });
 
 test('If-Match and If-None-Match work as compare-and-set', async (t) => {
-  const face = await startTestFace(t);
-  const put = (headers: Record<string, string>) => face.call('PUT', '/kv/c', { body: 'v', headers });
+  const api = await startTestApi(t);
+  const put = (headers: Record<string, string>) => api.call('PUT', '/kv/c', { body: 'v', headers });
   assert.equal((await put({ 'If-None-Match': '*' })).status, 200);
   const exists = await put({ 'If-None-Match': '*' });
   assert.equal(exists.status, 412);
@@ -103,12 +103,12 @@ test('If-Match and If-None-Match work as compare-and-set', async (t) => {
   assert.equal((await put({ 'If-Match': '2' })).status, 200);
   assert.equal((await put({ 'If-Match': '2' })).status, 412);
   assert.equal((await put({ 'If-Match': '"3"' })).status, 200);
-  assert.equal((await face.call('DELETE', '/kv/c', { headers: { 'If-Match': '"3"' } })).status, 412);
-  assert.equal((await face.call('DELETE', '/kv/c', { headers: { 'If-Match': '"4"' } })).status, 200);
+  assert.equal((await api.call('DELETE', '/kv/c', { headers: { 'If-Match': '"3"' } })).status, 412);
+  assert.equal((await api.call('DELETE', '/kv/c', { headers: { 'If-Match': '"4"' } })).status, 200);
 });
 
 test('preconditions follow RFC 9110 for every method', async (t) => {
-  const face = await startTestFace(t);
+  const api = await startTestApi(t);
   // `#` stands for the key's modRevision. Each row: headers, then the statuses of GET, PUT and DELETE for it, and of PUT and DELETE for an absent one.
   const rows: readonly (readonly [headers: Record<string, string>, existing: string, absent: string])[] = [
     [{ 'If-Match': '*' }, '200 200 200', '412 412'],
@@ -136,16 +136,16 @@ test('preconditions follow RFC 9110 for every method', async (t) => {
   const statusOf = async (method: string, templates: Record<string, string>, exists: boolean): Promise<number> => {
     keys += 1;
     const path = `/kv/${keys}`;
-    const modRevision = exists ? (await face.call('PUT', path, { body: 'value' })).headers['x-kvorum-revision'] : '0';
+    const modRevision = exists ? (await api.call('PUT', path, { body: 'value' })).headers['x-kvorum-revision'] : '0';
     const headers = Object.fromEntries(
       Object.entries(templates).map(([name, value]) => [
         name,
         value.replaceAll('#', exists ? String(modRevision) : '999'),
       ]),
     );
-    const answer = await face.call(method, path, { headers, ...(method === 'PUT' ? { body: 'new' } : {}) });
+    const answer = await api.call(method, path, { headers, ...(method === 'PUT' ? { body: 'new' } : {}) });
     if (answer.status === 412) assert.equal(answer.error['currentRevision'], Number(modRevision));
-    const after = await face.call('GET', path);
+    const after = await api.call('GET', path);
     let expected = exists ? 'value' : undefined;
     if (answer.status === 200 && method !== 'GET') expected = method === 'PUT' ? 'new' : undefined;
     assert.equal(after.status === 200 ? after.text : undefined, expected, `${method} ${JSON.stringify(templates)}`);
@@ -164,10 +164,10 @@ test('preconditions follow RFC 9110 for every method', async (t) => {
 });
 
 test('304 has the headers of the value and no body, and a read ignores invalid preconditions', async (t) => {
-  const face = await startTestFace(t);
-  await face.call('PUT', '/kv/a', { body: 'value' });
+  const api = await startTestApi(t);
+  await api.call('PUT', '/kv/a', { body: 'value' });
   for (const method of ['GET', 'HEAD']) {
-    const same = await face.call(method, '/kv/a', { headers: { 'If-None-Match': '"2"' } });
+    const same = await api.call(method, '/kv/a', { headers: { 'If-None-Match': '"2"' } });
     assert.deepEqual([same.status, same.text], [304, '']);
     assert.equal(same.headers.etag, '"2"');
     assert.equal(same.headers['cache-control'], 'no-store');
@@ -175,21 +175,21 @@ test('304 has the headers of the value and no body, and a read ignores invalid p
     assert.equal(same.headers['content-length'], undefined);
     assert.equal(same.headers['content-type'], undefined);
     for (const name of ['If-None-Match', 'If-Match'])
-      assert.equal((await face.call(method, '/kv/a', { headers: { [name]: 'abc' } })).status, 200);
+      assert.equal((await api.call(method, '/kv/a', { headers: { [name]: 'abc' } })).status, 200);
   }
 });
 
 test('a write whose precondition needs a read never overwrites a newer value, and gives up in time', async (t) => {
-  const face = await startTestFace(t);
-  await face.call('PUT', '/kv/a', { body: 'first' });
+  const api = await startTestApi(t);
+  await api.call('PUT', '/kv/a', { body: 'first' });
   let others = 2;
-  face.node.gate = (operation) => {
+  api.node.gate = (operation) => {
     if (operation !== 'put' || others === 0) return undefined;
     others -= 1;
-    return face.node.kv.put(Buffer.from('a'), Buffer.from('of another')).then(() => undefined);
+    return api.node.kv.put(Buffer.from('a'), Buffer.from('of another')).then(() => undefined);
   };
   const put = (timeoutMs: number) =>
-    face.call('PUT', `/kv/a?timeout=${timeoutMs}`, { body: 'mine', headers: { 'If-Match': '*' } });
+    api.call('PUT', `/kv/a?timeout=${timeoutMs}`, { body: 'mine', headers: { 'If-Match': '*' } });
   assert.equal((await put(10_000)).headers['x-kvorum-revision'], '5', 'after both writes of others');
   others = Number.POSITIVE_INFINITY;
   const late = await put(20);
@@ -214,35 +214,35 @@ const sameKey: readonly (readonly [target: string, key: string])[] = [
 ];
 
 test('the key is every byte between /kv/ and ?, without normalising', async (t) => {
-  const face = await startTestFace(t);
+  const api = await startTestApi(t);
   for (const [target, key] of sameKey) {
-    const answer = await face.raw(
+    const answer = await api.raw(
       `PUT ${target} HTTP/1.1\r\nHost: x\r\nConnection: close\r\nContent-Length: 1\r\n\r\nv`,
     );
     assert.match(answer, /^HTTP\/1.1 200 /, target);
-    const { kv } = await face.node.kv.get(Buffer.from(key, 'latin1'));
+    const { kv } = await api.node.kv.get(Buffer.from(key, 'latin1'));
     assert.ok(kv !== undefined, `${target} did not write ${JSON.stringify(key)}`);
   }
-  const listed = await face.node.kv.count();
+  const listed = await api.node.kv.count();
   assert.equal(listed.count, new Set(sameKey.map(([, key]) => key)).size);
 });
 
 test('an absolute target, as proxies send it, means the same key', async (t) => {
-  const face = await startTestFace(t);
-  await face.raw('PUT http://any.host:1/kv/abs HTTP/1.1\r\nHost: x\r\nConnection: close\r\nContent-Length: 1\r\n\r\nv');
-  assert.equal((await face.call('GET', '/kv/abs')).text, 'v');
+  const api = await startTestApi(t);
+  await api.raw('PUT http://any.host:1/kv/abs HTTP/1.1\r\nHost: x\r\nConnection: close\r\nContent-Length: 1\r\n\r\nv');
+  assert.equal((await api.call('GET', '/kv/abs')).text, 'v');
 });
 
 test('a key of any bytes can be written and read', async (t) => {
-  const face = await startTestFace(t);
+  const api = await startTestApi(t);
   const bytes = fc.uint8Array({ minLength: 1, maxLength: 200 });
   await fc.assert(
     fc.asyncProperty(bytes, fc.uint8Array({ maxLength: 100 }), fc.boolean(), async (key, value, isUpper) => {
       const hex = Buffer.from(key).toString('hex');
       const escaped = (isUpper ? hex.toUpperCase() : hex).replaceAll(/../g, '%$&');
-      assert.equal((await face.call('PUT', `/kv/${escaped}`, { body: value })).status, 200);
-      assert.deepEqual(Buffer.from((await face.node.kv.get(key)).kv?.value ?? []), Buffer.from(value));
-      const got = await face.call('GET', `/kv/${escaped}`);
+      assert.equal((await api.call('PUT', `/kv/${escaped}`, { body: value })).status, 200);
+      assert.deepEqual(Buffer.from((await api.node.kv.get(key)).kv?.value ?? []), Buffer.from(value));
+      const got = await api.call('GET', `/kv/${escaped}`);
       assert.deepEqual(got.body, Buffer.from(value));
     }),
     { numRuns: 60 },
@@ -250,7 +250,7 @@ test('a key of any bytes can be written and read', async (t) => {
 });
 
 test('any target gets a response, never a crash', async (t) => {
-  const face = await startTestFace(t, { demoRoutes: true });
+  const api = await startTestApi(t, { demoRoutes: true });
   const pieces = fc.constantFrom(
     '/kv/',
     '%',
@@ -268,16 +268,16 @@ test('any target gets a response, never a crash', async (t) => {
   );
   await fc.assert(
     fc.asyncProperty(fc.array(pieces, { maxLength: 12 }), async (parts) => {
-      const answer = await face.call('GET', `/${parts.join('')}`);
+      const answer = await api.call('GET', `/${parts.join('')}`);
       assert.ok([200, 307, 400, 404].includes(answer.status), `${parts.join('')} → ${answer.status}`);
     }),
     { numRuns: 100 },
   );
-  assert.deepEqual(face.logged, []);
+  assert.deepEqual(api.logged, []);
 });
 
 test('an error of the service keeps its code, status and information about the write', async (t) => {
-  const face = await startTestFace(t);
+  const api = await startTestApi(t);
   const rows = [
     [new KvorumError('TIMEOUT', 'no answer in time', { mayHaveHappened: true }), 503, true],
     [new KvorumError('UNAVAILABLE', 'no leader', { mayHaveHappened: false }), 503, false],
@@ -285,20 +285,20 @@ test('an error of the service keeps its code, status and information about the w
     [new KvorumError('TOO_MANY_REQUESTS', 'busy', { mayHaveHappened: false }), 429, false],
   ] as const;
   for (const [error, status, mayHaveHappened] of rows) {
-    face.node.gate = () => Promise.reject(error);
-    const answer = await face.call('PUT', '/kv/a', { body: 'v' });
+    api.node.gate = () => Promise.reject(error);
+    const answer = await api.call('PUT', '/kv/a', { body: 'v' });
     assert.equal(answer.status, status);
     assert.deepEqual(answer.error, { code: error.code, message: error.message, mayHaveHappened });
   }
 });
 
 test('an unexpected error returns INTERNAL without details, may have happened, and is logged', async (t) => {
-  const face = await startTestFace(t);
-  face.node.gate = () => Promise.reject(new TypeError('secret detail'));
-  const answer = await face.call('PUT', '/kv/a', { body: 'v' });
+  const api = await startTestApi(t);
+  api.node.gate = () => Promise.reject(new TypeError('secret detail'));
+  const answer = await api.call('PUT', '/kv/a', { body: 'v' });
   assert.equal(answer.status, 500);
   assert.equal(answer.error['code'], 'INTERNAL');
   assert.equal(answer.error['mayHaveHappened'], true);
   assert.doesNotMatch(answer.text, /secret/);
-  assert.equal(face.logged.length, 1);
+  assert.equal(api.logged.length, 1);
 });

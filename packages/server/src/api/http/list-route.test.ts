@@ -3,17 +3,17 @@ import { Buffer } from 'node:buffer';
 import { test } from 'node:test';
 import { KvorumError, keyBytesMax } from '@kvorum/protocol';
 import { decodeCursor, encodeCursor } from './cursor.js';
-import { readToEnd, startTestFace, type TestFace } from './testing/test-face.js';
+import { readToEnd, startTestApi, type TestApi } from './testing/test-api.js';
 
-async function fill(face: TestFace, names: readonly string[]): Promise<void> {
+async function fill(api: TestApi, names: readonly string[]): Promise<void> {
   for (const name of names)
-    await face.node.kv.put(Buffer.from(name, 'latin1'), Buffer.from(`value of ${name}`, 'latin1'));
+    await api.node.kv.put(Buffer.from(name, 'latin1'), Buffer.from(`value of ${name}`, 'latin1'));
 }
 
 test('a list has one JSON line per key, in order, at one revision', async (t) => {
-  const face = await startTestFace(t);
-  await fill(face, ['b', 'a/2', 'a/1']);
-  const answer = await face.call('GET', '/kv/?prefix=a%2F');
+  const api = await startTestApi(t);
+  await fill(api, ['b', 'a/2', 'a/1']);
+  const answer = await api.call('GET', '/kv/?prefix=a%2F');
   assert.equal(answer.status, 200);
   assert.equal(answer.headers['content-type'], 'application/x-ndjson');
   assert.equal(answer.headers['x-kvorum-revision'], '4');
@@ -22,16 +22,16 @@ test('a list has one JSON line per key, in order, at one revision', async (t) =>
     '{"key":"a/1","value":"value of a/1","modRevision":4,"createRevision":4,"version":1}\n' +
       '{"key":"a/2","value":"value of a/2","modRevision":3,"createRevision":3,"version":1}\n',
   );
-  assert.equal((await face.call('GET', '/kv/')).text.split('\n').length, 4);
-  assert.equal((await face.call('GET', '/kv/?prefix=none')).text, '');
-  assert.equal((await face.call('GET', '/kv/?revision=2')).text.split('\n').length, 2);
+  assert.equal((await api.call('GET', '/kv/')).text.split('\n').length, 4);
+  assert.equal((await api.call('GET', '/kv/?prefix=none')).text, '');
+  assert.equal((await api.call('GET', '/kv/?revision=2')).text.split('\n').length, 2);
 });
 
 test('keys and values that are not UTF-8 are base64; text is unchanged', async (t) => {
-  const face = await startTestFace(t);
-  await face.node.kv.put(Buffer.from([0xff, 0x00]), Buffer.from('\ufeff"\\\u2028é\u0000'));
-  await face.node.kv.put(Buffer.from('é'), Buffer.from([0xc3]));
-  const lines = (await face.call('GET', '/kv/')).text
+  const api = await startTestApi(t);
+  await api.node.kv.put(Buffer.from([0xff, 0x00]), Buffer.from('\ufeff"\\\u2028é\u0000'));
+  await api.node.kv.put(Buffer.from('é'), Buffer.from([0xc3]));
+  const lines = (await api.call('GET', '/kv/')).text
     .trim()
     .split('\n')
     .map((line) => JSON.parse(line) as unknown);
@@ -42,22 +42,22 @@ test('keys and values that are not UTF-8 are base64; text is unchanged', async (
 });
 
 test('keys leaves out values, count returns only the number', async (t) => {
-  const face = await startTestFace(t);
-  await fill(face, ['a1', 'a2', 'b']);
-  const keys = await face.call('GET', '/kv/?prefix=a&keys');
+  const api = await startTestApi(t);
+  await fill(api, ['a1', 'a2', 'b']);
+  const keys = await api.call('GET', '/kv/?prefix=a&keys');
   assert.equal(keys.text.split('\n')[0], '{"key":"a1","modRevision":2,"createRevision":2,"version":1}');
-  const count = await face.call('GET', '/kv/?prefix=a&count');
+  const count = await api.call('GET', '/kv/?prefix=a&count');
   assert.equal(count.text, '{"count":2,"revision":4}\n');
   assert.equal(count.headers['x-kvorum-revision'], '4');
 });
 
 test('pages by cursor continue at the revision of the first page', async (t) => {
-  const face = await startTestFace(t);
-  await fill(face, ['k1', 'k2', 'k3', 'k4', 'k5', 'x']);
+  const api = await startTestApi(t);
+  await fill(api, ['k1', 'k2', 'k3', 'k4', 'k5', 'x']);
   const seen: string[] = [];
   let query = 'prefix=k&limit=2';
   for (let page = 0; page < 3; page += 1) {
-    const answer = await face.call('GET', `/kv/?${query}`);
+    const answer = await api.call('GET', `/kv/?${query}`);
     assert.equal(answer.headers['x-kvorum-revision'], '7');
     let cursor: string | undefined;
     for (const line of answer.text.trim().split('\n')) {
@@ -67,17 +67,17 @@ test('pages by cursor continue at the revision of the first page', async (t) => 
     }
     assert.equal(cursor !== undefined, page < 2, 'only a cut page ends with a cursor');
     query = `prefix=k&limit=2&cursor=${cursor}`;
-    await face.node.kv.delete(Buffer.from('k5'));
-    await face.node.kv.put(Buffer.from('k9'), Buffer.from('later'));
+    await api.node.kv.delete(Buffer.from('k5'));
+    await api.node.kv.put(Buffer.from('k9'), Buffer.from('later'));
   }
   assert.deepEqual(seen, ['k1', 'k2', 'k3', 'k4', 'k5']);
 });
 
 test('start and end limit the keys, with any bytes; pages end there, too', async (t) => {
-  const face = await startTestFace(t);
-  await fill(face, ['a/1', 'a/2', 'a0', 'b', 'b\xff', 'c']);
+  const api = await startTestApi(t);
+  await fill(api, ['a/1', 'a/2', 'a0', 'b', 'b\xff', 'c']);
   const keys = async (query: string): Promise<readonly string[]> => {
-    const { text } = await face.call('GET', `/kv/?keys&${query}`);
+    const { text } = await api.call('GET', `/kv/?keys&${query}`);
     return [...text.matchAll(/"(?:key|keyBase64|cursor)":"([^"]*)"/g)].map(([, key = '']) => key);
   };
   assert.deepEqual(await keys('start=a%2f2&end=b'), ['a/2', 'a0']);
@@ -91,10 +91,10 @@ test('start and end limit the keys, with any bytes; pages end there, too', async
 });
 
 test('start and end can be one byte longer than a key', async (t) => {
-  const face = await startTestFace(t);
+  const api = await startTestApi(t);
   for (const name of ['start', 'end']) {
-    assert.equal((await face.call('GET', `/kv/?${name}=${'k'.repeat(keyBytesMax + 1)}`)).status, 200);
-    const long = await face.call('GET', `/kv/?${name}=${'k'.repeat(keyBytesMax + 2)}`);
+    assert.equal((await api.call('GET', `/kv/?${name}=${'k'.repeat(keyBytesMax + 1)}`)).status, 200);
+    const long = await api.call('GET', `/kv/?${name}=${'k'.repeat(keyBytesMax + 2)}`);
     assert.deepEqual([long.status, long.error['field']], [414, name]);
   }
 });
@@ -117,73 +117,73 @@ test('a cursor works for any key, and is refused if changed or used with another
 });
 
 test('a failure before the first row has its own status', async (t) => {
-  const face = await startTestFace(t);
-  await fill(face, ['a', 'b']);
+  const api = await startTestApi(t);
+  await fill(api, ['a', 'b']);
   const cursor = encodeCursor({ revision: 2, key: Buffer.from('a') });
-  await face.node.kv.compact(3);
-  const answer = await face.call('GET', `/kv/?cursor=${cursor}`);
+  await api.node.kv.compact(3);
+  const answer = await api.call('GET', `/kv/?cursor=${cursor}`);
   assert.equal(answer.status, 410);
   assert.equal(answer.error['code'], 'COMPACTED');
 });
 
 test('a failure in the middle ends with an error line and an incomplete response', async (t) => {
-  const face = await startTestFace(t);
-  face.node.pageRows = 1;
-  await fill(face, ['a', 'b', 'c']);
+  const api = await startTestApi(t);
+  api.node.pageRows = 1;
+  await fill(api, ['a', 'b', 'c']);
   let pages = 0;
-  face.node.gate = (operation) => {
+  api.node.gate = (operation) => {
     if (operation !== 'page') return undefined;
     pages += 1;
     return pages < 3 ? undefined : Promise.reject(new KvorumError('UNAVAILABLE', 'the node is stopping'));
   };
-  const answer = await face.raw('GET /kv/ HTTP/1.1\r\nHost: x\r\n\r\n');
+  const answer = await api.raw('GET /kv/ HTTP/1.1\r\nHost: x\r\n\r\n');
   assert.match(answer, /^HTTP\/1.1 200 /);
   assert.match(answer, /"key":"b"/);
   assert.match(answer, /\{"error":\{"code":"UNAVAILABLE","message":"the node is stopping"\}\}\n\r\n$/);
   assert.ok(!answer.endsWith('0\r\n\r\n'), 'the chunked body must not look complete');
   pages = 0;
-  await assert.rejects(face.call('GET', '/kv/'), 'a client that checks sees the break');
-  assert.equal(face.node.openListings, 0);
+  await assert.rejects(api.call('GET', '/kv/'), 'a client that checks sees the break');
+  assert.equal(api.node.openListings, 0);
 });
 
 test('a reader that stops reading a list of 200 MB costs a few pages, which are released when it disconnects', async (t) => {
-  const face = await startTestFace(t);
+  const api = await startTestApi(t);
   const value = Buffer.alloc(100_000, 'v');
-  for (let key = 0; key < 2000; key += 1) await face.node.kv.put(Buffer.from(`k${key}`), value);
+  for (let key = 0; key < 2000; key += 1) await api.node.kv.put(Buffer.from(`k${key}`), value);
   let pages = 0;
-  face.node.gate = (operation) => {
+  api.node.gate = (operation) => {
     if (operation === 'page') pages += 1;
     return undefined;
   };
-  const socket = await face.open();
+  const socket = await api.open();
   socket.pause();
   socket.write('GET /kv/ HTTP/1.1\r\nHost: x\r\n\r\n');
   // When the buffers of both kernels are full, no further page is read.
   let before = -1;
   while (pages !== before || pages === 0) {
     before = pages;
-    await face.call('GET', '/livez');
+    await api.call('GET', '/livez');
     for (let turn = 0; turn < 50; turn += 1) await new Promise((resolve) => setImmediate(resolve));
   }
   assert.ok(pages < 250, `${pages} pages of at most three rows were made for a reader that reads nothing`);
-  assert.equal(face.node.openListings, 1);
+  assert.equal(api.node.openListings, 1);
   const closed = readToEnd(socket);
   socket.destroy();
   await closed;
-  while (face.node.openListings > 0) await new Promise((resolve) => setImmediate(resolve));
+  while (api.node.openListings > 0) await new Promise((resolve) => setImmediate(resolve));
 });
 
 test('a long list lets other requests run', async (t) => {
-  const face = await startTestFace(t);
-  face.node.pageRows = 10;
+  const api = await startTestApi(t);
+  api.node.pageRows = 10;
   const value = Buffer.alloc(10_000, 'v');
-  for (let key = 0; key < 3000; key += 1) await face.node.kv.put(Buffer.from(`k${key}`), value);
+  for (let key = 0; key < 3000; key += 1) await api.node.kv.put(Buffer.from(`k${key}`), value);
   let isDone = false;
-  const list = face.call('GET', '/kv/').then((answer) => {
+  const list = api.call('GET', '/kv/').then((answer) => {
     isDone = true;
     return answer;
   });
-  const probe = await face.call('GET', '/livez');
+  const probe = await api.call('GET', '/livez');
   assert.equal(probe.status, 200);
   assert.equal(isDone, false, 'the probe was answered while the list ran');
   assert.equal((await list).text.split('\n').length, 3001);

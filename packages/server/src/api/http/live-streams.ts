@@ -38,7 +38,7 @@ export class LiveStreams {
     exchange.response.on('close', () => {
       if (this.#open.delete(exchange)) this.#deps.metrics.openDashboards -= 1;
     });
-    if (this.#timer === undefined) void this.#tell();
+    if (this.#timer === undefined) void this.#report();
   }
 
   /** Ends all streams. Idempotent. */
@@ -53,7 +53,7 @@ export class LiveStreams {
   }
 
   /** Never rejects. */
-  async #tell(): Promise<void> {
+  async #report(): Promise<void> {
     const { cluster, clock } = this.#deps;
     const startedMs = clock.nowMs();
     // A placeholder timer, so that a viewer who connects during the request does not start a second one.
@@ -71,6 +71,6 @@ export class LiveStreams {
     for (const { response } of this.#open) if (!response.writableNeedDrain) response.write(text);
     this.#timer = undefined;
     if (this.#open.size === 0) return;
-    this.#timer = clock.setTimer(Math.max(0, startedMs + LIVE_MS - clock.nowMs()), () => void this.#tell());
+    this.#timer = clock.setTimer(Math.max(0, startedMs + LIVE_MS - clock.nowMs()), () => void this.#report());
   }
 }

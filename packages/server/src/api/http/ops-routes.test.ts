@@ -2,46 +2,46 @@ import assert from 'node:assert/strict';
 import process from 'node:process';
 import { test } from 'node:test';
 import { KvorumError } from '@kvorum/protocol';
-import { startTestFace } from './testing/test-face.js';
+import { startTestApi } from './testing/test-api.js';
 
 test('without a quorum, /livez, /health, /version and /metrics work, and /readyz says why it does not', async (t) => {
-  const face = await startTestFace(t);
-  face.info.metrics = 'kvorum_up 1\n';
-  face.info.notReady = new KvorumError('UNAVAILABLE', 'no leader: 1 of 3 nodes is connected, 2 are needed');
-  const ready = await face.call('GET', '/readyz');
+  const api = await startTestApi(t);
+  api.info.metrics = 'kvorum_up 1\n';
+  api.info.notReady = new KvorumError('UNAVAILABLE', 'no leader: 1 of 3 nodes is connected, 2 are needed');
+  const ready = await api.call('GET', '/readyz');
   assert.equal(ready.status, 503);
   assert.deepEqual(ready.error, { code: 'UNAVAILABLE', message: 'no leader: 1 of 3 nodes is connected, 2 are needed' });
-  const live = await face.call('GET', '/livez');
+  const live = await api.call('GET', '/livez');
   assert.equal(live.status, 200);
   assert.equal(live.text, 'ok\n');
-  const health = await face.call('GET', '/health');
+  const health = await api.call('GET', '/health');
   assert.equal(health.status, 200);
   const status = JSON.parse(health.text) as Record<string, unknown>;
   assert.equal(status['health'], 'false');
   assert.equal(status['nodeId'], 1);
   assert.deepEqual(status['warnings'], ['no leader: 1 of 3 nodes is connected, 2 are needed']);
-  const version = await face.call('GET', '/version');
+  const version = await api.call('GET', '/version');
   assert.deepEqual(JSON.parse(version.text), { version: '0.1.0', node: process.versions.node, protocol: 1 });
-  const metrics = await face.call('GET', '/metrics');
+  const metrics = await api.call('GET', '/metrics');
   assert.equal(metrics.headers['content-type'], 'text/plain; version=0.0.4; charset=utf-8');
   assert.equal(metrics.text, 'kvorum_up 1\n');
 });
 
 test('/readyz succeeds with a quorum, /livez fails once the node has failed', async (t) => {
-  const face = await startTestFace(t);
-  assert.equal((await face.call('GET', '/readyz')).text, 'ok\n');
-  assert.equal((JSON.parse((await face.call('GET', '/health')).text) as Record<string, unknown>)['health'], 'true');
-  face.info.isAlive = false;
-  const live = await face.call('GET', '/livez?verbose');
+  const api = await startTestApi(t);
+  assert.equal((await api.call('GET', '/readyz')).text, 'ok\n');
+  assert.equal((JSON.parse((await api.call('GET', '/health')).text) as Record<string, unknown>)['health'], 'true');
+  api.info.isAlive = false;
+  const live = await api.call('GET', '/livez?verbose');
   assert.equal(live.status, 503);
   assert.equal(live.error['code'], 'STOPPED');
 });
 
 test('many probes share one readiness check', async (t) => {
-  const face = await startTestFace(t, { readyCacheMs: 60_000 });
-  await Promise.all(Array.from({ length: 20 }, () => face.call('GET', '/readyz')));
-  assert.equal(face.info.readyChecks, 1);
-  const uncached = await startTestFace(t, { readyCacheMs: 0 });
+  const api = await startTestApi(t, { readyCacheMs: 60_000 });
+  await Promise.all(Array.from({ length: 20 }, () => api.call('GET', '/readyz')));
+  assert.equal(api.info.readyChecks, 1);
+  const uncached = await startTestApi(t, { readyCacheMs: 0 });
   await uncached.call('GET', '/readyz');
   await uncached.call('HEAD', '/readyz');
   assert.equal(uncached.info.readyChecks, 2);

@@ -1,7 +1,7 @@
 /** Options of the HTTP interface, with defaults and ranges. */
 import { invalid, invalidWith } from './invalid.js';
 import { WATCH_STREAMS_MAX } from './limits.js';
-import type { HostNames } from './foreign-page.js';
+import type { HostNames } from './cross-site.js';
 import { clientPortDefault } from '@kvorum/protocol';
 
 /** A numeric option: default and inclusive range. */
@@ -41,7 +41,7 @@ export const httpOptionRanges = {
 export type HttpNumericOption = keyof typeof httpOptionRanges;
 
 /** Options of the HTTP interface as given by a caller. */
-export interface HttpFaceOptions extends Partial<Readonly<Record<HttpNumericOption, number>>> {
+export interface HttpApiOptions extends Partial<Readonly<Record<HttpNumericOption, number>>> {
   /** Address to listen on; default loopback. */
   readonly host?: string;
   /** Serves `/Set /Get /Delete /isLeader /Health`, which change data by GET; default off. */
@@ -55,10 +55,10 @@ export interface HttpFaceOptions extends Partial<Readonly<Record<HttpNumericOpti
 }
 
 /** All options with defaults filled. */
-export type CompleteHttpOptions = Required<HttpFaceOptions>;
+export type CompleteHttpOptions = Required<HttpApiOptions>;
 
 /** Fills defaults; fails with INVALID_ARGUMENT naming the option, its value and the range. */
-export function completeHttpOptions(options: HttpFaceOptions): CompleteHttpOptions {
+export function completeHttpOptions(options: HttpApiOptions): CompleteHttpOptions {
   const numbers = Object.fromEntries(
     Object.entries(httpOptionRanges).map(([name, { standard, min, max }]) => {
       const value = options[name as HttpNumericOption] ?? standard;

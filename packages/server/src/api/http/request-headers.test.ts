@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { weightOf } from './request-headers.js';
 import { callOn, openSession } from './testing/http2-call.js';
-import { startTestFace } from './testing/test-face.js';
+import { startTestApi } from './testing/test-api.js';
 
 const keyWrites = ['PUT /kv/a', 'DELETE /kv/a'];
 const otherWrites = [
@@ -13,8 +13,8 @@ const otherWrites = [
 const otherReads = ['/kv/?prefix=a', '/kv/a?watch', '/leases', '/backup', '/cluster/settings', '/readyz', '/ui/'];
 
 test('a header that a route cannot honour is refused, and nothing is written', async (t) => {
-  const face = await startTestFace(t, { demoRoutes: true });
-  await face.call('PUT', '/kv/a', { body: '5' });
+  const api = await startTestApi(t, { demoRoutes: true });
+  await api.call('PUT', '/kv/a', { body: '5' });
   const [writes, reads] = [[...keyWrites, ...otherWrites], otherReads.map((path) => `GET ${path}`)];
   for (const [name, value, status, requests] of [
     ['Content-Range', 'bytes 6-9/10', 400, writes],
@@ -28,7 +28,7 @@ test('a header that a route cannot honour is refused, and nothing is written', a
   ] as const) {
     for (const request of requests) {
       const [method = '', path = ''] = request.split(' ');
-      const { error, headers, ...answer } = await face.call(method, path, { headers: { [name]: value } });
+      const { error, headers, ...answer } = await api.call(method, path, { headers: { [name]: value } });
       assert.deepEqual(
         [answer.status, error['field'], error['mayHaveHappened'], headers['accept-encoding']],
         [
@@ -41,22 +41,22 @@ test('a header that a route cannot honour is refused, and nothing is written', a
       );
     }
   }
-  const { text, headers } = await face.call('GET', '/kv/a');
-  assert.deepEqual([text, headers['x-kvorum-revision'], face.cluster.asked], ['5', '2', []]);
+  const { text, headers } = await api.call('GET', '/kv/a');
+  assert.deepEqual([text, headers['x-kvorum-revision'], api.cluster.asked], ['5', '2', []]);
 });
 
 test('headers that change nothing are accepted', async (t) => {
-  const face = await startTestFace(t);
+  const api = await startTestApi(t);
   for (const [method, path, headers] of [
     ['PUT', '/kv/a', { 'Content-Encoding': 'Identity', 'Transfer-Encoding': 'chunked' }],
     ['GET', '/kv/a', { 'Content-Encoding': 'gzip' }],
     ['GET', '/kv/', { 'If-None-Match': '"1"', 'If-Match': '*' }],
   ] as const)
-    assert.equal((await face.call(method, path, { headers })).status, 200, JSON.stringify(headers));
+    assert.equal((await api.call(method, path, { headers })).status, 200, JSON.stringify(headers));
 });
 
 test('HTTP/2 refuses the same, and an unknown expectation', async (t) => {
-  const session = openSession((await startTestFace(t)).port);
+  const session = openSession((await startTestApi(t)).port);
   t.after(() => session.close());
   for (const headers of [{ 'content-range': 'bytes 1-1/2' }, { expect: 'something' }])
     assert.equal((await callOn(session, 'PUT', '/kv/a', { headers, body: 'b' })).status, 400);

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { parseFlag } from './query.js';
 import { type Route, route } from './route.js';
 import { httpMetricNames, routes } from './routes.js';
-import { startTestFace } from './testing/test-face.js';
+import { startTestApi } from './testing/test-api.js';
 
 /** A request that the row takes. */
 function targetOf({ path, selector }: Route): string {
@@ -35,33 +35,33 @@ test('the labels in metrics come from the rows', () => {
 });
 
 test('every path refuses another method, and allows that of its row', async (t) => {
-  const face = await startTestFace(t, { demoRoutes: true });
+  const api = await startTestApi(t, { demoRoutes: true });
   for (const row of routes) {
-    const { status, headers } = await face.call('PATCH', targetOf(row));
+    const { status, headers } = await api.call('PATCH', targetOf(row));
     assert.equal(status, 405, row.path);
     for (const method of row.methods) assert.ok(headers.allow?.split(', ').includes(method), `${method} ${row.path}`);
   }
 });
 
 test('every write refuses a page of another site', async (t) => {
-  const face = await startTestFace(t, { demoRoutes: true });
+  const api = await startTestApi(t, { demoRoutes: true });
   for (const row of routes.filter(
     ({ methods, access }) => access === 'write' || /PUT|POST|DELETE/.test(`${methods}`),
   )) {
-    const answer = await face.call(`${row.methods[0]}`, targetOf(row), { headers: { 'Sec-Fetch-Site': 'cross-site' } });
+    const answer = await api.call(`${row.methods[0]}`, targetOf(row), { headers: { 'Sec-Fetch-Site': 'cross-site' } });
     assert.equal(answer.status, 400, row.path);
     assert.match(answer.text, /cross-site writes/, row.path);
   }
 });
 
 test('the ops port has no data, and changes nothing', async (t) => {
-  const face = await startTestFace(t, { opsOnly: true, demoRoutes: true });
+  const api = await startTestApi(t, { opsOnly: true, demoRoutes: true });
   for (const row of routes) {
     if (row.ports !== 'client') {
       assert.ok(['open', 'user', 'observe'].includes(row.access) && row.methods[0] === 'GET', row.path);
       continue;
     }
-    const { status, text } = await face.call(`${row.methods[0]}`, targetOf(row));
+    const { status, text } = await api.call(`${row.methods[0]}`, targetOf(row));
     assert.equal(status, 404, row.path);
     if (row.methods[0] !== 'HEAD') assert.match(text, /this port \(opsAddress\)/, row.path);
   }

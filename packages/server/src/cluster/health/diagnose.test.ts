@@ -3,15 +3,15 @@ import { test } from 'node:test';
 import type { ClusterMember, ClusterView } from '../../membership/cluster-service.js';
 import { fakeMember } from '../../membership/testing/fake-cluster-service.js';
 import { diagnose, type NodeAnswer } from './diagnose.js';
-import type { NodeFigures } from '../../membership/calls/call-table.js';
+import type { NodeStats } from '../../membership/calls/call-table.js';
 
 function view(members: readonly ClusterMember[], wantedVoters = 3): ClusterView {
   return { clusterId: '00000000000000aa', name: 'test', epoch: 1, wantedVoters, revision: 9, members, removed: [] };
 }
 
-function well(given: Partial<NodeFigures> = {}): NodeAnswer {
+function well(given: Partial<NodeStats> = {}): NodeAnswer {
   const indexes = { leader: 1, appliedIndex: 500, lastIndex: 500 };
-  const figures = {
+  const stats = {
     ...{ nodeId: 1, incarnation: '', clusterId: '' },
     isReady: true,
     role: 'follower',
@@ -20,7 +20,7 @@ function well(given: Partial<NodeFigures> = {}): NodeAnswer {
     gossipHealthScore: 0,
     dataDir: '/my data',
   };
-  return { figures: { ...figures, warnings: [], ...given } };
+  return { stats: { ...stats, warnings: [], ...given } };
 }
 
 const leads = well({ role: 'leader' });

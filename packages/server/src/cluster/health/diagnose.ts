@@ -7,11 +7,11 @@ import { oddUpTo } from '../../options/voters.js';
 import type { ClusterHealth, ClusterMember, ClusterView, NodeHealth } from '../../membership/cluster-service.js';
 import { isNewerRing, isSameRing, type RingView } from '../../membership/gossip-keys/shared-ring.js';
 import { summaryOf } from './health-summary.js';
-import type { AwaitedNode, NodeFigures } from '../../membership/calls/call-table.js';
+import type { AwaitedNode, NodeStats } from '../../membership/calls/call-table.js';
 
 /** A node's answer, or why there is none. */
 export type NodeAnswer =
-  | { readonly figures: NodeFigures }
+  | { readonly stats: NodeStats }
   | {
       readonly error: string;
       readonly absence?: Absence;
@@ -30,7 +30,7 @@ const SYNCS_MIN = 200;
 /** Entries behind the leader that cause a warning. */
 const LAGGING_ENTRIES = 10_000;
 /**
- * A learner can replace a voter if it is at most this far behind. The figures of different nodes are from slightly
+ * A learner can replace a voter if it is at most this far behind. The stats of different nodes are from slightly
  * different moments.
  */
 const CAUGHT_UP_ENTRIES = 1_000;
@@ -78,13 +78,13 @@ export function diagnose(view: ClusterView, answers: ReadonlyMap<number, NodeAns
 }
 
 function situationOf(view: ClusterView, answers: ReadonlyMap<number, NodeAnswer>): Situation {
-  const answered = [...answers.values()].flatMap((answer) => ('figures' in answer ? [answer.figures] : []));
+  const answered = [...answers.values()].flatMap((answer) => ('stats' in answer ? [answer.stats] : []));
   const leader = answered.find(({ role }) => role === 'leader');
   const nodes = view.members.map((member) => {
     const answer = answers.get(member.nodeId);
     const absence = answer !== undefined && 'error' in answer ? answer.absence : undefined;
-    const figures = answer !== undefined && 'figures' in answer ? answer.figures : undefined;
-    const reported = { ring: figures?.gossipKeys, dataDir: figures?.dataDir };
+    const stats = answer !== undefined && 'stats' in answer ? answer.stats : undefined;
+    const reported = { ring: stats?.gossipKeys, dataDir: stats?.dataDir };
     return {
       ...member,
       ...reported,
@@ -100,7 +100,7 @@ function situationOf(view: ClusterView, answers: ReadonlyMap<number, NodeAnswer>
     voters,
     away: voters.filter(isAway),
     quorum: Math.floor(voters.length / 2) + 1,
-    hasLeader: leader !== undefined || answered.some((figures) => figures.leader !== undefined),
+    hasLeader: leader !== undefined || answered.some((stats) => stats.leader !== undefined),
     spares: nodes.filter(isSpare),
     awaited: answered.some(({ awaited }) => awaited !== undefined)
       ? answered.flatMap(({ awaited = [] }) => awaited)
@@ -109,7 +109,7 @@ function situationOf(view: ClusterView, answers: ReadonlyMap<number, NodeAnswer>
 }
 
 function isDiskSlow(answer: NodeAnswer | undefined): boolean {
-  const { count, p99 } = (answer !== undefined && 'figures' in answer && answer.figures.syncs) || noSyncs;
+  const { count, p99 } = (answer !== undefined && 'stats' in answer && answer.stats.syncs) || noSyncs;
   return count >= SYNCS_MIN && p99 > SLOW_SYNC_MS;
 }
 
@@ -118,15 +118,15 @@ const noSyncs = { count: 0, p99: 0 };
 function healthOf(
   { nodeId, membership }: ClusterMember,
   answer: NodeAnswer | undefined,
-  leader: NodeFigures | undefined,
+  leader: NodeStats | undefined,
 ): NodeHealth {
   if (answer === undefined || 'error' in answer) {
     const error = answer?.error ?? 'not asked';
     const nothing = { lagEntries: undefined, syncMs: undefined, gossipHealthScore: undefined, warnings: [] };
     return { nodeId, isReady: false, role: 'unknown', ...nothing, error };
   }
-  const { isReady, appliedIndex, syncs, gossipHealthScore, warnings } = answer.figures;
-  const role = membership === 'learner' ? 'learner' : answer.figures.role;
+  const { isReady, appliedIndex, syncs, gossipHealthScore, warnings } = answer.stats;
+  const role = membership === 'learner' ? 'learner' : answer.stats.role;
   const syncMs = syncs && { p50: syncs.p50, p99: syncs.p99 };
   const lagEntries = leader === undefined ? undefined : Math.max(0, leader.lastIndex - appliedIndex);
   return { nodeId, isReady, role, lagEntries, syncMs, gossipHealthScore, warnings, error: undefined };

@@ -5,7 +5,7 @@ import type { HistogramCounts } from '../../env/node-metrics.js';
 /** Length of the period, in minutes; it can include up to one more. */
 export const SYNC_MINUTES = 5;
 
-export interface SyncFigures {
+export interface SyncStats {
   /** How many there were. */
   readonly count: number;
   readonly p50: number;
@@ -38,7 +38,7 @@ export class RecentSyncs {
   }
 
   /** Quantiles in milliseconds; undefined without syncs. */
-  figures(): SyncFigures | undefined {
+  stats(): SyncStats | undefined {
     const [oldest = []] = this.#before;
     const counts = this.#syncs.counts.map((count, at) => count - (oldest[at] ?? 0));
     const count = counts.reduce((sum, each) => sum + each, 0);

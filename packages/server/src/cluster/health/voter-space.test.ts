@@ -3,14 +3,14 @@ import { test } from 'node:test';
 import type { NodeAnswer } from './diagnose.js';
 import { isQuorumShort } from './voter-space.js';
 
-const figures = {
+const stats = {
   ...{ nodeId: 1, incarnation: '', clusterId: '', isReady: true, role: 'follower', leader: 1 },
   ...{ appliedIndex: 0, lastIndex: 0, syncs: undefined, gossipHealthScore: undefined, warnings: [] },
 };
 const answers: Readonly<Record<string, NodeAnswer>> = {
-  room: { figures: { ...figures, isNoSpace: false } },
-  full: { figures: { ...figures, isNoSpace: true } },
-  old: { figures },
+  room: { stats: { ...stats, isNoSpace: false } },
+  full: { stats: { ...stats, isNoSpace: true } },
+  old: { stats },
   away: { error: 'no answer in time', absence: 'unheard' },
 };
 

@@ -7,7 +7,7 @@ import { jointVoteResult } from '@kvorum/core/raft/quorum/joint.js';
 import type { ConfState } from '@kvorum/core/raft/snapshot.js';
 import type { Clock, Log, Timer } from '../../env/env.js';
 import type { ClusterMember } from '../../membership/cluster-service.js';
-import { askFigures } from './ask-figures.js';
+import { fetchStats } from './fetch-stats.js';
 import type { ClusterParts } from '../cluster-parts.js';
 import { listed, nameOf, type NodeAnswer } from './diagnose.js';
 
@@ -96,7 +96,7 @@ export class VoterSpace {
     this.#askedAtBytes = loggedBytes();
     const voters = (await members()).filter(({ membership }) => membership === 'voter');
     const asked = voters.map(
-      async (voter) => [voter.nodeId, await askFigures(this.#deps, voter, ANSWER_MS_MAX)] as const,
+      async (voter) => [voter.nodeId, await fetchStats(this.#deps, voter, ANSWER_MS_MAX)] as const,
     );
     const answers = new Map(await Promise.all(asked));
     if (this.#isClosed) return;
@@ -137,7 +137,7 @@ export function isQuorumShort(
 
 /** Undefined if the node did not answer. Older versions do not report it, and count as having space. */
 function hasRoom(answer: NodeAnswer | undefined): boolean | undefined {
-  return answer === undefined || 'error' in answer ? undefined : answer.figures.isNoSpace !== true;
+  return answer === undefined || 'error' in answer ? undefined : answer.stats.isNoSpace !== true;
 }
 
 function fullDisks(nodes: readonly ClusterMember[]): string {

@@ -11,7 +11,7 @@ import type { ClusterRow, NodeRow, Registry } from '../../membership/registry/re
 import { RegistryError } from '../../membership/registry/registry-error.js';
 import type { ClusterParts } from '../cluster-parts.js';
 import { NodeClusterService } from '../node-cluster-service.js';
-import type { NodeFigures, NodeIdentity } from '../../membership/calls/call-table.js';
+import type { NodeStats, NodeIdentity } from '../../membership/calls/call-table.js';
 import { PeerCallError } from '../../transport/calls/peer-call-error.js';
 import { fakeMember } from '../../membership/testing/fake-cluster-service.js';
 import { FakeGossipKeys } from '../../membership/testing/fake-gossip-keys.js';
@@ -96,7 +96,7 @@ export class FakeCluster {
         wantedVoters: this.wantedVoters ?? this.confState.voters.length,
         firstSettings: {},
         hasRegistry: () => this.hasRegistry,
-        figures: () => this.#figures(nodeId),
+        stats: () => this.#stats(nodeId),
         history: () => ({ startedMs: 1, samples: [], lines: [] }),
         metNodes: () => this.confState.voters.map(rowOf),
       },
@@ -128,7 +128,7 @@ export class FakeCluster {
     };
   }
 
-  #figures(nodeId: number): NodeFigures {
+  #stats(nodeId: number): NodeStats {
     const role = nodeId === this.leader ? 'leader' : 'follower';
     const indexes = { leader: this.leader, appliedIndex: 7, lastIndex: 7 };
     const identity = this.others.get(nodeId) ?? identityOf(nodeId);

@@ -223,7 +223,7 @@ export class MemoryConnection implements Connection {
     if (this.#handler !== undefined) throw new Error('a connection got a second handler');
     this.#handler = handler;
     // It may have been lost before it had a handler.
-    if (this.#isClosed) this.#tellClosedLater();
+    if (this.#isClosed) this.#notifyClosedLater();
     else this.#far?.pump();
   }
 
@@ -258,14 +258,14 @@ export class MemoryConnection implements Connection {
   destroy(): void {
     if (this.#isClosed) return;
     this.#close(undefined);
-    this.#tellReset();
+    this.#notifyReset();
   }
 
   /** The connection breaks: both ends notice, or only this one across a cut. */
   reset(): void {
     if (this.#isClosed) return;
     this.#close(new NetworkError('ECONNRESET', 'ECONNRESET'));
-    this.#tellReset();
+    this.#notifyReset();
   }
 
   /** Delivers what has arrived, after the delay. */
@@ -283,7 +283,7 @@ export class MemoryConnection implements Connection {
     });
   }
 
-  #tellReset(): void {
+  #notifyReset(): void {
     const far = this.#far;
     if (far === undefined || this.#around.isCut(this.local, far.local)) return;
     this.#after(() => far.#close(new NetworkError('ECONNRESET', 'ECONNRESET')));
@@ -299,7 +299,7 @@ export class MemoryConnection implements Connection {
     const far = this.#far;
     if (far === undefined || this.#isClosed || this.#around.isCut(this.local, far.local)) return;
     // The other end is gone, and across a cut this end could not notice before.
-    if (far.#isClosed) return far.#tellReset();
+    if (far.#isClosed) return far.#notifyReset();
     while (!far.#isPaused && far.#handler !== undefined && !far.#isClosed) {
       const parcel = this.#queue[0];
       if (parcel === undefined || !parcel.hasArrived) break;
@@ -352,11 +352,11 @@ export class MemoryConnection implements Connection {
     this.#queuedBytes = 0;
     this.#around.closed(this);
     this.#closeError = error;
-    this.#tellClosedLater();
+    this.#notifyClosedLater();
   }
 
   /** Tells the handler that the connection is closed: once, and not before there is one. */
-  #tellClosedLater(): void {
+  #notifyClosedLater(): void {
     this.#around.timing.later(this.local, 0, () => {
       if (this.#handler === undefined || this.#isCloseReported) return;
       this.#isCloseReported = true;

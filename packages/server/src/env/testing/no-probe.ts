@@ -1,4 +1,4 @@
-/** A process probe that measures nothing: for nodes in virtual time, where real figures would make runs differ. */
+/** A process probe that measures nothing: for nodes in virtual time, where real stats would make runs differ. */
 import type { ProcessProbe } from '../process-probe.js';
 
 export const noProbe: ProcessProbe = {

@@ -5,15 +5,15 @@ import { isJoint, membersOf } from '../../shard/configuration/membership.js';
 import type { ShardLoop } from '../../shard/shard-loop.js';
 
 /** The node's open shards, and how to query them. */
-export type ShardsHost = Pick<ShardLoop, 'all' | 'requests'>;
+export type Shards = Pick<ShardLoop, 'all' | 'requests'>;
 
 export class AllShards {
-  readonly #host: ShardsHost;
+  readonly #loop: Shards;
   readonly #systemShard: number;
   readonly #timeoutMs: number;
 
-  constructor(host: ShardsHost, options: { readonly systemShard: number; readonly timeoutMs: number }) {
-    this.#host = host;
+  constructor(loop: Shards, options: { readonly systemShard: number; readonly timeoutMs: number }) {
+    this.#loop = loop;
     this.#systemShard = options.systemShard;
     this.#timeoutMs = options.timeoutMs;
   }
@@ -35,7 +35,7 @@ export class AllShards {
 
   /** As applied on this node. */
   confStates(): readonly ConfState[] {
-    return [...this.#host.all].map((replica) => replica.raw.confState());
+    return [...this.#loop.all].map((replica) => replica.raw.confState());
   }
 
   /**
@@ -51,30 +51,30 @@ export class AllShards {
    * Whether a shard led by this node has found the node's replica corrupt. That node is about to stop, in every shard.
    */
   isAccused(nodeId: number): boolean {
-    return [...this.#host.all].some((replica) => replica.comparison.isAccused(nodeId));
+    return [...this.#loop.all].some((replica) => replica.comparison.isAccused(nodeId));
   }
 
   /** Members of other shards, which the system shard must keep. Undefined if that cannot be determined now. */
   async heldBy(shard: number): Promise<readonly number[] | undefined> {
     if (shard !== this.#systemShard) return [];
     if (!(await this.haveCaughtUp())) return undefined;
-    const others = [...this.#host.all].filter((other) => other.shard !== shard);
+    const others = [...this.#loop.all].filter((other) => other.shard !== shard);
     return others.flatMap(({ raw }) => membersOf(raw.confState()));
   }
 
   /** Resolves with true when this node has applied every membership change made before the call. */
   async haveCaughtUp(): Promise<boolean> {
-    const caughtUp = await Promise.all([...this.#host.all].map(({ shard }) => this.#hasCaughtUp(shard)));
+    const caughtUp = await Promise.all([...this.#loop.all].map(({ shard }) => this.#hasCaughtUp(shard)));
     return caughtUp.every(Boolean);
   }
 
   #hasCaughtUp(shard: number): Promise<boolean> {
     return new Promise((resolve) => {
-      this.#host.requests(shard).readBarrier(this.#timeoutMs, (failure) => resolve(failure === undefined), false);
+      this.#loop.requests(shard).readBarrier(this.#timeoutMs, (failure) => resolve(failure === undefined), false);
     });
   }
 
   #system(): Replica | undefined {
-    return [...this.#host.all].find(({ shard }) => shard === this.#systemShard);
+    return [...this.#loop.all].find(({ shard }) => shard === this.#systemShard);
   }
 }

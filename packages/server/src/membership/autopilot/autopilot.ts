@@ -9,7 +9,7 @@ import { differs, type NodeChange } from '../registry/changes.js';
 import type { ClusterRow, NodeRow, Registry, RemovedRow } from '../registry/registry.js';
 import type { RegistryStore } from '../registry/registry-store.js';
 import type { FirstRegistry } from '../bootstrap/first-registry.js';
-import { AllShards, type ShardsHost } from './all-shards.js';
+import { AllShards, type Shards } from './all-shards.js';
 import { CoalescedTask } from './coalesced-task.js';
 import { ShardAutopilot, type ShardAutopilotOptions } from './shard-autopilot.js';
 import { hasSuccessor, cleanupTask, type CleanupTask } from './registry-cleanup.js';
@@ -17,7 +17,7 @@ import { hasSuccessor, cleanupTask, type CleanupTask } from './registry-cleanup.
 export interface AutopilotDeps {
   readonly clock: Clock;
   readonly log: Log;
-  readonly host: ShardsHost;
+  readonly loop: Shards;
   readonly registry: RegistryStore;
   /** The state of a node in gossip; undefined if gossip is off or does not know it. */
   readonly gossipStateOf: (nodeId: number) => string | undefined;
@@ -56,17 +56,17 @@ export class Autopilot {
   constructor(deps: AutopilotDeps, options: AutopilotOptions) {
     this.#deps = deps;
     this.#options = options;
-    this.#all = new AllShards(deps.host, options);
+    this.#all = new AllShards(deps.loop, options);
     this.#registryTask = new CoalescedTask(deps, () => this.#keepRegistry());
     this.#ownRow = new CoalescedTask(deps, () => this.#keepOwnRow());
   }
 
   start(): void {
-    const { clock, host, registry } = this.#deps;
+    const { clock, loop, registry } = this.#deps;
     // Two checks per election timeout, because after each timeout the Raft core forgets which members it has heard
     // from.
     const lookMs = this.#options.electionTimeoutMs / 2;
-    for (const shard of host.all) {
+    for (const shard of loop.all) {
       const keeper = this.#keeperOf(shard, lookMs);
       this.#keepers.set(shard.shard, keeper);
       this.#endings.push(onMembershipChange(shard, () => keeper.wake()));
@@ -86,10 +86,10 @@ export class Autopilot {
   }
 
   #keeperOf(shard: Replica, lookMs: number): ShardAutopilot {
-    const { log, host, registry, gossipStateOf, fail } = this.#deps;
+    const { log, loop, registry, gossipStateOf, fail } = this.#deps;
     const isAlive = (nodeId: number): boolean => gossipStateOf(nodeId) === 'alive';
     return new ShardAutopilot(
-      { log, shard, requests: host.requests(shard.shard), registry, isAlive, all: this.#all, fail },
+      { log, shard, requests: loop.requests(shard.shard), registry, isAlive, all: this.#all, fail },
       { ...this.#options, lookMs },
     );
   }
@@ -122,7 +122,7 @@ export class Autopilot {
     if (!(await this.#all.haveCaughtUp())) return;
     const task = this.#taskIn(wanted);
     if (task === undefined) return;
-    await this.#carryOut(task);
+    await this.#execute(task);
     this.#registryTask.ask();
   }
 
@@ -146,7 +146,7 @@ export class Autopilot {
     return cleanupTask(registry, this.#all.confStates(), isLongDead);
   }
 
-  async #carryOut(task: CleanupTask): Promise<void> {
+  async #execute(task: CleanupTask): Promise<void> {
     const { log, registry } = this.#deps;
     const { nodeId } = task;
     if (task.kind === 'dismiss') {

@@ -2,7 +2,7 @@
  * The next step from a shard's present membership towards the one in the registry (docs/architecture.md, "Membership").
  * Pure.
  *
- * A step always keeps a quorum of live nodes, in the old membership and in the new one. A missing voter loses its seat
+ * A step always keeps a quorum of live nodes, in the old membership and in the new one. A missing voter loses its vote
  * only when another node takes it, or when fewer voters are wanted.
  */
 import type { ConfChangeSingle } from '@kvorum/core/raft/confchange/conf-change.js';
@@ -125,7 +125,7 @@ function followSystemShard(view: PlanView): MembershipStep | undefined {
   return exchange(view, 'prefer', others, wanting);
 }
 
-/** One joint change, so that the seat is never empty. The replaced voter stays as a learner for the time being. */
+/** One joint change, so that no voter is ever missing. The replaced voter stays as a learner for the time being. */
 function exchange(
   view: PlanView,
   reason: StepReason,

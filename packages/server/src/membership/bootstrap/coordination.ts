@@ -46,7 +46,7 @@ export class Coordination {
   #held: HeldPromises = new Map();
   #isMaking = false;
 
-  /** @param saved content of the file PROMISES @throws SealedFileError */
+  /** @param saved content of the file PROMISES @throws ChecksummedFileError */
   constructor(deps: CoordinationDeps, options: CoordinationOptions, saved: Uint8Array | undefined) {
     this.#deps = deps;
     this.#options = options;
@@ -71,7 +71,7 @@ export class Coordination {
       this.#isMaking = true;
       return true;
     }
-    const real = await this.#withoutPhantoms(candidates);
+    const real = await this.#reachableOnly(candidates);
     const next = nextPromiseStep(this.#book, own, real, expected);
     if (next.kind === 'promise') {
       await this.#keep(next.book);
@@ -99,7 +99,7 @@ export class Coordination {
    * Candidates without unreachable ones at the front. Gossip may report nodes that do not exist, and a promise to one
    * of them would bind this node for good. So the best candidate is asked before it gets a promise.
    */
-  async #withoutPhantoms(candidates: ReadonlyMap<string, string>): Promise<ReadonlySet<string>> {
+  async #reachableOnly(candidates: ReadonlyMap<string, string>): Promise<ReadonlySet<string>> {
     const { own, expected } = this.#options;
     const real = new Set(candidates.keys());
     for (const best of [...real].sort()) {

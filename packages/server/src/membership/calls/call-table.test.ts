@@ -35,7 +35,7 @@ const promise: Example = {
   refused: [{ to: 'a' }, { from: b.toUpperCase() }, { number: 0 }, { number: 1.5 }, { expected: 0 }],
 };
 const returned: Example = { body: { isReturned: true }, fallbacks: { isReturned: false } };
-const figures: Example = {
+const stats: Example = {
   body: {
     ...{ ...node, clusterId: a, isReady: true, role: 'leader', leader: 1, appliedIndex: 0, lastIndex: 0 },
     syncs: { count: 1, p50: 0.5, p99: 2 },
@@ -132,7 +132,7 @@ const examples: Record<keyof typeof calls, readonly [name: string, request: Exam
     { body: { to: 1 }, refused: [{ to: 0 }] },
     { body: { code: 'MEMBERSHIP_REFUSED', message: 'not a voter' }, optional: ['code', 'message'] },
   ],
-  healthCall: ['health', { body: { incarnation: b }, fallbacks: { incarnation: '' } }, figures],
+  healthCall: ['health', { body: { incarnation: b }, fallbacks: { incarnation: '' } }, stats],
   historyCall: [
     'history',
     { body: { sinceMs: 5 }, fallbacks: { sinceMs: 0 } },
@@ -203,7 +203,7 @@ test('no two calls have the same name', () => {
 
 test('invalid items of a report are left out, and the others are kept', () => {
   const awaited = [{ nodeId: 0, obstacle: '' }, { nodeId: 2, obstacle: '' }, null];
-  const health = calls.healthCall.answer.decode(encodeBody({ ...figures.body, awaited, warnings: [1, 'slow'] }));
+  const health = calls.healthCall.answer.decode(encodeBody({ ...stats.body, awaited, warnings: [1, 'slow'] }));
   assert.deepEqual([health.awaited, health.warnings], [[awaited[1]], ['slow']]);
   const lines = [{ ...line, fields: { nodeId: 1 } }, { ...line, level: 'notice' }, 'text'];
   assert.deepEqual(calls.historyCall.answer.decode(encodeBody({ lines })).lines, [lines[1]]);

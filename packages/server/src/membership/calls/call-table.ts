@@ -5,7 +5,7 @@
  * fallback (`orElse`), and the caller of a new call expects `UNKNOWN_CALL`.
  */
 import { parseAddress } from '../../options/address.js';
-import { isObject } from '../../storage/sealed-file.js';
+import { isObject } from '../../storage/checksummed-file.js';
 import { GOSSIP_KEYS_MAX } from '../../transport/gossip/key-ring.js';
 import type { HistoryLine, HistorySample } from '../cluster-service.js';
 import { ringIn, type SharedRing } from '../gossip-keys/shared-ring.js';
@@ -149,7 +149,7 @@ const awaitedNode = { nodeId: count(1), obstacle: text };
 export type AwaitedNode = Message<typeof awaitedNode>;
 
 /** Starts with the node's identity, because another node may run at the address of a former one. */
-const figures = {
+const stats = {
   ...identity,
   /** Can serve linearizable requests now. */
   isReady: boolean,
@@ -171,10 +171,10 @@ const figures = {
   /** Problems that only the node itself can know, each as a sentence with what to do. */
   warnings: list(text, 'skip'),
 };
-export type NodeFigures = Message<typeof figures>;
+export type NodeStats = Message<typeof stats>;
 
 /** Asks a node about its health. `incarnation` is empty if the caller does not know it, or has an older version. */
-export const healthCall = defineCall('health', { incarnation: orElse(text, '') }, figures);
+export const healthCall = defineCall('health', { incarnation: orElse(text, '') }, stats);
 
 const sample = {
   atMs: number,

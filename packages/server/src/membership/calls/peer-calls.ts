@@ -4,7 +4,7 @@
  */
 import type { Env } from '../../env/env.js';
 import { parseAddress } from '../../options/address.js';
-import { isObject, type SealedContent } from '../../storage/sealed-file.js';
+import { isObject, type JsonObject } from '../../storage/checksummed-file.js';
 import type { CallHandler } from '../../transport/calls/call-host.js';
 import { callPeer } from '../../transport/calls/call-peer.js';
 import { PeerCallError } from '../../transport/calls/peer-call-error.js';
@@ -82,7 +82,7 @@ export function encodeBody(content: object): Uint8Array {
 }
 
 /** @throws PeerCallError */
-export function decodeBody(bytes: Uint8Array): SealedContent {
+export function decodeBody(bytes: Uint8Array): JsonObject {
   let content: unknown;
   try {
     content = JSON.parse(new TextDecoder('utf-8', { fatal: true }).decode(bytes));
@@ -106,7 +106,7 @@ export function badBody(what: string): PeerCallError {
 function codecOf<F extends Fields>(fields: F): BodyCodec<Message<F>> {
   const read = object(fields);
   return {
-    encode: (message: SealedContent) =>
+    encode: (message: JsonObject) =>
       encodeBody(Object.fromEntries(Object.keys(fields).map((name) => [name, message[name]]))),
     decode(bytes) {
       const message = read(decodeBody(bytes), 'body');

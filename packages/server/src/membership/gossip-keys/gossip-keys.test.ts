@@ -23,9 +23,9 @@ class World {
   }
 
   async open(gossipKeys: readonly string[] = []): Promise<GossipKeys> {
-    const tell = (message: string, fields?: object): void =>
+    const logLine = (message: string, fields?: object): void =>
       void this.lines.push(`${message} ${JSON.stringify(fields)}`);
-    const env = { clock: this.clock, disk: this.disk, log: { ...silentLog, info: tell, warn: tell } };
+    const env = { clock: this.clock, disk: this.disk, log: { ...silentLog, info: logLine, warn: logLine } };
     const gossipKeysFile = gossipKeys.length === 0 ? 'secret/keys' : undefined;
     const path = 'data/GOSSIP_KEYS';
     const store = {

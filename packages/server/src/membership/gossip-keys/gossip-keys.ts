@@ -6,7 +6,7 @@
  */
 import { assert } from '@kvorum/core/base/assert.js';
 import type { Env, Timer } from '../../env/env.js';
-import { seal, SealedFileError, unseal } from '../../storage/sealed-file.js';
+import { encodeChecksummed, ChecksummedFileError, decodeChecksummed } from '../../storage/checksummed-file.js';
 import { GossipKeyError, KeyRing } from '../../transport/gossip/key-ring.js';
 import { type GossipKeyOptions, keySourceOf, readConfiguredKeys } from './configured-keys.js';
 import { isNewerRing, type RingView, ringIn, type SharedRing, viewOfRing } from './shared-ring.js';
@@ -161,7 +161,7 @@ export class GossipKeys {
   }
 
   #save(ring: SharedRing): Promise<void> {
-    return this.#deps.store.write(seal({ format: RING_FORMAT, ...ring }));
+    return this.#deps.store.write(encodeChecksummed({ format: RING_FORMAT, ...ring }));
   }
 
   /** An unreadable ring is no loss: the other nodes have it, and the keys of the options work in any case. */
@@ -169,12 +169,12 @@ export class GossipKeys {
     const bytes = await this.#deps.store.read();
     if (bytes === undefined) return undefined;
     try {
-      const content = unseal('GOSSIP_KEYS', bytes);
+      const content = decodeChecksummed('GOSSIP_KEYS', bytes);
       const ring = content['format'] === RING_FORMAT ? ringIn(content) : undefined;
       if (ring !== undefined) return ring;
-      throw new SealedFileError('GOSSIP_KEYS', 'has no gossip keys');
+      throw new ChecksummedFileError('GOSSIP_KEYS', 'has no gossip keys');
     } catch (error) {
-      if (!(error instanceof SealedFileError)) throw error;
+      if (!(error instanceof ChecksummedFileError)) throw error;
       this.#deps.env.log.warn(
         'the gossip keys in the data directory are damaged; this node uses the configured keys, and copies newer ones from the other nodes',
         {

@@ -3,7 +3,7 @@
  * spreads. Each change creates a new generation, and nodes take over any ring newer than their own. Generation 0 is
  * what a node started with, from its options.
  */
-import { isCount, type SealedContent } from '../../storage/sealed-file.js';
+import { isCount, type JsonObject } from '../../storage/checksummed-file.js';
 import { GossipKeyError, KeyRing } from '../../transport/gossip/key-ring.js';
 
 export interface SharedRing {
@@ -37,7 +37,7 @@ export function isSameRing(one: RingView, other: RingView): boolean {
 }
 
 /** The ring in an object that was stored or received; undefined if there is none. */
-export function ringIn({ generation, keys }: SealedContent): SharedRing | undefined {
+export function ringIn({ generation, keys }: JsonObject): SharedRing | undefined {
   if (!isCount(generation, 0) || !isTexts(keys) || keys.length === 0) return undefined;
   try {
     return { generation, keys: new KeyRing(keys).keys };

@@ -71,7 +71,7 @@ export class ClusterGossip {
     this.#clock = env.clock;
     const { address, advertisedAddress, keys, label = '' } = options;
     this.keys = keys;
-    const tellOfCopy = copyWatch(env);
+    const logCopy = copyWatch(env);
     this.suspicions = new SuspicionLog(env);
     // Higher than before the restart, so that others accept the new addresses at once. If the clock went back, one
     // refutation fixes that.
@@ -100,10 +100,10 @@ export class ClusterGossip {
           if (event.type === 'joinFailed') {
             this.#unmet.set(formatAddress(event.address), event.reason.slice(0, REASON_CHARACTERS_MAX));
           }
-          if (event.type === 'nameConflict') tellOfCopy(event.member, event.address);
+          if (event.type === 'nameConflict') logCopy(event.member, event.address);
           // Other events are ignored, because anybody who reaches the port can cause them.
           if (!('member' in event) || event.type === 'nameConflict') return;
-          this.suspicions.tell(event.type, event.member, this.#meta.clusterId);
+          this.suspicions.log(event.type, event.member, this.#meta.clusterId);
           for (const listener of this.#listeners) listener();
         },
       },
@@ -126,7 +126,7 @@ export class ClusterGossip {
   }
 
   /** Changes what this node says about itself. */
-  tell(change: Partial<GossipMeta>): void {
+  announce(change: Partial<GossipMeta>): void {
     this.#meta = { ...this.#meta, ...change };
     this.#node.setMeta(encodeGossipMeta(this.#meta));
   }

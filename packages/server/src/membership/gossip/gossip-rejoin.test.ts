@@ -56,7 +56,7 @@ async function look(
         if (isThere) return Promise.resolve(encodeBody({ address: peer.replace('2380', '7946') }));
         return Promise.reject(new PeerCallError('TIMEOUT', 'no answer', true));
       }),
-      onStranger: () => undefined,
+      onUnknownPeer: () => undefined,
       fail: (error) => assert.fail(String(error)),
     },
     { clusterId, targets: join.map((host) => ({ kind: 'host', host, port: 7946 })) },

@@ -43,7 +43,7 @@ export interface GossipRejoinDeps {
   readonly directory: Pick<NodeDirectory, 'hint' | 'lookup' | 'onChange' | 'peers'>;
   readonly ask: AskPeer;
   /** Gossip has found a node that is not in the list. */
-  readonly onStranger: () => void;
+  readonly onUnknownPeer: () => void;
   /** Called on a bug. */
   readonly fail: (error: unknown) => void;
 }
@@ -70,7 +70,7 @@ export class GossipRejoin {
   start(): void {
     const { clock, gossip, directory, fail } = this.#deps;
     const look = (): void => {
-      this.#tellOfRivals();
+      this.#logRivals();
       this.#hintSoon();
       this.#lookForLost().catch(fail);
     };
@@ -97,17 +97,17 @@ export class GossipRejoin {
     this.#deps.clock.defer(() => {
       this.#isDue = false;
       if (this.#endings.length === 0) return;
-      const { gossip, directory, onStranger } = this.#deps;
+      const { gossip, directory, onUnknownPeer } = this.#deps;
       const living = gossip.peersOf(this.#options.clusterId);
       for (const { nodeId, incarnation, peerAddress } of living) directory.hint(nodeId, incarnation, peerAddress);
-      if (living.some(({ nodeId }) => directory.lookup(nodeId) === 'unknownNode')) onStranger();
+      if (living.some(({ nodeId }) => directory.lookup(nodeId) === 'unknownNode')) onUnknownPeer();
     });
   }
 
   /**
    * A machine that lost its data and is started with `bootstrap` again creates another cluster, which may go unnoticed.
    */
-  #tellOfRivals(): void {
+  #logRivals(): void {
     const { gossip, log } = this.#deps;
     for (const [clusterId, { peerAddress, isRestored }] of gossip.rivalsOf(this.#options.clusterId)) {
       if (this.#rivals.has(clusterId) || this.#rivals.size >= RIVALS_MAX) continue;

@@ -20,14 +20,14 @@ test('at most 20 lines a minute, and none about strangers', () => {
   const clock = new ManualClock();
   let lines = 0;
   const suspicions = new SuspicionLog({ clock, log: { ...silentLog, info: () => (lines += 1) } });
-  suspicions.tell('suspected', memberOf(2, 'd'.repeat(16)), clusterId);
-  suspicions.tell('suspected', memberOf(0), clusterId);
-  suspicions.tell('suspected', memberOf(2, clusterId, 'b'.repeat(16)), clusterId);
-  suspicions.tell('suspected', memberOf(2), undefined);
-  suspicions.tell('updated', memberOf(2), clusterId);
+  suspicions.log('suspected', memberOf(2, 'd'.repeat(16)), clusterId);
+  suspicions.log('suspected', memberOf(0), clusterId);
+  suspicions.log('suspected', memberOf(2, clusterId, 'b'.repeat(16)), clusterId);
+  suspicions.log('suspected', memberOf(2), undefined);
+  suspicions.log('updated', memberOf(2), clusterId);
   assert.equal(lines, 0);
   for (const expected of [20, 40]) {
-    for (let nodeId = 1; nodeId <= 100; nodeId += 1) suspicions.tell('suspected', memberOf(nodeId), clusterId);
+    for (let nodeId = 1; nodeId <= 100; nodeId += 1) suspicions.log('suspected', memberOf(nodeId), clusterId);
     assert.equal(lines, expected);
     clock.advance(60_000);
   }

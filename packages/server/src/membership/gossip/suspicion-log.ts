@@ -24,7 +24,7 @@ export class SuspicionLog {
   }
 
   /** @param clusterId this node's cluster; nodes of other clusters are ignored */
-  tell(type: Notify['event']['type'], member: Member, clusterId: string | undefined): void {
+  log(type: Notify['event']['type'], member: Member, clusterId: string | undefined): void {
     const message = words[type];
     const meta = message === undefined ? undefined : decodeGossipMeta(member.meta);
     if (message === undefined || meta === undefined || meta.incarnation !== member.node || meta.nodeId === 0) return;

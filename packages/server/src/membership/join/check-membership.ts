@@ -10,7 +10,11 @@ export const MEMBERSHIP_ASKED_MAX = 10;
  * Whether the cluster has a registry without this data directory: at least one node says so, and none disagrees. A
  * cluster that is being created has no registry, and says so at once.
  */
-export async function isStranger(ask: AskPeer, peers: readonly string[], request: MembershipRequest): Promise<boolean> {
+export async function isUnknownToCluster(
+  ask: AskPeer,
+  peers: readonly string[],
+  request: MembershipRequest,
+): Promise<boolean> {
   const memberships = await answersOf(askEach(ask, peers, request));
   return memberships.length > 0 && memberships.every((membership) => membership === 'unknown');
 }

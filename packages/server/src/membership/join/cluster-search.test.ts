@@ -25,9 +25,9 @@ class Search {
   readonly said: string[] = [];
   readonly asked: string[] = [];
   /** Address → its cluster. */
-  readonly insiders: Map<string, string>;
+  readonly clusterMembers: Map<string, string>;
   /** Members of other clusters. */
-  readonly strangers: GossipMeta[] = [];
+  readonly unknownPeers: GossipMeta[] = [];
   /** Peer addresses of nodes whose gossip runs at the configured addresses. */
   named: readonly string[] = [];
   /** Addresses that did not answer. */
@@ -39,14 +39,14 @@ class Search {
   readonly result;
 
   constructor(
-    insiders: Readonly<Record<string, string>>,
+    clusterMembers: Readonly<Record<string, string>>,
     knownPeers: readonly string[] = [],
     refusalOf: RefusalOf = () => undefined,
     wanted: Partial<JoinRequest> = {},
     join = '10.0.0.1',
   ) {
     this.#refusalOf = refusalOf;
-    this.insiders = new Map(Object.entries(insiders));
+    this.clusterMembers = new Map(Object.entries(clusterMembers));
     const log = { ...silentLog, info: (line: string) => void this.said.push(line) };
     const address = (): string => this.address;
     const gossip = {
@@ -56,7 +56,7 @@ class Search {
       join: () => undefined,
       meet: () => Promise.resolve(),
       failures: () => this.failures,
-      living: () => [...this.#living(), ...this.strangers],
+      living: () => [...this.#living(), ...this.unknownPeers],
       livingAt: () => this.#living().filter(({ peerAddress }) => this.named.includes(peerAddress)),
       onChange: () => () => undefined,
     };
@@ -83,7 +83,7 @@ class Search {
   }
 
   #living(): readonly GossipMeta[] {
-    return [...this.insiders].map(([peerAddress, clusterId], at) => {
+    return [...this.clusterMembers].map(([peerAddress, clusterId], at) => {
       return { ...request, incarnation: id(at), nodeId: 1, peerAddress, clusterId, expectedNodes: 0 };
     });
   }
@@ -92,7 +92,13 @@ class Search {
     this.asked.push(to);
     const refusal = this.#refusalOf(to, asked);
     if (refusal !== undefined) throw refusal;
-    return encodeBody({ clusterId: this.insiders.get(to) ?? id(7), epoch: 1, nodeId: 5, firstVoters: [1], nodes: [] });
+    return encodeBody({
+      clusterId: this.clusterMembers.get(to) ?? id(7),
+      epoch: 1,
+      nodeId: 5,
+      firstVoters: [1],
+      nodes: [],
+    });
   }
 }
 
@@ -101,14 +107,14 @@ test('if there are two clusters with its name, a node joins neither until one is
   await search.pass(5);
   assert.deepEqual(search.asked, []);
   assert.match(search.said[0] ?? '', /^found 2 clusters named kvorum, .*1{16} at a:1, 2{16} at b:1\./);
-  search.insiders.delete('a:1');
+  search.clusterMembers.delete('a:1');
   await search.pass(2);
   const found = await search.result;
   assert.equal(found.kind === 'joined' && found.answer.clusterId, id(2));
 });
 
 test('of two clusters, a node joins the one behind a name for all nodes; a single host may have created another cluster', async () => {
-  const insiders = { 'a:1': id(1), 'b:1': id(2), 'b:2': id(2) };
+  const clusterMembers = { 'a:1': id(1), 'b:1': id(2), 'b:2': id(2) };
   for (const [join, named, asked] of [
     ['dns://kvorum-peers', ['b:1', 'b:2'], ['b:1']],
     ['dns://kvorum-peers', ['a:1', 'b:1'], []],
@@ -116,7 +122,7 @@ test('of two clusters, a node joins the one behind a name for all nodes; a singl
     ['10.0.0.1', ['a:1'], []],
     ['dns://kvorum-peers,10.0.0.1', ['a:1'], []],
   ] as const) {
-    const search = new Search(insiders, [], undefined, {}, join);
+    const search = new Search(clusterMembers, [], undefined, {}, join);
     search.named = named;
     await search.pass(5);
     assert.deepEqual(search.asked, asked, `${join} ${named.join()}`);
@@ -165,7 +171,7 @@ test('another cluster at a former address does not end a search with other addre
   const former: RefusalOf = (to) => (to === 'old:1' ? new PeerCallError('OTHER_CLUSTER', 'no', false) : undefined);
   const search = new Search({}, ['old:1'], former);
   await search.pass(2);
-  search.insiders.set('a:1', id(1));
+  search.clusterMembers.set('a:1', id(1));
   await search.pass(2);
   assert.equal((await search.result).kind, 'joined');
 });
@@ -179,7 +185,7 @@ test('a search without a result says why, if known', async () => {
   search.address = '10.0.0.1:7946';
   await search.pass(2);
   search.address = '';
-  search.strangers.push({ ...request, clusterName: 'blue', nodeId: 1, clusterId: id(3), expectedNodes: 0 });
+  search.unknownPeers.push({ ...request, clusterName: 'blue', nodeId: 1, clusterId: id(3), expectedNodes: 0 });
   await search.pass(2);
   assert.deepEqual(search.said, [
     'looking for cluster kvorum at 10.0.0.1:7946',

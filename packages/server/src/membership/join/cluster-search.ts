@@ -131,18 +131,18 @@ export class ClusterSearch {
   async #round(): Promise<Found | undefined> {
     const seen = this.#look();
     this.#restoredAt = seen.find(({ isRestored }) => isRestored === true)?.peerAddress ?? this.#restoredAt;
-    const announced = this.#behindNames(this.#insidersIn(seen));
-    const insiders = clustersOf(announced).size > 1 ? await this.#reachable.present(announced) : announced;
-    const clusters = clustersOf(insiders);
+    const announced = this.#behindNames(this.#clusterMembersIn(seen));
+    const clusterMembers = clustersOf(announced).size > 1 ? await this.#reachable.present(announced) : announced;
+    const clusters = clustersOf(clusterMembers);
     // With several clusters, none is joined, because a guess could pick the wrong one.
-    if (clusters.size > 1) this.#tellOfMany(insiders);
-    const found = clusters.size > 1 ? [] : insiders.map(({ peerAddress }) => peerAddress);
+    if (clusters.size > 1) this.#reportManyClusters(clusterMembers);
+    const found = clusters.size > 1 ? [] : clusterMembers.map(({ peerAddress }) => peerAddress);
     const contacts = new Set([...found, ...this.#options.knownPeers]);
     // Known addresses may be outdated: other nodes may run there, so the addresses in the options are tried, too.
     const areAll = found.length > 0 || this.#options.targets.length === 0;
     const answer = await this.#askToJoin([...contacts], areAll);
     if (answer !== undefined) return { kind: 'joined', answer };
-    if (insiders.length === 0 && (await this.#coordinate(seen))) return { kind: 'make' };
+    if (clusterMembers.length === 0 && (await this.#coordinate(seen))) return { kind: 'make' };
     await this.#lookFurther(seen.length, contacts.size);
     return undefined;
   }
@@ -156,7 +156,7 @@ export class ClusterSearch {
   }
 
   /** Members of clusters; only those of this node's former cluster if any is there. */
-  #insidersIn(seen: readonly GossipMeta[]): readonly GossipMeta[] {
+  #clusterMembersIn(seen: readonly GossipMeta[]): readonly GossipMeta[] {
     const announced = seen.filter(({ clusterId, nodeId }) => clusterId !== undefined && nodeId > 0);
     const own = announced.filter(({ clusterId }) => clusterId === this.#request.clusterId);
     return own.length > 0 ? own : announced;
@@ -166,21 +166,23 @@ export class ClusterSearch {
    * Of several clusters, the one behind the configured names. Without them, gossip of separate clusters can mix, for
    * example when a pod gets the former address of a pod of another cluster.
    */
-  #behindNames(insiders: readonly GossipMeta[]): readonly GossipMeta[] {
-    if (clustersOf(insiders).size < 2 || this.#places.length === 0) return insiders;
+  #behindNames(clusterMembers: readonly GossipMeta[]): readonly GossipMeta[] {
+    if (clustersOf(clusterMembers).size < 2 || this.#places.length === 0) return clusterMembers;
     const there = new Set(this.#deps.gossip?.livingAt(this.#places).map(({ incarnation }) => incarnation));
-    const named = insiders.filter(({ incarnation }) => there.has(incarnation));
-    return named.length > 0 ? named : insiders;
+    const named = clusterMembers.filter(({ incarnation }) => there.has(incarnation));
+    return named.length > 0 ? named : clusterMembers;
   }
 
-  #tellOfMany(insiders: readonly GossipMeta[]): void {
-    const places = new Map(insiders.map(({ clusterId, peerAddress }) => [clusterId, `${clusterId} at ${peerAddress}`]));
+  #reportManyClusters(clusterMembers: readonly GossipMeta[]): void {
+    const places = new Map(
+      clusterMembers.map(({ clusterId, peerAddress }) => [clusterId, `${clusterId} at ${peerAddress}`]),
+    );
     const { clusterName } = this.#request;
     const advice =
-      clustersOf(insiders.filter(({ isRestored }) => isRestored === true)).size > 1
+      clustersOf(clusterMembers.filter(({ isRestored }) => isRestored === true)).size > 1
         ? 'Their nodes were restored separately. Keep one restored node. Stop the others, empty their data directories, and start them again'
         : 'List only nodes of the right cluster in the option join. If one cluster was created by mistake, stop its nodes';
-    this.#say(
+    this.#reportWait(
       `found ${places.size} clusters named ${clusterName}, so this node joins none of them: ${[...places.values()].sort().join(', ')}. ${advice}`,
     );
   }
@@ -199,7 +201,7 @@ export class ClusterSearch {
         const isDown = error.code === 'UNAVAILABLE';
         const sentence = isDown ? `${failure}. ${this.#quorumAdvice(contact)}` : failure;
         if (isDown) this.#noQuorum = noQuorum = sentence;
-        this.#say(sentence);
+        this.#reportWait(sentence);
         if (!error.retryable) refusals.push(error);
       }
     }
@@ -238,7 +240,7 @@ export class ClusterSearch {
     const { expected } = this.#options;
     if (coordination === undefined) return false;
     if (this.#restoredAt !== undefined) {
-      this.#say(
+      this.#reportWait(
         `waiting for the node at ${this.#restoredAt}, which was restored from a backup: start it. To create an empty cluster instead, restart this node`,
       );
       return false;
@@ -250,14 +252,14 @@ export class ClusterSearch {
     if (await coordination.step(candidates)) return true;
     const { holder } = coordination;
     if (candidates.size < expected) {
-      this.#say(
+      this.#reportWait(
         `no cluster found yet; to create a cluster, ${expected} nodes must run; running so far: ${candidates.size}`,
       );
     } else if (holder !== undefined && !candidates.has(holder)) {
-      this.#say(
+      this.#reportWait(
         `a node that began to create the cluster is down, and this node waits for it: start all nodes. If that node is gone for good, empty the data directories of the waiting nodes; they hold no keys yet`,
       );
-    } else this.#say(`${candidates.size} nodes are creating a cluster`);
+    } else this.#reportWait(`${candidates.size} nodes are creating a cluster`);
     return false;
   }
 
@@ -278,7 +280,7 @@ export class ClusterSearch {
       REASONS_MAX,
     );
     const why = reasons.length > 0 ? `, but ${reasons.join('; ')}` : '';
-    this.#say(`looking for cluster ${this.#request.clusterName} at ${places}${why}`);
+    this.#reportWait(`looking for cluster ${this.#request.clusterName} at ${places}${why}`);
   }
 
   /** The first node may have been given the same options as the others. */
@@ -302,7 +304,7 @@ export class ClusterSearch {
     ];
   }
 
-  #say(sentence: string): void {
+  #reportWait(sentence: string): void {
     this.#deps.onWait?.(this.#noQuorum ?? sentence);
     const nowMs = this.#deps.clock.nowMs();
     const saidMs = this.#said.get(sentence);

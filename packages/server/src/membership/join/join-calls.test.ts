@@ -20,7 +20,7 @@ const registry: Registry = {
 
 function callOf(of: Registry, name: string): AnswerCall {
   const store = { admit: () => assert.fail(), local: () => of, read: () => Promise.resolve(of) };
-  const ask = joinCalls({ identity, registry: store, directory: { vouched: () => nodes } }).get(name);
+  const ask = joinCalls({ identity, registry: store, directory: { reported: () => nodes } }).get(name);
   assert.ok(ask !== undefined);
   return ask;
 }

@@ -22,7 +22,7 @@ import type { NodeDirectory } from '../node-directory.js';
 
 export interface JoinCallsDeps {
   readonly identity: ClusterEpoch;
-  readonly directory: Pick<NodeDirectory, 'vouched'>;
+  readonly directory: Pick<NodeDirectory, 'reported'>;
   readonly registry: Pick<RegistryStore, 'admit' | 'local' | 'read'>;
 }
 
@@ -35,7 +35,7 @@ export function joinCalls(deps: JoinCallsDeps): ReadonlyMap<string, AnswerCall> 
       requireSame(deps.identity, request);
       // This node can answer from its own list, because identities never change; the caller learns about newer nodes
       // later.
-      return { nodes: deps.directory.vouched() };
+      return { nodes: deps.directory.reported() };
     }),
   ]);
 }

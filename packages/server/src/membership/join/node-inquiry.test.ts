@@ -49,7 +49,7 @@ function rig(known: readonly string[], answering: readonly string[]) {
 test('however many unknown nodes there are, one node is asked at a time, and one per interval', async () => {
   const { inquiry, asked, met, pass } = rig(['a', 'b'], ['a', 'b']);
   for (let ms = 0; ms < 10 * INQUIRY_MS; ms += 10) {
-    inquiry.strangerSeen();
+    inquiry.unknownPeerSeen();
     await pass(10);
   }
   assert.equal(asked.length, 10);
@@ -59,9 +59,9 @@ test('however many unknown nodes there are, one node is asked at a time, and one
   const { length } = asked;
   await pass(INQUIRY_MS);
   assert.equal(asked.length, length, 'nobody asks when nobody came');
-  inquiry.strangerSeen();
+  inquiry.unknownPeerSeen();
   inquiry.close();
-  inquiry.strangerSeen();
+  inquiry.unknownPeerSeen();
   await pass(INQUIRY_MS);
   assert.equal(asked.length, length + 1);
 });
@@ -69,14 +69,14 @@ test('however many unknown nodes there are, one node is asked at a time, and one
 test('if all known nodes are silent, only nodes at the configured addresses are asked; otherwise a warning says what to do', async () => {
   const known = Array.from({ length: INQUIRY_ASKED_MAX + 1 }, (_, at) => `n${at}`);
   const replaced = rig(known, ['named:2380', 'liar:2380']);
-  replaced.inquiry.strangerSeen();
+  replaced.inquiry.unknownPeerSeen();
   await replaced.pass(0);
   assert.deepEqual(replaced.asked, [...known.slice(0, INQUIRY_ASKED_MAX), 'named:2380']);
   assert.deepEqual([replaced.met, replaced.warnings], [[nodes], []]);
 
   const lost = rig(['a'], ['liar:2380']);
   for (let times = 0; times < 3; times += 1) {
-    lost.inquiry.strangerSeen();
+    lost.inquiry.unknownPeerSeen();
     await lost.pass(INQUIRY_MS);
   }
   assert.deepEqual([lost.met, lost.warnings.length], [[], 1]);

@@ -46,7 +46,7 @@ export class NodeInquiry {
   }
 
   /** An unknown node has connected, or was found by gossip. */
-  strangerSeen(): void {
+  unknownPeerSeen(): void {
     if (this.#isClosed) return;
     this.#isDue = true;
     if (this.#isBusy) return;
@@ -65,7 +65,7 @@ export class NodeInquiry {
     if (this.#isClosed) return;
     this.#pause = this.#deps.clock.setTimer(INQUIRY_MS, () => {
       this.#isBusy = false;
-      if (this.#isDue) this.strangerSeen();
+      if (this.#isDue) this.unknownPeerSeen();
     });
   }
 

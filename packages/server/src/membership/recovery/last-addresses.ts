@@ -9,7 +9,12 @@ import { formatAddress, isWildcard, parseAddress } from '../../options/address.j
 import { gossipBeside } from '../../options/membership-rules.js';
 import type { ResolvedNodeOptions } from '../../options/node-options.js';
 import type { MemberData } from '../../storage/member-directory.js';
-import { readSealed, seal, type SealedContent, SealedFileError } from '../../storage/sealed-file.js';
+import {
+  readChecksummed,
+  encodeChecksummed,
+  type JsonObject,
+  ChecksummedFileError,
+} from '../../storage/checksummed-file.js';
 import type { NodeRow } from '../registry/registry.js';
 
 export const ADDRESSES = 'ADDRESSES';
@@ -32,7 +37,7 @@ export async function saveAddresses(
   const saved = await directory.read(ADDRESSES);
   if (saved === undefined && isAllInRegistry(options)) return;
   const given = addressOptions.flatMap((name) => (options[name] ? [[name, formatAddress(options[name])]] : []));
-  const content = seal({ format: FORMAT, clientAddress: 'off', ...Object.fromEntries(given) });
+  const content = encodeChecksummed({ format: FORMAT, clientAddress: 'off', ...Object.fromEntries(given) });
   if (saved !== undefined && Buffer.compare(saved, content) === 0) return;
   try {
     await directory.write(ADDRESSES, content);
@@ -87,12 +92,12 @@ function isAllInRegistry(options: ResolvedNodeOptions): boolean {
 }
 
 /** A damaged file must not prevent a recovery; it counts as missing. */
-async function readAddresses(disk: Disk, file: string): Promise<SealedContent | undefined> {
+async function readAddresses(disk: Disk, file: string): Promise<JsonObject | undefined> {
   try {
-    const content = await readSealed(disk, file);
+    const content = await readChecksummed(disk, file);
     return content?.['format'] === FORMAT ? content : undefined;
   } catch (error) {
-    if (error instanceof SealedFileError) return undefined;
+    if (error instanceof ChecksummedFileError) return undefined;
     throw error;
   }
 }

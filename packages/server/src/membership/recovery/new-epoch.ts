@@ -71,7 +71,7 @@ async function copyStore(clock: Clock, from: RevisionStore, to: RevisionStore, s
 }
 
 async function flushInto(store: RevisionStore, machine: StateMachine): Promise<void> {
-  const cut = machine.cutFlush();
+  const cut = machine.takeFlushBatch();
   await store.commit({ puts: cut.records(), deletes: cut.deletes, meta: cut.meta });
   machine.flushDone(cut);
 }

@@ -1,9 +1,9 @@
 /** The data directory of a stopped node, intact or damaged, for reading. Changes nothing in it. */
 import type { Disk } from '../../env/disk.js';
 import type { Log } from '../../env/env.js';
-import type { RunTrial } from '../../env/trial.js';
+import type { RunSubprocess } from '../../env/subprocess.js';
 import type { StoreKind } from '../../storage/revision-store.js';
-import { isCount, isHexId, readSealed, SealedFileError } from '../../storage/sealed-file.js';
+import { isCount, isHexId, readChecksummed, ChecksummedFileError } from '../../storage/checksummed-file.js';
 import { type StoppedStore, openLeftStore } from '../../storage/store-generations.js';
 import { type ReadableLog, readLog } from '../../storage/wal/recover.js';
 import type { RecoveredShard } from '../../storage/wal/wal.js';
@@ -25,7 +25,7 @@ export interface StoppedShard extends StoppedStore {
 export interface StoppedNodeDeps {
   readonly disk: Disk;
   readonly log: Log;
-  readonly runTrial?: RunTrial | undefined;
+  readonly runSubprocess?: RunSubprocess | undefined;
   readonly storeKind: StoreKind;
 }
 
@@ -53,7 +53,7 @@ export class StoppedNode {
     this.log = log;
   }
 
-  /** Fails with SealedFileError if the identity is unreadable, with WalVersionError or DiskError. */
+  /** Fails with ChecksummedFileError if the identity is unreadable, with WalVersionError or DiskError. */
   static async open(deps: StoppedNodeDeps, path: string): Promise<StoppedNode> {
     const { disk } = deps;
     const identity = await readStoppedIdentity(disk, path);
@@ -62,7 +62,7 @@ export class StoppedNode {
     return new StoppedNode(deps, path, identity, log);
   }
 
-  /** Undefined if the node has no such shard. Fails with SealedFileError, StoreError or DiskError. */
+  /** Undefined if the node has no such shard. Fails with ChecksummedFileError, StoreError or DiskError. */
   async openShard(shard: number): Promise<StoppedShard | undefined> {
     const { storeKind: kind, ...deps } = this.#deps;
     const left = await openLeftStore({ ...deps, kind }, `${this.path}/shards`, shard);
@@ -70,15 +70,15 @@ export class StoppedNode {
   }
 }
 
-/** Fails with SealedFileError or DiskError. */
+/** Fails with ChecksummedFileError or DiskError. */
 export async function readStoppedIdentity(disk: Disk, path: string): Promise<StoppedIdentity> {
   const file = `${path}/IDENTITY`;
-  const content = await readSealed(disk, file);
-  if (content === undefined) throw new SealedFileError(file, 'is missing');
+  const content = await readChecksummed(disk, file);
+  if (content === undefined) throw new ChecksummedFileError(file, 'is missing');
   // Directories of format 1 have no epoch.
   const { nodeId, clusterId, incarnation, epoch = 1 } = content;
   if (!isCount(nodeId, 1) || !isHexId(clusterId) || !isHexId(incarnation) || !isCount(epoch, 1)) {
-    throw new SealedFileError(file, 'has an invalid field');
+    throw new ChecksummedFileError(file, 'has an invalid field');
   }
   return { nodeId, clusterId, incarnation, epoch };
 }

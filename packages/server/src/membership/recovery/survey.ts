@@ -1,7 +1,7 @@
 /** Describes the data of a stopped node, shard by shard, as the basis for a recovery. */
 import { FeatureLevelError } from '@kvorum/core/kv/errors.js';
 import type { Clock } from '../../env/env.js';
-import { hostTroubleOf } from '../../env/host-trouble.js';
+import { resourceErrorOf } from '../../env/resource-error.js';
 import type { NodeRow } from '../registry/registry.js';
 import { registryIn } from '../registry/registry-shard.js';
 import type { StoppedIdentity, StoppedNode, StoppedShard } from './stopped-node.js';
@@ -69,7 +69,7 @@ export async function surveyNode(clock: Clock, node: StoppedNode, keyspaces: Key
       if (left === undefined) lostShards.push({ shard, keyspace, problem: 'no copy' });
       else shards.push({ shard, keyspace, ...(await surveyShard(clock, left, keyspace === 'system')) });
     } catch (error) {
-      if (error instanceof FeatureLevelError || hostTroubleOf(error) !== undefined) throw error;
+      if (error instanceof FeatureLevelError || resourceErrorOf(error) !== undefined) throw error;
       lostShards.push({ shard, keyspace, problem: error instanceof Error ? error.message : String(error) });
     }
   }

@@ -71,7 +71,7 @@ export class RegistryStore {
     let reported = this.#lastRead;
     let isDue = false;
     let isOver = false;
-    const tell = (): void => {
+    const notify = (): void => {
       isDue = false;
       const now = this.local();
       if (isOver || now === reported) return;
@@ -79,7 +79,7 @@ export class RegistryStore {
       listener(now);
     };
     const end = this.#rows.onChange(() => {
-      if (!isDue) this.#deps.clock.defer(tell);
+      if (!isDue) this.#deps.clock.defer(notify);
       isDue = true;
     });
     return () => {

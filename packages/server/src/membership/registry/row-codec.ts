@@ -6,7 +6,7 @@ import { Buffer } from 'node:buffer';
 import { parseAddress } from '../../options/address.js';
 import { nodeIdMax } from '../../options/option-table.js';
 import { wantedVotersAllowed } from '../../options/voters.js';
-import { isCount, isObject } from '../../storage/sealed-file.js';
+import { isCount, isObject } from '../../storage/checksummed-file.js';
 import { CLIENT_ADDRESS_BYTES_MAX, VERSION_BYTES_MAX, ZONE_BYTES_MAX } from '../../transport/handshake-codec.js';
 import {
   checked,

@@ -15,7 +15,7 @@ test('before a compaction, each watch reports its position once, also under load
   quiet.read();
   lagging.read();
   for (let entry = 0; entry < 3; entry += 1) rig.apply(...Array.from({ length: 600 }, (_, at) => put('busy', `${at}`)));
-  rig.hub.tellBefore(1_001);
+  rig.hub.reportBefore(1_001);
   assert.equal(rig.hub.neededFrom(1_001), 1);
   await rig.rest();
   assert.equal(quiet.batches.length, 1, 'told once');
@@ -27,7 +27,7 @@ test('before a compaction, each watch reports its position once, also under load
   await rig.turn();
   assert.deepEqual([unread.batches.length, rig.hub.neededFrom(1_001)], [1, 1_001]);
 
-  rig.hub.tellBefore(1_801);
+  rig.hub.reportBefore(1_801);
   const stuck = rig.open({ fromRevision: 1_500 });
   await readAll(rig, quiet, lagging, unread);
   assert.equal(rig.hub.neededFrom(1_801), 1_500);
@@ -71,7 +71,7 @@ test('a quiet watch that wants previous values does not delay a compaction to th
   quiet.read();
   rig.apply(put('other', 'x'));
   const { currentRevision } = rig.machine;
-  rig.hub.tellBefore(currentRevision);
+  rig.hub.reportBefore(currentRevision);
   await rig.rest();
   assert.deepEqual([quiet.revision, rig.hub.neededFrom(currentRevision)], [currentRevision, currentRevision]);
 });

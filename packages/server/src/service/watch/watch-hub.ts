@@ -4,7 +4,7 @@
  *
  * Watchers that are up to date are *synced*: newly applied records are read once, at `position`, and each event goes to
  * the watchers that want it. A watcher whose reader does not keep up *lags*: it has only its cursor. When its reader
- * asks again, it is *hungry*. All hungry watchers catch up together, by slices of the history that start at the lowest
+ * asks again, it is *catching up*. All such watchers do so together, by slices of the history that start at the lowest
  * of their cursors, until they reach `position` and are synced again. Watchers whose history is still in memory have
  * separate slices, so that they do not wait for those far behind.
  *
@@ -56,8 +56,8 @@ export class WatchHub {
   #isUpToDate = true;
   readonly #watchers = new Set<Watcher>();
   readonly #synced = new WatcherIndex<Watcher>();
-  readonly #hungry = new WatcherIndex<Watcher>();
-  readonly #hungryNow = new Set<Watcher>();
+  readonly #catchingUp = new WatcherIndex<Watcher>();
+  readonly #catchingUpNow = new Set<Watcher>();
   /** Watchers that may have a batch to deliver. */
   readonly #toNotify = new Set<Watcher>();
   /**
@@ -116,8 +116,8 @@ export class WatchHub {
     if (batch !== undefined) return Promise.resolve(batch);
     const answer = watcher.wait();
     if (watcher.isLagging && watcher.isWaiting) {
-      this.#hungry.add(watcher);
-      this.#hungryNow.add(watcher);
+      this.#catchingUp.add(watcher);
+      this.#catchingUpNow.add(watcher);
       this.#schedule();
     }
     return answer;
@@ -136,10 +136,10 @@ export class WatchHub {
    * Before a compaction to `revision`: each watch tells its reader, as soon as it can, that everything before was
    * delivered.
    */
-  tellBefore(revision: number): void {
+  reportBefore(revision: number): void {
     for (const watcher of this.#watchers) {
       if (watcher.neededFrom >= revision) continue;
-      watcher.tellAt = Math.min(watcher.tellAt, revision);
+      watcher.reportAt = Math.min(watcher.reportAt, revision);
       this.#toNotify.add(watcher);
       this.#hasJoined = true;
     }
@@ -204,14 +204,14 @@ export class WatchHub {
         this.#unnotified = this.#toNotify.size;
         this.#hasJoined = false;
       }
-      this.#tellSome();
+      this.#notifySome();
     } catch (error) {
       if (!(error instanceof CorruptError)) throw error;
       this.#deps.shard.foundCorrupt(error);
       this.#failAll(new KvorumError('CORRUPT', error.message, {}, error));
       return;
     }
-    if (!this.#isUpToDate || this.#hungryNow.size > 0 || this.#unnotified > 0 || this.#hasJoined) this.#schedule();
+    if (!this.#isUpToDate || this.#catchingUpNow.size > 0 || this.#unnotified > 0 || this.#hasJoined) this.#schedule();
   }
 
   /** Collects newly applied events for synced watchers. */
@@ -224,7 +224,7 @@ export class WatchHub {
   }
 
   /** Serves the first watchers that may have a batch to deliver, and moves those with more to come to the end. */
-  #tellSome(): void {
+  #notifySome(): void {
     let left = Math.min(this.#unnotified, SLICE_NOTIFICATIONS_MAX);
     this.#unnotified -= left;
     for (const watcher of this.#toNotify) {
@@ -234,7 +234,7 @@ export class WatchHub {
       this.#toNotify.delete(watcher);
       // A waiting reader gets the rest of its revision in the next slices.
       const isOwedMore = watcher.isWaiting && !watcher.isLagging && watcher.bytes > 0;
-      if (isOwedMore || watcher.isProgressAsked || watcher.tellAt < Number.POSITIVE_INFINITY)
+      if (isOwedMore || watcher.isProgressAsked || watcher.reportAt < Number.POSITIVE_INFINITY)
         this.#toNotify.add(watcher);
       if (!isOwedMore && (watcher.isOverfull || (this.#bytesKept > WATCHES_BYTES_KEPT && watcher.bytes > 0))) {
         this.#lag(watcher);
@@ -243,17 +243,17 @@ export class WatchHub {
     this.#unnotified = 0;
   }
 
-  /** One slice for hungry watchers whose history is in memory, and one for those that need the store. */
+  /** One slice for catching-up watchers whose history is in memory, and one for those that need the store. */
   #catchUp(machine: StateMachine): void {
     const { compactRevision, oldestRevisionInMemory } = machine;
-    for (const watcher of this.#hungryNow) {
+    for (const watcher of this.#catchingUpNow) {
       if (watcher.position.main < compactRevision) this.#endWatch(watcher, compacted(compactRevision));
     }
     const isNear = ({ position }: Watcher): boolean => position.main >= oldestRevisionInMemory;
-    this.#catchUpSlice(machine, [...this.#hungryNow].filter(isNear));
+    this.#catchUpSlice(machine, [...this.#catchingUpNow].filter(isNear));
     this.#catchUpSlice(
       machine,
-      [...this.#hungryNow].filter((watcher) => !isNear(watcher)),
+      [...this.#catchingUpNow].filter((watcher) => !isNear(watcher)),
     );
   }
 
@@ -263,8 +263,8 @@ export class WatchHub {
     const joins = (watcher: Watcher, record: Revision): boolean =>
       !isBefore(watcher.position, from) && !isBefore(record, watcher.position);
     const isBehind = isBefore(from, this.#position);
-    const next = isBehind ? this.#gather(machine, { from, until: this.#position }, this.#hungry, joins).next : from;
-    for (const watcher of [...this.#hungryNow]) {
+    const next = isBehind ? this.#gather(machine, { from, until: this.#position }, this.#catchingUp, joins).next : from;
+    for (const watcher of [...this.#catchingUpNow]) {
       if (isBefore(watcher.position, from)) continue;
       if (isBefore(watcher.position, next)) watcher.position = next;
       if (!isBefore(watcher.position, this.#position)) this.#sync(watcher);
@@ -334,7 +334,7 @@ export class WatchHub {
   }
 
   #isFed(watcher: Watcher): void {
-    if (this.#hungryNow.delete(watcher)) this.#hungry.delete(watcher);
+    if (this.#catchingUpNow.delete(watcher)) this.#catchingUp.delete(watcher);
   }
 
   /** Synced watchers cannot get events that were compacted before they were read. */
@@ -356,7 +356,7 @@ export class WatchHub {
     else if (nowMs - this.#inTouchAtMs >= WATCH_LEADERLESS_MS) this.#failAll(outOfTouch());
   }
 
-  #tellProgress(): void {
+  #reportProgress(): void {
     if (!this.#isUpToDate) return;
     for (const watcher of this.#watchers) {
       if (!watcher.options.wantsProgress) continue;
@@ -389,7 +389,7 @@ export class WatchHub {
     const { connection, wantsProgress } = watcher.options;
     if (connection !== undefined) this.#perConnection.set(connection, (this.#perConnection.get(connection) ?? 0) + 1);
     if (wantsProgress)
-      this.#progressTimer ??= this.#deps.clock.setInterval(WATCH_PROGRESS_MS, () => this.#tellProgress());
+      this.#progressTimer ??= this.#deps.clock.setInterval(WATCH_PROGRESS_MS, () => this.#reportProgress());
   }
 
   #endWatch(watcher: Watcher, failure: KvorumError | undefined): void {

@@ -44,7 +44,7 @@ export class Watcher {
    * A compaction wants to go to this revision: the reader is informed as soon as it has everything that would be
    * deleted, even without events.
    */
-  tellAt = Number.POSITIVE_INFINITY;
+  reportAt = Number.POSITIVE_INFINITY;
   /** Since when it has delayed a compaction, in the clock's milliseconds. */
   behindSinceMs: number | undefined;
   #events: WatchEvent[] = [];
@@ -118,7 +118,7 @@ export class Watcher {
       this.options.mayFragment && this.isOverfull && (this.#events.at(-1)?.kv.modRevision ?? 0) > complete;
     const count = isFragment ? this.#events.length : countUpTo(this.#events, complete);
     if (count === 0) {
-      const isDue = (this.isProgressAsked && isUpToDate) || this.#neededFrom(complete + 1) >= this.tellAt;
+      const isDue = (this.isProgressAsked && isUpToDate) || this.#neededFrom(complete + 1) >= this.reportAt;
       return isDue ? this.#batchOf(complete, [], false) : undefined;
     }
     const events = count === this.#events.length ? this.#events : this.#events.slice(0, count);
@@ -170,7 +170,7 @@ export class Watcher {
   #batchOf(revision: number, events: readonly WatchEvent[], isFragment: boolean): WatchBatch {
     this.isProgressAsked = false;
     this.next = Math.max(this.next, revision + 1);
-    if (this.neededFrom >= this.tellAt) this.tellAt = Number.POSITIVE_INFINITY;
+    if (this.neededFrom >= this.reportAt) this.reportAt = Number.POSITIVE_INFINITY;
     if (events.length > 0) this.hasSent = true;
     return { revision, events, isFragment };
   }

@@ -208,11 +208,11 @@ export class MembershipChanges {
   #refusalOf(change: ConfChange): MembershipRefused | undefined {
     const leaderRefusal = this.#leaderRefusal();
     if (leaderRefusal !== undefined) return leaderRefusal;
-    const stranger = nodesOf(change).find((id) => !this.#options.isKnownNode(id));
-    if (stranger !== undefined)
+    const unknownPeer = nodesOf(change).find((id) => !this.#options.isKnownNode(id));
+    if (unknownPeer !== undefined)
       return refused(
         'unknownNode',
-        `the leader does not know the address of node ${stranger} yet; check with kvorum members that it has joined`,
+        `the leader does not know the address of node ${unknownPeer} yet; check with kvorum members that it has joined`,
       );
     const { leadTransferee, hasCommittedInTerm } = this.#raw.basicStatus();
     if (leadTransferee !== 0)

@@ -28,7 +28,7 @@ function setup() {
   };
   const metrics = { logReads: 0, logReadBytes: 0 };
   const fetcher = new LogFetcher(
-    { shard: 1, log, tellCore: () => calls.push('provided') },
+    { shard: 1, log, notifyCore: () => calls.push('provided') },
     { nodeLog, metrics, fail: (error) => calls.push(`failed: ${error instanceof Error ? error.message : ''}`) },
   );
   return { log, fetcher, reads, calls, metrics };

@@ -12,7 +12,7 @@ import type { WantedEntries } from './log-window.js';
 import type { NodeLog } from './node-log.js';
 
 /** The replica whose entries are read. */
-export type FetchingReplica = Pick<Replica, 'shard' | 'log' | 'tellCore'>;
+export type FetchingReplica = Pick<Replica, 'shard' | 'log' | 'notifyCore'>;
 
 /** The log to read from, and the metrics. */
 export interface LogFetcherDeps extends Pick<ReplicaDeps, 'fail'> {
@@ -50,7 +50,7 @@ export class LogFetcher {
     if (this.#isClosed) return;
     this.#replica.log.provide(runs);
     // The core must ask again.
-    this.#replica.tellCore((raw) => raw.storageReady());
+    this.#replica.notifyCore((raw) => raw.storageReady());
   }
 
   async #read(wanted: WantedEntries): Promise<readonly Entry[]> {

@@ -29,7 +29,7 @@ class Node {
 
   /** A process starts, with another clock value than the previous one. */
   start(run: number): Freshness {
-    const outbox = { tellFreshness: (to: number, message: FreshnessMessage) => this.sent.push({ to, message }) };
+    const outbox = { sendFreshness: (to: number, message: FreshnessMessage) => this.sent.push({ to, message }) };
     this.freshness = new Freshness({
       clock: this.clock,
       raw: this.raw,

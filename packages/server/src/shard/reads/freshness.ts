@@ -32,7 +32,7 @@ export type FreshnessCore = Pick<
 export interface FreshnessDeps {
   readonly clock: Pick<Clock, 'nowMs'>;
   readonly raw: FreshnessCore;
-  readonly outbox: Pick<Outbox, 'tellFreshness'>;
+  readonly outbox: Pick<Outbox, 'sendFreshness'>;
   /** Entries up to here are in the state. */
   readonly appliedIndex: () => number;
   /** In [0, 1). */
@@ -70,7 +70,7 @@ export class Freshness {
     for (const member of membersOf(confState)) {
       if (member === raw.id) continue;
       const proof = commit === undefined ? undefined : this.#rounds.proofFor(member, confirmedMs, commit);
-      outbox.tellFreshness(member, { kind: 'round', term: raw.term, roundMs: nowMs, proof });
+      outbox.sendFreshness(member, { kind: 'round', term: raw.term, roundMs: nowMs, proof });
     }
   }
 
@@ -97,7 +97,7 @@ export class Freshness {
     if (raw.leaderId !== from) return;
     const nowMs = this.#nowMs();
     if (proof !== undefined) this.#learn(proof, nowMs);
-    outbox.tellFreshness(from, { kind: 'answer', term, roundMs, run: this.#run, sentMs: nowMs });
+    outbox.sendFreshness(from, { kind: 'answer', term, roundMs, run: this.#run, sentMs: nowMs });
   }
 
   #learn({ echoRun, echoMs, ageMs, commit }: FreshnessProof, nowMs: number): void {

@@ -40,7 +40,7 @@ function setup(end: 'installed' | 'refused' | 'lost') {
     confHistory: { lastIndex: 0 },
     log: { offerSnapshot: (snapshot: Snapshot | undefined) => offers.push(snapshot?.index) },
     guard: { whileSound: (chunks: AsyncIterable<Uint8Array>) => chunks },
-    tellCore: (tell: (core: RawNode) => void) => tell(raw),
+    notifyCore: (notify: (core: RawNode) => void) => notify(raw),
   } as unknown as SnapshotSource;
   const transport = {
     sendSnapshot: () => (end === 'lost' ? Promise.reject(new Error('busy')) : Promise.resolve(end)),

@@ -14,7 +14,7 @@ import type { Replica } from '../replica.js';
 import type { ReplicaDeps } from '../replica-deps.js';
 
 /** The replica whose snapshots are sent. */
-export interface SnapshotSource extends Pick<Replica, 'shard' | 'tellCore'> {
+export interface SnapshotSource extends Pick<Replica, 'shard' | 'notifyCore'> {
   readonly state: Pick<Replica['state'], 'flushedIndex' | 'flush' | 'openSnapshot'>;
   readonly confHistory: Pick<Replica['confHistory'], 'lastIndex'>;
   readonly log: Pick<Replica['log'], 'offerSnapshot'>;
@@ -127,7 +127,7 @@ export class SnapshotSender {
     const { appliedIndex: index, appliedTerm: term, confState } = decodeMeta(source.meta);
     this.#open = { source, storeBytes, index, idleTicks: 0 };
     this.#replica.log.offerSnapshot({ index, term, confState: decodeConfState(confState), data: noData });
-    this.#replica.tellCore((raw) => raw.storageReady());
+    this.#replica.notifyCore((raw) => raw.storageReady());
   }
 
   #offerAfterFlush(): void {
@@ -199,6 +199,6 @@ export class SnapshotSender {
   }
 
   #report(to: number, isDelivered: boolean): void {
-    this.#replica.tellCore((raw) => raw.reportSnapshot(to, isDelivered));
+    this.#replica.notifyCore((raw) => raw.reportSnapshot(to, isDelivered));
   }
 }

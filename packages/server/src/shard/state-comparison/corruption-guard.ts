@@ -40,7 +40,7 @@ export class CorruptionGuard {
   }
 
   /** Carries out the results of a comparison. */
-  carryOut(outputs: readonly ComparisonOutput[]): void {
+  execute(outputs: readonly ComparisonOutput[]): void {
     const { log, metrics } = this.#deps;
     const { outbox, shard } = this.#replica;
     for (const output of outputs) {

@@ -58,19 +58,19 @@ export class StateComparison {
     }
     this.#schedule.restart(index);
     const machine = this.#replica.machine;
-    if (machine !== undefined) this.#replica.guard.carryOut(this.#comparer.applied(machine.stateHashes));
+    if (machine !== undefined) this.#replica.guard.execute(this.#comparer.applied(machine.stateHashes));
   }
 
   received(from: number, message: ComparisonMessage): void {
-    this.#replica.guard.carryOut(this.#comparer.received(from, message));
+    this.#replica.guard.execute(this.#comparer.received(from, message));
   }
 
   leaderChanged(): void {
-    this.#replica.guard.carryOut(this.#comparer.leaderChanged());
+    this.#replica.guard.execute(this.#comparer.leaderChanged());
   }
 
   connected(node: number): void {
-    this.#replica.guard.carryOut(this.#comparer.connected(node));
+    this.#replica.guard.execute(this.#comparer.connected(node));
   }
 
   /** A snapshot replaces the reported state. */

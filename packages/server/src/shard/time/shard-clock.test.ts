@@ -19,13 +19,13 @@ test("a follower's times are never ahead of the leader's, however late its messa
   fc.assert(
     fc.property(fc.array(step, { size: 'large' }), (steps) => {
       const leader = newLeader();
-      const follower = new ShardClock(leader.tell(0), 0);
+      const follower = new ShardClock(leader.report(0), 0);
       const sent = [];
       let nowMs = 0;
       for (const { ms, does } of steps) {
         nowMs += ms;
         if (does === 'runFor') leader.runFor(GRACE_MS, nowMs);
-        if (does === 'send') sent.push(leader.tell(nowMs));
+        if (does === 'send') sent.push(leader.report(nowMs));
         const message = does === 'deliver' ? sent.shift() : undefined;
         if (message !== undefined) follower.follow(message, GRACE_MS, nowMs);
         assert.ok(follower.at(nowMs).keyMs <= leader.at(nowMs).keyMs);
@@ -38,14 +38,14 @@ test("a follower's times are never ahead of the leader's, however late its messa
 
 test('messages that an outage has held back do not undo its time', () => {
   const leader = newLeader();
-  const follower = new ShardClock(leader.tell(0), 0);
-  for (const message of [50, 100, 150].map((ms) => leader.tell(ms))) follower.follow(message, GRACE_MS, 60_000);
+  const follower = new ShardClock(leader.report(0), 0);
+  for (const message of [50, 100, 150].map((ms) => leader.report(ms))) follower.follow(message, GRACE_MS, 60_000);
   assert.equal(follower.at(60_000).keyMs, 60_000 - GRACE_MS);
 });
 
 test("a follower with a fast clock returns to the leader's time", () => {
   const leader = newLeader();
-  const follower = new ShardClock(leader.tell(0), 0);
-  for (let ms = 10_000; ms <= 15_000; ms += 50) follower.follow(leader.tell(ms), GRACE_MS, ms * 1.1);
+  const follower = new ShardClock(leader.report(0), 0);
+  for (let ms = 10_000; ms <= 15_000; ms += 50) follower.follow(leader.report(ms), GRACE_MS, ms * 1.1);
   assert.deepEqual(follower.known(15_000 * 1.1), leader.known(15_000));
 });

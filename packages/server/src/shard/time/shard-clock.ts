@@ -42,7 +42,7 @@ export class ShardClock {
   }
 
   /** On the leader: the time for its followers. */
-  tell(nowMs: number): KnownTime {
+  report(nowMs: number): KnownTime {
     this.#time = { ...this.#time, heardMs: this.#keyMs(nowMs) };
     return this.known(nowMs);
   }

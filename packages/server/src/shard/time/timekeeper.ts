@@ -125,7 +125,7 @@ export class Timekeeper {
     const { raw, outbox } = this.#replica;
     const { term } = message;
     const nowMs = this.#deps.clock.nowMs();
-    if (message.kind === 'ask') outbox.tellTime(from, { kind: 'report', term, time: this.#report(nowMs) });
+    if (message.kind === 'ask') outbox.sendTime(from, { kind: 'report', term, time: this.#report(nowMs) });
     else if (message.kind === 'report') {
       if (this.#leadership?.term === term) this.#leadership.reports.set(from, new ShardClock(message.time, nowMs));
     } else if (term === raw.term && from === raw.leaderId) {
@@ -158,7 +158,7 @@ export class Timekeeper {
     this.#wallClock.compare(this.#clock.at(nowMs).keyMs);
     if (leadership?.phase !== 'open' || this.#clock.term !== raw.term) return;
     if (this.#canRenew(leadership, nowMs)) this.#clock.runFor(this.#graceMs, nowMs);
-    if (isHeartbeat) this.#tell(leadership, this.#clock.tell(nowMs));
+    if (isHeartbeat) this.#notifyFollowers(leadership, this.#clock.report(nowMs));
   }
 
   /** The node stops. Resolves when its reading of the wall clock is stored. */
@@ -187,7 +187,7 @@ export class Timekeeper {
     const { raw, outbox } = this.#replica;
     const { voters, votersOutgoing } = raw.confState();
     for (const voter of new Set([...voters, ...votersOutgoing]))
-      if (voter !== raw.id && !reports.has(voter)) outbox.tellTime(voter, { kind: 'ask', term });
+      if (voter !== raw.id && !reports.has(voter)) outbox.sendTime(voter, { kind: 'ask', term });
   }
 
   #report(nowMs: number): KnownTime {
@@ -235,7 +235,7 @@ export class Timekeeper {
     leadership.openedIndex = appliedIndex;
     this.#caughtUpIndex = 0;
     this.#clock.runFor(this.#graceMs, nowMs);
-    this.#tell(leadership, this.#clock.tell(nowMs));
+    this.#notifyFollowers(leadership, this.#clock.report(nowMs));
   }
 
   /** Whether a keep-alive would succeed: a quorum has answered since the last tick, and no disk holds up the log. */
@@ -251,10 +251,10 @@ export class Timekeeper {
     return isAnswered && nowMs - leadership.committedMs <= this.#graceMs;
   }
 
-  #tell({ term, openedIndex: index }: Leadership, time: KnownTime): void {
+  #notifyFollowers({ term, openedIndex: index }: Leadership, time: KnownTime): void {
     const { raw, outbox } = this.#replica;
     const { voters, votersOutgoing, learners } = raw.confState();
     for (const member of new Set([...voters, ...votersOutgoing, ...learners]))
-      if (member !== raw.id) outbox.tellTime(member, { kind: 'tell', term, time, index });
+      if (member !== raw.id) outbox.sendTime(member, { kind: 'tell', term, time, index });
   }
 }

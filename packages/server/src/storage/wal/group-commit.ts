@@ -141,14 +141,14 @@ export class GroupCommit {
   /** Ends all writes and callbacks. */
   stop(): void {
     this.#isStopped = true;
-    this.#tellIdle();
+    this.#notifyIdle();
   }
 
   #isIdle(): boolean {
     return this.#underWay === undefined && this.#encoder.isEmpty && this.#waiting.length === 0;
   }
 
-  #tellIdle(): void {
+  #notifyIdle(): void {
     const waiting = this.#onIdle;
     this.#onIdle = [];
     for (const resolve of waiting) resolve();
@@ -317,7 +317,7 @@ export class GroupCommit {
     for (const run of due) run();
     this.#deps.segments.free(batch.freeBelow);
     this.#deps.onProgress();
-    if (this.#isIdle()) this.#tellIdle();
+    if (this.#isIdle()) this.#notifyIdle();
   }
 
   get #isAcknowledgedEarly(): boolean {

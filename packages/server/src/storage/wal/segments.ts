@@ -154,7 +154,7 @@ export class Segments {
     const bytes = Math.max(this.#options.segmentBytes, rounded);
     const { freeBytes } = await this.#deps.disk.space(this.#directory);
     const isShort = this.#isShort(freeBytes - bytes);
-    if (isShort) this.#tellSpace(true);
+    if (isShort) this.#reportSpace(true);
     // With a full disk, only segments that the log needs to continue are created: the reserve is for them.
     if (isShort && demandedBytes === 0) return;
     const stale = this.#prepared;
@@ -162,7 +162,7 @@ export class Segments {
     if (stale !== undefined) await this.#deps.writer.closeFile(stale.path);
     const number = (this.current?.number ?? 0) + 1;
     const made = await this.#create({ number, bytes, isAhead: demandedBytes === 0 });
-    this.#tellSpace(isShort || made === undefined);
+    this.#reportSpace(isShort || made === undefined);
     if (made === undefined) return;
     await this.#deps.writer.openFile(made.path);
     this.#prepared = made;
@@ -192,7 +192,7 @@ export class Segments {
     if (this.#prepared === undefined) return this.#prepare();
     this.#checking = this.#deps.disk
       .space(this.#directory)
-      .then(({ freeBytes }) => this.#tellSpace(this.#isShort(freeBytes)))
+      .then(({ freeBytes }) => this.#reportSpace(this.#isShort(freeBytes)))
       .catch((error: unknown) => {
         // Writes into a removed directory would succeed until the next segment, and be lost.
         if (error instanceof DiskError && error.code === 'ENOENT') this.#fail(error);
@@ -220,7 +220,7 @@ export class Segments {
     return freeBytes < reserveBytes / 2 || freeBytes + (this.#deps.unusedStoreBytes?.() ?? 0) < reserveBytes;
   }
 
-  #tellSpace(isNoSpace: boolean): void {
+  #reportSpace(isNoSpace: boolean): void {
     if (isNoSpace === this.#isNoSpace || this.#isClosed) return;
     this.#isNoSpace = isNoSpace;
     const { reserveBytes } = this.#options;

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { NodeFailedError } from '../../node/errors.js';
-import { unseal } from '../../storage/sealed-file.js';
+import { decodeChecksummed } from '../../storage/checksummed-file.js';
 import { inWorld, type JoiningWorld, votersOf } from './joining-world.js';
 
 test('a static cluster manages its own members: nodes join it, and return as new ones after damage or a wipe', () =>
@@ -181,7 +181,7 @@ test('a full disk does not stop a node whose data directory is to be converted: 
     world.machine(2).disk.faults.trouble = full;
     await world.pass(10_000);
     assert.equal(lives[1]?.failure, undefined);
-    assert.equal(unseal('FORMAT', await world.machine(2).disk.readFile('data/FORMAT'))['format'], 1);
+    assert.equal(decodeChecksummed('FORMAT', await world.machine(2).disk.readFile('data/FORMAT'))['format'], 1);
     const logged = world.lines.filter((line) => line.startsWith('10.0.0.2') && line.includes('disk is full'));
     assert.equal(logged.length, 1);
     isFull = false;

@@ -29,7 +29,10 @@ async function startLiar({ clock, network }: JoiningWorld, clusterId: string) {
   const listen = { host: HOST, port: 2380 };
   const peers = new Map(others.map((id) => [id, { host: `10.0.0.${id}`, port: 2380 }]));
   const identity = { ...identityOf(LIAR_ID), clusterId, incarnation };
-  const transport = new PeerTransport({ env, identity, registry }, { ...TRANSPORT_DEFAULTS, listen, peers });
+  const transport = new PeerTransport(
+    { env, identity, identities: registry },
+    { ...TRANSPORT_DEFAULTS, listen, peers },
+  );
   const handler = new RecordingHandler();
   await transport.start(handler);
   const claim = { clusterName: 'kvorum', peerAddress: `${HOST}:2380`, clientAddress: '', zone: '', version: '' };

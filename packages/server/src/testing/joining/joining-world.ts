@@ -76,17 +76,17 @@ export class JoiningWorld extends World {
   }
 
   override logOf(host: string): Log {
-    const tell = (message: string, fields?: LogFields): void => {
+    const logLine = (message: string, fields?: LogFields): void => {
       this.lines.push(`${host}: ${message}`);
       this.fields.push(fields);
     };
     const alarm = (message: string, fields?: LogFields): void => {
       this.alarms.push(`${host}: ${message}`);
-      tell(message, fields);
+      logLine(message, fields);
     };
     return {
       ...silentLog,
-      info: tell,
+      info: logLine,
       warn: alarm,
       error: (message, fields) => alarm(`${message} ${JSON.stringify(fields)}`, fields),
     };

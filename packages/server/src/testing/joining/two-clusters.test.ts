@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { EMPTY_BOOK } from '../../membership/bootstrap/promise-book.js';
 import { encodeBook } from '../../membership/bootstrap/promise-file.js';
-import { isHexId, unseal } from '../../storage/sealed-file.js';
+import { isHexId, decodeChecksummed } from '../../storage/checksummed-file.js';
 import { JoiningWorld } from './joining-world.js';
 
 test('a wiped node that is started with bootstrap creates another cluster: both report it, and no new node joins the wrong one', async () => {
@@ -83,7 +83,7 @@ test('a node with a promise to a coordinator creates no cluster itself, whatever
     await world.pass(500);
     machine.kill();
     const rest = machine.disk.afterProcess();
-    const { incarnation } = unseal('CANDIDATE', await rest.readFile('data/CANDIDATE'));
+    const { incarnation } = decodeChecksummed('CANDIDATE', await rest.readFile('data/CANDIDATE'));
     assert.ok(isHexId(incarnation));
     const book = (holder: string) => encodeBook(incarnation, { ...EMPTY_BOOK, number: 1, holder });
     await rest.placeFile('data/PROMISES', book('0123456789abcdef'));

@@ -4,7 +4,7 @@ import type { AdmissionRequest } from '../../membership/registry/admission.js';
 import type { ClusterRow } from '../../membership/registry/registry.js';
 import { RegistryError } from '../../membership/registry/registry-error.js';
 import { RegistryStore } from '../../membership/registry/registry-store.js';
-import { isHexId, unseal } from '../../storage/sealed-file.js';
+import { isHexId, decodeChecksummed } from '../../storage/checksummed-file.js';
 import type { ProcessLife } from '../machines/machine.js';
 import { hostOf } from '../machines/world.js';
 import { MemberCluster } from './member-cluster.js';
@@ -65,7 +65,7 @@ export class KeptCluster {
   /** What the node would report about itself to join. */
   async introductionOf(nodeId: number): Promise<Omit<AdmissionRequest, 'nodeId' | 'pin' | 'replaces'>> {
     const file = 'data/IDENTITY';
-    const { incarnation } = unseal(file, await this.cluster.machine(nodeId).disk.readFile(file));
+    const { incarnation } = decodeChecksummed(file, await this.cluster.machine(nodeId).disk.readFile(file));
     if (!isHexId(incarnation)) throw new Error('a node has an incarnation');
     return { incarnation, peerAddress: `${hostOf(nodeId)}:2380`, clientAddress: '', zone: '', version: '1' };
   }

@@ -5,7 +5,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { FEATURE_LEVEL_MAX } from '@kvorum/core/kv/feature-level.js';
 import { NodeFailedError } from '../../node/errors.js';
-import { unseal } from '../../storage/sealed-file.js';
+import { decodeChecksummed } from '../../storage/checksummed-file.js';
 import { change, MemberCluster } from './member-cluster.js';
 
 const OLD_PROTOCOL = 2;
@@ -109,7 +109,7 @@ test('while one node has an older version, or is away, every data directory keep
   const cluster = new MemberCluster({ nodes: 3 });
   const formats = async (): Promise<readonly unknown[]> => {
     const files = cluster.machines.map(({ disk }) => disk.readFile('data/FORMAT'));
-    return (await Promise.all(files)).map((content) => unseal('FORMAT', content)['format']);
+    return (await Promise.all(files)).map((content) => decodeChecksummed('FORMAT', content)['format']);
   };
   try {
     // It has a registry, which needs a newer version.

@@ -7,8 +7,8 @@ import { encodeFrame, FrameType } from '../frame.js';
 import { encodeRefusal } from '../handshake-codec.js';
 import { LinkSet } from '../link-set.js';
 import type { PeerPort } from '../peer-port.js';
-import { Reception } from '../reception.js';
-import { StrangerLog } from '../stranger-log.js';
+import { PeerListener } from '../peer-listener.js';
+import { UnknownPeerLog } from '../unknown-peer-log.js';
 import { TRANSPORT_DEFAULTS } from '../transport-options.js';
 import { CallHost, type CallHandler, CALLS_MAX } from './call-host.js';
 
@@ -28,8 +28,8 @@ export class CallListener {
   constructor({ env, port, onCall }: CallListenerDeps) {
     this.#links = new LinkSet(env.clock, TRANSPORT_DEFAULTS);
     const { handshakesMax } = TRANSPORT_DEFAULTS;
-    const strangers = new StrangerLog(env);
-    const reception = new Reception(
+    const unknownPeers = new UnknownPeerLog(env);
+    const peerListener = new PeerListener(
       {
         links: this.#links,
         calls: new CallHost(env.log, onCall),
@@ -38,13 +38,13 @@ export class CallListener {
           link.write(encodeFrame(FrameType.refusal, encodeRefusal({ reason: 'notReady', message })));
           link.end('this node has not joined a cluster yet');
         },
-        onSilent: (reason, host) => strangers.tell(reason, host),
+        onSilent: (reason, host) => unknownPeers.log(reason, host),
       },
       handshakesMax,
     );
     this.#links.start();
     port.serve((connection) => {
-      if (this.#closing === undefined) reception.receive(connection, handshakesMax + CALLS_MAX);
+      if (this.#closing === undefined) peerListener.receive(connection, handshakesMax + CALLS_MAX);
       else connection.destroy();
     });
   }

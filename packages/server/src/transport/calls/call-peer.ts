@@ -53,10 +53,10 @@ export async function callPeer(
     const timer = clock.setTimer(Math.max(0, endMs - clock.nowMs()), () =>
       settle(() => reject(new PeerCallError('TIMEOUT', `no answer from ${target} within ${timeoutMs} ms`, true))),
     );
-    const settle = (tell: () => void) => {
+    const settle = (notify: () => void) => {
       ticker.cancel();
       timer.cancel();
-      tell();
+      notify();
       link.destroy('the call is over');
     };
     const counters = noBytes();

@@ -203,12 +203,12 @@ test('callers that are slow, silent or invalid are disconnected, and do not affe
     { bytes: encodeCall(''), closedAfterMs: 0 },
   ];
   for (const [n, { bytes, closedAfterMs }] of cases.entries()) {
-    const stranger = new HandWorked(await dial(cluster));
-    stranger.connection.write(bytes);
+    const unknownPeer = new HandWorked(await dial(cluster));
+    unknownPeer.connection.write(bytes);
     await cluster.pass(Math.max(20, closedAfterMs - 300));
-    assert.equal(stranger.isClosed, closedAfterMs === 0, `case ${n}`);
+    assert.equal(unknownPeer.isClosed, closedAfterMs === 0, `case ${n}`);
     await cluster.pass(600);
-    assert.ok(stranger.isClosed, `case ${n}`);
+    assert.ok(unknownPeer.isClosed, `case ${n}`);
   }
   assert.deepEqual(asked, []);
   for (let n = 0; n < CALLS_MAX; n += 1) {

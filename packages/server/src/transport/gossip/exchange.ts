@@ -72,7 +72,7 @@ export class StreamExchange {
   }
 
   /** Returns false and closes the connection if too many bytes wait to be sent. */
-  say(bytes: Uint8Array): boolean {
+  send(bytes: Uint8Array): boolean {
     const isKept = this.#deps.keeps(bytes.length);
     if (isKept) this.#connection.write(bytes);
     else this.#connection.destroy();

@@ -184,24 +184,24 @@ export class GossipNode {
     const engine = this.#running?.engine;
     if (engine === undefined) return undefined;
     const result = call(engine, this.#deps.env.clock.nowMs());
-    this.#carryOutAll(engine);
+    this.#executeAll(engine);
     return result;
   }
 
   /** Output caused by a listener is carried out after the present one, not within it. */
-  #carryOutAll(engine: GossipEngine): void {
+  #executeAll(engine: GossipEngine): void {
     if (this.#isCarryingOut) return;
     this.#isCarryingOut = true;
     try {
       for (let outputs = engine.takeOutputs(); outputs.length > 0; outputs = engine.takeOutputs()) {
-        for (const output of outputs) this.#carryOut(output);
+        for (const output of outputs) this.#execute(output);
       }
     } finally {
       this.#isCarryingOut = false;
     }
   }
 
-  #carryOut(output: SwimOutput): void {
+  #execute(output: SwimOutput): void {
     if (this.#running === undefined) return;
     switch (output.kind) {
       case 'sendPacket':

@@ -52,7 +52,7 @@ export class GossipStreams {
     const connection = await network.connect(to, timeoutMs);
     const leftMs = Math.max(0, untilMs - clock.nowMs());
     const exchange = this.#exchange(connection, 'own', new StreamOpener(seal, false), leftMs);
-    this.#say(exchange, message, true);
+    this.#send(exchange, message, true);
     try {
       return await exchange.heard;
     } finally {
@@ -75,14 +75,14 @@ export class GossipStreams {
     const exchange = this.#exchange(connection, 'others', opener, streamTimeoutMs, () => this.#forget(host));
     try {
       const answer = this.#deps.answer(await exchange.heard);
-      if (answer !== undefined && !this.#say(exchange, answer, false)) {
+      if (answer !== undefined && !this.#send(exchange, answer, false)) {
         this.#deps.refusals.add('streams', host, `the sender does not read the answers; ${CHECK_SENDER}`);
       }
     } catch (error) {
       const [reason, detail] = refusalOf(error);
       this.#deps.refusals.add(reason, host, detail);
       // Tells the other side what is wrong, if it can read that.
-      if (reason !== 'silence') this.#say(exchange, { type: 'error', error: detail }, false);
+      if (reason !== 'silence') this.#send(exchange, { type: 'error', error: detail }, false);
     }
     exchange.end();
   }
@@ -94,11 +94,11 @@ export class GossipStreams {
   }
 
   /** False if too many bytes wait already. */
-  #say(exchange: StreamExchange, message: StreamMessage, isDialer: boolean): boolean {
+  #send(exchange: StreamExchange, message: StreamMessage, isDialer: boolean): boolean {
     const bytes = this.#deps.seal.closeStream(encodeStreamMessage(message), isDialer);
-    const isSaid = exchange.say(bytes);
-    if (isSaid) this.sentBytes += bytes.length;
-    return isSaid;
+    const isSent = exchange.send(bytes);
+    if (isSent) this.sentBytes += bytes.length;
+    return isSent;
   }
 
   #exchange(

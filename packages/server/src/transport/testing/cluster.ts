@@ -5,7 +5,7 @@ import { MemoryNetwork } from '../../env/testing/memory-network.js';
 import { createSeededRandom } from '../../env/testing/seeded-random.js';
 import type { Identity } from '../transport.js';
 import type { TransportOptions } from '../transport-options.js';
-import { identityOf, type MemoryRegistry, makeNode, type TestNode } from './rig.js';
+import { identityOf, type MemoryIdentities, makeNode, type TestNode } from './rig.js';
 
 /** A cluster in memory whose clock the test moves. */
 export class Cluster {
@@ -25,12 +25,12 @@ export class Cluster {
   make(
     id: number,
     identity: Identity = identityOf(id),
-    registry?: MemoryRegistry,
+    identities?: MemoryIdentities,
     options: Partial<TransportOptions> = {},
     calls: Parameters<typeof makeNode>[5] = {},
   ): TestNode {
     const env = { clock: this.clock, random: this.#random, network: this.network.host(`n${id}`) };
-    return makeNode(env, identity, this.addresses, { ...this.options, ...options }, registry, calls);
+    return makeNode(env, identity, this.addresses, { ...this.options, ...options }, identities, calls);
   }
 
   async start(...given: Parameters<Cluster['make']>): Promise<TestNode> {

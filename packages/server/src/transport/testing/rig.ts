@@ -1,4 +1,4 @@
-/** Transports for tests: nodes over any network, with a registry in memory and a handler that records what arrives. */
+/** Transports for tests: nodes over any network, with identities in memory and a handler that records what arrives. */
 import type { Env } from '../../env/env.js';
 import type { Address } from '../../env/network.js';
 import { silentLog } from '../../env/silent-log.js';
@@ -8,7 +8,7 @@ import type { TimeMessage } from '../time-codec.js';
 import type { FreshnessMessage } from '../freshness-codec.js';
 import { PROTOCOL_MAX, PROTOCOL_MIN, type Refusal } from '../handshake-codec.js';
 import { PeerTransport, type PeerTransportDeps } from '../peer-transport.js';
-import type { ForwardAnswer, Identity, IncarnationRegistry, IncomingSnapshot, TransportHandler } from '../transport.js';
+import type { ForwardAnswer, Identity, PeerIdentities, IncomingSnapshot, TransportHandler } from '../transport.js';
 import { TRANSPORT_DEFAULTS, type TransportOptions } from '../transport-options.js';
 
 export const CLUSTER = 'c0ffee0000000001';
@@ -33,7 +33,7 @@ export function identityOf(nodeId: number, generation = 1): Identity {
 }
 
 /** Outlives its node, like the file. `hold` delays syncs. */
-export class MemoryRegistry implements IncarnationRegistry {
+export class MemoryIdentities implements PeerIdentities {
   readonly known = new Map<number, string>();
   readonly confirmed = new Set<number>();
   readonly syncs: string[] = [];
@@ -191,7 +191,7 @@ export const sampleComparison: ComparisonMessage = {
 export interface TestNode {
   readonly transport: PeerTransport;
   readonly handler: RecordingHandler;
-  readonly registry: MemoryRegistry;
+  readonly identities: MemoryIdentities;
 }
 
 /** Creates a node's transport without starting it. */
@@ -200,15 +200,15 @@ export function makeNode(
   identity: Identity,
   addresses: ReadonlyMap<number, Address | undefined>,
   options: Partial<TransportOptions> = {},
-  registry?: MemoryRegistry,
+  identities?: MemoryIdentities,
   calls: Pick<PeerTransportDeps, 'onCall' | 'port'> = {},
 ): TestNode {
   const listen = addresses.get(identity.nodeId) ?? { host: '127.0.0.1', port: 0 };
   const peers = new Map([...addresses].filter(([id]) => id !== identity.nodeId));
-  const known = registry ?? new MemoryRegistry([...peers.keys()]);
+  const known = identities ?? new MemoryIdentities([...peers.keys()]);
   const transport = new PeerTransport(
-    { env: { ...env, log: silentLog }, identity, registry: known, ...calls },
+    { env: { ...env, log: silentLog }, identity, identities: known, ...calls },
     { ...TRANSPORT_DEFAULTS, listen, peers, ...options },
   );
-  return { transport, handler: new RecordingHandler(), registry: known };
+  return { transport, handler: new RecordingHandler(), identities: known };
 }

@@ -22,7 +22,7 @@ export class Script {
   }
 
   /** Sends a request and gets the answer at once. */
-  tell(request: Request, answer: Answer, node = 1): Operation {
+  record(request: Request, answer: Answer, node = 1): Operation {
     const operation = this.ask(request, node);
     this.answer(operation, answer);
     return operation;
@@ -31,11 +31,11 @@ export class Script {
   /** A put that succeeded at a revision. */
   put(key: string, value: string, revision: number): Operation {
     const written = { kind: 'written', revision, createRevision: revision, version: 1 } as const;
-    return this.tell({ kind: 'put', key, value }, written);
+    return this.record({ kind: 'put', key, value }, written);
   }
 
   delete(key: string, revision: number): Operation {
-    return this.tell({ kind: 'delete', key }, { kind: 'deleted', revision, deleted: 1 });
+    return this.record({ kind: 'delete', key }, { kind: 'deleted', revision, deleted: 1 });
   }
 
   /** A transaction whose comparisons were true: its steps with their results. */
@@ -45,7 +45,7 @@ export class Script {
     compares: readonly TxnCompare[] = [],
   ): Operation {
     const request = { kind: 'txn', compares, success: steps.map(([step]) => step), failure: [] } as const;
-    return this.tell(request, {
+    return this.record(request, {
       kind: 'committed',
       revision,
       succeeded: true,
@@ -56,7 +56,7 @@ export class Script {
   /** A linearizable read at revision `revision` that returns a value and its `modRevision`, or nothing. */
   get(key: string, revision: number, seen?: readonly [value: string, modRevision: number], node = 1): Operation {
     const keys = seen === undefined ? [] : [rowOf(key, ...seen)];
-    return this.tell({ kind: 'get', key, isSerializable: false }, { kind: 'seen', revision, keys }, node);
+    return this.record({ kind: 'get', key, isSerializable: false }, { kind: 'seen', revision, keys }, node);
   }
 }
 

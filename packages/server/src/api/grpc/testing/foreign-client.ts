@@ -6,7 +6,7 @@ import { fileURLToPath } from 'node:url';
 import { Client, type ClientReadableStream, credentials, Metadata, type ServiceError } from '@grpc/grpc-js';
 import { errorFromGrpc, type KvorumError } from '@kvorum/protocol';
 import protobuf from 'protobufjs';
-import { startTestFace, type TestFace } from '../../http/testing/test-face.js';
+import { startTestApi, type TestApi } from '../../http/testing/test-api.js';
 
 const folder = fileURLToPath(new URL('../../../../../protocol/proto', import.meta.url));
 
@@ -180,13 +180,11 @@ export async function failureOf(call: Promise<unknown>): Promise<CallFailure> {
 }
 
 /** A client port over fakes with this client; both close with the test. */
-export async function startForeign(
-  t: TestContext,
-): Promise<{ readonly face: TestFace; readonly client: ForeignClient }> {
-  const face = await startTestFace(t);
-  const client = new ForeignClient(face.port);
+export async function startForeign(t: TestContext): Promise<{ readonly api: TestApi; readonly client: ForeignClient }> {
+  const api = await startTestApi(t);
+  const client = new ForeignClient(api.port);
   t.after(() => client.close());
-  return { face, client };
+  return { api, client };
 }
 
 function methodOf(service: string, name: string) {

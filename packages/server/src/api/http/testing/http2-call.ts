@@ -1,7 +1,7 @@
 /** Requests over HTTP/2 without TLS, by Node's client. */
 import { Buffer } from 'node:buffer';
 import { type ClientHttp2Session, connect, type IncomingHttpHeaders } from 'node:http2';
-import type { CallOptions } from './test-face.js';
+import type { CallOptions } from './test-api.js';
 
 export interface Http2Answer {
   readonly status: number;

@@ -48,7 +48,7 @@ export class WatchRig {
   }
 
   flush(): void {
-    const cut = this.machine.cutFlush();
+    const cut = this.machine.takeFlushBatch();
     this.store.commit(cut);
     this.machine.flushDone(cut);
   }

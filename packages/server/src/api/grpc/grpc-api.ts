@@ -1,0 +1,120 @@
+/** The gRPC interface: kvorum.v1.KV, api.KV, health and reflection. The client port passes it connections. */
+import { Buffer } from 'node:buffer';
+import { assert } from '@kvorum/core/base/assert.js';
+import {
+  createRuntime,
+  GrpcServer,
+  gzip,
+  HealthService,
+  type Http2Limits,
+  type OnRequest,
+  reflectionTable,
+  type Runtime,
+  type ServiceTable,
+  ServingStatus,
+  Status,
+} from '@kvorum/grpc';
+import { grpcStatus } from '@kvorum/protocol';
+import { fileDescriptors } from '@kvorum/protocol/file-descriptors.js';
+import type { Timer } from '../../env/env.js';
+import { refused } from '../../service/refused.js';
+import { HEADER_BYTES_MAX } from '../http/limits.js';
+import { CONTINUATION_FRAMES_MAX, HEALTH_POLL_MS, MESSAGE_BYTES_MAX } from './limits.js';
+import { methodTable } from './method-table.js';
+import { ServedCalls, type ServedCallsDeps } from './served-calls.js';
+
+export interface GrpcApiDeps extends ServedCallsDeps {
+  /** Answers requests that are not gRPC. */
+  readonly onRequest?: OnRequest | undefined;
+}
+
+export interface GrpcApiOptions {
+  /** Calls that are still running this long after shutdown began are cancelled. */
+  readonly drainTimeoutMs: number;
+}
+
+/** The services whose health is reported; the empty name means the whole server. */
+const services = new Set(['', ...methodTable.flatMap((row) => (row.kind === 'builtIn' ? [] : [row.service]))]);
+
+export class GrpcApi {
+  /** Takes connections. */
+  readonly server: GrpcServer;
+  readonly runtime: Runtime;
+  readonly #deps: GrpcApiDeps;
+  readonly #health = new HealthService();
+  readonly #calls: ServedCalls;
+  #poll: Timer | undefined;
+
+  constructor(deps: GrpcApiDeps, { drainTimeoutMs }: GrpcApiOptions) {
+    this.#deps = deps;
+    const { clock, log } = deps;
+    this.#calls = new ServedCalls(deps, 'remote');
+    this.runtime = createRuntime({
+      now: () => clock.nowMs(),
+      setTimer: (delayMs, run) => clock.setTimer(delayMs, run),
+      endOfTurn: (run) => clock.defer(run),
+    });
+    // The path of a request may have a long key.
+    const headers = {
+      headerListBytesMax: HEADER_BYTES_MAX,
+      headerBlockBytesMax: HEADER_BYTES_MAX,
+      continuationFramesMax: CONTINUATION_FRAMES_MAX,
+    };
+    const http2: Partial<Http2Limits> = { drainTimeoutMs, ...headers };
+    this.server = new GrpcServer(
+      {
+        runtime: this.runtime,
+        services: this.#table(),
+        onRequest: deps.onRequest,
+        onError: (error, { path }) =>
+          log.error('bug in kvorum, please report it: unexpected error in a gRPC call', { path, cause: text(error) }),
+        onConnectionError: (error) => log.debug('a gRPC connection ended', { cause: error.message }),
+      },
+      { messageBytesMax: MESSAGE_BYTES_MAX, tooLargeDetails: tooLargeDetails(), compressions: [gzip], http2 },
+    );
+  }
+
+  /** Starts health reports; the server accepts connections before that. */
+  open(): void {
+    this.#reportHealth();
+    this.#poll = this.#deps.clock.setInterval(HEALTH_POLL_MS, () => this.#reportHealth(), HEALTH_POLL_MS / 4);
+  }
+
+  /**
+   * Reports that the node is stopping, ends watches, finishes running calls for up to the drain time, then closes all
+   * connections. Idempotent.
+   */
+  close(): Promise<void> {
+    this.#poll?.cancel();
+    this.#health.shutDown();
+    this.#calls.stop();
+    return this.server.close();
+  }
+
+  #table(): ServiceTable {
+    const files = fileDescriptors.map(({ base64 }) => Buffer.from(base64, 'base64'));
+    const builtIn = new Map([...this.#health.table, ...reflectionTable({ files })]);
+    return new Map(
+      methodTable.map((row) => {
+        const method = row.kind === 'builtIn' ? builtIn.get(row.path) : this.#calls.serve(row);
+        assert(method !== undefined, `the gRPC package has no method ${row.path}`);
+        return [row.path, method];
+      }),
+    );
+  }
+
+  #reportHealth(): void {
+    const status = this.#deps.info.status().isReady ? ServingStatus.SERVING : ServingStatus.NOT_SERVING;
+    for (const service of services) this.#health.setStatus(service, status);
+  }
+}
+
+/** Without details, a client has to assume that the node is overloaded, and that a write may have happened. */
+function tooLargeDetails(): Uint8Array {
+  const error = refused('message', 'the message is too large', `up to ${MESSAGE_BYTES_MAX} bytes`, 'REQUEST_TOO_LARGE');
+  return grpcStatus(error, Status.RESOURCE_EXHAUSTED).details;
+}
+
+function text(error: unknown): string {
+  return error instanceof Error ? (error.stack ?? error.message) : String(error);
+}

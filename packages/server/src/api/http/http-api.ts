@@ -1,0 +1,122 @@
+/**
+ * The HTTP server: limits connections, and closes without losing a running request. The client port passes it
+ * connections.
+ */
+import { createServer, type Server } from 'node:http';
+import type { Socket } from 'node:net';
+import type { OnRequest } from '@kvorum/grpc';
+import { waitUntil } from '../../env/wait-until.js';
+import { splitPeer } from '../tracing/traced-ends.js';
+import { answerBadRequest, answerTooSlow } from './bad-request.js';
+import type { HttpRequest, HttpResponse } from './exchange.js';
+import { createRequestHandler, type RequestHandler } from './handler.js';
+import { takeStream } from './http2-exchange.js';
+import { HEADER_BYTES_MAX } from './limits.js';
+import { LiveStreams } from './live-streams.js';
+import type { CompleteHttpOptions } from './options.js';
+import { ReadyCheck } from './ready-check.js';
+import type { RouteDeps } from './route.js';
+import { HttpWatches } from './watch-streams.js';
+
+/** Interval of checks for running requests while draining, in milliseconds. */
+const DRAIN_LOOK_MS = 5;
+
+export type HttpApiDeps = Omit<RouteDeps, 'isDraining' | 'watches' | 'live' | 'ready'>;
+
+export class HttpApi {
+  readonly #deps: RouteDeps;
+  readonly #options: CompleteHttpOptions;
+  /** Gets connections as `connection` events. */
+  readonly server: Server;
+  readonly #handle: RequestHandler;
+  /** By HTTP/2 connection. */
+  readonly #sockets = new WeakMap<object, HttpRequest['socket']>();
+  #closed: Promise<void> | undefined;
+
+  constructor(deps: HttpApiDeps, options: CompleteHttpOptions) {
+    this.#deps = {
+      ...deps,
+      isDraining: false,
+      watches: new HttpWatches(deps, options),
+      live: new LiveStreams(deps),
+      ready: new ReadyCheck(deps, options),
+    };
+    this.#options = options;
+    this.#handle = createRequestHandler(this.#deps, options);
+    this.server = this.#createServer();
+  }
+
+  /** Gets the requests of HTTP/2 connections. */
+  readonly onRequest: OnRequest = (stream, headers, isEnd, client) => {
+    let socket = this.#sockets.get(client);
+    if (socket === undefined) {
+      const { peerAddress, peerPort } = splitPeer(client.peer);
+      socket = { remoteAddress: peerAddress, remotePort: peerPort, encrypted: this.#options.isSecure };
+      this.#sockets.set(client, socket);
+    }
+    const { clock, metrics } = this.#deps;
+    const onTooSlow = (response: HttpResponse): void => {
+      metrics.badRequests += 1;
+      answerTooSlow(response);
+    };
+    const context = { clock, socket, receiveTimeoutMs: this.#options.receiveTimeoutMs, onTooSlow };
+    return takeStream(context, stream, headers, isEnd, this.#handle);
+  };
+
+  /** Starts the timeouts of connections. */
+  open(): void {
+    // Node starts request timeouts when a server listens, which this one never does.
+    this.server.emit('listening');
+  }
+
+  /** Finishes running requests for up to `drainTimeoutMs`, then closes the rest. Idempotent. */
+  close(): Promise<void> {
+    this.#closed ??= this.#drain();
+    return this.#closed;
+  }
+
+  #createServer(): Server {
+    const options = this.#options;
+    const server = createServer({
+      maxHeaderSize: HEADER_BYTES_MAX,
+      headersTimeout: options.headersTimeoutMs,
+      requestTimeout: options.receiveTimeoutMs,
+      keepAliveTimeout: options.keepAliveTimeoutMs,
+      connectionsCheckingInterval: Math.min(options.headersTimeoutMs, 1_000),
+      noDelay: true,
+      // Node would answer without a body; the handler has a better message.
+      requireHostHeader: false,
+    });
+    // Node would silently drop headers beyond a count, such as an If-Match; their bytes are limited anyway.
+    server.maxHeadersCount = 0;
+    server.timeout = options.stallTimeoutMs;
+    const handle = this.#handle;
+    server.on('request', (request, response) => handle(request, response, false));
+    server.on('checkContinue', (request, response) => handle(request, response, true));
+    server.on('checkExpectation', (request, response) => handle(request, response, false));
+    server.on('connection', (socket: Socket) => socket.on('error', ignore));
+    server.on('clientError', (error: NodeJS.ErrnoException, socket) => {
+      this.#deps.metrics.badRequests += 1;
+      answerBadRequest(error.code, socket, this.#deps.clock);
+    });
+    return server;
+  }
+
+  async #drain(): Promise<void> {
+    const { server } = this;
+    this.#deps.isDraining = true;
+    this.#deps.watches.stop();
+    this.#deps.live.stop();
+    const closed = new Promise<void>((resolve) => {
+      server.close(() => resolve());
+    });
+    const { clock, metrics } = this.#deps;
+    const untilMs = clock.nowMs() + this.#options.drainTimeoutMs;
+    await waitUntil(clock, untilMs, () => metrics.openRequests === 0, DRAIN_LOOK_MS);
+    server.closeAllConnections();
+    await closed;
+  }
+}
+
+/** A socket without an error handler would crash the process; `close` follows an error anyway. */
+function ignore(): void {}

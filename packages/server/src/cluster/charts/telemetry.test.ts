@@ -1,0 +1,44 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { ManualClock } from '../../env/testing/manual-clock.js';
+import { historyCall } from '../../membership/calls/call-table.js';
+import { encodeBody } from '../../membership/calls/peer-calls.js';
+import { type TelemetrySource, Telemetry } from './telemetry.js';
+
+const idle: TelemetrySource = {
+  ...{ requests: 0, writes: 0, requestCounts: [0, 0], syncCounts: [0, 0], boundsMs: [1], memoryBytes: 0, dataBytes: 0 },
+  ...{ behindEntries: 0, missingEntries: undefined, isLeader: true, compactRevision: 5, diskBytes: undefined },
+};
+
+function hourOf(read: (seconds: number) => Partial<TelemetrySource>) {
+  const clock = new ManualClock();
+  const history = new Telemetry(clock);
+  history.start(() => ({ ...idle, ...read(clock.nowMs() / 1_000) }));
+  clock.advance(3_600_000);
+  return history.since(0);
+}
+
+test('the leader records compactions, at most one in five minutes', () => {
+  const { lines } = hourOf((seconds) => ({ compactRevision: seconds }));
+  assert.deepEqual([lines.length, lines[0]?.fields, lines[1]?.fields], [12, { revision: '10' }, { revision: '310' }]);
+  assert.deepEqual(hourOf((seconds) => ({ compactRevision: seconds, isLeader: false })).lines, []);
+  assert.deepEqual(hourOf(() => ({})).lines, []);
+});
+
+test('samples of other nodes are read with and without missing entries, if those are numbers', () => {
+  const [sample] = hourOf(() => ({})).samples;
+  const samples = [undefined, { 2: 7 }, { 2: 'seven' }, null].map((missingEntries) => ({ ...sample, missingEntries }));
+  assert.deepEqual(historyCall.answer.decode(encodeBody({ samples })).samples, asSent(samples.slice(0, 2)));
+});
+
+test('samples of other nodes are read with and without disk use, if that is a number', () => {
+  const [sample] = hourOf(() => ({ diskBytes: 4_096 })).samples;
+  assert.equal(sample?.diskBytes, 4_096);
+  const samples = [4_096, undefined, 'much', null].map((diskBytes) => ({ ...sample, diskBytes }));
+  assert.deepEqual(historyCall.answer.decode(encodeBody({ samples })).samples, asSent(samples.slice(0, 2)));
+});
+
+/** Without undefined fields. */
+function asSent(value: object): unknown {
+  return JSON.parse(JSON.stringify(value));
+}

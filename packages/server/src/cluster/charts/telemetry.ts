@@ -1,0 +1,173 @@
+/** A node's last hour, for the dashboard: a sample of its metrics every ten seconds, and its log lines. */
+import type { Clock, Log, LogFields, Timer } from '../../env/env.js';
+import type { HistoryLine, HistorySample, NodeHistory } from '../../membership/cluster-service.js';
+import { quantile } from '../health/recent-syncs.js';
+
+/** Counters and current values. */
+export interface TelemetrySource {
+  readonly requests: number;
+  readonly writes: number;
+  /** Requests and log syncs by duration, both with the same bounds. */
+  readonly requestCounts: readonly number[];
+  readonly syncCounts: readonly number[];
+  readonly boundsMs: readonly number[];
+  readonly behindEntries: number;
+  readonly missingEntries: HistorySample['missingEntries'];
+  readonly isLeader: boolean;
+  readonly compactRevision: number;
+  readonly memoryBytes: number;
+  readonly dataBytes: number;
+  readonly diskBytes: HistorySample['diskBytes'];
+}
+
+const SAMPLE_MS = 10_000;
+const SAMPLES_MAX = 360;
+const LINES_MAX = 200;
+/**
+ * Minimum time between two lines about compactions. A busy cluster compacts every few seconds, which would push out all
+ * other lines.
+ */
+const COMPACTION_LINE_MS = 300_000;
+/** Longer texts are cut, so that one line cannot fill the response. */
+const FIELD_CHARS_MAX = 300;
+
+export class Telemetry {
+  readonly #clock: Clock;
+  readonly #startedMs: number;
+  readonly #samples: HistorySample[] = [];
+  readonly #lines: HistoryLine[] = [];
+  #loopDelayMs = 0;
+  #compactionNotedMs = Number.NEGATIVE_INFINITY;
+  #timer: Timer | undefined;
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+    this.#startedMs = clock.wallMs();
+  }
+
+  /** Returns a log that writes to `log`, and whose lines are remembered, except those of level debug. */
+  listenTo(log: Log): Log {
+    return new RememberedLog(log, {}, (level, message, fields) => this.#remember(level, message, fields));
+  }
+
+  start(read: () => TelemetrySource): void {
+    let before = read();
+    this.#timer ??= this.#clock.setInterval(
+      SAMPLE_MS,
+      () => {
+        const now = read();
+        this.#samples.push(this.#sampleOf(before, now));
+        if (this.#samples.length > SAMPLES_MAX) this.#samples.shift();
+        this.#loopDelayMs = 0;
+        if (now.isLeader && now.compactRevision > before.compactRevision) this.#noteCompaction(now.compactRevision);
+        before = now;
+      },
+      SAMPLE_MS / 10,
+    );
+  }
+
+  /** Records a delay of the event loop. */
+  delayed(ms: number): void {
+    this.#loopDelayMs = Math.max(this.#loopDelayMs, ms);
+  }
+
+  /** The samples and lines after the wall-clock time `sinceMs`. */
+  since(sinceMs: number): NodeHistory {
+    const isNew = ({ atMs }: { readonly atMs: number }): boolean => atMs > sinceMs;
+    return { startedMs: this.#startedMs, samples: this.#samples.filter(isNew), lines: this.#lines.filter(isNew) };
+  }
+
+  /** Idempotent. */
+  close(): void {
+    this.#timer?.cancel();
+  }
+
+  #remember(level: HistoryLine['level'], message: string, fields: LogFields): void {
+    this.#lines.push({ atMs: this.#clock.wallMs(), level, message, fields: shown(fields) });
+    if (this.#lines.length > LINES_MAX) this.#lines.shift();
+  }
+
+  /** Adds a line to the history only, not to the log, because compactions are routine. */
+  #noteCompaction(revision: number): void {
+    const nowMs = this.#clock.nowMs();
+    if (nowMs - this.#compactionNotedMs < COMPACTION_LINE_MS) return;
+    this.#compactionNotedMs = nowMs;
+    this.#remember('info', 'removed old versions of keys (compaction)', { revision });
+  }
+
+  #sampleOf(before: TelemetrySource, now: TelemetrySource): HistorySample {
+    const { boundsMs, behindEntries, missingEntries, memoryBytes, dataBytes, diskBytes } = now;
+    const requests = difference(now.requestCounts, before.requestCounts);
+    const syncs = difference(now.syncCounts, before.syncCounts);
+    return {
+      atMs: this.#clock.wallMs(),
+      requestsPerS: (now.requests - before.requests) / (SAMPLE_MS / 1_000),
+      writesPerS: (now.writes - before.writes) / (SAMPLE_MS / 1_000),
+      requestP50Ms: quantile(requests, boundsMs, 0.5),
+      requestP99Ms: quantile(requests, boundsMs, 0.99),
+      syncP99Ms: quantile(syncs, boundsMs, 0.99),
+      loopDelayMs: Math.round(this.#loopDelayMs * 10) / 10,
+      behindEntries,
+      missingEntries,
+      memoryBytes,
+      dataBytes,
+      diskBytes,
+    };
+  }
+}
+
+function difference(now: readonly number[], before: readonly number[]): number[] {
+  return now.map((count, at) => count - (before[at] ?? 0));
+}
+
+function shown(fields: LogFields): HistoryLine['fields'] {
+  const texts = Object.entries(fields).flatMap(([name, value]) =>
+    value === undefined || value === null ? [] : [[name, String(value).slice(0, FIELD_CHARS_MAX)]],
+  );
+  return Object.fromEntries(texts);
+}
+
+type Remember = (level: HistoryLine['level'], message: string, fields: LogFields) => void;
+
+class RememberedLog implements Log {
+  readonly #log: Log;
+  readonly #own: LogFields;
+  readonly #remember: Remember;
+
+  constructor(log: Log, own: LogFields, remember: Remember) {
+    this.#log = log;
+    this.#own = own;
+    this.#remember = remember;
+  }
+
+  get isDebug(): boolean {
+    return this.#log.isDebug;
+  }
+
+  get lostLines(): number | undefined {
+    return this.#log.lostLines;
+  }
+
+  debug(message: string, fields?: LogFields): void {
+    this.#log.debug(message, fields);
+  }
+
+  info(message: string, fields?: LogFields): void {
+    this.#log.info(message, fields);
+    this.#remember('info', message, { ...this.#own, ...fields });
+  }
+
+  warn(message: string, fields?: LogFields): void {
+    this.#log.warn(message, fields);
+    this.#remember('warn', message, { ...this.#own, ...fields });
+  }
+
+  error(message: string, fields?: LogFields): void {
+    this.#log.error(message, fields);
+    this.#remember('error', message, { ...this.#own, ...fields });
+  }
+
+  child(fields: LogFields): Log {
+    return new RememberedLog(this.#log.child(fields), { ...this.#own, ...fields }, this.#remember);
+  }
+}

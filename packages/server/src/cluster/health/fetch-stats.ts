@@ -1,0 +1,84 @@
+/** Asks a member for its stats, and checks that the right node answers. */
+import { NetworkError } from '../../env/network.js';
+import { PeerCallError } from '../../transport/calls/peer-call-error.js';
+import { healthCall, historyCall, type NodeIdentity } from '../../membership/calls/call-table.js';
+import { type AnswerCall, answerCall, stillStarting } from '../../membership/calls/peer-calls.js';
+import type { ClusterMember, MemberHistory } from '../../membership/cluster-service.js';
+import type { ClusterParts } from '../cluster-parts.js';
+import type { NodeAnswer } from './diagnose.js';
+
+const OTHER_NODE = 'OTHER_NODE';
+
+/** Always resolves, after `timeoutMs` at the latest. */
+export async function fetchStats(
+  { self, peers }: Pick<ClusterParts, 'self' | 'peers'>,
+  member: Pick<ClusterMember, 'nodeId' | 'incarnation'>,
+  timeoutMs: number,
+): Promise<NodeAnswer> {
+  if (member.nodeId === self.nodeId) return { stats: self.stats() };
+  try {
+    const stats = await peers.call(member.nodeId, healthCall, { incarnation: member.incarnation }, timeoutMs);
+    const other = otherThan({ ...member, clusterId: self.clusterId }, stats);
+    return other === undefined ? { stats } : { error: `its address is now used by ${other}`, absence: 'gone' };
+  } catch (error) {
+    if (error instanceof PeerCallError) return noAnswerOf(error);
+    return { error: error instanceof Error ? error.message : String(error) };
+  }
+}
+
+/** Always resolves, after `timeoutMs` at the latest. */
+export async function fetchHistory(
+  { self, peers }: Pick<ClusterParts, 'self' | 'peers'>,
+  { nodeId }: Pick<ClusterMember, 'nodeId'>,
+  sinceMs: number,
+  timeoutMs: number,
+): Promise<MemberHistory> {
+  if (nodeId === self.nodeId) return { nodeId, ...self.history(sinceMs), error: undefined };
+  try {
+    return { nodeId, ...(await peers.call(nodeId, historyCall, { sinceMs }, timeoutMs)), error: undefined };
+  } catch (error) {
+    const known = error instanceof PeerCallError ? noAnswerOf(error) : undefined;
+    const why = known !== undefined && 'error' in known ? known.error : String(error);
+    return { nodeId, startedMs: 0, samples: [], lines: [], error: why };
+  }
+}
+
+/**
+ * Answers {@link healthCall} before a node runs. A new node at the address of a lost one must not pass for that node
+ * starting, because without a quorum it waits for ever.
+ */
+export function answerWhileStarting(own: string): [string, AnswerCall] {
+  return answerCall(healthCall, ({ incarnation }) => {
+    if (incarnation === '' || incarnation === own) throw stillStarting();
+    throw new PeerCallError(OTHER_NODE, 'its address is now used by a new node that has not joined yet', true);
+  });
+}
+
+/** The node that answered instead; undefined if it was the right one. */
+function otherThan(asked: NodeIdentity, { nodeId, incarnation, clusterId }: NodeIdentity): string | undefined {
+  if (clusterId !== asked.clusterId) return `node ${nodeId} of another cluster (${clusterId})`;
+  if (nodeId !== asked.nodeId) return `node ${nodeId}`;
+  // For a node from the options that has not connected yet, only the id is known.
+  return asked.incarnation === '' || asked.incarnation === incarnation
+    ? undefined
+    : 'a node with another data directory';
+}
+
+function noAnswerOf({ code, message, retryable, cause }: PeerCallError): NodeAnswer {
+  // The port is open before the node has found its cluster, or opened its data.
+  if (code === 'UNKNOWN_CALL' && retryable) return { error: 'it is starting', absence: 'starting' };
+  if (code === OTHER_NODE) return { error: message, absence: 'gone' };
+  if (cause instanceof NetworkError && cause.code === 'ECONNREFUSED') {
+    return { error: 'connection refused', absence: 'stopped' };
+  }
+  const error = noAnswerReasons.get(code) ?? message;
+  return code === 'UNREACHABLE' || code === 'TIMEOUT' ? { error, absence: 'unheard' } : { error };
+}
+
+/** Why a node did not answer, shown beside its name and address. */
+const noAnswerReasons: ReadonlyMap<string, string> = new Map([
+  ['UNREACHABLE', 'unreachable'],
+  ['TIMEOUT', 'no answer in time'],
+  ['CONNECTION_LOST', 'connection lost'],
+  ['UNKNOWN_CALL', 'its version is too old'],
+]);

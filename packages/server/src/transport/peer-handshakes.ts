@@ -1,0 +1,137 @@
+/** Does the handshake on every connection, in both directions, with identities, log and limits. */
+import type { Log } from '../env/env.js';
+import type { FrameLink } from './frame-link.js';
+import type { HandshakeRole } from './handshake.js';
+import { type Hello, PASSING_REASONS, type Refusal } from './handshake-codec.js';
+import { Handshaker } from './handshaker.js';
+import type { FirstFrame } from './peer-listener.js';
+import type { Identity, PeerIdentities, TransportHandler } from './transport.js';
+
+/** Log lines about refused unknown nodes per period, so that outsiders cannot fill the log. */
+const REFUSAL_LINES_MAX = 10;
+const REFUSAL_WINDOW_TICKS = 50;
+
+/** What the handshakes need from the transport. */
+export interface PeerHandshakesDeps {
+  readonly log: Log;
+  readonly identities: PeerIdentities;
+  readonly identity: Identity;
+  canTakeSnapshot(): boolean;
+  isFormed(): boolean;
+  onRefusedBy: TransportHandler['onRefusedBy'];
+  /** The last logged refusal of a peer, and why it is not connected. */
+  peerOf(id: number): { lastRefusal: string | undefined; obstacle: string | undefined } | undefined;
+}
+
+/** The result: exactly one of these is called. */
+export interface Greeting {
+  /** Must `open` the link before it returns. */
+  onEstablished(link: FrameLink, peer: Hello): void;
+  onFailed(reason: string): void;
+}
+
+/** One per transport. */
+export class PeerHandshakes {
+  readonly #deps: PeerHandshakesDeps;
+  /** Incarnations that are being saved, so that a second one for the same node is refused meanwhile. */
+  readonly #registering = new Map<number, { readonly incarnation: string; readonly done: Promise<void> }>();
+  #ticks = 0;
+  #refusalLines = 0;
+
+  constructor(deps: PeerHandshakesDeps) {
+    this.#deps = deps;
+  }
+
+  /** Call it at a steady interval. */
+  tick(): void {
+    this.#ticks += 1;
+    if (this.#ticks % REFUSAL_WINDOW_TICKS === 0) this.#refusalLines = 0;
+  }
+
+  /** `first` is a frame that has arrived already. */
+  greet(link: FrameLink, role: HandshakeRole, greeting: Greeting, first?: FirstFrame): void {
+    const deps = {
+      identity: this.#deps.identity,
+      lookup: (nodeId: number) => this.#lookup(nodeId),
+      admit: (hello: Hello) => this.#admit(hello),
+      register: (nodeId: number, incarnation: string) => this.#register(nodeId, incarnation),
+    };
+    const result = {
+      onEstablished: (_: FrameLink, peer: Hello) => {
+        this.#confirm(link, peer.nodeId);
+        greeting.onEstablished(link, peer);
+      },
+      onRefusal: (refusal: Refusal, by: 'us' | 'peer', nodeId: number | undefined) => {
+        this.#onRefusal(refusal, by, nodeId, role);
+        greeting.onFailed(refusal.message);
+      },
+      onFailed: (reason: string) => greeting.onFailed(reason),
+    };
+    const handshaker = new Handshaker(link, deps, role, result);
+    handshaker.start();
+    if (first !== undefined) handshaker.onFrame(first.type, first.body);
+  }
+
+  #lookup(nodeId: number): string | undefined | 'unknownNode' | 'removed' {
+    return this.#deps.identities.lookup(nodeId) ?? this.#registering.get(nodeId)?.incarnation;
+  }
+
+  #admit(hello: Hello): Refusal | undefined {
+    const ownId = this.#deps.identity.nodeId;
+    if (hello.purpose === 'peer') {
+      if (hello.nodeId < ownId) return undefined;
+      const message = `node ${ownId} opens the connection to node ${hello.nodeId}, because node ${ownId} has the lower id`;
+      return { reason: 'wrongDirection', message };
+    }
+    if (!this.#deps.isFormed())
+      return { reason: 'notReady', message: `node ${ownId} has not connected to all its peers yet` };
+    if (this.#deps.canTakeSnapshot()) return undefined;
+    return { reason: 'busy', message: `node ${ownId} is busy receiving other snapshots; this one is sent later` };
+  }
+
+  #register(nodeId: number, incarnation: string): Promise<void> {
+    const { identities } = this.#deps;
+    if (identities.lookup(nodeId) === incarnation) return Promise.resolve();
+    const running = this.#registering.get(nodeId);
+    if (running !== undefined) return running.done;
+    const done = identities.register(nodeId, incarnation).finally(() => this.#registering.delete(nodeId));
+    this.#registering.set(nodeId, { incarnation, done });
+    return done;
+  }
+
+  #confirm(link: FrameLink, nodeId: number): void {
+    const { identities, log } = this.#deps;
+    if (identities.isConfirmed(nodeId)) return;
+    identities.confirm(nodeId).catch((error: unknown) => {
+      log.error(
+        'cannot write to the data directory of this node, so a new connection to another node was closed; check the disk of this node',
+        {
+          peer: nodeId,
+          error: String(error),
+        },
+      );
+      link.destroy('cannot write to the data directory of this node; check its disk');
+    });
+  }
+
+  #onRefusal(refusal: Refusal, by: 'us' | 'peer', nodeId: number | undefined, role: HandshakeRole): void {
+    // The normal answer to a knock: the other node connects as soon as it can.
+    if (refusal.reason === 'wrongDirection') return;
+    const text = `${by}: ${refusal.message}`;
+    const peer = nodeId === undefined ? undefined : this.#deps.peerOf(nodeId);
+    if (peer !== undefined && !PASSING_REASONS.has(refusal.reason)) peer.obstacle = refusal.message;
+    const isSaid = peer === undefined ? this.#refusalLines >= REFUSAL_LINES_MAX : peer.lastRefusal === text;
+    if (!isSaid) {
+      if (peer === undefined) this.#refusalLines += 1;
+      else peer.lastRefusal = text;
+      const title = by === 'us' ? 'refused a connection from another node' : 'another node refused the connection';
+      // A node that has just joined is unknown for a moment. With a wrong list of peers, the refused node logs an error.
+      const lasting = refusal.reason === 'unknownNode' ? 'info' : 'warn';
+      const level = PASSING_REASONS.has(refusal.reason) ? 'debug' : lasting;
+      this.#deps.log[level](title, { peer: nodeId, reason: refusal.reason, message: refusal.message });
+    }
+    // Recorded only for a known peer and the connection between the nodes; snapshots have their own response.
+    const isPeering = role.kind === 'acceptor' || role.purpose === 'peer';
+    if (by === 'peer' && nodeId !== undefined && isPeering) this.#deps.onRefusedBy(nodeId, refusal);
+  }
+}
