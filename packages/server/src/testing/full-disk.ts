@@ -4,7 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
-import { readdirSync, statSync } from 'node:fs';
+import { type Dirent, readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import type { KvorumNode } from '../node/kvorum-node.js';
 import type { StartOptions } from '../node/start.js';
@@ -108,12 +108,23 @@ async function putIfRoom(node: KvorumNode, key: string): Promise<boolean> {
   }
 }
 
-/** Disk space used by the files below a directory. */
+/** Disk space used by the files below a directory. A running node may remove files and folders meanwhile. */
 export function usedBytes(path: string): number {
   let bytes = 0;
-  for (const entry of readdirSync(path, { withFileTypes: true, recursive: true })) {
-    const stats = statSync(join(entry.parentPath, entry.name), { throwIfNoEntry: false });
-    if (entry.isFile()) bytes += (stats?.blocks ?? 0) * 512;
+  for (const entry of entriesOf(path)) {
+    const inner = join(path, entry.name);
+    if (entry.isDirectory()) bytes += usedBytes(inner);
+    else if (entry.isFile()) bytes += (statSync(inner, { throwIfNoEntry: false })?.blocks ?? 0) * 512;
   }
   return bytes;
+}
+
+/** None if the directory is gone. */
+function entriesOf(path: string): readonly Dirent[] {
+  try {
+    return readdirSync(path, { withFileTypes: true });
+  } catch (error) {
+    if (error instanceof Error && 'code' in error && error.code === 'ENOENT') return [];
+    throw error;
+  }
 }
