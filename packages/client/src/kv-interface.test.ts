@@ -7,11 +7,14 @@ import { test } from 'node:test';
 import { startNode as startServerNode } from '@kvorum/server';
 import { type KvorumNode, startNode } from '@kvorum/server/internal/embedded/index.js';
 import { KeyValue } from './base/key-value.js';
-import type { Client } from './client.js';
+import { resolveClientOptions } from './base/options.js';
+import { type Client, createClient } from './client.js';
 import { connect } from './connect.js';
 import type { TxnResult } from './kv/txn.js';
 import type { Kv } from './kv-interface.js';
+import { createNodeDeps } from './node/node-deps.js';
 import { failure } from './testing/client-error.js';
+import { reportEscapes } from './testing/requested-keys.js';
 
 /** A call, and its formatted result. */
 type Step = readonly [call: (kv: Kv) => Promise<unknown>, expected: unknown];
@@ -405,6 +408,12 @@ const steps: Readonly<Record<keyof Kv, readonly Step[]>> = {
       'KEY_HAS_LEASE',
     ],
   ],
+  prefix: [
+    [(kv) => kv.prefix('p/').set('a', 'below').then(() => kv.get('p/a')).then((found) => found?.text()), 'below'],
+    [(kv) => kv.prefix('p').prefix('/').get('a').then((found) => found?.keyText()), 'a'],
+    [(kv) => kv.prefix('p/').close().then(() => kv.prefix('p/').count()), 1],
+    [async (kv) => kv.prefix(Object(7)), 'INVALID_ARGUMENT field=prefix'],
+  ],
   close: [
     [(kv) => kv.close(), undefined],
     [(kv) => kv.get('a'), 'CANCELLED'],
@@ -480,6 +489,29 @@ test('the embedded node returns the same', async (t) => {
   const node = await startNode({ storage: 'memory', clientAddress: 'off' });
   t.after(() => node.close());
   await follow(node);
+});
+
+test('the result of prefix() returns the same, and none of its requests reaches a key outside the prefix', async (t) => {
+  const node = await startServerNode({ storage: 'memory', clientAddress: '127.0.0.1:0' });
+  t.after(() => node.close());
+  const seeds = [node.clientAddress ?? ''];
+  const deps = createNodeDeps({ ...resolveClientOptions({}), seeds, tls: undefined });
+  const escapes: string[] = [];
+  const connections = reportEscapes(deps.connections, 'app/', (escape) => escapes.push(escape));
+  const client = createClient(seeds, {}, { ...deps, connections });
+  t.after(() => client.close());
+  await follow(client.prefix('app/'));
+  assert.deepEqual(escapes, []);
+  await client.list({ start: 'app/' }).toArray();
+  await client.txn().get('app/a').else().delete('a').commit();
+  assert.deepEqual(escapes, ['/kvorum.v1.KV/List {"start":"app/"}', '/kvorum.v1.KV/Txn {"key":"a"}']);
+});
+
+test('so does the result of prefix() on an embedded node', async (t) => {
+  const node = await startNode({ storage: 'memory', clientAddress: 'off' });
+  t.after(() => node.close());
+  await follow(node.prefix('app/'));
+  assert.equal(await node.count(), await node.count({ prefix: 'app/' }));
 });
 
 test('a promise that may be ignored causes no unhandled rejection', async () => {

@@ -1,4 +1,5 @@
 /** The interface that the client and the embedded node share. Types only. */
+import type { Bytes } from './base/bytes.js';
 import type { CallOptions } from './kv/call-options.js';
 import type { LeaseInfo } from './kv/leases.js';
 import type { Config, ConfigOptions } from './recipes/config.js';
@@ -17,7 +18,15 @@ import type { Keys } from './recipes/keys.js';
  * }
  */
 export interface Kv extends Keys {
-  /** All leases of the cluster with their remaining time. */
+  /**
+   * A `Kv` that stores all its keys below a prefix, also those of recipes and adapters, and shows them without it. It
+   * shares the connections of this one, and need not be closed. Its `close()` ends only what was started through it.
+   * @example
+   * const app = kv.prefix('app/');
+   * await app.set('greeting', 'hello'); // stored as app/greeting
+   */
+  prefix(prefix: Bytes): Kv;
+  /** All leases of the cluster with their remaining time. A lease has no prefix: keys with any prefix can use it. */
   leases(options?: CallOptions): Promise<readonly LeaseInfo[]>;
   /**
    * Acquires a cluster-wide lock, waiting in line if another program holds it. The lock is held until `release()`, or

@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import { keyBytes, toBytes, toText, valueBytes } from './bytes.js';
+import { toBytes, toText, valueBytes } from './bytes.js';
+import { KeyPrefix } from './key-prefix.js';
 import { keyValueOf } from './key-value.js';
 
 test('text is UTF-8, short or long, with or without characters beyond ASCII', () => {
@@ -37,7 +38,7 @@ test('a value that was read does not keep the network buffer in memory', () => {
 test('text with a lone surrogate is refused: it would be stored as U+FFFD', () => {
   for (const each of ['\ud800', 'x\udc00', '\ude00\ud83d', `${'x'.repeat(100)}\ud83d`]) {
     assert.throws(() => toBytes('value', each), { code: 'INVALID_ARGUMENT', field: 'value' });
-    assert.throws(() => keyBytes(each), { code: 'INVALID_ARGUMENT', field: 'key' });
+    assert.throws(() => KeyPrefix.none.key(each), { code: 'INVALID_ARGUMENT', field: 'key' });
   }
 });
 
@@ -48,8 +49,8 @@ test('keys and values above the limits are refused with the same code as on the 
     retryable: false,
     message: /65537 bytes; allowed: 1 to 65536 bytes/,
   };
-  assert.throws(() => keyBytes('k'.repeat(65_537)), tooLarge);
-  assert.throws(() => keyBytes(''), { code: 'INVALID_ARGUMENT', field: 'key', message: /allowed: 1 to 65536 bytes/ });
+  assert.throws(() => KeyPrefix.none.key('k'.repeat(65_537)), tooLarge);
+  assert.throws(() => KeyPrefix.none.key(''), { code: 'INVALID_ARGUMENT', field: 'key', message: /allowed: 1 to 65536 bytes/ });
   const size = 1536 * 1024 + 1;
   assert.throws(() => valueBytes(new Uint8Array(size)), {
     code: 'REQUEST_TOO_LARGE',

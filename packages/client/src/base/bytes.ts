@@ -1,5 +1,5 @@
 /** Keys and values as bytes. */
-import { keyBytesMax, requestBytesMax } from '@kvorum/protocol';
+import { requestBytesMax } from '@kvorum/protocol';
 import { ClientError, invalidArgument } from './errors.js';
 
 /** A key or value. Strings are stored as UTF-8. Don't modify a byte array until the call has finished. */
@@ -59,26 +59,6 @@ export function copyOf(bytes: Uint8Array): Uint8Array {
 /** Invalid UTF-8 becomes U+FFFD. */
 export function toText(bytes: Uint8Array): string {
   return decoder.decode(bytes);
-}
-
-/** Throws INVALID_ARGUMENT or KEY_TOO_LARGE, as the server would. */
-export function keyBytes(key: Bytes): Uint8Array {
-  const bytes = toBytes('key', key);
-  if (bytes.length >= 1 && bytes.length <= keyBytesMax) return bytes;
-  const message = `the key has ${bytes.length} bytes; allowed: 1 to ${keyBytesMax} bytes`;
-  throw new ClientError(bytes.length === 0 ? 'INVALID_ARGUMENT' : 'KEY_TOO_LARGE', message, { field: 'key' });
-}
-
-/**
- * A prefix, or the start or end of a range, which can be one byte longer than a key. Throws INVALID_ARGUMENT or
- * KEY_TOO_LARGE, as the server would.
- */
-export function boundBytes(field: 'prefix' | 'start' | 'end', bound: Bytes): Uint8Array {
-  const bytes = toBytes(field, bound);
-  const bytesMax = field === 'prefix' ? keyBytesMax : keyBytesMax + 1;
-  if (bytes.length <= bytesMax) return bytes;
-  const message = `the ${field} has ${bytes.length} bytes; allowed: up to ${bytesMax} bytes`;
-  throw new ClientError('KEY_TOO_LARGE', message, { field });
 }
 
 /** Throws INVALID_ARGUMENT or REQUEST_TOO_LARGE, as the server would for key and value together. */

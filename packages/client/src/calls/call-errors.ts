@@ -50,6 +50,6 @@ export function cancelledError(
   return new ClientError('CANCELLED', 'the call was cancelled', details, cause);
 }
 
-function isInDoubt({ kind, isInFlight, isMaybeDone }: Operation): boolean {
+export function isInDoubt({ kind, isInFlight, isMaybeDone }: Operation): boolean {
   return kind !== 'get' && (isInFlight || isMaybeDone);
 }

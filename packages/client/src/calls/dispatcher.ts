@@ -7,6 +7,7 @@
 import { AbortListeners } from '../base/abort-listeners.js';
 import type { AttemptOptions, ClientDeps } from '../base/deps.js';
 import { backoffMs } from '../base/backoff.js';
+import type { Closer } from '../base/closer.js';
 import type { ClientError } from '../base/errors.js';
 import { type Endpoint, isNumbered, Lane, type LaneIndex } from '../servers/endpoint.js';
 import {
@@ -22,7 +23,7 @@ import { historyChanged, REVISION_IS_VOID } from '../servers/history.js';
 import type { Servers } from '../servers/servers.js';
 import { SessionKeeper } from '../session/session-keeper.js';
 import { deliver, deliverResult, resultsOf } from './answers.js';
-import { cancelledError, errorOf, timeoutError } from './call-errors.js';
+import { cancelledError, errorOf, isInDoubt, timeoutError } from './call-errors.js';
 import { attemptTimes, hasTimeForAnother } from './attempt-times.js';
 import { Deadlines } from './deadlines.js';
 import { CallQueue } from './call-queue.js';
@@ -94,6 +95,25 @@ export class Dispatcher {
     this.#queues[operation.lane].push(operation);
     this.#submitted += 1;
     this.#flushSoon();
+  }
+
+  /** Like `submit`, for a call of a `Kv` that can be closed before its client. */
+  submitUntil(closer: Closer, operation: Operation, signal: AbortSignal | undefined): void {
+    if (closer.isClosed) {
+      operation.reject(closer.error());
+      return;
+    }
+    this.submit(operation, signal);
+    if (signal?.aborted === true) return;
+    const stopForSignal = operation.stopListening;
+    const stopForClose = closer.onClose(() => {
+      this.#reject(operation, closer.error({ mayHaveHappened: isInDoubt(operation) }));
+      this.#flushSoon();
+    });
+    operation.stopListening = () => {
+      stopForSignal?.();
+      stopForClose();
+    };
   }
 
   /** Rejects all open calls and closes the session. */

@@ -11,7 +11,7 @@ import type {
   SetRequest,
   SetResponse,
 } from '@kvorum/protocol/kvorum/v1/write.js';
-import { type Bytes, copyOf, keyBytes, valueBytes } from '../base/bytes.js';
+import { type Bytes, copyOf, valueBytes } from '../base/bytes.js';
 import { checkOptions } from '../base/call-options-check.js';
 import { newCall } from '../base/caller-line.js';
 import { ClientError, invalidArgument } from '../base/errors.js';
@@ -89,7 +89,8 @@ export class KeyCalls {
   get(key: Bytes, options: ReadOptions = none): Promise<KeyValue | undefined> {
     return newCall((resolve, reject) => {
       const read = readFields(options);
-      const bytes = keyBytes(key);
+      const { prefix } = this.#deps;
+      const bytes = prefix.key(key);
       this.#deps.dispatcher.submit(
         {
           kind: 'get',
@@ -99,7 +100,7 @@ export class KeyCalls {
           timeoutMs: timeoutOf(options, this.#deps.timeoutMs),
           // The caller may reuse its own bytes after the call.
           resolve: (response) =>
-            resolve(response === undefined ? undefined : keyValueOf(bytes === key ? copyOf(bytes) : bytes, response)),
+            resolve(response && keyValueOf(bytes === key ? copyOf(bytes) : prefix.strip(bytes), response)),
           reject,
           ...newState(),
         },
@@ -115,7 +116,7 @@ export class KeyCalls {
       const lifetime = lifetimeFields(options);
       // Written out because most writes take this path.
       const request = {
-        key: keyBytes(key),
+        key: this.#deps.prefix.key(key),
         value: valueBytes(value),
         ifModRevision,
         ifAbsent,
@@ -137,7 +138,7 @@ export class KeyCalls {
   /** Deletes a key. No error if it does not exist. */
   delete(key: Bytes, options: WriteOptions = none): Promise<DeleteResult> {
     return newCall((resolve, reject) => {
-      const request = { key: keyBytes(key), ...writeFields(options), ...unsent };
+      const request = { key: this.#deps.prefix.key(key), ...writeFields(options), ...unsent };
       this.#write(deleteMethod, request, ANY_LEVEL, options, reject, ({ revision, deleted }) =>
         resolve({ revision, deleted: deleted > 0 }),
       );
@@ -153,7 +154,7 @@ export class KeyCalls {
   increment(key: Bytes, options: IncrementOptions = none): Promise<IncrementResult> {
     return newCall((resolve, reject) => {
       checkOptions(options, incrementNames);
-      const request = { key: keyBytes(key), ...changeOf(options), ...unsent };
+      const request = { key: this.#deps.prefix.key(key), ...changeOf(options), ...unsent };
       this.#write(incrementMethod, request, LIFETIMES_LEVEL, options, reject, ({ value, revision }) =>
         resolve({ value, revision }),
       );
@@ -169,7 +170,7 @@ export class KeyCalls {
   expire(key: Bytes, ttl: Duration, options: CallOptions = none): Promise<ExpireResult> {
     return newCall((resolve, reject) => {
       checkCallOptions(options);
-      const request = { key: keyBytes(key), ...expiryOf(ttl), ...unsent };
+      const request = { key: this.#deps.prefix.key(key), ...expiryOf(ttl), ...unsent };
       this.#write(expireMethod, request, EXPIRE_LEVEL, options, reject, ({ existed, revision }) =>
         resolve({ existed, revision }),
       );

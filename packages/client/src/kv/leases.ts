@@ -5,8 +5,9 @@
  */
 import { kvMethods } from '@kvorum/protocol/kvorum/v1/kv.js';
 import { checkOptions } from '../base/call-options-check.js';
+import type { Closer } from '../base/closer.js';
 import type { ClientClock, ClientDeps, Scheduled } from '../base/deps.js';
-import { ClientError, closedError } from '../base/errors.js';
+import { ClientError } from '../base/errors.js';
 import { Lane } from '../servers/endpoint.js';
 import { historyChanged } from '../servers/history.js';
 import { type CallOptions, checkCallOptions, type Duration, durationMs, timeoutOf } from './call-options.js';
@@ -60,7 +61,7 @@ const SUSPEND_CHECK_MS = 250;
 const KEEP_ALIVE_MS_MAX = 86_400_000;
 const KEEP_ALIVE_TIMEOUT_MS_MAX = 3_600_000;
 
-type LeaseDeps = Pick<ClientDeps, 'clock' | 'random' | 'whyClosed'>;
+type LeaseDeps = Pick<ClientDeps, 'clock' | 'random'>;
 
 /** A point in time on both the monotonic clock and the wall clock. */
 interface Moment {
@@ -89,18 +90,19 @@ export class Leases {
   /** Leases that have run out by this client's clock, and that the servers may still have. */
   readonly #abandoned = new Set<KeptLease>();
   #suspendCheck: Scheduled | undefined = undefined;
-  #isClosed = false;
 
+  /** @param verbs those of the client, so that a lease can be revoked after its `Kv` was closed */
   constructor(deps: LeaseDeps, verbs: VerbDeps) {
     this.#deps = deps;
     this.#verbs = verbs;
   }
 
-  async grant(options: LeaseOptions): Promise<Lease> {
+  /** @param verbs those of the caller's `Kv`; closing that one ends the keep-alives */
+  async grant(verbs: VerbDeps, options: LeaseOptions): Promise<Lease> {
     checkOptions(options, names);
     const { clock } = this.#deps;
     const ttlMs = durationMs('ttl', options.ttl, TTL_MS_MIN);
-    const timeoutMs = timeoutOf(options, this.#verbs.timeoutMs);
+    const timeoutMs = timeoutOf(options, verbs.timeoutMs);
     const endMs = clock.nowMs() + timeoutMs;
     for (let leftMs = timeoutMs; ; leftMs = Math.ceil(endMs - clock.nowMs())) {
       if (leftMs <= 0)
@@ -109,13 +111,13 @@ export class Leases {
           `could not create a lease within ${timeoutMs} ms; check the health of the cluster, or use a longer ttl or timeout`,
         );
       const id = this.#newId();
-      const sent = await this.#ask(id, ttlMs, { signal: options.signal, timeoutMs: leftMs });
-      if (this.#isClosed) throw closedError(this.#deps);
-      if (sent !== undefined && msSince(sent, clock) < ttlMs * (1 - MARGIN_PART)) return this.#keep(id, ttlMs, sent);
+      const sent = await this.#ask(verbs, id, ttlMs, { signal: options.signal, timeoutMs: leftMs });
+      if (verbs.closer.isClosed) throw verbs.closer.error();
+      if (sent !== undefined && msSince(sent, clock) < ttlMs * (1 - MARGIN_PART)) return this.#keep(id, ttlMs, sent, verbs.closer);
     }
   }
 
-  async list(options: CallOptions): Promise<readonly LeaseInfo[]> {
+  async list(verbs: VerbDeps, options: CallOptions): Promise<readonly LeaseInfo[]> {
     checkCallOptions(options);
     const { path, request, response } = kvMethods.listLeases;
     const all: LeaseInfo[] = [];
@@ -123,7 +125,7 @@ export class Leases {
     do {
       const page = { cursor, limit: LIST_PAGE_LEASES };
       const encode = (keyspace: string): Uint8Array => request.encode({ keyspace, ...page });
-      const answer = response.decode(await singleCall(this.#verbs, { path, lane: Lane.lease, encode }, options));
+      const answer = response.decode(await singleCall(verbs, { path, lane: Lane.lease, encode }, options));
       for (const { lease, ttlMs, remainingMs } of answer.leases) all.push({ id: lease, ttlMs, remainingMs });
       cursor = answer.cursor;
     } while (cursor !== 0);
@@ -136,20 +138,19 @@ export class Leases {
     for (const lease of [...this.#kept]) lease.end(historyChanged(consequence));
   }
 
-  /** Stops renewing. The remaining leases expire on the servers. */
+  /** Stops the timers that outlast the leases. Those that are not revoked yet expire on the servers. */
   close(): void {
-    this.#isClosed = true;
     this.#suspendCheck?.cancel();
-    for (const lease of this.#kept) lease.end(closedError(this.#deps));
     for (const lease of this.#abandoned) lease.stopRevoking();
   }
 
-  #keep(id: bigint, ttlMs: number, sent: Moment): Lease {
-    const lease = new KeptLease(
-      { ...this.#deps, verbs: this.#verbs, onEnd: () => this.#kept.delete(lease), abandoned: this.#abandoned },
-      id,
-      ttlMs,
-    );
+  #keep(id: bigint, ttlMs: number, sent: Moment, closer: Closer): Lease {
+    const onEnd = (): void => {
+      this.#kept.delete(lease);
+      stopListening();
+    };
+    const lease = new KeptLease({ ...this.#deps, verbs: this.#verbs, onEnd, abandoned: this.#abandoned }, id, ttlMs);
+    const stopListening = closer.onClose(() => lease.end(closer.error()));
     this.#kept.add(lease);
     lease.livesFrom(sent);
     if (this.#kept.size === 1) this.#checkForSuspend();
@@ -175,7 +176,7 @@ export class Leases {
    * Creates the lease. Resolves with its start time, or undefined if the id is taken. The client chooses the id, so
    * that a retry does not create a second lease.
    */
-  async #ask(id: bigint, ttlMs: number, options: CallOptions): Promise<Moment | undefined> {
+  async #ask(verbs: VerbDeps, id: bigint, ttlMs: number, options: CallOptions): Promise<Moment | undefined> {
     const { path, request } = kvMethods.grantLease;
     const sent: Moment[] = [];
     const encode = (keyspace: string): Uint8Array => {
@@ -183,7 +184,7 @@ export class Leases {
       return request.encode({ keyspace, ttlMs, lease: id });
     };
     try {
-      await singleCall(this.#verbs, { path, lane: Lane.lease, encode }, options);
+      await singleCall(verbs, { path, lane: Lane.lease, encode }, options);
       return sent.at(-1);
     } catch (error) {
       if (!(error instanceof ClientError) || error.code !== 'LEASE_EXISTS') throw error;

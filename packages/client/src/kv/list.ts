@@ -7,9 +7,11 @@ import { kvMethods } from '@kvorum/protocol/kvorum/v1/kv.js';
 import type { ListRequest } from '@kvorum/protocol/kvorum/v1/read.js';
 import type { AbortListeners } from '../base/abort-listeners.js';
 import { backoffMs } from '../base/backoff.js';
-import { boundBytes, type Bytes } from '../base/bytes.js';
+import type { Bytes } from '../base/bytes.js';
+import type { Closer } from '../base/closer.js';
 import type { AttemptOptions, Channel, ClientDeps, KeyPage, Scheduled } from '../base/deps.js';
-import { ClientError, closedError, invalidArgument } from '../base/errors.js';
+import { ClientError, invalidArgument } from '../base/errors.js';
+import type { KeyPrefix } from '../base/key-prefix.js';
 import { errorOf } from '../calls/call-errors.js';
 import { newestOf, readAfter, type ReadFields } from '../calls/operation.js';
 import { decideRetry } from '../calls/retry.js';
@@ -42,12 +44,12 @@ export interface ListDeps {
   readonly timeoutMs: number;
   readonly attemptTimeoutMs: number;
   readonly keyspace: string;
-  /** Aborted when the client is closed. */
-  readonly closed: AbortSignal;
+  readonly prefix: KeyPrefix;
+  readonly closer: Closer;
   readonly aborts: AbortListeners;
 }
 
-/** The request and its progress. */
+/** The request and its progress, in stored keys. */
 interface Listing {
   /** The revision of the rows, once a server has sent it. */
   readonly firstRevision: Deferred<number>;
@@ -74,7 +76,6 @@ interface Listing {
 /** The response header with the revision. */
 const REVISION_HEADER = 'kvorum-revision';
 const readCall = { isWrite: false, isOnce: false, isMaybeDone: false };
-const none = new Uint8Array(0);
 
 /** Sends nothing before the first row is read. Reading rejects with INVALID_ARGUMENT if an argument is wrong. */
 export function listKeys(list: ListDeps, options: ListOptions): KeyList {
@@ -89,8 +90,9 @@ async function* pagesOf(
 ): AsyncGenerator<readonly KeyValue[], undefined, undefined> {
   const ended = new AbortController();
   const listing = listingOf(list, options, ended.signal, firstRevision);
-  const signals = options.signal === undefined ? [list.closed] : [options.signal, list.closed];
-  const ends = signals.map((signal) => list.aborts.listen(signal, () => ended.abort(signal.reason)));
+  const { signal } = options;
+  const ends = [list.closer.onClose(() => ended.abort())];
+  if (signal !== undefined) ends.push(list.aborts.listen(signal, () => ended.abort(signal.reason)));
   const { clock } = list.deps;
   try {
     while (listing.limit === 0 || listing.rows < listing.limit) {
@@ -101,7 +103,7 @@ async function* pagesOf(
       listing.history = list.servers.history;
       try {
         for await (const { rows, revision } of pagesFrom(list, listing, endpoint)) {
-          yield rows.map((row) => new KeyValue(row.key, row.value, row, revision));
+          yield rows.map((row) => new KeyValue(list.prefix.strip(row.key), row.value, row, revision));
           listing.untilMs = clock.nowMs() + listing.timeoutMs;
         }
         endpoint.succeeded();
@@ -123,16 +125,14 @@ function listingOf(
   firstRevision: Deferred<number>,
 ): Listing {
   const read = readFields(options, listNames);
-  const { prefix = none, start = none, end = none, limit = 0, keysOnly = false } = options;
+  const { limit = 0, keysOnly = false } = options;
   if (!Number.isSafeInteger(limit) || limit < 0)
     throw invalidArgument('limit', `limit is ${String(limit)}; allowed: a whole number`);
   const timeoutMs = timeoutOf(options, list.timeoutMs);
   return {
     firstRevision,
     read,
-    prefix: boundBytes('prefix', prefix),
-    start: boundBytes('start', start),
-    end: boundBytes('end', end),
+    ...list.prefix.listRange(options),
     limit,
     keysOnly,
     timeoutMs,
@@ -248,7 +248,7 @@ async function pauseAfter(list: ListDeps, listing: Listing, endpoint: Endpoint, 
 }
 
 function cancelled(list: ListDeps, { signal }: Listing): ClientError {
-  if (list.closed.aborted) return closedError(list.deps);
+  if (list.closer.isClosed) return list.closer.error();
   const cause: unknown = signal.reason;
   return new ClientError('CANCELLED', 'the call was cancelled', {}, cause);
 }

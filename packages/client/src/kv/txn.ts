@@ -10,9 +10,10 @@ import {
   type TxnResponse,
   type TxnResult as WireResult,
 } from '@kvorum/protocol/kvorum/v1/txn.js';
-import { type Bytes, checkRevision, copyOf, keyBytes, toBytes, valueBytes } from '../base/bytes.js';
+import { type Bytes, checkRevision, copyOf, toBytes, valueBytes } from '../base/bytes.js';
 import { checkOptions } from '../base/call-options-check.js';
 import { ClientError, invalidArgument } from '../base/errors.js';
+import type { KeyPrefix } from '../base/key-prefix.js';
 import { KeyValue } from '../base/key-value.js';
 import { Lane } from '../servers/endpoint.js';
 import { type CallOptions, checkCallOptions, type LifetimeOptions, lifetimeFields } from './call-options.js';
@@ -95,7 +96,8 @@ const firstKey = new Uint8Array(1);
 
 /** A condition for the whole transaction, including `else()`. */
 export interface Guard {
-  readonly key: string;
+  /** The stored key, so that it also guards a transaction of a `Kv` with another prefix. */
+  readonly key: Uint8Array;
   readonly createRevision: number;
   /** The error message if the condition is not met. */
   readonly message: string;
@@ -142,7 +144,7 @@ export class TxnBuilder implements Txn<[], [], 'then'> {
         `${target} must be compared with ${target === 'value' ? 'text or bytes' : 'a number'}`,
       );
     }
-    this.#compares.push({ key: keyBytes(key), result: operators[operator], [target]: compared });
+    this.#compares.push({ key: this.#deps.prefix.key(key), result: operators[operator], [target]: compared });
     return this;
   }
 
@@ -158,19 +160,19 @@ export class TxnBuilder implements Txn<[], [], 'then'> {
   }
 
   get(key: Bytes): this {
-    return this.#add({ get: { key: keyBytes(key) } }, ({ get }) => get?.keys.map(rowOf)[0]);
+    return this.#add({ get: { key: this.#deps.prefix.key(key) } }, ({ get }) => this.#rowsOf(get)?.[0]);
   }
 
   list(options: TxnListOptions = {}): this {
     checkOptions(options, listNames);
     const { limit = 0, keysOnly = false } = options;
-    const get = { ...rangeOf(options), limit: checkRevision('limit', limit), keysOnly };
-    return this.#add({ get }, (result) => ({ rows: result.get?.keys.map(rowOf), more: result.get?.more }));
+    const get = { ...rangeOf(this.#deps.prefix, options), limit: checkRevision('limit', limit), keysOnly };
+    return this.#add({ get }, (result) => ({ rows: this.#rowsOf(result.get), more: result.get?.more }));
   }
 
   set(key: Bytes, value: Bytes, options: LifetimeOptions = {}): this {
     checkOptions(options, lifetimeNames);
-    const set = { key: keyBytes(key), value: valueBytes(value), ...lifetimeFields(options) };
+    const set = { key: this.#deps.prefix.key(key), value: valueBytes(value), ...lifetimeFields(options) };
     return this.#add({ set }, (result) => {
       const { revision = 0, createRevision = 0, version = 0 } = result.set ?? {};
       return { revision, createRevision, version };
@@ -178,14 +180,14 @@ export class TxnBuilder implements Txn<[], [], 'then'> {
   }
 
   delete(key: Bytes): this {
-    return this.#add({ delete: { key: keyBytes(key) } }, (result) => {
+    return this.#add({ delete: { key: this.#deps.prefix.key(key) } }, (result) => {
       const { revision = 0, deleted = 0 } = result.delete ?? {};
       return { revision, deleted: deleted > 0 };
     });
   }
 
   deletePrefix(prefix: Bytes): this {
-    return this.#add({ delete: rangeOf({ prefix: toBytes('prefix', prefix) }) }, (result) => {
+    return this.#add({ delete: rangeOf(this.#deps.prefix, { prefix: toBytes('prefix', prefix) }) }, (result) => {
       const { revision = 0, deleted = 0 } = result.delete ?? {};
       return { deleted, revision: deleted === 0 ? 0 : revision };
     });
@@ -208,6 +210,12 @@ export class TxnBuilder implements Txn<[], [], 'then'> {
     const answer = response.decode(await singleCall(this.#deps, { path, lane: Lane.singleWrite, encode }, options));
     const own = guards.length === 0 ? answer : ofGuarded(answer, guards);
     return resultOf(own, own.succeeded ? success : failure);
+  }
+
+  /** Copies the rows, because views would keep the whole response in memory. */
+  #rowsOf(found: WireResult['get']): KeyValue[] | undefined {
+    const { prefix } = this.#deps;
+    return found?.keys.map((row) => new KeyValue(prefix.strip(copyOf(row.key)), copyOf(row.value), row, row.revision));
   }
 
   #add(operation: Step['operation'], resultOf: Step['resultOf']): this {
@@ -237,7 +245,7 @@ function checkSize({ compares = [], success = [], failure = [] }: Init<WireTxn>)
  */
 function guarded(txn: Init<WireTxn>, guards: readonly Guard[]): Init<WireTxn> {
   if (guards.length === 0) return txn;
-  const compares = guards.map(({ key, createRevision }) => ({ key: keyBytes(key), createRevision }));
+  const compares = guards.map(({ key, createRevision }) => ({ key, createRevision }));
   return { compares, success: [{ txn }], failure: [] };
 }
 
@@ -259,18 +267,14 @@ function unfitting(): ClientError {
 
 type Range = Pick<Init<TxnGet>, 'prefix' | 'start' | 'end'>;
 
-function rangeOf({ prefix, start, end }: Pick<TxnListOptions, 'prefix' | 'start' | 'end'>): Range {
+function rangeOf(keys: KeyPrefix, { prefix, start, end }: Pick<TxnListOptions, 'prefix' | 'start' | 'end'>): Range {
   if (prefix !== undefined && (start !== undefined || end !== undefined)) {
     throw invalidArgument('prefix', 'prefix cannot be combined with start or end');
   }
-  const from = toBytes(prefix === undefined ? 'start' : 'prefix', prefix ?? start ?? '');
-  if (prefix !== undefined && from.length > 0) return { prefix: from };
-  return { start: from.length === 0 ? firstKey : from, end: toBytes('end', end ?? '') };
-}
-
-/** Copies the row, because a view would keep the whole response in memory. */
-function rowOf(row: NonNullable<WireResult['get']>['keys'][number]): KeyValue {
-  return new KeyValue(copyOf(row.key), copyOf(row.value), row, row.revision);
+  const begin = toBytes('prefix', prefix ?? '');
+  if (begin.length > 0) return { prefix: keys.prefix(begin) };
+  const range = keys.range({ start: start ?? '', end: end ?? '' });
+  return range.start.length === 0 ? { ...range, start: firstKey } : range;
 }
 
 /** Throws if the response lacks something that was read. The writes happened anyway. */

@@ -1,4 +1,6 @@
 /** How single calls reach the dispatcher. */
+import type { Closer } from '../base/closer.js';
+import type { KeyPrefix } from '../base/key-prefix.js';
 import type { Operation } from '../calls/operation.js';
 
 /** The feature level with transactions, counters, leases and expiring keys. */
@@ -15,6 +17,8 @@ export interface VerbDeps {
   ) => Promise<number> | undefined;
   /** The default time limit. */
   readonly timeoutMs: number;
+  readonly prefix: KeyPrefix;
+  readonly closer: Closer;
 }
 
 /** Submits a call that servers below a feature level don't know, or would carry out wrongly. */

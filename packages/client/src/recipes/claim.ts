@@ -4,6 +4,7 @@
  * a release wakes just one program, and candidates become the owner in order of arrival.
  */
 import { ClientError } from '../base/errors.js';
+import type { KeyPrefix } from '../base/key-prefix.js';
 import type { KeyValue } from '../base/key-value.js';
 import { checkOptions } from '../base/call-options-check.js';
 import { type Duration, durationMs } from '../kv/call-options.js';
@@ -48,14 +49,14 @@ export class Claim {
    */
   readonly token: number;
   readonly #kind: Wanted['kind'];
-  readonly #key: string;
+  readonly #key: Uint8Array;
   readonly #lease: Lease;
 
-  constructor({ kind, name }: Wanted, own: KeyValue, lease: Lease) {
+  constructor({ kind, name }: Wanted, own: KeyValue, lease: Lease, prefix: KeyPrefix) {
     this.name = name;
     this.token = own.createRevision;
     this.#kind = kind;
-    this.#key = own.keyText();
+    this.#key = prefix.key(own.key);
     this.#lease = lease;
   }
 

@@ -27,7 +27,7 @@ const observeNames: ReadonlySet<string> = new Set(['signal']);
 export async function elect(deps: RecipeDeps, name: string, value: string, options: ElectOptions): Promise<Leadership> {
   const wanted = { kind: 'election', name, value } as const;
   const { own, lease } = await claim(deps, wanted, options);
-  return new Leadership(wanted, own, lease);
+  return new Leadership(wanted, own, lease, deps.prefix);
 }
 
 /** Yields the current leader, then every change. Yields undefined when there is no leader. */

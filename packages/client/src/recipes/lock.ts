@@ -15,7 +15,7 @@ export class Lock extends Claim {
 export async function lock(deps: RecipeDeps, name: string, options: LockOptions): Promise<Lock> {
   const wanted = { kind: 'lock', name, value: '' } as const;
   const { own, lease } = await claim(deps, wanted, options);
-  return new Lock(wanted, own, lease);
+  return new Lock(wanted, own, lease, deps.prefix);
 }
 
 export async function withLock<T>(

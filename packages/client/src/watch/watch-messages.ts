@@ -6,9 +6,10 @@ import {
   type WatchEvent as WireEvent,
   WatchEventKind,
 } from '@kvorum/protocol/kvorum/v1/watch.js';
-import { boundBytes, checkRevision, copyOf, keyBytes } from '../base/bytes.js';
+import { checkRevision, copyOf } from '../base/bytes.js';
 import { checkOptions } from '../base/call-options-check.js';
 import { ClientError, invalidArgument } from '../base/errors.js';
+import type { KeyPrefix } from '../base/key-prefix.js';
 import { KeyValue } from '../base/key-value.js';
 import type { ResumeEvent } from './resume-state.js';
 import { WatchChange, type WatchEvent, type WatchOptions } from './watch-types.js';
@@ -22,9 +23,9 @@ const watchNames: ReadonlySet<string> = new Set([
 ]);
 
 /** Checks the options. Throws INVALID_ARGUMENT or KEY_TOO_LARGE that names the option. */
-export function watchRequest(options: WatchOptions, keyspace: string): RequestFrom {
+export function watchRequest(options: WatchOptions, keyspace: string, prefix: KeyPrefix): RequestFrom {
   checkOptions(options, watchNames);
-  const keys = watchedKeys(options);
+  const keys = watchedKeys(options, prefix);
   checkRevision('fromRevision', options.fromRevision ?? 0);
   const { prevKv = false } = options;
   // Fragments keep messages small. Progress is always requested, so that silence means that the server is gone.
@@ -32,24 +33,26 @@ export function watchRequest(options: WatchOptions, keyspace: string): RequestFr
     encodeWatchRequest({ ...keys, keyspace, fromRevision, prevKv, progress: true, fragment: true });
 }
 
-function watchedKeys({ key, prefix, start, end }: WatchOptions): Record<string, Uint8Array> {
+function watchedKeys({ key, prefix, start, end }: WatchOptions, keys: KeyPrefix): Record<string, Uint8Array> {
   const isRange = start !== undefined || end !== undefined;
   if (Number(key !== undefined) + Number(prefix !== undefined) + Number(isRange) > 1) {
     const field = prefix === undefined ? 'key' : 'prefix';
     throw invalidArgument(field, 'key, prefix and range cannot be combined');
   }
   // Copies, because the caller may reuse its bytes while the watch runs.
-  if (key !== undefined) return { key: copyOf(keyBytes(key)) };
-  if (prefix !== undefined) return { prefix: copyOf(boundBytes('prefix', prefix)) };
-  if (!isRange) return {};
-  return { start: copyOf(boundBytes('start', start ?? '')), end: copyOf(boundBytes('end', end ?? '')) };
+  if (key !== undefined) return { key: copyOf(keys.key(key)) };
+  // All keys are watched as a prefix, not as a range: servers find the watches of a prefix without checking each one.
+  if (!isRange) return { prefix: copyOf(keys.prefix(prefix === undefined ? '' : prefix)) };
+  const range = keys.range({ start: start ?? '', end: end ?? '' });
+  return { start: copyOf(range.start), end: copyOf(range.end) };
 }
 
 /** Decodes a response. Throws INTERNAL if it is invalid. */
-export function readResponse(bytes: Uint8Array): ResumeEvent<WatchEvent, never> {
+export function readResponse(bytes: Uint8Array, prefix: KeyPrefix): ResumeEvent<WatchEvent, never> {
   try {
     const { events, revision, isFragment, historyId } = decodeWatchResponse(bytes);
-    return { kind: 'response', events: events.map(eventOf), revision, isFragment, historyId, bytes: bytes.length };
+    const shown = events.filter(({ kv }) => kv === undefined || !prefix.hides(kv.key)).map((event) => eventOf(event, prefix));
+    return { kind: 'response', events: shown, revision, isFragment, historyId, bytes: bytes.length };
   } catch (cause) {
     if (cause instanceof ClientError) throw cause;
     const reason = cause instanceof Error ? cause.message : String(cause);
@@ -57,15 +60,15 @@ export function readResponse(bytes: Uint8Array): ResumeEvent<WatchEvent, never> 
   }
 }
 
-function eventOf({ kind, kv, prevKv, expired }: WireEvent): WatchEvent {
+function eventOf({ kind, kv, prevKv, expired }: WireEvent, prefix: KeyPrefix): WatchEvent {
   if (kv === undefined || (kind !== WatchEventKind.PUT && kind !== WatchEventKind.DELETE)) {
     throw new ClientError('INTERNAL', 'the server sent an invalid watch response: unknown kind of event');
   }
-  const state = stateOf(kv);
+  const state = stateOf(kv, prefix);
   const common = {
     key: state.key,
     revision: kv.modRevision,
-    prevKv: prevKv === undefined ? undefined : stateOf(prevKv),
+    prevKv: prevKv === undefined ? undefined : stateOf(prevKv, prefix),
     expired,
   };
   return kind === WatchEventKind.PUT
@@ -74,6 +77,6 @@ function eventOf({ kind, kv, prevKv, expired }: WireEvent): WatchEvent {
 }
 
 /** Copies keys and values, because views would keep the whole network buffer in memory. */
-function stateOf(kv: WireKeyValue): KeyValue {
-  return new KeyValue(copyOf(kv.key), copyOf(kv.value), kv, kv.modRevision);
+function stateOf(kv: WireKeyValue, prefix: KeyPrefix): KeyValue {
+  return new KeyValue(prefix.strip(copyOf(kv.key)), copyOf(kv.value), kv, kv.modRevision);
 }

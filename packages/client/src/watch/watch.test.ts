@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
 import { ClientError } from '../base/errors.js';
+import { KeyPrefix } from '../base/key-prefix.js';
 import { VirtualClock } from '../testing/virtual-clock.js';
 import { WATCH_OPEN_TIMEOUT_MS, WATCH_IDLE_TIMEOUT_MS } from './limits.js';
 import { changeName, ScriptedServers, type StreamScript } from './testing/scripted-server.js';
@@ -9,6 +10,7 @@ import { Watch } from './watch.js';
 import type { WatchBatch, WatchOptions } from './watch-types.js';
 
 const show = (batch: WatchBatch): WatchBatch[] => [batch];
+const prefix = KeyPrefix.none;
 
 class Bench {
   readonly clock = new VirtualClock();
@@ -20,7 +22,7 @@ class Bench {
       this.ended += 1;
     };
     const random = { next: () => 0.5 };
-    return new Watch({ clock: this.clock, random, pick: this.servers.pick, onEnded, show }, options, 'default');
+    return new Watch({ clock: this.clock, random, pick: this.servers.pick, onEnded, show, prefix }, options, 'default');
   }
 
   async next(watch: Watch): Promise<WatchBatch | undefined> {
@@ -238,7 +240,7 @@ test('a silent server is replaced: soon before its first response, later after i
     },
   };
   const random = { next: () => 0.5 };
-  const deps = { clock: bench.clock, random, pick: () => servers, onEnded: () => undefined, show };
+  const deps = { clock: bench.clock, random, pick: () => servers, onEnded: () => undefined, show, prefix };
   bench.servers.scripts.push({ ...cut, end: 'silent' });
   const watch = new Watch(deps, { fromRevision: 1 }, 'default');
   assert.deepEqual(namesOf(await bench.next(watch)), ['1:a']);

@@ -7,6 +7,7 @@ import { backoffMs } from '../base/backoff.js';
 import type { Channel, ClientClock, ClientRandom, Scheduled } from '../base/deps.js';
 import { toCaller } from '../base/caller-line.js';
 import { ClientError } from '../base/errors.js';
+import type { KeyPrefix } from '../base/key-prefix.js';
 import type { KeyValue } from '../base/key-value.js';
 import { WATCH_HELD_BYTES_MAX, WATCH_OPEN_TIMEOUT_MS, WATCH_IDLE_TIMEOUT_MS } from './limits.js';
 import {
@@ -37,6 +38,7 @@ export interface WatchServer {
 export interface WatchDeps<Value> {
   readonly clock: ClientClock;
   readonly random: ClientRandom;
+  readonly prefix: KeyPrefix;
   /** Chooses the server for the next stream. */
   readonly pick: () => WatchServer | Promise<WatchServer>;
   /** Called when the watch has ended. This may happen more than once, and before the constructor returns. */
@@ -79,7 +81,7 @@ export class Watch<Value = KeyValue> implements AsyncIterableIterator<WatchBatch
   /** Throws INVALID_ARGUMENT or KEY_TOO_LARGE that names the option. */
   constructor(deps: WatchDeps<Value>, options: WatchOptions, keyspace: string) {
     this.#deps = deps;
-    this.#requestFrom = watchRequest(options, keyspace);
+    this.#requestFrom = watchRequest(options, keyspace, deps.prefix);
     this.#options = {
       mayFragment: options.fragment ?? false,
       wantsProgress: options.progress ?? false,
@@ -223,7 +225,8 @@ export class Watch<Value = KeyValue> implements AsyncIterableIterator<WatchBatch
     const request = this.#requestFrom(fromRevision);
     const failureOf = (cause: unknown): ClientError => (cause instanceof ClientError ? cause : server.failed(cause));
     this.#server = server;
-    this.#stream = new WatchStream({ clock: this.#deps.clock, read: readResponse, failureOf }, (signal) =>
+    const read = (bytes: Uint8Array): WatchNews => readResponse(bytes, this.#deps.prefix);
+    this.#stream = new WatchStream({ clock: this.#deps.clock, read, failureOf }, (signal) =>
       server.channel.stream(kvMethods.watch.path, request, { signal, historyId: server.historyId }),
     );
   }

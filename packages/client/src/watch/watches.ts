@@ -1,7 +1,9 @@
 /** All watches of a client. */
 import { KvorumError } from '@kvorum/protocol';
+import type { Closer } from '../base/closer.js';
 import type { ClientDeps } from '../base/deps.js';
-import { ClientError, closedError } from '../base/errors.js';
+import { ClientError } from '../base/errors.js';
+import type { KeyPrefix } from '../base/key-prefix.js';
 import { Lane } from '../servers/endpoint.js';
 import { failureOf, naming } from '../servers/failure.js';
 import { historyChanged } from '../servers/history.js';
@@ -13,16 +15,15 @@ export interface WatchesOptions {
   readonly keyspace: string;
 }
 
-/** Opens watches, and ends them when the client closes. */
+/** Opens watches, and ends them when their `Kv` closes or the history changes. */
 export class Watches {
-  readonly #deps: Pick<ClientDeps, 'clock' | 'random' | 'whyClosed'>;
+  readonly #deps: Pick<ClientDeps, 'clock' | 'random'>;
   readonly #servers: Servers;
   readonly #keyspace: string;
-  readonly #open = new Set<Pick<Watch, 'cancel' | 'fail'>>();
-  #isClosed = false;
+  readonly #open = new Set<Pick<Watch, 'fail'>>();
 
   constructor(
-    deps: Pick<ClientDeps, 'clock' | 'random' | 'whyClosed'>,
+    deps: Pick<ClientDeps, 'clock' | 'random'>,
     servers: Servers,
     { keyspace }: WatchesOptions,
   ) {
@@ -32,19 +33,23 @@ export class Watches {
   }
 
   /** Throws INVALID_ARGUMENT or KEY_TOO_LARGE that names the option. */
-  open<Value>(options: WatchOptions, show: (batch: WatchBatch) => Iterable<WatchBatch<Value>>): Watch<Value> {
+  open<Value>(
+    { prefix, closer }: { readonly prefix: KeyPrefix; readonly closer: Closer },
+    options: WatchOptions,
+    show: (batch: WatchBatch) => Iterable<WatchBatch<Value>>,
+  ): Watch<Value> {
     const { clock, random } = this.#deps;
-    const onEnded = (ended: Watch<Value>): boolean => this.#open.delete(ended);
-    const watch = new Watch({ clock, random, pick: () => this.#pick(), onEnded, show }, options, this.#keyspace);
-    if (!watch.hasEnded) this.#open.add(watch);
+    let stopListening = (): void => undefined;
+    const onEnded = (ended: Watch<Value>): void => {
+      this.#open.delete(ended);
+      stopListening();
+    };
+    const pick = (): Promise<WatchServer> => this.#pick(closer);
+    const watch = new Watch({ clock, random, prefix, pick, onEnded, show }, options, this.#keyspace);
+    if (watch.hasEnded) return watch;
+    this.#open.add(watch);
+    stopListening = closer.onClose(() => watch.fail(closer.error()));
     return watch;
-  }
-
-  /** Ends all watches with CANCELLED, and those that are opened later. */
-  close(): void {
-    this.#isClosed = true;
-    const { message } = closedError(this.#deps);
-    for (const watch of [...this.#open]) watch.cancel(message);
   }
 
   /** Ends all open watches, because their revisions mean nothing in the new history. */
@@ -53,9 +58,9 @@ export class Watches {
     for (const watch of [...this.#open]) watch.fail(historyChanged(consequence));
   }
 
-  /** Throws if the client is closed, because choosing a server would open a new connection. */
-  async #pick(): Promise<WatchServer> {
-    if (this.#isClosed) throw closedError(this.#deps);
+  /** Throws if the `Kv` is closed, because choosing a server would open a new connection. */
+  async #pick(closer: Closer): Promise<WatchServer> {
+    if (closer.isClosed) throw closer.error();
     const servers = this.#servers;
     const endpoint = await servers.choose(Lane.localRead);
     const { address } = endpoint;
