@@ -8,6 +8,7 @@ export type Bytes = string | Uint8Array;
 const encoder = new TextEncoder();
 /** A byte order mark is part of the value. */
 const decoder = new TextDecoder('utf-8', { ignoreBOM: true });
+const strictDecoder = new TextDecoder('utf-8', { ignoreBOM: true, fatal: true });
 
 /** Short text is encoded here if it is ASCII: calling the encoder costs as much as a few dozen characters. */
 const SHORT_TEXT = 64;
@@ -59,6 +60,15 @@ export function copyOf(bytes: Uint8Array): Uint8Array {
 /** Invalid UTF-8 becomes U+FFFD. */
 export function toText(bytes: Uint8Array): string {
   return decoder.decode(bytes);
+}
+
+/** Undefined if the bytes are not UTF-8. */
+export function exactText(bytes: Uint8Array): string | undefined {
+  try {
+    return strictDecoder.decode(bytes);
+  } catch {
+    return undefined;
+  }
 }
 
 /** Throws INVALID_ARGUMENT or REQUEST_TOO_LARGE, as the server would for key and value together. */

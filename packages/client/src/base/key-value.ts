@@ -4,6 +4,7 @@ import type { GetResponse } from '@kvorum/protocol/kvorum/v1/read.js';
 import { copyOf, toText } from './bytes.js';
 import type { KeyPage } from './deps.js';
 import { ClientError } from './errors.js';
+import { type Inspect, inspectSymbol, type KeyField, keyField, printed, type ValueField, valueField } from './printing.js';
 
 /** Longer keys are cut in error messages. */
 const KEY_SHOWN_MAX = 100;
@@ -20,7 +21,10 @@ export interface KeyMeta {
   readonly revision: number;
 }
 
-/** One key and its value. */
+/** What a row has in JSON after its key and value. */
+export type MetaFields = KeyMeta & { readonly ttlMs?: number };
+
+/** One key and its value. It prints as text, in base64 where the bytes are not UTF-8. */
 export class KeyValue implements KeyMeta {
   readonly key: Uint8Array;
   /** Empty if the key was listed with `keysOnly`. */
@@ -70,6 +74,24 @@ export class KeyValue implements KeyMeta {
       );
     }
   }
+
+  /** `key=value`. */
+  toString(): string {
+    return `${printed(this.key)}=${printed(this.value)}`;
+  }
+
+  toJSON(): KeyField & ValueField & MetaFields {
+    return { ...keyField(this.key), ...valueField(this.value), ...metaFields(this) };
+  }
+
+  [inspectSymbol](_depth: number, options: object, inspect: Inspect): string {
+    return `KeyValue ${inspect(this.toJSON(), options)}`;
+  }
+}
+
+export function metaFields(row: KeyMeta & Pick<KeyValue, 'ttlMs'>): MetaFields {
+  const { createRevision, modRevision, version, revision, ttlMs } = row;
+  return { createRevision, modRevision, version, revision, ...(ttlMs === undefined ? {} : { ttlMs }) };
 }
 
 /** Copies the value, because a view of it would keep the whole response in memory. */

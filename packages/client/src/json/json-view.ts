@@ -1,7 +1,8 @@
 /** Values as JSON. */
 import { type Bytes, toText } from '../base/bytes.js';
 import { ClientError } from '../base/errors.js';
-import type { KeyMeta, KeyValue } from '../base/key-value.js';
+import { type KeyMeta, type KeyValue, type MetaFields, metaFields } from '../base/key-value.js';
+import { type Inspect, inspectSymbol, type KeyField, keyField, printed } from '../base/printing.js';
 import type { ReadOptions, SetOptions, UpdateOptions } from '../kv/call-options.js';
 import type { KeyList } from '../kv/key-list.js';
 import type { ListOptions } from '../kv/list.js';
@@ -18,6 +19,8 @@ export class JsonValue<T> implements KeyMeta {
   readonly modRevision: number;
   readonly version: number;
   readonly revision: number;
+  /** As {@link KeyValue.ttlMs}: only from `get`, and only for a key that expires. */
+  declare readonly ttlMs: number | undefined;
 
   /** Throws INVALID_ARGUMENT if the value is not JSON. */
   constructor(found: KeyValue) {
@@ -27,11 +30,25 @@ export class JsonValue<T> implements KeyMeta {
     this.modRevision = found.modRevision;
     this.version = found.version;
     this.revision = found.revision;
+    if (found.ttlMs !== undefined) this.ttlMs = found.ttlMs;
   }
 
   /** The key as text. */
   keyText(): string {
     return toText(this.key);
+  }
+
+  /** `key=value`, with the value as JSON. */
+  toString(): string {
+    return `${printed(this.key)}=${JSON.stringify(this.value)}`;
+  }
+
+  toJSON(): KeyField & { readonly value: T } & MetaFields {
+    return { ...keyField(this.key), value: this.value, ...metaFields(this) };
+  }
+
+  [inspectSymbol](_depth: number, options: object, inspect: Inspect): string {
+    return `JsonValue ${inspect(this.toJSON(), options)}`;
   }
 }
 

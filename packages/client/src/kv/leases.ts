@@ -19,7 +19,7 @@ export interface LeaseOptions extends CallOptions {
   readonly ttl: Duration;
 }
 
-/** Keys that are set with a lease are deleted together when it ends. */
+/** Keys that are set with a lease are deleted together when it ends. In JSON, its `id` is text. */
 export interface Lease {
   readonly id: bigint;
   readonly ttlMs: number;
@@ -35,7 +35,7 @@ export interface Lease {
   [Symbol.asyncDispose](): Promise<void>;
 }
 
-/** A lease as the servers know it. */
+/** A lease as the servers know it. In JSON, its `id` is text. */
 export interface LeaseInfo {
   readonly id: bigint;
   readonly ttlMs: number;
@@ -126,7 +126,7 @@ export class Leases {
       const page = { cursor, limit: LIST_PAGE_LEASES };
       const encode = (keyspace: string): Uint8Array => request.encode({ keyspace, ...page });
       const answer = response.decode(await singleCall(verbs, { path, lane: Lane.lease, encode }, options));
-      for (const { lease, ttlMs, remainingMs } of answer.leases) all.push({ id: lease, ttlMs, remainingMs });
+      for (const { lease, ttlMs, remainingMs } of answer.leases) all.push(leaseInfo(lease, ttlMs, remainingMs));
       cursor = answer.cursor;
     } while (cursor !== 0);
     return all;
@@ -245,6 +245,14 @@ class KeptLease implements Lease {
     return this.revoke();
   }
 
+  toString(): string {
+    return `lease ${this.id}`;
+  }
+
+  toJSON(): object {
+    return { id: String(this.id), ttlMs: this.ttlMs };
+  }
+
   /** Records that a keep-alive was answered, and when it was sent. */
   livesFrom(sent: Moment): void {
     this.#lived = sent;
@@ -341,6 +349,12 @@ class KeptLease implements Lease {
     await singleCall(verbs, { path, lane: Lane.lease, encode }, options);
     return sent;
   }
+}
+
+/** `toJSON` is not enumerable, so that the result still equals a plain object. */
+function leaseInfo(id: bigint, ttlMs: number, remainingMs: number): LeaseInfo {
+  const toJSON = (): object => ({ id: String(id), ttlMs, remainingMs });
+  return Object.defineProperty({ id, ttlMs, remainingMs }, 'toJSON', { value: toJSON });
 }
 
 function tooLate(): ClientError {

@@ -1,11 +1,14 @@
 /** The options and results of watches. */
 import { type Bytes, toText } from '../base/bytes.js';
 import type { KeyValue } from '../base/key-value.js';
+import { type Inspect, inspectSymbol, type KeyField, keyField, printed } from '../base/printing.js';
 
 /**
  * A change of one key. It has its own copy of all bytes. If `type` is `'put'`, TypeScript knows that `kv` is defined.
  */
 export type WatchEvent<Value = KeyValue> = WatchChange<'put', Value, Value> | WatchChange<'delete', undefined, Value>;
+
+type FieldsButKey<Type, Kv, Value> = Pick<WatchChange<Type, Kv, Value>, 'type' | 'revision' | 'kv' | 'prevKv' | 'expired'>;
 
 /** What puts and deletions have in common. */
 export class WatchChange<Type, Kv, Value> {
@@ -23,7 +26,7 @@ export class WatchChange<Type, Kv, Value> {
   /** Whether the key was deleted because it or its lease expired. */
   readonly expired: boolean;
 
-  constructor(change: Omit<WatchChange<Type, Kv, Value>, 'keyText'>) {
+  constructor(change: FieldsButKey<Type, Kv, Value> & { readonly key: Uint8Array }) {
     this.type = change.type;
     this.key = change.key;
     this.revision = change.revision;
@@ -35,6 +38,20 @@ export class WatchChange<Type, Kv, Value> {
   /** The key as text. */
   keyText(): string {
     return toText(this.key);
+  }
+
+  /** `put key=value` or `delete key`. */
+  toString(): string {
+    return `${String(this.type)} ${this.kv === undefined ? printed(this.key) : String(this.kv)}`;
+  }
+
+  toJSON(): KeyField & FieldsButKey<Type, Kv, Value> {
+    const { type, revision, kv, prevKv, expired } = this;
+    return { type, ...keyField(this.key), revision, kv, prevKv, expired };
+  }
+
+  [inspectSymbol](_depth: number, options: object, inspect: Inspect): string {
+    return `WatchEvent ${inspect(this.toJSON(), options)}`;
   }
 }
 
