@@ -44,6 +44,19 @@ test('each number has a range, and an error names the option and its value', () 
   );
 });
 
+test('times may be text, with or without a unit; other numbers may not', () => {
+  const { timeoutMs, refreshMs, keepaliveMs } = resolveClientOptions({ timeoutMs: '5s', refreshMs: '1m30s', keepaliveMs: '2000' });
+  assert.deepEqual([timeoutMs, refreshMs, keepaliveMs], [5_000, 90_000, 2_000]);
+  for (const text of ['soon', '', '0s', '61m', '0.5ms']) {
+    assert.throws(() => resolveClientOptions({ timeoutMs: text }), {
+      message: `timeoutMs is "${text}"; allowed: an integer from 1 to 3600000, in milliseconds or like '5s'`,
+    });
+  }
+  assert.throws(() => resolveClientOptions(Object({ maxBatchOperations: '5' })), {
+    message: 'maxBatchOperations is "5"; allowed: an integer from 1 to 1000',
+  });
+});
+
 test('unknown options and wrong types are refused; undefined means the default', () => {
   const rows: [object, string][] = [
     [{ timeout: 5 }, 'timeout'],

@@ -1,8 +1,9 @@
 /** The options of a client, with their defaults and ranges. */
 import { ClientError } from './errors.js';
+import { readQuantity } from './quantity.js';
 import { checkTls, type TlsOption } from './tls.js';
 
-/** All times are in milliseconds. */
+/** All times are milliseconds, or text with a unit, such as `'5s'`. */
 export interface ClientOptions {
   /**
    * Whether writes carry a session and a sequence number, so that a retried write is applied only once. Without a
@@ -10,17 +11,17 @@ export interface ClientOptions {
    */
   readonly session?: boolean | undefined;
   /** The timeout of a call, including retries, unless the call sets its own. Default 10,000. */
-  readonly timeoutMs?: number | undefined;
+  readonly timeoutMs?: number | string | undefined;
   /** The timeout of one attempt of a call that can be retried. Default 3,000. */
-  readonly attemptTimeoutMs?: number | undefined;
+  readonly attemptTimeoutMs?: number | string | undefined;
   /** Reads prefer followers in this zone. */
   readonly zone?: string | undefined;
   /** How long {@link connect} waits for the first server. Default 5,000. */
-  readonly connectTimeoutMs?: number | undefined;
+  readonly connectTimeoutMs?: number | string | undefined;
   /** The timeout for connecting to a server. The TLS handshake gets an additional 5,000. Default 1,000. */
-  readonly dialTimeoutMs?: number | undefined;
+  readonly dialTimeoutMs?: number | string | undefined;
   /** How often to ping a server while calls wait for it. Default 5,000. */
-  readonly keepaliveMs?: number | undefined;
+  readonly keepaliveMs?: number | string | undefined;
   /** The maximum number of calls in one batch. 1 turns batching off. Default 256. */
   readonly maxBatchOperations?: number | undefined;
   /**
@@ -31,7 +32,7 @@ export interface ClientOptions {
   /** Default 1. */
   readonly connectionsPerServer?: number | undefined;
   /** How often to refresh the list of servers. A failure also triggers a refresh. Default 5,000. */
-  readonly refreshMs?: number | undefined;
+  readonly refreshMs?: number | string | undefined;
   /** The keyspace to use. Default `'default'`. */
   readonly keyspace?: string | undefined;
   /** Whether to use TLS, and the certificates for it. Default: as the target's scheme says, otherwise no TLS. */
@@ -40,7 +41,9 @@ export interface ClientOptions {
 
 /** Options with defaults filled in. */
 export type ResolvedClientOptions = {
-  readonly [Name in Exclude<keyof ClientOptions, 'zone' | 'tls'>]-?: Exclude<ClientOptions[Name], undefined>;
+  readonly [Name in Exclude<keyof ClientOptions, 'zone' | 'tls'>]-?: Name extends `${string}Ms`
+    ? number
+    : Exclude<ClientOptions[Name], undefined>;
 } & {
   readonly zone: string | undefined;
   readonly tls: TlsOption | undefined;
@@ -84,7 +87,7 @@ export function resolveClientOptions(options: ClientOptions): ResolvedClientOpti
       throw refused(name, `unknown option ${name}; allowed: ${Object.keys(defaults).sort().join(', ')}`);
   }
   const resolved = { ...defaults, ...definedOf(options) };
-  for (const [name, min, max] of ranges) checkInteger(name, resolved[name], min, max);
+  for (const [name, min, max] of ranges) resolved[name] = integerOf(name, resolved[name], min, max);
   if (typeof resolved.session !== 'boolean') {
     throw refused('session', `the option session is ${String(resolved.session)}; allowed: true or false`);
   }
@@ -98,15 +101,19 @@ export function resolveClientOptions(options: ClientOptions): ResolvedClientOpti
   return resolved;
 }
 
-/** Checks the time limit of one call. Throws as {@link resolveClientOptions} does. */
-export function checkTimeout(timeoutMs: number): number {
-  checkInteger('timeoutMs', timeoutMs, ...timeoutRange);
-  return timeoutMs;
+/** The time limit of one call in milliseconds. Throws as {@link resolveClientOptions} does. */
+export function checkTimeout(timeoutMs: number | string): number {
+  return integerOf('timeoutMs', timeoutMs, ...timeoutRange);
 }
 
-function checkInteger(name: string, value: number, min: number, max: number): void {
-  if (Number.isInteger(value) && value >= min && value <= max) return;
-  throw refused(name, `${name} is ${String(value)}; allowed: an integer from ${min} to ${max}`);
+/** A time may be text. A number without a unit needs no warning there, because the option's name has the unit. */
+function integerOf(name: string, given: number | string, min: number, max: number): number {
+  const isText = typeof given === 'string' && name.endsWith('Ms');
+  const value = isText ? readQuantity(given, 'ms') : given;
+  if (typeof value === 'number' && Number.isInteger(value) && value >= min && value <= max) return value;
+  const shown = typeof given === 'string' ? JSON.stringify(given) : String(given);
+  const units = isText ? ", in milliseconds or like '5s'" : '';
+  throw refused(name, `${name} is ${shown}; allowed: an integer from ${min} to ${max}${units}`);
 }
 
 /** Drops undefined options, so that they get their defaults. */

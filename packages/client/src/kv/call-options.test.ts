@@ -4,7 +4,7 @@ import { type Client, createClient } from '../client.js';
 import type { ClientError } from '../base/errors.js';
 import { failure } from '../testing/client-error.js';
 import { FakeCluster } from '../testing/fake-cluster.js';
-import { type WriteOptions, writeFields } from './call-options.js';
+import { type Duration, durationMs, type WriteOptions, writeFields } from './call-options.js';
 
 test('a condition with the value undefined is refused: the write would be unconditional', () => {
   const refused = { code: 'INVALID_ARGUMENT', field: 'ifModRevision' };
@@ -107,3 +107,40 @@ async function listOnce(client: Client, options: object): Promise<void> {
 async function call(client: Client, verb: 'get' | 'set' | 'delete' | 'watch', ...args: unknown[]): Promise<void> {
   await Reflect.apply(Reflect.get(client, verb), client, args);
 }
+
+test('a duration in text without a unit means milliseconds, and causes one warning for each option', (t) => {
+  const warn = t.mock.method(process, 'emitWarning', () => undefined);
+  const read = (field: string, durations: readonly Duration[]) => durations.map((each) => durationMs(field, each, 0));
+  // Other names than those of real options, which other tests of this process may have used.
+  assert.deepEqual(read('age', [60, '60ms', '60s', '0']), [60, 60, 60_000, 0]);
+  assert.equal(warn.mock.callCount(), 0);
+  assert.deepEqual([...read('age', ['60', '60', '90']), ...read('pause', [' 5 '])], [60, 60, 90, 5]);
+  const code = { code: 'KVORUM_DURATION_WITHOUT_UNIT' };
+  assert.deepEqual(
+    warn.mock.calls.map((each) => each.arguments),
+    [
+      ["kvorum: age is '60', which has no unit and so means 60 milliseconds; write '60s' for seconds, or '60ms'", code],
+      ["kvorum: pause is ' 5 ', which has no unit and so means 5 milliseconds; write '5s' for seconds, or '5ms'", code],
+    ],
+  );
+});
+
+test('timeoutMs may be text', async () => {
+  const cluster = new FakeCluster(['a:1']);
+  const client = createClient(['a:1'], { timeoutMs: '2s' }, cluster.deps);
+  await cluster.clock.until(client.set('k', 'v'));
+  cluster.fateOf = () => 'silent';
+  const timeoutMs = '5s';
+  for (const [start, ms] of [
+    [() => client.get('k'), 2_000],
+    [() => client.get('k', { timeoutMs }), 5_000],
+    [() => client.set('k', 'v', { timeoutMs }), 5_000],
+    [() => client.update('k', () => 'v', { timeoutMs }), 5_000],
+    [() => client.list({ timeoutMs }).next(), 5_000],
+    [() => client.txn().commit({ timeoutMs }), 5_000],
+    [() => client.servers({ timeoutMs }), 5_000],
+  ] as const) {
+    assert.match((await cluster.clock.until(failure(start()))).message, new RegExp(` ${ms} ms`));
+  }
+  await cluster.clock.until(client.close());
+});

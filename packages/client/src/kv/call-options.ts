@@ -3,7 +3,7 @@ import { Consistency } from '@kvorum/protocol/kvorum/v1/read.js';
 import { checkRevision } from '../base/bytes.js';
 import { checkOptions } from '../base/call-options-check.js';
 import { invalidArgument } from '../base/errors.js';
-import { readQuantity } from '../base/quantity.js';
+import { readNumber, readQuantity } from '../base/quantity.js';
 import { checkTimeout } from '../base/options.js';
 import type { LifetimeFields, ReadFields, WriteFields } from '../calls/operation.js';
 import { Lane, type LaneIndex } from '../servers/endpoint.js';
@@ -11,8 +11,8 @@ import { Lane, type LaneIndex } from '../servers/endpoint.js';
 export interface CallOptions {
   /** Aborting this signal rejects the call with CANCELLED. */
   readonly signal?: AbortSignal | undefined;
-  /** Time limit of the call in milliseconds, including retries. */
-  readonly timeoutMs?: number | undefined;
+  /** Time limit of the call, including retries: milliseconds, or text such as `'5s'`. */
+  readonly timeoutMs?: Duration | undefined;
 }
 
 export interface ReadOptions extends CallOptions {
@@ -36,7 +36,7 @@ export interface WriteOptions extends CallOptions {
   readonly ifAbsent?: boolean | undefined;
 }
 
-/** Milliseconds, or text with units: `'250ms'`, `'30s'`, `'10m'`, `'12h'`, `'7d'`, `'1h30m'`. */
+/** Milliseconds, or text with units: `'250ms'`, `'30s'`, `'10m'`, `'12h'`, `'7d'`, `'1h30m'`. Text without a unit means milliseconds, and causes a warning. */
 export type Duration = number | string;
 
 /** How long a key lives. By default it does not expire. */
@@ -134,10 +134,24 @@ export function lifetimeFields({ ttl, lease }: LifetimeOptions): LifetimeFields 
 
 export function durationMs(field: string, duration: Duration, msMin = 1): number {
   const ms = typeof duration === 'string' ? readQuantity(duration, 'ms') : duration;
-  if (typeof ms === 'number' && Number.isInteger(ms) && ms >= msMin && ms <= TTL_MS_MAX) return ms;
+  if (typeof ms === 'number' && Number.isInteger(ms) && ms >= msMin && ms <= TTL_MS_MAX) {
+    if (typeof duration === 'string' && ms > 0) warnIfWithoutUnit(field, duration, ms);
+    return ms;
+  }
   const given = typeof duration === 'string' ? JSON.stringify(duration) : String(duration);
   const allowed = `${msMin} ms to 100 years, in milliseconds or like '30s', '10m', '12h', '7d'`;
   throw invalidArgument(field, `${field} is ${given}; allowed: ${allowed}`);
+}
+
+/** The options that this process has warned about. */
+const warned = new Set<string>();
+
+/** Text such as `'60'` usually comes from an environment variable, and Redis and etcd would read it as seconds. */
+function warnIfWithoutUnit(field: string, text: string, ms: number): void {
+  if (warned.has(field) || readNumber(text.trim()) === undefined) return;
+  warned.add(field);
+  const message = `kvorum: ${field} is '${text}', which has no unit and so means ${ms} milliseconds; write '${ms}s' for seconds, or '${ms}ms'`;
+  process.emitWarning(message, { code: 'KVORUM_DURATION_WITHOUT_UNIT' });
 }
 
 export function timeoutOf({ timeoutMs }: CallOptions, otherwise: number): number {

@@ -19,7 +19,7 @@ import { type Endpoint, Lane } from '../servers/endpoint.js';
 import { failureOf, isTooStale, naming } from '../servers/failure.js';
 import { type History, historyChanged, REVISION_IS_VOID } from '../servers/history.js';
 import type { Servers } from '../servers/servers.js';
-import { laneOf, listNames, type ReadOptions, readFields, timeoutOf } from './call-options.js';
+import { type Duration, laneOf, listNames, type ReadOptions, readFields, timeoutOf } from './call-options.js';
 import { KeyValue, pageOf } from '../base/key-value.js';
 import { KeyList, Deferred } from './key-list.js';
 
@@ -34,8 +34,8 @@ export interface ListOptions extends ReadOptions {
   readonly limit?: number | undefined;
   /** Omit the values. */
   readonly keysOnly?: boolean | undefined;
-  /** How long to wait for the next row, including retries, in milliseconds. */
-  readonly timeoutMs?: number | undefined;
+  /** How long to wait for the next row, including retries. */
+  readonly timeoutMs?: Duration | undefined;
 }
 
 export interface ListDeps {

@@ -9,6 +9,7 @@ import { type AnswerCall, answerCall } from '../membership/calls/peer-calls.js';
 import type { ClusterHealth, ClusterService, ClusterView, MemberHistory } from '../membership/cluster-service.js';
 import type { GossipKeyService } from '../membership/gossip-keys/gossip-key-service.js';
 import { type ClusterSettings, readSettings, showSettings, suggestSettings } from '../membership/settings.js';
+import { readTimeout, type Timeout } from '../options/timeout.js';
 import type { ClusterParts } from './cluster-parts.js';
 import { viewOf } from './cluster-view.js';
 import { diagnose } from './health/diagnose.js';
@@ -56,7 +57,8 @@ export class NodeClusterService implements ClusterService {
    * Callers that ask at the same time share one report: a node answers few calls at a time, and would look unreachable
    * otherwise.
    */
-  async health(timeoutMs = HEALTH_MS_DEFAULT): Promise<ClusterHealth> {
+  async health(timeout: Timeout = HEALTH_MS_DEFAULT): Promise<ClusterHealth> {
+    const timeoutMs = readTimeout(timeout);
     const known = this.#reports.get(timeoutMs);
     if (known !== undefined) return known;
     if (this.#reports.size >= HEALTHS_MAX) {
@@ -75,24 +77,24 @@ export class NodeClusterService implements ClusterService {
     return Promise.all(members.map((member) => fetchHistory(this.#parts, member, sinceMs, HEALTH_MS_DEFAULT)));
   }
 
-  promote(nodeId: number, timeoutMs = MEMBER_CHANGE_MS_DEFAULT): Promise<void> {
-    return this.#change(() => this.#changes.promote(nodeId, timeoutMs));
+  promote(nodeId: number, timeoutMs: Timeout = MEMBER_CHANGE_MS_DEFAULT): Promise<void> {
+    return this.#change(() => this.#changes.promote(nodeId, readTimeout(timeoutMs)));
   }
 
-  demote(nodeId: number, timeoutMs = MEMBER_CHANGE_MS_DEFAULT): Promise<void> {
-    return this.#change(() => this.#changes.demote(nodeId, timeoutMs));
+  demote(nodeId: number, timeoutMs: Timeout = MEMBER_CHANGE_MS_DEFAULT): Promise<void> {
+    return this.#change(() => this.#changes.demote(nodeId, readTimeout(timeoutMs)));
   }
 
   unpin(nodeId: number): Promise<void> {
     return this.#change(() => this.#changes.unpin(nodeId));
   }
 
-  remove(nodeId: number, timeoutMs = MEMBER_CHANGE_MS_DEFAULT): Promise<void> {
-    return this.#change(() => this.#changes.takeOut(nodeId, 'lost', timeoutMs));
+  remove(nodeId: number, timeoutMs: Timeout = MEMBER_CHANGE_MS_DEFAULT): Promise<void> {
+    return this.#change(() => this.#changes.takeOut(nodeId, 'lost', readTimeout(timeoutMs)));
   }
 
-  leave(nodeId: number, timeoutMs = MEMBER_CHANGE_MS_DEFAULT): Promise<void> {
-    return this.#change(() => this.#changes.takeOut(nodeId, 'leaving', timeoutMs));
+  leave(nodeId: number, timeoutMs: Timeout = MEMBER_CHANGE_MS_DEFAULT): Promise<void> {
+    return this.#change(() => this.#changes.takeOut(nodeId, 'leaving', readTimeout(timeoutMs)));
   }
 
   /** For this node before it stops: like `leave`, but if it does not succeed in time, the node stays a member. */
@@ -100,8 +102,8 @@ export class NodeClusterService implements ClusterService {
     return this.#change(() => this.#changes.leaveOnStop(this.#parts.self.nodeId, LEAVE_ON_STOP_MS_MAX), 0);
   }
 
-  async transferLeader(to: number, timeoutMs = MEMBER_CHANGE_MS_DEFAULT): Promise<number> {
-    await this.#change(() => this.#transfer.handTo(to, timeoutMs));
+  async transferLeader(to: number, timeoutMs: Timeout = MEMBER_CHANGE_MS_DEFAULT): Promise<number> {
+    await this.#change(() => this.#transfer.handTo(to, readTimeout(timeoutMs)));
     return to;
   }
 

@@ -63,3 +63,21 @@ test('when the leader leaves, calls to other nodes continue, and each update hap
     );
   }
 });
+
+test('every timeoutMs of a node may be text', async (t) => {
+  const node = await startNode({ storage: 'memory', clientAddress: 'off' });
+  t.after(() => node.close());
+  const key = Buffer.from('k');
+  const calls = [
+    (timeoutMs: string) => node.ready(timeoutMs),
+    (timeoutMs: string) => node.set(key, key, { timeoutMs }),
+    (timeoutMs: string) => node.kv.get(key, { timeoutMs }),
+    (timeoutMs: string) => node.kv.batch([{ kind: 'delete', key }], { timeoutMs }),
+    (timeoutMs: string) => node.cluster.health(timeoutMs),
+    (timeoutMs: string) => node.cluster.transferLeader(node.status().nodeId, timeoutMs),
+  ];
+  for (const call of calls) {
+    await call('5s');
+    await assert.rejects(call('soon'), { code: 'INVALID_ARGUMENT', message: /^timeoutMs is "soon"; allowed: .*'5s'$/ });
+  }
+});

@@ -80,7 +80,7 @@ class EmbeddedNode extends Client implements KvorumNode {
     return this.#node.status();
   }
 
-  ready(timeoutMs?: number): Promise<void> {
+  ready(timeoutMs?: number | string): Promise<void> {
     return this.#node.ready(timeoutMs);
   }
 

@@ -4,6 +4,7 @@
  *
  * Types only.
  */
+import type { Timeout } from '../options/timeout.js';
 import type { GossipKeyService } from './gossip-keys/gossip-key-service.js';
 import type { NodeRow, RemovedRow } from './registry/registry.js';
 import type { ClusterSettings } from './settings.js';
@@ -108,20 +109,20 @@ export interface ClusterService {
   /** The keys that encrypt gossip, and changes of them. */
   readonly gossipKeys: GossipKeyService;
   members(): Promise<ClusterView>;
-  health(timeoutMs?: number): Promise<ClusterHealth>;
+  health(timeoutMs?: Timeout): Promise<ClusterHealth>;
   /** The last hour of each node, limited to what is later than `sinceMs` of the wall clock. */
   history(sinceMs?: number): Promise<readonly MemberHistory[]>;
   /** Makes a learner a voter and pins it as one. Resolves when this is done. `demote` does the reverse. */
-  promote(nodeId: number, timeoutMs?: number): Promise<void>;
-  demote(nodeId: number, timeoutMs?: number): Promise<void>;
+  promote(nodeId: number, timeoutMs?: Timeout): Promise<void>;
+  demote(nodeId: number, timeoutMs?: Timeout): Promise<void>;
   /** Removes the pin of `promote` or `demote`, so that the cluster decides again. Resolves when this is saved. */
   unpin(nodeId: number): Promise<void>;
   /** Removes a node that is gone for good. Resolves when no shard has it any more. */
-  remove(nodeId: number, timeoutMs?: number): Promise<void>;
+  remove(nodeId: number, timeoutMs?: Timeout): Promise<void>;
   /** The node itself asks to leave; refused for a voter that no other node can replace. */
-  leave(nodeId: number, timeoutMs?: number): Promise<void>;
+  leave(nodeId: number, timeoutMs?: Timeout): Promise<void>;
   /** For all shards. Resolves with the new leader of the default keyspace. */
-  transferLeader(to: number, timeoutMs?: number): Promise<number>;
+  transferLeader(to: number, timeoutMs?: Timeout): Promise<number>;
   /** 1, 3, 5 or 7. */
   setWantedVoters(wantedVoters: number): Promise<void>;
   /** Settings of the whole cluster, as of the last acknowledged change. */

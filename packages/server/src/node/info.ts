@@ -11,6 +11,7 @@ import type { MemberStatus, NodeInfo, NodeStatus } from '../service/kv-service.j
 import { withoutAdvice } from '../service/public-errors.js';
 import type { Replica } from '../shard/replica.js';
 import type { PeerTransport } from '../transport/peer-transport.js';
+import { readTimeout, type Timeout } from '../options/timeout.js';
 import { telemetrySource } from './chart-source.js';
 import type { NodeFailedError } from './errors.js';
 import type { Keyspace, Keyspaces } from './keyspace.js';
@@ -112,10 +113,10 @@ export class RunningNodeInfo implements NodeInfo {
   }
 
   /** As {@link RunningNodeInfo.checkReady}, but waits until the node is ready. */
-  async ready(timeoutMs = this.#deps.options.requestTimeoutMs): Promise<void> {
+  async ready(timeoutMs: Timeout = this.#deps.options.requestTimeoutMs): Promise<void> {
     const { defaultKeyspace, env, lifecycle, membership } = this.#deps;
     const { clock } = env;
-    const untilMs = clock.nowMs() + timeoutMs;
+    const untilMs = clock.nowMs() + readTimeout(timeoutMs);
     // A node that has just joined waits until the leader adds it to the shard, and a new cluster waits for its first
     // voters.
     const isIn = () => defaultKeyspace.replica.isMember && membership.readyRefusal() === undefined;

@@ -1,6 +1,7 @@
 /** A running node, for programs that embed it. */
 import { assert } from '@kvorum/core/base/assert.js';
 import type { ClusterService } from '../membership/cluster-service.js';
+import type { Timeout } from '../options/timeout.js';
 import type { RunningNode } from './running-node.js';
 import { stopNode } from './shutdown.js';
 import type { Execute } from '../service/execute.js';
@@ -42,7 +43,7 @@ export interface KvorumNode {
    * Resolves once a linearizable read succeeds; rejects with a `KvorumError` after `timeoutMs` (default: the request
    * timeout).
    */
-  ready(timeoutMs?: number): Promise<void>;
+  ready(timeoutMs?: Timeout): Promise<void>;
   /** Finishes running requests, flushes, and closes everything. Idempotent. */
   close(): Promise<void>;
   /** Resolves after `close()`; rejects with a `NodeFailedError` if the node stopped by itself. */
@@ -104,7 +105,7 @@ export class LocalNode implements KvorumNode {
     return this.#node.info.historyId();
   }
 
-  ready(timeoutMs?: number): Promise<void> {
+  ready(timeoutMs?: Timeout): Promise<void> {
     return this.#node.info.ready(timeoutMs);
   }
 

@@ -17,7 +17,7 @@ export interface Call {
   /** `local` is the program that embeds the node. */
   readonly caller: 'remote' | 'local';
   /** Time until the caller's deadline; undefined: the node's request timeout. */
-  readonly timeoutMs: number | undefined;
+  readonly timeoutMs: number | string | undefined;
 }
 
 /** Never throws. Rejects with a `KvorumError`; only bugs cause other errors. */
@@ -45,8 +45,7 @@ export function createExecute({ findService, refusal, tracer }: ExecuteDeps): Ex
       const service = findService(keyspace === '' ? DEFAULT_KEYSPACE : keyspace);
       if (service === undefined) throw keyspaceNotFound(keyspace, operation.access !== 'read');
       operation.check?.(request);
-      checkTimeout(timeoutMs);
-      return operation.run(service, request, timeoutMs);
+      return operation.run(service, request, checkTimeout(timeoutMs));
     } catch (error) {
       return Promise.reject(error instanceof Error ? error : new Error(String(error)));
     }

@@ -26,7 +26,7 @@ export interface ReadOptions {
   /** Read the state at this revision (≥ 1). Default: the newest. */
   readonly revision?: number | undefined;
   /** Fails with TIMEOUT after this time; default: the node's request timeout. */
-  readonly timeoutMs?: number | undefined;
+  readonly timeoutMs?: number | string | undefined;
 }
 
 export interface GetOptions extends ReadOptions {
@@ -58,7 +58,7 @@ export interface WriteOptions {
   readonly ifModRevision?: number | undefined;
   /** Only if the key does not exist. A delete then changes nothing, and is a check in the order of writes. */
   readonly ifAbsent?: boolean | undefined;
-  readonly timeoutMs?: number | undefined;
+  readonly timeoutMs?: number | string | undefined;
 }
 
 /** When a key expires. By default it does not. */
@@ -220,7 +220,7 @@ export interface BackupOptions {
   /** `linearizable` (default): all writes acknowledged before the call; `serializable`: what this node has applied. */
   readonly consistency?: 'linearizable' | 'serializable';
   /** Time limit until the stream starts; default: the node's request timeout. */
-  readonly timeoutMs?: number | undefined;
+  readonly timeoutMs?: number | string | undefined;
 }
 
 /** A keyspace at one revision with its history, as a stream in the backup format. */
@@ -263,7 +263,7 @@ export interface WatchOptions {
   /** An object that identifies the caller's connection, for the limit `WATCHES_PER_CONNECTION_MAX`. */
   readonly connection?: object | undefined;
   /** Time limit until the watch has started. */
-  readonly timeoutMs?: number | undefined;
+  readonly timeoutMs?: number | string | undefined;
 }
 
 /**

@@ -12,6 +12,7 @@ import {
   sizeProblem,
   writesKeyTwice,
 } from '@kvorum/core/kv/transaction.js';
+import { readTimeout } from '../options/timeout.js';
 import type {
   BatchOperation,
   IncrementOptions,
@@ -266,11 +267,13 @@ export function checkRevision(revision: unknown, field: string): void {
   throw refused(field, `${field} ${String(revision)} is invalid`, `1 to ${Number.MAX_SAFE_INTEGER}`);
 }
 
-export function checkTimeout(timeoutMs: unknown): void {
-  if (timeoutMs === undefined) return;
-  if (typeof timeoutMs === 'number' && timeoutMs >= 1 && timeoutMs <= REQUEST_TIMEOUT_MS_MAX) return;
+/** Returns it in milliseconds. */
+export function checkTimeout(given: unknown): number | undefined {
+  if (given === undefined) return undefined;
+  const timeoutMs = typeof given === 'string' ? readTimeout(given) : given;
+  if (typeof timeoutMs === 'number' && timeoutMs >= 1 && timeoutMs <= REQUEST_TIMEOUT_MS_MAX) return timeoutMs;
   const allowed = `1 to ${REQUEST_TIMEOUT_MS_MAX} ms`;
-  throw refused('timeoutMs', `timeoutMs is ${show(timeoutMs)}`, allowed);
+  throw refused('timeoutMs', `timeoutMs is ${show(given)}`, allowed);
 }
 
 function checkRead(options: ReadOptions): void {

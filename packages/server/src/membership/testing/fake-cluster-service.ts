@@ -41,7 +41,7 @@ export class FakeClusterService implements ClusterService {
     return Promise.resolve(this.view);
   }
 
-  health(timeoutMs?: number): Promise<ClusterHealth> {
+  health(timeoutMs?: number | string): Promise<ClusterHealth> {
     this.asked.push(['health', timeoutMs]);
     return Promise.resolve(this.report);
   }
@@ -51,11 +51,11 @@ export class FakeClusterService implements ClusterService {
     return Promise.resolve(this.histories);
   }
 
-  promote(nodeId: number, timeoutMs?: number): Promise<void> {
+  promote(nodeId: number, timeoutMs?: number | string): Promise<void> {
     return this.#change('promote', nodeId, timeoutMs, (member) => ({ ...member, membership: 'voter', pin: 'voter' }));
   }
 
-  demote(nodeId: number, timeoutMs?: number): Promise<void> {
+  demote(nodeId: number, timeoutMs?: number | string): Promise<void> {
     return this.#change('demote', nodeId, timeoutMs, (member) => ({
       ...member,
       membership: 'learner',
@@ -67,15 +67,15 @@ export class FakeClusterService implements ClusterService {
     return this.#change('unpin', nodeId, undefined, (member) => ({ ...member, pin: undefined }));
   }
 
-  remove(nodeId: number, timeoutMs?: number): Promise<void> {
+  remove(nodeId: number, timeoutMs?: number | string): Promise<void> {
     return this.#change('remove', nodeId, timeoutMs, () => undefined);
   }
 
-  leave(nodeId: number, timeoutMs?: number): Promise<void> {
+  leave(nodeId: number, timeoutMs?: number | string): Promise<void> {
     return this.#change('leave', nodeId, timeoutMs, () => undefined);
   }
 
-  async transferLeader(to: number, timeoutMs?: number): Promise<number> {
+  async transferLeader(to: number, timeoutMs?: number | string): Promise<number> {
     await this.#change('transferLeader', to, timeoutMs, (member) => ({ ...member, isLeader: true }));
     return to;
   }
@@ -100,7 +100,7 @@ export class FakeClusterService implements ClusterService {
   async #change(
     name: string,
     nodeId: number,
-    timeoutMs: number | undefined,
+    timeoutMs: number | string | undefined,
     change: (member: ClusterMember) => ClusterMember | undefined,
   ): Promise<void> {
     this.asked.push([name, nodeId, timeoutMs]);
