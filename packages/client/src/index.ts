@@ -33,6 +33,7 @@ export type { Kv } from './kv-interface.js';
 export type { Lease, LeaseInfo, LeaseOptions } from './kv/leases.js';
 export type { ListOptions } from './kv/list.js';
 export type { DeletePrefixResult } from './kv/many.js';
+export type { Entries, SetManyOptions, SetManyResult } from './kv/set-many.js';
 export type { Txn, TxnListOptions, TxnResult, TxnRows, TxnTargets } from './kv/txn.js';
 export type { UpdateResult } from './kv/update.js';
 export type { Config, ConfigChange, ConfigOptions } from './recipes/config.js';

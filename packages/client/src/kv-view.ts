@@ -14,6 +14,7 @@ import type { KeyList } from './kv/key-list.js';
 import type { Lease, LeaseInfo, LeaseOptions, Leases } from './kv/leases.js';
 import { type ListDeps, type ListOptions, listKeys } from './kv/list.js';
 import { deletePrefix, type DeletePrefixResult, getMany } from './kv/many.js';
+import { type Entries, setMany, type SetManyOptions, type SetManyResult } from './kv/set-many.js';
 import { type Txn, TxnBuilder } from './kv/txn.js';
 import { type UpdateResult, Updates } from './kv/update.js';
 import type { VerbDeps } from './kv/verb-deps.js';
@@ -105,6 +106,10 @@ export class KvView extends KeyCalls implements Kv {
 
   getMany(keys: readonly Bytes[], options: ReadOptions = none): Promise<(KeyValue | undefined)[]> {
     return getMany(this, keys, options);
+  }
+
+  setMany(entries: Entries, options: SetManyOptions = none): Promise<SetManyResult> {
+    return setMany(this, this.#verbs.prefix, entries, options);
   }
 
   async count(options: Omit<ListOptions, 'keysOnly'> = none): Promise<number> {

@@ -18,8 +18,8 @@ export interface DeletePrefixResult {
   readonly revision: number;
 }
 
-/** How many deletions to send at once. */
-const BATCH_KEYS = 1_000;
+/** How many writes or deletions to send at once. */
+export const BATCH_KEYS = 1_000;
 
 /** How many reads wait at once. Their time runs while they wait, so all of a long list could not finish in it. */
 const READS_MAX = 10_000;
@@ -49,16 +49,12 @@ export async function deletePrefix(client: ManyDeps, prefix: Bytes, options: Cal
   const keys: Bytes[] = [];
   const deleteKeys = async (): Promise<void> => {
     const results = await Promise.allSettled(keys.splice(0).map((key) => client.delete(key, options)));
-    const errors: unknown[] = [];
     for (const result of results) {
-      if (result.status === 'rejected') errors.push(result.reason);
-      else if (result.value.deleted) {
-        deleted += 1;
-        revision = Math.max(revision, result.value.revision);
-      }
+      if (result.status === 'rejected' || !result.value.deleted) continue;
+      deleted += 1;
+      revision = Math.max(revision, result.value.revision);
     }
-    if (errors.length > 0)
-      throw errors.find((error) => error instanceof ClientError && error.mayHaveHappened) ?? errors[0];
+    throwFirstError(results);
   };
   try {
     for await (const { key } of client.list({ ...options, prefix: begin, keysOnly: true })) {
@@ -70,6 +66,12 @@ export async function deletePrefix(client: ManyDeps, prefix: Bytes, options: Cal
     throw deleted > 0 && error instanceof ClientError ? partlyDone(error, deleted) : error;
   }
   return { deleted, revision };
+}
+
+/** Prefers the error of a write that may have happened, because the others say that nothing was changed. */
+export function throwFirstError(results: readonly PromiseSettledResult<unknown>[]): void {
+  const errors = results.flatMap((result): unknown[] => (result.status === 'rejected' ? [result.reason] : []));
+  if (errors.length > 0) throw errors.find((error) => error instanceof ClientError && error.mayHaveHappened) ?? errors[0];
 }
 
 /** The error of a single call may say that nothing was changed, which is not true of the whole. */

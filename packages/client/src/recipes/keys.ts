@@ -8,6 +8,7 @@ import type { JsonView } from '../json/json-view.js';
 import type { Lease, LeaseOptions } from '../kv/leases.js';
 import type { ListOptions } from '../kv/list.js';
 import type { DeletePrefixResult } from '../kv/many.js';
+import type { Entries, SetManyOptions, SetManyResult } from '../kv/set-many.js';
 import type { Txn } from '../kv/txn.js';
 import type { UpdateResult } from '../kv/update.js';
 import type { Watch } from '../watch/watch.js';
@@ -58,6 +59,13 @@ export interface Keys extends Pick<KeyCalls, keyof KeyCalls> {
    * Reads several keys, in the order given. They may be read at different revisions, unless `options.revision` is set.
    */
   getMany(keys: readonly Bytes[], options?: ReadOptions): Promise<(KeyValue | undefined)[]>;
+  /**
+   * Writes any number of keys. Not atomic: it works in steps, and `options` apply to each write. Writes nothing if an
+   * entry is invalid. If a key is given twice, its last value counts.
+   * @example
+   * await kv.setMany({ 'user/1': 'Ann', 'user/2': 'Bob' }, { ttl: '1h' });
+   */
+  setMany(entries: Entries, options?: SetManyOptions): Promise<SetManyResult>;
   /** Counts the keys that `list` would return. */
   count(options?: Omit<ListOptions, 'keysOnly'>): Promise<number>;
   /**

@@ -1,0 +1,95 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { requestBytesMax } from '@kvorum/protocol';
+import type { Bytes } from '../base/bytes.js';
+import { ClientError } from '../base/errors.js';
+import { KeyPrefix } from '../base/key-prefix.js';
+import type { SetResult } from './key-calls.js';
+import { type Entries, setMany, type SetManyOptions } from './set-many.js';
+
+/** Records the writes, and how many were open at once. */
+class Writer {
+  readonly sent: [Bytes, Bytes][] = [];
+  openMost = 0;
+  errorOf = (_key: Bytes): Error | undefined => undefined;
+  #open = 0;
+
+  async set(key: Bytes, value: Bytes): Promise<SetResult> {
+    const revision = this.sent.push([key, value]);
+    this.#open += 1;
+    this.openMost = Math.max(this.openMost, this.#open);
+    await Promise.resolve();
+    this.#open -= 1;
+    const error = this.errorOf(key);
+    if (error !== undefined) throw error;
+    return { revision, createRevision: revision, version: 1 };
+  }
+
+  setMany(entries: Entries, options: SetManyOptions = {}): ReturnType<typeof setMany> {
+    return setMany(this, KeyPrefix.none, entries, options);
+  }
+}
+
+function* numbered(count: number, value: Bytes = ''): Generator<[string, Bytes]> {
+  for (let at = 0; at < count; at += 1) yield [String(at), value];
+}
+
+test('many keys or large values are written in steps, so that no write times out while it waits for its turn', async () => {
+  for (const [count, value, openMost] of [
+    [25_000, '', 1_000],
+    [20, new Uint8Array(1_000_000), 8],
+    [0, '', 0],
+  ] as const) {
+    const writer = new Writer();
+    assert.deepEqual(await writer.setMany(numbered(count, value)), { written: count, revision: count });
+    assert.equal(writer.openMost, openMost);
+  }
+});
+
+test('of a key that is given twice, as text or bytes, only the last value is sent', async () => {
+  const writer = new Writer();
+  const keys = ['ü', Uint8Array.of(0xff), Uint8Array.of(0xfe), 'base64:/w==', Buffer.from('ü'), Uint8Array.of(0xff)];
+  const { written } = await writer.setMany(keys.map((key, at) => [key, String(at)] as const));
+  assert.deepEqual([written, writer.sent.map(([, value]) => String(Buffer.from(value)))], [4, ['4', '5', '2', '3']]);
+});
+
+test('nothing is written if an entry or an option is invalid', async () => {
+  const allowed = 'allowed: an array of [key, value] pairs, a Map, or an object';
+  const after = (entry: unknown): unknown[] => [...numbered(1_500), entry];
+  const largest = new Uint8Array(requestBytesMax - 1);
+  for (const [entries, options, message] of [
+    [after(['', 'v']), {}, 'nothing was written; entry 1500: the key has 0 bytes; allowed: 1 to 65536 bytes'],
+    [after('kv'), {}, 'nothing was written; entry 1500: it is not a [key, value] pair'],
+    [after(['k', 'v', { ttl: 1 }]), {}, 'nothing was written; entry 1500: it is not a [key, value] pair'],
+    [after(['kk', largest]), {}, /entry 1500: key and value together have 1572865 bytes/],
+    [{ a: 'v', b: 7 }, {}, /entry 1: value must be text or a Uint8Array/],
+    ['kv', {}, `entries is of type string; ${allowed}`],
+    [undefined, {}, `entries is of type undefined; ${allowed}`],
+    [Promise.resolve([]), {}, `entries is a promise or an async iterable; ${allowed}`],
+    [[], { ifAbsent: true }, 'unknown option ifAbsent; allowed: lease, signal, timeoutMs, ttl'],
+    [[], { ttl: 'soon' }, /^ttl is "soon"/],
+    [[], { timeoutMs: 0 }, /^timeoutMs is 0/],
+  ] as const) {
+    const writer = new Writer();
+    await assert.rejects(writer.setMany(entries as Entries, Object(options)), { message, mayHaveHappened: false });
+    assert.deepEqual(writer.sent, []);
+  }
+  assert.equal((await new Writer().setMany({ k: largest })).written, 1);
+});
+
+test('it stops at the step that fails, and says whether keys were written', async () => {
+  const refusal = new ClientError('UNAVAILABLE', 'no leader');
+  const inDoubt = new ClientError('TIMEOUT', 'no answer', { mayHaveHappened: true });
+  const partly =
+    'only some keys were written (at least 1999 of 3000); call setMany again to write all. The step that failed: no leader';
+  for (const [errorOf, sent, expected] of [
+    [() => refusal, 1_000, { message: 'no leader', mayHaveHappened: false }],
+    [(key: Bytes) => (key === '7' ? inDoubt : refusal), 1_000, { message: 'no answer', mayHaveHappened: true }],
+    [(key: Bytes) => (key === '1500' ? refusal : undefined), 2_000, { message: partly, mayHaveHappened: true }],
+  ] as const) {
+    const writer = new Writer();
+    writer.errorOf = errorOf;
+    await assert.rejects(writer.setMany(numbered(3_000)), expected);
+    assert.equal(writer.sent.length, sent);
+  }
+});

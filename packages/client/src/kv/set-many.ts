@@ -1,0 +1,124 @@
+/** Writes many keys, as single calls that are sent in batches. */
+import { requestBytesMax } from '@kvorum/protocol';
+import { type Bytes, exactText, valueBytes } from '../base/bytes.js';
+import { checkOptions } from '../base/call-options-check.js';
+import { ClientError, invalidArgument } from '../base/errors.js';
+import type { KeyPrefix } from '../base/key-prefix.js';
+import { printed } from '../base/printing.js';
+import { type CallOptions, type LifetimeOptions, lifetimeFields, timeoutOf } from './call-options.js';
+import type { KeyCalls } from './key-calls.js';
+import { BATCH_KEYS, throwFirstError } from './many.js';
+
+/** Pairs of key and value, such as an array or a `Map`, or an object with a property for each key. */
+export type Entries = Iterable<readonly [Bytes, Bytes]> | Readonly<Record<string, Bytes>>;
+
+export interface SetManyOptions extends CallOptions, LifetimeOptions {}
+
+export interface SetManyResult {
+  /** How many different keys were written. */
+  readonly written: number;
+  /** The revision of the last write, or 0 if there was none. */
+  readonly revision: number;
+}
+
+interface Entry {
+  readonly key: Bytes;
+  readonly value: Uint8Array;
+  /** The size of the stored key and the value. */
+  readonly bytes: number;
+}
+
+const optionNames: ReadonlySet<string> = new Set(['signal', 'timeoutMs', 'ttl', 'lease']);
+/** The time of a write runs while it waits for its turn, so a step with large values has fewer keys. */
+const STEP_BYTES_MAX = 8 << 20;
+const ENTRIES_ALLOWED = 'allowed: an array of [key, value] pairs, a Map, or an object';
+
+/** Checks everything first, then writes in steps. Stops at the first step that fails. */
+export async function setMany(
+  client: Pick<KeyCalls, 'set'>,
+  prefix: KeyPrefix,
+  entries: Entries,
+  options: SetManyOptions,
+): Promise<SetManyResult> {
+  checkOptions(options, optionNames);
+  lifetimeFields(options);
+  timeoutOf(options, 0);
+  const wanted = lastOfEachKey(entries, prefix);
+  let written = 0;
+  let revision = 0;
+  try {
+    for (const step of stepsOf(wanted.values())) {
+      const results = await Promise.allSettled(step.map(({ key, value }) => client.set(key, value, options)));
+      for (const result of results) {
+        if (result.status === 'rejected') continue;
+        written += 1;
+        revision = Math.max(revision, result.value.revision);
+      }
+      throwFirstError(results);
+    }
+  } catch (error) {
+    if (written === 0 || !(error instanceof ClientError)) throw error;
+    const message = `only some keys were written (at least ${written} of ${wanted.size}); call setMany again to write all. The step that failed: ${error.message}`;
+    throw new ClientError(error.code, message, { mayHaveHappened: true, server: error.server }, error);
+  }
+  return { written, revision };
+}
+
+/** Only the last value of a key is sent, because retries can reorder the writes of one step. */
+function lastOfEachKey(entries: Entries, prefix: KeyPrefix): Map<string, Entry> {
+  const found = new Map<string, Entry>();
+  let at = 0;
+  for (const pair of pairsOf(entries)) {
+    try {
+      const entry = entryOf(pair, prefix);
+      found.set(nameOf(entry.key), entry);
+    } catch (error) {
+      if (!(error instanceof ClientError)) throw error;
+      throw new ClientError(error.code, `nothing was written; entry ${at}: ${error.message}`, { field: error.field });
+    }
+    at += 1;
+  }
+  return found;
+}
+
+/** Refuses a promise or an async iterable, which would look like an object without keys. */
+function pairsOf(entries: Entries): Iterable<readonly [Bytes, Bytes]> {
+  if (typeof entries !== 'object' || entries === null) {
+    throw invalidArgument('entries', `entries is of type ${entries === null ? 'null' : typeof entries}; ${ENTRIES_ALLOWED}`);
+  }
+  if (Symbol.iterator in entries) return entries;
+  if (Symbol.asyncIterator in entries || typeof entries['then'] === 'function') {
+    throw invalidArgument('entries', `entries is a promise or an async iterable; ${ENTRIES_ALLOWED}`);
+  }
+  return Object.entries(entries);
+}
+
+function entryOf(pair: readonly [Bytes, Bytes], prefix: KeyPrefix): Entry {
+  if (!Array.isArray(pair) || pair.length !== 2) throw invalidArgument('entries', 'it is not a [key, value] pair');
+  const [key, given] = pair;
+  const keyLength = prefix.key(key).length;
+  const value = valueBytes(given);
+  const bytes = keyLength + value.length;
+  if (bytes <= requestBytesMax) return { key, value, bytes };
+  const message = `key and value together have ${bytes} bytes; allowed: up to ${requestBytesMax} bytes`;
+  throw new ClientError('REQUEST_TOO_LARGE', message, { field: 'value' });
+}
+
+/** Equal exactly for equal keys, whether they are text or bytes: no key in text has a lone surrogate. */
+function nameOf(key: Bytes): string {
+  return typeof key === 'string' ? key : (exactText(key) ?? `\ud800${printed(key)}`);
+}
+
+function* stepsOf(entries: Iterable<Entry>): Generator<readonly Entry[]> {
+  let step: Entry[] = [];
+  let bytes = 0;
+  for (const entry of entries) {
+    if (step.length === BATCH_KEYS || bytes + entry.bytes > STEP_BYTES_MAX) {
+      yield step;
+      [step, bytes] = [[], 0];
+    }
+    step.push(entry);
+    bytes += entry.bytes;
+  }
+  yield step;
+}
