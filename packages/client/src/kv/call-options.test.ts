@@ -129,7 +129,7 @@ test('timeoutMs may be text', async () => {
   const cluster = new FakeCluster(['a:1']);
   const client = createClient(['a:1'], { timeoutMs: '2s' }, cluster.deps);
   await cluster.clock.until(client.set('k', 'v'));
-  cluster.fateOf = () => 'silent';
+  cluster.fate = () => 'silent';
   const timeoutMs = '5s';
   for (const [start, ms] of [
     [() => client.get('k'), 2_000],

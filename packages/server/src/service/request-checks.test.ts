@@ -47,7 +47,7 @@ test('a misspelt or mistyped option is refused, so that no condition is lost', a
       [() => loose('put', 'k', 'v', { ifRevision: 99 }), 'ifRevision'],
       [() => loose('put', 'k', 'v', { ifAbsent: 'false' }), 'ifAbsent'],
       [() => loose('put', 'k', 'v', { ifModRevision: 2, ifAbsent: true }), 'ifAbsent'],
-      [() => loose('put', 'k', 'v', { timeoutMs: '5' }), 'timeoutMs'],
+      [() => loose('put', 'k', 'v', { timeoutMs: 'soon' }), 'timeoutMs'],
       [() => loose('put', 'k', 'v', null), 'options'],
       [() => loose('delete', 'k', { ifAbsent: 1 }), 'ifAbsent'],
       [() => loose('delete', 'k', { ifModRevision: 2, ifAbsent: true }), 'ifAbsent'],
