@@ -410,7 +410,11 @@ const steps: Readonly<Record<keyof Kv, readonly Step[]>> = {
   ],
   setMany: [
     [(kv) => kv.setMany({ 'm/1': 'x', 'm/2': 'y' }).then(({ written }) => written), 2],
-    [async (kv) => (await kv.setMany(new Map([['m/2', 'z']]), { ttl: '2h' })).revision === (await kv.get('m/2'))?.modRevision, true],
+    [
+      async (kv) =>
+        (await kv.setMany(new Map([['m/2', 'z']]), { ttl: '2h' })).revision === (await kv.get('m/2'))?.modRevision,
+      true,
+    ],
     [async (kv) => [String(await kv.getMany(['m/1', 'm/2'])), await hoursLeft(kv, 'm/2')], ['m/1=x,m/2=z', 2]],
     [(kv) => kv.setMany([]), { written: 0, revision: 0 }],
     [(kv) => kv.setMany([['m/3', '']], { lease: { id: 1n } }), 'LEASE_NOT_FOUND'],
@@ -418,9 +422,32 @@ const steps: Readonly<Record<keyof Kv, readonly Step[]>> = {
     [(kv) => kv.setMany({ '': '' }), 'INVALID_ARGUMENT field=key'],
   ],
   prefix: [
-    [(kv) => kv.prefix('p/').set('a', 'below').then(() => kv.get('p/a')).then((found) => found?.text()), 'below'],
-    [(kv) => kv.prefix('p').prefix('/').get('a').then((found) => found?.keyText()), 'a'],
-    [(kv) => kv.prefix('p/').close().then(() => kv.prefix('p/').count()), 1],
+    [
+      (kv) =>
+        kv
+          .prefix('p/')
+          .set('a', 'below')
+          .then(() => kv.get('p/a'))
+          .then((found) => found?.text()),
+      'below',
+    ],
+    [
+      (kv) =>
+        kv
+          .prefix('p')
+          .prefix('/')
+          .get('a')
+          .then((found) => found?.keyText()),
+      'a',
+    ],
+    [
+      (kv) =>
+        kv
+          .prefix('p/')
+          .close()
+          .then(() => kv.prefix('p/').count()),
+      1,
+    ],
     [async (kv) => kv.prefix(Object(7)), 'INVALID_ARGUMENT field=prefix'],
   ],
   close: [

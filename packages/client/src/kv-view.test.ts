@@ -28,7 +28,8 @@ const hex = (bytes: Uint8Array): string => Buffer.from(bytes).toString('hex');
 const edgeBytes = [0x00, 0x01, 0xfe, 0xff];
 const bytesOf = (minLength: number) =>
   fc.array(fc.constantFrom(...edgeBytes), { minLength, maxLength: 2 }).map((bytes) => Uint8Array.from(bytes));
-const longer = (keys: readonly number[][]): number[][] => keys.flatMap((key) => edgeBytes.map((byte) => [...key, byte]));
+const longer = (keys: readonly number[][]): number[][] =>
+  keys.flatMap((key) => edgeBytes.map((byte) => [...key, byte]));
 /** All keys of up to four such bytes, in order. */
 const allKeys = [1, 2, 3, 4]
   .flatMap((length) => Array.from({ length }).reduce(longer, [[]]))
@@ -42,7 +43,10 @@ for (const kind of ['client', 'node'] as const) {
     const { revision: last } = await kv.set('last', '');
     const optional = fc.option(bytesOf(0), { nil: undefined });
     const wanted = fc.oneof(fc.record({ prefix: optional }), fc.record({ start: optional, end: optional }));
-    const check = async (own: Uint8Array, keys: Partial<Record<'prefix' | 'start' | 'end', Uint8Array | undefined>>) => {
+    const check = async (
+      own: Uint8Array,
+      keys: Partial<Record<'prefix' | 'start' | 'end', Uint8Array | undefined>>,
+    ) => {
       const [prefix = '', start = '', end = ''] = [keys.prefix, keys.start, keys.end].map((each) => each && hex(each));
       fc.pre(end === '' || start < end);
       const expected = allKeys
@@ -116,7 +120,10 @@ test('the prefix counts towards the limit of a key', async (t) => {
     await assert.rejects(call, { code, message });
   }
   const narrowest = app.prefix(longest.slice(1));
-  assert.deepEqual([await keysOf(narrowest), (await narrowest.txn().list().commit()).results[0]?.rows.length], [['k'], 1]);
+  assert.deepEqual(
+    [await keysOf(narrowest), (await narrowest.txn().list().commit()).results[0]?.rows.length],
+    [['k'], 1],
+  );
 });
 
 test('the caller may reuse the bytes of a prefix, and an empty prefix changes nothing', async (t) => {

@@ -50,7 +50,11 @@ test('keys and values above the limits are refused with the same code as on the 
     message: /65537 bytes; allowed: 1 to 65536 bytes/,
   };
   assert.throws(() => KeyPrefix.none.key('k'.repeat(65_537)), tooLarge);
-  assert.throws(() => KeyPrefix.none.key(''), { code: 'INVALID_ARGUMENT', field: 'key', message: /allowed: 1 to 65536 bytes/ });
+  assert.throws(() => KeyPrefix.none.key(''), {
+    code: 'INVALID_ARGUMENT',
+    field: 'key',
+    message: /allowed: 1 to 65536 bytes/,
+  });
   const size = 1536 * 1024 + 1;
   assert.throws(() => valueBytes(new Uint8Array(size)), {
     code: 'REQUEST_TOO_LARGE',

@@ -4,7 +4,15 @@ import type { GetResponse } from '@kvorum/protocol/kvorum/v1/read.js';
 import { copyOf, toText } from './bytes.js';
 import type { KeyPage } from './deps.js';
 import { ClientError } from './errors.js';
-import { type Inspect, inspectSymbol, type KeyField, keyField, printed, type ValueField, valueField } from './printing.js';
+import {
+  type Inspect,
+  inspectSymbol,
+  type KeyField,
+  keyField,
+  printed,
+  type ValueField,
+  valueField,
+} from './printing.js';
 
 /** Longer keys are cut in error messages. */
 const KEY_SHOWN_MAX = 100;

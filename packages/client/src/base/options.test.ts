@@ -45,7 +45,11 @@ test('each number has a range, and an error names the option and its value', () 
 });
 
 test('times may be text, with or without a unit; other numbers may not', () => {
-  const { timeoutMs, refreshMs, keepaliveMs } = resolveClientOptions({ timeoutMs: '5s', refreshMs: '1m30s', keepaliveMs: '2000' });
+  const { timeoutMs, refreshMs, keepaliveMs } = resolveClientOptions({
+    timeoutMs: '5s',
+    refreshMs: '1m30s',
+    keepaliveMs: '2000',
+  });
   assert.deepEqual([timeoutMs, refreshMs, keepaliveMs], [5_000, 90_000, 2_000]);
   for (const text of ['soon', '', '0s', '61m', '0.5ms']) {
     assert.throws(() => resolveClientOptions({ timeoutMs: text }), {

@@ -23,7 +23,13 @@ test('a row prints as its key and value, wherever it comes from', async (t) => {
   await kv.set('größe', '[1]');
   const { results } = await kv.txn().get('größe').list().commit();
   const { value: event } = await kv.watch({ fromRevision: 1 }).events().next();
-  for (const row of [await kv.get('größe'), (await kv.list().next()).value, results[0], results[1]?.rows[0], event?.kv]) {
+  for (const row of [
+    await kv.get('größe'),
+    (await kv.list().next()).value,
+    results[0],
+    results[1]?.rows[0],
+    event?.kv,
+  ]) {
     assert.deepEqual(prints(row), [
       'größe=[1]',
       `{"key":"größe","value":"[1]",${metaJson}}`,

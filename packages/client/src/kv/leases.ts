@@ -113,7 +113,8 @@ export class Leases {
       const id = this.#newId();
       const sent = await this.#ask(verbs, id, ttlMs, { signal: options.signal, timeoutMs: leftMs });
       if (verbs.closer.isClosed) throw verbs.closer.error();
-      if (sent !== undefined && msSince(sent, clock) < ttlMs * (1 - MARGIN_PART)) return this.#keep(id, ttlMs, sent, verbs.closer);
+      if (sent !== undefined && msSince(sent, clock) < ttlMs * (1 - MARGIN_PART))
+        return this.#keep(id, ttlMs, sent, verbs.closer);
     }
   }
 

@@ -71,7 +71,8 @@ export async function deletePrefix(client: ManyDeps, prefix: Bytes, options: Cal
 /** Prefers the error of a write that may have happened, because the others say that nothing was changed. */
 export function throwFirstError(results: readonly PromiseSettledResult<unknown>[]): void {
   const errors = results.flatMap((result): unknown[] => (result.status === 'rejected' ? [result.reason] : []));
-  if (errors.length > 0) throw errors.find((error) => error instanceof ClientError && error.mayHaveHappened) ?? errors[0];
+  if (errors.length > 0)
+    throw errors.find((error) => error instanceof ClientError && error.mayHaveHappened) ?? errors[0];
 }
 
 /** The error of a single call may say that nothing was changed, which is not true of the whole. */

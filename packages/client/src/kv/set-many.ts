@@ -84,7 +84,10 @@ function lastOfEachKey(entries: Entries, prefix: KeyPrefix): Map<string, Entry> 
 /** Refuses a promise or an async iterable, which would look like an object without keys. */
 function pairsOf(entries: Entries): Iterable<readonly [Bytes, Bytes]> {
   if (typeof entries !== 'object' || entries === null) {
-    throw invalidArgument('entries', `entries is of type ${entries === null ? 'null' : typeof entries}; ${ENTRIES_ALLOWED}`);
+    throw invalidArgument(
+      'entries',
+      `entries is of type ${entries === null ? 'null' : typeof entries}; ${ENTRIES_ALLOWED}`,
+    );
   }
   if (Symbol.iterator in entries) return entries;
   if (Symbol.asyncIterator in entries || typeof entries['then'] === 'function') {

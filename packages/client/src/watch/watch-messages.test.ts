@@ -6,7 +6,9 @@ import { readResponse, watchRequest } from './watch-messages.js';
 
 test('a watch resumes with the same keys, even if the caller has changed the bytes it passed in', () => {
   const key = Buffer.from('key');
-  const requests = [{ key }, { prefix: key }, { start: key, end: key }].map((keys) => watchRequest(keys, '', KeyPrefix.none));
+  const requests = [{ key }, { prefix: key }, { start: key, end: key }].map((keys) =>
+    watchRequest(keys, '', KeyPrefix.none),
+  );
   const before = requests.map((request) => request(1));
   key.fill('x');
   assert.deepEqual(

@@ -51,7 +51,9 @@ function watchedKeys({ key, prefix, start, end }: WatchOptions, keys: KeyPrefix)
 export function readResponse(bytes: Uint8Array, prefix: KeyPrefix): ResumeEvent<WatchEvent, never> {
   try {
     const { events, revision, isFragment, historyId } = decodeWatchResponse(bytes);
-    const shown = events.filter(({ kv }) => kv === undefined || !prefix.hides(kv.key)).map((event) => eventOf(event, prefix));
+    const shown = events
+      .filter(({ kv }) => kv === undefined || !prefix.hides(kv.key))
+      .map((event) => eventOf(event, prefix));
     return { kind: 'response', events: shown, revision, isFragment, historyId, bytes: bytes.length };
   } catch (cause) {
     if (cause instanceof ClientError) throw cause;

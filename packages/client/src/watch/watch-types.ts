@@ -8,7 +8,10 @@ import { type Inspect, inspectSymbol, type KeyField, keyField, printed } from '.
  */
 export type WatchEvent<Value = KeyValue> = WatchChange<'put', Value, Value> | WatchChange<'delete', undefined, Value>;
 
-type FieldsButKey<Type, Kv, Value> = Pick<WatchChange<Type, Kv, Value>, 'type' | 'revision' | 'kv' | 'prevKv' | 'expired'>;
+type FieldsButKey<Type, Kv, Value> = Pick<
+  WatchChange<Type, Kv, Value>,
+  'type' | 'revision' | 'kv' | 'prevKv' | 'expired'
+>;
 
 /** What puts and deletions have in common. */
 export class WatchChange<Type, Kv, Value> {

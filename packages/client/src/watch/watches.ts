@@ -22,11 +22,7 @@ export class Watches {
   readonly #keyspace: string;
   readonly #open = new Set<Pick<Watch, 'fail'>>();
 
-  constructor(
-    deps: Pick<ClientDeps, 'clock' | 'random'>,
-    servers: Servers,
-    { keyspace }: WatchesOptions,
-  ) {
+  constructor(deps: Pick<ClientDeps, 'clock' | 'random'>, servers: Servers, { keyspace }: WatchesOptions) {
     this.#deps = deps;
     this.#servers = servers;
     this.#keyspace = keyspace;
