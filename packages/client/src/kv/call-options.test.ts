@@ -130,6 +130,7 @@ test('timeoutMs may be text', async () => {
   const client = createClient(['a:1'], { timeoutMs: '2s' }, cluster.deps);
   await cluster.clock.until(client.set('k', 'v'));
   cluster.fate = () => 'silent';
+  cluster.rowsBeforeFate = 0;
   const timeoutMs = '5s';
   for (const [start, ms] of [
     [() => client.get('k'), 2_000],
