@@ -79,7 +79,7 @@ export class Comparisons {
   /** Checks the keys of one section, until all its checks have failed. */
   *#scan(start: Uint8Array, end: Uint8Array | undefined, groups: readonly OpenGroup[]): Generator<void, void> {
     const { index } = this.#state;
-    for (let isThere = index.seekLive(start); isThere && index.isBelow(end); isThere = index.nextLive()) {
+    for (let isThere = index.seek(start); isThere && index.isBelow(end); isThere = index.next()) {
       if (this.#budget.left === 0) {
         const from = index.copyKey();
         yield;

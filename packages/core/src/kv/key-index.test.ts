@@ -2,7 +2,9 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import fc from 'fast-check';
 import { compareBytes } from '../base/bytes.js';
-import { KeyIndex, KeyState } from './key-index.js';
+import { KeyIndex, KeyState, type Scan } from './key-index.js';
+
+const allKeys: Scan = { changedAfter: -1, withLive: true, reverse: false };
 
 interface ModelState {
   readonly main: number;
@@ -72,7 +74,7 @@ function assertEqualToModel(index: KeyIndex, model: Model): void {
   const keys = model.keys();
   assert.equal(index.keys, keys.length);
   let at = 0;
-  for (let isThere = index.seek(new Uint8Array(0)); isThere; isThere = index.next()) {
+  for (let isThere = index.seek(new Uint8Array(0), allKeys); isThere; isThere = index.next(allKeys)) {
     const key = keys[at];
     assert.ok(key !== undefined && Buffer.compare(index.copyKey(), key) === 0);
     index.load();
@@ -101,6 +103,37 @@ test('the key index equals a sorted map under puts, tombstones and removals', ()
     ),
     { numRuns: 60 },
   );
+});
+
+test('a scan stops at the same keys as a filter of the sorted map, in both directions', () => {
+  const scanArbitrary = fc.record({
+    changedAfter: fc.nat(2 ** 31).map((salt) => salt * 2 ** 20),
+    withLive: fc.boolean(),
+    reverse: fc.boolean(),
+  });
+  const property = fc.property(
+    fc.array(operationArbitrary, { maxLength: 900, size: 'max' }),
+    fc.array(fc.tuple(fc.option(keyArbitrary, { nil: undefined }), scanArbitrary), { minLength: 10 }),
+    (operations, scans) => {
+      const index = new KeyIndex();
+      const model = new Model();
+      for (const [kind, key, salt] of operations) applyOperation(index, model, kind, key, salt);
+      const keys = model.keys();
+      for (const [bound, scan] of scans) {
+        const wanted = keys.filter((key) => {
+          const { main, isTombstone } = model.states.get(Buffer.from(key).toString('latin1')) ?? assert.fail();
+          const isBelow = bound === undefined || compareBytes(key, bound) < 0;
+          const isChanged = (isTombstone ? main : main - 1) > scan.changedAfter;
+          return isBelow === scan.reverse && (isChanged || (scan.withLive && !isTombstone));
+        });
+        const found: Uint8Array[] = [];
+        for (let isThere = index.seek(bound, scan); isThere; isThere = index.next(scan))
+          found.push(Buffer.from(index.copyKey()));
+        assert.deepEqual(found, scan.reverse ? wanted.toReversed() : wanted);
+      }
+    },
+  );
+  fc.assert(property, { numRuns: 30, seed: 28 });
 });
 
 test('pages and long keys are freed: memory does not grow when the index is filled and emptied repeatedly', () => {
@@ -197,7 +230,7 @@ test('a deep tree with long shared prefixes equals a set after 60,000 random ste
     if (step % 5_000 !== 4_999) continue;
     const sorted = [...live].sort();
     let at = 0;
-    for (let isThere = index.seek(new Uint8Array(0)); isThere; isThere = index.next()) {
+    for (let isThere = index.seek(new Uint8Array(0), allKeys); isThere; isThere = index.next(allKeys)) {
       assert.equal(Buffer.from(index.copyKey()).toString(), sorted[at]);
       at += 1;
     }
@@ -239,7 +272,7 @@ test('after ranges of keys are removed, any key can be inserted in the gap', () 
     }
     assert.ok(live.every((name) => index.locate(Buffer.from(name))));
     const seen: string[] = [];
-    for (let isThere = index.seek(new Uint8Array(0)); isThere; isThere = index.next()) {
+    for (let isThere = index.seek(new Uint8Array(0), allKeys); isThere; isThere = index.next(allKeys)) {
       seen.push(Buffer.from(index.copyKey()).toString());
     }
     assert.deepEqual(seen, live);

@@ -1,6 +1,7 @@
 /**
  * The key index: an ordered B+tree in memory with all keys of a shard, including tombstones until they are compacted.
- * Inner entries count the live keys below them, so `count` needs no scan.
+ * An inner entry has two figures about the keys below it: how many are live, and the last revision that created or
+ * deleted one. So `count` needs no scan, and a scan skips whole subtrees that have nothing for it.
  *
  * The index has ONE position. `locate` and `seek` set it, and it is valid until the next insert, removal or lookup. To
  * continue a scan later, remember the key and seek it again.
@@ -46,6 +47,17 @@ export class KeyState {
   }
 }
 
+/** Which keys a scan stops at, and in which order. The number of other keys does not matter for its cost. */
+export interface Scan {
+  /** It stops at keys that were created or deleted after this revision. */
+  readonly changedAfter: number;
+  /** It also stops at all live keys. */
+  readonly withLive: boolean;
+  readonly reverse: boolean;
+}
+
+const LIVE_KEYS: Scan = { changedAfter: Number.POSITIVE_INFINITY, withLive: true, reverse: false };
+
 /** An ordered map from key to {@link KeyState}. */
 export class KeyIndex {
   /**
@@ -56,7 +68,7 @@ export class KeyIndex {
   readonly #pages = new KeyPages();
   /** Pages and slots on the path, from the leaf (0) to the root. */
   readonly #pathPages = new Uint32Array(LEVELS_MAX);
-  readonly #pathSlots = new Uint32Array(LEVELS_MAX);
+  readonly #pathSlots = new Int32Array(LEVELS_MAX);
   #root: number;
   #rootLevel = 0;
   #liveKeys = 0;
@@ -108,27 +120,23 @@ export class KeyIndex {
     return true;
   }
 
-  /** Moves to the first key ≥ `key`; false when there is none. */
-  seek(key: Uint8Array): boolean {
-    this.#descend(key, 0, key.length);
-    return this.#skipToEntry();
+  /**
+   * Starts a scan at its first key ≥ `bound`, or in reverse at its last key < `bound`. An undefined bound is above all
+   * keys. False when there is no such key.
+   */
+  seek(bound: Uint8Array | undefined, scan = LIVE_KEYS): boolean {
+    const level = bound === undefined ? this.#rootLevel : 0;
+    if (bound !== undefined) this.#descend(bound, 0, bound.length);
+    else {
+      this.#pathPages[level] = this.#root;
+      this.#pathSlots[level] = this.#pages.count(this.#root);
+    }
+    return this.#skip(level, this.#slot(level) - (scan.reverse ? 1 : 0), scan);
   }
 
-  /** Moves to the next key; false when there is none. */
-  next(): boolean {
-    this.#pathSlots[0] = this.#slot(0) + 1;
-    return this.#skipToEntry();
-  }
-
-  /** Like `seek` and `next`, but without tombstones. Their number does not matter: whole subtrees are skipped. */
-  seekLive(key: Uint8Array): boolean {
-    this.#descend(key, 0, key.length);
-    return this.#skipToLive();
-  }
-
-  nextLive(): boolean {
-    this.#pathSlots[0] = this.#slot(0) + 1;
-    return this.#skipToLive();
+  /** Moves to the scan's next key; false when there is none. */
+  next(scan = LIVE_KEYS): boolean {
+    return this.#skip(0, this.#slot(0) + (scan.reverse ? -1 : 1), scan);
   }
 
   /** Reads the state at the position. */
@@ -165,8 +173,10 @@ export class KeyIndex {
     const page = this.#page(0);
     const wasLive = this.#liveBelow(page, this.#slot(0)) === 1;
     if (wasLive) this.#liveBytes -= this.#recordBytes(page, this.#slot(0));
+    const changedAt = this.#changedAt(page, this.#slot(0));
     this.#store(page, this.#slot(0));
     this.#adjustLive((this.state.isTombstone ? 0 : 1) - (wasLive ? 1 : 0));
+    this.#noteChange(changedAt);
   }
 
   /**
@@ -183,6 +193,7 @@ export class KeyIndex {
     this.#store(page, this.#slot(0));
     this.#keys += 1;
     if (!this.state.isTombstone) this.#adjustLive(1);
+    this.#noteChange(0);
   }
 
   /** Removes the entry at the position. Invalidates the position. */
@@ -223,10 +234,23 @@ export class KeyIndex {
     return word < TOMBSTONE_BIT ? 1 : 0;
   }
 
-  #liveInPage(page: number): number {
+  #changedAt(page: number, slot: number): number {
+    return changedAtOf(this.#pages.words(page), this.#pages.entryWord(page, slot), this.#pages.level(page) === 0);
+  }
+
+  /** Points an inner entry to `child`, with the figures of its keys. */
+  #setChild(parent: number, slot: number, child: number): void {
     let live = 0;
-    for (let slot = this.#pages.count(page) - 1; slot >= 0; slot -= 1) live += this.#liveBelow(page, slot);
-    return live;
+    let changedAt = 0;
+    for (let below = this.#pages.count(child) - 1; below >= 0; below -= 1) {
+      live += this.#liveBelow(child, below);
+      changedAt = Math.max(changedAt, this.#changedAt(child, below));
+    }
+    const words = this.#pages.words(parent);
+    const at = this.#pages.entryWord(parent, slot);
+    words[at] = child;
+    words[at + 1] = live;
+    setChangedAt(words, at, changedAt);
   }
 
   /** Walks from the root to the leaf of the key. */
@@ -245,38 +269,30 @@ export class KeyIndex {
     this.#pathSlots[0] = this.#pages.search(page, 0, key, start, end);
   }
 
-  /** If the position is past the last entry of its leaf, moves to the next entry. False when there is none. */
-  #skipToEntry(): boolean {
-    if (this.#slot(0) < this.#pages.count(this.#page(0))) return true;
-    let level = 1;
-    while (level <= this.#rootLevel && this.#slot(level) + 1 >= this.#pages.count(this.#page(level))) level += 1;
-    if (level > this.#rootLevel) return false;
-    this.#pathSlots[level] = this.#slot(level) + 1;
-    for (; level > 0; level -= 1) {
-      this.#pathPages[level - 1] = this.#child(this.#page(level), this.#slot(level));
-      this.#pathSlots[level - 1] = 0;
-    }
-    return true;
-  }
-
-  /** Moves to the first live key at or after the position. False when there is none. */
-  #skipToLive(): boolean {
-    for (let level = 0; ; ) {
+  /** Moves to the scan's first key from a slot of the path's page on. False when there is none. */
+  #skip(fromLevel: number, fromSlot: number, { changedAfter, withLive, reverse }: Scan): boolean {
+    const step = reverse ? -1 : 1;
+    for (let level = fromLevel, slot = fromSlot; ; ) {
       const page = this.#page(level);
-      const count = this.#pages.count(page);
-      let slot = this.#slot(level);
-      while (slot < count && this.#liveBelow(page, slot) === 0) slot += 1;
-      this.#pathSlots[level] = slot;
-      if (slot >= count) {
+      const words = this.#pages.words(page);
+      const end = reverse ? -1 : this.#pages.count(page);
+      for (; slot !== end; slot += step) {
+        const at = this.#pages.entryWord(page, slot);
+        const word = words[at + 1] ?? 0;
+        const hasLive = level === 0 ? word < TOMBSTONE_BIT : word > 0;
+        if ((withLive && hasLive) || changedAtOf(words, at, level === 0) > changedAfter) break;
+      }
+      if (slot === end) {
         if (level === this.#rootLevel) return false;
         level += 1;
-        this.#pathSlots[level] = this.#slot(level) + 1;
-      } else {
-        if (level === 0) return true;
-        level -= 1;
-        this.#pathPages[level] = this.#child(page, slot);
-        this.#pathSlots[level] = 0;
+        slot = this.#slot(level) + step;
+        continue;
       }
+      this.#pathSlots[level] = slot;
+      if (level === 0) return true;
+      level -= 1;
+      this.#pathPages[level] = this.#child(page, slot);
+      slot = reverse ? this.#pages.count(this.#page(level)) - 1 : 0;
     }
   }
 
@@ -286,6 +302,18 @@ export class KeyIndex {
     for (let level = this.#rootLevel; level > 0; level -= 1) {
       const at = this.#pages.entry(this.#page(level), this.#slot(level)) + 4;
       this.#pages.setWord(this.#page(level), at, this.#pages.wordAt(this.#page(level), at) + difference);
+    }
+  }
+
+  /** Tells the path when the key of `state` was created or deleted, unless its entry said so `before`. */
+  #noteChange(before: number): void {
+    const revision = this.state.isTombstone ? this.state.main : this.state.createRevision;
+    if (revision === before) return;
+    for (let level = 1; level <= this.#rootLevel; level += 1) {
+      const words = this.#pages.words(this.#page(level));
+      const at = this.#pages.entryWord(this.#page(level), this.#slot(level));
+      if (changedAtOf(words, at, false) >= revision) return;
+      setChangedAt(words, at, revision);
     }
   }
 
@@ -335,19 +363,17 @@ export class KeyIndex {
     this.#pages.setPrefix(right, commonPrefixBytes(separator, this.#upperBound(level + 1)));
     const parent = this.#page(level + 1);
     const slot = this.#slot(level + 1);
-    this.#pages.setWord(parent, this.#pages.entry(parent, slot) + 4, this.#liveInPage(page));
-    const entry = this.#pages.insert(parent, slot + 1, separator, 0, separator.length, false);
-    this.#pages.setWord(parent, entry, right);
-    this.#pages.setWord(parent, entry + 4, this.#liveInPage(right));
+    this.#setChild(parent, slot, page);
+    this.#pages.insert(parent, slot + 1, separator, 0, separator.length, false);
+    this.#setChild(parent, slot + 1, right);
   }
 
   #growRoot(): void {
     const level = this.#rootLevel + 1;
     assert(level < LEVELS_MAX, 'key index too deep');
     const root = this.#pages.allocate(level);
-    const entry = this.#pages.insert(root, 0, EMPTY_BYTES, 0, 0, false);
-    this.#pages.setWord(root, entry, this.#root);
-    this.#pages.setWord(root, entry + 4, this.#liveKeys);
+    this.#pages.insert(root, 0, EMPTY_BYTES, 0, 0, false);
+    this.#setChild(root, 0, this.#root);
     this.#root = root;
     this.#rootLevel = level;
     this.#pathPages[level] = root;
@@ -424,7 +450,6 @@ export class KeyIndex {
     const isInner = this.#pages.level(left) > 0;
     const separatorRoom = isInner ? SEPARATOR_ROOM_BYTES : 0;
     if (this.#pages.usedBytes(left) + this.#pages.usedBytes(right) + separatorRoom > PAGE_ROOM_BYTES) return false;
-    const live = this.#liveBelow(parent, slot) + this.#liveBelow(parent, slot + 1);
     if (isInner && this.#pages.count(right) > 0) this.#restoreFirstKey(right, this.#pages.copyKey(parent, slot + 1));
     const prefix = this.#mergedPrefix(left, right);
     this.#pages.move(right, 0, left);
@@ -432,7 +457,7 @@ export class KeyIndex {
     this.#pages.setPrefix(left, prefix);
     this.#pages.free(right);
     this.#pages.remove(parent, slot + 1);
-    this.#pages.setWord(parent, this.#pages.entry(parent, slot) + 4, live);
+    this.#setChild(parent, slot, left);
     return true;
   }
 
@@ -448,13 +473,10 @@ export class KeyIndex {
    * The first key of an inner page is stored as empty. Before a merge, restores it from the separator in the parent.
    */
   #restoreFirstKey(page: number, key: Uint8Array): void {
-    const first = this.#pages.entry(page, 0);
-    const child = this.#pages.wordAt(page, first);
-    const live = this.#pages.wordAt(page, first + 4);
+    const child = this.#child(page, 0);
     this.#pages.remove(page, 0);
-    const entry = this.#pages.insert(page, 0, key, 0, key.length, false);
-    this.#pages.setWord(page, entry, child);
-    this.#pages.setWord(page, entry + 4, live);
+    this.#pages.insert(page, 0, key, 0, key.length, false);
+    this.#setChild(page, 0, child);
   }
 
   #shrinkRoot(): void {
@@ -482,4 +504,20 @@ export class KeyIndex {
   #slot(level: number): number {
     return this.#pathSlots[level] ?? 0;
   }
+}
+
+/**
+ * The last revision that created or deleted the key of an entry, or a key below it. An inner entry may still name that
+ * of a removed tombstone, which is harmless: no read is older than a compacted revision.
+ */
+function changedAtOf(words: Uint32Array, at: number, isLeaf: boolean): number {
+  if (!isLeaf) return (words[at + 2] ?? 0) + (words[at + 3] ?? 0) * TWO_POW_32;
+  const mainHigh = words[at + 1] ?? 0;
+  if (mainHigh >= TOMBSTONE_BIT) return (words[at] ?? 0) + (mainHigh & MAIN_HIGH_MASK) * TWO_POW_32;
+  return (words[at + 3] ?? 0) + (words[at + 4] ?? 0) * TWO_POW_32;
+}
+
+function setChangedAt(words: Uint32Array, at: number, revision: number): void {
+  words[at + 2] = revision >>> 0;
+  words[at + 3] = (revision / TWO_POW_32) >>> 0;
 }

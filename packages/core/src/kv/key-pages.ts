@@ -13,9 +13,10 @@
  * |---|---|---|
  * | 0 | main, low half | child page |
  * | 1 | main, high half; bit 31 tombstone, bit 30 deadline | live keys below |
- * | 2 | sub | key length |
- * | 3, 4 | createRevision | key |
- * | 5, 6 | version; above its 53 bits the record's size class (size-class.ts) | |
+ * | 2 | sub | revision of the last creation or deletion below, low half |
+ * | 3 | createRevision, low half | its high half |
+ * | 4 | createRevision, high half | key length |
+ * | 5, 6 | version; above its 53 bits the record's size class (size-class.ts) | key |
  * | 7, 8 | lease; or with a deadline its slot, and 0 | |
  * | 9 | key length | |
  * | 10 | key | |
@@ -33,7 +34,7 @@ export const INLINE_KEY_BYTES_MAX = 256;
 
 const HEADER_BYTES = 16;
 const LEAF_HEAD_BYTES = 40;
-const INNER_HEAD_BYTES = 12;
+const INNER_HEAD_BYTES = 20;
 const PREFIX_BYTES_MAX = 0xffff;
 
 export const SLOT_BYTES = 4;

@@ -98,7 +98,7 @@ export class KeyWriter {
   *deleteRange(start: Uint8Array, end: Uint8Array | undefined, main: number, sub: number): Generator<void, number> {
     const { index } = this.#state;
     let deleted = 0;
-    for (let isThere = index.seekLive(start); isThere && index.isBelow(end); isThere = index.nextLive()) {
+    for (let isThere = index.seek(start); isThere && index.isBelow(end); isThere = index.next()) {
       const key = index.copyKey();
       if (this.#budget.left === 0) {
         yield;

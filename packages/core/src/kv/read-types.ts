@@ -63,6 +63,8 @@ export interface RangeOptions {
   readonly subEnd?: number;
   /** Return rows with an empty value and no KeyValue bytes. At the current revision this reads no records. */
   readonly keysOnly?: boolean;
+  /** Begin at the end of the range, and return the highest key first. */
+  readonly reverse?: boolean;
   /** Most rows in this slice. Default 1,000. */
   readonly rowsMax?: number;
   /** The slice ends with the row that reaches this total size of KeyValues. Default 1 MiB. */
@@ -71,13 +73,13 @@ export interface RangeOptions {
   readonly costMax?: number;
 }
 
-/** Rows in key order. */
+/** Rows in key order, or in reverse. */
 export interface RangeSlice {
   readonly rows: readonly Row[];
-  /** Where the next slice starts (a copy); undefined at the end. The next slice may be empty. */
+  /** The first key of the next slice (a copy), also in reverse; undefined at the end. The next slice may be empty. */
   readonly nextKey: Uint8Array | undefined;
   readonly revision: number;
-  /** Cost of the slice, including skipped keys such as deleted ones. */
+  /** Cost of the slice, including keys that it skipped because they are too new. */
   readonly cost: number;
 }
 

@@ -17,8 +17,8 @@ export const SLICE_ROWS_MAX = 1_000;
 export const SLICE_BYTES_MAX = 1 << 20;
 
 /**
- * The cost limit of a slice, so that it takes at most 5 ms. An index entry costs 1 (about 0.3 µs), also if it is
- * deleted or too new; looking up a record costs {@link RECORD_READ_COST}.
+ * The cost limit of a slice, so that it takes at most 5 ms. An index entry costs 1 (about 0.3 µs), also if it is too
+ * new; looking up a record costs {@link RECORD_READ_COST}. Keys that were deleted before the revision cost nothing.
  */
 export const SLICE_COST_MAX = 10_000;
 
@@ -47,7 +47,7 @@ export class Reader {
 
   /** One slice of rows. */
   range(range: KeyRange, options: RangeOptions): RangeSlice {
-    const { subEnd = SUB_END } = options;
+    const { subEnd = SUB_END, reverse = false } = options;
     const revision = this.#readable(options.revision, subEnd);
     const rowsMax = options.rowsMax ?? SLICE_ROWS_MAX;
     const bytesMax = options.bytesMax ?? SLICE_BYTES_MAX;
@@ -57,8 +57,9 @@ export class Reader {
     let bytes = 0;
     let looked = 0;
     const { recordReads } = this.#state;
-    let isThere = index.seek(range.start);
-    while (isThere && index.isBelow(range.end)) {
+    const scan = { changedAfter: wholeRevision(revision, subEnd), withLive: true, reverse };
+    let isThere = index.seek(reverse ? range.end : range.start, scan);
+    while (isThere && (reverse ? !index.isBelow(range.start) : index.isBelow(range.end))) {
       const cost = this.#cost(looked, recordReads);
       if (rows.length === rowsMax || bytes >= bytesMax || cost >= costMax)
         return { rows, nextKey: index.copyKey(), revision, cost };
@@ -69,31 +70,30 @@ export class Reader {
         rows.push(row);
         bytes += options.keysOnly === true ? row.key.length : row.keyValue.length;
       }
-      isThere = index.next();
+      isThere = index.next(scan);
     }
     return { rows, nextKey: undefined, revision, cost: this.#cost(looked, recordReads) };
   }
 
-  /** Counts the keys in a range. */
+  /** Counts the keys in a range: those that are live now, corrected by those created or deleted since the revision. */
   count(range: KeyRange, revision: number | undefined, keysMax: number, subEnd = SUB_END): CountSlice {
     const at = this.#readable(revision, subEnd);
-    const { index } = this.#state;
-    if (at === this.#state.currentRevision && subEnd === SUB_END && !this.#state.isApplying) {
-      return { count: index.count(range.start, range.end), nextKey: undefined };
-    }
-    let count = 0;
+    const { index, recordReads } = this.#state;
+    const scan = { changedAfter: wholeRevision(at, subEnd), withLive: false, reverse: false };
+    let correction = 0;
     let looked = 0;
-    const { recordReads } = this.#state;
-    let isThere = index.seek(range.start);
-    while (isThere && index.isBelow(range.end)) {
-      if (looked === keysMax || this.#cost(looked, recordReads) >= SLICE_COST_MAX)
-        return { count, nextKey: index.copyKey() };
+    let nextKey: Uint8Array | undefined;
+    for (let isThere = index.seek(range.start, scan); isThere && index.isBelow(range.end); isThere = index.next(scan)) {
+      if (looked === keysMax || this.#cost(looked, recordReads) >= SLICE_COST_MAX) {
+        nextKey = index.copyKey();
+        break;
+      }
       looked += 1;
       index.load();
-      if (this.#existsAt(at, subEnd)) count += 1;
-      isThere = index.next();
+      if (!index.state.isTombstone) correction -= 1;
+      if (this.#existsAt(at, subEnd)) correction += 1;
     }
-    return { count, nextKey: undefined };
+    return { count: index.count(range.start, nextKey ?? range.end) + correction, nextKey };
   }
 
   pin(revision: number | undefined): Pin {
@@ -129,7 +129,7 @@ export class Reader {
     const { currentRevision, compactRevision, gaps, pins } = this.#state;
     const at = revision ?? currentRevision;
     if (at > currentRevision) throw new FutureRevisionError(at, currentRevision);
-    const oldest = subEnd === SUB_END ? at : at - 1;
+    const oldest = wholeRevision(at, subEnd);
     if (oldest < compactRevision && !pins.has(oldest)) throw new CompactedError(oldest, compactRevision);
     const gapEnd = revision === undefined ? undefined : gapEndAt(gaps, revision);
     if (gapEnd !== undefined) throw new CompactedError(at, gapEnd, true);
@@ -152,9 +152,6 @@ export class Reader {
   #existsAt(revision: number, subEnd: number): boolean {
     const { state } = this.#state.index;
     if (this.#isNewest(revision, subEnd)) return !state.isTombstone;
-    // If the key exists now and was created before that revision, it also existed at it.
-    const bornBy = subEnd === SUB_END ? revision : revision - 1;
-    if (!state.isTombstone && state.createRevision <= bornBy) return true;
     return this.#recordAt(revision, subEnd) !== undefined;
   }
 
@@ -186,4 +183,9 @@ export class Reader {
       deadlineMs: lifetimes.deadlines.timeOf(deadlineSlot),
     };
   }
+}
+
+/** The newest revision of which a read sees all records. */
+function wholeRevision(revision: number, subEnd: number): number {
+  return subEnd === SUB_END ? revision : revision - 1;
 }

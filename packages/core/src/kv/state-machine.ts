@@ -283,8 +283,8 @@ export class StateMachine {
   }
 
   /**
-   * Counts the keys in a range: at the current revision without a scan; at an old one or while `isApplying` in slices
-   * of `keysMax` index entries.
+   * Counts the keys in a range: it looks only at those that were created or deleted after the revision, in slices of
+   * `keysMax`.
    * @throws CompactedError, FutureRevisionError, CorruptError
    */
   count(range: KeyRange, revision?: number, keysMax = SLICE_COST_MAX, subEnd?: number): CountSlice {

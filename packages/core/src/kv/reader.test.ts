@@ -1,0 +1,138 @@
+/** Lists and counts over many keys, most of them deleted. */
+import assert from 'node:assert/strict';
+import { type TestContext, test } from 'node:test';
+import fc from 'fast-check';
+import { encodeCompact, encodeDelete, encodePut } from './command.js';
+import { BATCH_COMMANDS_MAX, buildBatch } from './entry-codec.js';
+import { KeyPages } from './key-pages.js';
+import type { KeyRange } from './read-types.js';
+import type { StateMachine } from './state-machine.js';
+import { MemoryStore } from './testing/memory-store.js';
+import { Model, type ModelCommand } from './testing/model.js';
+import { encodeTransaction } from './transaction-codec.js';
+
+const bytes = (text: string): Uint8Array => Buffer.from(text, 'latin1');
+const text = (from: Uint8Array): string => Buffer.from(from).toString('latin1');
+/** Long keys, so that a few hundred give a tree of three levels. */
+const nameOf = (n: number): string => `${'k'.repeat(240)}${String(n).padStart(5, '0')}`;
+const numbers = (from: number, count: number): number[] => Array.from({ length: count }, (_, at) => from + at);
+
+function apply(machine: StateMachine, commands: readonly Uint8Array[]): void {
+  for (let at = 0; at < commands.length; at += BATCH_COMMANDS_MAX) {
+    const entry = buildBatch({ shardTimeMs: 0, wallClockMs: 0 }, commands.slice(at, at + BATCH_COMMANDS_MAX));
+    let result = machine.apply(entry, machine.appliedIndex + 1, 1);
+    while (result.status === 'more') result = machine.applyMore();
+  }
+}
+
+function listed(machine: StateMachine, range: KeyRange, revision: number, reverse: boolean): string[] {
+  const { rows, nextKey } = machine.range(range, { revision, reverse, rowsMax: 40 });
+  const keys = rows.map(({ key }) => text(key));
+  if (nextKey === undefined) return keys;
+  const rest = reverse ? { ...range, end: Uint8Array.of(...nextKey, 0) } : { ...range, start: nextKey };
+  return [...keys, ...listed(machine, rest, revision, reverse)];
+}
+
+function counted(machine: StateMachine, range: KeyRange, revision: number): number {
+  const { count, nextKey } = machine.count(range, revision, 40);
+  return nextKey === undefined ? count : count + counted(machine, { ...range, start: nextKey }, revision);
+}
+
+const place = fc.nat(700);
+const round = fc.record({
+  put: fc.tuple(place, fc.nat(400)),
+  deleted: fc.tuple(place, fc.nat(400)),
+  then: fc.constantFrom('nothing', 'nothing', 'compact', 'restart'),
+  reads: fc.array(fc.tuple(place, fc.option(place), fc.oneof(fc.nat(2), fc.nat(900))), { minLength: 3, maxLength: 3 }),
+});
+
+test('lists in both directions and counts equal a simple model at every revision, also after compactions and restarts', () => {
+  const property = fc.property(fc.array(round, { minLength: 6, maxLength: 10 }), (rounds) => {
+    const store = new MemoryStore();
+    const model = new Model();
+    let machine = store.open();
+    for (const { put, deleted, then, reads } of rounds) {
+      const puts = numbers(...put).map(nameOf);
+      const [key, rangeEnd] = [nameOf(deleted[0]), nameOf(deleted[0] + deleted[1])];
+      const commands: ModelCommand[] = puts.map((name) => ({ kind: 'put', key: name, value: '', lease: 0n }));
+      for (const command of [...commands, { kind: 'delete', key, rangeEnd } as const]) model.apply(command);
+      apply(machine, [
+        ...puts.map((name) => encodePut(bytes(name), bytes(''))),
+        encodeDelete(bytes(key), { rangeEnd: bytes(rangeEnd) }),
+      ]);
+      if (then === 'compact') {
+        const revision = Math.max(1, model.currentRevision - 100);
+        model.apply({ kind: 'compact', revision });
+        apply(machine, [encodeCompact(revision)]);
+        while (machine.compactSlice());
+      } else if (then === 'restart') {
+        store.commit(machine.takeFlushBatch());
+        machine = store.open();
+      }
+      for (const [from, to, back] of reads) {
+        const revision = Math.max(1, model.compactRevision, model.currentRevision - back);
+        const range = { start: bytes(nameOf(from)), end: to === null ? undefined : bytes(nameOf(to)) };
+        const expected = model.keys(nameOf(from), to === null ? '\0' : nameOf(to), revision);
+        assert.deepEqual(listed(machine, range, revision, false), expected);
+        assert.deepEqual(listed(machine, range, revision, true), expected.toReversed());
+        assert.equal(counted(machine, range, revision), expected.length);
+      }
+    }
+  });
+  fc.assert(property, { numRuns: 25, seed: 28 });
+});
+
+const jobs = { start: bytes('job/'), end: bytes('job0') };
+const jobOf = (n: number): Uint8Array => bytes(`job/${String(n).padStart(6, '0')}`);
+
+/** Three live keys between two runs of deleted ones. After the returned revision, one key is deleted and one added. */
+function afterTurnover(deleted: number): { readonly machine: StateMachine; readonly revision: number } {
+  const machine = new MemoryStore().open({ ringBytesMax: 64 << 20 });
+  const first = deleted / 2;
+  apply(machine, [
+    ...numbers(0, deleted + 3).map((n) => encodePut(jobOf(n), bytes(''))),
+    ...[...numbers(0, first), ...numbers(first + 3, first)].map((n) => encodeDelete(jobOf(n))),
+  ]);
+  const revision = machine.currentRevision;
+  apply(machine, [encodeDelete(jobOf(first)), encodePut(jobOf(deleted + 3), bytes(''))]);
+  return { machine, revision };
+}
+
+/** How often `run` looks at an entry of the index. */
+function entriesRead(t: TestContext, run: () => void): number {
+  const spies = [t.mock.method(KeyPages.prototype, 'entryWord'), t.mock.method(KeyPages.prototype, 'entry')];
+  run();
+  const calls = spies.reduce((sum, { mock }) => sum + mock.callCount(), 0);
+  t.mock.restoreAll();
+  return calls;
+}
+
+test('reads, range comparisons and range deletes look at a few pages, however many keys were deleted', (t) => {
+  for (const deleted of [400, 40_000]) {
+    const { machine, revision } = afterTurnover(deleted);
+    const compare = { key: jobs.start, rangeEnd: jobs.end, target: 'version', result: 'equal', operand: 1 } as const;
+    const runs: Record<string, () => void> = {
+      list: () => assert.equal(machine.range(jobs).rows.length, 3),
+      'older list': () => assert.equal(machine.range(jobs, { revision }).rows.length, 3),
+      'older reverse list': () => assert.equal(machine.range(jobs, { revision, reverse: true }).rows.length, 3),
+      count: () => assert.deepEqual(machine.count(jobs), { count: 3, nextKey: undefined }),
+      'older count': () => assert.deepEqual(machine.count(jobs, revision, 2), { count: 3, nextKey: undefined }),
+      comparison: () => apply(machine, [encodeTransaction({ compares: [compare], success: [], failure: [] })]),
+      delete: () => apply(machine, [encodeDelete(jobs.start, { rangeEnd: jobs.end })]),
+    };
+    for (const [name, run] of Object.entries(runs)) {
+      const entries = entriesRead(t, run);
+      assert.ok(entries > 0 && entries < 1_000, `${name} beside ${deleted} deleted keys read ${entries} entries`);
+    }
+    assert.equal(machine.keyCount, 0);
+  }
+});
+
+test('a count at an older revision does not look at keys that were only overwritten since', () => {
+  const machine = new MemoryStore().open();
+  const puts = numbers(0, 2_000).map((n) => encodePut(jobOf(n), bytes('')));
+  apply(machine, puts);
+  const revision = machine.currentRevision;
+  apply(machine, [...puts, encodeDelete(jobOf(7))]);
+  assert.deepEqual(machine.count(jobs, revision, 1), { count: 2_000, nextKey: undefined });
+});
