@@ -101,6 +101,16 @@ const steps: Readonly<Record<keyof Kv, readonly Step[]>> = {
       ['l/1= created 8 modified 8 version 1 as of 9'],
     ],
     [(kv) => rows(kv.list({ prefix: 'l/', start: 'm' })), []],
+    [(kv) => rows(kv.list({ reverse: true, limit: 1 })), ['l/2=y created 9 modified 9 version 1 as of 9']],
+    [
+      (kv) =>
+        kv
+          .list({ end: 'l/2', reverse: true })
+          .map((row) => row.keyText())
+          .toArray(),
+      ['l/1', 'j/1'],
+    ],
+    [(kv) => rows(kv.list({ prefix: 'k', reverse: true })), []],
     [(kv) => rows(kv.list({ limit: -1 })), 'INVALID_ARGUMENT field=limit'],
     [(kv) => kv.list({ limit: -1 }).revision(), 'INVALID_ARGUMENT field=limit'],
     [(kv) => kv.list({ prefix: 'nothing' }).revision(), 9],
@@ -118,6 +128,8 @@ const steps: Readonly<Record<keyof Kv, readonly Step[]>> = {
   ],
   count: [
     [(kv) => kv.count(), 3],
+    [(kv) => kv.count({ start: 'j/2', end: 'l/2' }), 1],
+    [(kv) => kv.count({ limit: 2, consistency: 'serializable' }), 2],
     [(kv) => kv.count({ prefix: 'l/', revision: 8 }), 1],
     [(kv) => kv.count({ revision: 99 }), 'FUTURE_REVISION field=revision revision=9'],
   ],

@@ -12,7 +12,7 @@ import type { KeyValue } from './base/key-value.js';
 import type { Kv } from './kv-interface.js';
 import type { KeyList } from './kv/key-list.js';
 import type { Lease, LeaseInfo, LeaseOptions, Leases } from './kv/leases.js';
-import { type ListDeps, type ListOptions, listKeys } from './kv/list.js';
+import { countKeys, type ListDeps, type ListOptions, listKeys } from './kv/list.js';
 import { deletePrefix, type DeletePrefixResult, getMany } from './kv/many.js';
 import { type Entries, setMany, type SetManyOptions, type SetManyResult } from './kv/set-many.js';
 import { type Txn, TxnBuilder } from './kv/txn.js';
@@ -112,10 +112,8 @@ export class KvView extends KeyCalls implements Kv {
     return setMany(this, this.#verbs.prefix, entries, options);
   }
 
-  async count(options: Omit<ListOptions, 'keysOnly'> = none): Promise<number> {
-    let keys = 0;
-    for await (const _ of this.list({ ...options, keysOnly: true })) keys += 1;
-    return keys;
+  count(options: Omit<ListOptions, 'keysOnly'> = none): Promise<number> {
+    return countKeys(this.#listDeps(), options);
   }
 
   deletePrefix(prefix: Bytes, options: CallOptions = none): Promise<DeletePrefixResult> {

@@ -117,8 +117,16 @@ test('ls in pages: says when there are more keys, and the next page has the same
   await run(['del', 'n/3', ...at]);
   const next = await run([...page, '--cursor', cursor, '--keys-only']);
   assert.equal(next.out, '{"key":"n/3","modRevision":5,"createRevision":5,"version":1}\n');
+  const reverse = ['ls', 'n/', '--reverse', '--limit', '1', '--json', ...at];
+  const [highest, more] = (await run(reverse)).out
+    .trim()
+    .split('\n')
+    .map((line) => JSON.parse(line));
+  const lowest = JSON.parse((await run([...reverse, '--cursor', more.cursor])).out);
+  assert.deepEqual([highest.key, lowest.key], ['n/2', 'n/1']);
   for (const wrong of [
     ['--cursor', 'nonsense'],
+    ['--cursor', cursor, '--reverse'],
     ['--cursor', cursor, '--prefix', 'b'],
     ['--cursor', cursor, '--revision', '3'],
   ]) {

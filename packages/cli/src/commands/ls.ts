@@ -1,6 +1,6 @@
 /** `kvorum ls`: lists keys. */
 import type { Client, KeyValue, ListOptions } from '@kvorum/client';
-import { prefixEnd } from '@kvorum/protocol';
+import { keyAfter, prefixEnd } from '@kvorum/protocol';
 import { decodeCursor, encodeCursor } from '@kvorum/server/internal/api/http/cursor.js';
 import { Command } from 'commander';
 import { byteField, showOnOneLine } from '../bytes-text.js';
@@ -16,6 +16,7 @@ export interface LsFlags extends ClientFlags {
   readonly limit?: number;
   readonly cursor?: string;
   readonly keysOnly?: boolean;
+  readonly reverse?: boolean;
   readonly revision?: number;
   readonly serializable?: boolean;
   readonly count?: boolean;
@@ -44,6 +45,7 @@ export function lsCommand(terminal: Terminal): Command {
       'continue a list that --limit cut off; take the cursor from the last line of kvorum ls --json',
     )
     .option('--keys-only', 'omit values')
+    .option('--reverse', 'list the highest key first')
     .option('--count', 'print only the number of keys')
     .addOption(revisionOption('--revision <n>', 'list the keys as they were at this revision'))
     .addOption(serializableOption());
@@ -92,24 +94,27 @@ async function list(terminal: Terminal, client: Client, flags: LsFlags, options:
 
 /** Requests one row more than the limit, which shows whether there are more and where they begin. */
 function listOptions(flags: LsFlags): ListOptions {
-  const { limit, cursor, keysOnly, revision, serializable } = flags;
+  const { limit, cursor, keysOnly, reverse, revision, serializable } = flags;
   const shared = {
     limit: limit === undefined ? undefined : limit + 1,
     keysOnly,
+    reverse,
     consistency: serializable === true ? ('serializable' as const) : ('linearizable' as const),
   };
   const prefix = Buffer.from(flags.prefix ?? '', 'utf8');
   if (cursor === undefined) return { ...shared, prefix: prefix.length === 0 ? undefined : prefix, revision };
   if (revision !== undefined) throw refusedCursor('--cursor and --revision cannot be combined');
-  const from = readCursor(cursor, prefix);
-  return { ...shared, start: from.key, end: prefixEnd(prefix), revision: from.revision };
+  const from = readCursor(cursor, prefix, reverse);
+  const range =
+    reverse === true ? { start: prefix, end: keyAfter(from.key) } : { start: from.key, end: prefixEnd(prefix) };
+  return { ...shared, ...range, revision: from.revision };
 }
 
-function readCursor(text: string, prefix: Uint8Array): ReturnType<typeof decodeCursor> {
+function readCursor(text: string, prefix: Uint8Array, reverse?: boolean): ReturnType<typeof decodeCursor> {
   try {
-    return decodeCursor(text, prefix);
+    return decodeCursor(text, prefix, reverse);
   } catch {
-    throw refusedCursor('--cursor is invalid, or from a list with another prefix');
+    throw refusedCursor('--cursor is invalid, or from a list with another prefix or direction');
   }
 }
 
@@ -118,7 +123,7 @@ function refusedCursor(message: string): CommandError {
 }
 
 function reportMore({ stdout, stderr }: Terminal, flags: LsFlags, { revision, key }: KeyValue): void {
-  if (flags.json === true) printJson(stdout, { cursor: encodeCursor({ revision, key }) });
+  if (flags.json === true) printJson(stdout, { cursor: encodeCursor({ revision, key }, flags.reverse) });
   else printLine(stderr, `(there are more keys than --limit ${flags.limit})`);
 }
 

@@ -58,7 +58,15 @@ const readNames: ReadonlySet<string> = new Set([...callNames, 'consistency', 're
 const writeNames: ReadonlySet<string> = new Set([...callNames, 'ifModRevision', 'ifAbsent']);
 export const setNames: ReadonlySet<string> = new Set([...writeNames, 'ttl', 'lease']);
 const updateNames: ReadonlySet<string> = new Set([...callNames, 'ttl', 'lease']);
-export const listNames: ReadonlySet<string> = new Set([...readNames, 'prefix', 'start', 'end', 'limit', 'keysOnly']);
+export const listNames: ReadonlySet<string> = new Set([
+  ...readNames,
+  'prefix',
+  'start',
+  'end',
+  'limit',
+  'keysOnly',
+  'reverse',
+]);
 
 const newest: ReadFields = { consistency: Consistency.LINEARIZABLE, maxStalenessMs: 0, revision: 0 };
 const unconditional: WriteFields = { ifModRevision: 0, ifAbsent: false };

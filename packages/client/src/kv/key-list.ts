@@ -19,7 +19,7 @@ export class Deferred<T> {
 }
 
 /**
- * An async iterator over rows in key order. It can be read only once. Breaking out of the loop ends the list.
+ * An async iterator over rows in key order, or in reverse. It can be read only once. Breaking out of the loop ends the list.
  * @example
  * const jobs = kv.list({ prefix: 'jobs/' });
  * for await (const job of jobs) console.log(job.keyText());

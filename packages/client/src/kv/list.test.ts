@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { KvorumError } from '@kvorum/protocol';
 import { kvMethods } from '@kvorum/protocol/kvorum/v1/kv.js';
+import { toText } from '../base/bytes.js';
 import { type Client, createClient } from '../client.js';
 import { failure } from '../testing/client-error.js';
 import { FakeCluster } from '../testing/fake-cluster.js';
@@ -167,4 +168,86 @@ test('an error of a list rejects both revision() and next()', async () => {
   assert.equal((await failure(closed.revision())).code, 'CANCELLED');
   assert.deepEqual(await closed.toArray(), []);
   await clock.until(client.close());
+});
+
+test('after a failure, a reverse list continues below its last row, at its revision', async () => {
+  const { cluster, client } = await start();
+  let left = 2;
+  cluster.fate = ({ method }) => (method === 'List' && left-- > 0 ? 'lost' : 'ok');
+  const found = await cluster.clock.until(rows(client, { start: 'k1', end: 'k9', limit: 7, reverse: true }));
+  assert.deepEqual(found, ['k8@11', 'k7@11', 'k6@11', 'k5@11', 'k4@11', 'k3@11', 'k2@11']);
+  assert.deepEqual(
+    requests(cluster).map(({ start, end, limit, revision }) => [toText(start), toText(end), limit, revision]),
+    [
+      ['k1', 'k9', 7, 0],
+      ['k1', 'k6', 4, 11],
+      ['k1', 'k3', 1, 11],
+    ],
+  );
+  await cluster.clock.until(client.close());
+});
+
+test('a reverse list fails at a server that ignores the option, and returns no row of it', async () => {
+  const { cluster, client } = await start();
+  const { clock } = cluster;
+  cluster.fate = ({ method }) => (method === 'List' && requests(cluster).length === 1 ? 'lost' : 'ok');
+  cluster.isOld = () => requests(cluster).length > 1;
+  const list = client.list({ reverse: true });
+  for (const key of ['k9', 'k8', 'k7']) assert.equal((await clock.until(list.next())).value?.keyText(), key);
+  for (const call of [list, client.list({ reverse: true }), client.list({ reverse: true, start: 'x' })]) {
+    const { code, field, message, server } = await clock.until(failure(call.next()));
+    assert.deepEqual([code, field], ['INVALID_ARGUMENT', 'reverse']);
+    assert.equal(
+      message,
+      `the node at ${server} did not confirm the option reverse, which older versions of kvorum ignore: upgrade it, or list without reverse`,
+    );
+  }
+  assert.equal(requests(cluster).length, 4);
+  await clock.until(client.close());
+});
+
+for (const isOld of [false, true]) {
+  test(`a count takes one call, and a list only at an older server: ${isOld ? 'older' : 'present'} server`, async () => {
+    const { cluster, client } = await start();
+    cluster.isOld = () => isOld;
+    const cases: readonly (readonly [ListOptions, number])[] = [
+      [{}, 10],
+      [{ start: 'k2', end: 'k5' }, 3],
+      [{ limit: 4, reverse: true }, 4],
+      [{ limit: 11 }, 10],
+      [{ start: 'x' }, 0],
+    ];
+    for (const [options, count] of cases) assert.equal(await cluster.clock.until(client.count(options)), count);
+    assert.deepEqual([cluster.seen('Count').length, cluster.seen('List').length], [5, isOld ? 5 : 0]);
+    assert.ok(requests(cluster).every(({ keysOnly }) => keysOnly));
+    await cluster.clock.until(client.close());
+  });
+}
+
+test('a count that loses an older server lets the next one count the rest, at the same revision', async () => {
+  const { cluster, client } = await start();
+  cluster.isOld = () => requests(cluster).length === 0;
+  cluster.fate = ({ method }) => (method === 'List' ? 'lost' : 'ok');
+  assert.equal(await cluster.clock.until(client.count()), 10);
+  const last = cluster.calls.findLast(({ method }) => method === 'Count') ?? assert.fail();
+  const { start: from, revision } = kvMethods.count.request.decode(last.request);
+  assert.deepEqual([toText(from), revision], ['k2\0', 11]);
+  await cluster.clock.until(client.close());
+});
+
+test('a count is repeated with more time until its time limit, and ends with its signal or its client', async () => {
+  const { cluster, client } = await start();
+  const { clock } = cluster;
+  cluster.fate = ({ method }) => (method === 'Count' ? 'silent' : 'ok');
+  assert.equal((await clock.until(failure(client.count()))).code, 'TIMEOUT');
+  const attempts = cluster.calls.filter(({ method }) => method === 'Count').map(({ timeoutMs }) => timeoutMs);
+  assert.deepEqual(attempts.slice(0, 3), [100, 200, 300]);
+  const controller = new AbortController();
+  const [aborted, closed] = [failure(client.count({ signal: controller.signal })), failure(client.count())];
+  await clock.advance(10);
+  const fromMs = clock.nowMs();
+  controller.abort();
+  assert.deepEqual([(await clock.until(aborted)).code, clock.nowMs()], ['CANCELLED', fromMs]);
+  await clock.until(client.close());
+  assert.equal((await clock.until(closed)).message, 'the client is closed');
 });

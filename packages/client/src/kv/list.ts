@@ -1,13 +1,14 @@
 /**
  * Lists keys as one stream of rows at one revision. If a server is lost, the list continues on another, after the last
- * row and at the same revision. So there are no gaps and no repeats.
+ * row and at the same revision. So there are no gaps and no repeats. A count is retried in the same way.
  */
 import { keyAfter } from '@kvorum/protocol';
 import { kvMethods } from '@kvorum/protocol/kvorum/v1/kv.js';
 import type { ListRequest } from '@kvorum/protocol/kvorum/v1/read.js';
 import type { AbortListeners } from '../base/abort-listeners.js';
 import { backoffMs } from '../base/backoff.js';
-import type { Bytes } from '../base/bytes.js';
+import { type Bytes, copyOf } from '../base/bytes.js';
+import { showCaller } from '../base/caller-line.js';
 import type { Closer } from '../base/closer.js';
 import type { AttemptOptions, Channel, ClientDeps, KeyPage, Scheduled } from '../base/deps.js';
 import { ClientError, invalidArgument } from '../base/errors.js';
@@ -34,6 +35,8 @@ export interface ListOptions extends ReadOptions {
   readonly limit?: number | undefined;
   /** Omit the values. */
   readonly keysOnly?: boolean | undefined;
+  /** The same range, with the highest key first. `limit` counts from there. */
+  readonly reverse?: boolean | undefined;
   /** How long to wait for the next row, including retries. */
   readonly timeoutMs?: Duration | undefined;
 }
@@ -56,9 +59,10 @@ interface Listing {
   readonly read: ReadFields;
   readonly prefix: Uint8Array;
   start: Uint8Array;
-  readonly end: Uint8Array;
+  end: Uint8Array;
   readonly limit: number;
   readonly keysOnly: boolean;
+  readonly reverse: boolean;
   readonly timeoutMs: number;
   readonly signal: AbortSignal;
   /** The history of the last attempt, and so of the revision. */
@@ -75,19 +79,35 @@ interface Listing {
 
 /** The response header with the revision. */
 const REVISION_HEADER = 'kvorum-revision';
+/** The response header that confirms `reverse`. Older servers ignore the field, and list in ascending order. */
+const REVERSE_HEADER = 'kvorum-reverse';
 const readCall = { isWrite: false, isOnce: false, isMaybeDone: false };
 
 /** Sends nothing before the first row is read. Reading rejects with INVALID_ARGUMENT if an argument is wrong. */
 export function listKeys(list: ListDeps, options: ListOptions): KeyList {
   const firstRevision = new Deferred<number>();
-  return new KeyList(pagesOf(list, options, firstRevision), firstRevision);
+  return new KeyList(withRetries(list, options, firstRevision, pagesFrom), firstRevision);
 }
 
-async function* pagesOf(
+/** The number of rows that the list would have. */
+export async function countKeys(list: ListDeps, options: ListOptions): Promise<number> {
+  const keys = { ...options, keysOnly: true, reverse: false };
+  let count = 0;
+  try {
+    for await (const part of withRetries(list, keys, new Deferred(), countsFrom)) count += part;
+  } catch (error) {
+    showCaller(error);
+  }
+  return count;
+}
+
+/** Yields what the attempts yield, until one of them comes to its end. */
+async function* withRetries<Part>(
   list: ListDeps,
   options: ListOptions,
   firstRevision: Deferred<number>,
-): AsyncGenerator<readonly KeyValue[], undefined, undefined> {
+  attempt: (list: ListDeps, listing: Listing, endpoint: Endpoint) => AsyncIterable<Part>,
+): AsyncGenerator<Part, undefined, undefined> {
   const ended = new AbortController();
   const listing = listingOf(list, options, ended.signal, firstRevision);
   const { signal } = options;
@@ -102,8 +122,8 @@ async function* pagesOf(
       if (hasRevision && listing.history !== list.servers.history) throw historyChanged(REVISION_IS_VOID);
       listing.history = list.servers.history;
       try {
-        for await (const { rows, revision } of pagesFrom(list, listing, endpoint)) {
-          yield rows.map((row) => new KeyValue(list.prefix.strip(row.key), row.value, row, revision));
+        for await (const part of attempt(list, listing, endpoint)) {
+          yield part;
           listing.untilMs = clock.nowMs() + listing.timeoutMs;
         }
         endpoint.succeeded();
@@ -125,9 +145,11 @@ function listingOf(
   firstRevision: Deferred<number>,
 ): Listing {
   const read = readFields(options, listNames);
-  const { limit = 0, keysOnly = false } = options;
+  const { limit = 0, keysOnly = false, reverse = false } = options;
   if (!Number.isSafeInteger(limit) || limit < 0)
     throw invalidArgument('limit', `limit is ${String(limit)}; allowed: a whole number`);
+  if (typeof reverse !== 'boolean')
+    throw invalidArgument('reverse', `reverse is ${String(reverse)}; allowed: true or false`);
   const timeoutMs = timeoutOf(options, list.timeoutMs);
   return {
     firstRevision,
@@ -135,6 +157,7 @@ function listingOf(
     ...list.prefix.listRange(options),
     limit,
     keysOnly,
+    reverse,
     timeoutMs,
     signal,
     history: list.servers.history,
@@ -151,7 +174,7 @@ async function* pagesFrom(
   list: ListDeps,
   listing: Listing,
   endpoint: Endpoint,
-): AsyncGenerator<KeyPage, undefined, undefined> {
+): AsyncGenerator<readonly KeyValue[], undefined, undefined> {
   const { deps, attemptTimeoutMs } = list;
   const stall = new AbortController();
   const waitMs = Math.min(attemptTimeoutMs, listing.timeoutMs);
@@ -167,28 +190,65 @@ async function* pagesFrom(
   // A reader may stop without ending the list. Then closing the client cleans up.
   const stopListening = list.aborts.listen(listing.signal, () => timer?.cancel());
   endpoint.reads += 1;
+  // A node in this process has this version, and sends no headers.
+  let isInOrder = !listing.reverse || endpoint.channel.list !== undefined;
   try {
     for await (const part of partsFrom(endpoint.channel, requestOf(list, listing), {
       signal: AbortSignal.any([stall.signal, listing.signal]),
       historyId: listing.history.id,
-      onHeaders: (headers) => pinRevision(listing, Number(headers.get(REVISION_HEADER) ?? 0)),
+      onHeaders: (headers) => {
+        isInOrder ||= headers.get(REVERSE_HEADER) === 'true';
+        if (isInOrder) pinRevision(listing, Number(headers.get(REVISION_HEADER) ?? 0));
+      },
     })) {
+      if (!isInOrder) break;
       const page = part instanceof Uint8Array ? pageOf([part]) : part;
       pinRevision(listing, page.revision);
       const last = page.rows.at(-1);
       if (last === undefined) continue;
       giveUpMs = Number.POSITIVE_INFINITY;
       listing.rows += page.rows.length;
-      listing.start = keyAfter(last.key);
+      if (listing.reverse) listing.end = copyOf(last.key);
+      else listing.start = keyAfter(last.key);
       listing.failures = 0;
-      yield page;
+      yield page.rows.map((row) => new KeyValue(list.prefix.strip(row.key), row.value, row, page.revision));
       giveUpMs = deps.clock.nowMs() + waitMs;
     }
-    return undefined;
+    if (isInOrder) return undefined;
+    const message = `the node at ${endpoint.address} did not confirm the option reverse, which older versions of kvorum ignore: upgrade it, or list without reverse`;
+    throw new ClientError('INVALID_ARGUMENT', message, { field: 'reverse', server: endpoint.address });
   } finally {
     stopListening();
     timer?.cancel();
   }
+}
+
+/** One attempt: counts the remaining rows on one server. A server without the method Count has to list them. */
+async function* countsFrom(list: ListDeps, listing: Listing, endpoint: Endpoint): AsyncGenerator<number> {
+  try {
+    yield await askCount(list, listing, endpoint);
+  } catch (cause) {
+    if (failureOf(cause).error.code !== 'ROUTE_NOT_FOUND') throw cause;
+    for await (const rows of pagesFrom(list, listing, endpoint)) yield rows.length;
+  }
+}
+
+async function askCount(list: ListDeps, listing: Listing, endpoint: Endpoint): Promise<number> {
+  const { path, request, response } = kvMethods.count;
+  const { signal, history, failures, untilMs } = listing;
+  const { limit, ...fields } = requestOf(list, listing);
+  // Each attempt gets more time, because a count at an old revision takes long after many changes.
+  const leftMs = Math.max(1, Math.ceil(untilMs - list.deps.clock.nowMs()));
+  const timeoutMs = Math.min(list.attemptTimeoutMs * (failures + 1), leftMs);
+  endpoint.reads += 1;
+  const answer = await new Promise<Uint8Array>((resolve, reject) => {
+    // A node in this process does not end a read when its signal aborts.
+    const stopListening = list.aborts.listen(signal, () => reject(cancelled(list, listing)));
+    const options = { timeoutMs, signal, historyId: history.id };
+    void endpoint.channel.unary(path, request.encode(fields), options).then(resolve, reject).finally(stopListening);
+  });
+  const { count } = response.decode(answer);
+  return limit === 0 ? count : Math.min(count, limit);
 }
 
 /** Yields decoded pages if the channel supports them, otherwise encoded messages. */
@@ -210,7 +270,7 @@ function pinRevision(listing: Listing, revision: number): void {
 
 /** A request for the remaining rows. Once the revision is known, every server waits until it has reached it. */
 function requestOf(list: ListDeps, listing: Listing): ListRequest {
-  const { prefix, start, end, limit, keysOnly, rows, revision } = listing;
+  const { prefix, start, end, limit, keysOnly, reverse, rows, revision } = listing;
   const read = revision === undefined ? readAfter(listing.read, listing.staleAnswers) : newestOf(listing.read);
   return {
     ...read,
@@ -220,6 +280,7 @@ function requestOf(list: ListDeps, listing: Listing): ListRequest {
     start,
     end,
     keysOnly,
+    reverse,
     limit: limit === 0 ? 0 : limit - rows,
   };
 }
@@ -232,6 +293,7 @@ function hasGivenUpFollowers({ staleAnswers }: Listing): boolean {
 async function pauseAfter(list: ListDeps, listing: Listing, endpoint: Endpoint, cause: unknown): Promise<void> {
   const { clock, random } = list.deps;
   if (listing.signal.aborted) throw cancelled(list, listing);
+  if (cause instanceof ClientError) throw cause;
   const failure = naming(failureOf(cause), endpoint.address);
   list.servers.failed(endpoint, failure);
   if (isTooStale(failure)) listing.staleAnswers += 1;

@@ -66,7 +66,7 @@ export interface Keys extends Pick<KeyCalls, keyof KeyCalls> {
    * await kv.setMany({ 'user/1': 'Ann', 'user/2': 'Bob' }, { ttl: '1h' });
    */
   setMany(entries: Entries, options?: SetManyOptions): Promise<SetManyResult>;
-  /** Counts the keys that `list` would return. */
+  /** Counts the keys that `list` would return, without fetching them. */
   count(options?: Omit<ListOptions, 'keysOnly'>): Promise<number>;
   /**
    * Deletes all keys with a prefix. Not atomic: it works in steps, so readers may see only some of the keys deleted.

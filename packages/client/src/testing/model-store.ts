@@ -2,6 +2,7 @@
 import { errorDetail, grpcStatus, type Init, KvorumError } from '@kvorum/protocol';
 import type { BatchOperation, BatchResult } from '@kvorum/protocol/kvorum/v1/batch.js';
 import { kvMethods } from '@kvorum/protocol/kvorum/v1/kv.js';
+import type { ListRequest } from '@kvorum/protocol/kvorum/v1/read.js';
 import type { DeleteRequest, IncrementRequest, SetRequest } from '@kvorum/protocol/kvorum/v1/write.js';
 
 interface Row {
@@ -69,6 +70,8 @@ export class ModelStore {
         return kvMethods.increment.response.encode(
           good(this.#increment(kvMethods.increment.request.decode(request))).increment ?? {},
         );
+      case kvMethods.count.path:
+        return kvMethods.count.response.encode({ count: this.#keysIn(kvMethods.count.request.decode(request)).length });
       case kvMethods.txn.path:
         return this.txn(request);
       case kvMethods.grantLease.path: {
@@ -91,14 +94,17 @@ export class ModelStore {
   }
 
   /** The current rows, whatever revision is requested. */
-  *list(request: Uint8Array): Generator<Uint8Array> {
-    const { start, limit, revision } = kvMethods.list.request.decode(request);
-    const from = Buffer.from(start).toString();
-    const keys = [...this.rows.keys()].sort().filter((key) => key >= from);
+  *list({ limit, revision, reverse, ...range }: ListRequest): Generator<Uint8Array> {
+    const keys = reverse ? this.#keysIn(range).reverse() : this.#keysIn(range);
     for (const key of limit === 0 ? keys : keys.slice(0, limit)) {
       const shown = revision === 0 ? this.revision : revision;
       yield kvMethods.list.response.encode({ key: Buffer.from(key), ...this.rows.get(key), revision: shown });
     }
+  }
+
+  #keysIn({ start, end }: Pick<ListRequest, 'start' | 'end'>): string[] {
+    const [from, to] = [Buffer.from(start).toString(), Buffer.from(end).toString()];
+    return [...this.rows.keys()].sort().filter((key) => key >= from && (to === '' || key < to));
   }
 
   #result({ get, set, delete: delete_, increment }: BatchOperation): Init<BatchResult> {

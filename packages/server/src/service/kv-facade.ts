@@ -64,9 +64,8 @@ export function createKv(execute: Execute) {
     list: (options: Kv.ListOptions = {}) => run(operations.list, options, options),
     /** Rejects with COMPACTED if `fromRevision` is below the compact revision. Starts when this node has caught up. */
     watch: (options: Kv.WatchOptions = {}) => run(operations.watch, options, options),
-    /** Counts the keys with the prefix, without reading them. */
-    count: (options: Pick<Kv.ListOptions, 'prefix' | keyof Kv.ReadOptions> = {}) =>
-      run(operations.count, options, options),
+    /** Counts the keys of a list, without reading them. */
+    count: (options: Kv.CountOptions = {}) => run(operations.count, options, options),
     /** One at a time per node; another one fails with TOO_MANY_REQUESTS. */
     backup: (options: Kv.BackupOptions = {}) => run(operations.backup, options, options),
     /**

@@ -205,12 +205,16 @@ export interface ListOptions extends ReadOptions {
   readonly limit?: number | undefined;
   /** Leaves out values: rows have an empty `value`. */
   readonly keysOnly?: boolean | undefined;
+  /** The same keys, with the highest first. To continue such a list, lower `end`. */
+  readonly reverse?: boolean | undefined;
 }
+
+export type CountOptions = Omit<ListOptions, 'limit' | 'keysOnly' | 'reverse'>;
 
 /** A list that is read page by page; all pages show the same revision. */
 export interface Listing {
   readonly revision: number;
-  /** Pages in key order; ends at the limit or the last key. Stopping early releases its resources. */
+  /** Pages in the order of the list; ends at the limit or the last key. Stopping early releases its resources. */
   readonly pages: AsyncIterable<readonly KeyValue[]>;
   /** After the last page: the first key that the limit left out, or undefined. */
   readonly nextKey: () => Uint8Array | undefined;

@@ -5,8 +5,8 @@
 import { compareBytes, EMPTY_BYTES } from '@kvorum/core/base/bytes.js';
 import type { KeyRange, Pin, ShardTimes } from '@kvorum/core/kv/read-types.js';
 import type { StateMachine } from '@kvorum/core/kv/state-machine.js';
-import { prefixEnd } from '@kvorum/protocol';
-import type { KeyValue, Listing, ListOptions, ReadOptions } from './kv-service.js';
+import { keyAfter, prefixEnd } from '@kvorum/protocol';
+import type { CountOptions, KeyValue, Listing, ListOptions } from './kv-service.js';
 import { defineOperation, type Untimed } from './operation.js';
 import { checkListOptions } from './request-checks.js';
 import type { ShardKvService } from './shard-kv-service.js';
@@ -15,8 +15,6 @@ import { copyRow, isLinearizable, type ShardReader } from './shard-reader.js';
 /** Rows of a list, and index entries of a count, that one slice handles in less than 5 ms. */
 const SLICE_ROWS_MAX = 1000;
 const SLICE_BYTES_MAX = 256 * 1024;
-
-type CountRequest = Untimed<Pick<ListOptions, 'prefix' | keyof ReadOptions>>;
 
 interface Pinned {
   readonly machine: StateMachine;
@@ -27,6 +25,7 @@ interface ListRun {
   readonly range: KeyRange;
   readonly limit: number;
   readonly keysOnly: boolean;
+  readonly reverse: boolean;
   /** When the list started. Undefined if compaction need not wait for the list to be continued. */
   readonly beganMs: number | undefined;
   nextKey: Uint8Array | undefined;
@@ -44,6 +43,7 @@ export const listOperations = {
         range: rangeOf(options),
         limit: options.limit ?? 0,
         keysOnly: options.keysOnly === true,
+        reverse: options.reverse === true,
         // A list at a given revision either continues a list whose revision is already held, or has no known start time.
         beganMs: options.revision === undefined ? service.clock.nowMs() : undefined,
         nextKey: undefined,
@@ -52,7 +52,7 @@ export const listOperations = {
     },
   }),
 
-  count: defineOperation<CountRequest, { readonly count: number; readonly revision: number }>({
+  count: defineOperation<Untimed<CountOptions>, { readonly count: number; readonly revision: number }>({
     name: 'count',
     access: 'read',
     ranges: (options) => [{ access: 'read', ...rangeOf(options) }],
@@ -87,12 +87,13 @@ async function* pagesOf(
   let isComplete = false;
   try {
     let left = run.limit === 0 ? Number.POSITIVE_INFINITY : run.limit;
-    let range = run.range;
+    let { range } = run;
+    const { keysOnly, reverse } = run;
     for (;;) {
       reader.requireSame(machine);
       const rowsMax = Math.min(left, SLICE_ROWS_MAX);
       const slice = reader.now(() =>
-        machine.range(range, { revision: pin.revision, keysOnly: run.keysOnly, rowsMax, bytesMax: SLICE_BYTES_MAX }),
+        machine.range(range, { revision: pin.revision, keysOnly, reverse, rowsMax, bytesMax: SLICE_BYTES_MAX }),
       );
       left -= slice.rows.length;
       run.nextKey = slice.nextKey;
@@ -100,7 +101,7 @@ async function* pagesOf(
       isComplete = slice.nextKey === undefined;
       if (page.length > 0) yield page;
       if (slice.nextKey === undefined || left === 0) return;
-      range = { start: slice.nextKey, end: range.end };
+      range = reverse ? { start: range.start, end: keyAfter(slice.nextKey) } : { start: slice.nextKey, end: range.end };
       await reader.nextTurn();
     }
   } finally {

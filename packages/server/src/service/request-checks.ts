@@ -54,7 +54,7 @@ const watchNames = [
   'timeoutMs',
 ];
 const sessionNames = ['id', 'sequence', 'firstUnacknowledged'];
-const listNames = [...readNames, 'prefix', 'from', 'end', 'limit', 'keysOnly'];
+const listNames = [...readNames, 'prefix', 'from', 'end', 'limit', 'keysOnly', 'reverse'];
 
 /** Bytes of 1 to `keyBytesMax`. */
 export function checkKey(key: unknown): void {
@@ -229,6 +229,7 @@ export function checkListOptions(options: ListOptions): void {
   checkNames(options, listNames);
   checkRead(options);
   checkBoolean(options.keysOnly, 'keysOnly');
+  checkBoolean(options.reverse, 'reverse');
   if (options.prefix !== undefined) checkPrefix(options.prefix);
   if (options.from !== undefined) checkBound(options.from, 'from');
   if (options.end !== undefined) checkBound(options.end, 'end');

@@ -1,7 +1,7 @@
 // Generated from kvorum/v1/kv.proto by `npm run protos`: edit that file, not this one.
 import type { MethodShape } from '../../wire/message.js';
 import { type BatchRequest, decodeBatchRequest, encodeBatchRequest, type BatchResponse, decodeBatchResponse, encodeBatchResponse } from './batch.js';
-import { type GetRequest, decodeGetRequest, encodeGetRequest, type GetResponse, decodeGetResponse, encodeGetResponse, type ListRequest, decodeListRequest, encodeListRequest } from './read.js';
+import { type GetRequest, decodeGetRequest, encodeGetRequest, type GetResponse, decodeGetResponse, encodeGetResponse, type ListRequest, decodeListRequest, encodeListRequest, type CountRequest, decodeCountRequest, encodeCountRequest, type CountResponse, decodeCountResponse, encodeCountResponse } from './read.js';
 import { type GetServersRequest, decodeGetServersRequest, encodeGetServersRequest, type GetServersResponse, decodeGetServersResponse, encodeGetServersResponse } from './servers.js';
 import { type GrantLeaseRequest, decodeGrantLeaseRequest, encodeGrantLeaseRequest, type GrantLeaseResponse, decodeGrantLeaseResponse, encodeGrantLeaseResponse, type KeepAliveLeaseRequest, decodeKeepAliveLeaseRequest, encodeKeepAliveLeaseRequest, type KeepAliveLeaseResponse, decodeKeepAliveLeaseResponse, encodeKeepAliveLeaseResponse, type RevokeLeaseRequest, decodeRevokeLeaseRequest, encodeRevokeLeaseRequest, type RevokeLeaseResponse, decodeRevokeLeaseResponse, encodeRevokeLeaseResponse, type GetLeaseRequest, decodeGetLeaseRequest, encodeGetLeaseRequest, type GetLeaseResponse, decodeGetLeaseResponse, encodeGetLeaseResponse, type ListLeasesRequest, decodeListLeasesRequest, encodeListLeasesRequest, type ListLeasesResponse, decodeListLeasesResponse, encodeListLeasesResponse } from './lease.js';
 import { type OpenSessionRequest, decodeOpenSessionRequest, encodeOpenSessionRequest, type OpenSessionResponse, decodeOpenSessionResponse, encodeOpenSessionResponse, type KeepAliveSessionRequest, decodeKeepAliveSessionRequest, encodeKeepAliveSessionRequest, type KeepAliveSessionResponse, decodeKeepAliveSessionResponse, encodeKeepAliveSessionResponse, type CloseSessionRequest, decodeCloseSessionRequest, encodeCloseSessionRequest, type CloseSessionResponse, decodeCloseSessionResponse, encodeCloseSessionResponse } from './session.js';
@@ -67,6 +67,13 @@ export const kvMethods = {
     request: { encode: encodeListRequest, decode: decodeListRequest },
     response: { encode: encodeGetResponse, decode: decodeGetResponse },
   } satisfies MethodShape<ListRequest, GetResponse>,
+  /** Counts keys without sending them. */
+  count: {
+    path: '/kvorum.v1.KV/Count',
+    kind: 'unary',
+    request: { encode: encodeCountRequest, decode: decodeCountRequest },
+    response: { encode: encodeCountResponse, decode: decodeCountResponse },
+  } satisfies MethodShape<CountRequest, CountResponse>,
   /** Runs many operations, each with its own result. Not atomic. */
   batch: {
     path: '/kvorum.v1.KV/Batch',

@@ -84,8 +84,8 @@ export interface GetResponse {
   /** The revision that was read. Get: the newest on this node. List: the same in all rows. */
   readonly revision: number;
   /**
-   * List: set in the last row if there are more keys than `limit`. The next page starts after this key, at the same
-   * revision.
+   * List: set in the last row if there are more keys than `limit`. The next page starts after this key, or with
+   * `reverse` ends before it, at the same revision.
    */
   readonly more: boolean;
   /** The remaining time to live, at least 1; 0 if the key has no time to live of its own. */
@@ -167,6 +167,11 @@ export interface ListRequest {
   readonly limit: number;
   /** Omit the values. */
   readonly keysOnly: boolean;
+  /**
+   * The same range, with the highest key first; `limit` counts from there. The response then has the header
+   * `kvorum-reverse: true`. Check it: a node of an older version ignores this field.
+   */
+  readonly reverse: boolean;
 }
 
 const emptyListRequest: ListRequest = {
@@ -179,6 +184,7 @@ const emptyListRequest: ListRequest = {
   end: EMPTY_BYTES,
   limit: 0,
   keysOnly: false,
+  reverse: false,
 };
 
 export function encodeListRequest(message: Init<ListRequest>): Uint8Array {
@@ -187,6 +193,7 @@ export function encodeListRequest(message: Init<ListRequest>): Uint8Array {
 
 /** Writes the fields in descending order, as ProtoWriter requires. */
 export function writeListRequest(writer: ProtoWriter, message: Init<ListRequest>): void {
+  if (message.reverse) writer.bool(144, message.reverse);
   if (message.keysOnly) writer.bool(88, message.keysOnly);
   if (message.limit) writer.uint64Number(80, message.limit);
   if (message.end?.length) writer.bytes(74, message.end);
@@ -212,6 +219,7 @@ export function readListRequest(reader: ProtoReader, base: ListRequest = emptyLi
   let end = base.end;
   let limit = base.limit;
   let keysOnly = base.keysOnly;
+  let reverse = base.reverse;
   while (reader.at < reader.end) {
     const tag = reader.tag();
     switch (tag) {
@@ -224,8 +232,112 @@ export function readListRequest(reader: ProtoReader, base: ListRequest = emptyLi
       case 74: end = reader.bytes(); break;
       case 80: limit = reader.uint64Number(); break;
       case 88: keysOnly = reader.bool(); break;
+      case 144: reverse = reader.bool(); break;
       default: reader.skip(tag);
     }
   }
-  return { keyspace, consistency, maxStalenessMs, revision, prefix, start, end, limit, keysOnly };
+  return { keyspace, consistency, maxStalenessMs, revision, prefix, start, end, limit, keysOnly, reverse };
+}
+
+/** Counts the keys that begin with `prefix` and are in [start, end). The fields are those of ListRequest. */
+export interface CountRequest {
+  readonly keyspace: string;
+  readonly consistency: number;
+  readonly maxStalenessMs: number;
+  readonly revision: number;
+  readonly prefix: Uint8Array;
+  readonly start: Uint8Array;
+  readonly end: Uint8Array;
+}
+
+const emptyCountRequest: CountRequest = {
+  keyspace: '',
+  consistency: 0,
+  maxStalenessMs: 0,
+  revision: 0,
+  prefix: EMPTY_BYTES,
+  start: EMPTY_BYTES,
+  end: EMPTY_BYTES,
+};
+
+export function encodeCountRequest(message: Init<CountRequest>): Uint8Array {
+  return sharedWriter.encode(message, writeCountRequest);
+}
+
+/** Writes the fields in descending order, as ProtoWriter requires. */
+export function writeCountRequest(writer: ProtoWriter, message: Init<CountRequest>): void {
+  if (message.end?.length) writer.bytes(74, message.end);
+  if (message.start?.length) writer.bytes(66, message.start);
+  if (message.prefix?.length) writer.bytes(58, message.prefix);
+  if (message.revision) writer.uint64Number(48, message.revision);
+  if (message.maxStalenessMs) writer.uint32(40, message.maxStalenessMs);
+  if (message.consistency) writer.int32(32, message.consistency);
+  if (message.keyspace) writer.string(26, message.keyspace);
+}
+
+export function decodeCountRequest(bytes: Uint8Array): CountRequest {
+  return readCountRequest(new ProtoReader(bytes));
+}
+
+export function readCountRequest(reader: ProtoReader, base: CountRequest = emptyCountRequest): CountRequest {
+  let keyspace = base.keyspace;
+  let consistency = base.consistency;
+  let maxStalenessMs = base.maxStalenessMs;
+  let revision = base.revision;
+  let prefix = base.prefix;
+  let start = base.start;
+  let end = base.end;
+  while (reader.at < reader.end) {
+    const tag = reader.tag();
+    switch (tag) {
+      case 26: keyspace = reader.string(); break;
+      case 32: consistency = reader.int32(); break;
+      case 40: maxStalenessMs = reader.uint32(); break;
+      case 48: revision = reader.uint64Number(); break;
+      case 58: prefix = reader.bytes(); break;
+      case 66: start = reader.bytes(); break;
+      case 74: end = reader.bytes(); break;
+      default: reader.skip(tag);
+    }
+  }
+  return { keyspace, consistency, maxStalenessMs, revision, prefix, start, end };
+}
+
+export interface CountResponse {
+  readonly count: number;
+  /** The revision that was read. */
+  readonly revision: number;
+}
+
+const emptyCountResponse: CountResponse = {
+  count: 0,
+  revision: 0,
+};
+
+export function encodeCountResponse(message: Init<CountResponse>): Uint8Array {
+  return sharedWriter.encode(message, writeCountResponse);
+}
+
+/** Writes the fields in descending order, as ProtoWriter requires. */
+export function writeCountResponse(writer: ProtoWriter, message: Init<CountResponse>): void {
+  if (message.revision) writer.uint64Number(48, message.revision);
+  if (message.count) writer.uint64Number(16, message.count);
+}
+
+export function decodeCountResponse(bytes: Uint8Array): CountResponse {
+  return readCountResponse(new ProtoReader(bytes));
+}
+
+export function readCountResponse(reader: ProtoReader, base: CountResponse = emptyCountResponse): CountResponse {
+  let count = base.count;
+  let revision = base.revision;
+  while (reader.at < reader.end) {
+    const tag = reader.tag();
+    switch (tag) {
+      case 16: count = reader.uint64Number(); break;
+      case 48: revision = reader.uint64Number(); break;
+      default: reader.skip(tag);
+    }
+  }
+  return { count, revision };
 }

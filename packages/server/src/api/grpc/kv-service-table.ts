@@ -17,7 +17,7 @@ import { BATCH_OPERATIONS_MAX } from '../../service/request-checks.js';
 import { kvError, kvStatus } from './kv-errors.js';
 import { getLease, listLeases } from './leases.js';
 import { BATCH_ANSWER_BYTES_MAX } from './limits.js';
-import { listKeys } from './list.js';
+import { countKeys, listKeys } from './list.js';
 import { type MethodCall, serviceRows } from './method-row.js';
 import { lifetimeOf, readOptions, sessionOf, writeOptions } from './requests.js';
 import { getServers } from './servers.js';
@@ -29,6 +29,7 @@ export const kvRows = serviceRows(kvMethods, kvStatus, {
   set: { access: 'write', answer: setKey },
   delete: { access: 'write', answer: deleteKey },
   list: { access: 'read', answer: listKeys },
+  count: { access: 'read', answer: countKeys },
   batch: { access: 'write', answer: batch },
   watch: { access: 'read', answer: watchKeys },
   getServers: { access: 'user', answer: ({ keyspace }, call) => getServers(keyspace, call) },

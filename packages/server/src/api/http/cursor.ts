@@ -10,28 +10,29 @@ export interface Cursor {
 }
 
 const FORMAT = 1;
+const FORMAT_REVERSE = 2;
 const HEAD_BYTES = 9;
 
-export function encodeCursor(cursor: Cursor): string {
+export function encodeCursor(cursor: Cursor, reverse = false): string {
   const head = Buffer.alloc(HEAD_BYTES);
-  head[0] = FORMAT;
+  head[0] = reverse ? FORMAT_REVERSE : FORMAT;
   head.writeBigUInt64BE(BigInt(cursor.revision), 1);
   return Buffer.concat([head, cursor.key]).toString('base64url');
 }
 
-/** Fails with INVALID_ARGUMENT if it is invalid, or from another prefix. */
-export function decodeCursor(text: string, prefix: Uint8Array): Cursor {
+/** Fails with INVALID_ARGUMENT if it is invalid, or from a list with another prefix or direction. */
+export function decodeCursor(text: string, prefix: Uint8Array, reverse = false): Cursor {
   const bytes = Buffer.from(text, 'base64url');
   const revision = bytes.length > HEAD_BYTES ? Number(bytes.readBigUInt64BE(1)) : 0;
   const key = bytes.subarray(HEAD_BYTES);
   const isOurs =
-    bytes[0] === FORMAT &&
+    bytes[0] === (reverse ? FORMAT_REVERSE : FORMAT) &&
     bytes.toString('base64url') === text &&
     Number.isSafeInteger(revision) &&
     revision >= 1 &&
     key.length <= keyBytesMax &&
     key.subarray(0, prefix.length).equals(prefix);
   if (isOurs) return { revision, key };
-  const allowed = 'the cursor from the last line of the previous page, with the same prefix';
+  const allowed = 'the cursor from the last line of the previous page, with the same prefix and direction';
   throw invalidWith('cursor', 'invalid cursor', allowed);
 }

@@ -188,3 +188,29 @@ test('a long list lets other requests run', async (t) => {
   assert.equal(isDone, false, 'the probe was answered while the list ran');
   assert.equal((await list).text.split('\n').length, 3001);
 });
+
+test('a reverse list has the highest key first, and its cursor continues only a reverse list', async (t) => {
+  const api = await startTestApi(t);
+  await fill(api, ['j', 'k', 'k\0', 'k1', 'k2', 'l']);
+  const page = async (query: string): Promise<{ key?: string; cursor?: string }[]> =>
+    (await api.call('GET', `/kv/?prefix=k&limit=2&${query}`)).text
+      .trim()
+      .split('\n')
+      .map((line) => JSON.parse(line) as { key?: string; cursor?: string });
+  const [first, second, last] = await page('reverse');
+  await api.node.kv.delete(Buffer.from('k'));
+  const rest = await page(`reverse&cursor=${last?.cursor}`);
+  assert.deepEqual(
+    [first, second, ...rest].map((row) => row?.key),
+    ['k2', 'k1', 'k\0', 'k'],
+  );
+  assert.equal((await api.call('GET', `/kv/?prefix=k&cursor=${last?.cursor}`)).error['field'], 'cursor');
+});
+
+test('a reverse list of several slices has every key once', async (t) => {
+  const api = await startTestApi(t);
+  const names = Array.from({ length: 2_500 }, (_, at) => `k${String(at).padStart(4, '0')}`);
+  await Promise.all(names.map((name) => api.node.kv.put(Buffer.from(name), Buffer.from(''))));
+  const { text } = await api.call('GET', '/kv/?reverse&start=k0100&end=k2400');
+  assert.deepEqual(text.match(/k\d+/g), names.slice(100, 2_400).toReversed());
+});

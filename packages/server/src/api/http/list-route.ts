@@ -2,8 +2,8 @@
  * `GET /kv/?…`: keys in order as an NDJSON stream, at one revision. It is sent as fast as the client reads, and pauses
  * every few milliseconds for other work, so that memory and delays stay bounded.
  */
-import { errorBody, keyBytesMax } from '@kvorum/protocol';
-import type { Listing } from '../../service/kv-service.js';
+import { errorBody, keyAfter, keyBytesMax } from '@kvorum/protocol';
+import type { Listing, ListOptions } from '../../service/kv-service.js';
 import { operations } from '../../service/operations.js';
 import { checkBound } from '../../service/request-checks.js';
 import { decodeCursor, encodeCursor } from './cursor.js';
@@ -26,6 +26,7 @@ const parameters = {
   timeout,
   start: parseBytes,
   end: parseBytes,
+  reverse: parseFlag,
 };
 type Query = QueryOf<typeof parameters>;
 const allKeys = new Uint8Array(0);
@@ -51,7 +52,7 @@ export const listRoute = route(
 );
 
 async function countKeys(exchange: Exchange, query: Query, prefix: Uint8Array): Promise<void> {
-  refuseBeside(query, 'count', ['limit', 'cursor', 'keys', 'start', 'end']);
+  refuseBeside(query, 'count', ['limit', 'cursor', 'keys', 'start', 'end', 'reverse']);
   const { count, revision } = await exchange.execute(
     operations.count,
     { ...readOptions(query), prefix },
@@ -61,13 +62,17 @@ async function countKeys(exchange: Exchange, query: Query, prefix: Uint8Array): 
 }
 
 async function listKeys(exchange: Exchange, query: Query, prefix: Uint8Array): Promise<void> {
-  const isKeysOnly = query.keys === true;
-  const { start: from, end, limit } = query;
-  const options = { ...readOptions(query), prefix, from, end, limit, keysOnly: isKeysOnly };
-  if (query.cursor !== undefined) refuseBeside(query, 'cursor', ['revision']);
-  const cursor = query.cursor === undefined ? undefined : decodeCursor(query.cursor, prefix);
-  const request = cursor === undefined ? options : { ...options, revision: cursor.revision, from: cursor.key };
-  await sendListing(exchange, await exchange.execute(operations.list, request, query.timeout), isKeysOnly);
+  const { start: from, end, limit, keys: keysOnly, reverse } = query;
+  const request = { ...readOptions(query), prefix, from, end, limit, keysOnly, reverse, ...afterCursor(query, prefix) };
+  await sendListing(exchange, await exchange.execute(operations.list, request, query.timeout), query);
+}
+
+/** The options that continue a list at its cursor. */
+function afterCursor(query: Query, prefix: Uint8Array): ListOptions {
+  if (query.cursor === undefined) return {};
+  refuseBeside(query, 'cursor', ['revision']);
+  const { revision, key } = decodeCursor(query.cursor, prefix, query.reverse);
+  return query.reverse === true ? { revision, end: keyAfter(key) } : { revision, from: key };
 }
 
 function refuseBeside(query: Query, name: keyof Query, others: readonly (keyof Query)[]): void {
@@ -78,7 +83,7 @@ function refuseBeside(query: Query, name: keyof Query, others: readonly (keyof Q
 }
 
 /** The headers are sent after the first page, so that an early failure has its own status. */
-async function sendListing(exchange: Exchange, listing: Listing, isKeysOnly: boolean): Promise<void> {
+async function sendListing(exchange: Exchange, listing: Listing, { keys, reverse }: Query): Promise<void> {
   const { response } = exchange;
   const { revision } = listing;
   const writer = new PacedWriter(exchange);
@@ -90,14 +95,14 @@ async function sendListing(exchange: Exchange, listing: Listing, isKeysOnly: boo
     exchange.begin(200, [...headers, 'X-Kvorum-Revision', String(revision)]);
     for (; page.done !== true; page = await pages.next()) {
       for (const row of page.value) {
-        if (!writer.add(`${rowJson(row, isKeysOnly)}\n`)) continue;
+        if (!writer.add(`${rowJson(row, keys === true)}\n`)) continue;
         await writer.flush();
         if (exchange.isGone) return;
       }
       if (exchange.isGone) return;
     }
     const nextKey = listing.nextKey();
-    const last = nextKey === undefined ? '' : `{"cursor":"${encodeCursor({ revision, key: nextKey })}"}\n`;
+    const last = nextKey === undefined ? '' : `{"cursor":"${encodeCursor({ revision, key: nextKey }, reverse)}"}\n`;
     response.end(writer.takeRest() + last);
   } catch (error) {
     if (!response.headersSent) throw error;
