@@ -132,3 +132,19 @@ test('an entry copies large values in slices and up to its limit; the next entry
   const row = shard.machine.get(key) ?? assert.fail();
   assert.deepEqual([row.version, row.deadlineMs, large.equals(row.value)], [fitting + 2, 1_000 + fitting, true]);
 });
+
+test('the value stays the same when its new record takes the memory of its old one', () => {
+  const shard = new Shard();
+  shard.machine = shard.store.open({ ringBytesMax: 4 << 20 });
+  shard.apply(encodeSetFeatureLevel(4));
+  // Two of these do not fit into one arena of the ring, and the ring keeps two flushed arenas.
+  const large = Buffer.alloc(600_000, 'abc');
+  for (const name of [key, value]) shard.apply(encodePut(name, large));
+  // A revision above 127 takes another byte, so the new record's head reaches into the old record's value.
+  shard.apply(...Array.from({ length: 200 }, () => encodePut(value, value)));
+  const batch = shard.machine.takeFlushBatch();
+  shard.store.commit(batch);
+  shard.machine.flushDone(batch);
+  shard.apply(encodeExpire(key, 1_000));
+  assert.equal(large.compare(shard.machine.get(key)?.value ?? assert.fail()), 0);
+});

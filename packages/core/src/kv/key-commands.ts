@@ -180,7 +180,8 @@ function* changeDeadline(execution: Execution): Task<WriteOutcome> {
   // An expired key is deleted here instead of by the leader, so that no later write sees a key that was reported missing.
   if (isPast) writer.writeTombstone(revision + 1, 0, bytes, keyStart, keyEnd, true);
   else {
-    const value = locatedValue(execution);
+    // A copy, because the ring may give the old record's memory to the new one.
+    const value = cloneBytes(locatedValue(execution));
     execution.countCopy(value.length);
     writer.source.setKey(bytes, keyStart, keyEnd);
     writer.source.setValue(value, 0, value.length);
@@ -233,7 +234,7 @@ function deadlineOf({ state, fields }: Execution): number {
   return fields.ttlMs === 0 ? 0 : state.keyTimeMs + fields.ttlMs;
 }
 
-/** The value of the key that the index has just located. */
+/** The value of the key that the index has just located: a view, which the next write or read may overwrite. */
 function locatedValue({ state, rows }: Execution): Uint8Array {
   const { main, sub } = state.index.state;
   return rows.read(state.requireRecord(main, sub)).value;
