@@ -1,6 +1,7 @@
 /** Two-way streams and a service's own errors, with @grpc/grpc-js as the client. */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
+import { connect } from 'node:http2';
 import { type TestContext, test } from 'node:test';
 import { setImmediate as turn } from 'node:timers/promises';
 import { type CallOptions, Client, credentials, Metadata } from '@grpc/grpc-js';
@@ -102,7 +103,7 @@ async function start(t: TestContext, chat: Chat) {
     }
   };
   const spans = () => tracing.ended.map(({ name, attributes }) => [name, attributes['rpc.response.status_code']]);
-  return { node, calls, metrics, tracing, logged, open, ping, counted, settled, spans };
+  return { node, port, calls, metrics, tracing, logged, open, ping, counted, settled, spans };
 }
 
 test('a two-way stream answers while the client still sends, with one count and one span', async (t) => {
@@ -246,4 +247,20 @@ test("all errors get their service's mapping, and only bugs are logged", async (
   }
   assert.deepEqual(await counted(), new Array(4).fill('ABORTED'));
   assert.deepEqual(logged, ['bug in kvorum, please report it: unexpected error in a call']);
+});
+
+test('invalid binary metadata fails its call with the reason, and is not logged as a bug', async (t) => {
+  const { port, logged } = await start(t, echo);
+  // @grpc/grpc-js cannot send such a header.
+  const session = connect(`http://127.0.0.1:${port}`);
+  for (const { path } of Object.values(methods)) {
+    const head = { ':method': 'POST', ':path': path, 'content-type': 'application/grpc', 'some-bin': '%' };
+    const [status] = await once(session.request(head).end(Buffer.alloc(5)), 'response');
+    assert.deepEqual(
+      [Number(status['grpc-status']), decodeURIComponent(status['grpc-message'])],
+      [Status.INTERNAL, 'metadata "some-bin" is not base64'],
+    );
+  }
+  session.destroy();
+  assert.deepEqual(logged, []);
 });

@@ -153,8 +153,7 @@ class ServedCall implements MethodCall {
         throw new KvorumError('STOPPED', 'the node is stopping; continue on another node');
       code = Status.OK;
     } catch (cause) {
-      // A stream of requests fails with the reason why its call is over.
-      failure = cause instanceof GrpcError && cause === server.signal.reason ? cause : this.#statusOf(cause);
+      failure = this.#statusOf(cause);
       code = failure.code;
       throw failure;
     } finally {
@@ -178,8 +177,9 @@ class ServedCall implements MethodCall {
     return failure;
   }
 
+  /** The gRPC package has its own statuses: for invalid metadata, and for a stream of requests whose call is over. */
   #statusOf(cause: unknown): GrpcError {
-    return this.#row.mapError(this.publicError(cause), this.info);
+    return cause instanceof GrpcError ? cause : this.#row.mapError(this.publicError(cause), this.info);
   }
 
   /** @param failure what the client got instead of a complete answer */
