@@ -5,7 +5,7 @@ import type { Row, ShardTimes } from '@kvorum/core/kv/read-types.js';
 import type { StateMachine } from '@kvorum/core/kv/state-machine.js';
 import { KvorumError } from '@kvorum/protocol';
 import type * as Kv from './kv-service.js';
-import { defineOperation, touched, type Untimed } from './operation.js';
+import { defineOperation, touched, type TouchedRange, type Untimed } from './operation.js';
 import { answerFull, outcomeError, tooOldNodes } from './public-errors.js';
 import {
   checkIncrement,
@@ -47,7 +47,7 @@ export const keyOperations = {
   put: defineOperation<PutRequest, Kv.PutResult>({
     name: 'put',
     access: 'write',
-    ranges: ({ key }) => [touched('write', key)],
+    ranges: conditionalRanges,
     check({ key, value, options }) {
       checkKey(key);
       checkValue(key, value);
@@ -63,7 +63,7 @@ export const keyOperations = {
   delete: defineOperation<KeyRequest<Kv.WriteOptions>, Kv.DeleteResult>({
     name: 'delete',
     access: 'write',
-    ranges: ({ key }) => [touched('write', key)],
+    ranges: conditionalRanges,
     check({ key, options }) {
       checkKey(key);
       checkWriteOptions(options);
@@ -115,6 +115,12 @@ export const keyOperations = {
     },
   }),
 };
+
+/** A condition reveals the key's revision, so it counts as a read. */
+function conditionalRanges({ key, options }: KeyRequest<Kv.WriteOptions>): readonly TouchedRange[] {
+  const hasCondition = options.ifAbsent === true || options.ifModRevision !== undefined;
+  return hasCondition ? [touched('read', key), touched('write', key)] : [touched('write', key)];
+}
 
 async function readKey(
   { reader, clock }: ShardKvService,

@@ -51,7 +51,9 @@ const txn: Txn = {
 const examples = [
   example(operations.get, { key, options: {} }, 'read k..k\0'),
   example(operations.put, { key, value: key, options: {} }, 'write k..k\0'),
-  example(operations.delete, { key, options: {} }, 'write k..k\0'),
+  example(operations.put, { key, value: key, options: { ifAbsent: true } }, 'read k..k\0', 'write k..k\0'),
+  example(operations.delete, { key, options: { ifAbsent: false } }, 'write k..k\0'),
+  example(operations.delete, { key, options: { ifModRevision: 1 } }, 'read k..k\0', 'write k..k\0'),
   example(operations.increment, { key, options: {} }, 'read k..k\0', 'write k..k\0'),
   example(operations.expire, { key, ttlMs: 'never', options: {} }, 'write k..k\0'),
   example(operations.txn, { txn, options: {} }, 'read a..a\0', 'write p..p\0', 'read c..d', 'write x..', 'read g..h'),
@@ -121,7 +123,7 @@ test('writes and compactions of remote callers have spans; sessions, reads and l
   for (const { send } of examples) await assert.rejects(send(execute, remote));
   const names = ['put', 'delete', 'increment', 'expire', 'txn', 'compact', 'grantLease', 'keepLease', 'revokeLease'];
   assert.deepEqual(
-    spans,
+    [...new Set(spans)],
     names.map((name) => `kvorum.${name}`),
   );
 });
