@@ -34,7 +34,7 @@ const longer = (keys: readonly number[][]): number[][] =>
 const allKeys = [1, 2, 3, 4]
   .flatMap((length) => Array.from({ length }).reduce(longer, [[]]))
   .map((key) => Buffer.from(key))
-  .sort(Buffer.compare);
+  .sort((a, b) => a.compare(b));
 
 for (const kind of ['client', 'node'] as const) {
   test(`${kind}: lists, counts, transactions and watches see exactly the keys below any prefix`, async (t) => {

@@ -15,8 +15,8 @@ function prints(value: unknown): string[] {
   return [String(value), JSON.stringify(value), inspect(value, { breakLength: Number.POSITIVE_INFINITY })];
 }
 
-const metaJson = '"createRevision":2,"modRevision":2,"version":1,"revision":2';
-const meta = 'createRevision: 2, modRevision: 2, version: 1, revision: 2';
+const META_JSON = '"createRevision":2,"modRevision":2,"version":1,"revision":2';
+const META = 'createRevision: 2, modRevision: 2, version: 1, revision: 2';
 
 test('a row prints as its key and value, wherever it comes from', async (t) => {
   const kv = await open(t);
@@ -32,14 +32,14 @@ test('a row prints as its key and value, wherever it comes from', async (t) => {
   ]) {
     assert.deepEqual(prints(row), [
       'größe=[1]',
-      `{"key":"größe","value":"[1]",${metaJson}}`,
-      `KeyValue { key: 'größe', value: '[1]', ${meta} }`,
+      `{"key":"größe","value":"[1]",${META_JSON}}`,
+      `KeyValue { key: 'größe', value: '[1]', ${META} }`,
     ]);
   }
   assert.deepEqual(prints(await kv.json.get('größe')), [
     'größe=[1]',
-    `{"key":"größe","value":[1],${metaJson}}`,
-    `JsonValue { key: 'größe', value: [ 1 ], ${meta} }`,
+    `{"key":"größe","value":[1],${META_JSON}}`,
+    `JsonValue { key: 'größe', value: [ 1 ], ${META} }`,
   ]);
 });
 
@@ -49,8 +49,8 @@ test('bytes that are not UTF-8 print as base64, and nothing is lost', async (t) 
   await kv.set(key, Uint8Array.of(0x61, 0xc3));
   assert.deepEqual(prints(await kv.get(key)), [
     'base64:/w===base64:YcM=',
-    `{"keyBase64":"/w==","valueBase64":"YcM=",${metaJson}}`,
-    `KeyValue { keyBase64: '/w==', valueBase64: 'YcM=', ${meta} }`,
+    `{"keyBase64":"/w==","valueBase64":"YcM=",${META_JSON}}`,
+    `KeyValue { keyBase64: '/w==', valueBase64: 'YcM=', ${META} }`,
   ]);
   const large = Buffer.alloc(1_000_000, Uint8Array.of(0xff, 0, 7));
   await kv.set('large', large);
@@ -64,7 +64,7 @@ test('a change prints its type and its rows, also deep inside a batch', async (t
   await kv.set('a', '1');
   await kv.delete('a');
   const { value: batch } = await kv.watch({ fromRevision: 1, prevKv: true }).next();
-  const [rowJson, row] = [`{"key":"a","value":"1",${metaJson}}`, `KeyValue { key: 'a', value: '1', ${meta} }`];
+  const [rowJson, row] = [`{"key":"a","value":"1",${META_JSON}}`, `KeyValue { key: 'a', value: '1', ${META} }`];
   assert.deepEqual(batch?.events.map(prints), [
     [
       'put a=1',
