@@ -259,7 +259,9 @@ test('compact: to a revision or all; repeating it changes nothing; history in us
   }
   assert.equal((await ask(api, 'compact', '100')).code, exitCodes.failed.code);
   assert.equal((await ask(api, 'compact', 'all')).code, exitCodes.usage.code);
-  api.node.kv.compact = (revision) => Promise.resolve({ revision, compactRevision: 5 });
+  const unread = await api.node.kv.list();
+  assert.equal(unread.revision, 5);
+  for (const value of ['5', '6', '7', '8']) await api.node.kv.put(Buffer.from('key'), Buffer.from(value));
   const held = await ask(api, 'compact', '9');
   assert.equal(held.code, 0);
   assert.match(
