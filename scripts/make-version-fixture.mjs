@@ -110,6 +110,7 @@ async function writeRecipes(node, part) {
   await kv.increment(`${part}/counter`, { by: 41 });
   await kv.set(`${part}/for-a-day`, 'x', { ttl: kv.expire === undefined ? DAY_MS : 2 * DAY_MS });
   await kv.expire?.(`${part}/for-a-day`, DAY_MS);
+  if (kv.txn().increment !== undefined) await incrementInTransactions(kv, `${part}/stock`);
   const lease = await kv.lease({ ttl: '30m' });
   await kv.set(`${part}/leased`, 'x', { lease });
   const { token } = await kv.lock(part, { ttl: '30m' });
@@ -122,6 +123,12 @@ async function writeRecipes(node, part) {
   await queue.take();
   await kv.close();
   return { lease: `${lease.id}`, token };
+}
+
+/** One that is carried out, and one that is refused. */
+async function incrementInTransactions(kv, key) {
+  await kv.txn().increment(key, { by: -2, ttl: DAY_MS }).commit();
+  await assert.rejects(kv.txn().increment(key, { min: 0 }).commit(), { code: 'OUT_OF_BOUNDS' });
 }
 
 async function write(node, part) {

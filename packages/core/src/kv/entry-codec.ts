@@ -13,12 +13,12 @@
  */
 import { assert } from '../base/assert.js';
 import { byteAt, isSafeU64, readU32, readU64, writeU32, writeU64 } from '../base/bytes.js';
-import { COMMAND_HEAD_BYTES, COMMAND_TRANSACTION, FLAG_EXPIRED } from './command.js';
+import { COMMAND_HEAD_BYTES, COMMAND_TRANSACTION, FLAG_EXPIRED, FLAG_INCREMENTS } from './command.js';
 import { CommandFields } from './command-fields.js';
 import { commandRow, levelWithFlags } from './command-table.js';
 import { DecodeError } from './errors.js';
 import type { CommandRow } from './execution.js';
-import { transactionProblem } from './transaction.js';
+import { incrementsIn, transactionProblem } from './transaction.js';
 import { TransactionDecoder } from './transaction-codec.js';
 
 export const BATCH_FORMAT = 1;
@@ -71,7 +71,10 @@ export function checkCommand(command: Uint8Array): void {
   if (row.isLeaderOnly === true) refuse(`only the leader may propose command ${type}`);
   if ((flags & FLAG_EXPIRED) !== 0) refuse('only the leader may end expired keys and leases');
   if (type !== COMMAND_TRANSACTION) return;
-  const problem = transactionProblem(new TransactionDecoder().decode(command, restStart, restEnd, 'BAD_COMMAND'));
+  const transaction = new TransactionDecoder().decode(command, restStart, restEnd, 'BAD_COMMAND');
+  const hasIncrement = incrementsIn(transaction).length > 0;
+  if (hasIncrement !== ((flags & FLAG_INCREMENTS) !== 0)) refuse('bad transaction: wrong flag for increments');
+  const problem = transactionProblem(transaction);
   if (problem !== undefined) refuse(`bad transaction: ${problem}`);
 }
 

@@ -1,5 +1,6 @@
 /** What describes a command, and what it works with while it is applied. */
 import type { CommandFields } from './command-fields.js';
+import { Counter } from './counter.js';
 import { KeyBudget, KeyWriter } from './key-writer.js';
 import type { Outcome } from './outcome.js';
 import { RowReader } from './row-reader.js';
@@ -45,6 +46,7 @@ export class Execution {
   readonly rows = new RowReader();
   readonly decoder = new TransactionDecoder();
   readonly writer: KeyWriter;
+  readonly counter: Counter;
   readonly transactions: TransactionRunner;
   /** The entry that has the command. */
   entryIndex = 0;
@@ -58,7 +60,8 @@ export class Execution {
     this.fields = fields;
     this.featureLevelMax = featureLevelMax;
     this.writer = new KeyWriter(state, this.budget);
-    this.transactions = new TransactionRunner(state, this.writer, this.budget);
+    this.counter = new Counter(state, this.writer);
+    this.transactions = new TransactionRunner(state, this.writer, this.counter, this.budget);
   }
 
   /**

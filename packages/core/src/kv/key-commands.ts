@@ -10,6 +10,7 @@ import {
   FLAG_EXPIRED,
   FLAG_IF_ABSENT,
   FLAG_IF_MOD_REVISION,
+  FLAG_INCREMENTS,
   FLAG_KEEP_LIFETIME,
   FLAG_LEASE,
   FLAG_RANGE_END,
@@ -21,12 +22,11 @@ import {
   SESSION_STAMP_BYTES,
 } from './command.js';
 import { type CommandFields, decodeKeyed, decodeStamp } from './command-fields.js';
-import { formatCounter, parseCounter } from './counter.js';
 import type { CommandRow, Execution, Task } from './execution.js';
 import { LIFETIMES_LEVEL } from './feature-level.js';
 import type { Outcome, WriteOutcome } from './outcome.js';
 import { runOnce } from './session-commands.js';
-import { hasPut } from './transaction.js';
+import { storesData } from './transaction.js';
 import { TransactionDecoder } from './transaction-codec.js';
 
 const LIFETIME_FLAGS = FLAG_LEASE | FLAG_TTL | FLAG_KEEP_LIFETIME;
@@ -71,8 +71,11 @@ export const keyCommands = {
   },
   [COMMAND_TRANSACTION]: {
     level: 3,
-    flags: [[FLAG_SESSION, 3]],
-    needsRoom: transactionHasPut,
+    flags: [
+      [FLAG_SESSION, 3],
+      [FLAG_INCREMENTS, 4],
+    ],
+    needsRoom: transactionStores,
     decode: decodeStamp,
     run: (execution) => runOnce(execution, runTransaction),
   },
@@ -132,23 +135,14 @@ function decodeIncrement(fields: CommandFields): void {
     fields.check(Number.isSafeInteger(readI64(fields.bytes, at)), 'number out of range');
 }
 
-function runIncrement(execution: Execution): WriteOutcome {
-  const { state, fields, writer } = execution;
+function runIncrement({ state, fields, writer, counter }: Execution): WriteOutcome {
   const { index, currentRevision: revision } = state;
-  const { bytes, keyStart, keyEnd, restStart } = fields;
+  const { bytes, keyStart, keyEnd, restStart: at } = fields;
   const isKnown = index.locate(bytes, keyStart, keyEnd);
-  // An expired counter starts again from 0.
-  const isLive = isKnown && !index.state.isTombstone && !writer.isPast();
-  const before = isLive ? parseCounter(locatedValue(execution)) : 0;
-  if (before === undefined) return { kind: 'incrementRefused', reason: 'notANumber', revision, value: 0 };
-  const value = before + readI64(bytes, restStart);
-  if (value < readI64(bytes, restStart + 8) || value > readI64(bytes, restStart + 16))
-    return { kind: 'incrementRefused', reason: 'outOfBounds', revision, value: before };
-  const text = formatCounter(value);
+  const value = counter.add(isKnown, readI64(bytes, at), readI64(bytes, at + 8), readI64(bytes, at + 16));
+  if (typeof value !== 'number') return { kind: 'incrementRefused', revision, ...value };
   writer.source.setKey(bytes, keyStart, keyEnd);
-  writer.source.setValue(text, 0, text.length);
-  const deadlineMs = writer.keepLifetime(isKnown);
-  writer.put(isKnown, revision + 1, 0, isLive ? deadlineMs : deadlineOf(execution));
+  counter.write(isKnown, revision + 1, 0, value, fields.ttlMs);
   state.currentRevision = revision + 1;
   return { kind: 'increment', revision: revision + 1, value };
 }
@@ -245,8 +239,8 @@ function conditionHolds({ flags, revision }: CommandFields, modRevision: number)
   return (flags & FLAG_IF_MOD_REVISION) === 0 || modRevision === revision;
 }
 
-function transactionHasPut(bytes: Uint8Array): boolean {
+function transactionStores(bytes: Uint8Array): boolean {
   const stampBytes = (byteAt(bytes, 1) & FLAG_SESSION) === 0 ? 0 : SESSION_STAMP_BYTES;
   const start = COMMAND_HEAD_BYTES + stampBytes;
-  return hasPut(new TransactionDecoder().decode(bytes, start, bytes.length, 'BAD_COMMAND'));
+  return storesData(new TransactionDecoder().decode(bytes, start, bytes.length, 'BAD_COMMAND'));
 }

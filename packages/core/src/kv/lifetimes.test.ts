@@ -1,3 +1,7 @@
+/**
+ * Transactions, counters, leases and expiring keys against a model. Longer than 400 lines because the tests share one
+ * replica with its model, which runs every kind of step.
+ */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
@@ -62,6 +66,14 @@ const operation: fc.Arbitrary<Operation> = fc.letrec<{ operation: Operation; tra
       ttlMs: 'ttlMs' in lifetime ? lifetime.ttlMs : undefined,
     })),
     fc.record({ kind: fc.constant('delete' as const), key: key.map(bytes), rangeEnd }),
+    fc.record({
+      kind: fc.constant('increment' as const),
+      key: key.map(bytes),
+      by: fc.integer({ min: -9, max: 9 }),
+      min: fc.constantFrom(Number.MIN_SAFE_INTEGER, -5),
+      max: fc.constantFrom(Number.MAX_SAFE_INTEGER, 8),
+      ttlMs: fc.constantFrom(undefined, 50),
+    }),
     fc.record({ kind: fc.constant('transaction' as const), transaction: tie('transaction') }),
   ),
   transaction: fc.record({
@@ -222,8 +234,8 @@ class Bench {
     if (outcome?.kind !== 'transaction') return assert.deepEqual(outcome, expected);
     const wanted = expected['results'];
     assert.ok(Array.isArray(wanted));
-    const reads = outcome.results.filter((_, at) => wanted[at] === -1);
-    const results = outcome.results.map((result, at) => (wanted[at] === -1 ? -1 : result));
+    const reads = outcome.results.filter((_, at) => wanted[at] === 'read');
+    const results = outcome.results.map((result, at) => (wanted[at] === 'read' ? 'read' : result));
     assert.deepEqual({ ...outcome, results }, expected);
     for (const [at, subEnd] of reads.entries()) {
       const seen = [...(this.model.seen[at] ?? [])].sort(byKey);

@@ -27,14 +27,26 @@ export interface IncrementOutcome {
 }
 
 /**
- * Nothing changed: the key's value is not an integer, or the result would be out of bounds. In the second case `value`
- * is the counter's value, else 0.
+ * The key's value is not an integer, or the result would be out of bounds. In the second case `value` is the counter's
+ * value, else 0.
  */
-export interface IncrementRefusedOutcome {
-  readonly kind: 'incrementRefused';
+export interface IncrementRefusal {
   readonly reason: 'notANumber' | 'outOfBounds';
-  readonly revision: number;
   readonly value: number;
+}
+
+/** Nothing changed. */
+export interface IncrementRefusedOutcome extends IncrementRefusal {
+  readonly kind: 'incrementRefused';
+  readonly revision: number;
+}
+
+/** Nothing changed, because an increment of the chosen branch was refused. */
+export interface TransactionRefusedOutcome extends IncrementRefusal {
+  readonly kind: 'transactionRefused';
+  readonly revision: number;
+  /** The position of the first such increment in `incrementsIn` of the transaction. */
+  readonly increment: number;
 }
 
 /**
@@ -60,6 +72,7 @@ export interface EntryFullOutcome {
  * until that revision is compacted
  * - put: the key's version, then its createRevision
  * - delete: number of deleted keys
+ * - increment: the new value
  * - transaction: 1 if its comparisons held, else 0
  */
 export interface TransactionOutcome {
@@ -193,6 +206,7 @@ export type WriteOutcome =
   | IncrementRefusedOutcome
   | ExpireOutcome
   | TransactionOutcome
+  | TransactionRefusedOutcome
   | LeaseNotFoundOutcome;
 
 /** `revision` is the shard's revision right after the command, or for a repeated write, after its first execution. */
@@ -223,7 +237,7 @@ export interface StoredForm<Stored extends WriteOutcome = WriteOutcome> {
   readonly kind: Stored['kind'];
   /** Stands for the kind. Never change it. */
   readonly code: number;
-  /** Whether the first number may be negative. */
+  /** Whether the numbers may be negative. */
   readonly isSigned?: true;
   /** At least two numbers. */
   pack(outcome: Stored): readonly number[];
@@ -277,6 +291,7 @@ const storedForms = [
   {
     kind: 'transaction',
     code: 6,
+    isSigned: true,
     pack: ({ succeeded, results }) => [succeeded ? 1 : 0, 0, ...results],
     unpack: (revision, succeeded, _, results) => ({
       kind: 'transaction',
@@ -291,6 +306,19 @@ const storedForms = [
     code: 8,
     pack: ({ result }) => [EXPIRE_RESULTS.indexOf(result), 0],
     unpack: (revision, index) => ({ kind: 'expire', result: EXPIRE_RESULTS[index] ?? 'changed', revision }),
+  },
+  {
+    kind: 'transactionRefused',
+    code: 9,
+    isSigned: true,
+    pack: ({ value, reason, increment }) => [value, 2 * increment + (reason === 'outOfBounds' ? 1 : 0)],
+    unpack: (revision, value, both) => ({
+      kind: 'transactionRefused',
+      reason: both % 2 === 1 ? 'outOfBounds' : 'notANumber',
+      revision,
+      value,
+      increment: both >>> 1,
+    }),
   },
 ] satisfies readonly FormOf<WriteOutcome>[];
 

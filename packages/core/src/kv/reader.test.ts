@@ -42,7 +42,7 @@ const place = fc.nat(700);
 const round = fc.record({
   put: fc.tuple(place, fc.nat(400)),
   deleted: fc.tuple(place, fc.nat(400)),
-  then: fc.constantFrom('nothing', 'nothing', 'compact', 'restart'),
+  after: fc.constantFrom('nothing', 'nothing', 'compact', 'restart'),
   reads: fc.array(fc.tuple(place, fc.option(place), fc.oneof(fc.nat(2), fc.nat(900))), { minLength: 3, maxLength: 3 }),
 });
 
@@ -51,7 +51,7 @@ test('lists in both directions and counts equal a simple model at every revision
     const store = new MemoryStore();
     const model = new Model();
     let machine = store.open();
-    for (const { put, deleted, then, reads } of rounds) {
+    for (const { put, deleted, after, reads } of rounds) {
       const puts = numbers(...put).map(nameOf);
       const [key, rangeEnd] = [nameOf(deleted[0]), nameOf(deleted[0] + deleted[1])];
       const commands: ModelCommand[] = puts.map((name) => ({ kind: 'put', key: name, value: '', lease: 0n }));
@@ -60,12 +60,12 @@ test('lists in both directions and counts equal a simple model at every revision
         ...puts.map((name) => encodePut(bytes(name), bytes(''))),
         encodeDelete(bytes(key), { rangeEnd: bytes(rangeEnd) }),
       ]);
-      if (then === 'compact') {
+      if (after === 'compact') {
         const revision = Math.max(1, model.currentRevision - 100);
         model.apply({ kind: 'compact', revision });
         apply(machine, [encodeCompact(revision)]);
         while (machine.compactSlice());
-      } else if (then === 'restart') {
+      } else if (after === 'restart') {
         store.commit(machine.takeFlushBatch());
         machine = store.open();
       }

@@ -101,8 +101,7 @@ function readOutcome(row: Uint8Array, at: number): WriteOutcome | undefined {
   const numbers: number[] = [];
   for (let next = at + 24; next < end; next += 8) {
     const number = readI64(row, next);
-    const mayBeNegative = form.isSigned === true && numbers.length === 0;
-    if (!Number.isSafeInteger(number) || (number < 0 && !mayBeNegative)) return undefined;
+    if (!Number.isSafeInteger(number) || (number < 0 && form.isSigned !== true)) return undefined;
     numbers.push(number);
   }
   const [first = 0, second = 0, ...more] = numbers;

@@ -9,14 +9,27 @@
  * | 1 | detail u8: expected result of a comparison, or which lifetime a put gives |
  * | 2 | zero u16 |
  * | 4 | key length u32, 8: rangeEnd length u32, 0 for none, 12: length of the rest u32 |
- * | 16 | number u64: operand of a comparison, lease or ttl ms of a put |
- * | 24 | key, rangeEnd, rest: the value compared or put, or a transaction |
+ * | 16 | number u64: operand of a comparison, lease or ttl ms of a put, ttl ms of an increment or 0 |
+ * | 24 | key, rangeEnd, rest: the value compared or put, by, min and max of an increment as i64, or a transaction |
  */
 import type { BytePool } from '../base/byte-pool.js';
-import { byteAt, copyBytes, EMPTY_BYTES, isSafeU64, readU32, readU64, writeU32, writeU64 } from '../base/bytes.js';
+import {
+  byteAt,
+  copyBytes,
+  EMPTY_BYTES,
+  isSafeU64,
+  readI64,
+  readU32,
+  readU64,
+  writeI64,
+  writeU32,
+  writeU64,
+} from '../base/bytes.js';
 import {
   COMMAND_TRANSACTION,
+  FLAG_INCREMENTS,
   FLAG_SESSION,
+  INCREMENT_BYTES,
   KEY_BYTES_MAX,
   RANGE_END_BYTES_MAX,
   SESSION_STAMP_BYTES,
@@ -30,6 +43,8 @@ import { DecodeError } from './errors.js';
 import { leaseOf } from './row-reader.js';
 import {
   type Compare,
+  type IncrementOperation,
+  incrementsIn,
   type Operation,
   type PutOperation,
   type Transaction,
@@ -38,7 +53,7 @@ import {
 
 const TARGETS = ['version', 'createRevision', 'modRevision', 'value', 'lease'] as const;
 const RESULTS = ['equal', 'greater', 'less', 'notEqual'] as const;
-const OPERATIONS = ['get', 'put', 'delete', 'transaction'] as const;
+const OPERATIONS = ['get', 'put', 'delete', 'transaction', 'increment'] as const;
 
 /** What the number of a put means. */
 const LIFETIME_LEASE = 1;
@@ -51,7 +66,8 @@ const ITEM_HEAD_BYTES = 24;
 /** Encodes the command of a transaction for which `transactionProblem` returns undefined. */
 export function encodeTransaction(transaction: Transaction, session?: SessionStamp, pool?: BytePool): Uint8Array {
   const stampBytes = session === undefined ? 0 : SESSION_STAMP_BYTES;
-  const flags = session === undefined ? 0 : FLAG_SESSION;
+  const flags =
+    (session === undefined ? 0 : FLAG_SESSION) | (incrementsIn(transaction).length === 0 ? 0 : FLAG_INCREMENTS);
   const command = startCommand(COMMAND_TRANSACTION, flags, stampBytes + treeBytes(transaction), pool);
   writeTree(command, writeStamp(command, session), transaction);
   return command;
@@ -68,6 +84,7 @@ function treeBytes({ compares, success, failure }: Transaction): number {
 
 function contentBytes(operation: Operation): number {
   if (operation.kind === 'transaction') return treeBytes(operation.transaction);
+  if (operation.kind === 'increment') return operation.key.length + INCREMENT_BYTES;
   const rest = operation.kind === 'put' ? operation.value : operation.rangeEnd;
   return operation.key.length + (rest?.length ?? 0);
 }
@@ -103,9 +120,21 @@ function writeOperation(bytes: Uint8Array, at: number, operation: Operation): nu
     writeU32(bytes, at + 12, end - start);
     return end;
   }
+  if (operation.kind === 'increment') {
+    writeU64(bytes, at + 16, operation.ttlMs ?? 0);
+    return writeItem(bytes, at, kind, operation.key, undefined, numbersOf(operation));
+  }
   if (operation.kind !== 'put') return writeItem(bytes, at, kind, operation.key, operation.rangeEnd);
   writeLifetime(bytes, at, operation);
   return writeItem(bytes, at, kind, operation.key, undefined, operation.value);
+}
+
+function numbersOf({ by, min, max }: IncrementOperation): Uint8Array {
+  const numbers = new Uint8Array(INCREMENT_BYTES);
+  writeI64(numbers, 0, by);
+  writeI64(numbers, 8, min);
+  writeI64(numbers, 16, max);
+  return numbers;
 }
 
 function writeLifetime(bytes: Uint8Array, at: number, { lease, ttlMs }: PutOperation): void {
@@ -231,6 +260,7 @@ export class TransactionDecoder {
     this.#check(kind !== undefined, 'unknown operation');
     if (kind === 'put') return this.#put();
     this.#check(this.#detail === 0, 'unknown detail');
+    if (kind === 'increment') return this.#increment();
     this.#checkNoNumber();
     if (kind !== 'transaction') {
       this.#check(this.#key.length > 0, 'key length out of range');
@@ -259,6 +289,20 @@ export class TransactionDecoder {
     this.#checkNoNumber();
     this.#check(this.#detail === 0 || this.#detail === LIFETIME_KEPT, 'unknown detail');
     return { kind: 'put', key, value, lease: 0n, ttlMs: this.#detail === 0 ? undefined : 'keep' };
+  }
+
+  #increment(): Operation {
+    this.#check(this.#key.length > 0 && this.#rangeEnd === undefined, 'an increment has one key');
+    this.#check(this.#at - this.#restStart === INCREMENT_BYTES, 'an increment has three numbers');
+    const ttlMs = this.#number(TTL_MS_MAX);
+    const [by, min, max] = [this.#signed(0), this.#signed(8), this.#signed(16)];
+    return { kind: 'increment', key: this.#key, by, min, max, ttlMs: ttlMs === 0 ? undefined : ttlMs };
+  }
+
+  #signed(offsetInRest: number): number {
+    const number = readI64(this.#bytes, this.#restStart + offsetInRest);
+    this.#check(Number.isSafeInteger(number), 'number out of range');
+    return number;
   }
 
   #value(): Uint8Array {

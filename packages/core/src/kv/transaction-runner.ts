@@ -6,16 +6,25 @@ import { compareBytes } from '../base/bytes.js';
 import { limitOf } from './command.js';
 import type { Task } from './execution.js';
 import { Comparisons, type RangedCompare } from './comparisons.js';
+import type { Counter } from './counter.js';
 import type { KeyBudget, KeyWriter } from './key-writer.js';
-import type { LeaseNotFoundOutcome, TransactionOutcome } from './outcome.js';
+import type { LeaseNotFoundOutcome, TransactionOutcome, TransactionRefusedOutcome } from './outcome.js';
 import { SUB_END } from './revision.js';
 import type { ShardState } from './shard-state.js';
-import type { Compare, DeleteOperation, Operation, PutOperation, Transaction } from './transaction.js';
+import {
+  type Compare,
+  type DeleteOperation,
+  type IncrementOperation,
+  incrementsIn,
+  type Operation,
+  type PutOperation,
+  type Transaction,
+} from './transaction.js';
 
 /** An operation after all comparisons have been made. */
 type Step = Exclude<Operation, { kind: 'transaction' }> | { readonly kind: 'branch'; readonly succeeded: boolean };
 
-type Result = TransactionOutcome | LeaseNotFoundOutcome;
+type Result = TransactionOutcome | TransactionRefusedOutcome | LeaseNotFoundOutcome;
 
 /** A delete of a range may pause, a delete of one key doesn't. */
 type RangeDelete = DeleteOperation & { readonly rangeEnd: Uint8Array };
@@ -27,6 +36,7 @@ type RangeDelete = DeleteOperation & { readonly rangeEnd: Uint8Array };
 export class TransactionRunner {
   readonly #state: ShardState;
   readonly #writer: KeyWriter;
+  readonly #counter: Counter;
   readonly #comparisons: Comparisons;
   /** Comparisons over ranges that did not hold. */
   #failed: ReadonlySet<Compare> = new Set();
@@ -39,19 +49,22 @@ export class TransactionRunner {
   #results: number[] = [];
   /** Positions of the results of reads in `#results`. */
   #reads: number[] = [];
+  /** The new values of the counters, by step. */
+  readonly #sums: number[] = [];
   #succeeded = false;
   /** Number of records written. */
   #subs = 0;
 
-  constructor(state: ShardState, writer: KeyWriter, budget: KeyBudget) {
+  constructor(state: ShardState, writer: KeyWriter, counter: Counter, budget: KeyBudget) {
     this.#state = state;
     this.#writer = writer;
+    this.#counter = counter;
     this.#comparisons = new Comparisons(state, budget);
   }
 
   /**
-   * Executes a transaction completely, or not at all if it names a lease that doesn't exist. Returns its outcome, or
-   * the remaining work.
+   * Executes a transaction completely, or not at all if it names a lease that doesn't exist or an increment is
+   * refused. Returns its outcome, or the remaining work.
    */
   run(transaction: Transaction): Result | Task<Result> {
     this.#located = undefined;
@@ -69,12 +82,32 @@ export class TransactionRunner {
     this.#steps = this.#stepsOf(this.#succeeded ? transaction.success : transaction.failure);
     if (this.#steps.some((step) => this.#isLeaseMissing(step)))
       return { kind: 'leaseNotFound', revision: this.#state.currentRevision };
+    const refused = this.#computeSums(transaction);
+    if (refused !== undefined) return refused;
     this.#results = [];
     this.#reads = [];
     this.#at = 0;
     this.#subs = 0;
     const range = this.#advance();
     return range === undefined ? this.#finish() : this.#deleteRanges(range);
+  }
+
+  /**
+   * Computes all increments before anything is written. That is right because no other step writes their keys. Returns
+   * the first refusal.
+   */
+  #computeSums(transaction: Transaction): TransactionRefusedOutcome | undefined {
+    const { index, currentRevision: revision } = this.#state;
+    for (let at = 0; at < this.#steps.length; at += 1) {
+      const step = this.#steps[at];
+      if (step?.kind !== 'increment') continue;
+      this.#located = undefined;
+      const sum = this.#counter.add(index.locate(step.key), step.by, step.min, step.max);
+      if (typeof sum !== 'number')
+        return { kind: 'transactionRefused', revision, ...sum, increment: incrementsIn(transaction).indexOf(step) };
+      this.#sums[at] = sum;
+    }
+    return undefined;
   }
 
   /** Executes steps until one that may pause, and returns that one. */
@@ -88,7 +121,8 @@ export class TransactionRunner {
       else if (step.kind === 'put') {
         this.#put(step, main, this.#subs);
         this.#subs += 1;
-      } else if (isRange(step)) return step;
+      } else if (step.kind === 'increment') this.#increment(step, main);
+      else if (isRange(step)) return step;
       else this.#deleted(this.#deleteKey(step.key, main));
     }
     return undefined;
@@ -167,6 +201,15 @@ export class TransactionRunner {
       ttlMs === 'keep' ? this.#writer.keepLifetime(isKnown) : ttlMs === undefined ? 0 : keyTimeMs + ttlMs;
     this.#writer.put(isKnown, main, sub, deadlineMs);
     this.#results.push(source.version, source.createRevision);
+  }
+
+  #increment({ key, ttlMs = 0 }: IncrementOperation, main: number): void {
+    const sum = this.#sums[this.#at] ?? 0;
+    const isKnown = this.#locate(key);
+    this.#writer.source.setKey(key, 0, key.length);
+    this.#counter.write(isKnown, main, this.#subs, sum, ttlMs);
+    this.#results.push(sum);
+    this.#subs += 1;
   }
 
   #deleteKey(key: Uint8Array, main: number): number {

@@ -8,6 +8,8 @@ import {
   encodePut,
   encodeRevokeLease,
   encodeSetFeatureLevel,
+  encodeStartSession,
+  FLAG_INCREMENTS,
 } from './command.js';
 import { isPriority, levelOfCommand, needsRoom } from './command-table.js';
 import { buildBatch, checkCommand } from './entry-codec.js';
@@ -31,6 +33,14 @@ const remove = (key: string, end?: string): Operation => ({
   rangeEnd: end === undefined ? undefined : bytes(end),
 });
 const get = (key: string): Operation => ({ kind: 'get', key: bytes(key), rangeEnd: undefined });
+const increment = (key: string, by = 1, min = Number.MIN_SAFE_INTEGER, ttlMs?: number): Operation => ({
+  kind: 'increment',
+  key: bytes(key),
+  by,
+  min,
+  max: Number.MAX_SAFE_INTEGER,
+  ttlMs,
+});
 const all = (...success: Operation[]): Transaction => ({ compares: [], success, failure: [] });
 const either = (success: Operation[], failure: Operation[]): Operation => ({
   kind: 'transaction',
@@ -48,6 +58,10 @@ test('a transaction that may write a key twice, is too large or nested too deepl
     [all(put('a'), put('b'), get('a'), remove('c', 'd')), undefined],
     [all(put('a'), put('a')), 'duplicateKey'],
     [all(put('a'), remove('a')), 'duplicateKey'],
+    [all(increment('a'), increment('b'), get('a')), undefined],
+    [all(increment('a'), increment('a')), 'duplicateKey'],
+    [all(put('a'), increment('a')), 'duplicateKey'],
+    [all(remove('a', 'c'), either([], [increment('b')])), 'duplicateKey'],
     [all(remove('a', 'c'), put('b')), 'duplicateKey'],
     [all(put('b'), remove('a', '\0')), 'duplicateKey'],
     [all(put('c'), remove('a', 'c')), undefined],
@@ -96,7 +110,14 @@ test('transactions are read back as encoded; with any changed byte they are refu
     { target: 'lease', result: 'notEqual', key, rangeEnd: undefined, operand: (1n << 64n) - 1n },
   ];
   const puts = [undefined, 'keep', 5].map((ttlMs) => ({ ...put('k'), ttlMs }) as Operation);
-  const success = [...puts, { ...put('k'), lease: 1n << 63n } as Operation, remove('a', 'b'), get('x')];
+  const success = [
+    ...puts,
+    { ...put('k'), lease: 1n << 63n } as Operation,
+    remove('a', 'b'),
+    get('x'),
+    increment('n', -2, -9, 5),
+    increment('m'),
+  ];
   const transaction = { compares, success, failure: [either([put('a')], [remove('a')])] };
   const encoded = encodeTransaction(transaction);
   const head = 8;
@@ -225,4 +246,45 @@ test('new commands need feature level 3, and only the leader may end expired key
   for (const command of others) checkCommand(command);
   for (const command of expiries) assert.throws(() => checkCommand(command), /only the leader may end/);
   assert.deepEqual([...expiries, ...others].map(isPriority), [false, true, false, false, false, false, false]);
+});
+
+test('a transaction with an increment needs feature level 4 and disk space, and its flag must say so', () => {
+  const command = encodeTransaction({ ...all(), failure: [either([], [increment('n')])] });
+  assert.deepEqual([levelOfCommand(command), needsRoom(command)], [4, true]);
+  for (const each of [command, encodeTransaction(all(put('a')))]) {
+    checkCommand(each);
+    each[1] = (each[1] ?? 0) ^ FLAG_INCREMENTS;
+    assert.throws(() => checkCommand(each), /wrong flag for increments/);
+  }
+});
+
+test('a refused increment stops its whole transaction; sessions repeat sums and refusals, also after a restart', () => {
+  const store = new MemoryStore();
+  let machine = store.open();
+  const apply = (...commands: Uint8Array[]): readonly Outcome[] => {
+    const result = machine.apply(buildBatch({ shardTimeMs: 1, wallClockMs: 0 }, commands), machine.appliedIndex + 1, 1);
+    assert.ok(result.status === 'done');
+    return result.outcomes;
+  };
+  apply(encodeSetFeatureLevel(4), encodeStartSession(9, 5), encodePut(bytes('text'), bytes('x')));
+  const commands = [
+    all(increment('n', -7), increment('top', Number.MAX_SAFE_INTEGER)),
+    all(put('a'), remove('s', 'tf'), increment('m'), increment('n', -1, -7)),
+    all(put('a'), either([increment('text')], [increment('m')])),
+    all(increment('top')),
+  ].map((each, at) => encodeTransaction(each, { session: 9, sequence: at + 1, firstUnacknowledged: 1 }));
+  const outcomes = apply(...commands);
+  const refused = { kind: 'transactionRefused', revision: 3 };
+  assert.deepEqual(outcomes, [
+    { kind: 'transaction', revision: 3, succeeded: true, results: [-7, Number.MAX_SAFE_INTEGER] },
+    { ...refused, reason: 'outOfBounds', value: -7, increment: 1 },
+    { ...refused, reason: 'notANumber', value: 0, increment: 0 },
+    { ...refused, reason: 'outOfBounds', value: Number.MAX_SAFE_INTEGER, increment: 0 },
+  ]);
+  assert.deepEqual([machine.keyCount, machine.currentRevision], [3, 3]);
+  store.commit(machine.takeFlushBatch());
+  machine = store.open();
+  apply(encodePut(bytes('n'), bytes('5')), encodeDelete(bytes('text')));
+  assert.deepEqual(apply(...commands), outcomes);
+  assert.equal(machine.currentRevision, 5);
 });

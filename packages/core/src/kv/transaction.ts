@@ -25,7 +25,7 @@ export interface Transaction {
  * The operations of a branch run in order, all at one revision; each sees the effects of those before it. No key may be
  * written twice.
  */
-export type Operation = GetOperation | PutOperation | DeleteOperation | NestedTransaction;
+export type Operation = GetOperation | PutOperation | DeleteOperation | IncrementOperation | NestedTransaction;
 
 /** Marks where a read happens. The values are read afterwards, as of that point (`TransactionOutcome`). */
 export interface GetOperation {
@@ -49,6 +49,16 @@ export interface DeleteOperation {
   readonly kind: 'delete';
   readonly key: Uint8Array;
   readonly rangeEnd: Uint8Array | undefined;
+}
+
+/** Like a single increment (`IncrementOptions`). If it is refused, the whole transaction writes nothing. */
+export interface IncrementOperation {
+  readonly kind: 'increment';
+  readonly key: Uint8Array;
+  readonly by: number;
+  readonly min: number;
+  readonly max: number;
+  readonly ttlMs: number | undefined;
 }
 
 /** Its comparisons, too, use the state before the outermost transaction. */
@@ -97,10 +107,26 @@ export function writesKeyTwice({ success, failure }: Transaction): boolean {
   return writesTwice(success) || writesTwice(failure);
 }
 
-/** Whether any branch puts a key. */
-export function hasPut(transaction: Transaction): boolean {
+/** Whether any branch puts or increments a key. */
+export function storesData(transaction: Transaction): boolean {
   const { success, failure } = transaction;
-  return [...success, ...failure].some(({ kind }) => kind === 'put') || nestedIn(transaction).some(hasPut);
+  return [...success, ...failure].some(isStoring) || nestedIn(transaction).some(storesData);
+}
+
+/** The increments of all branches. Sessions store positions in this list, so never change its order. */
+export function incrementsIn(
+  { success, failure }: Transaction,
+  found: IncrementOperation[] = [],
+): IncrementOperation[] {
+  for (const operation of [...success, ...failure]) {
+    if (operation.kind === 'increment') found.push(operation);
+    else if (operation.kind === 'transaction') incrementsIn(operation.transaction, found);
+  }
+  return found;
+}
+
+function isStoring({ kind }: Operation): boolean {
+  return kind === 'put' || kind === 'increment';
 }
 
 function nestedIn({ success, failure }: Transaction): readonly Transaction[] {
@@ -130,20 +156,20 @@ function operationsIn(operations: readonly Operation[]): number {
   }, 0);
 }
 
-/** A put or delete, with the branches of nested transactions that lead to it. */
+/** A write, with the branches of nested transactions that lead to it. */
 interface Write {
-  readonly operation: PutOperation | DeleteOperation;
+  readonly operation: PutOperation | DeleteOperation | IncrementOperation;
   readonly path: readonly { readonly at: number; readonly isSuccess: boolean }[];
 }
 
 /**
- * Whether a branch may write a key twice. Deletes may overlap: the later one finds nothing. The puts are sorted,
- * because comparing each pair of long keys would block the node.
+ * Whether a branch may write a key twice. Deletes may overlap: the later one finds nothing. Increments count as
+ * puts. The puts are sorted, because comparing each pair of long keys would block the node.
  */
 function writesTwice(operations: readonly Operation[]): boolean {
   if (operations.length < 2 && !operations.some(isNested)) return false;
   const writes = writesOf(operations, []);
-  const puts = writes.filter(({ operation }) => operation.kind === 'put');
+  const puts = writes.filter(({ operation }) => isStoring(operation));
   puts.sort((a, b) => compareBytes(a.operation.key, b.operation.key));
   const keys = puts.map(({ operation }) => operation.key);
   const meets = (write: Write, from: number, end: number): boolean =>

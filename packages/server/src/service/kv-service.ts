@@ -1,5 +1,11 @@
 /** Options and results of the operations, and a node's status. Types only. */
-import type { Compare, DeleteOperation, GetOperation, PutOperation } from '@kvorum/core/kv/transaction.js';
+import type {
+  Compare,
+  DeleteOperation,
+  GetOperation,
+  IncrementOperation,
+  PutOperation,
+} from '@kvorum/core/kv/transaction.js';
 import type { KvorumError } from '@kvorum/protocol';
 import type { createKv } from './kv-facade.js';
 
@@ -95,6 +101,7 @@ export type TxnOperation =
   | (GetOperation & { readonly limit: number; readonly keysOnly: boolean })
   | PutOperation
   | DeleteOperation
+  | IncrementOperation
   | { readonly kind: 'transaction'; readonly transaction: Txn };
 
 export interface TxnBranchResult {
@@ -109,6 +116,7 @@ export type TxnOperationResult =
   | { readonly kind: 'get'; readonly rows: readonly KeyValue[]; readonly isMore: boolean }
   | { readonly kind: 'put'; readonly createRevision: number; readonly version: number }
   | { readonly kind: 'delete'; readonly deleted: number }
+  | { readonly kind: 'increment'; readonly value: number }
   | ({ readonly kind: 'transaction' } & TxnBranchResult);
 
 export interface TxnResult extends TxnBranchResult {

@@ -1,9 +1,12 @@
 /** Turns results of shards into the public errors of `@kvorum/protocol`. The only place that does so. */
 import { CompactedError, FutureRevisionError, KvError } from '@kvorum/core/kv/errors.js';
-import type { Outcome, SessionRefusal } from '@kvorum/core/kv/outcome.js';
+import type { IncrementRefusal, Outcome, SessionRefusal } from '@kvorum/core/kv/outcome.js';
 import { SESSION_WINDOW, SESSIONS_MAX } from '@kvorum/core/kv/session-codec.js';
 import { type ErrorCode, type ErrorDetails, KvorumError } from '@kvorum/protocol';
 import type { Failure, FailureReason } from '../shard/outcome.js';
+
+/** Longer keys are cut in messages. */
+const KEY_SHOWN_BYTES_MAX = 100;
 
 interface FailureRow {
   readonly code: ErrorCode;
@@ -149,9 +152,27 @@ export function outcomeError(outcome: Outcome, write?: string): KvorumError {
             `the result would be outside the given min and max, so the value stays ${outcome.value}`,
           );
     default:
-      if (write !== undefined) return sequenceReused(outcome.kind, write);
+      if (write !== undefined)
+        return sequenceReused(outcome.kind === 'transactionRefused' ? 'transaction' : outcome.kind, write);
       return new KvorumError('INTERNAL', `bug in kvorum, please report it: unexpected outcome ${outcome.kind}`);
   }
+}
+
+/**
+ * An increment has stopped its transaction.
+ * @param key undefined if the outcome is that of another transaction, which had the same sequence
+ */
+export function transactionRefused({ reason, value }: IncrementRefusal, key: Uint8Array | undefined): KvorumError {
+  if (key === undefined) return sequenceReused('different transaction', 'transaction');
+  const shown = new TextDecoder().decode(key.subarray(0, KEY_SHOWN_BYTES_MAX));
+  const name = JSON.stringify(key.length > KEY_SHOWN_BYTES_MAX ? `${shown}…` : shown);
+  const end = 'nothing of the transaction was written';
+  return reason === 'notANumber'
+    ? notWritten('NOT_A_NUMBER', `the value of key ${name} is not a decimal integer; ${end}`)
+    : notWritten(
+        'OUT_OF_BOUNDS',
+        `the result for key ${name} would be outside the given min and max, so its value stays ${value}; ${end}`,
+      );
 }
 
 /** The cluster's feature level is too low for a write. */

@@ -123,6 +123,10 @@ export function checkLease(lease: unknown, least: bigint): void {
 
 export function checkIncrement(options: IncrementOptions): void {
   checkWriteOptions(options, ['by', 'min', 'max', 'ttlMs', 'session', 'timeoutMs']);
+  checkIncrementFields(options);
+}
+
+function checkIncrementFields(options: IncrementOptions): void {
   if (options.ttlMs !== undefined) checkTtl(options.ttlMs, TTL_MS_MAX);
   for (const name of ['by', 'min', 'max'] as const) {
     const value = options[name];
@@ -163,6 +167,12 @@ function checkTxnParts({ compares, success, failure }: Txn): number {
   for (const operation of [...success, ...failure]) {
     if (operation.kind === 'transaction') {
       bytes += checkTxnParts(operation.transaction);
+      continue;
+    }
+    if (operation.kind === 'increment') {
+      checkKey(operation.key);
+      checkIncrementFields(operation);
+      bytes += operation.key.length;
       continue;
     }
     if (operation.kind === 'put') checkLifetime(operation);

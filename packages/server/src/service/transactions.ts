@@ -3,11 +3,12 @@ import { CompactedError } from '@kvorum/core/kv/errors.js';
 import type { TransactionOutcome } from '@kvorum/core/kv/outcome.js';
 import { SLICE_COST_MAX } from '@kvorum/core/kv/reader.js';
 import type { StateMachine } from '@kvorum/core/kv/state-machine.js';
+import { incrementsIn } from '@kvorum/core/kv/transaction.js';
 import { encodeTransaction } from '@kvorum/core/kv/transaction-codec.js';
 import { KvorumError } from '@kvorum/protocol';
 import type { Txn, TxnOperation, TxnOperationResult, TxnResult, WriteOptions } from './kv-service.js';
 import { defineOperation, touched, type TouchedRange } from './operation.js';
-import { outcomeError, withoutAdvice } from './public-errors.js';
+import { outcomeError, transactionRefused, withoutAdvice } from './public-errors.js';
 import { checkTxn } from './request-checks.js';
 import { stampOf } from './shard-kv-service.js';
 import { copyRow, type ShardReader } from './shard-reader.js';
@@ -23,6 +24,8 @@ export const txn = defineOperation<{ readonly txn: Txn; readonly options: Pick<W
   check: ({ txn, options }) => checkTxn(txn, options),
   async run(service, { txn, options }, timeoutMs) {
     const outcome = await service.propose(encodeTransaction(txn, stampOf(options.session), service.pool), timeoutMs);
+    if (outcome.kind === 'transactionRefused')
+      throw transactionRefused(outcome, incrementsIn(txn)[outcome.increment]?.key);
     if (outcome.kind !== 'transaction') throw outcomeError(outcome, 'transaction');
     return resultOf(service.reader, txn, outcome);
   },
@@ -33,6 +36,7 @@ function rangesOf({ compares, success, failure }: Txn): TouchedRange[] {
   const ofOperations = [...success, ...failure].flatMap((operation) => {
     if (operation.kind === 'transaction') return rangesOf(operation.transaction);
     if (operation.kind === 'put') return touched('write', operation.key);
+    if (operation.kind === 'increment') return [touched('read', operation.key), touched('write', operation.key)];
     return touched(operation.kind === 'get' ? 'read' : 'write', operation.key, operation.rangeEnd);
   });
   return [...compares.map(({ key, rangeEnd }) => touched('read', key, rangeEnd)), ...ofOperations];
@@ -64,7 +68,7 @@ class TxnReader {
   #at = 0;
   #rowsLeft = ROWS_MAX;
   #bytesLeft = BYTES_MAX;
-  /** One work budget for all range reads, because each may have to skip any number of deleted keys. */
+  /** One work budget for all range reads, because each may have to skip any number of newer keys. */
   #costLeft = SLICE_COST_MAX;
 
   /** @param machine undefined if the reads should have no rows */
@@ -86,6 +90,8 @@ class TxnReader {
         return { kind: 'put', createRevision: this.#next(), version: number };
       case 'delete':
         return { kind: 'delete', deleted: number };
+      case 'increment':
+        return { kind: 'increment', value: number };
       case 'transaction':
         return {
           kind: 'transaction',

@@ -2,7 +2,8 @@
  * A simple model of transactions, counters, leases and expiring keys: the whole state is a map, which is copied for
  * every revision. It is easy to see that it is right.
  */
-import type { Compare, Transaction } from '../transaction.js';
+import type { IncrementRefusal } from '../outcome.js';
+import { type Compare, type IncrementOperation, incrementsIn, type Transaction } from '../transaction.js';
 
 export interface ModelKey {
   readonly value: string;
@@ -34,6 +35,8 @@ export class LifetimeModel {
   readonly past = new Map<number, Keys>([[1, new Map()]]);
   /** What the reads of the last transaction saw, in order. */
   seen: Keys[] = [];
+  /** The first increment that the last transaction refused. */
+  #refused: { readonly operation: IncrementOperation; readonly refusal: IncrementRefusal } | undefined;
 
   get now(): { readonly shardMs: number; readonly keyMs: number } {
     return { shardMs: this.nowMs, keyMs: this.nowMs + this.aheadMs };
@@ -53,14 +56,10 @@ export class LifetimeModel {
   }
 
   increment(key: string, by: number, max: number, ttlMs: number | undefined): Record<string, unknown> {
-    const found = this.keys.get(key);
-    const before = found === undefined || this.#isPast(found) ? undefined : found;
-    const value = before === undefined ? 0 : /^(0|-?[1-9]\d*)$/.test(before.value) ? Number(before.value) : Number.NaN;
-    const { revision } = this;
-    if (!Number.isSafeInteger(value)) return { kind: 'incrementRefused', reason: 'notANumber', revision, value: 0 };
-    if (value + by > max) return { kind: 'incrementRefused', reason: 'outOfBounds', revision, value };
-    this.put(key, { value: String(value + by), ttlMs: before === undefined ? ttlMs : 'keep' });
-    return { kind: 'increment', revision: this.revision, value: value + by };
+    const added = this.#add(this.keys, key, { by, min: Number.MIN_SAFE_INTEGER, max, ttlMs });
+    if ('reason' in added) return { kind: 'incrementRefused', revision: this.revision, ...added };
+    this.#commit(added.keys);
+    return { kind: 'increment', revision: this.revision, value: added.value };
   }
 
   expire(key: string, ttlMs: number | 'never'): Record<string, unknown> {
@@ -76,9 +75,12 @@ export class LifetimeModel {
 
   transaction(transaction: Transaction): Record<string, unknown> {
     this.seen = [];
-    const results: number[] = [];
+    this.#refused = undefined;
+    const results: (number | 'read')[] = [];
     const run = this.#run(transaction, this.keys, results);
     if (run === undefined) return this.#leaseNotFound();
+    const refused = this.#refusedOutcome(transaction);
+    if (refused !== undefined) return refused;
     if (run.keys !== this.keys) this.#commit(run.keys);
     return { kind: 'transaction', revision: this.revision, succeeded: run.succeeded, results };
   }
@@ -121,7 +123,7 @@ export class LifetimeModel {
   #run(
     { compares, success, failure }: Transaction,
     before: Keys,
-    results: number[],
+    results: (number | 'read')[],
   ): { readonly keys: Keys; readonly succeeded: boolean } | undefined {
     let keys = before;
     const succeeded = compares.every((compare) => this.#holds(compare));
@@ -129,7 +131,7 @@ export class LifetimeModel {
       switch (operation.kind) {
         case 'get':
           this.seen.push(keys);
-          results.push(-1);
+          results.push('read');
           break;
         case 'put': {
           const { lease, ttlMs } = operation;
@@ -146,6 +148,13 @@ export class LifetimeModel {
           if (left.size < keys.size) keys = left;
           break;
         }
+        case 'increment': {
+          const added = this.#add(keys, text(operation.key), operation);
+          if ('reason' in added) this.#refused ??= { operation, refusal: added };
+          else keys = added.keys;
+          results.push(added.value);
+          break;
+        }
         case 'transaction': {
           const at = results.push(0) - 1;
           const nested = this.#run(operation.transaction, keys, results);
@@ -156,6 +165,26 @@ export class LifetimeModel {
       }
     }
     return { keys, succeeded };
+  }
+
+  #refusedOutcome(transaction: Transaction): Record<string, unknown> | undefined {
+    if (this.#refused === undefined) return undefined;
+    const increment = incrementsIn(transaction).indexOf(this.#refused.operation);
+    return { kind: 'transactionRefused', revision: this.revision, ...this.#refused.refusal, increment };
+  }
+
+  #add(
+    keys: Keys,
+    key: string,
+    { by, min, max, ttlMs }: Omit<IncrementOperation, 'kind' | 'key'>,
+  ): IncrementRefusal | { readonly keys: Keys; readonly value: number } {
+    const found = keys.get(key);
+    const before = found === undefined || this.#isPast(found) ? undefined : found;
+    const value = before === undefined ? 0 : /^(0|-?[1-9]\d*)$/.test(before.value) ? Number(before.value) : Number.NaN;
+    if (!Number.isSafeInteger(value)) return { reason: 'notANumber', value: 0 };
+    if (value + by < min || value + by > max) return { reason: 'outOfBounds', value };
+    const put = { value: String(value + by), ttlMs: before === undefined ? ttlMs : ('keep' as const) };
+    return { keys: this.#put(keys, key, put), value: value + by };
   }
 
   #holds(compare: Compare): boolean {

@@ -3,7 +3,7 @@ import type { Init } from '../../wire/message.js';
 import { EMPTY_BYTES, ProtoReader } from '../../wire/proto-reader.js';
 import { type GetResponse, readGetResponse, writeGetResponse } from './read.js';
 import { type ProtoWriter, sharedWriter } from '../../wire/proto-writer.js';
-import { type SetResponse, readSetResponse, writeSetResponse, type DeleteResponse, readDeleteResponse, writeDeleteResponse } from './write.js';
+import { type TxnIncrement, readTxnIncrement, writeTxnIncrement, type SetResponse, readSetResponse, writeSetResponse, type DeleteResponse, readDeleteResponse, writeDeleteResponse, type IncrementResponse, readIncrementResponse, writeIncrementResponse } from './write.js';
 
 export const TxnCompareResult = {
   EQUAL: 0,
@@ -204,6 +204,7 @@ export interface TxnOperation {
   readonly set: TxnSet | undefined;
   readonly delete: TxnDelete | undefined;
   readonly txn: Txn | undefined;
+  readonly increment: TxnIncrement | undefined;
 }
 
 const emptyTxnOperation: TxnOperation = {
@@ -211,6 +212,7 @@ const emptyTxnOperation: TxnOperation = {
   set: undefined,
   delete: undefined,
   txn: undefined,
+  increment: undefined,
 };
 
 export function encodeTxnOperation(message: Init<TxnOperation>): Uint8Array {
@@ -219,6 +221,7 @@ export function encodeTxnOperation(message: Init<TxnOperation>): Uint8Array {
 
 /** Writes the fields in descending order, as ProtoWriter requires. */
 export function writeTxnOperation(writer: ProtoWriter, message: Init<TxnOperation>): void {
+  if (message.increment) writer.message(42, message.increment, writeTxnIncrement);
   if (message.txn) writer.message(34, message.txn, writeTxn);
   if (message.delete) writer.message(26, message.delete, writeTxnDelete);
   if (message.set) writer.message(18, message.set, writeTxnSet);
@@ -234,17 +237,19 @@ export function readTxnOperation(reader: ProtoReader, base: TxnOperation = empty
   let set: TxnSet | undefined = base.set;
   let delete_: TxnDelete | undefined = base.delete;
   let txn: Txn | undefined = base.txn;
+  let increment: TxnIncrement | undefined = base.increment;
   while (reader.at < reader.end) {
     const tag = reader.tag();
     switch (tag) {
-      case 10: get = reader.message(readTxnGet, get); set = undefined; delete_ = undefined; txn = undefined; break;
-      case 18: set = reader.message(readTxnSet, set); get = undefined; delete_ = undefined; txn = undefined; break;
-      case 26: delete_ = reader.message(readTxnDelete, delete_); get = undefined; set = undefined; txn = undefined; break;
-      case 34: txn = reader.message(readTxn, txn); get = undefined; set = undefined; delete_ = undefined; break;
+      case 10: get = reader.message(readTxnGet, get); set = undefined; delete_ = undefined; txn = undefined; increment = undefined; break;
+      case 18: set = reader.message(readTxnSet, set); get = undefined; delete_ = undefined; txn = undefined; increment = undefined; break;
+      case 26: delete_ = reader.message(readTxnDelete, delete_); get = undefined; set = undefined; txn = undefined; increment = undefined; break;
+      case 34: txn = reader.message(readTxn, txn); get = undefined; set = undefined; delete_ = undefined; increment = undefined; break;
+      case 42: increment = reader.message(readTxnIncrement, increment); get = undefined; set = undefined; delete_ = undefined; txn = undefined; break;
       default: reader.skip(tag);
     }
   }
-  return { get, set, delete: delete_, txn };
+  return { get, set, delete: delete_, txn, increment };
 }
 
 /** Reads one key, or those with a prefix or in [start, end). */
@@ -479,6 +484,7 @@ export interface TxnResult {
   readonly set: SetResponse | undefined;
   readonly delete: DeleteResponse | undefined;
   readonly txn: TxnResponse | undefined;
+  readonly increment: IncrementResponse | undefined;
 }
 
 const emptyTxnResult: TxnResult = {
@@ -486,6 +492,7 @@ const emptyTxnResult: TxnResult = {
   set: undefined,
   delete: undefined,
   txn: undefined,
+  increment: undefined,
 };
 
 export function encodeTxnResult(message: Init<TxnResult>): Uint8Array {
@@ -494,6 +501,7 @@ export function encodeTxnResult(message: Init<TxnResult>): Uint8Array {
 
 /** Writes the fields in descending order, as ProtoWriter requires. */
 export function writeTxnResult(writer: ProtoWriter, message: Init<TxnResult>): void {
+  if (message.increment) writer.message(42, message.increment, writeIncrementResponse);
   if (message.txn) writer.message(34, message.txn, writeTxnResponse);
   if (message.delete) writer.message(26, message.delete, writeDeleteResponse);
   if (message.set) writer.message(18, message.set, writeSetResponse);
@@ -509,17 +517,19 @@ export function readTxnResult(reader: ProtoReader, base: TxnResult = emptyTxnRes
   let set: SetResponse | undefined = base.set;
   let delete_: DeleteResponse | undefined = base.delete;
   let txn: TxnResponse | undefined = base.txn;
+  let increment: IncrementResponse | undefined = base.increment;
   while (reader.at < reader.end) {
     const tag = reader.tag();
     switch (tag) {
-      case 10: get = reader.message(readTxnKeys, get); set = undefined; delete_ = undefined; txn = undefined; break;
-      case 18: set = reader.message(readSetResponse, set); get = undefined; delete_ = undefined; txn = undefined; break;
-      case 26: delete_ = reader.message(readDeleteResponse, delete_); get = undefined; set = undefined; txn = undefined; break;
-      case 34: txn = reader.message(readTxnResponse, txn); get = undefined; set = undefined; delete_ = undefined; break;
+      case 10: get = reader.message(readTxnKeys, get); set = undefined; delete_ = undefined; txn = undefined; increment = undefined; break;
+      case 18: set = reader.message(readSetResponse, set); get = undefined; delete_ = undefined; txn = undefined; increment = undefined; break;
+      case 26: delete_ = reader.message(readDeleteResponse, delete_); get = undefined; set = undefined; txn = undefined; increment = undefined; break;
+      case 34: txn = reader.message(readTxnResponse, txn); get = undefined; set = undefined; delete_ = undefined; increment = undefined; break;
+      case 42: increment = reader.message(readIncrementResponse, increment); get = undefined; set = undefined; delete_ = undefined; txn = undefined; break;
       default: reader.skip(tag);
     }
   }
-  return { get, set, delete: delete_, txn };
+  return { get, set, delete: delete_, txn, increment };
 }
 
 export interface TxnKeys {

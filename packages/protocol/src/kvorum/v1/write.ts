@@ -351,6 +351,64 @@ export function readIncrementRequest(reader: ProtoReader, base: IncrementRequest
   return { key, keyspace, session, sequence, firstUnacknowledged, by, ttlMs, min, max };
 }
 
+/**
+ * An increment in a transaction; the fields are those of IncrementRequest. If the key's value is not an integer
+ * (`NOT_A_NUMBER`) or the result would be outside the bounds (`OUT_OF_BOUNDS`), the call fails, and nothing of the
+ * transaction is written. Needs feature level 4.
+ */
+export interface TxnIncrement {
+  readonly key: Uint8Array;
+  readonly by: number;
+  readonly ttlMs: number;
+  readonly min: number | undefined;
+  readonly max: number | undefined;
+}
+
+const emptyTxnIncrement: TxnIncrement = {
+  key: EMPTY_BYTES,
+  by: 0,
+  ttlMs: 0,
+  min: undefined,
+  max: undefined,
+};
+
+export function encodeTxnIncrement(message: Init<TxnIncrement>): Uint8Array {
+  return sharedWriter.encode(message, writeTxnIncrement);
+}
+
+/** Writes the fields in descending order, as ProtoWriter requires. */
+export function writeTxnIncrement(writer: ProtoWriter, message: Init<TxnIncrement>): void {
+  if (message.max !== undefined) writer.int64Number(128, message.max);
+  if (message.min !== undefined) writer.int64Number(120, message.min);
+  if (message.ttlMs) writer.uint64Number(96, message.ttlMs);
+  if (message.by) writer.int64Number(80, message.by);
+  if (message.key?.length) writer.bytes(10, message.key);
+}
+
+export function decodeTxnIncrement(bytes: Uint8Array): TxnIncrement {
+  return readTxnIncrement(new ProtoReader(bytes));
+}
+
+export function readTxnIncrement(reader: ProtoReader, base: TxnIncrement = emptyTxnIncrement): TxnIncrement {
+  let key = base.key;
+  let by = base.by;
+  let ttlMs = base.ttlMs;
+  let min: number | undefined = base.min;
+  let max: number | undefined = base.max;
+  while (reader.at < reader.end) {
+    const tag = reader.tag();
+    switch (tag) {
+      case 10: key = reader.bytes(); break;
+      case 80: by = reader.int64Number(); break;
+      case 96: ttlMs = reader.uint64Number(); break;
+      case 120: min = reader.int64Number(); break;
+      case 128: max = reader.int64Number(); break;
+      default: reader.skip(tag);
+    }
+  }
+  return { key, by, ttlMs, min, max };
+}
+
 export interface IncrementResponse {
   /** The new number. */
   readonly value: number;

@@ -79,6 +79,39 @@ test('a counter can be increased, is readable as text, and stays within its boun
   assert.deepEqual([text.code, text.error.code], [9, 'NOT_A_NUMBER']);
 });
 
+test('a transaction increments once in a session; a refused increment names its key, and nothing is written', async (t) => {
+  const { client } = await start(t);
+  const { session } = await client.call(KV, 'OpenSession', {});
+  const stamp = (sequence: number) => ({ session, sequence, firstUnacknowledged: 1 });
+  const sums = { success: [{ increment: { key, by: -3 } }, { increment: { key: bytes('n') } }] };
+  const first = await client.call(KV, 'Txn', { txn: sums, ...stamp(1) });
+  const { revision } = first;
+  assert.deepEqual(first['results'], [{ increment: { value: -3, revision } }, { increment: { value: 1, revision } }]);
+  assert.deepEqual(await client.call(KV, 'Txn', { txn: sums, ...stamp(1) }), first);
+  const tooHigh = {
+    success: [{ delete: { key } }, { txn: { success: [{ increment: { key: bytes('n'), max: 1 } }] } }],
+  };
+  const { code, error } = await client.failure(KV, 'Txn', { txn: tooHigh, ...stamp(2) });
+  assert.deepEqual(
+    [code, error.code, error.details.mayHaveHappened, error.message],
+    [
+      11,
+      'OUT_OF_BOUNDS',
+      false,
+      'the result for key "n" would be outside the given min and max, so its value stays 1; nothing of the transaction was written',
+    ],
+  );
+  assert.deepEqual(await client.call(KV, 'Count', {}), { count: 2, revision });
+  assert.equal((await client.failure(KV, 'Txn', { txn: {}, ...stamp(2) })).error.code, 'SEQUENCE_REFUSED');
+  for (const [increment, field] of [
+    [{}, 'key'],
+    [{ key, ttlMs: TTL_MS_MAX + 1 }, 'ttl_ms'],
+  ] as const) {
+    const refused = await client.failure(KV, 'Txn', { txn: { success: [{ increment }] } });
+    assert.deepEqual([refused.code, refused.error.details.field], [3, field]);
+  }
+});
+
 test('a key expires after its ttl, a watch reports that, and nobody reads the key afterwards', async (t) => {
   const { client } = await start(t);
   const { revision } = await client.call(KV, 'Set', { key, value: bytes('1'), ttlMs: 60_000 });

@@ -58,7 +58,7 @@ function compareOf(message: TxnCompare): Compare {
 }
 
 function operationOf(message: TxnOperationMessage): TxnOperation {
-  const { get, set, delete: removed, txn } = message;
+  const { get, set, delete: removed, increment, txn } = message;
   if (get !== undefined) {
     const { key, rangeEnd } = rangeOf(get);
     // The keys of reads are copied, because they are used after the first `await`. Writes are encoded before that.
@@ -70,8 +70,20 @@ function operationOf(message: TxnOperationMessage): TxnOperation {
     return { kind: 'put', key: set.key, value: set.value, lease, ttlMs };
   }
   if (removed !== undefined) return { kind: 'delete', ...rangeOf(removed) };
+  if (increment !== undefined) {
+    const { key, by, min = Number.MIN_SAFE_INTEGER, max = Number.MAX_SAFE_INTEGER, ttlMs } = increment;
+    // The key is copied, because the error of a refused increment names it.
+    return {
+      kind: 'increment',
+      key: key.slice(),
+      by: by === 0 ? 1 : by,
+      min,
+      max,
+      ttlMs: ttlMs === 0 ? undefined : ttlMs,
+    };
+  }
   if (txn !== undefined) return { kind: 'transaction', transaction: txnOf(txn) };
-  throw refused('operation', 'empty operation', 'one of get, set, delete and txn');
+  throw refused('operation', 'empty operation', 'one of get, set, delete, increment and txn');
 }
 
 interface RangeFields {
@@ -105,6 +117,8 @@ function resultResponse(result: TxnOperationResult, revision: number): Init<TxnR
       return { set: { ok: true, revision, createRevision: result.createRevision, version: result.version } };
     case 'delete':
       return { delete: { ok: true, revision, deleted: result.deleted } };
+    case 'increment':
+      return { increment: { value: result.value, revision } };
     case 'transaction':
       return { txn: txnResponse(result, revision, false) };
   }

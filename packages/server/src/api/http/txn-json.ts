@@ -19,7 +19,7 @@ const operators: ReadonlyMap<unknown, CompareResult> = new Map([
 const numberTargets = ['version', 'createRevision', 'modRevision'] as const;
 
 const [QUOTE, BACKSLASH, COMMA, OPEN_LIST, OPEN_OBJECT] = Buffer.from('"\\,[{');
-/** Three full lists with 8 values for each entry, where a valid one has at most 4. */
+/** Three full lists with 8 values for each entry, where a valid one has at most 6. */
 const VALUES_MAX = 3 * TRANSACTION_OPERATIONS_MAX * 8;
 
 /** Fails with INVALID_ARGUMENT that names the place, such as `then[0].ttl`. */
@@ -131,6 +131,15 @@ const verbs: Readonly<Record<string, (operand: Uint8Array, fields: Fields) => Tx
   },
   delete: (key) => ({ kind: 'delete', ...one(key) }),
   deletePrefix: (prefix) => ({ kind: 'delete', ...withPrefix(prefix) }),
+  increment: (key, fields) => {
+    const [least, most] = [Number.MIN_SAFE_INTEGER, Number.MAX_SAFE_INTEGER];
+    const by = fields.integer('by', least, most) ?? 1;
+    const min = fields.integer('min', least, most) ?? least;
+    const max = fields.integer('max', least, most) ?? most;
+    const ttl = fields.text('ttl', 'a string with a unit, such as "30s"');
+    const ttlMs = ttl === undefined ? ttl : parseTtl(ttl, `${fields.path}.ttl`);
+    return { kind: 'increment', key, by, min, max, ttlMs };
+  },
 };
 
 /** The start of a value. Deeper levels are left out, because thousands of them would overflow the stack. */

@@ -39,6 +39,7 @@ function answerOf(txn: Txn, { succeeded, revision, results, isCompacted }: TxnRe
 function resultOf(operation: TxnOperation | undefined, result: TxnOperationResult, revision: number): string {
   if (result.kind === 'put') return `{${revisionFields({ modRevision: revision, ...result })}}`;
   if (result.kind === 'delete') return `{"deleted":${result.deleted}}`;
+  if (result.kind === 'increment') return `{"value":${result.value}}`;
   if (result.kind !== 'get' || operation?.kind !== 'get') throw new Error('the results do not match the transaction');
   const rows = result.rows.map((row) => rowJson(row, operation.keysOnly));
   if (operation.rangeEnd !== undefined) return `{"rows":[${rows.join()}],"more":${result.isMore}}`;

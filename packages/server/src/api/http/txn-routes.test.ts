@@ -79,6 +79,27 @@ test('transactions: exact requests and responses', async (t) => {
   }
 });
 
+test('increments in a transaction: all of it is written, or nothing', async (t) => {
+  const call = await startHttpNode(t);
+  const post = (...then: unknown[]) => call('POST /txn', JSON.stringify({ then, else: [{ set: 'else', value: '' }] }));
+  const sums = await post({ increment: 'a' }, { increment: 'b', by: -5, min: -5, max: 0, ttl: '1h' }, { get: 'a' });
+  assert.deepEqual(JSON.parse(sums.text).results, [
+    { value: 1 },
+    { value: -5 },
+    { key: 'a', value: '1', modRevision: 2, createRevision: 2, version: 1 },
+  ]);
+  await call('PUT /kv/text', 'five');
+  const low = await post({ increment: 'a' }, { increment: 'b', by: -1, min: -5 });
+  const text = await post({ delete: 'a' }, { increment: 'text' });
+  assert.deepEqual([low.status, low.error['code'], text.status], [409, 'OUT_OF_BOUNDS', 409]);
+  assert.deepEqual(text.error, {
+    code: 'NOT_A_NUMBER',
+    message: 'the value of key "text" is not a decimal integer; nothing of the transaction was written',
+    mayHaveHappened: false,
+  });
+  assert.equal((await call('GET /kv/?count')).text, '{"count":3,"revision":3}\n');
+});
+
 test('an invalid transaction names the place, and writes nothing', async (t) => {
   const call = await startHttpNode(t);
   const set = { set: 'a', value: '1' };
@@ -102,6 +123,10 @@ test('an invalid transaction names the place, and writes nothing', async (t) => 
     [{ then: [{ ...set, ttl: '30' }] }, 'then[0].ttl', /with a unit/],
     [{ then: [{ ...set, lease: '0' }] }, 'then[0].lease', /a lease id/],
     [{ then: [{ ...set, lease: '7', ttl: '1s' }] }, 'then[0].lease', /^ttl and lease cannot be combined$/],
+    [{ then: [{ increment: 'a', by: 0.5 }] }, 'then[0].by', /is 0.5; allowed: an integer/],
+    [{ then: [{ increment: 'a', max: 2 ** 53 }] }, 'then[0].max', /to 9007199254740991$/],
+    [{ then: [{ increment: 'a', ttl: 'keep' }] }, 'then[0].ttl', /with a unit/],
+    [{ then: [set, { increment: 'a' }] }, 'txn', /a key twice/],
     [{ then: [{ list: 'a', limit: 0 }] }, 'then[0].limit', /an integer from 1 to 2147483647/],
     [{ then: [{ list: 'a', keysOnly: 1 }] }, 'then[0].keysOnly', /true or false/],
     [{ if: [{ value: '1' }], then: [set] }, 'if[0]', /must have either key or prefix$/],
