@@ -19,13 +19,15 @@ export { connect } from './connect.js';
 export type {
   CallOptions,
   Duration,
+  IncrementOptions,
   LifetimeOptions,
   ReadOptions,
   SetOptions,
   UpdateOptions,
   WriteOptions,
 } from './kv/call-options.js';
-export type { JsonValue, JsonView } from './json/json-view.js';
+export type { JsonValue } from './base/json-value.js';
+export type { JsonView } from './json/json-view.js';
 export type { KeyMeta, KeyValue } from './base/key-value.js';
 export type * from './kv/key-calls.js';
 export type { KeyList } from './kv/key-list.js';
@@ -34,7 +36,7 @@ export type { Lease, LeaseInfo, LeaseOptions } from './kv/leases.js';
 export type { ListOptions } from './kv/list.js';
 export type { DeletePrefixResult } from './kv/many.js';
 export type { Entries, SetManyOptions, SetManyResult } from './kv/set-many.js';
-export type { Txn, TxnListOptions, TxnResult, TxnRows, TxnTargets } from './kv/txn.js';
+export type { Txn, TxnIncrementOptions, TxnListOptions, TxnResult, TxnRows, TxnTargets } from './kv/txn.js';
 export type { UpdateResult } from './kv/update.js';
 export type { Config, ConfigChange, ConfigOptions } from './recipes/config.js';
 export type { ElectOptions, Leader, Leadership } from './recipes/election.js';

@@ -1,8 +1,8 @@
 /** Values as JSON. */
-import { type Bytes, toText } from '../base/bytes.js';
+import type { Bytes } from '../base/bytes.js';
 import { ClientError } from '../base/errors.js';
-import { type KeyMeta, type KeyValue, type MetaFields, metaFields } from '../base/key-value.js';
-import { type Inspect, inspectSymbol, type KeyField, keyField, printed } from '../base/printing.js';
+import { encodeJson, JsonValue } from '../base/json-value.js';
+import type { KeyValue } from '../base/key-value.js';
 import type { ReadOptions, SetOptions, UpdateOptions } from '../kv/call-options.js';
 import type { KeyList } from '../kv/key-list.js';
 import type { ListOptions } from '../kv/list.js';
@@ -10,47 +10,6 @@ import type { SetResult } from '../kv/key-calls.js';
 import type { UpdateResult, Updates } from '../kv/update.js';
 import type { Watch } from '../watch/watch.js';
 import { type WatchBatch, WatchChange, type WatchEvent, type WatchOptions } from '../watch/watch-types.js';
-
-/** One key and its value as JSON. */
-export class JsonValue<T> implements KeyMeta {
-  readonly key: Uint8Array;
-  readonly value: T;
-  readonly createRevision: number;
-  readonly modRevision: number;
-  readonly version: number;
-  readonly revision: number;
-  /** As {@link KeyValue.ttlMs}: only from `get`, and only for a key that expires. */
-  declare readonly ttlMs: number | undefined;
-
-  /** Throws INVALID_ARGUMENT if the value is not JSON. */
-  constructor(found: KeyValue) {
-    this.key = found.key;
-    this.value = found.json<T>();
-    this.createRevision = found.createRevision;
-    this.modRevision = found.modRevision;
-    this.version = found.version;
-    this.revision = found.revision;
-    if (found.ttlMs !== undefined) this.ttlMs = found.ttlMs;
-  }
-
-  /** The key as text. */
-  keyText(): string {
-    return toText(this.key);
-  }
-
-  /** `key=value`, with the value as JSON. */
-  toString(): string {
-    return `${printed(this.key)}=${JSON.stringify(this.value)}`;
-  }
-
-  toJSON(): KeyField & { readonly value: T } & MetaFields {
-    return { ...keyField(this.key), value: this.value, ...metaFields(this) };
-  }
-
-  [inspectSymbol](_depth: number, options: object, inspect: Inspect): string {
-    return `JsonValue ${inspect(this.toJSON(), options)}`;
-  }
-}
 
 /** The return type of `JSON.parse`, for callers that don't specify a type. */
 export type AnyJson = ReturnType<JSON['parse']>;
@@ -111,25 +70,6 @@ export class JsonView {
   ): Promise<UpdateResult<T>> {
     return this.#client.updates.run(key, (old) => change(old?.json<T>()), encodeJson, options);
   }
-}
-
-/** Throws INVALID_ARGUMENT if the value can't be written as JSON. */
-export function encodeJson(value: unknown): string {
-  let text: unknown;
-  let cause: unknown;
-  try {
-    text = JSON.stringify(value);
-  } catch (error) {
-    cause = error;
-  }
-  if (typeof text === 'string') return text;
-  const why = cause instanceof Error ? `: ${cause.message}` : '';
-  throw new ClientError(
-    'INVALID_ARGUMENT',
-    `a value of type ${typeof value} can't be written as JSON${why}`,
-    { field: 'value' },
-    cause,
-  );
 }
 
 /** The batch, or the part of it before the first value that is not JSON, followed by the error. */

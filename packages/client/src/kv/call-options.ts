@@ -1,5 +1,6 @@
 /** Options of single calls. */
 import { Consistency } from '@kvorum/protocol/kvorum/v1/read.js';
+import type { IncrementRequest } from '@kvorum/protocol/kvorum/v1/write.js';
 import { checkRevision } from '../base/bytes.js';
 import { checkOptions } from '../base/call-options-check.js';
 import { invalidArgument } from '../base/errors.js';
@@ -51,6 +52,18 @@ export interface SetOptions extends WriteOptions, LifetimeOptions {}
 
 /** By default, an existing key keeps its time to live or its lease. */
 export interface UpdateOptions extends CallOptions, LifetimeOptions {}
+
+/** All numbers are integers between -2^53 and 2^53. */
+export interface IncrementOptions extends CallOptions {
+  /** What to add; may be negative. Default 1. */
+  readonly by?: number | undefined;
+  /** If the result would be below this, the call rejects with OUT_OF_BOUNDS and changes nothing. */
+  readonly min?: number | undefined;
+  /** If the result would be above this, the call rejects with OUT_OF_BOUNDS and changes nothing. */
+  readonly max?: number | undefined;
+  /** If the key is new, it expires after this time. An existing key keeps its time to live or its lease. */
+  readonly ttl?: Duration | undefined;
+}
 
 const callNames = ['signal', 'timeoutMs'];
 const callOnlyNames: ReadonlySet<string> = new Set(callNames);
@@ -138,6 +151,20 @@ export function lifetimeFields({ ttl, lease }: LifetimeOptions): LifetimeFields 
     throw invalidArgument('lease', 'the option lease must be an object from lease(), or { id } with a bigint');
   }
   return { ttlMs: 0, keepTtl: false, lease: lease.id };
+}
+
+export function incrementFields({
+  by = 1,
+  min,
+  max,
+  ttl,
+}: IncrementOptions): Pick<IncrementRequest, 'by' | 'min' | 'max' | 'ttlMs'> {
+  for (const [name, value] of Object.entries({ by, min, max })) {
+    if (value === undefined || Number.isSafeInteger(value)) continue;
+    throw invalidArgument(name, `the option "${name}" is ${String(value)}; allowed: integers between -2^53 and 2^53`);
+  }
+  if (by === 0) throw invalidArgument('by', 'the option "by" is 0, which changes nothing; to read a number, use get()');
+  return { by, min, max, ttlMs: ttl === undefined ? 0 : durationMs('ttl', ttl) };
 }
 
 export function durationMs(field: string, duration: Duration, msMin = 1): number {

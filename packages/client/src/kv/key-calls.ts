@@ -23,6 +23,8 @@ import {
   checkCallOptions,
   type Duration,
   durationMs,
+  incrementFields,
+  type IncrementOptions,
   laneOf,
   lifetimeFields,
   type ReadOptions,
@@ -49,18 +51,6 @@ export interface DeleteResult {
   readonly revision: number;
   /** Whether the key existed. */
   readonly deleted: boolean;
-}
-
-/** All numbers are integers between -2^53 and 2^53. */
-export interface IncrementOptions extends CallOptions {
-  /** What to add; may be negative. Default 1. */
-  readonly by?: number | undefined;
-  /** If the result would be below this, the call rejects with OUT_OF_BOUNDS and changes nothing. */
-  readonly min?: number | undefined;
-  /** If the result would be above this, the call rejects with OUT_OF_BOUNDS and changes nothing. */
-  readonly max?: number | undefined;
-  /** If the key is new, it expires after this time. An existing key keeps its time to live or its lease. */
-  readonly ttl?: Duration | undefined;
 }
 
 export interface IncrementResult {
@@ -154,7 +144,7 @@ export class KeyCalls {
   increment(key: Bytes, options: IncrementOptions = none): Promise<IncrementResult> {
     return newCall((resolve, reject) => {
       checkOptions(options, incrementNames);
-      const request = { key: this.#deps.prefix.key(key), ...changeOf(options), ...unsent };
+      const request = { key: this.#deps.prefix.key(key), ...incrementFields(options), ...unsent };
       this.#write(incrementMethod, request, LIFETIMES_LEVEL, options, reject, ({ value, revision }) =>
         resolve({ value, revision }),
       );
@@ -229,15 +219,6 @@ const expireMethod: WriteMethod<Init<ExpireRequest>, ExpireResponse> = {
   toBatch: (request) => ({ expire: request }),
   fromBatch: (result) => result.expire,
 };
-
-function changeOf({ by = 1, min, max, ttl }: IncrementOptions): Pick<IncrementRequest, 'by' | 'min' | 'max' | 'ttlMs'> {
-  for (const [name, value] of Object.entries({ by, min, max })) {
-    if (value === undefined || Number.isSafeInteger(value)) continue;
-    throw invalidArgument(name, `the option "${name}" is ${String(value)}; allowed: integers between -2^53 and 2^53`);
-  }
-  if (by === 0) throw invalidArgument('by', 'the option "by" is 0, which changes nothing; to read a number, use get()');
-  return { by, min, max, ttlMs: ttl === undefined ? 0 : durationMs('ttl', ttl) };
-}
 
 function expiryOf(ttl: Duration): Init<Pick<ExpireRequest, 'ttlMs' | 'never'>> {
   if (ttl === 'never') return { never: true };

@@ -7,13 +7,19 @@ import { LIFETIMES_LEVEL, submitWhenKnown, type VerbDeps } from './verb-deps.js'
 
 export interface SingleCall extends Pick<SingleOperation, 'path' | 'encode'> {
   readonly lane: LaneIndex;
+  /** The feature level that all servers must have. By default that of transactions and leases. */
+  readonly level?: number;
 }
 
 /** Resolves with the encoded response. */
-export function singleCall(deps: VerbDeps, call: SingleCall, options: CallOptions): Promise<Uint8Array> {
+export function singleCall(
+  deps: VerbDeps,
+  { level = LIFETIMES_LEVEL, ...call }: SingleCall,
+  options: CallOptions,
+): Promise<Uint8Array> {
   return newCall((resolve, reject) => {
     const timeoutMs = timeoutOf(options, deps.timeoutMs);
     const operation: SingleOperation = { kind: 'single', ...call, timeoutMs, resolve, reject, ...newState() };
-    submitWhenKnown(deps, LIFETIMES_LEVEL, operation, options.signal);
+    submitWhenKnown(deps, level, operation, options.signal);
   });
 }

@@ -4,6 +4,7 @@ import { test } from 'node:test';
 import { KvorumError } from '@kvorum/protocol';
 import { kvMethods } from '@kvorum/protocol/kvorum/v1/kv.js';
 import { TxnCompareResult } from '@kvorum/protocol/kvorum/v1/txn.js';
+import { startNode } from '@kvorum/server/internal/embedded/index.js';
 import { createClient } from '../client.js';
 import { failure } from '../testing/client-error.js';
 import { FakeCluster } from '../testing/fake-cluster.js';
@@ -17,6 +18,7 @@ const { request, response } = kvMethods.txn;
 async function sent(build: (txn: Txn<[], [], 'then'>) => Pick<Txn, 'commit'>): Promise<unknown> {
   const cluster = new FakeCluster(['a:1']);
   const { clock } = cluster;
+  cluster.featureLevel = 4;
   const client = createClient(['a:1'], {}, cluster.deps);
   cluster.fate = ({ method }) => (method === 'Txn' ? new KvorumError('INVALID_ARGUMENT', 'enough') : 'ok');
   await clock.until(failure(build(client.txn()).commit()));
@@ -79,6 +81,17 @@ test('each call is encoded as documented', async () => {
       },
     ],
     [
+      (txn) => txn.increment('k').json.get('k').else().increment('k', { by: -2, min: 0, max: 9, ttl: '1s' }),
+      {
+        success: [{ increment: { key: k, by: 1 } }, { get: { key: k } }],
+        failure: [{ increment: { key: k, by: -2, min: 0, max: 9, ttlMs: 1_000 } }],
+      },
+    ],
+    [
+      (txn) => txn.json.set('k', ['v'], { ttl: 5 }),
+      { success: [{ set: { key: k, value: bytes('["v"]'), ttlMs: 5 } }] },
+    ],
+    [
       (txn) => txn.delete('k').deletePrefix('p/').else().deletePrefix(''),
       {
         success: [{ delete: { key: k } }, { delete: { prefix: p } }],
@@ -111,6 +124,9 @@ test('an invalid argument throws in the method that receives it', () => {
     [add('list', { prefix: 'a', start: 'b' }), 'prefix'],
     [add('list', { limit: -1 }), 'limit'],
     [add('deletePrefix', undefined), 'prefix'],
+    [add('increment', 'k', { by: 0.5 }), 'by'],
+    [add('increment', 'k', { timeoutMs: 5 }), 'timeoutMs'],
+    [() => client.txn().json.set('k', undefined), 'value'],
   ];
   for (const [call, field] of rows) assert.throws(call, { code: 'INVALID_ARGUMENT', field });
   return client.close();
@@ -143,4 +159,61 @@ test('a transaction that is built in a loop has one result per operation', async
   const { results } = await clock.until(txn.commit());
   assert.deepEqual(results, Array(3).fill({ revision: 7, createRevision: 7, version: 1 }));
   await clock.until(client.close());
+});
+
+test('a transaction with an increment is not sent before all servers have feature level 4', async () => {
+  const cluster = new FakeCluster(['a:1']);
+  const { clock } = cluster;
+  const client = createClient(['a:1'], {}, cluster.deps);
+  const { code, mayHaveHappened, message } = await clock.until(failure(client.txn().else().increment('k').commit()));
+  assert.deepEqual([code, mayHaveHappened, cluster.seen('Txn')], ['TIMEOUT', false, []]);
+  assert.match(message, /upgrade older nodes/);
+  await clock.until(client.close());
+});
+
+test('concurrent orders take exactly the stock, and a refused one writes nothing', async (t) => {
+  const node = await startNode({ storage: 'memory', clientAddress: 'off' });
+  t.after(() => node.close());
+  const kv = node.prefix('shop/');
+  await kv.set('stock', '50');
+  const order = (id: number) =>
+    kv
+      .txn()
+      .json.set(`order/${id}`, { id })
+      .increment('stock', { by: -1, min: 0 })
+      .json.get<{ id: number }>(`order/${id}`);
+  const left: number[] = [];
+  const ids = Array.from({ length: 50 }, (_, id) => id);
+  const place = async (id: number): Promise<void> => {
+    const result = await order(id).commit();
+    assert.ok(result.succeeded);
+    const [, stock, read] = result.results;
+    assert.deepEqual([stock.revision, read?.keyText(), read?.value.id], [result.revision, `order/${id}`, id]);
+    left.push(stock.value);
+  };
+  const [refused] = await Promise.all([
+    Promise.all(ids.map(place)).then(() => failure(order(50).commit())),
+    failure(kv.txn().set('order/text', '').increment('stock', { by: -51, min: 0 }).commit()),
+  ]);
+  assert.deepEqual([refused.code, refused.mayHaveHappened], ['OUT_OF_BOUNDS', false]);
+  assert.deepEqual(
+    left.toSorted((a, b) => a - b),
+    ids,
+  );
+  assert.equal(await node.count({ prefix: 'shop/order/' }), 50);
+});
+
+test('a value that is not JSON fails the reads of a transaction, and the error says that it was committed', async (t) => {
+  const kv = await startNode({ storage: 'memory', clientAddress: 'off' });
+  t.after(() => kv.close());
+  assert.deepEqual((await kv.txn().json.get('k').commit()).results, [undefined]);
+  const { code, mayHaveHappened, message } = await failure(kv.txn().set('k', 'text').json.get('k').commit());
+  assert.deepEqual(
+    [code, mayHaveHappened, message],
+    [
+      'INVALID_ARGUMENT',
+      true,
+      'the transaction was committed at revision 2, but its reads failed: the value of key "k" is not JSON. Do not send it again; read the keys separately',
+    ],
+  );
 });

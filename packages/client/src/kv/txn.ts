@@ -13,15 +13,23 @@ import {
 import { type Bytes, checkRevision, copyOf, toBytes, valueBytes } from '../base/bytes.js';
 import { checkOptions } from '../base/call-options-check.js';
 import { ClientError, invalidArgument } from '../base/errors.js';
+import { encodeJson, JsonValue } from '../base/json-value.js';
 import type { KeyPrefix } from '../base/key-prefix.js';
 import { KeyValue } from '../base/key-value.js';
 import { Lane } from '../servers/endpoint.js';
-import { type CallOptions, checkCallOptions, type LifetimeOptions, lifetimeFields } from './call-options.js';
-import type { DeleteResult, SetResult } from './key-calls.js';
+import {
+  type CallOptions,
+  checkCallOptions,
+  incrementFields,
+  type IncrementOptions,
+  type LifetimeOptions,
+  lifetimeFields,
+} from './call-options.js';
+import type { DeleteResult, IncrementResult, SetResult } from './key-calls.js';
 import type { ListOptions } from './list.js';
 import type { DeletePrefixResult } from './many.js';
 import { singleCall } from './single-call.js';
-import type { VerbDeps } from './verb-deps.js';
+import { LIFETIMES_LEVEL, type VerbDeps } from './verb-deps.js';
 
 /** What a comparison can check. If the key does not exist, all numbers are 0, and no comparison of `value` is true. */
 export interface TxnTargets {
@@ -33,6 +41,8 @@ export interface TxnTargets {
 
 /** A range of keys, as for `list`: those with a prefix, or from `start` up to, but not including, `end`. */
 export type TxnListOptions = Pick<ListOptions, 'prefix' | 'start' | 'end' | 'limit' | 'keysOnly'>;
+
+export type TxnIncrementOptions = Omit<IncrementOptions, keyof CallOptions>;
 
 export interface TxnRows {
   readonly rows: readonly KeyValue[];
@@ -78,6 +88,20 @@ export interface Txn<Then extends Results = Results, Else extends Results = Resu
   set(key: Bytes, value: Bytes, options?: LifetimeOptions): With<SetResult, Then, Else, Branch>;
   delete(key: Bytes): With<DeleteResult, Then, Else, Branch>;
   deletePrefix(prefix: Bytes): With<DeletePrefixResult, Then, Else, Branch>;
+  /**
+   * Adds to an integer, which counts as a write of its key. If the value is not an integer, or the result would be
+   * outside `min` and `max`, `commit()` rejects with NOT_A_NUMBER or OUT_OF_BOUNDS, and nothing is written.
+   */
+  increment(key: Bytes, options?: TxnIncrementOptions): With<IncrementResult, Then, Else, Branch>;
+  /**
+   * `get` and `set` with JSON values. `T` is not checked at runtime.
+   * @example
+   * await kv.txn().json.set('order/7', { items: 2 }).increment('stock', { by: -2, min: 0 }).commit();
+   */
+  readonly json: {
+    get<T = unknown>(key: Bytes): With<JsonValue<T> | undefined, Then, Else, Branch>;
+    set(key: Bytes, value: unknown, options?: LifetimeOptions): With<SetResult, Then, Else, Branch>;
+  };
   /** Runs the transaction. Retries never apply it twice, even if servers fail. */
   commit(options?: CallOptions): Promise<TxnResult<Then, Else>>;
 }
@@ -91,6 +115,9 @@ const operators = {
 const targets: ReadonlySet<string> = new Set(['value', 'version', 'createRevision', 'modRevision']);
 const listNames: ReadonlySet<string> = new Set(['prefix', 'start', 'end', 'limit', 'keysOnly']);
 const lifetimeNames: ReadonlySet<string> = new Set(['ttl', 'lease']);
+const incrementNames: ReadonlySet<string> = new Set(['by', 'min', 'max', 'ttl']);
+/** The feature level from which a transaction can increment. */
+const INCREMENT_LEVEL = 4;
 /** The lowest possible key. */
 const firstKey = new Uint8Array(1);
 
@@ -193,6 +220,25 @@ export class TxnBuilder implements Txn<[], [], 'then'> {
     });
   }
 
+  increment(key: Bytes, options: TxnIncrementOptions = {}): this {
+    checkOptions(options, incrementNames);
+    return this.#add({ increment: { key: this.#deps.prefix.key(key), ...incrementFields(options) } }, (result) => {
+      const { value = 0, revision = 0 } = result.increment ?? {};
+      return { value, revision };
+    });
+  }
+
+  get json(): { get(key: Bytes): TxnBuilder; set(key: Bytes, value: unknown, options?: LifetimeOptions): TxnBuilder } {
+    return {
+      get: (key) =>
+        this.#add({ get: { key: this.#deps.prefix.key(key) } }, ({ get }) => {
+          const row = this.#rowsOf(get)?.[0];
+          return row && new JsonValue(row);
+        }),
+      set: (key, value, options) => this.set(key, encodeJson(value), options),
+    };
+  }
+
   async commit(options: CallOptions = {}): Promise<TxnResult<never, never>> {
     checkCallOptions(options);
     const { path, request, response } = kvMethods.txn;
@@ -207,7 +253,9 @@ export class TxnBuilder implements Txn<[], [], 'then'> {
     checkSize(txn);
     const encode: Parameters<typeof singleCall>[1]['encode'] = (keyspace, session) =>
       request.encode({ txn: guarded(txn, guards), keyspace, ...session });
-    const answer = response.decode(await singleCall(this.#deps, { path, lane: Lane.singleWrite, encode }, options));
+    const hasIncrement = [...success, ...failure].some(({ operation }) => operation.increment !== undefined);
+    const call = { path, lane: Lane.singleWrite, encode, level: hasIncrement ? INCREMENT_LEVEL : LIFETIMES_LEVEL };
+    const answer = response.decode(await singleCall(this.#deps, call, options));
     const own = guards.length === 0 ? answer : ofGuarded(answer, guards);
     return resultOf(own, own.succeeded ? success : failure);
   }
@@ -230,7 +278,10 @@ function checkSize({ compares = [], success = [], failure = [] }: Init<WireTxn>)
     const allowed = `up to ${txnOperationsMax} comparisons, and up to ${txnOperationsMax} operations in each of the two branches`;
     throw invalidArgument('txn', `the transaction is too large; allowed: ${allowed}`);
   }
-  const parts = [...compares, ...[...success, ...failure].map((step) => step.get ?? step.set ?? step.delete ?? {})];
+  const parts = [
+    ...compares,
+    ...[...success, ...failure].map((step) => step.get ?? step.set ?? step.delete ?? step.increment ?? {}),
+  ];
   let bytes = 0;
   for (const part of parts)
     for (const field of Object.values(part)) if (field instanceof Uint8Array) bytes += field.length;
@@ -282,7 +333,7 @@ function resultOf(
   { succeeded, revision, results, readsCompacted }: TxnResponse,
   steps: readonly Step[],
 ): TxnResult<never, never> {
-  const lost = (code: 'COMPACTED' | 'REQUEST_TOO_LARGE', why: string): ClientError =>
+  const lost = (code: ClientError['code'], why: string): ClientError =>
     new ClientError(
       code,
       `the transaction was committed at revision ${revision}, but its reads failed: ${why}. Do not send it again; read the keys separately`,
@@ -298,7 +349,11 @@ function resultOf(
     if (step.operation.get?.key !== undefined && result?.get?.more === true) {
       throw lost('REQUEST_TOO_LARGE', 'the result has more than 1,000 keys or 1 MiB');
     }
-    return result && step.resultOf(result);
+    try {
+      return result && step.resultOf(result);
+    } catch (error) {
+      throw error instanceof ClientError ? lost(error.code, error.message) : error;
+    }
   });
   return { succeeded, revision, results: shown as never };
 }

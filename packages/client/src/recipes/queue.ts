@@ -5,7 +5,7 @@
  */
 import { checkOptions } from '../base/call-options-check.js';
 import { ClientError } from '../base/errors.js';
-import { encodeJson } from '../json/json-view.js';
+import { encodeJson } from '../base/json-value.js';
 import { type Duration, durationMs } from '../kv/call-options.js';
 import type { Lease } from '../kv/leases.js';
 import type { WatchBatch } from '../watch/watch-types.js';

@@ -105,7 +105,7 @@ function resultOf(result: TxnOperationResult, isCompacted: boolean): TxnResult {
   if (result.kind === 'get') return { kind: 'rows', rows: isCompacted ? undefined : result.rows.map(seen) };
   if (result.kind === 'delete') return { kind: 'deleted', deleted: result.deleted };
   if (result.kind === 'put') return result;
-  throw new Error('no transaction holds another');
+  throw new Error(`the workload has no ${result.kind} in a transaction`);
 }
 
 function readOptions(request: Extract<Request, { readonly kind: 'get' | 'list' }>): ReadOptions {

@@ -1,0 +1,65 @@
+/** Converts values to JSON, and rows from it. */
+import { toText } from './bytes.js';
+import { ClientError } from './errors.js';
+import { type KeyMeta, type KeyValue, type MetaFields, metaFields } from './key-value.js';
+import { type Inspect, inspectSymbol, type KeyField, keyField, printed } from './printing.js';
+
+/** One key and its value as JSON. */
+export class JsonValue<T> implements KeyMeta {
+  readonly key: Uint8Array;
+  readonly value: T;
+  readonly createRevision: number;
+  readonly modRevision: number;
+  readonly version: number;
+  readonly revision: number;
+  /** As {@link KeyValue.ttlMs}: only from `get`, and only for a key that expires. */
+  declare readonly ttlMs: number | undefined;
+
+  /** Throws INVALID_ARGUMENT if the value is not JSON. */
+  constructor(found: KeyValue) {
+    this.key = found.key;
+    this.value = found.json<T>();
+    this.createRevision = found.createRevision;
+    this.modRevision = found.modRevision;
+    this.version = found.version;
+    this.revision = found.revision;
+    if (found.ttlMs !== undefined) this.ttlMs = found.ttlMs;
+  }
+
+  /** The key as text. */
+  keyText(): string {
+    return toText(this.key);
+  }
+
+  /** `key=value`, with the value as JSON. */
+  toString(): string {
+    return `${printed(this.key)}=${JSON.stringify(this.value)}`;
+  }
+
+  toJSON(): KeyField & { readonly value: T } & MetaFields {
+    return { ...keyField(this.key), value: this.value, ...metaFields(this) };
+  }
+
+  [inspectSymbol](_depth: number, options: object, inspect: Inspect): string {
+    return `JsonValue ${inspect(this.toJSON(), options)}`;
+  }
+}
+
+/** Throws INVALID_ARGUMENT if the value can't be written as JSON. */
+export function encodeJson(value: unknown): string {
+  let text: unknown;
+  let cause: unknown;
+  try {
+    text = JSON.stringify(value);
+  } catch (error) {
+    cause = error;
+  }
+  if (typeof text === 'string') return text;
+  const why = cause instanceof Error ? `: ${cause.message}` : '';
+  throw new ClientError(
+    'INVALID_ARGUMENT',
+    `a value of type ${typeof value} can't be written as JSON${why}`,
+    { field: 'value' },
+    cause,
+  );
+}
