@@ -108,7 +108,7 @@ export class Leases {
       if (leftMs <= 0)
         throw new ClientError(
           'TIMEOUT',
-          `could not create a lease within ${timeoutMs} ms; check the health of the cluster, or use a longer ttl or timeout`,
+          `could not create a lease within ${timeoutMs} ms: no answer came in time for a ttl of ${ttlMs} ms; use a longer ttl, or check the cluster with kvorum health`,
         );
       const id = this.#newId();
       const sent = await this.#ask(verbs, id, ttlMs, { signal: options.signal, timeoutMs: leftMs });
@@ -361,6 +361,6 @@ function leaseInfo(id: bigint, ttlMs: number, remainingMs: number): LeaseInfo {
 function tooLate(): ClientError {
   return new ClientError(
     'LEASE_NOT_FOUND',
-    'this process was suspended or blocked for longer than the ttl, so its lease has expired, along with any keys or lock that it held',
+    'the lease was not renewed in time, so it is lost, along with any keys or lock that it held. This can happen when the process is suspended or blocked, or the clock jumps; use a longer ttl',
   );
 }

@@ -10,10 +10,13 @@ export interface History {
   id: number;
 }
 
+/** The client sees only that the history id has changed, not why. */
+export const NEW_HISTORY =
+  'the cluster was restored from a backup, recovered or emptied, or another one has its address';
+
 /** Ends what belonged to the earlier history. @param consequence what that means for the caller, and what to do */
 export function historyChanged(consequence: string, details?: ClientErrorDetails): ClientError {
-  const message = `the cluster was restored from a backup, recovered or emptied, so ${consequence}`;
-  return new ClientError('HISTORY_CHANGED', message, details);
+  return new ClientError('HISTORY_CHANGED', `${NEW_HISTORY}, so ${consequence}`, details);
 }
 
 export function isHistoryChanged(error: unknown): boolean {

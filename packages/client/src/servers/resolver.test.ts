@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { KvorumError } from '@kvorum/protocol';
 import { createClient } from '../client.js';
 import { failure } from '../testing/client-error.js';
-import { FakeCluster } from '../testing/fake-cluster.js';
+import { FakeCluster, type Fate } from '../testing/fake-cluster.js';
 
 test('one server is enough to find the others; new ones are used, removed ones closed', async () => {
   const cluster = new FakeCluster(['a:1', 'b:1', 'c:1']);
@@ -139,4 +139,48 @@ test('an error from a server is reported rather than unreachable addresses, and 
     assert.equal(clock.nowMs() < 100, code === 'KEYSPACE_NOT_FOUND');
     await clock.until(client.close());
   }
+});
+
+test('a write that needs a feature level says what kept it from learning the level', async () => {
+  const cases: readonly (readonly [fate: Fate, timeoutMs: number, code: string, message: string])[] = [
+    ['notSent', 2_000, 'TIMEOUT', 'nothing was written: no server answered within 2000 ms; last error: refused'],
+    ['silent', 2_000, 'TIMEOUT', 'nothing was written: no server answered within 2000 ms; last error: too late'],
+    ['silent', 500, 'TIMEOUT', 'nothing was written: no server answered within 500 ms; addresses: a:1'],
+    [
+      new KvorumError('UNAVAILABLE', 'this node is starting'),
+      2_000,
+      'TIMEOUT',
+      'nothing was written: no server was ready within 2000 ms; last error: a:1 is starting',
+    ],
+    [new KvorumError('KEYSPACE_NOT_FOUND', 'unknown keyspace'), 2_000, 'KEYSPACE_NOT_FOUND', 'unknown keyspace'],
+  ];
+  for (const [fate, timeoutMs, code, message] of cases) {
+    const cluster = new FakeCluster(['a:1']);
+    const { clock } = cluster;
+    cluster.fate = () => fate;
+    const client = createClient('a:1', {}, cluster.deps);
+    const error = await clock.until(failure(client.set('k', '1', { ttl: '1m', timeoutMs })));
+    assert.deepEqual([error.code, error.message, error.mayHaveHappened], [code, message, false]);
+    assert.equal(Math.floor(clock.nowMs()), code === 'TIMEOUT' ? timeoutMs : 1);
+    await clock.until(client.close());
+  }
+});
+
+test('calls that wait for a feature level share requests, but not time limits or signals', async () => {
+  const cluster = new FakeCluster(['a:1']);
+  const { clock } = cluster;
+  cluster.fate = () => 'silent';
+  const client = createClient('a:1', {}, cluster.deps);
+  const patient = Array.from({ length: 1_000 }, () => client.increment('k', { timeoutMs: 60_000 }));
+  assert.equal((await clock.until(failure(client.increment('k', { timeoutMs: 300 })))).code, 'TIMEOUT');
+  assert.equal(clock.nowMs(), 300);
+  const stop = new AbortController();
+  const cancelled = failure(client.increment('k', { signal: stop.signal }));
+  stop.abort();
+  assert.equal((await clock.until(cancelled)).code, 'CANCELLED');
+  assert.deepEqual([clock.nowMs(), cluster.seen('GetServers').length], [300, 2]);
+  cluster.fate = () => 'ok';
+  const results = await clock.until(Promise.all(patient));
+  assert.equal(new Set(results.map(({ value }) => value)).size, 1_000);
+  await clock.until(client.close());
 });

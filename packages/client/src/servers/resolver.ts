@@ -5,9 +5,10 @@
  * servers before calls are sent to them. A round that finds only servers of another history moves the client there.
  */
 import { kvMethods } from '@kvorum/protocol/kvorum/v1/kv.js';
+import { AbortListeners } from '../base/abort-listeners.js';
 import { backoffMs } from '../base/backoff.js';
 import type { ClientDeps, Scheduled } from '../base/deps.js';
-import { ClientError, closedError } from '../base/errors.js';
+import { ClientError, type ClientErrorCode, closedError } from '../base/errors.js';
 import type { Endpoint } from './endpoint.js';
 import { type Failure, failureOf, moreTelling, naming } from './failure.js';
 import { hasLeader, serverListOf } from './server-list.js';
@@ -31,28 +32,26 @@ export interface ResolverOptions {
   readonly keyspace: string;
 }
 
-/** The result of asking one server, and the request that it belongs to. */
-interface Heard {
-  readonly answer: Promise<Heard>;
-  readonly latest: Asked;
-}
+/** The result of asking one server: it is of our history, it is of another, or it sent no list. */
+type Reply =
+  | { readonly kind: 'ours'; readonly hasLeader: boolean }
+  | { readonly kind: 'other'; readonly answer: ServerAnswer }
+  | { readonly kind: 'failed'; readonly failure: Failure };
 
-/** `failure` is undefined if a server of our history answered. `found` is the answer of any server. */
-interface Asked {
-  readonly failure: Failure | undefined;
-  readonly found?: ServerAnswer;
-}
+/** The result of a round: `answered` if the client has a current list now. */
+type Outcome = Failure | 'answered';
 
 export class Resolver {
   readonly #deps: ClientDeps;
   readonly #servers: Servers;
   readonly #options: ResolverOptions;
   readonly #request: Uint8Array;
+  readonly #aborts = new AbortListeners();
   #timer: Scheduled | undefined = undefined;
   #dueMs = Number.POSITIVE_INFINITY;
   #startedMs = Number.NEGATIVE_INFINITY;
   #round: Promise<void> | undefined = undefined;
-  #levelRound: Promise<void> | undefined = undefined;
+  #levelRound: Promise<Outcome> | undefined = undefined;
   #failedRounds = 0;
   #partialRounds = 0;
   #next = 0;
@@ -88,49 +87,62 @@ export class Resolver {
     const untilMs = this.#deps.clock.nowMs() + timeoutMs;
     let reason: Failure | undefined;
     for (let attempt = 1; !this.#isClosed; attempt += 1) {
-      const failure = await this.#ask(untilMs);
-      if (failure === undefined && !this.#isClosed) return;
-      if (failure !== undefined && failure !== tooLate) reason = moreTelling(reason, failure);
-      if (reason !== undefined && isNoKeyspace(reason)) {
-        const { code, message, details } = reason.error;
-        throw new ClientError(code, message, { field: details.field }, reason.error);
-      }
+      const outcome = await this.#ask(untilMs, true);
+      if (outcome === 'answered' && !this.#isClosed) return;
+      if (outcome !== 'answered' && outcome !== tooLate) reason = moreTelling(reason, outcome);
+      if (reason !== undefined) requireKeyspace(reason);
       const waitMs = backoffMs(attempt, this.#deps.random);
       if (this.#isClosed || this.#deps.clock.nowMs() + waitMs >= untilMs) break;
-      await this.#sleep(waitMs);
+      await this.#firstOf([], waitMs);
     }
     if (this.#isClosed) throw closedError(this.#deps);
-    const why = reason === undefined ? '' : `; last error: ${reason.error.message}`;
-    const server = reason?.isAnswer === true ? this.#answering : undefined;
-    const what = server === undefined ? 'no server answered' : 'no server was ready';
-    throw new ClientError('UNAVAILABLE', `${what} within ${timeoutMs} ms${why}`, { server }, reason?.error);
+    throw this.#noServer('UNAVAILABLE', '', timeoutMs, reason);
   }
 
   /**
    * Waits until all servers have a feature level: an older one would, for example, silently write a key that never
-   * expires. Resolves with the remaining time, or soon after `signal` aborts, which the caller has to check. Rejects
-   * with TIMEOUT.
+   * expires. Resolves with the remaining time, at once if `signal` aborts, which the caller has to check. Rejects with
+   * TIMEOUT or KEYSPACE_NOT_FOUND.
    */
   async untilLevel(level: number, timeoutMs: number, signal: AbortSignal | undefined): Promise<number> {
     const { clock, random } = this.#deps;
     const untilMs = clock.nowMs() + timeoutMs;
-    for (let attempt = 1; ; attempt += 1) {
-      const leftMs = Math.ceil(untilMs - clock.nowMs());
-      if (leftMs <= 0) throw new ClientError('TIMEOUT', `nothing was written (waited ${timeoutMs} ms): ${OLDER_NODES}`);
-      if (this.#servers.featureLevel >= level || signal?.aborted === true) return leftMs;
-      // All waiting calls share one request. Its errors are not reported.
-      this.#levelRound ??= this.refresh(leftMs).finally(() => {
+    const leftMs = (): number => Math.max(0, Math.ceil(untilMs - clock.nowMs()));
+    let last: Outcome | undefined;
+    for (let attempt = 1; leftMs() > 0; attempt += 1) {
+      if (this.#servers.featureLevel >= level || signal?.aborted === true) return leftMs();
+      // All waiting calls share one round, but each has its own time limit and signal.
+      this.#levelRound ??= this.#ask(Number.POSITIVE_INFINITY, true).finally(() => {
         this.#levelRound = undefined;
       });
-      await this.#levelRound.catch(() => undefined);
+      const outcome = await this.#firstOf([this.#levelRound], leftMs(), signal);
       if (this.#isClosed) throw closedError(this.#deps);
-      if (this.#servers.featureLevel < level) await this.#sleep(Math.min(leftMs, backoffMs(attempt, random)));
+      if (outcome === 'answered') last = outcome;
+      else if (outcome !== undefined) {
+        requireKeyspace(outcome);
+        last = moreTelling(last === 'answered' ? undefined : last, outcome);
+      }
+      const pauseMs = Math.min(leftMs(), backoffMs(attempt, random));
+      if (this.#servers.featureLevel < level) await this.#firstOf([], pauseMs, signal);
     }
+    if (last === 'answered' && this.#servers.featureLevel < level) {
+      throw new ClientError('TIMEOUT', `nothing was written (waited ${timeoutMs} ms): ${OLDER_NODES}`);
+    }
+    throw this.#noServer('TIMEOUT', 'nothing was written: ', timeoutMs, last === 'answered' ? undefined : last);
   }
 
   close(): void {
     this.#isClosed = true;
     this.#timer?.cancel();
+  }
+
+  /** For a caller whose time is over. Without a `reason`, every request was still open. */
+  #noServer(code: ClientErrorCode, lead: string, timeoutMs: number, reason: Failure | undefined): ClientError {
+    const server = reason?.isAnswer === true ? this.#answering : undefined;
+    const what = server === undefined ? 'no server answered' : 'no server was ready';
+    const addresses = this.#servers.endpoints.map(({ address }) => address).join(', ');
+    const why = reason === undefined ? `addresses: ${addresses}` : `last error: ${reason.error.message}`;
+    return new ClientError(code, `${lead}${what} within ${timeoutMs} ms; ${why}`, { server }, reason?.error);
   }
 
   #schedule(delayMs: number): void {
@@ -147,9 +159,9 @@ export class Resolver {
 
   #startRound(): void {
     if (this.#round !== undefined || this.#isClosed) return;
-    this.#round = this.#ask(Number.POSITIVE_INFINITY).then((failure) => {
+    this.#round = this.#ask(Number.POSITIVE_INFINITY, false).then((outcome) => {
       this.#round = undefined;
-      this.#failedRounds = failure === undefined ? 0 : this.#failedRounds + 1;
+      this.#failedRounds = outcome === 'answered' ? 0 : this.#failedRounds + 1;
       const isPartial = this.#servers.isPartial || this.#servers.history.id === 0;
       this.#partialRounds = isPartial ? this.#partialRounds + 1 : 0;
       this.#schedule(this.#pauseMs());
@@ -166,79 +178,80 @@ export class Resolver {
     return fullMs * (1 - JITTER * random.next());
   }
 
-  /**
-   * One round: asks each address once, healthy ones first. Resolves with the failure if none answers. Never rejects.
-   */
-  async #ask(untilMs: number): Promise<Failure | undefined> {
-    const { clock } = this.#deps;
-    this.#startedMs = clock.nowMs();
-    const unasked = [...this.#inTurn(untilMs < Number.POSITIVE_INFINITY)];
-    const asked = new Set<Promise<Heard>>();
+  /** One round: asks until a server of our history answers. Never rejects. */
+  async #ask(untilMs: number, isAwaited: boolean): Promise<Outcome> {
+    this.#startedMs = this.#deps.clock.nowMs();
+    const endpoints = this.#inTurn(isAwaited);
     const { history } = this.#servers;
-    const others: ServerAnswer[] = [];
-    let failure: Failure | undefined;
-    let hasOurs = false;
-    while (unasked.length + asked.size > 0) {
-      const timeoutMs = Math.min(ASK_TIMEOUT_MS, Math.ceil(untilMs - clock.nowMs()));
-      if (this.#isClosed || timeoutMs <= 0) break;
-      const next = unasked.shift();
-      if (next !== undefined) {
-        const answer: Promise<Heard> = this.#askOne(next, timeoutMs).then((latest) => ({ answer, latest }));
-        asked.add(answer);
-      }
-      const heard = await this.#firstOf(asked, unasked.length > 0 ? HEAD_START_MS : timeoutMs);
-      if (heard === undefined) continue;
-      asked.delete(heard.answer);
-      const { failure: latest, found } = heard.latest;
-      if (latest === undefined) {
-        // A server of ours without a leader may be all that is left of a cluster that was replaced.
-        if ((found !== undefined && hasLeader(found.list)) || !this.#knowsOthers()) return undefined;
-        hasOurs = true;
-        continue;
-      }
-      if (found !== undefined) others.push(found);
-      failure = moreTelling(failure, latest);
-      if (isNoKeyspace(failure)) break;
+    const replies: Reply[] = [];
+    for await (const reply of this.#replies(endpoints, untilMs)) {
+      // A server of ours without a leader may be all that is left of a cluster that was replaced.
+      if (reply.kind === 'ours' && (reply.hasLeader || !this.#knowsOthers())) return 'answered';
+      replies.push(reply);
+      if (reply.kind === 'failed' && isNoKeyspace(reply.failure)) break;
     }
     // Another round may have moved the client meanwhile.
-    if (history !== this.#servers.history) return undefined;
-    const isComplete = unasked.length + asked.size === 0 && !this.#isClosed;
-    if (isComplete && this.#servers.moveToOther(others)) return undefined;
-    return hasOurs && others.length === 0 ? undefined : (failure ?? tooLate);
+    if (history !== this.#servers.history) return 'answered';
+    const others = replies.flatMap((reply) => (reply.kind === 'other' ? [reply.answer] : []));
+    const isComplete = replies.length === endpoints.length && !this.#isClosed;
+    return isComplete && this.#servers.moveToOther(others) ? 'answered' : outcomeOf(replies);
+  }
+
+  /** Asks each server once, the next when one has replied or has had its head start. Yields replies as they arrive. */
+  async *#replies(endpoints: readonly Endpoint[], untilMs: number): AsyncGenerator<Reply> {
+    const unasked = [...endpoints];
+    const open = new Map<Endpoint, Promise<readonly [Endpoint, Reply]>>();
+    while (unasked.length + open.size > 0) {
+      const timeoutMs = Math.min(ASK_TIMEOUT_MS, Math.ceil(untilMs - this.#deps.clock.nowMs()));
+      if (this.#isClosed || timeoutMs <= 0) return;
+      const next = unasked.shift();
+      if (next !== undefined)
+        open.set(
+          next,
+          this.#askOne(next, timeoutMs).then((reply) => [next, reply]),
+        );
+      const first = await this.#firstOf(
+        open.values(),
+        unasked.length > 0 ? Math.min(HEAD_START_MS, timeoutMs) : timeoutMs,
+      );
+      if (first === undefined) continue;
+      const [endpoint, reply] = first;
+      open.delete(endpoint);
+      yield reply;
+    }
   }
 
   #knowsOthers(): boolean {
     return this.#servers.endpoints.some(({ isOfOurCluster }) => isOfOurCluster === false);
   }
 
-  /** Undefined if nobody answers within `waitMs`. */
-  async #firstOf(asked: ReadonlySet<Promise<Heard>>, waitMs: number): Promise<Heard | undefined> {
-    let timer: Scheduled | undefined;
-    const timedOut = new Promise<undefined>((resolve) => {
-      timer = this.#deps.clock.schedule(waitMs, () => resolve(undefined));
+  /** The first result, or undefined after `waitMs` or when the signal aborts. */
+  async #firstOf<T>(results: Iterable<Promise<T>>, waitMs: number, signal?: AbortSignal): Promise<T | undefined> {
+    let end = (): void => undefined;
+    const ended = new Promise<undefined>((resolve) => {
+      end = () => resolve(undefined);
     });
-    const heard = await Promise.race([...asked, timedOut]);
-    timer?.cancel();
-    return heard;
+    const timer = this.#deps.clock.schedule(waitMs, end);
+    const stopListening = signal && this.#aborts.listen(signal, end);
+    const first = await Promise.race([...results, ended]);
+    timer.cancel();
+    stopListening?.();
+    return first;
   }
 
-  async #askOne(endpoint: Endpoint, timeoutMs: number): Promise<Asked> {
+  async #askOne(endpoint: Endpoint, timeoutMs: number): Promise<Reply> {
     const { path, response } = kvMethods.getServers;
     try {
-      const bytes = await endpoint.channel.unary(path, this.#request, { timeoutMs });
-      const answer = response.decode(bytes);
-      const found = { endpoint, list: serverListOf(answer) };
-      if (!this.#servers.update(found.list, endpoint)) {
-        const message = `the node at ${endpoint.address} belongs to another cluster; check the addresses`;
-        return { failure: failureOf(new Error(message)), found };
-      }
+      const answer = response.decode(await endpoint.channel.unary(path, this.#request, { timeoutMs }));
+      const list = serverListOf(answer);
+      if (!this.#servers.update(list, endpoint)) return { kind: 'other', answer: { endpoint, list } };
       this.#servers.featureLevel = Math.max(this.#servers.featureLevel, answer.featureLevel);
-      return { failure: undefined, found };
+      return { kind: 'ours', hasLeader: hasLeader(list) };
     } catch (cause) {
       const failure = naming(failureOf(cause), endpoint.address);
       if (failure.isAnswer) this.#answering = endpoint.address;
       if (!this.#isClosed) endpoint.failed(this.#deps.clock.nowMs(), failure.isAnswer);
-      return { failure };
+      return { kind: 'failed', failure };
     }
   }
 
@@ -255,12 +268,29 @@ export class Resolver {
       (nowMs < avoidUntilMs ? 2 : 0) + (isAwaited && isAnswering !== true ? 1 : 0);
     return turned.sort((a, b) => rank(a) - rank(b));
   }
+}
 
-  #sleep(delayMs: number): Promise<void> {
-    return new Promise((resolve) => {
-      this.#deps.clock.schedule(delayMs, resolve);
-    });
+/** For a round in which no server of our history had a leader. Such a server will do, unless others compete with it. */
+function outcomeOf(replies: readonly Reply[]): Outcome {
+  const has = (kind: Reply['kind']): boolean => replies.some((reply) => reply.kind === kind);
+  if (has('ours') && !has('other')) return 'answered';
+  let failure = tooLate;
+  for (const reply of replies) {
+    if (reply.kind === 'failed') failure = moreTelling(failure, reply.failure);
+    if (reply.kind === 'other') failure = moreTelling(failure, otherHistory(reply.answer));
   }
+  return failure;
+}
+
+function otherHistory({ endpoint }: ServerAnswer): Failure {
+  const what = 'belongs to another cluster, or its data was restored, recovered or emptied';
+  return failureOf(new Error(`the node at ${endpoint.address} ${what}; check the addresses`));
+}
+
+/** Throws KEYSPACE_NOT_FOUND if that is the failure. */
+function requireKeyspace(failure: Failure): void {
+  const { code, message, details } = failure.error;
+  if (isNoKeyspace(failure)) throw new ClientError(code, message, { field: details.field }, failure.error);
 }
 
 /** All servers of a cluster would answer the same. */
