@@ -128,6 +128,97 @@ test('a touch neither restores a destroyed session nor overwrites a concurrent c
   assert.equal(await store.get('a'), null);
 });
 
+interface Cookie {
+  originalMaxAge: number | null;
+  expires: Date | null;
+  secure?: boolean;
+}
+interface Data {
+  readonly cookie: Cookie;
+  user?: string;
+}
+
+/** Like express-session's `Store`, it gives each request its own copy of the session. */
+class CopyingStore extends EventEmitter {
+  createSession(_request: unknown, data: Data): Data {
+    return { ...data, cookie: { ...data.cookie } };
+  }
+}
+
+/** Begins a request of an application. The result ends it as express-session does, after changing the session. */
+async function beginRequest(kv: Kv): Promise<(change?: Partial<Cookie> & { user?: string }) => Promise<void>> {
+  const store = kvorumStore({ Store: CopyingStore }, kv);
+  const data = store.createSession({}, (await store.get<Data>('a')) ?? assert.fail('no session'));
+  return ({ user, ...change } = {}) => {
+    const cookie = Object.assign(data.cookie, change);
+    cookie.expires = cookie.originalMaxAge === null ? null : inHours(cookie.originalMaxAge / HOUR_MS);
+    return user === undefined ? store.touch('a', data) : store.set('a', Object.assign(data, { user }));
+  };
+}
+
+/** Stores a session whose lifetime is 10 hours, half of which is over. */
+async function setHalfUsed(kv: Kv): Promise<void> {
+  await kv.json.set('session/a', { cookie: { originalMaxAge: 10 * HOUR_MS, expires: inHours(5) } }, { ttl: '5h' });
+}
+
+test('a slow request does not undo what a later one did to the cookie', async (t) => {
+  const node = await memoryNode(t);
+  const lasting = (hours: number) => ({ originalMaxAge: hours * HOUR_MS });
+  const cases = [
+    { later: { ...lasting(720), user: 'ann' }, slow: {}, hours: 720 },
+    { later: { ...lasting(1), user: 'ann' }, slow: {}, hours: 1 },
+    { later: { originalMaxAge: null, user: 'ann' }, slow: {}, hours: 24 },
+    { later: lasting(24 * 365 * 200), slow: {}, hours: undefined },
+    { later: lasting(720), slow: {}, hours: 720 },
+    { later: lasting(1), slow: {}, hours: 1 },
+    { later: { secure: true }, slow: {}, hours: 10 },
+    { later: lasting(720), slow: lasting(2), hours: 720 },
+  ];
+  for (const { later, slow, hours } of cases) {
+    await setHalfUsed(node);
+    const endSlow = await beginRequest(node);
+    await (await beginRequest(node))(later);
+    const written = await node.get('session/a');
+    await endSlow(slow);
+    assert.equal((await node.get('session/a'))?.modRevision, written?.modRevision, JSON.stringify(later));
+    assert.equal(await hoursLeft(node, 'a'), hours, JSON.stringify(later));
+  }
+});
+
+test('a slow request extends the session or changes its cookie, if later ones have left the cookie alone', async (t) => {
+  const node = await memoryNode(t);
+  for (const hours of [10, 720, 1]) {
+    await setHalfUsed(node);
+    const endSlow = await beginRequest(node);
+    // Another request has saved data, and express-session has lost a millisecond of the lifetime.
+    const cookie = { originalMaxAge: 10 * HOUR_MS - 1, expires: inHours(6) };
+    await node.json.set('session/a', { cookie, user: 'ann' }, { ttl: '6h' });
+    await endSlow({ originalMaxAge: hours * HOUR_MS });
+    const stored = (await node.json.get<Data>('session/a'))?.value;
+    assert.deepEqual(
+      [await hoursLeft(node, 'a'), stored?.cookie.originalMaxAge, stored?.user],
+      [hours, hours * HOUR_MS, 'ann'],
+    );
+  }
+});
+
+test('a changed cookie is stored although many other requests extend the session at that moment', async (t) => {
+  const node = await memoryNode(t);
+  await setHalfUsed(node);
+  const others = await Promise.all(Array.from({ length: 50 }, () => beginRequest(node)));
+  const endOwn = await beginRequest(node);
+  await Promise.all([...others.map((end) => end()), endOwn({ originalMaxAge: HOUR_MS })]);
+  assert.deepEqual([await hoursLeft(node, 'a'), (await node.get('session/a'))?.version], [1, 3]);
+});
+
+test('a touch with a session that this store has not read never shortens it', async (t) => {
+  const node = await memoryNode(t);
+  const store = kvorumStore(session, node);
+  await store.set('a', { cookie: { expires: inHours(720) } });
+  await store.touch('a', { cookie: { expires: inHours(1) } });
+  assert.equal(await hoursLeft(node, 'a'), 720);
+});
+
 test('prefixes separate the sessions of two applications', async (t) => {
   const node = await memoryNode(t);
   const [one, two] = ['one:', 'two:'].map((prefix) => kvorumStore(session, node, { prefix }));

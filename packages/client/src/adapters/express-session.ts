@@ -1,5 +1,5 @@
 /** A session store for express-session. */
-import { callbackify } from 'node:util';
+import { callbackify, isDeepStrictEqual } from 'node:util';
 import { checkOptions } from '../base/call-options-check.js';
 import { ClientError, invalidArgument } from '../base/errors.js';
 import { type Duration, durationMs } from '../kv/call-options.js';
@@ -18,6 +18,18 @@ interface SessionData {
   readonly cookie: { readonly expires?: Date | string | null | undefined };
 }
 
+/** A cookie as JSON. */
+interface StoredCookie {
+  readonly expires?: unknown;
+  /** The lifetime in milliseconds, which each request starts again. */
+  readonly originalMaxAge?: unknown;
+}
+
+/** express-session's `Store`. It turns the result of `get` into `request.session`, which is another object. */
+interface BaseStore {
+  createSession?(request: unknown, data: SessionData): unknown;
+}
+
 type Callback<Result = void> = (error: unknown, result?: Result) => void;
 
 /** The store's methods. Each returns a promise, and also calls the callback if you pass one. */
@@ -25,8 +37,8 @@ export interface KvorumSessions {
   get<Data = SessionData>(id: string, callback?: Callback<Data | null>): Promise<Data | null>;
   set(id: string, session: SessionData, callback?: Callback): Promise<void>;
   /**
-   * Extends the session to its cookie's new expiry time. Does nothing if the session was destroyed or changed
-   * meanwhile.
+   * Extends the session to its cookie's new expiry time. Does nothing if the session was destroyed, or its cookie was
+   * changed, since `session` was read. Shortens it only if the cookie was changed in `session`, or has expired.
    */
   touch(id: string, session: SessionData, callback?: Callback): Promise<void>;
   destroy(id: string, callback?: Callback): Promise<void>;
@@ -45,6 +57,8 @@ const optionNames: ReadonlySet<string> = new Set(['prefix', 'ttl']);
  * has passed.
  */
 const TOUCHED_SHARE = 0.01;
+/** How often `touch` tries to store a changed cookie while other requests write the session. */
+const TOUCH_ATTEMPTS_MAX = 100;
 
 /**
  * Creates a store for express-session.
@@ -76,8 +90,10 @@ export function kvorumStore<Store extends object>(
     close,
   };
   // `Store` is abstract only in its types; the methods are added below.
-  const Base = session.Store as new () => Store;
-  return Object.assign(new Base(), store);
+  const base: Store & BaseStore = new (session.Store as new () => Store)();
+  const create = base.createSession?.bind(base);
+  if (create !== undefined) base.createSession = (request, data) => sessions.convert(data, () => create(request, data));
+  return Object.assign(base, store);
 }
 
 /**
@@ -94,6 +110,11 @@ class Sessions {
   readonly #kv: Kv;
   readonly #prefix: string;
   readonly #ttlMs: number;
+  /**
+   * For each session object, the cookie that it was read or last saved with. express-session calls `touch` both for a
+   * request that changed nothing and for one that changed only the cookie; this tells them apart.
+   */
+  readonly #cookies = new WeakMap<object, StoredCookie>();
 
   constructor(kv: Kv, prefix: string, ttlMs: number) {
     this.#kv = kv;
@@ -102,25 +123,49 @@ class Sessions {
   }
 
   async get<Data>(id: string): Promise<Data | null> {
-    return (await this.#kv.json.get<Data>(this.#prefix + id))?.value ?? null;
+    const data = (await this.#kv.json.get<Data>(this.#prefix + id))?.value ?? null;
+    this.#remember(data, cookieOf(data));
+    return data;
+  }
+
+  /** Calls `create`, whose result takes the place of `data`. */
+  convert(data: SessionData, create: () => unknown): unknown {
+    const cookie = cookieOf(data);
+    const session = create();
+    this.#remember(session, cookie);
+    return session;
   }
 
   async set(id: string, data: SessionData): Promise<void> {
+    const cookie = cookieOf(data);
     await setFor(this.#kv, { key: this.#prefix + id, value: JSON.stringify(data), ms: this.#msLeft(data) });
+    this.#remember(data, cookie);
   }
 
-  async touch(id: string, { cookie }: SessionData): Promise<void> {
+  async touch(id: string, session: SessionData): Promise<void> {
     const key = this.#prefix + id;
-    const found = await this.#kv.get(key);
-    if (found === undefined) return;
-    const data = { ...found.json<SessionData>(), cookie };
-    const ms = this.#msLeft(data);
-    if (Math.abs(ms - (found.ttlMs ?? 0)) < ms * TOUCHED_SHARE) return;
-    const write = { key, value: JSON.stringify(data), ms };
-    await setFor(this.#kv, write, { ifModRevision: found.modRevision }).catch((error: unknown) => {
-      // Someone else wrote the session meanwhile, and set its expiry time.
-      if (!(error instanceof ClientError) || error.code !== 'CONDITION_FAILED') throw error;
-    });
+    const [before, cookie] = [this.#cookies.get(session), cookieOf(session)];
+    const isChanged = before !== undefined && !isSameCookie(before, cookie);
+    for (let attempt = 1; ; attempt += 1) {
+      const found = await this.#kv.get(key);
+      if (found === undefined) return;
+      const stored = found.json<SessionData>();
+      if (before !== undefined && !isSameCookie(before, cookieOf(stored))) return;
+      const ms = this.#msLeft(session);
+      const gainMs = ms - (found.ttlMs ?? this.#msLeft(stored));
+      if (!isChanged && ms > 0 && gainMs < ms * TOUCHED_SHARE) return;
+      try {
+        const value = JSON.stringify({ ...stored, cookie });
+        await setFor(this.#kv, { key, value, ms }, { ifModRevision: found.modRevision });
+        this.#remember(session, cookie);
+        return;
+      } catch (error) {
+        const isOvertaken = error instanceof ClientError && error.code === 'CONDITION_FAILED';
+        if (!isOvertaken || attempt === TOUCH_ATTEMPTS_MAX) throw error;
+        // The other write has set the expiry time, so only a changed cookie is left to store.
+        if (!isChanged) return;
+      }
+    }
   }
 
   async destroy(id: string): Promise<void> {
@@ -140,8 +185,28 @@ class Sessions {
     await this.#kv.deletePrefix(this.#prefix);
   }
 
+  #remember(session: unknown, cookie: StoredCookie): void {
+    if (typeof session === 'object' && session !== null) this.#cookies.set(session, cookie);
+  }
+
   #msLeft({ cookie }: SessionData): number {
     const ms = cookie?.expires ? new Date(cookie.expires).getTime() - Date.now() : Number.NaN;
     return Number.isNaN(ms) ? this.#ttlMs : ms;
   }
+}
+
+/** A copy of the session's cookie, as it is stored. */
+function cookieOf(session: unknown): StoredCookie {
+  const cookie = typeof session === 'object' && session !== null && 'cookie' in session ? session.cookie : undefined;
+  return JSON.parse(JSON.stringify(cookie ?? {}));
+}
+
+/**
+ * Whether two cookies differ only in when they were last extended. express-session computes `originalMaxAge` from two
+ * readings of the clock, so it can lose a millisecond each time.
+ */
+function isSameCookie(a: StoredCookie, b: StoredCookie): boolean {
+  const [ageA, ageB] = [a.originalMaxAge, b.originalMaxAge];
+  const isNear = typeof ageA === 'number' && typeof ageB === 'number' && Math.abs(ageA - ageB) <= ageA * TOUCHED_SHARE;
+  return isDeepStrictEqual({ ...a, expires: null }, { ...b, expires: null, ...(isNear && { originalMaxAge: ageA }) });
 }

@@ -1,4 +1,4 @@
-/** What the adapters share: opening a client, and writing keys that expire. */
+/** What the adapters share: opening a client, and writing keys that expire or many at once. */
 import type { Bytes } from '../base/bytes.js';
 import { invalidArgument } from '../base/errors.js';
 import { openClient } from '../connect.js';
@@ -41,4 +41,21 @@ export async function setFor(
 ): Promise<void> {
   if (ms <= 0) await kv.delete(key, condition);
   else await kv.set(key, value, ms <= TTL_MS_MAX ? { ...condition, ttl: Math.ceil(ms) } : condition);
+}
+
+/** How many writes wait at once. Their time runs while they wait, so all of a long list could not finish in it. */
+export const WRITES_MAX = 1_000;
+
+/** Calls `write` for each item, in groups. Stops after a group in which one fails. */
+export async function writeAll<Item, Result>(
+  items: readonly Item[],
+  write: (item: Item) => Promise<Result>,
+): Promise<Result[]> {
+  // A copy, because the caller may change its list meanwhile.
+  const all = items.slice();
+  const results: Result[] = [];
+  for (let at = 0; at < all.length; at += WRITES_MAX) {
+    results.push(...(await Promise.all(all.slice(at, at + WRITES_MAX).map((item) => write(item)))));
+  }
+  return results;
 }

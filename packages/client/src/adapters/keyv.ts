@@ -3,7 +3,7 @@ import { EventEmitter } from 'node:events';
 import { checkOptions } from '../base/call-options-check.js';
 import { invalidArgument } from '../base/errors.js';
 import type { Kv } from '../kv-interface.js';
-import { keysOf, type KvOrTarget, type OwnedKv, setFor } from './keys-of.js';
+import { keysOf, type KvOrTarget, type OwnedKv, setFor, writeAll } from './keys-of.js';
 
 export interface KeyvKvorumOptions {
   /** The prefix of all keys. Default `keyv/`. */
@@ -102,7 +102,7 @@ export class KeyvKvorum extends EventEmitter {
   setMany(entries: readonly Entry[]): Promise<void>;
   setMany(entries: readonly Entry[]): Promise<boolean[]>;
   async setMany(entries: readonly Entry[]): Promise<boolean[] | void> {
-    return Promise.all(entries.map(({ key, value, expires, ttl }) => this.set(key, value, expires ?? ttl)));
+    return writeAll(entries, ({ key, value, expires, ttl }) => this.set(key, value, expires ?? ttl));
   }
 
   async delete(key: string): Promise<boolean> {
@@ -113,7 +113,7 @@ export class KeyvKvorum extends EventEmitter {
   deleteMany(keys: readonly string[]): Promise<boolean>;
   deleteMany(keys: readonly string[]): Promise<boolean[]>;
   async deleteMany(keys: readonly string[]): Promise<boolean | boolean[]> {
-    const deleted = await Promise.all(keys.map((key) => this.delete(key)));
+    const deleted = await writeAll(keys, (key) => this.delete(key));
     return this.#isBefore6 ? deleted.every(Boolean) : deleted;
   }
 

@@ -2,9 +2,10 @@
 import { toText } from '../base/bytes.js';
 import { ClientError, invalidArgument } from '../base/errors.js';
 import type { Kv } from '../kv-interface.js';
+import { NEW_HISTORY } from '../servers/history.js';
 import type { Watch } from '../watch/watch.js';
 import type { WatchOptions } from '../watch/watch-types.js';
-import { keysOf, setFor } from './keys-of.js';
+import { keysOf, setFor, writeAll } from './keys-of.js';
 
 /** Unknown options are ignored, because Nitro passes some to every driver. */
 export interface KvorumDriverOptions {
@@ -64,7 +65,7 @@ export default function kvorumDriver(options: KvorumDriverOptions = {}) {
     },
     setItem: write,
     setItems: async (items: readonly Item[], common?: ItemOptions): Promise<void> => {
-      await Promise.all(items.map((item) => write(item.key, item.value, { ...common, ...item.options })));
+      await writeAll(items, (item) => write(item.key, item.value, { ...common, ...item.options }));
     },
     /** Text and bytes are stored unchanged, everything else as JSON. */
     setItemRaw: async (key: string, value: unknown, own?: ItemOptions): Promise<void> => write(key, rawOf(value), own),
@@ -116,8 +117,7 @@ function bytesOf({ buffer, byteOffset, byteLength }: ArrayBufferView): Buffer {
   return Buffer.from(buffer, byteOffset, byteLength);
 }
 
-const HISTORY_WARNING =
-  'the cluster was restored from a backup, recovered or emptied. The unstorage driver reports changes from now on; read cached items again';
+const HISTORY_WARNING = `${NEW_HISTORY}. The unstorage driver reports changes from now on; read cached items again`;
 
 /** Resolves once the watch has started. The watch then runs until its signal aborts or `kv` closes. */
 async function follow(kv: Kv, options: WatchOptions & { readonly prefix: string }, listener: Listener): Promise<void> {
@@ -134,7 +134,7 @@ async function follow(kv: Kv, options: WatchOptions & { readonly prefix: string 
       }
     } catch (error) {
       const code = error instanceof ClientError ? error.code : undefined;
-      // The watch was disconnected for so long that the changes it missed have been compacted.
+      // The changes that the watch has not read yet have been compacted.
       if (code === 'COMPACTED') {
         const fromRevision = error instanceof ClientError ? error.compactRevision : undefined;
         return report(kv.watch({ ...options, fromRevision }));
