@@ -2,7 +2,7 @@
 import type { Bytes } from './base/bytes.js';
 import type { CallOptions } from './kv/call-options.js';
 import type { LeaseInfo } from './kv/leases.js';
-import type { Config, ConfigOptions } from './recipes/config.js';
+import type { Config, ConfigDefaults, ConfigOptions, SchemaConfigOptions } from './recipes/config.js';
 import type { ElectOptions, Leader, Leadership } from './recipes/election.js';
 import type { Lock, LockOptions } from './recipes/lock.js';
 import type { Queue, QueueOptions } from './recipes/queue.js';
@@ -56,6 +56,16 @@ export interface Kv extends Keys {
     name: string,
     options?: Pick<CallOptions, 'signal'>,
   ): AsyncGenerator<Leader | undefined, undefined, undefined>;
+  /**
+   * Opens live settings that a Standard Schema checks, such as one of zod or valibot.
+   * @example
+   * const { values } = await kv.config('shop/', { maxItems: 10 }, { schema: z.object({ maxItems: z.int().min(1) }) });
+   */
+  config<Input extends object, Values extends object>(
+    prefix: string,
+    defaults: NoInfer<ConfigDefaults<Input>>,
+    options: SchemaConfigOptions<Input, Values>,
+  ): Promise<Config<Values, Input>>;
   /**
    * Opens live settings, stored as the keys under a prefix. `defaults` defines their names, types and default values.
    * @example

@@ -18,7 +18,13 @@ import { type Entries, setMany, type SetManyOptions, type SetManyResult } from '
 import { type Txn, TxnBuilder } from './kv/txn.js';
 import { type UpdateResult, Updates } from './kv/update.js';
 import type { VerbDeps } from './kv/verb-deps.js';
-import { type Config, type ConfigOptions, openConfig } from './recipes/config.js';
+import {
+  type Config,
+  type ConfigDefaults,
+  type ConfigOptions,
+  openConfig,
+  type SchemaConfigOptions,
+} from './recipes/config.js';
 import { elect, type ElectOptions, type Leader, leaders, type Leadership } from './recipes/election.js';
 import { lock, type Lock, type LockOptions, withLock } from './recipes/lock.js';
 import { Queue, type QueueOptions } from './recipes/queue.js';
@@ -143,11 +149,17 @@ export class KvView extends KeyCalls implements Kv {
     return leaders(this.#recipes, name, options);
   }
 
+  config<Input extends object, Values extends object>(
+    prefix: string,
+    defaults: NoInfer<ConfigDefaults<Input>>,
+    options: SchemaConfigOptions<Input, Values>,
+  ): Promise<Config<Values, Input>>;
   config<Values extends object>(
     prefix: string,
     defaults: Readonly<Values>,
-    options: ConfigOptions = none,
-  ): Promise<Config<Values>> {
+    options?: ConfigOptions,
+  ): Promise<Config<Values>>;
+  config(prefix: string, defaults: object, options: ConfigOptions = none): Promise<Config<object>> {
     return openConfig(this.#recipes, prefix, defaults, options);
   }
 

@@ -2,38 +2,61 @@
 import { checkOptions } from '../base/call-options-check.js';
 import type { Scheduled } from '../base/deps.js';
 import { ClientError, invalidArgument } from '../base/errors.js';
+import { ConfigRules, type Settings, show, type StandardSchema, type Texts } from './config-rules.js';
+import { isSame } from './config-shape.js';
 import { type LiveKeys, liveKeys } from './live-keys.js';
 import type { RecipeDeps } from './recipe.js';
 
 /** A setting that changed. */
 export type ConfigChange<Values> = {
-  [Name in keyof Values]: { readonly name: Name; readonly value: Values[Name]; readonly old: Values[Name] };
+  [Name in keyof Values]-?: { readonly name: Name; readonly value: Values[Name]; readonly old: Values[Name] };
 }[keyof Values];
 
 export interface ConfigOptions {
-  /** Called when a key has a value of the wrong type. The setting then keeps its old value. Default: `console.warn`. */
+  /** Called when a key has an invalid value. The setting then keeps its old value. Default: `console.warn`. */
   readonly onInvalid?: ((message: string) => void) | undefined;
 }
 
-const optionNames: ReadonlySet<string> = new Set(['onInvalid']);
+export interface SchemaConfigOptions<Input, Values> extends ConfigOptions {
+  /** One schema for the object of all settings. It checks their types instead of the defaults, and may convert them. */
+  readonly schema: StandardSchema<Input, Values>;
+}
+
+/** A default for each setting of a schema, also for the optional ones. */
+export type ConfigDefaults<Input> = { readonly [Name in keyof Required<Input>]: Input[Name] };
+
+const optionNames: ReadonlySet<string> = new Set(['onInvalid', 'schema']);
 /** The delay before restarting the watch after an error. */
 const AGAIN_MS = 1_000;
 
 type Position = Pick<LiveKeys, 'revision' | 'history'>;
 
-/** Live settings. */
-export class Config<Values extends object> {
+interface ConfigParts {
+  readonly deps: RecipeDeps;
+  readonly prefix: string;
+  readonly rules: ConfigRules;
+  /** The settings while no key exists. */
+  readonly initial: Settings;
+  readonly onInvalid: (message: string) => void;
+}
+
+/** Live settings. `Input` is what `set` takes; it differs from `Values` if a schema converts them. */
+export class Config<Values extends object, Input extends object = Values> {
   /** The current settings. This object is updated in place. */
   readonly values: Readonly<Values>;
-  readonly #values: Values;
-  readonly #defaults: Readonly<Values>;
   readonly #deps: RecipeDeps;
   readonly #prefix: string;
+  readonly #rules: ConfigRules;
+  readonly #initial: Settings;
   readonly #onInvalid: (message: string) => void;
   readonly #listeners = new Set<(change: ConfigChange<Values>) => void>();
   readonly #closed = new AbortController();
-  /** The stored texts by setting name. */
-  readonly #texts = new Map<string, string>();
+  /** What the keys hold, valid or not. */
+  #stored: Texts = new Map();
+  /** What `values` shows. */
+  #settings: Settings;
+  /** `set` calls are checked one after the other, so that they are sent in order. Never rejects. */
+  #lastCheck: Promise<unknown> = Promise.resolve();
   /** `set` calls that are waiting for the watch to reach their revision. */
   #waiting: (Position & { readonly resolve: () => void })[] = [];
   /** How far `values` has come. */
@@ -41,17 +64,13 @@ export class Config<Values extends object> {
   #pause: Scheduled | undefined = undefined;
 
   /** Use {@link openConfig}. */
-  constructor(
-    deps: RecipeDeps,
-    prefix: string,
-    defaults: Readonly<Values>,
-    { onInvalid = (message) => console.warn(message) }: ConfigOptions,
-  ) {
+  constructor({ deps, prefix, rules, initial, onInvalid }: ConfigParts) {
     this.#deps = deps;
     this.#prefix = prefix;
-    this.#defaults = defaults;
-    this.#values = { ...defaults };
-    this.values = this.#values;
+    this.#rules = rules;
+    this.#initial = initial;
+    this.#settings = initial;
+    this.values = Object.fromEntries(initial.values) as Values;
     this.#onInvalid = onInvalid;
   }
 
@@ -63,14 +82,18 @@ export class Config<Values extends object> {
     };
   }
 
-  /** Changes a setting for all programs. Resolves once `values` has the new value. */
-  async set<Name extends keyof Values & string>(name: Name, value: Values[Name]): Promise<void> {
-    if (!Object.hasOwn(this.#defaults, name)) {
-      const allowed = Object.keys(this.#defaults).join(', ');
-      throw invalidArgument('name', `unknown setting ${String(name)}; allowed: ${allowed}`);
-    }
-    const text = typeof this.#defaults[name] === 'string' ? String(value) : JSON.stringify(value);
-    read(name, String(text), this.#defaults[name]);
+  /**
+   * Changes a setting for all programs. Resolves once `values` has the new value. Rejects with INVALID_ARGUMENT, and
+   * writes nothing, if the value is not valid.
+   */
+  async set<Name extends keyof Input & string>(name: Name, value: Input[Name]): Promise<void> {
+    const text = this.#rules.textOf(name, value);
+    const checked = this.#lastCheck.then(() =>
+      this.#rules.decide(this.#settings, new Map(this.#stored).set(name, text)),
+    );
+    this.#lastCheck = checked;
+    const problem = (await checked).refused.get(name);
+    if (problem !== undefined) throw invalidArgument('value', problem);
     const { revision } = await this.#deps.kv.set(this.#prefix + name, text);
     const written = { revision, history: this.#deps.history() };
     if (this.#hasReached(written)) return;
@@ -94,7 +117,7 @@ export class Config<Values extends object> {
   /** Resolves once `values` is up to date, and follows changes from then on. For {@link openConfig}. */
   async start(): Promise<void> {
     const changes = this.#changes();
-    this.#take((await changes.next()).value);
+    await this.#take((await changes.next()).value);
     void this.#follow(changes);
   }
 
@@ -105,7 +128,7 @@ export class Config<Values extends object> {
   /** Never rejects. */
   async #follow(changes: AsyncIterable<LiveKeys>): Promise<void> {
     try {
-      for await (const change of changes) this.#take(change);
+      for await (const change of changes) await this.#take(change);
     } catch (error) {
       // This config or the client was closed.
       if (error instanceof ClientError && error.code === 'CANCELLED') this.close();
@@ -113,32 +136,42 @@ export class Config<Values extends object> {
     }
   }
 
-  #take({ rows, revision, history }: LiveKeys): void {
-    for (const name of Object.keys(this.#defaults) as (keyof Values & string)[]) {
-      const text = rows.get(this.#prefix + name)?.text();
-      if (text === this.#texts.get(name)) continue;
-      if (text === undefined) this.#texts.delete(name);
-      else this.#texts.set(name, text);
-      this.#change(name, text);
-    }
+  /** The next changes are read only after this has resolved, so a slow schema cannot reorder them. */
+  async #take({ rows, revision, history }: LiveKeys): Promise<void> {
+    const names = [...this.#initial.values.keys()];
+    const stored = new Map(names.map((name) => [name, rows.get(this.#prefix + name)?.text()]));
+    const written = names.filter((name) => stored.get(name) !== this.#stored.get(name));
+    const decision = written.length === 0 ? undefined : await this.#rules.decide(this.#settings, stored);
+    if (this.#closed.signal.aborted) return;
+    this.#stored = stored;
+    if (decision !== undefined) this.#change(decision.settings);
     this.#position = { revision, history };
     this.#wake();
+    for (const name of written) {
+      const problem = decision?.refused.get(name);
+      if (problem !== undefined) this.#onInvalid(`${problem}. The value is ignored; ${this.#whatIsUsed(name)}`);
+    }
   }
 
-  #change<Name extends keyof Values & string>(name: Name, text: string | undefined): void {
-    const old = this.#values[name];
-    const preset = this.#defaults[name];
-    try {
-      this.#values[name] = text === undefined ? preset : read(this.#prefix + name, text, preset);
-    } catch (error) {
-      this.#onInvalid(
-        `${error instanceof Error ? error.message : String(error)}. The value is ignored; this program still uses ${JSON.stringify(old)}`,
-      );
-      return;
+  #change(settings: Settings): void {
+    const { texts } = this.#settings;
+    this.#settings = settings;
+    for (const [name, value] of settings.values) {
+      const old: unknown = Reflect.get(this.values, name);
+      // A schema returns new objects for all settings, and may compute one from another.
+      if (settings.texts.get(name) === texts.get(name) && isSame(value, old)) continue;
+      Reflect.set(this.values, name, value);
+      const change = { name, value, old } as ConfigChange<Values>;
+      // Run separately, so that an error in one listener affects nothing else.
+      for (const listener of this.#listeners) void Promise.resolve(change).then(listener);
     }
-    const change = { name, value: this.#values[name], old };
-    // Run separately, so that an error in one listener affects nothing else.
-    for (const listener of this.#listeners) void Promise.resolve(change).then(listener);
+  }
+
+  /** A program that starts later has never seen the last valid value. */
+  #whatIsUsed(name: string): string {
+    const [value, preset] = [this.#settings.values.get(name), this.#initial.values.get(name)];
+    const own = `this program still uses ${show(value)}`;
+    return isSame(value, preset) ? own : `${own}, but one that starts now may use the default, ${show(preset)}`;
   }
 
   /** A write of an earlier history may never be seen, so nothing waits for it. */
@@ -153,35 +186,16 @@ export class Config<Values extends object> {
   }
 }
 
-export async function openConfig<Values extends object>(
+export async function openConfig<Values extends object, Input extends object>(
   deps: RecipeDeps,
   prefix: string,
-  defaults: Readonly<Values>,
-  options: ConfigOptions,
-): Promise<Config<Values>> {
+  defaults: object,
+  options: ConfigOptions & { readonly schema?: StandardSchema<Input, Values> },
+): Promise<Config<Values, Input>> {
   checkOptions(options, optionNames);
-  if (typeof defaults !== 'object' || defaults === null) {
-    throw invalidArgument('defaults', 'defaults must be an object with the default value of each setting');
-  }
-  const config = new Config(deps, prefix, defaults, options);
+  const { schema, onInvalid = (message) => console.warn(message) } = options;
+  const rules = new ConfigRules(prefix, defaults, schema);
+  const config = new Config<Values, Input>({ deps, prefix, rules, initial: await rules.initial(), onInvalid });
   await config.start();
   return config;
-}
-
-/** Parses the text as the type of `preset`: strings unchanged, everything else as JSON. Throws INVALID_ARGUMENT. */
-function read<Value>(key: string, text: string, preset: Value): Value {
-  if (typeof preset === 'string') return text as Value;
-  const kind = kindOf(preset);
-  try {
-    const value: unknown = JSON.parse(text);
-    if (preset === null || (value !== null && kindOf(value) === kind)) return value as Value;
-  } catch {
-    // Invalid JSON is reported below, like a value of the wrong type.
-  }
-  throw invalidArgument('value', `${key} is ${JSON.stringify(text)}; allowed: a ${kind}`);
-}
-
-function kindOf(value: unknown): string {
-  if (Array.isArray(value)) return 'JSON array';
-  return typeof value === 'object' ? 'JSON object' : typeof value;
 }

@@ -1,0 +1,91 @@
+/** Completes, checks and compares the values of settings. A default value describes the type. */
+
+/** A part of a value that does not have the type of its default. */
+export interface Mismatch {
+  /** Such as `.hosts[2].port`. Empty for the whole value. */
+  readonly path: string;
+  /** Undefined if the part is missing. */
+  readonly found: unknown;
+  /** Such as `a number`. */
+  readonly allowed: string;
+}
+
+type Fields = Readonly<Record<string, unknown>>;
+
+/** Adds the fields that only `preset` has, at any depth. Arrays stay as they are: their items have no defaults. */
+export function withDefaults(value: unknown, preset: unknown): unknown {
+  if (!isFields(value) || !isFields(preset)) return value;
+  const given = Object.entries(value).map(([name, field]) => [name, withDefaults(field, fieldOf(preset, name))]);
+  // Unlike an assignment, this keeps a field named `__proto__` as data.
+  return Object.fromEntries([...Object.entries(preset), ...given]);
+}
+
+/**
+ * The first part of `value` whose type none of the `examples` has there. Null, or no example, allows anything. The
+ * examples for an item of an array are all items of the default; a field is required if each of them has it.
+ */
+export function findMismatch(value: unknown, examples: readonly unknown[], path = ''): Mismatch | undefined {
+  if (examples.length === 0 || examples.some((example) => example === null || example === undefined)) return undefined;
+  const alike = examples.filter((example) => kindOf(example) === kindOf(value));
+  if (alike.length === 0) return { path, found: value, allowed: allowedBy(examples) };
+  if (Array.isArray(value)) return mismatchOfItems(value, alike.flat(), path);
+  return isFields(value) ? mismatchOfFields(value, alike.filter(isFields), path) : undefined;
+}
+
+/** Whether two values are known to have the same content. A schema can return any object, such as a Set or a URL. */
+export function isSame(a: unknown, b: unknown): boolean {
+  if (Object.is(a, b)) return true;
+  const [partsA, partsB] = [partsOf(a), partsOf(b)];
+  if (partsA === undefined || partsB === undefined || partsA.length !== partsB.length) return false;
+  return Object.getPrototypeOf(a) === Object.getPrototypeOf(b) && partsA.every((part, at) => isSame(part, partsB[at]));
+}
+
+/** The types of the examples, in words. */
+export function allowedBy(examples: readonly unknown[]): string {
+  return [...new Set(examples.map(kindOf))].join(' or ');
+}
+
+export function isFields(value: unknown): value is Fields {
+  return typeof value === 'object' && value !== null && !Array.isArray(value);
+}
+
+function mismatchOfItems(items: readonly unknown[], examples: readonly unknown[], path: string): Mismatch | undefined {
+  for (const [at, item] of items.entries()) {
+    const mismatch = findMismatch(item, examples, `${path}[${at}]`);
+    if (mismatch !== undefined) return mismatch;
+  }
+  return undefined;
+}
+
+function mismatchOfFields(value: Fields, examples: readonly Fields[], path: string): Mismatch | undefined {
+  for (const name of new Set(examples.flatMap((example) => Object.keys(example)))) {
+    const field = fieldOf(value, name);
+    const known = examples.map((example) => fieldOf(example, name)).filter((each) => each !== undefined);
+    if (field === undefined && known.length < examples.length) continue;
+    const mismatch = findMismatch(field, known, `${path}.${name}`);
+    if (mismatch !== undefined) return mismatch;
+  }
+  return undefined;
+}
+
+/** Undefined for primitives, and for objects that may have hidden state. */
+function partsOf(value: unknown): readonly unknown[] | undefined {
+  if (Array.isArray(value) || value instanceof Set || value instanceof Map) return [...value];
+  if (value instanceof Date) return [value.getTime()];
+  if (value instanceof URL || value instanceof RegExp) return [String(value)];
+  if (!isFields(value) || Object.getPrototypeOf(value) !== Object.prototype) return undefined;
+  return Object.keys(value)
+    .sort()
+    .flatMap((name) => [name, value[name]]);
+}
+
+/** Ignores inherited fields, such as `constructor`. */
+function fieldOf(fields: Fields, name: string): unknown {
+  return Object.hasOwn(fields, name) ? fields[name] : undefined;
+}
+
+function kindOf(value: unknown): string {
+  if (value === null || value === undefined) return 'any JSON';
+  if (Array.isArray(value)) return 'a JSON array';
+  return typeof value === 'object' ? 'a JSON object' : `a ${typeof value}`;
+}
