@@ -4,13 +4,14 @@
  */
 import type { TlsOptions } from 'node:tls';
 import { GrpcListener } from '@kvorum/grpc';
+import type { Address } from '../env/network.js';
 import type { GrpcMetrics, HttpMetrics } from '../env/node-metrics.js';
 import type { TlsMaterial } from '../env/tls.js';
 import { LogLimiter } from '../env/log-limiter.js';
 import { GrpcApi } from './grpc/grpc-api.js';
 import { listenError } from './listen-error.js';
 import { HttpApi, type HttpApiDeps } from './http/http-api.js';
-import { type CompleteHttpOptions, completeHttpOptions, type HttpApiOptions } from './http/options.js';
+import { type CompleteHttpOptions, type HttpApiOptions, httpDefaults } from './http/options.js';
 
 export interface ClientPortDeps extends Omit<HttpApiDeps, 'metrics'> {
   readonly metrics: { readonly http: HttpMetrics; readonly grpc: GrpcMetrics };
@@ -24,36 +25,16 @@ export interface PortCertificates {
   onChange(take: (material: TlsMaterial) => void): void;
 }
 
-export interface ClientPort {
-  /** Fails with INVALID_ARGUMENT naming `host` or `port` if it cannot listen there. */
-  start(): Promise<{ readonly address: ClientPortAddress }>;
-  /**
-   * Stops listening, finishes running requests and calls for up to `drainTimeoutMs`, then closes the rest. Idempotent.
-   */
-  close(): Promise<void>;
-  /** Open gRPC connections. */
-  readonly grpcConnections: number;
-}
-
-export interface ClientPortAddress {
-  readonly host: string;
-  readonly port: number;
-}
-
-/** Creates the client port; fails with INVALID_ARGUMENT if an option is out of range. */
-export function createClientPort(deps: ClientPortDeps, options: HttpApiOptions = {}): ClientPort {
-  return new NodeClientPort(deps, completeHttpOptions({ ...options, isSecure: deps.certificates !== undefined }));
-}
-
-class NodeClientPort implements ClientPort {
+export class ClientPort {
   readonly #http: HttpApi;
   readonly #grpc: GrpcApi;
   readonly #listener: GrpcListener;
   readonly #options: CompleteHttpOptions;
   #closed: Promise<void> | undefined;
 
-  constructor(deps: ClientPortDeps, options: CompleteHttpOptions) {
+  constructor(deps: ClientPortDeps, given: HttpApiOptions) {
     const { metrics, log, certificates } = deps;
+    const options = { ...httpDefaults, ...given, isSecure: certificates !== undefined };
     const limiter = new LogLimiter(deps.clock);
     const { host, port, connectionsMax, headersTimeoutMs } = options;
     this.#options = options;
@@ -88,21 +69,26 @@ class NodeClientPort implements ClientPort {
     certificates?.onChange((material) => this.#listener.renewTls(tlsOf(material)));
   }
 
+  /** Open gRPC connections. */
   get grpcConnections(): number {
     return this.#grpc.server.connections;
   }
 
-  async start(): Promise<{ readonly address: ClientPortAddress }> {
+  /** Resolves with the bound address. Fails with INVALID_ARGUMENT naming `host` or `port` if it cannot listen there. */
+  async start(): Promise<Address> {
     try {
       const address = await this.#listener.start();
       this.#http.open();
       this.#grpc.open();
-      return { address };
+      return address;
     } catch (error) {
       throw listenError(error, 'client port', this.#options);
     }
   }
 
+  /**
+   * Stops listening, finishes running requests and calls for up to `drainTimeoutMs`, then closes the rest. Idempotent.
+   */
   close(): Promise<void> {
     this.#closed ??= this.#drain();
     return this.#closed;

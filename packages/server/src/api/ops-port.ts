@@ -5,7 +5,7 @@
 import { type Listening, listenOn } from '@kvorum/grpc';
 import type { Address } from '../env/network.js';
 import { HttpApi, type HttpApiDeps } from './http/http-api.js';
-import { completeHttpOptions, type HttpApiOptions } from './http/options.js';
+import { type HttpApiOptions, httpDefaults } from './http/options.js';
 import { listenError } from './listen-error.js';
 
 /** Open connections; there are few probes and scrapers. */
@@ -17,7 +17,7 @@ export class OpsPort {
   #listening: Listening | undefined;
 
   constructor(deps: HttpApiDeps, address: Address, options: Pick<HttpApiOptions, 'drainTimeoutMs' | 'hostNames'>) {
-    this.#api = new HttpApi(deps, completeHttpOptions({ ...options, opsOnly: true }));
+    this.#api = new HttpApi(deps, { ...httpDefaults, ...options, opsOnly: true });
     this.#api.server.maxConnections = OPS_CONNECTIONS_MAX;
     this.#address = address;
   }

@@ -4,7 +4,7 @@
  *
  * A library: it never exits the process, installs signal handlers or prints.
  */
-import { createClientPort } from '../api/client-port.js';
+import { ClientPort } from '../api/client-port.js';
 import { hostNamesOf } from '../api/http/cross-site.js';
 import { OpsPort } from '../api/ops-port.js';
 import type { Log } from '../env/env.js';
@@ -168,7 +168,7 @@ async function openClientPort(node: RunningNode): Promise<void> {
   if (clientAddress === undefined) return;
   const { runner = podRunner(node) } = node.deps;
   const services = { execute, info, cluster, runner, clock, log, metrics, tracer };
-  ports.clientPort = createClientPort(
+  ports.clientPort = new ClientPort(
     { ...services, certificates: security.client },
     {
       ...clientAddress,
@@ -178,8 +178,7 @@ async function openClientPort(node: RunningNode): Promise<void> {
       hostNames: hostNamesOf(node.options),
     },
   );
-  const { address } = await ports.clientPort.start();
-  ports.clientAddress = formatAddress(address);
+  ports.clientAddress = formatAddress(await ports.clientPort.start());
 }
 
 /** Undefined unless the node may change the pods of its cluster. */

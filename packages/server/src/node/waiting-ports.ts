@@ -3,7 +3,7 @@
  * answer, `/readyz` says what the node waits for, and every other request gets an error that can be retried.
  */
 import { KvorumError } from '@kvorum/protocol';
-import { type ClientPort, createClientPort } from '../api/client-port.js';
+import { ClientPort } from '../api/client-port.js';
 import { hostNamesOf } from '../api/http/cross-site.js';
 import { OpsPort } from '../api/ops-port.js';
 import type { ClusterService } from '../membership/cluster-service.js';
@@ -67,7 +67,7 @@ export async function openWaitingPorts(
     }
     if (clientAddress !== undefined && clientAddress.port !== 0) {
       const portOptions = { ...clientAddress, ...common, demoRoutes, connectionsMax: maxConnections };
-      const port = createClientPort({ ...services, metrics, certificates }, portOptions);
+      const port = new ClientPort({ ...services, metrics, certificates }, portOptions);
       opened.push(port);
       await port.start();
     }

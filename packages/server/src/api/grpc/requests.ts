@@ -1,29 +1,15 @@
 /**
  * Converts requests of kvorum.v1 for the service. Fails with INVALID_ARGUMENT naming the field as in the .proto file.
  */
-import { Consistency } from '@kvorum/protocol/kvorum/v1/read.js';
+import { Consistency, type GetRequest } from '@kvorum/protocol/kvorum/v1/read.js';
+import type { SetRequest } from '@kvorum/protocol/kvorum/v1/write.js';
 import type { PutOptions, ReadOptions, WriteOptions, WriteSession } from '../../service/kv-service.js';
 import { conflict, refused, refusedWith } from '../../service/refused.js';
 
-interface ReadFields {
-  readonly consistency: number;
-  readonly maxStalenessMs: number;
-  readonly revision: number;
-}
-
-interface LifetimeFields {
-  readonly ttlMs: number;
-  readonly keepTtl: boolean;
-  readonly lease: bigint;
-}
-
-interface WriteFields {
-  readonly ifModRevision: number;
-  readonly ifAbsent: boolean;
-  readonly session: number;
-  readonly sequence: number;
-  readonly firstUnacknowledged: number;
-}
+type ReadFields = Pick<GetRequest, 'consistency' | 'maxStalenessMs' | 'revision'>;
+type LifetimeFields = Pick<SetRequest, 'ttlMs' | 'keepTtl' | 'lease'>;
+type SessionFields = Pick<SetRequest, 'session' | 'sequence' | 'firstUnacknowledged'>;
+type WriteFields = Pick<SetRequest, 'ifModRevision' | 'ifAbsent'> & SessionFields;
 
 const consistencies: Readonly<Record<number, ReadOptions['consistency']>> = {
   [Consistency.SERIALIZABLE]: 'serializable',
@@ -69,11 +55,7 @@ export function lifetimeOf({ ttlMs, keepTtl, lease }: LifetimeFields): Pick<PutO
   return { ttlMs: keepTtl ? 'keep' : ownMs, lease: lease === 0n ? undefined : lease };
 }
 
-export function sessionOf({
-  session,
-  sequence,
-  firstUnacknowledged,
-}: Pick<WriteFields, 'session' | 'sequence' | 'firstUnacknowledged'>): WriteSession | undefined {
+export function sessionOf({ session, sequence, firstUnacknowledged }: SessionFields): WriteSession | undefined {
   if (session !== 0) return { id: session, sequence, firstUnacknowledged };
   if (sequence === 0 && firstUnacknowledged === 0) return undefined;
   const allowed = 'session with sequence and first_unacknowledged, or none of them';

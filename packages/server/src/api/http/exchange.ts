@@ -20,6 +20,8 @@ export interface HttpRequest
   readonly socket: {
     readonly remoteAddress?: string | undefined;
     readonly remotePort?: number | undefined;
+    readonly localAddress?: string | undefined;
+    /** Set on a TLS socket. */
     readonly encrypted?: boolean;
   };
 }

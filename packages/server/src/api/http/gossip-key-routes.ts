@@ -10,6 +10,7 @@ import { refusedWith } from '../../service/refused.js';
 import { GossipKeyError } from '../../transport/gossip/key-ring.js';
 import { readBody } from './body.js';
 import { change, guarded, read } from './cluster-routes.js';
+import type { HttpRequest } from './exchange.js';
 import { invalid } from './invalid.js';
 import { parseFlag, parseText } from './query.js';
 import type { Route } from './route.js';
@@ -56,16 +57,8 @@ function withFingerprint(step: 'use' | 'remove'): Route {
   });
 }
 
-/** What a socket says about the connection to the client. */
-interface ClientSocket {
-  readonly remoteAddress?: string | undefined;
-  readonly localAddress?: string | undefined;
-  /** Set on a TLS socket. */
-  readonly encrypted?: boolean;
-}
-
 /** Refuses connections that others could read. */
-export function requirePrivacy({ remoteAddress = '', localAddress, encrypted = false }: ClientSocket): void {
+export function requirePrivacy({ remoteAddress = '', localAddress, encrypted = false }: HttpRequest['socket']): void {
   if (encrypted || isLoopback(remoteAddress.replace(/^::ffff:/, ''))) return;
   // If a node listens only on an address such as 10.0.0.1, local clients connect from that same address.
   if (remoteAddress === localAddress) return;

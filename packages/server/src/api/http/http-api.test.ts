@@ -4,7 +4,6 @@ import type { Socket } from 'node:net';
 import { test } from 'node:test';
 import { KvorumError } from '@kvorum/protocol';
 import { PIPELINED_REQUESTS_MAX } from './limits.js';
-import { completeHttpOptions, httpOptionRanges, type HttpNumericOption } from './options.js';
 import { createTestApi, readToEnd, readUntil, startTestApi } from './testing/test-api.js';
 
 /** A promise with the function that resolves it. */
@@ -28,28 +27,6 @@ function closed(socket: Socket): Promise<void> {
 async function until(isTrue: () => boolean): Promise<void> {
   while (!isTrue()) await new Promise((resolve) => setImmediate(resolve));
 }
-
-test('each numeric option outside its range is refused, with option, value and range', () => {
-  for (const name of Object.keys(httpOptionRanges) as HttpNumericOption[]) {
-    const { min, max } = httpOptionRanges[name];
-    for (const value of [min - 1, max + 1, min + 0.5, Number.NaN]) {
-      assert.throws(
-        () => completeHttpOptions({ [name]: value }),
-        (error) =>
-          error instanceof KvorumError &&
-          error.details.field === name &&
-          error.message === `${name} is ${value}; allowed: an integer from ${min} to ${max}`,
-      );
-    }
-    for (const value of [min, max]) {
-      completeHttpOptions({ headersTimeoutMs: 100, receiveTimeoutMs: 3_600_000, [name]: value });
-    }
-  }
-  assert.throws(
-    () => completeHttpOptions({ headersTimeoutMs: 2_000, receiveTimeoutMs: 1_000 }),
-    /headersTimeoutMs is 2000; allowed: at most receiveTimeoutMs, 1000/,
-  );
-});
 
 test('a port in use is reported with its number and option', async (t) => {
   const first = await startTestApi(t);

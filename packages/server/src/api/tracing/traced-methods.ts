@@ -20,23 +20,17 @@ const nowhere: Origin = { traceparent: undefined, tracestate: undefined };
 /** Named by the path of the method. */
 export function startSpan(tracer: CallTracer, call: ServerCall): CallSpan {
   const method = call.path.slice(1);
-  return tracer.startCall(method, readableOrigin(call), {
+  const header = (name: string): string | undefined => {
+    const value = ifReadable(() => call.metadata.get(name));
+    return typeof value === 'string' ? value : undefined;
+  };
+  return tracer.startCall(method, ifReadable(() => originOf(call)) ?? nowhere, {
     'rpc.system.name': 'grpc',
     'rpc.method': method,
     'network.protocol.name': 'http',
     'network.protocol.version': '2',
-    ...describeEnds({ ...splitPeer(call.peer), authority: call.authority, header: (name) => readableText(call, name) }),
+    ...describeEnds({ ...splitPeer(call.peer), authority: call.authority, header }),
   });
-}
-
-function readableText(call: ServerCall, name: string): string | undefined {
-  try {
-    const value = call.metadata.get(name);
-    return typeof value === 'string' ? value : undefined;
-  } catch (error) {
-    if (error instanceof GrpcError) return undefined;
-    throw error;
-  }
 }
 
 function originOf(call: ServerCall): Origin {
@@ -50,11 +44,11 @@ function originOf(call: ServerCall): Origin {
 }
 
 /** Unreadable metadata counts as none here; the handler reports it if it matters. */
-function readableOrigin(call: ServerCall): Origin {
+function ifReadable<T>(read: () => T): T | undefined {
   try {
-    return originOf(call);
+    return read();
   } catch (error) {
-    if (error instanceof GrpcError) return nowhere;
+    if (error instanceof GrpcError) return undefined;
     throw error;
   }
 }

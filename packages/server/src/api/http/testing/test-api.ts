@@ -11,7 +11,7 @@ import type { NodeRunner } from '../../../membership/node-runner.js';
 import { FakeClusterService } from '../../../membership/testing/fake-cluster-service.js';
 import { FakeNodeInfo } from '../../../service/testing/fake-node-info.js';
 import { type GatedNode, startGatedNode } from '../../../service/testing/gated-node.js';
-import { type ClientPort, createClientPort } from '../../client-port.js';
+import { ClientPort } from '../../client-port.js';
 import type { HttpApiOptions } from '../options.js';
 
 export interface Answer {
@@ -45,14 +45,11 @@ export class TestApi {
     const { info, cluster, metrics } = this;
     const clock = this.#withIntervals(createRealEnv({ log: silentLog }).clock);
     const log: Log = { ...silentLog, error: (message) => this.logged.push(message) };
-    this.clientPort = createClientPort(
-      { execute, info, cluster, runner, clock, log, metrics },
-      { port: 0, ...options },
-    );
+    this.clientPort = new ClientPort({ execute, info, cluster, runner, clock, log, metrics }, { port: 0, ...options });
   }
 
   async start(): Promise<void> {
-    this.port = (await this.clientPort.start()).address.port;
+    this.port = (await this.clientPort.start()).port;
   }
 
   /** Runs the callbacks of this interval. */
