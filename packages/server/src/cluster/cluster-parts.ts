@@ -5,14 +5,14 @@ import type { NodeStats } from '../membership/calls/call-table.js';
 import type { CallDefinition } from '../membership/calls/peer-calls.js';
 import type { ClusterMember, NodeHistory } from '../membership/cluster-service.js';
 import type { GossipKeyService } from '../membership/gossip-keys/gossip-key-service.js';
-import type { ClusterChange, WantedNodeChange } from '../membership/registry/changes.js';
-import type { ClusterRow, NodeRow, Registry } from '../membership/registry/registry.js';
+import type { NodeRow } from '../membership/registry/registry.js';
+import type { RegistryStore } from '../membership/registry/registry-store.js';
 import type { SettingFields } from '../membership/settings.js';
 
 export interface ClusterParts {
   readonly clock: Clock;
   readonly self: SelfPart;
-  readonly registry: RegistryPart;
+  readonly registry: Pick<RegistryStore, 'local' | 'read' | 'update' | 'setCluster'>;
   readonly shards: ShardsPart;
   readonly peers: PeersPart;
   readonly gossipKeys: GossipKeyService;
@@ -37,16 +37,6 @@ export interface SelfPart {
    * The known nodes of a cluster without a registry, which it gets when all of them can read it; at most one row each.
    */
   metNodes(): readonly NodeRow[];
-}
-
-/** The registry; failures are `RegistryError`s. */
-export interface RegistryPart {
-  /** As applied on this node; needs no quorum. */
-  local(): Registry;
-  /** With `isLinearizable`: includes every change acknowledged before the call. */
-  read(isLinearizable: boolean): Promise<Registry>;
-  update(nodeId: number, change: WantedNodeChange): Promise<NodeRow>;
-  setCluster(change: ClusterChange): Promise<ClusterRow>;
 }
 
 /** The shards with a replica on this node; every node has the system shard and the default keyspace. */

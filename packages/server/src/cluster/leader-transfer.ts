@@ -4,7 +4,6 @@
  */
 import { type ErrorCode, KvorumError } from '@kvorum/protocol';
 import { oddUpTo } from '../options/voters.js';
-import type { TransferResult } from '../shard/configuration/membership.js';
 import { type TransferAnswer, transferCall } from '../membership/calls/call-table.js';
 import type { ClusterView } from '../membership/cluster-service.js';
 import type { ClusterParts } from './cluster-parts.js';
@@ -79,7 +78,9 @@ export class LeaderTransfer {
     const { shards, self } = this.#parts;
     for (const shard of this.#all()) {
       if (shards.membership(shard).leader !== self.nodeId) continue;
-      check(await shards.transferLeader(shard, to, ATTEMPT_MS), to);
+      const result = await shards.transferLeader(shard, to, ATTEMPT_MS);
+      // Temporary failures are not thrown, because the next round tries again.
+      if (result.kind === 'refused' && result.reason === 'notVoter') throw notVoter(to);
     }
   }
 
@@ -116,12 +117,6 @@ export class LeaderTransfer {
     const leaders = this.#all().flatMap((shard) => this.#parts.shards.membership(shard).leader ?? []);
     return [...new Set(leaders)].filter((leader) => leader !== to);
   }
-}
-
-/** Temporary failures are not thrown, because the next round tries again. */
-function check(result: TransferResult, to: number): void {
-  if (result.kind !== 'refused') return;
-  if (result.reason === 'notVoter') throw notVoter(to);
 }
 
 function notVoter(to: number): KvorumError {

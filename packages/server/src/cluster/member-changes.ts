@@ -16,19 +16,14 @@ import { membersUnwritten, noSuchNode, refusedChange } from './member-errors.js'
 import { whyNeeded } from './removal-rules.js';
 import { waitUntil } from '../env/wait-until.js';
 
-export interface MemberChangesDeps {
-  readonly parts: ClusterParts;
-  /** The present health of all nodes, to find one that can replace a voter. */
-  readonly health: () => Promise<ClusterHealth>;
-}
-
 export class MemberChanges {
   readonly #parts: ClusterParts;
-  readonly #deps: MemberChangesDeps;
+  readonly #health: () => Promise<ClusterHealth>;
 
-  constructor(deps: MemberChangesDeps) {
-    this.#parts = deps.parts;
-    this.#deps = deps;
+  /** @param health the present health of all nodes, to find one that can replace a voter */
+  constructor(parts: ClusterParts, health: () => Promise<ClusterHealth>) {
+    this.#parts = parts;
+    this.#health = health;
   }
 
   /** Resolves when the node is a voter in every shard, and pinned as one. */
@@ -128,7 +123,7 @@ export class MemberChanges {
   }
 
   async #requireDispensable(view: ClusterView, member: ClusterMember, after: 'gone' | 'learner'): Promise<void> {
-    const { nodes } = await this.#deps.health();
+    const { nodes } = await this.#health();
     const { minimumVoters = 0 } = this.#parts.registry.local().cluster ?? {};
     const why = whyNeeded(view, { member, after, health: nodes, minimumVoters });
     if (why !== undefined) throw refusedChange(why);

@@ -40,7 +40,7 @@ export class NodeClusterService implements ClusterService {
   constructor(parts: ClusterParts) {
     this.#parts = parts;
     this.gossipKeys = parts.gossipKeys;
-    this.#changes = new MemberChanges({ parts, health: () => this.health() });
+    this.#changes = new MemberChanges(parts, () => this.health());
     this.#transfer = new LeaderTransfer(parts);
     this.calls = new Map([
       answerCall(historyCall, ({ sinceMs }) => parts.self.history(sinceMs)),

@@ -213,7 +213,8 @@ export class NodeDirectory implements PeerIdentities {
   }
 
   #changed(): void {
-    this.#saveNow().catch((error: unknown) => {
+    this.#file.changed();
+    this.#file.saved().catch((error: unknown) => {
       // A single node works without the file, so a full disk is tolerated. With peers the node must stop, because all
       // later saves fail, too.
       if (!isDiskFull(error) || this.peers().size > 0) this.#deps.fail(error);
@@ -223,10 +224,5 @@ export class NodeDirectory implements PeerIdentities {
 
   #notify(): void {
     for (const listener of this.#listeners) listener();
-  }
-
-  #saveNow(): Promise<void> {
-    this.#file.changed();
-    return this.#file.saved();
   }
 }

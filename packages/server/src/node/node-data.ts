@@ -15,7 +15,7 @@ export interface NodeData extends MemberIdentity {
   readonly peerAddress: string;
   /** The other nodes, as last known. */
   readonly known: KnownNodes;
-  /** Replaces the list of known nodes; durable when it resolves. */
+  /** Replaces the list of known nodes; durable when it resolves. One save at a time, and none after `close`. */
   readonly saveNodes: (content: Uint8Array) => Promise<void>;
   readonly directory: MemberData;
   /** Waits for running saves, so that the next process finds a complete directory. Idempotent. */
@@ -30,20 +30,28 @@ export async function readNodeData(
 ): Promise<NodeData> {
   const { identity } = directory;
   assert(identity !== undefined, 'the cluster knows the node');
-  try {
-    const known = await readKnownNodes(directory, peers);
-    return closedAfterSaves({
-      ...identity,
-      peerAddress,
-      known,
-      saveNodes: (content) => directory.write('NODES', content),
-      directory,
-      close: () => directory.close(),
-    });
-  } catch (error) {
-    if (!(error instanceof ChecksummedFileError)) throw error;
-    throw refusedFile(dataDir, error);
-  }
+  const known = await readKnownNodes(directory, peers).catch((error: unknown) => {
+    throw error instanceof ChecksummedFileError ? refusedFile(dataDir, error) : error;
+  });
+  let saving: Promise<unknown> = Promise.resolve();
+  let closed: Promise<void> | undefined;
+  return {
+    ...identity,
+    peerAddress,
+    known,
+    directory,
+    saveNodes: (content) => {
+      if (closed !== undefined) return new Promise(() => undefined);
+      const saved = directory.write('NODES', content);
+      // The caller of the save gets the failure.
+      saving = saved.catch(() => undefined);
+      return saved;
+    },
+    close: () => {
+      closed ??= saving.then(() => directory.close());
+      return closed;
+    },
+  };
 }
 
 async function readKnownNodes(directory: MemberData, peers: ResolvedNodeOptions['peers']): Promise<KnownNodes> {
@@ -52,24 +60,4 @@ async function readKnownNodes(directory: MemberData, peers: ResolvedNodeOptions[
   // With fixed peers, a node may have no saved list yet: its options name the others.
   if (directory.expectsOthers) throw new ChecksummedFileError('NODES', 'is missing');
   return nodesOfPeers(peers);
-}
-
-/** Saves nothing once it is closed; one save at a time. */
-function closedAfterSaves(data: NodeData): NodeData {
-  let saving: Promise<unknown> = Promise.resolve();
-  let closed: Promise<void> | undefined;
-  return {
-    ...data,
-    saveNodes: (content) => {
-      if (closed !== undefined) return new Promise(() => undefined);
-      const saved = data.saveNodes(content);
-      // The caller of the save gets the failure.
-      saving = saved.catch(() => undefined);
-      return saved;
-    },
-    close: () => {
-      closed ??= saving.then(() => data.close());
-      return closed;
-    },
-  };
 }

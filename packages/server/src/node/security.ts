@@ -37,9 +37,11 @@ export class NodeSecurity {
   static async open(machine: Env, options: ResolvedNodeOptions): Promise<NodeSecurity> {
     const client = clientFiles(options);
     const peer = peerFiles(options);
-    if (client === undefined && peer === undefined) return new NodeSecurity(machine, undefined, undefined);
+    const secure = client ?? peer;
+    if (secure === undefined) return new NodeSecurity(machine, undefined, undefined);
     const { tls } = machine;
-    if (tls === undefined) throw fileError(client ?? peer, 'TLS is not available');
+    if (tls === undefined)
+      throw new OptionError(problemOf({ file: secure.files.cert, reason: 'TLS is not available' }));
     const deps = { ...machine, tls };
     const problems: OptionProblem[] = [];
     const ofClient = client && (await openOrReport(deps, client, problems));
@@ -128,11 +130,6 @@ function secured(machine: Env, tls: Tls, files: CertificateFiles, { peerTlsNames
   return { ...machine, network, plainNetwork: machine.network };
 }
 
-function fileError(options: CertificateFilesOptions | undefined, reason: string): OptionError {
-  const file = options?.files.cert ?? { option: 'tlsCert', path: '' };
-  return new OptionError(problemOf(new CertificateFileError(file, reason)));
-}
-
-function problemOf({ file, reason }: CertificateFileError): OptionProblem {
+function problemOf({ file, reason }: Pick<CertificateFileError, 'file' | 'reason'>): OptionProblem {
   return optionProblem(file.option, file.path, 'a valid file', `cannot use ${file.path}: ${reason}`);
 }

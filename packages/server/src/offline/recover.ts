@@ -5,10 +5,10 @@
 import { assert } from '@kvorum/core/base/assert.js';
 import { FeatureLevelError } from '@kvorum/core/kv/errors.js';
 import { type Advice, advise } from '../membership/recovery/advice.js';
-import { StoppedNode, type StoppedNodeDeps, readStoppedIdentity } from '../membership/recovery/stopped-node.js';
+import { type OfflineDeps, StoppedNode, readStoppedIdentity } from '../membership/recovery/stopped-node.js';
 import { joinAddressOf, lastAddresses, type NodeAddresses } from '../membership/recovery/last-addresses.js';
 import { nextEpoch } from '../membership/recovery/epoch.js';
-import { finishMoves, recoverNode, type RecoverNodeDeps } from '../membership/recovery/recover-node.js';
+import { finishMoves, recoverNode } from '../membership/recovery/recover-node.js';
 import { type DirectorySurvey, surveyNode } from '../membership/recovery/survey.js';
 import type { DiskLock } from '../env/disk.js';
 import type { Env } from '../env/env.js';
@@ -17,13 +17,7 @@ import { createRealEnv } from '../env/real-env.js';
 import { silentLog } from '../env/silent-log.js';
 import { DEFAULT_SHARD, SYSTEM_KEYSPACE, SYSTEM_SHARD } from '../node/status.js';
 import { DEFAULT_KEYSPACE } from '../service/execute.js';
-import {
-  asUnusable,
-  DataDirectoryError,
-  type DataDirectoryErrorCode,
-  lockDirectory,
-  STARTED,
-} from '../storage/data-directory.js';
+import { asUnusable, DataDirectoryError, lockDirectory, STARTED } from '../storage/data-directory.js';
 import { requireAccess } from '../storage/directory-access.js';
 import { NEXT, settleMoves } from '../storage/directory-moves.js';
 import { lmdbStoreKind } from '../storage/lmdb-revision-store.js';
@@ -36,7 +30,7 @@ export const raiseByDefault = 1_000_000_000;
 /** Leaves room for many recoveries of this size below 2^53. */
 export const RAISE_BY_MAX = 1_000_000_000_000;
 
-/** For tests: another machine. */
+/** For tests and the simulator: another machine. */
 export interface RecoveryDeps {
   readonly env?: Env | undefined;
   /** Default: LMDB. */
@@ -140,31 +134,31 @@ export async function applyRecovery(options: RecoveryOptions, deps: RecoveryDeps
 }
 
 async function begin(
-  deps: RecoverNodeDeps,
+  deps: OfflineDeps,
   root: string,
   dataDirs: readonly string[],
   { raiseBy, acceptCorrupt }: { readonly raiseBy: number; readonly acceptCorrupt: boolean },
 ): Promise<void> {
   const { surveys, unreadable } = await surveyAll(deps, dataDirs);
   const [bad] = unreadable;
-  if (bad !== undefined) throw refusal('DATA_DIR_DAMAGED', bad.path, bad.problem);
+  if (bad !== undefined) throw new DataDirectoryError('DATA_DIR_DAMAGED', bad.path, bad.problem);
   const [identity] = surveys;
   assert(identity !== undefined, 'a recovery has a directory');
   const clusters = new Set(surveys.map(({ clusterId, epoch }) => `${clusterId}, epoch ${epoch}`));
   if (clusters.size > 1) {
     const message = `the directories belong to different clusters: ${[...clusters].join('; ')}`;
-    throw refusal('DATA_DIR_OTHER_CLUSTER', identity.path, message);
+    throw new DataDirectoryError('DATA_DIR_OTHER_CLUSTER', identity.path, message);
   }
   const { sources, words } = advise(surveys, keyspaces);
-  if (sources.length === 0) throw refusal('DATA_DIR_DAMAGED', identity.path, words.join(' '));
+  if (sources.length === 0) throw new DataDirectoryError('DATA_DIR_DAMAGED', identity.path, words.join(' '));
   const nodes = new Map<number, StoppedNode>();
   for (const { shard, path } of sources) {
     const survey = surveys.find((one) => one.path === path)?.shards.find((one) => one.shard === shard);
     if (survey?.isCorrupt === true && !acceptCorrupt) {
       const what = `no intact copy of the keyspace "${keyspaces.get(shard)}" was found: ${survey.problems.join('; ')}. Restore a backup, or use the corrupt copy with --accept-corrupt`;
-      throw refusal('DATA_DIR_DAMAGED', path, what);
+      throw new DataDirectoryError('DATA_DIR_DAMAGED', path, what);
     }
-    nodes.set(shard, await StoppedNode.open(leftDeps(deps), path));
+    nodes.set(shard, await StoppedNode.open(deps, path));
   }
   const epoch = nextEpoch(Math.max(identity.epoch, await newestEpoch(deps.env, root)), identity.nodeId);
   await recoverNode(deps, { root, identity, epoch, sources: nodes, systemShard: SYSTEM_SHARD, raiseBy });
@@ -184,18 +178,18 @@ async function newestEpoch(env: Env, root: string): Promise<number> {
 }
 
 /** Whether there is a new epoch already: beside its source, or in its place and never started. */
-async function isRecovered(deps: RecoverNodeDeps, root: string): Promise<boolean> {
+async function isRecovered(deps: OfflineDeps, root: string): Promise<boolean> {
   const { disk } = deps.env;
-  const { identity } = await StoppedNode.open(leftDeps(deps), root);
+  const { identity } = await StoppedNode.open(deps, root);
   if (await disk.exists(`${root}/${NEXT}/IDENTITY`)) {
-    const { identity: next } = await StoppedNode.open(leftDeps(deps), `${root}/${NEXT}`);
+    const { identity: next } = await StoppedNode.open(deps, `${root}/${NEXT}`);
     if (next.incarnation === identity.incarnation && next.epoch > identity.epoch) return true;
   }
   return identity.epoch > 1 && !(await disk.exists(`${root}/wal`)) && !(await disk.exists(`${root}/${STARTED}`));
 }
 
 async function surveyAll(
-  deps: RecoverNodeDeps,
+  deps: OfflineDeps,
   paths: readonly string[],
 ): Promise<{
   readonly surveys: readonly DirectorySurvey[];
@@ -209,7 +203,7 @@ async function surveyAll(
     } catch (error) {
       // It may be the best copy of all, so the decision has to wait.
       if (error instanceof FeatureLevelError || error instanceof WalVersionError) {
-        throw refusal('DATA_DIR_NEWER_FORMAT', path, `cannot read ${path}: ${error.message}`);
+        throw new DataDirectoryError('DATA_DIR_NEWER_FORMAT', path, `cannot read ${path}: ${error.message}`);
       }
       if (resourceErrorOf(error) !== undefined) throw error;
       unreadable.push({ path, problem: error instanceof Error ? error.message : String(error) });
@@ -218,19 +212,15 @@ async function surveyAll(
   return { surveys, unreadable };
 }
 
-async function surveyOf(deps: RecoverNodeDeps, path: string): Promise<DirectorySurvey> {
-  return surveyNode(deps.env.clock, await StoppedNode.open(leftDeps(deps), path), keyspaces);
+async function surveyOf(deps: OfflineDeps, path: string): Promise<DirectorySurvey> {
+  return surveyNode(deps.env.clock, await StoppedNode.open(deps, path), keyspaces);
 }
 
-function completeDeps({
+export function completeDeps({
   env = createRealEnv({ log: silentLog }),
   storeKind = lmdbStoreKind,
-}: RecoveryDeps): RecoverNodeDeps {
+}: RecoveryDeps): OfflineDeps {
   return { env, storeKind };
-}
-
-function leftDeps({ env, storeKind }: RecoverNodeDeps): StoppedNodeDeps {
-  return { disk: env.disk, log: env.log, runSubprocess: env.runSubprocess, storeKind };
 }
 
 /** Folders of a data directory with separate data. */
@@ -258,7 +248,7 @@ async function pathsIn({ disk }: Env, dataDir: string): Promise<readonly string[
   const found: string[] = [];
   for (const path of [dataDir, ...inner]) if (await disk.exists(`${path}/IDENTITY`)) found.push(path);
   if (found.length > 0) return found;
-  throw refusal('DATA_DIR_FOREIGN', dataDir, `no node data in ${dataDir}`);
+  throw new DataDirectoryError('DATA_DIR_FOREIGN', dataDir, `no node data in ${dataDir}`);
 }
 
 /** Runs `work` while no node can use the directories. */
@@ -267,7 +257,7 @@ async function whileLocked<T>(env: Env, dataDirs: readonly string[], work: () =>
   try {
     for (const dataDir of dataDirs) {
       if (!(await env.disk.exists(dataDir)))
-        throw refusal('DATA_DIR_FOREIGN', dataDir, `no such directory: ${dataDir}`);
+        throw new DataDirectoryError('DATA_DIR_FOREIGN', dataDir, `no such directory: ${dataDir}`);
       const root = await rootOf(env, dataDir);
       if (locks.has(root)) continue;
       await requireAccess(env.disk, root);
@@ -283,8 +273,4 @@ async function whileLocked<T>(env: Env, dataDirs: readonly string[], work: () =>
 
 function withoutSlash(path: string): string {
   return path.replace(/(?<=[^/])\/+$/, '');
-}
-
-function refusal(code: DataDirectoryErrorCode, path: string, message: string): DataDirectoryError {
-  return new DataDirectoryError(code, path, message);
 }

@@ -12,9 +12,7 @@ import { HISTORY_ID_LEVEL } from '@kvorum/core/kv/feature-level.js';
 import { encodeMeta, keyTimeOf, type ShardMeta } from '@kvorum/core/kv/meta.js';
 import { hashText } from '@kvorum/core/kv/state-hash.js';
 import { clusterIdOf, founderOf } from '../membership/bootstrap/founder.js';
-import type { Env } from '../env/env.js';
-import { createRealEnv } from '../env/real-env.js';
-import { silentLog } from '../env/silent-log.js';
+import type { OfflineDeps } from '../membership/recovery/stopped-node.js';
 import { DEFAULT_SHARD } from '../node/status.js';
 import type { NodeOptions } from '../options/node-options.js';
 import { OptionError } from '../options/option-error.js';
@@ -23,13 +21,11 @@ import { encodeBackupDetails } from '../storage/backup-details.js';
 import { asUnusable, requireEmptyDirectory } from '../storage/data-directory.js';
 import { FlushGate } from '../storage/flush-gate.js';
 import { createRestoredDirectory } from '../storage/founding-directory.js';
-import { lmdbStoreKind } from '../storage/lmdb-revision-store.js';
-import type { StoreKind } from '../storage/revision-store.js';
 import { backupOrigin } from '../storage/restored-cluster-id.js';
 import { installSnapshot, type SnapshotContent, verifySnapshot } from '../storage/snapshot-decoder.js';
 import { SnapshotError } from '../storage/snapshot-format.js';
 import { StoreGenerations } from '../storage/store-generations.js';
-import { RAISE_BY_MAX, raiseByDefault } from './recover.js';
+import { completeDeps, RAISE_BY_MAX, raiseByDefault, type RecoveryDeps } from './recover.js';
 
 /** A bump goes no further, which leaves as many revisions for writes below 2^53. */
 const REVISION_MAX = 2 ** 52;
@@ -81,13 +77,6 @@ export async function verifyBackup(chunks: AsyncIterable<Uint8Array>): Promise<B
   return describe(await verifySnapshot(chunks, DEFAULT_SHARD));
 }
 
-/** For tests and the simulator: another machine. */
-export interface RestoreDeps {
-  readonly env?: Env | undefined;
-  /** Default: LMDB. */
-  readonly storeKind?: StoreKind | undefined;
-}
-
 /**
  * Creates the data directory of one node from a backup. With `peers`, call it with the same backup for each node of the
  * new cluster, while none of them runs. With `join`, call it for one node, and start that one first.
@@ -98,7 +87,7 @@ export interface RestoreDeps {
 export async function restoreBackup(
   read: ReadBackup,
   { bumpRevision = raiseByDefault, ...options }: RestoreOptions,
-  deps: RestoreDeps = {},
+  deps: RecoveryDeps = {},
 ): Promise<RestoredNode> {
   const resolved = resolveOptions(options);
   const { clusterName, dataDir, storage } = resolved;
@@ -109,7 +98,7 @@ export async function restoreBackup(
     throw new OptionError({ option: 'storage', value: storage, allowed: 'disk', message });
   }
   checkBump(bumpRevision, RAISE_BY_MAX);
-  const env = deps.env ?? createRealEnv({ log: silentLog });
+  const { env, storeKind } = completeDeps(deps);
   try {
     await requireEmptyDirectory(env.disk, dataDir);
     const verified = await verifySnapshot(read(), DEFAULT_SHARD);
@@ -118,7 +107,7 @@ export async function restoreBackup(
     const clusterId = await createRestoredDirectory(env, dataDir, founder, {
       origin: originOf({ ...verified, meta }),
       details: verified.details,
-      fill: (storesPath) => fillStores({ ...deps, env }, storesPath, read(), verified, meta),
+      fill: (storesPath) => fillStores({ env, storeKind }, storesPath, read(), verified, meta),
     });
     return { ...describe(verified), bumpedRevision: meta.currentRevision, dataDir, nodeId, clusterId };
   } catch (error) {
@@ -148,7 +137,7 @@ function restoredMeta(meta: ShardMeta, bump: number): ShardMeta {
 }
 
 async function fillStores(
-  { env, storeKind = lmdbStoreKind }: RestoreDeps & { readonly env: Env },
+  { env, storeKind }: OfflineDeps,
   storesPath: string,
   chunks: AsyncIterable<Uint8Array>,
   verified: SnapshotContent,

@@ -7,34 +7,22 @@ import type { Clock, Log } from '../../env/env.js';
 import type { Names } from '../../env/names.js';
 import type { Address } from '../../env/network.js';
 import { formatAddress } from '../../options/address.js';
-import type { JoinTarget } from '../../options/join-target.js';
-import { formatJoinTarget } from '../../options/join-target.js';
+import { formatJoinTarget, type JoinTarget } from '../../options/join-target.js';
 import { shellWord } from '../../options/shell-word.js';
 import type { Coordination } from '../bootstrap/coordination.js';
 import { PeerCallError } from '../../transport/calls/peer-call-error.js';
 import { type JoinAnswer, joinCall, type JoinRequest } from '../calls/call-table.js';
 import type { AskPeer } from '../calls/peer-calls.js';
+import type { ClusterGossip } from '../gossip/cluster-gossip.js';
 import type { GossipMeta } from '../gossip-meta.js';
 import { findSeeds } from './find-seeds.js';
 import { ReachableClusters } from './reachable-clusters.js';
 
 /** The part of gossip that a search needs. */
-export interface GossipView {
-  /** Contacts these addresses; nodes that answer appear in `living`. */
-  join(addresses: readonly Address[]): void;
-  /** As `join`, and waits a limited time for the results. */
-  meet(addresses: readonly Address[]): Promise<void>;
-  /** `host:port` of this node. */
-  readonly address: string;
-  /** Addresses of the last attempt that did not let this node in, each with the reason. */
-  failures(): ReadonlyMap<string, string>;
-  /** The metadata of all live members, including this node. */
-  living(): readonly GossipMeta[];
-  /** Those of `living` whose gossip runs at one of these addresses. */
-  livingAt(addresses: readonly Address[]): readonly GossipMeta[];
-  /** Calls `listener` after `living` has changed. Returns a function that unsubscribes. */
-  onChange(listener: () => void): () => void;
-}
+export type GossipView = Pick<
+  ClusterGossip,
+  'address' | 'failures' | 'join' | 'living' | 'livingAt' | 'meet' | 'onChange'
+>;
 
 export interface ClusterSearchDeps {
   readonly clock: Clock;

@@ -6,29 +6,22 @@
  * effect. After it, the next recovery or the start of the node completes it.
  */
 import { confStateOf } from '@kvorum/core/raft/snapshot.js';
-import type { Env } from '../../env/env.js';
 import { replaceFile } from '../../env/replace-file.js';
 import { encodeConfState } from '../../shard/configuration/conf-state-codec.js';
 import { NEXT, placeNext, retireOldData, settleMoves } from '../../storage/directory-moves.js';
 import { FlushGate } from '../../storage/flush-gate.js';
 import { completeMemberDirectory } from '../../storage/member-files.js';
-import type { StoreKind } from '../../storage/revision-store.js';
 import { StoreError } from '../../storage/revision-store.js';
 import { StoreGenerations } from '../../storage/store-generations.js';
 import { encodeNodes } from '../known-nodes.js';
 import { registryIn } from '../registry/registry-shard.js';
-import type { StoppedIdentity, StoppedNode } from './stopped-node.js';
+import type { OfflineDeps, StoppedIdentity, StoppedNode } from './stopped-node.js';
 import { ADDRESSES } from './last-addresses.js';
 import { beginEpoch } from './new-epoch.js';
 import { registryCommands } from './registry-commands.js';
 
 /** The folder for the new epoch while it is built. */
 const BUILT = 'recovered.tmp';
-
-export interface RecoverNodeDeps {
-  readonly env: Env;
-  readonly storeKind: StoreKind;
-}
 
 /** The node to recover, and its sources. */
 export interface RecoverNodeOptions {
@@ -46,7 +39,7 @@ export interface RecoverNodeOptions {
 }
 
 /** Builds the new epoch and makes the node start from it. Call {@link finishMoves} next. */
-export async function recoverNode({ env, storeKind }: RecoverNodeDeps, options: RecoverNodeOptions): Promise<void> {
+export async function recoverNode({ env, storeKind }: OfflineDeps, options: RecoverNodeOptions): Promise<void> {
   const { disk } = env;
   const { root, identity, epoch } = options;
   const built = `${root}/${BUILT}`;
@@ -65,7 +58,7 @@ export async function recoverNode({ env, storeKind }: RecoverNodeDeps, options: 
 }
 
 /** Moves the old data aside and `next/` into its place. Returns the path of the old data if this call moved it. */
-export async function finishMoves({ env }: Pick<RecoverNodeDeps, 'env'>, root: string): Promise<string | undefined> {
+export async function finishMoves({ env }: Pick<OfflineDeps, 'env'>, root: string): Promise<string | undefined> {
   const { disk } = env;
   const hasBoth = (await disk.exists(`${root}/${NEXT}/FORMAT`)) && (await disk.exists(`${root}/FORMAT`));
   const old = hasBoth ? `${root}/${await retireOldData(env, root)}` : undefined;
@@ -74,7 +67,7 @@ export async function finishMoves({ env }: Pick<RecoverNodeDeps, 'env'>, root: s
 }
 
 async function fillStores(
-  { env, storeKind }: RecoverNodeDeps,
+  { env, storeKind }: OfflineDeps,
   { identity, sources, systemShard, raiseBy }: RecoverNodeOptions,
   path: string,
 ): Promise<void> {

@@ -1,7 +1,6 @@
 /** The data directory of a stopped node, intact or damaged, for reading. Changes nothing in it. */
 import type { Disk } from '../../env/disk.js';
-import type { Log } from '../../env/env.js';
-import type { RunSubprocess } from '../../env/subprocess.js';
+import type { Env } from '../../env/env.js';
 import type { StoreKind } from '../../storage/revision-store.js';
 import { isCount, isHexId, readChecksummed, ChecksummedFileError } from '../../storage/checksummed-file.js';
 import { type StoppedStore, openLeftStore } from '../../storage/store-generations.js';
@@ -22,10 +21,9 @@ export interface StoppedShard extends StoppedStore {
   readonly log: RecoveredShard;
 }
 
-export interface StoppedNodeDeps {
-  readonly disk: Disk;
-  readonly log: Log;
-  readonly runSubprocess?: RunSubprocess | undefined;
+/** The machine that reads and writes the data of stopped nodes. */
+export interface OfflineDeps {
+  readonly env: Env;
   readonly storeKind: StoreKind;
 }
 
@@ -44,9 +42,9 @@ export class StoppedNode {
   readonly identity: StoppedIdentity;
   /** Up to the first damage. */
   readonly log: ReadableLog;
-  readonly #deps: StoppedNodeDeps;
+  readonly #deps: OfflineDeps;
 
-  private constructor(deps: StoppedNodeDeps, path: string, identity: StoppedIdentity, log: ReadableLog) {
+  private constructor(deps: OfflineDeps, path: string, identity: StoppedIdentity, log: ReadableLog) {
     this.#deps = deps;
     this.path = path;
     this.identity = identity;
@@ -54,8 +52,8 @@ export class StoppedNode {
   }
 
   /** Fails with ChecksummedFileError if the identity is unreadable, with WalVersionError or DiskError. */
-  static async open(deps: StoppedNodeDeps, path: string): Promise<StoppedNode> {
-    const { disk } = deps;
+  static async open(deps: OfflineDeps, path: string): Promise<StoppedNode> {
+    const { disk } = deps.env;
     const identity = await readStoppedIdentity(disk, path);
     const hasLog = await disk.exists(`${path}/wal`);
     const log = hasLog ? await readLog(disk, `${path}/wal`) : { shards: new Map(), damage: undefined };
@@ -64,8 +62,8 @@ export class StoppedNode {
 
   /** Undefined if the node has no such shard. Fails with ChecksummedFileError, StoreError or DiskError. */
   async openShard(shard: number): Promise<StoppedShard | undefined> {
-    const { storeKind: kind, ...deps } = this.#deps;
-    const left = await openLeftStore({ ...deps, kind }, `${this.path}/shards`, shard);
+    const { env, storeKind: kind } = this.#deps;
+    const left = await openLeftStore({ ...env, kind }, `${this.path}/shards`, shard);
     return left && { ...left, log: this.log.shards.get(shard) ?? unknownShard };
   }
 }
