@@ -60,7 +60,7 @@ const ROWS = {
   'changes of one revision in a watch': ['client/src/watch/limits.ts', 'WATCH_HELD_BYTES_MAX'],
   'a configuration file': ['cli/src/config/read-config.ts', 'CONFIG_FILE_BYTES_MAX'],
   'a file with certificates, for the command': ['cli/src/input.ts', 'PEM_FILE_BYTES_MAX'],
-  'time without data during `kvorum backup`': ['cli/src/client/fetch-backup.ts', 'IDLE_TIMEOUT_MS_DEFAULT'],
+  'time without data during `kvorum backup`': ['cli/src/client/fetch-backup.ts', 'IDLE_MS'],
 };
 
 /** A number, or numbers and MIB with `*` or `<<` in between. */

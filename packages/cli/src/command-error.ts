@@ -32,6 +32,11 @@ export class CommandError extends Error {
   }
 }
 
+/** The arguments of a command are wrong. */
+export function usageError(message: string, hint?: string): CommandError {
+  return new CommandError('usage', message, { code: 'INVALID_USAGE', hint });
+}
+
 /** The message of any error. For a system error, a description of its code. */
 export function wordsOf(error: unknown): string {
   if (!(error instanceof Error)) return String(error);

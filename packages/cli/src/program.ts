@@ -1,7 +1,8 @@
 /** Runs the requested command and converts errors to exit codes. */
 import { version } from '@kvorum/server/version.js';
 import { Command, type CommanderError, Help } from 'commander';
-import { type CommandDeps, commandGroups } from './commands/all-commands.js';
+import { commandGroups } from './commands/all-commands.js';
+import type { CommandDeps } from './commands/command-deps.js';
 import { CommandError } from './command-error.js';
 import { exitCodes, exitCodesHelp } from './exit-codes.js';
 import { printError, toCommandError } from './output.js';

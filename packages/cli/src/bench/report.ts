@@ -92,18 +92,9 @@ function kindRow(name: string, kind: KindReport): string[] {
 
 function kindOf(latencies: Latencies, elapsedMs: number): KindReport {
   const requests = latencies.count;
-  return { requests, perSecond: perSecondOf(requests, elapsedMs), ...roundAll(latencies.summary()) };
-}
-
-function roundAll({ p50Ms, p90Ms, p99Ms, p999Ms, maxMs, meanMs }: LatencySummary): LatencySummary {
-  return {
-    p50Ms: round(p50Ms),
-    p90Ms: round(p90Ms),
-    p99Ms: round(p99Ms),
-    p999Ms: round(p999Ms),
-    maxMs: round(maxMs),
-    meanMs: round(meanMs),
-  };
+  const summary = latencies.summary();
+  // The other times are whole microseconds already.
+  return { requests, perSecond: perSecondOf(requests, elapsedMs), ...summary, meanMs: round(summary.meanMs) };
 }
 
 function perSecondOf(count: number, elapsedMs: number): number {

@@ -3,26 +3,27 @@ import { randomBytes } from 'node:crypto';
 import { setMaxListeners } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type Client, ClientError } from '@kvorum/client';
-import { type Progress, showProgress } from '../progress.js';
+import { showProgress } from '../progress.js';
 import type { Terminal } from '../terminal.js';
-import { type LoadClock, type LoadDeps, type LoadPlan, type LoadResult, type LoadTarget, runLoad } from './load.js';
+import { type LoadClock, type LoadPlan, type LoadResult, type LoadTarget, runLoad } from './load.js';
 import { showCount } from './plot.js';
 import { type BenchReport, reportOf, type ServerReport } from './report.js';
 
 export type BenchKind = 'put' | 'get' | 'mixed';
 
+/** Named like the flags of the command. */
 export interface BenchPlan {
-  readonly kind: BenchKind;
   /** For mixed loads. */
   readonly readPercent: number;
   readonly inFlight: number;
-  readonly keyCount: number;
+  readonly keys: number;
   readonly keyPrefix: string;
   readonly valueBytes: number;
-  readonly rate: number | undefined;
-  readonly durationMs: number | undefined;
-  readonly requests: number | undefined;
-  readonly isSerializable: boolean;
+  readonly rate?: number;
+  /** In milliseconds; not used with `requests`. */
+  readonly duration: number;
+  readonly requests?: number;
+  readonly serializable?: boolean;
 }
 
 export interface BenchRun {
@@ -35,13 +36,14 @@ export interface BenchRun {
  * @param signal ends the test early, with a report of what was measured
  */
 export async function runBench(
+  kind: BenchKind,
   plan: BenchPlan,
   clients: readonly Client[],
   terminal: Pick<Terminal, 'stderr' | 'isErrorTty'>,
   isJson: boolean,
   signal: AbortSignal,
 ): Promise<BenchRun> {
-  const consistency = plan.isSerializable ? 'serializable' : 'linearizable';
+  const consistency = plan.serializable === true ? 'serializable' : 'linearizable';
   const targets = clients.map(
     (client): LoadTarget => ({
       put: (key, value) => client.set(key, value),
@@ -68,17 +70,19 @@ export async function runBench(
       last.done = done;
       progress.update(requests === undefined ? elapsedMs : done);
     };
-    return measured(load, { targets, clock, chance: Math.random, signal, codeOf, onDone }, progress);
+    const deps = { targets, clock, chance: Math.random, signal, codeOf, onDone };
+    return runLoad(load, deps).finally(() => progress.finish());
   };
-  if (plan.kind !== 'put') {
-    const filled = await run('filling', { ...shared, readPercent: 0, requests: plan.keyCount });
+  if (kind !== 'put') {
+    const filled = await run('filling', { ...shared, readPercent: 0, requests: plan.keys });
     if (filled.isGivenUp || signal.aborted) return { report: reportOf(filled, 0, []), isGivenUp: filled.isGivenUp };
   }
-  const { rate, durationMs, requests } = plan;
-  const readPercent = { put: 0, get: 100, mixed: plan.readPercent }[plan.kind];
+  const { rate, requests } = plan;
+  const durationMs = requests === undefined ? plan.duration : undefined;
+  const readPercent = { put: 0, get: 100, mixed: plan.readPercent }[kind];
   const sentBefore = sentTo(clients);
   const before = process.cpuUsage();
-  const result = await run(plan.kind, { ...shared, readPercent, rate, durationMs, requests });
+  const result = await run(kind, { ...shared, readPercent, rate, durationMs, requests });
   const { user, system } = process.cpuUsage(before);
   const servers = difference(sentTo(clients), sentBefore);
   return { report: reportOf(result, user + system, servers), isGivenUp: result.isGivenUp };
@@ -110,14 +114,6 @@ function difference(
     .sort((a, b) => (a.address < b.address ? -1 : 1));
 }
 
-async function measured(load: LoadPlan, deps: LoadDeps, progress: Progress): Promise<LoadResult> {
-  try {
-    return await runLoad(load, deps);
-  } finally {
-    progress.finish();
-  }
-}
-
 const clock: LoadClock = {
   nowMs: () => performance.now(),
   sleep: async (ms, signal) => {
@@ -126,7 +122,7 @@ const clock: LoadClock = {
 };
 
 /** All keys have the same length. */
-function keysOf({ keyCount, keyPrefix }: BenchPlan): readonly Uint8Array[] {
+function keysOf({ keys: keyCount, keyPrefix }: BenchPlan): readonly Uint8Array[] {
   const digits = String(keyCount - 1).length;
   return Array.from({ length: keyCount }, (_, at) => Buffer.from(`${keyPrefix}${String(at).padStart(digits, '0')}`));
 }

@@ -5,7 +5,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { EndpointFailure } from './answer-error.js';
 import type { Endpoint } from './endpoint.js';
-import { getFrom, NoAnswerError } from './request.js';
+import { ask, NoAnswerError } from './request.js';
 
 /** After this time without an answer, the next endpoint is asked as well. */
 const NEXT_ENDPOINT_MS = 250;
@@ -50,7 +50,7 @@ export async function* answering(
 
 async function listenTo(endpoint: Endpoint, waitMs: number, signal: AbortSignal): Promise<Heard> {
   try {
-    const { body } = await getFrom(endpoint, '/livez', waitMs, signal);
+    const { body } = await ask(endpoint, 'GET', '/livez', waitMs, { signal });
     body.destroy();
     return { endpoint, failure: undefined };
   } catch (error) {

@@ -5,7 +5,7 @@ import { type AnyRequest, askAny } from './ask-any.js';
 import { UNKNOWN_OUTCOME_HINT } from './client-failure.js';
 import type { ConnectionFlags } from './connection.js';
 import { readEndpoints } from './endpoint.js';
-import { readShown, type ShownAnswer } from './json-answer.js';
+import { readShown, type ShownAnswer, unexpectedAnswer } from './json-answer.js';
 import { type ListPiece, readList } from './json-list.js';
 import type { HttpAnswer } from './request.js';
 
@@ -23,7 +23,7 @@ export async function askKeys<T>(
   request: KeysRequest,
   schema: z.ZodType<T>,
 ): Promise<ShownAnswer<T>> {
-  return readShown(await send(terminal, flags, request), schema, unexpected(request.target));
+  return readShown(await send(terminal, flags, request), schema, unexpectedAnswer(request.target));
 }
 
 /** Reads a list of any length; see {@link readList}. */
@@ -33,7 +33,7 @@ export async function* askList<T>(
   target: string,
   schema: z.ZodType<T>,
 ): AsyncGenerator<ListPiece<T>> {
-  yield* readList(await send(terminal, flags, { method: 'GET', target }), schema, unexpected(target));
+  yield* readList(await send(terminal, flags, { method: 'GET', target }), schema, unexpectedAnswer(target));
 }
 
 function send(terminal: Terminal, flags: ConnectionFlags, { method, target, body }: KeysRequest): Promise<HttpAnswer> {
@@ -41,8 +41,4 @@ function send(terminal: Terminal, flags: ConnectionFlags, { method, target, body
   const timeout = method === 'GET' ? '' : `${target.includes('?') ? '&' : '?'}timeout=${timeoutMs}`;
   const request = { method, target: target + timeout, body, waitMs: timeoutMs + GRACE_MS };
   return askAny(readEndpoints(flags, terminal.env), { ...request, unknownHint: UNKNOWN_OUTCOME_HINT });
-}
-
-function unexpected(target: string): string {
-  return `unexpected answer to ${target}; check that --endpoint is the address of a kvorum node`;
 }

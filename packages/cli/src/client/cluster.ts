@@ -4,7 +4,7 @@ import type { Terminal } from '../terminal.js';
 import { askAny } from './ask-any.js';
 import type { ConnectionFlags } from './connection.js';
 import { readEndpoints } from './endpoint.js';
-import { readShown, type ShownAnswer } from './json-answer.js';
+import { readShown, type ShownAnswer, unexpectedAnswer } from './json-answer.js';
 
 const clusterMember = z.object({
   nodeId: z.number(),
@@ -120,7 +120,7 @@ export async function changeCluster(
   const target = `/cluster/${verb}${given.length === 0 ? '' : `?${given.join('&')}`}`;
   const waitMs = (flags.timeout ?? CHANGE_MS) + GRACE_MS;
   const answer = await askAny(readEndpoints(flags, terminal.env), { method: 'PUT', target, waitMs });
-  return (await readShown(answer, z.looseObject({}), foreignAnswerAt(target))).raw;
+  return (await readShown(answer, z.looseObject({}), unexpectedAnswer(target))).raw;
 }
 
 async function read<T>(
@@ -131,9 +131,5 @@ async function read<T>(
 ): Promise<ShownAnswer<T>> {
   const waitMs = (flags.timeout ?? READ_MS) + GRACE_MS;
   const answer = await askAny(readEndpoints(flags, terminal.env), { method: 'GET', target, waitMs });
-  return readShown(answer, schema, foreignAnswerAt(target));
-}
-
-function foreignAnswerAt(target: string): string {
-  return `unexpected answer to ${target}; check that --endpoint is the address of a kvorum node`;
+  return readShown(answer, schema, unexpectedAnswer(target));
 }

@@ -9,8 +9,6 @@ export interface BackupRequest {
   readonly endpoints: readonly Endpoint[];
   /** The node's time limit for the request. Default: the node's own. */
   readonly timeoutMs?: number | undefined;
-  /** How long the stream may stay silent. Default: one minute. */
-  readonly idleTimeoutMs?: number | undefined;
   readonly isSerializable?: boolean | undefined;
 }
 
@@ -19,7 +17,8 @@ export interface BackupAnswer {
   readonly chunks: AsyncIterable<Uint8Array>;
 }
 
-const IDLE_TIMEOUT_MS_DEFAULT = 60_000;
+/** How long the stream may stay silent. */
+const IDLE_MS = 60_000;
 /** How much longer the command waits than the node. */
 const GRACE_MS = 1000;
 /** If no time limit is set: slightly more than the node's maximum. */
@@ -27,7 +26,7 @@ const ANSWER_TIMEOUT_MS = 65_000;
 
 /** Starts a backup. `chunks` throws if the stream ends early. */
 export async function fetchBackup(request: BackupRequest): Promise<BackupAnswer> {
-  const { timeoutMs, idleTimeoutMs = IDLE_TIMEOUT_MS_DEFAULT, isSerializable } = request;
+  const { timeoutMs, isSerializable } = request;
   const query = [
     ...(isSerializable === true ? ['serializable'] : []),
     ...(timeoutMs === undefined ? [] : [`timeout=${timeoutMs}`]),
@@ -36,16 +35,16 @@ export async function fetchBackup(request: BackupRequest): Promise<BackupAnswer>
   const waitMs = timeoutMs === undefined ? ANSWER_TIMEOUT_MS : timeoutMs + GRACE_MS;
   const { headers, body } = await askAny(request.endpoints, { method: 'GET', target, waitMs });
   const estimate = Number(headers['x-kvorum-bytes-estimate'] ?? 0);
-  return { bytesEstimate: estimate > 0 ? estimate : undefined, chunks: wholeBody(body, idleTimeoutMs) };
+  return { bytesEstimate: estimate > 0 ? estimate : undefined, chunks: wholeBody(body) };
 }
 
-async function* wholeBody(body: IncomingMessage, idleTimeoutMs: number): AsyncGenerator<Uint8Array> {
+async function* wholeBody(body: IncomingMessage): AsyncGenerator<Uint8Array> {
   const broken = new CommandError('failed', 'the backup ended early and is incomplete', {
     code: 'BACKUP_INCOMPLETE',
     hint: "Try again. The node's log has the reason.",
   });
   try {
-    for await (const chunk of whileAlive(body, body, idleTimeoutMs))
+    for await (const chunk of whileAlive(body, body, IDLE_MS))
       yield Buffer.isBuffer(chunk) ? chunk : Buffer.from(String(chunk));
   } catch {
     throw broken;

@@ -7,7 +7,7 @@ import type { Terminal } from '../terminal.js';
 import { askAny } from './ask-any.js';
 import type { ConnectionFlags } from './connection.js';
 import { readEndpoints } from './endpoint.js';
-import { readShown, type ShownAnswer } from './json-answer.js';
+import { readShown, type ShownAnswer, unexpectedAnswer } from './json-answer.js';
 
 const keyReport = z.object({
   isSame: z.boolean(),
@@ -55,11 +55,7 @@ export async function askGossipKeys(
   const target = query.length === 0 ? path : `${path}?${query.join('&')}`;
   const method = verb === undefined ? 'GET' : 'PUT';
   const answer = await askAny(endpoints, { method, target, waitMs: flags.timeout ?? WAIT_MS_DEFAULT, body: keys });
-  return readShown(
-    answer,
-    keyReport,
-    `unexpected answer to ${path}; check that --endpoint is the address of a kvorum node`,
-  );
+  return readShown(answer, keyReport, unexpectedAnswer(path));
 }
 
 function isThisMachine(host: string): boolean {

@@ -13,6 +13,11 @@ export interface ShownAnswer<T> {
   readonly raw: unknown;
 }
 
+/** The message for an answer in another format. */
+export function unexpectedAnswer(target: string): string {
+  return `unexpected answer to ${target}; check that --endpoint is the address of a kvorum node`;
+}
+
 /** Throws a {@link CommandError}; with the message `foreignAnswer` if the answer has another format. */
 export async function readShown<T>(
   answer: HttpAnswer,

@@ -2,7 +2,7 @@
 import { z } from 'zod';
 import type { Endpoint } from './endpoint.js';
 import { readShown } from './json-answer.js';
-import { getFrom } from './request.js';
+import { ask } from './request.js';
 
 const shardStatus = z.object({
   shard: z.number(),
@@ -47,7 +47,7 @@ export async function fetchStatus(
   endpoint: Omit<Endpoint, 'address'>,
   timeoutMs: number,
 ): Promise<{ status: SeenStatus; raw: unknown }> {
-  const answer = await getFrom(endpoint, '/health', timeoutMs);
+  const answer = await ask(endpoint, 'GET', '/health', timeoutMs);
   const foreignAnswer = `unexpected answer to /health (HTTP ${answer.status}); is this a kvorum node?`;
   const { shown: status, raw } = await readShown(answer, nodeStatus, foreignAnswer);
   return { status, raw };

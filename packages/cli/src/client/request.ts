@@ -53,19 +53,9 @@ export interface AskOptions {
 }
 
 /**
- * Sends a GET for `target` (path and query, percent-encoded). Resolves with status and headers. Throws {@link
+ * Sends a request for `target` (path and query, percent-encoded). Resolves with status and headers. Throws {@link
  * NoAnswerError}.
  */
-export function getFrom(
-  endpoint: Pick<Endpoint, 'host' | 'port' | 'tls'>,
-  target: string,
-  timeoutMs: number,
-  signal?: AbortSignal,
-): Promise<HttpAnswer> {
-  return ask(endpoint, 'GET', target, timeoutMs, { signal });
-}
-
-/** The same with any method and an optional body. */
 export function ask(
   endpoint: Pick<Endpoint, 'host' | 'port' | 'tls'>,
   method: HttpMethod,

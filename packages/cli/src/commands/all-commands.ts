@@ -1,9 +1,6 @@
 /** All commands by name. Only the requested one is loaded, which saves time and, for nodes, memory. */
 import type { Command } from 'commander';
-import type { DemoDeps } from './demo.js';
-import type { ServeDeps } from './serve.js';
-
-export type CommandDeps = ServeDeps & DemoDeps;
+import type { CommandDeps } from './command-deps.js';
 
 interface CommandGroup {
   /** Names and aliases of all commands from `load`. A group without them is loaded for any name that no group has. */

@@ -6,7 +6,7 @@ import { backupBytes, printBackup, readBackupFile, writeBackupFile } from '../ba
 import { showBytes, showProgress } from '../progress.js';
 import { readEndpoints } from '../client/endpoint.js';
 import { fetchBackup } from '../client/fetch-backup.js';
-import { CommandError } from '../command-error.js';
+import { CommandError, usageError } from '../command-error.js';
 import { printJson, printLine } from '../output.js';
 import type { Terminal } from '../terminal.js';
 import { addClientFlags, type ClientFlags } from './client-flags.js';
@@ -75,12 +75,9 @@ function verifyCommand(terminal: Terminal): Command {
 async function backUp(terminal: Terminal, file: string, flags: BackupFlags): Promise<void> {
   const isJson = flags.json === true;
   const isPrinted = file === '-';
-  if (file === '') throw new CommandError('usage', 'the file name is empty', { code: 'INVALID_USAGE' });
+  if (file === '') throw usageError('the file name is empty');
   if (isPrinted && terminal.isTty) {
-    throw new CommandError('usage', 'refusing to write a backup to a terminal', {
-      code: 'INVALID_USAGE',
-      hint: 'Name a file, or use a pipe: kvorum backup - | …',
-    });
+    throw usageError('refusing to write a backup to a terminal', 'Name a file, or use a pipe: kvorum backup - | …');
   }
   if (!isPrinted && existsSync(file) && flags.force !== true) {
     throw new CommandError('failed', `${file} already exists`, {

@@ -11,11 +11,11 @@ import {
 } from '../certs/make.js';
 import { checkName, nodeNames, type NodeNames, parseNode } from '../certs/names.js';
 import { FOLDER_DEFAULT, nextSteps } from '../certs/next-steps.js';
-import { CommandError } from '../command-error.js';
+import { usageError } from '../command-error.js';
 import { formatTable, printJson, printLines } from '../output.js';
 import type { Terminal } from '../terminal.js';
 import { showCertificateCommand } from './certs-show.js';
-import { numberReader } from './client-flags.js';
+import { numberOption } from './client-flags.js';
 
 interface MakeFlags {
   readonly out: string;
@@ -71,10 +71,10 @@ function createCommand(terminal: Terminal): Command {
     .action(async (flags: CreateFlags) => {
       const { node = [], client = [] } = flags;
       if (node.length + client.length === 0) {
-        throw new CommandError('usage', 'nothing to create: add --node or --client', {
-          code: 'INVALID_USAGE',
-          hint: 'For example: kvorum certs create --node node-1=10.0.0.1 --client admin',
-        });
+        throw usageError(
+          'nothing to create: add --node or --client',
+          'For example: kvorum certs create --node node-1=10.0.0.1 --client admin',
+        );
       }
       await make(terminal, flags, node, client);
     });
@@ -129,11 +129,7 @@ function addMakeFlags(command: Command, daysDefault: number): Command {
     });
   return command
     .option('--out <folder>', 'folder for the files', FOLDER_DEFAULT)
-    .addOption(
-      new Option('--days <n>', 'days until the certificate expires')
-        .default(daysDefault)
-        .argParser(numberReader(daysKind)),
-    )
+    .addOption(numberOption('--days <n>', 'days until the certificate expires', daysKind).default(daysDefault))
     .addOption(clusterName)
     .option('--force', 'replace existing files; only kvorum certs ca replaces the CA')
     .option('--json', 'print JSON');

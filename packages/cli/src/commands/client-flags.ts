@@ -2,7 +2,7 @@
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { integer, type OptionKind } from '@kvorum/server/options/option-kinds.js';
 import type { ConnectionFlags } from '../client/connection.js';
-import { CommandError } from '../command-error.js';
+import { CommandError, usageError } from '../command-error.js';
 
 export interface ClientFlags extends ConnectionFlags {
   readonly json?: boolean;
@@ -33,9 +33,7 @@ export function addClientFlags(
     'address of any node; repeatable (default: KVORUM_ENDPOINTS, else 127.0.0.1:2379)',
   ).argParser(gather);
   const endpoints = new Option('--endpoints <list>', 'several endpoints, separated by commas').argParser(gather);
-  const timeout = new Option('--timeout <duration>', `${what}; written like 500ms or 30s`).argParser(
-    numberReader(timeoutKind),
-  );
+  const timeout = numberOption('--timeout <duration>', `${what}; written like 500ms or 30s`, timeoutKind);
   return command
     .addOption(endpoint)
     .addOption(endpoints)
@@ -50,14 +48,18 @@ export function addClientFlags(
     .option('--json', 'print JSON');
 }
 
+export function numberOption(flags: string, description: string, kind: OptionKind<number>): Option {
+  return new Option(flags, description).argParser(numberReader(kind));
+}
+
 /** An option with a revision. */
 export function revisionOption(flags: string, description: string): Option {
-  return new Option(flags, description).argParser(numberReader(revisionKind));
+  return numberOption(flags, description, revisionKind);
 }
 
 /** An option with a number of keys. */
 export function limitOption(flags: string, description: string): Option {
-  return new Option(flags, description).argParser(numberReader(limitKind));
+  return numberOption(flags, description, limitKind);
 }
 
 /** `--serializable`, for commands that read keys. */
@@ -87,7 +89,7 @@ export function readKey(text: string, isBase64 = false): Uint8Array {
  * The argument of a command with `--prefix`. An empty one would mean all keys, and is more likely an unset variable.
  */
 export function prefixText(text: string, isBase64 = false): string {
-  if (isBase64) throw new CommandError('usage', '--prefix and --base64 cannot be combined', { code: 'INVALID_USAGE' });
+  if (isBase64) throw usageError('--prefix and --base64 cannot be combined');
   if (text !== '') return text;
   throw wrongKey('the prefix must not be an empty string; to list all keys: kvorum ls');
 }

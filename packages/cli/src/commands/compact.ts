@@ -3,7 +3,7 @@ import { Command } from 'commander';
 import { z } from 'zod';
 import { askAny } from '../client/ask-any.js';
 import { type Endpoint, readEndpoints } from '../client/endpoint.js';
-import { readShown, type ShownAnswer } from '../client/json-answer.js';
+import { readShown, type ShownAnswer, unexpectedAnswer } from '../client/json-answer.js';
 import { CommandError } from '../command-error.js';
 import { integer } from '@kvorum/server/options/option-kinds.js';
 import { printJson, printLines } from '../output.js';
@@ -56,11 +56,7 @@ async function compact(
 ): Promise<ShownAnswer<z.infer<typeof compaction>>> {
   try {
     const answer = await askAny(endpoints, { method: 'POST', target: `/compact?revision=${revision}`, waitMs });
-    return await readShown(
-      answer,
-      compaction,
-      'unexpected answer to /compact; check that --endpoint is the address of a kvorum node',
-    );
+    return await readShown(answer, compaction, unexpectedAnswer('/compact'));
   } catch (error) {
     // The cluster or another user has already compacted it.
     const done =

@@ -1,22 +1,17 @@
 /** `kvorum demo`: runs a cluster on this machine. */
-import { integer, type OptionKind } from '@kvorum/server/options/option-kinds.js';
+import { integer } from '@kvorum/server/options/option-kinds.js';
 import { nodeIdMax } from '@kvorum/server/options/option-table.js';
-import { Command, InvalidArgumentError, Option } from 'commander';
+import { Command, InvalidArgumentError, type Option } from 'commander';
 import { type ControlRequest, sendControl } from '../demo/control.js';
 import { DEMO_DIR_DEFAULT } from '../demo/demo-screen.js';
 import { DEMO_NODES_MAX, DEMO_PORT_DEFAULT } from '../demo/plan.js';
 import { runDemo } from '../demo/run-demo.js';
-import { CommandError } from '../command-error.js';
+import { usageError } from '../command-error.js';
 import { exitCodesHelp } from '../exit-codes.js';
 import { printJson, printLine } from '../output.js';
 import type { Terminal } from '../terminal.js';
-
-export interface DemoDeps {
-  readonly terminal: Terminal;
-  /** The script that runs the nodes. */
-  readonly nodeScript: string;
-  readonly exitWith: (code: number) => void;
-}
+import { numberOption } from './client-flags.js';
+import type { CommandDeps } from './command-deps.js';
 
 interface DemoFlags {
   readonly nodes?: number;
@@ -43,7 +38,7 @@ and the next start uses the same nodes and ports.
 
 ${exitCodesHelp()}`;
 
-export function demoCommand({ terminal, nodeScript, exitWith }: DemoDeps): Command {
+export function demoCommand({ terminal, nodeScript, exitWith }: CommandDeps): Command {
   const command = new Command('demo')
     .summary('run a test cluster on this machine')
     .description('Starts several nodes as processes on this machine, and reports events until Ctrl-C.')
@@ -99,7 +94,7 @@ async function ask({ stdout }: Terminal, self: Command, request: ControlRequest)
 function refuseUnknownVerb([given]: readonly string[]): void {
   if (given === undefined) return;
   const message = `kvorum demo has no command ${JSON.stringify(given)}; its commands are start, stop, kill and add`;
-  throw new CommandError('usage', message, { code: 'INVALID_USAGE', hint: 'See: kvorum demo --help' });
+  throw usageError(message, 'See: kvorum demo --help');
 }
 
 function controlCommand(terminal: Terminal, verb: (typeof controlVerbs)[number], description: string): Command {
@@ -142,12 +137,4 @@ function portOption(flag: string, what: string, otherwise: string): Option {
     `${what} of node 1; the other nodes use the next ports (default: ${otherwise})`,
     kind,
   );
-}
-
-function numberOption(flags: string, description: string, kind: OptionKind<number>): Option {
-  return new Option(flags, description).argParser((text: string) => {
-    const result = kind.read(text);
-    if (result === undefined) throw new InvalidArgumentError(`Allowed: ${kind.allowed}.`);
-    return result.value;
-  });
 }

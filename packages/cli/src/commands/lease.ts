@@ -118,9 +118,7 @@ function keepAlive(terminal: Terminal, flags: ClientFlags, id: bigint | string):
 /** Sends three keep-alives per ttl. Retries a failed one quickly, until the lease has certainly expired. */
 async function keepAliveOn(terminal: Terminal, flags: ClientFlags, { id, ttlMs }: Lease): Promise<void> {
   const stop = listenForStop(terminal.control, false);
-  const ended = new AbortController();
-  void stop.first.then(() => ended.abort());
-  const pause = (ms: number): Promise<void> => sleep(Math.min(ms, PAUSE_MS_MAX), undefined, { signal: ended.signal });
+  const pause = (ms: number): Promise<void> => sleep(Math.min(ms, PAUSE_MS_MAX), undefined, { signal: stop.signal });
   printLine(terminal.stderr, `keeping lease ${id} alive; stop with Ctrl-C`);
   const timeout = Math.max(100, Math.min(flags.timeout ?? PAUSE_MS_MAX, 10_000, Math.floor(ttlMs / 3)));
   try {
@@ -139,7 +137,7 @@ async function keepAliveOn(terminal: Terminal, flags: ClientFlags, { id, ttlMs }
       }
     }
   } catch (error) {
-    if (!ended.signal.aborted) throw error;
+    if (!stop.signal.aborted) throw error;
   } finally {
     stop.close();
   }

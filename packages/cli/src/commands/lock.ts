@@ -4,18 +4,14 @@ import { Command, Option } from 'commander';
 import { showOnOneLine } from '../bytes-text.js';
 import { explainFailure } from '../client/client-failure.js';
 import { openClient } from '../client/connection.js';
-import { CommandError } from '../command-error.js';
+import { usageError } from '../command-error.js';
 import { exitCodes } from '../exit-codes.js';
 import { runLockedCommand } from '../lock/locked-command.js';
 import { printJson, printLine } from '../output.js';
 import type { Terminal } from '../terminal.js';
 import { addClientFlags, type ClientFlags, readTtl } from './client-flags.js';
+import type { CommandDeps } from './command-deps.js';
 import { wordsAfterDashes } from './run-on-change.js';
-
-export interface LockDeps {
-  readonly terminal: Terminal;
-  readonly exitWith: (code: number) => void;
-}
 
 interface LockFlags extends ClientFlags {
   readonly ttl: number;
@@ -41,7 +37,7 @@ Examples:
 
 The command runs as with kvorum lock.`;
 
-export function lockCommands(deps: LockDeps): readonly Command[] {
+export function lockCommands(deps: CommandDeps): readonly Command[] {
   const { terminal } = deps;
   const lock = new Command('lock')
     .summary('run a command while holding a cluster-wide lock')
@@ -73,7 +69,7 @@ export function lockCommands(deps: LockDeps): readonly Command[] {
         if (value !== undefined) {
           await hold(deps, flags, words, (client, options) => client.elect(name, value, options));
         } else if (words.length === 0) await showLeaders(terminal, flags, name);
-        else throw usage('VALUE is missing. To run a command as leader: kvorum elect NAME VALUE -- COMMAND');
+        else throw usageError('VALUE is missing. To run a command as leader: kvorum elect NAME VALUE -- COMMAND');
       },
     );
   for (const command of [lock, elect]) {
@@ -95,7 +91,7 @@ export function lockCommands(deps: LockDeps): readonly Command[] {
 
 /** Holds the lock or leadership while the command runs, or until a signal. */
 async function hold(
-  { terminal, exitWith }: LockDeps,
+  { terminal, exitWith }: CommandDeps,
   flags: LockFlags,
   words: readonly string[],
   claim: (client: Client, options: LockOptions) => Promise<Lock | Leadership>,
@@ -153,7 +149,7 @@ function argumentsOf(
   const words = wordsAfterDashes(command);
   const given = command.args.slice(0, command.args.length - words.length);
   if (given.length <= most) return { given, words };
-  throw usage(
+  throw usageError(
     `put "--" before the command: kvorum ${command.name()} ${given.slice(0, most).join(' ')} -- ${given.slice(most).join(' ')}`,
   );
 }
@@ -161,8 +157,4 @@ function argumentsOf(
 /** Parses a duration like a ttl, but also accepts 0. */
 function readWait(text: string): number {
   return /^0[a-z]*$/i.test(text) ? 0 : readTtl(text);
-}
-
-function usage(message: string): CommandError {
-  return new CommandError('usage', message, { code: 'INVALID_USAGE' });
 }

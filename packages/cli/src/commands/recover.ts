@@ -3,7 +3,6 @@
  * stopped nodes.
  */
 import { Command, InvalidArgumentError, Option } from 'commander';
-import type { RecoveredNode, RecoveryPlan } from '@kvorum/server';
 import { CommandError } from '../command-error.js';
 import { explainRecoveryFailure } from '../recovery/recovery-failures.js';
 import { formatPlan, formatRecovered } from '../recovery/format-plan.js';
@@ -54,7 +53,7 @@ export function recoverCommand(terminal: Terminal): Command {
     .action((flags: RecoverFlags) => recover(terminal, flags));
 }
 
-async function recover(terminal: Terminal, flags: RecoverFlags): Promise<void> {
+async function recover({ stdout, commandName }: Terminal, flags: RecoverFlags): Promise<void> {
   const { dataDir: dataDirs, bumpRevision: raiseBy, acceptCorrupt } = flags;
   if ((flags.plan === true) === (flags.apply === true)) {
     throw new CommandError('usage', 'use either --plan or --apply', {
@@ -62,23 +61,19 @@ async function recover(terminal: Terminal, flags: RecoverFlags): Promise<void> {
     });
   }
   const { applyRecovery, planRecovery } = await import('@kvorum/server');
-  const run = async (): Promise<void> => {
-    if (flags.plan === true) showPlan(terminal, flags, await planRecovery(dataDirs));
-    else showRecovered(terminal, flags, await applyRecovery({ dataDirs, raiseBy, acceptCorrupt }));
-  };
-  await run().catch((error: unknown) => {
+  try {
+    if (flags.plan === true) {
+      const plan = await planRecovery(dataDirs);
+      if (flags.json === true) printJson(stdout, plan);
+      else printLines(stdout, formatPlan(plan, commandName));
+    } else {
+      const recovered = await applyRecovery({ dataDirs, raiseBy, acceptCorrupt });
+      if (flags.json === true) printJson(stdout, recovered);
+      else printLines(stdout, formatRecovered(recovered, commandName));
+    }
+  } catch (error) {
     throw explainRecoveryFailure(error, dataDirs);
-  });
-}
-
-function showPlan({ stdout, commandName }: Terminal, { json }: RecoverFlags, plan: RecoveryPlan): void {
-  if (json === true) printJson(stdout, plan);
-  else printLines(stdout, formatPlan(plan, commandName));
-}
-
-function showRecovered({ stdout, commandName }: Terminal, { json }: RecoverFlags, recovered: RecoveredNode): void {
-  if (json === true) printJson(stdout, recovered);
-  else printLines(stdout, formatRecovered(recovered, commandName));
+  }
 }
 
 function parseCount(text: string): number {

@@ -3,7 +3,7 @@ import { spawn } from 'node:child_process';
 import type { WatchEvent } from '@kvorum/client';
 import type { Command } from 'commander';
 import { showOnOneLine } from '../bytes-text.js';
-import { CommandError, wordsOf } from '../command-error.js';
+import { CommandError, usageError, wordsOf } from '../command-error.js';
 import { printLine } from '../output.js';
 import type { Terminal } from '../terminal.js';
 
@@ -15,8 +15,7 @@ export function wordsAfterDashes(command: Command): readonly string[] {
   const at = rawArgs.indexOf('--');
   if (at === -1) return [];
   // In a script, this is usually a variable that is not set.
-  if ((rawArgs[at + 1] ?? '') === '')
-    throw new CommandError('usage', 'the command after "--" is empty', { code: 'INVALID_USAGE' });
+  if ((rawArgs[at + 1] ?? '') === '') throw usageError('the command after "--" is empty');
   return rawArgs.slice(at + 1);
 }
 

@@ -5,20 +5,13 @@ import { settingNames } from '../config/setting-rows.js';
 import type { Settings } from '../config/settings.js';
 import { exitCodesHelp } from '../exit-codes.js';
 import { createLog } from '../node/log.js';
-import type { NodeHandle, StartNode } from '../node/node-handle.js';
+import type { NodeHandle } from '../node/node-handle.js';
 import { runNode } from '../node/run-node.js';
-import { listenForStop, type StopRequests } from '../node/stop-requests.js';
+import { listenForStop } from '../node/stop-requests.js';
 import { printJson, printLine } from '../output.js';
 import type { Terminal } from '../terminal.js';
+import type { CommandDeps } from './command-deps.js';
 import { addSettingFlags } from './setting-flags.js';
-
-export interface ServeDeps {
-  readonly terminal: Terminal;
-  /** Loads the server, which only these commands need. */
-  readonly loadStartNode: () => Promise<StartNode>;
-  /** Called with the exit code. */
-  readonly exitWith: (code: number) => void;
-}
 
 /** Flags that are not settings. */
 interface ServeFlags {
@@ -30,7 +23,7 @@ interface ServeFlags {
   readonly [setting: string]: unknown;
 }
 
-export function serveCommand(deps: ServeDeps): Command {
+export function serveCommand(deps: CommandDeps): Command {
   const command = new Command('serve')
     .summary('run a node')
     .description('Runs one node of a cluster in this process, until SIGTERM or Ctrl-C.')
@@ -46,7 +39,7 @@ export function serveCommand(deps: ServeDeps): Command {
 /** Options for finding a cluster, which `join` sets itself. */
 const waysIn: ReadonlySet<string> = new Set(['join', 'peers', 'bootstrap', 'bootstrapExpect']);
 
-export function joinCommand(deps: ServeDeps): Command {
+export function joinCommand(deps: CommandDeps): Command {
   const command = new Command('join')
     .summary('run a node that joins a cluster')
     .description(
@@ -67,7 +60,7 @@ export function joinCommand(deps: ServeDeps): Command {
   });
 }
 
-export function devCommand(deps: ServeDeps): Command {
+export function devCommand(deps: CommandDeps): Command {
   const command = new Command('dev')
     .summary('run a single node for development')
     .description('Runs a cluster of one node in this process, with its data in .kvorum/dev.')
@@ -89,42 +82,28 @@ const devDefaults = {
   logLevel: 'warn',
 };
 
-async function serve(deps: ServeDeps, flags: ServeFlags, defaults: Record<string, unknown>): Promise<number> {
-  const { control } = deps.terminal;
+async function serve(deps: CommandDeps, flags: ServeFlags, defaults: Record<string, unknown>): Promise<number> {
+  const { terminal } = deps;
+  const { control, env } = terminal;
   control.outliveReaders();
   const { supervised } = flags;
   const isSupervised = supervised !== undefined;
   // Must come first: as PID 1 in a container, the process ignores signals until it has a listener.
   const requests = listenForStop(control, isSupervised);
   try {
-    return await run(deps, flags, defaults, requests, supervised);
+    const isJson = flags.json === true;
+    const given = { ...flags, ...(isJson ? { logFormat: 'json' } : {}) };
+    const { settings, warnings } = await requireConfig({ flags: given, env, path: flags.config, defaults });
+    const { logLevel, logFormat } = settings.process;
+    const log = createLog(terminal.stderr, { level: logLevel, format: logFormat, isTty: terminal.isErrorTty });
+    const startNode = await deps.loadStartNode();
+    const onReady = (node: NodeHandle): void => printReady(terminal, node, settings, isJson);
+    const runner =
+      typeof supervised === 'string' ? (await import('../demo/demo-runner.js')).demoRunner(supervised) : undefined;
+    return await runNode({ startNode, log, control, requests, onReady }, { settings, warnings, isSupervised, runner });
   } finally {
     requests.close();
   }
-}
-
-async function run(
-  { terminal, loadStartNode }: ServeDeps,
-  flags: ServeFlags,
-  defaults: Record<string, unknown>,
-  requests: StopRequests,
-  supervised: string | true | undefined,
-): Promise<number> {
-  const isJson = flags.json === true;
-  const given = { ...flags, ...(isJson ? { logFormat: 'json' } : {}) };
-  const { settings, warnings } = await requireConfig({ flags: given, env: terminal.env, path: flags.config, defaults });
-  const { logLevel, logFormat } = settings.process;
-  const log = createLog(terminal.stderr, { level: logLevel, format: logFormat, isTty: terminal.isErrorTty });
-  const startNode = await loadStartNode();
-  const onReady = (node: NodeHandle): void => printReady(terminal, node, settings, isJson);
-  return runNode(
-    { startNode, log, control: terminal.control, requests, onReady },
-    {
-      ...{ settings, warnings, isSupervised: supervised !== undefined },
-      runner:
-        typeof supervised === 'string' ? (await import('../demo/demo-runner.js')).demoRunner(supervised) : undefined,
-    },
-  );
 }
 
 function printReady({ stdout, commandName }: Terminal, node: NodeHandle, settings: Settings, isJson: boolean): void {

@@ -35,12 +35,10 @@ async function top(terminal: Terminal, flags: ClientFlags): Promise<void> {
     return;
   }
   const stop = listenForStop(control, false);
-  const ended = new AbortController();
-  void stop.first.then(() => ended.abort());
   let shown = '';
   let history: SeenHistory | undefined;
   try {
-    for (let round = 0; !ended.signal.aborted; round += 1) {
+    for (let round = 0; !stop.signal.aborted; round += 1) {
       // If no node answers, show the error in place of the report and keep trying.
       const lines = await (async () => {
         // The history changes only every ten seconds.
@@ -54,7 +52,7 @@ async function top(terminal: Terminal, flags: ClientFlags): Promise<void> {
       // Redraw only after a change, which matters on slow connections.
       if (text !== shown) stdout.write(CLEAR + text);
       shown = text;
-      await sleep(EVERY_MS, undefined, { signal: ended.signal }).catch(() => undefined);
+      await sleep(EVERY_MS, undefined, { signal: stop.signal }).catch(() => undefined);
     }
   } finally {
     stop.close();

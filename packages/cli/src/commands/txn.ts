@@ -3,7 +3,7 @@ import { Command } from 'commander';
 import { z } from 'zod';
 import { bytesOfField, showOnOneLine } from '../bytes-text.js';
 import { askKeys } from '../client/ask-keys.js';
-import { CommandError, wordsOf } from '../command-error.js';
+import { CommandError, usageError, wordsOf } from '../command-error.js';
 import { inputTooLarge, readFileStart, readInput } from '../input.js';
 import { printJson, printLine } from '../output.js';
 import { parseJson } from '../parse-json.js';
@@ -77,21 +77,24 @@ export function txnCommand(terminal: Terminal): Command {
 function bodyOf(flags: TxnFlags): Buffer {
   const { if: comparisons = [], then: success = [], else: failure = [] } = flags;
   if (success.length + failure.length === 0) {
-    throw usage('no requests; use --then or --else', "For example: kvorum txn --if 'stock = 42' --then 'put stock 41'");
+    throw usageError(
+      'no requests; use --then or --else',
+      "For example: kvorum txn --if 'stock = 42' --then 'put stock 41'",
+    );
   }
   return Buffer.from(JSON.stringify(txnBody(comparisons, success, failure)));
 }
 
 async function readTransaction(terminal: Terminal, file: string, flags: TxnFlags): Promise<Buffer> {
   if (flags.if !== undefined || flags.then !== undefined || flags.else !== undefined)
-    throw usage('a file cannot be combined with --if, --then and --else');
+    throw usageError('a file cannot be combined with --if, --then and --else');
   const bytes = Buffer.from(file === '-' ? await readInput(terminal, TXN_BYTES_MAX) : read(file));
   if (bytes.length > TXN_BYTES_MAX) throw inputTooLarge(TXN_BYTES_MAX);
   const text = bytes.toString('utf8').trim();
   // The program that wrote it has probably failed. One with nothing to change writes empty lists.
   if (/^(\{\s*\})?$/.test(text)) {
     const message = `${file === '-' ? 'the standard input' : file} has no comparisons and no requests`;
-    throw usage(message, 'To see what a transaction looks like: kvorum txn --help');
+    throw usageError(message, 'To see what a transaction looks like: kvorum txn --help');
   }
   return text.startsWith('{') ? bytes : Buffer.from(JSON.stringify(readLines(bytes.toString('utf8'))));
 }
@@ -100,7 +103,7 @@ function read(file: string): Buffer {
   try {
     return readFileStart(file, TXN_BYTES_MAX);
   } catch (error) {
-    throw usage(`cannot read ${file}: ${wordsOf(error)}`);
+    throw usageError(`cannot read ${file}: ${wordsOf(error)}`);
   }
 }
 
@@ -129,8 +132,4 @@ function showRow({ key, keyBase64, value, valueBase64 }: z.infer<typeof row>): s
   const shown = showOnOneLine(bytesOfField(key, keyBase64));
   const isKeyOnly = value === undefined && valueBase64 === undefined;
   return isKeyOnly ? shown : `${shown}\t${showOnOneLine(bytesOfField(value, valueBase64))}`;
-}
-
-function usage(message: string, hint?: string): CommandError {
-  return new CommandError('usage', message, { code: 'INVALID_USAGE', hint });
 }

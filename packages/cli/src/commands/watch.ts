@@ -4,7 +4,7 @@ import { type Client, ClientError, type KeyValue, type WatchEvent, type WatchOpt
 import { Command } from 'commander';
 import { byteField, showOnOneLine } from '../bytes-text.js';
 import { withClient } from '../client/connection.js';
-import { CommandError } from '../command-error.js';
+import { CommandError, usageError } from '../command-error.js';
 import { listenForStop } from '../node/stop-requests.js';
 import { printLine } from '../output.js';
 import type { Terminal } from '../terminal.js';
@@ -55,10 +55,10 @@ export function watchCommand(terminal: Terminal): Command {
       const [named, ...others] = self.args.slice(0, self.args.length - afterDashes.length);
       if (named !== undefined && flags.prefix !== undefined) {
         const shown = showOnOneLine(Buffer.from(named));
-        throw usage(EXCLUDED, `To watch all keys that begin with ${shown}: kvorum watch --prefix ${shown}`);
+        throw usageError(EXCLUDED, `To watch all keys that begin with ${shown}: kvorum watch --prefix ${shown}`);
       }
       if (others.length > 0)
-        throw usage('watch takes one key; to run a command at each change, use: kvorum watch KEY -- COMMAND');
+        throw usageError('watch takes one key; to run a command at each change, use: kvorum watch KEY -- COMMAND');
       // A single word after `--` is a key that may begin with a dash. A key from a script must never be run as a
       // command.
       const isKey =
@@ -97,23 +97,21 @@ interface Following extends WatchFlags {
 async function follow(terminal: Terminal, client: Client, options: WatchOptions, flags: Following): Promise<void> {
   const { stdout, stderr, control } = terminal;
   const { limit = Number.POSITIVE_INFINITY, json: isJson = false, subject, words } = flags;
-  const ended = new AbortController();
   const stop = listenForStop(control, false);
-  void stop.first.then(() => ended.abort());
   let count = 0;
   try {
-    const watch = client.watch({ ...options, signal: ended.signal });
+    const watch = client.watch({ ...options, signal: stop.signal });
     if (!isJson) printLine(stderr, `watching ${subject}, from revision ${await watch.started()}; stop with Ctrl-C`);
     for await (const event of watch.events()) {
       if (words.length > 0) await runOnChange(terminal, words, event);
       else if (!stdout.write(`${isJson ? JSON.stringify(jsonEvent(event)) : showEvent(event)}\n`)) {
-        await once(stdout, 'drain', { signal: ended.signal });
+        await once(stdout, 'drain', { signal: stop.signal });
       }
       count += 1;
       if (count === limit) return;
     }
   } catch (error) {
-    if (!ended.signal.aborted) throw withResumeHint(error);
+    if (!stop.signal.aborted) throw withResumeHint(error);
   } finally {
     stop.close();
   }
@@ -124,9 +122,9 @@ function watchOptions(
   { prefix, range, fromRevision, prev, base64 }: WatchFlags,
 ): WatchOptions {
   const given = [key, prefix, range].filter((each) => each !== undefined);
-  if (given.length > 1) throw usage(EXCLUDED);
+  if (given.length > 1) throw usageError(EXCLUDED);
   const [start, end, ...more] = range ?? [];
-  if (more.length > 0) throw usage('--range needs one or two keys');
+  if (more.length > 0) throw usageError('--range needs one or two keys');
   return {
     ...(key === undefined ? {} : { key: readKey(key, base64) }),
     ...(prefix === undefined || prefix === '' ? {} : { prefix }),
@@ -147,10 +145,6 @@ function withResumeHint(error: unknown): unknown {
     hint: 'To catch up, start kvorum watch without --from-revision, and read the current values with kvorum ls while it runs.',
     cause: error,
   });
-}
-
-function usage(message: string, hint?: string): CommandError {
-  return new CommandError('usage', message, { code: 'INVALID_USAGE', hint });
 }
 
 function showEvent({ type, key, revision, kv, prevKv, expired }: WatchEvent): string {

@@ -1,5 +1,5 @@
 /** The part of a node that the command needs. */
-import type { Log, NodeOptions, NodeRunner } from '@kvorum/server';
+import type { StartOptions } from '@kvorum/server';
 
 export interface NodeHandle {
   /** `host:port`; undefined if the node has no client port. */
@@ -17,10 +17,4 @@ export interface NodeHandle {
  * Starts a node. Rejects with a typed error if it can't, or with the signal's reason if that aborts while the node
  * searches for a cluster.
  */
-export type StartNode = (
-  options: NodeOptions & {
-    readonly log?: Log;
-    readonly signal?: AbortSignal;
-    readonly runner?: NodeRunner | undefined;
-  },
-) => Promise<NodeHandle>;
+export type StartNode = (options: StartOptions) => Promise<NodeHandle>;

@@ -6,6 +6,8 @@ import type { ProcessControl } from '../terminal.js';
 export interface StopRequests {
   /** Resolves with the reason for the first request. */
   readonly first: Promise<string>;
+  /** Aborted by the first request. */
+  readonly signal: AbortSignal;
   /** Resolves at the second signal. */
   readonly second: Promise<string>;
   /** Stops listening. */
@@ -19,6 +21,8 @@ export interface StopRequests {
 export function listenForStop(control: ProcessControl, isSupervised: boolean): StopRequests {
   const first = createDeferred<string>();
   const second = createDeferred<string>();
+  const ended = new AbortController();
+  void first.promise.then(() => ended.abort());
   let count = 0;
   const request = (reason: string): void => {
     count += 1;
@@ -36,6 +40,7 @@ export function listenForStop(control: ProcessControl, isSupervised: boolean): S
     : undefined;
   return {
     first: first.promise,
+    signal: ended.signal,
     second: second.promise,
     close() {
       stopSignals();
