@@ -41,36 +41,37 @@ export class Updates {
   ): Promise<UpdateResult<Value>> {
     checkUpdateOptions(options);
     const name = key instanceof Uint8Array ? toText(key) : String(key);
-    return this.#turns.take(name, () => this.#update(key, change, encode, options), options.signal);
+    let attempts = 0;
+    const attempt = (): Promise<UpdateResult<Value> | undefined> => {
+      attempts += 1;
+      if (attempts <= ATTEMPTS_MAX) return this.#attempt(key, change, encode, options);
+      const message = `the key was written during each of ${ATTEMPTS_MAX} attempts, so this update wrote nothing; for a counter, use increment`;
+      throw new ClientError('CONDITION_FAILED', message);
+    };
+    return this.#turns.take(name, attempt, options.signal);
   }
 
-  async #update<Value>(
+  /** Resolves with undefined if the key was written in between. */
+  async #attempt<Value>(
     key: Bytes,
     change: (old: KeyValue | undefined) => Value | Promise<Value>,
     encode: (value: Value) => Bytes,
     { ttl, lease, ...call }: UpdateOptions,
-  ): Promise<UpdateResult<Value>> {
-    for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt += 1) {
-      const found = await this.#client.get(key, call);
-      const history = this.#history();
-      const value = await change(found);
-      // In another history, the same revision may belong to another value.
-      if (history !== this.#history()) continue;
-      const condition = found === undefined ? { ifAbsent: true } : { ifModRevision: found.modRevision };
-      const isKept = found !== undefined && ttl === undefined && lease === undefined;
-      const lifetime = isKept
-        ? { ttl: 'keep' }
-        : { ttl: found === undefined && ttl === 'keep' ? undefined : ttl, lease };
-      try {
-        const result = await this.#client.set(key, encode(value), { ...call, ...condition, ...lifetime });
-        return { ...result, value };
-      } catch (error) {
-        if (!(error instanceof ClientError) || error.code !== 'CONDITION_FAILED') throw error;
-      }
+  ): Promise<UpdateResult<Value> | undefined> {
+    const found = await this.#client.get(key, call);
+    const history = this.#history();
+    const value = await change(found);
+    // In another history, the same revision may belong to another value.
+    if (history !== this.#history()) return undefined;
+    const condition = found === undefined ? { ifAbsent: true } : { ifModRevision: found.modRevision };
+    const isKept = found !== undefined && ttl === undefined && lease === undefined;
+    const lifetime = isKept ? { ttl: 'keep' } : { ttl: found === undefined && ttl === 'keep' ? undefined : ttl, lease };
+    try {
+      const result = await this.#client.set(key, encode(value), { ...call, ...condition, ...lifetime });
+      return { ...result, value };
+    } catch (error) {
+      if (error instanceof ClientError && error.code === 'CONDITION_FAILED') return undefined;
+      throw error;
     }
-    throw new ClientError(
-      'CONDITION_FAILED',
-      `other clients changed the key during each of ${ATTEMPTS_MAX} attempts; nothing was written`,
-    );
   }
 }
