@@ -1,0 +1,61 @@
+/** Many programs on one real node in memory, without sockets. Their traffic is counted, and can be cut off. */
+import type { TestContext } from 'node:test';
+import { startNode } from '@kvorum/server';
+import { ADDRESS, ownClientDeps } from '@kvorum/server/internal/embedded/own-client.js';
+import { createRealEnv } from '@kvorum/server/internal/env/real-env.js';
+import { silentLog } from '@kvorum/server/internal/env/silent-log.js';
+import { executeOf } from '@kvorum/server/internal/node/kvorum-node.js';
+import type { Channel } from '../base/deps.js';
+import { type ClientOptions, resolveClientOptions } from '../base/options.js';
+import { Client } from '../client.js';
+
+export interface Programs {
+  /** A new program. @param isCut whether its requests are refused at the moment */
+  start(options?: ClientOptions, isCut?: () => boolean): Client;
+  /** Of all programs so far: requests, and the bytes of requests and answers. */
+  readonly traffic: { requests: number; bytes: number };
+}
+
+const UNAVAILABLE = 14;
+
+export async function programsOnNode(t: TestContext): Promise<Programs> {
+  const env = createRealEnv({ log: silentLog });
+  const node = await startNode({ storage: 'memory', clientAddress: 'off' }, { env });
+  await node.ready();
+  const deps = ownClientDeps({ execute: executeOf(node), info: node, env });
+  const own = deps.connections.open(ADDRESS);
+  const clients: Client[] = [];
+  const traffic = { requests: 0, bytes: 0 };
+  t.after(async () => {
+    await Promise.all(clients.map((client) => client.close()));
+    await node.close();
+  });
+  const counted = (message: Uint8Array): Uint8Array => {
+    traffic.bytes += message.length;
+    return message;
+  };
+  const start: Programs['start'] = (options = {}, isCut = () => false) => {
+    const sent = (request: Uint8Array): Uint8Array => {
+      if (isCut()) throw Object.assign(new Error('connection refused'), { code: UNAVAILABLE, delivery: 'not_sent' });
+      traffic.requests += 1;
+      return counted(request);
+    };
+    const channel: Channel = {
+      unary: async (path, request, attempt) => counted(await own.unary(path, sent(request), attempt)),
+      async *stream(path, request, attempt) {
+        for await (const message of own.stream(path, sent(request), attempt)) yield counted(message);
+      },
+      close: () => own.close(),
+    };
+    const resolved = resolveClientOptions({ refreshMs: 3_600_000, ...options });
+    const client = new Client({ ...deps, connections: { open: () => channel } }, [ADDRESS], resolved);
+    clients.push(client);
+    return client;
+  };
+  return { start, traffic };
+}
+
+/** Resolves when this many keys have the prefix. */
+export async function untilCount(kv: Client, prefix: string, count: number): Promise<void> {
+  while ((await kv.count({ prefix })) !== count) await new Promise(setImmediate);
+}
