@@ -6,11 +6,12 @@ import { connect } from 'kvorum/client';
 const [name = `process ${process.pid}`, address] = process.argv.slice(2);
 const client = await connect(address);
 
-for (;;) {
-  const { signal } = await client.elect('example', name, { ttl: '3s' });
+async function lead({ signal }) {
   console.log(`${name} leads`);
   const work = setInterval(() => console.log(`${name} works`), 1_000);
-  // No node can be reached, so another worker may soon be the leader: stop, and campaign again.
+  // Another worker may soon be the leader: stop. The next campaign begins by itself.
   await once(signal, 'abort');
   clearInterval(work);
 }
+
+await client.withLeadership('example', lead, { value: name, ttl: '3s' });

@@ -39,7 +39,7 @@ export type { Entries, SetManyOptions, SetManyResult } from './kv/set-many.js';
 export type { Txn, TxnIncrementOptions, TxnListOptions, TxnResult, TxnRows, TxnTargets } from './kv/txn.js';
 export type { UpdateResult } from './kv/update.js';
 export type { Config, ConfigChange, ConfigOptions, SchemaConfigOptions } from './recipes/config.js';
-export type { ElectOptions, Leader, Leadership } from './recipes/election.js';
+export type { ElectOptions, Leader, Leadership, WithLeadershipOptions } from './recipes/election.js';
 export type { DeadLetter, Job, RetryOptions } from './recipes/job.js';
 export type { Lock, LockOptions } from './recipes/lock.js';
 export type { AddOptions, Queue, QueueOptions, TakeOptions, WorkOptions } from './recipes/queue.js';

@@ -333,8 +333,8 @@ const steps: Readonly<Record<keyof Kv, readonly Step[]>> = {
       },
       [
         'x',
-        'the lock "report" is held by another program',
-        'this program has lost the lock "report", so nothing was written',
+        'the lock "report" is held by this program',
+        'this program has lost the lock "report" or has given it up, so nothing was written',
         'x',
       ],
     ],
@@ -365,6 +365,11 @@ const steps: Readonly<Record<keyof Kv, readonly Step[]>> = {
       [['ann', 'bob'], true],
     ],
   ],
+  withLeadership: [
+    [(kv) => kv.withLeadership('scheduler', (leadership) => leadership.guard(kv.txn()).commit()), undefined],
+    [(kv) => kv.withLeadership('scheduler', Object('work')), 'INVALID_ARGUMENT field=run'],
+    [(kv) => kv.withLeadership('scheduler', () => 1, Object({ wait: 0 })), 'INVALID_ARGUMENT field=wait'],
+  ],
   leaders: [[async (kv) => (await kv.leaders('scheduler').next()).value, undefined]],
   config: [
     [
@@ -393,7 +398,10 @@ const steps: Readonly<Record<keyof Kv, readonly Step[]>> = {
     [async (kv) => kv.queue('emails', { attempts: 0 }), 'INVALID_ARGUMENT field=attempts'],
   ],
   rateLimit: [
-    [(kv) => kv.rateLimit('login', { limit: 1, per: '1h' }), { allowed: true, remaining: 0, retryAfterMs: 0 }],
+    [
+      (kv) => kv.rateLimit('login', { limit: 1, per: '1h' }),
+      { allowed: true, remaining: 0, retryAfterMs: 0, resetMs: 3_600_000 },
+    ],
     [(kv) => kv.rateLimit('login', { limit: 1, per: '1h' }).then(({ retryAfterMs }) => retryAfterMs > 3_500_000), true],
     [(kv) => kv.rateLimit('login', { limit: 0, per: '1h' }), 'INVALID_ARGUMENT field=limit'],
   ],

@@ -3,7 +3,7 @@ import type { Bytes } from './base/bytes.js';
 import type { CallOptions } from './kv/call-options.js';
 import type { LeaseInfo } from './kv/leases.js';
 import type { Config, ConfigDefaults, ConfigOptions, SchemaConfigOptions } from './recipes/config.js';
-import type { ElectOptions, Leader, Leadership } from './recipes/election.js';
+import type { ElectOptions, Leader, Leadership, WithLeadershipOptions } from './recipes/election.js';
 import type { Lock, LockOptions } from './recipes/lock.js';
 import type { Queue, QueueOptions } from './recipes/queue.js';
 import type { RateLimitOptions, RateLimitResult } from './recipes/rate-limit.js';
@@ -48,6 +48,18 @@ export interface Kv extends Keys {
    */
   elect(name: string, value: string, options?: ElectOptions): Promise<Leadership>;
   /**
+   * Runs a function whenever this program is the leader. It must end when its `signal` aborts. After a loss of the
+   * leadership, this campaigns again. It resigns and resolves when `options.signal` aborts or the function is done, and
+   * rejects if the function fails.
+   * @example
+   * await kv.withLeadership('scheduler', ({ signal }) => schedule(signal), { signal: shutdown.signal });
+   */
+  withLeadership(
+    name: string,
+    run: (leadership: Leadership) => unknown,
+    options?: WithLeadershipOptions,
+  ): Promise<void>;
+  /**
    * Yields the current leader of an election, then every change. Yields undefined when there is no leader.
    * @example
    * for await (const leader of kv.leaders('scheduler')) console.log(leader?.value);
@@ -83,7 +95,7 @@ export interface Kv extends Keys {
    */
   queue<T = unknown>(name: string, options?: QueueOptions): Queue<T>;
   /**
-   * Checks a cluster-wide rate limit. The call counts as one use, unless `limit` is already reached.
+   * Checks a cluster-wide rate limit. The call counts as `cost` uses, unless that would exceed `limit`.
    * @example
    * const { allowed } = await kv.rateLimit(`login/${user}`, { limit: 5, per: '1m' });
    */

@@ -25,7 +25,15 @@ import {
   openConfig,
   type SchemaConfigOptions,
 } from './recipes/config.js';
-import { elect, type ElectOptions, type Leader, leaders, type Leadership } from './recipes/election.js';
+import {
+  elect,
+  type ElectOptions,
+  type Leader,
+  leaders,
+  type Leadership,
+  withLeadership,
+  type WithLeadershipOptions,
+} from './recipes/election.js';
 import { lock, type Lock, type LockOptions, withLock } from './recipes/lock.js';
 import { Queue, type QueueOptions } from './recipes/queue.js';
 import { rateLimit, type RateLimitOptions, type RateLimitResult } from './recipes/rate-limit.js';
@@ -140,6 +148,14 @@ export class KvView extends KeyCalls implements Kv {
 
   elect(name: string, value: string, options: ElectOptions = none): Promise<Leadership> {
     return elect(this.#recipes, name, value, options);
+  }
+
+  withLeadership(
+    name: string,
+    run: (leadership: Leadership) => unknown,
+    options: WithLeadershipOptions = none,
+  ): Promise<void> {
+    return withLeadership(this.#recipes, name, run, options);
   }
 
   leaders(

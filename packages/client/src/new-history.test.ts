@@ -70,6 +70,13 @@ for (const way of ways) {
     waiter.catch(() => undefined);
     const jobs: unknown[] = [];
     const worker = kv.queue('mail').work(({ value }) => jobs.push(value), { signal: stop.signal, onError: () => {} });
+    const terms: AbortSignal[] = [];
+    const lead = ({ signal }: { signal: AbortSignal }): Promise<unknown> => {
+      terms.push(signal);
+      return once(signal, 'abort');
+    };
+    const leading = kv.withLeadership('chief', lead, { ttl: '1h', signal: stop.signal });
+    await waitFor(() => terms[0], 'the first term');
     const leaders = kv.leaders('boss');
     assert.equal((await leaders.next()).value, undefined);
 
@@ -86,8 +93,9 @@ for (const way of ways) {
     await config.set('max', 4);
     assert.equal(config.values.max, 4);
     assert.equal((await waiter).signal.aborted, false);
+    assert.equal((await waitFor(() => terms[1], 'the second term')).aborted, false);
     stop.abort();
-    await worker;
+    await Promise.all([worker, leading]);
   });
 
   test(`${way}: every acknowledged write is stored, and an update does not reuse a revision`, async (t) => {

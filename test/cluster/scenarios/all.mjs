@@ -5,6 +5,7 @@ import { overwrite } from './overwrite.mjs';
 import { deafLeader, muteLeader, oneFollower, partition } from './partitions.mjs';
 import { recover } from './recover.mjs';
 import { rollingRestart, stopAll, upgrade, upgradeManaged } from './restarts.mjs';
+import { sharedLocks } from './shared-locks.mjs';
 import { failover, idle } from './speed.mjs';
 import { oldClients, upgradeClients } from './versions.mjs';
 
@@ -26,6 +27,7 @@ export const scenarios = [
   upgradeManaged,
   upgradeClients,
   oldClients,
+  sharedLocks,
   partition,
   muteLeader,
   deafLeader,

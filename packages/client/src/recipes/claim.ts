@@ -1,19 +1,15 @@
 /**
- * Exclusive ownership of a name, for locks and elections. Each candidate writes its own key under the name, with a
- * lease. The candidate with the oldest key is the owner. Every other candidate watches only the key before its own, so
- * a release wakes just one program, and candidates become the owner in order of arrival.
+ * Exclusive ownership of a name, for locks and elections: one caller's wait, and what it gets. Candidates become the
+ * owner in order of arrival. `claim-keys.ts` describes their keys, and `candidates.ts` makes the calls.
  */
-import { ClientError } from '../base/errors.js';
-import type { KeyPrefix } from '../base/key-prefix.js';
-import type { KeyValue } from '../base/key-value.js';
 import { checkOptions } from '../base/call-options-check.js';
+import type { Scheduled } from '../base/deps.js';
+import { ClientError } from '../base/errors.js';
 import { type Duration, durationMs } from '../kv/call-options.js';
-import type { Lease } from '../kv/leases.js';
 import { type Txn, TxnBuilder } from '../kv/txn.js';
-import { isHistoryChanged } from '../servers/history.js';
-import type { WatchBatch } from '../watch/watch-types.js';
-import { checkName, type RecipeDeps } from './recipe.js';
-import { watchUntil } from './watch-until.js';
+import { Candidate, Candidates, type Outcome } from './candidates.js';
+import { type Claimed, claimsPrefix } from './claim-keys.js';
+import type { RecipeDeps } from './recipe.js';
 
 export interface ClaimOptions {
   /**
@@ -28,16 +24,36 @@ export interface ClaimOptions {
 
 const optionNames: ReadonlySet<string> = new Set(['ttl', 'wait', 'signal']);
 const TTL_DEFAULT = '10s';
-/** The timeout for deleting a candidate's key when it gives up. If that fails, the key expires with its lease. */
+const TTL_MS_MIN = 100;
+/** How long after `wait` the servers may take to say whether the lock is free. With `wait: 0`, that is all they get. */
+const ANSWER_MS = 2_000;
+/** Lets a call time out first, because its error says more. */
+const ERROR_MS = 100;
+/** How long a candidate that gives up waits until its key is deleted. The attempt continues after that. */
 const WITHDRAW_MS = 1_000;
-/** The largest timeout that a call supports. */
-const PATIENCE_MS_MAX = 3_600_000;
+/** The delay before a candidate queues again after an error. */
+const PAUSE_MS = 100;
+/** After these errors, the lease or the revisions of a candidate are void. */
+const lostCodes: ReadonlySet<string> = new Set(['HISTORY_CHANGED', 'LEASE_NOT_FOUND', 'SESSION_EXPIRED', 'COMPACTED']);
+const outageCodes: ReadonlySet<string> = new Set(['TIMEOUT', 'UNAVAILABLE', 'STOPPED', 'TOO_MANY_REQUESTS']);
+
+/** For each client, its candidates by prefix and ttl. */
+const allCandidates = new WeakMap<RecipeDeps, Map<string, Map<number, Candidates>>>();
 
 /** The lock or election to claim, and the value that others can read about the owner. */
-export interface Wanted {
-  readonly kind: 'lock' | 'election';
-  readonly name: string;
+export interface Wanted extends Claimed {
   readonly value: string;
+  /** Wait out an outage even before the first answer of a server. */
+  readonly isPatient?: boolean;
+}
+
+/** What an owner has. */
+export interface Held {
+  /** As it is stored, so that it can guard a transaction below another prefix. */
+  readonly key: Uint8Array;
+  readonly token: number;
+  readonly signal: AbortSignal;
+  readonly end: () => Promise<void>;
 }
 
 /** Ownership of a lock or an election. */
@@ -48,16 +64,14 @@ export class Claim {
    * owners by rejecting any token lower than the highest it has seen.
    */
   readonly token: number;
-  readonly #kind: Wanted['kind'];
-  readonly #key: Uint8Array;
-  readonly #lease: Lease;
+  readonly #kind: Claimed['kind'];
+  readonly #held: Held;
 
-  constructor({ kind, name }: Wanted, own: KeyValue, lease: Lease, prefix: KeyPrefix) {
+  constructor({ kind, name }: Claimed, held: Held) {
     this.name = name;
-    this.token = own.createRevision;
+    this.token = held.token;
     this.#kind = kind;
-    this.#key = prefix.key(own.key);
-    this.#lease = lease;
+    this.#held = held;
   }
 
   /**
@@ -66,7 +80,7 @@ export class Claim {
    * writes.
    */
   get signal(): AbortSignal {
-    return this.#lease.signal;
+    return this.#held.signal;
   }
 
   /**
@@ -78,8 +92,8 @@ export class Claim {
   guard<T extends Txn<readonly unknown[], readonly unknown[], 'then' | 'else'>>(txn: T): T {
     if (!(txn instanceof TxnBuilder))
       throw new TypeError('guard() needs a transaction that is not committed yet, as in guard(kv.txn())');
-    const message = `this program has lost the ${this.#kind} ${JSON.stringify(this.name)}, so nothing was written`;
-    txn.guard({ key: this.#key, createRevision: this.token, message });
+    const message = `this program has lost the ${this.#kind} ${JSON.stringify(this.name)} or has given it up, so nothing was written`;
+    txn.guard({ key: this.#held.key, createRevision: this.token, message });
     return txn;
   }
 
@@ -89,102 +103,99 @@ export class Claim {
 
   /** Gives up ownership. */
   protected end(): Promise<void> {
-    return this.#lease.revoke();
+    return this.#held.end();
   }
 }
 
-/** The prefix of all candidates' keys. */
-export function claimsPrefix({ kind, name }: Omit<Wanted, 'value'>): string {
-  return `${kind}s/${checkName(name)}/`;
-}
-
-/** The candidates in order of arrival. Keys with another slash belong to longer names. */
-export function inLine(rows: Iterable<KeyValue>, prefix: string): KeyValue[] {
-  return [...rows]
-    .filter((row) => !row.keyText().includes('/', prefix.length))
-    .sort((a, b) => a.createRevision - b.createRevision);
-}
-
-/** Waits until this program is the owner. Resolves with its key and its lease. */
-export async function claim(
-  deps: RecipeDeps,
-  wanted: Wanted,
-  options: ClaimOptions,
-): Promise<{ readonly own: KeyValue; readonly lease: Lease }> {
+/** Waits until this program is the owner. */
+export async function claim(deps: RecipeDeps, wanted: Wanted, options: ClaimOptions): Promise<Held> {
   const prefix = claimsPrefix(wanted);
   checkOptions(options, optionNames);
   const { ttl = TTL_DEFAULT, wait, signal } = options;
+  const ttlMs = durationMs('ttl', ttl, TTL_MS_MIN);
   const endMs = wait === undefined ? Number.POSITIVE_INFINITY : deps.clock.nowMs() + durationMs('wait', wait, 0);
-  /** The first call uses the default timeout. Once this program has queued, later calls wait out an outage. */
-  let timeoutMs: number | undefined;
+  const what = `the ${wanted.kind} ${JSON.stringify(wanted.name)}`;
+  /** Without a `wait`, a program that has never reached a server fails as any other call does. */
+  let isPatient = wait !== undefined || wanted.isPatient === true;
   for (;;) {
-    const lease = await deps.kv.lease({ ttl, signal, timeoutMs }).catch((error: unknown) => {
-      if (isHistoryChanged(error)) return undefined;
-      throw error;
-    });
-    if (lease === undefined) continue;
-    const turn = {
-      deps,
-      wanted,
-      prefix,
-      key: `${prefix}${lease.id.toString(16).padStart(16, '0')}`,
-      lease,
-      endMs,
-      signal,
-    };
-    try {
-      const own = await comeFirst(turn);
-      if (own !== undefined) return { own, lease };
-    } catch (error) {
-      const isLost = lease.signal.aborted || (error instanceof ClientError && error.code === 'LEASE_NOT_FOUND');
-      if (!isLost || signal?.aborted === true) {
-        await lease.revoke({ timeoutMs: WITHDRAW_MS }).catch(() => undefined);
-        throw error;
-      }
+    if (signal?.aborted === true) throw new ClientError('CANCELLED', 'the call was cancelled', {}, signal.reason);
+    const candidates = candidatesFor(deps, wanted, prefix, ttlMs);
+    const candidate = new Candidate(wanted.value);
+    const outcome = await waitInLine(deps, { candidates, candidate, endMs, signal, what });
+    const end = (): Promise<void> => candidates.remove(candidate);
+    if (outcome.kind === 'owner') {
+      return { key: deps.prefix.key(outcome.key), token: outcome.token, signal: candidate.ownership.signal, end };
     }
-    // The lease has ended in an outage, or with its history: queue again, at the end.
-    timeoutMs = Math.max(1, Math.min(PATIENCE_MS_MAX, Math.ceil(endMs - deps.clock.nowMs())));
+    isPatient ||= candidate.place !== undefined;
+    if (outcome.kind === 'lost') continue;
+    const error = outcome.kind === 'failed' ? outcome.error : refusal(deps, prefix, what);
+    const code = error instanceof ClientError ? error.code : '';
+    const hasTime = deps.clock.nowMs() + PAUSE_MS < endMs + ANSWER_MS;
+    const isAgain = hasTime && (lostCodes.has(code) || (isPatient && outageCodes.has(code)));
+    await pause(deps, WITHDRAW_MS, end());
+    if (!isAgain) throw error;
+    await pause(deps, PAUSE_MS);
   }
 }
 
-interface Turn {
-  readonly deps: RecipeDeps;
-  readonly wanted: Wanted;
-  readonly prefix: string;
-  readonly key: string;
-  readonly lease: Lease;
+function candidatesFor(deps: RecipeDeps, { kind, name }: Claimed, prefix: string, ttlMs: number): Candidates {
+  const byPrefix = allCandidates.get(deps) ?? new Map<string, Map<number, Candidates>>();
+  const byTtl = byPrefix.get(prefix) ?? new Map<number, Candidates>();
+  const onClosed = (): void => {
+    byTtl.delete(ttlMs);
+    if (byTtl.size === 0) byPrefix.delete(prefix);
+  };
+  const candidates = byTtl.get(ttlMs) ?? new Candidates(deps, { kind, name, ttlMs, onClosed });
+  allCandidates.set(deps, byPrefix.set(prefix, byTtl.set(ttlMs, candidates)));
+  return candidates;
+}
+
+function refusal(deps: RecipeDeps, prefix: string, what: string): ClientError {
+  const isOwn = [...(allCandidates.get(deps)?.get(prefix)?.values() ?? [])].some(({ hasOwner }) => hasOwner);
+  return new ClientError('CONDITION_FAILED', `${what} is held by ${isOwn ? 'this' : 'another'} program`);
+}
+
+interface Waiting {
+  readonly candidates: Candidates;
+  readonly candidate: Candidate;
   readonly endMs: number;
   readonly signal: AbortSignal | undefined;
+  readonly what: string;
 }
 
-/** Queues and waits to be first in line. Resolves with this candidate's key, or undefined if the lease ended. */
-async function comeFirst(turn: Turn): Promise<KeyValue | undefined> {
-  const { deps, wanted, prefix, key, lease, endMs, signal } = turn;
-  const { kv, clock } = deps;
-  const list = { prefix, keysOnly: true };
-  const joined = await kv.txn().set(key, wanted.value, { lease }).list(list).commit({ signal });
-  let { revision } = joined;
-  let rows = joined.succeeded && !joined.results[1].more ? joined.results[1].rows : undefined;
-  for (;;) {
-    if (rows === undefined) {
-      // Waiting longer than the ttl is pointless: by then the lease and the place in line are lost.
-      const all = kv.list({ ...list, signal, timeoutMs: Math.min(PATIENCE_MS_MAX, lease.ttlMs) });
-      revision = await all.revision();
-      rows = await all.toArray();
-    }
-    const line = inLine(rows, prefix);
-    const place = line.findIndex((row) => row.keyText() === key);
-    const [own, before] = [line[place], line[place - 1]];
-    if (own === undefined || lease.signal.aborted) return undefined;
-    if (before === undefined) return own;
-    if (clock.nowMs() >= endMs)
-      throw new ClientError(
-        'CONDITION_FAILED',
-        `the ${wanted.kind} ${JSON.stringify(wanted.name)} is held by another program`,
-      );
-    const isEnough = (events: WatchBatch['events']): boolean => events.some(({ type }) => type === 'delete');
-    const signals = [lease.signal, signal];
-    await watchUntil(deps, { key: before.key, fromRevision: revision + 1, isEnough, endMs, signals });
-    rows = undefined;
-  }
+async function waitInLine({ clock, aborts }: RecipeDeps, waiting: Waiting): Promise<Outcome> {
+  const { candidates, candidate, endMs, signal, what } = waiting;
+  const fail = (error: ClientError): void => candidate.outcome.resolve({ kind: 'failed', error });
+  const timeOut = (): void => {
+    const message = `no answer in time, so it is unknown whether ${what} is free; check the health of the cluster, or use a longer wait`;
+    fail(new ClientError('TIMEOUT', message));
+  };
+  const leftMs = (): number => Math.ceil(endMs - clock.nowMs());
+  const hurry = (): void => {
+    candidates.hurry(candidate);
+    timer = clock.schedule(Math.max(0, leftMs() + ANSWER_MS + ERROR_MS), timeOut);
+  };
+  candidates.add(candidate, endMs + ANSWER_MS);
+  let timer: Scheduled | undefined;
+  if (leftMs() <= 0) hurry();
+  else if (Number.isFinite(endMs)) timer = clock.schedule(leftMs(), hurry);
+  const stopListening =
+    signal &&
+    aborts.listen(signal, () => fail(new ClientError('CANCELLED', 'the call was cancelled', {}, signal.reason)));
+  const outcome = await candidate.outcome.promise;
+  timer?.cancel();
+  stopListening?.();
+  return outcome;
+}
+
+/** Resolves after `ms`, or as soon as `until` settles. */
+export function pause({ clock }: RecipeDeps, ms: number, until?: Promise<void>): Promise<void> {
+  return new Promise((resolve) => {
+    const timer = clock.schedule(ms, resolve);
+    const end = (): void => {
+      timer.cancel();
+      resolve();
+    };
+    until?.then(end, end);
+  });
 }

@@ -1,11 +1,22 @@
 /** Leader election among programs. */
 import { checkOptions } from '../base/call-options-check.js';
+import { ClientError, invalidArgument } from '../base/errors.js';
 import type { KeyValue } from '../base/key-value.js';
-import { Claim, claim, type ClaimOptions, claimsPrefix, inLine } from './claim.js';
+import { durationMs } from '../kv/call-options.js';
+import type { History } from '../servers/history.js';
+import { Claim, claim, type ClaimOptions, type Held, pause, type Wanted } from './claim.js';
+import { claimsPrefix, inLine } from './claim-keys.js';
 import { liveKeys } from './live-keys.js';
 import type { RecipeDeps } from './recipe.js';
 
 export type ElectOptions = ClaimOptions;
+
+export interface WithLeadershipOptions extends Pick<ClaimOptions, 'ttl'> {
+  /** Ends the campaign, and aborts the signal that `run` got. The call then resolves, as soon as `run` has ended. */
+  readonly signal?: AbortSignal | undefined;
+  /** What others see through `leaders`, such as the name of the host. Default: empty. */
+  readonly value?: string | undefined;
+}
 
 /** Held by the program that is the leader. */
 export class Leadership extends Claim {
@@ -23,11 +34,93 @@ export interface Leader {
 }
 
 const observeNames: ReadonlySet<string> = new Set(['signal']);
+const withLeadershipNames: ReadonlySet<string> = new Set(['signal', 'ttl', 'value']);
+const interruptionCodes: ReadonlySet<string> = new Set([
+  'CANCELLED',
+  'CONDITION_FAILED',
+  'HISTORY_CHANGED',
+  'LEASE_NOT_FOUND',
+  'SESSION_EXPIRED',
+]);
+/** How long `withLeadership` waits for the servers when it resigns, so that an outage does not delay a shutdown. */
+const RESIGN_MS = 1_000;
 
 export async function elect(deps: RecipeDeps, name: string, value: string, options: ElectOptions): Promise<Leadership> {
   const wanted = { kind: 'election', name, value } as const;
-  const { own, lease } = await claim(deps, wanted, options);
-  return new Leadership(wanted, own, lease, deps.prefix);
+  return new Leadership(wanted, await claim(deps, wanted, options));
+}
+
+/** Runs `run` in each term of this program, until the signal aborts or `run` ends while its term lasts. */
+export async function withLeadership(
+  deps: RecipeDeps,
+  name: string,
+  run: (leadership: Leadership) => unknown,
+  options: WithLeadershipOptions,
+): Promise<void> {
+  checkOptions(options, withLeadershipNames);
+  if (typeof run !== 'function') throw invalidArgument('run', `run is of type ${typeof run}; allowed: a function`);
+  const { value = '', ttl, signal } = options;
+  const wanted = { kind: 'election', name, value, isPatient: true } as const;
+  const claiming = { ttl: ttl === undefined ? undefined : durationMs('ttl', ttl), signal };
+  for (;;) {
+    const held = await claim(deps, wanted, claiming).catch((error: unknown) => {
+      if (signal?.aborted === true && error instanceof ClientError && error.code === 'CANCELLED') return undefined;
+      throw error;
+    });
+    if (held === undefined || (await lead(deps, { wanted, held, run, signal })) === 'done') return;
+  }
+}
+
+interface Term {
+  readonly wanted: Wanted;
+  readonly held: Held;
+  readonly run: (leadership: Leadership) => unknown;
+  readonly signal: AbortSignal | undefined;
+}
+
+/** One term. After the caller's signal it lasts until `run` has ended, so that no successor begins earlier. */
+async function lead(deps: RecipeDeps, { wanted, held, run, signal }: Term): Promise<'done' | 'lost'> {
+  const stop = new AbortController();
+  const listeners = [held.signal, signal].map(
+    (each) => each && deps.aborts.listen(each, () => stop.abort(each.reason)),
+  );
+  let hasResigned = false;
+  const end = (): Promise<void> => {
+    hasResigned ||= !held.signal.aborted;
+    return held.end();
+  };
+  const leadership = new Leadership(wanted, { ...held, signal: stop.signal, end });
+  try {
+    if (!stop.signal.aborted) await run(leadership);
+    return held.signal.aborted && !hasResigned ? 'lost' : 'done';
+  } catch (error) {
+    const isStopped = stop.signal.aborted && (error === stop.signal.reason || isInterruption(error));
+    if (!isStopped && !(await showsLoss(deps, leadership, error))) throw error;
+    return hasResigned ? 'done' : 'lost';
+  } finally {
+    for (const stopListening of listeners) stopListening?.();
+    // If resigning fails, the leadership expires. The end of a lost one would only wait for the outage.
+    if (!held.signal.aborted) await pause(deps, RESIGN_MS, held.end());
+  }
+}
+
+/** What work rejects with when its signal aborts, or when the cluster is lost. Other errors are the program's own. */
+function isInterruption(error: unknown): boolean {
+  if (error instanceof ClientError) return error.retryable || interruptionCodes.has(error.code);
+  return typeof error === 'object' && error !== null && 'name' in error && error.name === 'AbortError';
+}
+
+/** A guarded write can meet the loss before the next keep-alive does. */
+async function showsLoss({ kv }: RecipeDeps, leadership: Leadership, error: unknown): Promise<boolean> {
+  const isRefusal = (cause: unknown): boolean => cause instanceof ClientError && cause.code === 'CONDITION_FAILED';
+  if (!isRefusal(error)) return false;
+  return leadership
+    .guard(kv.txn())
+    .commit({ signal: leadership.signal })
+    .then(
+      () => false,
+      (cause: unknown) => isRefusal(cause) || leadership.signal.aborted,
+    );
 }
 
 /** Yields the current leader, then every change. Yields undefined when there is no leader. */
@@ -40,8 +133,16 @@ export async function* leaders(
   const prefix = claimsPrefix({ kind: 'election', name });
   let last: KeyValue | undefined;
   let hasReported = false;
-  for await (const { rows } of liveKeys(deps, prefix, options.signal)) {
-    const [first] = inLine(rows.values(), prefix);
+  /** The candidates when they were last sorted, the leader at the end. Those who came since then are behind them all. */
+  let line: KeyValue[] = [];
+  let sortedIn: History | undefined;
+  for await (const { rows, history } of liveKeys(deps, prefix, options.signal)) {
+    const isGone = (row?: KeyValue): boolean =>
+      row !== undefined && rows.get(row.keyText())?.createRevision !== row.createRevision;
+    while (isGone(line.at(-1))) line.pop();
+    if (line.length === 0 || history !== sortedIn)
+      [line, sortedIn] = [inLine(rows.values(), prefix).reverse(), history];
+    const first = line.at(-1);
     if (hasReported && first?.createRevision === last?.createRevision && first?.keyText() === last?.keyText()) continue;
     [last, hasReported] = [first, true];
     yield first && { value: first.text(), token: first.createRevision };

@@ -14,8 +14,7 @@ export class Lock extends Claim {
 
 export async function lock(deps: RecipeDeps, name: string, options: LockOptions): Promise<Lock> {
   const wanted = { kind: 'lock', name, value: '' } as const;
-  const { own, lease } = await claim(deps, wanted, options);
-  return new Lock(wanted, own, lease, deps.prefix);
+  return new Lock(wanted, await claim(deps, wanted, options));
 }
 
 export async function withLock<T>(

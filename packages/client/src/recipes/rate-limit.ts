@@ -1,13 +1,23 @@
-/** A rate limit that all programs of a cluster share. */
+/**
+ * A rate limit that all programs of a cluster share: a counter that expires at the end of its window.
+ *
+ * The counter of the first period under a name is `limits/NAME`, which earlier clients use for any period. The key
+ * `limit-periods/first/NAME` says which period that is, and every other period counts in `limit-periods/MS/NAME`.
+ */
 import { checkOptions } from '../base/call-options-check.js';
-import { ClientError } from '../base/errors.js';
-import { type CallOptions, type Duration, durationMs } from '../kv/call-options.js';
+import { ClientError, invalidArgument } from '../base/errors.js';
+import type { KeyValue } from '../base/key-value.js';
+import { LinkedSet } from '../base/linked-set.js';
+import { type CallOptions, type Duration, durationMs, timeoutOf, TTL_MS_MAX } from '../kv/call-options.js';
+import type { History } from '../servers/history.js';
 import { checkCount, checkName, type RecipeDeps } from './recipe.js';
 
 export interface RateLimitOptions extends CallOptions {
   readonly limit: number;
   /** The length of the window. A window starts with the first use, and the count resets when it ends. */
   readonly per: Duration;
+  /** How many uses this call counts as, up to `limit`. A call that is refused counts as none. Default 1. */
+  readonly cost?: number | undefined;
 }
 
 export interface RateLimitResult {
@@ -16,22 +26,142 @@ export interface RateLimitResult {
   readonly remaining: number;
   /** The time until the window ends; 0 if the call was allowed. */
   readonly retryAfterMs: number;
+  /** The time until the window ends. */
+  readonly resetMs: number;
 }
 
-const optionNames: ReadonlySet<string> = new Set(['limit', 'per', 'signal', 'timeoutMs']);
+/** What a client last saw of a counter. It saves reads; only the servers decide whether a call is allowed. */
+interface Window {
+  readonly id: string;
+  readonly key: string;
+  readonly history: History;
+  /** On the client's clock. */
+  readonly endMs: number;
+  count: number;
+}
 
-export async function rateLimit({ kv }: RecipeDeps, name: string, options: RateLimitOptions): Promise<RateLimitResult> {
-  checkOptions(options, optionNames);
-  const { limit, per, ...call } = options;
-  checkCount('limit', limit);
-  const ttl = durationMs('per', per);
-  const key = `limits/${checkName(name)}`;
-  try {
-    const { value } = await kv.increment(key, { ...call, max: limit, ttl });
-    return { allowed: true, remaining: limit - value, retryAfterMs: 0 };
-  } catch (error) {
-    if (!(error instanceof ClientError) || error.code !== 'OUT_OF_BOUNDS') throw error;
-    const { ttlMs = 0 } = (await kv.get(key, call)) ?? {};
-    return { allowed: false, remaining: 0, retryAfterMs: ttlMs };
+interface Limit {
+  readonly name: string;
+  readonly perMs: number;
+  /** The options for the next call. */
+  readonly call: () => CallOptions;
+}
+
+const optionNames: ReadonlySet<string> = new Set(['limit', 'per', 'cost', 'signal', 'timeoutMs']);
+/** The key with the first period outlives the counter by at least this, so that no other period takes a live counter. */
+const OUTLIVE_MS = 1_000;
+/** Servers differ a little in how much time they see left. */
+const TTL_SLACK_MS = 250;
+/** How many windows a client remembers. */
+const WINDOWS_MAX = 10_000;
+
+/** The newest windows that a client has seen. */
+class Windows {
+  readonly #byId = new Map<string, Window>();
+  readonly #ids = new LinkedSet<string>();
+
+  get(id: string): Window | undefined {
+    return this.#byId.get(id);
   }
+
+  add(window: Window): void {
+    this.#byId.set(window.id, window);
+    this.#ids.delete(window.id);
+    this.#ids.add(window.id);
+    const oldest = this.#ids.first;
+    if (oldest === undefined || this.#ids.size <= WINDOWS_MAX) return;
+    this.#ids.delete(oldest);
+    this.#byId.delete(oldest);
+  }
+}
+
+const allWindows = new WeakMap<RecipeDeps, Windows>();
+
+export async function rateLimit(deps: RecipeDeps, name: string, options: RateLimitOptions): Promise<RateLimitResult> {
+  checkOptions(options, optionNames);
+  const { limit, per, cost = 1 } = options;
+  checkCount('limit', limit);
+  if (checkCount('cost', cost) > limit) {
+    throw invalidArgument(
+      'cost',
+      `cost is ${cost}, so the call could never pass; allowed: up to the limit of ${limit}`,
+    );
+  }
+  const perMs = durationMs('per', per);
+  const wanted = { name: checkName(name), perMs, call: callsWithin(deps, options) };
+  const { kv, clock, history } = deps;
+  const windows = allWindows.get(deps) ?? new Windows();
+  allWindows.set(deps, windows);
+  const read = async (): Promise<Window> => {
+    const found = await readWindow(deps, wanted);
+    windows.add(found);
+    return found;
+  };
+  const leftMs = ({ endMs }: Window): number => Math.max(1, Math.min(perMs, Math.ceil(endMs - clock.nowMs())));
+  let known = windows.get(idOf(wanted));
+  const isOpen = known?.history === history() && known.count > 0 && known.endMs > clock.nowMs();
+  if (!isOpen || (known?.count ?? 0) + cost > limit) known = undefined;
+  for (; ; known = undefined) {
+    let window = known ?? (await read());
+    const { key, count } = window;
+    if (count + cost > limit) {
+      const resetMs = leftMs(window);
+      return { allowed: false, remaining: Math.max(0, limit - count), retryAfterMs: resetMs, resetMs };
+    }
+    const counted = await kv.increment(key, { ...wanted.call(), by: cost, max: limit, ttl: perMs }).catch(ifFull);
+    if (counted === undefined) continue;
+    const { value } = counted;
+    // The count has gone down, so another window has begun.
+    if (value <= count) window = await read();
+    window.count = Math.max(window.count, value);
+    const resetMs = value === cost ? perMs : leftMs(window);
+    return { allowed: true, remaining: limit - value, retryAfterMs: 0, resetMs };
+  }
+}
+
+/** Finds the counter of this period. If `limits/NAME` is free, reserves it. */
+async function readWindow({ kv, clock, history }: RecipeDeps, limit: Limit): Promise<Window> {
+  const { name, perMs, call } = limit;
+  const [firstKey, ownKey] = [`limits/${name}`, `limit-periods/${perMs}/${name}`];
+  const periodKey = `limit-periods/first/${name}`;
+  for (;;) {
+    const seen = { id: idOf(limit), history: history() };
+    const askedMs = clock.nowMs();
+    const windowOf = (key: string, row: KeyValue | undefined): Window => {
+      // `increment` reports a value that is not a number.
+      const count = Number(row?.text() ?? 0) || 0;
+      return { ...seen, key, count, endMs: askedMs + (row?.ttlMs ?? perMs) };
+    };
+    const [first, own, period] = await Promise.all([firstKey, ownKey, periodKey].map((key) => kv.get(key, call())));
+    const firstMs = first === undefined ? perMs : (first.ttlMs ?? Number.POSITIVE_INFINITY);
+    // Earlier clients don't write their period, but a counter that has more time left than this one is not its own.
+    const isTaken = firstMs > perMs + TTL_SLACK_MS || (period !== undefined && period.text() !== `${perMs}`);
+    if (own !== undefined || isTaken) return windowOf(ownKey, own);
+    if ((period?.ttlMs ?? 0) >= Math.min(firstMs + OUTLIVE_MS, TTL_MS_MAX / 2)) return windowOf(firstKey, first);
+    const condition = period === undefined ? { ifAbsent: true } : { ifModRevision: period.modRevision };
+    try {
+      const ttl = Math.min(firstMs + 2 * OUTLIVE_MS, TTL_MS_MAX);
+      await kv.set(periodKey, `${perMs}`, { ...call(), ...condition, ttl });
+      return windowOf(firstKey, first);
+    } catch (error) {
+      if (!(error instanceof ClientError) || error.code !== 'CONDITION_FAILED') throw error;
+    }
+  }
+}
+
+function idOf({ name, perMs }: Limit): string {
+  return `${perMs} ${name}`;
+}
+
+function ifFull(error: unknown): undefined {
+  if (error instanceof ClientError && error.code === 'OUT_OF_BOUNDS') return undefined;
+  throw error;
+}
+
+/** Gives each call what is left of the caller's timeout. */
+function callsWithin({ clock }: RecipeDeps, options: CallOptions): () => CallOptions {
+  const { signal } = options;
+  if (options.timeoutMs === undefined) return () => ({ signal });
+  const endMs = clock.nowMs() + timeoutOf(options, 0);
+  return () => ({ signal, timeoutMs: Math.max(1, Math.round(endMs - clock.nowMs())) });
 }

@@ -343,8 +343,8 @@ export const bugs = {
     changes: [
       {
         file: 'client/src/recipes/claim.ts',
-        find: 'this.token = own.createRevision;',
-        replace: 'this.token = planted ? own.version : own.createRevision;',
+        find: 'this.token = held.token;',
+        replace: 'this.token = planted ? 1 : held.token;',
       },
     ],
   },

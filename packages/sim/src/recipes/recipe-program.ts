@@ -68,16 +68,24 @@ export class RecipeProgram {
     const { random } = this.#deps.host;
     while (!this.#isStopped) {
       await this.#sleep(exponential(random, this.#isDraining ? 10 : THINK_MS));
-      const act = this.#isDraining || chance(random, 0.5) ? () => this.#work() : () => this.#hold();
+      const act = this.#isDraining || chance(random, 0.5) ? () => this.#work() : () => this.#contend();
       await act().catch((error: unknown) => this.#failed(error));
     }
   }
 
-  async #hold(): Promise<void> {
+  /** Callers with the same ttl share a lease. */
+  async #contend(): Promise<void> {
+    const { random } = this.#deps.host;
+    const kind = chance(random, 0.7) ? 'lock' : 'election';
+    const ttl = integerIn(random, 300, 2_000);
+    const callers = Array.from({ length: pick(random, [1, 1, 2, 3]) }, () => this.#hold(kind, ttl));
+    await Promise.all(callers.map((held) => held.catch((error: unknown) => this.#failed(error))));
+  }
+
+  async #hold(kind: 'lock' | 'election', ttl: number): Promise<void> {
     const { host, notes, queue, log } = this.#deps;
     const { random } = host;
-    const kind = chance(random, 0.7) ? 'lock' : 'election';
-    const options = { ttl: integerIn(random, 300, 2_000), wait: integerIn(random, 0, 3_000) };
+    const options = { ttl, wait: integerIn(random, 0, 3_000) };
     notes.calls += 2;
     const held = await (kind === 'lock'
       ? this.#client.lock('one', options)

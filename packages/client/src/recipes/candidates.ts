@@ -1,0 +1,383 @@
+/**
+ * The candidates of one client for one lock or election. They share a lease, and only the first of them reads and
+ * watches the keys of others, so a candidate costs the same however many there are.
+ *
+ * One loop makes all calls, one step at a time. If a step fails, nobody knows which keys exist, and a forgotten key
+ * would block the line for as long as its lease lives. So the lease is given up, and those who wait begin again.
+ */
+import { ClientError } from '../base/errors.js';
+import { LinkedSet } from '../base/linked-set.js';
+import type { CallOptions } from '../kv/call-options.js';
+import { Deferred } from '../kv/key-list.js';
+import { type Claimed, ClaimKeys, type Entry, type Look, type Place } from './claim-keys.js';
+import type { RecipeDeps } from './recipe.js';
+import { watchUntil } from './watch-until.js';
+
+/** How the wait of a candidate ends. */
+export type Outcome =
+  | { readonly kind: 'owner'; readonly key: string; readonly token: number }
+  /** Its time is over, and a server has shown that another candidate is before it. */
+  | { readonly kind: 'refused' }
+  /** It has lost its place, and may queue again. */
+  | { readonly kind: 'lost' }
+  | { readonly kind: 'failed'; readonly error: unknown };
+
+/** One call of `lock` or `elect`. */
+export class Candidate {
+  readonly value: string;
+  readonly outcome = new Deferred<Outcome>();
+  /** Aborts when its ownership ends. */
+  readonly ownership = new AbortController();
+  /** Undefined until its key is written. */
+  place: Place | undefined = undefined;
+  /** Set when it leaves. Settles when its key is gone. */
+  removal: Deferred<void> | undefined = undefined;
+
+  constructor(value: string) {
+    this.value = value;
+  }
+}
+
+export interface CandidatesOptions extends Claimed {
+  readonly ttlMs: number;
+  /** Called once, when no more candidates may be added. */
+  readonly onClosed: () => void;
+}
+
+/** The most keys that one step writes or deletes, so that each step ends well within its timeout. */
+const STEP_KEYS_MAX = 1_000;
+/** The longest timeout of a step, if all candidates have a deadline. */
+const STEP_MS_MAX = 10_000;
+/** The largest timeout that a call supports. */
+const REVOKE_MS_MAX = 3_600_000;
+/** An owner usually says when it leaves. Only after this time is its key watched, in case somebody deletes it. */
+const OWNER_WATCH_DELAY_MS = 250;
+
+export class Candidates {
+  readonly #deps: RecipeDeps;
+  readonly #options: CandidatesOptions;
+  /** Aborts when the lease is lost or given up. */
+  readonly #closed = new AbortController();
+  /** Those whose keys are not written yet. */
+  readonly #arrived = new LinkedSet<Candidate>();
+  /** Those whose keys are written, in the order of their tokens. */
+  readonly #line = new LinkedSet<Candidate>();
+  /** Those of both that don't want to wait any longer. */
+  readonly #late = new Set<Candidate>();
+  /** Those who have left, until their keys are deleted. */
+  readonly #left = new LinkedSet<Candidate>();
+  /** Those whose keys are being written. */
+  #joining: ReadonlySet<Candidate> = new Set();
+  #keys: ClaimKeys | undefined = undefined;
+  /** It stands for the first in line, or for one that has left. */
+  #entry: Entry | undefined = undefined;
+  #owner: Candidate | undefined = undefined;
+  /** Set while the last look of the first in line is still true. Aborting it ends the watch for that. */
+  #watch: AbortController | undefined = undefined;
+  /** The latest deadline of all candidates so far. */
+  #endMs = 0;
+  #isRunning = false;
+
+  constructor(deps: RecipeDeps, options: CandidatesOptions) {
+    this.#deps = deps;
+    this.#options = options;
+  }
+
+  get hasOwner(): boolean {
+    return this.#owner !== undefined;
+  }
+
+  /** @param endMs when its calls should time out, or infinity */
+  add(candidate: Candidate, endMs: number): void {
+    this.#endMs = Math.max(this.#endMs, endMs);
+    this.#arrived.add(candidate);
+    this.#start();
+  }
+
+  /** Lets the next answer of a server decide: the candidate is the owner, or is refused. */
+  hurry(candidate: Candidate): void {
+    if (candidate === this.#owner || !(this.#arrived.has(candidate) || this.#line.has(candidate))) return;
+    this.#late.add(candidate);
+    this.#start();
+  }
+
+  /** Takes an owner or a waiting candidate out of the line. Resolves when its key is gone. Idempotent. */
+  remove(candidate: Candidate): Promise<void> {
+    if (candidate.removal !== undefined) return candidate.removal.promise;
+    const removal = new Deferred<void>();
+    candidate.removal = removal;
+    const wasOwner = candidate === this.#owner;
+    if (wasOwner) this.#owner = undefined;
+    if (candidate === this.#line.first) this.#stopWatching();
+    this.#late.delete(candidate);
+    this.#arrived.delete(candidate);
+    if (this.#line.delete(candidate) || this.#joining.has(candidate) || wasOwner) this.#left.add(candidate);
+    else removal.resolve();
+    if (this.#closed.signal.aborted) {
+      if (wasOwner) this.#revoke({});
+    } else if (this.#arrived.size + this.#line.size > 0) this.#start();
+    else {
+      this.#close();
+      this.#revoke(wasOwner ? {} : this.#patiently());
+    }
+    candidate.ownership.abort(new ClientError('CANCELLED', `this program has given up the ${this.#options.kind}`));
+    return removal.promise;
+  }
+
+  #start(): void {
+    if (this.#isRunning || this.#closed.signal.aborted) return;
+    this.#isRunning = true;
+    void this.#run();
+  }
+
+  /** Never rejects. After each call, `#closed` is checked: other code may have ended the lease meanwhile. */
+  async #run(): Promise<void> {
+    // Those who arrive in the same turn share the first step.
+    await undefined;
+    let waiting: readonly Candidate[] = [];
+    try {
+      while (this.#hasWork()) {
+        waiting = this.#arrived.toArray(STEP_KEYS_MAX);
+        const keys = this.#keys ?? (await this.#grant());
+        await (this.#entry === undefined ? this.#joinFirst(keys) : this.#join(keys));
+        await this.#deleteKeys(keys);
+        await this.#advance(keys);
+      }
+    } catch (error) {
+      this.#fail(error, waiting.length === STEP_KEYS_MAX ? undefined : new Set(waiting));
+    }
+    this.#isRunning = false;
+  }
+
+  #hasWork(): boolean {
+    return !this.#closed.signal.aborted && (this.#arrived.size + this.#left.size > 0 || this.#needsLook());
+  }
+
+  #needsLook(): boolean {
+    const { first } = this.#line;
+    if (first === undefined) return false;
+    if (this.#late.size > 0 || this.#entry?.id !== first.place?.id) return true;
+    return first === this.#owner
+      ? this.#watch === undefined && this.#line.size > 1
+      : this.#watch === undefined || this.#entry?.isNew === true;
+  }
+
+  async #grant(): Promise<ClaimKeys> {
+    const { kv, aborts } = this.#deps;
+    const lease = await kv.lease({ ttl: this.#options.ttlMs, ...this.#call() });
+    this.#keys = new ClaimKeys(kv, this.#options, lease);
+    if (this.#closed.signal.aborted) this.#revoke(this.#patiently());
+    aborts.listen(lease.signal, () => this.#lose(lease.signal.reason));
+    return this.#keys;
+  }
+
+  /** Writes the first key together with the lease's entry, and looks: a free lock takes this one round trip. */
+  async #joinFirst(keys: ClaimKeys): Promise<void> {
+    const { first } = this.#arrived;
+    if (first === undefined) return;
+    const entry = keys.newEntry(keys.nextId());
+    this.#joining = new Set([first]);
+    const look = await keys
+      .look(entry.id, undefined, { value: first.value, entry }, this.#call())
+      .catch((error: unknown) => this.#refuseValue(first, error));
+    this.#closed.signal.throwIfAborted();
+    this.#joining = new Set();
+    if (look === undefined) return;
+    this.#entry = entry;
+    first.place = look.own;
+    if (!this.#arrived.delete(first)) return;
+    this.#line.add(first);
+    this.#follow(keys, first, look);
+  }
+
+  /** Later keys need no entry: the lease has one, for an earlier candidate. */
+  async #join(keys: ClaimKeys): Promise<void> {
+    const joining = this.#arrived.toArray(STEP_KEYS_MAX);
+    const options = { lease: keys.lease, ...this.#call() };
+    this.#joining = new Set(joining);
+    const write = async (candidate: Candidate): Promise<void> => {
+      const id = keys.nextId();
+      const written = await this.#deps.kv
+        .set(keys.keyOf(id), candidate.value, options)
+        .catch((error: unknown) => this.#refuseValue(candidate, error));
+      candidate.place = written && { id, token: written.createRevision };
+    };
+    await Promise.all(joining.map(write));
+    this.#closed.signal.throwIfAborted();
+    this.#joining = new Set();
+    // Retries can change the order.
+    joining.sort((a, b) => (a.place?.token ?? 0) - (b.place?.token ?? 0));
+    for (const candidate of joining) if (this.#arrived.delete(candidate)) this.#line.add(candidate);
+  }
+
+  /** A value that cannot be written fails only its own candidate. Throws all other errors. */
+  #refuseValue(candidate: Candidate, error: unknown): undefined {
+    const isOwnFault = error instanceof ClientError && ['INVALID_ARGUMENT', 'REQUEST_TOO_LARGE'].includes(error.code);
+    if (!isOwnFault || error.mayHaveHappened) throw error;
+    this.#dismiss(candidate, { kind: 'failed', error });
+    return undefined;
+  }
+
+  /** The key that the entry stands for is left to `#advance`, which deletes both at once. */
+  async #deleteKeys(keys: ClaimKeys): Promise<void> {
+    const call = this.#call();
+    const remove = async (candidate: Candidate): Promise<void> => {
+      const { place } = candidate;
+      if (place !== undefined && place.id === this.#entry?.id) return;
+      if (place !== undefined) await this.#deps.kv.delete(keys.keyOf(place.id), call);
+      this.#noteRemoved(candidate);
+    };
+    await Promise.all(this.#left.toArray(STEP_KEYS_MAX).map(remove));
+    this.#closed.signal.throwIfAborted();
+  }
+
+  /** Moves the entry to the first in line, and finds out whether that is the owner. */
+  async #advance(keys: ClaimKeys): Promise<void> {
+    const old = this.#entry;
+    const { first } = this.#line;
+    const place = first?.place;
+    if (old === undefined || (first !== undefined && !this.#needsLook())) return;
+    const entry = place && keys.entryAt(place);
+    const gone = this.#left.toArray(STEP_KEYS_MAX).find((left) => left.place?.id === old.id);
+    const isMoved = entry?.key !== old.key;
+    const deleted = isMoved ? [old.key, ...(old.id === place?.id ? [] : [keys.keyOf(old.id)])] : [];
+    let look: Look | undefined;
+    if (place === undefined) await this.#deps.kv.txn().delete(old.key).delete(keys.keyOf(old.id)).commit(this.#call());
+    else look = await keys.look(place.id, place.token, isMoved ? { entry, deleted } : {}, this.#call());
+    this.#closed.signal.throwIfAborted();
+    this.#entry = entry;
+    if (gone !== undefined) this.#noteRemoved(gone);
+    if (look !== undefined && first !== undefined && first === this.#line.first) this.#follow(keys, first, look);
+  }
+
+  /** Acts on what the first in line has seen. */
+  #follow(keys: ClaimKeys, first: Candidate, { own, before, revision }: Look): void {
+    this.#stopWatching();
+    if (own === undefined) {
+      this.#dismiss(first, { kind: 'lost' });
+      return;
+    }
+    const key = keys.keyOf(own.id);
+    if (before === undefined) {
+      this.#owner = first;
+      this.#endMs = Number.POSITIVE_INFINITY;
+      this.#late.delete(first);
+      first.outcome.resolve({ kind: 'owner', key, token: own.token });
+    }
+    if (before !== undefined) this.#watchKey(before, revision, 0);
+    else if (this.#line.size > 1) this.#watchKey(key, revision, OWNER_WATCH_DELAY_MS);
+    for (const late of [...this.#late]) if (this.#line.has(late)) this.#dismiss(late, { kind: 'refused' });
+  }
+
+  /** Looks again when the key is deleted. */
+  #watchKey(key: string, revision: number, delayMs: number): void {
+    const watch = new AbortController();
+    this.#watch = watch;
+    const begin = async (): Promise<void> => {
+      // In the same turn, the candidate may be refused, or look again.
+      await undefined;
+      if (watch.signal.aborted) return;
+      try {
+        await watchUntil(this.#deps, {
+          key,
+          fromRevision: revision + 1,
+          isEnough: (events) => events.some(({ type }) => type === 'delete'),
+          endMs: Number.POSITIVE_INFINITY,
+          signals: [watch.signal],
+        });
+      } catch (error) {
+        this.#fail(error, new Set());
+      }
+      if (this.#watch !== watch) return;
+      this.#watch = undefined;
+      this.#start();
+    };
+    if (delayMs === 0) return void begin();
+    const timer = this.#deps.clock.schedule(delayMs, () => void begin());
+    watch.signal.addEventListener('abort', () => timer.cancel());
+  }
+
+  #stopWatching(): void {
+    this.#watch?.abort(null);
+    this.#watch = undefined;
+  }
+
+  #dismiss(candidate: Candidate, outcome: Outcome): void {
+    if (candidate === this.#owner) {
+      const message = `the key of the ${this.#options.kind} was deleted, so another program may have it`;
+      candidate.ownership.abort(new ClientError('LEASE_NOT_FOUND', message));
+    }
+    void this.remove(candidate);
+    candidate.outcome.resolve(outcome);
+  }
+
+  #noteRemoved(candidate: Candidate): void {
+    this.#left.delete(candidate);
+    candidate.removal?.resolve();
+  }
+
+  /** The lease has ended by itself. It is not revoked here, because an owner needs the rest of the ttl to stop. */
+  #lose(reason: unknown): void {
+    if (!this.#closed.signal.aborted) {
+      for (const candidate of this.#close()) candidate.outcome.resolve({ kind: 'lost' });
+      this.#settleLeft(reason);
+    }
+    this.#owner?.ownership.abort(reason);
+  }
+
+  /**
+   * Gives up the lease, as soon as no owner needs it.
+   * @param waited those without a key that have waited for the whole step; undefined for all
+   */
+  #fail(error: unknown, waited: ReadonlySet<Candidate> | undefined): void {
+    if (this.#closed.signal.aborted) return;
+    for (const candidate of this.#close()) {
+      const isConcerned = candidate.place !== undefined || (waited?.has(candidate) ?? true);
+      candidate.outcome.resolve(isConcerned ? { kind: 'failed', error } : { kind: 'lost' });
+    }
+    // Without space, the entry cannot be moved, but revoking works.
+    const canRevoke = this.#owner === undefined && error instanceof ClientError && error.code === 'NO_SPACE';
+    if (!canRevoke) this.#settleLeft(error);
+    if (this.#owner === undefined) this.#revoke(this.#patiently());
+  }
+
+  /** Ends all calls. Returns those who were waiting, in order. */
+  #close(): readonly Candidate[] {
+    const all = [...this.#line.toArray(), ...this.#arrived.toArray()];
+    for (const candidate of all) if (!this.#line.delete(candidate)) this.#arrived.delete(candidate);
+    this.#joining = new Set();
+    this.#stopWatching();
+    this.#closed.abort(null);
+    this.#options.onClosed();
+    return all.filter((candidate) => candidate !== this.#owner);
+  }
+
+  /** Deletes all keys. If that fails, they expire with the lease. */
+  #revoke(call: CallOptions): void {
+    const revoked = this.#keys?.lease.revoke(call) ?? Promise.resolve();
+    revoked.then(
+      () => this.#settleLeft(undefined),
+      (error: unknown) => this.#settleLeft(error),
+    );
+  }
+
+  /** Tells those who have left how the lease has ended. */
+  #settleLeft(error: unknown): void {
+    const isGone = error === undefined || (error instanceof ClientError && error.code === 'LEASE_NOT_FOUND');
+    for (const candidate of this.#left.toArray()) {
+      if (!isGone) candidate.removal?.reject(error);
+      this.#noteRemoved(candidate);
+    }
+  }
+
+  /** For revoking when nobody waits for it. An outage does not count towards the ttl, so it is worth waiting out. */
+  #patiently(): CallOptions {
+    return { timeoutMs: Math.min(this.#options.ttlMs, REVOKE_MS_MAX) };
+  }
+
+  #call(): CallOptions {
+    const leftMs = Math.ceil(this.#endMs - this.#deps.clock.nowMs());
+    const timeoutMs = Number.isFinite(leftMs) ? Math.max(1, Math.min(leftMs, STEP_MS_MAX)) : undefined;
+    return { signal: this.#closed.signal, timeoutMs };
+  }
+}

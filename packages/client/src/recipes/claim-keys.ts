@@ -1,0 +1,169 @@
+/**
+ * The keys of a lock or an election, and how a candidate finds the one before it without listing them all.
+ *
+ * Each candidate has a key `locks/NAME/ID`, and the one with the lowest create revision is the owner. Earlier clients
+ * know only this rule, so it must stay. The candidates of one client share a lease, and each such lease has one entry in
+ * an index, whose value is the ID of its first candidate:
+ *
+ * - `lock-order/NAME/new/ID` is written together with the candidate's key, when its revision is not known yet.
+ * - `lock-order/NAME/at/PLACE` replaces it if the candidate has to wait. Places count down as revisions go up, so the
+ *   next key in the index is the candidate before.
+ *
+ * An entry is replaced in one transaction, so no lease that has a candidate is ever missing from the index. The IDs of
+ * earlier clients, which write no entry, sort before {@link INDEXED}: those keys are listed.
+ */
+import type { KeyValue } from '../base/key-value.js';
+import type { CallOptions } from '../kv/call-options.js';
+import type { Lease } from '../kv/leases.js';
+import type { TxnListOptions, TxnRows } from '../kv/txn.js';
+import type { Keys } from './keys.js';
+import { checkName } from './recipe.js';
+
+/** A lock or an election. */
+export interface Claimed {
+  readonly kind: 'lock' | 'election';
+  readonly name: string;
+}
+
+/** A candidate whose key is written. */
+export interface Place {
+  readonly id: string;
+  /** The create revision of its key. */
+  readonly token: number;
+}
+
+/** A lease's entry in the index. */
+export interface Entry {
+  readonly key: string;
+  /** The candidate that it stands for. */
+  readonly id: string;
+  readonly isNew: boolean;
+}
+
+/** What a candidate saw at `revision`. */
+export interface Look {
+  readonly revision: number;
+  /** Its own key; undefined if that is gone. */
+  readonly own: Place | undefined;
+  /** The key of an earlier candidate. Undefined if there is none, so this one is the owner. */
+  readonly before: string | undefined;
+}
+
+/** The changes to make in the same transaction as a look. */
+export interface Changes {
+  /** Writes the candidate's key with this value. */
+  readonly value?: string | undefined;
+  /** Keys to delete. */
+  readonly deleted?: readonly string[] | undefined;
+  readonly entry?: Entry | undefined;
+}
+
+/** The first character of the IDs that the index covers. */
+const INDEXED = '~';
+/** How many keys without a place a look reads at first. Any earlier candidate among them is enough to wait for. */
+const SAMPLE_KEYS = 8;
+const HEX_DIGITS = 16;
+
+/** The prefix of all candidates' keys. */
+export function claimsPrefix({ kind, name }: Claimed): string {
+  return `${kind}s/${checkName(name)}/`;
+}
+
+/** The candidates in order of arrival. Keys with another slash belong to longer names. */
+export function inLine(rows: Iterable<KeyValue>, prefix: string): KeyValue[] {
+  return [...rows]
+    .filter((row) => !row.keyText().includes('/', prefix.length))
+    .sort((a, b) => a.createRevision - b.createRevision);
+}
+
+/** The keys of one lease's candidates. */
+export class ClaimKeys {
+  readonly lease: Lease;
+  readonly #kv: Keys;
+  readonly #prefix: string;
+  readonly #index: string;
+  readonly #idPrefix: string;
+  #ids = 0;
+
+  constructor(kv: Keys, claimed: Claimed, lease: Lease) {
+    this.lease = lease;
+    this.#kv = kv;
+    this.#prefix = claimsPrefix(claimed);
+    this.#idPrefix = `${INDEXED}${hex(lease.id)}-`;
+    this.#index = `${claimed.kind}-order/${claimed.name.replaceAll('%', '%25').replaceAll('/', '%2F')}/`;
+  }
+
+  nextId(): string {
+    this.#ids += 1;
+    return this.#idPrefix + this.#ids;
+  }
+
+  keyOf(id: string): string {
+    return this.#prefix + id;
+  }
+
+  newEntry(id: string): Entry {
+    return { key: `${this.#index}new/${id}`, id, isNew: true };
+  }
+
+  entryAt({ id, token }: Place): Entry {
+    return { key: `${this.#index}at/${hex(Number.MAX_SAFE_INTEGER - token)}`, id, isNew: false };
+  }
+
+  /**
+   * Makes the changes, and finds a candidate before the given one, which must be the first of its lease.
+   * @param token undefined if `changes` writes the key, so that all others are before it
+   */
+  async look(id: string, token: number | undefined, changes: Changes, call: CallOptions): Promise<Look> {
+    const key = this.keyOf(id);
+    const { lease } = this;
+    const placed = `${this.#index}at/`;
+    const fresh = { prefix: `${this.#index}new/` };
+    const unindexed = { start: this.#prefix, end: this.#prefix + INDEXED, keysOnly: true };
+    const start = token === undefined ? placed : `${this.entryAt({ id, token }).key}\0`;
+    const txn = this.#kv
+      .txn()
+      .list({ start: key, end: `${key}\0`, keysOnly: true })
+      .list({ start, end: placed + INDEXED, limit: 2 })
+      .list({ ...fresh, limit: SAMPLE_KEYS })
+      .list({ ...unindexed, limit: SAMPLE_KEYS });
+    if (changes.value !== undefined) txn.set(key, changes.value, { lease });
+    if (changes.entry !== undefined) txn.set(changes.entry.key, changes.entry.id, { lease });
+    for (const deleted of changes.deleted ?? []) txn.delete(deleted);
+    const { revision, succeeded, results } = await txn.commit(call);
+    if (!succeeded) throw new Error('bug in kvorum, please report it: a transaction without comparisons has failed');
+    const [found, next, freshSample, unindexedSample] = results;
+    if (token !== undefined && found.rows[0]?.createRevision !== token) {
+      return { revision, own: undefined, before: undefined };
+    }
+    const own = { id, token: token ?? revision };
+    const read = { ...call, revision };
+    const lastIn = async (range: TxnListOptions, prefix: string, sample?: TxnRows) => {
+      const seen = lastBefore(sample?.rows ?? [], prefix, own.token);
+      if (seen !== undefined || sample?.more === false) return seen;
+      return lastBefore(await this.#kv.list({ ...range, ...read }).toArray(), prefix, own.token);
+    };
+    // The reads came before the changes, so they can have this lease's former entry.
+    const isForeign = (row: KeyValue): boolean => !row.text().startsWith(this.#idPrefix);
+    let before =
+      next.rows.find(isForeign)?.text() ??
+      (await lastIn(fresh, fresh.prefix, { ...freshSample, rows: freshSample.rows.filter(isForeign) }));
+    if (before === undefined) before = await lastIn(unindexed, this.#prefix, unindexedSample);
+    else if ((await this.#kv.get(this.keyOf(before), read)) === undefined) {
+      // Somebody has deleted that key to break the lock. Its entry hides the others of its lease.
+      const all = { prefix: this.#prefix, keysOnly: true };
+      before = await lastIn(all, this.#prefix);
+    }
+    return { revision, own, before: before === undefined ? undefined : this.keyOf(before) };
+  }
+}
+
+/** The ID of the last row that was created before `token`. */
+function lastBefore(rows: readonly KeyValue[], prefix: string, token: number): string | undefined {
+  const last = inLine(rows, prefix).findLast(({ createRevision }) => createRevision < token);
+  return last?.keyText().slice(prefix.length);
+}
+
+function hex(number: number | bigint): string {
+  return number.toString(16).padStart(HEX_DIGITS, '0');
+}
