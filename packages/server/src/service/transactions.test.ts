@@ -42,18 +42,19 @@ test('an executed transaction is reported as executed, even if its reads fail', 
   });
 });
 
-test('the lists of a transaction share one budget for skipping deleted keys; a read of a single key still finds it', async () => {
+test('the lists of a transaction share one budget for skipping later keys, and need none for keys deleted before; a read of a single key still finds it', async () => {
   const machine = createStateMachine({ store: EMPTY_STORE });
   const apply = (commands: readonly Uint8Array[]): void => {
     machine.apply(buildBatch({ shardTimeMs: 0, wallClockMs: 0 }, commands), machine.appliedIndex + 1, 1);
   };
+  apply([encodePut(key, key)]);
+  const before = machine.currentRevision;
   const nameOf = (n: number): Uint8Array => Buffer.from(`gone/${n}`);
   for (let first = 0; first < 2 * SLICE_COST_MAX; first += 500) {
     const names = Array.from({ length: 500 }, (_, at) => nameOf(first + at));
     apply(names.map((name) => encodePut(name, key)));
     apply(names.map((name) => encodeDelete(name)));
   }
-  apply([encodePut(key, key)]);
 
   let cost = 0;
   const range = machine.range.bind(machine);
@@ -64,22 +65,27 @@ test('the lists of a transaction share one budget for skipping deleted keys; a r
   };
   const reader = { machine: () => machine, now: (read: () => unknown) => read() };
   const results = Array.from({ length: 128 }, () => 1);
-  const outcome = { kind: 'transaction', revision: machine.currentRevision, succeeded: true, results } as const;
-  const kv = kvOver(() => Promise.resolve(outcome), reader);
   const list = { kind: 'get', key: nameOf(0), rangeEnd: Buffer.from('gone0'), limit: 0, keysOnly: false } as const;
   const success = [...Array.from({ length: 127 }, () => list), ...reads.success];
-  const answer = await kv.txn({ compares: [], success, failure: [] }, {});
-
-  assert.ok(cost < SLICE_COST_MAX + 10 * 128, `cost ${cost}`);
-  const found = answer.results.map((result) => result.kind === 'get' && [result.rows.length, result.isMore]);
-  assert.deepEqual(
-    [found[0], found[126], found[127]],
-    [
-      [0, true],
-      [0, true],
-      [1, false],
-    ],
-  );
+  // The last revision deleted a key, which the reads within it have to look at.
+  for (const [revision, costMax, isMore] of [
+    [before, SLICE_COST_MAX + 10 * 128, true],
+    [machine.currentRevision, 10 * 128, false],
+  ] as const) {
+    cost = 0;
+    const outcome = { kind: 'transaction', revision, succeeded: true, results } as const;
+    const answer = await kvOver(() => Promise.resolve(outcome), reader).txn({ compares: [], success, failure: [] }, {});
+    assert.ok(cost < costMax, `cost ${cost}`);
+    const found = answer.results.map((result) => result.kind === 'get' && [result.rows.length, result.isMore]);
+    assert.deepEqual(
+      [found[0], found[126], found[127]],
+      [
+        [0, isMore],
+        [0, isMore],
+        [1, false],
+      ],
+    );
+  }
 });
 
 test('one lease above the limit is refused, until another lease ends', async () => {

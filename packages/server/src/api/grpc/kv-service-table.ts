@@ -29,7 +29,6 @@ export const kvRows = serviceRows(kvMethods, kvStatus, {
   set: { access: 'write', answer: setKey },
   delete: { access: 'write', answer: deleteKey },
   list: { access: 'read', answer: listKeys },
-  count: { access: 'read', answer: countKeys },
   batch: { access: 'write', answer: batch },
   watch: { access: 'read', answer: watchKeys },
   getServers: { access: 'user', answer: ({ keyspace }, call) => getServers(keyspace, call) },
@@ -53,6 +52,7 @@ export const kvRows = serviceRows(kvMethods, kvStatus, {
   increment: { access: 'write', answer: incrementKey },
   expire: { access: 'write', answer: expireKey },
   txn: { access: 'write', answer: runTxn },
+  count: { access: 'read', answer: countKeys },
   grantLease: {
     access: 'user',
     answer: async ({ keyspace, ttlMs, lease }, call) => {
