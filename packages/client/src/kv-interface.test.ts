@@ -358,18 +358,13 @@ const steps: Readonly<Record<keyof Kv, readonly Step[]>> = {
           if (leader.value === 'bob') break;
           await first.resign();
         }
-        const { token } = await second;
         await (await second).resign();
-        return [seen, token > first.token];
+        return [seen, (await second).token > first.token];
       },
       [['ann', 'bob'], true],
     ],
   ],
-  withLeadership: [
-    [(kv) => kv.withLeadership('scheduler', (leadership) => leadership.guard(kv.txn()).commit()), undefined],
-    [(kv) => kv.withLeadership('scheduler', Object('work')), 'INVALID_ARGUMENT field=run'],
-    [(kv) => kv.withLeadership('scheduler', () => 1, Object({ wait: 0 })), 'INVALID_ARGUMENT field=wait'],
-  ],
+  withLeadership: [[(kv) => kv.withLeadership('scheduler', (leader) => leader.guard(kv.txn()).commit()), undefined]],
   leaders: [[async (kv) => (await kv.leaders('scheduler').next()).value, undefined]],
   config: [
     [

@@ -34,7 +34,8 @@ export const sharedLocks = {
 async function requireOrder(clients, name) {
   const holder = await clients[1].lock(name);
   const giveUp = new AbortController();
-  const [calls, served, expected] = [[], [], []];
+  const calls = [];
+  const [served, expected] = [[], []];
   for (let at = 0; at < WAITERS; at += 1) {
     const client = clients[Math.floor((at * at) / 50) % clients.length];
     const signal = at % 5 === 2 ? giveUp.signal : undefined;

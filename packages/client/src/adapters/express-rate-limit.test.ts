@@ -18,7 +18,7 @@ async function serve(t: TestContext, ...limiters: Partial<Options>[]): Promise<(
   app.use((request, response) => void response.sendStatus(request.path === '/' ? 200 : 404));
   const server = app.listen(0, '127.0.0.1');
   await once(server, 'listening');
-  t.after(() => void server.close().closeAllConnections());
+  t.after(() => server.close().closeAllConnections());
   const address = server.address();
   assert.ok(typeof address === 'object' && address !== null);
   return async (path = '/') => {

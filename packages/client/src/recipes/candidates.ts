@@ -133,7 +133,7 @@ export class Candidates {
   /** Never rejects. After each call, `#closed` is checked: other code may have ended the lease meanwhile. */
   async #run(): Promise<void> {
     // Those who arrive in the same turn share the first step.
-    await undefined;
+    await Promise.resolve();
     let waiting: readonly Candidate[] = [];
     try {
       while (this.#hasWork()) {
@@ -275,7 +275,7 @@ export class Candidates {
     this.#watch = watch;
     const begin = async (): Promise<void> => {
       // In the same turn, the candidate may be refused, or look again.
-      await undefined;
+      await Promise.resolve();
       if (watch.signal.aborted) return;
       try {
         await watchUntil(this.#deps, {

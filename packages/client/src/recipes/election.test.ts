@@ -93,6 +93,8 @@ test('a guarded write that meets the loss first leads to the next campaign', asy
 
 test('work that ends, resigns or fails ends the campaign; its own errors are never hidden', async (t) => {
   const kv = (await programsOnNode(t)).start();
+  assert.equal((await failure(kv.withLeadership('boss', Object('work')))).field, 'run');
+  assert.equal((await failure(kv.withLeadership('boss', () => 1, Object({ wait: 0 })))).field, 'wait');
   await kv.withLeadership('boss', () => undefined);
   await kv.withLeadership('boss', (leadership) => leadership.resign());
   const conflict = kv.withLeadership('boss', () => kv.delete('a', { ifModRevision: 1 }));

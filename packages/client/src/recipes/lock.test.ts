@@ -6,7 +6,7 @@ import type { Client } from '../client.js';
 import { failure } from '../testing/client-error.js';
 import { type Programs, programsOnNode, untilCount } from '../testing/programs.js';
 
-const ttl = '1h';
+const TTL = '1h';
 const numbers = (length: number): number[] => Array.from({ length }, (_, at) => at);
 
 /** Queues the waiters behind a holder, lets every third give up, and serves the others. Resolves with the bytes. */
@@ -14,7 +14,7 @@ async function serveLine({ start, traffic }: Programs, programs: number, waiters
   const name = `${programs}-${waiters}`;
   const kv = start();
   const clients = numbers(programs).map(() => start());
-  const holder = await kv.lock(name, { ttl });
+  const holder = await kv.lock(name, { ttl: TTL });
   const giveUp = new AbortController();
   setMaxListeners(0, giveUp.signal);
   const served: { at: number; token: number }[] = [];
@@ -28,8 +28,8 @@ async function serveLine({ start, traffic }: Programs, programs: number, waiters
       holders -= 1;
     };
     const client = clients[at % programs] ?? assert.fail();
-    if (at % 3 === 1) return failure(client.withLock(name, run, { ttl, signal: giveUp.signal }));
-    return client.withLock(name, run, { ttl });
+    if (at % 3 === 1) return failure(client.withLock(name, run, { ttl: TTL, signal: giveUp.signal }));
+    return client.withLock(name, run, { ttl: TTL });
   });
   await untilCount(kv, `locks/${name}/`, waiters + 1);
   giveUp.abort();
@@ -72,7 +72,7 @@ test('waiters of one program share one lease', async (t) => {
 
 /** A candidate as earlier clients write it, without an entry in the index. */
 async function earlierCandidate(kv: Client, name: string): Promise<() => Promise<void>> {
-  const lease = await kv.lease({ ttl });
+  const lease = await kv.lease({ ttl: TTL });
   await kv.set(`locks/${name}/${lease.id.toString(16).padStart(16, '0')}`, '', { lease });
   return () => lease.revoke();
 }
@@ -95,7 +95,7 @@ for (const seed of [1, 2]) {
       else {
         const giveUp = new AbortController();
         let isHeld = false;
-        const held = (clients[below(3)] ?? kv).lock('a', { ttl, signal: giveUp.signal });
+        const held = (clients[below(3)] ?? kv).lock('a', { ttl: TTL, signal: giveUp.signal });
         const ended = held.then(
           (lock) => {
             isHeld = true;
@@ -139,11 +139,11 @@ test('deleting the key of the holder breaks the lock, and the waiters keep their
     const rows = await kv.list({ prefix: 'locks/a/' }).toArray();
     await kv.delete(rows.find(({ createRevision }) => createRevision === token)?.key ?? assert.fail());
   };
-  const first = await kv.lock('a', { ttl });
-  const second = kv.lock('a', { ttl });
+  const first = await kv.lock('a', { ttl: TTL });
+  const second = kv.lock('a', { ttl: TTL });
   await untilCount(kv, 'locks/a/', 2);
   let isThirdHeld = false;
-  const third = other.lock('a', { ttl }).finally(() => (isThirdHeld = true));
+  const third = other.lock('a', { ttl: TTL }).finally(() => (isThirdHeld = true));
   await untilCount(kv, 'locks/a/', 3);
   await breakLock(first.token);
   const { token } = await second;
@@ -158,10 +158,10 @@ test('a release that fails does not keep the lock, and the waiters of its progra
   const { start } = await programsOnNode(t);
   let isCut = false;
   const [kv, other] = [start({ timeoutMs: 100 }, () => isCut), start()];
-  const holder = await kv.lock('a', { ttl });
-  const foreign = other.withLock('a', () => 'foreign', { ttl });
+  const holder = await kv.lock('a', { ttl: TTL });
+  const foreign = other.withLock('a', () => 'foreign', { ttl: TTL });
   await untilCount(other, 'locks/a/', 2);
-  const own = kv.withLock('a', () => 'own', { ttl });
+  const own = kv.withLock('a', () => 'own', { ttl: TTL });
   await untilCount(other, 'locks/a/', 3);
   isCut = true;
   assert.equal((await failure(holder.release())).code, 'TIMEOUT');
@@ -174,9 +174,9 @@ test('a call that fails beside a holder of the same program leaves it the lock',
   const { start } = await programsOnNode(t);
   let isCut = false;
   const kv = start({ timeoutMs: 100 }, () => isCut);
-  const holder = await kv.lock('a', { ttl });
+  const holder = await kv.lock('a', { ttl: TTL });
   isCut = true;
-  assert.equal((await failure(kv.lock('a', { ttl }))).code, 'TIMEOUT');
+  assert.equal((await failure(kv.lock('a', { ttl: TTL }))).code, 'TIMEOUT');
   isCut = false;
   assert.equal((await failure(kv.elect('a', 'x'.repeat(2_000_000)))).code, 'REQUEST_TOO_LARGE');
   assert.equal((await failure(start().lock('a', { wait: 0 }))).code, 'CONDITION_FAILED');

@@ -11,7 +11,7 @@ import { Client } from '../client.js';
 
 export interface Programs {
   /** A new program. @param isCut whether its requests are refused at the moment */
-  start(options?: ClientOptions, isCut?: () => boolean): Client;
+  readonly start: (options?: ClientOptions, isCut?: () => boolean) => Client;
   /** Of all programs so far: requests, and the bytes of requests and answers. */
   readonly traffic: { requests: number; bytes: number };
 }
