@@ -8,7 +8,7 @@ COPY . .
 RUN npm ci --ignore-scripts \
  && npm run build \
  && npm ci --ignore-scripts --omit=dev --workspaces=false \
- && rm -r lib/types
+ && rm -r lib/types lib/cjs
 
 FROM node:22-slim
 LABEL org.opencontainers.image.title="kvorum" \

@@ -1,6 +1,6 @@
 // The programs in the docs compile as printed, with the strictest settings that users have.
 import assert from 'node:assert/strict';
-import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
@@ -17,8 +17,6 @@ declare module 'express';
 declare module 'express-session';
 declare module 'unstorage';
 `;
-const { exports } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
-const declarationsOf = (path) => [join(root, exports[path].types)];
 const COMPILER_OPTIONS = {
   target: 'es2023',
   module: 'nodenext',
@@ -28,12 +26,7 @@ const COMPILER_OPTIONS = {
   noEmit: true,
   typeRoots: [join(root, 'node_modules', '@types')],
   types: ['node'],
-  paths: Object.fromEntries(
-    ['.', './client', './keyv', './express-session', './unstorage'].map((path) => [
-      path.replace('.', 'kvorum'),
-      declarationsOf(path),
-    ]),
-  ),
+  paths: { kvorum: [join(root, 'lib', 'kvorum.d.ts')], 'kvorum/*': [join(root, 'lib', '*.d.ts')] },
 };
 
 test('examples in the documents compile strictly', async (t) => {
@@ -54,4 +47,22 @@ test('examples in the documents compile strictly', async (t) => {
   }
   const { code, output } = await run(process.execPath, [tool('typescript', 'bin', 'tsc'), '-p', folder]);
   assert.equal(code, 0, output);
+});
+
+test('the tests in testing-your-code.md pass', async (t) => {
+  const folder = mkdtempSync(join(tmpdir(), 'kvorum-examples-'));
+  t.after(() => rmSync(folder, { recursive: true }));
+  mkdirSync(join(folder, 'node_modules'));
+  symlinkSync(root, join(folder, 'node_modules', 'kvorum'), 'junction');
+  const passed = [];
+  for (const [, code] of readFileSync(join(root, 'docs/testing-your-code.md'), 'utf8').matchAll(
+    /^```js\n(.*?)^```/gms,
+  )) {
+    writeFileSync(join(folder, 'example.mjs'), code);
+    const env = { ...process.env, NODE_TEST_CONTEXT: undefined };
+    const result = await run(process.execPath, ['--test-reporter=tap', 'example.mjs'], { cwd: folder, env });
+    assert.equal(result.code, 0, result.output);
+    passed.push(/^# pass (\d+)/m.exec(result.output)?.[1]);
+  }
+  assert.deepEqual(passed, ['2', '1']);
 });

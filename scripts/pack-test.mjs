@@ -8,6 +8,7 @@ import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { nodeMajors, nodeOf } from './lib/node-versions.mjs';
+import * as loaders from './lib/pack-loaders.mjs';
 import { prepare } from './lib/prepare.mjs';
 import { readmeApplication } from './lib/readme.mjs';
 import { root } from './lib/root.mjs';
@@ -64,6 +65,7 @@ await node.close();
 `;
 const BUNDLED = `
 import { connect } from 'kvorum/client';
+if (require('kvorum/client').connect !== connect) throw new Error('the bundle has two clients');
 const error = await connect('127.0.0.1:1', { connectTimeoutMs: 200 }).catch((cause) => cause);
 if (error.code !== 'UNAVAILABLE') throw error;
 `;
@@ -204,6 +206,35 @@ async function compileTyped(folder) {
   await mustRun(process.execPath, ['typed.js'], { cwd: folder });
 }
 
+async function loadBothWays(folder) {
+  for (const prefix of [[], ['--no-experimental-require-module']])
+    await runProgram(folder, 'both-ways.cjs', loaders.BOTH_WAYS, { command: process.execPath, prefix });
+}
+
+/** Jest and Vitest without any settings, in a CommonJS project. */
+async function useTestRunners(folder) {
+  const tools = ['jest@30', 'vitest@3', 'vite@6', 'typescript@5', '@types/node@20'];
+  await npm(['install', '--prefer-offline', '--ignore-scripts', file, ...tools], folder);
+  writeFileSync(join(folder, 'jest-a.test.js'), loaders.JEST);
+  writeFileSync(join(folder, 'jest-b.test.js'), loaders.JEST_FAKE_FROM_START);
+  writeFileSync(join(folder, 'vitest.test.mjs'), loaders.VITEST);
+  const inFolder = (...args) => mustRun(process.execPath, args, { cwd: folder });
+  await inFolder('node_modules/jest/bin/jest.js', '--runInBand', '--no-cache', '--testTimeout=60000', 'jest-');
+  await inFolder('node_modules/vitest/vitest.mjs', 'run', '--testTimeout=60000', 'vitest.test');
+}
+
+async function resolveTypes(folder) {
+  for (const kind of ['ts', 'cts', 'mts']) writeFileSync(join(folder, `anywhere.${kind}`), loaders.TYPED_ANYWHERE);
+  writeFileSync(join(folder, 'mixed.mts'), loaders.TYPED_MIXED);
+  const compilers = { 5: join(folder, 'node_modules/typescript/bin/tsc'), 7: tool('typescript', 'bin', 'tsc') };
+  for (const { compiler, files, ...settings } of loaders.RESOLUTIONS) {
+    const name = `tsconfig.${compiler}.${settings.moduleResolution}.json`;
+    const compilerOptions = { ...TSCONFIG.compilerOptions, ...settings, noEmit: true };
+    writeFileSync(join(folder, name), JSON.stringify({ compilerOptions, files }));
+    await mustRun(process.execPath, [compilers[compiler], '-p', name], { cwd: folder });
+  }
+}
+
 /** Runs the bundled client in a folder without packages, to prove that it needs none, and no native code. */
 async function bundleClient(folder) {
   await npm(['install', '--prefer-offline', '--ignore-scripts', 'esbuild@0.28'], folder);
@@ -227,6 +258,7 @@ async function runOnVersions(folder) {
   for (const major of nodeMajors) {
     const program = `if (!process.version.startsWith('v${major}.')) throw new Error(process.version);\n${REQUIRED}`;
     await runProgram(folder, 'required.cjs', program, nodeOf(major));
+    await runProgram(folder, 'both-ways.cjs', loaders.BOTH_WAYS, nodeOf(major));
     console.log(`       on Node ${major}`);
   }
 }
@@ -237,6 +269,7 @@ const packed = /npm install (\S+)/.exec(await mustRun(process.execPath, [join(ro
 const file = join(parent, basename(packed));
 renameSync(packed, file);
 const [application, fromGit] = [makeFolder('application'), makeFolder('from-git')];
+const commonJs = makeFolder('commonjs', 'commonjs');
 let files;
 const steps = [
   [
@@ -250,6 +283,9 @@ const steps = [
   ['the examples, as their READMEs say', () => runExamples(application)],
   ['a strict TypeScript program', () => compileTyped(application)],
   ['require() instead of import', () => runProgram(application, 'required.cjs', REQUIRED)],
+  ['require() beside import, also where it cannot load ES modules', () => loadBothWays(application)],
+  ['Jest and Vitest, also with fake timers', () => useTestRunners(commonJs)],
+  ['types under every moduleResolution', () => resolveTypes(commonJs)],
   ['esbuild bundles the client', () => bundleClient(application)],
   ['programs that import @kvorum/client and @kvorum/server', () => useOldNames(application)],
   [

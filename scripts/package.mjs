@@ -1,15 +1,17 @@
 // Creates `lib`, the code of the package `kvorum`, from the built workspace. npm runs this as `prepare`, for `npm pack`
 // and for an install from a git URL. A few large files load faster than many: a node starts in half the time. Each type
-// declaration keeps its own file.
+// declaration keeps its own file. docs/adr/commonjs.md explains `lib/cjs`.
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, dirname, extname, join, relative, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { build } from 'esbuild';
+import { build, transform } from 'esbuild';
 import { root } from './lib/root.mjs';
 
 const lib = join(root, 'lib');
 const types = join(lib, 'types');
-const { dependencies } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
+const cjs = join(lib, 'cjs');
+const COMMONJS = '{ "type": "commonjs" }\n';
+const { dependencies, exports } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
 
 /**
  * The files that programs import or that run as a process or thread, by their name in `lib`. All except the codecs must
@@ -18,6 +20,7 @@ const { dependencies } = JSON.parse(readFileSync(join(root, 'package.json'), 'ut
 const ENTRIES = {
   kvorum: 'server/dist/embedded/index.js',
   server: 'server/dist/index.js',
+  testing: 'server/dist/embedded/test-node.js',
   client: 'client/dist/index.js',
   keyv: 'client/dist/adapters/keyv.js',
   'express-session': 'client/dist/adapters/express-session.js',
@@ -37,14 +40,22 @@ const ENTRIES = {
   ),
 };
 
-/** Path → content of all code. */
-async function code() {
-  const { outputFiles, metafile } = await build({
-    entryPoints: Object.entries(ENTRIES).map(([out, path]) => ({ out, in: join(root, 'packages', path) })),
+/** The entries that package.json exports, and those of them that have a CommonJS copy. */
+const exported = Object.keys(ENTRIES).filter((name) => /^(kvorum$|protocol\/)/.test(name) || `./${name}` in exports);
+const required = exported.filter((name) => Object.values(exports).some((to) => to.require === `./lib/cjs/${name}.js`));
+
+function bundle(names, outdir) {
+  return build({
+    entryPoints: names.map((out) => ({ out, in: join(root, 'packages', ENTRIES[out]) })),
     ...{ bundle: true, splitting: true, format: 'esm', platform: 'node', target: 'node20.19' },
-    ...{ absWorkingDir: root, outdir: lib, chunkNames: 'part-[hash]', write: false, metafile: true },
+    ...{ absWorkingDir: root, outdir, chunkNames: 'part-[hash]', write: false, metafile: true },
     external: Object.keys(dependencies),
   });
+}
+
+/** Path → content of all ES modules. */
+async function code() {
+  const { outputFiles, metafile } = await bundle(Object.keys(ENTRIES), lib);
   const foreign = Object.keys(metafile.inputs).filter((path) => !path.startsWith('packages/'));
   if (foreign.length > 0)
     throw new Error(`missing in the dependencies of the root's package.json: ${foreign.join(', ')}`);
@@ -55,6 +66,21 @@ async function code() {
   if (unused.length > 0)
     throw new Error(`nothing imports these dependencies of the root's package.json: ${unused.join(', ')}`);
   return outputFiles.map(({ path, text }) => [path, text]);
+}
+
+/**
+ * Path → content of the CommonJS copy. esbuild can share parts only between ES modules, so these are converted file by
+ * file. A node finds its thread and its dashboard in `lib`.
+ */
+async function commonJs() {
+  const { outputFiles } = await bundle(required, cjs);
+  const banner = `"use strict";\nconst libUrl = require("node:url").pathToFileURL(__dirname).href;`;
+  const convert = async ({ path, text }) => {
+    const url = text.includes('import.meta.url') ? { banner, define: { 'import.meta.url': 'libUrl' } } : {};
+    const options = { format: 'cjs', platform: 'node', target: 'node20.19', banner: '"use strict";', ...url };
+    return [path, (await transform(text, options)).code];
+  };
+  return [[join(cjs, 'package.json'), COMMONJS], ...(await Promise.all(outputFiles.map(convert)))];
 }
 
 /**
@@ -85,32 +111,59 @@ async function dashboard() {
 }
 
 /**
- * Path → content of all type declarations. Users have no package "@kvorum/client", so its imports become relative
- * paths.
+ * Path → content of the type declarations that the entries need. They count as CommonJS, which both kinds of modules
+ * can import. Users have no package "@kvorum/client", so its imports become relative paths.
  */
 function declarations() {
-  return ['protocol', 'grpc', 'core', 'client', 'server'].flatMap((part) => {
-    const dist = join(root, 'packages', part, 'dist');
-    return readdirSync(dist, { recursive: true })
-      .filter((path) => path.endsWith('.d.ts') && !/\.test\.|(^|[/\\])(testing|scenario)[/\\]/.test(path))
-      .map((path) => {
-        const target = join(types, part, path);
-        const text = readFileSync(join(dist, path), 'utf8')
-          .replace(/(?<=['"])@kvorum\/[^'"]+(?=['"])/g, (name) => typesFrom(dirname(target), name))
-          .replace(/^\/\/# sourceMappingURL=.*\n?/m, '');
-        return [target, text];
-      });
-  });
+  const found = new Map([[join(types, 'package.json'), COMMONJS]]);
+  const sources = new Set(exported.map((name) => join(root, 'packages', ENTRIES[name])));
+  for (const source of sources) {
+    const target = typesOf(source);
+    const text = readFileSync(declarationOf(source), 'utf8')
+      .replace(/(?<=(?:from |import ?\(?)['"])(?:@kvorum\/|\.\.?\/)[^'"]+(?=['"])/g, (name) => {
+        const imported = name.startsWith('.') ? join(dirname(source), name) : fileURLToPath(import.meta.resolve(name));
+        sources.add(imported);
+        return specifier(dirname(target), typesOf(imported));
+      })
+      .replace(/^\/\/# sourceMappingURL=.*\n?/m, '');
+    found.set(declarationOf(target), text);
+  }
+  return [
+    ...found,
+    ...exported.map((name) => entryDeclaration(lib, name)),
+    ...required.map((name) => entryDeclaration(cjs, name)),
+  ];
 }
 
-function typesFrom(folder, name) {
-  const [, part, , ...rest] = relative(root, fileURLToPath(import.meta.resolve(name))).split(sep);
-  const path = relative(folder, join(types, part, ...rest));
-  return path.startsWith('.') ? path.split(sep).join('/') : `./${path.split(sep).join('/')}`;
+/** The declaration beside an entry, where TypeScript looks for it. */
+function entryDeclaration(folder, name) {
+  const path = join(folder, `${name}.d.ts`);
+  const source = join(root, 'packages', ENTRIES[name]);
+  const from = specifier(dirname(path), typesOf(source));
+  const lines = [`export * from '${from}';`];
+  // In an ES module, `export { default } from` would mean the whole CommonJS module.
+  if (/^export default /m.test(readFileSync(source, 'utf8')))
+    lines.push(`import all = require('${from}');`, 'export default all.default;');
+  return [path, `${lines.join('\n')}\n`];
+}
+
+/** The place in `lib/types` of a compiled file. */
+function typesOf(source) {
+  const [, part, , ...rest] = relative(root, source).split(sep);
+  return join(types, part, ...rest);
+}
+
+function declarationOf(path) {
+  return path.replace(/\.js$/, '.d.ts');
+}
+
+function specifier(folder, path) {
+  const within = relative(folder, path).split(sep).join('/');
+  return within.startsWith('.') ? within : `./${within}`;
 }
 
 // Write only files that differ: a test may use `lib` while another command builds.
-const files = new Map([...(await code()), ...(await dashboard()), ...declarations()]);
+const files = new Map([...(await code()), ...(await commonJs()), ...(await dashboard()), ...declarations()]);
 for (const [path, text] of files) {
   if (existsSync(path) && readFileSync(path, 'utf8') === text) continue;
   mkdirSync(dirname(path), { recursive: true });

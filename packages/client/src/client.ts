@@ -41,11 +41,15 @@ export class Client extends KvView {
   readonly #closer: Closer;
   #closing: Promise<void> | undefined = undefined;
 
-  /** Use {@link connect}, or `createClient` with your own clock, random numbers and connections. */
-  constructor(deps: ClientDeps, seeds: readonly string[], options: ResolvedClientOptions) {
-    const servers = new Servers(deps, { seeds, zone: options.zone });
-    const resolver = new Resolver(deps, servers, options);
-    const dispatcher = new Dispatcher(deps, servers, options);
+  /**
+   * Use {@link connect}, or `createClient` with your own clock, random numbers and connections.
+   * @param upkeepClock times keep-alives and attempts. A test node stops it, so that it can skip days at once
+   */
+  constructor(deps: ClientDeps, seeds: readonly string[], options: ResolvedClientOptions, upkeepClock = deps.clock) {
+    const upkeep = { ...deps, clock: upkeepClock };
+    const servers = new Servers(upkeep, { seeds, zone: options.zone });
+    const resolver = new Resolver(upkeep, servers, options);
+    const dispatcher = new Dispatcher(upkeep, servers, options);
     const verbs: VerbDeps = {
       dispatcher,
       timeoutMs: options.timeoutMs,
@@ -54,8 +58,8 @@ export class Client extends KvView {
       prefix: KeyPrefix.none,
       closer: new Closer(deps),
     };
-    const leases = new Leases(deps, verbs);
-    const watches = new Watches(deps, servers, options);
+    const leases = new Leases(upkeep, verbs);
+    const watches = new Watches(upkeep, servers, options);
     super({ deps, options, servers, dispatcher, watches, leases, aborts: new AbortListeners() }, verbs);
     this.#options = options;
     this.#servers = servers;
@@ -83,6 +87,11 @@ export class Client extends KvView {
 
   stats(): ClientStats {
     return { servers: this.#servers.stats, retries: this.#dispatcher.retries };
+  }
+
+  /** The number of leases that this client keeps alive. */
+  protected get keptLeases(): number {
+    return this.#leases.keptCount;
   }
 
   /** Rejects open calls with CANCELLED, then closes the session and the connections. Idempotent. */

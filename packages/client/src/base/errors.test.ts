@@ -5,6 +5,7 @@ import { inspect } from 'node:util';
 import { startNode } from '@kvorum/server';
 import { freePorts } from '@kvorum/server/internal/testing/free-ports.js';
 import { connect } from '../connect.js';
+import { ClientError } from './errors.js';
 import { failure } from '../testing/client-error.js';
 
 /** An uncaught error as Node.js prints it, without the stack. */
@@ -43,4 +44,15 @@ test('errors print their message, their code and the fields that have a value', 
   const reason = new Error('enough');
   const cancelled = await failure(client.get('k', { signal: AbortSignal.abort(reason) }));
   assert.equal(cancelled.cause, reason, 'what a caller gave stays as it is');
+});
+
+test('instanceof holds for the errors of a second copy of the client, and a subclass matches only its own', async () => {
+  const copy: { readonly ClientError: typeof ClientError } = await import(`${import.meta.resolve('./errors.js')}?copy`);
+  class Own extends ClientError {}
+  const values = [new copy.ClientError('TIMEOUT', ''), new Own('TIMEOUT', ''), new Error(''), null, 'text'];
+  assert.notEqual(copy.ClientError, ClientError);
+  assert.deepEqual(
+    values.map((value: unknown) => [value instanceof ClientError, value instanceof Own].join()),
+    ['true,false', 'true,true', 'false,false', 'false,false', 'false,false'],
+  );
 });

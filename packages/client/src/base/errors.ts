@@ -22,6 +22,8 @@ export interface ClientErrorDetails {
   readonly server?: string | undefined;
 }
 
+const brand = Symbol.for('kvorum.ClientError');
+
 /** The error that a failed call rejects with, after all retries. */
 export class ClientError extends Error {
   override readonly name = 'ClientError';
@@ -47,6 +49,17 @@ export class ClientError extends Error {
     if (field !== undefined) this.field = field;
     if (server !== undefined) this.server = server;
     if (tls !== undefined) this.tls = tls;
+  }
+
+  static {
+    // One process can load both the ES module and its CommonJS copy, and give the client of one to an adapter of the other.
+    Object.defineProperty(this.prototype, brand, { value: true });
+    Object.defineProperty(this, Symbol.hasInstance, {
+      value(this: { readonly prototype: object }, error: unknown): boolean {
+        if (typeof error !== 'object' || error === null) return false;
+        return this === ClientError ? brand in error : Object.prototype.isPrototypeOf.call(this.prototype, error);
+      },
+    });
   }
 
   /** Whether the same call may succeed later. If `mayHaveHappened` is true, repeating it may write twice. */

@@ -150,7 +150,8 @@ export class Dispatcher {
     this.#isFlushing = true;
     this.#hops = 0;
     this.#submittedBefore = -1;
-    queueMicrotask(this.#hop);
+    // Not `queueMicrotask`, which the fake timers of Jest hold back.
+    void Promise.resolve().then(this.#hop);
   }
 
   /**
@@ -161,7 +162,7 @@ export class Dispatcher {
     if (this.#submitted !== this.#submittedBefore && this.#hops < HOPS_MAX) {
       this.#submittedBefore = this.#submitted;
       this.#hops += 1;
-      queueMicrotask(this.#hop);
+      void Promise.resolve().then(this.#hop);
       return;
     }
     this.#isFlushing = false;

@@ -98,6 +98,10 @@ export class Leases {
   }
 
   /** @param verbs those of the caller's `Kv`; closing that one ends the keep-alives */
+  get keptCount(): number {
+    return this.#kept.size;
+  }
+
   async grant(verbs: VerbDeps, options: LeaseOptions): Promise<Lease> {
     checkOptions(options, names);
     const { clock } = this.#deps;

@@ -2,7 +2,7 @@
  * Connects a client to a node in the same process: the node's gRPC methods, called without a connection. So a program
  * gets the same results, errors and retries with an embedded node as with a remote one.
  */
-import type { AttemptOptions, Channel, ClientDeps } from '@kvorum/client';
+import type { AttemptOptions, Channel, ClientClock, ClientDeps } from '@kvorum/client';
 import type { KeyPage } from '@kvorum/client/internal/base/deps.js';
 import {
   CallError,
@@ -18,7 +18,7 @@ import { kvStatus } from '../api/grpc/kv-errors.js';
 import { kvRows } from '../api/grpc/kv-service-table.js';
 import { listOptions } from '../api/grpc/list.js';
 import { publicError, ServedCalls, type ServedCallsDeps } from '../api/grpc/served-calls.js';
-import type { Env } from '../env/env.js';
+import type { Clock, Env } from '../env/env.js';
 import { createNodeMetrics } from '../env/node-metrics.js';
 import type { Execute } from '../service/execute.js';
 import type { NodeInfo, NodeStatus } from '../service/kv-service.js';
@@ -45,13 +45,17 @@ export function ownClientDeps({ execute, info, env }: OwnNode): ClientDeps {
   const calls = new ServedCalls(served, 'local');
   const methods = new Map(kvRows.map((row) => [row.path, calls.serve(row)]));
   return {
-    clock: {
-      nowMs: () => clock.nowMs(),
-      wallMs: () => clock.wallMs(),
-      schedule: (delayMs, run) => clock.setTimer(delayMs, run),
-    },
+    clock: clientClock(clock),
     random: { next: () => random.float() },
     connections: { open: () => new OwnChannel(served, methods) },
+  };
+}
+
+export function clientClock(clock: Clock): ClientClock {
+  return {
+    nowMs: () => clock.nowMs(),
+    wallMs: () => clock.wallMs(),
+    schedule: (delayMs, run) => clock.setTimer(delayMs, run),
   };
 }
 

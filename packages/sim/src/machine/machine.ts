@@ -10,7 +10,7 @@ import type { Network } from '@kvorum/server/internal/env/network.js';
 import type { Failpoint } from '@kvorum/server/internal/env/failpoints.js';
 import { MemoryDisk } from '@kvorum/server/internal/env/testing/memory-disk.js';
 import type { MemoryNetwork } from '@kvorum/server/internal/env/testing/memory-network.js';
-import { noProbe } from '@kvorum/server/internal/env/testing/no-probe.js';
+import { noProbe } from '@kvorum/server/internal/env/no-probe.js';
 import type { KvorumNode } from '@kvorum/server/internal/node/kvorum-node.js';
 import { type StartOptions, startNode } from '@kvorum/server/internal/node/start.js';
 import { restoreBackup } from '@kvorum/server/internal/offline/restore.js';

@@ -161,6 +161,11 @@ export class Timekeeper {
     if (isHeartbeat) this.#notifyFollowers(leadership, this.#clock.report(nowMs));
   }
 
+  /** For the test node, whose clock jumps: until the next tick, shard time runs on for `ms` instead of the usual time. */
+  limitShardTime(ms: number): void {
+    this.#clock?.runFor(ms, this.#deps.clock.nowMs());
+  }
+
   /** The node stops. Resolves when its reading of the wall clock is stored. */
   async close(): Promise<void> {
     await this.#wallClock.settled();

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import type { Random } from '../../env/env.js';
 import type { Failpoint } from '../../env/failpoints.js';
 import { MemoryDisk } from '../../env/testing/memory-disk.js';
-import { noProbe } from '../../env/testing/no-probe.js';
+import { noProbe } from '../../env/no-probe.js';
 import { below } from '../../env/testing/seeded-random.js';
 import type { KvorumNode } from '../../node/kvorum-node.js';
 import { type StartOptions, startNode } from '../../node/start.js';

@@ -1,5 +1,5 @@
 /** A process probe that measures nothing: for nodes in virtual time, where real stats would make runs differ. */
-import type { ProcessProbe } from '../process-probe.js';
+import type { ProcessProbe } from './process-probe.js';
 
 export const noProbe: ProcessProbe = {
   delayed: () => undefined,

@@ -1,0 +1,109 @@
+/** The package `kvorum/testing`: a real node in memory for the tests of applications, whose time the test moves. */
+import type { ClientClock, ClientDeps, Duration, Kv } from '@kvorum/client';
+import { closedError } from '@kvorum/client/internal/base/errors.js';
+import { resolveClientOptions } from '@kvorum/client/internal/base/options.js';
+import { Client } from '@kvorum/client/internal/client.js';
+import { durationMs } from '@kvorum/client/internal/kv/call-options.js';
+import { assert } from '@kvorum/core/base/assert.js';
+import type { Clock, Env } from '../env/env.js';
+import { noProbe } from '../env/no-probe.js';
+import { Turn } from '../env/real-clock.js';
+import { createRealDisk } from '../env/real-disk.js';
+import { createRealNetwork } from '../env/real-network.js';
+import { createRealRandom } from '../env/real-random.js';
+import { silentLog } from '../env/silent-log.js';
+import { executeOf, type KvorumNode } from '../node/kvorum-node.js';
+import { startNode } from '../node/start.js';
+import { DEFAULT_SHARD } from '../node/status.js';
+import type { Replica } from '../shard/replica.js';
+import { ADDRESS, clientClock, ownClientDeps } from './own-client.js';
+import { TestTime, TICK_MS } from './test-time.js';
+
+/** A `Kv` whose time stands still between calls of `advance`. */
+export interface TestNode extends Kv {
+  /**
+   * Moves the node's time forward. Resolves when everything that was due has happened, in order: keys have expired,
+   * waits have ended, and workers have run their jobs as far as these wait only for this node. Held locks and kept
+   * leases stay. `advance(0)` only waits for that work.
+   */
+  advance(duration: Duration): Promise<void>;
+}
+
+/**
+ * Starts an empty node in memory. It opens no port and no file, and does not keep the process alive.
+ * @example
+ * await using kv = await testNode();
+ * await kv.set('code', '1234', { ttl: '1m' });
+ * await kv.advance('2m');
+ * assert.equal(await kv.get('code'), undefined);
+ */
+export async function testNode(): Promise<TestNode> {
+  const time = new TestTime();
+  const env: Env = {
+    clock: time.node,
+    random: createRealRandom(),
+    // A single node in memory without a client port uses neither.
+    disk: createRealDisk(),
+    network: createRealNetwork(new Turn()),
+    log: silentLog,
+  };
+  let replica: Replica | undefined;
+  const node = await startNode(
+    { storage: 'memory', clientAddress: 'off', heartbeatMs: TICK_MS },
+    { env, probe: noProbe, inspect: (loop) => (replica = loop.shard(DEFAULT_SHARD)) },
+  );
+  assert(replica !== undefined, 'the shard is open');
+  await time.idle();
+  const deps = {
+    ...ownClientDeps({ execute: executeOf(node), info: node, env }),
+    clock: clientClock(time.program),
+    whyClosed: () => 'close() was called on this test node',
+  };
+  return new SteppedNode({ node, replica, time }, deps);
+}
+
+interface Parts {
+  readonly node: KvorumNode;
+  readonly replica: Replica;
+  readonly time: TestTime;
+}
+
+class SteppedNode extends Client implements TestNode {
+  readonly #parts: Parts;
+  readonly #deps: ClientDeps;
+  /** Settles after the last `advance`. Calls that overlap run one after the other. */
+  #advanced: Promise<unknown> = Promise.resolve();
+  #isClosed = false;
+
+  constructor(parts: Parts, deps: ClientDeps) {
+    super(deps, [ADDRESS], resolveClientOptions({ refreshMs: 3_600_000 }), neverSuspended(parts.time.upkeep));
+    this.#parts = parts;
+    this.#deps = deps;
+  }
+
+  async advance(duration: Duration): Promise<void> {
+    const ms = durationMs('duration', duration, 0);
+    const advanced = this.#advanced.then(() => this.#advance(ms));
+    this.#advanced = Promise.allSettled([advanced]);
+    await advanced;
+  }
+
+  override async close(): Promise<void> {
+    this.#isClosed = true;
+    await super.close();
+    await this.#parts.node.close();
+  }
+
+  async #advance(ms: number): Promise<void> {
+    const { replica, time } = this.#parts;
+    await time.idle();
+    let leftMs = ms;
+    while (leftMs > 0 && !this.#isClosed) leftMs -= await time.step(leftMs, { replica, keptLeases: this.keptLeases });
+    if (this.#isClosed) throw closedError(this.#deps);
+  }
+}
+
+/** Without a wall clock, the client does not check four times a second whether the machine was suspended. */
+function neverSuspended(clock: Clock): ClientClock {
+  return { nowMs: () => clock.nowMs(), schedule: (delayMs, run) => clock.setTimer(delayMs, run) };
+}
