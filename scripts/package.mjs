@@ -24,6 +24,7 @@ const ENTRIES = {
   client: 'client/dist/index.js',
   keyv: 'client/dist/adapters/keyv.js',
   'express-session': 'client/dist/adapters/express-session.js',
+  'express-rate-limit': 'client/dist/adapters/express-rate-limit.js',
   unstorage: 'client/dist/adapters/unstorage.js',
   grpc: 'grpc/dist/index.js',
   protocol: 'protocol/dist/index.js',

@@ -1,7 +1,9 @@
 // For `npm run pack-test`: programs and settings that load the package in every way that users have.
 
 /** The entries that have a CommonJS copy. */
-const ENTRIES = ['', '/client', '/testing', '/keyv', '/express-session', '/unstorage'].map((path) => `kvorum${path}`);
+const ENTRIES = ['', '/client', '/testing', '/keyv', '/express-session', '/express-rate-limit', '/unstorage'].map(
+  (path) => `kvorum${path}`,
+);
 
 /** CommonJS. `require` and `import` give the same objects if Node can require ES modules, and copies otherwise. */
 export const BOTH_WAYS = `
