@@ -40,9 +40,17 @@ export type { Txn, TxnIncrementOptions, TxnListOptions, TxnResult, TxnRows, TxnT
 export type { UpdateResult } from './kv/update.js';
 export type { Config, ConfigChange, ConfigOptions, SchemaConfigOptions } from './recipes/config.js';
 export type { ElectOptions, Leader, Leadership, WithLeadershipOptions } from './recipes/election.js';
-export type { DeadLetter, Job, RetryOptions } from './recipes/job.js';
+export type { DeadLetter, Job, RetryOptions } from './recipes/queue/job.js';
 export type { Lock, LockOptions } from './recipes/lock.js';
-export type { AddOptions, Queue, QueueOptions, TakeOptions, WorkOptions } from './recipes/queue.js';
+export type {
+  AddManyOptions,
+  AddOptions,
+  Queue,
+  QueueOptions,
+  TakeOptions,
+  WorkOptions,
+} from './recipes/queue/queue.js';
+export type { QueueCounts } from './recipes/queue/stored-jobs.js';
 export type { RateLimitOptions, RateLimitResult } from './recipes/rate-limit.js';
 export type { ServerInfo, ServerStats } from './servers/endpoint.js';
 export type { Watch } from './watch/watch.js';

@@ -5,7 +5,7 @@ import type { LeaseInfo } from './kv/leases.js';
 import type { Config, ConfigDefaults, ConfigOptions, SchemaConfigOptions } from './recipes/config.js';
 import type { ElectOptions, Leader, Leadership, WithLeadershipOptions } from './recipes/election.js';
 import type { Lock, LockOptions } from './recipes/lock.js';
-import type { Queue, QueueOptions } from './recipes/queue.js';
+import type { Queue, QueueOptions } from './recipes/queue/queue.js';
 import type { RateLimitOptions, RateLimitResult } from './recipes/rate-limit.js';
 import type { Keys } from './recipes/keys.js';
 

@@ -35,7 +35,7 @@ import {
   type WithLeadershipOptions,
 } from './recipes/election.js';
 import { lock, type Lock, type LockOptions, withLock } from './recipes/lock.js';
-import { Queue, type QueueOptions } from './recipes/queue.js';
+import { Queue, type QueueOptions } from './recipes/queue/queue.js';
 import { rateLimit, type RateLimitOptions, type RateLimitResult } from './recipes/rate-limit.js';
 import type { RecipeDeps } from './recipes/recipe.js';
 import type { History } from './servers/history.js';

@@ -6,6 +6,7 @@ import { deafLeader, muteLeader, oneFollower, partition } from './partitions.mjs
 import { recover } from './recover.mjs';
 import { rollingRestart, stopAll, upgrade, upgradeManaged } from './restarts.mjs';
 import { sharedLocks } from './shared-locks.mjs';
+import { sharedQueue } from './shared-queue.mjs';
 import { failover, idle } from './speed.mjs';
 import { oldClients, upgradeClients } from './versions.mjs';
 
@@ -28,6 +29,7 @@ export const scenarios = [
   upgradeClients,
   oldClients,
   sharedLocks,
+  sharedQueue,
   partition,
   muteLeader,
   deafLeader,

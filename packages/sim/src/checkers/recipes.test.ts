@@ -1,7 +1,7 @@
 /** Handwritten histories of recipes: a correct one, and one for each broken guarantee. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Holding, RecipeNotes } from '../recipes/recipe-notes.js';
+import { type Holding, newRecipeNotes, type RecipeNotes } from '../recipes/recipe-notes.js';
 import { checkRecipes } from './recipes.js';
 
 const first: Holding = {
@@ -17,7 +17,7 @@ const next: Holding = { ...first, program: 'b', token: 9, fromMs: 1_500, workMs:
 
 function said(notes: Partial<RecipeNotes>, isDrained = true, clockRate = 1): string[] {
   const messages: string[] = [];
-  const all = { holdings: [], added: new Set<string>(), done: new Set<string>(), bugs: [], calls: 0, ...notes };
+  const all = { ...newRecipeNotes(), ...notes };
   const mostMs = (fromMs: number, toMs: number): number => clockRate * Math.max(0, toMs - fromMs);
   checkRecipes(all, { mostMs, isDrained }, (message) => messages.push(message));
   return messages;
@@ -32,6 +32,8 @@ test('recipes: accepts a correct history, and finds each broken guarantee', () =
     [{ holdings: [{ ...first, writes: [11] }, next] }, /wrote at revision 11, after b had it/],
     [{ holdings: [first, { ...next, fromMs: 700 }] }, /worked at 800, though b had it from 700 on/],
     [{ added: new Set(['1']) }, /job 1 was added and never done/],
+    [{ attempts: [first, { ...next, fromMs: 700 }] }, /worked at 800, though b had it from 700 on/],
+    [{ attempts: [first, next], lastAttempts: [first] }, /a ended job lock, though b had taken it over/],
     [{ bugs: ['INTERNAL'] }, /told INTERNAL/],
   ];
   for (const [notes, message] of broken) {

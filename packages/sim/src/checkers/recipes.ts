@@ -3,7 +3,7 @@
  *
  * Locks and elections: each holder has a higher token than those before it; guarded writes come in the order of tokens;
  * nobody works with an active signal after somebody else has become the holder. Queues: a job whose adding was
- * acknowledged is done.
+ * acknowledged is done; its attempts exclude each other like the holders of a lock; only the last one can end it.
  */
 import type { Holding, RecipeNotes } from '../recipes/recipe-notes.js';
 import type { Report } from './violation.js';
@@ -19,17 +19,22 @@ const LATE_MS = 20;
  * @param isDrained whether all jobs should be done by now
  */
 export function checkRecipes(
-  { holdings, added, done, bugs }: RecipeNotes,
+  { holdings, added, done, attempts, lastAttempts, bugs }: RecipeNotes,
   { mostMs, isDrained }: { readonly mostMs: (fromMs: number, toMs: number) => number; readonly isDrained: boolean },
   report: Report,
 ): void {
   for (const bug of bugs) report(`a program was told ${bug}`);
-  for (const name of new Set(holdings.map((each) => each.name))) {
-    const own = holdings.filter((each) => each.name === name).toSorted((a, b) => a.token - b.token);
+  const all = [...holdings, ...attempts];
+  for (const name of new Set(all.map((each) => each.name))) {
+    const own = all.filter((each) => each.name === name).toSorted((a, b) => a.token - b.token);
     for (const [at, older] of own.entries()) {
       const newer = own[at + 1];
       if (newer !== undefined) checkPair(older, newer, mostMs, report);
     }
+  }
+  for (const { name, program, token } of lastAttempts) {
+    const later = attempts.find((each) => each.name === name && each.token > token);
+    if (later !== undefined) report(`${program} ended job ${name}, though ${later.program} had taken it over`);
   }
   if (!isDrained) return;
   for (const id of added) if (!done.has(id)) report(`job ${id} was added and never done`);

@@ -4,6 +4,7 @@
  */
 import type { Bug } from './bug.js';
 import { historyBugs } from './history-bugs.js';
+import { queueBugs } from './queue-bugs.js';
 import { raftBugs } from './raft-bugs.js';
 import { timeBugs } from './time-bugs.js';
 
@@ -380,5 +381,6 @@ export const bugs = {
       },
     ],
   },
+  ...queueBugs,
   ...historyBugs,
 } as const satisfies Readonly<Record<string, Bug>>;

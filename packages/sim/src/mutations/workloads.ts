@@ -53,6 +53,9 @@ const workloads: { readonly [Name in Mutation]?: FixedKnobs } = {
   writeResentInOtherHistory: replaced,
   restoreKeepsRevision: replaced,
   lockTokenReused: { ...locking, faults: ['clientPause'], faultEveryMs: 500 },
+  markNotChecked: { ...locking, recipePrograms: 6, faults: ['clientPause'], faultEveryMs: 500 },
+  lateWorkerEndsJob: { ...locking, recipePrograms: 6, faults: ['clientPause'], faultEveryMs: 150, faultLastsMs: 3000 },
+  retriedJobDeleted: { ...locking, faults: ['clientPause'], faultEveryMs: 500, faultsMs: 10_000 },
   guardOutsideTransaction: {
     ...locking,
     ...{ faults: ['clientPause'], faultEveryMs: 150, faultLastsMs: 1500 },

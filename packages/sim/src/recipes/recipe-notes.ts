@@ -20,6 +20,10 @@ export interface RecipeNotes {
   readonly added: Set<string>;
   /** Jobs that a worker has done, even if it could not report it. */
   readonly done: Set<string>;
+  /** Each attempt at a job: `name` is the job's id, and `token` the number of the attempt. */
+  readonly attempts: Holding[];
+  /** The attempts whose `done()` was acknowledged. */
+  readonly lastAttempts: Holding[];
   /** Errors that no program may get. */
   readonly bugs: string[];
   /** Calls that may have written something. */
@@ -27,5 +31,5 @@ export interface RecipeNotes {
 }
 
 export function newRecipeNotes(): RecipeNotes {
-  return { holdings: [], added: new Set(), done: new Set(), bugs: [], calls: 0 };
+  return { holdings: [], added: new Set(), done: new Set(), attempts: [], lastAttempts: [], bugs: [], calls: 0 };
 }

@@ -2,7 +2,7 @@
  * A program that uses locks, elections and queues with the real client, and sometimes dies while it holds a lock,
  * leadership or job.
  */
-import { type Client, ClientError, type Leadership, type Lock } from '@kvorum/client';
+import { type Client, ClientError, type Job, type Leadership, type Lock, type Queue } from '@kvorum/client';
 import { type ClientHost, newClient } from '../api-clients/client-host.js';
 import { textOf } from '../words.js';
 import { chance, exponential, integerIn, pick } from '../world/chance.js';
@@ -121,8 +121,8 @@ export class RecipeProgram {
     writes.push((await writing).revision);
   }
 
-  /** Records that the program is working, unless the signal shows that it has lost the lock. */
-  async #isStillHeld({ signal }: Lock | Leadership, workMs: number[]): Promise<boolean> {
+  /** Records that the program is working, unless the signal shows that it has lost the lock or job. */
+  async #isStillHeld({ signal }: Lock | Leadership | Job, workMs: number[]): Promise<boolean> {
     const { queue } = this.#deps;
     // After a pause, late timers run first, and one of them may end the lease.
     for (let beganMs = Number.NEGATIVE_INFINITY; queue.nowMs - beganMs > 10; ) {
@@ -134,27 +134,54 @@ export class RecipeProgram {
   }
 
   async #work(): Promise<void> {
+    const { random } = this.#deps.host;
+    const jobs = this.#client.queue<number>(QUEUE_NAME, { timeout: JOB_TIMEOUT_MS, attempts: 1_000 });
+    this.#deps.notes.calls += 4;
+    if (!this.#isDraining && chance(random, 0.5)) return this.#add(jobs);
+    if (chance(random, 0.7)) {
+      const job = await jobs.take({ wait: integerIn(random, 0, 500) });
+      return job && this.#attempt(job);
+    }
+    const stop = new AbortController();
+    void this.#sleep(integerIn(random, 50, 500)).then(() => stop.abort());
+    const onError = (error: unknown): void => this.#failed(error);
+    await jobs.work((job) => this.#attempt(job), {
+      concurrency: integerIn(random, 1, 4),
+      signal: stop.signal,
+      onError,
+    });
+  }
+
+  async #add(jobs: Queue<number>): Promise<void> {
     const { host, notes, log } = this.#deps;
     const { random } = host;
-    const jobs = this.#client.queue<number>(QUEUE_NAME, { timeout: JOB_TIMEOUT_MS, attempts: 1_000 });
-    notes.calls += 4;
-    if (!this.#isDraining && chance(random, 0.5)) {
-      const id = await jobs.add(notes.calls, chance(random, 0.2) ? { delay: integerIn(random, 1, 1_000) } : {});
-      notes.added.add(id);
-      log(`added ${id}`);
-      return;
+    const values = Array.from({ length: pick(random, [1, 1, 3]) }, () => (notes.calls += 1));
+    const delay = chance(random, 0.2) ? integerIn(random, 1, 1_000) : undefined;
+    const id = chance(random, 0.2) ? (value: number) => `id-${value}` : undefined;
+    for (const added of await jobs.addMany(values, { delay, id })) {
+      notes.added.add(added);
+      log(`added ${added}`);
     }
-    const job = await jobs.take({ wait: integerIn(random, 0, 500) });
-    if (job === undefined) return;
+  }
+
+  /** Ends the job itself, also in `work`, to learn whether that succeeded. */
+  async #attempt(job: Job<number>): Promise<void> {
+    const { host, notes, queue, log } = this.#deps;
+    const { random } = host;
+    const client = this.#client;
     log(`took ${job.id}, attempt ${job.attempt}`);
+    notes.calls += 2;
+    const from = { name: job.id, program: host.name, token: job.attempt, ttlMs: JOB_TIMEOUT_MS, fromMs: queue.nowMs };
+    const attempt = { ...from, workMs: [], writes: [] };
+    notes.attempts.push(attempt);
     await this.#sleep(exponential(random, 50));
-    if (!this.#isDraining && chance(random, DEATH_SHARE)) {
+    await this.#isStillHeld(job, attempt.workMs);
+    if (!this.#isDraining && !this.#isStopped && client === this.#client && chance(random, DEATH_SHARE)) {
       await this.#die();
-      return;
-    }
-    if (pick(random, [true, false, true]) || this.#isDraining) {
+    } else if (pick(random, [true, false, true]) || this.#isDraining) {
       notes.done.add(job.id);
       await job.done();
+      notes.lastAttempts.push(attempt);
     } else await job.retry(chance(random, 0.5) ? { delay: 100 } : {});
   }
 

@@ -1,0 +1,184 @@
+/**
+ * The recipes of one client in this process, with one node in another: jobs, lock hand-overs and rate-limit calls per
+ * second, each at a usual size and at ten times that. For comparison: the client's plain writes, and BullMQ on a
+ * `redis-server` that syncs every write, as the node does. Jobs do nothing, and are deleted when they are done.
+ * `node bench/recipes.mjs`; build first.
+ */
+import { spawn, spawnSync } from 'node:child_process';
+import { once } from 'node:events';
+import { connect } from '../packages/client/dist/index.js';
+import { freePorts, startCluster } from './lib/node-processes.mjs';
+import { figure } from './lib/report.mjs';
+import { inScratch } from './lib/scratch.mjs';
+
+const CONCURRENCY = 50;
+const LOAD_MS = 3_000;
+/** Jobs that are timed in each case. */
+const JOBS = 20_000;
+const WARM_UP = { name: 'warm-up', waiting: JOBS, delayed: 0 };
+const QUEUES = [
+  { name: '20,000 waiting', waiting: JOBS, delayed: 0 },
+  { name: '200,000 waiting', waiting: 200_000, delayed: 0 },
+  { name: 'beside 20,000 delayed', waiting: JOBS, delayed: 20_000 },
+  { name: 'beside 200,000 delayed', waiting: JOBS, delayed: 200_000 },
+];
+const LOCK_WAITERS = [100, 1_000];
+const HAND_OVERS = 2_000;
+const LIMIT_NAMES = [1_000, 10_000];
+const HOUR_MS = 3_600_000;
+const value = { to: 'ann@example.org', text: 'x'.repeat(200) };
+
+await inScratch(async (folder) => {
+  const bullRates = await measureBull(folder);
+  const cluster = await startCluster(folder, 1);
+  try {
+    await cluster.leader();
+    const kv = await connect(`127.0.0.1:${cluster.ports[0]}`);
+    try {
+      await measureRecipes(kv, bullRates);
+    } finally {
+      await kv.close();
+    }
+  } finally {
+    await cluster.close();
+  }
+});
+
+async function measureRecipes(kv, bullRates) {
+  const writes = await callsPerSecond((at) => kv.json.set(`plain/${at % 1_000}`, value));
+  figure(`plain writes, ${CONCURRENCY} in flight`, writes, '/s');
+  await jobsPerSecond(kv, WARM_UP);
+  for (const size of QUEUES) {
+    const bull = bullRates.get(size) ?? 0;
+    const because = bull > writes / 5 ? 'BullMQ' : 'a fifth of plain writes';
+    const target = { least: Math.max(bull, writes / 5), because };
+    figure(`jobs, concurrency ${CONCURRENCY}, ${size.name}`, await jobsPerSecond(kv, size), '/s', target);
+  }
+  for (const waiters of LOCK_WAITERS) {
+    figure(`lock hand-overs, ${waiters.toLocaleString('en-US')} waiting`, await handOversPerSecond(kv, waiters), '/s');
+  }
+  for (const names of LIMIT_NAMES) {
+    const rate = await callsPerSecond((at) => kv.rateLimit(`${names}/${at % names}`, { limit: 1e9, per: '1h' }));
+    figure(`rate-limit calls, ${CONCURRENCY} in flight, ${names.toLocaleString('en-US')} names`, rate, '/s');
+  }
+}
+
+/** Each caller makes its next call when the previous one is answered. The first second is a warm-up. */
+async function callsPerSecond(call) {
+  let calls = 0;
+  const load = async (ms) => {
+    const [started, before] = [performance.now(), calls];
+    const caller = async () => {
+      while (performance.now() - started < ms) await call(calls++);
+    };
+    await Promise.all(Array.from({ length: CONCURRENCY }, caller));
+    return perSecond(calls - before, started);
+  };
+  await load(1_000);
+  return load(LOAD_MS);
+}
+
+async function jobsPerSecond(kv, { name, waiting, delayed }) {
+  const queue = kv.queue(name);
+  await queue.addMany(new Array(delayed).fill(value), { delay: HOUR_MS });
+  await queue.addMany(new Array(waiting).fill(value));
+  const stop = new AbortController();
+  let runs = 0;
+  const run = () => {
+    runs += 1;
+    if (runs === JOBS) stop.abort();
+  };
+  const started = performance.now();
+  await queue.work(run, { concurrency: CONCURRENCY, signal: stop.signal });
+  return perSecond(runs, started);
+}
+
+/** Each holder queues again, so the line keeps its length. The time begins when all have queued. */
+async function handOversPerSecond(kv, waiters) {
+  const name = `line-${waiters}`;
+  const first = await kv.lock(name);
+  let handOvers = 0;
+  let started = 0;
+  let rate = 0;
+  const hold = () => {
+    handOvers += 1;
+    if (handOvers === HAND_OVERS) rate = perSecond(handOvers, started);
+  };
+  const takeTurns = async () => {
+    while (handOvers < HAND_OVERS) await kv.withLock(name, hold, { ttl: '1m' });
+  };
+  const all = Promise.all(Array.from({ length: waiters }, takeTurns));
+  while ((await kv.count({ prefix: `locks/${name}/` })) <= waiters);
+  started = performance.now();
+  await first.release();
+  await all;
+  return rate;
+}
+
+/** Resolves with the jobs per second for each of `QUEUES`; with none if there is no `redis-server`. */
+async function measureBull(folder) {
+  const rates = new Map();
+  if (spawnSync('redis-server', ['--version']).status !== 0) {
+    console.log('       BullMQ is skipped: redis-server is not installed');
+    return rates;
+  }
+  const bull = await import('bullmq');
+  const [port] = await freePorts(1);
+  const durable = ['--appendonly', 'yes', '--appendfsync', 'always', '--save', ''];
+  const redis = spawn('redis-server', ['--bind', '127.0.0.1', '--port', `${port}`, '--dir', folder, ...durable]);
+  const exited = once(redis, 'exit');
+  try {
+    await untilReady(redis);
+    const connection = { host: '127.0.0.1', port };
+    await bullJobsPerSecond(bull, connection, WARM_UP);
+    for (const size of QUEUES) {
+      rates.set(size, await bullJobsPerSecond(bull, connection, size));
+      figure(`BullMQ, jobs, concurrency ${CONCURRENCY}, ${size.name}`, rates.get(size), '/s');
+    }
+  } finally {
+    redis.kill();
+    await exited;
+  }
+  return rates;
+}
+
+function untilReady(redis) {
+  let output = '';
+  return new Promise((resolve, reject) => {
+    redis.stdout.on('data', (chunk) => {
+      output += chunk;
+      if (output.includes('Ready to accept connections')) resolve();
+    });
+    redis.once('exit', () => reject(new Error(`redis-server has ended: ${output}`)));
+  });
+}
+
+async function bullJobsPerSecond({ Queue, Worker }, connection, { name, waiting, delayed }) {
+  const queue = new Queue(name, { connection });
+  const addAll = async (count, opts) => {
+    const page = new Array(1_000).fill({ name: 'job', data: value, opts: { removeOnComplete: true, ...opts } });
+    for (let added = 0; added < count; added += page.length) await queue.addBulk(page);
+  };
+  await addAll(delayed, { delay: HOUR_MS });
+  await addAll(waiting, {});
+  const worker = new Worker(name, async () => undefined, { connection, concurrency: CONCURRENCY, autorun: false });
+  await worker.waitUntilReady();
+  const started = performance.now();
+  let completed = 0;
+  await new Promise((resolve, reject) => {
+    worker.on('completed', () => {
+      completed += 1;
+      if (completed === JOBS) resolve();
+    });
+    worker.on('error', reject);
+    worker.run().catch(reject);
+  });
+  const rate = perSecond(JOBS, started);
+  await worker.close();
+  await queue.close();
+  return rate;
+}
+
+function perSecond(count, started) {
+  return (count / (performance.now() - started)) * 1_000;
+}

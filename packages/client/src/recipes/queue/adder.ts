@@ -1,0 +1,140 @@
+/**
+ * Adds jobs, each behind all whose `add` was acknowledged before its own began, whatever the producers' clocks say.
+ *
+ * A position begins with a time and a revision. Each transaction that adds jobs also writes an `order` key with their
+ * time, which stays until the last of them ends. A producer first reads the latest of these keys, and uses that time if
+ * its own clock is behind. Equal times are ordered by the revision of that read, which every earlier `add` has raised.
+ * Producers never make each other try again, unless they add the same id.
+ */
+import { ClientError } from '../../base/errors.js';
+import type { RecipeDeps } from '../recipe.js';
+import { Batcher, chunksOf, type Size } from './batches.js';
+import { type JobKeys, keysOf, nameAt, nameIn, type Position, pointerOf, timeOfOrder } from './job-keys.js';
+
+export interface NewJob {
+  /** The value as JSON. */
+  readonly json: Uint8Array;
+  readonly id: string | undefined;
+  readonly delayMs: number | undefined;
+}
+
+/** One call of `add` or `addMany`. */
+interface Call {
+  readonly jobs: readonly NewJob[];
+  /** Of the jobs that are stored so far. */
+  readonly ids: string[];
+  readonly resolve: (ids: string[]) => void;
+  readonly reject: (error: unknown) => void;
+}
+
+interface PlacedJob extends NewJob {
+  readonly keys: JobKeys;
+  readonly call: Call;
+}
+
+/** Workers of earlier versions don't delete `order` keys. A clock that is behind by less has caught up by then. */
+const ORDER_TTL_MS = 86_400_000;
+
+export class Adder {
+  readonly #deps: RecipeDeps;
+  readonly #prefix: string;
+  readonly #calls = new Batcher<Call>((calls) => this.#addAll(calls));
+
+  constructor(deps: RecipeDeps, prefix: string) {
+    this.#deps = deps;
+    this.#prefix = prefix;
+  }
+
+  /** Resolves with the ids. Jobs keep the order of the calls, even if the calls don't wait for each other. */
+  add(jobs: readonly NewJob[]): Promise<string[]> {
+    if (jobs.length === 0) return Promise.resolve([]);
+    return new Promise((resolve, reject) => this.#calls.push({ jobs, ids: [], resolve, reject }));
+  }
+
+  async #addAll(calls: readonly Call[]): Promise<void> {
+    try {
+      for (const chunk of chunksOf(this.#placed(calls, await this.#end()), sizeOf, 1)) {
+        while (!(await this.#write(chunk)));
+        for (const { keys, call } of chunk) if (call.ids.push(keys.id) === call.jobs.length) call.resolve(call.ids);
+      }
+    } catch (error) {
+      for (const { jobs, ids, reject } of calls) {
+        if (ids.length < jobs.length) reject(ids.length === 0 ? error : partlyAdded(error, ids.length));
+      }
+    }
+  }
+
+  /** A position behind all jobs that are waiting. */
+  async #end(): Promise<Omit<Position, 'index'>> {
+    const { kv, clock, random } = this.#deps;
+    const prefix = `${this.#prefix}order/`;
+    const list = kv.list({ prefix, limit: 1, keysOnly: true });
+    const [latest] = await list.toArray();
+    const latestMs = timeOfOrder(nameIn(latest?.keyText() ?? '', prefix) ?? '');
+    const timeMs = Math.max(latestMs, Math.floor(clock.wallMs?.() ?? clock.nowMs()));
+    return { timeMs, revision: await list.revision(), chance: random.next() };
+  }
+
+  /** A delayed job is placed at the time when it is due, so that workers don't have to look past it until then. */
+  *#placed(calls: readonly Call[], { timeMs, revision, chance }: Omit<Position, 'index'>): Generator<PlacedJob> {
+    let index = 0;
+    for (const call of calls) {
+      for (const { json, id, delayMs } of call.jobs) {
+        const name = nameAt({ timeMs: timeMs + (delayMs ?? 0), revision, chance, index }, id);
+        index += 1;
+        yield { json, id, delayMs, keys: keysOf(this.#prefix, name), call };
+      }
+    }
+  }
+
+  /** Writes the jobs that are no duplicates. False, and nothing is written, if one of their ids was added meanwhile. */
+  async #write(chunk: readonly PlacedJob[]): Promise<boolean> {
+    const unused = await this.#unusedIds(chunk);
+    const txn = this.#deps.kv.txn();
+    let order: string | undefined;
+    for (const { json, id, delayMs, keys } of chunk) {
+      if (id !== undefined) {
+        const modRevision = unused.get(id);
+        if (modRevision === undefined) continue;
+        unused.delete(id);
+        const pointer = pointerOf(this.#prefix, id);
+        txn.if(pointer, 'modRevision', '=', modRevision).set(pointer, keys.name);
+      }
+      if (delayMs === undefined) order = keys.order;
+      else txn.set(keys.mark, '', { ttl: delayMs });
+      txn.set(keys.job, json);
+    }
+    if (order !== undefined) txn.set(order, '', { ttl: ORDER_TTL_MS });
+    return (await txn.commit()).succeeded;
+  }
+
+  /** The given ids that no job or dead letter has, each with the modRevision of its pointer. */
+  async #unusedIds(chunk: readonly PlacedJob[]): Promise<Map<string, number>> {
+    const { kv } = this.#deps;
+    const unused = new Map<string, number>();
+    const check = async (id: string): Promise<void> => {
+      const pointer = await kv.get(pointerOf(this.#prefix, id));
+      if (pointer !== undefined) {
+        // A worker of an earlier version leaves the pointer behind.
+        const { job, dead } = keysOf(this.#prefix, pointer.text());
+        const rows = await kv.getMany([job, dead], { revision: pointer.revision });
+        if (rows.some((row) => row !== undefined)) return;
+      }
+      unused.set(id, pointer?.modRevision ?? 0);
+    };
+    await Promise.all([...new Set(chunk.flatMap(({ id }) => id ?? []))].map(check));
+    return unused;
+  }
+}
+
+function sizeOf({ json, id, delayMs, keys }: PlacedJob): Size {
+  const operations = 1 + (id === undefined ? 0 : 1) + (delayMs === undefined ? 0 : 1);
+  return { operations, characters: json.length + 2 * operations * keys.job.length };
+}
+
+/** The error of one transaction may say that nothing was changed, which is not true of the whole call. */
+function partlyAdded(error: unknown, count: number): unknown {
+  if (!(error instanceof ClientError)) return error;
+  const message = `the first ${count} jobs were added; add the others again. The step that failed: ${error.message}`;
+  return new ClientError(error.code, message, { mayHaveHappened: true, server: error.server }, error);
+}

@@ -1,0 +1,63 @@
+/** Lets many jobs share a round trip. */
+import { requestBytesMax, txnOperationsMax } from '@kvorum/protocol';
+
+/** Runs one batch at a time. What arrives meanwhile is the next batch, so more load makes batches larger. */
+export class Batcher<Item> {
+  readonly #run: (items: readonly Item[]) => Promise<void>;
+  #waiting: Item[] = [];
+  #isRunning = false;
+
+  /** @param run must not reject */
+  constructor(run: (items: readonly Item[]) => Promise<void>) {
+    this.#run = run;
+  }
+
+  push(item: Item): void {
+    this.#waiting.push(item);
+    if (this.#isRunning) return;
+    this.#isRunning = true;
+    void Promise.resolve().then(() => this.#runAll());
+  }
+
+  async #runAll(): Promise<void> {
+    while (this.#waiting.length > 0) {
+      const items = this.#waiting;
+      this.#waiting = [];
+      await this.#run(items);
+    }
+    this.#isRunning = false;
+  }
+}
+
+/** The most that an item adds to a transaction. */
+export interface Size {
+  readonly operations: number;
+  /** Of its keys and values. */
+  readonly characters: number;
+}
+
+/** A character has up to three bytes. The rest is room for the prefix of a client's keys. */
+const CHARACTERS_MAX = requestBytesMax / 4;
+
+/**
+ * Splits items into groups that each fit into a transaction. A larger item gets its own.
+ * @param spare operations that each transaction needs besides those of its items
+ */
+export function* chunksOf<Item>(items: Iterable<Item>, sizeOf: (item: Item) => Size, spare = 0): Generator<Item[]> {
+  let chunk: Item[] = [];
+  let operations = spare;
+  let characters = 0;
+  for (const item of items) {
+    const size = sizeOf(item);
+    operations += size.operations;
+    characters += size.characters;
+    if (chunk.length > 0 && (operations > txnOperationsMax || characters > CHARACTERS_MAX)) {
+      yield chunk;
+      chunk = [];
+      operations = spare + size.operations;
+      characters = size.characters;
+    }
+    chunk.push(item);
+  }
+  if (chunk.length > 0) yield chunk;
+}

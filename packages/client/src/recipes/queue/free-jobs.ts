@@ -1,0 +1,206 @@
+/**
+ * Finds the first jobs of a queue that have no mark, without reading the marked ones again and again.
+ *
+ * The invariant: at `#revision`, the only jobs up to `#cursor` without a mark are those in `#free`. Listing a page moves
+ * the cursor, and a watch moves the revision. Only `jobs` and `marks` are read, so it does not matter who wrote them.
+ * All of this is only a hint: the transaction that takes a job checks it.
+ */
+import { toBytes, toText } from '../../base/bytes.js';
+import type { History } from '../../servers/history.js';
+import type { WatchBatch } from '../../watch/watch-types.js';
+import { needsNewRead, type RecipeDeps } from '../recipe.js';
+import { nameIn } from './job-keys.js';
+
+const PAGE_ROWS_MIN = 16;
+const PAGE_ROWS_MAX = 1_000;
+/** A page has the jobs for this many rounds. */
+const PAGE_ROUNDS = 4;
+/** Beyond this number, free jobs are forgotten, and listed when it is their turn. */
+const FREE_MAX = 5_000;
+/** With fewer marked jobs before the cursor, listing them again is cheaper than a watch. */
+const MARKED_MIN = 200;
+/** Listing a marked job again costs about as much as this many events, or revisions that the server looks through. */
+const EVENTS_PER_MARKED = 4;
+const REVISIONS_PER_MARKED = 50;
+/** A watch waits for ever if its server is cut off. After this time, lists take over, which can fail. */
+const CATCH_UP_MS_MAX = 3_000;
+/** A job with a longer key is ignored, because its other keys would be too long. */
+const KEY_BYTES_MAX = 60_000;
+
+export class FreeJobs {
+  readonly #deps: RecipeDeps;
+  readonly #prefix: string;
+  readonly #jobs: string;
+  readonly #marks: string;
+  readonly #isExcluded: (name: string) => boolean;
+  /** Names, sorted. */
+  #free: string[] = [];
+  /** The last name that was listed. As bytes, because a list must continue exactly there. */
+  #cursor: Uint8Array | 'start' | 'end' = 'start';
+  /** 0 while the cursor is at the start. */
+  #revision = 0;
+  #history: History | undefined = undefined;
+  /** About how many keys before the cursor are not free jobs: the cost of starting over. */
+  #marked = 0;
+
+  /** @param isExcluded whether to pass over a free job for now */
+  constructor(deps: RecipeDeps, prefix: string, isExcluded: (name: string) => boolean) {
+    this.#deps = deps;
+    this.#prefix = prefix;
+    this.#jobs = `${prefix}jobs/`;
+    this.#marks = `${prefix}marks/`;
+    this.#isExcluded = isExcluded;
+  }
+
+  /** Up to `count` names, in order. Empty only if no job is free. */
+  async first(count: number): Promise<string[]> {
+    for (;;) {
+      if (this.#history !== this.#deps.history()) this.#startOver();
+      const names = this.#known(count);
+      if (names.length > 0 || this.#cursor === 'end') return names;
+      await this.#listPage(count).catch((error: unknown) => this.#failed(error));
+    }
+  }
+
+  /** For a job that turned out to be marked or gone. If it becomes free again, that is a later change. */
+  drop(name: string): void {
+    const at = this.#indexOf(name);
+    if (this.#free[at] === name) this.#free.splice(at, 1);
+  }
+
+  /** Afterwards, `first` knows of every write that was acknowledged before this call. */
+  async catchUp(): Promise<void> {
+    const { kv, clock } = this.#deps;
+    if (this.#marked < MARKED_MIN) return this.#startOver();
+    // A watch does not tell when it has reached the present, so write a key that it will report.
+    const { revision } = await kv.set(`${this.#prefix}look`, '', { ttl: 1 });
+    if (revision - this.#revision > REVISIONS_PER_MARKED * this.#marked) return this.#startOver();
+    let eventsLeft = EVENTS_PER_MARKED * this.#marked;
+    const late = new AbortController();
+    const timer = clock.schedule(CATCH_UP_MS_MAX, () => late.abort());
+    try {
+      await this.#follow(late.signal, ({ events }) => {
+        eventsLeft -= events.length;
+        return this.#revision >= revision || eventsLeft < 0;
+      });
+    } finally {
+      timer.cancel();
+    }
+    if (this.#revision < revision) this.#startOver();
+  }
+
+  /** Call it after `first` has found nothing. Resolves when that may have changed, or when the signal aborts. */
+  untilFree(signal: AbortSignal): Promise<void> {
+    return this.#follow(signal, () => this.#cursor !== 'end' || this.#known(1).length > 0);
+  }
+
+  #known(count: number): string[] {
+    const names: string[] = [];
+    for (const name of this.#free) if (!this.#isExcluded(name) && names.push(name) === count) break;
+    return names;
+  }
+
+  #startOver(): void {
+    this.#free = [];
+    this.#cursor = 'start';
+    this.#revision = 0;
+    this.#marked = 0;
+    this.#history = this.#deps.history();
+  }
+
+  #failed(error: unknown): void {
+    if (!needsNewRead(error)) throw error;
+    this.#startOver();
+  }
+
+  async #listPage(wanted: number): Promise<void> {
+    const { kv, history } = this.#deps;
+    const from = this.#cursor;
+    const limit = Math.min(PAGE_ROWS_MAX, Math.max(PAGE_ROWS_MIN, PAGE_ROUNDS * wanted + this.#marked));
+    const jobs = kv.list({ ...between(this.#jobs, from, 'end'), limit, keysOnly: true, revision: this.#revision });
+    const rows = await jobs.toArray();
+    const revision = this.#revision || (await jobs.revision());
+    if (this.#history !== history()) return;
+    const to = rows[limit - 1]?.key.subarray(toBytes('name', this.#jobs).length) ?? 'end';
+    const marks = kv.list({ ...between(this.#marks, from, to), keysOnly: true, revision });
+    const marked = new Set(rows.length === 0 ? [] : await marks.map((row) => row.keyText()).toArray());
+    for (const row of rows) {
+      const name = nameIn(row.keyText(), this.#jobs);
+      if (name === undefined || row.key.length > KEY_BYTES_MAX || marked.has(this.#marks + name)) this.#marked += 1;
+      else this.#add(name);
+    }
+    this.#cursor = to;
+    this.#revision = revision;
+  }
+
+  async #follow(signal: AbortSignal, isEnough: (batch: WatchBatch) => boolean): Promise<void> {
+    const { kv, history } = this.#deps;
+    if (this.#history !== history()) return this.#startOver();
+    // This range also has the key `look`. Progress keeps the revision ahead of compaction.
+    const range = { start: this.#jobs, end: endOf(this.#marks) };
+    try {
+      for await (const batch of kv.watch({ ...range, fromRevision: this.#revision + 1, progress: true, signal })) {
+        this.#apply(batch);
+        if (isEnough(batch)) return;
+      }
+    } catch (error) {
+      if (!signal.aborted) this.#failed(error);
+    }
+  }
+
+  #apply({ events, revision }: WatchBatch): void {
+    const cursor = this.#cursor;
+    const last = typeof cursor === 'string' ? undefined : toText(cursor);
+    /** For each job that changed: whether the last changes of its two keys allow taking it. */
+    const changed = new Map<string, { job: boolean; mark: boolean }>();
+    for (const event of events) {
+      const key = event.keyText();
+      const ofMark = nameIn(key, this.#marks);
+      const name = ofMark ?? nameIn(key, this.#jobs);
+      if (name === undefined || event.key.length > KEY_BYTES_MAX || (last !== undefined && name > last)) continue;
+      const allows = changed.get(name) ?? { job: true, mark: true };
+      changed.set(name, allows);
+      if (ofMark === undefined) allows.job = event.type === 'put';
+      else {
+        allows.mark = event.type === 'delete';
+        if (event.type === 'delete') this.#marked = Math.max(0, this.#marked - 1);
+        else if (event.kv.version === 1) this.#marked += 1;
+      }
+    }
+    for (const [name, { job, mark }] of changed) {
+      if (job && mark) this.#add(name);
+      else this.drop(name);
+    }
+    this.#revision = revision;
+    if (this.#free.length <= FREE_MAX) return;
+    this.#free.length = FREE_MAX;
+    this.#cursor = new TextEncoder().encode(this.#free.at(-1));
+  }
+
+  #add(name: string): void {
+    const at = this.#indexOf(name);
+    if (this.#free[at] !== name) this.#free.splice(at, 0, name);
+  }
+
+  /** Where a name is in `#free`, or belongs. */
+  #indexOf(name: string): number {
+    let low = 0;
+    for (let high = this.#free.length; low < high; ) {
+      const middle = (low + high) >>> 1;
+      if ((this.#free[middle] ?? name) < name) low = middle + 1;
+      else high = middle;
+    }
+    return low;
+  }
+}
+
+/** The keys with a prefix whose names come after `from`, up to and including `to`. */
+function between(prefix: string, from: Uint8Array | string, to: Uint8Array | 'end') {
+  const after = (name: Uint8Array): Uint8Array => Uint8Array.from([...toBytes('name', prefix), ...name, 0]);
+  return { start: typeof from === 'string' ? prefix : after(from), end: to === 'end' ? endOf(prefix) : after(to) };
+}
+
+/** The first key after all with a prefix that ends in a slash. */
+function endOf(prefix: string): string {
+  return `${prefix.slice(0, -1)}0`;
+}

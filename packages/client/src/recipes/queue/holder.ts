@@ -1,0 +1,293 @@
+/**
+ * Takes and ends jobs, many in one transaction. A worker holds a job by its mark, and all marks of a worker share one
+ * lease. If the worker dies, they expire. Marks are only set where there is none, so two workers never hold the same job
+ * while both can reach the servers.
+ */
+import type { AbortListeners } from '../../base/abort-listeners.js';
+import { ClientError } from '../../base/errors.js';
+import type { KeyValue } from '../../base/key-value.js';
+import type { SetResult } from '../../kv/key-calls.js';
+import type { Lease } from '../../kv/leases.js';
+import type { Txn, TxnRows } from '../../kv/txn.js';
+import { type History, historyChanged } from '../../servers/history.js';
+import type { RecipeDeps } from '../recipe.js';
+import { Batcher, chunksOf, type Size } from './batches.js';
+import type { JobKeys } from './job-keys.js';
+
+/** The writes that end an attempt. */
+export interface Change {
+  readonly deletes: readonly (string | undefined)[];
+  readonly sets?: readonly { readonly key: string; readonly value: string; readonly ttl?: number }[];
+}
+
+interface SharedLease {
+  readonly lease: Lease;
+  /** Jobs that are held, or being taken. */
+  jobs: number;
+}
+
+/** One transaction that takes jobs. */
+interface Claim {
+  readonly shared: SharedLease;
+  /** The value of its marks, which no other marks have. */
+  readonly token: string;
+  /** `active/TOKEN`: holds the names of its jobs, so that the held jobs can be counted. The last one deletes it. */
+  readonly key: string;
+  readonly history: History;
+  /** Its jobs whose end has not been reported. */
+  open: number;
+}
+
+interface Ending {
+  readonly hold: Hold;
+  readonly change: Change;
+  readonly resolve: () => void;
+  readonly reject: (error: unknown) => void;
+}
+
+/** After a transaction has lost jobs to another worker, this many also ask which ones. Asking always is too slow. */
+const CONTENDED_CLAIMS = 16;
+/** The delay after a failed attempt to give back jobs. */
+const GIVE_BACK_PAUSE_MS = 1_000;
+/** Errors with which one job can fail the whole transaction. */
+const refusals: ReadonlySet<string> = new Set(['INVALID_ARGUMENT', 'REQUEST_TOO_LARGE', 'NO_SPACE']);
+
+/** One attempt of this program at a job. */
+export class Hold {
+  readonly keys: JobKeys;
+  readonly row: KeyValue;
+  readonly attempt: number;
+  /** The modRevision of the job's `mark` and `tries`. */
+  readonly revision: number;
+  readonly claim: Claim;
+  /** Whether the job's end is being reported, or has been. */
+  isEnding = false;
+  /** Whether a report has succeeded or failed. */
+  isOver = false;
+  readonly #aborts: AbortListeners;
+  /** Created when it is needed, because that costs as much as the rest of a job. */
+  #controller: AbortController | undefined = undefined;
+  #stopListening: (() => void) | undefined = undefined;
+
+  constructor(parts: Pick<Hold, 'keys' | 'row' | 'attempt' | 'revision' | 'claim'>, aborts: AbortListeners) {
+    this.keys = parts.keys;
+    this.row = parts.row;
+    this.attempt = parts.attempt;
+    this.revision = parts.revision;
+    this.claim = parts.claim;
+    this.#aborts = aborts;
+  }
+
+  get isLost(): boolean {
+    return this.claim.shared.lease.signal.aborted;
+  }
+
+  get signal(): AbortSignal {
+    if (this.#controller !== undefined) return this.#controller.signal;
+    const controller = new AbortController();
+    this.#controller = controller;
+    const { signal } = this.claim.shared.lease;
+    if (this.isOver) this.close();
+    else this.#stopListening = this.#aborts.listen(signal, () => controller.abort(signal.reason));
+    return controller.signal;
+  }
+
+  close(): void {
+    this.isOver = true;
+    this.#stopListening?.();
+    this.#controller?.abort(new ClientError('CANCELLED', 'the job has ended'));
+  }
+}
+
+export class Holder {
+  readonly #deps: RecipeDeps;
+  readonly #prefix: string;
+  readonly #timeoutMs: number;
+  readonly #isTaking: () => boolean;
+  readonly #endings = new Batcher<Ending>((endings) => this.#endAll(endings));
+  /** The lease for the next jobs. */
+  #current: SharedLease | undefined = undefined;
+  #claims = 0;
+  #contendedUntil = 0;
+
+  /** @param isTaking whether somebody waits for a job, so that the lease is still needed */
+  constructor(deps: RecipeDeps, prefix: string, timeoutMs: number, isTaking: () => boolean) {
+    this.#deps = deps;
+    this.#prefix = prefix;
+    this.#timeoutMs = timeoutMs;
+    this.#isTaking = isTaking;
+  }
+
+  /** The lease for {@link Holder.take}. */
+  async lease(): Promise<SharedLease> {
+    if (this.#current?.lease.signal.aborted !== false) {
+      this.#current = { lease: await this.#deps.kv.lease({ ttl: this.#timeoutMs }), jobs: 0 };
+    }
+    return this.#current;
+  }
+
+  /**
+   * Takes as many of the first jobs as fit into a transaction, or none if any of those is marked or gone. `unavailable`
+   * has jobs that are known not to be free now, whoever has them.
+   */
+  async take(wanted: readonly JobKeys[], shared: SharedLease): Promise<{ holds: Hold[]; unavailable: JobKeys[] }> {
+    const [jobs = []] = chunksOf(wanted, ({ job }) => ({ operations: 2, characters: 10 * job.length }), 2);
+    this.#claims += 1;
+    const token = `${shared.lease.id}.${this.#claims}`;
+    const key = `${this.#prefix}active/${token}`;
+    const claim = { shared, token, key, history: this.#deps.history(), open: jobs.length };
+    const isContended = this.#claims <= this.#contendedUntil;
+    let holds: Hold[] = [];
+    shared.jobs += jobs.length;
+    try {
+      const { succeeded, results, revision } = await this.#taking(jobs, claim, isContended).commit();
+      if (succeeded) holds = await this.#holdsOf(jobs, claim, revision, results);
+      else this.#contendedUntil = this.#claims + CONTENDED_CLAIMS;
+      return { holds, unavailable: jobs.filter((_, at) => succeeded || (isContended && isUnavailable(results, at))) };
+    } catch (error) {
+      // The lease has ended on the servers. This tells its other jobs at once, and has nothing else to do.
+      if (error instanceof ClientError && error.code === 'LEASE_NOT_FOUND')
+        shared.lease.revoke().catch(() => undefined);
+      void this.#giveBack(jobs, claim);
+      throw error;
+    } finally {
+      shared.jobs -= jobs.length - holds.length;
+      if (holds.length === 0) this.revokeIfUnused(shared);
+    }
+  }
+
+  /** Ends an attempt. Rejects with CONDITION_FAILED if another worker has taken the job. */
+  async end(hold: Hold, { sets = [], deletes }: Change): Promise<void> {
+    const { keys, claim } = hold;
+    if (hold.isEnding) {
+      throw new ClientError('CONDITION_FAILED', `done(), retry() or bury() was already called for job ${keys.id}`);
+    }
+    hold.isEnding = true;
+    if (!hold.isOver) claim.open -= 1;
+    const change = { sets, deletes: [...deletes, claim.open === 0 ? claim.key : undefined] };
+    try {
+      await new Promise<void>((resolve, reject) => this.#endings.push({ hold, change, resolve, reject }));
+    } catch (error) {
+      hold.isEnding = false;
+      void this.#giveBack([keys], claim);
+      throw error;
+    } finally {
+      if (!hold.isOver) claim.shared.jobs -= 1;
+      hold.close();
+      this.revokeIfUnused(claim.shared);
+    }
+  }
+
+  /** Waits for a moment first, so that a loop that takes its next job at once keeps the lease. */
+  revokeIfUnused(shared = this.#current): void {
+    if (shared === undefined) return;
+    const { lease } = shared;
+    const isUnused = (): boolean =>
+      shared.jobs === 0 && !lease.signal.aborted && !(shared === this.#current && this.#isTaking());
+    if (!isUnused()) return;
+    this.#deps.clock.schedule(0, () => {
+      // If this fails, the lease expires.
+      if (isUnused()) lease.revoke().catch(() => undefined);
+    });
+  }
+
+  /** The results of success are the values, then two for each job. Those of failure are two for each job. */
+  #taking(jobs: readonly JobKeys[], { shared: { lease }, token, key }: Claim, isContended: boolean): Txn {
+    const txn: Txn = this.#deps.kv.txn();
+    // Usually the jobs are neighbours. Values that this list leaves out are read afterwards.
+    txn.list({ start: jobs[0]?.job, end: `${jobs.at(-1)?.job}\0`, limit: jobs.length });
+    for (const { job, mark, tries } of jobs) {
+      txn.if(mark, 'version', '=', 0).if(job, 'version', '>', 0);
+      txn.set(tries, '').set(mark, token, { lease });
+    }
+    txn.set(key, jobs.map(({ name }) => name).join('/'), { lease }).else();
+    if (isContended)
+      for (const { job, mark } of jobs) txn.get(mark).list({ start: job, end: `${job}\0`, keysOnly: true });
+    return txn;
+  }
+
+  #holdsOf(jobs: readonly JobKeys[], claim: Claim, revision: number, results: readonly unknown[]): Promise<Hold[]> {
+    const { kv, aborts } = this.#deps;
+    const rows = new Map((results[0] as TxnRows).rows.map((row) => [row.keyText(), row]));
+    const holdOf = async (keys: JobKeys, at: number): Promise<Hold> => {
+      const { version: attempt } = results[1 + 2 * at] as SetResult;
+      const row = rows.get(keys.job) ?? (await kv.get(keys.job, { revision }));
+      if (row === undefined) throw new ClientError('INTERNAL', `job ${keys.id} was taken, but has no value`);
+      return new Hold({ keys, row, attempt, revision, claim }, aborts);
+    };
+    return Promise.all(jobs.map(holdOf));
+  }
+
+  async #endAll(endings: readonly Ending[]): Promise<void> {
+    await Promise.all([...chunksOf(endings, sizeOf)].map((chunk) => this.#endTogether(chunk)));
+  }
+
+  /** Never rejects. If the jobs can't end together, each gets its own result. */
+  async #endTogether(endings: readonly Ending[]): Promise<void> {
+    try {
+      if (await this.#commit(endings, 'marked')) return;
+      if (endings.length === 1 && (await this.#commit(endings, 'untouched'))) return;
+      for (const { hold, reject } of endings) if (endings.length === 1) reject(takenError(hold));
+    } catch (error) {
+      const isOfOne = error instanceof ClientError && refusals.has(error.code) && !error.mayHaveHappened;
+      if (endings.length === 1 || !isOfOne) return endings.forEach(({ reject }) => reject(error));
+    }
+    if (endings.length > 1) await Promise.all(endings.map((ending) => this.#endTogether([ending])));
+  }
+
+  /** @param state `marked`: the jobs still have our marks. `untouched`: they have none, but nobody has taken them. */
+  async #commit(endings: readonly Ending[], state: 'marked' | 'untouched'): Promise<boolean> {
+    const { kv, history } = this.#deps;
+    const txn = kv.txn();
+    // In another history, the same revision may belong to the mark of another worker.
+    if (endings.some(({ hold }) => hold.claim.history !== history())) {
+      if (endings.length > 1) return false;
+      throw historyChanged('this worker no longer holds the job; if the job is still there, it runs again');
+    }
+    for (const { hold, change } of endings) {
+      const { keys, revision } = hold;
+      if (state === 'marked') txn.if(keys.mark, 'modRevision', '=', revision);
+      else txn.if(keys.mark, 'version', '=', 0).if(keys.tries, 'modRevision', '=', revision);
+      for (const { key, value, ttl } of change.sets ?? []) txn.set(key, value, { ttl });
+      for (const key of change.deletes) if (key !== undefined) txn.delete(key);
+    }
+    const { succeeded } = await txn.commit();
+    if (succeeded) for (const { resolve } of endings) resolve();
+    return succeeded;
+  }
+
+  /**
+   * After a failed call, these jobs may have our marks, with nobody working on them. The lease gets no more jobs, so it
+   * ends with its last one. That can take long, so the marks are also deleted. Never rejects.
+   */
+  async #giveBack(jobs: readonly JobKeys[], { shared, token }: Claim): Promise<void> {
+    const { kv, clock } = this.#deps;
+    const { signal } = shared.lease;
+    if (this.#current === shared) this.#current = undefined;
+    const unmark = ({ mark }: JobKeys) => kv.txn().if(mark, 'value', '=', token).delete(mark).commit({ signal });
+    // The caller has the first error. These only mean that the servers are still away.
+    while (
+      !signal.aborted &&
+      (await Promise.allSettled(jobs.map(unmark))).some(({ status }) => status === 'rejected')
+    ) {
+      if (signal.aborted) return;
+      await new Promise<void>((resolve) => void clock.schedule(GIVE_BACK_PAUSE_MS, resolve));
+    }
+  }
+}
+
+/** Reads the results of the `else` branch of `take`. */
+function isUnavailable(results: readonly unknown[], at: number): boolean {
+  const [mark, job] = results.slice(2 * at) as [KeyValue | undefined, TxnRows];
+  return mark !== undefined || (job.rows.length === 0 && !job.more);
+}
+
+function sizeOf({ hold, change: { deletes, sets = [] } }: Ending): Size {
+  const operations = sets.length + deletes.filter((key) => key !== undefined).length;
+  const characters = sets.reduce((sum, { value }) => sum + value.length, (operations + 2) * hold.keys.oversized.length);
+  return { operations, characters };
+}
+
+function takenError({ keys }: Hold): ClientError {
+  return new ClientError('CONDITION_FAILED', `another worker has taken job ${keys.id}, or it was removed`);
+}

@@ -1,0 +1,91 @@
+/**
+ * The keys of a job. All are `queues/QUEUE/KIND/NAME`. The job's name begins with its position, so the keys under
+ * `jobs` are in the order of delivery. The kinds `jobs`, `marks`, `tries` and `dead` are released: earlier clients
+ * share a queue through them, and ignore the others. So nothing may rely on the others being there, or being cleaned up.
+ */
+
+export interface JobKeys {
+  /** The last part of the keys. */
+  readonly name: string;
+  /** The id that `add` was given, or else the name. */
+  readonly id: string;
+  /** Holds the value as JSON. */
+  readonly job: string;
+  /** Makes the job unavailable. It has a lease while a worker holds the job, and a ttl while the job is delayed. */
+  readonly mark: string;
+  /** Written by each worker that takes the job, so its version is the number of attempts. */
+  readonly tries: string;
+  /** Holds the dead letter: `{ value, error }` as JSON. */
+  readonly dead: string;
+  /** Exists beside a dead letter that has no room for the value. The value then stays in `job`, marked for ever. */
+  readonly oversized: string;
+  /** Tells later producers the time in this job's position; see `adder.ts`. Only some jobs have one. */
+  readonly order: string | undefined;
+  /** Holds the name of a job that `add` was given an id for. */
+  readonly pointer: string | undefined;
+}
+
+/** Where a job is in its queue. The fields are compared in this order. */
+export interface Position {
+  /** When the job is due, in milliseconds since 1970. */
+  readonly timeMs: number;
+  /** A revision from before the job was added. */
+  readonly revision: number;
+  /** A random number below 1, which tells concurrent producers apart. */
+  readonly chance: number;
+  /** Counts the jobs that are added together. */
+  readonly index: number;
+}
+
+/** Earlier clients begin their names with the same digits, so their jobs and ours are in one order. */
+const TIME_DIGITS = 9;
+const TIME_MS_MAX = 36 ** TIME_DIGITS - 1;
+const CHANCE_DIGITS = 8;
+const ownName = /^([0-9a-z]{9})([0-9a-z]{22})(?::(.+))?$/s;
+
+export function keysOf(prefix: string, name: string): JobKeys {
+  const [, time, rest, escapedId] = ownName.exec(name) ?? [];
+  return {
+    name,
+    id: escapedId?.replaceAll('%2F', '/').replaceAll('%25', '%') ?? name,
+    job: `${prefix}jobs/${name}`,
+    mark: `${prefix}marks/${name}`,
+    tries: `${prefix}tries/${name}`,
+    dead: `${prefix}dead/${name}`,
+    oversized: `${prefix}oversized/${name}`,
+    // The time counts down, so that the latest one is the first key.
+    order: time && `${prefix}order/${digits(TIME_MS_MAX - Number.parseInt(time, 36), TIME_DIGITS)}${rest}`,
+    pointer: escapedId && `${prefix}ids/${escapedId}`,
+  };
+}
+
+/** The name of a new job. */
+export function nameAt({ timeMs, revision, chance, index }: Position, id: string | undefined): string {
+  const random = digits(Math.floor(chance * 36 ** CHANCE_DIGITS), CHANCE_DIGITS);
+  const position = `${digits(timeMs, TIME_DIGITS)}${digits(revision, 9)}${random}${digits(index, 5)}`;
+  return id === undefined ? position : `${position}:${escaped(id)}`;
+}
+
+/** The name in a key that begins with `start`. Undefined for other keys, such as those of a queue with a longer name. */
+export function nameIn(key: string, start: string): string | undefined {
+  return key.startsWith(start) && !key.includes('/', start.length) ? key.slice(start.length) : undefined;
+}
+
+/** {@link JobKeys.pointer} of the job with this id. */
+export function pointerOf(prefix: string, id: string): string {
+  return `${prefix}ids/${escaped(id)}`;
+}
+
+/** The time in the name of an {@link JobKeys.order} key, or 0 if it has none. */
+export function timeOfOrder(name: string): number {
+  const [, countdown] = ownName.exec(name) ?? [];
+  return countdown === undefined ? 0 : TIME_MS_MAX - Number.parseInt(countdown, 36);
+}
+
+function escaped(id: string): string {
+  return id.replaceAll('%', '%25').replaceAll('/', '%2F');
+}
+
+function digits(number: number, length: number): string {
+  return number.toString(36).padStart(length, '0');
+}

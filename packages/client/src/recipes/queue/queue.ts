@@ -1,0 +1,296 @@
+/**
+ * A job queue with at-least-once delivery. Each job is a key (`job-keys.ts`), which `adder.ts` writes. `taker.ts` hands
+ * out the first jobs without a mark, which `free-jobs.ts` finds and `holder.ts` marks and later deletes.
+ */
+import { requestBytesMax } from '@kvorum/protocol';
+import { toBytes } from '../../base/bytes.js';
+import { checkOptions } from '../../base/call-options-check.js';
+import { ClientError, invalidArgument } from '../../base/errors.js';
+import { encodeJson } from '../../base/json-value.js';
+import { type Duration, durationMs } from '../../kv/call-options.js';
+import { checkCount, checkName, type RecipeDeps } from '../recipe.js';
+import { Adder, type NewJob } from './adder.js';
+import type { Hold } from './holder.js';
+import { type DeadLetter, Job } from './job.js';
+import { countJobs, listDeadLetters, type QueueCounts, removeJob } from './stored-jobs.js';
+import { Taker, type Wish } from './taker.js';
+
+export interface QueueOptions {
+  /** How long after a worker dies its job becomes available to other workers. At least 100 ms; default 30 s. */
+  readonly timeout?: Duration | undefined;
+  /** How many attempts a job gets before it becomes a dead letter. Default 5. */
+  readonly attempts?: number | undefined;
+  /**
+   * How long `work` delays a job after a failed attempt, or a function that returns this time. Attempts count from 1.
+   * Default: 1 s, then twice as long each time, up to 5 minutes.
+   */
+  readonly backoff?: Duration | ((attempt: number, error: unknown) => Duration) | undefined;
+}
+
+export interface AddOptions {
+  /** How long to wait before the job becomes available to workers. */
+  readonly delay?: Duration | undefined;
+  /** The job's id, up to 512 bytes. Nothing is added while the queue has a job or dead letter with this id. */
+  readonly id?: string | undefined;
+}
+
+export interface AddManyOptions<T> extends Pick<AddOptions, 'delay'> {
+  /** Returns the id of each job; see {@link AddOptions.id}. */
+  readonly id?: ((value: T) => string) | undefined;
+}
+
+export interface TakeOptions {
+  /** How long to wait for a job before resolving with undefined. 0: don't wait. Default: no limit. */
+  readonly wait?: Duration | undefined;
+  /** Cancels the wait. */
+  readonly signal?: AbortSignal | undefined;
+}
+
+export interface WorkOptions {
+  /** How many jobs to run at the same time. Default 1. */
+  readonly concurrency?: number | undefined;
+  /** Stops the worker: it takes no more jobs, and `work` resolves when the current ones are done. */
+  readonly signal?: AbortSignal | undefined;
+  /** Called when a job fails or can't be taken. Default: `console.warn`. */
+  readonly onError?: ((error: unknown, job: Job<unknown> | undefined) => void) | undefined;
+}
+
+/** What the concurrent loops of one `work()` call share. */
+interface Worker<T> {
+  readonly run: (job: Job<T>) => unknown;
+  readonly wish: Wish;
+  readonly report: NonNullable<WorkOptions['onError']>;
+}
+
+interface Taken<T> {
+  readonly job: Job<T>;
+  readonly hold: Hold;
+}
+
+const queueNames: ReadonlySet<string> = new Set(['timeout', 'attempts', 'backoff']);
+const addNames: ReadonlySet<string> = new Set(['delay', 'id']);
+const takeNames: ReadonlySet<string> = new Set(['wait', 'signal']);
+const workNames: ReadonlySet<string> = new Set(['concurrency', 'signal', 'onError']);
+/** The default delay after a failed attempt: it doubles each time, up to the maximum. */
+const RETRY_MS = 1_000;
+const RETRY_MS_MAX = 300_000;
+const ID_BYTES_MAX = 512;
+/** The rest of a transaction is room for the keys. */
+const JOB_BYTES_MAX = requestBytesMax - 8 * 1024;
+/** For how many queues a client remembers its {@link Parts}. */
+const REMEMBERED_MAX = 256;
+
+export class Queue<T = unknown> {
+  readonly #deps: RecipeDeps;
+  readonly #prefix: string;
+  readonly #attempts: number;
+  readonly #backoff: (attempt: number, error: unknown) => Duration;
+  readonly #parts: Parts;
+
+  /** Use {@link Kv.queue}. */
+  constructor(deps: RecipeDeps, name: string, options: QueueOptions) {
+    checkOptions(options, queueNames);
+    const { timeout, attempts, backoff = doubling } = options;
+    this.#deps = deps;
+    this.#prefix = `queues/${checkName(name)}/`;
+    this.#attempts = checkCount('attempts', attempts ?? 5);
+    const backoffMs = typeof backoff === 'function' ? 0 : durationMs('backoff', backoff, 0);
+    this.#backoff = typeof backoff === 'function' ? backoff : () => backoffMs;
+    this.#parts = partsOf(deps, this.#prefix, durationMs('timeout', timeout ?? '30s', 100));
+  }
+
+  /** Adds a job. Its value is stored as JSON. Resolves with the job's id. */
+  async add(value: T, options: AddOptions = {}): Promise<string> {
+    checkOptions(options, addNames);
+    const id = options.id === undefined ? undefined : checkId(options.id);
+    const [added = ''] = await this.#parts.adder.add([newJob(value, id, delayOf(options))]);
+    return added;
+  }
+
+  /**
+   * Adds jobs in the order given, and resolves with their ids. If a value is invalid, none is added. Not atomic: after
+   * another error, the first jobs may have been added.
+   */
+  async addMany(values: readonly T[], options: AddManyOptions<T> = {}): Promise<string[]> {
+    checkOptions(options, addNames);
+    const { id } = options;
+    if (!Array.isArray(values)) throw invalidArgument('values', 'addMany() needs an array; for one job, use add()');
+    if (id !== undefined && typeof id !== 'function') {
+      throw invalidArgument('id', 'the option id of addMany() must be a function that returns the id of each value');
+    }
+    const delayMs = delayOf(options);
+    return this.#parts.adder.add(Array.from(values, (value: T) => newJob(value, id && checkId(id(value)), delayMs)));
+  }
+
+  /**
+   * Takes the oldest available job, waiting for one if necessary. This program holds the job until it calls `done()`,
+   * `retry()` or `bury()`, or until it dies.
+   */
+  async take(options: TakeOptions = {}): Promise<Job<T> | undefined> {
+    checkOptions(options, takeNames);
+    const { wait, signal } = options;
+    const waitMs = wait === undefined ? Number.POSITIVE_INFINITY : durationMs('wait', wait, 0);
+    return (await this.#take({ endMs: this.#deps.clock.nowMs() + waitMs, signal, isWorker: false }))?.job;
+  }
+
+  /**
+   * Takes jobs and passes them to `run`. A job is done when `run` resolves, and tried again later when it rejects.
+   * @example
+   * await kv.queue<Email>('emails').work(async ({ value }) => send(value), { signal });
+   */
+  async work(run: (job: Job<T>) => unknown, options: WorkOptions = {}): Promise<void> {
+    checkOptions(options, workNames);
+    const { concurrency = 1, signal, onError = warn } = options;
+    let lastTakeError: unknown;
+    const report: typeof onError = (error, job) => {
+      // All loops that wait for a job get the same error.
+      if (job === undefined && error === lastTakeError) return;
+      if (job === undefined) lastTakeError = error;
+      // An error in the listener must not end the work.
+      void Promise.resolve().then(() => onError(error, job));
+    };
+    const worker = { run, report, wish: { endMs: Number.POSITIVE_INFINITY, signal, isWorker: true } };
+    const loops = Array.from({ length: checkCount('concurrency', concurrency) }, async () => {
+      while (signal?.aborted !== true && (await this.#workOnce(worker)));
+    });
+    await Promise.all(loops);
+  }
+
+  /** Counts the jobs in each state, all at one revision. */
+  counts(): Promise<QueueCounts> {
+    return countJobs(this.#deps.kv, this.#prefix);
+  }
+
+  /** Deletes a waiting or delayed job, or a dead letter. False if there is none with this id, or a worker holds it. */
+  async remove(id: string): Promise<boolean> {
+    return removeJob(this.#deps.kv, this.#prefix, checkId(id));
+  }
+
+  /** Lists the jobs that are no longer retried, oldest first. */
+  deadLetters(): Promise<DeadLetter<T>[]> {
+    return listDeadLetters<T>(this.#deps.kv, this.#prefix);
+  }
+
+  /** Takes the first job that can run. Those before it become dead letters. */
+  async #take(wish: Wish): Promise<Taken<T> | undefined> {
+    const { taker } = this.#parts;
+    for (;;) {
+      const hold = await taker.take(wish);
+      if (hold === undefined) return undefined;
+      const parts = { holder: taker.holder, hold, attemptsMax: this.#attempts };
+      let burying: Promise<void>;
+      try {
+        const job = new Job({ ...parts, value: hold.row.json<T>(), isJson: true });
+        if (hold.attempt <= this.#attempts) return { job, hold };
+        burying = job.bury(
+          `attempt ${hold.attempt - 1} left no result, and no more are allowed: its worker may have crashed, been blocked or lost its connection`,
+        );
+      } catch (error) {
+        burying = new Job({ ...parts, value: hold.row.text(), isJson: false }).bury(error);
+      }
+      await burying.finally(() => taker.stoppedWorking(hold));
+    }
+  }
+
+  /** Takes and runs one job. Returns false if the worker should stop. */
+  async #workOnce(worker: Worker<T>): Promise<boolean> {
+    let taken: Taken<T> | undefined;
+    try {
+      taken = await this.#take(worker.wish);
+      if (taken !== undefined) await this.#runJob(worker, taken);
+    } catch (error) {
+      // The signal was aborted, or the client closed.
+      if (error instanceof ClientError && error.code === 'CANCELLED') return false;
+      worker.report(error, taken?.job);
+      await this.#pause(RETRY_MS, worker.wish.signal);
+    }
+    return true;
+  }
+
+  /** `run` may end the job itself, for example with `bury()`. */
+  async #runJob({ run, report }: Worker<T>, { job, hold }: Taken<T>): Promise<void> {
+    try {
+      try {
+        await run(job);
+      } catch (error) {
+        report(error, job);
+        if (!hold.isEnding) await job.retry({ delay: this.#delayAfter(job, error, report), error });
+        return;
+      }
+      if (!hold.isEnding) await job.done();
+    } finally {
+      this.#parts.taker.stoppedWorking(hold);
+    }
+  }
+
+  /** Undefined: no delay. If the caller's function fails, the job still must be given back. */
+  #delayAfter(job: Job<T>, error: unknown, report: Worker<T>['report']): number | undefined {
+    try {
+      return durationMs('backoff', this.#backoff(job.attempt, error), 0) || undefined;
+    } catch (ownError) {
+      report(ownError, job);
+      return doubling(job.attempt);
+    }
+  }
+
+  #pause(delayMs: number, signal: AbortSignal | undefined): Promise<void> {
+    const { clock, aborts } = this.#deps;
+    if (signal?.aborted === true) return Promise.resolve();
+    return new Promise((resolve) => {
+      const end = (): void => {
+        timer.cancel();
+        stopListening?.();
+        resolve();
+      };
+      const timer = clock.schedule(delayMs, end);
+      const stopListening = signal && aborts.listen(signal, () => end());
+    });
+  }
+}
+
+/** What all `Queue` objects of a client with the same name and timeout share, so that `kv.queue(name)` is cheap. */
+interface Parts {
+  readonly adder: Adder;
+  readonly taker: Taker;
+}
+
+/** For each client, with the most recently used queue last. Forgetting one only costs speed. */
+const remembered = new WeakMap<RecipeDeps, Map<string, Parts>>();
+
+function partsOf(deps: RecipeDeps, prefix: string, timeoutMs: number): Parts {
+  const queues = remembered.get(deps) ?? new Map<string, Parts>();
+  remembered.set(deps, queues);
+  const key = `${prefix}${timeoutMs}`;
+  const parts = queues.get(key) ?? { adder: new Adder(deps, prefix), taker: new Taker(deps, prefix, timeoutMs) };
+  queues.delete(key);
+  queues.set(key, parts);
+  const [oldest = key] = queues.keys();
+  if (queues.size > REMEMBERED_MAX) queues.delete(oldest);
+  return parts;
+}
+
+function newJob(value: unknown, id: string | undefined, delayMs: number | undefined): NewJob {
+  const json = toBytes('value', encodeJson(value));
+  if (json.length <= JOB_BYTES_MAX) return { json, id, delayMs };
+  const message = `the job has ${json.length} bytes as JSON; allowed: up to ${JOB_BYTES_MAX} bytes. Store the data elsewhere, and add a job that refers to it`;
+  throw new ClientError('REQUEST_TOO_LARGE', message, { field: 'value' });
+}
+
+function delayOf({ delay }: Pick<AddOptions, 'delay'>): number | undefined {
+  return delay === undefined ? undefined : durationMs('delay', delay);
+}
+
+function checkId(id: string): string {
+  const bytes = typeof id === 'string' ? toBytes('id', id).length : undefined;
+  if (bytes !== undefined && bytes >= 1 && bytes <= ID_BYTES_MAX) return id;
+  const given = bytes === undefined ? `is of type ${typeof id}` : `has ${bytes} bytes`;
+  throw invalidArgument('id', `the id ${given}; allowed: a string of 1 to ${ID_BYTES_MAX} bytes`);
+}
+
+function doubling(attempt: number): number {
+  return Math.min(RETRY_MS * 2 ** (attempt - 1), RETRY_MS_MAX);
+}
+
+function warn(error: unknown, job: Job<unknown> | undefined): void {
+  console.warn(job === undefined ? 'cannot take a job from the queue; trying again:' : `job ${job.id} failed:`, error);
+}

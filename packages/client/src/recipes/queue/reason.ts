@@ -1,0 +1,48 @@
+/** Turns whatever a job has thrown into the text of its dead letter. */
+
+/** Longer text is cut, so that the letter can be stored. */
+export const REASON_CHARACTERS_MAX = 4_096;
+/** How many errors a reason names. This bound also ends cycles. */
+const ERRORS_MAX = 16;
+
+/** The message of an error, followed by those of its `errors` and its `cause`. Other objects are shown as JSON. */
+export function reasonOf(thrown: unknown): string {
+  let errorsLeft = ERRORS_MAX;
+  const describe = (error: unknown): string => {
+    errorsLeft -= 1;
+    if (errorsLeft < 0) return '';
+    if (typeof error !== 'object' || error === null) return String(error);
+    const { name, message, code, errors, cause }: Partial<Record<string, unknown>> = error as Record<string, unknown>;
+    // Errors of another realm, as in Jest, are no instances of Error.
+    if (!(error instanceof Error) && !('stack' in error)) return jsonOf(error);
+    const parts = Array.isArray(errors) ? errors.slice(0, ERRORS_MAX).map(describe) : [];
+    let text = typeof message === 'string' ? message : '';
+    for (const more of [[...new Set(parts)].filter(Boolean).join('; '), cause === undefined ? '' : describe(cause)]) {
+      if (!text.includes(more)) text = text === '' ? more : `${text}: ${more}`;
+    }
+    return text === '' ? String(code ?? name) : text;
+  };
+  let text: string;
+  try {
+    text = describe(thrown);
+  } catch {
+    text = 'the job threw a value that cannot be read';
+  }
+  return text.length > REASON_CHARACTERS_MAX ? `${text.slice(0, REASON_CHARACTERS_MAX - 1)}…` : text;
+}
+
+/** Unlike `JSON.stringify`, it accepts cycles and bigints. */
+function jsonOf(object: object): string {
+  const seen = new Set<unknown>();
+  const text = JSON.stringify(object, (_, value: unknown) => {
+    if (typeof value === 'bigint') return String(value);
+    if (value instanceof Error) return value.message;
+    if (typeof value !== 'object' || value === null) return value;
+    if (seen.has(value)) return '[repeated]';
+    seen.add(value);
+    return value;
+  });
+  const { toString } = object as { readonly toString?: unknown };
+  const hasOwnText = typeof toString === 'function' && toString !== Object.prototype.toString && !Array.isArray(object);
+  return hasOwnText && !String(toString.call(object)).startsWith('[object ') ? String(toString.call(object)) : text;
+}

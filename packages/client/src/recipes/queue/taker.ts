@@ -1,0 +1,213 @@
+/**
+ * Hands jobs to all callers of one client that wait for them, in order of arrival. One loop does this for all of them,
+ * so they share its round trips, its watch and its lease. It takes no job that nobody is waiting for.
+ */
+import { ClientError } from '../../base/errors.js';
+import { needsNewRead, type RecipeDeps } from '../recipe.js';
+import { FreeJobs } from './free-jobs.js';
+import { type Hold, Holder } from './holder.js';
+import { keysOf } from './job-keys.js';
+
+export interface Wish {
+  /** The deadline on the client's clock, or infinity. */
+  readonly endMs: number;
+  readonly signal: AbortSignal | undefined;
+  /** True for `work`, which must call {@link Taker.stoppedWorking}, and can do with slightly old knowledge. */
+  readonly isWorker: boolean;
+}
+
+interface Waiter extends Omit<Wish, 'endMs'> {
+  /** The number of the first catch-up that is recent enough for it. */
+  catchUp: number;
+  /** Whether a transaction is taking a job for it. */
+  isServed: boolean;
+  /** Run when it leaves. */
+  readonly cleanUps: (() => void)[];
+  readonly resolve: (hold: Hold | undefined) => void;
+  readonly reject: (error: unknown) => void;
+}
+
+/** The most jobs that one transaction can take. */
+const ROUND_JOBS_MAX = 63;
+/** A busy worker notices this late that an earlier job has become free. */
+const CATCH_UP_MS = 100;
+/** After losing jobs to other workers this often in a row, the next ones are probably gone, too. */
+const LOSSES_MAX = 3;
+/** How long a cancelled caller waits for a job that is being taken for it, so that the attempt is not wasted. */
+const CANCEL_GRACE_MS = 1_000;
+/** An overdue caller checks this often that the servers answer, and gives them this long. */
+const PROBE_EVERY_MS = 1_000;
+const PROBE_TIMEOUT_MS = 2_500;
+
+export class Taker {
+  readonly holder: Holder;
+  readonly #deps: RecipeDeps;
+  readonly #prefix: string;
+  readonly #free: FreeJobs;
+  readonly #waiters = new Set<Waiter>();
+  /** Those whose time is over. They leave as soon as it is known that no job is free. */
+  readonly #overdue = new Set<Waiter>();
+  /** The jobs that `work` is running, by name. */
+  readonly #working = new Map<string, Hold>();
+  #isRunning = false;
+  /** Ends the loop's wait for a free job. */
+  #sleep: AbortController | undefined = undefined;
+  /** Catch-ups are numbered: the last that has begun, and the one that the latest waiter needs. */
+  #catchUp = 0;
+  #catchUpNeeded = 0;
+  #caughtUpMs = Number.NEGATIVE_INFINITY;
+  #losses = 0;
+
+  constructor(deps: RecipeDeps, prefix: string, timeoutMs: number) {
+    this.#deps = deps;
+    this.#prefix = prefix;
+    this.holder = new Holder(deps, prefix, timeoutMs, () => this.#isRunning);
+    // A job that outlasts its lease here can still count as done, unless this worker itself starts it again.
+    this.#free = new FreeJobs(deps, prefix, (name) => this.#working.get(name)?.isLost === true);
+  }
+
+  /** Resolves with undefined if the servers have no free job at the deadline. */
+  take({ endMs, signal, isWorker }: Wish): Promise<Hold | undefined> {
+    const { clock, aborts } = this.#deps;
+    if (signal?.aborted === true) return Promise.reject(cancelled(signal));
+    return new Promise((resolve, reject) => {
+      const waiter: Waiter = { signal, isWorker, catchUp: 0, isServed: false, cleanUps: [], resolve, reject };
+      this.#waiters.add(waiter);
+      if (signal !== undefined) waiter.cleanUps.push(aborts.listen(signal, () => this.#cancel(waiter, signal)));
+      if (!isWorker) this.#askForCatchUp(waiter);
+      const leftMs = endMs - clock.nowMs();
+      if (leftMs <= 0) this.#timeIsOver(waiter);
+      else if (Number.isFinite(leftMs)) this.#later(waiter, leftMs, () => this.#timeIsOver(waiter));
+      if (this.#isRunning) return;
+      this.#isRunning = true;
+      // Callers that arrive in the same turn share the first round.
+      void Promise.resolve().then(() => this.#run());
+    });
+  }
+
+  stoppedWorking(hold: Hold): void {
+    if (this.#working.get(hold.keys.name) === hold) this.#working.delete(hold.keys.name);
+    if (hold.isLost) this.#sleep?.abort();
+  }
+
+  /** Returns the waiter, so that it can be given its result. Idempotent. */
+  #leave(waiter: Waiter): Waiter {
+    this.#waiters.delete(waiter);
+    this.#overdue.delete(waiter);
+    for (const cleanUp of waiter.cleanUps) cleanUp();
+    if (this.#waiters.size === 0) this.#sleep?.abort();
+    return waiter;
+  }
+
+  /** Does nothing if the waiter has left by then. */
+  #later(waiter: Waiter, delayMs: number, run: () => void): void {
+    if (!this.#waiters.has(waiter)) return;
+    const timer = this.#deps.clock.schedule(delayMs, run);
+    waiter.cleanUps.push(() => timer.cancel());
+  }
+
+  #cancel(waiter: Waiter, signal: AbortSignal): void {
+    const cancel = (): void => this.#leave(waiter).reject(cancelled(signal));
+    if (!waiter.isServed) return cancel();
+    this.#later(waiter, CANCEL_GRACE_MS, cancel);
+  }
+
+  #askForCatchUp(waiter: Waiter): void {
+    waiter.catchUp = this.#catchUp + 1;
+    this.#catchUpNeeded = waiter.catchUp;
+    this.#sleep?.abort();
+  }
+
+  /** A watch is also silent in an outage, so the servers are asked again. */
+  #timeIsOver(waiter: Waiter): void {
+    this.#overdue.add(waiter);
+    this.#askForCatchUp(waiter);
+    this.#probeLater(waiter);
+  }
+
+  /** The loop's calls serve all waiters, so they can't have the time limit of one. */
+  #probeLater(waiter: Waiter): void {
+    this.#later(waiter, PROBE_EVERY_MS, () => {
+      this.#deps.kv.get(this.#prefix, { timeoutMs: PROBE_TIMEOUT_MS }).then(
+        () => this.#probeLater(waiter),
+        (error: unknown) => this.#leave(waiter).reject(error),
+      );
+    });
+  }
+
+  /** Never rejects. */
+  async #run(): Promise<void> {
+    while (this.#waiters.size > 0) {
+      try {
+        await this.#round();
+      } catch (error) {
+        this.#caughtUpMs = Number.NEGATIVE_INFINITY;
+        const isPassing = needsNewRead(error) || (error instanceof ClientError && error.code === 'LEASE_NOT_FOUND');
+        if (!isPassing) for (const waiter of this.#waiters) this.#leave(waiter).reject(error);
+      }
+    }
+    this.#isRunning = false;
+    this.holder.revokeIfUnused();
+  }
+
+  async #round(): Promise<void> {
+    const { clock } = this.#deps;
+    const isOld = clock.nowMs() - this.#caughtUpMs > CATCH_UP_MS || this.#losses >= LOSSES_MAX;
+    if (isOld || this.#catchUpNeeded > this.#catchUp) {
+      this.#catchUp += 1;
+      await this.#free.catchUp();
+      this.#caughtUpMs = clock.nowMs();
+      this.#losses = 0;
+    }
+    const [first] = await this.#free.first(Math.min(ROUND_JOBS_MAX, Math.max(1, this.#waiters.size)));
+    if (first !== undefined) return this.#serve();
+    for (const waiter of this.#overdue) if (waiter.catchUp <= this.#catchUp) this.#leave(waiter).resolve(undefined);
+    if (this.#waiters.size === 0 || this.#catchUpNeeded > this.#catchUp) return;
+    this.#sleep = new AbortController();
+    try {
+      await this.#free.untilFree(this.#sleep.signal);
+    } finally {
+      this.#sleep = undefined;
+    }
+    this.#caughtUpMs = clock.nowMs();
+  }
+
+  async #serve(): Promise<void> {
+    const lease = await this.holder.lease();
+    const names = await this.#free.first(ROUND_JOBS_MAX);
+    const waiters: Waiter[] = [];
+    for (const waiter of this.#waiters) {
+      if (waiters.length === names.length || waiter.catchUp > this.#catchUp) break;
+      waiter.isServed = true;
+      waiters.push(waiter);
+    }
+    if (waiters.length === 0) return;
+    try {
+      const wanted = names.slice(0, waiters.length).map((name) => keysOf(this.#prefix, name));
+      const { holds, unavailable } = await this.holder.take(wanted, lease);
+      for (const { name } of unavailable) this.#free.drop(name);
+      this.#losses = holds.length === 0 ? this.#losses + 1 : 0;
+      for (const [at, hold] of holds.entries()) this.#hand(hold, waiters[at]);
+    } finally {
+      for (const waiter of waiters) {
+        waiter.isServed = false;
+        if (waiter.signal?.aborted === true) this.#cancel(waiter, waiter.signal);
+      }
+    }
+  }
+
+  #hand(hold: Hold, waiter: Waiter | undefined): void {
+    const { name, mark, tries } = hold.keys;
+    if (waiter !== undefined && this.#waiters.has(waiter)) {
+      if (waiter.isWorker) this.#working.set(name, hold);
+      this.#leave(waiter).resolve(hold);
+      return;
+    }
+    // The caller has given up. A first attempt can be undone. If this fails, the holder gives the job back.
+    this.holder.end(hold, { deletes: [mark, hold.attempt === 1 ? tries : undefined] }).catch(() => undefined);
+  }
+}
+
+function cancelled(signal: AbortSignal): ClientError {
+  return new ClientError('CANCELLED', 'the call was cancelled', {}, signal.reason);
+}

@@ -1,0 +1,50 @@
+/** A client of a real node whose traffic a test can count and disturb, and whose clock it can move. */
+import type { Channel } from '../base/deps.js';
+import { resolveClientOptions } from '../base/options.js';
+import { type Client, createClient } from '../client.js';
+import { createNodeDeps } from '../node/node-deps.js';
+
+export interface Tap {
+  readonly client: Client;
+  /** Requests so far, by the name of the method. */
+  readonly calls: string[];
+  /** Bytes of all answers so far. */
+  bytes: number;
+  /** Added to the wall clock. A step forward looks like a suspended machine. */
+  aheadMs: number;
+  /** Runs after the node has answered a call. If it throws, the client gets that instead of the answer. */
+  onAnswer: (method: string) => unknown;
+}
+
+export function tappedClient(address: string): Tap {
+  const options = { ...resolveClientOptions({}), seeds: [address], tls: undefined };
+  const { clock, random, connections } = createNodeDeps(options);
+  const begin = (path: string): string => {
+    const method = path.slice(path.lastIndexOf('/') + 1);
+    tap.calls.push(method);
+    return method;
+  };
+  const open = (to: string): Channel => {
+    const channel = connections.open(to);
+    return {
+      async unary(path, request, attempt) {
+        const method = begin(path);
+        const answer = await channel.unary(path, request, attempt);
+        tap.bytes += answer.length;
+        await tap.onAnswer(method);
+        return answer;
+      },
+      async *stream(path, request, attempt) {
+        begin(path);
+        for await (const message of channel.stream(path, request, attempt)) {
+          tap.bytes += message.length;
+          yield message;
+        }
+      },
+      close: () => channel.close(),
+    };
+  };
+  const tap: Omit<Tap, 'client'> = { calls: [], bytes: 0, aheadMs: 0, onAnswer: () => undefined };
+  const deps = { clock: { ...clock, wallMs: () => Date.now() + tap.aheadMs }, random, connections: { open } };
+  return Object.assign(tap, { client: createClient(address, {}, deps) });
+}

@@ -1,0 +1,37 @@
+/** Planted bugs of the job queue. */
+import type { Bug } from './bug.js';
+
+const QUEUE = 'client/src/recipes/queue/';
+
+export const queueBugs = {
+  markNotChecked: {
+    story: 'client: a job is taken without checking that it is still free',
+    changes: [
+      {
+        file: `${QUEUE}holder.ts`,
+        find: "txn.if(mark, 'version', '=', 0).if(job,",
+        replace: "txn.if(planted ? `${mark}?` : mark, 'version', '=', 0).if(job,",
+      },
+    ],
+  },
+  lateWorkerEndsJob: {
+    story: 'client: a worker ends a job that another one has taken over',
+    changes: [
+      {
+        file: `${QUEUE}holder.ts`,
+        find: "txn.if(keys.mark, 'version', '=', 0).if(keys.tries, 'modRevision', '=', revision);",
+        replace: "planted || txn.if(keys.mark, 'version', '=', 0).if(keys.tries, 'modRevision', '=', revision);",
+      },
+    ],
+  },
+  retriedJobDeleted: {
+    story: 'client: a job that is given back is lost',
+    changes: [
+      {
+        file: `${QUEUE}job.ts`,
+        find: '({ mark }) => ({ deletes: [mark] })',
+        replace: '({ job, mark }) => ({ deletes: planted ? [job, mark] : [mark] })',
+      },
+    ],
+  },
+} as const satisfies Readonly<Record<string, Bug>>;

@@ -1,0 +1,105 @@
+/** A queue during a deployment: programs of a released version and of this one use it together. */
+import assert from 'node:assert/strict';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { until } from '../../crash/lib/cluster.mjs';
+import { RECIPES_COMMIT } from '../lib/old-version.mjs';
+
+const JOBS = 600;
+/** Enough delayed jobs that new workers follow changes with a watch, and no longer list them. */
+const REMINDERS = 250;
+const WAIT_MS = 60_000;
+
+export const sharedQueue = {
+  name: 'shared-queue',
+  about: `producers and workers of ${RECIPES_COMMIT} and this version share a queue, while the node is upgraded`,
+  needs: [RECIPES_COMMIT],
+  limitMs: 180_000,
+  async run(lab, versions) {
+    const old = versions[RECIPES_COMMIT];
+    const [place] = await lab.places(1);
+    const node = lab.addNode({ id: 1, place, flags: [], script: old.script });
+    assert.ok(await node.start(), 'the node starts');
+    await requireSharing(lab, old, 'old-node');
+    await storeEachState(await lab.client(old));
+    await node.kill();
+    node.change({ script: undefined });
+    assert.ok(await node.start(), 'the upgraded node starts');
+    await requireEachState(await lab.client());
+    const { byOld, byNew } = await requireSharing(lab, old, 'new-node');
+    return `every job done once, none held twice; ${byOld} by old workers and ${byNew} by new ones`;
+  },
+};
+
+/** The program ends while it holds a job. */
+async function storeEachState(client) {
+  const queue = client.queue('stored', { timeout: '1s' });
+  for (const state of ['dead', 'retried', 'held', 'waiting']) await queue.add(state);
+  await queue.add('delayed', { delay: '1s' });
+  await (await queue.take()).bury('it failed');
+  await (await queue.take()).retry({ delay: '1s' });
+  await queue.take();
+  await client.close();
+}
+
+async function requireEachState(client) {
+  const queue = client.queue('stored');
+  const [letter, ...others] = await queue.deadLetters();
+  assert.deepEqual([letter.value, letter.error, others], ['dead', 'it failed', []]);
+  await letter.retry();
+  const attempts = {};
+  for (let left = 5; left > 0; left -= 1) {
+    const job = await queue.take({ wait: WAIT_MS });
+    attempts[job.value] = job.attempt;
+    await job.done();
+  }
+  assert.deepEqual(attempts, { dead: 1, retried: 2, held: 2, waiting: 1, delayed: 1 });
+  assert.equal(await client.count({ prefix: 'queues/stored/' }), 0);
+}
+
+/** Some jobs are delayed, some have an id, some fail once, and some become dead letters. */
+async function requireSharing(lab, old, name) {
+  const queueOf = async (version) => (await lab.client(version)).queue(name);
+  const [oldQueue, newQueue] = [await queueOf(old), await queueOf()];
+  for (let at = 0; at < REMINDERS; at += 1) await oldQueue.add('reminder', { delay: '1h' });
+  const held = new Set();
+  const ended = [];
+  const counts = { byOld: 0, byNew: 0 };
+  const stop = new AbortController();
+  const workLoop = async (queue, counter) => {
+    while (!stop.signal.aborted) {
+      const job = await queue.take({ wait: 100 });
+      if (job === undefined) continue;
+      assert.ok(!held.has(job.value), `job ${job.value} is held twice`);
+      held.add(job.value);
+      await sleep(20);
+      held.delete(job.value);
+      if (job.value % 7 === 0 && job.attempt === 1) await job.retry(job.value % 2 === 0 ? { delay: 50 } : {});
+      else {
+        await (job.value % 50 === 1 ? job.bury('it failed') : job.done());
+        ended.push(job.value);
+        counts[counter] += 1;
+      }
+    }
+  };
+  const loops = [1, 2, 3].flatMap(() => [workLoop(oldQueue, 'byOld'), workLoop(newQueue, 'byNew')]);
+  const working = Promise.all(loops).finally(() => stop.abort());
+  const producing = async () => {
+    for (let value = 0; value < JOBS; value += 1) {
+      const options = value % 5 === 0 ? { delay: 100 } : {};
+      if (value % 2 === 0) await oldQueue.add(value, options);
+      else await newQueue.add(value, value % 3 === 0 ? { ...options, id: `job/${value}` } : options);
+    }
+    await until(WAIT_MS, () => ended.length >= JOBS || stop.signal.aborted || undefined);
+  };
+  await Promise.all([working, producing().finally(() => stop.abort())]);
+  const all = Array.from({ length: JOBS }, (_, value) => value);
+  const sorted = (values) => values.toSorted((a, b) => a - b);
+  assert.deepEqual(sorted(ended), all);
+  const dead = all.filter((value) => value % 50 === 1);
+  for (const queue of [oldQueue, newQueue]) {
+    assert.deepEqual(sorted((await queue.deadLetters()).map(({ value }) => value)), dead);
+  }
+  assert.deepEqual(await newQueue.counts(), { waiting: 0, delayed: REMINDERS, active: 0, dead: dead.length });
+  assert.ok(counts.byOld > 0 && counts.byNew > 0, 'both versions have worked');
+  return counts;
+}
