@@ -43,7 +43,6 @@ for (const [ending, work] of Object.entries(endings)) {
     let refusals = 0;
     // Each outage lasts for several of the client's timeouts.
     const kv = start({ timeoutMs: 50 }, () => (isCut && ++refusals % 15 !== 0 ? true : (isCut = false)));
-    await kv.get('connected');
     isCut = true;
     const stop = new AbortController();
     const tokens: number[] = [];
@@ -53,7 +52,8 @@ for (const [ending, work] of Object.entries(endings)) {
       return work(leadership);
     };
     assert.equal(await kv.withLeadership('boss', run, { signal: stop.signal, ttl: 200 }), undefined);
-    assert.deepEqual([tokens.length, (tokens[1] ?? 0) > (tokens[0] ?? 0), await kv.count()], [2, true, 0]);
+    assert.deepEqual([tokens.length, (tokens[1] ?? 0) > (tokens[0] ?? 0)], [2, true]);
+    await untilCount(start(), 'election', 0);
   });
 }
 

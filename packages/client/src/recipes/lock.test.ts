@@ -157,14 +157,14 @@ test('deleting the key of the holder breaks the lock, and the waiters keep their
 test('a release that fails does not keep the lock, and the waiters of its program go on', async (t) => {
   const { start } = await programsOnNode(t);
   let isCut = false;
-  const [kv, other] = [start({ timeoutMs: 100 }, () => isCut), start()];
+  const [kv, other] = [start({ session: false }, () => isCut), start()];
   const holder = await kv.lock('a', { ttl: TTL });
   const foreign = other.withLock('a', () => 'foreign', { ttl: TTL });
   await untilCount(other, 'locks/a/', 2);
   const own = kv.withLock('a', () => 'own', { ttl: TTL });
   await untilCount(other, 'locks/a/', 3);
   isCut = true;
-  assert.equal((await failure(holder.release())).code, 'TIMEOUT');
+  assert.equal((await failure(holder.release())).code, 'UNAVAILABLE');
   isCut = false;
   assert.deepEqual(await Promise.all([foreign, own]), ['foreign', 'own']);
   assert.equal(await other.count(), 0);
@@ -173,10 +173,10 @@ test('a release that fails does not keep the lock, and the waiters of its progra
 test('a call that fails beside a holder of the same program leaves it the lock', async (t) => {
   const { start } = await programsOnNode(t);
   let isCut = false;
-  const kv = start({ timeoutMs: 100 }, () => isCut);
+  const kv = start({ session: false }, () => isCut);
   const holder = await kv.lock('a', { ttl: TTL });
   isCut = true;
-  assert.equal((await failure(kv.lock('a', { ttl: TTL }))).code, 'TIMEOUT');
+  assert.equal((await failure(kv.lock('a', { ttl: TTL }))).code, 'UNAVAILABLE');
   isCut = false;
   assert.equal((await failure(kv.elect('a', 'x'.repeat(2_000_000)))).code, 'REQUEST_TOO_LARGE');
   assert.equal((await failure(start().lock('a', { wait: 0 }))).code, 'CONDITION_FAILED');
@@ -189,9 +189,9 @@ test('when the shared lease runs out, the holder learns it and the waiters queue
   const { start } = await programsOnNode(t);
   let isCut = false;
   const kv = start({}, () => isCut);
-  const holder = await kv.lock('a', { ttl: 300 });
+  const holder = await kv.lock('a', { ttl: '1s' });
   const order: number[] = [];
-  const calls = numbers(5).map((at) => kv.withLock('a', () => order.push(at), { ttl: 300 }));
+  const calls = numbers(5).map((at) => kv.withLock('a', () => order.push(at), { ttl: '1s' }));
   await untilCount(kv, 'locks/a/', 6);
   isCut = true;
   await once(holder.signal, 'abort');

@@ -10,7 +10,7 @@ import { type ClientOptions, resolveClientOptions } from '../base/options.js';
 import { Client } from '../client.js';
 
 export interface Programs {
-  /** A new program. @param isCut whether its requests are refused at the moment */
+  /** A new program. @param isCut whether its requests fail at the moment; without a session, writes then fail at once */
   readonly start: (options?: ClientOptions, isCut?: () => boolean) => Client;
   /** Of all programs so far: requests, and the bytes of requests and answers. */
   readonly traffic: { requests: number; bytes: number };
@@ -36,7 +36,7 @@ export async function programsOnNode(t: TestContext): Promise<Programs> {
   };
   const start: Programs['start'] = (options = {}, isCut = () => false) => {
     const sent = (request: Uint8Array): Uint8Array => {
-      if (isCut()) throw Object.assign(new Error('connection refused'), { code: UNAVAILABLE, delivery: 'not_sent' });
+      if (isCut()) throw Object.assign(new Error('connection lost'), { code: UNAVAILABLE, delivery: 'unknown' });
       traffic.requests += 1;
       return counted(request);
     };
