@@ -47,14 +47,14 @@ test('the lists of a transaction share one budget for skipping later keys, and n
   const apply = (commands: readonly Uint8Array[]): void => {
     machine.apply(buildBatch({ shardTimeMs: 0, wallClockMs: 0 }, commands), machine.appliedIndex + 1, 1);
   };
-  apply([encodePut(key, key)]);
-  const before = machine.currentRevision;
   const nameOf = (n: number): Uint8Array => Buffer.from(`gone/${n}`);
   for (let first = 0; first < 2 * SLICE_COST_MAX; first += 500) {
     const names = Array.from({ length: 500 }, (_, at) => nameOf(first + at));
     apply(names.map((name) => encodePut(name, key)));
     apply(names.map((name) => encodeDelete(name)));
   }
+  apply([encodePut(key, key)]);
+  const revision = machine.currentRevision;
 
   let cost = 0;
   const range = machine.range.bind(machine);
@@ -67,11 +67,11 @@ test('the lists of a transaction share one budget for skipping later keys, and n
   const results = Array.from({ length: 128 }, () => 1);
   const list = { kind: 'get', key: nameOf(0), rangeEnd: Buffer.from('gone0'), limit: 0, keysOnly: false } as const;
   const success = [...Array.from({ length: 127 }, () => list), ...reads.success];
-  // The last revision deleted a key, which the reads within it have to look at.
-  for (const [revision, costMax, isMore] of [
-    [before, SLICE_COST_MAX + 10 * 128, true],
-    [machine.currentRevision, 10 * 128, false],
+  for (const [laterKeys, costMax, isMore] of [
+    [0, 10, false],
+    [2 * SLICE_COST_MAX, SLICE_COST_MAX + 10 * 128, true],
   ] as const) {
+    for (let n = 0; n < laterKeys; n += 1) apply([encodePut(Buffer.from(`gone/0/${n}`), key)]);
     cost = 0;
     const outcome = { kind: 'transaction', revision, succeeded: true, results } as const;
     const answer = await kvOver(() => Promise.resolve(outcome), reader).txn({ compares: [], success, failure: [] }, {});
