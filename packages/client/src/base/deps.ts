@@ -73,7 +73,7 @@ export interface Channel {
   unary(path: string, request: Uint8Array, options: AttemptOptions): Promise<Uint8Array>;
   /** One request, many responses. Leaving the loop, or aborting the signal, ends the call. */
   stream(path: string, request: Uint8Array, options: AttemptOptions): AsyncIterable<Uint8Array>;
-  /** A faster `stream` for List when the server is in this process: nothing is encoded. The first page may be empty. */
+  /** A faster `stream` for List, with the same headers: it yields decoded pages. The first page may be empty. */
   list?(request: ListRequest, options: AttemptOptions): AsyncIterable<KeyPage>;
   /** Ends open calls. Idempotent. */
   close(): Promise<void>;

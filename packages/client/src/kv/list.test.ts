@@ -7,7 +7,8 @@ import { toText } from '../base/bytes.js';
 import { type Client, createClient } from '../client.js';
 import { failure } from '../testing/client-error.js';
 import { FakeCluster } from '../testing/fake-cluster.js';
-import type { KeyValue } from '../base/key-value.js';
+import type { Channel } from '../base/deps.js';
+import { type KeyValue, pageOf } from '../base/key-value.js';
 import type { ListOptions } from './list.js';
 
 const keys = Array.from({ length: 10 }, (_, at) => `k${at}`);
@@ -204,6 +205,25 @@ test('a reverse list fails at a server that ignores the option, and returns no r
   }
   assert.equal(requests(cluster).length, 4);
   await clock.until(client.close());
+});
+
+test('a reverse list needs the confirmation also on a connection that yields pages, as the real one does', async () => {
+  const { cluster, client: first } = await start();
+  const open = (address: string): Channel => {
+    const channel = cluster.open(address);
+    const { path, request: codec } = kvMethods.list;
+    return {
+      ...channel,
+      async *list(request, options) {
+        for await (const row of channel.stream(path, codec.encode(request), options)) yield pageOf([row]);
+      },
+    };
+  };
+  const client = createClient(cluster.addresses, {}, { ...cluster.deps, connections: { open } });
+  assert.deepEqual(await cluster.clock.until(rows(client, { reverse: true, limit: 1 })), ['k9@11']);
+  cluster.isOld = () => true;
+  assert.equal((await cluster.clock.until(failure(rows(client, { reverse: true })))).field, 'reverse');
+  await cluster.clock.until(Promise.all([first.close(), client.close()]));
 });
 
 for (const isOld of [false, true]) {

@@ -190,8 +190,7 @@ async function* pagesFrom(
   // A reader may stop without ending the list. Then closing the client cleans up.
   const stopListening = list.aborts.listen(listing.signal, () => timer?.cancel());
   endpoint.reads += 1;
-  // A node in this process has this version, and sends no headers.
-  let isInOrder = !listing.reverse || endpoint.channel.list !== undefined;
+  let isInOrder = !listing.reverse;
   try {
     for await (const part of partsFrom(endpoint.channel, requestOf(list, listing), {
       signal: AbortSignal.any([stall.signal, listing.signal]),

@@ -16,7 +16,7 @@ import {
 import type { ListRequest } from '@kvorum/protocol/kvorum/v1/read.js';
 import { kvStatus } from '../api/grpc/kv-errors.js';
 import { kvRows } from '../api/grpc/kv-service-table.js';
-import { listOptions } from '../api/grpc/list.js';
+import { listHeaders, listOptions } from '../api/grpc/list.js';
 import { publicError, ServedCalls, type ServedCallsDeps } from '../api/grpc/served-calls.js';
 import type { Clock, Env } from '../env/env.js';
 import { createNodeMetrics } from '../env/node-metrics.js';
@@ -98,18 +98,20 @@ class OwnChannel implements Channel {
     }
   }
 
-  async *list(request: ListRequest, { signal }: AttemptOptions): AsyncGenerator<KeyPage> {
+  async *list(request: ListRequest, { signal, onHeaders }: AttemptOptions): AsyncGenerator<KeyPage> {
     try {
-      yield* untilAborted(this.#pages(request), signal);
+      yield* untilAborted(this.#pages(request, onHeaders), signal);
     } catch (cause) {
       throw this.#answer(cause);
     }
   }
 
   /** An open list is always read, at least its first page, so that its resources are released. */
-  async *#pages(request: ListRequest): AsyncGenerator<KeyPage> {
+  async *#pages(request: ListRequest, onHeaders: AttemptOptions['onHeaders']): AsyncGenerator<KeyPage> {
     const call = { keyspace: request.keyspace, caller: 'local', timeoutMs: undefined } as const;
-    const { revision, pages } = await this.#deps.execute(operations.list, listOptions(request), call);
+    const options = listOptions(request);
+    const { revision, pages } = await this.#deps.execute(operations.list, options, call);
+    onHeaders?.(listHeaders(options, revision));
     let isEmpty = true;
     for await (const rows of pages) {
       isEmpty = false;

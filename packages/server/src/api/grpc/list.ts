@@ -20,8 +20,7 @@ const REVERSE_HEADER = 'kvorum-reverse';
 export async function* listKeys(request: ListRequest, call: MethodCall): AsyncGenerator<Init<GetResponse>> {
   const options = listOptions(request);
   const { revision, pages, nextKey } = await call.execute(operations.list, request.keyspace, options);
-  const headers = new Metadata().append(REVISION_HEADER, String(revision));
-  call.server.sendMetadata(options.reverse === true ? headers.append(REVERSE_HEADER, 'true') : headers);
+  call.server.sendMetadata(listHeaders(options, revision));
   let held: KeyValue | undefined;
   for await (const page of pages) {
     for (const row of page) {
@@ -30,6 +29,11 @@ export async function* listKeys(request: ListRequest, call: MethodCall): AsyncGe
     }
   }
   if (held !== undefined) yield { ...held, revision, more: nextKey() !== undefined };
+}
+
+export function listHeaders({ reverse }: ListOptions, revision: number): Metadata {
+  const headers = new Metadata().append(REVISION_HEADER, String(revision));
+  return reverse === true ? headers.append(REVERSE_HEADER, 'true') : headers;
 }
 
 export function countKeys(request: CountRequest, call: MethodCall): Promise<CountResponse> {
