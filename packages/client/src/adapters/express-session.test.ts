@@ -202,6 +202,24 @@ test('a slow request extends the session or changes its cookie, if later ones ha
   }
 });
 
+test('a request that has outlasted its own cookie does not end a session that others have extended', async (t) => {
+  const node = await memoryNode(t);
+  const store = kvorumStore(session, node);
+  // With `rolling: true`, express-session extends the cookie when a stream begins, and calls `touch` when it ends.
+  const outlasted = { originalMaxAge: 10 * HOUR_MS, expires: inHours(-1) };
+  await setHalfUsed(node);
+  const data = (await store.get<Data>('a')) ?? assert.fail('no session');
+  Object.assign(data.cookie, outlasted);
+  for (const stale of [data, { cookie: outlasted }]) {
+    await store.touch('a', stale);
+    assert.equal(await hoursLeft(node, 'a'), 5);
+  }
+  // This is how `cookie.expires = past` ends a session.
+  data.cookie.originalMaxAge = -HOUR_MS;
+  await store.touch('a', data);
+  assert.equal(await store.get('a'), null);
+});
+
 test('a changed cookie is stored although many other requests extend the session at that moment', async (t) => {
   const node = await memoryNode(t);
   await setHalfUsed(node);

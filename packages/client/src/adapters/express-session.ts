@@ -38,7 +38,7 @@ export interface KvorumSessions {
   set(id: string, session: SessionData, callback?: Callback): Promise<void>;
   /**
    * Extends the session to its cookie's new expiry time. Does nothing if the session was destroyed, or its cookie was
-   * changed, since `session` was read. Shortens it only if the cookie was changed in `session`, or has expired.
+   * changed, since `session` was read. Shortens it only if the cookie was changed in `session`, or set to expire.
    */
   touch(id: string, session: SessionData, callback?: Callback): Promise<void>;
   destroy(id: string, callback?: Callback): Promise<void>;
@@ -153,7 +153,9 @@ class Sessions {
       if (before !== undefined && !isSameCookie(before, cookieOf(stored))) return;
       const ms = this.#msLeft(session);
       const gainMs = ms - (found.ttlMs ?? this.#msLeft(stored));
-      if (!isChanged && ms > 0 && gainMs < ms * TOUCHED_SHARE) return;
+      // A cookie with a lifetime may just have run out during a long request, while others extended the session.
+      const isEnded = ms <= 0 && !(Number(cookie.originalMaxAge) > 0);
+      if (!isChanged && !isEnded && (ms <= 0 || gainMs < ms * TOUCHED_SHARE)) return;
       try {
         const value = JSON.stringify({ ...stored, cookie });
         await setFor(this.#kv, { key, value, ms }, { ifModRevision: found.modRevision });
