@@ -2,7 +2,7 @@
 import { toText } from './bytes.js';
 import { ClientError } from './errors.js';
 import { type KeyMeta, type KeyValue, type MetaFields, metaFields } from './key-value.js';
-import { type Inspect, inspectSymbol, type KeyField, keyField, printed } from './printing.js';
+import { inspectAsJson, inspectSymbol, type KeyField, keyField, printed } from './printing.js';
 
 /** One key and its value as JSON. */
 export class JsonValue<T> implements KeyMeta {
@@ -40,7 +40,7 @@ export class JsonValue<T> implements KeyMeta {
     return { ...keyField(this.key), value: this.value, ...metaFields(this) };
   }
 
-  [inspectSymbol](_depth: number, options: object, inspect: Inspect): string {
+  [inspectSymbol](_depth: number, options: object, inspect = inspectAsJson): string {
     return `JsonValue ${inspect(this.toJSON(), options)}`;
   }
 }

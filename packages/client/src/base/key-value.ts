@@ -5,7 +5,7 @@ import { copyOf, toText } from './bytes.js';
 import type { KeyPage } from './deps.js';
 import { ClientError } from './errors.js';
 import {
-  type Inspect,
+  inspectAsJson,
   inspectSymbol,
   type KeyField,
   keyField,
@@ -92,7 +92,7 @@ export class KeyValue implements KeyMeta {
     return { ...keyField(this.key), ...valueField(this.value), ...metaFields(this) };
   }
 
-  [inspectSymbol](_depth: number, options: object, inspect: Inspect): string {
+  [inspectSymbol](_depth: number, options: object, inspect = inspectAsJson): string {
     return `KeyValue ${inspect(this.toJSON(), options)}`;
   }
 }

@@ -3,6 +3,7 @@ import { test, type TestContext } from 'node:test';
 import { inspect } from 'node:util';
 import { startNode } from '@kvorum/server/internal/embedded/index.js';
 import type { Kv } from '../kv-interface.js';
+import { inspectSymbol } from './printing.js';
 
 async function open(t: TestContext): Promise<Kv> {
   const node = await startNode({ storage: 'memory', clientAddress: 'off' });
@@ -79,6 +80,19 @@ test('a change prints its type and its rows, also deep inside a batch', async (t
   ]);
   assert.match(inspect(batch), /value: '1'/);
   assert.equal(String((await kv.json.watch({ fromRevision: 1 }).events().next()).value), 'put a=1');
+});
+
+test('rows also print for a test library that does not pass util.inspect', async (t) => {
+  const kv = await open(t);
+  await kv.set('a', '1');
+  const { value: event } = await kv.watch({ fromRevision: 1 }).events().next();
+  for (const [name, row] of Object.entries({
+    KeyValue: await kv.get('a'),
+    JsonValue: await kv.json.get('a'),
+    WatchEvent: event,
+  })) {
+    assert.equal(row?.[inspectSymbol](2, {}), `${name} ${JSON.stringify(row)}`);
+  }
 });
 
 test('only a key that expires has ttlMs, also in json.get', async (t) => {

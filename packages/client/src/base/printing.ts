@@ -3,8 +3,8 @@ import { exactText } from './bytes.js';
 
 /** The method that `console.log` calls. */
 export const inspectSymbol: unique symbol = Symbol.for('nodejs.util.inspect.custom');
-/** `util.inspect`, which that method gets as its third argument. */
-export type Inspect = (value: unknown, options: object) => string;
+/** That method gets `util.inspect` as its third argument. This takes its place for callers that pass none, such as chai 4. */
+export const inspectAsJson: (value: unknown, options: object) => string = (value) => JSON.stringify(value);
 
 export type KeyField = { readonly key: string } | { readonly keyBase64: string };
 export type ValueField = { readonly value: string } | { readonly valueBase64: string };

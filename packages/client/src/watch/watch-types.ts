@@ -1,7 +1,7 @@
 /** The options and results of watches. */
 import { type Bytes, toText } from '../base/bytes.js';
 import type { KeyValue } from '../base/key-value.js';
-import { type Inspect, inspectSymbol, type KeyField, keyField, printed } from '../base/printing.js';
+import { inspectAsJson, inspectSymbol, type KeyField, keyField, printed } from '../base/printing.js';
 
 /**
  * A change of one key. It has its own copy of all bytes. If `type` is `'put'`, TypeScript knows that `kv` is defined.
@@ -53,7 +53,7 @@ export class WatchChange<Type, Kv, Value> {
     return { type, ...keyField(this.key), revision, kv, prevKv, expired };
   }
 
-  [inspectSymbol](_depth: number, options: object, inspect: Inspect): string {
+  [inspectSymbol](_depth: number, options: object, inspect = inspectAsJson): string {
     return `WatchEvent ${inspect(this.toJSON(), options)}`;
   }
 }
