@@ -75,7 +75,7 @@ export interface Kv extends Keys {
    */
   config<Input extends object, Values extends object>(
     prefix: string,
-    defaults: NoInfer<ConfigDefaults<Input>>,
+    defaults: ConfigDefaults<Input>,
     options: SchemaConfigOptions<Input, Values>,
   ): Promise<Config<Values, Input>>;
   /**

@@ -167,7 +167,7 @@ export class KvView extends KeyCalls implements Kv {
 
   config<Input extends object, Values extends object>(
     prefix: string,
-    defaults: NoInfer<ConfigDefaults<Input>>,
+    defaults: ConfigDefaults<Input>,
     options: SchemaConfigOptions<Input, Values>,
   ): Promise<Config<Values, Input>>;
   config<Values extends object>(

@@ -22,8 +22,13 @@ export interface SchemaConfigOptions<Input, Values> extends ConfigOptions {
   readonly schema: StandardSchema<Input, Values>;
 }
 
-/** A default for each setting of a schema, also for the optional ones. */
-export type ConfigDefaults<Input> = { readonly [Name in keyof Required<Input>]: Input[Name] };
+/**
+ * A default for each setting of a schema, also for the optional ones. The index keeps TypeScript from inferring `Input`
+ * from the defaults; its built-in type for that would need version 5.4.
+ */
+export type ConfigDefaults<Input> = [{ readonly [Name in keyof Required<Input>]: Input[Name] }][Input extends unknown
+  ? 0
+  : never];
 
 const optionNames: ReadonlySet<string> = new Set(['onInvalid', 'schema']);
 /** The delay before restarting the watch after an error. */
