@@ -3,7 +3,7 @@ import type { KvorumError } from '@kvorum/protocol';
 import type { ClientDeps } from '../base/deps.js';
 import { ClientError, closedError } from '../base/errors.js';
 import type { Failure } from '../servers/failure.js';
-import type { Operation } from './operation.js';
+import { isRead, type Operation } from './operation.js';
 import { mayHaveHappened, type RetryCase } from './retry.js';
 
 /** For a call that failed and is not tried again. */
@@ -16,10 +16,10 @@ export function errorOf(call: RetryCase, failure: Failure, server: string | unde
 
 /** For a call that timed out. */
 export function timeoutError(operation: Operation, last: KvorumError | undefined): ClientError {
-  const { kind, timeoutMs } = operation;
+  const { timeoutMs } = operation;
   const isMaybeDone = isInDoubt(operation);
   const what =
-    kind === 'get' || isMaybeDone
+    isRead(operation) || isMaybeDone
       ? `no answer within ${timeoutMs} ms${isMaybeDone ? '; the write may or may not have happened' : ''}`
       : `nothing was changed: no attempt succeeded within ${timeoutMs} ms`;
   const reason = last === undefined ? '' : describeLast(last, isMaybeDone);
@@ -50,6 +50,6 @@ export function cancelledError(
   return new ClientError('CANCELLED', 'the call was cancelled', details, cause);
 }
 
-export function isInDoubt({ kind, isInFlight, isMaybeDone }: Operation): boolean {
-  return kind !== 'get' && (isInFlight || isMaybeDone);
+export function isInDoubt(operation: Operation): boolean {
+  return !isRead(operation) && (operation.isInFlight || operation.isMaybeDone);
 }

@@ -28,7 +28,7 @@ import { attemptTimes, hasTimeForAnother } from './attempt-times.js';
 import { Deadlines } from './deadlines.js';
 import { CallQueue } from './call-queue.js';
 import { messageOf } from './messages.js';
-import { type Operation, STALE_ANSWERS_MAX } from './operation.js';
+import { isRead, type Operation, STALE_ANSWERS_MAX } from './operation.js';
 import { decideRetry } from './retry.js';
 
 /** The maximum number of microtasks that a batch waits while new calls keep arriving. */
@@ -287,7 +287,7 @@ export class Dispatcher {
     }
     const { session, isMaybeDone, attempts, lane } = operation;
     const isOnce = session !== undefined || lane === Lane.lease;
-    const call = { isWrite: operation.kind !== 'get', isOnce, isMaybeDone };
+    const call = { isWrite: !isRead(operation), isOnce, isMaybeDone };
     const decision = decideRetry(call, failure);
     operation.lastFailure = moreTelling(operation.lastFailure, failure);
     if (!failure.isNotDone) operation.isMaybeDone = true;

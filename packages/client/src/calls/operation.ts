@@ -1,6 +1,7 @@
 /** The state of one call, from its start until its promise settles. */
 import type { Init } from '@kvorum/protocol';
 import type { BatchOperation, BatchResult } from '@kvorum/protocol/kvorum/v1/batch.js';
+import { kvMethods } from '@kvorum/protocol/kvorum/v1/kv.js';
 import type { ClientError } from '../base/errors.js';
 import type { LaneIndex } from '../servers/endpoint.js';
 import { Consistency, type GetResponse } from '@kvorum/protocol/kvorum/v1/read.js';
@@ -124,6 +125,11 @@ export interface SingleOperation extends OperationBase {
 }
 
 export type Operation = GetOperation | WriteOperation | SingleOperation;
+
+/** Whether the call changes nothing on the servers. */
+export function isRead(operation: Operation): boolean {
+  return operation.kind === 'get' || (operation.kind === 'single' && operation.path === kvMethods.listLeases.path);
+}
 
 /** The initial values of the mutable fields. */
 export function newState(): Pick<

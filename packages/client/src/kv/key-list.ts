@@ -135,7 +135,7 @@ export class KeyList<Row = KeyValue> implements AsyncIterableIterator<Row, undef
           this.#revision.reject(
             new ClientError(
               'INTERNAL',
-              'the answer has no revision, so it is not from a kvorum node: check the address',
+              'the answer to a list has no revision; check that the address belongs to a kvorum node',
             ),
           );
           return;

@@ -216,6 +216,9 @@ async function* pagesFrom(
     if (isInOrder) return undefined;
     const message = `the node at ${endpoint.address} did not confirm the option reverse, which older versions of kvorum ignore: upgrade it, or list without reverse`;
     throw new ClientError('INVALID_ARGUMENT', message, { field: 'reverse', server: endpoint.address });
+  } catch (cause) {
+    // The channel reports only that the call was cancelled.
+    throw stall.signal.aborted ? stall.signal.reason : cause;
   } finally {
     stopListening();
     timer?.cancel();
@@ -300,7 +303,7 @@ async function pauseAfter(list: ListDeps, listing: Listing, endpoint: Endpoint, 
   listing.failures += 1;
   const waitMs = backoffMs(listing.failures, random);
   if (clock.nowMs() + waitMs >= listing.untilMs) {
-    const message = `listing keys timed out: the server sent nothing for ${listing.timeoutMs} ms; last error: ${failure.error.message}`;
+    const message = `listing keys timed out: no key arrived within ${listing.timeoutMs} ms; last error: ${failure.error.message}`;
     throw new ClientError('TIMEOUT', message, { server: endpoint.address }, failure.error);
   }
   await new Promise<void>((resolve) => {

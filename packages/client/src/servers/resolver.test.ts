@@ -144,7 +144,7 @@ test('an error from a server is reported rather than unreachable addresses, and 
 test('a write that needs a feature level says what kept it from learning the level', async () => {
   const cases: readonly (readonly [fate: Fate, timeoutMs: number, code: string, message: string])[] = [
     ['notSent', 2_000, 'TIMEOUT', 'nothing was written: no server answered within 2000 ms; last error: refused'],
-    ['silent', 2_000, 'TIMEOUT', 'nothing was written: no server answered within 2000 ms; last error: too late'],
+    ['silent', 2_000, 'TIMEOUT', 'nothing was written: no server answered within 2000 ms; addresses: a:1'],
     ['silent', 500, 'TIMEOUT', 'nothing was written: no server answered within 500 ms; addresses: a:1'],
     [
       new KvorumError('UNAVAILABLE', 'this node is starting'),
@@ -182,5 +182,18 @@ test('calls that wait for a feature level share requests, but not time limits or
   cluster.fate = () => 'ok';
   const results = await clock.until(Promise.all(patient));
   assert.equal(new Set(results.map(({ value }) => value)).size, 1_000);
+  await clock.until(client.close());
+});
+
+test('a list of a silent server names it, and a failed list of leases is not called a write', async () => {
+  const cluster = new FakeCluster(['a:1']);
+  const { clock } = cluster;
+  cluster.fate = ({ method }) => (method === 'GetServers' ? 'ok' : 'silent');
+  const client = createClient('a:1', { timeoutMs: 500 }, cluster.deps);
+  await clock.until(client.servers());
+  const list = await clock.until(failure(client.list().toArray()));
+  assert.match(list.message, /no key arrived within 500 ms; last error: a:1 did not send the next key in time$/);
+  const leases = await clock.until(failure(client.leases()));
+  assert.deepEqual([leases.message, leases.mayHaveHappened], ['no answer within 500 ms', false]);
   await clock.until(client.close());
 });

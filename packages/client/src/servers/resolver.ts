@@ -125,10 +125,13 @@ export class Resolver {
       const pauseMs = Math.min(leftMs(), backoffMs(attempt, random));
       if (this.#servers.featureLevel < level) await this.#firstOf([], pauseMs, signal);
     }
-    if (last === 'answered' && this.#servers.featureLevel < level) {
-      throw new ClientError('TIMEOUT', `nothing was written (waited ${timeoutMs} ms): ${OLDER_NODES}`);
-    }
-    throw this.#noServer('TIMEOUT', 'nothing was written: ', timeoutMs, last === 'answered' ? undefined : last);
+    if (last !== 'answered') throw this.#noServer('TIMEOUT', 'nothing was written: ', timeoutMs, last);
+    const known = this.#servers.featureLevel;
+    const why =
+      known >= level
+        ? `the cluster reported feature level ${known} only at the end of that time; try again`
+        : `${OLDER_NODES}. It needs feature level ${level}, and the cluster has reported ${known === 0 ? 'none' : known}`;
+    throw new ClientError('TIMEOUT', `nothing was written (waited ${timeoutMs} ms): ${why}`);
   }
 
   close(): void {
@@ -136,12 +139,13 @@ export class Resolver {
     this.#timer?.cancel();
   }
 
-  /** For a caller whose time is over. Without a `reason`, every request was still open. */
+  /** For a caller whose time is over. The error of a silent server does not name it. */
   #noServer(code: ClientErrorCode, lead: string, timeoutMs: number, reason: Failure | undefined): ClientError {
     const server = reason?.isAnswer === true ? this.#answering : undefined;
     const what = server === undefined ? 'no server answered' : 'no server was ready';
     const addresses = this.#servers.endpoints.map(({ address }) => address).join(', ');
-    const why = reason === undefined ? `addresses: ${addresses}` : `last error: ${reason.error.message}`;
+    const isSilent = reason === undefined || (!reason.isAnswer && reason.error.code === 'TIMEOUT');
+    const why = isSilent ? `addresses: ${addresses}` : `last error: ${reason.error.message}`;
     return new ClientError(code, `${lead}${what} within ${timeoutMs} ms; ${why}`, { server }, reason?.error);
   }
 
