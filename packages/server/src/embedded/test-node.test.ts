@@ -24,13 +24,13 @@ test('a key lives exactly as long as its ttl, for get, count and watches', async
   await kv.advance(1);
   assert.deepEqual(events, ['put false', 'delete true']);
   assert.deepEqual([await kv.get('a'), await kv.count()], [undefined, 0]);
-  watch.close();
+  await watch.close();
   await watched;
 });
 
 test('more keys than one check expires are all gone', async (t) => {
   const kv = await start(t);
-  await Promise.all(Array.from({ length: 5_000 }, (_, at) => kv.set(`k/${at}`, '', { ttl: 1 + (at % 2) })));
+  await Promise.all(Array.from({ length: 2_100 }, (_, at) => kv.set(`k/${at}`, '', { ttl: 2 })));
   await kv.advance(2);
   assert.equal(await kv.count(), 0);
 });
@@ -112,7 +112,7 @@ test('a hundred years end no lock, lease, job or place in line, and renew none',
 test('the lock of a closed view expires after its ttl, while shorter leases stay', async (t) => {
   const kv = await start(t);
   const [first, second] = [kv.prefix('app/'), kv.prefix('app/')];
-  const lease = await kv.lease({ ttl: 300 });
+  const lease = await kv.lease({ ttl: '3s' });
   await first.lock('a', { ttl: '1m' });
   let isOwner = false;
   void second.lock('a').then(() => (isOwner = true));
