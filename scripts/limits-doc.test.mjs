@@ -56,6 +56,12 @@ const ROWS = {
   'membership changes that wait at a node': ['server/src/cluster/limits.ts', 'MEMBER_CHANGES_MAX'],
   'time to leave with `leaveOnStop`': ['server/src/cluster/limits.ts', 'LEAVE_ON_STOP_MS_MAX'],
   'attempts of `update` and `json.update`': ['client/src/kv/update.ts', 'ATTEMPTS_MAX'],
+  'a job of a queue, as JSON': ['client/src/recipes/queue/queue.ts', 'JOB_BYTES_MAX'],
+  'the `id` of a job': ['client/src/recipes/queue/queue.ts', 'ID_BYTES_MAX'],
+  "characters of a failed job's error in its dead letter": [
+    'client/src/recipes/queue/reason.ts',
+    'REASON_CHARACTERS_MAX',
+  ],
   'shortest lease of the client': ['client/src/kv/leases.ts', 'TTL_MS_MIN'],
   'changes of one revision in a watch': ['client/src/watch/limits.ts', 'WATCH_HELD_BYTES_MAX'],
   'a configuration file': ['cli/src/config/read-config.ts', 'CONFIG_FILE_BYTES_MAX'],
@@ -66,7 +72,7 @@ const ROWS = {
 /** A number, or numbers and MIB with `*` or `<<` in between. */
 const VALUE = String.raw`((?:[\d_]+|MIB)(?: (?:\*|<<) (?:[\d_]+|MIB))*)`;
 const UNITS = {
-  bytes: { MiB: 1_048_576, KiB: 1024 },
+  bytes: { MiB: 1_048_576, KiB: 1024, bytes: 1 },
   ms: { years: 31_557_600_000, h: 3_600_000, min: 60_000, s: 1_000, ms: 1 },
 };
 

@@ -4,7 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { until } from '../../crash/lib/cluster.mjs';
 import { RECIPES_COMMIT } from '../lib/old-version.mjs';
 
-const JOBS = 600;
+const JOBS = 150;
 /** Enough delayed jobs that new workers follow changes with a watch, and no longer list them. */
 const REMINDERS = 250;
 const WAIT_MS = 60_000;

@@ -270,6 +270,13 @@ test('a dead letter has the value as it was added, and a job may bury itself', a
   assert.deepEqual([letter?.value, letter?.error], [[1, 2], '{"left":[2]}']);
 });
 
+test('a job whose own bury() has failed is not done', async () => {
+  const queue = kv.queue('unburied');
+  await queue.add(0);
+  await work(queue, 1, (job) => failure(job.bury('x'.repeat(2_000_000))));
+  assert.equal((await queue.take({ wait: '10s' }))?.attempt, 2);
+});
+
 test('counts() and remove() know each state, and a held job cannot be removed', async () => {
   const queue = kv.queue('states');
   const ids = await queue.addMany(['dead', 'retried', 'active', 'waiting']);
@@ -308,19 +315,22 @@ test('an id is added once, until its job is gone', async (t) => {
 test('backoff sets the delay after a failed attempt', async () => {
   const cases = [
     ['1h', 60],
-    [(attempt: number, error: unknown) => `${attempt + String(error).length}h`, 180],
+    [(attempt: number, error: unknown) => `${attempt + (error as Error).message.length}h`, 180],
     [0, undefined],
   ] as const;
   for (const [backoff, minutes] of cases) {
     const queue = kv.queue(`backoff-${minutes}`, { backoff });
     const id = await queue.add(0);
-    await work(queue, 1, () => Promise.reject('no'));
+    await work(queue, 1, () => Promise.reject(new Error('no')));
     const mark = await kv.get(`queues/backoff-${minutes}/marks/${id}`);
     assert.equal(mark?.ttlMs && Math.round(mark.ttlMs / 60_000), minutes);
   }
   const broken = kv.queue('backoff', { backoff: () => -1 });
   await broken.add(0);
-  assert.match(String(await work(broken, 1, () => Promise.reject('no'))), /^no,ClientError: backoff is -1/);
+  assert.match(
+    String(await work(broken, 1, () => Promise.reject(new Error('no')))),
+    /^Error: no,ClientError: backoff is -1/,
+  );
   assert.equal((await broken.counts()).active, 0);
   assert.throws(() => kv.queue('backoff', { backoff: 'soon' }), { field: 'backoff' });
 });

@@ -2,7 +2,6 @@
  * A job queue with at-least-once delivery. Each job is a key (`job-keys.ts`), which `adder.ts` writes. `taker.ts` hands
  * out the first jobs without a mark, which `free-jobs.ts` finds and `holder.ts` marks and later deletes.
  */
-import { requestBytesMax } from '@kvorum/protocol';
 import { toBytes } from '../../base/bytes.js';
 import { checkOptions } from '../../base/call-options-check.js';
 import { ClientError, invalidArgument } from '../../base/errors.js';
@@ -75,8 +74,8 @@ const workNames: ReadonlySet<string> = new Set(['concurrency', 'signal', 'onErro
 const RETRY_MS = 1_000;
 const RETRY_MS_MAX = 300_000;
 const ID_BYTES_MAX = 512;
-/** The rest of a transaction is room for the keys. */
-const JOB_BYTES_MAX = requestBytesMax - 8 * 1024;
+/** The last 8 KiB of a transaction are room for the keys. */
+const JOB_BYTES_MAX = 1_528 * 1024;
 /** For how many queues a client remembers its {@link Parts}. */
 const REMEMBERED_MAX = 256;
 
@@ -217,7 +216,8 @@ export class Queue<T = unknown> {
         if (!hold.isEnding) await job.retry({ delay: this.#delayAfter(job, error, report), error });
         return;
       }
-      if (!hold.isEnding) await job.done();
+      // If its own `retry()` or `bury()` has failed, the job is not done. It has been given back.
+      if (!hold.isEnding && !hold.isOver) await job.done();
     } finally {
       this.#parts.taker.stoppedWorking(hold);
     }
