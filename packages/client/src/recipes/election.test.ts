@@ -109,3 +109,9 @@ test('work that ends, resigns or fails ends the campaign; its own errors are nev
   const closed = failure(kv.withLeadership('boss', () => kv.close()));
   assert.equal((await closed).code, 'CANCELLED');
 });
+
+test('elect() without a value is refused, and writes nothing', async (t) => {
+  const kv = (await programsOnNode(t)).start();
+  const { code, field } = await failure(kv.elect('boss', Object({}).missing));
+  assert.deepEqual([code, field, await kv.count(), await kv.leases()], ['INVALID_ARGUMENT', 'value', 0, []]);
+});

@@ -1,4 +1,5 @@
 /** Leader election among programs. */
+import { valueBytes } from '../base/bytes.js';
 import { checkOptions } from '../base/call-options-check.js';
 import { ClientError, invalidArgument } from '../base/errors.js';
 import type { KeyValue } from '../base/key-value.js';
@@ -46,6 +47,8 @@ const interruptionCodes: ReadonlySet<string> = new Set([
 const RESIGN_MS = 1_000;
 
 export async function elect(deps: RecipeDeps, name: string, value: string, options: ElectOptions): Promise<Leadership> {
+  // Without a value, no key would be written.
+  valueBytes(value);
   const wanted = { kind: 'election', name, value } as const;
   return new Leadership(wanted, await claim(deps, wanted, options));
 }
