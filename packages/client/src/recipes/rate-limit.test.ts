@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { testNode } from '@kvorum/server/internal/embedded/test-node.js';
 import type { Client } from '../client.js';
 import { failure } from '../testing/client-error.js';
 import { programsOnNode } from '../testing/programs.js';
@@ -9,7 +10,7 @@ const hourly = { limit: 3, per: '1h' };
 const daily = { limit: 5, per: '1d' };
 
 /** The result, with times in whole hours. */
-async function ask(kv: Client, options: RateLimitOptions): Promise<unknown[]> {
+async function ask(kv: Pick<Client, 'rateLimit'>, options: RateLimitOptions): Promise<unknown[]> {
   const { allowed, remaining, retryAfterMs, resetMs } = await kv.rateLimit('ann', options);
   return [allowed, remaining, Math.round(retryAfterMs / 3_600_000), Math.round(resetMs / 3_600_000)];
 }
@@ -92,4 +93,16 @@ test('within a window, an allowed call is one request, and a refused one writes 
   const writes = (): number | undefined => kv.stats().servers[0]?.writes;
   const before = writes();
   assert.deepEqual([await ask(kv, hourly), writes()], [[false, 0, 1, 1], before]);
+});
+
+test('a window that begins with a costly call keeps its counter from other periods', async (t) => {
+  const kv = await testNode();
+  t.after(() => kv.close());
+  await ask(kv, hourly);
+  await kv.advance('50m');
+  await kv.delete('limits/ann');
+  assert.deepEqual(await ask(kv, { ...hourly, cost: 2 }), [true, 1, 0, 1]);
+  await kv.advance('11m');
+  assert.deepEqual(await ask(kv, daily), [true, 4, 0, 24]);
+  assert.deepEqual(await ask(kv, { ...hourly, cost: 2 }), [false, 1, 1, 1]);
 });

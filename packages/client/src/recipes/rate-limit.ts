@@ -111,8 +111,8 @@ export async function rateLimit(deps: RecipeDeps, name: string, options: RateLim
     const counted = await kv.increment(key, { ...wanted.call(), by: cost, max: limit, ttl: perMs }).catch(ifFull);
     if (counted === undefined) continue;
     const { value } = counted;
-    // The count has gone down, so another window has begun.
-    if (value <= count) window = await read();
+    // The count had gone down before this call, so another window has begun.
+    if (value - cost < count) window = await read();
     window.count = Math.max(window.count, value);
     const resetMs = value === cost ? perMs : leftMs(window);
     return { allowed: true, remaining: limit - value, retryAfterMs: 0, resetMs };
