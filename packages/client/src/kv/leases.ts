@@ -97,11 +97,11 @@ export class Leases {
     this.#verbs = verbs;
   }
 
-  /** @param verbs those of the caller's `Kv`; closing that one ends the keep-alives */
   get keptCount(): number {
     return this.#kept.size;
   }
 
+  /** @param verbs those of the caller's `Kv`; closing that one ends the keep-alives */
   async grant(verbs: VerbDeps, options: LeaseOptions): Promise<Lease> {
     checkOptions(options, names);
     const { clock } = this.#deps;
