@@ -64,6 +64,8 @@ export class Hold {
   isEnding = false;
   /** Whether a report has succeeded or failed. */
   isOver = false;
+  /** Whether the report makes the job available at once. */
+  isFreed = false;
   readonly #aborts: AbortListeners;
   /** Created when it is needed, because that costs as much as the rest of a job. */
   #controller: AbortController | undefined = undefined;
@@ -163,6 +165,7 @@ export class Holder {
       throw new ClientError('CONDITION_FAILED', `done(), retry() or bury() was already called for job ${keys.id}`);
     }
     hold.isEnding = true;
+    hold.isFreed = deletes.includes(keys.mark) && !deletes.includes(keys.job);
     if (!hold.isOver) claim.open -= 1;
     const change = { sets, deletes: [...deletes, claim.open === 0 ? claim.key : undefined] };
     try {

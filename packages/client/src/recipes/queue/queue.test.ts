@@ -4,6 +4,7 @@ import { once } from 'node:events';
 import { after, test, type TestContext } from 'node:test';
 import { requestBytesMax } from '@kvorum/protocol';
 import { startNode } from '@kvorum/server';
+import { testNode } from '@kvorum/server/internal/embedded/test-node.js';
 import fc from 'fast-check';
 import { connect } from '../../connect.js';
 import { Deferred } from '../../kv/key-list.js';
@@ -310,6 +311,20 @@ test('an id is added once, until its job is gone', async (t) => {
   await queue.add('longest', { id: 'x'.repeat(512) });
   for (const id of ['', 'x'.repeat(513), 7])
     assert.equal((await failure(queue.add('', { id: id as string }))).field, 'id');
+});
+
+test('a job that is tried again without a delay is the next one', async (t) => {
+  const stepped = await testNode();
+  t.after(() => stepped.close());
+  const queue = stepped.queue('again', { backoff: 0 });
+  await queue.addMany(['rejects', 'retries', 'last']);
+  const values: unknown[] = [];
+  await work(queue, 5, (job) => {
+    values.push(job.value);
+    if (job.attempt > 1) return undefined;
+    return job.value === 'rejects' ? Promise.reject(new Error('no')) : job.retry();
+  });
+  assert.deepEqual(values, ['rejects', 'rejects', 'retries', 'retries', 'last']);
 });
 
 test('backoff sets the delay after a failed attempt', async () => {

@@ -87,6 +87,8 @@ export class Taker {
 
   stoppedWorking(hold: Hold): void {
     if (this.#working.get(hold.keys.name) === hold) this.#working.delete(hold.keys.name);
+    // A job that is tried again without a delay comes before the jobs that are known to be free.
+    if (hold.isFreed) this.#catchUpNeeded = this.#catchUp + 1;
     if (hold.isLost) this.#sleep?.abort();
   }
 
