@@ -92,11 +92,14 @@ export class CutNetwork {
 
   #fail({ timeoutMs, signal }: AttemptOptions): Promise<never> {
     const isRefused = this.#outage === 'refused';
-    const error: ChannelError = Object.assign(new Error(isRefused ? 'connection refused' : 'no answer in time'), {
-      code: UNAVAILABLE,
-      delivery: isRefused ? ('not_sent' as const) : ('unknown' as const),
-      details: undefined,
-    });
+    const error: Error & ChannelError = Object.assign(
+      new Error(isRefused ? 'connection refused' : 'no answer in time'),
+      {
+        code: UNAVAILABLE,
+        delivery: isRefused ? ('not_sent' as const) : ('unknown' as const),
+        details: undefined,
+      },
+    );
     return new Promise((_, reject) => {
       const delayMs = isRefused ? 1 : timeoutMs;
       if (delayMs !== undefined) this.clock.schedule(delayMs, () => reject(error));
