@@ -67,6 +67,8 @@ for (const kind of ['client', 'node'] as const) {
       assert.deepEqual([...found, watched.map(({ key }) => hex(key)).sort()], [expected, expected, expected]);
       assert.ok(listed.every(({ key, value }) => hex(value) === hex(own) + hex(key)));
       assert.equal(await view.count(keys), expected.length);
+      const reversed = await view.list({ ...keys, reverse: true }).toArray();
+      assert.deepEqual(reversed.map(({ key }) => hex(key)), expected.toReversed());
     };
     await fc.assert(fc.asyncProperty(bytesOf(1), wanted, check), { seed: 28, numRuns: 150 });
   });

@@ -137,3 +137,17 @@ test('a write and a read at a revision that first meet the new history are refus
   );
   assert.equal((await node.get('shop/max')).kv?.modRevision, 2);
 });
+
+test('restored: the watches and leases of a prefix end, too, and its settings go on', async (t) => {
+  const { kv, replace } = await setUp(t, 'restored');
+  const shop = kv.prefix('shop/');
+  const lease = await shop.lease({ ttl: '1m' });
+  const watch = shop.watch();
+  await watch.started();
+  await using config = await shop.config('', { max: 0 });
+  assert.equal(config.values.max, 2);
+  const changed = new Promise((resolve) => config.onChange(({ value }) => resolve(value)));
+  await replace();
+  assert.equal((await failure(watch.next())).code, 'HISTORY_CHANGED');
+  assert.deepEqual([lease.signal.reason?.code, await changed], ['HISTORY_CHANGED', 1]);
+});
