@@ -6,6 +6,7 @@ import { startNode } from '@kvorum/server/internal/embedded/index.js';
 import fc from 'fast-check';
 import { createClient } from './client.js';
 import { connect } from './connect.js';
+import type { Txn } from './kv/txn.js';
 import type { Kv } from './kv-interface.js';
 import { failure } from './testing/client-error.js';
 import { FakeCluster } from './testing/fake-cluster.js';
@@ -56,23 +57,54 @@ for (const kind of ['client', 'node'] as const) {
         .filter((key) => key !== '' && key.startsWith(prefix) && key >= start && (end === '' || key < end));
       const view = kv.prefix(own.subarray(0, 1)).prefix(own.subarray(1));
       const listed = await view.list(keys).toArray();
-      const inTxn = (await view.txn().list(keys).commit()).results[0]?.rows ?? [];
+      const ofTxn = (await view.txn().list(keys).commit()).results[0]?.rows ?? [];
       const watched: { readonly key: Uint8Array }[] = [];
       for await (const { events, revision } of view.watch({ ...keys, fromRevision: 1, progress: true })) {
         watched.push(...events);
         // Waiting for the proof that nothing follows would take until the next report of progress.
         if (revision >= last || watched.length >= expected.length) break;
       }
-      const found = [listed, inTxn].map((rows) => rows.map(({ key }) => hex(key)));
+      const found = [listed, ofTxn].map((rows) => rows.map(({ key }) => hex(key)));
       assert.deepEqual([...found, watched.map(({ key }) => hex(key)).sort()], [expected, expected, expected]);
       assert.ok(listed.every(({ key, value }) => hex(value) === hex(own) + hex(key)));
       assert.equal(await view.count(keys), expected.length);
       const reversed = await view.list({ ...keys, reverse: true }).toArray();
-      assert.deepEqual(reversed.map(({ key }) => hex(key)), expected.toReversed());
+      assert.deepEqual(
+        reversed.map(({ key }) => hex(key)),
+        expected.toReversed(),
+      );
     };
     await fc.assert(fc.asyncProperty(bytesOf(1), wanted, check), { seed: 28, numRuns: 150 });
   });
 }
+
+/** Every method of a transaction must be here, or this does not compile. `app/n` is 1, and `n` is 100. */
+const inTxn: Record<
+  Exclude<keyof Txn, 'else' | 'commit'>,
+  readonly [add: (txn: Txn) => Txn, read: string[], n?: string]
+> = {
+  if: [(txn) => txn.if('n', 'value', '=', '1').get('n'), ['n=1'], '1'],
+  get: [(txn) => txn.get('n'), ['n=1'], '1'],
+  list: [(txn) => txn.list({ start: 'a' }), ['n=1'], '1'],
+  set: [(txn) => txn.set('n', '2'), [], '2'],
+  increment: [(txn) => txn.increment('n'), [], '2'],
+  json: [(txn) => txn.json.get('n').json.set('n', 2), ['n=1'], '2'],
+  delete: [(txn) => txn.delete('n'), []],
+  deletePrefix: [(txn) => txn.deletePrefix('n'), []],
+};
+
+test('every method of a transaction stays below the prefix', async (t) => {
+  const kv = await open(t);
+  for (const [name, [add, read, n]] of Object.entries(inTxn)) {
+    await kv.setMany({ n: '100', 'app/n': '1' });
+    const { results } = await add(kv.prefix('app/').txn()).commit();
+    const rows = results
+      .flatMap((result): unknown => Object(result).rows ?? result)
+      .filter((row) => 'key' in Object(row));
+    const stored = (await kv.getMany(['n', 'app/n'])).map((row) => row?.text());
+    assert.deepEqual([rows.map(String), stored], [read, ['100', n]], name);
+  }
+});
 
 test('deleting all keys leaves the neighbours, and the key that equals the prefix', async (t) => {
   const kv = await open(t);

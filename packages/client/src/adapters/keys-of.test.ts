@@ -1,28 +1,62 @@
 import assert from 'node:assert/strict';
+import { EventEmitter } from 'node:events';
 import { test } from 'node:test';
-import { writeAll, WRITES_MAX } from './keys-of.js';
+import { startNode } from '@kvorum/server/internal/embedded/index.js';
+import type { Kv } from '../kv-interface.js';
+import { kvorumStore } from './express-session.js';
+import { KeyvKvorum } from './keyv.js';
+import kvorumDriver from './unstorage.js';
 
-test('many writes wait in groups, and their results keep the order', async () => {
-  for (const count of [0, WRITES_MAX, WRITES_MAX + 1, 10 * WRITES_MAX]) {
-    const items = Array.from({ length: count }, (_, at) => at);
-    let [open, mostOpen] = [0, 0];
-    const results = await writeAll(items, async (item) => {
-      open += 1;
-      mostOpen = Math.max(mostOpen, open);
-      await Promise.resolve();
-      open -= 1;
-      return item;
-    });
-    assert.deepEqual([results, mostOpen], [items, Math.min(count, WRITES_MAX)]);
-  }
-});
+interface Adapter {
+  write(): Promise<unknown>;
+  /** Whether it finds exactly what was written. */
+  finds(): Promise<boolean>;
+  clear(): Promise<void>;
+  close(): Promise<void>;
+}
 
-test('no group follows one with a failed write', async () => {
-  let writes = 0;
-  const all = writeAll(Array.from({ length: WRITES_MAX + 1 }), async () => {
-    writes += 1;
-    if (writes === 1) throw new Error('refused');
+const adapters: Readonly<Record<string, (kv: Kv) => Adapter>> = {
+  keyv(kv) {
+    const store = new KeyvKvorum(kv);
+    return {
+      write: () => store.set('a', '1'),
+      finds: async () => String((await store.iterator().next()).value) === 'a,1',
+      clear: () => store.clear(),
+      close: () => store.disconnect(),
+    };
+  },
+  'express-session'(kv) {
+    const store = kvorumStore({ Store: EventEmitter }, kv);
+    return {
+      write: () => store.set('a', { cookie: {} }),
+      finds: async () => (await store.length()) === 1 && (await store.all())[0]?.id === 'a',
+      clear: () => store.clear(),
+      close: () => store.close(),
+    };
+  },
+  unstorage(kv) {
+    const driver = kvorumDriver({ kv, base: '' });
+    return {
+      write: () => driver.setItem('a', '1'),
+      finds: async () => String(await driver.getKeys()) === 'a',
+      clear: () => driver.clear(),
+      close: () => driver.dispose(),
+    };
+  },
+};
+
+for (const [name, create] of Object.entries(adapters)) {
+  test(`${name} stays below the prefix of its Kv, and leaves it open`, async (t) => {
+    const node = await startNode({ storage: 'memory', clientAddress: 'off' });
+    t.after(() => node.close());
+    const shop = node.prefix('shop/');
+    const [own, other] = [create(shop), create(node.prefix('blog/'))];
+    await other.write();
+    assert.equal(await own.finds(), false);
+    await own.write();
+    assert.deepEqual([await own.finds(), await shop.count(), await node.count()], [true, 1, 2]);
+    await own.clear();
+    await own.close();
+    assert.deepEqual([await other.finds(), await shop.count(), await node.count()], [true, 0, 1]);
   });
-  await assert.rejects(all, /refused/);
-  assert.equal(writes, WRITES_MAX);
-});
+}
