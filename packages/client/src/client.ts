@@ -10,6 +10,7 @@ import { tlsOf } from './base/tls.js';
 import { Dispatcher } from './calls/dispatcher.js';
 import type { CallOptions } from './kv/call-options.js';
 import { Leases } from './kv/leases.js';
+import { Turns } from './kv/turns.js';
 import type { VerbDeps } from './kv/verb-deps.js';
 import { KvView } from './kv-view.js';
 import type { ServerInfo, ServerStats } from './servers/endpoint.js';
@@ -60,7 +61,8 @@ export class Client extends KvView {
     };
     const leases = new Leases(upkeep, verbs);
     const watches = new Watches(upkeep, servers, options);
-    super({ deps, options, servers, dispatcher, watches, leases, aborts: new AbortListeners() }, verbs);
+    const turns = new Turns(deps.clock);
+    super({ deps, options, servers, dispatcher, watches, leases, turns, aborts: new AbortListeners() }, verbs);
     this.#options = options;
     this.#servers = servers;
     this.#resolver = resolver;

@@ -181,6 +181,33 @@ test('locks with the same name and different prefixes are independent, and each 
   assert.deepEqual(await keysOf(kv), ['a/x', 'b/x', 'x']);
 });
 
+test('updates of one key take turns, also if each comes from its own call of prefix()', async (t) => {
+  const kv = await open(t);
+  let attempts = 0;
+  const addOne = (count = 0): number => {
+    attempts += 1;
+    return count + 1;
+  };
+  const callers = Array.from({ length: 25 }, () => [
+    kv.prefix('app/').json.update('n', addOne),
+    kv.json.update('app/n', addOne),
+  ]);
+  await Promise.all(callers.flat());
+  assert.deepEqual([String(await kv.get('app/n')), attempts], ['app/n=50', 50]);
+});
+
+test('close() ends the recipes that wait', async (t) => {
+  const kv = await open(t);
+  const app = kv.prefix('app/');
+  await kv.prefix('app/').lock('report');
+  const queued = kv.watch({ prefix: 'app/locks/' });
+  await queued.started();
+  const waiting = [app.lock('report'), app.queue('emails').take()].map(failure);
+  await queued.next();
+  await app.close();
+  for (const { code } of await Promise.all(waiting)) assert.equal(code, 'CANCELLED');
+});
+
 test('close() ends what was started through the prefix or below it, and nothing else', async (t) => {
   const kv = await open(t);
   const app = kv.prefix('app/');

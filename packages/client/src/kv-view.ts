@@ -15,6 +15,7 @@ import type { Lease, LeaseInfo, LeaseOptions, Leases } from './kv/leases.js';
 import { countKeys, type ListDeps, type ListOptions, listKeys } from './kv/list.js';
 import { deletePrefix, type DeletePrefixResult, getMany } from './kv/many.js';
 import { type Entries, setMany, type SetManyOptions, type SetManyResult } from './kv/set-many.js';
+import type { Turns } from './kv/turns.js';
 import { type Txn, TxnBuilder } from './kv/txn.js';
 import { type UpdateResult, Updates } from './kv/update.js';
 import type { VerbDeps } from './kv/verb-deps.js';
@@ -52,6 +53,7 @@ export interface SharedParts {
   readonly dispatcher: Dispatcher;
   readonly watches: Watches;
   readonly leases: Leases;
+  readonly turns: Turns;
   readonly aborts: AbortListeners;
 }
 
@@ -78,7 +80,7 @@ export class KvView extends KeyCalls implements Kv {
       list: (more) => this.list(more),
       watch: (more, show) => watches.open(verbs, more, show),
     };
-    this.#updates = new Updates(ownCalls, deps.clock, history);
+    this.#updates = new Updates({ ...ownCalls, prefix: verbs.prefix }, shared.turns, history);
     this.json = new JsonView({ ...ownCalls, updates: this.#updates });
     this.#recipes = { kv: this, prefix: verbs.prefix, clock: deps.clock, random: deps.random, aborts, history };
   }

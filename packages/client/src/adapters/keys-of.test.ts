@@ -3,6 +3,7 @@ import { EventEmitter } from 'node:events';
 import { test } from 'node:test';
 import { startNode } from '@kvorum/server/internal/embedded/index.js';
 import type { Kv } from '../kv-interface.js';
+import { KvorumRateLimitStore } from './express-rate-limit.js';
 import { kvorumStore } from './express-session.js';
 import { KeyvKvorum } from './keyv.js';
 import kvorumDriver from './unstorage.js';
@@ -31,6 +32,16 @@ const adapters: Readonly<Record<string, (kv: Kv) => Adapter>> = {
       write: () => store.set('a', { cookie: {} }),
       finds: async () => (await store.length()) === 1 && (await store.all())[0]?.id === 'a',
       clear: () => store.clear(),
+      close: () => store.close(),
+    };
+  },
+  'express-rate-limit'(kv) {
+    const store = new KvorumRateLimitStore(kv);
+    store.init({ windowMs: 60_000 });
+    return {
+      write: () => store.increment('a'),
+      finds: async () => (await store.get('a'))?.totalHits === 1,
+      clear: () => store.resetAll(),
       close: () => store.close(),
     };
   },

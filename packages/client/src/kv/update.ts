@@ -1,17 +1,19 @@
 /** Read-modify-write without losing concurrent writes. */
 import { type Bytes, toText } from '../base/bytes.js';
-import type { ClientClock } from '../base/deps.js';
 import { ClientError } from '../base/errors.js';
+import type { KeyPrefix } from '../base/key-prefix.js';
 import type { KeyValue } from '../base/key-value.js';
 import type { History } from '../servers/history.js';
 import { checkUpdateOptions, type ReadOptions, type SetOptions, type UpdateOptions } from './call-options.js';
 import type { SetResult } from './key-calls.js';
-import { Turns } from './turns.js';
+import type { Turns } from './turns.js';
 
 /** The revision of the write, and the value that was written. */
 export type UpdateResult<Value> = SetResult & { readonly value: Value };
 
 export interface UpdateDeps {
+  /** What `get` and `set` put before a key. */
+  readonly prefix: KeyPrefix;
   get(key: Bytes, options: ReadOptions): Promise<KeyValue | undefined>;
   set(key: Bytes, value: Bytes, options: SetOptions): Promise<SetResult>;
 }
@@ -19,17 +21,17 @@ export interface UpdateDeps {
 /** How often to retry after concurrent writes. */
 const ATTEMPTS_MAX = 1_000;
 
-/** All updates of a client. */
+/** All updates of a `Kv`. */
 export class Updates {
   readonly #client: UpdateDeps;
-  /** Updates of the same key by this client run one after the other. */
+  /** Updates of the same stored key by this client run one after the other, whatever their prefix. */
   readonly #turns: Turns;
   readonly #history: () => History;
 
-  constructor(client: UpdateDeps, clock: ClientClock, history: () => History) {
+  constructor(client: UpdateDeps, turns: Turns, history: () => History) {
     this.#history = history;
     this.#client = client;
-    this.#turns = new Turns(clock);
+    this.#turns = turns;
   }
 
   /** Reads the value, calls `change`, and writes the result. Starts over if the key was written in between. */
@@ -40,7 +42,7 @@ export class Updates {
     options: UpdateOptions,
   ): Promise<UpdateResult<Value>> {
     checkUpdateOptions(options);
-    const name = key instanceof Uint8Array ? toText(key) : String(key);
+    const name = toText(this.#client.prefix.key(key));
     let attempts = 0;
     const attempt = (): Promise<UpdateResult<Value> | undefined> => {
       attempts += 1;
