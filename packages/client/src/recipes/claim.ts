@@ -35,7 +35,7 @@ const WITHDRAW_MS = 1_000;
 const PAUSE_MS = 100;
 /** After these errors, the lease or the revisions of a candidate are void. */
 const lostCodes: ReadonlySet<string> = new Set(['HISTORY_CHANGED', 'LEASE_NOT_FOUND', 'SESSION_EXPIRED', 'COMPACTED']);
-const outageCodes: ReadonlySet<string> = new Set(['TIMEOUT', 'UNAVAILABLE', 'STOPPED', 'TOO_MANY_REQUESTS']);
+export const outageCodes: ReadonlySet<string> = new Set(['TIMEOUT', 'UNAVAILABLE', 'STOPPED', 'TOO_MANY_REQUESTS']);
 
 /** For each client, its candidates by prefix and ttl. */
 const allCandidates = new WeakMap<RecipeDeps, Map<string, Map<number, Candidates>>>();

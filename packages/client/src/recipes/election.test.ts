@@ -115,3 +115,19 @@ test('elect() without a value is refused, and writes nothing', async (t) => {
   const { code, field } = await failure(kv.elect('boss', Object({}).missing));
   assert.deepEqual([code, field, await kv.count(), await kv.leases()], ['INVALID_ARGUMENT', 'value', 0, []]);
 });
+
+test('a call of the work that meets an outage before the lease does leads to the next campaign', async (t) => {
+  const { start } = await programsOnNode(t);
+  let refusalsLeft = 0;
+  const kv = start({ session: false }, () => refusalsLeft-- > 0);
+  let terms = 0;
+  const run = async (): Promise<void> => {
+    // The write, and the check whether this program still leads.
+    if (++terms === 1) refusalsLeft = 2;
+    await kv.set('term', `${terms}`);
+  };
+  await kv.withLeadership('boss', run, { ttl: '1h' });
+  assert.equal((await kv.get('term'))?.text(), '2');
+  const elsewhere = start({ timeoutMs: 10 }, () => true);
+  assert.equal((await failure(kv.withLeadership('boss', () => elsewhere.get('a')))).code, 'TIMEOUT');
+});

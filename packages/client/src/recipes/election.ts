@@ -5,7 +5,7 @@ import { ClientError, invalidArgument } from '../base/errors.js';
 import type { KeyValue } from '../base/key-value.js';
 import { durationMs } from '../kv/call-options.js';
 import type { History } from '../servers/history.js';
-import { Claim, claim, type ClaimOptions, type Held, pause, type Wanted } from './claim.js';
+import { Claim, claim, type ClaimOptions, type Held, outageCodes, pause, type Wanted } from './claim.js';
 import { claimsPrefix, inLine } from './claim-keys.js';
 import { liveKeys } from './live-keys.js';
 import type { RecipeDeps } from './recipe.js';
@@ -113,16 +113,17 @@ function isInterruption(error: unknown): boolean {
   return typeof error === 'object' && error !== null && 'name' in error && error.name === 'AbortError';
 }
 
-/** A guarded write can meet the loss before the next keep-alive does. */
+/** A call of the work can meet the loss, or an outage, before the lease does. A second call tells whether it has. */
 async function showsLoss({ kv }: RecipeDeps, leadership: Leadership, error: unknown): Promise<boolean> {
-  const isRefusal = (cause: unknown): boolean => cause instanceof ClientError && cause.code === 'CONDITION_FAILED';
-  if (!isRefusal(error)) return false;
+  const mayBeLoss = (cause: unknown): boolean =>
+    cause instanceof ClientError && (cause.code === 'CONDITION_FAILED' || outageCodes.has(cause.code));
+  if (!mayBeLoss(error)) return false;
   return leadership
     .guard(kv.txn())
     .commit({ signal: leadership.signal })
     .then(
       () => false,
-      (cause: unknown) => isRefusal(cause) || leadership.signal.aborted,
+      (cause: unknown) => mayBeLoss(cause) || leadership.signal.aborted,
     );
 }
 
