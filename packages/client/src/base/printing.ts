@@ -3,7 +3,7 @@ import { exactText } from './bytes.js';
 
 /** The method that `console.log` calls. */
 export const inspectSymbol: unique symbol = Symbol.for('nodejs.util.inspect.custom');
-/** That method gets `util.inspect` as its third argument. This takes its place for callers that pass none, such as chai 4. */
+/** The default for that method's third argument, `util.inspect`, which chai 4 does not pass. */
 export const inspectAsJson: (value: unknown, options: object) => string = (value) => JSON.stringify(value);
 
 export type KeyField = { readonly key: string } | { readonly keyBase64: string };
