@@ -18,6 +18,7 @@ const ON_THE_CLOCK = [
   ['cluster of three over gRPC, ', 'users compare the rate; the CPU time of all nodes has its own target'],
   [', until a linearizable read passes', 'how long the node can’t answer; its CPU time has its own target'],
   [', renewed', 'users compare the rate of keep-alives; the CPU time of the leader has its own target'],
+  ['jobs, concurrency', 'a ratio to plain writes and to BullMQ in the same run; users compare the rate'],
   ['first paint with content', 'how long a person waits for the dashboard'],
 ];
 
