@@ -24,6 +24,8 @@ export const LONG = [
   /^packages\/server\/src\/node\/(damaged-store|directory-access|resource-error)\./,
   // Requests at the size of each limit.
   /^packages\/server\/src\/api\/limits\./,
+  // Recipes with thousands of jobs or waiters, and clients under restores.
+  /^packages\/client\/src\/(recipes\/(lock|queue\/queue)|new-history)\./,
   // The demo and the command as processes.
   /^packages\/cli\/src\/(backup\/|recovery\/|lock\/locked-command\.|demo\/demo\.|main\.)/,
   /^scripts\/start\./,
