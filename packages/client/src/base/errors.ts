@@ -88,6 +88,15 @@ function belowLayers(cause: unknown): unknown {
   return error;
 }
 
+/**
+ * The error of a call with many steps, of which some have succeeded. The failed step may say that nothing was changed,
+ * which is not true of the whole. `outcome` says what was done, and what to do.
+ */
+export function partlyDone(step: ClientError, outcome: string): ClientError {
+  const { code, message, server } = step;
+  return new ClientError(code, `${outcome}. The step that failed: ${message}`, { mayHaveHappened: true, server }, step);
+}
+
 /** Each layer wraps the error once. This bound also ends cycles. */
 const LAYERS_MAX = 8;
 

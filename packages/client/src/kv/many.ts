@@ -1,6 +1,6 @@
 /** Calls for many keys, made of single calls that are sent in batches. */
 import { type Bytes, toBytes } from '../base/bytes.js';
-import { ClientError } from '../base/errors.js';
+import { ClientError, partlyDone } from '../base/errors.js';
 import type { KeyValue } from '../base/key-value.js';
 import type { CallOptions, ReadOptions, WriteOptions } from './call-options.js';
 import type { DeleteResult } from './key-calls.js';
@@ -63,7 +63,9 @@ export async function deletePrefix(client: ManyDeps, prefix: Bytes, options: Cal
     }
     await deleteKeys();
   } catch (error) {
-    throw deleted > 0 && error instanceof ClientError ? partlyDone(error, deleted) : error;
+    if (deleted === 0 || !(error instanceof ClientError)) throw error;
+    const outcome = `only some keys with the prefix were deleted (at least ${deleted}); delete it again for the rest`;
+    throw partlyDone(error, outcome);
   }
   return { deleted, revision };
 }
@@ -73,11 +75,4 @@ export function throwFirstError(results: readonly PromiseSettledResult<unknown>[
   const errors = results.flatMap((result): unknown[] => (result.status === 'rejected' ? [result.reason] : []));
   if (errors.length > 0)
     throw errors.find((error) => error instanceof ClientError && error.mayHaveHappened) ?? errors[0];
-}
-
-/** The error of a single call may say that nothing was changed, which is not true of the whole. */
-function partlyDone(error: ClientError, deleted: number): ClientError {
-  const { code, message, server } = error;
-  const text = `only some keys with the prefix were deleted (at least ${deleted}); delete it again for the rest. The step that failed: ${message}`;
-  return new ClientError(code, text, { mayHaveHappened: true, server }, error);
 }

@@ -2,7 +2,7 @@
 import { requestBytesMax } from '@kvorum/protocol';
 import { type Bytes, exactText, valueBytes } from '../base/bytes.js';
 import { checkOptions } from '../base/call-options-check.js';
-import { ClientError, invalidArgument } from '../base/errors.js';
+import { ClientError, invalidArgument, partlyDone } from '../base/errors.js';
 import type { KeyPrefix } from '../base/key-prefix.js';
 import { printed } from '../base/printing.js';
 import { type CallOptions, type LifetimeOptions, lifetimeFields, timeoutOf } from './call-options.js';
@@ -58,8 +58,8 @@ export async function setMany(
     }
   } catch (error) {
     if (written === 0 || !(error instanceof ClientError)) throw error;
-    const message = `only some keys were written (at least ${written} of ${wanted.size}); call setMany again to write all. The step that failed: ${error.message}`;
-    throw new ClientError(error.code, message, { mayHaveHappened: true, server: error.server }, error);
+    const outcome = `only some keys were written (at least ${written} of ${wanted.size}); call setMany again to write all`;
+    throw partlyDone(error, outcome);
   }
   return { written, revision };
 }

@@ -9,7 +9,7 @@ import { type Duration, durationMs } from '../kv/call-options.js';
 import { type Txn, TxnBuilder } from '../kv/txn.js';
 import { Candidate, Candidates, type Outcome } from './candidates.js';
 import { type Claimed, claimsPrefix } from './claim-keys.js';
-import type { RecipeDeps } from './recipe.js';
+import { pause, type RecipeDeps } from './recipe.js';
 
 export interface ClaimOptions {
   /**
@@ -186,16 +186,4 @@ async function waitInLine({ clock, aborts }: RecipeDeps, waiting: Waiting): Prom
   timer?.cancel();
   stopListening?.();
   return outcome;
-}
-
-/** Resolves after `ms`, or as soon as `until` settles. */
-export function pause({ clock }: RecipeDeps, ms: number, until?: Promise<void>): Promise<void> {
-  return new Promise((resolve) => {
-    const timer = clock.schedule(ms, resolve);
-    const end = (): void => {
-      timer.cancel();
-      resolve();
-    };
-    until?.then(end, end);
-  });
 }

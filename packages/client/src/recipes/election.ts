@@ -5,10 +5,10 @@ import { ClientError, invalidArgument } from '../base/errors.js';
 import type { KeyValue } from '../base/key-value.js';
 import { durationMs } from '../kv/call-options.js';
 import type { History } from '../servers/history.js';
-import { Claim, claim, type ClaimOptions, type Held, outageCodes, pause, type Wanted } from './claim.js';
+import { Claim, claim, type ClaimOptions, type Held, outageCodes, type Wanted } from './claim.js';
 import { claimsPrefix, inLine } from './claim-keys.js';
 import { liveKeys } from './live-keys.js';
-import type { RecipeDeps } from './recipe.js';
+import { pause, type RecipeDeps } from './recipe.js';
 
 export type ElectOptions = ClaimOptions;
 

@@ -36,3 +36,15 @@ export function checkCount(name: string, count: number): number {
   if (Number.isSafeInteger(count) && count >= 1) return count;
   throw invalidArgument(name, `${name} is ${String(count)}; allowed: a positive integer`);
 }
+
+/** Resolves after `ms`, or as soon as `until` settles. */
+export function pause({ clock }: RecipeDeps, ms: number, until?: Promise<void>): Promise<void> {
+  return new Promise((resolve) => {
+    const timer = clock.schedule(ms, resolve);
+    const end = (): void => {
+      timer.cancel();
+      resolve();
+    };
+    until?.then(end, end);
+  });
+}

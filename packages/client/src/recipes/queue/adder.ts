@@ -6,7 +6,7 @@
  * its own clock is behind. Equal times are ordered by the revision of that read, which every earlier `add` has raised.
  * Producers never make each other try again, unless they add the same id.
  */
-import { ClientError } from '../../base/errors.js';
+import { ClientError, partlyDone } from '../../base/errors.js';
 import type { RecipeDeps } from '../recipe.js';
 import { Batcher, chunksOf, type Size } from './batches.js';
 import { type JobKeys, keysOf, nameAt, nameIn, type Position, pointerOf, timeOfOrder } from './job-keys.js';
@@ -132,9 +132,7 @@ function sizeOf({ json, id, delayMs, keys }: PlacedJob): Size {
   return { operations, characters: json.length + 2 * operations * keys.job.length };
 }
 
-/** The error of one transaction may say that nothing was changed, which is not true of the whole call. */
 function partlyAdded(error: unknown, count: number): unknown {
   if (!(error instanceof ClientError)) return error;
-  const message = `the first ${count} jobs were added; add the others again. The step that failed: ${error.message}`;
-  return new ClientError(error.code, message, { mayHaveHappened: true, server: error.server }, error);
+  return partlyDone(error, `the first ${count} jobs were added; add the others again`);
 }

@@ -10,7 +10,7 @@ import type { SetResult } from '../../kv/key-calls.js';
 import type { Lease } from '../../kv/leases.js';
 import type { Txn, TxnRows } from '../../kv/txn.js';
 import { type History, historyChanged } from '../../servers/history.js';
-import type { RecipeDeps } from '../recipe.js';
+import { pause, type RecipeDeps } from '../recipe.js';
 import { Batcher, chunksOf, type Size } from './batches.js';
 import type { JobKeys } from './job-keys.js';
 
@@ -264,7 +264,7 @@ export class Holder {
    * ends with its last one. That can take long, so the marks are also deleted. Never rejects.
    */
   async #giveBack(jobs: readonly JobKeys[], { shared, token }: Claim): Promise<void> {
-    const { kv, clock } = this.#deps;
+    const { kv } = this.#deps;
     const { signal } = shared.lease;
     if (this.#current === shared) this.#current = undefined;
     const unmark = ({ mark }: JobKeys) => kv.txn().if(mark, 'value', '=', token).delete(mark).commit({ signal });
@@ -274,7 +274,7 @@ export class Holder {
       (await Promise.allSettled(jobs.map(unmark))).some(({ status }) => status === 'rejected')
     ) {
       if (signal.aborted) return;
-      await new Promise<void>((resolve) => void clock.schedule(GIVE_BACK_PAUSE_MS, resolve));
+      await pause(this.#deps, GIVE_BACK_PAUSE_MS);
     }
   }
 }
