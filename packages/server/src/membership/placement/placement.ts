@@ -1,0 +1,92 @@
+/** The part of the registry that says which keyspaces exist, and which nodes hold their shards. */
+
+/** Slots of a keyspace, as in Redis Cluster. */
+export const SLOTS = 16_384;
+
+/** Shards 0 and 1 are on every node, and have no row. */
+export const FIRST_PLACED_SHARD = 2;
+
+/** A keyspace other than `default`. */
+export interface KeyspaceRow {
+  readonly name: string;
+  /** Random, and new after a restore or a recovery. Clients know it as the history id of the keyspace. */
+  readonly id: number;
+  /** How many nodes should hold each shard. */
+  readonly replicas: number;
+  /** Only an `active` keyspace takes requests. A `restoring` one has no shards until its backup is loaded. */
+  readonly state: 'active' | 'restoring' | 'dropping';
+  /** In the order of their slots. */
+  readonly shards: readonly number[];
+}
+
+/** A shard of such a keyspace. Its lists have node ids. They are hints: only its own log says who its members are. */
+export interface ShardRow {
+  /** Never reused. */
+  readonly id: number;
+  readonly keyspace: string;
+  /** From the first slot to the one after the last. Never changes. */
+  readonly slots: readonly [number, number];
+  /** What its founders begin with: nothing, or data that a restore or a recovery gives them. */
+  readonly origin: 'empty' | 'copy';
+  /** The voters at the start of its log. */
+  readonly founders: readonly number[];
+  /** Where the planner wants it in the end. */
+  readonly planned: readonly number[];
+  /** The voters that its leader works towards; the first should lead. Becomes `planned` when the move starts. */
+  readonly wanted: readonly number[];
+  /** Every node that may be a member. Such a node is not retired. */
+  readonly holders: readonly number[];
+  /** As its leader last reported them; empty before the first report. */
+  readonly voters: readonly number[];
+  /** Nodes whose replica is corrupt, until they have deleted it. */
+  readonly corrupt: readonly number[];
+  /** It has applied its seal, so it never accepts a write again. */
+  readonly isSealed: boolean;
+  /** When the row was last written, for compare-and-set. Not stored; 0 in a new row. */
+  readonly revision: number;
+}
+
+export interface Placement {
+  readonly keyspaces: ReadonlyMap<string, KeyspaceRow>;
+  readonly shards: ReadonlyMap<number, ShardRow>;
+  readonly nextShardId: number;
+  /** Ids of the shards that have ended, as ascending ranges from the first id to the one after the last. */
+  readonly ended: readonly (readonly [number, number])[];
+  /** Only repairs start. */
+  readonly isPaused: boolean;
+}
+
+/** Writes that happen together. */
+export interface PlacementChange {
+  readonly keyspaces?: readonly KeyspaceRow[];
+  /** New ids must be from `nextShardId` on, which then rises by itself. */
+  readonly shards?: readonly ShardRow[];
+  readonly deleteKeyspaces?: readonly string[];
+  /** Deletes their rows, and allows every node to delete its replica. */
+  readonly endShards?: readonly number[];
+  readonly isPaused?: boolean;
+  /** Skips the ids below it. */
+  readonly nextShardId?: number;
+}
+
+export const EMPTY_PLACEMENT: Placement = {
+  keyspaces: new Map(),
+  shards: new Map(),
+  nextShardId: FIRST_PLACED_SHARD,
+  ended: [],
+  isPaused: false,
+};
+
+export function isPlaced(shard: number): boolean {
+  return shard >= FIRST_PLACED_SHARD;
+}
+
+/** A shard without a row need not have ended: this registry may be behind, or may have lost the row in a recovery. */
+export function isEnded({ ended }: Pick<Placement, 'ended'>, shard: number): boolean {
+  return ended.some(([first, end]) => shard >= first && shard < end);
+}
+
+/** Whether two lists have the same nodes, in any order. */
+export function haveSameNodes(a: readonly number[], b: readonly number[]): boolean {
+  return a.length === b.length && a.every((nodeId) => b.includes(nodeId));
+}
