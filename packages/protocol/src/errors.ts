@@ -20,6 +20,12 @@ export const errorTable = {
   KEY_NOT_FOUND: { http: 404, grpc: 5, retryable: false },
   ROUTE_NOT_FOUND: { http: 404, grpc: 12, retryable: false },
   KEYSPACE_NOT_FOUND: { http: 404, grpc: 5, retryable: false },
+  /** A keyspace with this name exists, or is still being dropped or restored. Nothing was changed. */
+  KEYSPACE_EXISTS: { http: 409, grpc: 6, retryable: false },
+  /** The limit for keyspaces is reached. Nothing was changed. */
+  TOO_MANY_KEYSPACES: { http: 409, grpc: 8, retryable: false },
+  /** Too few nodes have room for another replica. Nothing was changed. */
+  TOO_MANY_REPLICAS: { http: 409, grpc: 8, retryable: false },
   /** The cluster has no node with this id. */
   NODE_NOT_FOUND: { http: 404, grpc: 5, retryable: false },
   METHOD_NOT_ALLOWED: { http: 405, grpc: 12, retryable: false },

@@ -10,6 +10,7 @@ export {
 export { errorDetail, errorFromDetail, errorFromGrpc, type GrpcStatus, grpcStatus } from './grpc-status.js';
 export { historyIdHeader } from './headers.js';
 export { keyAfter, prefixEnd } from './key-range.js';
+export { isKeyspaceName, keyspaceNamesAllowed } from './keyspace-name.js';
 export {
   clientPortDefault,
   gossipPortDefault,

@@ -7,7 +7,7 @@ import { type ConfState, confStateOf } from '@kvorum/core/raft/snapshot.js';
 import type { Clock } from '../../env/env.js';
 import type { TransferResult } from '../../shard/configuration/membership.js';
 import type { ClusterChange, WantedNodeChange } from '../../membership/registry/changes.js';
-import type { ClusterRow, NodeRow, Registry } from '../../membership/registry/registry.js';
+import { type ClusterRow, EMPTY_REGISTRY, type NodeRow, type Registry } from '../../membership/registry/registry.js';
 import { RegistryError } from '../../membership/registry/registry-error.js';
 import type { ClusterParts } from '../cluster-parts.js';
 import { NodeClusterService } from '../node-cluster-service.js';
@@ -55,6 +55,7 @@ export class FakeCluster {
       nodes: new Map(rows),
       removed: new Map(),
       unreadable: new Set(),
+      placement: EMPTY_REGISTRY.placement,
     };
   }
 

@@ -8,9 +8,11 @@ import type { Replica } from '../../shard/replica.js';
 import { differs, type NodeChange } from '../registry/changes.js';
 import type { ClusterRow, NodeRow, Registry, RemovedRow } from '../registry/registry.js';
 import type { RegistryStore } from '../registry/registry-store.js';
+import { Rebalancer } from '../placement/rebalancer.js';
 import type { FirstRegistry } from '../bootstrap/first-registry.js';
 import { AllShards, type Shards } from './all-shards.js';
 import { CoalescedTask } from './coalesced-task.js';
+import type { MemberState } from './plan-view.js';
 import { ShardAutopilot, type ShardAutopilotOptions } from './shard-autopilot.js';
 import { hasSuccessor, cleanupTask, type CleanupTask } from './registry-cleanup.js';
 
@@ -51,6 +53,7 @@ export class Autopilot {
   readonly #keepers = new Map<number, ShardAutopilot>();
   readonly #registryTask: CoalescedTask;
   readonly #ownRow: CoalescedTask;
+  readonly #rebalancer: Rebalancer;
   readonly #endings: (() => void)[] = [];
 
   constructor(deps: AutopilotDeps, options: AutopilotOptions) {
@@ -59,6 +62,8 @@ export class Autopilot {
     this.#all = new AllShards(deps.loop, options);
     this.#registryTask = new CoalescedTask(deps, () => this.#keepRegistry());
     this.#ownRow = new CoalescedTask(deps, () => this.#keepOwnRow());
+    const leads = (): boolean => this.#all.leadsSystem;
+    this.#rebalancer = new Rebalancer({ ...deps, leads, stateOf: (id) => this.#stateOf(id) }, options);
   }
 
   start(): void {
@@ -81,7 +86,7 @@ export class Autopilot {
 
   async close(): Promise<void> {
     for (const end of this.#endings.splice(0)) end();
-    const running = [this.#registryTask, this.#ownRow, ...this.#keepers.values()];
+    const running = [this.#registryTask, this.#ownRow, this.#rebalancer, ...this.#keepers.values()];
     await Promise.all(running.map((one) => one.close()));
   }
 
@@ -98,11 +103,21 @@ export class Autopilot {
     for (const keeper of this.#keepers.values()) keeper.look();
     this.#registryTask.ask();
     this.#ownRow.ask();
+    this.#rebalancer.look();
   }
 
   #wake(): void {
     for (const keeper of this.#keepers.values()) keeper.wake();
     this.#registryTask.ask();
+    this.#rebalancer.look();
+  }
+
+  /** As the leader of the system shard sees the node. */
+  #stateOf(nodeId: number): MemberState {
+    const { systemShard, deadNodeGraceMs } = this.#options;
+    const silentMs = nodeId === this.#options.nodeId ? undefined : this.#keepers.get(systemShard)?.silentMs(nodeId);
+    if (silentMs === undefined) return 'heard';
+    return silentMs >= deadNodeGraceMs && this.#deps.gossipStateOf(nodeId) !== 'alive' ? 'dead' : 'silent';
   }
 
   /** The leader of the system shard creates the registry, and cleans it up. */

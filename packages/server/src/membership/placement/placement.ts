@@ -6,6 +6,13 @@ export const SLOTS = 16_384;
 /** Shards 0 and 1 are on every node, and have no row. */
 export const FIRST_PLACED_SHARD = 2;
 
+export const KEYSPACES_MAX = 1_024;
+/** Of one shard. */
+export const REPLICAS_MAX = 7;
+export const REPLICAS_DEFAULT = 3;
+/** Without those of shards 0 and 1. */
+export const REPLICAS_PER_NODE_MAX = 256;
+
 /** A keyspace other than `default`. */
 export interface KeyspaceRow {
   readonly name: string;
@@ -54,6 +61,8 @@ export interface Placement {
   readonly ended: readonly (readonly [number, number])[];
   /** Only repairs start. */
   readonly isPaused: boolean;
+  /** Nodes that were down for the grace time, until they are heard again. Stored, so that a new leader plans alike. */
+  readonly deadNodes: readonly number[];
 }
 
 /** Writes that happen together. */
@@ -65,6 +74,7 @@ export interface PlacementChange {
   /** Deletes their rows, and allows every node to delete its replica. */
   readonly endShards?: readonly number[];
   readonly isPaused?: boolean;
+  readonly deadNodes?: readonly number[];
   /** Skips the ids below it. */
   readonly nextShardId?: number;
 }
@@ -75,6 +85,7 @@ export const EMPTY_PLACEMENT: Placement = {
   nextShardId: FIRST_PLACED_SHARD,
   ended: [],
   isPaused: false,
+  deadNodes: [],
 };
 
 export function isPlaced(shard: number): boolean {
@@ -84,6 +95,16 @@ export function isPlaced(shard: number): boolean {
 /** A shard without a row need not have ended: this registry may be behind, or may have lost the row in a recovery. */
 export function isEnded({ ended }: Pick<Placement, 'ended'>, shard: number): boolean {
   return ended.some(([first, end]) => shard >= first && shard < end);
+}
+
+/** The shards that have the node among their holders. */
+export function shardsHeldBy({ shards }: Pick<Placement, 'shards'>, nodeId: number): readonly ShardRow[] {
+  return [...shards.values()].filter(({ holders }) => holders.includes(nodeId));
+}
+
+/** The voters of a shard, as far as the registry knows. */
+export function knownVoters({ voters, founders }: ShardRow): readonly number[] {
+  return voters.length > 0 ? voters : founders;
 }
 
 /** Whether two lists have the same nodes, in any order. */

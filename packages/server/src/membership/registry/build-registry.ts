@@ -4,6 +4,7 @@
  * The key of a node is written once and never deleted: a removed node keeps its row, which says so. So an id is never
  * reused, even if a delayed write arrives later.
  */
+import { readPlacement } from './placement-rows.js';
 import type { ClusterRow, NodeRow, Registry, RemovedRow } from './registry.js';
 import { BadRowError, decodeRow, isNodeId, parseCluster, parseNode, type RawRow } from './row-codec.js';
 
@@ -48,8 +49,11 @@ function nodeIdOf(key: string): number | undefined {
   return isNodeId(nodeId) && nodeKey(nodeId) === key ? nodeId : undefined;
 }
 
-/** @param stored the rows of the registry; others are ignored */
-export function buildRegistry(stored: readonly StoredRow[], revision: number): BuiltRegistry {
+/**
+ * @param stored the rows of the registry; others are ignored
+ * @param earlier the registry at an earlier revision, whose unchanged shards are not parsed again
+ */
+export function buildRegistry(stored: readonly StoredRow[], revision: number, earlier?: Registry): BuiltRegistry {
   const rows = new Map<string, KnownRow>();
   const bad: BadRow[] = [];
   const unreadable = new Set<number>();
@@ -76,7 +80,9 @@ export function buildRegistry(stored: readonly StoredRow[], revision: number): B
       if (nodeId !== undefined) unreadable.add(nodeId);
     }
   }
-  return { registry: { revision, cluster, ...withoutDoubles(nodes, removed), unreadable }, rows, bad };
+  const { placement, bad: badPlacement } = readPlacement(stored, earlier?.placement);
+  const registry = { revision, cluster, ...withoutDoubles(nodes, removed), unreadable, placement };
+  return { registry, rows, bad: [...bad, ...badPlacement] };
 }
 
 /**

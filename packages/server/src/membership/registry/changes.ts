@@ -2,17 +2,24 @@
  * Changes of the registry as steps: each looks at the present registry, and returns the one row to write next, or
  * nothing if all is done. So several nodes can start, interrupt and repeat a change at any time. Pure.
  */
+import { type PlacementChange, shardsHeldBy } from '../placement/placement.js';
 import { type BuiltRegistry, CLUSTER_KEY, nodeKey } from './build-registry.js';
-import type { ClusterRow, NodeRow, RemovedRow } from './registry.js';
+import { encodePlacementChange, isPlacementKey } from './placement-rows.js';
+import type { ClusterRow, NodeRow, Registry, RemovedRow } from './registry.js';
 import { notManaged, RegistryError } from './registry-error.js';
 import type { RowWrite } from './registry-shard.js';
 import { BadRowError, parseCluster, parseNode, type RawRow } from './row-codec.js';
 
-export type Step<T> = { readonly kind: 'done'; readonly value: T } | { readonly kind: 'put'; readonly write: RowWrite };
+export type Step<T> =
+  | { readonly kind: 'done'; readonly value: T }
+  | { readonly kind: 'put'; readonly write: RowWrite | Uint8Array };
 
 /** What can change in a node's row. `pin: undefined` removes the pin. */
 export type NodeChange = Partial<
-  Pick<NodeRow, 'peerAddress' | 'clientAddress' | 'zone' | 'version' | 'state' | 'leaveOnStop' | 'pin'>
+  Pick<
+    NodeRow,
+    'peerAddress' | 'clientAddress' | 'zone' | 'version' | 'state' | 'leaveOnStop' | 'pin' | 'isShortOfSpace'
+  >
 >;
 
 /** A change, or a function that derives it from the present row. */
@@ -62,11 +69,44 @@ export function retireStep(built: BuiltRegistry, nodeId: number, why: RemovedRow
       'NODE_ACTIVE',
       `node ${nodeId} is still a member; remove it first, with kvorum leave or kvorum remove`,
     );
+  // Only an active node becomes a holder, so this stays true as long as the node's row is unchanged.
+  requireReadablePlacement(built);
+  const [held] = shardsHeldBy(built.registry.placement, nodeId);
+  if (held !== undefined)
+    throw new RegistryError(
+      'NODE_ACTIVE',
+      `node ${nodeId} still holds a replica of the keyspace ${held.keyspace}; to see its moves: kvorum rebalance`,
+    );
   const { modRevision } = rowOf(built, nodeKey(nodeId));
   return {
     kind: 'put',
     write: { key: nodeKey(nodeId), row: { nodeId, incarnation, state: 'removed', why }, modRevision },
   };
+}
+
+/** The next writes to keyspaces and shards, given the present registry; undefined when nothing is left. */
+export type WantedPlacementChange = (registry: Registry) => PlacementChange | undefined;
+
+/** @throws RegistryError */
+export function placementStep(built: BuiltRegistry, wanted: WantedPlacementChange): Step<Registry> {
+  const { registry } = built;
+  clusterOf(built);
+  requireReadablePlacement(built);
+  const change = wanted(registry);
+  if (change === undefined) return { kind: 'done', value: registry };
+  for (const { id, holders } of change.shards ?? []) {
+    const before = registry.placement.shards.get(id)?.holders ?? [];
+    const inactive = holders.find((node) => !before.includes(node) && registry.nodes.get(node)?.state !== 'active');
+    if (inactive !== undefined)
+      throw new RegistryError('INVALID', `node ${inactive} is leaving, and cannot get a replica; use another node`);
+  }
+  return { kind: 'put', write: check('placement', () => encodePlacementChange(registry, change)) };
+}
+
+/** An unreadable row may name any node as a holder. */
+function requireReadablePlacement({ bad }: BuiltRegistry): void {
+  const row = bad.find(({ key }) => isPlacementKey(key));
+  if (row !== undefined) throw unreadableRow(row.key);
 }
 
 /** The cluster's own row. @throws RegistryError */
@@ -119,9 +159,9 @@ function rowOf({ rows }: BuiltRegistry, key: string): { readonly raw: RawRow; re
 }
 
 /** Refuses rows that could not be read again. */
-function check(key: string, parse: () => unknown): void {
+function check<T>(key: string, parse: () => T): T {
   try {
-    parse();
+    return parse();
   } catch (error) {
     if (!(error instanceof BadRowError)) throw error;
     throw new RegistryError(

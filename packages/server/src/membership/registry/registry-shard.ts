@@ -2,13 +2,15 @@
  * The rows of the registry in the system shard: reads all of them at one revision, and writes a row only if its key has
  * not changed since. Does not interpret them.
  */
+import { EMPTY_BYTES } from '@kvorum/core/base/bytes.js';
 import { encodePut } from '@kvorum/core/kv/command.js';
 import { CorruptError } from '@kvorum/core/kv/errors.js';
 import type { Row } from '@kvorum/core/kv/read-types.js';
 import type { StateMachine } from '@kvorum/core/kv/state-machine.js';
 import type { CommandResult, FailureReason } from '../../shard/outcome.js';
 import type { ShardAccess } from '../../shard/shard-requests.js';
-import { type BuiltRegistry, buildRegistry, CLUSTER_KEY, NODES_PREFIX, type StoredRow } from './build-registry.js';
+import { type BuiltRegistry, buildRegistry, type StoredRow } from './build-registry.js';
+import type { Registry } from './registry.js';
 import { encodeRow } from './row-codec.js';
 
 /** Writes a row if its key still has `modRevision`; 0: if it does not exist. */
@@ -20,12 +22,6 @@ export interface RowWrite {
 
 const utf8 = new TextEncoder();
 const text = new TextDecoder();
-const ranges = [CLUSTER_KEY, NODES_PREFIX].map((key) => {
-  const start = utf8.encode(key);
-  // The range ends at the first key after this prefix; the last byte never overflows here.
-  const end = start.with(-1, (start.at(-1) ?? 0) + 1);
-  return { start, end };
-});
 
 /** One per node. */
 export class RegistryShard {
@@ -52,7 +48,7 @@ export class RegistryShard {
     const last = this.#last;
     if (last?.machine === machine && last.built.registry.revision === machine.currentRevision) return last.built;
     try {
-      const built = registryIn(machine);
+      const built = registryIn(machine, last?.machine === machine ? last.built.registry : undefined);
       this.#last = { machine, built };
       return built;
     } catch (error) {
@@ -62,8 +58,10 @@ export class RegistryShard {
     }
   }
 
-  put(write: RowWrite, timeoutMs: number): Promise<CommandResult> {
-    return new Promise((resolve) => this.#shard.propose(encodeRowWrite(write), timeoutMs, resolve));
+  /** @param write one row, or an encoded transaction */
+  put(write: RowWrite | Uint8Array, timeoutMs: number): Promise<CommandResult> {
+    const command = write instanceof Uint8Array ? write : encodeRowWrite(write);
+    return new Promise((resolve) => this.#shard.propose(command, timeoutMs, resolve));
   }
 
   onChange(listener: () => void): () => void {
@@ -72,9 +70,8 @@ export class RegistryShard {
 }
 
 /** The registry in the state of a system shard. @throws CorruptError */
-export function registryIn(machine: StateMachine): BuiltRegistry {
-  const stored = ranges.flatMap((range) => rowsOf(machine, range));
-  return buildRegistry(stored, machine.currentRevision);
+export function registryIn(machine: StateMachine, earlier?: Registry): BuiltRegistry {
+  return buildRegistry(rowsOf(machine), machine.currentRevision, earlier);
 }
 
 /** The command for a write. */
@@ -82,10 +79,10 @@ export function encodeRowWrite({ key, row, modRevision }: RowWrite): Uint8Array 
   return encodePut(utf8.encode(key), encodeRow(row), { ifModRevision: modRevision });
 }
 
-function rowsOf(machine: StateMachine, range: { readonly start: Uint8Array; readonly end: Uint8Array }): StoredRow[] {
+function rowsOf(machine: StateMachine): StoredRow[] {
   const found: StoredRow[] = [];
-  for (let start: Uint8Array | undefined = range.start; start !== undefined; ) {
-    const slice = machine.range({ start, end: range.end });
+  for (let start: Uint8Array | undefined = EMPTY_BYTES; start !== undefined; ) {
+    const slice = machine.range({ start, end: undefined });
     found.push(...slice.rows.map(copyOf));
     start = slice.nextKey;
   }

@@ -3,9 +3,11 @@
  * missing or differs if it has not changed since, and repeat until nothing is left. So a lost response, another node
  * with the same task, or a new leader only cost one more round.
  */
+import { assert } from '@kvorum/core/base/assert.js';
 import type { Clock, Log } from '../../env/env.js';
 import type { FailureReason } from '../../shard/outcome.js';
 import type { ShardAccess } from '../../shard/shard-requests.js';
+import type { ShardRow } from '../placement/placement.js';
 import { type AdmissionRequest, admissionStep } from './admission.js';
 import type { BuiltRegistry } from './build-registry.js';
 import {
@@ -13,10 +15,13 @@ import {
   clusterStep,
   createStep,
   nodeStep,
+  placementStep,
   retireStep,
   type Step,
   type WantedNodeChange,
+  type WantedPlacementChange,
 } from './changes.js';
+import { shardWrite } from './placement-rows.js';
 import { type ClusterRow, EMPTY_REGISTRY, type NodeRow, type Registry, type RemovedRow } from './registry.js';
 import { RegistryError } from './registry-error.js';
 import { RegistryShard } from './registry-shard.js';
@@ -44,6 +49,8 @@ export class RegistryStore {
   #lastRead: Registry = EMPTY_REGISTRY;
   /** Unreadable rows that were logged, as `key@modRevision`. */
   readonly #reported = new Set<string>();
+  /** Settles after the last change of the placement; never rejects. */
+  #placementChanges: Promise<unknown> = Promise.resolve();
 
   constructor(deps: RegistryStoreDeps, options: RegistryStoreOptions) {
     this.#deps = deps;
@@ -112,9 +119,37 @@ export class RegistryStore {
     return this.#change((built) => retireStep(built, nodeId, why));
   }
 
-  async #change<T>(step: (built: BuiltRegistry) => Step<T>): Promise<T> {
+  /**
+   * Writes what `wanted` returns in one transaction, and asks it again, until it returns undefined. Resolves with the
+   * registry of that last round. What `wanted` throws ends the change.
+   */
+  changePlacement(wanted: WantedPlacementChange): Promise<Registry> {
+    // One at a time, because each would make all others start again.
+    const untilMs = this.#deadline();
+    const change = this.#placementChanges.then(() => this.#change((built) => placementStep(built, wanted), untilMs));
+    this.#placementChanges = Promise.allSettled([change]);
+    return change;
+  }
+
+  /**
+   * One compare-and-set: false if the row has changed since `before` was read. It must add no holder.
+   */
+  async replaceShard(before: ShardRow, after: ShardRow): Promise<boolean> {
+    assert(
+      after.id === before.id && after.holders.every((nodeId) => before.holders.includes(nodeId)),
+      'only changePlacement adds holders',
+    );
+    const result = await this.#rows.put(shardWrite(after, before.revision), this.#options.timeoutMs);
+    if (result.kind === 'failure') throw unavailable(result.reason, result.mayHaveHappened);
+    return result.outcome.kind === 'put';
+  }
+
+  #deadline(): number {
+    return this.#deps.clock.nowMs() + this.#options.timeoutMs;
+  }
+
+  async #change<T>(step: (built: BuiltRegistry) => Step<T>, untilMs = this.#deadline()): Promise<T> {
     const { clock } = this.#deps;
-    const untilMs = clock.nowMs() + this.#options.timeoutMs;
     for (let hasPut = false; ; hasPut = true) {
       const next = step(await this.#lookAfterBarrier(untilMs - clock.nowMs(), hasPut));
       if (next.kind === 'done') return next.value;

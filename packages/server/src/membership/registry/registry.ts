@@ -1,4 +1,5 @@
 /** The registry of a cluster as data: what the keys of the system shard say about its nodes (docs/architecture.md). */
+import { EMPTY_PLACEMENT, type Placement } from '../placement/placement.js';
 
 /**
  * The wanted state of a node. `leaving` and `lost` nodes are removed from every shard as soon as another node can
@@ -28,6 +29,8 @@ export interface NodeRow {
   readonly pin?: 'voter' | 'learner' | undefined;
   /** The node whose data this machine has lost. */
   readonly replaces?: number | undefined;
+  /** Its disk is almost full, so it gets no further replicas. */
+  readonly isShortOfSpace?: true | undefined;
 }
 
 /** Why a node is no longer a member. */
@@ -62,6 +65,7 @@ export interface Registry {
   readonly removed: ReadonlyMap<number, RemovedRow>;
   /** Nodes whose row this version cannot read: they must not be changed. */
   readonly unreadable: ReadonlySet<number>;
+  readonly placement: Placement;
 }
 
 /** A cluster without a registry, or with nothing applied yet. */
@@ -71,4 +75,5 @@ export const EMPTY_REGISTRY: Registry = {
   nodes: new Map(),
   removed: new Map(),
   unreadable: new Set(),
+  placement: EMPTY_PLACEMENT,
 };

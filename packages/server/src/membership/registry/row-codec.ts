@@ -40,13 +40,14 @@ export class BadRowError extends Error {
 
 const CLUSTER_NAME_BYTES_MAX = 64;
 
-const nodeIds = where(list(checked(isNodeId)), (ids) => ids.length > 0 && new Set(ids).size === ids.length);
+/** Without repeats. */
+export const nodeIds = where(list(checked(isNodeId)), (ids) => new Set(ids).size === ids.length);
 
 const clusterRow: Field<ClusterRow> = object({
   format: oneOf([1]),
   name: textOfBytes(1, CLUSTER_NAME_BYTES_MAX),
   wantedVoters: oneOf(wantedVotersAllowed),
-  firstVoters: nodeIds,
+  firstVoters: where(nodeIds, (ids) => ids.length > 0),
   minimumVoters: count(0),
   historyMs: optional(count(0)),
   historyBytes: optional(count(0)),
@@ -68,6 +69,7 @@ export const nodeRow: Field<NodeRow> = object({
   leaveOnStop: optional(oneOf([true])),
   pin: optional(oneOf(['voter', 'learner'])),
   replaces: optional(checked(isNodeId)),
+  isShortOfSpace: optional(oneOf([true])),
 });
 
 const removedRow = object({ nodeId: count(1), incarnation: hexId, why: oneOf(['left', 'replaced', 'operator']) });
@@ -112,7 +114,8 @@ function textOfBytes(min: number, max: number): Field<string> {
   return where(text, (value) => Buffer.byteLength(value) >= min && Buffer.byteLength(value) <= max);
 }
 
-function parse<Row>(read: Field<Row>, raw: RawRow): Row {
+/** @throws BadRowError */
+export function parse<Row>(read: Field<Row>, raw: RawRow): Row {
   const row = read(raw, 'row');
   if (row instanceof Invalid) throw badField(row.field);
   return row;

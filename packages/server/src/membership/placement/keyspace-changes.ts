@@ -1,0 +1,145 @@
+/**
+ * Creating, altering and dropping a keyspace, as steps for `RegistryStore.changePlacement`: each returns what is left to
+ * write, or throws a `KvorumError`. Pure.
+ */
+import { isKeyspaceName, KvorumError, keyspaceNamesAllowed } from '@kvorum/protocol';
+import {
+  KEYSPACES_MAX,
+  type KeyspaceRow,
+  type Placement,
+  type PlacementChange,
+  REPLICAS_MAX,
+  REPLICAS_PER_NODE_MAX,
+  type ShardRow,
+  SLOTS,
+} from './placement.js';
+import { type PlanNode, planPlacement } from './planner.js';
+import { type PlanInput, planNodes, planShards } from './replan.js';
+
+/** `id` is random, and the same in each round of one change. */
+export type NewKeyspace = Pick<KeyspaceRow, 'name' | 'id' | 'replicas'>;
+
+/** @param isReachable only such nodes found the shard, so that it serves at once; the others get it by a move */
+export function createKeyspace(
+  registry: PlanInput,
+  { name, id, replicas }: NewKeyspace,
+  isReachable: (nodeId: number) => boolean,
+): PlacementChange | undefined {
+  const { placement } = registry;
+  if (placement.keyspaces.get(name)?.id === id) return undefined;
+  checkNewKeyspace(placement, { name, replicas });
+  const nodes = planNodes(registry);
+  const shard = placement.nextShardId;
+  const shards = [...planShards(registry, 'planned'), { id: shard, keyspace: name, replicas, nodes: [] }];
+  requireRoom(nodes, shards, name);
+  const asFounder = (node: PlanNode): PlanNode =>
+    node.status === 'usable' && !isReachable(node.nodeId) ? { ...node, status: 'full' } : node;
+  const founders = planPlacement(nodes.map(asFounder), shards).get(shard) ?? [];
+  if (founders.length === 0) {
+    const message =
+      'no node can take the new keyspace now: each is down, leaving, demoted or short of disk space; to see the reason: kvorum health';
+    throw new KvorumError('UNAVAILABLE', message, { mayHaveHappened: false });
+  }
+  const keyspace: KeyspaceRow = { name, id, replicas, state: 'active', shards: [shard] };
+  return { keyspaces: [keyspace], shards: [newShardRow(shard, name, 'empty', founders)] };
+}
+
+/** The planner then adds or removes replicas. */
+export function alterKeyspace(registry: PlanInput, name: string, replicas: number): PlacementChange | undefined {
+  checkReplicas(replicas);
+  const row = existingKeyspace(registry.placement, name);
+  if (row.state === 'dropping') throw notFound(name);
+  if (row.replicas === replicas) return undefined;
+  if (replicas > row.replicas) {
+    const shards = planShards(registry, 'planned').map((one) => (one.keyspace === name ? { ...one, replicas } : one));
+    requireRoom(planNodes(registry), shards, name);
+  }
+  return { keyspaces: [{ ...row, replicas }] };
+}
+
+/**
+ * Starts the drop: the shards are sealed, and then the name is free.
+ * @param keyspace from {@link existingKeyspace}, so that a later keyspace of the same name is left alone
+ */
+export function dropKeyspace({ placement }: PlanInput, { name, id }: KeyspaceRow): PlacementChange | undefined {
+  const row = placement.keyspaces.get(name);
+  if (row?.id !== id || row.state === 'dropping') return undefined;
+  // It has never accepted a write, so it needs no seal.
+  if (row.state === 'restoring') return { deleteKeyspaces: [name], endShards: row.shards };
+  return { keyspaces: [{ ...row, state: 'dropping' }] };
+}
+
+/** The row of a keyspace that can be altered and dropped. */
+export function existingKeyspace({ keyspaces }: Placement, name: string): KeyspaceRow {
+  checkName(name);
+  if (name === 'default')
+    throw invalid(
+      'name',
+      'the keyspace default is on every node, and cannot be altered or dropped',
+      'another keyspace',
+    );
+  const row = keyspaces.get(name);
+  if (row === undefined) throw notFound(name);
+  return row;
+}
+
+/** Checks that the name is free, and the limits. */
+export function checkNewKeyspace({ keyspaces }: Placement, { name, replicas }: Omit<NewKeyspace, 'id'>): void {
+  checkName(name);
+  checkReplicas(replicas);
+  const state = name === 'default' ? 'active' : keyspaces.get(name)?.state;
+  if (state !== undefined) {
+    const messages = {
+      active: `the keyspace ${name} already exists; use it, or choose another name`,
+      dropping: `the keyspace ${name} is still being dropped; try again when kvorum keyspace list no longer shows it`,
+      restoring: `the keyspace ${name} waits for its data from a backup. To load it: kvorum keyspace restore FILE ${name}. To give it up: kvorum keyspace drop ${name}`,
+    };
+    throw new KvorumError('KEYSPACE_EXISTS', messages[state], { field: 'name', mayHaveHappened: false });
+  }
+  if (keyspaces.size >= KEYSPACES_MAX) {
+    const message = `a cluster can have ${KEYSPACES_MAX} keyspaces beside default; drop one, or share one by key prefixes`;
+    throw new KvorumError('TOO_MANY_KEYSPACES', message, { mayHaveHappened: false });
+  }
+}
+
+/** The row of a shard with all slots. */
+export function newShardRow(
+  id: number,
+  keyspace: string,
+  origin: ShardRow['origin'],
+  founders: readonly number[],
+): ShardRow {
+  const nodes = { founders, planned: founders, wanted: founders, holders: founders, voters: [], corrupt: [] };
+  return { id, keyspace, slots: [0, SLOTS], origin, ...nodes, isSealed: false, revision: 0 };
+}
+
+/** Too few nodes are no reason to refuse, because the keyspace grows later. Nodes that are at their limit are. */
+function requireRoom(nodes: readonly PlanNode[], shards: ReturnType<typeof planShards>, name: string): void {
+  const usable = nodes.filter(({ status }) => status === 'usable').length;
+  const plan = planPlacement(nodes, shards);
+  const own = shards.filter(({ keyspace }) => keyspace === name);
+  if (own.every(({ id, replicas }) => (plan.get(id)?.length ?? 0) >= Math.min(replicas, usable))) return;
+  const message = `too few nodes have room for the replicas of ${name}, because a node holds at most ${REPLICAS_PER_NODE_MAX}; add a node, drop a keyspace, or choose fewer replicas`;
+  throw new KvorumError('TOO_MANY_REPLICAS', message, { field: 'replicas', mayHaveHappened: false });
+}
+
+function checkName(name: unknown): void {
+  if (isKeyspaceName(name)) return;
+  const shown = typeof name === 'string' ? JSON.stringify(name.slice(0, 80)) : typeof name;
+  throw invalid('name', `invalid keyspace name ${shown}`, keyspaceNamesAllowed);
+}
+
+function checkReplicas(replicas: number): void {
+  if (Number.isInteger(replicas) && replicas >= 1 && replicas <= REPLICAS_MAX) return;
+  throw invalid('replicas', 'invalid number of replicas', `1 to ${REPLICAS_MAX}`);
+}
+
+function invalid(field: string, problem: string, allowed: string): KvorumError {
+  const details = { field, allowed, mayHaveHappened: false };
+  return new KvorumError('INVALID_ARGUMENT', `${problem}; allowed: ${allowed}`, details);
+}
+
+function notFound(name: string): KvorumError {
+  const message = `unknown keyspace "${name}"; to see all: kvorum keyspace list`;
+  return new KvorumError('KEYSPACE_NOT_FOUND', message, { field: 'keyspace', mayHaveHappened: false });
+}

@@ -1,0 +1,99 @@
+/**
+ * What the leader of the system shard writes next about keyspaces. It notes dead nodes, ends dropped keyspaces, plans,
+ * opens restored keyspaces, and starts moves: the first of these that has something to do. Pure.
+ */
+import type { MemberState } from '../autopilot/plan-view.js';
+import { CHANGED_ROWS_MAX } from '../registry/placement-rows.js';
+import { haveSameNodes, knownVoters, type PlacementChange, type ShardRow } from './placement.js';
+import { isDraining, type PlanInput, replan } from './replan.js';
+
+/** Replicas that a node receives at a time. */
+export const INCOMING_MOVES_MAX = 2;
+
+export interface LeaderView extends PlanInput {
+  readonly stateOf: (nodeId: number) => MemberState;
+  /** No node has come or gone for a while. Nodes often join together, and each would get data that moves on. */
+  readonly isSettled: boolean;
+}
+
+/** Undefined if everything is done, or has to wait. */
+export function nextPlacementChange(view: LeaderView): PlacementChange | undefined {
+  if (view.placement.keyspaces.size === 0) return undefined;
+  return noteDeadNodes(view) ?? endDropped(view) ?? rows(replan(view)) ?? openRestored(view) ?? rows(startMoves(view));
+}
+
+function rows(shards: readonly ShardRow[]): PlacementChange | undefined {
+  return shards.length === 0 ? undefined : { shards: shards.slice(0, CHANGED_ROWS_MAX) };
+}
+
+/** A new leader begins to count from zero, so only a node that it hears is no longer dead. */
+function noteDeadNodes({ nodes, placement, stateOf }: LeaderView): PlacementChange | undefined {
+  const isDead = (id: number): boolean =>
+    placement.deadNodes.includes(id) ? stateOf(id) !== 'heard' : stateOf(id) === 'dead';
+  const deadNodes = [...nodes.keys()].filter(isDead);
+  return haveSameNodes(deadNodes, placement.deadNodes) ? undefined : { deadNodes };
+}
+
+/** The name is free only when no shard can accept a write any more. */
+function endDropped({ nodes, placement, stateOf }: LeaderView): PlacementChange | undefined {
+  const mayReturn = (id: number): boolean => nodes.get(id)?.state !== 'lost' || stateOf(id) === 'heard';
+  const takesNoWrites = (row: ShardRow | undefined): boolean =>
+    row === undefined || row.isSealed || !isMajority(knownVoters(row), mayReturn);
+  const keyspace = [...placement.keyspaces.values()].find(
+    ({ state, shards }) => state === 'dropping' && shards.every((id) => takesNoWrites(placement.shards.get(id))),
+  );
+  return keyspace && { deleteKeyspaces: [keyspace.name], endShards: keyspace.shards };
+}
+
+function openRestored({ placement }: LeaderView): PlacementChange | undefined {
+  const isInPlace = (row: ShardRow | undefined): boolean => row !== undefined && haveSameNodes(row.voters, row.planned);
+  const keyspace = [...placement.keyspaces.values()].find(
+    ({ state, shards }) =>
+      state === 'restoring' && shards.length > 0 && shards.every((id) => isInPlace(placement.shards.get(id))),
+  );
+  return keyspace && { keyspaces: [{ ...keyspace, state: 'active' }] };
+}
+
+/** Why a shard moves, the most urgent first. `restore` and `repair` go on while moves are paused. */
+const reasons = ['repair', 'restore', 'resize', 'drain', 'balance'] as const;
+
+function startMoves(view: LeaderView): ShardRow[] {
+  const { placement, stateOf } = view;
+  const isHeard = (id: number): boolean => stateOf(id) === 'heard';
+  // A shard without a quorum cannot move, and must not hold up the others.
+  const movable = [...placement.shards.values()].filter(
+    (row) => placement.keyspaces.get(row.keyspace)?.state !== 'dropping' && isMajority(knownVoters(row), isHeard),
+  );
+  const incoming = new Map<number, number>();
+  const count = (ids: readonly number[]): void => {
+    for (const id of ids) incoming.set(id, (incoming.get(id) ?? 0) + 1);
+  };
+  for (const row of movable) count(row.wanted.filter((id) => !knownVoters(row).includes(id)));
+  const waiting = movable.filter((row) => String(row.planned) !== String(row.wanted));
+  const started: ShardRow[] = [];
+  for (const reason of reasons) {
+    if (placement.isPaused && reason !== 'repair' && reason !== 'restore') break;
+    if (reason === 'balance' && !view.isSettled) break;
+    for (const row of waiting.filter((one) => reasonOf(one, view) === reason)) {
+      const { planned, wanted, holders } = row;
+      const newcomers = planned.filter((id) => !wanted.includes(id));
+      if (reason === 'balance' && !haveSameNodes(wanted, knownVoters(row))) continue;
+      if (!newcomers.every((id) => isHeard(id) && (incoming.get(id) ?? 0) < INCOMING_MOVES_MAX)) continue;
+      count(newcomers);
+      started.push({ ...row, wanted: planned, holders: [...new Set([...holders, ...planned])] });
+    }
+  }
+  return started;
+}
+
+function reasonOf({ keyspace, planned, wanted }: ShardRow, { nodes, placement }: LeaderView): (typeof reasons)[number] {
+  const leavers = wanted.filter((id) => !planned.includes(id));
+  if (leavers.some((id) => nodes.get(id)?.state === 'lost' || placement.deadNodes.includes(id))) return 'repair';
+  if (placement.keyspaces.get(keyspace)?.state === 'restoring') return 'restore';
+  if (planned.length !== wanted.length) return 'resize';
+  return leavers.some((id) => isDraining(nodes.get(id), placement)) ? 'drain' : 'balance';
+}
+
+function isMajority(voters: readonly number[], counts: (nodeId: number) => boolean): boolean {
+  return voters.filter(counts).length * 2 > voters.length;
+}
