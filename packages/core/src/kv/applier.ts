@@ -7,6 +7,7 @@
  */
 import { assert } from '../base/assert.js';
 import { cloneBytes, EMPTY_BYTES } from '../base/bytes.js';
+import { COMMAND_COMPARE } from './command.js';
 import { CommandCursor } from './entry-codec.js';
 import { Execution, type Task } from './execution.js';
 import type { ApplyResult, Outcome } from './outcome.js';
@@ -77,6 +78,11 @@ export class Applier {
     this.#execution.budget.left = this.#sliceKeysMax;
     if (this.#task !== undefined && !this.#resume(this.#task)) return MORE;
     for (let row = this.#cursor.next(); row !== undefined; row = this.#cursor.next()) {
+      // Checked here, because a command that was proposed before the seal was applied can follow it in the log.
+      if (this.#state.isSealed && this.#cursor.type !== COMMAND_COMPARE) {
+        this.#outcomes.push({ kind: 'sealed', revision: this.#state.currentRevision });
+        continue;
+      }
       const result = row.run(this.#execution);
       if (result.kind !== undefined) this.#outcomes.push(result);
       else if (!this.#resume(result)) return MORE;

@@ -22,6 +22,7 @@
  * - setFeatureLevel: level u64 (`feature-level.ts`)
  * - setHistoryId: id u64
  * - advanceKeyTime: how far key time is ahead of shard time, in ms u64
+ * - seal: empty
  * - increment: [session stamp] [ttl ms u64] key length u32, key, then i64 each: by, min, max
  * - expire: [session stamp] [ttl ms u64] key length u32, key
  * - transaction: [session stamp], then as in `transaction-codec.ts`
@@ -56,6 +57,7 @@ export const COMMAND_START_SESSION = 15;
 export const COMMAND_SET_HISTORY_ID = 16;
 export const COMMAND_ADVANCE_KEY_TIME = 17;
 export const COMMAND_EXPIRE = 18;
+export const COMMAND_SEAL = 19;
 
 /** Only these can be encoded, and each must have a row in `command-table.ts`. */
 export type CommandType =
@@ -76,7 +78,8 @@ export type CommandType =
   | typeof COMMAND_START_SESSION
   | typeof COMMAND_SET_HISTORY_ID
   | typeof COMMAND_ADVANCE_KEY_TIME
-  | typeof COMMAND_EXPIRE;
+  | typeof COMMAND_EXPIRE
+  | typeof COMMAND_SEAL;
 
 export const FLAG_LEASE = 1;
 export const FLAG_IF_MOD_REVISION = 2;
@@ -310,6 +313,11 @@ export function encodeSetHistoryId(id: number): Uint8Array {
 /** Encodes that key time is at least `aheadMs` ahead of shard time from now on. Repeating it changes nothing. */
 export function encodeAdvanceKeyTime(aheadMs: number): Uint8Array {
   return encodeNumber(COMMAND_ADVANCE_KEY_TIME, aheadMs);
+}
+
+/** Encodes the end of the shard: all later commands are refused. Only its leader proposes it. */
+export function encodeSeal(): Uint8Array {
+  return startCommand(COMMAND_SEAL, 0, 0);
 }
 
 /** Encodes an increment of the counter `key`, which starts at 0. */

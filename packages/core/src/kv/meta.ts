@@ -6,7 +6,7 @@
  * | offset | field (little-endian) |
  * |---|---|
  * | 0 | format u8: 1 at feature level 1, 2 at levels 2 and 3, else 3. Older programs refuse newer formats |
- * | 1 | feature level u8, in format 1 zero; reserved 2 bytes |
+ * | 1 | feature level u8, in format 1 zero; 2: isSealed u8 (0, in format 3 also 1); reserved 1 byte |
  * | 4 | ConfState length u32 |
  * | 8 | applied index u64, 16: applied term u64 |
  * | 24 | currentRevision u64, 32: compactRevision u64 |
@@ -64,6 +64,8 @@ export interface ShardMeta {
   readonly featureLevel: number;
   /** Random, and new after each restore or recovery. 0 until a leader has committed one. */
   readonly historyId: number;
+  /** The shard has ended, and refuses every command. */
+  readonly isSealed: boolean;
   /** In ascending order. */
   readonly gaps: readonly RevisionGap[];
   /** The Raft configuration at the applied index, as the host encodes it. */
@@ -90,6 +92,7 @@ export const INITIAL_META: ShardMeta = {
   keyTimeAheadMs: 0,
   featureLevel: FEATURE_LEVEL_MIN,
   historyId: 0,
+  isSealed: false,
   gaps: [],
   confState: EMPTY_BYTES,
 };
@@ -119,6 +122,7 @@ export function encodeMeta(meta: ShardMeta): Uint8Array {
   writeU32(bytes, 68, meta.contentHash.high);
   writeU64(bytes, 72, meta.shardTimeMs);
   if (format === 3) {
+    bytes[2] = meta.isSealed ? 1 : 0;
     writeU64(bytes, 80, meta.historyId);
     writeU64(bytes, 88, meta.gaps.length);
     writeU64(bytes, 96, meta.keyTimeAheadMs);
@@ -138,7 +142,8 @@ export function decodeMeta(bytes: Uint8Array): ShardMeta {
   check(format >= 1 && format <= 3, 'unknown format');
   const featureLevel = format === 1 ? FEATURE_LEVEL_MIN : byteAt(bytes, 1);
   check(format === 1 ? byteAt(bytes, 1) === 0 : formatOf(featureLevel) === format, 'bad feature level');
-  check(byteAt(bytes, 2) === 0 && byteAt(bytes, 3) === 0, 'reserved bytes are not zero');
+  const isSealed = format === 3 && byteAt(bytes, 2) === 1;
+  check((isSealed || byteAt(bytes, 2) === 0) && byteAt(bytes, 3) === 0, 'reserved bytes are not zero');
   const confStateAt = bytes.length - readU32(bytes, 4);
   const isLong = format === 3;
   check(!isLong || bytes.length >= GAPS_AT, 'cut short');
@@ -162,6 +167,7 @@ export function decodeMeta(bytes: Uint8Array): ShardMeta {
     keyTimeAheadMs: isLong ? readU64(bytes, 96) : 0,
     featureLevel,
     historyId: isLong ? readU64(bytes, 80) : 0,
+    isSealed,
     gaps,
     confState: cloneBytes(bytes, confStateAt),
   };

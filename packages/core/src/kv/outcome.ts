@@ -144,6 +144,12 @@ export interface KeyTimeOutcome {
   readonly revision: number;
 }
 
+/** The shard is sealed, by this command or an earlier one. Nothing else changed. */
+export interface SealedOutcome {
+  readonly kind: 'sealed';
+  readonly revision: number;
+}
+
 /** A session was opened. Its id is never used again. */
 export interface SessionOpenedOutcome {
   readonly kind: 'sessionOpened';
@@ -218,6 +224,7 @@ export type Outcome =
   | FeatureLevelOutcome
   | HistoryIdOutcome
   | KeyTimeOutcome
+  | SealedOutcome
   | LeaseOutcome
   | LeaseRevokedOutcome
   | LeaseRefusedOutcome

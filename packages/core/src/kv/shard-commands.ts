@@ -3,13 +3,14 @@ import {
   COMMAND_ADVANCE_KEY_TIME,
   COMMAND_COMPACT,
   COMMAND_COMPARE,
+  COMMAND_SEAL,
   COMMAND_SET_FEATURE_LEVEL,
   COMMAND_SET_HISTORY_ID,
 } from './command.js';
 import { decodeEmpty, decodeFeatureLevel, decodeNumber } from './command-fields.js';
 import { noteCompaction } from './compactor.js';
 import type { CommandRow, Execution } from './execution.js';
-import { requireFeatureLevel } from './feature-level.js';
+import { requireFeatureLevel, SEAL_LEVEL } from './feature-level.js';
 import { gapEndAt } from './gaps.js';
 import type { Outcome } from './outcome.js';
 
@@ -37,6 +38,7 @@ export const shardCommands = {
     decode: decodeNumber,
     run: runAdvanceKeyTime,
   },
+  [COMMAND_SEAL]: { level: 4, needsRoom: false, isLeaderOnly: true, decode: decodeEmpty, run: runSeal },
 } satisfies Record<number, CommandRow>;
 
 function runCompact({ state, fields: { number: revision } }: Execution): Outcome {
@@ -66,6 +68,13 @@ function runSetFeatureLevel({ state, fields, featureLevelMax }: Execution): Outc
 function runSetHistoryId({ state, fields }: Execution): Outcome {
   if (state.historyId === 0) state.historyId = fields.number;
   return { kind: 'historyId', revision: state.currentRevision, historyId: state.historyId };
+}
+
+function runSeal({ state }: Execution): Outcome {
+  state.isSealed = true;
+  // Older formats of the meta row have no place for the flag.
+  state.featureLevel = Math.max(state.featureLevel, SEAL_LEVEL);
+  return { kind: 'sealed', revision: state.currentRevision };
 }
 
 /** Brings the end of all keys with a time to live nearer at once, and of no lease or session. */

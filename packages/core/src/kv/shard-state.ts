@@ -30,6 +30,7 @@ export class ShardState {
   keyTimeAheadMs: number;
   featureLevel: number;
   historyId: number;
+  isSealed: boolean;
   confState: Uint8Array;
   /** An entry is partly applied: the index is ahead of `currentRevision`. */
   isApplying = false;
@@ -62,6 +63,7 @@ export class ShardState {
     this.keyTimeAheadMs = meta.keyTimeAheadMs;
     this.featureLevel = meta.featureLevel;
     this.historyId = meta.historyId;
+    this.isSealed = meta.isSealed;
     this.gaps = meta.gaps;
     this.confState = meta.confState;
     this.compactedMain = meta.compactedTo.main;
@@ -108,6 +110,7 @@ export class ShardState {
       keyTimeAheadMs: this.keyTimeAheadMs,
       featureLevel: this.featureLevel,
       historyId: this.historyId,
+      isSealed: this.isSealed,
       gaps: this.gaps,
       confState: this.confState,
     };

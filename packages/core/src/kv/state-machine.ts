@@ -125,6 +125,11 @@ export class StateMachine {
     return this.#state.historyId;
   }
 
+  /** The shard has ended: it refuses every command, and must not be read. */
+  get isSealed(): boolean {
+    return this.#state.isSealed;
+  }
+
   /** Hash chain over all applied entries. */
   get chainHash(): Hash64 {
     return this.#state.chain.value;

@@ -7,6 +7,7 @@ import type { AskPeer } from '../membership/calls/peer-calls.js';
 import { checkMembership } from '../membership/join/check-membership.js';
 import type { GossipMeta } from '../membership/gossip-meta.js';
 import type { NodeDirectory } from '../membership/node-directory.js';
+import { isPlaced } from '../membership/placement/placement.js';
 import type { Registry, RemovedRow } from '../membership/registry/registry.js';
 import type { RegistryStore } from '../membership/registry/registry-store.js';
 import { isDiskFull } from '../env/disk.js';
@@ -131,7 +132,8 @@ export class RemovalWatch {
     const { loop, directory, fail } = this.#deps;
     // Without other nodes, or while they accept no new one, the node continues and reports the problem.
     if (!directory.hasRegistry || directory.peers().size === 0) return;
-    const shards = [...loop.all];
+    // A corrupt placed replica is copied again while the node goes on.
+    const shards = [...loop.all].filter(({ shard }) => !isPlaced(shard));
     this.#checksWithoutLeader = shards.some(({ leader }) => leader !== undefined) ? 0 : this.#checksWithoutLeader + 1;
     for (const { shard, guard } of shards) {
       const { corruption } = guard;

@@ -53,6 +53,7 @@ const failureTable: Record<FailureReason, FailureRow> = {
     elsewhere: 'a different node',
   },
   notMember: { code: 'UNAVAILABLE', problem: 'this node has no copy of the data', elsewhere: 'another node' },
+  sealed: { code: 'KEYSPACE_NOT_FOUND', problem: 'the keyspace was dropped' },
   failed: {
     code: 'STOPPED',
     problem: 'this node has stopped after an error (see its log)',

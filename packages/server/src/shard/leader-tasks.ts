@@ -28,9 +28,11 @@ export class LeaderTasks {
   readonly #sessions: SessionExpiry;
   readonly #keys: KeyExpiry;
   readonly #level: FeatureLevelRaiser;
+  readonly #replica: Replica;
 
   /** @param ownLevel the newest feature level that this node supports */
   constructor(replica: Replica, entries: LeaderEntries, ownLevel: number, random: () => number) {
+    this.#replica = replica;
     this.#sessions = new SessionExpiry(replica, entries);
     this.#keys = new KeyExpiry(replica, entries);
     this.#level = new FeatureLevelRaiser(replica, entries, ownLevel, random);
@@ -38,6 +40,7 @@ export class LeaderTasks {
 
   /** Called once a tick. */
   tick(nowMs: number): void {
+    if (this.#isSealed) return;
     this.#sessions.tick(nowMs);
     this.#keys.tick();
     this.#level.tick();
@@ -45,12 +48,17 @@ export class LeaderTasks {
 
   /** Called once a turn, before the commands of clients are proposed. */
   beforeProposals(): void {
-    this.#level.beginTerm();
+    if (!this.#isSealed) this.#level.beginTerm();
   }
 
   /** Called once a turn, after entries were applied. */
   applied(): void {
-    this.#keys.applied();
+    if (!this.#isSealed) this.#keys.applied();
+  }
+
+  /** Then expired keys stay, and would be proposed again for ever. */
+  get #isSealed(): boolean {
+    return this.#replica.machine?.isSealed === true;
   }
 }
 

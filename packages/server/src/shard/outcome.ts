@@ -23,6 +23,8 @@ export type FailureReason =
   | 'catchingUp'
   /** The node has no replica that is a member of the shard. */
   | 'notMember'
+  /** The shard has ended for good, because its keyspace was dropped. */
+  | 'sealed'
   /** The node has failed. */
   | 'failed'
   /** This replica's data is, or may be, corrupt, so it has stopped serving. Other replicas may work. */

@@ -4,6 +4,7 @@
  *
  * Longer than 400 lines because it is the one place that tells each part about each event.
  */
+import { encodeSeal } from '@kvorum/core/kv/command.js';
 import type { Outcome } from '@kvorum/core/kv/outcome.js';
 import type { StateMachine } from '@kvorum/core/kv/state-machine.js';
 import type { Entry } from '@kvorum/core/raft/entry.js';
@@ -181,6 +182,11 @@ export class Replica {
     return this.isServing && this.membership.handOverAtStop();
   }
 
+  /** On a leader, proposes the end of the shard. The entry may be refused or lost: `machine.isSealed` tells. */
+  seal(): void {
+    this.notifyCore(() => this.#entries.propose([[encodeSeal()]], true));
+  }
+
   /** One turn: passes waiting input to the core, and its output on. Returns what the log must write. */
   turn(): AppendUpdate[] {
     if (this.role.isSilent) return [];
@@ -257,6 +263,8 @@ export class Replica {
 
   /** Applies a configuration entry; returns the new ConfState, encoded. */
   changeConf(entry: Entry): Uint8Array {
+    // A sealed shard keeps its members.
+    if (this.machine?.isSealed === true) return this.machine.meta.confState;
     this.#rounds.lease?.drop();
     const encoded = this.#appliedMembership.change(entry);
     // A new member cannot use a snapshot from before the change.

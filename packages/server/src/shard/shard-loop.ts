@@ -52,6 +52,8 @@ export class ShardLoop {
   readonly inbox: PeerInbox;
   /** Whether this node has known a leader of any shard since its start. */
   hasHadLeader = false;
+  /** Set by {@link handOver}: this node should not become a leader any more. */
+  isStopping = false;
   readonly #replicas = new Map<number, Replica>();
   readonly #withWork = new Set<Replica>();
   #turnEndWaiters: (() => void)[] = [];
@@ -161,6 +163,7 @@ export class ShardLoop {
    */
   async handOver(timeoutMs: number): Promise<void> {
     const { clock } = this.#deps;
+    this.isStopping = true;
     const untilMs = clock.nowMs() + timeoutMs;
     const leads = (): boolean => this.#state === 'active' && [...this.all].some(({ isLeader }) => isLeader);
     if (!leads()) return;

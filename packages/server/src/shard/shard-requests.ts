@@ -75,6 +75,7 @@ export class ShardRequests {
     const { endReason } = this.#loop;
     if (endReason !== undefined) return endReason;
     const { isServing, machine } = this.#replica;
+    if (machine?.isSealed === true) return 'sealed';
     return isServing ? (machine ?? 'catchingUp') : 'corrupt';
   }
 
@@ -119,8 +120,8 @@ export class ShardRequests {
    */
   async openBackup(settings: StoredSettings, onEnded: () => void): Promise<ShardBackup | FailureReason> {
     if (this.#loop.endReason !== undefined) return this.#loop.endReason;
-    const { isServing, backups } = this.#replica;
-    const opened = isServing ? await backups.open(settings, onEnded) : undefined;
+    const { isServing, backups, machine } = this.#replica;
+    const opened = isServing && machine?.isSealed !== true ? await backups.open(settings, onEnded) : undefined;
     if (opened !== undefined) return opened;
     const found = this.machine();
     return typeof found === 'string' ? found : 'catchingUp';

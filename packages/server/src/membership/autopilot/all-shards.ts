@@ -1,11 +1,13 @@
-/** What all shards of this node know about their members, for decisions that need more than one shard. */
+/** What the shards that every node has know about their members, for decisions that need more than one shard. */
 import type { ConfState } from '@kvorum/core/raft/snapshot.js';
 import type { Replica } from '../../shard/replica.js';
 import { isJoint, membersOf } from '../../shard/configuration/membership.js';
 import type { ShardLoop } from '../../shard/shard-loop.js';
+import type { ShardRequests } from '../../shard/shard-requests.js';
+import { isPlaced } from '../placement/placement.js';
 
 /** The node's open shards, and how to query them. */
-export type Shards = Pick<ShardLoop, 'all' | 'requests'>;
+export type Shards = Pick<ShardLoop, 'all' | 'shard' | 'requests' | 'isStopping'>;
 
 export class AllShards {
   readonly #loop: Shards;
@@ -16,6 +18,11 @@ export class AllShards {
     this.#loop = loop;
     this.#systemShard = options.systemShard;
     this.#timeoutMs = options.timeoutMs;
+  }
+
+  /** Without placed replicas. */
+  get replicas(): readonly Replica[] {
+    return [...this.#loop.all].filter(({ shard }) => !isPlaced(shard));
   }
 
   get leadsSystem(): boolean {
@@ -35,7 +42,7 @@ export class AllShards {
 
   /** As applied on this node. */
   confStates(): readonly ConfState[] {
-    return [...this.#loop.all].map((replica) => replica.raw.confState());
+    return this.replicas.map((replica) => replica.raw.confState());
   }
 
   /**
@@ -51,30 +58,29 @@ export class AllShards {
    * Whether a shard led by this node has found the node's replica corrupt. That node is about to stop, in every shard.
    */
   isAccused(nodeId: number): boolean {
-    return [...this.#loop.all].some((replica) => replica.comparison.isAccused(nodeId));
+    return this.replicas.some((replica) => replica.comparison.isAccused(nodeId));
   }
 
   /** Members of other shards, which the system shard must keep. Undefined if that cannot be determined now. */
   async heldBy(shard: number): Promise<readonly number[] | undefined> {
     if (shard !== this.#systemShard) return [];
     if (!(await this.haveCaughtUp())) return undefined;
-    const others = [...this.#loop.all].filter((other) => other.shard !== shard);
+    const others = this.replicas.filter((other) => other.shard !== shard);
     return others.flatMap(({ raw }) => membersOf(raw.confState()));
   }
 
   /** Resolves with true when this node has applied every membership change made before the call. */
   async haveCaughtUp(): Promise<boolean> {
-    const caughtUp = await Promise.all([...this.#loop.all].map(({ shard }) => this.#hasCaughtUp(shard)));
-    return caughtUp.every(Boolean);
-  }
-
-  #hasCaughtUp(shard: number): Promise<boolean> {
-    return new Promise((resolve) => {
-      this.#loop.requests(shard).readBarrier(this.#timeoutMs, (failure) => resolve(failure === undefined), false);
-    });
+    const barriers = this.replicas.map(({ shard }) => passBarrier(this.#loop.requests(shard), this.#timeoutMs));
+    return (await Promise.all(barriers)).every(Boolean);
   }
 
   #system(): Replica | undefined {
-    return [...this.#loop.all].find(({ shard }) => shard === this.#systemShard);
+    return this.#loop.shard(this.#systemShard);
   }
+}
+
+/** Resolves with true when this node has applied everything that the shard had committed before the call. */
+export function passBarrier(requests: Pick<ShardRequests, 'readBarrier'>, timeoutMs: number): Promise<boolean> {
+  return new Promise((resolve) => requests.readBarrier(timeoutMs, (failure) => resolve(failure === undefined), false));
 }

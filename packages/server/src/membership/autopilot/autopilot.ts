@@ -5,6 +5,7 @@
  */
 import type { Clock, Log } from '../../env/env.js';
 import type { Replica } from '../../shard/replica.js';
+import { isPlaced } from '../placement/placement.js';
 import { differs, type NodeChange } from '../registry/changes.js';
 import type { ClusterRow, NodeRow, Registry, RemovedRow } from '../registry/registry.js';
 import type { RegistryStore } from '../registry/registry-store.js';
@@ -12,6 +13,7 @@ import { Rebalancer } from '../placement/rebalancer.js';
 import type { FirstRegistry } from '../bootstrap/first-registry.js';
 import { AllShards, type Shards } from './all-shards.js';
 import { CoalescedTask } from './coalesced-task.js';
+import { PlacedAutopilot } from './placed-autopilot.js';
 import type { MemberState } from './plan-view.js';
 import { ShardAutopilot, type ShardAutopilotOptions } from './shard-autopilot.js';
 import { hasSuccessor, cleanupTask, type CleanupTask } from './registry-cleanup.js';
@@ -51,6 +53,7 @@ export class Autopilot {
   readonly #options: AutopilotOptions;
   readonly #all: AllShards;
   readonly #keepers = new Map<number, ShardAutopilot>();
+  readonly #placed = new Map<Replica, PlacedAutopilot>();
   readonly #registryTask: CoalescedTask;
   readonly #ownRow: CoalescedTask;
   readonly #rebalancer: Rebalancer;
@@ -67,11 +70,11 @@ export class Autopilot {
   }
 
   start(): void {
-    const { clock, loop, registry } = this.#deps;
+    const { clock, registry } = this.#deps;
     // Two checks per election timeout, because after each timeout the Raft core forgets which members it has heard
     // from.
     const lookMs = this.#options.electionTimeoutMs / 2;
-    for (const shard of loop.all) {
+    for (const shard of this.#all.replicas) {
       const keeper = this.#keeperOf(shard, lookMs);
       this.#keepers.set(shard.shard, keeper);
       this.#endings.push(onMembershipChange(shard, () => keeper.wake()));
@@ -86,7 +89,13 @@ export class Autopilot {
 
   async close(): Promise<void> {
     for (const end of this.#endings.splice(0)) end();
-    const running = [this.#registryTask, this.#ownRow, this.#rebalancer, ...this.#keepers.values()];
+    const running = [
+      this.#registryTask,
+      this.#ownRow,
+      this.#rebalancer,
+      ...this.#keepers.values(),
+      ...this.#placed.values(),
+    ];
     await Promise.all(running.map((one) => one.close()));
   }
 
@@ -101,6 +110,7 @@ export class Autopilot {
 
   #look(): void {
     for (const keeper of this.#keepers.values()) keeper.look();
+    this.#lookAtPlaced();
     this.#registryTask.ask();
     this.#ownRow.ask();
     this.#rebalancer.look();
@@ -108,6 +118,7 @@ export class Autopilot {
 
   #wake(): void {
     for (const keeper of this.#keepers.values()) keeper.wake();
+    this.#lookAtPlaced();
     this.#registryTask.ask();
     this.#rebalancer.look();
   }
@@ -118,6 +129,23 @@ export class Autopilot {
     const silentMs = nodeId === this.#options.nodeId ? undefined : this.#keepers.get(systemShard)?.silentMs(nodeId);
     if (silentMs === undefined) return 'heard';
     return silentMs >= deadNodeGraceMs && this.#deps.gossipStateOf(nodeId) !== 'alive' ? 'dead' : 'silent';
+  }
+
+  /** Placed replicas come and go, and their keepers with them. */
+  #lookAtPlaced(): void {
+    const { loop, registry, fail } = this.#deps;
+    for (const [replica, keeper] of this.#placed) {
+      if (loop.shard(replica.shard) === replica) continue;
+      this.#placed.delete(replica);
+      keeper.close().catch(fail);
+    }
+    const { placement } = registry.local();
+    for (const replica of loop.all) {
+      if (!isPlaced(replica.shard)) continue;
+      const keeper = this.#placed.get(replica) ?? new PlacedAutopilot(this.#deps, this.#options, replica);
+      this.#placed.set(replica, keeper);
+      keeper.look(placement);
+    }
   }
 
   /** The leader of the system shard creates the registry, and cleans it up. */

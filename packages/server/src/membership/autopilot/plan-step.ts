@@ -145,12 +145,16 @@ function exchange(
 }
 
 /** Whether live nodes are a quorum before and after: a joint change needs both. */
-function isCarried(view: PlanView, { changes }: MembershipStep): boolean {
+function isCarried(view: PlanView, step: MembershipStep): boolean {
   const { voters } = view.confState;
+  return hasLiveQuorum(view, voters) && hasLiveQuorum(view, votersAfter(voters, step));
+}
+
+export function votersAfter(voters: readonly number[], { changes }: MembershipStep): readonly number[] {
   const after = new Set(voters);
   for (const { type, nodeId } of changes) {
     if (type === 'addVoter') after.add(nodeId);
     else after.delete(nodeId);
   }
-  return hasLiveQuorum(view, voters) && hasLiveQuorum(view, [...after]);
+  return [...after];
 }

@@ -27,8 +27,8 @@ export interface PlanView {
    */
   readonly preferred: readonly number[];
   /**
-   * Members of other shards, which the system shard keeps, because they need it to read the registry. Empty for other
-   * shards.
+   * Learners that stay for now. The system shard keeps the members of other shards, because they need it to read the
+   * registry. A node that still holds placed replicas also keeps the default keyspace.
    */
   readonly held: readonly number[];
 }

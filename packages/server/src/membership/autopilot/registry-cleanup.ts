@@ -1,6 +1,7 @@
 /** Cleanup of the registry itself: rows of nodes that are gone, and nodes that have been dead for too long. Pure. */
 import type { ConfState } from '@kvorum/core/raft/snapshot.js';
 import { memberKind } from '../../shard/configuration/membership.js';
+import { shardsHeldBy } from '../placement/placement.js';
 import type { NodeRow, Registry, RemovedRow } from '../registry/registry.js';
 
 /** `retire`: no shard has the node any more. `dismiss`: it is dead and not needed, so it should leave. */
@@ -9,26 +10,28 @@ export type CleanupTask =
   | { readonly kind: 'dismiss'; readonly nodeId: number };
 
 /**
- * The first task to do.
+ * The first task to do. A node that holds a placed replica stays, even if it is dead: it may have the only copy.
  *
- * @param confStates of all shards
+ * @param confStates of shards 0 and 1
  * @param isLongDead whether a node has been dead for so long that it is given up if it is a learner
  */
 export function cleanupTask(
-  { nodes }: Registry,
+  { nodes, placement }: Registry,
   confStates: readonly ConfState[],
   isLongDead: (row: NodeRow) => boolean,
 ): CleanupTask | undefined {
   const isAnywhere = (nodeId: number, kinds: readonly string[]): boolean =>
     confStates.some((confState) => kinds.includes(memberKind(confState, nodeId)));
+  const isHolder = (nodeId: number): boolean => shardsHeldBy(placement, nodeId).length > 0;
   for (const row of nodes.values()) {
     const { nodeId, state } = row;
     if (state !== 'active' && !isAnywhere(nodeId, ['voter', 'learner'])) {
+      if (isHolder(nodeId)) continue;
       const isReplaced = [...nodes.values()].some(({ replaces }) => replaces === nodeId);
       return { kind: 'retire', nodeId, why: state === 'leaving' ? 'left' : isReplaced ? 'replaced' : 'operator' };
     }
     if (state === 'active' && isAnywhere(nodeId, ['learner']) && !isAnywhere(nodeId, ['voter']) && isLongDead(row)) {
-      return { kind: 'dismiss', nodeId };
+      if (!isHolder(nodeId)) return { kind: 'dismiss', nodeId };
     }
   }
   return undefined;

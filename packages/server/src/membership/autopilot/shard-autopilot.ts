@@ -1,21 +1,21 @@
 /**
- * Manages one shard's membership while this node leads the shard: compares the membership with the registry and changes
+ * Manages the membership of shard 0 or 1 while this node leads it: compares the membership with the registry and changes
  * it step by step. The local copy of the registry only shows when a change may be needed: each step is planned from a
  * linearizable read, and proposed in the same turn.
  */
-import { type ConfChange, LEAVE_JOINT } from '@kvorum/core/raft/confchange/conf-change.js';
 import type { Log } from '../../env/env.js';
 import type { Replica } from '../../shard/replica.js';
-import type { ConfChangeResult, MembershipRefusal } from '../../shard/configuration/membership.js';
 import type { ShardRequests } from '../../shard/shard-requests.js';
 import { type MembershipStep, planStep } from './plan-step.js';
 import type { PlanView } from './plan-view.js';
+import { shardsHeldBy } from '../placement/placement.js';
 import type { Registry } from '../registry/registry.js';
 import type { RegistryStore } from '../registry/registry-store.js';
 import type { AllShards } from './all-shards.js';
 import { CoalescedTask } from './coalesced-task.js';
 import { memberViews } from './member-views.js';
 import { LastContact } from './last-contact.js';
+import { StepProposer } from './step-proposer.js';
 
 export interface ShardAutopilotDeps {
   readonly log: Log;
@@ -38,31 +38,18 @@ export interface ShardAutopilotOptions {
   readonly timeoutMs: number;
 }
 
-/** Temporary refusals: the next leader or the next check plans the step again. */
-const passing: ReadonlySet<MembershipRefusal> = new Set([
-  'notLeader',
-  'handingOver',
-  'pending',
-  'joint',
-  'notJoint',
-  'superseded',
-  'overloaded',
-  'stopping',
-  'failed',
-  'corrupt',
-]);
-
 export class ShardAutopilot {
   readonly #deps: ShardAutopilotDeps;
   readonly #options: ShardAutopilotOptions;
   readonly #lastContact = new LastContact();
   readonly #task: CoalescedTask;
-  #lastRefusal = '';
+  readonly #steps: StepProposer;
 
   constructor(deps: ShardAutopilotDeps, options: ShardAutopilotOptions) {
     this.#deps = deps;
     this.#options = options;
     this.#task = new CoalescedTask(deps, () => this.#takeStep());
+    this.#steps = new StepProposer(deps.log, deps.shard.shard, deps.requests, options.timeoutMs);
   }
 
   /** Call it every `lookMs`. */
@@ -89,7 +76,7 @@ export class ShardAutopilot {
   }
 
   async #takeStep(): Promise<void> {
-    const { shard, registry, requests } = this.#deps;
+    const { shard, registry } = this.#deps;
     if (this.#plan(registry.local()) === undefined) return;
     const wanted = await registry.read(true);
     let step = this.#plan(wanted);
@@ -97,14 +84,11 @@ export class ShardAutopilot {
       const held = await this.#deps.all.heldBy(shard.shard);
       step = this.#plan(wanted, held ?? shard.raw.confState().learners);
     }
-    if (step === undefined) return;
-    const result = await requests.changeMembership(changeOf(step), this.#options.timeoutMs);
-    this.#logResult(step, result);
-    if (result.kind === 'applied') this.#task.ask();
+    if (step !== undefined && (await this.#steps.propose(step))) this.#task.ask();
   }
 
   /** Undefined also if this node cannot take a step now. */
-  #plan(registry: Registry, held: readonly number[] = []): MembershipStep | undefined {
+  #plan(registry: Registry, otherMembers: readonly number[] = []): MembershipStep | undefined {
     const { shard: replica } = this.#deps;
     const { hasCommittedInTerm, lastIndex } = replica.raw.basicStatus();
     if (!replica.isLeader || !replica.isServing || !hasCommittedInTerm) return undefined;
@@ -116,45 +100,10 @@ export class ShardAutopilot {
     const silentMs = (id: number): number | undefined => this.silentMs(id) ?? (all.isAccused(id) ? 0 : undefined);
     const preferred = all.preferredBy(shard.shard);
     const members = memberViews(status.progress, { nodeId, lastIndex, silentMs, isAlive, graceMs });
+    const isHeld = (id: number): boolean =>
+      otherMembers.includes(id) || shardsHeldBy(registry.placement, id).length > 0;
+    const held = status.confState.learners.filter((id) => registry.nodes.get(id)?.state !== 'active' && isHeld(id));
     const view: PlanView = { leader: nodeId, confState: status.confState, registry, members, preferred, held };
     return planStep(view);
   }
-
-  #logResult({ reason, changes }: MembershipStep, result: ConfChangeResult): void {
-    const { log } = this.#deps;
-    const { shard } = this.#deps.shard;
-    const fields = { shard, reason, changes: changes.map(({ type, nodeId }) => `${type} ${nodeId}`).join(', ') };
-    if (result.kind === 'applied') {
-      this.#lastRefusal = '';
-      log.info(describeStep(changes, 'made', 'removed', 'finished'), fields);
-      return;
-    }
-    const what = `cannot ${describeStep(changes, 'make', 'remove', 'finish')}`;
-    if (result.kind === 'unknown' || passing.has(result.reason)) {
-      log.debug(`${what} yet`, { ...fields, why: result.reason });
-      return;
-    }
-    if (this.#lastRefusal === result.text) return;
-    this.#lastRefusal = result.text;
-    log.warn(`${what}: ${result.text}. The cluster keeps trying; if this persists, run kvorum health`, {
-      ...fields,
-      why: result.text,
-    });
-  }
-}
-
-/** A step in words, with the verbs in the form that the sentence needs. */
-function describeStep(changes: MembershipStep['changes'], make: string, remove: string, finish: string): string {
-  if (changes.length === 0) return `${finish} the membership change`;
-  const parts = changes.map(({ type, nodeId }) =>
-    type === 'remove'
-      ? `${remove} node ${nodeId}`
-      : `${make} node ${nodeId} a ${type === 'addVoter' ? 'voter' : 'learner'}`,
-  );
-  return parts.join(' and ');
-}
-
-function changeOf({ changes, staysJoint }: MembershipStep): ConfChange {
-  if (changes.length === 0) return LEAVE_JOINT;
-  return { version: 2, transition: staysJoint === true ? 'explicit' : 'auto', changes, context: new Uint8Array(0) };
 }

@@ -194,6 +194,7 @@ const causes: Record<FailureReason, string> = {
   snapshotInstalled: 'the node fell behind the leader',
   catchingUp: 'the node is still copying its data',
   notMember: 'the node that was asked has no copy of it yet',
+  sealed: 'its shard has ended',
   failed: 'the node has stopped after an error',
   corrupt: "the node's data is corrupt",
 };

@@ -220,5 +220,6 @@ export class PlacedCommands {
 function resultAt(isSameTerm: boolean, outcome: Outcome | undefined): CommandResult {
   if (!isSameTerm) return definite('superseded');
   if (outcome === undefined) return unknown('failed');
+  if (outcome.kind === 'sealed') return definite('sealed');
   return { kind: 'outcome', outcome };
 }

@@ -233,8 +233,9 @@ export class Timekeeper {
     });
   }
 
-  #openIfCaughtUp(leadership: Leadership, { nextDeadlines, appliedIndex }: StateMachine): void {
-    if (nextDeadlines.keyMs <= leadership.startKeyMs || this.#clock === undefined) return;
+  #openIfCaughtUp(leadership: Leadership, { nextDeadlines, appliedIndex, isSealed }: StateMachine): void {
+    // A sealed shard deletes nothing, and must open to say that it is sealed.
+    if ((nextDeadlines.keyMs <= leadership.startKeyMs && !isSealed) || this.#clock === undefined) return;
     const nowMs = this.#deps.clock.nowMs();
     leadership.phase = 'open';
     leadership.openedIndex = appliedIndex;
