@@ -8,6 +8,14 @@ export type {
   ClusterView,
   NodeHealth,
 } from './membership/cluster-service.js';
+export type {
+  CreateKeyspaceOptions,
+  KeyspaceInfo,
+  KeyspaceService,
+  Move,
+  Rebalance,
+  ShardInfo,
+} from './membership/keyspace-service.js';
 export type { NodeRunner } from './membership/node-runner.js';
 export type { ClusterSettings } from './membership/settings.js';
 export type { NodeRow, NodeState, RemovedRow } from './membership/registry/registry.js';

@@ -106,7 +106,7 @@ test('health: a table, then warnings; exit code 1 if something needs attention',
   ];
   const warnings = ['node 3 (10.0.0.3:2380) does not answer (no answer within 2000 ms): start it'];
   const summary = 'The cluster works, but needs attention. If one more voter fails, the cluster goes down.';
-  api.cluster.report = { status: 'degraded', summary, toleratedFailures: 0, nodes, warnings, suggestions: [] };
+  api.cluster.report = { ...api.cluster.report, status: 'degraded', summary, toleratedFailures: 0, nodes, warnings };
   const degraded = await ask(api, 'health', '--timeout', '2000');
   assert.deepEqual(api.cluster.asked.at(-1), ['health', 2000]);
   assert.equal(degraded.code, exitCodes.failed.code);

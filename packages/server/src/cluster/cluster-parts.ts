@@ -1,5 +1,5 @@
 /** What the cluster service needs from its node. Types only. */
-import type { Clock } from '../env/env.js';
+import type { Clock, Random } from '../env/env.js';
 import type { MembershipStatus, TransferResult } from '../shard/configuration/membership.js';
 import type { NodeStats } from '../membership/calls/call-table.js';
 import type { CallDefinition } from '../membership/calls/peer-calls.js';
@@ -11,8 +11,9 @@ import type { SettingFields } from '../membership/settings.js';
 
 export interface ClusterParts {
   readonly clock: Clock;
+  readonly random: Pick<Random, 'float'>;
   readonly self: SelfPart;
-  readonly registry: Pick<RegistryStore, 'local' | 'read' | 'update' | 'setCluster'>;
+  readonly registry: Pick<RegistryStore, 'local' | 'read' | 'update' | 'setCluster' | 'changePlacement'>;
   readonly shards: ShardsPart;
   readonly peers: PeersPart;
   readonly gossipKeys: GossipKeyService;
@@ -29,9 +30,11 @@ export interface SelfPart {
   readonly wantedVoters: number;
   /** Used until there is a registry. */
   readonly firstSettings: SettingFields;
+  /** The option of this name. */
+  readonly snapshotBytesPerSecond: number;
   /** Whether the cluster has a registry, as far as this node has heard; its own copy may not have arrived yet. */
   hasRegistry(): boolean;
-  stats(): NodeStats;
+  stats(withReplicas?: boolean): NodeStats;
   history(sinceMs: number): NodeHistory;
   /**
    * The known nodes of a cluster without a registry, which it gets when all of them can read it; at most one row each.
@@ -44,6 +47,8 @@ export interface ShardsPart {
   readonly systemShard: number;
   readonly defaultShard: number;
   membership(shard: number): Pick<MembershipStatus, 'confState' | 'leader'>;
+  /** As applied here; 0 while it is unknown. */
+  featureLevel(shard: number): number;
   transferLeader(shard: number, to: number, timeoutMs: number): Promise<TransferResult>;
 }
 
@@ -51,6 +56,8 @@ export interface ShardsPart {
 export interface PeersPart {
   isConnected(nodeId: number): boolean;
   gossipOf(nodeId: number): ClusterMember['gossip'];
+  /** The newest feature level that a node supports; undefined unless it is connected. */
+  featureLevelOf(nodeId: number): number | undefined;
   /** One small request; rejects if there is no answer in time. */
   call<Request, Answer>(
     nodeId: number,

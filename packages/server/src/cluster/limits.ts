@@ -15,3 +15,5 @@ export const LEAVE_ON_STOP_MS_MAX = 15_000;
 export const REGISTRY_WAIT_MS = 3_000;
 /** Membership changes that one node can run at once. */
 export const MEMBER_CHANGES_MAX = 16;
+/** Changes of keyspaces that can wait for their turn on one node. */
+export const KEYSPACE_CHANGES_MAX = 1_024;

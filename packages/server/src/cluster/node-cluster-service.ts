@@ -13,6 +13,8 @@ import { readTimeout, type Timeout } from '../options/timeout.js';
 import type { ClusterParts } from './cluster-parts.js';
 import { viewOf } from './cluster-view.js';
 import { diagnose } from './health/diagnose.js';
+import { reportsOf } from './keyspaces/keyspace-view.js';
+import { NodeKeyspaceService } from './keyspaces/node-keyspace-service.js';
 import { LeaderTransfer } from './leader-transfer.js';
 import {
   HEALTH_MS_DEFAULT,
@@ -28,6 +30,7 @@ import { fetchStats, fetchHistory } from './health/fetch-stats.js';
 
 export class NodeClusterService implements ClusterService {
   readonly gossipKeys: GossipKeyService;
+  readonly keyspaces: NodeKeyspaceService;
   /** Calls from the services of other nodes, by name. */
   readonly calls: ReadonlyMap<string, AnswerCall>;
   readonly #parts: ClusterParts;
@@ -40,11 +43,12 @@ export class NodeClusterService implements ClusterService {
   constructor(parts: ClusterParts) {
     this.#parts = parts;
     this.gossipKeys = parts.gossipKeys;
+    this.keyspaces = new NodeKeyspaceService(parts);
     this.#changes = new MemberChanges(parts, () => this.health());
     this.#transfer = new LeaderTransfer(parts);
     this.calls = new Map([
       answerCall(historyCall, ({ sinceMs }) => parts.self.history(sinceMs)),
-      answerCall(healthCall, () => parts.self.stats()),
+      answerCall(healthCall, ({ withReplicas }) => parts.self.stats(withReplicas)),
       answerCall(transferCall, ({ to }) => this.#transfer.answer(to)),
     ]);
   }
@@ -125,10 +129,17 @@ export class NodeClusterService implements ClusterService {
   async #report(timeoutMs: number): Promise<ClusterHealth> {
     const view = await this.members();
     const asked = view.members.map(
-      async (member) => [member.nodeId, await fetchStats(this.#parts, member, timeoutMs)] as const,
+      async (member) => [member.nodeId, await fetchStats(this.#parts, member, timeoutMs, true)] as const,
     );
-    const suggestions = suggestSettings(this.#parts.registry.local().cluster);
-    return { ...diagnose(view, new Map(await Promise.all(asked))), suggestions };
+    // From before the answers, which may not have a keyspace that is newer.
+    const registry = this.#parts.registry.local();
+    const answers = new Map(await Promise.all(asked));
+    const { isPaused } = registry.placement;
+    const placed = { keyspaces: this.keyspaces.describeAll(registry, reportsOf(answers)), isRebalancePaused: isPaused };
+    const resume = isPaused ? ['moves of replicas are paused. To allow them again: kvorum rebalance --resume'] : [];
+    const isWarned = placed.keyspaces.some(({ movesLeft }) => movesLeft > 0);
+    const suggestions = [...suggestSettings(registry.cluster), ...(isWarned ? [] : resume)];
+    return { ...diagnose(view, answers, placed), suggestions };
   }
 
   /** A new cluster serves keys a moment before it has a registry. Readiness cannot wait for that: an upgrade may take days. */

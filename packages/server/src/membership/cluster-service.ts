@@ -6,6 +6,7 @@
  */
 import type { Timeout } from '../options/timeout.js';
 import type { GossipKeyService } from './gossip-keys/gossip-key-service.js';
+import type { KeyspaceInfo, KeyspaceService } from './keyspace-service.js';
 import type { NodeRow, RemovedRow } from './registry/registry.js';
 import type { ClusterSettings } from './settings.js';
 
@@ -92,13 +93,16 @@ export interface MemberHistory extends NodeHistory {
 
 /** The cluster's health in words. */
 export interface ClusterHealth {
-  /** `ok`: nothing to do. `degraded`: it serves, but needs attention. `down`: it does not serve. */
+  /** `ok`: nothing to do. `degraded`: it serves, but needs attention. `down`: `default` does not serve. */
   readonly status: 'ok' | 'degraded' | 'down';
   /** The status and what it means, in a sentence or two. */
   readonly summary: string;
-  /** Further voter failures that the cluster tolerates. */
+  /** Further node failures that every keyspace tolerates. */
   readonly toleratedFailures: number;
   readonly nodes: readonly NodeHealth[];
+  /** `default` first, then by name. */
+  readonly keyspaces: readonly KeyspaceInfo[];
+  readonly isRebalancePaused: boolean;
   /** Problems, each as a sentence with what to do. */
   readonly warnings: readonly string[];
   /** Possible improvements, though nothing is wrong. */
@@ -108,6 +112,7 @@ export interface ClusterHealth {
 export interface ClusterService {
   /** The keys that encrypt gossip, and changes of them. */
   readonly gossipKeys: GossipKeyService;
+  readonly keyspaces: KeyspaceService;
   members(): Promise<ClusterView>;
   health(timeoutMs?: Timeout): Promise<ClusterHealth>;
   /** The last hour of each node, limited to what is later than `sinceMs` of the wall clock. */

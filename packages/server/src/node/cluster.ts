@@ -5,6 +5,7 @@ import type { NodeStats } from '../membership/calls/call-table.js';
 import { askPeer } from '../membership/calls/peer-calls.js';
 import { parseAddress } from '../options/address.js';
 import { PeerCallError } from '../transport/calls/peer-call-error.js';
+import { featureLevelOf } from '../transport/feature-protocols.js';
 import type { NodeMembership } from './membership.js';
 import type { NodeParts } from './node-parts.js';
 import { firstSettings, firstWantedVoters } from './registration.js';
@@ -14,7 +15,7 @@ export interface ClusterPartsDeps extends Pick<NodeParts, 'data' | 'env' | 'tele
   readonly membership: NodeMembership;
   /** The shard whose voters and leader are shown as those of the cluster. */
   readonly defaultShard: number;
-  readonly stats: () => NodeStats;
+  readonly stats: (withReplicas?: boolean) => NodeStats;
 }
 
 export function clusterParts(deps: ClusterPartsDeps): ClusterParts {
@@ -24,11 +25,13 @@ export function clusterParts(deps: ClusterPartsDeps): ClusterParts {
   const memberOf = (id: number) => peers.members().find((member) => member.nodeId === id);
   return {
     clock: env.clock,
+    random: env.random,
     gossipKeys: membership.gossipKeys.service,
     self: {
       ...{ nodeId, incarnation, clusterId, epoch, clusterName: options.clusterName, stats },
       wantedVoters: firstWantedVoters(data, options),
       firstSettings: firstSettings(data),
+      snapshotBytesPerSecond: options.snapshotBytesPerSecond,
       hasRegistry: () => directory.hasRegistry,
       history: (sinceMs) => telemetry.since(sinceMs),
       metNodes: () => peers.rows(),
@@ -44,6 +47,7 @@ export function clusterParts(deps: ClusterPartsDeps): ClusterParts {
       read: (isLinearizable) => registry.read(isLinearizable),
       update: (id, change) => registry.update(id, change),
       setCluster: (change) => registry.setCluster(change),
+      changePlacement: (change) => registry.changePlacement(change),
     },
     shards: {
       systemShard: SYSTEM_SHARD,
@@ -52,11 +56,16 @@ export function clusterParts(deps: ClusterPartsDeps): ClusterParts {
         const { raw, leader } = loop.shard(shard) ?? {};
         return { confState: raw?.confState() ?? EMPTY_CONF_STATE, leader };
       },
+      featureLevel: (shard) => loop.shard(shard)?.machine?.featureLevel ?? 0,
       transferLeader: (shard, to, timeoutMs) => loop.requests(shard).transferLeader(to, timeoutMs),
     },
     peers: {
       gossipOf: membership.gossipOf,
       isConnected: (id) => memberOf(id)?.isConnected ?? false,
+      featureLevelOf: (id) => {
+        const protocol = membership.protocolOf(id);
+        return protocol === undefined ? undefined : featureLevelOf(protocol);
+      },
       call: async (id, call, request, timeoutMs) => {
         const address = memberOf(id)?.peerAddress ?? '';
         if (parseAddress(address, 1) === undefined) throw new PeerCallError('UNREACHABLE', 'unknown address', true);

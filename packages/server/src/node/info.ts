@@ -6,6 +6,7 @@ import { RecentSyncs } from '../cluster/health/recent-syncs.js';
 import type { Timer } from '../env/env.js';
 import type { TransportMetrics } from '../env/node-metrics.js';
 import { waitUntil } from '../env/wait-until.js';
+import { isPlaced } from '../membership/placement/placement.js';
 import { MetricsRegistry } from '../ops/metrics.js';
 import type { MemberStatus, NodeInfo, NodeStatus } from '../service/kv-service.js';
 import { withoutAdvice } from '../service/public-errors.js';
@@ -23,6 +24,7 @@ import {
   corruptionWarning,
   formingWarning,
   noSpaceWarning,
+  replicaReport,
   shardStatus,
   statusWarnings,
   SYSTEM_KEYSPACE,
@@ -73,7 +75,7 @@ export class RunningNodeInfo implements NodeInfo {
   }
 
   status(): NodeStatus {
-    const { data, env, loop, lifecycle, options, ports } = this.#deps;
+    const { data, env, lifecycle, options, ports } = this.#deps;
     const members = this.#members();
     return {
       nodeId: data.nodeId,
@@ -82,7 +84,7 @@ export class RunningNodeInfo implements NodeInfo {
       state: lifecycle.state,
       isReady: this.#isReady(),
       warnings: this.#warnings('status', members),
-      shards: [...loop.all].map((replica) => shardStatus(replica, this.#keyspaceOf(replica))),
+      shards: this.#replicas().map((replica) => shardStatus(replica, this.#keyspaceOf(replica))),
       members,
       clientAddress: ports.clientAddress,
       peerAddress: ports.peerAddress,
@@ -92,7 +94,7 @@ export class RunningNodeInfo implements NodeInfo {
   }
 
   /** This node's part of the cluster's health. */
-  stats(): NodeStats {
+  stats(withReplicas = false): NodeStats {
     const { data, defaultKeyspace, lifecycle, options, sockets, storage } = this.#deps;
     const { nodeId, incarnation, clusterId } = data;
     const { role, leader, appliedIndex, lastIndex } = shardStatus(defaultKeyspace.replica, defaultKeyspace.name);
@@ -109,6 +111,7 @@ export class RunningNodeInfo implements NodeInfo {
       isNoSpace: storage.nodeLog.isNoSpace,
       dataDir: options.storage === 'disk' ? resolve(options.dataDir) : undefined,
       warnings: this.#warnings('health', members),
+      replicas: withReplicas ? this.#replicas().slice(1).map(replicaReport) : undefined,
     };
   }
 
@@ -168,6 +171,11 @@ export class RunningNodeInfo implements NodeInfo {
     return this.#metricsRegistry.text();
   }
 
+  /** By shard: the system's, that of `default`, then the placed ones. */
+  #replicas(): readonly Replica[] {
+    return [...this.#deps.loop.all].sort((a, b) => a.shard - b.shard);
+  }
+
   #members(): readonly MemberStatus[] {
     const { leader, raw } = this.#deps.defaultKeyspace.replica;
     return this.#deps.membership.peers.members(leader, raw.confState());
@@ -204,10 +212,13 @@ export class RunningNodeInfo implements NodeInfo {
     ].filter((warning) => warning !== undefined);
   }
 
+  /** Without placed replicas: a corrupt one is copied again while the node goes on. */
   #corruptionWarnings(): readonly string[] {
     return [...this.#deps.loop.all].flatMap((replica) => {
       const { corruption } = replica.guard;
-      return corruption === undefined ? [] : corruptionWarning(this.#keyspaceOf(replica), corruption);
+      return corruption === undefined || isPlaced(replica.shard)
+        ? []
+        : corruptionWarning(this.#keyspaceOf(replica), corruption);
     });
   }
 

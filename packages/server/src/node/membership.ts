@@ -81,7 +81,7 @@ export class NodeMembership {
     this.#gossipRejoin =
       gossip && new GossipRejoin({ ...env, gossip, directory, ask, onUnknownPeer, fail }, { clusterId, targets });
     this.removalWatch = new RemovalWatch(
-      { env, data, loop, directory, registry, ask, named, fail, protocolOf: (id) => this.#protocolOf(id) },
+      { env, data, loop, directory, registry, ask, named, fail, protocolOf: (id) => this.protocolOf(id) },
       { deadNodeGraceMs },
     );
     if (gossip !== undefined && restored !== undefined && data.firstVoters.length <= 1) {
@@ -200,7 +200,8 @@ export class NodeMembership {
     sockets?.gossip?.announce({ clusterName: cluster.name });
   }
 
-  #protocolOf(nodeId: number): number | undefined {
+  /** The newest peer protocol of a node; undefined unless it is connected. */
+  protocolOf(nodeId: number): number | undefined {
     const { data, deps, ports } = this.#deps;
     const { transport } = ports;
     if (nodeId === data.nodeId) return deps.protocolMax ?? PROTOCOL_MAX;

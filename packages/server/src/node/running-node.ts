@@ -57,7 +57,8 @@ export function createNode(opened: Omit<NodeParts, 'loop' | 'ports' | 'probe'>):
   const membership = new NodeMembership({ ...parts, members });
   const { directory, removalWatch } = membership;
   const refusals: Refusals = new Refusals({ ...env, lifecycle, directory, removalWatch });
-  const forCluster = clusterParts({ ...parts, membership, defaultShard: DEFAULT_SHARD, stats: () => info.stats() });
+  const stats = (withReplicas?: boolean) => info.stats(withReplicas);
+  const forCluster = clusterParts({ ...parts, membership, defaultShard: DEFAULT_SHARD, stats });
   const cluster: NodeClusterService = new NodeClusterService(forCluster);
   const keyspaces = new Keyspaces({ ...parts, nodeLog, fail, cluster: forCluster, members, membership });
   const defaultKeyspace = keyspaces.open(DEFAULT_KEYSPACE, DEFAULT_SHARD);

@@ -2,6 +2,7 @@
 import { FEATURE_LEVEL_MIN } from '@kvorum/core/kv/feature-level.js';
 import { hashText } from '@kvorum/core/kv/state-hash.js';
 import { waitingToStart } from '../cluster/health/diagnose.js';
+import type { ReplicaReport } from '../membership/calls/call-table.js';
 import type { MemberStatus, NodeStatus, ShardStatus } from '../service/kv-service.js';
 import type { Replica } from '../shard/replica.js';
 import type { Corruption } from '../storage/corruption-mark.js';
@@ -37,6 +38,18 @@ export function shardStatus(replica: Replica, keyspace: string): ShardStatus {
     chainHash: machine === undefined ? '' : hashText(machine.chainHash),
     contentHash: machine === undefined ? '' : hashText(machine.contentHash),
     corruption: corruption && describeCorruption(corruption),
+  };
+}
+
+/** What other nodes need to describe the shard. */
+export function replicaReport({ shard, leader, raw, machine, guard, snapshots }: Replica): ReplicaReport {
+  const { voters, votersOutgoing, learners } = raw.confState();
+  const { liveBytes: bytes = 0, historyBytes = 0 } = machine?.sizes ?? {};
+  return {
+    ...{ shard, term: raw.term, leader, appliedIndex: machine?.appliedIndex ?? 0, voters, votersOutgoing, learners },
+    ...{ keys: machine?.keyCount ?? 0, bytes, historyBytes },
+    isCorrupt: guard.corruption !== undefined,
+    sending: snapshots.progress(),
   };
 }
 

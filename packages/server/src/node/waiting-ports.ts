@@ -101,6 +101,10 @@ const noNode = {
 function refusingCluster(refuse: () => Promise<never>): ClusterService {
   return {
     gossipKeys: { list: refuse, install: refuse, use: refuse, remove: refuse, rotate: refuse },
+    keyspaces: {
+      ...{ create: refuse, list: refuse, describe: refuse, alter: refuse, drop: refuse },
+      ...{ rebalance: refuse, pause: refuse, resume: refuse },
+    },
     members: refuse,
     health: refuse,
     history: refuse,

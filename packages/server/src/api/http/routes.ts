@@ -6,6 +6,7 @@ import { compactRoute } from './compact-route.js';
 import { demoRoutes } from './demo-routes.js';
 import type { Exchange } from './exchange.js';
 import { gossipKeyRoutes } from './gossip-key-routes.js';
+import { keyspaceRoutes } from './keyspace-routes.js';
 import { keyRoutes } from './kv-routes.js';
 import { leaseRoutes } from './lease-routes.js';
 import { listRoute } from './list-route.js';
@@ -25,6 +26,7 @@ export const routes: readonly Route[] = [
   ...leaseRoutes,
   compactRoute,
   backupRoute,
+  ...keyspaceRoutes,
   ...clusterRoutes,
   ...gossipKeyRoutes,
   ...demoRoutes,

@@ -8,6 +8,8 @@ import type { ClusterHealth, ClusterMember, ClusterView, NodeHealth } from '../.
 import { isNewerRing, isSameRing, type RingView } from '../../membership/gossip-keys/shared-ring.js';
 import { summaryOf } from './health-summary.js';
 import type { AwaitedNode, NodeStats } from '../../membership/calls/call-table.js';
+import { keyspaceWarnings } from './keyspace-warnings.js';
+import { counted, listed, nameOf } from './words.js';
 
 /** A node's answer, or why there is none. */
 export type NodeAnswer =
@@ -63,18 +65,29 @@ interface Situation {
 export type Diagnosis = Omit<ClusterHealth, 'suggestions'>;
 
 /** @param answers by node; a member without one counts as not answering */
-export function diagnose(view: ClusterView, answers: ReadonlyMap<number, NodeAnswer>): Diagnosis {
+export function diagnose(
+  view: ClusterView,
+  answers: ReadonlyMap<number, NodeAnswer>,
+  placed: Pick<ClusterHealth, 'keyspaces' | 'isRebalancePaused'> = { keyspaces: [], isRebalancePaused: false },
+): Diagnosis {
   const situation = situationOf(view, answers);
   const { nodes, voters, away, quorum, hasLeader } = situation;
   const alive = voters.length - away.length;
   const isServing = alive >= quorum && hasLeader;
-  const warnings = rules.flatMap((rule) => rule(situation));
+  const others = placed.keyspaces.filter(({ name }) => name !== 'default');
+  const holding = nodes.map((node) => ({ ...node, isAway: isAway(node) }));
+  const warnings = [
+    ...rules.flatMap((rule) => rule(situation)),
+    ...keyspaceWarnings(others, holding, placed.isRebalancePaused),
+  ];
+  const active = others.filter(({ state }) => state === 'active');
   const health = {
     status: isServing ? (warnings.length === 0 ? 'ok' : 'degraded') : 'down',
     toleratedFailures: Math.max(0, alive - quorum),
     nodes: nodes.map((node) => node.health),
   } as const;
-  return { ...health, summary: summaryOf(health, voters.length), warnings };
+  const toleratedFailures = Math.min(health.toleratedFailures, ...active.map((each) => each.toleratedFailures));
+  return { ...health, toleratedFailures, summary: summaryOf(health, voters.length, active), warnings, ...placed };
 }
 
 function situationOf(view: ClusterView, answers: ReadonlyMap<number, NodeAnswer>): Situation {
@@ -334,18 +347,4 @@ export function isFreeLearner({
   pin,
 }: Pick<ClusterMember, 'membership' | 'state' | 'pin'>): boolean {
   return membership === 'learner' && state === 'active' && pin !== 'learner';
-}
-
-export function nameOf({ nodeId, peerAddress }: ClusterMember): string {
-  return `node ${nodeId} (${peerAddress})`;
-}
-
-function counted(count: number, what: string): string {
-  return `${count} ${what}${count === 1 ? '' : 's'}`;
-}
-
-/** `a, b or c`. */
-export function listed(words: readonly string[], last: string): string {
-  const [end = ''] = words.slice(-1);
-  return words.length < 2 ? end : `${words.slice(0, -1).join(', ')} ${last} ${end}`;
 }

@@ -16,6 +16,7 @@ function ask(send: () => Promise<Uint8Array>): Promise<NodeAnswer> {
     ...identity,
     wantedVoters: 3,
     firstSettings: {},
+    snapshotBytesPerSecond: 0,
     hasRegistry: () => true,
     stats: () => assert.fail(),
     history: () => assert.fail(),
@@ -24,6 +25,7 @@ function ask(send: () => Promise<Uint8Array>): Promise<NodeAnswer> {
   const peers: PeersPart = {
     isConnected: () => false,
     gossipOf: () => undefined,
+    featureLevelOf: () => undefined,
     call: async (_, call) => call.answer.decode(await send()),
   };
   return fetchStats({ self, peers }, { nodeId: 2, incarnation: '' }, 50);

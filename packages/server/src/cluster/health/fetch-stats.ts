@@ -14,10 +14,12 @@ export async function fetchStats(
   { self, peers }: Pick<ClusterParts, 'self' | 'peers'>,
   member: Pick<ClusterMember, 'nodeId' | 'incarnation'>,
   timeoutMs: number,
+  withReplicas = false,
 ): Promise<NodeAnswer> {
-  if (member.nodeId === self.nodeId) return { stats: self.stats() };
+  if (member.nodeId === self.nodeId) return { stats: self.stats(withReplicas) };
   try {
-    const stats = await peers.call(member.nodeId, healthCall, { incarnation: member.incarnation }, timeoutMs);
+    const request = { incarnation: member.incarnation, withReplicas };
+    const stats = await peers.call(member.nodeId, healthCall, request, timeoutMs);
     const other = otherThan({ ...member, clusterId: self.clusterId }, stats);
     return other === undefined ? { stats } : { error: `its address is now used by ${other}`, absence: 'gone' };
   } catch (error) {

@@ -1,14 +1,34 @@
 /** The cluster's health in a sentence or two, for the dashboard and the command. Pure. */
 import type { ClusterHealth } from '../../membership/cluster-service.js';
+import type { KeyspaceInfo } from '../../membership/keyspace-service.js';
+import { isDown } from './keyspace-warnings.js';
+import { namesOf } from './words.js';
 
 type Summarized = Pick<ClusterHealth, 'status' | 'toleratedFailures' | 'nodes'>;
 
-/** @param voters how many nodes vote */
-export function summaryOf({ status, toleratedFailures, nodes }: Summarized, voters: number): string {
-  if (status === 'down') return 'The cluster is down: it serves no reads or writes.';
+/**
+ * @param health of `default`
+ * @param voters how many nodes vote
+ * @param others the other keyspaces that take requests
+ */
+export function summaryOf(health: Summarized, voters: number, others: readonly KeyspaceInfo[] = []): string {
+  const { status, toleratedFailures, nodes } = health;
+  const down = others.filter(isDown);
+  if (status === 'down') {
+    if (down.length === others.length) return 'The cluster is down: it serves no reads or writes.';
+    const up = namesOf(others.filter((keyspace) => !isDown(keyspace)));
+    return `The cluster is down: default serves no reads or writes, and no replica moves. There is still a majority in ${up}.`;
+  }
+  if (down.length > 0) return `The cluster works, but ${namesOf(down)} ${down.length === 1 ? 'is' : 'are'} down.`;
   const isReady = nodes.every((node) => node.isReady);
   const state = status === 'degraded' ? 'works, but needs attention' : isReady ? 'is healthy' : 'works';
-  return `The cluster ${state}. ${toleranceOf(toleratedFailures, voters, status === 'degraded' ? ' more' : '')}`;
+  const more = status === 'degraded' ? ' more' : '';
+  const least = Math.min(...others.map((keyspace) => keyspace.toleratedFailures));
+  if (least >= toleratedFailures) return `The cluster ${state}. ${toleranceOf(toleratedFailures, voters, more)}`;
+  const weakest = namesOf(others.filter((keyspace) => keyspace.toleratedFailures === least));
+  if (least === 0) return `The cluster ${state}. If one${more} node fails, ${weakest} can go down.`;
+  const fail = least === 1 ? `one${more} node fails` : `up to ${least}${more} nodes fail`;
+  return `The cluster ${state}. It keeps working if ${fail}; that is the limit of ${weakest}.`;
 }
 
 /** @param more set if a voter may have failed already */

@@ -9,7 +9,8 @@ import type { Clock, Log, Timer } from '../../env/env.js';
 import type { ClusterMember } from '../../membership/cluster-service.js';
 import { fetchStats } from './fetch-stats.js';
 import type { ClusterParts } from '../cluster-parts.js';
-import { listed, nameOf, type NodeAnswer } from './diagnose.js';
+import type { NodeAnswer } from './diagnose.js';
+import { listed, nameOf } from './words.js';
 
 export interface VoterSpaceDeps extends Pick<ClusterParts, 'self' | 'shards' | 'peers'> {
   readonly clock: Clock;

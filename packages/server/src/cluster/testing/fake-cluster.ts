@@ -3,6 +3,7 @@
  * shards, instant calls, and a test's own steps in place of the shards' leaders. Its clock moves only while somebody
  * waits.
  */
+import { FEATURE_LEVEL_MAX } from '@kvorum/core/kv/feature-level.js';
 import { type ConfState, confStateOf } from '@kvorum/core/raft/snapshot.js';
 import type { Clock } from '../../env/env.js';
 import type { TransferResult } from '../../shard/configuration/membership.js';
@@ -90,12 +91,14 @@ export class FakeCluster {
   partsOf(nodeId: number): ClusterParts {
     return {
       clock: this.#clock(),
+      random: { float: () => 0.5 },
       self: {
         ...identityOf(nodeId),
         clusterName: 'test',
         epoch: 1,
         wantedVoters: this.wantedVoters ?? this.confState.voters.length,
         firstSettings: {},
+        snapshotBytesPerSecond: 0,
         hasRegistry: () => this.hasRegistry,
         stats: () => this.#stats(nodeId),
         history: () => ({ startedMs: 1, samples: [], lines: [] }),
@@ -106,15 +109,18 @@ export class FakeCluster {
         read: () => Promise.resolve(this.registry),
         update: (id, change) => this.#update(id, change),
         setCluster: (change) => this.#setCluster(change),
+        changePlacement: () => Promise.reject(new Error('use real nodes to test keyspaces')),
       },
       shards: {
         systemShard: 0,
         defaultShard: 1,
         membership: () => ({ confState: this.confState, leader: this.leader }),
+        featureLevel: () => FEATURE_LEVEL_MAX,
         transferLeader: (_, to) => Promise.resolve(this.#transfer(nodeId, to)),
       },
       peers: {
         isConnected: (id) => !this.dead.has(id),
+        featureLevelOf: (id) => (this.dead.has(id) ? undefined : FEATURE_LEVEL_MAX),
         gossipOf: (id) => (this.dead.has(id) ? 'dead' : 'alive'),
         call: async (id, { name, request, answer }, message) => {
           this.calls += 1;

@@ -148,6 +148,24 @@ export type NodeIdentity = Message<typeof identity>;
 const awaitedNode = { nodeId: count(1), obstacle: text };
 export type AwaitedNode = Message<typeof awaitedNode>;
 
+/** A replica of `default` or of another keyspace, with the configuration that it has applied. */
+const replica = {
+  shard: count(1),
+  term: count(0),
+  leader: optional(count(1)),
+  appliedIndex: count(0),
+  voters: list(count(1)),
+  votersOutgoing: list(count(1)),
+  learners: list(count(1)),
+  keys: count(0),
+  bytes: number,
+  historyBytes: number,
+  isCorrupt: boolean,
+  /** Snapshots on their way: how much has been sent, and in what time. */
+  sending: list(object({ to: count(1), bytes: count(0), ms: number })),
+};
+export type ReplicaReport = Message<typeof replica>;
+
 /** Starts with the node's identity, because another node may run at the address of a former one. */
 const stats = {
   ...identity,
@@ -170,11 +188,17 @@ const stats = {
   dataDir: orElse(text, undefined),
   /** Problems that only the node itself can know, each as a sentence with what to do. */
   warnings: list(text, 'skip'),
+  /** Undefined without `withReplicas`, or if the node has an older version. */
+  replicas: orElse(list(object(replica)), undefined),
 };
 export type NodeStats = Message<typeof stats>;
 
 /** Asks a node about its health. `incarnation` is empty if the caller does not know it, or has an older version. */
-export const healthCall = defineCall('health', { incarnation: orElse(text, '') }, stats);
+export const healthCall = defineCall(
+  'health',
+  { incarnation: orElse(text, ''), withReplicas: orElse(boolean, undefined) },
+  stats,
+);
 
 const sample = {
   atMs: number,

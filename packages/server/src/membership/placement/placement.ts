@@ -103,7 +103,7 @@ export function shardsHeldBy({ shards }: Pick<Placement, 'shards'>, nodeId: numb
 }
 
 /** The voters of a shard, as far as the registry knows. */
-export function knownVoters({ voters, founders }: ShardRow): readonly number[] {
+export function knownVoters({ voters, founders }: Pick<ShardRow, 'voters' | 'founders'>): readonly number[] {
   return voters.length > 0 ? voters : founders;
 }
 

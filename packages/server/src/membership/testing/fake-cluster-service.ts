@@ -8,11 +8,16 @@ import type {
   MemberHistory,
   NodeHealth,
 } from '../cluster-service.js';
+import type { KeyspaceService } from '../keyspace-service.js';
 import { type ClusterSettings, readSettings, showSettings } from '../settings.js';
 import { FakeGossipKeys } from './fake-gossip-keys.js';
 
 export class FakeClusterService implements ClusterService {
   readonly gossipKeys = new FakeGossipKeys();
+  readonly keyspaces: KeyspaceService = {
+    ...{ create: noKeyspaces, list: noKeyspaces, describe: noKeyspaces, alter: noKeyspaces, drop: noKeyspaces },
+    ...{ rebalance: noKeyspaces, pause: noKeyspaces, resume: noKeyspaces },
+  };
   view: ClusterView = {
     clusterId: '00000000000000aa',
     name: 'test',
@@ -29,6 +34,8 @@ export class FakeClusterService implements ClusterService {
     nodes: [fakeHealth(1), fakeHealth(2), fakeHealth(3)],
     warnings: [],
     suggestions: [],
+    keyspaces: [],
+    isRebalancePaused: false,
   };
   histories: readonly MemberHistory[] = [];
   now: ClusterSettings = { history: '1h', historyBytes: '64MiB' };
@@ -123,6 +130,10 @@ export class FakeClusterService implements ClusterService {
     this.failure = undefined;
     if (failure !== undefined) throw failure;
   }
+}
+
+function noKeyspaces(): Promise<never> {
+  return Promise.reject(new Error('use real nodes to test keyspaces'));
 }
 
 /** A healthy voter, with the given changes. */

@@ -43,6 +43,8 @@ const noData = new Uint8Array(0);
 export class SnapshotSender {
   #open: Open | undefined;
   readonly #running = new Set<Promise<void>>();
+  /** The running streams whose receivers have agreed. */
+  readonly #transfers = new Map<Message, { readonly to: number; readonly bytes: number; readonly sinceMs: number }>();
   /** Refused or interrupted transfers that are reported after some ticks. */
   #refused: { readonly to: number; readonly isDelivered: boolean; ticks: number }[] = [];
   #isStopped = false;
@@ -82,6 +84,12 @@ export class SnapshotSender {
         this.#running.delete(running);
       });
     this.#running.add(running);
+  }
+
+  /** How much of each running snapshot has been sent, and in what time. */
+  progress(): readonly { readonly to: number; readonly bytes: number; readonly ms: number }[] {
+    const nowMs = this.#deps.clock.nowMs();
+    return [...this.#transfers.values()].map(({ to, bytes, sinceMs }) => ({ to, bytes, ms: nowMs - sinceMs }));
   }
 
   tick(): void {
@@ -160,6 +168,7 @@ export class SnapshotSender {
       throw error;
     } finally {
       timer.cancel();
+      this.#transfers.delete(message);
     }
   }
 
@@ -172,7 +181,12 @@ export class SnapshotSender {
       to: message.to,
       index,
     });
-    yield* chunks;
+    const transfer = { to: message.to, bytes: 0, sinceMs: this.#deps.clock.nowMs() };
+    this.#transfers.set(message, transfer);
+    for await (const chunk of chunks) {
+      transfer.bytes += chunk.length;
+      yield chunk;
+    }
   }
 
   /** A store whose records do not match their hash must not continue to serve. */

@@ -1,0 +1,57 @@
+/** `/keyspaces` and `/cluster/rebalance`: creating, changing and dropping keyspaces, and the moves of their replicas. */
+import { change, read } from './cluster-routes.js';
+import type { Exchange } from './exchange.js';
+import { invalid } from './invalid.js';
+import { parseFlag, parseSigned, parseText, parseTimeout, type QueryParameters } from './query.js';
+import { type Route, type RouteDeps, type Row, route } from './route.js';
+
+type Keyspaces = RouteDeps['cluster']['keyspaces'];
+
+export const keyspaceRoutes: readonly Route[] = [
+  {
+    ...read('keyspaces', {}, async ({ cluster }) => ({ keyspaces: await cluster.keyspaces.list() })),
+    path: '/keyspaces',
+    hint: '/keyspaces',
+  },
+  named(['GET', 'HEAD'], {}, (keyspaces, name) => keyspaces.describe(name)),
+  named(
+    ['PUT'],
+    { replicas: parseSigned, ifMissing: parseFlag, timeout: parseTimeout },
+    (keyspaces, name, { timeout, ...options }, exchange) => {
+      refuseBody(exchange);
+      return keyspaces.create(name, { ...options, timeoutMs: timeout });
+    },
+  ),
+  named(['POST'], { replicas: parseSigned }, (keyspaces, name, { replicas }) => {
+    if (replicas === undefined) throw invalid('replicas', 'missing query parameter replicas', 'a number of replicas');
+    return keyspaces.alter(name, { replicas });
+  }),
+  named(['DELETE'], { timeout: parseTimeout }, async (keyspaces, name, { timeout }) => {
+    await keyspaces.drop(name, { timeoutMs: timeout });
+    return { name };
+  }),
+  read('rebalance', {}, ({ cluster }) => cluster.keyspaces.rebalance()),
+  // PUT too, like the other changes under `/cluster`.
+  { ...change('rebalance/pause', {}, ({ cluster }) => cluster.keyspaces.pause()), methods: ['POST', 'PUT'] },
+  { ...change('rebalance/resume', {}, ({ cluster }) => cluster.keyspaces.resume()), methods: ['POST', 'PUT'] },
+];
+
+/** A route for one keyspace; `answer` resolves with the response's body. */
+function named<Query>(
+  methods: Row<Query>['methods'],
+  parameters: QueryParameters<Query>,
+  answer: (keyspaces: Keyspaces, name: string, query: Partial<Query>, exchange: Exchange) => Promise<unknown>,
+): Route {
+  const access = methods.includes('GET') ? 'observe' : 'operate';
+  const row = { group: 'cluster', methods, path: '/keyspaces/{name}', parameters, access, ports: 'client' } as const;
+  return route(row, async (exchange, query, { cluster }) => {
+    const body = await answer(cluster.keyspaces, parseText(exchange.pathPart, 'keyspace'), query, exchange);
+    exchange.sendJson(200, body, ['Cache-Control', 'no-store']);
+  });
+}
+
+/** Settings in a body would otherwise be answered with 200 and ignored. */
+function refuseBody({ request: { headers } }: Exchange): void {
+  if (Number(headers['content-length'] ?? 0) === 0) return;
+  throw invalid('body', 'the request has a body', 'settings in the query, as in /keyspaces/orders?replicas=3');
+}

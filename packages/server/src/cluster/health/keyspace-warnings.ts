@@ -1,0 +1,111 @@
+/**
+ * Health warnings about the keyspaces other than `default`. Pure. Keyspaces with the same problem share a sentence, so
+ * that one dead node gives one line, however many replicas it holds.
+ */
+import type { ClusterMember } from '../../membership/cluster-service.js';
+import type { KeyspaceInfo, ShardInfo } from '../../membership/keyspace-service.js';
+import { counted, listed, nameOf, namesOf } from './words.js';
+
+/** A member, and whether it has answered. */
+export interface HoldingNode extends ClusterMember {
+  readonly isAway: boolean;
+}
+
+export function keyspaceWarnings(
+  keyspaces: readonly KeyspaceInfo[],
+  nodes: readonly HoldingNode[],
+  isPaused: boolean,
+): readonly string[] {
+  const inState = (wanted: KeyspaceInfo['state']) => keyspaces.filter(({ state }) => state === wanted);
+  const down = inState('active').filter(isDown);
+  const up = inState('active').filter((keyspace) => !isDown(keyspace));
+  const leaderless = having(up, ({ leader }) => leader === null);
+  const restoring = inState('restoring');
+  const unloaded = restoring.filter(({ shards }) => shards.length === 0);
+  const loading = restoring.filter(({ shards }) => shards.length > 0);
+  const moving = isPaused ? up.filter(({ movesLeft }) => movesLeft > 0) : [];
+  return [
+    ...about(down, (names) => `no majority in ${names}, so reads and writes fail there. ${wayOut(down, nodes)}`),
+    ...about(leaderless, (names) => `no leader in ${names}: an election usually takes a second or two`),
+    ...nodes.flatMap((node) => missingOn(node, up, nodes)),
+    ...nodes.flatMap((node) => corruptOn(node, up)),
+    ...tooFewNodes(up),
+    ...about(unloaded, (names) => `no data in ${names} since the restore. Load it: kvorum keyspace restore FILE`),
+    ...about(loading, (names) => {
+      return `restoring ${names}: wait. If kvorum keyspace restore was interrupted, run it again`;
+    }),
+    ...about(inState('dropping').filter(isDown), (names) => {
+      return `dropping ${names} needs a majority of the replicas: start the nodes that are down. Remove those that are lost for good with kvorum remove`;
+    }),
+    ...about(moving, (names) => `moves are paused for ${names}. To continue: kvorum rebalance --resume`),
+  ];
+}
+
+export function isDown({ shards }: KeyspaceInfo): boolean {
+  return shards.some(({ hasMajority }) => !hasMajority);
+}
+
+/** No sentence without a keyspace. */
+function about(keyspaces: readonly KeyspaceInfo[], sentence: (names: string) => string): readonly string[] {
+  return keyspaces.length === 0 ? [] : [sentence(namesOf(keyspaces))];
+}
+
+function having(keyspaces: readonly KeyspaceInfo[], holds: (shard: ShardInfo) => boolean): readonly KeyspaceInfo[] {
+  return keyspaces.filter(({ shards }) => shards.some(holds));
+}
+
+function wayOut(down: readonly KeyspaceInfo[], nodes: readonly HoldingNode[]): string {
+  const shards = down.flatMap((keyspace) => keyspace.shards);
+  const missing = nodes.filter(({ nodeId }) => shards.some((shard) => shard.missing.includes(nodeId)));
+  const away = missing.filter(({ isAway, state }) => isAway && state !== 'lost');
+  const name = down.length === 1 ? down[0]?.name : 'NAME';
+  const restore = `kvorum keyspace drop ${name}, then kvorum keyspace restore FILE ${name}`;
+  if (away.length > 0) {
+    const which =
+      away.length === 1
+        ? `it is lost for good: kvorum remove ${away[0]?.nodeId}`
+        : 'they are lost for good: kvorum remove each';
+    return `Start ${listed(away.map(nameOf), 'and')}. If ${which}, and go back to a backup: ${restore}`;
+  }
+  if (missing.some(({ isAway }) => !isAway) && shards.every(({ corrupt }) => corrupt.length === 0))
+    return `Wait a moment for the replicas on ${listed(missing.map(nameOf), 'and')} to start; if they do not, read the log there`;
+  return `Too many replicas are lost or corrupt. Go back to a backup: ${restore}`;
+}
+
+function missingOn(node: HoldingNode, up: readonly KeyspaceInfo[], nodes: readonly HoldingNode[]): readonly string[] {
+  const { nodeId } = node;
+  const isMissing = ({ missing, corrupt }: ShardInfo) => missing.includes(nodeId) && !corrupt.includes(nodeId);
+  const keyspaces = having(up, isMissing);
+  return about(keyspaces, (names) => {
+    const what = `${nameOf(node)} is missing as a replica of ${names}`;
+    if (!node.isAway) return `${what}: the node answers, and gets a new copy; wait a moment`;
+    const shards = keyspaces.flatMap((keyspace) => keyspace.shards.filter(isMissing));
+    if (shards.every(({ planned }) => !planned.includes(nodeId)))
+      return `${what}: other nodes take over. To see the progress: kvorum rebalance`;
+    const usable = nodes.filter(({ isAway, state, pin }) => !isAway && state === 'active' && pin !== 'learner');
+    if (!shards.every(({ replicas }) => usable.some((other) => !replicas.includes(other.nodeId))))
+      return `${what}, and too few nodes are left to take over: start it, or add a node`;
+    return `${what}: start it. Otherwise other nodes take over after deadNodeGraceMs, or at once with kvorum remove ${nodeId}`;
+  });
+}
+
+function corruptOn(node: HoldingNode, up: readonly KeyspaceInfo[]): readonly string[] {
+  return about(
+    having(up, ({ corrupt }) => corrupt.includes(node.nodeId)),
+    (names) =>
+      `${nameOf(node)} has a corrupt replica of ${names}: it is deleted and copied again. If this repeats, check the node's disk and memory`,
+  );
+}
+
+function tooFewNodes(up: readonly KeyspaceInfo[]): readonly string[] {
+  const placedOf = ({ shards }: KeyspaceInfo): number => Math.min(...shards.map(({ planned }) => planned.length));
+  const short = up.filter((keyspace) => placedOf(keyspace) < keyspace.wantedReplicas);
+  return [...new Set(short.map(({ wantedReplicas }) => wantedReplicas))].flatMap((wanted) => {
+    const keyspaces = short.filter(({ wantedReplicas }) => wantedReplicas === wanted);
+    const placed = Math.min(...keyspaces.map(placedOf));
+    const name = keyspaces.length === 1 ? keyspaces[0]?.name : 'NAME';
+    return about(keyspaces, (names) => {
+      return `${names} should have ${wanted} replicas, but only ${counted(placed, 'node')} can hold one: start ${counted(wanted - placed, 'more node')} with --join, or lower the number with kvorum keyspace alter ${name} --replicas ${placed}`;
+    });
+  });
+}

@@ -1,0 +1,229 @@
+/** The keyspace service of a node: writes changes to the registry, and asks the holders of shards what they have. */
+import { KvorumError } from '@kvorum/protocol';
+import { randomId } from '../../env/random-ids.js';
+import { waitUntil } from '../../env/wait-until.js';
+import type {
+  CreateKeyspaceOptions,
+  KeyspaceInfo,
+  KeyspaceService,
+  KeyspaceWaitOptions,
+  Rebalance,
+} from '../../membership/keyspace-service.js';
+import {
+  alterKeyspace,
+  createKeyspace,
+  dropKeyspace,
+  existingKeyspace,
+} from '../../membership/placement/keyspace-changes.js';
+import type { KeyspaceRow, Placement, PlacementChange } from '../../membership/placement/placement.js';
+import { replan } from '../../membership/placement/replan.js';
+import type { Registry } from '../../membership/registry/registry.js';
+import { RegistryError } from '../../membership/registry/registry-error.js';
+import { readTimeout } from '../../options/timeout.js';
+import type { ClusterParts } from '../cluster-parts.js';
+import { viewOf } from '../cluster-view.js';
+import { listed, nameOf } from '../health/words.js';
+import { KEYSPACE_CHANGES_MAX, MEMBER_CHANGE_MS_DEFAULT, REGISTRY_WAIT_MS } from '../limits.js';
+import { explainRegistryError, membersUnwritten } from '../member-errors.js';
+import { describeAll, describeDefault, describeKeyspace, type Reports, shardsOf } from './keyspace-view.js';
+import { rebalanceOf } from './rebalance-view.js';
+import { ReplicaReports } from './replica-reports.js';
+
+/** The first feature level with keyspaces (core/kv/feature-level.ts). */
+const KEYSPACES_LEVEL = 4;
+const REPLICAS_DEFAULT = 3;
+/** How often `create` asks whether the new keyspace serves, in milliseconds. */
+const LOOK_MS = 25;
+
+export class NodeKeyspaceService implements KeyspaceService {
+  readonly #parts: ClusterParts;
+  readonly #reports: ReplicaReports;
+  /** Changes wait here for their turn, because the registry's time limit is too short for hundreds in a row. */
+  #lastChange: Promise<unknown> = Promise.resolve();
+  #changes = 0;
+  /** The last result of {@link NodeKeyspaceService.plan}. */
+  #plan: { readonly registry: Registry; readonly placement: Placement } | undefined;
+
+  constructor(parts: ClusterParts) {
+    this.#parts = parts;
+    this.#reports = new ReplicaReports(parts);
+  }
+
+  async create(name: string, options: CreateKeyspaceOptions = {}): Promise<KeyspaceInfo> {
+    const { replicas = REPLICAS_DEFAULT, ifMissing = false, timeoutMs = MEMBER_CHANGE_MS_DEFAULT } = options;
+    const { clock, peers, random } = this.#parts;
+    const waitMs = readTimeout(timeoutMs);
+    const untilMs = clock.nowMs() + waitMs;
+    if (ifMissing && name === 'default') return this.describe(name);
+    const id = randomId(random.float());
+    await this.#change(untilMs, (registry) =>
+      ifMissing && registry.placement.keyspaces.get(name)?.state === 'active'
+        ? undefined
+        : createKeyspace(registry, { name, id, replicas }, (nodeId) => peers.isConnected(nodeId)),
+    );
+    for (;;) {
+      const registry = this.#parts.registry.local();
+      const { info, reports } = await this.#describe(registry, existingKeyspace(registry.placement, name));
+      const isServing = info.shards.every(
+        ({ leader, hasMajority, missing }) =>
+          leader !== null && hasMajority && !missing.some((nodeId) => reports.has(nodeId)),
+      );
+      if (isServing) return info;
+      if (clock.nowMs() >= untilMs) {
+        const message = `the keyspace ${name} exists, but does not serve after ${waitMs} ms; to see the reason: kvorum health`;
+        throw new KvorumError('TIMEOUT', message, { mayHaveHappened: true });
+      }
+      await new Promise<void>((resolve) => clock.setTimer(LOOK_MS, resolve));
+    }
+  }
+
+  async list(): Promise<readonly KeyspaceInfo[]> {
+    const registry = await this.#read();
+    return this.describeAll(registry, await this.#askAll(registry));
+  }
+
+  async describe(name: string): Promise<KeyspaceInfo> {
+    const registry = await this.#read(name);
+    if (name === 'default') return describeDefault(this.#default(registry), await this.#askAll(registry));
+    return (await this.#describe(registry, existingKeyspace(registry.placement, name))).info;
+  }
+
+  async alter(name: string, { replicas }: { readonly replicas: number }): Promise<KeyspaceInfo> {
+    const untilMs = this.#parts.clock.nowMs() + MEMBER_CHANGE_MS_DEFAULT;
+    const registry = await this.#change(untilMs, (now) => alterKeyspace(now, name, replicas));
+    return (await this.#describe(registry, existingKeyspace(registry.placement, name))).info;
+  }
+
+  async drop(name: string, { timeoutMs = MEMBER_CHANGE_MS_DEFAULT }: KeyspaceWaitOptions = {}): Promise<void> {
+    const { clock, registry } = this.#parts;
+    const waitMs = readTimeout(timeoutMs);
+    const untilMs = clock.nowMs() + waitMs;
+    let row: KeyspaceRow | undefined;
+    await this.#change(untilMs, (now) => {
+      row ??= existingKeyspace(now.placement, name);
+      return dropKeyspace(now, row);
+    });
+    const isFree = (): boolean => registry.local().placement.keyspaces.get(name)?.id !== row?.id;
+    if (await waitUntil(clock, untilMs, isFree, LOOK_MS)) return;
+    const message = `not finished within ${waitMs} ms, but the keyspace ${name} is still being dropped. To see what is missing: kvorum health`;
+    throw new KvorumError('TIMEOUT', message, { mayHaveHappened: true });
+  }
+
+  async rebalance(): Promise<Rebalance> {
+    return this.#rebalance(await this.#read());
+  }
+
+  pause(): Promise<Rebalance> {
+    return this.#setPaused(true);
+  }
+
+  resume(): Promise<Rebalance> {
+    return this.#setPaused(false);
+  }
+
+  /** As {@link NodeKeyspaceService.list}, from reports that the caller has. */
+  describeAll(registry: Registry, reports: Reports): readonly KeyspaceInfo[] {
+    return describeAll(this.#default(registry), this.plan(registry), reports);
+  }
+
+  /** The placement as it will be when the planner has run: right after a join, its rows would show no move. */
+  plan(registry: Registry): Placement {
+    if (this.#plan?.registry !== registry) {
+      const shards = new Map(registry.placement.shards);
+      for (const row of replan(registry)) shards.set(row.id, row);
+      this.#plan = { registry, placement: { ...registry.placement, shards } };
+    }
+    return this.#plan.placement;
+  }
+
+  async #setPaused(isPaused: boolean): Promise<Rebalance> {
+    const untilMs = this.#parts.clock.nowMs() + MEMBER_CHANGE_MS_DEFAULT;
+    return this.#rebalance(
+      await this.#change(untilMs, ({ placement }) => (placement.isPaused === isPaused ? undefined : { isPaused })),
+    );
+  }
+
+  async #rebalance(registry: Registry): Promise<Rebalance> {
+    const reports = await this.#askAll(registry);
+    const { snapshotBytesPerSecond } = this.#parts.self;
+    return rebalanceOf(this.describeAll(registry, reports), this.plan(registry), reports, snapshotBytesPerSecond);
+  }
+
+  async #describe(registry: Registry, row: KeyspaceRow): Promise<{ info: KeyspaceInfo; reports: Reports }> {
+    const placement = this.plan(registry);
+    const nodeIds = new Set(shardsOf(row, placement).flatMap(({ holders, planned }) => [...holders, ...planned]));
+    const reports = await this.#reports.ask([...nodeIds].flatMap((nodeId) => registry.nodes.get(nodeId) ?? []));
+    return { info: describeKeyspace(row, placement, reports), reports };
+  }
+
+  #askAll(registry: Registry): Promise<Reports> {
+    return this.#reports.ask(viewOf(this.#parts, registry).members);
+  }
+
+  #default({ cluster }: Registry) {
+    const { self, shards } = this.#parts;
+    const { voters } = shards.membership(shards.defaultShard).confState;
+    return { shard: shards.defaultShard, voters, wantedVoters: cluster?.wantedVoters ?? self.wantedVoters };
+  }
+
+  /**
+   * Keyspaces go on serving while the system shard has no quorum, so then the local copy counts. It cannot show that
+   * the keyspace `name` does not exist.
+   */
+  async #read(name = 'default'): Promise<Registry> {
+    const { clock, registry, self, shards } = this.#parts;
+    const hasCopy = (): boolean => !self.hasRegistry() || registry.local().cluster !== undefined;
+    if (!(await waitUntil(clock, clock.nowMs() + REGISTRY_WAIT_MS, hasCopy))) throw membersUnwritten();
+    const isKnown = name === 'default' || registry.local().placement.keyspaces.has(name);
+    if (isKnown && shards.membership(shards.systemShard).leader === undefined) return registry.local();
+    return registry.read(true).catch((error: unknown) => {
+      if (isKnown && error instanceof RegistryError) return registry.local();
+      throw explainRegistryError(error);
+    });
+  }
+
+  /** Resolves with the registry after the change. */
+  async #change(untilMs: number, step: (registry: Registry) => PlacementChange | undefined): Promise<Registry> {
+    if (this.#changes >= KEYSPACE_CHANGES_MAX) {
+      const message = `too many changes of keyspaces at once on this node; allowed: ${KEYSPACE_CHANGES_MAX}`;
+      throw new KvorumError('TOO_MANY_REQUESTS', message, { mayHaveHappened: false });
+    }
+    this.#changes += 1;
+    try {
+      await this.#requireLevel();
+      const change = this.#lastChange.then(() => {
+        if (this.#parts.clock.nowMs() < untilMs) return this.#parts.registry.changePlacement(step);
+        const message = 'earlier changes of keyspaces took too long, and nothing was changed; try again';
+        throw new KvorumError('TIMEOUT', message, { mayHaveHappened: false });
+      });
+      this.#lastChange = Promise.allSettled([change]);
+      return await change;
+    } catch (error) {
+      throw explainRegistryError(error);
+    } finally {
+      this.#changes -= 1;
+    }
+  }
+
+  /** A new cluster serves keys a moment before it has its registry and its feature level. */
+  async #requireLevel(): Promise<void> {
+    const { clock, peers, registry, shards } = this.#parts;
+    const isReady = (): boolean =>
+      registry.local().cluster !== undefined && shards.featureLevel(shards.systemShard) >= KEYSPACES_LEVEL;
+    const nodesWith = (holds: (level: number | undefined) => boolean): readonly string[] =>
+      viewOf(this.#parts, registry.local())
+        .members.filter(({ nodeId }) => holds(peers.featureLevelOf(nodeId)))
+        .map(nameOf);
+    const old = () => nodesWith((level = KEYSPACES_LEVEL) => level < KEYSPACES_LEVEL);
+    await waitUntil(clock, clock.nowMs() + REGISTRY_WAIT_MS, () => isReady() || old().length > 0, LOOK_MS);
+    if (isReady()) return;
+    const away = nodesWith((level) => level === undefined);
+    const steps = [
+      ...(old().length === 0 ? [] : [`upgrade ${listed(old(), 'and')}`]),
+      ...(away.length === 0 ? [] : [`start ${listed(away, 'and')} with this version`]),
+    ];
+    if (steps.length === 0) throw membersUnwritten();
+    const message = `keyspaces need this version of kvorum on all nodes: ${steps.join(', and ')}`;
+    throw new KvorumError('UNAVAILABLE', message, { mayHaveHappened: false });
+  }
+}

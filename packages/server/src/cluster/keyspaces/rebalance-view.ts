@@ -1,0 +1,82 @@
+/** The moves that are left, and an estimate of the time that they need. Pure. */
+import type { KeyspaceInfo, Move, Rebalance, ShardInfo } from '../../membership/keyspace-service.js';
+import type { Placement } from '../../membership/placement/placement.js';
+import { movesOf, type Reports } from './keyspace-view.js';
+
+/** What a move takes besides its copy: changes of the registry and of the members, in milliseconds. */
+const MOVE_MS = 1_000;
+/** A node takes this many new replicas at a time. */
+const MOVES_AT_ONCE = 2;
+/** A younger snapshot says little about the speed, in milliseconds. */
+const MEASURED_MS_MIN = 500;
+
+const stateOrder: readonly Move['state'][] = ['running', 'blocked', 'waiting', 'paused'];
+
+/** @param bytesPerSecond the limit for a node's snapshots, 0 for none: the speed until one has been measured */
+export function rebalanceOf(
+  keyspaces: readonly KeyspaceInfo[],
+  placement: Placement,
+  reports: Reports,
+  bytesPerSecond: number,
+): Rebalance {
+  const moves: Move[] = [];
+  const bytesBySender = new Map<number, number>();
+  const movesByReceiver = new Map<number, number>();
+  for (const { name: keyspace, shards } of keyspaces) {
+    for (const shard of shards) {
+      for (const { from, to } of movesOf(shard)) {
+        const bytes = to === null ? 0 : shard.bytes + shard.historyBytes;
+        const copiedBytes = to === null ? 0 : Math.min(bytes, copiedTo(to, shard, reports));
+        const state = stateOf({ from, to }, shard, placement, reports);
+        moves.push({ keyspace, shard: shard.id, from, to, state, bytes, copiedBytes });
+        add(bytesBySender, shard.leader ?? 0, bytes - copiedBytes);
+        add(movesByReceiver, to ?? from ?? 0, 1);
+      }
+    }
+  }
+  // Nodes work side by side, so the busiest one decides.
+  const copyMs = [...bytesBySender].map(([nodeId, bytes]) =>
+    bytes === 0 ? 0 : (1000 * bytes) / (measuredSpeed(nodeId, reports) ?? bytesPerSecond),
+  );
+  const ms = Math.max(0, ...copyMs) + Math.ceil(Math.max(0, ...movesByReceiver.values()) / MOVES_AT_ONCE) * MOVE_MS;
+  const willEnd = moves.every(({ state }) => state === 'running' || state === 'waiting');
+  return {
+    isPaused: placement.isPaused,
+    movesLeft: moves.length,
+    bytesLeft: [...bytesBySender.values()].reduce((sum, bytes) => sum + bytes, 0),
+    msLeft: willEnd && Number.isFinite(ms) ? Math.ceil(ms) : null,
+    moves: moves.sort((a, b) => stateOrder.indexOf(a.state) - stateOrder.indexOf(b.state)),
+  };
+}
+
+function stateOf(
+  { from, to }: Pick<Move, 'from' | 'to'>,
+  shard: ShardInfo,
+  { shards, isPaused }: Placement,
+  reports: Reports,
+): Move['state'] {
+  if (!shard.hasMajority || (to !== null && !reports.has(to))) return 'blocked';
+  const { wanted = [] } = shards.get(shard.id) ?? {};
+  const hasStarted = to === null ? from !== null && !wanted.includes(from) : wanted.includes(to);
+  if (hasStarted) return 'running';
+  return isPaused ? 'paused' : 'waiting';
+}
+
+function copiedTo(to: number, { id, leader }: ShardInfo, reports: Reports): number {
+  const sending = reports.get(leader ?? 0)?.get(id)?.sending ?? [];
+  const snapshot = sending.find((each) => each.to === to);
+  if (snapshot !== undefined) return snapshot.bytes;
+  const arrived = reports.get(to)?.get(id);
+  return arrived === undefined ? 0 : arrived.bytes + arrived.historyBytes;
+}
+
+/** Of all snapshots that the node is sending, in bytes per second. */
+function measuredSpeed(nodeId: number, reports: Reports): number | undefined {
+  const sending = [...(reports.get(nodeId)?.values() ?? [])].flatMap((replica) => replica.sending);
+  const speeds = sending.flatMap(({ bytes, ms }) => (ms < MEASURED_MS_MIN ? [] : (1000 * bytes) / ms));
+  return speeds.length === 0 ? undefined : speeds.reduce((sum, speed) => sum + speed);
+}
+
+function add(sums: Map<number, number>, nodeId: number, amount: number): void {
+  sums.set(nodeId, (sums.get(nodeId) ?? 0) + amount);
+}

@@ -1,0 +1,98 @@
+/**
+ * What a node offers about keyspaces to HTTP, the command and embedders. Any node answers. All failures are
+ * `KvorumError`s that say what to do.
+ *
+ * Types only.
+ */
+import type { Timeout } from '../options/timeout.js';
+
+export interface DataSize {
+  readonly keys: number;
+  /** Size of the keys' newest values in one replica, and of all older versions; both within 2 %. */
+  readonly bytes: number;
+  readonly historyBytes: number;
+}
+
+/** A shard as its replicas report it. The lists have node ids, in ascending order. */
+export interface ShardInfo extends DataSize {
+  readonly id: number;
+  /** The voters in the shard's own configuration. If no replica answers: the last ones known. */
+  readonly replicas: readonly number[];
+  readonly leader: number | null;
+  /** Members that do not vote. In `default`, all other nodes; otherwise nodes that a replica moves to or from. */
+  readonly learners: readonly number[];
+  /** The voters after all moves. */
+  readonly planned: readonly number[];
+  /** Voters that do not answer, or do not have their replica. */
+  readonly missing: readonly number[];
+  /** Nodes whose replica is corrupt. */
+  readonly corrupt: readonly number[];
+  /** Without a majority of its voters, a shard takes no writes and no linearizable reads. */
+  readonly hasMajority: boolean;
+}
+
+export interface KeyspaceInfo extends DataSize {
+  readonly name: string;
+  /** Only an `active` keyspace takes requests. */
+  readonly state: 'active' | 'restoring' | 'dropping';
+  /** As set by `create` or `alter`; for `default`, the cluster's number of voters. */
+  readonly wantedReplicas: number;
+  /** Replicas to add, remove or move; 0 when `replicas` equal `planned` in every shard. */
+  readonly movesLeft: number;
+  /** How many more of its nodes may fail while it keeps working. */
+  readonly toleratedFailures: number;
+  readonly shards: readonly ShardInfo[];
+}
+
+/** A replica that is moved, added (`from` is null) or removed (`to` is null). */
+export interface Move {
+  readonly keyspace: string;
+  readonly shard: number;
+  readonly from: number | null;
+  readonly to: number | null;
+  /** `waiting`: for its turn. `blocked`: the shard has no majority, or the node `to` does not answer. */
+  readonly state: 'running' | 'waiting' | 'paused' | 'blocked';
+  /** How much has to be copied in all, and how much of that has been. */
+  readonly bytes: number;
+  readonly copiedBytes: number;
+}
+
+export interface Rebalance {
+  /** Only repairs start. */
+  readonly isPaused: boolean;
+  readonly movesLeft: number;
+  readonly bytesLeft: number;
+  /** An estimate; null if a move is paused or blocked, or the speed is not known yet. */
+  readonly msLeft: number | null;
+  /** Running ones first. */
+  readonly moves: readonly Move[];
+}
+
+export interface KeyspaceWaitOptions {
+  /** Default: 30 s. After that, the change continues in the background. */
+  readonly timeoutMs?: Timeout | undefined;
+}
+
+export interface CreateKeyspaceOptions extends KeyspaceWaitOptions {
+  /** 1 to 7; default: 3. With fewer nodes, the keyspace grows when nodes join. */
+  readonly replicas?: number | undefined;
+  /** Leaves an active keyspace of this name as it is, instead of failing with KEYSPACE_EXISTS. */
+  readonly ifMissing?: boolean | undefined;
+}
+
+export interface KeyspaceService {
+  /** Resolves when the keyspace serves. */
+  create(name: string, options?: CreateKeyspaceOptions): Promise<KeyspaceInfo>;
+  /** `default` first, then by name. */
+  list(): Promise<readonly KeyspaceInfo[]>;
+  describe(name: string): Promise<KeyspaceInfo>;
+  /** Resolves when the change is saved; the moves follow. */
+  alter(name: string, change: { readonly replicas: number }): Promise<KeyspaceInfo>;
+  /** Deletes the keyspace with all its keys. Resolves when the name is free. */
+  drop(name: string, options?: KeyspaceWaitOptions): Promise<void>;
+  /** The moves that are left. The cluster starts them by itself. */
+  rebalance(): Promise<Rebalance>;
+  /** From now on only repairs start. Running moves finish. */
+  pause(): Promise<Rebalance>;
+  resume(): Promise<Rebalance>;
+}
