@@ -1,22 +1,13 @@
-/** The client: it owns the connections, the session and the list of servers. Its calls are in `kv-view.ts`. */
-import { AbortListeners } from './base/abort-listeners.js';
-import { Closer } from './base/closer.js';
+/** The client: it owns the connections and the parts of its keyspaces. Its calls are in `kv-view.ts`. */
 import type { ClientDeps } from './base/deps.js';
 import { invalidArgument } from './base/errors.js';
-import { KeyPrefix } from './base/key-prefix.js';
 import { checkTimeout, type ClientOptions, type ResolvedClientOptions, resolveClientOptions } from './base/options.js';
 import { parseTarget } from './base/target.js';
 import { tlsOf } from './base/tls.js';
-import { Dispatcher } from './calls/dispatcher.js';
+import { Keyspaces } from './keyspaces.js';
 import type { CallOptions } from './kv/call-options.js';
-import { Leases } from './kv/leases.js';
-import { Turns } from './kv/turns.js';
-import type { VerbDeps } from './kv/verb-deps.js';
 import { KvView } from './kv-view.js';
 import type { ServerInfo, ServerStats } from './servers/endpoint.js';
-import { Resolver } from './servers/resolver.js';
-import { Servers } from './servers/servers.js';
-import { Watches } from './watch/watches.js';
 
 /** Statistics of a client. */
 export interface ClientStats {
@@ -34,12 +25,7 @@ const none = {};
  */
 export class Client extends KvView {
   readonly #options: ResolvedClientOptions;
-  readonly #servers: Servers;
-  readonly #resolver: Resolver;
-  readonly #dispatcher: Dispatcher;
-  readonly #watches: Watches;
-  readonly #leases: Leases;
-  readonly #closer: Closer;
+  readonly #keyspaces: Keyspaces;
   #closing: Promise<void> | undefined = undefined;
 
   /**
@@ -47,67 +33,49 @@ export class Client extends KvView {
    * @param upkeepClock times keep-alives and attempts. A test node stops it, so that it can skip days at once
    */
   constructor(deps: ClientDeps, seeds: readonly string[], options: ResolvedClientOptions, upkeepClock = deps.clock) {
-    const upkeep = { ...deps, clock: upkeepClock };
-    const servers = new Servers(upkeep, { seeds, zone: options.zone });
-    const resolver = new Resolver(upkeep, servers, options);
-    const dispatcher = new Dispatcher(upkeep, servers, options);
-    const verbs: VerbDeps = {
-      dispatcher,
-      timeoutMs: options.timeoutMs,
-      untilLevel: (level, timeoutMs, signal) =>
-        servers.featureLevel >= level ? undefined : resolver.untilLevel(level, timeoutMs, signal),
-      prefix: KeyPrefix.none,
-      closer: new Closer(deps),
-    };
-    const leases = new Leases(upkeep, verbs);
-    const watches = new Watches(upkeep, servers, options);
-    const turns = new Turns(deps.clock);
-    super({ deps, options, servers, dispatcher, watches, leases, turns, aborts: new AbortListeners() }, verbs);
+    const keyspaces = new Keyspaces(deps, { ...deps, clock: upkeepClock }, seeds, options);
+    super(keyspaces.main, keyspaces.main.verbs);
     this.#options = options;
-    this.#servers = servers;
-    this.#resolver = resolver;
-    this.#dispatcher = dispatcher;
-    this.#closer = verbs.closer;
-    this.#leases = leases;
-    this.#watches = watches;
-    this.#servers.onHistoryChanged = () => {
-      // Calls first: what the listeners of a lease's signal write belongs to the new history.
-      this.#dispatcher.leaveHistory();
-      this.#watches.leaveHistory();
-      this.#leases.leaveHistory();
-    };
-    this.#resolver.start();
+    this.#keyspaces = keyspaces;
   }
 
   /** Fetches the current list of servers. */
   async servers({
     timeoutMs = this.#options.timeoutMs,
   }: Pick<CallOptions, 'timeoutMs'> = none): Promise<readonly ServerInfo[]> {
-    await this.#resolver.refresh(checkTimeout(timeoutMs));
-    return this.#servers.list;
+    const { resolver, servers } = this.#keyspaces.main;
+    await resolver.refresh(checkTimeout(timeoutMs));
+    return servers.list;
   }
 
+  /** The sums over all keyspaces. */
   stats(): ClientStats {
-    return { servers: this.#servers.stats, retries: this.#dispatcher.retries };
+    const { main, all } = this.#keyspaces;
+    const ofKeyspaces = all.flatMap(({ servers }) => servers.stats);
+    const servers = main.servers.stats.map(({ address }): ServerStats => {
+      const ofServer = ofKeyspaces.filter((stats) => stats.address === address);
+      const sum = (name: Exclude<keyof ServerStats, 'address'>): number =>
+        ofServer.reduce((total, stats) => total + stats[name], 0);
+      return {
+        address,
+        reads: sum('reads'),
+        writes: sum('writes'),
+        failures: sum('failures'),
+        batches: sum('batches'),
+      };
+    });
+    return { servers, retries: all.reduce((total, { dispatcher }) => total + dispatcher.retries, 0) };
   }
 
   /** The number of leases that this client keeps alive. */
   protected get keptLeases(): number {
-    return this.#leases.keptCount;
+    return this.#keyspaces.main.client.leases.keptCount;
   }
 
-  /** Rejects open calls with CANCELLED, then closes the session and the connections. Idempotent. */
+  /** Rejects open calls with CANCELLED, then closes the sessions and the connections. Idempotent. */
   override close(): Promise<void> {
-    this.#closing ??= this.#close();
+    this.#closing ??= this.#keyspaces.close();
     return this.#closing;
-  }
-
-  async #close(): Promise<void> {
-    this.#resolver.close();
-    this.#closer.close();
-    this.#leases.close();
-    await this.#dispatcher.close();
-    await this.#servers.close();
   }
 }
 

@@ -465,6 +465,13 @@ const steps: Readonly<Record<keyof Kv, readonly Step[]>> = {
     ],
     [async (kv) => kv.prefix(Object(7)), 'INVALID_ARGUMENT field=prefix'],
   ],
+  keyspace: [
+    [(kv) => kv.keyspace('missing').get('a'), 'KEYSPACE_NOT_FOUND field=keyspace'],
+    [(kv) => kv.keyspace('missing').set('a', 'no'), 'KEYSPACE_NOT_FOUND field=keyspace'],
+    [async (kv) => kv.keyspace(''), 'INVALID_ARGUMENT field=keyspace'],
+    [async (kv) => kv.keyspace('a/b'), 'INVALID_ARGUMENT field=keyspace'],
+    [async (kv) => kv.keyspace(Object(7)), 'INVALID_ARGUMENT field=keyspace'],
+  ],
   close: [
     [(kv) => kv.close(), undefined],
     [(kv) => kv.get('a'), 'CANCELLED'],

@@ -26,7 +26,15 @@ export interface Kv extends Keys {
    * await app.set('greeting', 'hello'); // stored as app/greeting
    */
   prefix(prefix: Bytes): Kv;
-  /** All leases of the cluster with their remaining time. A lease has no prefix: keys with any prefix can use it. */
+  /**
+   * A `Kv` for another keyspace, with the prefix of this one. It shares the connections, is cheap to get for each
+   * request, and need not be closed. Its `close()` ends only what was started through it. While the keyspace does not
+   * exist, its calls fail with KEYSPACE_NOT_FOUND.
+   * @example
+   * await kv.keyspace('sessions').set('ann', 'x', { ttl: '1h' });
+   */
+  keyspace(name: string): Kv;
+  /** All leases of the keyspace with their remaining time. A lease has no prefix: keys with any prefix can use it. */
   leases(options?: CallOptions): Promise<readonly LeaseInfo[]>;
   /**
    * Acquires a cluster-wide lock, waiting in line if another program holds it. The lock is held until `release()`, or

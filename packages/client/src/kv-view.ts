@@ -1,21 +1,18 @@
-/** The methods of `Kv`, for a client, an embedded node, and each result of `prefix()`. */
-import type { AbortListeners } from './base/abort-listeners.js';
+/** The methods of `Kv`, for a client, an embedded node, and each result of `prefix()` and `keyspace()`. */
 import type { Bytes } from './base/bytes.js';
 import { Closer } from './base/closer.js';
-import type { ClientDeps } from './base/deps.js';
-import type { ResolvedClientOptions } from './base/options.js';
-import type { Dispatcher } from './calls/dispatcher.js';
+import type { KeyPrefix } from './base/key-prefix.js';
+import type { KeyspaceParts } from './keyspace-parts.js';
 import type { CallOptions, ReadOptions, UpdateOptions } from './kv/call-options.js';
 import { KeyCalls } from './kv/key-calls.js';
 import { type JsonDeps, JsonView } from './json/json-view.js';
 import type { KeyValue } from './base/key-value.js';
 import type { Kv } from './kv-interface.js';
 import type { KeyList } from './kv/key-list.js';
-import type { Lease, LeaseInfo, LeaseOptions, Leases } from './kv/leases.js';
+import type { Lease, LeaseInfo, LeaseOptions } from './kv/leases.js';
 import { countKeys, type ListDeps, type ListOptions, listKeys } from './kv/list.js';
 import { deletePrefix, type DeletePrefixResult, getMany } from './kv/many.js';
 import { type Entries, setMany, type SetManyOptions, type SetManyResult } from './kv/set-many.js';
-import type { Turns } from './kv/turns.js';
 import { type Txn, TxnBuilder } from './kv/txn.js';
 import { type UpdateResult, Updates } from './kv/update.js';
 import type { VerbDeps } from './kv/verb-deps.js';
@@ -40,60 +37,48 @@ import { Queue, type QueueOptions } from './recipes/queue/queue.js';
 import { rateLimit, type RateLimitOptions, type RateLimitResult } from './recipes/rate-limit.js';
 import type { RecipeDeps } from './recipes/recipe.js';
 import type { History } from './servers/history.js';
-import type { Servers } from './servers/servers.js';
 import type { Watch } from './watch/watch.js';
-import type { WatchOptions } from './watch/watch-types.js';
-import type { Watches } from './watch/watches.js';
-
-/** What all views of one keyspace share. The client owns it. */
-export interface SharedParts {
-  readonly deps: ClientDeps;
-  readonly options: ResolvedClientOptions;
-  readonly servers: Servers;
-  readonly dispatcher: Dispatcher;
-  readonly watches: Watches;
-  readonly leases: Leases;
-  readonly turns: Turns;
-  readonly aborts: AbortListeners;
-}
+import type { WatchBatch, WatchOptions } from './watch/watch-types.js';
 
 const none = {};
-const viewClosed = { whyClosed: () => 'close() was called on this result of prefix()' };
+const prefixClosed = { whyClosed: () => 'close() was called on this result of prefix()' };
+const keyspaceClosed = { whyClosed: () => 'close() was called on this result of keyspace()' };
 
-/** The keys below a prefix, which may be empty. It has no connection or timer of its own, so it is cheap to create. */
+/**
+ * The keys of a keyspace below a prefix, which may be empty. It has no connection or timer of its own, so it is cheap to
+ * create.
+ */
 export class KvView extends KeyCalls implements Kv {
-  readonly #shared: SharedParts;
+  readonly #parts: KeyspaceParts;
   readonly #verbs: VerbDeps;
   readonly #updates: Updates;
   readonly #recipes: RecipeDeps;
   readonly json: JsonView;
 
-  constructor(shared: SharedParts, verbs: VerbDeps) {
+  constructor(parts: KeyspaceParts, verbs: VerbDeps) {
     super(verbs);
-    this.#shared = shared;
+    this.#parts = parts;
     this.#verbs = verbs;
-    const { deps, servers, watches, aborts } = shared;
-    const history = (): History => servers.history;
+    const { deps, aborts } = parts.client;
+    const history = (): History => parts.servers.history;
     const ownCalls: Omit<JsonDeps, 'updates'> = {
       get: (key, more) => this.get(key, more),
       set: (key, value, more) => this.set(key, value, more),
       list: (more) => this.list(more),
-      watch: (more, show) => watches.open(verbs, more, show),
+      watch: (more, show) => this.#watch(more, show),
     };
-    this.#updates = new Updates({ ...ownCalls, prefix: verbs.prefix }, shared.turns, history);
+    this.#updates = new Updates({ ...ownCalls, prefix: verbs.prefix }, parts.turns, history);
     this.json = new JsonView({ ...ownCalls, updates: this.#updates });
     this.#recipes = { kv: this, prefix: verbs.prefix, clock: deps.clock, random: deps.random, aborts, history };
   }
 
   prefix(prefix: Bytes): Kv {
-    const { dispatcher } = this.#shared;
-    const closer = new Closer(viewClosed, this.#verbs.closer);
-    return new KvView(this.#shared, {
-      ...this.#verbs,
-      prefix: this.#verbs.prefix.nested(prefix),
-      closer,
-      dispatcher: { submit: (operation, signal) => dispatcher.submitUntil(closer, operation, signal) },
-    });
+    return viewOf(this.#parts, this.#verbs.prefix.nested(prefix), new Closer(prefixClosed, this.#verbs.closer));
+  }
+
+  keyspace(name: string): Kv {
+    const { prefix, closer } = this.#verbs;
+    return viewOf(this.#parts.client.partsOf(name), prefix, new Closer(keyspaceClosed, closer));
   }
 
   update<Value extends Bytes>(
@@ -109,11 +94,11 @@ export class KvView extends KeyCalls implements Kv {
   }
 
   lease(options: LeaseOptions): Promise<Lease> {
-    return this.#shared.leases.grant(this.#verbs, options);
+    return this.#parts.client.leases.grant(this.#parts, this.#verbs, options);
   }
 
   leases(options: CallOptions = none): Promise<readonly LeaseInfo[]> {
-    return this.#shared.leases.list(this.#verbs, options);
+    return this.#parts.client.leases.list(this.#verbs, options);
   }
 
   list(options: ListOptions = none): KeyList {
@@ -137,7 +122,7 @@ export class KvView extends KeyCalls implements Kv {
   }
 
   watch(options: WatchOptions = none): Watch {
-    return this.#shared.watches.open(this.#verbs, options, (batch) => [batch]);
+    return this.#watch(options, (batch) => [batch]);
   }
 
   lock(name: string, options: LockOptions = none): Promise<Lock> {
@@ -197,10 +182,26 @@ export class KvView extends KeyCalls implements Kv {
     await this.close();
   }
 
+  #watch<Value>(options: WatchOptions, show: (batch: WatchBatch) => Iterable<WatchBatch<Value>>): Watch<Value> {
+    this.#parts.use();
+    return this.#parts.watches.open(this.#verbs, options, show);
+  }
+
   #listDeps(): ListDeps {
-    const { deps, servers, aborts, options } = this.#shared;
-    const { timeoutMs, attemptTimeoutMs, keyspace } = options;
+    this.#parts.use();
+    const { client, servers } = this.#parts;
+    const { deps, aborts, options } = client;
+    const { timeoutMs, attemptTimeoutMs } = options;
+    const { keyspace } = servers;
     const { prefix, closer } = this.#verbs;
     return { deps, servers, aborts, timeoutMs, attemptTimeoutMs, keyspace, prefix, closer };
   }
+}
+
+function viewOf(parts: KeyspaceParts, prefix: KeyPrefix, closer: Closer): Kv {
+  const submit: VerbDeps['dispatcher']['submit'] = (operation, signal) => {
+    parts.use();
+    parts.dispatcher.submitUntil(closer, operation, signal);
+  };
+  return new KvView(parts, { ...parts.verbs, prefix, closer, dispatcher: { submit } });
 }

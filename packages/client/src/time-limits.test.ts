@@ -49,7 +49,7 @@ const withKey = (name: string) => node.set(name, '1');
 const withJob = (name: string) => node.queue(name).add(1);
 
 /** The members of `Kv` that take none of the three options. */
-type Unlimited = 'close' | 'config' | 'prefix' | typeof Symbol.asyncDispose;
+type Unlimited = 'close' | 'config' | 'prefix' | 'keyspace' | typeof Symbol.asyncDispose;
 
 const rows: Record<Exclude<keyof Kv, Unlimited>, readonly Row[]> = {
   get: [timed((kv, name, limits) => kv.get(name, limits))],

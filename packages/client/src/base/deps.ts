@@ -75,6 +75,8 @@ export interface Channel {
   stream(path: string, request: Uint8Array, options: AttemptOptions): AsyncIterable<Uint8Array>;
   /** A faster `stream` for List, with the same headers: it yields decoded pages. The first page may be empty. */
   list?(request: ListRequest, options: AttemptOptions): AsyncIterable<KeyPage>;
+  /** From now on several keyspaces use this channel, so calls that stall must not keep others waiting. Optional. */
+  share?(): void;
   /** Ends open calls. Idempotent. */
   close(): Promise<void>;
 }
@@ -90,4 +92,6 @@ export interface ClientDeps {
   readonly connections: Connections;
   /** The error message for calls made after the client was closed. Default: `the client is closed`. */
   readonly whyClosed?: (() => string) | undefined;
+  /** The present history id of a keyspace, or 0, for a client that can know it without a request. Optional. */
+  readonly historyIdOf?: ((keyspace: string) => number) | undefined;
 }

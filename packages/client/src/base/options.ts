@@ -33,7 +33,7 @@ export interface ClientOptions {
   readonly connectionsPerServer?: number | undefined;
   /** How often to refresh the list of servers. A failure also triggers a refresh. Default 5,000. */
   readonly refreshMs?: number | string | undefined;
-  /** The keyspace to use. Default `'default'`. */
+  /** The keyspace of the client's own calls; `keyspace()` gives others. Default `'default'`. */
   readonly keyspace?: string | undefined;
   /** Whether to use TLS, and the certificates for it. Default: as the target's scheme says, otherwise no TLS. */
   readonly tls?: TlsOption | undefined;

@@ -54,7 +54,11 @@ export class Deadlines {
     return operations;
   }
 
-  /** Stops all timers. */
+  get isEmpty(): boolean {
+    return [...this.#lists.values()].every(({ first }) => first === undefined);
+  }
+
+  /** Stops all timers. Calls that are added later start new ones. */
   close(): void {
     for (const list of this.#lists.values()) list.timer?.cancel();
     this.#lists.clear();

@@ -19,7 +19,7 @@ import {
   moreTelling,
   naming,
 } from '../servers/failure.js';
-import { historyChanged, REVISION_IS_VOID } from '../servers/history.js';
+import { REVISION_IS_VOID } from '../servers/history.js';
 import type { Servers } from '../servers/servers.js';
 import { SessionKeeper } from '../session/session-keeper.js';
 import { deliver, deliverResult, resultsOf } from './answers.js';
@@ -116,6 +116,13 @@ export class Dispatcher {
     };
   }
 
+  /** Stops the timers and returns true, unless a call or a session is open. Later calls still work. */
+  stopIfIdle(): boolean {
+    if (!this.#deadlines.isEmpty || this.#sessions?.isIdle === false) return false;
+    this.#deadlines.close();
+    return true;
+  }
+
   /** Rejects all open calls and closes the session. */
   async close(): Promise<void> {
     this.#isClosed = true;
@@ -131,9 +138,11 @@ export class Dispatcher {
    */
   leaveHistory(): void {
     this.#sessions?.forget();
+    const servers = this.#servers;
     for (const operation of this.#deadlines.all()) {
-      if (operation.kind !== 'get') this.#reject(operation, historyChanged(WRITE_IN_DOUBT, { mayHaveHappened: true }));
-      else if (operation.read.revision !== 0) this.#reject(operation, historyChanged(REVISION_IS_VOID));
+      if (operation.kind !== 'get') {
+        this.#reject(operation, servers.historyEnded(WRITE_IN_DOUBT, { mayHaveHappened: true }));
+      } else if (operation.read.revision !== 0) this.#reject(operation, servers.historyEnded(REVISION_IS_VOID));
     }
     this.#flushSoon();
   }

@@ -9,7 +9,7 @@ import type { Closer } from '../base/closer.js';
 import type { ClientClock, ClientDeps, Scheduled } from '../base/deps.js';
 import { ClientError } from '../base/errors.js';
 import { Lane } from '../servers/endpoint.js';
-import { historyChanged } from '../servers/history.js';
+import type { Servers } from '../servers/servers.js';
 import { type CallOptions, checkCallOptions, type Duration, durationMs, timeoutOf } from './call-options.js';
 import { singleCall } from './single-call.js';
 import type { VerbDeps } from './verb-deps.js';
@@ -82,19 +82,23 @@ function msSince({ ms, wallMs }: Moment, clock: ClientClock): number {
   return Math.max(current.ms - ms, current.wallMs - wallMs);
 }
 
-/** All leases of a client. */
+/** The keyspace of a lease. */
+interface LeaseOwner {
+  /** Those of the client, so that a lease can be revoked after its `Kv` was closed. */
+  readonly verbs: VerbDeps;
+  readonly servers: Pick<Servers, 'historyEnded'>;
+}
+
+/** All leases of a client, in all its keyspaces. */
 export class Leases {
   readonly #deps: LeaseDeps;
-  readonly #verbs: VerbDeps;
-  readonly #kept = new Set<KeptLease>();
+  readonly #kept = new Map<KeptLease, LeaseOwner>();
   /** Leases that have run out by this client's clock, and that the servers may still have. */
   readonly #abandoned = new Set<KeptLease>();
   #suspendCheck: Scheduled | undefined = undefined;
 
-  /** @param verbs those of the client, so that a lease can be revoked after its `Kv` was closed */
-  constructor(deps: LeaseDeps, verbs: VerbDeps) {
+  constructor(deps: LeaseDeps) {
     this.#deps = deps;
-    this.#verbs = verbs;
   }
 
   get keptCount(): number {
@@ -102,7 +106,7 @@ export class Leases {
   }
 
   /** @param verbs those of the caller's `Kv`; closing that one ends the keep-alives */
-  async grant(verbs: VerbDeps, options: LeaseOptions): Promise<Lease> {
+  async grant(owner: LeaseOwner, verbs: VerbDeps, options: LeaseOptions): Promise<Lease> {
     checkOptions(options, names);
     const { clock } = this.#deps;
     const ttlMs = durationMs('ttl', options.ttl, TTL_MS_MIN);
@@ -118,7 +122,7 @@ export class Leases {
       const sent = await this.#ask(verbs, id, ttlMs, { signal: options.signal, timeoutMs: leftMs });
       if (verbs.closer.isClosed) throw verbs.closer.error();
       if (sent !== undefined && msSince(sent, clock) < ttlMs * (1 - MARGIN_PART))
-        return this.#keep(id, ttlMs, sent, verbs.closer);
+        return this.#keep(owner, id, ttlMs, sent, verbs.closer);
     }
   }
 
@@ -137,10 +141,15 @@ export class Leases {
     return all;
   }
 
-  /** Ends all leases. Those that a backup has brought back expire there, which gives their holders time to stop. */
-  leaveHistory(): void {
+  /**
+   * Ends all leases of a keyspace. Those that a backup has brought back expire there, which gives their holders time to
+   * stop.
+   */
+  leaveHistory(keyspace: LeaseOwner): void {
     const consequence = 'this lease has ended, and so has any lock that it held; stop the work that relied on it';
-    for (const lease of [...this.#kept]) lease.end(historyChanged(consequence));
+    for (const [lease, owner] of [...this.#kept]) {
+      if (owner === keyspace) lease.end(keyspace.servers.historyEnded(consequence));
+    }
   }
 
   /** Stops the timers that outlast the leases. Those that are not revoked yet expire on the servers. */
@@ -149,14 +158,14 @@ export class Leases {
     for (const lease of this.#abandoned) lease.stopRevoking();
   }
 
-  #keep(id: bigint, ttlMs: number, sent: Moment, closer: Closer): Lease {
+  #keep(owner: LeaseOwner, id: bigint, ttlMs: number, sent: Moment, closer: Closer): Lease {
     const onEnd = (): void => {
       this.#kept.delete(lease);
       stopListening();
     };
-    const lease = new KeptLease({ ...this.#deps, verbs: this.#verbs, onEnd, abandoned: this.#abandoned }, id, ttlMs);
+    const lease = new KeptLease({ ...this.#deps, verbs: owner.verbs, onEnd, abandoned: this.#abandoned }, id, ttlMs);
     const stopListening = closer.onClose(() => lease.end(closer.error()));
-    this.#kept.add(lease);
+    this.#kept.set(lease, owner);
     lease.livesFrom(sent);
     if (this.#kept.size === 1) this.#checkForSuspend();
     return lease;
@@ -172,7 +181,7 @@ export class Leases {
       if (this.#kept.size === 0) return;
       const current = now(clock);
       const missedMs = current.wallMs - before.wallMs - (current.ms - before.ms);
-      if (missedMs > SUSPEND_CHECK_MS) for (const lease of this.#kept) lease.catchUp();
+      if (missedMs > SUSPEND_CHECK_MS) for (const lease of this.#kept.keys()) lease.catchUp();
       this.#checkForSuspend();
     });
   }
@@ -241,7 +250,7 @@ class KeptLease implements Lease {
     try {
       await this.#call(kvMethods.revokeLease, options);
     } catch (error) {
-      if (!(error instanceof ClientError) || error.code !== 'LEASE_NOT_FOUND') throw error;
+      if (!isGone(error)) throw error;
     }
     this.stopRevoking();
   }
@@ -334,7 +343,7 @@ class KeptLease implements Lease {
       this.livesFrom(await this.#call(kvMethods.keepAliveLease, { timeoutMs }));
     } catch (cause) {
       const pauseMs = Math.min(this.#leftMs(), this.ttlMs * PAUSE_PART, PAUSE_MS_MAX);
-      if (cause instanceof ClientError && cause.code === 'LEASE_NOT_FOUND') this.end(cause);
+      if (isGone(cause)) this.end(cause);
       else if (pauseMs <= 0) this.#abandon(cause);
       else this.#keepAliveIn(pauseMs, cause);
     }
@@ -360,6 +369,11 @@ class KeptLease implements Lease {
 function leaseInfo(id: bigint, ttlMs: number, remainingMs: number): LeaseInfo {
   const toJSON = (): object => ({ id: String(id), ttlMs, remainingMs });
   return Object.defineProperty({ id, ttlMs, remainingMs }, 'toJSON', { value: toJSON });
+}
+
+/** Whether the servers no longer have the lease. */
+function isGone(error: unknown): boolean {
+  return error instanceof ClientError && (error.code === 'LEASE_NOT_FOUND' || error.code === 'KEYSPACE_NOT_FOUND');
 }
 
 function tooLate(): ClientError {

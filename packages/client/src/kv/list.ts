@@ -18,7 +18,7 @@ import { newestOf, readAfter, type ReadFields } from '../calls/operation.js';
 import { decideRetry } from '../calls/retry.js';
 import { type Endpoint, Lane } from '../servers/endpoint.js';
 import { failureOf, isTooStale, naming } from '../servers/failure.js';
-import { type History, historyChanged, REVISION_IS_VOID } from '../servers/history.js';
+import { type History, REVISION_IS_VOID } from '../servers/history.js';
 import type { Servers } from '../servers/servers.js';
 import { type Duration, laneOf, listNames, type ReadOptions, readFields, timeoutOf } from './call-options.js';
 import { KeyValue, pageOf } from '../base/key-value.js';
@@ -119,7 +119,7 @@ async function* withRetries<Part>(
       if (listing.signal.aborted) throw cancelled(list, listing);
       const endpoint = await list.servers.choose(hasGivenUpFollowers(listing) ? Lane.leaderRead : laneOf(listing.read));
       const hasRevision = listing.revision !== undefined || listing.read.revision !== 0;
-      if (hasRevision && listing.history !== list.servers.history) throw historyChanged(REVISION_IS_VOID);
+      if (hasRevision && listing.history !== list.servers.history) throw list.servers.historyEnded(REVISION_IS_VOID);
       listing.history = list.servers.history;
       try {
         for await (const part of attempt(list, listing, endpoint)) {

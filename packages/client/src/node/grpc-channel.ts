@@ -31,6 +31,9 @@ const MESSAGE_BYTES_MAX = 16 * 1024 * 1024;
 /** Watches and lists on one connection. Servers allow about 256 open calls, and other calls need room. */
 const STREAMS_PER_CONNECTION_MAX = 100;
 
+/** Extra connections to one server for calls, if keyspaces share the channel and its connections are full. */
+const SPARE_CONNECTIONS_MAX = 8;
+
 type BytesMethod = RemoteMethod<Uint8Array, Uint8Array>;
 
 export function grpcConnections(
@@ -79,6 +82,8 @@ class GrpcChannel implements Channel {
   readonly #connections: readonly Connection[];
   /** Extra connections for streams. Each closes with its last stream. */
   readonly #further = new Set<Connection>();
+  /** Extra connections for calls. Undefined unless the channel is shared. */
+  #spare: GrpcClient[] | undefined = undefined;
   readonly #methods = new Map<string, BytesMethod>();
   /** The last history id that was sent, and its metadata. */
   #historyId = 0;
@@ -92,25 +97,38 @@ class GrpcChannel implements Channel {
   }
 
   unary(path: string, request: Uint8Array, options: AttemptOptions): Promise<Uint8Array> {
-    return this.#connection().client.unary(this.#method(path), request, this.#callOptions(options));
+    return this.#orSpare(this.#connection().client).unary(this.#method(path), request, this.#callOptions(options));
   }
 
   stream(path: string, request: Uint8Array, options: AttemptOptions): AsyncIterable<Uint8Array> {
     const method = this.#method(path);
-    return this.#streamed(({ client }) => client.serverStream(method, request, this.#callOptions(options)));
+    return this.#streamed((client) => client.serverStream(method, request, this.#callOptions(options)));
   }
 
   list(request: ListRequest, options: AttemptOptions): AsyncIterable<KeyPage> {
     const callOptions = this.#callOptions(options);
-    return this.#streamed(async function* ({ client }) {
+    return this.#streamed(async function* (client) {
       const messages = client.serverStream(listMethod, request, callOptions);
       for await (const message of messages) yield pageOf([message, ...messages.takeWaiting()]);
     });
   }
 
+  share(): void {
+    this.#spare ??= [];
+  }
+
   async close(): Promise<void> {
     this.#isClosed = true;
-    await Promise.all([...this.#connections, ...this.#further].map(({ client }) => client.destroy()));
+    const clients = [...this.#connections, ...this.#further].map(({ client }) => client);
+    await Promise.all([...clients, ...(this.#spare ?? [])].map((client) => client.destroy()));
+  }
+
+  /** The calls of a keyspace without a majority can fill a connection. */
+  #orSpare(client: GrpcClient): GrpcClient {
+    const spare = this.#spare;
+    if (spare === undefined || !client.isFull || this.#isClosed) return client;
+    if (spare.length < SPARE_CONNECTIONS_MAX && spare.every(({ isFull }) => isFull)) spare.push(this.#open());
+    return spare.find(({ isFull }) => !isFull) ?? client;
   }
 
   #callOptions({ timeoutMs, answerMarginMs, signal, onHeaders, historyId = 0 }: AttemptOptions): CallOptions {
@@ -129,11 +147,11 @@ class GrpcChannel implements Channel {
     return connection;
   }
 
-  async *#streamed<T>(begin: (connection: Connection) => AsyncIterable<T>): AsyncGenerator<T> {
+  async *#streamed<T>(begin: (client: GrpcClient) => AsyncIterable<T>): AsyncGenerator<T> {
     const connection = this.#withRoom();
     connection.streams += 1;
     try {
-      for await (const part of begin(connection)) yield part;
+      for await (const part of begin(this.#orSpare(connection.client))) yield part;
     } finally {
       connection.streams -= 1;
       if (connection.streams === 0 && this.#further.delete(connection)) void connection.client.close();

@@ -1,5 +1,6 @@
-/** One server address: its connection, its health and its statistics. */
-import type { Channel, Connections } from '../base/deps.js';
+/** One server address, as one keyspace sees it: its health and its statistics. */
+import type { Channel } from '../base/deps.js';
+import type { Channels } from './channels.js';
 
 /** Kinds of calls. Each kind has a different source of latency, so kinds are never batched together. */
 export const Lane = {
@@ -34,7 +35,8 @@ export interface ServerInfo {
   /** `host:port` for clients. */
   readonly address: string;
   readonly isLeader: boolean;
-  readonly role: 'leader' | 'follower' | 'learner' | 'unknown';
+  /** In the client's keyspace. `none`: the server has no replica of it, and forwards calls. */
+  readonly role: 'leader' | 'follower' | 'learner' | 'none' | 'unknown';
   /** Empty if none is configured. */
   readonly zone: string;
   /** Empty if unknown. */
@@ -65,6 +67,8 @@ export class Endpoint {
   info: ServerInfo | undefined = undefined;
   /** Whether the last server list from this address was for our cluster. Undefined until it has sent one. */
   isOfOurCluster: boolean | undefined = undefined;
+  /** Whether the server passes the keyspace's calls on to another one. */
+  isForwarding = false;
   /** Failures since its last success. */
   failuresInRow = 0;
   /** Other servers are preferred until then. */
@@ -81,18 +85,16 @@ export class Endpoint {
   writes = 0;
   failures = 0;
   batches = 0;
-  readonly #connections: Connections;
-  #channel: Channel | undefined = undefined;
+  readonly #channels: Channels;
 
-  constructor(connections: Connections, address: string, isSeed: boolean) {
-    this.#connections = connections;
+  constructor(channels: Channels, address: string, isSeed: boolean) {
+    this.#channels = channels;
     this.address = address;
     this.isSeed = isSeed;
   }
 
   get channel(): Channel {
-    this.#channel ??= this.#connections.open(this.address);
-    return this.#channel;
+    return this.#channels.to(this.address);
   }
 
   get isIdle(): boolean {
@@ -137,11 +139,5 @@ export class Endpoint {
     if (nowMs < this.avoidUntilMs) return;
     this.avoidUntilMs = nowMs + Math.min(AVOID_MS * 2 ** this.failuresInRow, AVOID_MS_MAX);
     this.failuresInRow += 1;
-  }
-
-  async close(): Promise<void> {
-    const channel = this.#channel;
-    this.#channel = undefined;
-    await channel?.close();
   }
 }

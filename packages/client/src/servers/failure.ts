@@ -66,6 +66,11 @@ export function isTooStale({ error, isAnswer }: Failure): boolean {
   return isAnswer && error.code === 'UNAVAILABLE' && error.details.field === 'max_staleness_ms';
 }
 
+/** The server says that the keyspace of the request is gone, or has another history. */
+export function endsHistory({ error, isAnswer }: Failure): boolean {
+  return isAnswer && (error.code === 'KEYSPACE_NOT_FOUND' || error.code === 'HISTORY_CHANGED');
+}
+
 /** The server is healthy, but the answer of the batch had no room for this read. */
 export function isAnswerFull({ error, isAnswer }: Failure): boolean {
   return isAnswer && error.code === 'TOO_MANY_REQUESTS' && error.details.field === 'operations';

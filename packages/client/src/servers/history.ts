@@ -1,6 +1,7 @@
 /**
  * The history that a client works with. A cluster begins a new one when it is created, restored or recovered. Revisions,
- * sessions and leases mean something only in the history that gave them out.
+ * sessions and leases mean something only in the history that gave them out. Each keyspace has its own history, which
+ * also ends when the keyspace is dropped.
  */
 import { ClientError, type ClientErrorDetails } from '../base/errors.js';
 
@@ -17,6 +18,12 @@ export const NEW_HISTORY =
 /** Ends what belonged to the earlier history. @param consequence what that means for the caller, and what to do */
 export function historyChanged(consequence: string, details?: ClientErrorDetails): ClientError {
   return new ClientError('HISTORY_CHANGED', `${NEW_HISTORY}, so ${consequence}`, details);
+}
+
+/** The same for a keyspace other than `default`. */
+export function keyspaceReplaced(keyspace: string, consequence: string, details?: ClientErrorDetails): ClientError {
+  const what = `the keyspace "${keyspace}" was dropped and created again, restored or recovered`;
+  return new ClientError('HISTORY_CHANGED', `${what}, so ${consequence}`, details);
 }
 
 export function isHistoryChanged(error: unknown): boolean {

@@ -6,6 +6,8 @@ export interface Candidate {
   readonly info: ServerInfo | undefined;
   /** Whether the last server list from this address was for our cluster. Undefined until it has sent one. */
   readonly isOfOurCluster: boolean | undefined;
+  /** Whether the server passes calls on to another one. */
+  readonly isForwarding?: boolean;
   readonly avoidUntilMs: number;
   /** Whether the server answered when it was last used. Undefined if it has never answered. */
   readonly isAnswering: boolean | undefined;
@@ -19,7 +21,7 @@ export interface PickRequest {
   readonly turn: number;
 }
 
-/** Ranks; lower is better. Ranks 0 to 5 depend on the request. */
+/** Ranks; lower is better. Ranks 0 to 6 depend on the request. */
 const ANSWERED_BEFORE = 10;
 const UNWELL = 20;
 const NEVER_ANSWERED = 30;
@@ -42,7 +44,8 @@ export function preferServer<C extends Candidate>(
  * Chooses the best server that is likely to answer.
  *
  * Writes, and reads that need newer data, prefer the leader. Other reads prefer followers in the same zone, then other
- * followers, then the leader. Next come servers that are disconnected from the cluster, then unlisted addresses.
+ * followers, then the leader. Next come servers without a replica, then those that are disconnected from the cluster,
+ * then unlisted addresses.
  *
  * That order applies first to servers that answer, then to those that have stopped answering. After them come servers
  * that report a problem, servers that have never answered, and servers that failed recently (earliest end of backoff
@@ -95,12 +98,14 @@ function rankOf(candidate: Candidate, request: PickRequest): number {
   return preference + (candidate.isAnswering === false ? ANSWERED_BEFORE : NEVER_ANSWERED);
 }
 
-function preferenceOf({ info, isOfOurCluster, avoidUntilMs }: Candidate, { lane, zone, nowMs }: PickRequest): number {
+function preferenceOf(candidate: Candidate, { lane, zone, nowMs }: PickRequest): number {
+  const { info, isOfOurCluster, isForwarding, avoidUntilMs } = candidate;
   if (!(isOfOurCluster ?? info !== undefined)) return UNKNOWN_SERVER;
   if (nowMs < avoidUntilMs) return AVOIDED;
-  if (info === undefined) return 5;
-  if (lane !== Lane.read && lane !== Lane.localRead) return info.isLeader ? 0 : info.isConnected ? 1 : 4;
-  if (!info.isConnected) return 4;
+  if (info === undefined) return 6;
+  if (isForwarding === true) return info.isConnected ? 4 : 5;
+  if (lane !== Lane.read && lane !== Lane.localRead) return info.isLeader ? 0 : info.isConnected ? 1 : 5;
+  if (!info.isConnected) return 5;
   if (info.isLeader) return 3;
   return zone === undefined || info.zone === zone ? 0 : 1;
 }

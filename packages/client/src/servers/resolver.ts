@@ -3,14 +3,16 @@
  * one answers. It does so every `refreshMs`, soon after a failure, and soon after an incomplete answer, since the only
  * known server might be the next to fail. There is one round at a time, at most every `GAP_MS`. The same request probes
  * servers before calls are sent to them. A round that finds only servers of another history moves the client there.
+ * Without `start`, there is no timer for regular rounds: `refreshIfDue` begins them.
  */
 import { kvMethods } from '@kvorum/protocol/kvorum/v1/kv.js';
+import type { GetServersResponse } from '@kvorum/protocol/kvorum/v1/servers.js';
 import { AbortListeners } from '../base/abort-listeners.js';
 import { backoffMs } from '../base/backoff.js';
 import type { ClientDeps, Scheduled } from '../base/deps.js';
 import { ClientError, type ClientErrorCode, closedError } from '../base/errors.js';
 import type { Endpoint } from './endpoint.js';
-import { type Failure, failureOf, moreTelling, naming } from './failure.js';
+import { endsHistory, type Failure, failureOf, moreTelling, naming } from './failure.js';
 import { hasLeader, serverListOf } from './server-list.js';
 import type { ServerAnswer, Servers } from './servers.js';
 
@@ -55,7 +57,13 @@ export class Resolver {
   #failedRounds = 0;
   #partialRounds = 0;
   #next = 0;
-  #isClosed = false;
+  /** Set by `start`. */
+  #onRound: (() => void) | undefined = undefined;
+  /** When the next regular round is due, if no timer starts it. */
+  #outdatedMs = Number.NEGATIVE_INFINITY;
+  /** The running round may have begun too early to see the end of a history. */
+  #needsAnotherRound = false;
+  #isStopped = false;
   /** The last server that answered with an error. */
   #answering: string | undefined = undefined;
 
@@ -67,12 +75,21 @@ export class Resolver {
       keyspace: options.keyspace === 'default' ? '' : options.keyspace,
     });
     servers.onDoubt = () => this.refreshSoon();
+    servers.onHistoryInDoubt = () => {
+      this.#needsAnotherRound = this.#round !== undefined;
+      this.#startRound();
+    };
     servers.tryOut = (endpoint) => this.#askOne(endpoint, ASK_TIMEOUT_MS);
   }
 
-  /** Starts the regular rounds. */
-  start(): void {
+  /** Starts the regular rounds. @param onRound called after each that a server has answered */
+  start(onRound: () => void): void {
+    this.#onRound = onRound;
     this.#schedule(0);
+  }
+
+  refreshIfDue(): void {
+    if (this.#round === undefined && this.#deps.clock.nowMs() >= this.#outdatedMs) this.#startRound();
   }
 
   /** Call this when the list may be outdated. */
@@ -111,6 +128,8 @@ export class Resolver {
     let last: Outcome | undefined;
     for (let attempt = 1; leftMs() > 0; attempt += 1) {
       if (this.#servers.featureLevel >= level || signal?.aborted === true) return leftMs();
+      // A round that began before this call may have missed the creation of the keyspace.
+      const isEarly = attempt === 1 && this.#levelRound !== undefined;
       // All waiting calls share one round, but each has its own time limit and signal.
       this.#levelRound ??= this.#ask(Number.POSITIVE_INFINITY, true).finally(() => {
         this.#levelRound = undefined;
@@ -119,6 +138,7 @@ export class Resolver {
       if (this.#isClosed) throw closedError(this.#deps);
       if (outcome === 'answered') last = outcome;
       else if (outcome !== undefined) {
+        if (isEarly && isNoKeyspace(outcome)) continue;
         requireKeyspace(outcome);
         last = moreTelling(last === 'answered' ? undefined : last, outcome);
       }
@@ -135,8 +155,12 @@ export class Resolver {
   }
 
   close(): void {
-    this.#isClosed = true;
+    this.#isStopped = true;
     this.#timer?.cancel();
+  }
+
+  get #isClosed(): boolean {
+    return this.#isStopped || this.#servers.isClosed;
   }
 
   /** For a caller whose time is over. The error of a silent server does not name it. */
@@ -168,7 +192,12 @@ export class Resolver {
       this.#failedRounds = outcome === 'answered' ? 0 : this.#failedRounds + 1;
       const isPartial = this.#servers.isPartial || this.#servers.history.id === 0;
       this.#partialRounds = isPartial ? this.#partialRounds + 1 : 0;
-      this.#schedule(this.#pauseMs());
+      if (this.#onRound === undefined) this.#outdatedMs = this.#deps.clock.nowMs() + this.#pauseMs();
+      else this.#schedule(this.#pauseMs());
+      if (outcome === 'answered') this.#onRound?.();
+      if (!this.#needsAnotherRound) return;
+      this.#needsAnotherRound = false;
+      this.#startRound();
     });
   }
 
@@ -185,14 +214,15 @@ export class Resolver {
   /** One round: asks until a server of our history answers. Never rejects. */
   async #ask(untilMs: number, isAwaited: boolean): Promise<Outcome> {
     this.#startedMs = this.#deps.clock.nowMs();
-    const endpoints = this.#inTurn(isAwaited);
+    this.#servers.learnFromMain();
+    const endpoints = this.#inTurn(isAwaited || !this.#servers.isMain);
     const { history } = this.#servers;
     const replies: Reply[] = [];
     for await (const reply of this.#replies(endpoints, untilMs)) {
       // A server of ours without a leader may be all that is left of a cluster that was replaced.
       if (reply.kind === 'ours' && (reply.hasLeader || !this.#knowsOthers())) return 'answered';
       replies.push(reply);
-      if (reply.kind === 'failed' && isNoKeyspace(reply.failure)) break;
+      if (reply.kind === 'failed' && isNoKeyspace(reply.failure)) return reply.failure;
     }
     // Another round may have moved the client meanwhile.
     if (history !== this.#servers.history) return 'answered';
@@ -244,19 +274,41 @@ export class Resolver {
   }
 
   async #askOne(endpoint: Endpoint, timeoutMs: number): Promise<Reply> {
-    const { path, response } = kvMethods.getServers;
+    const servers = this.#servers;
+    const { history } = servers;
+    const knownId = history.id;
+    const isLate = (): boolean => servers.isNamed && history !== servers.history;
     try {
-      const answer = response.decode(await endpoint.channel.unary(path, this.#request, { timeoutMs }));
+      let answer = await this.#getServers(endpoint, timeoutMs, 0);
+      // This server may be behind. It refuses our id only after it has asked a majority.
+      if (!isLate() && servers.isOtherGeneration(serverListOf(answer))) {
+        answer = await this.#getServers(endpoint, timeoutMs, history.id);
+      }
+      if (isLate()) return this.#askOne(endpoint, timeoutMs);
       const list = serverListOf(answer);
-      if (!this.#servers.update(list, endpoint)) return { kind: 'other', answer: { endpoint, list } };
-      this.#servers.featureLevel = Math.max(this.#servers.featureLevel, answer.featureLevel);
+      if (!servers.update(list, endpoint)) return { kind: 'other', answer: { endpoint, list } };
+      servers.featureLevel = Math.max(servers.featureLevel, answer.featureLevel);
       return { kind: 'ours', hasLeader: hasLeader(list) };
     } catch (cause) {
       const failure = naming(failureOf(cause), endpoint.address);
       if (failure.isAnswer) this.#answering = endpoint.address;
-      if (!this.#isClosed) endpoint.failed(this.#deps.clock.nowMs(), failure.isAnswer);
-      return { kind: 'failed', failure };
+      if (this.#isClosed) return { kind: 'failed', failure };
+      if (!servers.isNamed || !endsHistory(failure)) {
+        endpoint.failed(this.#deps.clock.nowMs(), failure.isAnswer);
+        return { kind: 'failed', failure };
+      }
+      endpoint.succeeded();
+      const isDropped = isNoKeyspace(failure);
+      // A request that was sent before the id was known may be older than the keyspace.
+      if (!isLate() && (isDropped ? knownId : history.id) !== 0)
+        servers.leaveHistory(isDropped ? failure.error : undefined);
+      return !isDropped && isLate() ? this.#askOne(endpoint, timeoutMs) : { kind: 'failed', failure };
     }
+  }
+
+  async #getServers(endpoint: Endpoint, timeoutMs: number, historyId: number): Promise<GetServersResponse> {
+    const { path, response } = kvMethods.getServers;
+    return response.decode(await endpoint.channel.unary(path, this.#request, { timeoutMs, historyId }));
   }
 
   /**

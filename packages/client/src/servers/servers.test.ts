@@ -25,7 +25,10 @@ function start(...seeds: string[]): {
     };
     return { unary: never, stream: never, close };
   };
-  const servers = new Servers({ clock, connections: { open: channelTo } }, { seeds, zone: undefined });
+  const servers = new Servers(
+    { clock, connections: { open: channelTo } },
+    { seeds, zone: undefined, keyspace: 'default' },
+  );
   servers.tryOut = (endpoint) => Promise.resolve().then(() => endpoint.succeeded());
   return { servers, clock, open };
 }

@@ -1,9 +1,11 @@
-/** All servers of a client. Chooses the one for each message and tracks their health. */
+/** All servers of a client, for one keyspace. Chooses the one for each message and tracks their health. */
 import type { KvorumError } from '@kvorum/protocol';
 import type { ClientDeps } from '../base/deps.js';
+import { ClientError, type ClientErrorDetails } from '../base/errors.js';
+import { Channels } from './channels.js';
 import { Endpoint, type LaneCounts, type LaneIndex, type ServerInfo, type ServerStats } from './endpoint.js';
-import { type Failure, isTooStale } from './failure.js';
-import type { History } from './history.js';
+import { endsHistory, type Failure, isTooStale } from './failure.js';
+import { type History, historyChanged, keyspaceReplaced } from './history.js';
 import { equalsOf, type PickRequest, pickServer, preferServer } from './picker.js';
 import { emptyServerList, hasLeader, isOtherCluster, newerList, type ServerList, withLeader } from './server-list.js';
 
@@ -24,6 +26,7 @@ const everyInterface = /^(?:0\.0\.0\.0|\[?::\]?):\d+$/;
 export interface ServersOptions {
   readonly seeds: readonly string[];
   readonly zone: string | undefined;
+  readonly keyspace: string;
 }
 
 /** A server's answer to GetServers. */
@@ -33,6 +36,12 @@ export interface ServerAnswer {
 }
 
 export class Servers {
+  readonly keyspace: string;
+  /** Whether the keyspace is not `default`: it can be dropped, and some servers may have no replica of it. */
+  readonly isNamed: boolean;
+  /** Those of the client's main keyspace, which own the connections. */
+  readonly #main: Servers;
+  readonly #channels: Channels;
   readonly #deps: Pick<ClientDeps, 'clock' | 'connections'>;
   readonly #zone: string | undefined;
   #endpoints: readonly Endpoint[];
@@ -45,6 +54,8 @@ export class Servers {
   readonly #sleepers: (() => void)[] = [];
   /** Since when only servers of another history are working. */
   #onlyOthersSinceMs: number | undefined = undefined;
+  /** The server's refusal, if the last history ended because the keyspace was dropped. */
+  #notFound: KvorumError | undefined = undefined;
   history: History = { id: 0 };
   /** The feature level that all servers are known to support. Never decreases within a history. */
   featureLevel = 0;
@@ -52,24 +63,68 @@ export class Servers {
   onHistoryChanged: (() => void) | undefined = undefined;
   /** Called after a failure or news of another leader: the list may be outdated. */
   onDoubt: (() => void) | undefined = undefined;
+  /** Called when a server says that the history of a named keyspace has ended. */
+  onHistoryInDoubt: (() => void) | undefined = undefined;
   /** Probes a server and records the result. Never rejects. */
   tryOut: (endpoint: Endpoint) => Promise<unknown> = () => Promise.resolve();
   /** Called when waiting calls should choose a server again. */
   onTried: (() => void) | undefined = undefined;
 
-  constructor(deps: Pick<ClientDeps, 'clock' | 'connections'>, { seeds, zone }: ServersOptions) {
+  constructor(
+    deps: Pick<ClientDeps, 'clock' | 'connections'>,
+    { seeds, zone, keyspace }: ServersOptions,
+    main?: Servers,
+  ) {
     this.#deps = deps;
     this.#zone = zone;
-    this.#endpoints = seeds.map((address) => new Endpoint(deps.connections, address, true));
+    this.keyspace = keyspace;
+    this.isNamed = keyspace !== 'default';
+    this.#main = main ?? this;
+    this.#channels = main === undefined ? new Channels(deps.connections) : main.#channels;
+    this.#endpoints = seeds.map((address) => new Endpoint(this.#channels, address, true));
+  }
+
+  /** The same servers and connections, for another keyspace. */
+  forKeyspace(keyspace: string): Servers {
+    this.#channels.share();
+    const servers = new Servers(this.#deps, { seeds: [], zone: this.#zone, keyspace }, this);
+    servers.learnFromMain();
+    return servers;
+  }
+
+  /** Adds the addresses that the main keyspace knows. All servers may have been replaced since this one was last used. */
+  learnFromMain(): void {
+    const main = this.#main;
+    if (main === this) return;
+    if (this.history.id === 0) this.#list = { ...this.#list, clusterId: main.#list.clusterId };
+    const known = new Set(this.#endpoints.map(({ address }) => address));
+    const added = main.#endpoints
+      .filter(({ address }) => !known.has(address))
+      .map(({ address, isSeed, isAnswering, isOfOurCluster, info, avoidUntilMs }) =>
+        Object.assign(new Endpoint(this.#channels, address, isSeed), {
+          isAnswering,
+          avoidUntilMs,
+          isOfOurCluster: isOfOurCluster ?? (info && true),
+        }),
+      );
+    this.#endpoints = [...this.#endpoints, ...added];
+  }
+
+  get isMain(): boolean {
+    return this.#main === this;
+  }
+
+  get isClosed(): boolean {
+    return this.#channels.isClosed;
   }
 
   get list(): readonly ServerInfo[] {
     return this.#list.servers;
   }
 
-  /** Whether some servers have no known address yet. */
+  /** Whether some servers have no known address yet, or a named keyspace has no known leader. */
   get isPartial(): boolean {
-    return this.#list.unmet.length > 0;
+    return this.#list.unmet.length > 0 || (this.isNamed && !hasLeader(this.#list));
   }
 
   /** All addresses that can be used. */
@@ -112,6 +167,7 @@ export class Servers {
   /** Records a failed call, and avoids the server if it was the reason. */
   failed(endpoint: Endpoint, failure: Failure): void {
     const { error, isAnswer } = failure;
+    if (this.isNamed && this.history.id !== 0 && endsHistory(failure)) this.onHistoryInDoubt?.();
     if (error.code === 'HISTORY_CHANGED') {
       // One server proves nothing about the cluster: the resolver asks the others. A late refusal of an earlier id is
       // corrected there, too.
@@ -162,25 +218,53 @@ export class Servers {
     if (next === undefined) return false;
     const isAnyLeft = this.#endpoints.some((endpoint) => others.every((other) => other.endpoint !== endpoint));
     if (isAnyLeft && nowMs - (this.#onlyOthersSinceMs ?? nowMs) < OWN_SERVERS_AWAIT_MS) return false;
-    this.history = { id: next.list.historyId };
-    this.featureLevel = 0;
-    this.#onlyOthersSinceMs = undefined;
-    for (const endpoint of this.#endpoints) endpoint.isOfOurCluster = undefined;
+    this.#beginHistory(next.list.historyId, undefined);
     next.endpoint.isOfOurCluster = true;
     this.#take(next.list);
     this.onHistoryChanged?.();
     return true;
   }
 
-  async close(): Promise<void> {
-    await Promise.all(this.#endpoints.map((endpoint) => endpoint.close()));
+  /** Whether the answer is from our cluster, and has another id for our named keyspace. It may be older or newer. */
+  isOtherGeneration(answer: ServerList): boolean {
+    const { id } = this.history;
+    return this.isNamed && id !== 0 && answer.historyId !== id && !isOtherCluster(this.#list, answer);
+  }
+
+  /**
+   * The history of a named keyspace has certainly ended. The id of the next one is not known yet.
+   * @param notFound the server's refusal, if no keyspace has the name now
+   */
+  leaveHistory(notFound: KvorumError | undefined): void {
+    this.#beginHistory(0, notFound);
+    this.#list = { ...emptyServerList, clusterId: this.#list.clusterId };
+    this.onHistoryChanged?.();
+  }
+
+  /** The error for what belonged to the earlier history. @param consequence what that means for the caller */
+  historyEnded(consequence: string, details?: ClientErrorDetails): ClientError {
+    if (this.#notFound !== undefined) return new ClientError('KEYSPACE_NOT_FOUND', this.#notFound.message, details);
+    return this.isNamed ? keyspaceReplaced(this.keyspace, consequence, details) : historyChanged(consequence, details);
+  }
+
+  /** Closes the connections of all keyspaces. */
+  close(): Promise<void> {
+    return this.#channels.close();
+  }
+
+  #beginHistory(id: number, notFound: KvorumError | undefined): void {
+    this.history = { id };
+    this.featureLevel = 0;
+    this.#notFound = notFound;
+    this.#onlyOthersSinceMs = undefined;
+    for (const endpoint of this.#endpoints) endpoint.isOfOurCluster = undefined;
   }
 
   /** Probes a server. Returns true while calls should wait for the result. */
   #isAwaited(endpoint: Endpoint): boolean {
     if (!endpoint.isTried) {
       endpoint.isTried = true;
-      endpoint.hasHeadStart ??= this.#isPatient;
+      endpoint.hasHeadStart ??= this.#main.#isPatient;
       this.#tryOut(endpoint);
     }
     return endpoint.hasHeadStart === true;
@@ -194,7 +278,7 @@ export class Servers {
       this.onTried?.();
     };
     const timer = this.#deps.clock.schedule(HEAD_START_MS, () => {
-      this.#isPatient = false;
+      this.#main.#isPatient = false;
       end();
     });
     void this.tryOut(endpoint).then(() => {
@@ -214,14 +298,17 @@ export class Servers {
     this.#list = list;
     const gone = new Map(this.#endpoints.map((endpoint) => [endpoint.address, endpoint]));
     const listed = dialledOf(list.servers).map((info) => {
-      const endpoint = gone.get(info.address) ?? new Endpoint(this.#deps.connections, info.address, false);
+      const endpoint = gone.get(info.address) ?? new Endpoint(this.#channels, info.address, false);
       endpoint.info = info;
+      endpoint.isForwarding = this.isNamed && (info.role === 'none' || info.role === 'learner');
       gone.delete(info.address);
       return endpoint;
     });
     const kept = [...gone.values()].filter(({ isSeed, isIdle }) => isSeed || !isIdle);
     for (const endpoint of kept) endpoint.info = undefined;
-    for (const endpoint of gone.values()) if (!kept.includes(endpoint)) endpoint.close().catch(() => undefined);
+    for (const endpoint of gone.values()) {
+      if (this.isMain && !kept.includes(endpoint)) this.#channels.closeOne(endpoint.address).catch(() => undefined);
+    }
     this.#endpoints = [...listed, ...kept];
   }
 }

@@ -50,6 +50,10 @@ export class SessionKeeper {
     this.#keyspace = options.keyspace === 'default' ? '' : options.keyspace;
   }
 
+  get isIdle(): boolean {
+    return !this.#isOpening && this.#timer === undefined;
+  }
+
   /** The session for new writes. If there is none, starts to open one and calls the waiter later. */
   current(): Session | undefined {
     if (this.#session === undefined) this.#startOpening();
@@ -83,10 +87,18 @@ export class SessionKeeper {
   #startOpening(): void {
     if (this.#isOpening || this.#timer !== undefined || this.#isClosed) return;
     this.#isOpening = true;
+    const { history } = this.#servers;
+    // In another history, the same id may belong to the session of another client.
+    const isOutdated = (): boolean => history !== this.#servers.history;
     this.#open().then(
-      (session) => this.#opened(session),
-      (cause: unknown) => this.#openFailed(failureOf(cause)),
+      (session) => (isOutdated() ? this.#openAgain() : this.#opened(session)),
+      (cause: unknown) => (isOutdated() ? this.#openAgain() : this.#openFailed(failureOf(cause))),
     );
+  }
+
+  #openAgain(): void {
+    this.#isOpening = false;
+    this.#waiter.onSession();
   }
 
   async #open(): Promise<Session> {

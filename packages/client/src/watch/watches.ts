@@ -1,4 +1,4 @@
-/** All watches of a client. */
+/** All watches of a client in one keyspace. */
 import { KvorumError } from '@kvorum/protocol';
 import type { Closer } from '../base/closer.js';
 import type { ClientDeps } from '../base/deps.js';
@@ -6,7 +6,6 @@ import { ClientError } from '../base/errors.js';
 import type { KeyPrefix } from '../base/key-prefix.js';
 import { Lane } from '../servers/endpoint.js';
 import { failureOf, naming } from '../servers/failure.js';
-import { historyChanged } from '../servers/history.js';
 import type { Servers } from '../servers/servers.js';
 import { Watch, type WatchServer } from './watch.js';
 import type { WatchBatch, WatchOptions } from './watch-types.js';
@@ -51,7 +50,7 @@ export class Watches {
   /** Ends all open watches, because their revisions mean nothing in the new history. */
   leaveHistory(): void {
     const consequence = 'this watch cannot continue; read the keys again, and start a new watch';
-    for (const watch of [...this.#open]) watch.fail(historyChanged(consequence));
+    for (const watch of [...this.#open]) watch.fail(this.#servers.historyEnded(consequence));
   }
 
   /** Throws if the `Kv` is closed, because choosing a server would open a new connection. */

@@ -30,6 +30,8 @@ const NO_OPTIONS: CallOptions = {};
 const SILENT_MS = 100;
 /** A connection that was silent for this many keepalive intervals is checked before it is used. */
 const SILENT_INTERVALS = 2;
+/** The open streams that a server should allow at least (RFC 9113, section 6.5.2). */
+const LIKELY_STREAMS_MIN = 100;
 
 /** A call that waits for a session. */
 interface WaitingCall {
@@ -84,6 +86,11 @@ export class GrpcClient {
 
   get state(): ClientState {
     return this.#state;
+  }
+
+  /** Whether a new call would probably have to wait until another one ends. */
+  get isFull(): boolean {
+    return this.#session?.canOpen === false || this.#waiting.length >= LIKELY_STREAMS_MIN;
   }
 
   /** One request, one response. */

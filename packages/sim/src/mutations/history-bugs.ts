@@ -16,9 +16,9 @@ export const historyBugs = {
     story: 'client: a watch resumes in another history',
     changes: [
       {
-        file: 'client/src/client.ts',
-        find: 'this.#watches.leaveHistory();',
-        replace: 'if (!planted) this.#watches.leaveHistory();',
+        file: 'client/src/keyspace-parts.ts',
+        find: 'this.watches.leaveHistory();',
+        replace: 'if (!planted) this.watches.leaveHistory();',
       },
     ],
   },
@@ -26,9 +26,9 @@ export const historyBugs = {
     story: 'client: an open write is sent into another history',
     changes: [
       {
-        file: 'client/src/client.ts',
-        find: 'this.#dispatcher.leaveHistory();',
-        replace: 'if (!planted) this.#dispatcher.leaveHistory();',
+        file: 'client/src/keyspace-parts.ts',
+        find: 'this.dispatcher.leaveHistory();',
+        replace: 'if (!planted) this.dispatcher.leaveHistory();',
       },
     ],
   },

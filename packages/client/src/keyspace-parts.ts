@@ -1,0 +1,99 @@
+/**
+ * What a client has once for each keyspace: the servers with their leader and history, the queues of calls, the session
+ * and the watches. So a keyspace that stalls, or is dropped, does not affect the others.
+ */
+import type { AbortListeners } from './base/abort-listeners.js';
+import type { Closer } from './base/closer.js';
+import type { ClientDeps } from './base/deps.js';
+import { KeyPrefix } from './base/key-prefix.js';
+import type { ResolvedClientOptions } from './base/options.js';
+import { Dispatcher } from './calls/dispatcher.js';
+import type { Leases } from './kv/leases.js';
+import { Turns } from './kv/turns.js';
+import type { VerbDeps } from './kv/verb-deps.js';
+import { Resolver } from './servers/resolver.js';
+import type { Servers } from './servers/servers.js';
+import { Watches } from './watch/watches.js';
+
+/** What the keyspaces of a client share. */
+export interface ClientParts {
+  readonly deps: ClientDeps;
+  /** The same, with the clock for keep-alives and attempts. */
+  readonly upkeep: ClientDeps;
+  readonly options: ResolvedClientOptions;
+  readonly closer: Closer;
+  readonly leases: Leases;
+  readonly aborts: AbortListeners;
+  /** Throws INVALID_ARGUMENT unless a keyspace can have this name. */
+  readonly partsOf: (keyspace: string) => KeyspaceParts;
+  /** Called before a keyspace's parts get work. */
+  readonly onUse: (parts: KeyspaceParts) => void;
+}
+
+export class KeyspaceParts {
+  readonly client: ClientParts;
+  readonly servers: Servers;
+  readonly resolver: Resolver;
+  readonly dispatcher: Dispatcher;
+  readonly watches: Watches;
+  readonly turns: Turns;
+  /** For calls that only the client's close ends. */
+  readonly verbs: VerbDeps;
+
+  constructor(client: ClientParts, servers: Servers) {
+    const { deps, upkeep, closer, leases } = client;
+    const options = { ...client.options, keyspace: servers.keyspace };
+    const resolver = new Resolver(upkeep, servers, options);
+    const dispatcher = new Dispatcher(upkeep, servers, options);
+    this.client = client;
+    this.servers = servers;
+    this.resolver = resolver;
+    this.dispatcher = dispatcher;
+    this.watches = new Watches(upkeep, servers, options);
+    this.turns = new Turns(deps.clock);
+    const untilLevel: VerbDeps['untilLevel'] = (level, timeoutMs, signal) =>
+      servers.featureLevel >= level ? undefined : resolver.untilLevel(level, timeoutMs, signal);
+    const verbs = { dispatcher, untilLevel, timeoutMs: options.timeoutMs, prefix: KeyPrefix.none, closer };
+    this.verbs = servers.isMain && !servers.isNamed ? verbs : this.#withUse(verbs);
+    servers.onHistoryChanged = () => {
+      // Calls first: what the listeners of a lease's signal write belongs to the new history.
+      this.dispatcher.leaveHistory();
+      this.watches.leaveHistory();
+      leases.leaveHistory(this);
+    };
+  }
+
+  /** Call this before each call, list or watch. Only the client's main keyspace has a timer to refresh its servers. */
+  use(): void {
+    if (this.servers.isMain) return;
+    this.client.onUse(this);
+    const { keyspace, history } = this.servers;
+    const id = this.client.deps.historyIdOf?.(keyspace) ?? 0;
+    if (id !== 0 && history.id !== 0 && id !== history.id) this.servers.leaveHistory(undefined);
+    this.resolver.refreshIfDue();
+  }
+
+  /** Rejects open calls, and closes the session. Never rejects. */
+  close(): Promise<void> {
+    this.resolver.close();
+    return this.dispatcher.close();
+  }
+
+  #withUse(verbs: VerbDeps): VerbDeps {
+    // The level comes with the history id. A write without that id could reach a later keyspace of the same name.
+    const levelMin = this.servers.isNamed ? 1 : 0;
+    return {
+      ...verbs,
+      dispatcher: {
+        submit: (operation, signal) => {
+          this.use();
+          this.dispatcher.submit(operation, signal);
+        },
+      },
+      untilLevel: (level, timeoutMs, signal) => {
+        this.use();
+        return verbs.untilLevel(Math.max(level, levelMin), timeoutMs, signal);
+      },
+    };
+  }
+}

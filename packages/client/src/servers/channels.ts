@@ -1,0 +1,42 @@
+/** The connections of a client, by address. All its keyspaces share them. */
+import type { Channel, Connections } from '../base/deps.js';
+import { closedError } from '../base/errors.js';
+
+export class Channels {
+  readonly #connections: Connections;
+  readonly #open = new Map<string, Channel>();
+  #isShared = false;
+  isClosed = false;
+
+  constructor(connections: Connections) {
+    this.#connections = connections;
+  }
+
+  /** Throws CANCELLED after the close, because nobody would close a new connection. */
+  to(address: string): Channel {
+    let channel = this.#open.get(address);
+    if (channel !== undefined) return channel;
+    if (this.isClosed) throw closedError({});
+    channel = this.#connections.open(address);
+    this.#open.set(address, channel);
+    if (this.#isShared) channel.share?.();
+    return channel;
+  }
+
+  /** Call this when a second keyspace begins to use them. */
+  share(): void {
+    this.#isShared = true;
+    for (const channel of this.#open.values()) channel.share?.();
+  }
+
+  async closeOne(address: string): Promise<void> {
+    const channel = this.#open.get(address);
+    this.#open.delete(address);
+    await channel?.close();
+  }
+
+  async close(): Promise<void> {
+    this.isClosed = true;
+    await Promise.all([...this.#open.keys()].map((address) => this.closeOne(address)));
+  }
+}
