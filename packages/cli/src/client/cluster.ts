@@ -5,6 +5,7 @@ import { askAny } from './ask-any.js';
 import type { ConnectionFlags } from './connection.js';
 import { readEndpoints } from './endpoint.js';
 import { readShown, type ShownAnswer, unexpectedAnswer } from './json-answer.js';
+import type { HttpMethod } from './request.js';
 
 const clusterMember = z.object({
   nodeId: z.number(),
@@ -37,6 +38,23 @@ const nodeHealth = z.object({
   error: z.string().optional(),
 });
 
+const nodeIds = z.array(z.number());
+const dataSize = { keys: z.number(), bytes: z.number(), historyBytes: z.number() };
+
+export const keyspaceInfo = z.object({
+  name: z.string(),
+  state: z.string(),
+  wantedReplicas: z.number(),
+  movesLeft: z.number(),
+  ...dataSize,
+  shards: z.array(
+    z.object({
+      ...{ id: z.number(), leader: z.number().nullable(), hasMajority: z.boolean(), ...dataSize },
+      ...{ replicas: nodeIds, planned: nodeIds, missing: nodeIds, corrupt: nodeIds },
+    }),
+  ),
+});
+
 const clusterHealth = z.object({
   status: z.enum(['ok', 'degraded', 'down']),
   /** Older nodes don't send a summary. */
@@ -45,6 +63,7 @@ const clusterHealth = z.object({
   nodes: z.array(nodeHealth),
   warnings: z.array(z.string()),
   suggestions: z.array(z.string()).default([]),
+  keyspaces: z.array(keyspaceInfo).default([]),
 });
 
 const clusterHistory = z.object({
@@ -77,6 +96,7 @@ const clusterSettings = z.record(z.string(), z.string());
 export type SeenMember = z.infer<typeof clusterMember>;
 export type SeenCluster = z.infer<typeof clusterView>;
 export type SeenHealth = z.infer<typeof clusterHealth>;
+export type SeenKeyspace = z.infer<typeof keyspaceInfo>;
 export type SeenHistory = z.infer<typeof clusterHistory>;
 
 /** How much longer the command waits than the node, in milliseconds. */
@@ -86,17 +106,17 @@ const READ_MS = 5_000;
 const CHANGE_MS = 30_000;
 
 export async function fetchMembers(terminal: Terminal, flags: ConnectionFlags): Promise<ShownAnswer<SeenCluster>> {
-  return read(terminal, flags, '/cluster/members', clusterView);
+  return askCluster(terminal, flags, 'GET', '/cluster/members', clusterView);
 }
 
 export async function fetchHealth(terminal: Terminal, flags: ConnectionFlags): Promise<ShownAnswer<SeenHealth>> {
   const query = flags.timeout === undefined ? '' : `?timeout=${flags.timeout}`;
-  return read(terminal, flags, `/cluster/health${query}`, clusterHealth);
+  return askCluster(terminal, flags, 'GET', `/cluster/health${query}`, clusterHealth);
 }
 
 /** Fetches each node's history for the last hour. */
 export async function fetchHistory(terminal: Terminal, flags: ConnectionFlags): Promise<SeenHistory> {
-  return (await read(terminal, flags, '/cluster/history', clusterHistory)).shown;
+  return (await askCluster(terminal, flags, 'GET', '/cluster/history', clusterHistory)).shown;
 }
 
 /** Fetches the settings by name, formatted for people. */
@@ -104,7 +124,7 @@ export async function fetchSettings(
   terminal: Terminal,
   flags: ConnectionFlags,
 ): Promise<ShownAnswer<Readonly<Record<string, string>>>> {
-  return read(terminal, flags, '/cluster/settings', clusterSettings);
+  return askCluster(terminal, flags, 'GET', '/cluster/settings', clusterSettings);
 }
 
 /** Makes a change and waits until it is done. Resolves with the answer. */
@@ -114,22 +134,29 @@ export async function changeCluster(
   verb: string,
   query: Readonly<Record<string, number | string | undefined>>,
 ): Promise<unknown> {
+  return (await askCluster(terminal, flags, 'PUT', withQuery(`/cluster/${verb}`, query), z.looseObject({}))).raw;
+}
+
+/** Leaves out undefined values. */
+export function withQuery(
+  path: string,
+  query: Readonly<Record<string, boolean | number | string | undefined>>,
+): string {
   const given = Object.entries(query).flatMap(([name, value]) =>
     value === undefined ? [] : [`${name}=${encodeURIComponent(value)}`],
   );
-  const target = `/cluster/${verb}${given.length === 0 ? '' : `?${given.join('&')}`}`;
-  const waitMs = (flags.timeout ?? CHANGE_MS) + GRACE_MS;
-  const answer = await askAny(readEndpoints(flags, terminal.env), { method: 'PUT', target, waitMs });
-  return (await readShown(answer, z.looseObject({}), unexpectedAnswer(target))).raw;
+  return given.length === 0 ? path : `${path}?${given.join('&')}`;
 }
 
-async function read<T>(
+/** Asks the first endpoint that answers. Any method but GET is a change, and gets the time for one. */
+export async function askCluster<T>(
   terminal: Terminal,
   flags: ConnectionFlags,
+  method: HttpMethod,
   target: string,
   schema: z.ZodType<T>,
 ): Promise<ShownAnswer<T>> {
-  const waitMs = (flags.timeout ?? READ_MS) + GRACE_MS;
-  const answer = await askAny(readEndpoints(flags, terminal.env), { method: 'GET', target, waitMs });
+  const waitMs = (flags.timeout ?? (method === 'GET' ? READ_MS : CHANGE_MS)) + GRACE_MS;
+  const answer = await askAny(readEndpoints(flags, terminal.env), { method, target, waitMs });
   return readShown(answer, schema, unexpectedAnswer(target));
 }

@@ -30,6 +30,8 @@ export const commandGroups: readonly CommandGroup[] = [
   { names: ['servers'], load: async ({ terminal }) => [(await import('./servers.js')).serversCommand(terminal)] },
   { names: ['health'], load: async ({ terminal }) => [(await import('./health.js')).healthCommand(terminal)] },
   { names: ['top'], load: async ({ terminal }) => [(await import('./top.js')).topCommand(terminal)] },
+  { names: ['keyspace'], load: async ({ terminal }) => [(await import('./keyspace.js')).keyspaceCommand(terminal)] },
+  { names: ['rebalance'], load: async ({ terminal }) => [(await import('./rebalance.js')).rebalanceCommand(terminal)] },
   { names: ['members'], load: async ({ terminal }) => [(await import('./members.js')).membersCommand(terminal)] },
   {
     names: ['promote', 'demote', 'unpin', 'remove', 'leave', 'transfer-leader'],

@@ -46,6 +46,7 @@ const columns: readonly (readonly [title: string, cellOf: (node: SeenNode) => st
 
 export function describeHealth(health: SeenHealth): readonly string[] {
   const { summary, toleratedFailures, nodes, warnings, suggestions } = health;
+  const moves = health.keyspaces.reduce((sum, { movesLeft }) => sum + movesLeft, 0);
   const filled = columns.filter(([, cellOf]) => nodes.some((node) => cellOf(node) !== undefined));
   const rows = nodes.map((node) => filled.map(([, cellOf]) => cellOf(node) ?? '-'));
   return [
@@ -55,6 +56,7 @@ export function describeHealth(health: SeenHealth): readonly string[] {
     ),
     '',
     summary || `Voters that can still fail: ${toleratedFailures}`,
+    ...(moves === 0 ? [] : [`Moves of replicas left: ${moves}. To see the progress: kvorum rebalance`]),
     ...(warnings.length === 0 ? [] : ['', ...warnings.map((warning) => `- ${warning}`)]),
     ...(suggestions.length === 0 ? [] : ['', ...suggestions.map((suggestion) => `suggestion: ${suggestion}`)]),
   ];

@@ -1,4 +1,6 @@
 /** `kvorum status`: shows the state of each endpoint's node. */
+import { namesOf } from '@kvorum/server/internal/cluster/health/words.js';
+import { isPlaced } from '@kvorum/server/internal/membership/placement/placement.js';
 import { Command } from 'commander';
 import { type EndpointFailure, noEndpoint } from '../client/answer-error.js';
 import { type Endpoint, readEndpoints } from '../client/endpoint.js';
@@ -85,7 +87,7 @@ function describe(seen: readonly Seen[]): string[] {
     ];
   });
   const header = ['ENDPOINT', 'NODE', 'STATE', 'ROLE', 'LEADER', 'TERM', 'APPLIED', 'REVISION', 'KEYS'];
-  return [...formatTable(header, rows), ...members(seen), ...warnings(seen)];
+  return [...formatTable(header, rows), ...members(seen), ...placed(seen), ...warnings(seen)];
 }
 
 /** Only counts. `kvorum members` has the details, and warnings name missing nodes. */
@@ -96,6 +98,18 @@ function members(seen: readonly Seen[]): string[] {
   const [voters, learners, others] = [count('voter'), count('learner'), count('none')];
   const kinds = [counted(voters, 'voter'), counted(learners, 'learner'), others === 0 ? '' : `${others} joining`];
   return ['', `${kinds.filter((text) => text !== '').join(', ')}; for details: kvorum members`];
+}
+
+/** One line for each node that holds other keyspaces than `default`. */
+function placed(seen: readonly Seen[]): string[] {
+  const lines = seen.flatMap(({ status }) => {
+    const shards = status?.shards.filter(({ shard }) => isPlaced(shard)) ?? [];
+    if (shards.length === 0) return [];
+    const names = [...new Set(shards.map(({ keyspace }) => keyspace))].sort().map((name) => ({ name }));
+    const led = shards.filter(({ role }) => role === 'leader').length;
+    return [`node ${status?.nodeId} also holds ${counted(shards.length, 'shard')} and leads ${led}: ${namesOf(names)}`];
+  });
+  return lines.length === 0 ? [] : ['', ...lines];
 }
 
 function counted(count: number, what: string): string {

@@ -4,16 +4,18 @@ import { showQuantity } from '@kvorum/client/internal/base/quantity.js';
 import { mergedLines } from '@kvorum/server/internal/cluster/charts/merged-lines.js';
 import { Command } from 'commander';
 import { showOnOneLine } from '../bytes-text.js';
-import { fetchHealth, fetchHistory, type SeenHealth, type SeenHistory } from '../client/cluster.js';
+import { fetchHealth, fetchHistory, type SeenHealth, type SeenHistory, type SeenKeyspace } from '../client/cluster.js';
 import { CommandError, wordsOf } from '../command-error.js';
 import { listenForStop } from '../node/stop-requests.js';
 import { formatTable, printLines } from '../output.js';
 import type { Terminal } from '../terminal.js';
 import { addClientFlags, type ClientFlags } from './client-flags.js';
 import { describeHealth } from './health.js';
+import { keyspaceTable, stateOf } from './keyspace.js';
 
 const EVERY_MS = 1_000;
 const LINES_MAX = 10;
+const KEYSPACES_MAX = 5;
 /** Moves the cursor to the top left and clears the screen. */
 const CLEAR = '\u001b[H\u001b[J';
 
@@ -21,7 +23,7 @@ export function topCommand(terminal: Terminal): Command {
   const command = new Command('top')
     .summary('show the cluster live in the terminal')
     .description(
-      'Prints the health, load and latest events of all nodes each second until Ctrl-C. If the output is not a terminal, prints them once.',
+      'Prints the health, load, keyspaces and latest events of all nodes each second until Ctrl-C. If the output is not a terminal, prints them once.',
     );
   return addClientFlags(command, 'how long to wait for the answers of the nodes (default: 2s)')
     .addHelpText('after', '\nExamples:\n  kvorum top\n  kvorum top > report.txt')
@@ -68,7 +70,7 @@ async function look(
 ): Promise<readonly string[]> {
   const { shown: health } = await fetchHealth(terminal, flags);
   const events = eventsOf(history).map((line) => (line.length > width ? `${line.slice(0, width - 1)}…` : line));
-  return [...describeHealth(health), '', ...loadOf(health, history), '', ...events];
+  return [...describeHealth(health), '', ...loadOf(health, history), '', ...keyspacesOf(health), ...events];
 }
 
 /** Some terminals report 0 columns. */
@@ -97,6 +99,15 @@ function loadOf({ nodes }: SeenHealth, history: SeenHistory): readonly string[] 
     return [String(nodeId), ...figures, showQuantity(Math.round(memoryBytes / 2 ** 20) * 2 ** 20, 'bytes')];
   });
   return formatTable(['NODE', 'REQUESTS/S', 'WRITES/S', 'P99', 'MEMORY'], rows);
+}
+
+/** Those that are not ok first, then the largest. Nothing if there is only `default`. */
+function keyspacesOf({ keyspaces }: SeenHealth): readonly string[] {
+  if (keyspaces.length < 2) return [];
+  const rank = (keyspace: SeenKeyspace): number => ['degraded', 'moving', 'ok'].indexOf(stateOf(keyspace));
+  const first = [...keyspaces].sort((a, b) => rank(a) - rank(b) || b.bytes - a.bytes).slice(0, KEYSPACES_MAX);
+  const others = keyspaces.length - first.length;
+  return [...keyspaceTable(first), ...(others === 0 ? [] : [`and ${others} more: kvorum keyspace list`]), ''];
 }
 
 function eventsOf({ nodes }: SeenHistory): readonly string[] {

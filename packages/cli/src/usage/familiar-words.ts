@@ -27,6 +27,7 @@ export const familiarCommands: ReadonlyMap<string, string> = rows(
   ['member promote', 'kvorum promote NODE'],
   ['move-leader, step-down, failover, operator raft transfer-leader', 'kvorum transfer-leader NODE'],
   ['drain, cordon', 'kvorum leave NODE'],
+  ['keyspaces, namespace, namespaces, database, databases', 'kvorum keyspace list'],
   ['compaction', 'kvorum compact'],
   ['config get', 'kvorum settings NAME'],
   ['config set', 'kvorum settings NAME VALUE'],
