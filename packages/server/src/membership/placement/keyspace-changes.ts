@@ -87,6 +87,8 @@ export function existingKeyspace({ keyspaces }: Placement, name: string): Keyspa
 export function checkNewKeyspace({ keyspaces }: Placement, { name, replicas }: Omit<NewKeyspace, 'id'>): void {
   checkName(name);
   checkReplicas(replicas);
+  // Status and metrics show shard 0 under this name.
+  if (name === 'system') throw invalid('name', 'the keyspace name system is reserved', 'any other name');
   const state = name === 'default' ? 'active' : keyspaces.get(name)?.state;
   if (state !== undefined) {
     const messages = {

@@ -60,15 +60,15 @@ const reasons = ['repair', 'restore', 'resize', 'drain', 'balance'] as const;
 function startMoves(view: LeaderView): ShardRow[] {
   const { placement, stateOf } = view;
   const isHeard = (id: number): boolean => stateOf(id) === 'heard';
-  // A shard without a quorum cannot move, and must not hold up the others.
+  // A shard without a quorum cannot move, and must not hold up the others. Nor can one that has had no leader yet.
   const movable = [...placement.shards.values()].filter(
-    (row) => placement.keyspaces.get(row.keyspace)?.state !== 'dropping' && isMajority(knownVoters(row), isHeard),
+    ({ keyspace, voters }) => placement.keyspaces.get(keyspace)?.state !== 'dropping' && isMajority(voters, isHeard),
   );
   const incoming = new Map<number, number>();
   const count = (ids: readonly number[]): void => {
     for (const id of ids) incoming.set(id, (incoming.get(id) ?? 0) + 1);
   };
-  for (const row of movable) count(row.wanted.filter((id) => !knownVoters(row).includes(id)));
+  for (const row of movable) count(row.wanted.filter((id) => !row.voters.includes(id)));
   const waiting = movable.filter((row) => String(row.planned) !== String(row.wanted));
   const started: ShardRow[] = [];
   for (const reason of reasons) {
@@ -77,7 +77,7 @@ function startMoves(view: LeaderView): ShardRow[] {
     for (const row of waiting.filter((one) => reasonOf(one, view) === reason)) {
       const { planned, wanted, holders } = row;
       const newcomers = planned.filter((id) => !wanted.includes(id));
-      if (reason === 'balance' && !haveSameNodes(wanted, knownVoters(row))) continue;
+      if (reason === 'balance' && !haveSameNodes(wanted, row.voters)) continue;
       if (!newcomers.every((id) => isHeard(id) && (incoming.get(id) ?? 0) < INCOMING_MOVES_MAX)) continue;
       count(newcomers);
       started.push({ ...row, wanted: planned, holders: [...new Set([...holders, ...planned])] });

@@ -1,10 +1,12 @@
 /**
  * Decides which nodes should hold each shard, and which of them should lead. Pure.
  *
- * It starts from the present placement and changes as little as it can. It gives each shard its number of replicas,
- * keeps zones apart, and evens out the replicas: first those of each keyspace, then all together.
+ * It starts from the present placement and lets the ring choose the nodes for replicas that are missing or must move.
+ * `optimize.ts` then corrects what such single choices get wrong: of the plans that keep zones apart and are most even,
+ * the result is one that copies the fewest replicas.
  */
-import { REPLICAS_PER_NODE_MAX } from './placement.js';
+import { byZone, copies, DraftNode, type DraftShard, inZone } from './draft.js';
+import { optimize } from './optimize.js';
 import { Ring } from './ring.js';
 
 export interface PlanNode {
@@ -25,238 +27,86 @@ export interface PlanShard {
 /** The nodes of each shard, its leader first. The order of the input does not matter. */
 export function planPlacement(nodes: readonly PlanNode[], shards: readonly PlanShard[]): Map<number, number[]> {
   const ring = new Ring();
-  const loads = [...nodes].sort((a, b) => a.nodeId - b.nodeId).map((node) => new Load(node));
-  const byId = new Map(loads.map((load) => [load.nodeId, load]));
-  const drafts = [...shards].sort((a, b) => a.id - b.id).map((shard): Draft => ({ ...shard, on: [] }));
-  const staying = loads.filter(({ status }) => status !== 'draining');
-  const presentOf = (draft: Draft): Load[] => draft.nodes.flatMap((nodeId) => byId.get(nodeId) ?? []);
-  for (const draft of drafts) for (const load of presentOf(draft)) if (load.status !== 'draining') load.add(draft);
-  for (const draft of drafts) fit(draft, staying, ring);
-  evenOutKeyspaces(staying, ring);
-  evenOut(staying, replicaMoves(ring));
-  for (const draft of drafts) {
-    for (const load of presentOf(draft))
-      if (load.status === 'draining' && draft.on.length < draft.replicas) load.add(draft);
-  }
-  chooseLeaders(drafts, staying, ring);
-  return new Map(drafts.map((draft) => [draft.id, nodesOf(draft)]));
-}
-
-/** A shard while it is planned. */
-interface Draft extends PlanShard {
-  readonly on: Load[];
-  leader?: Load | undefined;
-}
-
-/** What the plan gives a node so far. */
-class Load implements PlanNode {
-  readonly nodeId: number;
-  readonly zone: string;
-  readonly status: PlanNode['status'];
-  readonly shards = new Set<Draft>();
-  readonly led = new Set<Draft>();
-  readonly #byKeyspace = new Map<string, number>();
-
-  constructor({ nodeId, zone, status }: PlanNode) {
-    this.nodeId = nodeId;
-    this.zone = zone;
-    this.status = status;
-  }
-
-  /** Its replicas of the keyspace of this shard. */
-  siblings({ keyspace }: Draft): number {
-    return this.#byKeyspace.get(keyspace) ?? 0;
-  }
-
-  canTake(draft: Draft): boolean {
-    const isAllowed = this.status === 'usable' || draft.nodes.includes(this.nodeId);
-    return isAllowed && this.shards.size < REPLICAS_PER_NODE_MAX && !this.shards.has(draft);
-  }
-
-  add(draft: Draft): void {
-    this.shards.add(draft);
-    this.#byKeyspace.set(draft.keyspace, this.siblings(draft) + 1);
-    draft.on.push(this);
-  }
-
-  remove(draft: Draft): void {
-    this.shards.delete(draft);
-    this.#byKeyspace.set(draft.keyspace, this.siblings(draft) - 1);
-    draft.on.splice(draft.on.indexOf(this), 1);
-  }
-
-  lead(draft: Draft): void {
-    draft.leader?.led.delete(draft);
-    draft.leader = this;
-    this.led.add(draft);
-  }
-}
-
-/** Gives a shard its number of replicas, in as many zones as possible. */
-function fit(draft: Draft, nodes: readonly Load[], ring: Ring): void {
-  const costs = [
-    (node: Load) => inZone(draft, node),
-    (node: Load) => node.siblings(draft),
-    (node: Load) => node.shards.size,
-    (node: Load) => ring.distance(draft.id, node.nodeId),
-  ];
-  const gains = costs.map((cost) => (node: Load) => -cost(node));
-  for (;;) {
-    const worst = least(draft.on, gains);
-    if (draft.on.length > draft.replicas) {
-      worst?.remove(draft);
-      continue;
-    }
-    const isComplete = draft.on.length === draft.replicas;
-    // A complete shard changes only for a zone that has at least two of its replicas fewer.
-    const inZoneMax = isComplete && worst !== undefined ? inZone(draft, worst) - 2 : draft.replicas;
-    if (inZoneMax < 0) return;
-    const takers = nodes.filter((node) => inZone(draft, node) <= inZoneMax && node.canTake(draft));
-    const best = least(takers, costs);
-    if (best === undefined) return;
-    if (isComplete) worst?.remove(draft);
-    best.add(draft);
-  }
-}
-
-/** Within each zone, until the nodes differ by at most one replica of each keyspace. */
-function evenOutKeyspaces(nodes: readonly Load[], ring: Ring): void {
-  const { costs, move } = replicaMoves(ring);
-  for (let hasMoved = true; hasMoved; ) {
-    hasMoved = false;
-    for (const from of nodes) {
-      for (const draft of [...from.shards]) {
-        if (!from.shards.has(draft) || from.siblings(draft) < 2) continue;
-        const isShort = (node: Load): boolean => node.siblings(draft) <= from.siblings(draft) - 2;
-        const takers = nodes.filter((node) => node.zone === from.zone && isShort(node) && node.canTake(draft));
-        const to = least(takers, [(node) => node.siblings(draft), (node) => node.shards.size]);
-        if (to === undefined) continue;
-        const movable = [...from.shards].filter((other) => other.keyspace === draft.keyspace && to.canTake(other));
-        move({ draft: least(movable, costs(from, to)) ?? draft, from, to });
-        hasMoved = true;
-      }
-    }
-  }
-}
-
-interface Move {
-  readonly draft: Draft;
-  readonly from: Load;
-  readonly to: Load;
-}
-
-/** What is evened out: replicas, or leaders. */
-interface Moves {
-  readonly shardsOf: (node: Load) => ReadonlySet<Draft>;
-  readonly isAllowed: (draft: Draft, from: Load, to: Load) => boolean;
-  /** Where the shard can go from this node without copying more data than the plan does already. */
-  readonly freeTargets: (draft: Draft, from: Load, nodes: readonly Load[]) => readonly Load[];
-  /** To choose among the shards that can make the same move. */
-  readonly costs: (from: Load, to: Load) => readonly ((draft: Draft) => number)[];
-  readonly move: (move: Move) => void;
-}
-
-function replicaMoves(ring: Ring): Moves {
-  const isPresent = (draft: Draft, { nodeId }: Load): boolean => draft.nodes.includes(nodeId);
-  return {
-    shardsOf: (node) => node.shards,
-    // Neither the zones of the shard nor the balance of its keyspace get worse.
-    isAllowed: (draft, from, to) =>
-      to.canTake(draft) &&
-      to.siblings(draft) < from.siblings(draft) &&
-      (to.zone === from.zone || inZone(draft, to) < inZone(draft, from)),
-    freeTargets: (draft, from, nodes) => (isPresent(draft, from) ? [] : nodes),
-    costs: (from, to) => [
-      (draft) => Number(isPresent(draft, from)) - Number(isPresent(draft, to)),
-      (draft) => ring.distance(draft.id, to.nodeId),
-    ],
-    move({ draft, from, to }) {
-      from.remove(draft);
-      to.add(draft);
-    },
+  const sorted = [...shards].sort((a, b) => a.id - b.id);
+  const statuses = new Map(nodes.map(({ nodeId, status }) => [nodeId, status]));
+  const staying = nodes.filter(({ status }) => status !== 'draining').sort((a, b) => a.nodeId - b.nodeId);
+  const mayHold = (shard: PlanShard, id: number): boolean => statuses.get(id) === 'usable' || shard.nodes.includes(id);
+  const replicas = assign(staying, sorted, mayHold, ring);
+  // Leadership is placed like a single replica.
+  const leaders = assign(
+    staying.map((node) => ({ ...node, zone: '' })),
+    sorted.map((shard) => ({ ...shard, replicas: 1, nodes: shard.nodes.slice(0, 1) })),
+    ({ id }, nodeId) => replicas.get(id)?.includes(nodeId) === true,
+    ring,
+  );
+  const nodesOf = (shard: PlanShard): number[] => {
+    const draining = shard.nodes.filter((nodeId) => statuses.get(nodeId) === 'draining');
+    const all = [...(replicas.get(shard.id) ?? []), ...draining].slice(0, shard.replicas);
+    const [leader = all[0]] = leaders.get(shard.id) ?? [];
+    // The others by id, so that equal plans are equal lists.
+    return all.sort((a, b) => Number(b === leader) - Number(a === leader) || a - b);
   };
+  return new Map(sorted.map((shard) => [shard.id, nodesOf(shard)]));
 }
 
-/** Until no node has two more than another that could take one of them. */
-function evenOut(nodes: readonly Load[], moves: Moves): void {
-  const sizeOf = (node: Load): number => moves.shardsOf(node).size;
-  for (let hasMoved = true; hasMoved; ) {
-    hasMoved = false;
-    // A node without a move is tried again only in the next pass.
-    const givers = new Set(nodes);
-    while (givers.size > 0) {
-      const most = Math.max(...[...givers].map(sizeOf));
-      const fullest = [...givers].filter((node) => sizeOf(node) === most);
-      const short = nodes.filter((node) => sizeOf(node) <= most - 2).sort((a, b) => sizeOf(a) - sizeOf(b));
-      if (short.length === 0) break;
-      const chain = freeChain(fullest, short, nodes, moves) ?? singleMove(fullest, short, moves);
-      if (chain === undefined) for (const node of fullest) givers.delete(node);
-      else for (const move of chain) moves.move(move);
-      hasMoved ||= chain !== undefined;
-    }
-  }
+function assign(
+  planNodes: readonly PlanNode[],
+  planShards: readonly PlanShard[],
+  isAllowed: (shard: PlanShard, nodeId: number) => boolean,
+  ring: Ring,
+): Map<number, number[]> {
+  const nodes = planNodes.map(({ nodeId, zone }) => new DraftNode(nodeId, zone));
+  const shards = planShards.map((shard): DraftShard => {
+    const { id, keyspace, replicas, nodes: present } = shard;
+    return { id, keyspace, replicas, present, allowed: nodes.filter(({ nodeId }) => isAllowed(shard, nodeId)), on: [] };
+  });
+  for (const shard of shards) for (const node of shard.allowed) if (copies(shard, node) === 0) node.add(shard);
+  for (const shard of shards) fit(shard, ring);
+  for (const some of [nodes, ...byZone(nodes).values()]) evenOut(some, ring);
+  optimize(nodes, shards);
+  return new Map(shards.map(({ id, on }) => [id, on.map(({ nodeId }) => nodeId)]));
 }
 
 /**
- * Free moves that lead from a giver to the first possible taker, each node on the way passing on as much as it gets.
- * A breadth-first search.
+ * Gives a shard its number of replicas. It takes the next nodes clockwise, and skips those in zones that it has and
+ * those that have more than others.
  */
-function freeChain(givers: readonly Load[], takers: readonly Load[], nodes: readonly Load[], moves: Moves) {
-  const chains = new Map<Load, readonly Move[]>(givers.map((node) => [node, []]));
-  for (const [from, chain] of chains) {
-    for (const draft of moves.shardsOf(from)) {
-      if (chains.size === nodes.length) break;
-      if (chain.some((move) => move.draft === draft)) continue;
-      for (const to of moves.freeTargets(draft, from, nodes)) {
-        if (chains.has(to) || !moves.isAllowed(draft, from, to)) continue;
-        chains.set(to, [...chain, { draft, from, to }]);
-        if (to === takers[0]) return chains.get(to);
-      }
-    }
+function fit(shard: DraftShard, ring: Ring): void {
+  const costs = [
+    (node: DraftNode) => inZone(shard, node.zone),
+    (node: DraftNode) => node.countOf(shard.keyspace),
+    (node: DraftNode) => node.shards.size,
+    (node: DraftNode) => ring.distance(shard.id, node.nodeId),
+  ];
+  const gains = costs.map((cost) => (node: DraftNode) => -cost(node));
+  while (shard.on.length > shard.replicas) least(shard.on, gains)?.remove(shard);
+  while (shard.on.length < shard.replicas) {
+    const free = shard.allowed.filter((node) => node.hasRoom && !shard.on.includes(node));
+    if (free.length === 0) return;
+    least(free, costs)?.add(shard);
   }
-  const taker = takers.find((node) => chains.has(node));
-  return taker && chains.get(taker);
 }
 
-function singleMove(givers: readonly Load[], takers: readonly Load[], moves: Moves): Move[] | undefined {
-  for (const to of takers) {
-    for (const from of givers) {
-      const movable = [...moves.shardsOf(from)].filter((draft) => moves.isAllowed(draft, from, to));
-      const draft = least(movable, moves.costs(from, to));
-      if (draft !== undefined) return [{ draft, from, to }];
-    }
+/** The emptiest node takes from the fullest the shard that is nearest to it on the ring, as long as zones allow it. */
+function evenOut(nodes: readonly DraftNode[], ring: Ring): void {
+  for (;;) {
+    const from = least(nodes, [({ shards }) => -shards.size]);
+    const to = least(nodes, [({ shards }) => shards.size]);
+    if (from === undefined || to === undefined || from.shards.size - to.shards.size <= 1) return;
+    const keepsZones = (shard: DraftShard) =>
+      from.zone === to.zone || inZone(shard, to.zone) < inZone(shard, from.zone);
+    const movable = [...from.shards].filter(
+      (one) => !one.on.includes(to) && keepsZones(one) && one.allowed.includes(to),
+    );
+    const shard = least(movable, [
+      ({ keyspace }) => to.countOf(keyspace) - from.countOf(keyspace),
+      (one) => copies(one, to) - copies(one, from),
+      ({ id }) => ring.distance(id, to.nodeId),
+    ]);
+    if (shard === undefined) return;
+    from.remove(shard);
+    to.add(shard);
   }
-  return undefined;
-}
-
-/** A leader that keeps its replica stays, unless another node leads too few shards. */
-function chooseLeaders(drafts: readonly Draft[], nodes: readonly Load[], ring: Ring): void {
-  const candidates = ({ on }: Draft): Load[] => on.filter(({ status }) => status !== 'draining');
-  for (const draft of drafts) {
-    const present = candidates(draft).find(({ nodeId }) => nodeId === draft.nodes[0]);
-    present?.lead(draft);
-  }
-  for (const draft of drafts.filter(({ leader }) => leader === undefined)) {
-    least(candidates(draft), [({ led }) => led.size, ({ nodeId }) => ring.distance(draft.id, nodeId)])?.lead(draft);
-  }
-  evenOut(nodes, {
-    shardsOf: (node) => node.led,
-    isAllowed: (draft, _from, to) => to.shards.has(draft),
-    freeTargets: candidates,
-    costs: () => [],
-    move: ({ draft, to }) => to.lead(draft),
-  });
-}
-
-/** The leader, then the others by id, so that equal plans are equal lists. */
-function nodesOf({ on, leader }: Draft): number[] {
-  const others = on.filter((node) => node !== leader).sort((a, b) => a.nodeId - b.nodeId);
-  return [...(leader === undefined ? [] : [leader]), ...others].map(({ nodeId }) => nodeId);
-}
-
-/** The replicas of a shard in the zone of a node. */
-function inZone({ on }: Draft, { zone }: Load): number {
-  return on.reduce((sum, node) => sum + Number(node.zone === zone), 0);
 }
 
 /** The first item with the lowest cost; each further cost decides between those that are equal so far. */

@@ -13,13 +13,24 @@ export function replan(registry: PlanInput): readonly ShardRow[] {
   if (registry.placement.shards.size === 0) return [];
   const nodes = planNodes(registry);
   const changedRows = (from: 'planned' | 'wanted'): ShardRow[] => {
-    const plan = planPlacement(nodes, planShards(registry, from));
+    const plan = planOnce(from, nodes, planShards(registry, from));
     return [...registry.placement.shards.values()].flatMap((row) => {
       const planned = plan.get(row.id) ?? [];
       return planned.length === 0 || String(planned) === String(row.planned) ? [] : [{ ...row, planned }];
     });
   };
   return changedRows('planned').length === 0 ? [] : changedRows('wanted');
+}
+
+const lastPlans = new Map<string, { readonly input: string; readonly plan: ReadonlyMap<number, number[]> }>();
+
+/** Most changes of the registry leave the planner's input as it was, and a large plan takes long. */
+function planOnce(use: string, nodes: readonly PlanNode[], shards: readonly PlanShard[]) {
+  const input = JSON.stringify([nodes, shards]);
+  const last = lastPlans.get(use);
+  const plan = last?.input === input ? last.plan : planPlacement(nodes, shards);
+  lastPlans.set(use, { input, plan });
+  return plan;
 }
 
 /** All nodes but lost ones. */
