@@ -1,20 +1,40 @@
 /**
  * Membership changes requested by people. Each writes the wanted state to the registry and waits until the shards'
  * leaders have applied it. Impossible changes are refused before anything is written.
+ *
+ * A node that goes, or is demoted, first gives its placed replicas to other nodes. Without a time limit from the caller,
+ * the change waits for as long as they move.
  */
 import { KvorumError } from '@kvorum/protocol';
 import { wantedVotersAllowed } from '../options/voters.js';
 import { memberKind } from '../shard/configuration/membership.js';
-import type { ClusterHealth, ClusterMember, ClusterView } from '../membership/cluster-service.js';
+import type { ClusterHealth, ClusterMember, ClusterView, NodeHealth } from '../membership/cluster-service.js';
+import { type ShardRow, shardsHeldBy } from '../membership/placement/placement.js';
 import type { WantedNodeChange } from '../membership/registry/changes.js';
 import { takeBackLeaveOnStop, wishToLeaveOnStop } from '../membership/registry/leave-on-stop.js';
 import type { NodeState, Registry } from '../membership/registry/registry.js';
 import { notManaged, RegistryError } from '../membership/registry/registry-error.js';
 import type { ClusterParts } from './cluster-parts.js';
 import { viewOf } from './cluster-view.js';
-import { membersUnwritten, noSuchNode, refusedChange } from './member-errors.js';
+import { keyspacesOf, whyNotDrained } from './drain-rules.js';
+import { LEAVE_ON_STOP_MS_MAX, MEMBER_CHANGE_MS_DEFAULT } from './limits.js';
+import { DrainStoppedError, membersUnwritten, noSuchNode, refusedChange } from './member-errors.js';
 import { whyNeeded } from './removal-rules.js';
 import { waitUntil } from '../env/wait-until.js';
+
+/** How long a change waits. */
+interface Patience {
+  readonly timeoutMs: number;
+  /** The time starts again while replicas move away from the node. */
+  readonly outlastsMoves: boolean;
+}
+
+/** What a change waits for. */
+interface Goal {
+  readonly isDone: () => boolean;
+  /** What will happen in the background. */
+  readonly wish: string;
+}
 
 export class MemberChanges {
   readonly #parts: ClusterParts;
@@ -34,18 +54,22 @@ export class MemberChanges {
         `node ${nodeId} ${member.state === 'lost' ? 'has lost its data' : 'is leaving'}, so it cannot become a voter`,
       );
     requireRemovable(view, member);
-    await this.#write(nodeId, { pin: 'voter' }, timeoutMs, {
-      isDone: () => this.#isEverywhere(nodeId, 'voter'),
-      wish: `node ${nodeId} will become a voter as soon as it has caught up. Voters are added in pairs to keep their number odd, so you may have to start one more node`,
-    });
+    const { clock, registry } = this.#parts;
+    const untilMs = clock.nowMs() + timeoutMs;
+    await registry.update(nodeId, { pin: 'voter' });
+    if (await waitUntil(clock, untilMs, () => this.#isEverywhere(nodeId, 'voter'))) return;
+    throw unfinished(
+      timeoutMs,
+      `node ${nodeId} will become a voter as soon as it has caught up. Voters are added in pairs to keep their number odd, so you may have to start one more node`,
+    );
   }
 
-  /** Resolves when the node is a voter in no shard, and pinned as a learner. */
-  async demote(nodeId: number, timeoutMs: number): Promise<void> {
+  /** Resolves when the node is a voter in no shard, holds no placed replica, and is pinned as a learner. */
+  async demote(nodeId: number, timeoutMs: number | undefined): Promise<void> {
     const { member, view } = await this.#find(nodeId);
     await this.#requireDispensable(view, member, 'learner');
-    await this.#write(nodeId, { pin: 'learner' }, timeoutMs, {
-      isDone: () => this.#isEverywhere(nodeId, 'learner'),
+    await this.#drain(nodeId, { pin: 'learner' }, patienceOf(timeoutMs), {
+      isDone: () => this.#isEverywhere(nodeId, 'learner') && this.#heldBy(nodeId).length === 0,
       wish: `node ${nodeId} will become a learner as soon as another node can replace it`,
     });
   }
@@ -57,20 +81,22 @@ export class MemberChanges {
   }
 
   /** Resolves when no shard has the node any more. `lost`: its data no longer counts. */
-  takeOut(nodeId: number, state: 'leaving' | 'lost', timeoutMs: number): Promise<void> {
-    return this.#letGo(nodeId, { state, leaveOnStop: undefined }, timeoutMs);
+  takeOut(nodeId: number, state: 'leaving' | 'lost', timeoutMs: number | undefined): Promise<void> {
+    return this.#letGo(nodeId, state, { state, leaveOnStop: undefined }, patienceOf(timeoutMs));
   }
 
   /** Like {@link MemberChanges.takeOut}, but if it fails, the node stays a member: it was only stopped. */
-  async leaveOnStop(nodeId: number, timeoutMs: number): Promise<void> {
+  async leaveOnStop(nodeId: number): Promise<void> {
+    const timeoutMs = LEAVE_ON_STOP_MS_MAX;
     try {
-      await this.#letGo(nodeId, wishToLeaveOnStop, timeoutMs);
+      await this.#letGo(nodeId, 'leaving', wishToLeaveOnStop, { timeoutMs, outlastsMoves: true });
     } catch (error) {
       if (!isNoted(error)) throw error;
       const state = await this.#takeBackLeave(nodeId);
       if (state === 'removed') return;
       // An operator or the cluster has also asked for the node's removal, so it does not stay a member.
       if (state !== 'active') throw error;
+      if (error instanceof DrainStoppedError) throw refusedChange(`node ${nodeId} could not leave: ${error.why}`);
       const message = `node ${nodeId} could not leave within ${timeoutMs} ms and is still a member; to see the reason: kvorum health`;
       throw new KvorumError('TIMEOUT', message, { mayHaveHappened: false }, error);
     }
@@ -88,11 +114,11 @@ export class MemberChanges {
     }
   }
 
-  async #letGo(nodeId: number, change: WantedNodeChange, timeoutMs: number): Promise<void> {
+  async #letGo(nodeId: number, state: NodeState, change: WantedNodeChange, patience: Patience): Promise<void> {
     if ((await this.#read()).removed.has(nodeId)) return;
     const { member, view } = await this.#find(nodeId);
-    await this.#requireDispensable(view, member, 'gone');
-    await this.#write(nodeId, change, timeoutMs, {
+    await this.#requireDispensable(view, member, state === 'lost' ? 'lost' : 'left');
+    await this.#drain(nodeId, change, patience, {
       isDone: () => this.#parts.registry.local().removed.has(nodeId),
       wish: `node ${nodeId} will be removed as soon as another node can replace it`,
     });
@@ -122,25 +148,55 @@ export class MemberChanges {
     throw noSuchNode(nodeId, view.members);
   }
 
-  async #requireDispensable(view: ClusterView, member: ClusterMember, after: 'gone' | 'learner'): Promise<void> {
-    const { nodes } = await this.#health();
-    const { minimumVoters = 0 } = this.#parts.registry.local().cluster ?? {};
-    const why = whyNeeded(view, { member, after, health: nodes, minimumVoters });
+  async #requireDispensable(view: ClusterView, member: ClusterMember, end: 'left' | 'lost' | 'learner'): Promise<void> {
+    const { nodeId } = member;
+    const { nodes: health } = await this.#health();
+    const registry = this.#parts.registry.local();
+    const { minimumVoters = 0 } = registry.cluster ?? {};
+    const why = whyNeeded(view, { member, after: end === 'learner' ? end : 'gone', health, minimumVoters });
     if (why !== undefined) throw refusedChange(why);
+    const isUp = answering(health);
+    // A machine that is gone is always marked as lost: that starts the repairs that are possible, and allows a drop.
+    if (end === 'lost' && !isUp(nodeId)) return;
+    const obstacle = whyNotDrained(registry, { nodeId, isLost: end === 'lost', isUp });
+    if (obstacle !== undefined) throw refusedChange(`the cluster needs node ${nodeId}: ${obstacle}`);
   }
 
-  async #write(
-    nodeId: number,
-    change: WantedNodeChange,
-    timeoutMs: number,
-    { isDone, wish }: { readonly isDone: () => boolean; readonly wish: string },
-  ): Promise<void> {
+  /** Writes a change after which the node gets no placed replicas, and waits for `goal`. */
+  async #drain(nodeId: number, change: WantedNodeChange, patience: Patience, { isDone, wish }: Goal): Promise<void> {
     const { clock, registry } = this.#parts;
-    const untilMs = clock.nowMs() + timeoutMs;
+    const { timeoutMs, outlastsMoves } = patience;
+    let untilMs = clock.nowMs() + timeoutMs;
     await registry.update(nodeId, change);
-    if (await waitUntil(clock, untilMs, isDone)) return;
-    const message = `not finished within ${timeoutMs} ms, but the change continues in the background: ${wish}. To see what is missing: kvorum health`;
-    throw new KvorumError('TIMEOUT', message, { mayHaveHappened: true });
+    let isMoving = await this.#isMoving(nodeId);
+    while (!(await waitUntil(clock, untilMs, isDone))) {
+      if (!isMoving) throw unfinished(timeoutMs, wish);
+      isMoving = await this.#isMoving(nodeId);
+      if (!outlastsMoves) throw stillMoving(timeoutMs, nodeId, this.#heldBy(nodeId));
+      untilMs = clock.nowMs() + timeoutMs;
+    }
+  }
+
+  /** Whether the node still holds placed replicas. Throws if they cannot move. */
+  async #isMoving(nodeId: number): Promise<boolean> {
+    if (this.#heldBy(nodeId).length === 0) return false;
+    const isUp = answering((await this.#health()).nodes);
+    // Linearizable, so that a node that is stopping or cut off does not wait for ever on an old copy.
+    const registry = await this.#parts.registry.read(true).catch((error: unknown) => {
+      if (!(error instanceof RegistryError)) throw error;
+      if (this.#heldBy(nodeId).length === 0) return this.#parts.registry.local();
+      throw new DrainStoppedError(nodeId, `${error.message}. To see the reason: kvorum health`);
+    });
+    const why = whyNotDrained(registry, { nodeId, isLost: registry.nodes.get(nodeId)?.state === 'lost', isUp });
+    if (why !== undefined) throw new DrainStoppedError(nodeId, why);
+    const row = registry.nodes.get(nodeId);
+    if (row?.state === 'active' && row.pin !== 'learner')
+      throw refusedChange(`node ${nodeId} keeps its replicas, because the change was taken back; see kvorum members`);
+    return true;
+  }
+
+  #heldBy(nodeId: number): readonly ShardRow[] {
+    return shardsHeldBy(this.#parts.registry.local().placement, nodeId);
   }
 
   #isEverywhere(nodeId: number, kind: 'voter' | 'learner'): boolean {
@@ -150,6 +206,27 @@ export class MemberChanges {
       return confState.votersOutgoing.length === 0 && memberKind(confState, nodeId) === kind;
     });
   }
+}
+
+function patienceOf(timeoutMs: number | undefined): Patience {
+  return { timeoutMs: timeoutMs ?? MEMBER_CHANGE_MS_DEFAULT, outlastsMoves: timeoutMs === undefined };
+}
+
+function answering(health: readonly NodeHealth[]): (nodeId: number) => boolean {
+  const up = new Set(health.filter(({ error }) => error === undefined).map(({ nodeId }) => nodeId));
+  return (nodeId) => up.has(nodeId);
+}
+
+function unfinished(timeoutMs: number, wish: string): KvorumError {
+  const message = `not finished within ${timeoutMs} ms, but the change continues in the background: ${wish}. To see what is missing: kvorum health`;
+  return new KvorumError('TIMEOUT', message, { mayHaveHappened: true });
+}
+
+/** The field tells callers that waiting longer will help. */
+function stillMoving(timeoutMs: number, nodeId: number, held: readonly ShardRow[]): KvorumError {
+  const left = held.length === 0 ? 'has just given away its last replica' : `still holds replicas of ${keyspacesOf(held)}`;
+  const message = `not finished within ${timeoutMs} ms, but the change continues in the background: node ${nodeId} ${left}. To see the moves: kvorum rebalance`;
+  return new KvorumError('TIMEOUT', message, { field: 'timeout', mayHaveHappened: true });
 }
 
 /** A voter with a pin keeps its vote, unless it is dead. */

@@ -19,7 +19,6 @@ import { LeaderTransfer } from './leader-transfer.js';
 import {
   HEALTH_MS_DEFAULT,
   HEALTHS_MAX,
-  LEAVE_ON_STOP_MS_MAX,
   MEMBER_CHANGE_MS_DEFAULT,
   MEMBER_CHANGES_MAX,
   REGISTRY_WAIT_MS,
@@ -85,25 +84,25 @@ export class NodeClusterService implements ClusterService {
     return this.#change(() => this.#changes.promote(nodeId, readTimeout(timeoutMs)));
   }
 
-  demote(nodeId: number, timeoutMs: Timeout = MEMBER_CHANGE_MS_DEFAULT): Promise<void> {
-    return this.#change(() => this.#changes.demote(nodeId, readTimeout(timeoutMs)));
+  demote(nodeId: number, timeoutMs?: Timeout): Promise<void> {
+    return this.#change(() => this.#changes.demote(nodeId, readIfGiven(timeoutMs)));
   }
 
   unpin(nodeId: number): Promise<void> {
     return this.#change(() => this.#changes.unpin(nodeId));
   }
 
-  remove(nodeId: number, timeoutMs: Timeout = MEMBER_CHANGE_MS_DEFAULT): Promise<void> {
-    return this.#change(() => this.#changes.takeOut(nodeId, 'lost', readTimeout(timeoutMs)));
+  remove(nodeId: number, timeoutMs?: Timeout): Promise<void> {
+    return this.#change(() => this.#changes.takeOut(nodeId, 'lost', readIfGiven(timeoutMs)));
   }
 
-  leave(nodeId: number, timeoutMs: Timeout = MEMBER_CHANGE_MS_DEFAULT): Promise<void> {
-    return this.#change(() => this.#changes.takeOut(nodeId, 'leaving', readTimeout(timeoutMs)));
+  leave(nodeId: number, timeoutMs?: Timeout): Promise<void> {
+    return this.#change(() => this.#changes.takeOut(nodeId, 'leaving', readIfGiven(timeoutMs)));
   }
 
   /** For this node before it stops: like `leave`, but if it does not succeed in time, the node stays a member. */
   leaveOnStop(): Promise<void> {
-    return this.#change(() => this.#changes.leaveOnStop(this.#parts.self.nodeId, LEAVE_ON_STOP_MS_MAX), 0);
+    return this.#change(() => this.#changes.leaveOnStop(this.#parts.self.nodeId), 0);
   }
 
   async transferLeader(to: number, timeoutMs: Timeout = MEMBER_CHANGE_MS_DEFAULT): Promise<number> {
@@ -160,4 +159,8 @@ export class NodeClusterService implements ClusterService {
       this.#underWay -= 1;
     }
   }
+}
+
+function readIfGiven(timeout: Timeout | undefined): number | undefined {
+  return timeout === undefined ? undefined : readTimeout(timeout);
 }

@@ -117,8 +117,12 @@ export interface ClusterService {
   health(timeoutMs?: Timeout): Promise<ClusterHealth>;
   /** The last hour of each node, limited to what is later than `sinceMs` of the wall clock. */
   history(sinceMs?: number): Promise<readonly MemberHistory[]>;
-  /** Makes a learner a voter and pins it as one. Resolves when this is done. `demote` does the reverse. */
+  /** Makes a learner a voter and pins it as one. Resolves when this is done. */
   promote(nodeId: number, timeoutMs?: Timeout): Promise<void>;
+  /**
+   * The reverse, which also moves the node's placed replicas to other nodes. Like `remove` and `leave`, it waits for as
+   * long as they move, unless `timeoutMs` is given.
+   */
   demote(nodeId: number, timeoutMs?: Timeout): Promise<void>;
   /** Removes the pin of `promote` or `demote`, so that the cluster decides again. Resolves when this is saved. */
   unpin(nodeId: number): Promise<void>;

@@ -1,5 +1,6 @@
 /** Lets dashboard users stop, kill, add and remove the pods of a StatefulSet. */
 import { KvorumError } from '@kvorum/protocol';
+import { DrainStoppedError } from '../cluster/member-errors.js';
 import type { Clock } from '../env/env.js';
 import {
   askKubernetes,
@@ -68,7 +69,7 @@ class Pods {
     });
   }
 
-  /** Demotes the node, scales the StatefulSet down, and removes the node from the cluster. */
+  /** Demotes the node, which waits until its replicas have moved, scales the StatefulSet down, and removes the node from the cluster. */
   async remove(nodeId: number): Promise<void> {
     const { cluster, clock } = this.#deps;
     const { ordinal, pin } = await this.#podOf(nodeId);
@@ -104,7 +105,11 @@ class Pods {
       await this.#deps.cluster.demote(nodeId);
     } catch (error) {
       if (!(error instanceof KvorumError) || error.details.mayHaveHappened !== true) throw error;
-      const message = `node ${nodeId} was not removed: another node must first take over its vote, and that timed out. To see the reason: kvorum health`;
+      const why =
+        error instanceof DrainStoppedError
+          ? error.why
+          : 'another node must first take over its vote, and that timed out. To see the reason: kvorum health';
+      const message = `node ${nodeId} was not removed: ${why}`;
       const failure = new KvorumError(error.code, message, { mayHaveHappened: false }, error);
       await this.#restorePin(nodeId, pin, failure);
       throw failure;

@@ -15,6 +15,7 @@ import { namedPeers } from '../membership/join/named-peers.js';
 import { INQUIRY_MS, NodeInquiry } from '../membership/join/node-inquiry.js';
 import { RestoredRivals } from '../membership/join/restored-rivals.js';
 import { NodeDirectory } from '../membership/node-directory.js';
+import { shardsHeldBy } from '../membership/placement/placement.js';
 import type { NodeRow, Registry } from '../membership/registry/registry.js';
 import { RegistryError } from '../membership/registry/registry-error.js';
 import { RegistryStore } from '../membership/registry/registry-store.js';
@@ -163,6 +164,11 @@ export class NodeMembership {
     const { data, env, sockets } = this.#deps;
     this.removalWatch.expectRemoval();
     this.#isLeaving = true;
+    const replicas = shardsHeldBy(this.registry.local().placement, data.nodeId).length;
+    if (replicas > 0)
+      env.log.info('this node stops when its replicas have moved to other nodes; to see the moves: kvorum rebalance', {
+        replicas,
+      });
     try {
       await cluster.leaveOnStop();
       await sockets?.gossip?.leave();

@@ -1,0 +1,78 @@
+/** Decides whether the placed replicas of a node can move to other nodes, and says what would help if not. Pure. */
+import { knownVoters, type Placement, type ShardRow, shardsHeldBy } from '../membership/placement/placement.js';
+import { isDraining, type PlanInput, replan } from '../membership/placement/replan.js';
+
+/** Keyspaces that a message names. */
+const NAMES_MAX = 5;
+
+/** A node that should hold no replicas. */
+export interface Drain {
+  readonly nodeId: number;
+  /** An operator has removed it. That is a repair, so it goes on while rebalancing is paused. */
+  readonly isLost: boolean;
+  /** Whether a node answers. */
+  readonly isUp: (nodeId: number) => boolean;
+}
+
+/** Why the node cannot be drained now; undefined if its replicas only need time to move. */
+export function whyNotDrained(registry: PlanInput, { nodeId, isLost, isUp }: Drain): string | undefined {
+  const { placement } = registry;
+  const own = registry.nodes.get(nodeId);
+  const held = shardsHeldBy(placement, nodeId);
+  if (own === undefined || held.length === 0) return undefined;
+  // A node that is gone for good needs no replacement; a running one does.
+  const nodes = new Map(registry.nodes).set(nodeId, { ...own, state: isLost && !isUp(nodeId) ? 'lost' : 'leaving' });
+  const replanned = new Map(replan({ nodes, placement }).map((row) => [row.id, row]));
+  const isDropping = ({ keyspace }: ShardRow): boolean => placement.keyspaces.get(keyspace)?.state === 'dropping';
+  const rows = held.map((row) => replanned.get(row.id) ?? row);
+  const moving = rows.filter((row) => !isDropping(row));
+  const hasMajority = (row: ShardRow, counts: (id: number) => boolean): boolean =>
+    knownVoters(row).filter(counts).length * 2 > knownVoters(row).length;
+  // A drop ends without a majority as soon as none can return.
+  const mayReturn = (id: number): boolean => isUp(id) || nodes.get(id)?.state !== 'lost';
+  const stopped = rows.filter((row) => !hasMajority(row, isUp) && (!isDropping(row) || hasMajority(row, mayReturn)));
+  const isDown = (id: number): boolean => !isUp(id);
+  if (stopped.length > 0) return withoutMajority(stopped, stopped.flatMap(knownVoters).filter(isDown), placement);
+  const kept = moving.filter(({ planned }) => planned.includes(nodeId));
+  const staying = ({ planned }: ShardRow): number =>
+    planned.filter((id) => !isDraining(nodes.get(id), placement)).length;
+  if (kept.length > 0) return withoutTaker(kept, Math.min(...kept.map(staying)));
+  const [taker] = moving.flatMap((row) => row.planned.filter((id) => isDown(id) && !knownVoters(row).includes(id)));
+  if (taker !== undefined)
+    return `node ${taker}, which should take a replica from it, does not answer. Start that node, or if it is gone for good: kvorum remove ${taker}`;
+  const isRepair = isLost || placement.deadNodes.includes(nodeId);
+  if (placement.isPaused && !isRepair && moving.some(({ wanted }) => wanted.includes(nodeId)))
+    return 'its replicas must move to other nodes, but rebalancing is paused. To continue: kvorum rebalance --resume';
+  return undefined;
+}
+
+/** Such as `keyspaces a, b`. */
+export function keyspacesOf(rows: readonly ShardRow[]): string {
+  const names = [...new Set(rows.map(({ keyspace }) => keyspace))].sort();
+  const more = names.length > NAMES_MAX ? ` and ${names.length - NAMES_MAX} more` : '';
+  return `${names.length === 1 ? 'keyspace' : 'keyspaces'} ${names.slice(0, NAMES_MAX).join(', ')}${more}`;
+}
+
+function withoutMajority(rows: readonly ShardRow[], down: readonly number[], { keyspaces }: Placement): string {
+  const ids = [...new Set(down)].sort((a, b) => a - b);
+  const [who, they] = ids.length === 1 ? [`node ${ids[0]}`, 'it is'] : [`nodes ${ids.join(', ')}`, 'they are'];
+  const kept = rows.filter(({ keyspace }) => keyspaces.get(keyspace)?.state !== 'dropping');
+  const commands = ids.map((id) => `kvorum remove ${id}`);
+  if (kept.length > 0) commands.push(`then kvorum keyspace drop ${nameOf(kept)}, which deletes its keys`);
+  return `there is no majority to move the replicas of ${keyspacesOf(rows)}. Start ${who} again. If ${they} gone for good: ${commands.join(', ')}`;
+}
+
+/** @param count replicas that the other nodes can hold */
+function withoutTaker(rows: readonly ShardRow[], count: number): string {
+  const other =
+    count > 0
+      ? `keep fewer replicas: kvorum keyspace alter ${nameOf(rows)} --replicas ${count}`
+      : `delete the keys: kvorum keyspace drop ${nameOf(rows)}`;
+  return `no other node can take its replica of ${keyspacesOf(rows)}. First start another node with --join, or ${other}`;
+}
+
+/** The argument of a command that concerns each of these keyspaces. */
+function nameOf(rows: readonly ShardRow[]): string {
+  const [name = '', ...others] = new Set(rows.map(({ keyspace }) => keyspace));
+  return others.length === 0 ? name : 'NAME';
+}
