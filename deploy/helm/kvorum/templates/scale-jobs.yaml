@@ -33,7 +33,8 @@ metadata:
     helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
 spec:
   backoffLimit: 3
-  activeDeadlineSeconds: 600
+  # Replicas of keyspaces may need hours to move.
+  activeDeadlineSeconds: 86400
   template:
     metadata:
       labels:

@@ -3,6 +3,7 @@ import { nodeIdMax } from '@kvorum/server/options/option-table.js';
 import { integer } from '@kvorum/server/options/option-kinds.js';
 import { Command } from 'commander';
 import { changeCluster } from '../client/cluster.js';
+import { drainNode, hasKeyspaces } from '../client/drain.js';
 import { readEndpoints } from '../client/endpoint.js';
 import { CommandError } from '../command-error.js';
 import { printJson, printLine } from '../output.js';
@@ -15,6 +16,8 @@ interface Verb {
   readonly description: string;
   /** Whether the node argument is optional. It then defaults to the node that receives the request. */
   readonly isNodeOptional?: true;
+  /** Whether the node's replicas of keyspaces move to other nodes. */
+  readonly drains?: true;
   /** The message when it is done. */
   readonly done: (node: string) => string;
   readonly examples: readonly string[];
@@ -33,7 +36,8 @@ const verbs: readonly Verb[] = [
     name: 'demote',
     summary: 'make a voter a learner, and pin it in that role',
     description:
-      'Makes the node a learner as soon as another node can be a voter in its place. The node then stays a learner until kvorum promote or kvorum unpin.',
+      'Makes the node a learner as soon as another node can be a voter in its place, and moves its replicas of keyspaces to other nodes. The node then stays a learner, without such replicas, until kvorum promote or kvorum unpin.',
+    drains: true,
     done: (node) => `${node} is a learner`,
     examples: ['demote 2'],
   },
@@ -50,6 +54,7 @@ const verbs: readonly Verb[] = [
     summary: 'remove a node that is down for good',
     description:
       'Removes a lost node for good: it can never join again with its old data. If the node still runs, use kvorum leave.',
+    drains: true,
     done: (node) => `${node} was removed`,
     examples: ['remove 3'],
   },
@@ -57,8 +62,9 @@ const verbs: readonly Verb[] = [
     name: 'leave',
     summary: 'remove a running node gracefully and permanently',
     description:
-      'Removes a running node from the cluster for good and stops it, after other nodes have taken over its roles. To stop a node only for a while, end its process instead (Ctrl-C or SIGTERM). Without NODE, the node at --endpoint leaves.',
+      'Removes a running node from the cluster for good and stops it, after other nodes have taken over its roles and its replicas of keyspaces. To stop a node only for a while, end its process instead (Ctrl-C or SIGTERM). Without NODE, the node at --endpoint leaves.',
     isNodeOptional: true,
+    drains: true,
     done: (node) => `${node} has left`,
     examples: ['leave 3', 'leave -e 10.0.0.3:2379'],
   },
@@ -80,19 +86,19 @@ export function memberChangeCommands(terminal: Terminal): readonly Command[] {
 }
 
 function memberChangeCommand(terminal: Terminal, verb: Verb): Command {
-  const { name, summary, description, isNodeOptional, done, examples } = verb;
+  const { name, summary, description, isNodeOptional, drains, done, examples } = verb;
   const command = new Command(name)
     .summary(summary)
     .description(description)
     .argument(isNodeOptional ? '[node]' : '<node>', 'id of the node, from kvorum members', readNode);
   return addClientFlags(
     command,
-    'how long to wait for the result; after that, the change continues in the background (default: 30s)',
+    `how long to wait for the result; after that, the change continues in the background (default: 30s${drains ? ', or as long as replicas move' : ''})`,
   )
     .addHelpText('after', ['', 'Examples:', ...examples.map((example) => `  kvorum ${example}`)].join('\n'))
     .action(async (node: number | undefined, flags: ClientFlags) => {
       if (node === undefined) requireOneEndpoint(name, readEndpoints(flags, terminal.env).length);
-      const answer = await changeCluster(terminal, flags, name, { node, timeout: flags.timeout });
+      const answer = drains && (await hasKeyspaces(terminal, flags)) ? await drainNode(terminal, flags, name, node) : await changeCluster(terminal, flags, name, { node, timeout: flags.timeout });
       if (flags.json === true) printJson(terminal.stdout, answer);
       else printLine(terminal.stdout, done(node === undefined ? 'the node' : `node ${node}`));
     });

@@ -7,7 +7,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { ordinalOf } from '@kvorum/server/internal/membership/pods.js';
 import { integer } from '@kvorum/server/options/option-kinds.js';
 import { Command, Option } from 'commander';
-import { changeCluster, fetchMembers, type SeenCluster } from '../client/cluster.js';
+import { changeCluster, fetchMembers, type SeenCluster, type SeenMember } from '../client/cluster.js';
+import { drainNode, hasKeyspaces } from '../client/drain.js';
 import { surplusMembers, votersOf, type WantedPods } from '../client/pods.js';
 import { CommandError } from '../command-error.js';
 import { printJson, printLine, printLines } from '../output.js';
@@ -35,7 +36,7 @@ const readPods = numberReader(integer(0, PODS_MAX, 'count'));
 
 const EXAMPLES = `
 Examples:
-  kvorum scale 3                                   step 1 of scaling down to 3 pods: move all voters to the pods that stay
+  kvorum scale 3                                   step 1 of scaling down to 3 pods: move all voters and replicas to the pods that stay
   kubectl scale statefulset kvorum --replicas 3    step 2: change the number of pods
   kvorum scale 3 --gone                            step 3: remove the nodes whose pods are gone`;
 
@@ -59,7 +60,7 @@ export function scaleCommand(terminal: Terminal): Command {
       '--gone',
       'for the step after kubectl scale: removes members that have no pod, and sets the number of voters',
     );
-  return addClientFlags(command, 'time limit for each change (default: 1m)')
+  return addClientFlags(command, 'time limit for each change (default: 1m, or as long as replicas move)')
     .addHelpText('after', EXAMPLES)
     .action(async (pods: number, flags: ScaleFlags) => {
       const wanted = { name: flags.statefulset, pods, voters: Number(flags.voters) };
@@ -72,7 +73,7 @@ export function scaleCommand(terminal: Terminal): Command {
           );
         return;
       }
-      const scaler = new Scaler(terminal, { timeout: CHANGE_MS, ...flags }, wanted);
+      const scaler = new Scaler(terminal, flags, wanted);
       const scaled = flags.gone === true ? await scaler.tidyUp() : await scaler.prepare();
       if (flags.json === true) printJson(terminal.stdout, scaled);
       else printLines(terminal.stdout, describe(scaled));
@@ -86,12 +87,14 @@ function describe({ wantedVoters, demoted, removed }: Scaled): readonly string[]
 
 class Scaler {
   readonly #terminal: Terminal;
-  readonly #flags: ClientFlags & { readonly timeout: number };
+  readonly #flags: ClientFlags;
+  readonly #timeoutMs: number;
   readonly #wanted: WantedPods;
 
-  constructor(terminal: Terminal, flags: ClientFlags & { readonly timeout: number }, wanted: WantedPods) {
+  constructor(terminal: Terminal, flags: ClientFlags, wanted: WantedPods) {
     this.#terminal = terminal;
     this.#flags = flags;
+    this.#timeoutMs = flags.timeout ?? CHANGE_MS;
     this.#wanted = wanted;
   }
 
@@ -100,12 +103,10 @@ class Scaler {
     const cluster = await this.#members();
     const wantedVoters = Math.min(cluster.wantedVoters, votersOf(this.#wanted));
     await this.#want(cluster, wantedVoters);
-    const demoted: number[] = [];
-    for (const { nodeId, pin } of surplusMembers(cluster, this.#wanted)) {
-      // Repeated even if it was requested before, because it may not have been completed.
-      await this.#change('demote', { node: nodeId });
-      if (pin !== 'learner') demoted.push(nodeId);
-    }
+    const surplus = surplusMembers(cluster, this.#wanted);
+    // Repeated even if it was requested before, because it may not have been completed.
+    await this.#changeAll('demote', surplus);
+    const demoted = surplus.filter(({ pin }) => pin !== 'learner').map(({ nodeId }) => nodeId);
     return { wantedVoters, demoted, removed: [] };
   }
 
@@ -114,17 +115,29 @@ class Scaler {
     const cluster = await this.#withoutSurplus();
     const wantedVoters = votersOf(this.#wanted);
     await this.#want(cluster, wantedVoters);
-    const removed: number[] = [];
-    for (const { nodeId } of surplusMembers(cluster, this.#wanted)) {
-      await this.#change('remove', { node: nodeId });
-      removed.push(nodeId);
+    const surplus = surplusMembers(cluster, this.#wanted);
+    await this.#changeAll('remove', surplus);
+    return { wantedVoters, demoted: [], removed: surplus.map(({ nodeId }) => nodeId) };
+  }
+
+  async #changeAll(verb: 'demote' | 'remove', members: readonly SeenMember[]): Promise<void> {
+    const nodes = members.map(({ nodeId }) => nodeId);
+    if (nodes.length === 0 || !(await hasKeyspaces(this.#terminal, this.#flags))) {
+      for (const node of nodes) await this.#change(verb, { node, timeout: this.#timeoutMs });
+      return;
     }
-    return { wantedVoters, demoted: [], removed };
+    // All changes are saved before the first is awaited, so that no replica moves to a node that goes next.
+    for (const node of nodes) {
+      await this.#change(verb, { node, timeout: 1 }).catch((error: unknown) => {
+        if (!(error instanceof CommandError) || error.exit !== 'outcomeUnknown') throw error;
+      });
+    }
+    for (const node of nodes) await drainNode(this.#terminal, this.#flags, verb, node);
   }
 
   /** Waits until the surplus pods have stopped: a node that is removed while it runs would join again. */
   async #withoutSurplus(): Promise<SeenCluster> {
-    const untilMs = performance.now() + this.#flags.timeout;
+    const untilMs = performance.now() + this.#timeoutMs;
     for (;;) {
       const cluster = await this.#members();
       const running = surplusMembers(cluster, this.#wanted).filter(({ isConnected }) => isConnected);
@@ -159,8 +172,6 @@ class Scaler {
   }
 
   async #change(verb: string, query: Readonly<Record<string, number>>): Promise<void> {
-    const { timeout } = this.#flags;
-    const limit = verb === 'wanted-voters' ? {} : { timeout };
-    await changeCluster(this.#terminal, this.#flags, verb, { ...query, ...limit });
+    await changeCluster(this.#terminal, { ...this.#flags, timeout: this.#timeoutMs }, verb, query);
   }
 }

@@ -1,9 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { encodeSetFeatureLevel, encodeSetHistoryId } from './command.js';
+import { encodeCompare, encodePut, encodeSeal, encodeSetFeatureLevel, encodeSetHistoryId } from './command.js';
 import { commandRow, levelWithFlags } from './command-table.js';
 import { buildBatch, checkCommand } from './entry-codec.js';
 import { FEATURE_LEVEL_MAX } from './feature-level.js';
+import type { StateMachine } from './state-machine.js';
 import { MemoryStore } from './testing/memory-store.js';
 
 /** By feature level: the command types that its nodes decode, each with the flags that it may have. Never change it. */
@@ -37,4 +38,20 @@ test('the first history id stays, uses no revision, and is stored', () => {
   const { historyId, currentRevision } = store.open({});
   assert.deepEqual([historyId, currentRevision], [2 ** 53 - 1, 1]);
   assert.throws(() => checkCommand(encodeSetHistoryId(5)), /only the leader/);
+});
+
+test('a seal refuses every later write, also in its own entry, and is stored', () => {
+  const store = new MemoryStore();
+  const put = encodePut(Uint8Array.of(1), Uint8Array.of(2));
+  const kindsOf = (machine: StateMachine, commands: readonly Uint8Array[]) => {
+    const result = machine.apply(buildBatch({ shardTimeMs: 0, wallClockMs: 0 }, commands), machine.appliedIndex + 1, 1);
+    return result.status === 'done' && result.outcomes.map(({ kind }) => kind);
+  };
+  const machine = store.open({});
+  assert.deepEqual(kindsOf(machine, [put, encodeSeal(), put]), ['put', 'sealed', 'sealed']);
+  store.commit(machine.takeFlushBatch());
+  const reopened = store.open({});
+  assert.deepEqual(kindsOf(reopened, [put, encodeSeal(), encodeCompare()]), ['sealed', 'sealed', 'compare']);
+  assert.deepEqual([reopened.isSealed, reopened.currentRevision], [true, 2]);
+  assert.throws(() => checkCommand(encodeSeal()), /only the leader/);
 });

@@ -6,6 +6,7 @@ import { silentLog } from '../../env/silent-log.js';
 import type { MemberProgress } from '../../shard/configuration/membership.js';
 import { EMPTY_REGISTRY, type NodeRow, type Registry } from '../registry/registry.js';
 import { RegistryError } from '../registry/registry-error.js';
+import { newShardRow } from '../placement/keyspace-changes.js';
 import { CoalescedTask } from './coalesced-task.js';
 import { CAUGHT_UP_ENTRIES_MAX, memberViews } from './member-views.js';
 import { LastContact } from './last-contact.js';
@@ -102,6 +103,12 @@ test('a row is removed when no shard has its node; a learner that has been dead 
     nodeId: 3,
   });
   assert.equal(cleanupTask(all, [confState([1, 2, 3], [])], dead), undefined, 'a voter keeps its seat');
+});
+
+test('a node that holds a placed replica is neither retired nor dismissed', () => {
+  const placement = { ...EMPTY_REGISTRY.placement, shards: new Map([[2, newShardRow(2, 'a', 'empty', [2, 3])]]) };
+  const rows = registry({ nodeId: 1 }, { nodeId: 2, state: 'lost' }, { nodeId: 3 });
+  assert.equal(cleanupTask({ ...rows, placement }, [confState([1], [3])], () => true), undefined);
 });
 
 test('a task runs one at a time, and once more if requested meanwhile; an unreachable registry is not a bug, other errors are', async () => {

@@ -15,7 +15,7 @@ import { FakeGossipKeys } from './fake-gossip-keys.js';
 export class FakeClusterService implements ClusterService {
   readonly gossipKeys = new FakeGossipKeys();
   readonly keyspaces: KeyspaceService = {
-    ...{ create: noKeyspaces, list: noKeyspaces, describe: noKeyspaces, alter: noKeyspaces, drop: noKeyspaces },
+    ...{ create: noKeyspaces, list: async () => [], describe: noKeyspaces, alter: noKeyspaces, drop: noKeyspaces },
     ...{ rebalance: noKeyspaces, pause: noKeyspaces, resume: noKeyspaces },
   };
   view: ClusterView = {

@@ -1,0 +1,84 @@
+/** `demote`, `remove` and `leave` in a cluster with keyspaces: they wait while the node's replicas move away. */
+import { setTimeout as sleep } from 'node:timers/promises';
+import { z } from 'zod';
+import { CommandError } from '../command-error.js';
+import { printLine } from '../output.js';
+import { showBytes } from '../progress.js';
+import type { Terminal } from '../terminal.js';
+import { CHANGE_MS, changeCluster, readCluster } from './cluster.js';
+import type { ConnectionFlags } from './connection.js';
+
+/** Time between two lines of progress. */
+const PROGRESS_MS = 2_000;
+
+const keyspaceList = z.object({ keyspaces: z.array(z.object({ name: z.string() })) });
+const moveList = z.object({
+  moves: z.array(z.object({ from: z.number().nullable(), bytes: z.number(), copiedBytes: z.number() })),
+});
+
+/** Whether there are keyspaces besides `default`. False also without an answer: the change will report that. */
+export async function hasKeyspaces(terminal: Terminal, flags: ConnectionFlags): Promise<boolean> {
+  const list = await readIfPossible(terminal, flags, '/keyspaces', keyspaceList);
+  return list?.keyspaces.some(({ name }) => name !== 'default') === true;
+}
+
+/**
+ * Makes the change, and shows the moves that it waits for. Without `--timeout` it waits for as long as they take, in
+ * requests of limited length. Resolves with the answer.
+ * @param node undefined for the node that receives the request
+ */
+export async function drainNode(
+  terminal: Terminal,
+  flags: ConnectionFlags,
+  verb: string,
+  node: number | undefined,
+): Promise<unknown> {
+  const done = new AbortController();
+  const progress = showProgress(terminal, flags, node, done.signal);
+  try {
+    for (;;) {
+      try {
+        return await changeCluster(terminal, flags, verb, { node, timeout: flags.timeout ?? CHANGE_MS });
+      } catch (error) {
+        const isMoving = error instanceof CommandError && error.code === 'TIMEOUT' && 'field' in error.fields;
+        if (!isMoving || flags.timeout !== undefined) throw error;
+      }
+    }
+  } finally {
+    done.abort();
+    await progress;
+  }
+}
+
+async function showProgress(
+  terminal: Terminal,
+  flags: ConnectionFlags,
+  node: number | undefined,
+  signal: AbortSignal,
+): Promise<void> {
+  let shown = '';
+  while (await sleep(PROGRESS_MS, true, { signal }).catch(() => false)) {
+    const { moves = [] } = (await readIfPossible(terminal, flags, '/cluster/rebalance', moveList)) ?? {};
+    const own = moves.filter(({ from }) => node === undefined || from === node);
+    const bytes = own.reduce((sum, move) => sum + move.bytes - move.copiedBytes, 0);
+    const what = own.length === 1 ? '1 replica' : `${own.length} replicas`;
+    const line = `waiting for ${what} to move${node === undefined ? '' : ` from node ${node}`}: ${showBytes(bytes)} left`;
+    if (own.length > 0 && line !== shown && !signal.aborted) printLine(terminal.stderr, line);
+    shown = line;
+  }
+}
+
+async function readIfPossible<T>(
+  terminal: Terminal,
+  flags: ConnectionFlags,
+  target: string,
+  schema: z.ZodType<T>,
+): Promise<T | undefined> {
+  const { timeout: _timeout, ...connection } = flags;
+  try {
+    return (await readCluster(terminal, connection, target, schema)).shown;
+  } catch (error) {
+    if (error instanceof CommandError) return undefined;
+    throw error;
+  }
+}

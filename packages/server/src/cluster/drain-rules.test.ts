@@ -1,0 +1,79 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { newShardRow } from '../membership/placement/keyspace-changes.js';
+import { EMPTY_PLACEMENT, type KeyspaceRow } from '../membership/placement/placement.js';
+import type { NodeRow } from '../membership/registry/registry.js';
+import { whyNotDrained } from './drain-rules.js';
+
+/** Node 3 should go. */
+interface Given {
+  readonly nodes: number;
+  /** The voters of each keyspace. */
+  readonly on: Readonly<Record<string, readonly number[]>>;
+  readonly down?: readonly number[];
+  readonly lost?: readonly number[];
+  readonly isPaused?: true;
+  readonly state?: KeyspaceRow['state'];
+}
+
+function why({ nodes: count, on, down = [], lost = [], isPaused, state = 'active' }: Given): string | undefined {
+  const nodes = new Map<number, NodeRow>();
+  for (let nodeId = 1; nodeId <= count; nodeId += 1) {
+    const row = { nodeId, incarnation: '', peerAddress: '', clientAddress: '', zone: '', version: '' };
+    nodes.set(nodeId, { ...row, state: lost.includes(nodeId) ? 'lost' : 'active' });
+  }
+  const rows = Object.entries(on).map(([name, voters], at) => newShardRow(at + 2, name, 'empty', voters));
+  const keyspaces = rows.map(({ id, keyspace: name, wanted }): [string, KeyspaceRow] => [
+    name,
+    { name, id, replicas: wanted.length, state, shards: [id] },
+  ]);
+  const placement = {
+    ...EMPTY_PLACEMENT,
+    keyspaces: new Map(keyspaces),
+    shards: new Map(rows.map((row) => [row.id, row])),
+    isPaused: isPaused === true,
+  };
+  return whyNotDrained({ nodes, placement }, { nodeId: 3, isLost: lost.includes(3), isUp: (id) => !down.includes(id) });
+}
+
+const a = [1, 2, 3];
+const cases: readonly (readonly [string, Given, string | undefined])[] = [
+  ['it holds nothing', { nodes: 3, on: { a: [1, 2] }, isPaused: true }, undefined],
+  ['another node can take its replica', { nodes: 4, on: { a } }, undefined],
+  ['it has the only replica', { nodes: 3, on: { a: [3] } }, undefined],
+  [
+    'all other nodes have the keyspace',
+    { nodes: 3, on: { a, b: [3] } },
+    'no other node can take its replica of keyspace a. First start another node with --join, or keep fewer replicas: kvorum keyspace alter a --replicas 2',
+  ],
+  [
+    'a running node that is removed needs a replacement, too',
+    { nodes: 3, on: { a, b: a, c: a, d: a, e: a, f: a, g: a }, lost: [3] },
+    'no other node can take its replica of keyspaces a, b, c, d, e and 2 more. First start another node with --join, or keep fewer replicas: kvorum keyspace alter NAME --replicas 2',
+  ],
+  ['a machine that is gone needs none', { nodes: 3, on: { a }, lost: [3], down: [3] }, undefined],
+  [
+    'the node that should take over is down',
+    { nodes: 4, on: { a }, down: [4] },
+    'node 4, which should take a replica from it, does not answer. Start that node, or if it is gone for good: kvorum remove 4',
+  ],
+  [
+    'rebalancing is paused',
+    { nodes: 4, on: { a }, isPaused: true },
+    'its replicas must move to other nodes, but rebalancing is paused. To continue: kvorum rebalance --resume',
+  ],
+  ['a repair ignores the pause', { nodes: 4, on: { a }, isPaused: true, lost: [3], down: [3] }, undefined],
+  [
+    'the keyspace has no majority',
+    { nodes: 5, on: { a }, lost: [3], down: [2, 3] },
+    'there is no majority to move the replicas of keyspace a. Start nodes 2, 3 again. If they are gone for good: kvorum remove 2, kvorum remove 3, then kvorum keyspace drop a, which deletes its keys',
+  ],
+  [
+    'a drop waits for a node that may return',
+    { nodes: 5, on: { a }, lost: [3], down: [2, 3], state: 'dropping' },
+    'there is no majority to move the replicas of keyspace a. Start nodes 2, 3 again. If they are gone for good: kvorum remove 2, kvorum remove 3',
+  ],
+  ['but not for lost ones', { nodes: 5, on: { a }, lost: [2, 3], down: [2, 3], state: 'dropping' }, undefined],
+];
+
+for (const [name, given, expected] of cases) test(`draining a node: ${name}`, () => assert.equal(why(given), expected));
