@@ -103,7 +103,7 @@ export type SeenHistory = z.infer<typeof clusterHistory>;
 const GRACE_MS = 2_000;
 const READ_MS = 5_000;
 /** The same as the node's default. */
-const CHANGE_MS = 30_000;
+export const CHANGE_MS = 30_000;
 
 export async function fetchMembers(terminal: Terminal, flags: ConnectionFlags): Promise<ShownAnswer<SeenCluster>> {
   return askCluster(terminal, flags, 'GET', '/cluster/members', clusterView);

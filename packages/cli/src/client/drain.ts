@@ -1,24 +1,20 @@
 /** `demote`, `remove` and `leave` in a cluster with keyspaces: they wait while the node's replicas move away. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { z } from 'zod';
 import { CommandError } from '../command-error.js';
 import { printLine } from '../output.js';
 import { showBytes } from '../progress.js';
 import type { Terminal } from '../terminal.js';
-import { CHANGE_MS, changeCluster, readCluster } from './cluster.js';
+import { CHANGE_MS, changeCluster } from './cluster.js';
 import type { ConnectionFlags } from './connection.js';
+import type { ShownAnswer } from './json-answer.js';
+import { askRebalance, fetchKeyspaces } from './keyspaces.js';
 
 /** Time between two lines of progress. */
 const PROGRESS_MS = 2_000;
 
-const keyspaceList = z.object({ keyspaces: z.array(z.object({ name: z.string() })) });
-const moveList = z.object({
-  moves: z.array(z.object({ from: z.number().nullable(), bytes: z.number(), copiedBytes: z.number() })),
-});
-
 /** Whether there are keyspaces besides `default`. False also without an answer: the change will report that. */
 export async function hasKeyspaces(terminal: Terminal, flags: ConnectionFlags): Promise<boolean> {
-  const list = await readIfPossible(terminal, flags, '/keyspaces', keyspaceList);
+  const list = await readIfPossible(terminal, flags, fetchKeyspaces);
   return list?.keyspaces.some(({ name }) => name !== 'default') === true;
 }
 
@@ -58,7 +54,7 @@ async function showProgress(
 ): Promise<void> {
   let shown = '';
   while (await sleep(PROGRESS_MS, true, { signal }).catch(() => false)) {
-    const { moves = [] } = (await readIfPossible(terminal, flags, '/cluster/rebalance', moveList)) ?? {};
+    const { moves = [] } = (await readIfPossible(terminal, flags, askRebalance)) ?? {};
     const own = moves.filter(({ from }) => node === undefined || from === node);
     const bytes = own.reduce((sum, move) => sum + move.bytes - move.copiedBytes, 0);
     const what = own.length === 1 ? '1 replica' : `${own.length} replicas`;
@@ -68,15 +64,14 @@ async function showProgress(
   }
 }
 
+/** Undefined without an answer. `--timeout` is meant for the change. */
 async function readIfPossible<T>(
   terminal: Terminal,
-  flags: ConnectionFlags,
-  target: string,
-  schema: z.ZodType<T>,
+  { timeout: _timeout, ...connection }: ConnectionFlags,
+  read: (terminal: Terminal, flags: ConnectionFlags) => Promise<ShownAnswer<T>>,
 ): Promise<T | undefined> {
-  const { timeout: _timeout, ...connection } = flags;
   try {
-    return (await readCluster(terminal, connection, target, schema)).shown;
+    return (await read(terminal, connection)).shown;
   } catch (error) {
     if (error instanceof CommandError) return undefined;
     throw error;

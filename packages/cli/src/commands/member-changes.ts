@@ -98,7 +98,10 @@ function memberChangeCommand(terminal: Terminal, verb: Verb): Command {
     .addHelpText('after', ['', 'Examples:', ...examples.map((example) => `  kvorum ${example}`)].join('\n'))
     .action(async (node: number | undefined, flags: ClientFlags) => {
       if (node === undefined) requireOneEndpoint(name, readEndpoints(flags, terminal.env).length);
-      const answer = drains && (await hasKeyspaces(terminal, flags)) ? await drainNode(terminal, flags, name, node) : await changeCluster(terminal, flags, name, { node, timeout: flags.timeout });
+      const answer =
+        drains && (await hasKeyspaces(terminal, flags))
+          ? await drainNode(terminal, flags, name, node)
+          : await changeCluster(terminal, flags, name, { node, timeout: flags.timeout });
       if (flags.json === true) printJson(terminal.stdout, answer);
       else printLine(terminal.stdout, done(node === undefined ? 'the node' : `node ${node}`));
     });

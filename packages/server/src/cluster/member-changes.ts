@@ -224,7 +224,8 @@ function unfinished(timeoutMs: number, wish: string): KvorumError {
 
 /** The field tells callers that waiting longer will help. */
 function stillMoving(timeoutMs: number, nodeId: number, held: readonly ShardRow[]): KvorumError {
-  const left = held.length === 0 ? 'has just given away its last replica' : `still holds replicas of ${keyspacesOf(held)}`;
+  const left =
+    held.length === 0 ? 'has just given away its last replica' : `still holds replicas of ${keyspacesOf(held)}`;
   const message = `not finished within ${timeoutMs} ms, but the change continues in the background: node ${nodeId} ${left}. To see the moves: kvorum rebalance`;
   return new KvorumError('TIMEOUT', message, { field: 'timeout', mayHaveHappened: true });
 }

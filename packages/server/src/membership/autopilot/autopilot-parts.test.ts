@@ -108,7 +108,10 @@ test('a row is removed when no shard has its node; a learner that has been dead 
 test('a node that holds a placed replica is neither retired nor dismissed', () => {
   const placement = { ...EMPTY_REGISTRY.placement, shards: new Map([[2, newShardRow(2, 'a', 'empty', [2, 3])]]) };
   const rows = registry({ nodeId: 1 }, { nodeId: 2, state: 'lost' }, { nodeId: 3 });
-  assert.equal(cleanupTask({ ...rows, placement }, [confState([1], [3])], () => true), undefined);
+  assert.equal(
+    cleanupTask({ ...rows, placement }, [confState([1], [3])], () => true),
+    undefined,
+  );
 });
 
 test('a task runs one at a time, and once more if requested meanwhile; an unreachable registry is not a bug, other errors are', async () => {

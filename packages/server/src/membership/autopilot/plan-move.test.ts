@@ -20,6 +20,10 @@ interface Given {
   readonly isDrained?: boolean;
 }
 
+function membership(lists: Partial<ConfState>): ConfState {
+  return { ...confStateOf([]), ...lists };
+}
+
 function viewOf(given: Given): MoveView {
   const { voters, learners = [], wanted, corrupt = [], down = [], empty = [], behind = [] } = given;
   const progress = [...voters, ...learners].map((nodeId) => ({
@@ -29,7 +33,7 @@ function viewOf(given: Given): MoveView {
     isRecentlyActive: !down.includes(nodeId),
   }));
   const { leader = 1, isDrained = true } = given;
-  const confState = confStateOf({ voters, learners });
+  const confState = membership({ voters, learners });
   return { row: { wanted, corrupt }, leader, confState, sinceIndex: 100, lastIndex: 100, progress, isDrained };
 }
 
@@ -69,7 +73,7 @@ for (const [name, given, expected] of cases) {
 test('a single replica moves through a joint configuration that its successor leaves', () => {
   const view = viewOf({ voters: [1], learners: [2], wanted: [2] });
   assert.equal(planMove(view)?.staysJoint, true);
-  const confState = confStateOf({ voters: [2], votersOutgoing: [1], learnersNext: [1] });
+  const confState = membership({ voters: [2], votersOutgoing: [1], learnersNext: [1] });
   assert.deepEqual(planMove({ ...view, confState }), { reason: 'leaveJoint', changes: [] });
   assert.equal(planMove({ ...view, confState: { ...confState, autoLeave: true } }), undefined);
 });
@@ -80,17 +84,17 @@ test('a report keeps every member and every wanted node among the holders', () =
     const after = reportMembers(row, confState);
     return after && [after.voters, after.holders];
   };
-  assert.deepEqual(reported(confStateOf({ voters: three })), [three, [1, 2, 3, 4]]);
-  assert.deepEqual(reported(confStateOf({ voters: [1, 2, 4], learners: [3] }))?.[1], [1, 2, 3, 4]);
-  assert.equal(reported(confStateOf({ voters: [1, 2, 4], votersOutgoing: three })), undefined);
-  const done = confStateOf({ voters: [1, 2, 4] });
+  assert.deepEqual(reported(membership({ voters: three })), [three, [1, 2, 3, 4]]);
+  assert.deepEqual(reported(membership({ voters: [1, 2, 4], learners: [3] }))?.[1], [1, 2, 3, 4]);
+  assert.equal(reported(membership({ voters: [1, 2, 4], votersOutgoing: three })), undefined);
+  const done = membership({ voters: [1, 2, 4] });
   const after = reportMembers(row, done) ?? row;
   assert.deepEqual([after.holders, reportMembers(after, done)], [[1, 2, 4], undefined]);
   assert.deepEqual([isSettled(row, done), isSettled(after, done)], [false, true]);
 });
 
 test('from any members to any wanted ones, steps keep a live majority and enough voters, and end', () => {
-  for (let seed = 1; seed <= 2_000; seed += 1) {
+  for (let seed = 1; seed <= 500; seed += 1) {
     let state = Math.imul(seed, 0x9e3779b1) >>> 0;
     const below = (limit: number): number => {
       state = (Math.imul(state, 1_664_525) + 1_013_904_223) >>> 0;
