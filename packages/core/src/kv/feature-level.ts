@@ -27,6 +27,9 @@ export const HISTORY_ID_LEVEL = 4;
 /** The first level at which shard time stands still without a quorum, and key time can be ahead of it. */
 export const KEY_TIME_LEVEL = 4;
 
+/** The level that keyspaces need in the system shard, and at which their shards begin. */
+export const KEYSPACES_LEVEL = 4;
+
 /** The first level at which a shard can be sealed. */
 export const SEAL_LEVEL = 4;
 

@@ -57,6 +57,19 @@ export function handleHeartbeatResponse(state: RaftState, message: Message, prog
   acknowledgeReads(state, message);
 }
 
+/**
+ * MsgNoReplica: whatever the member has acknowledged is gone. The message may be late, so the leader probes first, which
+ * a replica answers as usual. If the probe gets this answer too, the member needs everything from index 1 on. Shards that
+ * move have no such entry, so it gets a snapshot.
+ */
+export function handleNoReplica(state: RaftState, message: Message, progress: Progress): void {
+  progress.isRecentlyActive = true;
+  if (progress.state === 'snapshot') return;
+  const answersProbe = progress.state === 'probe' && message.index === progress.next - 1;
+  progress.forget(answersProbe ? 1 : progress.next);
+  sendAppend(state, message.from);
+}
+
 /** The host reports that messages to `id` were lost. */
 export function reportUnreachable(state: RaftState, id: NodeId): void {
   const progress = progressOf(state, id);

@@ -21,7 +21,9 @@ export type PeerMessageType =
   | 'MsgTransferLeader'
   | 'MsgTimeoutNow'
   | 'MsgReadIndex'
-  | 'MsgReadIndexResp';
+  | 'MsgReadIndexResp'
+  /** From a node without a replica of the shard, with the term and index of the MsgApp or MsgHeartbeat that it got. */
+  | 'MsgNoReplica';
 
 /**
  * Messages between a replica and its own host. They are never sent to other nodes, and refused if they come from one.
@@ -50,6 +52,7 @@ export const PEER_MESSAGE_TYPES: readonly PeerMessageType[] = [
   'MsgTimeoutNow',
   'MsgReadIndex',
   'MsgReadIndexResp',
+  'MsgNoReplica',
 ];
 
 /**
@@ -145,6 +148,7 @@ export function isResponse(type: MessageType): boolean {
     case 'MsgPreVoteResp':
     case 'MsgHeartbeatResp':
     case 'MsgReadIndexResp':
+    case 'MsgNoReplica':
     case 'MsgStorageAppendResp':
     case 'MsgStorageApplyResp':
       return true;

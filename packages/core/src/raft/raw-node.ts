@@ -93,6 +93,11 @@ export class RawNode {
     return this.#state.term;
   }
 
+  /** The term of the last entry, durable or not. */
+  get lastTerm(): Term {
+    return this.#state.raftLog.lastTerm;
+  }
+
   get role(): Role {
     return this.#state.role;
   }

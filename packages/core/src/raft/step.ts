@@ -2,7 +2,7 @@
 import { appliedEntries, appliedSnapshot } from './applied.js';
 import { answerVoteRequest, countVote, describeVote, startElection } from './election.js';
 import { handleAppend, handleHeartbeat, handleSnapshot } from './follower-log.js';
-import { handleAppendResponse, handleHeartbeatResponse } from './follower-reports.js';
+import { handleAppendResponse, handleHeartbeatResponse, handleNoReplica } from './follower-reports.js';
 import { describeId, describeRole } from './format/ids.js';
 import { type Message, newMessage } from './message.js';
 import { proposeAnywhere } from './proposal.js';
@@ -151,6 +151,7 @@ function stepLeader(state: RaftState, message: Message): void {
   }
   if (type === 'MsgAppResp') handleAppendResponse(state, message, progress);
   else if (type === 'MsgHeartbeatResp') handleHeartbeatResponse(state, message, progress);
+  else if (type === 'MsgNoReplica') handleNoReplica(state, message, progress);
 }
 
 function stepFollower(state: RaftState, message: Message): void {

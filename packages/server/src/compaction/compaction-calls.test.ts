@@ -4,7 +4,7 @@ import { ManualClock } from '../env/testing/manual-clock.js';
 import { PeerCallError } from '../transport/calls/peer-call-error.js';
 import { encodeBody } from '../membership/calls/peer-calls.js';
 import { HELD_MS_MAX } from './limits.js';
-import { CompactionCalls } from './compaction-calls.js';
+import { answerCompaction, CompactionCalls } from './compaction-calls.js';
 
 /** Node 1 of three, with the answers of the others by id. */
 class Rig {
@@ -62,8 +62,12 @@ test('a node that does not answer delays automatic compaction for five minutes, 
 });
 
 test('requests of other nodes are read, or refused', async () => {
-  const answer = new Rig().calls.calls().get('compaction') ?? assert.fail();
-  assert.deepEqual(await answer(encodeBody({ revision: 7 })), encodeBody({ neededFrom: 7 }));
+  const [, answer] = answerCompaction((shard = 1) =>
+    shard > 2 ? undefined : { neededFrom: () => Promise.resolve(shard) },
+  );
+  assert.deepEqual(await answer(encodeBody({ revision: 7 })), encodeBody({ neededFrom: 1 }));
+  assert.deepEqual(await answer(encodeBody({ revision: 7, shard: 2 })), encodeBody({ neededFrom: 2 }));
+  assert.deepEqual(await answer(encodeBody({ revision: 7, shard: 3 })), encodeBody({ neededFrom: 7 }));
   for (const body of [{}, { revision: 0 }, { revision: '7' }, { revision: 1.5 }]) {
     await assert.rejects(answer(encodeBody(body)), { code: 'INVALID' });
   }

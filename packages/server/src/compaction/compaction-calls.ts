@@ -1,5 +1,5 @@
 /**
- * Before a compaction, every node is asked for the highest revision that may be compacted. Each node makes its watches
+ * Before a compaction, every node with a replica is asked for the highest revision that may be compacted. Each node makes its watches
  * report their position to their readers, and returns the first revision that a reader still needs. So a reader that
  * loses its node can resume on another one.
  */
@@ -14,6 +14,8 @@ import { HELD_MS_MAX } from './limits.js';
 export interface CompactionCallsDeps {
   readonly clock: Clock;
   readonly nodeId: number;
+  /** Undefined for the default keyspace. */
+  readonly shard?: number | undefined;
   readonly members: () => Promise<readonly Pick<ClusterMember, 'nodeId' | 'isConnected'>[]>;
   readonly call: PeersPart['call'];
   /** How far a compaction to `revision` may go for the readers of this node. */
@@ -22,6 +24,15 @@ export interface CompactionCallsDeps {
 
 /** Time limit of one node's answer, in milliseconds. */
 const ANSWER_MS_MAX = 2_000;
+
+/** Answers the calls of other nodes. `find` returns undefined for a shard without a replica here, which has no readers. */
+export function answerCompaction(
+  find: (shard: number | undefined) => Pick<CompactionCallsDeps, 'neededFrom'> | undefined,
+): [string, AnswerCall] {
+  return answerCall(compactionCall, async ({ revision, shard }) => ({
+    neededFrom: (await find(shard)?.neededFrom(revision)) ?? revision,
+  }));
+}
 
 export class CompactionCalls {
   readonly #deps: CompactionCallsDeps;
@@ -52,16 +63,11 @@ export class CompactionCalls {
     return Math.min(await this.#deps.neededFrom(revision), ...(await Promise.all(asked)));
   }
 
-  /** Calls from other nodes. */
-  calls(): ReadonlyMap<string, AnswerCall> {
-    const { neededFrom } = this.#deps;
-    return new Map([answerCall(compactionCall, async ({ revision }) => ({ neededFrom: await neededFrom(revision) }))]);
-  }
-
   /** Undefined if there is no answer. */
   async #ask(nodeId: number, revision: number): Promise<number | undefined> {
+    const { call, shard } = this.#deps;
     try {
-      return (await this.#deps.call(nodeId, compactionCall, { revision }, ANSWER_MS_MAX)).neededFrom;
+      return (await call(nodeId, compactionCall, { revision, shard }, ANSWER_MS_MAX)).neededFrom;
     } catch (error) {
       if (!(error instanceof PeerCallError)) throw error;
       // The node runs an older version, so its readers are ignored.

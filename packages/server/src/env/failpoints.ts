@@ -97,6 +97,14 @@ export const failpoints = [
   'generationAfterSwitch',
   'generationBeforeRemove',
   'generationAfterRemove',
+  // A placed replica begins: its store is filled, then the log records it. It ends: the tombstone, then its files.
+  'replicaBeforeFill',
+  'replicaBeforeRecord',
+  'replicaAfterRecord',
+  'replicaBeforeTombstone',
+  'replicaAfterTombstone',
+  'replicaAfterUnlink',
+  'replicaAfterRemove',
   // A backup: flush, open reader, end of the stream. And a restore: filled stores, finished directory.
   'backupBeforeFlush',
   'backupAfterFlush',

@@ -53,7 +53,7 @@ test('closing a keyspace cancels its timers and ends its watches', async (t) => 
   const { batches } = await kv.watch({ key });
   assert.equal(keyspace.service.watchCount, 1);
 
-  keyspaces.close(DEFAULT_KEYSPACE);
+  keyspaces.close(DEFAULT_SHARD);
   await assert.rejects(batches[Symbol.asyncIterator]().next(), { code: 'STOPPED' });
   assert.equal(keyspace.service.watchCount, 0);
   assert.equal(clock.timerCount, 0);
@@ -67,7 +67,7 @@ test('requests find a keyspace while it is open, and it can be opened again', as
   assert.equal(keyspaces.ofShard(DEFAULT_SHARD), first);
   const { revision } = await kv.put(key, key);
 
-  keyspaces.close(DEFAULT_KEYSPACE);
+  keyspaces.close(DEFAULT_SHARD);
   assert.deepEqual(keyspaces.all, []);
   await assert.rejects(kv.get(key), { code: 'KEYSPACE_NOT_FOUND' });
 

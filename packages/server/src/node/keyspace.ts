@@ -1,16 +1,20 @@
 /** What a node runs for one keyspace, and the keyspaces that are open on it. Their replicas belong to the loop. */
 import { assert } from '@kvorum/core/base/assert.js';
 import type { ClusterParts } from '../cluster/cluster-parts.js';
-import { VoterSpace } from '../cluster/health/voter-space.js';
-import { CompactionCalls } from '../compaction/compaction-calls.js';
+import { SharedAnswers, VoterSpace } from '../cluster/health/voter-space.js';
+import { answerCompaction, CompactionCalls } from '../compaction/compaction-calls.js';
 import { HistoryKeeper } from '../compaction/history-keeper.js';
 import type { Env } from '../env/env.js';
+import type { AnswerCall } from '../membership/calls/peer-calls.js';
 import type { ClusterMember } from '../membership/cluster-service.js';
+import { isPlaced } from '../membership/placement/placement.js';
 import { historyLimits } from '../membership/settings.js';
 import { ShardKvService } from '../service/shard-kv-service.js';
+import { memberKind } from '../shard/configuration/membership.js';
 import type { Replica } from '../shard/replica.js';
 import type { NodeMembership } from './membership.js';
 import type { NodeParts } from './node-parts.js';
+import { DEFAULT_SHARD } from './status.js';
 
 export interface KeyspaceDeps extends Pick<NodeParts, 'loop' | 'metrics'> {
   readonly env: Pick<Env, 'clock' | 'log' | 'random'>;
@@ -22,27 +26,48 @@ export interface KeyspaceDeps extends Pick<NodeParts, 'loop' | 'metrics'> {
   readonly membership: Pick<NodeMembership, 'readRefusal' | 'writeRefusal' | 'settings'>;
 }
 
+/** What only a placed shard has. Its keyspace ends with this replica. */
+interface PlacedParts {
+  readonly replica: Replica;
+  readonly answers: SharedAnswers;
+}
+
 export class Keyspace {
   readonly name: string;
   readonly shard: number;
   readonly service: ShardKvService;
   readonly voterSpace: VoterSpace;
-  readonly compactions: CompactionCalls;
+  readonly #compactions: CompactionCalls;
   readonly #history: HistoryKeeper;
   readonly #loop: NodeParts['loop'];
+  readonly #placed: Replica | undefined;
 
-  constructor(name: string, shard: number, deps: KeyspaceDeps) {
-    const { cluster, env, fail, loop, members, membership, metrics, nodeLog, options } = deps;
+  constructor(name: string, shard: number, deps: KeyspaceDeps, placed?: PlacedParts) {
+    const { cluster, env, fail, loop, membership, metrics, nodeLog, options } = deps;
     const { clock, log, random } = env;
     this.name = name;
     this.shard = shard;
     this.#loop = loop;
+    this.#placed = placed?.replica;
+    const requests = loop.requests(shard, placed?.replica);
+    const members =
+      placed === undefined ? deps.members : async () => membersOfShard(placed.replica, await deps.members());
     this.voterSpace = new VoterSpace(
-      { ...cluster, clock, log, shard, members, loggedBytes: () => metrics.wal.appendedBytes, fail },
+      {
+        ...cluster,
+        clock,
+        log,
+        shard,
+        members,
+        loggedBytes: () => metrics.wal.appendedBytes,
+        fail,
+        answers: placed?.answers,
+      },
       options.diskReserveBytes,
     );
-    this.compactions = new CompactionCalls({
+    this.#compactions = new CompactionCalls({
       clock,
+      shard: placed && shard,
       nodeId: cluster.self.nodeId,
       members,
       call: (...call) => cluster.peers.call(...call),
@@ -50,27 +75,27 @@ export class Keyspace {
     });
     this.#history = new HistoryKeeper({
       ...env,
-      shard: loop.requests(shard),
+      shard: requests,
       isLeader: () => this.replica.isLeader,
       limits: () => historyLimits(cluster.registry.local().cluster),
       isNoSpace: () => nodeLog.isNoSpace || this.voterSpace.warning() !== undefined,
-      compactable: (revision) => this.compactions.compactable(revision, true),
+      compactable: (revision) => this.#compactions.compactable(revision, true),
     });
     this.service = new ShardKvService(
-      { shard: loop.requests(shard), clock, random },
+      { shard: requests, clock, random },
       {
         requestTimeoutMs: options.requestTimeoutMs,
         readRefusal: membership.readRefusal,
         writeRefusal: membership.writeRefusal,
         settings: membership.settings,
-        compactable: (revision) => this.compactions.compactable(revision, false),
+        compactable: (revision) => this.#compactions.compactable(revision, false),
         fullDisks: () => this.voterSpace.explain(),
       },
     );
   }
 
   get replica(): Replica {
-    const replica = this.#loop.shard(this.shard);
+    const replica = this.#placed ?? this.#loop.shard(this.shard);
     assert(replica !== undefined, 'the shard is open');
     return replica;
   }
@@ -88,36 +113,61 @@ export class Keyspace {
   }
 }
 
+/** By shard: a dropped keyspace and a new one of the same name can both be here for a moment. */
 export class Keyspaces {
   readonly #deps: KeyspaceDeps;
+  readonly #byShard = new Map<number, Keyspace>();
+  /** Those that are on every node. */
   readonly #byName = new Map<string, Keyspace>();
+  readonly #answers: SharedAnswers;
 
   constructor(deps: KeyspaceDeps) {
     this.#deps = deps;
+    this.#answers = new SharedAnswers({ ...deps.cluster, clock: deps.env.clock });
   }
 
-  open(name: string, shard: number): Keyspace {
-    assert(!this.#byName.has(name), 'a keyspace is opened once');
-    const keyspace = new Keyspace(name, shard, this.#deps);
-    this.#byName.set(name, keyspace);
+  /** @param replica of a placed shard */
+  open(name: string, shard: number, replica?: Replica): Keyspace {
+    assert(!this.#byShard.has(shard), 'a keyspace is opened once');
+    const keyspace = new Keyspace(name, shard, this.#deps, replica && { replica, answers: this.#answers });
+    this.#byShard.set(shard, keyspace);
+    if (!isPlaced(shard)) this.#byName.set(name, keyspace);
     return keyspace;
   }
 
   /** From now on, requests do not find the keyspace. */
-  close(name: string): void {
-    this.#byName.get(name)?.close();
-    this.#byName.delete(name);
+  close(shard: number): void {
+    const keyspace = this.#byShard.get(shard);
+    if (keyspace === undefined) return;
+    keyspace.close();
+    this.#byShard.delete(shard);
+    if (!isPlaced(shard)) this.#byName.delete(keyspace.name);
   }
 
+  /** Finds no placed keyspace: only the registry knows which shard a name means. */
   get(name: string): Keyspace | undefined {
     return this.#byName.get(name);
   }
 
   ofShard(shard: number): Keyspace | undefined {
-    return this.all.find((keyspace) => keyspace.shard === shard);
+    return this.#byShard.get(shard);
   }
 
   get all(): readonly Keyspace[] {
-    return [...this.#byName.values()];
+    return [...this.#byShard.values()];
   }
+
+  /** Calls from other nodes. */
+  calls(): ReadonlyMap<string, AnswerCall> {
+    return new Map([answerCompaction((shard = DEFAULT_SHARD) => this.ofShard(shard)?.service)]);
+  }
+}
+
+/** The nodes that are members of the replica's shard, with their roles there. */
+function membersOfShard({ raw }: Replica, nodes: readonly ClusterMember[]): ClusterMember[] {
+  const confState = raw.confState();
+  return nodes.flatMap((node) => {
+    const membership = memberKind(confState, node.nodeId);
+    return membership === 'none' ? [] : { ...node, membership };
+  });
 }

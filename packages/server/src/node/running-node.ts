@@ -13,6 +13,7 @@ import { type Keyspace, Keyspaces } from './keyspace.js';
 import { NodeMembership } from './membership.js';
 import type { NodeParts, Ports } from './node-parts.js';
 import { Refusals } from './refusals.js';
+import { ReplicaSet } from './replicas/replica-set.js';
 import { DEFAULT_SHARD } from './status.js';
 import { version } from './version.js';
 
@@ -20,6 +21,8 @@ export interface RunningNode extends NodeParts {
   readonly membership: NodeMembership;
   readonly cluster: NodeClusterService;
   readonly keyspaces: Keyspaces;
+  /** The replicas of placed shards. */
+  readonly replicas: ReplicaSet;
   /** Status, health and calls between nodes name no keyspace: they mean this one. */
   readonly defaultKeyspace: Keyspace;
   readonly info: RunningNodeInfo;
@@ -62,8 +65,15 @@ export function createNode(opened: Omit<NodeParts, 'loop' | 'ports' | 'probe'>):
   const cluster: NodeClusterService = new NodeClusterService(forCluster);
   const keyspaces = new Keyspaces({ ...parts, nodeLog, fail, cluster: forCluster, members, membership });
   const defaultKeyspace = keyspaces.open(DEFAULT_KEYSPACE, DEFAULT_SHARD);
+  const replicas = new ReplicaSet({
+    ...parts,
+    directory,
+    keyspaces,
+    registry: membership.registry,
+    peers: forCluster.peers,
+  });
   const info: RunningNodeInfo = new RunningNodeInfo({ ...parts, membership, keyspaces, defaultKeyspace });
   const tracer = options.tracing ? new CallTracer(version) : undefined;
   const execute = createExecute({ findService: (name) => keyspaces.get(name)?.service, tracer });
-  return { ...parts, membership, cluster, keyspaces, defaultKeyspace, info, execute, tracer };
+  return { ...parts, membership, cluster, keyspaces, replicas, defaultKeyspace, info, execute, tracer };
 }

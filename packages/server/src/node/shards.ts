@@ -1,9 +1,10 @@
 /** Opens the shards of a node and hands them to its loop; closes them. */
-import { confStateOf } from '@kvorum/core/raft/snapshot.js';
+import { confStateOf, EMPTY_CONF_STATE } from '@kvorum/core/raft/snapshot.js';
 import type { Keyspaces } from './keyspace.js';
 import type { NodeParts } from './node-parts.js';
 import { SYSTEM_SHARD } from './status.js';
 import type { NodeDirectory } from '../membership/node-directory.js';
+import { isPlaced } from '../membership/placement/placement.js';
 import type { ResolvedNodeOptions } from '../options/node-options.js';
 import { encodeConfState } from '../shard/configuration/conf-state-codec.js';
 import { Replica } from '../shard/replica.js';
@@ -11,6 +12,9 @@ import type { ShardAppend, NodeLog } from '../shard/log/node-log.js';
 import { QUIET_AFTER_TICKS_DEFAULT } from '../shard/idle-heartbeats.js';
 import { type OpenedShard, openShard } from '../shard/recovery/open-shard.js';
 import { COMPARE_EVERY_ENTRIES, COMPARE_EVERY_MS } from '../shard/state-comparison/state-comparison.js';
+import type { SnapshotSlots } from '../shard/snapshots/snapshot-slots.js';
+import type { ShardStore } from '../storage/shard-stores.js';
+import type { RecoveredShard } from '../storage/wal/wal.js';
 import { featureLevelOf } from '../transport/feature-protocols.js';
 import { PROTOCOL_MAX } from '../transport/handshake-codec.js';
 
@@ -32,9 +36,10 @@ export async function openShards(parts: ShardsDeps): Promise<void> {
   const shards = [SYSTEM_SHARD, ...keyspaces.all.map(({ shard }) => shard)];
   const repairs: ShardAppend[] = [];
   for (const shard of shards) {
-    const { replica, opened } = await openReplica(parts, shard, shards.length);
+    const store = await storage.stores.open(shard);
+    const opened = await restoreShard(parts, shard, store, storage.takeRecovered(shard));
     if (opened.mustRepairWal) repairs.push(repairOf(shard, opened));
-    loop.add(replica);
+    loop.add(createReplica(parts, { shard, store, opened }));
   }
   // The log is repaired from the stores before the node takes part.
   await appendAll(storage.nodeLog, repairs);
@@ -47,36 +52,57 @@ export async function closeShards({ loop, storage }: Pick<NodeParts, 'loop' | 's
   for (const shard of loop.all) await shard.close();
 }
 
-async function openReplica(parts: ShardsDeps, shard: number, shardCount: number) {
-  const { data, deps, directory, env, loop, keyspaces, lifecycle, metrics, options, ports, storage } = parts;
-  const { firstMembers, misread, protocolMax = PROTOCOL_MAX } = deps;
-  const { voters = data.firstVoters, learners } = firstMembers ?? {};
-  const featureLevelMax = featureLevelOf(protocolMax);
-  const machine = {
-    ringBytesMax: options.ringBytes,
-    featureLevelMax,
-    misread: misread && ((entry: Uint8Array, index: number) => misread(shard, entry, index)),
-  };
-  const store = await storage.stores.open(shard);
-  const found = storage.takeRecovered(shard);
+/** Rebuilds a shard's state from its open store and its log. Fails like {@link openShards}. */
+export async function restoreShard(
+  parts: ShardsDeps,
+  shard: number,
+  store: ShardStore,
+  found: RecoveredShard | undefined,
+): Promise<OpenedShard> {
+  const { data, deps, env, options } = parts;
+  const { voters = data.firstVoters, learners } = deps.firstMembers ?? {};
   const recovered = found === undefined ? undefined : { ...found.hardState, ...found };
   const logWindowBytes = options.storage === 'memory' ? Number.POSITIVE_INFINITY : options.logWindowBytes;
   const opened = await openShard(
     { clock: env.clock, store: store.store },
-    { shard, machine, logWindowBytes },
+    { shard, machine: machineOptions(parts, shard), logWindowBytes },
     recovered,
-    confStateOf(voters, learners),
+    // The store of a placed shard always has its members.
+    isPlaced(shard) ? EMPTY_CONF_STATE : confStateOf(voters, learners),
   );
   await store.wasRead();
-  const { voterSpace } = keyspaces.ofShard(shard) ?? {};
+  return opened;
+}
+
+/** A shard that is ready to run. */
+export interface RestoredShard {
+  readonly shard: number;
+  readonly store: ShardStore;
+  readonly opened: OpenedShard;
+}
+
+/** @param snapshotSlots for a placed shard */
+export function createReplica(
+  parts: ShardsDeps,
+  { shard, store, opened }: RestoredShard,
+  snapshotSlots?: SnapshotSlots,
+): Replica {
+  const { data, deps, directory, env, loop, keyspaces, lifecycle, metrics, options, ports, storage } = parts;
+  const machine = machineOptions(parts, shard);
+  const { featureLevelMax } = machine;
+  // Those of the keyspaces, a placed one that is about to open, and the system shard.
+  const shardCount = keyspaces.all.length + (isPlaced(shard) ? 2 : 1);
   const electionTicks = Math.max(3, Math.round(options.electionTimeoutMs / options.heartbeatMs));
-  const replica = new Replica(
+  return new Replica(
     {
       ...{ clock: env.clock, log: env.log, failpoints: env.failpoints, store, loop },
       random: () => env.random.float(),
       nodeLog: storage.nodeLog,
       // Membership changes continue: a node with a larger disk may have to join.
-      refusesPuts: voterSpace && (() => voterSpace.refusesPuts()),
+      refusesPuts: () => keyspaces.ofShard(shard)?.voterSpace.refusesPuts() === true,
+      snapshotSlots,
+      // A move can choose any node, and only the system shard knows the levels of all.
+      featureLevelCap: isPlaced(shard) ? () => loop.shard(SYSTEM_SHARD)?.machine?.featureLevel ?? 0 : undefined,
       gate: storage.gate,
       storeMetrics: metrics.store,
       metrics: metrics.shard,
@@ -86,6 +112,7 @@ async function openReplica(parts: ShardsDeps, shard: number, shardCount: number)
     {
       ...{ shard, machine, featureLevelMax, electionTicks, nodeId: data.nodeId },
       hasDeadlines: shard !== SYSTEM_SHARD,
+      survivesDamage: isPlaced(shard),
       comparison: deps.comparison ?? { entries: COMPARE_EVERY_ENTRIES, ms: COMPARE_EVERY_MS },
       quietAfterTicks: deps.quietAfterTicks ?? QUIET_AFTER_TICKS_DEFAULT,
       flushPolicy: deps.flushPolicy,
@@ -100,7 +127,15 @@ async function openReplica(parts: ShardsDeps, shard: number, shardCount: number)
     },
     opened,
   );
-  return { replica, opened };
+}
+
+function machineOptions({ deps, options }: ShardsDeps, shard: number) {
+  const { misread, protocolMax = PROTOCOL_MAX } = deps;
+  return {
+    ringBytesMax: options.ringBytes,
+    featureLevelMax: featureLevelOf(protocolMax),
+    misread: misread && ((entry: Uint8Array, index: number) => misread(shard, entry, index)),
+  };
 }
 
 /**
@@ -120,7 +155,7 @@ function leaseOptions({ heartbeatMs, clockDriftBound }: ResolvedNodeOptions, ele
 }
 
 /** Restarts the shard's log at the position of its store; term and vote stay. */
-function repairOf(shard: number, opened: OpenedShard): ShardAppend {
+export function repairOf(shard: number, opened: OpenedShard): ShardAppend {
   const confState = encodeConfState(opened.confState);
   return { shard, hardState: opened.hardState, entries: [], snapshot: { ...opened.log.startPosition, confState } };
 }

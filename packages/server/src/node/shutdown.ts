@@ -49,22 +49,27 @@ async function closeInOrder(node: RunningNode): Promise<void> {
   await ports.clientPort?.close();
   await membership.close();
   loop.end('stopping');
+  const steps = node.replicas.close();
   // They stay in the map, so that a late request learns that the node has stopped.
   for (const keyspace of keyspaces.all) keyspace.close();
   // Before the shards, because a snapshot to a slow node would delay the end of its shard.
   await ports.transport?.close();
+  await steps;
   await closeShards(node);
   // Log, stores and data directory: the next process may open them.
   await storage.close();
 }
 
 /** Writes nothing. The first cause is reported, so later failures are ignored. */
-async function closeAtOnce({ loop, keyspaces, membership, ports, sockets, storage }: RunningNode): Promise<void> {
+async function closeAtOnce(node: RunningNode): Promise<void> {
+  const { loop, keyspaces, membership, ports, replicas, sockets, storage } = node;
   loop.end('failed');
+  const steps = replicas.close();
   for (const keyspace of keyspaces.all) keyspace.close();
   await Promise.allSettled([...loop.all].map((shard) => shard.abandon()));
   await Promise.allSettled([membership.close(), ports.clientPort?.close(), ports.transport?.close()]);
   if (sockets !== undefined) await closeSockets(sockets);
+  await steps;
   await Promise.allSettled([storage.close()]);
 }
 

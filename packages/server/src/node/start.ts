@@ -110,6 +110,7 @@ async function startOnce(
     // Each shard is restored from its store and the log. A failed log no longer answers, so its failure ends the wait.
     await Promise.race([openShards({ ...node, directory: membership.directory }), lifecycle.failed]);
     lifecycle.throwIfFailed();
+    await node.replicas.load();
     deps.inspect?.(loop);
     info.start();
     // The registry in the system shard has the peers, which the transport needs.
@@ -125,13 +126,20 @@ async function startOnce(
       lifecycle.state = 'running';
       loop.activate();
     };
-    const calls = new Map([...membership.calls(), ...node.cluster.calls, ...node.defaultKeyspace.compactions.calls()]);
+    const calls = new Map([
+      ...membership.calls(),
+      ...node.cluster.calls,
+      ...keyspaces.calls(),
+      ...node.replicas.calls(),
+    ]);
     // After the client port, because peers are told its address.
     await openTransport({ ...node, onCall: routeCalls(calls), onComplete: activate });
     // A new cluster of fixed peers starts when all have connected once, so that a node that lost its data cannot vote
     // twice.
     if (lifecycle.failure === undefined) lifecycle.state = 'forming';
     if (ports.transport === undefined || membership.directory.isComplete()) activate();
+    // Placed replicas begin in the background: they wait for the system shard, and the start does not.
+    node.replicas.start();
     info.logMissingNodes();
     // From now on a failure closes the node.
     const running = node;

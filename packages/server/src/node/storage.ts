@@ -32,6 +32,8 @@ export interface NodeStorage {
   diskBytes(): number | undefined;
   /** The recovered log of a shard. Only the first call gets it, so that the entries do not stay in memory. */
   takeRecovered(shard: number): RecoveredShard | undefined;
+  /** The same for all shards that were not taken yet. */
+  takeRest(): ReadonlyMap<number, RecoveredShard>;
   /**
    * Call it when the log has content, before the node takes part. From then on, a missing log counts as damage. Durable
    * when it resolves.
@@ -90,6 +92,11 @@ export async function openNodeStorage(
         recovered.delete(shard);
         return found;
       },
+      takeRest: () => {
+        const rest = new Map(recovered);
+        recovered.clear();
+        return rest;
+      },
       hasStarted: async () => {
         if (!hasStarted) await replaceFile(env, startedFile, encodeChecksummed({ format: 1 }), 'identity');
       },
@@ -128,6 +135,7 @@ function openMemory(env: Env, data: NodeData): NodeStorage {
     nodeLog: new MemoryNodeLog(env.clock),
     diskBytes: () => undefined,
     takeRecovered: () => undefined,
+    takeRest: () => new Map(),
     hasStarted: () => Promise.resolve(),
     stores,
     gate: new FlushGate(),

@@ -4,6 +4,7 @@ import type { NodeParts } from './node-parts.js';
 import { featureLevel } from './status.js';
 import { version } from './version.js';
 import { formatAddress } from '../options/address.js';
+import { PLACED_SNAPSHOTS_MAX } from '../shard/snapshots/snapshot-slots.js';
 import type { CallHandler } from '../transport/calls/call-host.js';
 import { protocolFor } from '../transport/feature-protocols.js';
 import { PROTOCOL_MAX } from '../transport/handshake-codec.js';
@@ -51,6 +52,7 @@ export async function openTransport(parts: TransportDeps): Promise<void> {
       ...TRANSPORT_DEFAULTS,
       listen: options.peerAddress,
       peers,
+      placedSnapshotsMax: PLACED_SNAPSHOTS_MAX,
       peerQueueBytesMax: options.peerQueueBytes,
       connectTimeoutMs: options.connectTimeoutMs,
       snapshotBytesPerSecond: options.snapshotBytesPerSecond,

@@ -262,7 +262,12 @@ function setup(ownLevel = 3) {
       return { index: 10, term: state.term };
     },
   } as const;
-  const raiser = new FeatureLevelRaiser(replica, entries, ownLevel, () => 0.5);
+  const raiser = new FeatureLevelRaiser(
+    replica,
+    entries,
+    () => ownLevel,
+    () => 0.5,
+  );
   return { state, proposed, raiser };
 }
 

@@ -30,8 +30,8 @@ export class LeaderTasks {
   readonly #level: FeatureLevelRaiser;
   readonly #replica: Replica;
 
-  /** @param ownLevel the newest feature level that this node supports */
-  constructor(replica: Replica, entries: LeaderEntries, ownLevel: number, random: () => number) {
+  /** @param ownLevel the newest feature level that the shard may have on this node */
+  constructor(replica: Replica, entries: LeaderEntries, ownLevel: () => number, random: () => number) {
     this.#replica = replica;
     this.#sessions = new SessionExpiry(replica, entries);
     this.#keys = new KeyExpiry(replica, entries);
@@ -185,16 +185,16 @@ export class FeatureLevelRaiser {
   #proposed = { term: 0, level: 0 };
   readonly #replica: LevelledReplica;
   readonly #entries: Pick<LeaderEntries, 'propose'>;
-  readonly #ownLevel: number;
+  readonly #ownLevel: () => number;
   readonly #random: () => number;
   /** The last term in which it had nothing left to propose. */
   #begunTerm = 0;
 
-  /** @param ownLevel the newest level that this node supports */
+  /** @param ownLevel the newest level that the shard may have on this node */
   constructor(
     replica: LevelledReplica,
     entries: Pick<LeaderEntries, 'propose'>,
-    ownLevel: number,
+    ownLevel: () => number,
     random: () => number,
   ) {
     this.#replica = replica;
@@ -213,7 +213,7 @@ export class FeatureLevelRaiser {
     const { raw, machine, isLeader } = this.#replica;
     if (!isLeader || machine === undefined) return;
     const { featureLevel, historyId } = machine;
-    const level = featureLevel >= this.#ownLevel ? featureLevel : Math.max(featureLevel, this.#levelOfAll());
+    const level = featureLevel >= this.#ownLevel() ? featureLevel : Math.max(featureLevel, this.#levelOfAll());
     const needsId = level >= HISTORY_ID_LEVEL && historyId === 0;
     const isProposed = this.#proposed.term === raw.term && this.#proposed.level >= level;
     if (isProposed || (level === featureLevel && !needsId)) {
@@ -233,6 +233,6 @@ export class FeatureLevelRaiser {
     if (pendingConfIndex > applied) return 0;
     const { voters, votersOutgoing, learners } = raw.confState();
     const others = [...voters, ...votersOutgoing, ...learners].filter((id) => id !== raw.id);
-    return Math.min(this.#ownLevel, ...others.map((id) => outbox.featureLevelOf(id) ?? 0));
+    return Math.min(this.#ownLevel(), ...others.map((id) => outbox.featureLevelOf(id) ?? 0));
   }
 }

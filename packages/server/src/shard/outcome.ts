@@ -31,7 +31,7 @@ export type FailureReason =
   | 'corrupt';
 
 /** Why a replica has stopped. */
-export type EndReason = Extract<FailureReason, 'stopping' | 'failed' | 'corrupt'>;
+export type EndReason = Extract<FailureReason, 'stopping' | 'failed' | 'corrupt' | 'notMember'>;
 
 /** A request without an outcome, and whether it may have happened. */
 export interface Failure {

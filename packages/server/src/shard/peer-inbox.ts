@@ -13,8 +13,18 @@ import type { Replica } from './replica.js';
 import { areCommands } from './proposals/waiting-commands.js';
 import type { ShardLoop, ShardLoopDeps } from './shard-loop.js';
 
+/** Decides about replicas that come and go. */
+export interface PlacedInbox {
+  /** A message for a shard that has no replica in the loop. */
+  answerWithoutReplica(shard: number, message: Message): void;
+  /** As {@link TransportHandler.onSnapshot}; undefined if the shard is on every node. */
+  receive(snapshot: IncomingSnapshot): Promise<boolean> | undefined;
+}
+
 /** One per node. */
 export class PeerInbox implements TransportHandler {
+  /** Set when the node has started. */
+  placed: PlacedInbox | undefined;
   readonly #loop: ShardLoop;
   readonly #deps: Pick<ShardLoopDeps, 'log' | 'onRefusedBy'>;
 
@@ -26,7 +36,11 @@ export class PeerInbox implements TransportHandler {
   onMessage(from: number, shardId: number, message: Message): void {
     const replica = this.#active(shardId);
     // A MsgSnap comes with its data, on a separate socket.
-    if (replica === undefined || message.type === 'MsgSnap' || message.from !== from) return;
+    if (message.type === 'MsgSnap' || message.from !== from) return;
+    if (replica === undefined) {
+      if (this.#loop.state === 'active') this.placed?.answerWithoutReplica(shardId, message);
+      return;
+    }
     this.#loop.guard(() => replica.step(copyMessage(message)));
     this.#loop.schedule(replica);
   }
@@ -87,6 +101,8 @@ export class PeerInbox implements TransportHandler {
   }
 
   async onSnapshot(snapshot: IncomingSnapshot): Promise<boolean> {
+    const placed = this.#loop.state === 'active' ? this.placed?.receive(snapshot) : undefined;
+    if (placed !== undefined) return placed;
     const replica = this.#active(snapshot.shard);
     return replica?.isServing === true && replica.installs.receive(snapshot);
   }

@@ -10,6 +10,7 @@ import type { Transport } from '../transport/transport.js';
 import type { NodeLog } from './log/node-log.js';
 import type { LeaderLeaseOptions } from './reads/leader-lease.js';
 import type { ShardLoop } from './shard-loop.js';
+import type { SnapshotSlots } from './snapshots/snapshot-slots.js';
 import type { ComparisonCadence } from './state-comparison/state-comparison.js';
 
 export interface ReplicaDeps {
@@ -27,6 +28,10 @@ export interface ReplicaDeps {
   readonly storeMetrics: StoreMetrics;
   /** Whether puts are refused because of other voters' disks. Called while this replica leads. */
   readonly refusesPuts?: (() => boolean) | undefined;
+  /** Only for a placed shard. */
+  readonly snapshotSlots?: SnapshotSlots | undefined;
+  /** The feature level that the shard must not exceed. Default: none. */
+  readonly featureLevelCap?: (() => number) | undefined;
   /** Stops the node. */
   readonly fail: (error: unknown) => void;
   readonly failpoints?: Failpoints | undefined;
@@ -38,6 +43,8 @@ export interface ReplicaOptions {
   readonly nodeId: number;
   /** Whether the shard can have leases, or keys with a time to live. */
   readonly hasDeadlines: boolean;
+  /** Whether damage to its store stops only this replica, not the node. */
+  readonly survivesDamage?: boolean | undefined;
   readonly tickMs: number;
   readonly electionTicks: number;
   readonly inflightMessagesMax: number;

@@ -35,9 +35,9 @@ import { ReplicaRole } from './replica-role.js';
 import { BackupSource } from './snapshots/backup-source.js';
 import { SnapshotReceiver } from './snapshots/snapshot-receiver.js';
 import { SnapshotSender } from './snapshots/snapshot-sender.js';
-import { ApplyQueue } from './state/apply-queue.js';
+import { type ApplyProgress, ApplyQueue } from './state/apply-queue.js';
 import { ReplicaState } from './state/replica-state.js';
-import { CorruptionGuard } from './state-comparison/corruption-guard.js';
+import { CorruptionGuard, isStoreDamage } from './state-comparison/corruption-guard.js';
 import { StateComparison } from './state-comparison/state-comparison.js';
 import { Timekeeper } from './time/timekeeper.js';
 
@@ -73,8 +73,13 @@ export class Replica {
   readonly #leaderTasks: LeaderTasks;
   readonly #deps: ReplicaDeps;
   readonly #options: ReplicaOptions;
+  #isRemoved = false;
 
-  constructor(deps: ReplicaDeps, options: ReplicaOptions, { log, hardState, machine }: OpenedShard) {
+  constructor(given: ReplicaDeps, options: ReplicaOptions, { log, hardState, machine }: OpenedShard) {
+    const fail = (error: unknown): void => {
+      if (!this.#survives(error)) given.fail(error);
+    };
+    const deps = { ...given, fail };
     this.#deps = deps;
     this.#options = options;
     this.shard = options.shard;
@@ -96,7 +101,8 @@ export class Replica {
     this.time = new Timekeeper(this, deps, options, machine);
     this.#entries = new LeaderEntries(this, clock);
     this.proposer = new Proposer(this, this.#entries, options);
-    this.#leaderTasks = new LeaderTasks(this, this.#entries, options.featureLevelMax, random);
+    const levelMax = () => Math.min(options.featureLevelMax, deps.featureLevelCap?.() ?? options.featureLevelMax);
+    this.#leaderTasks = new LeaderTasks(this, this.#entries, levelMax, random);
     // Longer than any round of a live leader: a new leader restarts the attempt.
     this.reads = new ReadQueue(options.electionTicks, options.queueCommandsMax);
     this.#rounds = new ReadRounds({ clock, raw, reads: this.reads, outbox, metrics }, options.leaderLease);
@@ -122,7 +128,12 @@ export class Replica {
     return this.state.flushedIndex;
   }
 
-  /** False once the replica was found corrupt. */
+  /** It has left the loop for good. */
+  get isRemoved(): boolean {
+    return this.#isRemoved;
+  }
+
+  /** False once the replica was found corrupt, or removed. */
   get isServing(): boolean {
     return this.role.isServing;
   }
@@ -204,7 +215,7 @@ export class Replica {
 
   /** Applies entries until `untilMs`, and compacts a slice of the history if due. True if there is more to do. */
   apply(untilMs: number): boolean {
-    const progress = this.#applying.run(untilMs);
+    const progress = this.#applyEntries(untilMs);
     const mayProposeMore = this.isServing && this.time.advance();
     // Expired keys are deleted before the commands that have waited for this leader.
     if (mayProposeMore) this.#leaderTasks.tick(this.#deps.clock.nowMs());
@@ -323,6 +334,11 @@ export class Replica {
   stopServing(suspects: readonly number[]): void {
     this.backups.close();
     this.snapshots.withdraw();
+    if (this.#options.survivesDamage === true) {
+      // The node goes on, so a half-applied entry could otherwise reach the store.
+      this.snapshots.stop();
+      void this.state.stop();
+    }
     if (this.isServing) {
       this.end('corrupt');
       const isHandingOver = this.isLeader && this.membership.handOver(undefined, suspects) !== undefined;
@@ -341,6 +357,21 @@ export class Replica {
     this.membership.end(reason);
   }
 
+  /** Ends all waiting requests, and takes no part in anything from now on. Only the loop calls it; `discard` follows. */
+  remove(): void {
+    this.#isRemoved = true;
+    this.end('notMember');
+    this.role.fallSilent();
+    this.state.changed();
+  }
+
+  /** After `remove`: resolves when it no longer uses its store or the log. Flushes nothing. */
+  async discard(): Promise<void> {
+    const streams = this.snapshots.close();
+    await this.installs.abandon();
+    await Promise.all([streams, this.abandon(), this.guard.settled()]);
+  }
+
   /** Waits for a running install and flush, then flushes the rest. The transport must be closed. */
   async close(): Promise<void> {
     this.backups.close();
@@ -349,7 +380,7 @@ export class Replica {
     await this.installs.settled();
     await this.guard.settled();
     await this.time.close();
-    await this.state.close();
+    await (this.#options.survivesDamage === true && !this.isServing ? this.state.stop() : this.state.close());
   }
 
   /** The node has failed: nothing is written any more. */
@@ -361,6 +392,22 @@ export class Replica {
 
   get #isComparisonDue(): boolean {
     return this.comparison.isDue && this.time.allows === 'everything';
+  }
+
+  #applyEntries(untilMs: number): ApplyProgress {
+    try {
+      return this.#applying.run(untilMs);
+    } catch (error) {
+      if (!this.#survives(error)) throw error;
+      return 'blocked';
+    }
+  }
+
+  /** Stops this replica if that is enough. False if the node has to stop. */
+  #survives(error: unknown): boolean {
+    if (this.#options.survivesDamage !== true || !isStoreDamage(error)) return false;
+    if (!this.#isRemoved) this.guard.contradicted(error);
+    return true;
   }
 
   #tickCore(number: number): void {

@@ -12,7 +12,6 @@ import type { ShardMetrics } from '../env/node-metrics.js';
 import { waitUntil } from '../env/wait-until.js';
 import type { Refusal } from '../transport/handshake-codec.js';
 import type { NodeLog, ShardAppend } from './log/node-log.js';
-import type { EndReason } from './outcome.js';
 import { PeerInbox } from './peer-inbox.js';
 import type { Replica } from './replica.js';
 import { ShardRequests } from './shard-requests.js';
@@ -56,11 +55,13 @@ export class ShardLoop {
   isStopping = false;
   readonly #replicas = new Map<number, Replica>();
   readonly #withWork = new Set<Replica>();
+  readonly #addedListeners = new Set<(replica: Replica) => void>();
+  readonly #removedListeners = new Set<(replica: Replica) => void>();
   #turnEndWaiters: (() => void)[] = [];
   #isScheduled = false;
   #isInTurn = false;
   #state: 'idle' | 'active' | 'ended' = 'idle';
-  #endReason: Exclude<EndReason, 'corrupt'> | undefined;
+  #endReason: 'stopping' | 'failed' | undefined;
   readonly #timer: Timer;
   #ticks = 0;
   #lastTickMs: number;
@@ -80,17 +81,43 @@ export class ShardLoop {
     this.#timer = deps.clock.setInterval(options.tickMs, () => this.#tick());
   }
 
+  /** Not during a turn. */
   add(replica: Replica): void {
     this.#replicas.set(replica.shard, replica);
+    if (this.#state === 'active') this.#begin(replica);
+    for (const listener of this.#addedListeners) listener(replica);
+  }
+
+  /**
+   * Not during a turn. The replica's requests end at once. Its appends may still become durable, but nobody hears of it.
+   * `closeUsers` runs when it refuses everything, before the listeners.
+   */
+  remove(replica: Replica, closeUsers: () => void): void {
+    this.#replicas.delete(replica.shard);
+    replica.remove();
+    closeUsers();
+    for (const listener of this.#removedListeners) listener(replica);
+  }
+
+  /** Calls `listener` with each replica that is added from now on. Returns a function that unsubscribes. */
+  onAdded(listener: (replica: Replica) => void): () => void {
+    this.#addedListeners.add(listener);
+    return () => this.#addedListeners.delete(listener);
+  }
+
+  /** The same for removed ones. */
+  onRemoved(listener: (replica: Replica) => void): () => void {
+    this.#removedListeners.add(listener);
+    return () => this.#removedListeners.delete(listener);
   }
 
   shard(id: number): Replica | undefined {
     return this.#replicas.get(id);
   }
 
-  /** Requests of this node's clients to a shard. */
-  requests(shard: number): ShardRequests {
-    return new ShardRequests(shard, this, this.#deps, this.#options.tickMs);
+  /** Requests of this node's clients to a shard: to its present replica, or else to the first one that they find. */
+  requests(shard: number, replica = this.shard(shard)): ShardRequests {
+    return new ShardRequests(shard, replica, this, this.#deps, this.#options.tickMs);
   }
 
   get all(): IterableIterator<Replica> {
@@ -103,7 +130,7 @@ export class ShardLoop {
   }
 
   /** Why it ended. */
-  get endReason(): Exclude<EndReason, 'corrupt'> | undefined {
+  get endReason(): 'stopping' | 'failed' | undefined {
     return this.#endReason;
   }
 
@@ -113,10 +140,7 @@ export class ShardLoop {
     this.#state = 'active';
     // The time before does not count as a blocked loop.
     this.#lastTickMs = this.#deps.clock.nowMs();
-    for (const replica of this.all) {
-      replica.role.campaignIfAlone();
-      this.schedule(replica);
-    }
+    for (const replica of this.all) this.#begin(replica);
   }
 
   /** The replica has work, so there will be a turn. */
@@ -165,14 +189,16 @@ export class ShardLoop {
     const { clock } = this.#deps;
     this.isStopping = true;
     const untilMs = clock.nowMs() + timeoutMs;
-    const leads = (): boolean => this.#state === 'active' && [...this.all].some(({ isLeader }) => isLeader);
-    if (!leads()) return;
-    let isAsked = false;
+    const leads = (replicas: readonly Replica[]) =>
+      this.#state === 'active' && replicas.some(({ isLeader }) => isLeader);
+    if (!leads([...this.all])) return;
+    // A shard with one voter has no successor to wait for.
+    const asked: Replica[] = [];
     this.#forEach((replica) => {
-      isAsked = replica.handOver() || isAsked;
+      if (replica.handOver()) asked.push(replica);
       this.schedule(replica);
     });
-    if (isAsked) await waitUntil(clock, untilMs, () => !leads(), this.#options.tickMs / 4);
+    if (asked.length > 0) await waitUntil(clock, untilMs, () => !leads(asked), this.#options.tickMs / 4);
   }
 
   /** Stops the loop; waiting requests are answered. After that, close the replicas. */
@@ -191,6 +217,11 @@ export class ShardLoop {
       const hardState = appender.takeUnwritten();
       return hardState === undefined ? [] : [{ shard, hardState, entries: [] }];
     });
+  }
+
+  #begin(replica: Replica): void {
+    replica.role.campaignIfAlone();
+    this.schedule(replica);
   }
 
   #turn(): void {

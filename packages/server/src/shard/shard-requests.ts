@@ -21,18 +21,27 @@ import type { ShardBackup } from './snapshots/backup-source.js';
 export type ShardAccess = Omit<ShardRequests, 'changeMembership' | 'transferLeader'>;
 
 /**
- * Can be created before the shard exists, and used once it does. Callbacks are called once; for a request that is
+ * Can be created before the shard exists, and used once it does. It stays with one replica, and refuses everything
+ * after that was removed. Callbacks are called once; for a request that is
  * refused at once, during the call.
  */
 export class ShardRequests {
   readonly #shard: number;
+  #found: Replica | undefined;
   readonly #loop: ShardLoop;
   readonly #deps: Pick<ShardLoopDeps, 'clock' | 'metrics'>;
   readonly #tickMs: number;
 
   /** @param tickMs how often deadlines are checked, in milliseconds */
-  constructor(shard: number, loop: ShardLoop, deps: Pick<ShardLoopDeps, 'clock' | 'metrics'>, tickMs: number) {
+  constructor(
+    shard: number,
+    replica: Replica | undefined,
+    loop: ShardLoop,
+    deps: Pick<ShardLoopDeps, 'clock' | 'metrics'>,
+    tickMs: number,
+  ) {
     this.#shard = shard;
+    this.#found = replica;
     this.#loop = loop;
     this.#deps = deps;
     this.#tickMs = tickMs;
@@ -76,7 +85,8 @@ export class ShardRequests {
     if (endReason !== undefined) return endReason;
     const { isServing, machine } = this.#replica;
     if (machine?.isSealed === true) return 'sealed';
-    return isServing ? (machine ?? 'catchingUp') : 'corrupt';
+    if (isServing) return machine ?? 'catchingUp';
+    return this.#replica.isRemoved ? 'notMember' : 'corrupt';
   }
 
   /** Every write acknowledged longer ago than this is in the replica's state; undefined if unknown. */
@@ -111,7 +121,7 @@ export class ShardRequests {
 
   /** A read found a contradiction in the state: the replica stops serving. */
   foundCorrupt(error: CorruptError): void {
-    this.#loop.guard(() => this.#replica.guard.contradicted(error));
+    if (!this.#replica.isRemoved) this.#loop.guard(() => this.#replica.guard.contradicted(error));
   }
 
   /**
@@ -159,8 +169,8 @@ export class ShardRequests {
   }
 
   get #replica(): Replica {
-    const replica = this.#loop.shard(this.#shard);
-    if (replica === undefined) throw new RangeError(`no shard ${this.#shard} on this node`);
-    return replica;
+    this.#found ??= this.#loop.shard(this.#shard);
+    if (this.#found === undefined) throw new RangeError(`no shard ${this.#shard} on this node`);
+    return this.#found;
   }
 }

@@ -81,8 +81,8 @@ test('the directory of another node or cluster is refused with both names', () =
 test('a newer format is refused with both formats', () =>
   withPath(async (path) => {
     await (await open(path)).close();
-    await writeFile(`${path}/FORMAT`, encodeChecksummed({ program: 'kvorum', format: 3 }));
-    await assert.rejects(open(path), isRefused('DATA_DIR_NEWER_FORMAT', path, 'format 3', 'format 2'));
+    await writeFile(`${path}/FORMAT`, encodeChecksummed({ program: 'kvorum', format: 4 }));
+    await assert.rejects(open(path), isRefused('DATA_DIR_NEWER_FORMAT', path, 'format 4', 'format 3'));
   }));
 
 test('a newer format of INCARNATIONS is not taken for damage', () =>

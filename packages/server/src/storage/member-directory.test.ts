@@ -66,7 +66,7 @@ test('directories that are in use, newer or foreign are refused, and a node that
   await using(openMemberDirectory(depsOf(disk), ROOT), async () => {
     await assert.rejects(openMemberDirectory(depsOf(disk), ROOT), refused('DATA_DIR_LOCKED'));
   });
-  await disk.placeFile(`${ROOT}/FORMAT`, encodeChecksummed({ program: 'kvorum', format: 3 }));
+  await disk.placeFile(`${ROOT}/FORMAT`, encodeChecksummed({ program: 'kvorum', format: 4 }));
   await assert.rejects(openMemberDirectory(depsOf(disk), ROOT), refused('DATA_DIR_NEWER_FORMAT'));
   const other = new MemoryDisk();
   await oldData(other);

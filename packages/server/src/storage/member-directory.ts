@@ -18,6 +18,8 @@ import {
   leaveFoundingFormat,
   type MemberContent,
   type MemberIdentity,
+  PLACED_FORMAT,
+  raiseFormat,
   readContent,
   saveExpectation,
   writeIdentity,
@@ -76,6 +78,8 @@ export interface MemberData {
    * Must not overlap with {@link expectOthers}.
    */
   forgetIntroductions(): Promise<void>;
+  /** Call it before a placed replica is stored: older programs then refuse the directory. Durable when it resolves. */
+  allowPlaced(): Promise<void>;
   /** Data of earlier nodes that was not moved away yet. */
   readonly oldData: readonly OldData[];
   /**
@@ -171,8 +175,12 @@ class MemberDirectory implements MemberData {
     const founding = this.#founding;
     if (founding === undefined || this.#isClosed) return;
     assert(identity !== undefined && this.introductions.isComplete(), 'the nodes have met');
-    await this.#change(leaveFoundingFormat(this.#deps, this.#path, identity, founding.made));
+    await this.#changeFormat(() => leaveFoundingFormat(this.#deps, this.#path, identity, founding.made));
     this.#founding = undefined;
+  }
+
+  allowPlaced(): Promise<void> {
+    return this.#changeFormat(() => raiseFormat(this.#deps, this.#path, PLACED_FORMAT));
   }
 
   retireOldData(old: OldData): Promise<string> {
@@ -189,6 +197,11 @@ class MemberDirectory implements MemberData {
     // The caller of the change gets the failure.
     this.#changing = Promise.allSettled([this.#changing, change]);
     return change;
+  }
+
+  /** After all earlier changes, so that none writes an older format over a newer one. */
+  #changeFormat(change: () => Promise<void>): Promise<void> {
+    return this.#change(this.#changing.then(change));
   }
 
   async #moveAway(old: OldData): Promise<string> {

@@ -2,7 +2,7 @@
  * The files of a data directory that identify its node and its format.
  *
  * ```
- * FORMAT      2; written last when it is created
+ * FORMAT      2, written last when it is created; 3 from the first placed replica on
  * LOCK…       held exclusively while a process uses the directory
  * CANDIDATE   incarnation, and the node that this one replaces; the only file until a cluster has admitted the node
  * PROMISES    the coordinator that has the node's promise (membership/bootstrap)
@@ -46,8 +46,12 @@ import {
   ChecksummedFileError,
 } from './checksummed-file.js';
 
-/** The layout above: written by this version, and the newest that it reads. */
-export const MEMBER_FORMAT = 2;
+const MEMBER_FORMAT = 2;
+/**
+ * The newest that this version reads: the files of format 1 or 2, as IDENTITY says, with placed replicas and their
+ * tombstones. An older program would lose those when it rewrites the table of its log.
+ */
+export const PLACED_FORMAT = 3;
 const CANDIDATE_FORMAT = 1;
 const IDENTITY_FORMAT = 2;
 
@@ -109,7 +113,12 @@ export async function saveExpectation(deps: DataDirectoryDeps, path: string): Pr
 async function endFoundingFormat(deps: DataDirectoryDeps, path: string): Promise<void> {
   await deps.disk.remove(`${path}/INCARNATIONS`);
   await deps.disk.syncDir(path);
-  await writeFormat(deps, path);
+  await raiseFormat(deps, path, MEMBER_FORMAT);
+}
+
+/** Durable when it resolves. Calls must not overlap. */
+export async function raiseFormat(deps: DataDirectoryDeps, path: string, format: number): Promise<void> {
+  if ((await readFormat(deps.disk, path)) < format) await writeFormat(deps, path, format);
 }
 
 /** Other nodes see this incarnation only after FORMAT exists, so an interrupted creation is simply repeated. */
@@ -159,8 +168,8 @@ export function writeIdentity(
   return replaceFile(deps, `${path}/IDENTITY`, content, 'identity');
 }
 
-function writeFormat(deps: DataDirectoryDeps, path: string): Promise<void> {
-  return replaceFile(deps, `${path}/FORMAT`, encodeChecksummed({ program: 'kvorum', format: MEMBER_FORMAT }), 'format');
+function writeFormat(deps: DataDirectoryDeps, path: string, format = MEMBER_FORMAT): Promise<void> {
+  return replaceFile(deps, `${path}/FORMAT`, encodeChecksummed({ program: 'kvorum', format }), 'format');
 }
 
 /** Fails with {@link DataDirectoryError}, ChecksummedFileError or DiskError. */
@@ -172,7 +181,8 @@ export async function readContent(
 ): Promise<MemberContent> {
   const { disk } = deps;
   const oldData = await findOldData(deps, root);
-  const isFounding = (await readFormat(disk, path)) === FOUNDING_FORMAT;
+  const found = await readFormat(disk, path);
+  const isFounding = found === FOUNDING_FORMAT || (found === PLACED_FORMAT && (await hasFoundingFiles(disk, path)));
   const restored = await readRestored(disk, path);
   if (isFounding) {
     const { format } = (await readChecksummed(disk, `${path}/IDENTITY`)) ?? {};
@@ -191,6 +201,10 @@ export async function readContent(
   const member = await readMember(disk, path, incarnation, founder);
   if (member.identity === undefined) await refuseFormerMember(disk, path, restored !== undefined);
   return { path, incarnation, replaces: nodeOfData(file, replaces), oldData, restored, ...member };
+}
+
+async function hasFoundingFiles(disk: Disk, path: string): Promise<boolean> {
+  return (await disk.exists(`${path}/INCARNATIONS`)) || !(await disk.exists(`${path}/CANDIDATE`));
 }
 
 async function readFounder(
@@ -214,8 +228,8 @@ async function readFormat(disk: Disk, path: string): Promise<number> {
   const file = `${path}/FORMAT`;
   const { program, format } = (await readChecksummed(disk, file)) ?? {};
   if (program !== 'kvorum' || !isCount(format, 1)) throw new ChecksummedFileError(file, 'has no format number');
-  if (format <= MEMBER_FORMAT) return format;
-  const what = `the data directory ${path} has format ${format}; this version of kvorum reads up to format ${MEMBER_FORMAT}`;
+  if (format <= PLACED_FORMAT) return format;
+  const what = `the data directory ${path} has format ${format}; this version of kvorum reads up to format ${PLACED_FORMAT}`;
   throw new DataDirectoryError('DATA_DIR_NEWER_FORMAT', path, what);
 }
 

@@ -63,6 +63,11 @@ export class MemoryDirectory implements MemberData {
     return Promise.resolve();
   }
 
+  /** No other program sees this data. */
+  allowPlaced(): Promise<void> {
+    return Promise.resolve();
+  }
+
   /** A node in memory has no old data. */
   retireOldData(): Promise<string> {
     return Promise.reject(new Error('a node without a disk was asked for its old data'));

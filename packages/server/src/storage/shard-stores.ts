@@ -11,7 +11,7 @@ import type { RevisionStore } from './revision-store.js';
 export interface ShardStores {
   /** Opens the shard's current store, or creates an empty one. Removes the remains of interrupted installs. */
   open(shard: number): Promise<ShardStore>;
-  /** Shards with a store, in order. */
+  /** Shards with a store or with the remains of one, in order. */
   list(): Promise<readonly number[]>;
   /** Removes a closed shard's store for good. */
   remove(shard: number): Promise<void>;

@@ -73,22 +73,21 @@ export class StoreGenerations implements ShardStores {
   async list(): Promise<readonly number[]> {
     const { disk } = this.#deps;
     if (!(await disk.exists(this.#root))) return [];
-    const shards: number[] = [];
-    for (const name of await disk.list(this.#root)) {
-      const shard = numberAfter('shard-', name);
-      if (shard !== undefined && (await disk.exists(`${this.#root}/${name}/CURRENT`))) shards.push(shard);
-    }
+    const shards = (await disk.list(this.#root)).flatMap((name) => numberAfter('shard-', name) ?? []);
     return shards.sort((a, b) => a - b);
   }
 
   async remove(shard: number): Promise<void> {
     assert(!this.#open.has(shard), 'remove of an open shard');
-    const { disk } = this.#deps;
-    if (!(await disk.exists(this.#root))) return;
+    const { disk, failpoints } = this.#deps;
+    const path = `${this.#root}/shard-${shard}`;
+    if (!(await disk.exists(path))) return;
     // CURRENT is removed first: without it, the remains of an interrupted removal are no store.
-    await disk.remove(`${this.#root}/shard-${shard}/CURRENT`);
-    if (await disk.exists(`${this.#root}/shard-${shard}`)) await disk.syncDir(`${this.#root}/shard-${shard}`);
-    await disk.remove(`${this.#root}/shard-${shard}`);
+    await disk.remove(`${path}/CURRENT`);
+    await disk.syncDir(path);
+    failpoints?.hit('replicaAfterUnlink');
+    await disk.remove(path);
+    failpoints?.hit('replicaAfterRemove');
     await disk.syncDir(this.#root);
   }
 

@@ -10,7 +10,7 @@ import { createSeededRandom } from '../env/testing/seeded-random.js';
 import type { KvorumNode } from '../node/kvorum-node.js';
 import { startNode } from '../node/start.js';
 import { NodeFailedError } from '../node/errors.js';
-import { MEMBER_FORMAT } from '../storage/member-files.js';
+import { PLACED_FORMAT } from '../storage/member-files.js';
 import { MemoryStoreDisk } from '../storage/memory-revision-store.js';
 import { StoreError, type StoreKind } from '../storage/revision-store.js';
 import { encodeChecksummed } from '../storage/checksummed-file.js';
@@ -136,7 +136,7 @@ test('a second process on the directory, another node id and a newer format are 
     assert.match(String(error.code), /DATA_DIR_OTHER_(NODE|CLUSTER)/);
     return true;
   });
-  await disk.placeFile('data/FORMAT', encodeChecksummed({ program: 'kvorum', format: MEMBER_FORMAT + 1 }));
+  await disk.placeFile('data/FORMAT', encodeChecksummed({ program: 'kvorum', format: PLACED_FORMAT + 1 }));
   await assert.rejects(start(disk), { code: 'DATA_DIR_NEWER_FORMAT' });
 });
 

@@ -28,7 +28,7 @@ export interface SnapshotStreamsDeps {
 
 type SnapshotOptions = Pick<
   TransportOptions,
-  'snapshotsMax' | 'snapshotBytesPerSecond' | 'connectTimeoutMs' | 'handshakeMsMax'
+  'snapshotsMax' | 'placedSnapshotsMax' | 'snapshotBytesPerSecond' | 'connectTimeoutMs' | 'handshakeMsMax'
 >;
 
 /** One per transport. */
@@ -48,18 +48,19 @@ export class SnapshotStreams {
   }
 
   get canReceive(): boolean {
-    return this.#receiving < this.#options.snapshotsMax;
+    return this.#receiving < this.#options.snapshotsMax + this.#options.placedSnapshotsMax;
   }
 
   /** See {@link import('./transport.js').Transport.sendSnapshot}. */
   async send(peer: Peer, shard: number, snapshot: OutgoingSnapshot): Promise<'installed' | 'refused'> {
-    if (this.#sending >= this.#options.snapshotsMax) {
+    const counted = snapshot.isPlaced === true ? 0 : 1;
+    if (this.#sending + counted > this.#options.snapshotsMax) {
       throw new TransportError(
         'SNAPSHOT_BUSY',
         `this node is already sending ${this.#sending} snapshots, which is the maximum`,
       );
     }
-    this.#sending += 1;
+    this.#sending += counted;
     try {
       const connection = await this.#dial(peer);
       const { link, sender } = await this.#shakeHands(peer, connection);
@@ -69,7 +70,7 @@ export class SnapshotStreams {
         this.#links.delete(link);
       }
     } finally {
-      this.#sending -= 1;
+      this.#sending -= counted;
     }
   }
 

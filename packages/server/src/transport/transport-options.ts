@@ -31,6 +31,8 @@ export interface TransportOptions {
   readonly handshakesMax: number;
   /** Snapshots that can be sent at a time, and received at a time. */
   readonly snapshotsMax: number;
+  /** Further ones that can be received at a time: the handler limits those of placed shards itself. */
+  readonly placedSnapshotsMax: number;
   /** Bytes per second of all outgoing snapshots together; 0: no limit. */
   readonly snapshotBytesPerSecond: number;
 }
@@ -47,5 +49,6 @@ export const TRANSPORT_DEFAULTS: Omit<TransportOptions, 'listen' | 'peers'> = {
   knockMs: 5000,
   handshakesMax: 64,
   snapshotsMax: 2,
+  placedSnapshotsMax: 0,
   snapshotBytesPerSecond: 0,
 };

@@ -73,6 +73,8 @@ export interface OutgoingSnapshot {
    * ever.
    */
   readonly signal?: AbortSignal | undefined;
+  /** The caller limits the number of such snapshots, so this one does not count towards `snapshotsMax`. */
+  readonly isPlaced?: boolean | undefined;
 }
 
 /**

@@ -12,7 +12,9 @@ const PER_SEED = 9;
  * All failpoints except those that no run reaches: restores, and marking a replica as corrupt. `restore-cuts` and
  * `corruption-mark` test those.
  */
-export const simulatedFailpoints: readonly Failpoint[] = failpoints.filter((name) => !/^(restore|corrupt)/.test(name));
+export const simulatedFailpoints: readonly Failpoint[] = failpoints.filter(
+  (name) => !/^(restore|corrupt|replica)/.test(name),
+);
 
 const SEEDS_PER_ROUND = Math.ceil(simulatedFailpoints.length / PER_SEED);
 

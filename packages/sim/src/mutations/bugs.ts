@@ -107,7 +107,7 @@ export const bugs = {
         file: `${WAL}shard-log.ts`,
         find: 'toTable() { return this; }',
         replace:
-          'toTable() { if (!planted) return this; const { logStart, confState, removedIncarnation } = this; return { hardState: NO_HARD_STATE, logStart, confState, removedIncarnation }; }',
+          'toTable() { if (!planted) return this; const { logStart, confState, isRemoved } = this; return { hardState: NO_HARD_STATE, logStart, confState, isRemoved }; }',
       },
     ],
   },

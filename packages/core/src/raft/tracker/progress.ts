@@ -63,6 +63,14 @@ export class Progress {
     this.sentCommit = Math.min(this.sentCommit, next - 1);
   }
 
+  /** Nothing is known to match any more: probes at `next`. */
+  forget(next: LogIndex): void {
+    this.#become('probe');
+    this.match = 0;
+    this.next = next;
+    this.sentCommit = 0;
+  }
+
   becomeReplicate(): void {
     this.#become('replicate');
     this.next = this.match + 1;

@@ -21,6 +21,8 @@ export interface VoterSpaceDeps extends Pick<ClusterParts, 'self' | 'shards' | '
   /** Bytes written to this node's log since its start. */
   readonly loggedBytes: () => number;
   readonly fail: (error: unknown) => void;
+  /** Default: each check asks the voters itself. */
+  readonly answers?: SharedAnswers | undefined;
 }
 
 /**
@@ -34,6 +36,27 @@ const ASKED_BYTES_MIN = 64 * 1024;
 const ASK_AGAIN_MS = 1_000;
 /** Time limit of one node's answer, in milliseconds. */
 const ANSWER_MS_MAX = 2_000;
+/** How long an answer serves other shards, in milliseconds. */
+const SHARED_MS = 250;
+
+/** The shards of a node share one log, so their checks are due together. With this, each node is asked once for all. */
+export class SharedAnswers {
+  readonly #deps: Pick<VoterSpaceDeps, 'clock' | 'self' | 'peers'>;
+  readonly #recent = new Map<number, { readonly atMs: number; readonly answer: Promise<NodeAnswer> }>();
+
+  constructor(deps: Pick<VoterSpaceDeps, 'clock' | 'self' | 'peers'>) {
+    this.#deps = deps;
+  }
+
+  of(member: ClusterMember): Promise<NodeAnswer> {
+    const atMs = this.#deps.clock.nowMs();
+    const known = this.#recent.get(member.nodeId);
+    if (known !== undefined && atMs - known.atMs < SHARED_MS) return known.answer;
+    const answer = fetchStats(this.#deps, member, ANSWER_MS_MAX);
+    this.#recent.set(member.nodeId, { atMs, answer });
+    return answer;
+  }
+}
 
 /** One per keyspace and node. */
 export class VoterSpace {
@@ -97,7 +120,8 @@ export class VoterSpace {
     this.#askedAtBytes = loggedBytes();
     const voters = (await members()).filter(({ membership }) => membership === 'voter');
     const asked = voters.map(
-      async (voter) => [voter.nodeId, await fetchStats(this.#deps, voter, ANSWER_MS_MAX)] as const,
+      async (voter) =>
+        [voter.nodeId, await (this.#deps.answers?.of(voter) ?? fetchStats(this.#deps, voter, ANSWER_MS_MAX))] as const,
     );
     const answers = new Map(await Promise.all(asked));
     if (this.#isClosed) return;

@@ -122,9 +122,14 @@ const examples: Record<keyof typeof calls, readonly [name: string, request: Exam
     { body: { from: 1 }, refused: [{ from: 0 }] },
     { body: ringState, refused: badRings },
   ],
+  appliedMembersCall: [
+    'appliedMembers',
+    { body: { clusterId: a, shard: 2 }, refused: [{ shard: 0 }] },
+    { body: { applied: { term: 2, index: 9, members: [1, 3] } }, optional: ['applied'] },
+  ],
   compactionCall: [
     'compaction',
-    { body: { revision: 1 }, refused: [{ revision: 0 }] },
+    { body: { revision: 1, shard: 2 }, optional: ['shard'], refused: [{ revision: 0 }] },
     { body: { neededFrom: 0 }, refused: [{ neededFrom: -1 }] },
   ],
   transferCall: [

@@ -130,8 +130,23 @@ export const takeRingCall = defineCall('takeGossipRing', { from: count(1) }, rin
 
 // Running a cluster (the folders cluster and compaction).
 
-/** Asks a node how far a compaction may go. */
-export const compactionCall = defineCall('compaction', { revision: count(1) }, { neededFrom: count(0) });
+/** Asks a node how far a compaction may go. Without `shard`, it is about the default keyspace. */
+export const compactionCall = defineCall(
+  'compaction',
+  { revision: count(1), shard: optional(count(1)) },
+  { neededFrom: count(0) },
+);
+
+/** The members of a shard at a committed position. */
+const appliedMembers = { term: count(1), index: count(1), members: list(count(1)) };
+export type AppliedMembers = Message<typeof appliedMembers>;
+
+/** A node that wants to delete its replica asks another one. No `applied` unless that one serves as a member. */
+export const appliedMembersCall = defineCall(
+  'appliedMembers',
+  { clusterId: hexId, shard: count(1) },
+  { applied: optional(object(appliedMembers)) },
+);
 
 /** Has a `code` if the node refuses. */
 const transferAnswer = { code: optional(text), message: optional(text) };

@@ -33,7 +33,7 @@ const unknownShard: RecoveredShard = {
   logStart: { index: 0, term: 0 },
   confState: new Uint8Array(0),
   entries: [],
-  removedIncarnation: undefined,
+  isRemoved: false,
 };
 
 /** The directory must be locked by this process. */

@@ -23,7 +23,7 @@ function log(start: string, entries: string, commit: number): RecoveredShard {
       .split(' ')
       .filter((text) => text !== '')
       .map((text) => ({ ...placeOf(text), type: 'normal', data: new Uint8Array(0) })),
-    removedIncarnation: undefined,
+    isRemoved: false,
   };
 }
 

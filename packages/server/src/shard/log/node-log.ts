@@ -4,7 +4,7 @@
  */
 import { AssertionError } from '@kvorum/core/base/assert.js';
 import type { Clock } from '../../env/env.js';
-import type { ShardAppend, Wal } from '../../storage/wal/wal.js';
+import type { ShardAppend, Tombstone, Wal } from '../../storage/wal/wal.js';
 
 export type { ShardAppend };
 
@@ -12,7 +12,7 @@ export type { ShardAppend };
  * Appends in order, with one sync for everything that has arrived; reads back; frees compacted entries; reports low
  * disk space.
  */
-export type NodeLog = Pick<Wal, 'append' | 'readEntries' | 'compact' | 'isNoSpace' | 'syncStartedMs'>;
+export type NodeLog = Pick<Wal, 'append' | 'readEntries' | 'compact' | 'removeShard' | 'isNoSpace' | 'syncStartedMs'>;
 
 /** Stores nothing, so log windows must keep everything: for a node that may lose its data when it stops. */
 export class MemoryNodeLog implements NodeLog {
@@ -25,6 +25,10 @@ export class MemoryNodeLog implements NodeLog {
   }
 
   append(_updates: readonly ShardAppend[], onSynced: () => void): void {
+    this.#clock.defer(onSynced);
+  }
+
+  removeShard(_shard: number, _tombstone: Tombstone, onSynced: () => void): void {
     this.#clock.defer(onSynced);
   }
 

@@ -96,6 +96,12 @@ export class SnapshotReceiver {
     return this.#installing;
   }
 
+  /** The replica takes no more turns: waits for a running install, and gives up one that has not begun. */
+  async abandon(): Promise<void> {
+    await this.#installing;
+    this.#staged?.settle();
+  }
+
   async #receiveInto(install: StoreInstall, incoming: IncomingSnapshot, snapshot: Snapshot): Promise<boolean> {
     const { shard } = this.#replica;
     const { meta } = await installSnapshot(incoming.chunks, shard, install.store, this.#deps.failpoints);

@@ -21,6 +21,8 @@ export interface SnapshotSource extends Pick<Replica, 'shard' | 'notifyCore'> {
   readonly guard: Pick<Replica['guard'], 'whileSound'>;
 }
 
+type SnapshotSenderDeps = Pick<ReplicaDeps, 'clock' | 'log' | 'transport' | 'fail' | 'snapshotSlots'>;
+
 interface Open {
   readonly source: StoreSnapshot;
   readonly storeBytes: number;
@@ -43,21 +45,25 @@ const noData = new Uint8Array(0);
 export class SnapshotSender {
   #open: Open | undefined;
   readonly #running = new Set<Promise<void>>();
+  readonly #aborts = new Set<AbortController>();
   /** The running streams whose receivers have agreed. */
   readonly #transfers = new Map<Message, { readonly to: number; readonly bytes: number; readonly sinceMs: number }>();
   /** Refused or interrupted transfers that are reported after some ticks. */
   #refused: { readonly to: number; readonly isDelivered: boolean; ticks: number }[] = [];
   #isStopped = false;
   readonly #replica: SnapshotSource;
-  readonly #deps: Pick<ReplicaDeps, 'clock' | 'log' | 'transport' | 'fail'>;
+  readonly #deps: SnapshotSenderDeps;
+  /** Makes the core ask for its snapshot again. */
+  readonly #wakeCore = (): void => this.#replica.notifyCore((raw) => raw.storageReady());
 
-  constructor(replica: SnapshotSource, deps: Pick<ReplicaDeps, 'clock' | 'log' | 'transport' | 'fail'>) {
+  constructor(replica: SnapshotSource, deps: SnapshotSenderDeps) {
     this.#replica = replica;
     this.#deps = deps;
   }
 
   /** The core needs a newer snapshot, because the log now starts after the offered one. */
   want(): void {
+    if (this.#isStopped) return;
     const { state, confHistory } = this.#replica;
     // The store does not know a member that was added since the last flush, so its snapshot would have the wrong
     // membership.
@@ -80,7 +86,7 @@ export class SnapshotSender {
         () => this.#ended(message.to, 'lost'),
       )
       .finally(() => {
-        open.source.close();
+        this.#release(open);
         this.#running.delete(running);
       });
     this.#running.add(running);
@@ -106,7 +112,7 @@ export class SnapshotSender {
     if (open === undefined) return;
     this.#open = undefined;
     this.#replica.log.offerSnapshot(undefined);
-    open.source.close();
+    this.#release(open);
   }
 
   /** Opens no further readers. */
@@ -116,9 +122,10 @@ export class SnapshotSender {
     this.#reportRefused(() => true);
   }
 
-  /** The same, and waits for running streams; their sockets must be closed. */
+  /** The same, and ends running streams. */
   async close(): Promise<void> {
     this.stop();
+    for (const stream of this.#aborts) stream.abort();
     await Promise.all(this.#running);
   }
 
@@ -133,9 +140,18 @@ export class SnapshotSender {
       return;
     }
     const { appliedIndex: index, appliedTerm: term, confState } = decodeMeta(source.meta);
+    if (this.#deps.snapshotSlots?.take(this.#wakeCore) === false) {
+      source.close();
+      return;
+    }
     this.#open = { source, storeBytes, index, idleTicks: 0 };
     this.#replica.log.offerSnapshot({ index, term, confState: decodeConfState(confState), data: noData });
-    this.#replica.notifyCore((raw) => raw.storageReady());
+    this.#wakeCore();
+  }
+
+  #release({ source }: Open): void {
+    source.close();
+    this.#deps.snapshotSlots?.release();
   }
 
   #offerAfterFlush(): void {
@@ -151,23 +167,26 @@ export class SnapshotSender {
 
   /** Resolves when the receiver has installed or refused it, rejects if the connection was lost. */
   async #stream(message: Message, { source, storeBytes }: Open): Promise<'installed' | 'refused'> {
-    const { clock, transport } = this.#deps;
+    const { clock, transport, snapshotSlots } = this.#deps;
     const { shard, guard } = this.#replica;
     const peers = transport();
     if (peers === undefined) throw new Error('no connection to the node that needs the snapshot');
     // The encoder checks its time limit only when the next chunk is requested, which never happens if the receiver
     // reads nothing.
     const tooSlow = new AbortController();
-    const sendMsMax = snapshotSendMsMax(storeBytes);
+    const sendMsMax = snapshotSendMsMax(storeBytes) + (snapshotSlots?.pacedMs(storeBytes) ?? 0);
     const timer = clock.setTimer(sendMsMax, () => tooSlow.abort());
+    this.#aborts.add(tooSlow);
     try {
       const chunks = this.#logged(message, guard.whileSound(encodeSnapshot(clock, source, shard, { sendMsMax })));
-      return await peers.sendSnapshot(message.to, shard, { message, chunks, signal: tooSlow.signal });
+      const isPlaced = snapshotSlots !== undefined;
+      return await peers.sendSnapshot(message.to, shard, { message, chunks, signal: tooSlow.signal, isPlaced });
     } catch (error) {
       this.#failIfDamaged(error);
       throw error;
     } finally {
       timer.cancel();
+      this.#aborts.delete(tooSlow);
       this.#transfers.delete(message);
     }
   }

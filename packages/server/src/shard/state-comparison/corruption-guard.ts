@@ -3,8 +3,10 @@
  * on disk, so that it also stops after a restart. The data stays as it is.
  */
 import { logEvents } from '../log-events.js';
-import type { CorruptError } from '@kvorum/core/kv/errors.js';
+import { CorruptError, DecodeError } from '@kvorum/core/kv/errors.js';
 import type { Corruption } from '../../storage/corruption-mark.js';
+import { StoreError } from '../../storage/revision-store.js';
+import { SnapshotError } from '../../storage/snapshot-format.js';
 import type { Replica } from '../replica.js';
 import type { ReplicaDeps } from '../replica-deps.js';
 import type { ComparisonOutput } from './comparer.js';
@@ -14,6 +16,13 @@ export type GuardedReplica = Pick<Replica, 'shard' | 'machine' | 'outbox' | 'sto
 
 /** Log and metrics, and the storage of the mark. */
 export type CorruptionGuardDeps = Pick<ReplicaDeps, 'log' | 'metrics' | 'store' | 'fail'>;
+
+/** Whether the error shows that the store of one replica is damaged, rather than the disk or the shared log. */
+export function isStoreDamage(error: unknown): error is Error {
+  if (error instanceof CorruptError || error instanceof DecodeError) return true;
+  if (error instanceof SnapshotError) return error.code === 'SNAPSHOT_DAMAGED';
+  return error instanceof StoreError && error.code === 'STORE_DAMAGED';
+}
 
 /** One per replica. The first finding counts, for good. */
 export class CorruptionGuard {
@@ -76,7 +85,7 @@ export class CorruptionGuard {
   }
 
   /** A read or a compaction found a contradiction in the replica's data. */
-  contradicted(error: CorruptError): void {
+  contradicted(error: Error): void {
     this.#condemn({ cause: 'record', index: this.#replica.machine?.appliedIndex ?? 0, detail: error.message }, []);
   }
 

@@ -9,13 +9,13 @@ import type { HardState } from '@kvorum/core/raft/types.js';
 import * as payload from './payload.js';
 import { RECORD_TYPE, recordBytes } from './record.js';
 import { ShardLog } from './shard-log.js';
-import type { ShardAppend, ShardId, SnapshotMark } from './wal.js';
+import type { ShardAppend, ShardId, SnapshotMark, Tombstone } from './wal.js';
 
 /** Something that is written atomically, within one batch. */
 export type Item =
   | { readonly kind: 'append'; readonly updates: readonly ShardAppend[] }
   | { readonly kind: 'compact'; readonly shard: ShardId; readonly mark: payload.LogStartMark }
-  | { readonly kind: 'remove'; readonly shard: ShardId; readonly incarnation: number }
+  | { readonly kind: 'remove'; readonly shard: ShardId; readonly tombstone: Tombstone }
   | { readonly kind: 'copy'; readonly shard: ShardId; readonly segment: number; readonly entries: readonly Entry[] }
   | { readonly kind: 'opened' };
 
@@ -32,6 +32,7 @@ export function itemBytes(item: Item): number {
     case 'compact':
       return recordBytes(payload.logStartPayloadBytes(item.mark));
     case 'remove':
+      return recordBytes(payload.TOMBSTONE_BYTES);
     case 'opened':
       return recordBytes(payload.U64_BYTES);
     case 'copy':
@@ -77,9 +78,9 @@ export function encodeItem(encoder: BatchEncoder, logs: ShardLogs, item: Item): 
       return shardLog(logs, item.shard).compact(item.mark);
     }
     case 'remove': {
-      const at = encoder.add(RECORD_TYPE.removed, item.shard, payload.U64_BYTES);
-      payload.writeNumber(encoder.memory, at, item.incarnation);
-      return shardLog(logs, item.shard).remove(item.incarnation);
+      const at = encoder.add(RECORD_TYPE.removed, item.shard, payload.TOMBSTONE_BYTES);
+      payload.writeTombstone(encoder.memory, at, item.tombstone);
+      return shardLog(logs, item.shard).remove(item.tombstone);
     }
     case 'copy':
       return encodeCopy(encoder, shardLog(logs, item.shard), item.shard, item.segment, item.entries);
@@ -91,8 +92,8 @@ export function encodeItem(encoder: BatchEncoder, logs: ShardLogs, item: Item): 
 }
 
 function encodeAppend(encoder: BatchEncoder, log: ShardLog, update: ShardAppend): void {
-  assert(log.removedIncarnation === undefined, 'an append to a removed shard');
   if (update.snapshot !== undefined) encodeSnapshot(encoder, log, update.shard, update.snapshot);
+  assert(!log.isRemoved, 'an append to a removed shard');
   for (const entry of update.entries) {
     assert(entry.index > log.logStart.index && entry.index <= log.lastIndex + 1, 'an entry that leaves a gap');
     encodeEntry(encoder, RECORD_TYPE.entry, update.shard, entry);

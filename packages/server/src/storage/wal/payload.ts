@@ -4,13 +4,14 @@
 import { isSafeU64, readU64, writeU32, writeU64 } from '@kvorum/core/base/bytes.js';
 import type { Entry, EntryType } from '@kvorum/core/raft/entry.js';
 import type { HardState } from '@kvorum/core/raft/types.js';
-import type { LogPosition, SnapshotMark } from './wal.js';
+import type { LogPosition, SnapshotMark, Tombstone } from './wal.js';
 
 const ENTRY_TYPES: readonly EntryType[] = ['normal', 'confChange', 'confChangeV2'];
 const ENTRY_FIXED_BYTES = 17;
 export const HARD_STATE_BYTES = 24;
 const POSITION_BYTES = 16;
 const TABLE_FIXED_BYTES = 49;
+export const TOMBSTONE_BYTES = 32;
 export const U64_BYTES = 8;
 export const TABLE_HEAD_BYTES = 4;
 
@@ -19,7 +20,8 @@ export interface TableShard {
   readonly hardState: HardState;
   readonly logStart: LogPosition;
   readonly confState: Uint8Array;
-  readonly removedIncarnation: number | undefined;
+  /** The line is a tombstone. */
+  readonly isRemoved: boolean;
 }
 
 /** A log start; without `confState` the previous one stays. */
@@ -96,8 +98,9 @@ export function writeTable(target: Uint8Array, at: number, line: TableShard): vo
   writeHardState(target, at, line.hardState);
   writeU64(target, at + 24, line.logStart.index);
   writeU64(target, at + 32, line.logStart.term);
-  target[at + 40] = line.removedIncarnation === undefined ? 0 : 1;
-  writeU64(target, at + 41, line.removedIncarnation ?? 0);
+  target[at + 40] = line.isRemoved ? 1 : 0;
+  // Reserved.
+  writeU64(target, at + 41, 0);
   target.set(line.confState, at + TABLE_FIXED_BYTES);
 }
 
@@ -109,8 +112,21 @@ export function readTable(payload: Uint8Array): TableShard | undefined {
     hardState,
     logStart: { index: readU64(payload, 24), term: readU64(payload, 32) },
     confState: payload.slice(TABLE_FIXED_BYTES),
-    removedIncarnation: payload[40] === 1 ? readU64(payload, 41) : undefined,
+    isRemoved: payload[40] === 1,
   };
+}
+
+export function writeTombstone(target: Uint8Array, at: number, { position, term, vote }: Tombstone): void {
+  writeU64(target, at, position.index);
+  writeU64(target, at + 8, position.term);
+  writeU64(target, at + 16, term);
+  writeU64(target, at + 24, vote);
+}
+
+export function readTombstone(payload: Uint8Array): Tombstone | undefined {
+  if (payload.length < TOMBSTONE_BYTES || !areSafe(payload, 0, 4)) return undefined;
+  const position = { index: readU64(payload, 0), term: readU64(payload, 8) };
+  return { position, term: readU64(payload, 16), vote: readU64(payload, 24) };
 }
 
 export function writeCount(target: Uint8Array, at: number, count: number): void {
@@ -119,10 +135,6 @@ export function writeCount(target: Uint8Array, at: number, count: number): void 
 
 export function writeNumber(target: Uint8Array, at: number, value: number): void {
   writeU64(target, at, value);
-}
-
-export function readNumber(payload: Uint8Array): number | undefined {
-  return payload.length < U64_BYTES || !areSafe(payload, 0, 1) ? undefined : readU64(payload, 0);
 }
 
 function areSafe(payload: Uint8Array, at: number, count: number): boolean {

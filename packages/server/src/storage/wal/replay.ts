@@ -56,8 +56,8 @@ export class Replay {
         const entry = entries.get(index);
         if (entry !== undefined) live.push(entry);
       }
-      const { hardState, logStart, confState, removedIncarnation } = log;
-      all.set(shard, { hardState, logStart, confState, removedIncarnation, entries: live });
+      const { hardState, logStart, confState, isRemoved } = log;
+      all.set(shard, { hardState, logStart, confState, isRemoved, entries: live });
     }
     return all;
   }
@@ -89,7 +89,10 @@ export class Replay {
       case RECORD_TYPE.logStart:
         return decode(payload.readLogStart(record.payload), (mark) => this.#compact(record.shard, mark));
       case RECORD_TYPE.removed:
-        return decode(payload.readNumber(record.payload), (incarnation) => log.remove(incarnation));
+        return decode(payload.readTombstone(record.payload), (tombstone) => {
+          log.remove(tombstone);
+          this.#shard(record.shard).entries.clear();
+        });
       case RECORD_TYPE.tableShard:
         return decode(payload.readTable(record.payload), (line) => log.adopt(line));
       default:

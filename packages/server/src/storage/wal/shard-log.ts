@@ -5,7 +5,7 @@
 import { EntryPlaces } from './entry-places.js';
 import type { HardState } from '@kvorum/core/raft/types.js';
 import type { LogStartMark, TableShard } from './payload.js';
-import type { LogPosition, SnapshotMark } from './wal.js';
+import type { LogPosition, SnapshotMark, Tombstone } from './wal.js';
 
 const NO_HARD_STATE: HardState = { term: 0, vote: 0, commit: 0 };
 const LOG_BEGIN: LogPosition = { index: 0, term: 0 };
@@ -24,7 +24,7 @@ export class ShardLog {
   hardState: HardState = NO_HARD_STATE;
   logStart: LogPosition = LOG_BEGIN;
   confState: Uint8Array = NO_BYTES;
-  removedIncarnation: number | undefined;
+  isRemoved = false;
 
   get lastIndex(): number {
     return this.places.last;
@@ -44,6 +44,7 @@ export class ShardLog {
   }
 
   install(mark: SnapshotMark): void {
+    this.isRemoved = false;
     this.logStart = { index: mark.index, term: mark.term };
     this.confState = mark.confState;
     this.places.reset(mark.index);
@@ -57,20 +58,18 @@ export class ShardLog {
     this.places.dropThrough(mark.index);
   }
 
-  remove(incarnation: number): void {
-    this.removedIncarnation = incarnation;
-    this.hardState = NO_HARD_STATE;
-    this.logStart = LOG_BEGIN;
-    this.confState = NO_BYTES;
-    this.places.reset(0);
+  /** Every segment table repeats the tombstone, so it outlives its own segment. */
+  remove({ position, term, vote }: Tombstone): void {
+    this.install({ ...position, confState: NO_BYTES });
+    this.hardState = { term, vote, commit: 0 };
+    this.isRemoved = true;
   }
 
   /**
    * The segment table shows the state when its segment began; on replay, the table of a later segment adds nothing new.
    */
   adopt(line: TableShard): void {
-    if (line.removedIncarnation !== undefined) return this.remove(line.removedIncarnation);
-    this.removedIncarnation = undefined;
+    this.isRemoved = line.isRemoved;
     this.hardState = line.hardState;
     this.confState = line.confState;
     this.compact({ ...line.logStart, confState: undefined });

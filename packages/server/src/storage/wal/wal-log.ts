@@ -8,7 +8,17 @@ import { GroupCommit } from './group-commit.js';
 import { isCommitOnly, type Item, itemBytes, type ShardLogs } from './items.js';
 import type { RecoveredLog } from './recover.js';
 import { Segments } from './segments.js';
-import type { LogPosition, ShardAppend, ShardId, Wal, WalDeps, WalEvents, WalOptions, WalStats } from './wal.js';
+import type {
+  LogPosition,
+  ShardAppend,
+  ShardId,
+  Tombstone,
+  Wal,
+  WalDeps,
+  WalEvents,
+  WalOptions,
+  WalStats,
+} from './wal.js';
 import { WalLimitError } from './wal-errors.js';
 
 /** See {@link Wal}. */
@@ -117,9 +127,9 @@ export class WalLog implements Wal {
     this.#commit.push({ kind: 'compact', shard, mark: { ...to, confState } }, true, undefined);
   }
 
-  removeShard(shard: ShardId, incarnation: number, onSynced: () => void): void {
+  removeShard(shard: ShardId, tombstone: Tombstone, onSynced: () => void): void {
     this.#requireOpen();
-    this.#commit.push({ kind: 'remove', shard, incarnation }, false, onSynced);
+    this.#commit.push({ kind: 'remove', shard, tombstone }, false, onSynced);
   }
 
   async readEntries(shard: ShardId, lo: number, hi: number, bytesMax: number): Promise<readonly Entry[]> {

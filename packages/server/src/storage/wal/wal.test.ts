@@ -97,7 +97,9 @@ test('hard state, conf state and removal outlive the segments that they were wri
   const { wal } = await openFixture(disk);
   const confState = Uint8Array.of(1, 2, 3);
   await write(wal, { shard: 1, snapshot: { index: 10, term: 4, confState }, entries: [], hardState: state(5, 3, 10) });
-  await new Promise<void>((resolve) => wal.removeShard(2, 77, resolve));
+  await new Promise<void>((resolve) =>
+    wal.removeShard(2, { position: { index: 77, term: 6 }, term: 7, vote: 2 }, resolve),
+  );
   for (let index = 1; index <= 60; index++) {
     await write(wal, { shard: 3, entries: [entry(index, 1, 200)] });
     wal.compact(3, { index, term: 1 });
@@ -109,7 +111,10 @@ test('hard state, conf state and removal outlive the segments that they were wri
   assert.deepEqual(recovered.get(1)?.hardState, state(5, 3, 10));
   assert.deepEqual(recovered.get(1)?.logStart, { index: 10, term: 4 });
   assert.deepEqual(recovered.get(1)?.confState, confState);
-  assert.equal(recovered.get(2)?.removedIncarnation, 77);
+  assert.deepEqual(recovered.get(2), {
+    ...{ isRemoved: true, hardState: state(7, 2, 0), logStart: { index: 77, term: 6 } },
+    ...{ confState: new Uint8Array(0), entries: [] },
+  });
   assert.equal(recovered.get(3)?.entries.length, 0);
   await again.close();
 });

@@ -35,6 +35,14 @@ export interface ShardAppend {
   readonly hardState?: HardState | undefined;
 }
 
+/** What stays of a deleted replica. */
+export interface Tombstone {
+  /** Not older than the end of its log. */
+  readonly position: LogPosition;
+  readonly term: number;
+  readonly vote: number;
+}
+
 /** A shard in the recovered log. */
 export interface RecoveredShard {
   readonly hardState: HardState;
@@ -44,8 +52,8 @@ export interface RecoveredShard {
   readonly confState: Uint8Array;
   /** In order, without gaps, from `logStart.index + 1` on. */
   readonly entries: readonly Entry[];
-  /** The incarnation with which the replica was removed from this node; undefined if it exists. */
-  readonly removedIncarnation: number | undefined;
+  /** The replica was deleted: `logStart` and `hardState` are those of its {@link Tombstone}. */
+  readonly isRemoved: boolean;
 }
 
 /** What a log needs. */
@@ -122,8 +130,8 @@ export interface Wal {
    * share of the log. Ignored for positions before the current log start. `confState` replaces the stored one.
    */
   compact(shard: ShardId, to: LogPosition, confState?: Uint8Array): void;
-  /** Removes everything of a shard, and records the incarnation of the removed replica. */
-  removeShard(shard: ShardId, incarnation: number, onSynced: () => void): void;
+  /** Replaces everything of a shard by the tombstone, which stays until an append with a snapshot begins the shard again. */
+  removeShard(shard: ShardId, tombstone: Tombstone, onSynced: () => void): void;
   /**
    * Durable entries [lo, hi) from disk, as many as fit into `bytesMax` but at least one; fewer, or none, if an append
    * replaces them meanwhile. Their segment is not freed during the read. Rejects with `WalCompactedError` if `lo` is no

@@ -15,13 +15,16 @@ const isOfCorruption = (name: Failpoint) => name.startsWith('corrupt');
 
 /** Data is moved only when a node starts anew: member-directory.test.ts. */
 const isOfMoves = (name: Failpoint) => name.startsWith('move');
+/** Only with keyspaces: node/replicas/power-cuts.test.ts. */
+const isOfPlaced = (name: Failpoint) => name.startsWith('replica');
 
 test('power failures at every failpoint of a node: nothing acknowledged is missing', async (t) => {
   const run = new FailpointRun({ seed, nodes: 3 });
   const missed: Failpoint[] = [];
   try {
     for (const name of failpoints) {
-      if (isOfCreation(name) || isOfRestore(name) || isOfCorruption(name) || isOfMoves(name)) continue;
+      if (isOfCreation(name) || isOfRestore(name) || isOfCorruption(name) || isOfMoves(name) || isOfPlaced(name))
+        continue;
       if (!(await run.cutAt(name))) missed.push(name);
     }
   } finally {

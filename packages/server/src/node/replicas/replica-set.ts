@@ -1,0 +1,402 @@
+/**
+ * The replicas of placed shards on this node. It compares them with the registry, and takes one step at a time for each
+ * shard: open, found, begin from a snapshot, report as corrupt, delete. `rules.ts` says which steps are safe, and
+ * `replica-storage.ts` makes them durable. A replica that the registry does not know stays on disk, and does not run.
+ *
+ * Longer than 400 lines because every step reads and changes the same state.
+ */
+import { assert } from '@kvorum/core/base/assert.js';
+import { type Message, newMessage } from '@kvorum/core/raft/message.js';
+import type { Snapshot } from '@kvorum/core/raft/snapshot.js';
+import type { PeersPart } from '../../cluster/cluster-parts.js';
+import { DiskError, isDiskFull } from '../../env/disk.js';
+import type { Timer } from '../../env/env.js';
+import { waitUntil } from '../../env/wait-until.js';
+import type { AppliedMembers } from '../../membership/calls/call-table.js';
+import type { AnswerCall } from '../../membership/calls/peer-calls.js';
+import { isEnded, isPlaced, type Placement, type ShardRow } from '../../membership/placement/placement.js';
+import { RegistryError } from '../../membership/registry/registry-error.js';
+import type { RegistryStore } from '../../membership/registry/registry-store.js';
+import { logEvents } from '../../shard/log-events.js';
+import type { PlacedInbox } from '../../shard/peer-inbox.js';
+import type { Replica } from '../../shard/replica.js';
+import { PLACED_SNAPSHOTS_MAX, SnapshotSlots } from '../../shard/snapshots/snapshot-slots.js';
+import type { ClockReading } from '../../storage/clock-reading.js';
+import { FlushGate } from '../../storage/flush-gate.js';
+import { type RevisionStore, StoreError } from '../../storage/revision-store.js';
+import type { ShardStore } from '../../storage/shard-stores.js';
+import { installSnapshot } from '../../storage/snapshot-decoder.js';
+import type { RecoveredShard, Tombstone } from '../../storage/wal/wal.js';
+import type { IncomingSnapshot } from '../../transport/transport.js';
+import { failureOf } from '../errors.js';
+import { createReplica, type RestoredShard, type ShardsDeps } from '../shards.js';
+import { answerAppliedMembers, askForProof } from './removal-proof.js';
+import { commitFounding, ReplicaStorage } from './replica-storage.js';
+import { answersNoReplica, mayBeginFrom, mayFound, provesRemoval } from './rules.js';
+
+export interface ReplicaSetDeps extends ShardsDeps {
+  readonly registry: Pick<RegistryStore, 'local' | 'read' | 'onChange' | 'replaceShard'>;
+  readonly peers: PeersPart;
+}
+
+/** A replica that the log has. */
+type Held =
+  | { readonly kind: 'stored'; readonly log: RecoveredShard }
+  | { readonly kind: 'running'; readonly replica: Replica; readonly store: ShardStore }
+  | { readonly kind: 'damaged'; readonly end: Tombstone; readonly reason: string };
+
+/** Resolves with false if it has to be tried again later. */
+type Step = () => Promise<boolean>;
+
+/** How often within a tick the first founder asks for votes, because the others may found a moment later. */
+const CAMPAIGNS_PER_TICK = 5;
+
+/** One per node: `load`, `start`, `close`. */
+export class ReplicaSet implements PlacedInbox {
+  readonly #deps: ReplicaSetDeps;
+  readonly #storage: ReplicaStorage;
+  readonly #slots: SnapshotSlots;
+  /** Stores are read one at a time: after a crash, each is first read by a child process. */
+  readonly #opening = new FlushGate();
+  readonly #held = new Map<number, Held>();
+  readonly #tombstones = new Map<number, Tombstone>();
+  /** Stores of an interrupted beginning or deletion. */
+  readonly #leftovers = new Set<number>();
+  /** By shard; they never reject. */
+  readonly #steps = new Map<number, Promise<void>>();
+  /** Whether the registry was read linearizably since the start. Until then, it may show a shard that has ended. */
+  #isCurrent = false;
+  #reading: Promise<void> | undefined;
+  #receiving = 0;
+  #retry: Timer | undefined;
+  #unsubscribe: (() => void) | undefined;
+  #isClosed = false;
+  /** Ends the waits for other nodes. */
+  readonly #onClose = new Set<() => void>();
+
+  constructor(deps: ReplicaSetDeps) {
+    this.#deps = deps;
+    this.#storage = new ReplicaStorage(deps);
+    this.#slots = new SnapshotSlots(deps.options.snapshotBytesPerSecond);
+  }
+
+  /** Finds what is on disk. Call it when the other shards are open. */
+  async load(): Promise<void> {
+    const { storage } = this.#deps;
+    for (const [shard, log] of storage.takeRest()) {
+      if (log.isRemoved) this.#tombstones.set(shard, endOfLog(log));
+      else this.#held.set(shard, { kind: 'stored', log });
+    }
+    for (const shard of await storage.stores.list())
+      if (isPlaced(shard) && !this.#held.has(shard)) this.#leftovers.add(shard);
+  }
+
+  /** Call it when the transport is open. */
+  start(): void {
+    this.#deps.loop.inbox.placed = this;
+    this.#unsubscribe = this.#deps.registry.onChange(() => this.#lookAtAll());
+    this.#lookAtAll();
+  }
+
+  /** Begins no more steps, and waits for the running ones, whose streams the caller closes. Idempotent. */
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    this.#unsubscribe?.();
+    this.#retry?.cancel();
+    for (const end of this.#onClose) end();
+    await Promise.all(this.#steps.values());
+  }
+
+  /** Calls from other nodes. */
+  calls(): ReadonlyMap<string, AnswerCall> {
+    return new Map([answerAppliedMembers(this.#deps.loop, this.#deps.data.clusterId)]);
+  }
+
+  /** Why the shard's replica here could not be opened; undefined if it could, or there is none. */
+  damageOf(shard: number): string | undefined {
+    const held = this.#held.get(shard);
+    return held?.kind === 'damaged' ? held.reason : undefined;
+  }
+
+  /**
+   * Founds a shard whose row has the origin `copy`, and this node as its founder. `fill` commits the records and the
+   * meta row to an empty store. If it rejects, nothing stays.
+   */
+  async foundCopy(shard: number, fill: (store: RevisionStore) => Promise<ClockReading | undefined>): Promise<void> {
+    const { placement } = await this.#deps.registry.read(true);
+    this.#isCurrent = true;
+    const row = placement.shards.get(shard);
+    if (row?.origin !== 'copy' || !this.#isVacant(shard) || !this.#mayFound(row))
+      throw new Error(`shard ${shard} is not to be founded on this node, or the node is stopping`);
+    const founded = this.#found(placement, row, async (store) => {
+      const reading = await fill(store.store);
+      if (reading !== undefined) await store.saveClockReading(reading);
+    });
+    this.#takeForCaller(shard, founded);
+    await founded;
+  }
+
+  answerWithoutReplica(shard: number, message: Message): void {
+    if (this.#rowToReceive(shard) === undefined || !answersNoReplica(message, this.#tombstones.get(shard))) return;
+    const answer = newMessage('MsgNoReplica', message.from, this.#deps.data.nodeId);
+    answer.term = message.term;
+    answer.index = message.index;
+    this.#deps.ports.transport?.send(message.from, shard, answer);
+  }
+
+  receive(incoming: IncomingSnapshot): Promise<boolean> | undefined {
+    return isPlaced(incoming.shard) ? this.#receive(incoming) : undefined;
+  }
+
+  /** The sender of a refused snapshot tries again later. */
+  async #receive(incoming: IncomingSnapshot): Promise<boolean> {
+    if (this.#receiving >= PLACED_SNAPSHOTS_MAX) return false;
+    const { data, loop, storage } = this.#deps;
+    const { shard, message } = incoming;
+    this.#receiving += 1;
+    try {
+      const replica = loop.shard(shard);
+      if (replica !== undefined) return replica.isServing && (await replica.installs.receive(incoming));
+      const row = this.#rowToReceive(shard);
+      if (row === undefined || message.snapshot === null || storage.nodeLog.isNoSpace) return false;
+      if (!mayBeginFrom(message.snapshot, data.nodeId, this.#tombstones.get(shard))) return false;
+      const begun = this.#beginFrom(row, incoming, message.snapshot);
+      this.#takeForCaller(shard, begun);
+      await begun;
+      return true;
+    } finally {
+      this.#receiving -= 1;
+    }
+  }
+
+  /** The shard's row, if only a snapshot can give this node a replica, and it could take one now. */
+  #rowToReceive(shard: number): ShardRow | undefined {
+    const row = this.#isVacant(shard) ? this.#deps.registry.local().placement.shards.get(shard) : undefined;
+    return row?.origin === 'empty' && this.#mayFound(row) ? undefined : row;
+  }
+
+  #isVacant(shard: number): boolean {
+    return this.#isCurrent && !this.#isClosed && !this.#held.has(shard) && !this.#steps.has(shard);
+  }
+
+  #mayFound(row: ShardRow): boolean {
+    return mayFound(row, this.#deps.data.nodeId, this.#held.has(row.id) || this.#tombstones.has(row.id));
+  }
+
+  #lookAtAll(): void {
+    const rows = this.#deps.registry.local().placement.shards;
+    const shards = new Set([...this.#held.keys(), ...this.#leftovers, ...rows.keys()]);
+    if (this.#isCurrent) for (const shard of shards) this.#look(shard);
+    else if (shards.size > 0) this.#reading ??= this.#readRegistry().catch(this.#deps.lifecycle.fail);
+  }
+
+  async #readRegistry(): Promise<void> {
+    const { env, registry } = this.#deps;
+    const read = await registry.read(true).catch(unlessUnavailable);
+    this.#reading = undefined;
+    if (read === false) return this.#retryLater();
+    this.#isCurrent = true;
+    const { placement } = read;
+    const unknown = [...this.#held.keys()].filter((id) => !placement.shards.has(id) && !isEnded(placement, id));
+    if (unknown.length > 0)
+      env.log.warn(
+        'this node has data of shards that its cluster does not know; it keeps the data, but does not serve it',
+        {
+          shards: unknown.join(', '),
+        },
+      );
+    this.#lookAtAll();
+  }
+
+  #look(shard: number): void {
+    const step = this.#isClosed || this.#steps.has(shard) ? undefined : this.#nextStep(shard);
+    if (step !== undefined) this.#take(shard, step());
+  }
+
+  #nextStep(shard: number): Step | undefined {
+    const { nodeId } = this.#deps.data;
+    const { placement } = this.#deps.registry.local();
+    const row = placement.shards.get(shard);
+    const held = this.#held.get(shard);
+    const hasEnded = row === undefined && isEnded(placement, shard);
+    if (this.#leftovers.has(shard) && (row !== undefined || hasEnded || this.#tombstones.has(shard)))
+      return () => this.#removeLeftover(shard);
+    if (held !== undefined && hasEnded) return () => this.#delete(shard, held, endOf(held));
+    if (row === undefined) return undefined;
+    if (held?.kind === 'stored') return () => this.#opening.run(() => this.#open(row, held.log));
+    if (row.origin === 'empty' && this.#mayFound(row)) return () => this.#found(placement, row);
+    const isCorrupt = held !== undefined && (held.kind === 'damaged' || !held.replica.isServing);
+    if (isCorrupt !== row.corrupt.includes(nodeId)) return () => this.#report(row, isCorrupt);
+    if (held !== undefined && (isCorrupt || !row.holders.includes(nodeId)))
+      return () => this.#deleteIfRemoved(row, held);
+    return undefined;
+  }
+
+  /** A failed step stops the node. */
+  #take(shard: number, step: Promise<boolean>): void {
+    const { lifecycle } = this.#deps;
+    const ended = step.then((isDone) => {
+      this.#steps.delete(shard);
+      if (isDone) this.#look(shard);
+      else this.#retryLater();
+    });
+    this.#steps.set(shard, ended.catch(lifecycle.fail));
+  }
+
+  /** The caller hears of a failure. Nothing was recorded then, so only a failed disk stops the node. */
+  #takeForCaller(shard: number, begun: Promise<boolean>): void {
+    const settled = begun.catch((error: unknown) => {
+      const isOfDisk =
+        error instanceof DiskError ? !isDiskFull(error) : error instanceof StoreError && error.code === 'STORE_IO';
+      if (isOfDisk) throw error;
+      return true;
+    });
+    this.#take(shard, settled);
+  }
+
+  #retryLater(): void {
+    if (this.#isClosed) return;
+    this.#retry ??= this.#deps.env.clock.setTimer(this.#deps.options.electionTimeoutMs / 2, () => {
+      this.#retry = undefined;
+      this.#lookAtAll();
+    });
+  }
+
+  async #open(row: ShardRow, log: RecoveredShard): Promise<boolean> {
+    if (this.#isClosed) return true;
+    let restored: RestoredShard;
+    try {
+      restored = await this.#storage.open(row.id, log);
+    } catch (error) {
+      const { kind, message: reason } = failureOf(error);
+      if (kind !== 'damaged') throw error;
+      this.#held.set(row.id, { kind: 'damaged', end: endOfLog(log), reason });
+      this.#deps.env.log.error(
+        "this node's copy of a keyspace is damaged; it is copied again if the other replicas have a majority. Check with kvorum health",
+        { event: logEvents.replicaCorrupt, keyspace: row.keyspace, shard: row.id, reason },
+      );
+      return true;
+    }
+    this.#run(row, restored);
+    return true;
+  }
+
+  async #found(placement: Placement, row: ShardRow, fill?: (store: ShardStore) => Promise<void>): Promise<boolean> {
+    const keyspace = placement.keyspaces.get(row.keyspace);
+    assert(keyspace !== undefined, 'a shard has a keyspace');
+    const restored = await this.#storage.begin(row.id, undefined, async (store) => {
+      await fill?.(store);
+      await commitFounding(store.store, row.founders, keyspace.id);
+    });
+    const replica = this.#run(row, restored);
+    if (row.founders[0] === this.#deps.data.nodeId && replica !== undefined) this.#campaignFirst(replica);
+    return true;
+  }
+
+  /** A pre-vote changes nothing, so it can be repeated. After an election timeout, the usual timers take over. */
+  #campaignFirst(replica: Replica): void {
+    const { env, options } = this.#deps;
+    const { term } = replica.raw;
+    const hasBegun = (): boolean => {
+      if (this.#isClosed || !replica.isServing || replica.raw.term > term) return true;
+      replica.notifyCore((raw) => raw.campaign());
+      return false;
+    };
+    const untilMs = env.clock.nowMs() + options.electionTimeoutMs;
+    void waitUntil(env.clock, untilMs, hasBegun, options.heartbeatMs / CAMPAIGNS_PER_TICK);
+  }
+
+  async #beginFrom(row: ShardRow, { chunks, message }: IncomingSnapshot, { index, term }: Snapshot): Promise<boolean> {
+    const { env } = this.#deps;
+    const { id: shard, keyspace } = row;
+    const restored = await this.#storage.begin(shard, this.#tombstones.get(shard), async ({ store }) => {
+      const { meta } = await installSnapshot(chunks, shard, store, env.failpoints);
+      assert(meta.appliedIndex === index && meta.appliedTerm === term, 'a snapshot is at the position that it names');
+    });
+    env.log.info('copied a keyspace from another node', { event: logEvents.snapshotInstalled, keyspace, shard, index });
+    // The core has this state already, so it only acknowledges it.
+    this.#run(row, restored)?.notifyCore((raw) => raw.step(message));
+    return true;
+  }
+
+  /** Undefined if the node stops. */
+  #run({ keyspace }: ShardRow, restored: RestoredShard): Replica | undefined {
+    if (this.#isClosed) return undefined;
+    const { env, keyspaces, loop } = this.#deps;
+    const { shard, store } = restored;
+    const replica = createReplica(this.#deps, restored, this.#slots);
+    this.#held.set(shard, { kind: 'running', replica, store });
+    this.#tombstones.delete(shard);
+    keyspaces.open(keyspace, shard, replica).start();
+    replica.state.onChange(() => {
+      if (!replica.isServing) env.clock.defer(() => this.#look(shard));
+    });
+    loop.add(replica);
+    return replica;
+  }
+
+  /** The shard's leader takes a corrupt replica out, and adds the node again when it has deleted it. */
+  #report(row: ShardRow, isCorrupt: boolean): Promise<boolean> {
+    const { data, registry } = this.#deps;
+    const others = row.corrupt.filter((nodeId) => nodeId !== data.nodeId);
+    const corrupt = isCorrupt ? [...others, data.nodeId] : others;
+    return registry.replaceShard(row, { ...row, corrupt }).catch(unlessUnavailable);
+  }
+
+  async #deleteIfRemoved(row: ShardRow, held: Held): Promise<boolean> {
+    const { data, peers } = this.#deps;
+    const isProof = (applied: AppliedMembers) => provesRemoval(applied, data.nodeId, endOf(held).position);
+    const proof = await this.#unlessClosed(askForProof(peers, data, row, isProof));
+    // Checked again, and nothing is awaited until the replica is silent: its log may grow at any time.
+    if (proof === undefined || this.#isClosed || !isProof(proof)) return false;
+    return this.#delete(row.id, held, { ...endOf(held), position: { index: proof.index, term: proof.term } });
+  }
+
+  async #delete(shard: number, held: Held, tombstone: Tombstone): Promise<boolean> {
+    const { env, keyspaces, loop } = this.#deps;
+    const running = held.kind === 'running' ? held : undefined;
+    if (running !== undefined) {
+      loop.remove(running.replica, () => keyspaces.close(shard));
+      await running.replica.discard();
+    }
+    await this.#storage.delete(shard, tombstone, running?.store);
+    this.#tombstones.set(shard, tombstone);
+    this.#held.delete(shard);
+    env.log.info('deleted a replica that this node no longer holds', { shard });
+    return true;
+  }
+
+  async #removeLeftover(shard: number): Promise<boolean> {
+    await this.#storage.removeStore(shard);
+    this.#leftovers.delete(shard);
+    return true;
+  }
+
+  #unlessClosed<T>(work: Promise<T>): Promise<T | undefined> {
+    return new Promise((resolve, reject) => {
+      const end = (): void => resolve(undefined);
+      this.#onClose.add(end);
+      work.then(resolve, reject).finally(() => this.#onClose.delete(end));
+    });
+  }
+}
+
+/** The end of the replica's log, with its term and vote; of a running one, including what is not durable yet. */
+function endOf(held: Held): Tombstone {
+  if (held.kind === 'stored') return endOfLog(held.log);
+  if (held.kind === 'damaged') return held.end;
+  const { raw } = held.replica;
+  const { lastIndex, term, vote } = raw.basicStatus();
+  return { position: { index: lastIndex, term: raw.lastTerm }, term, vote };
+}
+
+function endOfLog({ entries, logStart, hardState }: RecoveredShard): Tombstone {
+  const { index, term } = entries.at(-1) ?? logStart;
+  return { position: { index, term }, term: hardState.term, vote: hardState.vote };
+}
+
+/** The registry cannot be reached at the moment; any other error is a bug. */
+function unlessUnavailable(error: unknown): false {
+  if (!(error instanceof RegistryError)) throw error;
+  return false;
+}

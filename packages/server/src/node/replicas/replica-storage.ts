@@ -1,0 +1,120 @@
+/**
+ * The durable steps of placed replicas. The log alone says whether a replica exists: its first record is written after
+ * the store is complete, and its tombstone before the store is touched. So a crash leaves a whole replica or none, and
+ * at most a store that nobody needs.
+ */
+import { KEYSPACES_LEVEL } from '@kvorum/core/kv/feature-level.js';
+import { decodeMeta, encodeMeta, INITIAL_META } from '@kvorum/core/kv/meta.js';
+import { confStateOf } from '@kvorum/core/raft/snapshot.js';
+import { encodeConfState } from '../../shard/configuration/conf-state-codec.js';
+import type { RevisionStore } from '../../storage/revision-store.js';
+import type { ShardStore } from '../../storage/shard-stores.js';
+import type { RecoveredShard, Tombstone } from '../../storage/wal/wal.js';
+import { type RestoredShard, repairOf, restoreShard, type ShardsDeps } from '../shards.js';
+import { hardStateAfter } from './rules.js';
+
+/**
+ * A placed shard begins after this position, or later. So no log has entry 1, and a new member can only start from a snapshot.
+ */
+const FOUNDED_AT = { index: 1, term: 1 } as const;
+
+/** One per node. Calls for one shard must not overlap. */
+export class ReplicaStorage {
+  readonly #deps: ShardsDeps;
+
+  constructor(deps: ShardsDeps) {
+    this.#deps = deps;
+  }
+
+  /** Makes a replica from what `fill` commits to an empty store. If that fails, nothing stays. */
+  async begin(
+    shard: number,
+    tombstone: Tombstone | undefined,
+    fill: (store: ShardStore) => Promise<void>,
+  ): Promise<RestoredShard> {
+    const { data, env, storage } = this.#deps;
+    await data.directory.allowPlaced();
+    await storage.stores.remove(shard);
+    const empty = { logStart: { index: 0, term: 0 }, entries: [], confState: new Uint8Array(0), isRemoved: false };
+    const restored = await this.#restore(shard, { ...empty, hardState: hardStateAfter(tombstone) }, fill).catch(
+      async (error: unknown) => {
+        await this.removeStore(shard);
+        throw error;
+      },
+    );
+    env.failpoints?.hit('replicaBeforeRecord');
+    await this.#record(restored);
+    env.failpoints?.hit('replicaAfterRecord');
+    return restored;
+  }
+
+  /** Opens a replica that the log has. If that fails, its data stays as it is. */
+  async open(shard: number, log: RecoveredShard): Promise<RestoredShard> {
+    const restored = await this.#restore(shard, log);
+    if (restored.opened.mustRepairWal) await this.#record(restored);
+    return restored;
+  }
+
+  /** Rule 4: the tombstone comes first. `store` is the replica's, if that is open. */
+  async delete(shard: number, tombstone: Tombstone, store: ShardStore | undefined): Promise<void> {
+    const { env, storage } = this.#deps;
+    env.failpoints?.hit('replicaBeforeTombstone');
+    await this.#durable((onSynced) => storage.nodeLog.removeShard(shard, tombstone, onSynced));
+    env.failpoints?.hit('replicaAfterTombstone');
+    await store?.close();
+    await this.removeStore(shard);
+  }
+
+  /** Only for a shard of which the log has no replica. */
+  async removeStore(shard: number): Promise<void> {
+    this.#deps.lifecycle.throwIfFailed();
+    await this.#deps.storage.stores.remove(shard);
+  }
+
+  async #restore(
+    shard: number,
+    log: RecoveredShard,
+    fill?: (store: ShardStore) => Promise<void>,
+  ): Promise<RestoredShard> {
+    const { env, storage } = this.#deps;
+    const store = await storage.stores.open(shard);
+    try {
+      if (fill !== undefined) {
+        env.failpoints?.hit('replicaBeforeFill');
+        await fill(store);
+      }
+      return { shard, store, opened: await restoreShard(this.#deps, shard, store, log) };
+    } catch (error) {
+      await store.close();
+      throw error;
+    }
+  }
+
+  #record({ shard, opened }: RestoredShard): Promise<void> {
+    return this.#durable((onSynced) => this.#deps.storage.nodeLog.append([repairOf(shard, opened)], onSynced));
+  }
+
+  /** A failed log no longer answers, so the failure of the node ends the wait. */
+  async #durable(write: (onSynced: () => void) => void): Promise<void> {
+    const { lifecycle } = this.#deps;
+    lifecycle.throwIfFailed();
+    await Promise.race([new Promise<void>(write), lifecycle.failed]);
+    lifecycle.throwIfFailed();
+  }
+}
+
+/** Makes the content of the store, or nothing, the first state of a shard: the same on every founder. */
+export function commitFounding(store: RevisionStore, founders: readonly number[], historyId: number): Promise<void> {
+  const stored = store.readMeta();
+  const before = stored === undefined ? INITIAL_META : decodeMeta(stored);
+  const meta = encodeMeta({
+    ...before,
+    // A copy continues its log, because ids of sessions and leases can come from indexes.
+    appliedIndex: Math.max(before.appliedIndex, FOUNDED_AT.index),
+    appliedTerm: Math.max(before.appliedTerm, FOUNDED_AT.term),
+    featureLevel: Math.max(before.featureLevel, KEYSPACES_LEVEL),
+    historyId,
+    confState: encodeConfState(confStateOf(founders.toSorted((a, b) => a - b))),
+  });
+  return store.commit({ puts: [], deletes: [], meta });
+}

@@ -1,0 +1,170 @@
+/** Complete nodes with keyspaces on simulated machines, in virtual time. Writes go straight to a shard's leader. */
+import assert from 'node:assert/strict';
+import { encodePut } from '@kvorum/core/kv/command.js';
+import type { Log } from '../../../env/env.js';
+import { silentLog } from '../../../env/silent-log.js';
+import { RegistryStore } from '../../../membership/registry/registry-store.js';
+import type { CommandResult } from '../../../shard/outcome.js';
+import type { Replica } from '../../../shard/replica.js';
+import type { ShardLoop } from '../../../shard/shard-loop.js';
+import type { Machine, MachineOptions } from '../../../testing/machines/machine.js';
+import { hostOf, peersOf, World } from '../../../testing/machines/world.js';
+import type { KvorumNode } from '../../kvorum-node.js';
+import type { StartOptions } from '../../start.js';
+
+const nodeOptions: StartOptions = {
+  dataDir: 'data',
+  clientAddress: 'off',
+  diskReserveBytes: 0,
+  walSegmentBytes: 8 * 1024,
+  logRetainBytes: 16 * 1024,
+  logRetainBytesNode: 32 * 1024,
+  heartbeatMs: 20,
+  electionTimeoutMs: 200,
+  connectTimeoutMs: 100,
+};
+
+export interface PlacedClusterOptions extends Pick<MachineOptions, 'onHit'> {
+  readonly nodes?: number;
+  readonly seed?: number;
+  readonly node?: StartOptions;
+  readonly deps?: (nodeId: number) => MachineOptions['deps'];
+}
+
+const utf8 = new TextEncoder();
+
+export class PlacedCluster extends World {
+  readonly ids: readonly number[];
+  /** Messages of all nodes, each after its host. */
+  readonly lines: string[] = [];
+  #puts = 0;
+
+  constructor({ nodes = 3, seed = 1, node, deps, onHit }: PlacedClusterOptions = {}) {
+    super({ seed, waitMsMax: 20_000 });
+    this.ids = Array.from({ length: nodes }, (_, at) => at + 1);
+    for (const nodeId of this.ids) {
+      this.addMachine(hostOf(nodeId), {
+        node: () => ({ ...nodeOptions, ...node, nodeId, peers: peersOf(this.ids) }),
+        deps: { flushPolicy: { rows: 50, bytes: 1 << 20, ageMsMax: 50 }, ...deps?.(nodeId) },
+        onHit,
+      });
+    }
+  }
+
+  override logOf(host: string): Log {
+    const note = (message: string): void => void this.lines.push(`${host}: ${message}`);
+    return { ...silentLog, info: note, warn: note, error: note };
+  }
+
+  async start(): Promise<this> {
+    for (const machine of this.machines) machine.start();
+    await this.until(() => this.machines.every(({ life }) => life?.node?.status().isReady === true), 'the nodes');
+    return this;
+  }
+
+  async restart(id: number): Promise<void> {
+    const life = this.machine(id).start();
+    await this.until(() => life.node !== undefined, 'the start');
+  }
+
+  machine(id: number): Machine {
+    return this.machines[id - 1] ?? assert.fail(`no machine ${id}`);
+  }
+
+  node(id: number): KvorumNode {
+    return this.machine(id).life?.node ?? assert.fail(`node ${id} is not up`);
+  }
+
+  loop(id: number): ShardLoop {
+    return this.machine(id).life?.shards ?? assert.fail(`node ${id} has no shards`);
+  }
+
+  registry(id: number): RegistryStore {
+    const deps = { clock: this.clock, log: silentLog, shard: this.loop(id).requests(0) };
+    return new RegistryStore(deps, { timeoutMs: 2_000 });
+  }
+
+  replica(id: number, shard: number): Replica | undefined {
+    const { life } = this.machine(id);
+    return life?.isAlive === true ? life.shards?.shard(shard) : undefined;
+  }
+
+  /** The nodes that run a replica of the shard. */
+  running(shard: number): readonly number[] {
+    return this.ids.filter((id) => this.replica(id, shard) !== undefined);
+  }
+
+  /** The nodes that have files of the shard. */
+  async storing(shard: number): Promise<readonly number[]> {
+    const found = await Promise.all(this.machines.map(({ disk }) => disk.exists(`data/shards/shard-${shard}`)));
+    return this.ids.filter((_, at) => found[at]);
+  }
+
+  async leader(shard: number): Promise<number> {
+    const find = () => this.ids.find((id) => this.replica(id, shard)?.isLeader === true);
+    await this.until(() => find() !== undefined, `a leader of shard ${shard}`);
+    return find() ?? assert.fail();
+  }
+
+  /** Resolves with its shard when that has all its replicas. */
+  async create(name: string, replicas: number): Promise<number> {
+    await this.drive(this.node(1).cluster.keyspaces.create(name, { replicas }));
+    const [shard = 0] = this.registry(1).local().placement.keyspaces.get(name)?.shards ?? [];
+    await this.settle(shard, replicas);
+    return shard;
+  }
+
+  async alter(name: string, replicas: number, via = 1): Promise<void> {
+    await this.drive(this.node(via).cluster.keyspaces.alter(name, { replicas }));
+  }
+
+  /** Waits until exactly this many nodes run the shard, all as voters with the same state. */
+  async settle(shard: number, count: number): Promise<void> {
+    const isSettled = (): boolean => {
+      const replicas = this.ids.flatMap((id) => this.replica(id, shard) ?? []);
+      const states = new Set(replicas.map(({ machine }) => JSON.stringify(machine?.stateHashes)));
+      const isWhole = ({ isServing, leader, raw }: Replica): boolean => {
+        const { voters, votersOutgoing, learners } = raw.confState();
+        return (
+          isServing && leader !== undefined && voters.length === count && votersOutgoing.length + learners.length === 0
+        );
+      };
+      return replicas.length === count && states.size <= 1 && replicas.every(isWhole);
+    };
+    await this.until(isSettled, `${count} replicas of shard ${shard}`);
+    // Files are removed after the replica has stopped.
+    await this.pass(50);
+  }
+
+  /** A put of a new key, through the node's replica. */
+  propose(id: number, shard: number, valueBytes = 10): Promise<CommandResult> {
+    const command = encodePut(utf8.encode(`key-${this.#puts++}`), new Uint8Array(valueBytes));
+    return new Promise((resolve) => this.loop(id).requests(shard).propose(command, 2_000, resolve));
+  }
+
+  /** Adds this many keys. */
+  async fill(shard: number, count: number, valueBytes?: number): Promise<void> {
+    const leader = await this.leader(shard);
+    const results = await this.drive(
+      Promise.all(Array.from({ length: count }, () => this.propose(leader, shard, valueBytes))),
+    );
+    assert.deepEqual(
+      results.filter(({ kind }) => kind !== 'outcome'),
+      [],
+    );
+  }
+
+  /** Of each replica that runs. */
+  keyCounts(shard: number): readonly (number | undefined)[] {
+    return this.running(shard).map((id) => this.replica(id, shard)?.machine?.keyCount);
+  }
+
+  assertNoFailures(): void {
+    for (const { life } of this.machines) assert.ifError(life?.failure);
+  }
+
+  protected override describe(): string {
+    const failures = this.machines.flatMap(({ life }) => life?.failure?.stack ?? []);
+    return [super.describe(), ...failures, ...this.lines.slice(-20)].join('\n');
+  }
+}
