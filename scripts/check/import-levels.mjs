@@ -33,6 +33,7 @@ const LEVELS = {
     cluster: 5,
     compaction: 5,
     service: 6,
+    forwarding: 7,
     api: 7,
     ops: 7,
     node: 8,

@@ -112,6 +112,14 @@ export interface ShardMetrics {
   leaseReads: number;
 }
 
+/** Requests to keyspaces other than `default`; each attempt counts. */
+export interface ForwardingMetrics {
+  forwardedRequests: number;
+  receivedRequests: number;
+  /** Attempts after the first, here or on another node. */
+  repeatedRequests: number;
+}
+
 export interface TransportMetrics {
   sentBytes: number;
   receivedBytes: number;
@@ -146,6 +154,7 @@ export interface NodeMetrics {
   readonly store: StoreMetrics;
   readonly shard: ShardMetrics;
   readonly transport: TransportMetrics;
+  readonly forwarding: ForwardingMetrics;
   readonly gossip: GossipMetrics;
   readonly certificates: CertificateMetrics;
   readonly log: LogMetrics;
@@ -184,6 +193,7 @@ export function createNodeMetrics(): NodeMetrics {
       stateComparisons: 0,
       leaseReads: 0,
     },
+    forwarding: { forwardedRequests: 0, receivedRequests: 0, repeatedRequests: 0 },
     transport: {
       sentBytes: 0,
       receivedBytes: 0,

@@ -32,6 +32,8 @@ export interface KvorumNode {
   list(options?: NodeListOptions): Promise<Listing>;
   /** Everything the service offers, on bytes. */
   readonly kv: KvService;
+  /** The same for another keyspace, on whichever nodes it is. Its calls fail if it does not exist. */
+  keyspace(name: string): KvService;
   /** The cluster's members and health, and changes of them. */
   readonly cluster: ClusterService;
   status(): NodeStatus;
@@ -95,6 +97,10 @@ export class LocalNode implements KvorumNode {
 
   list(options?: NodeListOptions): Promise<Listing> {
     return this.kv.list(toListOptions(options));
+  }
+
+  keyspace(name: string): KvService {
+    return createKv(this.execute, name);
   }
 
   status(): NodeStatus {

@@ -5,9 +5,11 @@
 import { CallTracer } from '../api/tracing/call-tracer.js';
 import { NodeClusterService } from '../cluster/node-cluster-service.js';
 import { createProcessProbe } from '../env/process-probe.js';
+import type { ForwardHost } from '../forwarding/forward-host.js';
 import { createExecute, DEFAULT_KEYSPACE, type Execute } from '../service/execute.js';
 import { ShardLoop } from '../shard/shard-loop.js';
 import { clusterParts } from './cluster.js';
+import { createForwarding } from './forwarding.js';
 import { RunningNodeInfo } from './info.js';
 import { type Keyspace, Keyspaces } from './keyspace.js';
 import { NodeMembership } from './membership.js';
@@ -27,6 +29,7 @@ export interface RunningNode extends NodeParts {
   readonly defaultKeyspace: Keyspace;
   readonly info: RunningNodeInfo;
   readonly execute: Execute;
+  readonly forwardHost: ForwardHost;
   /** Undefined without tracing. */
   readonly tracer: CallTracer | undefined;
   /** Settles when everything is closed; missing while the node runs. */
@@ -74,6 +77,8 @@ export function createNode(opened: Omit<NodeParts, 'loop' | 'ports' | 'probe'>):
   });
   const info: RunningNodeInfo = new RunningNodeInfo({ ...parts, membership, keyspaces, defaultKeyspace });
   const tracer = options.tracing ? new CallTracer(version) : undefined;
-  const execute = createExecute({ findService: (name) => keyspaces.get(name)?.service, tracer });
-  return { ...parts, membership, cluster, keyspaces, replicas, defaultKeyspace, info, execute, tracer };
+  const { router, forwardHost } = createForwarding({ ...parts, keyspaces, registry: membership.registry });
+  const findService = (name: string) => (name === DEFAULT_KEYSPACE ? defaultKeyspace.service : undefined);
+  const execute = createExecute({ findService, route: router.execute, tracer });
+  return { ...parts, membership, cluster, keyspaces, replicas, defaultKeyspace, info, execute, forwardHost, tracer };
 }

@@ -46,7 +46,7 @@ async function closeInOrder(node: RunningNode): Promise<void> {
   if (lifecycle.state === 'running') await loop.handOver(options.electionTimeoutMs);
   if (lifecycle.failure === undefined) lifecycle.state = 'stopping';
   // Running requests finish while the shards still serve them.
-  await ports.clientPort?.close();
+  await Promise.all([ports.clientPort?.close(), node.forwardHost.drain(options.drainTimeoutMs)]);
   await membership.close();
   loop.end('stopping');
   const steps = node.replicas.close();

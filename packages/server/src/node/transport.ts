@@ -3,6 +3,7 @@ import type { NodeMembership } from './membership.js';
 import type { NodeParts } from './node-parts.js';
 import { featureLevel } from './status.js';
 import { version } from './version.js';
+import type { ForwardHost } from '../forwarding/forward-host.js';
 import { formatAddress } from '../options/address.js';
 import { PLACED_SNAPSHOTS_MAX } from '../shard/snapshots/snapshot-slots.js';
 import type { CallHandler } from '../transport/calls/call-host.js';
@@ -16,6 +17,7 @@ export interface TransportDeps
   extends Pick<NodeParts, 'data' | 'deps' | 'env' | 'loop' | 'lifecycle' | 'options' | 'ports' | 'sockets'> {
   readonly membership: Pick<NodeMembership, 'directory' | 'inquiry' | 'peers'>;
   readonly onCall: CallHandler;
+  readonly forwardHost: Pick<ForwardHost, 'accept'>;
   /** Called when all configured nodes are known. */
   readonly onComplete: () => void;
 }
@@ -45,6 +47,7 @@ export async function openTransport(parts: TransportDeps): Promise<void> {
       identity,
       identities: incarnationsOf(parts),
       onCall,
+      onForwarding: parts.forwardHost.accept,
       onDialFailed: (peer, address) => directory.dialFailed(peer, address),
       port: sockets?.port,
     },

@@ -51,6 +51,7 @@ export const metricList: readonly MetricRow[] = [
   ...walRows(),
   ...storeRows(),
   ...transportRows(),
+  ...forwardingRows(),
   ...gossipMetricRows,
   {
     type: 'gauge',
@@ -281,6 +282,26 @@ function storeRows(): MetricRow[] {
       'kvorum_store_ring_bytes',
       'Bytes of records in memory that are not yet in the store on disk.',
       ({ counts }) => counts.store.ringBytes,
+    ),
+  ];
+}
+
+function forwardingRows(): MetricRow[] {
+  return [
+    counter(
+      'kvorum_forwarding_sent_requests_total',
+      'Requests that this node forwarded to a node with a replica of their keyspace.',
+      ({ counts }) => counts.forwarding.forwardedRequests,
+    ),
+    counter(
+      'kvorum_forwarding_received_requests_total',
+      'Requests that other nodes forwarded to this one.',
+      ({ counts }) => counts.forwarding.receivedRequests,
+    ),
+    counter(
+      'kvorum_forwarding_retries_total',
+      'Further attempts after a replica could not serve a request.',
+      ({ counts }) => counts.forwarding.repeatedRequests,
     ),
   ];
 }

@@ -18,6 +18,12 @@ export interface Call {
   readonly caller: 'remote' | 'local';
   /** Time until the caller's deadline; undefined: the node's request timeout. */
   readonly timeoutMs: number | string | undefined;
+  /** The history id that the caller knows the keyspace by. For `default`, the interfaces check it themselves. */
+  readonly historyId?: string | undefined;
+}
+
+export function isDefaultKeyspace(name: string): boolean {
+  return name === '' || name === DEFAULT_KEYSPACE;
 }
 
 /** Never throws. Rejects with a `KvorumError`; only bugs cause other errors. */
@@ -28,8 +34,10 @@ export type Execute = <Request, Result>(
 ) => Promise<Result>;
 
 export interface ExecuteDeps {
-  /** Undefined if there is no keyspace with this name. */
+  /** The service of `default`; undefined for other names. */
   readonly findService: (keyspace: string) => ShardKvService | undefined;
+  /** Checks and runs requests to other keyspaces, here or on another node. It may throw. Default: there are none. */
+  readonly route?: Execute | undefined;
   /** Why the node serves no request yet; undefined if it does. */
   readonly refusal?: (() => KvorumError | undefined) | undefined;
   /** Runs work in a span. Default: no tracing. */
@@ -37,13 +45,17 @@ export interface ExecuteDeps {
 }
 
 /** One per node. Every put and get runs through it, so it adds no promise, and without a tracer no closure. */
-export function createExecute({ findService, refusal, tracer }: ExecuteDeps): Execute {
-  const execute: Execute = (operation, request, { keyspace, timeoutMs }) => {
+export function createExecute({ findService, route, refusal, tracer }: ExecuteDeps): Execute {
+  const execute: Execute = (operation, request, call) => {
     try {
+      const { keyspace, timeoutMs } = call;
       const refused = refusal?.();
       if (refused !== undefined) throw refused;
       const service = findService(keyspace === '' ? DEFAULT_KEYSPACE : keyspace);
-      if (service === undefined) throw keyspaceNotFound(keyspace, operation.access !== 'read');
+      if (service === undefined) {
+        if (route === undefined) throw keyspaceNotFound(keyspace, operation.access !== 'read');
+        return route(operation, request, call);
+      }
       operation.check?.(request);
       return operation.run(service, request, checkTimeout(timeoutMs));
     } catch (error) {

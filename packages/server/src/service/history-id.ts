@@ -9,8 +9,13 @@ import { refused } from './refused.js';
 /**
  * Call it before anything of a request runs.
  * @param claimed the request's header; undefined if it has none
+ * @param keyspace whose id `info` has, unless that is `default`
  */
-export function checkHistoryId(info: Pick<NodeInfo, 'historyId'>, claimed: string | undefined): void {
+export function checkHistoryId(
+  info: Pick<NodeInfo, 'historyId'>,
+  claimed: string | undefined,
+  keyspace?: string,
+): void {
   if (claimed === undefined) return;
   const own = info.historyId();
   if (own !== 0 && claimed === String(own)) return;
@@ -20,6 +25,10 @@ export function checkHistoryId(info: Pick<NodeInfo, 'historyId'>, claimed: strin
     // The entry with the id may be on its way, so unknown is not different.
     const message = 'this node is still starting or catching up; try again in a moment, or use another node';
     throw new KvorumError('UNAVAILABLE', message, { mayHaveHappened: false });
+  }
+  if (keyspace !== undefined) {
+    const message = `keyspace ${JSON.stringify(keyspace)} has history ${own}, but the request is for history ${claimed}: it was dropped and created again, or restored. Read the data again, and do not use earlier revisions`;
+    throw new KvorumError('HISTORY_CHANGED', message, { mayHaveHappened: false });
   }
   throw historyChanged(`this node has history ${own}, but the request is for history ${claimed}`);
 }

@@ -1,4 +1,4 @@
-/** `node.kv`: the operations on the default keyspace as methods. All failures are `KvorumError`s. */
+/** `node.kv`: the operations on one keyspace as methods. All failures are `KvorumError`s. */
 import { KvorumError } from '@kvorum/protocol';
 import { runBatch } from './batch.js';
 import type { Call, Execute } from './execute.js';
@@ -9,8 +9,8 @@ import { checkBatch, checkTimeout } from './request-checks.js';
 
 type Timed = Pick<Kv.WriteOptions, 'timeoutMs'>;
 
-export function createKv(execute: Execute) {
-  const callOf = (options?: Timed): Call => ({ keyspace: '', caller: 'local', timeoutMs: options?.timeoutMs });
+export function createKv(execute: Execute, keyspace = '') {
+  const callOf = (options?: Timed): Call => ({ keyspace, caller: 'local', timeoutMs: options?.timeoutMs });
   const run = <Request, Result>(operation: Operation<Request, Result>, request: NoInfer<Request>, options?: Timed) =>
     execute(operation, request, callOf(options));
   return {

@@ -298,11 +298,23 @@ export interface WatchBatch {
 export interface Watch {
   /** The first reported revision. */
   readonly fromRevision: number;
+  /** Absent in `default`, whose history id is the node's. */
+  readonly historyId?: number;
   readonly batches: AsyncIterable<WatchBatch>;
   /** Requests a batch as soon as all events so far are delivered, even if it is empty. */
   readonly requestProgress: () => void;
   /** Ends `batches` without an error. Idempotent. */
   readonly close: () => void;
+}
+
+/** The shard of a keyspace, as one of its replicas knows it. */
+export interface KeyspaceView {
+  readonly historyId: number;
+  readonly featureLevel: number;
+  readonly term: number;
+  readonly leader: number | undefined;
+  readonly voters: readonly number[];
+  readonly learners: readonly number[];
 }
 
 export type NodeRole = 'leader' | 'follower' | 'candidate' | 'preCandidate' | 'learner';

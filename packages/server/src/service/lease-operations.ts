@@ -12,6 +12,7 @@ import { defineOperation } from './operation.js';
 import { leaseNotFound, outcomeError } from './public-errors.js';
 import { checkBound, checkLease, checkLimit, checkTtl } from './request-checks.js';
 import type { ShardReader } from './shard-reader.js';
+import { leaseKeysStreaming, leasesStreaming } from './streams.js';
 
 /** What is read and encoded in less than 5 ms. */
 const PAGE_ITEMS_MAX = 1_000;
@@ -58,6 +59,7 @@ export const leaseOperations = {
   listLeases: defineOperation<LeaseListOptions, AsyncIterable<LeasePage>>({
     name: 'listLeases',
     access: 'read',
+    streaming: leasesStreaming,
     ranges: () => [],
     check({ cursor = 0, limit = 0 }) {
       checkLimit(cursor, 'cursor');
@@ -70,6 +72,7 @@ export const leaseOperations = {
   listLeaseKeys: defineOperation<{ readonly id: bigint; readonly start?: Uint8Array | undefined }, LeaseKeyListing>({
     name: 'listLeaseKeys',
     access: 'read',
+    streaming: leaseKeysStreaming,
     ranges: () => [],
     check({ id, start }) {
       checkLease(id, 1n);

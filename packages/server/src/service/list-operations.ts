@@ -11,6 +11,7 @@ import { defineOperation, type Untimed } from './operation.js';
 import { checkListOptions } from './request-checks.js';
 import type { ShardKvService } from './shard-kv-service.js';
 import { copyRow, isLinearizable, type ShardReader } from './shard-reader.js';
+import { listStreaming } from './streams.js';
 
 /** Rows of a list, and index entries of a count, that one slice handles in less than 5 ms. */
 const SLICE_ROWS_MAX = 1000;
@@ -37,6 +38,7 @@ export const listOperations = {
     access: 'read',
     ranges: (options) => [{ access: 'read', ...rangeOf(options) }],
     check: checkListOptions,
+    streaming: listStreaming,
     async run(service, options, timeoutMs) {
       const { machine, pin } = await pinned(service, options, timeoutMs);
       const run: ListRun = {

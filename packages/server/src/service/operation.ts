@@ -3,6 +3,7 @@ import { limitOf } from '@kvorum/core/kv/command.js';
 import type { KeyRange } from '@kvorum/core/kv/read-types.js';
 import { keyAfter } from '@kvorum/protocol';
 import type { ShardKvService } from './shard-kv-service.js';
+import type { Streaming } from './streams.js';
 
 export interface Operation<Request, Result> {
   /** The same as its key in the table. */
@@ -16,6 +17,8 @@ export interface Operation<Request, Result> {
   readonly ranges: (request: Request) => readonly TouchedRange[];
   /** Runs a checked request. A write encodes its command at once, so the caller can then reuse its bytes. */
   readonly run: (service: ShardKvService, request: Request, timeoutMs: number | undefined) => Promise<Result>;
+  /** Required if the result is a stream. Other requests and results are plain data, so that they can be forwarded. */
+  readonly streaming?: Streaming<Request, Result>;
 }
 
 export interface TouchedRange extends KeyRange {

@@ -2,13 +2,14 @@
 import { EMPTY_BYTES } from '@kvorum/core/base/bytes.js';
 import { encodeCompact } from '@kvorum/core/kv/command.js';
 import { keyOperations } from './key-operations.js';
-import type { Backup, BackupOptions, CompactResult, Watch, WatchOptions } from './kv-service.js';
+import type { Backup, BackupOptions, CompactResult, KeyspaceView, Watch, WatchOptions } from './kv-service.js';
 import { leaseOperations } from './lease-operations.js';
 import { listOperations, rangeOf } from './list-operations.js';
 import { defineOperation, touched, type Untimed } from './operation.js';
 import { outcomeError } from './public-errors.js';
 import { checkRevision, checkWatchOptions } from './request-checks.js';
 import { sessionOperations } from './session-operations.js';
+import { backupStreaming, watchStreaming } from './streams.js';
 import { txn } from './transactions.js';
 import { openWatch } from './watch/open-watch.js';
 
@@ -19,12 +20,12 @@ export const operations = {
   ...sessionOperations,
   txn,
 
-  /** Only passes the steps of `execute`: for answers about a keyspace that do not come from its shard. */
-  findKeyspace: defineOperation<Record<string, never>, void>({
+  /** Where a keyspace is. Undefined for `default`, which the node's status describes; the router answers for others. */
+  findKeyspace: defineOperation<Record<string, never>, KeyspaceView | undefined>({
     name: 'findKeyspace',
     access: 'read',
     ranges: () => [],
-    run: () => Promise.resolve(),
+    run: () => Promise.resolve(undefined),
   }),
 
   watch: defineOperation<Untimed<WatchOptions>, Watch>({
@@ -36,6 +37,7 @@ export const operations = {
       return [{ access: 'read', start, end }];
     },
     check: checkWatchOptions,
+    streaming: watchStreaming,
     async run({ reader, hub }, options, timeoutMs) {
       if ((options.fromRevision ?? 0) === 0) await reader.barrier(timeoutMs);
       reader.requireServing();
@@ -47,6 +49,7 @@ export const operations = {
     name: 'backup',
     access: 'admin',
     hasSpan: false,
+    streaming: backupStreaming,
     ranges: () => [{ access: 'read', start: EMPTY_BYTES, end: undefined }],
     run: (service, { consistency }, timeoutMs) => service.openBackup(consistency !== 'serializable', timeoutMs),
   }),

@@ -189,9 +189,14 @@ export function answerFull(): KvorumError {
   return new KvorumError('TOO_MANY_REQUESTS', message, { field: 'operations' });
 }
 
+export function isAnswerFull(error: unknown): boolean {
+  return error instanceof KvorumError && error.code === 'TOO_MANY_REQUESTS' && error.details.field === 'operations';
+}
+
 export function keyspaceNotFound(keyspace: string, isWrite: boolean): KvorumError {
   const details = isWrite ? { field: 'keyspace', mayHaveHappened: false } : { field: 'keyspace' };
-  return new KvorumError('KEYSPACE_NOT_FOUND', `unknown keyspace ${JSON.stringify(keyspace.slice(0, 64))}`, details);
+  const message = `unknown keyspace ${JSON.stringify(keyspace.slice(0, 64))}; to create it: kvorum keyspace create NAME`;
+  return new KvorumError('KEYSPACE_NOT_FOUND', message, details);
 }
 
 export function leaseNotFound(): KvorumError {

@@ -81,6 +81,9 @@ function speaksTls(chunk: Uint8Array): boolean {
   return (chunk[0] === 0x16 || chunk[0] === 0x15) && chunk[1] === 3;
 }
 
+/** The other side sends something at least every second tick. */
+const SILENT_TICKS = 4;
+
 const KEEP_ALIVE = encodeFrame(FrameType.keepAlive, new Uint8Array(0));
 
 /** Owns its connection. After `end` or `destroy`, no frame is delivered any more. */
@@ -122,6 +125,11 @@ export class FrameLink {
 
   get isClosing(): boolean {
     return this.#closing !== undefined || this.#isClosed;
+  }
+
+  /** An open link has had no input for longer than between two keep-alives. */
+  get isSilent(): boolean {
+    return this.#ticks >= SILENT_TICKS;
   }
 
   /** Opened: the handshake is done, or a call has started. */

@@ -47,6 +47,8 @@ export const FrameType = {
   snapshotChunk: 17,
   snapshotTrailer: 18,
   snapshotResult: 19,
+  /** Messages, see forwarding/messages.ts. */
+  forwarded: 24,
 } as const;
 
 /** A complete frame with a copy of `body`. For rare frames; frequent ones are filled in place ({@link sealFrame}). */

@@ -23,7 +23,7 @@ export const PROTOCOL_MIN = 1;
 /**
  * 2: replicas report how old their state may be (freshness-codec.ts). 3: the refusal `removed`, calls
  * (calls/call-codec.ts), and feature level 2 (feature-protocols.ts). 4: feature level 3, and data directories of one
- * format ({@link ONE_FORMAT_PROTOCOL}). 5: feature level 4.
+ * format ({@link ONE_FORMAT_PROTOCOL}). 5: feature level 4, and connections for forwarded requests.
  */
 export const PROTOCOL_MAX = 5;
 
@@ -54,7 +54,7 @@ export const VERSION_BYTES_MAX = 64;
 const REFUSAL_BYTES_MAX = 2048;
 
 /** The purpose of a connection. */
-export type Purpose = 'peer' | 'snapshot';
+export type Purpose = 'peer' | 'snapshot' | 'forwarding';
 
 /** What a node sends first. Zone and version are empty if its version is too old to send them. */
 export interface Hello extends Identity {
@@ -89,7 +89,7 @@ export interface Refusal {
 }
 
 /** Numbers are part of the format. */
-const PURPOSES: readonly (Purpose | undefined)[] = [undefined, 'peer', 'snapshot'];
+const PURPOSES: readonly (Purpose | undefined)[] = [undefined, 'peer', 'snapshot', 'forwarding'];
 const REASONS: readonly RefusalReason[] = [
   'other',
   'protocolVersion',

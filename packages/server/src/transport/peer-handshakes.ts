@@ -85,7 +85,7 @@ export class PeerHandshakes {
     }
     if (!this.#deps.isFormed())
       return { reason: 'notReady', message: `node ${ownId} has not connected to all its peers yet` };
-    if (this.#deps.canTakeSnapshot()) return undefined;
+    if (hello.purpose === 'forwarding' || this.#deps.canTakeSnapshot()) return undefined;
     return { reason: 'busy', message: `node ${ownId} is busy receiving other snapshots; this one is sent later` };
   }
 

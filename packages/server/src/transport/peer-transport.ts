@@ -1,6 +1,6 @@
 /**
  * The transport between nodes: listens, connects, does handshakes, and passes incoming messages to the shard host. Each
- * pair of nodes has one connection for all shards; a snapshot gets a separate one.
+ * pair of nodes has one connection for all shards; snapshots and forwarded requests get separate ones.
  *
  * It sends and delivers no Raft message before this node is formed, because the node could vote twice. It never waits:
  * what cannot be queued is dropped.
@@ -13,6 +13,7 @@ import { CallHost, type CallHandler, CALLS_MAX } from './calls/call-host.js';
 import type { ComparisonMessage } from './comparison-codec.js';
 import type { FreshnessMessage } from './freshness-codec.js';
 import type { TimeMessage } from './time-codec.js';
+import { ForwardingLinks, type OnForwardingLink } from './forwarding-links.js';
 import type { FrameLink } from './frame-link.js';
 import { PeerHandshakes } from './peer-handshakes.js';
 import { CLIENT_ADDRESS_BYTES_MAX, type Hello, VERSION_BYTES_MAX, ZONE_BYTES_MAX } from './handshake-codec.js';
@@ -35,7 +36,7 @@ import {
 import type { PeerAddresses, TransportOptions } from './transport-options.js';
 import { encodeText } from './wire.js';
 
-/** Connections per peer that count for the total limit: its own, snapshots, and some that are closing. */
+/** Connections per peer that count for the total limit: its own, snapshots, forwarding, and some that are closing. */
 export const LINKS_PER_PEER_MAX = 8;
 
 /** What a transport needs. */
@@ -45,6 +46,8 @@ export interface PeerTransportDeps {
   readonly identities: PeerIdentities;
   /** Answers calls, also before this node is formed; undefined: no calls. */
   readonly onCall?: CallHandler | undefined;
+  /** Gets the connections on which other nodes forward requests; undefined: they are closed. */
+  readonly onForwarding?: OnForwardingLink | undefined;
   /** The port to serve, and to close at the end; default: one is opened at `listen`. */
   readonly port?: PeerPort | undefined;
   /** A peer was not found at its address, at least twice in a row; `setPeers` can provide another one at once. */
@@ -57,6 +60,7 @@ export class PeerTransport implements Transport {
   readonly #options: TransportOptions;
   readonly #handshakes: PeerHandshakes;
   readonly #snapshots: SnapshotStreams;
+  readonly #forwarding: ForwardingLinks;
   readonly #peers = new Map<number, Peer>();
   readonly #links: LinkSet;
   readonly #peerListener: PeerListener;
@@ -87,16 +91,14 @@ export class PeerTransport implements Transport {
       onRefusedBy: (peer, refusal) => this.#handler?.onRefusedBy(peer, refusal),
       peerOf: (id) => this.#peers.get(id),
     });
-    this.#snapshots = new SnapshotStreams(
-      {
-        env,
-        ownId: identity.nodeId,
-        handshakes: this.#handshakes,
-        links: this.#links,
-        isPeer: (peer) => this.#isPeer(peer),
-      },
-      options,
-    );
+    const shared = {
+      env,
+      handshakes: this.#handshakes,
+      links: this.#links,
+      isPeer: (peer: Peer) => this.#isPeer(peer),
+    };
+    this.#snapshots = new SnapshotStreams({ ...shared, ownId: identity.nodeId }, options);
+    this.#forwarding = new ForwardingLinks(shared, options);
     const unknownPeers = new UnknownPeerLog(env);
     this.#peerListener = new PeerListener(
       {
@@ -164,6 +166,7 @@ export class PeerTransport implements Transport {
     for (const peer of gone) {
       this.#dirty.delete(peer);
       this.#snapshots.cutOff(peer);
+      this.#forwarding.cutOff(peer);
       peer.leave();
     }
   }
@@ -236,6 +239,11 @@ export class PeerTransport implements Transport {
     if (peer === undefined || !this.isFormed)
       throw new TransportError('SNAPSHOT_LOST', `node ${to} is not connected to this node yet`);
     return this.#snapshots.send(peer, shard, snapshot);
+  }
+
+  /** Opens a connection for forwarded requests. Calls exactly one of the functions, possibly at once. */
+  dialForwarding(to: number, onLink: OnForwardingLink, onFailed: (reason: string) => void): void {
+    this.#forwarding.dial(this.#peers.get(to), onLink, onFailed);
   }
 
   isConnected(to: number): boolean {
@@ -326,6 +334,7 @@ export class PeerTransport implements Transport {
       return;
     }
     if (hello.purpose === 'peer') this.#attach(peer, link, hello);
+    else if (hello.purpose === 'forwarding') this.#forwarding.open(peer, link, this.#deps.onForwarding);
     else this.#snapshots.receive(peer, link, hello, this.#handler);
   }
 

@@ -9,8 +9,10 @@ export const ServerRole = {
   LEADER: 1,
   /** Votes, and is not the leader. */
   FOLLOWER: 2,
-  /** Has all data and serves requests, but does not vote. */
+  /** Has all data and serves requests, but does not vote. In other keyspaces than `default`, it forwards them. */
   LEARNER: 3,
+  /** Has no replica of the keyspace, and forwards its requests to a node that has one. */
+  NO_REPLICA: 4,
 } as const;
 
 export interface GetServersRequest {
@@ -60,7 +62,8 @@ export interface GetServersResponse {
   readonly featureLevel: number;
   /**
    * A random id that changes when the cluster is restored, recovered or emptied; 0 if this node knows none yet. Send it
-   * as the metadata `kvorum-history-id`: another history then refuses the call with the code HISTORY_CHANGED.
+   * as the metadata `kvorum-history-id`: another history then refuses the call with the code HISTORY_CHANGED. Each
+   * keyspace has its own id; one that is dropped and created again gets a new one.
    */
   readonly historyId: number;
 }

@@ -16,9 +16,10 @@ export function kvStatus(error: KvorumError, info: ServedInfo): GrpcError {
 export function kvError(error: KvorumError, info: ServedInfo): KvorumError {
   const { field } = error.details;
   const named = field === undefined ? undefined : protoField(field);
-  const members = leaderCodes.has(error.code) ? info.status().members : undefined;
-  const leader = members?.find(({ isLeader }) => isLeader)?.clientAddress;
-  if (named === field && leader === undefined) return error;
+  // An error of another keyspace than `default` comes with its own leader, even if that is unknown.
+  const members = leaderCodes.has(error.code) && !('leader' in error.details) ? info.status().members : undefined;
+  const leader = members?.find(({ isLeader }) => isLeader)?.clientAddress ?? error.details.leader;
+  if (named === field && leader === error.details.leader) return error;
   const message = field === undefined ? error.message : error.message.replaceAll(field, named ?? field);
   return new KvorumError(error.code, message, { ...error.details, field: named, leader }, error.cause);
 }

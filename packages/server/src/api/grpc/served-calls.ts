@@ -11,9 +11,10 @@ import {
   unary,
 } from '@kvorum/grpc';
 import { historyIdHeader, type Init, KvorumError, ProtoError } from '@kvorum/protocol';
+import type { BatchRequest } from '@kvorum/protocol/kvorum/v1/batch.js';
 import type { Clock, Log } from '../../env/env.js';
 import { type GrpcMethodMetrics, type GrpcMetrics, grpcMethodMetrics } from '../../env/node-metrics.js';
-import type { Call, Execute } from '../../service/execute.js';
+import { type Call, type Execute, isDefaultKeyspace } from '../../service/execute.js';
 import { checkHistoryId } from '../../service/history-id.js';
 import type { Operation } from '../../service/operation.js';
 import { REQUEST_TIMEOUT_MS_MAX } from '../../service/request-checks.js';
@@ -88,6 +89,8 @@ class ServedCall implements MethodCall {
   readonly #span: CallSpan | undefined;
   readonly #startMs: number;
   #closers: (() => void)[] | undefined;
+  #historyId: string | undefined;
+  #isDefaultChecked = false;
 
   constructor(calls: ServedCalls, row: MethodRow, counts: GrpcMethodMetrics, server: ServerCall) {
     const { clock, metrics, tracer } = calls.deps;
@@ -106,7 +109,9 @@ class ServedCall implements MethodCall {
 
   execute<Request, Result>(operation: Operation<Request, Result>, keyspace: string, request: Request): Promise<Result> {
     const { deps, caller } = this.#calls;
-    const call = { keyspace, caller, timeoutMs: timeLeft(this.server.deadlineMs, this.#startMs) };
+    this.#checkHistory(keyspace);
+    const timeoutMs = timeLeft(this.server.deadlineMs, this.#startMs);
+    const call = { keyspace, caller, timeoutMs, historyId: this.#historyId };
     if (this.#span === undefined) return deps.execute(operation, request, call);
     return this.#span.run(() => deps.execute(operation, request, call));
   }
@@ -124,7 +129,7 @@ class ServedCall implements MethodCall {
 
   answer(answer: (request: unknown, call: MethodCall) => unknown, request: unknown): unknown {
     try {
-      checkHistoryId(this.info, this.server.metadata.get(historyIdHeader));
+      this.#begin(request);
       const response = answer(request, this);
       if (!(response instanceof Promise)) return this.#answered(response);
       return response.then(
@@ -147,7 +152,7 @@ class ServedCall implements MethodCall {
     let code: number = Status.CANCELLED;
     let failure: GrpcError | undefined;
     try {
-      checkHistoryId(this.info, server.metadata.get(historyIdHeader));
+      this.#begin(input);
       yield* answer(input, this);
       if (this.#closers !== undefined && this.#calls.isStopping)
         throw new KvorumError('STOPPED', 'the node is stopping; continue on another node');
@@ -164,6 +169,19 @@ class ServedCall implements MethodCall {
         close();
       }
     }
+  }
+
+  /** Another history of `default` refuses the whole call, before anything of it runs. */
+  #begin(request: unknown): void {
+    this.#historyId = this.server.metadata.get(historyIdHeader);
+    if (this.#historyId !== undefined) this.#checkHistory(keyspaceOf(request));
+  }
+
+  /** The router checks the ids of other keyspaces. */
+  #checkHistory(keyspace: string): void {
+    if (this.#isDefaultChecked || !isDefaultKeyspace(keyspace)) return;
+    checkHistoryId(this.info, this.#historyId);
+    this.#isDefaultChecked = true;
   }
 
   #answered(response: unknown): unknown {
@@ -191,6 +209,14 @@ class ServedCall implements MethodCall {
     latencyMs.observe(clock.nowMs() - this.#startMs);
     if (this.#span !== undefined) endSpan(this.#span, failure);
   }
+}
+
+/** Empty if the request names none. A batch has that of its first operation. */
+function keyspaceOf(request: unknown): string {
+  const { keyspace, operations } = request as { readonly keyspace?: string } & Partial<BatchRequest>;
+  const item = operations?.[0];
+  if (item === undefined) return keyspace ?? '';
+  return (item.set ?? item.get ?? item.delete ?? item.increment ?? item.expire ?? item.keepAliveLease)?.keyspace ?? '';
 }
 
 /** The codecs of requests and responses. */

@@ -14,7 +14,7 @@ export async function* watchKeys(request: WatchRequest, call: MethodCall): Async
   const options = { ...keysOf(request), fromRevision, prevKv, progress, fragment, connection: call.server.connection };
   const watch = await call.execute(operations.watch, keyspace, options);
   call.onClose(() => watch.close());
-  yield { revision: watch.fromRevision - 1, historyId: call.info.historyId() };
+  yield { revision: watch.fromRevision - 1, historyId: watch.historyId ?? call.info.historyId() };
   for await (const batch of watch.batches) yield* responsesOf(batch);
 }
 

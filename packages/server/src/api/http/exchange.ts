@@ -5,7 +5,7 @@
 import { Buffer } from 'node:buffer';
 import type { IncomingMessage } from 'node:http';
 import type { Readable, Writable } from 'node:stream';
-import { errorBody, type ErrorCode, errorTable, KvorumError } from '@kvorum/protocol';
+import { errorBody, type ErrorCode, errorTable, historyIdHeader, KvorumError } from '@kvorum/protocol';
 import type { Clock, Log } from '../../env/env.js';
 import { type HttpMetrics, httpRouteMetrics } from '../../env/node-metrics.js';
 import type { Execute } from '../../service/execute.js';
@@ -51,11 +51,17 @@ export type HeaderList = string[];
 
 const JSON_TYPE = 'application/json';
 
+/** With a name after it, this selects the keyspace of a data route. */
+export const KEYSPACE_PREFIX = '/ks/';
+
 export class Exchange {
   readonly request: HttpRequest;
   readonly response: HttpResponse;
   readonly isContinueExpected: boolean;
+  /** Without `/ks/{name}`. */
   readonly path: string;
+  /** The name after `/ks/`; undefined if the path does not start with that. */
+  readonly keyspace: string | undefined;
   /** What follows `?`; undefined without one. */
   readonly query: string | undefined;
   /** The path of the route, with its placeholders; undefined until the request has reached one. */
@@ -79,7 +85,11 @@ export class Exchange {
     const { url = '/' } = request;
     const target = url.startsWith('/') ? url : url.replace(/^https?:\/\/[^/?]*\/?/i, '/');
     const mark = target.indexOf('?');
-    this.path = mark < 0 ? target : target.slice(0, mark);
+    const path = mark < 0 ? target : target.slice(0, mark);
+    const nameEnd = path.startsWith(KEYSPACE_PREFIX) ? path.indexOf('/', KEYSPACE_PREFIX.length) : -1;
+    const hasName = nameEnd > KEYSPACE_PREFIX.length;
+    this.keyspace = hasName ? path.slice(KEYSPACE_PREFIX.length, nameEnd) : undefined;
+    this.path = hasName ? path.slice(nameEnd) : path;
     this.query = mark < 0 ? undefined : target.slice(mark + 1);
     this.#startedMs = context.clock.nowMs();
     context.metrics.openRequests += 1;
@@ -108,7 +118,9 @@ export class Exchange {
     request: Request,
     timeoutMs?: number,
   ): Promise<Result> {
-    return this.#context.execute(operation, request, { keyspace: '', caller: 'remote', timeoutMs });
+    const { keyspace = '' } = this;
+    const historyId = keyspace === '' ? undefined : this.request.headers[historyIdHeader]?.toString();
+    return this.#context.execute(operation, request, { keyspace, caller: 'remote', timeoutMs, historyId });
   }
 
   get clock(): Clock {

@@ -2,6 +2,7 @@
 import { IncomingMessage } from 'node:http';
 import type { Socket } from 'node:net';
 import { historyIdHeader } from '@kvorum/protocol';
+import { isDefaultKeyspace } from '../../service/execute.js';
 import { checkHistoryId } from '../../service/history-id.js';
 import { traceRequest } from '../tracing/traced-requests.js';
 import { Exchange, type HttpRequest, type HttpResponse } from './exchange.js';
@@ -53,7 +54,8 @@ function dispatch(exchange: Exchange, deps: RouteDeps, options: CompleteHttpOpti
   if (route?.group !== 'ops') refuseForeignHost(request, mayWrite, options.hostNames);
   if (mayWrite) checkContentHeaders(headers);
   if (route?.conditions !== 'supported') refuseConditions(headers, mayWrite, route?.conditions);
-  checkHistoryId(deps.info, headers[historyIdHeader]?.toString());
+  // The router checks the ids of other keyspaces.
+  if (isDefaultKeyspace(exchange.keyspace ?? '')) checkHistoryId(deps.info, headers[historyIdHeader]?.toString());
   if (route === undefined || !isOnPort(route, method, options)) {
     refusePath(exchange, options.opsOnly);
     return;

@@ -4,7 +4,7 @@ import { backupRoute } from './backup-route.js';
 import { clusterRoutes } from './cluster-routes.js';
 import { compactRoute } from './compact-route.js';
 import { demoRoutes } from './demo-routes.js';
-import type { Exchange } from './exchange.js';
+import { type Exchange, KEYSPACE_PREFIX } from './exchange.js';
 import { gossipKeyRoutes } from './gossip-key-routes.js';
 import { keyspaceRoutes } from './keyspace-routes.js';
 import { keyRoutes } from './kv-routes.js';
@@ -17,14 +17,12 @@ import { txnRoute } from './txn-route.js';
 import { uiRoute } from './ui-route.js';
 import { watchRoutes } from './watch-route.js';
 
+/** These also exist under `/ks/{name}`. */
+const dataRoutes: readonly Route[] = [...keyRoutes, listRoute, ...watchRoutes, txnRoute, ...leaseRoutes, compactRoute];
+
 /** In the order in which errors list them. */
 export const routes: readonly Route[] = [
-  ...keyRoutes,
-  listRoute,
-  ...watchRoutes,
-  txnRoute,
-  ...leaseRoutes,
-  compactRoute,
+  ...dataRoutes,
   backupRoute,
   ...keyspaceRoutes,
   ...clusterRoutes,
@@ -59,6 +57,7 @@ const patterns = routes
     return { route, methods, selector, aliases, prefix, isFixed, afterId: route.path.split('{id}')[1], rank };
   })
   .sort((a, b) => a.rank - b.rank);
+const dataPatterns = patterns.filter(({ route }) => dataRoutes.includes(route));
 
 /** What the placeholder stands for, still encoded; empty without one. Undefined if the path does not match. */
 function match({ aliases, prefix, isFixed, afterId }: (typeof patterns)[number], path: string): string | undefined {
@@ -73,7 +72,7 @@ function match({ aliases, prefix, isFixed, afterId }: (typeof patterns)[number],
 /** Also sets `exchange.pathPart`. With a wrong method, `route` is one of its path, and `isServed` is false. */
 export function findRoute(exchange: Exchange): { readonly route: Route | undefined; readonly isServed: boolean } {
   let route: Route | undefined;
-  for (const pattern of patterns) {
+  for (const pattern of exchange.keyspace === undefined ? patterns : dataPatterns) {
     const part = match(pattern, exchange.path);
     if (part === undefined) continue;
     route = pattern.route;
@@ -108,6 +107,9 @@ export function refusePath(exchange: Exchange, isOpsPort: boolean): void {
     message =
       'no such route; this port (opsAddress) serves only probes and metrics; use the client port for everything else';
     paths = opsRoutes.map((route) => route.path);
+  } else if (exchange.keyspace !== undefined || path.startsWith(KEYSPACE_PREFIX)) {
+    message = 'no such route; the keys of a keyspace are under /ks/{name}/kv/';
+    paths = dataRoutes.flatMap(({ hint }) => (hint === undefined ? [] : `/ks/{name}${hint}`));
   } else if (group !== undefined && group !== 'demo') {
     message = 'no such route';
     paths = distinct(routes.flatMap((route) => (route.group === group ? route.path : [])));

@@ -28,7 +28,8 @@ const routePaths = new Set(routes.map(({ path }) => path));
 
 /** Serves a request with `serve`. */
 export function traceRequest(tracer: CallTracer, exchange: Exchange, serve: (exchange: Exchange) => void): void {
-  const { request, response, path, query } = exchange;
+  const { request, response, path, query, keyspace } = exchange;
+  const wholePath = keyspace === undefined ? path : `/ks/${keyspace}${path}`;
   const { headers, socket } = request;
   const method = knownMethods.has(request.method ?? '') ? (request.method ?? '') : '_OTHER';
   const shownMethod = method === '_OTHER' ? 'HTTP' : method;
@@ -42,7 +43,7 @@ export function traceRequest(tracer: CallTracer, exchange: Exchange, serve: (exc
       'http.request.method': method,
       'http.request.method_original': method === '_OTHER' ? request.method?.slice(0, TRACED_CHARS) : undefined,
       'url.scheme': clientScheme(header, socket.encrypted === true),
-      'url.path': secret?.secretPart === 'path' ? secret.path : path.slice(0, TRACED_CHARS),
+      'url.path': secret?.secretPart === 'path' ? secret.path : wholePath.slice(0, TRACED_CHARS),
       'url.query': secret === undefined && query !== undefined ? tracedQuery(query) : undefined,
       'user_agent.original': header('user-agent')?.slice(0, TRACED_CHARS),
       'network.protocol.version': request.httpVersion,
@@ -69,7 +70,7 @@ export function traceRequest(tracer: CallTracer, exchange: Exchange, serve: (exc
   });
   if (exchange.routePath === undefined || exchange.metricName === 'other') return;
   // `PUT /kv/` is served by `/kv/{key}`, although it has no key.
-  const route = routePaths.has(path) ? path : exchange.routePath;
+  const route = (keyspace === undefined ? '' : '/ks/{name}') + (routePaths.has(path) ? path : exchange.routePath);
   span.setAttribute('http.route', route);
   span.updateName(`${shownMethod} ${route}`);
 }

@@ -1,0 +1,185 @@
+/**
+ * Answers the requests that other nodes forward to this one. It runs them on local replicas only, so no request is
+ * forwarded twice. They have no spans or request metrics here: the node that the client called has those.
+ */
+import { KvorumError } from '@kvorum/protocol';
+import type { Clock, Log, Timer } from '../env/env.js';
+import type { ForwardingMetrics } from '../env/node-metrics.js';
+import { waitUntil } from '../env/wait-until.js';
+import { operations } from '../service/operations.js';
+import { isAnswerFull } from '../service/public-errors.js';
+import { checkTimeout } from '../service/request-checks.js';
+import type { Source } from '../service/streams.js';
+import type { OnForwardingLink } from '../transport/forwarding-links.js';
+import { ProtocolError } from '../transport/wire.js';
+import { type LocalReplicas, withBudget } from './local-replicas.js';
+import { MessageLink, type MessageLinkOwner } from './message-link.js';
+import type { Message } from './messages.js';
+import { type AnyOperation, failureOf, ReplicaFailure } from './replica-failure.js';
+
+/** Values of gets that wait to be sent on one connection. Further gets are refused, and sent again. */
+const ANSWER_BYTES_MAX = 16 * 1024 * 1024;
+
+/** A stream that nobody reads is closed after one to two such periods. A late reader continues it by a new call. */
+export const UNREAD_STREAM_MS = 300_000;
+
+/** How often a stopping node checks whether its calls are answered, in milliseconds. */
+const DRAIN_LOOK_MS = 5;
+
+const operationsByName = new Map(Object.entries(operations) as [string, AnyOperation][]);
+
+export interface ForwardHostDeps {
+  readonly clock: Clock;
+  readonly log: Log;
+  readonly replicas: LocalReplicas;
+  readonly metrics: ForwardingMetrics;
+}
+
+/** One per node. */
+export class ForwardHost {
+  readonly deps: ForwardHostDeps;
+  isStopping = false;
+  runningCalls = 0;
+
+  constructor(deps: ForwardHostDeps) {
+    this.deps = deps;
+  }
+
+  readonly accept: OnForwardingLink = (link) => new HostConnection(this).messages.attach(link);
+
+  /** Sends new calls to other nodes, and waits for the running ones: a write that is cut off has an unknown result. */
+  async drain(timeoutMs: number): Promise<void> {
+    const { clock } = this.deps;
+    this.isStopping = true;
+    if (this.deps.metrics.receivedRequests === 0) return;
+    await waitUntil(clock, clock.nowMs() + timeoutMs, () => this.runningCalls === 0, DRAIN_LOOK_MS);
+    // The answers leave at the end of the turn.
+    await new Promise<void>((resolve) => clock.defer(resolve));
+  }
+}
+
+interface OpenStream {
+  /** Undefined until the call is answered. */
+  source: Source | undefined;
+  state: 'reading' | 'read' | 'unread';
+}
+
+type Answer = Message<Uint8Array>;
+
+class HostConnection implements MessageLinkOwner<Answer> {
+  readonly messages: MessageLink<Answer>;
+  readonly #host: ForwardHost;
+  readonly #streams = new Map<number, OpenStream>();
+  readonly #budget = { bytesLeft: ANSWER_BYTES_MAX };
+  readonly #sweeper: Timer;
+
+  constructor(host: ForwardHost) {
+    const { clock } = host.deps;
+    this.#host = host;
+    this.messages = new MessageLink(clock, this);
+    this.#sweeper = clock.setInterval(UNREAD_STREAM_MS, () => this.#closeUnread());
+  }
+
+  messageOf(answer: Answer): Answer {
+    return answer;
+  }
+
+  onMessage(message: Message): void {
+    const { id } = message;
+    if (message.kind === 'call') this.#call(message);
+    else if (message.kind === 'next') this.#next(id);
+    else if (message.kind === 'progress') this.#streams.get(id)?.source?.requestProgress?.();
+    else if (message.kind === 'close') this.#close(id);
+    else throw new ProtocolError('an answer from the node that forwards');
+  }
+
+  /** No new calls are read while answers pile up. */
+  onFlushed(isCongested: boolean): void {
+    this.messages.link?.setPaused(isCongested);
+    if (!isCongested) this.#budget.bytesLeft = ANSWER_BYTES_MAX;
+  }
+
+  onClosed(): void {
+    this.#sweeper.cancel();
+    for (const id of this.#streams.keys()) this.#close(id);
+  }
+
+  #call({ id, shard, timeoutMs, operation: name, request }: Extract<Message, { kind: 'call' }>): void {
+    const host = this.#host;
+    const { metrics, replicas } = host.deps;
+    const operation = operationsByName.get(name);
+    const onResult = (result: unknown): void => {
+      host.runningCalls -= 1;
+      const value = operation?.streaming === undefined ? result : this.#opened(id, result as Source);
+      this.messages.send({ kind: 'result', id, leader: replicas.leaderOf(shard), value });
+    };
+    const onError = (error: unknown): void => {
+      host.runningCalls -= 1;
+      this.#fail(id, error);
+    };
+    host.runningCalls += 1;
+    metrics.receivedRequests += 1;
+    try {
+      if (host.isStopping) throw new ReplicaFailure('wrongShard', 'it is stopping', false);
+      if (operation === undefined) throw new ReplicaFailure('wrongShard', 'its version of kvorum is too old', false);
+      operation.check?.(request);
+      checkTimeout(timeoutMs);
+      if (operation.streaming !== undefined) this.#streams.set(id, { source: undefined, state: 'reading' });
+      replicas.run(shard, operation, withBudget(operation, request, this.#budget), timeoutMs).then(onResult, onError);
+    } catch (error) {
+      onError(error);
+    }
+  }
+
+  /** Returns the head. The caller may have given up meanwhile. */
+  #opened(id: number, source: Source): unknown {
+    if (this.#streams.has(id)) this.#streams.set(id, { source, state: 'read' });
+    else source.close();
+    return source.head;
+  }
+
+  #next(id: number): void {
+    const stream = this.#streams.get(id);
+    if (stream?.source === undefined) {
+      this.#fail(id, new ReplicaFailure('unavailable', 'the stream was not read for too long', false));
+      return;
+    }
+    if (stream.state === 'reading') throw new ProtocolError('two reads of one stream at a time');
+    stream.state = 'reading';
+    stream.source.next().then(
+      (value) => {
+        stream.state = 'read';
+        if (value === undefined) this.#close(id);
+        this.messages.send({ kind: 'result', id, leader: undefined, value });
+      },
+      (error: unknown) => this.#fail(id, error),
+    );
+  }
+
+  #fail(id: number, cause: unknown): void {
+    this.#close(id);
+    const error = isAnswerFull(cause) ? new ReplicaFailure('busy', 'too many answers wait', false) : failureOf(cause);
+    if (error instanceof ReplicaFailure) this.messages.send({ kind: 'failure', id, error });
+    else this.messages.send({ kind: 'error', id, error: error instanceof KvorumError ? error : this.#bug(error) });
+  }
+
+  #bug(cause: unknown): KvorumError {
+    const { log, replicas } = this.#host.deps;
+    const stack = cause instanceof Error ? (cause.stack ?? cause.message) : String(cause);
+    log.error('bug in kvorum, please report it: unexpected error in a forwarded request', { cause: stack });
+    const message = `unexpected error in node ${replicas.nodeId}: see the log of that node`;
+    return new KvorumError('INTERNAL', message, { mayHaveHappened: true });
+  }
+
+  #close(id: number): void {
+    this.#streams.get(id)?.source?.close();
+    this.#streams.delete(id);
+  }
+
+  #closeUnread(): void {
+    for (const [id, stream] of this.#streams) {
+      if (stream.state === 'unread') this.#close(id);
+      else if (stream.state === 'read') stream.state = 'unread';
+    }
+  }
+}

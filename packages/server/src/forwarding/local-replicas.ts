@@ -1,0 +1,75 @@
+/** Runs requests on this node's replicas of placed shards, for its own clients and for other nodes. */
+import type { GetOptions, KeyspaceView } from '../service/kv-service.js';
+import type { KeyRequest } from '../service/key-operations.js';
+import { operations } from '../service/operations.js';
+import type { ShardKvService } from '../service/shard-kv-service.js';
+import { memberKind } from '../shard/configuration/membership.js';
+import type { Replica } from '../shard/replica.js';
+import { type AnyOperation, isWrite, ReplicaFailure } from './replica-failure.js';
+
+export interface LocalShard {
+  readonly service: ShardKvService;
+  readonly replica: Replica;
+}
+
+export type ReadBudget = NonNullable<GetOptions['budget']>;
+
+export class LocalReplicas {
+  readonly nodeId: number;
+  readonly #find: (shard: number) => LocalShard | undefined;
+
+  constructor(nodeId: number, find: (shard: number) => LocalShard | undefined) {
+    this.nodeId = nodeId;
+    this.#find = find;
+  }
+
+  /** Only a voter serves: a learner is still being filled, or about to be removed. */
+  serving(shard: number): LocalShard | undefined {
+    const local = this.#find(shard);
+    if (local === undefined) return undefined;
+    const { isLeader, isServing, machine, raw } = local.replica;
+    if (!isServing || machine === undefined) return undefined;
+    return isLeader || memberKind(raw.confState(), this.nodeId) === 'voter' ? local : undefined;
+  }
+
+  /** Undefined if this node does not know it. */
+  leaderOf(shard: number): number | undefined {
+    const replica = this.#find(shard)?.replica;
+    return replica?.isServing === true ? replica.leader : undefined;
+  }
+
+  /**
+   * Resolves with the result of a checked request, or with a `Source` if that is a stream. May throw. Pass errors
+   * through `failureOf`.
+   */
+  run(shard: number, operation: AnyOperation, request: unknown, timeoutMs: number): Promise<unknown> {
+    const local = this.serving(shard);
+    if (local === undefined)
+      throw new ReplicaFailure('wrongShard', 'it has no replica that serves', false, this.leaderOf(shard));
+    // A write would wait here until its deadline, even if the shard has gone on without this replica.
+    if (local.replica.leader === undefined && isWrite(operation))
+      throw new ReplicaFailure('wrongShard', 'its replica knows no leader', false);
+    if (operation.name === operations.findKeyspace.name) return Promise.resolve(viewOf(local.replica));
+    const { streaming } = operation;
+    const result = operation.run(local.service, request, timeoutMs);
+    return streaming === undefined ? result : result.then((stream) => streaming.split(stream));
+  }
+}
+
+/** The budget of a get cannot travel, because several requests share it. */
+export function budgetOf(operation: AnyOperation, request: unknown): ReadBudget | undefined {
+  return operation.name === operations.get.name ? (request as KeyRequest<GetOptions>).options.budget : undefined;
+}
+
+export function withBudget(operation: AnyOperation, request: unknown, budget: ReadBudget | undefined): unknown {
+  if (operation.name !== operations.get.name) return request;
+  const { key, options } = request as KeyRequest<GetOptions>;
+  const { consistency, maxStalenessMs, revision } = options;
+  return { key, options: { consistency, maxStalenessMs, revision, budget } };
+}
+
+function viewOf({ leader, machine, raw }: Replica): KeyspaceView {
+  const { voters, votersOutgoing, learners } = raw.confState();
+  const { historyId = 0, featureLevel = 0 } = machine ?? {};
+  return { historyId, featureLevel, term: raw.term, leader, voters: [...voters, ...votersOutgoing], learners };
+}

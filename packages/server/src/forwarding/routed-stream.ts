@@ -1,0 +1,89 @@
+/** A stream that goes on at another replica when its own fails. */
+import type { RoutedSource, Source } from '../service/streams.js';
+import { failureOf, ReplicaFailure } from './replica-failure.js';
+
+export interface RoutedStreamDeps {
+  readonly keyspaceId: number;
+  /** Opens a stream on any replica of the same keyspace. Rejects with a public error. */
+  readonly open: (request: unknown) => Promise<Source>;
+  /** The public error for a stream that cannot go on. */
+  readonly errorOf: (failure: ReplicaFailure) => Error;
+}
+
+/** For one reader. */
+export class RoutedStream implements RoutedSource<unknown, unknown, unknown> {
+  readonly head: unknown;
+  readonly keyspaceId: number;
+  readonly #deps: RoutedStreamDeps;
+  /** Undefined between two replicas. */
+  #source: Source | undefined;
+  #isProgressAsked = false;
+  #isClosed = false;
+  /** Wakes a reader that waits for the next replica. */
+  #onClosed: (() => void) | undefined;
+
+  constructor(deps: RoutedStreamDeps, first: Source) {
+    this.#deps = deps;
+    this.#source = first;
+    this.head = first.head;
+    this.keyspaceId = deps.keyspaceId;
+  }
+
+  async *items(rest?: () => unknown): AsyncGenerator {
+    try {
+      for (let item = await this.#next(rest); item !== undefined; item = await this.#next(rest)) {
+        this.#isProgressAsked = false;
+        yield item;
+      }
+    } finally {
+      this.close();
+    }
+  }
+
+  release(): void {
+    this.#source?.close();
+    this.#source = undefined;
+  }
+
+  readonly requestProgress = (): void => {
+    this.#isProgressAsked = true;
+    this.#source?.requestProgress?.();
+  };
+
+  readonly close = (): void => {
+    this.#isClosed = true;
+    this.release();
+    this.#onClosed?.();
+  };
+
+  async #next(rest: (() => unknown) | undefined): Promise<unknown> {
+    while (!this.#isClosed) {
+      const source = this.#source;
+      if (source === undefined) {
+        await this.#reopen(rest?.());
+        continue;
+      }
+      try {
+        return await source.next();
+      } catch (error) {
+        const failure = failureOf(error);
+        if (!(failure instanceof ReplicaFailure)) throw error;
+        if (rest === undefined) throw this.#deps.errorOf(failure);
+        this.release();
+      }
+    }
+    return undefined;
+  }
+
+  #reopen(request: unknown): Promise<void> {
+    return new Promise((resolve, reject) => {
+      this.#onClosed = resolve;
+      this.#deps.open(request).then((source) => {
+        this.#source = source;
+        if (this.#isClosed) this.release();
+        else if (this.#isProgressAsked) source.requestProgress?.();
+        resolve();
+      }, reject);
+    });
+  }
+}

@@ -1,0 +1,254 @@
+/**
+ * Runs the requests of this node's clients to keyspaces other than `default`: on the local replica, or on a node that
+ * has one. Until its deadline, a request that a replica could not serve goes to the next. A write does so only if it
+ * has certainly not happened (`mayRepeat`).
+ */
+import { BytePool } from '@kvorum/core/base/byte-pool.js';
+import { HISTORY_ID_LEVEL } from '@kvorum/core/kv/feature-level.js';
+import { KvorumError } from '@kvorum/protocol';
+import type { ForwardingMetrics } from '../env/node-metrics.js';
+import type { RegistryStore } from '../membership/registry/registry-store.js';
+import type { Call, Execute } from '../service/execute.js';
+import type { GetResult, KeyspaceView } from '../service/kv-service.js';
+import { operations } from '../service/operations.js';
+import { answerFull, failureError } from '../service/public-errors.js';
+import { refused } from '../service/refused.js';
+import { checkTimeout } from '../service/request-checks.js';
+import type { Source, Streaming } from '../service/streams.js';
+import { definite, type FailureReason } from '../shard/outcome.js';
+import { ByteReader } from '../transport/wire.js';
+import { confirmShard, findShard, type Found, type Wanted } from './find-shard.js';
+import { Holders, type HoldersDeps, type Route } from './holders.js';
+import { budgetOf, type ReadBudget, withBudget } from './local-replicas.js';
+import { type AnyOperation, failureOf, isWrite, mayRepeat, ReplicaFailure } from './replica-failure.js';
+import { RoutedStream } from './routed-stream.js';
+import { NotPlainError, readValue, ValueWriter } from './value-codec.js';
+
+/** Running requests of all keyspaces. One keyspace gets at most half of what the others leave. */
+export const ROUTED_BYTES_MAX = 128 * 1024 * 1024;
+
+/** Approximate memory of a running request besides its bytes. */
+const REQUEST_OVERHEAD_BYTES = 512;
+
+/** Twice the largest valid keys and values; only fields that no operation knows can make a request this large. */
+const REQUEST_BYTES_MAX = 3 * 1024 * 1024;
+
+/** A replica has this long for a read, or as long as the read has taken so far; then another one is asked. */
+const READ_ATTEMPT_MS = 1_000;
+
+export interface RouterDeps extends HoldersDeps {
+  readonly registry: Pick<RegistryStore, 'local' | 'read'>;
+  readonly metrics: ForwardingMetrics;
+  readonly requestTimeoutMs: number;
+  /** Why this node has stopped; undefined while it runs. */
+  readonly endReason: () => FailureReason | undefined;
+}
+
+/** A request on its way. */
+interface Routed extends Wanted {
+  readonly operation: AnyOperation;
+  /** The caller may reuse the request's bytes after the call, so later attempts need this copy. */
+  readonly encoded: Uint8Array;
+  readonly budget: ReadBudget | undefined;
+  readonly sinceMs: number;
+  /** The shard and the node of the last attempt. */
+  found: Found | undefined;
+  nodeId: number | undefined;
+}
+
+/** One per node. */
+export class Router {
+  readonly #deps: RouterDeps;
+  readonly #holders: Holders;
+  readonly #writer = new ValueWriter('omit');
+  readonly #pool = new BytePool();
+  readonly #allocate = (length: number): Uint8Array => this.#pool.allocate(length);
+  readonly #bytesByKeyspace = new Map<string, number>();
+  #bytes = 0;
+
+  constructor(deps: RouterDeps) {
+    this.#deps = deps;
+    this.#holders = new Holders(deps);
+  }
+
+  /** Requests and results keep their types on the way, which the compiler cannot follow. */
+  readonly execute = ((operation: AnyOperation, request: unknown, call: Call): Promise<unknown> => {
+    const { streaming } = operation;
+    let routed: Routed;
+    try {
+      operation.check?.(request);
+      routed = this.#prepare(operation, streaming?.portable?.(request) ?? request, call);
+    } catch (error) {
+      // An unknown keyspace is the first thing to report.
+      const routed = this.#prepare(operations.findKeyspace as AnyOperation, {}, { ...call, timeoutMs: undefined });
+      const wanted = { ...routed, isWrite: operation.access !== 'read' };
+      if (findShard(this.#deps.registry.local().placement, wanted) !== undefined) throw error;
+      return confirmShard(this.#deps, wanted).then(() => Promise.reject(error));
+    }
+    if (streaming !== undefined) return this.#openStream(streaming, routed, request);
+    return operation.name === operations.findKeyspace.name ? this.#describe(routed) : this.#run(routed, request);
+  }) as Execute;
+
+  #prepare(operation: AnyOperation, request: unknown, call: Omit<Call, 'caller'>, isResumed = false): Routed {
+    const timeoutMs = checkTimeout(call.timeoutMs) ?? this.#deps.requestTimeoutMs;
+    const sinceMs = this.#deps.clock.nowMs();
+    return {
+      keyspace: call.keyspace,
+      historyId: call.historyId,
+      isResumed,
+      isWrite: operation.access !== 'read',
+      untilMs: sinceMs + timeoutMs,
+      operation,
+      encoded: this.#encode(request),
+      budget: budgetOf(operation, request),
+      sinceMs,
+      found: undefined,
+      nodeId: undefined,
+    };
+  }
+
+  #encode(request: unknown): Uint8Array {
+    try {
+      this.#writer.value(request);
+      if (this.#writer.length > REQUEST_BYTES_MAX) throw new NotPlainError('it has large fields that are not used');
+      return this.#writer.take(this.#allocate);
+    } catch (error) {
+      this.#writer.take();
+      if (!(error instanceof NotPlainError)) throw error;
+      throw refused('request', `invalid request: ${error.message}`, 'only the fields of the operation');
+    }
+  }
+
+  /** @param original the request itself, if the caller has not returned yet */
+  async #run(routed: Routed, original?: unknown): Promise<unknown> {
+    const { endReason, metrics, registry } = this.#deps;
+    const bytes = routed.encoded.length + REQUEST_OVERHEAD_BYTES;
+    const ownBytes = this.#count(routed.keyspace, bytes);
+    let request = original;
+    let isSealed = false;
+    try {
+      if (ownBytes > ROUTED_BYTES_MAX - this.#bytes) throw failureError(definite('overloaded'), routed.isWrite);
+      for (let attempts = 0; ; attempts += 1) {
+        const ended = endReason();
+        if (ended !== undefined) throw failureError(definite(ended), routed.isWrite);
+        routed.found = isSealed ? undefined : findShard(registry.local().placement, routed);
+        if (routed.found === undefined) {
+          request = undefined;
+          routed.found = await confirmShard(this.#deps, routed);
+        }
+        const { row } = routed.found;
+        const route = this.#holders.routeOf(row);
+        routed.nodeId = this.#holders.choose(row, route, routed.nodeId);
+        try {
+          return await this.#attempt(routed, row.id, route, request);
+        } catch (error) {
+          request = undefined;
+          const failure = failureOf(error);
+          if (!(failure instanceof ReplicaFailure)) throw error;
+          // Only the first hint counts, so that an outdated one cannot keep a request from the other holders.
+          if (routed.nodeId !== undefined && failure.kind !== 'busy')
+            this.#holders.noteFailure(row, route, routed.nodeId, attempts === 0 ? failure.leader : undefined);
+          if (!mayRepeat(routed.operation, failure)) throw unknownResult(routed, failure);
+          if (failure.kind === 'busy' && (routed.budget?.bytesLeft ?? 0) < 0) throw answerFull();
+          isSealed = failure.kind === 'sealed';
+          const pause = this.#holders.pause(route, attempts, routed.untilMs);
+          if (pause === undefined) throw unavailable(routed, failure);
+          await pause;
+          metrics.repeatedRequests += 1;
+        }
+      }
+    } catch (error) {
+      throw this.#withLeader(error, routed);
+    } finally {
+      this.#count(routed.keyspace, -bytes);
+    }
+  }
+
+  #attempt(routed: Routed, shard: number, route: Route, original: unknown): Promise<unknown> {
+    const { clock, metrics, replicas } = this.#deps;
+    const { operation, encoded, budget, nodeId, sinceMs, untilMs } = routed;
+    if (nodeId === undefined) throw new ReplicaFailure('unavailable', 'no node with a replica is connected', false);
+    const nowMs = clock.nowMs();
+    const attemptMs = isWrite(operation) ? untilMs - nowMs : Math.max(READ_ATTEMPT_MS, nowMs - sinceMs);
+    const timeoutMs = Math.max(1, Math.min(attemptMs, untilMs - nowMs));
+    if (nodeId === replicas.nodeId)
+      return replicas.run(shard, operation, original ?? withBudget(operation, decode(encoded), budget), timeoutMs);
+    metrics.forwardedRequests += 1;
+    const result = this.#holders
+      .clientOf(nodeId)
+      .call({ shard, operation, request: encoded, timeoutMs, untilMs, route });
+    return budget === undefined ? result : result.then((found) => charged(budget, found as GetResult));
+  }
+
+  async #openStream(streaming: Streaming<unknown, unknown>, routed: Routed, original: unknown): Promise<unknown> {
+    const first = (await this.#run(routed)) as Source;
+    const { keyspace, operation, nodeId } = routed;
+    const keyspaceId = routed.found?.keyspaceId ?? 0;
+    const call = { keyspace, historyId: String(keyspaceId), timeoutMs: undefined };
+    const open = (rest: unknown) => this.#run(this.#prepare(operation, rest, call, true)) as Promise<Source>;
+    const errorOf = ({ message }: ReplicaFailure): KvorumError => {
+      const problem = `the stream of keyspace ${JSON.stringify(keyspace)} broke off (node ${nodeId}: ${message})`;
+      return new KvorumError('UNAVAILABLE', `${problem}; try again`, { leader: undefined });
+    };
+    return streaming.join(new RoutedStream({ keyspaceId, open, errorOf }, first), decode(routed.encoded), original);
+  }
+
+  /** Clients need an answer also while no replica gives one: then the registry's hints have to do. */
+  async #describe(given: Routed): Promise<KeyspaceView> {
+    const found = findShard(this.#deps.registry.local().placement, given) ?? (await confirmShard(this.#deps, given));
+    const nowMs = this.#deps.clock.nowMs();
+    const routed = { ...given, untilMs: nowMs + Math.min(READ_ATTEMPT_MS, (given.untilMs - nowMs) / 2) };
+    try {
+      const view = (await this.#run(routed)) as KeyspaceView;
+      return { ...view, historyId: (routed.found ?? found).keyspaceId };
+    } catch (error) {
+      if (!(error instanceof KvorumError) || (error.code !== 'UNAVAILABLE' && error.code !== 'TIMEOUT')) throw error;
+      const { keyspaceId: historyId, row } = found;
+      const voters = row.voters.length > 0 ? row.voters : row.founders;
+      return { historyId, featureLevel: HISTORY_ID_LEVEL, term: 0, leader: undefined, voters, learners: [] };
+    }
+  }
+
+  /** Returns the bytes of the keyspace's running requests. */
+  #count(keyspace: string, bytes: number): number {
+    const sum = (this.#bytesByKeyspace.get(keyspace) ?? 0) + bytes;
+    if (sum === 0) this.#bytesByKeyspace.delete(keyspace);
+    else this.#bytesByKeyspace.set(keyspace, sum);
+    this.#bytes += bytes;
+    return sum;
+  }
+
+  /** Without the field, the interfaces would name the leader of `default`. */
+  #withLeader(error: unknown, { found }: Routed): unknown {
+    if (!(error instanceof KvorumError) || (error.code !== 'UNAVAILABLE' && error.code !== 'TIMEOUT')) return error;
+    const { registry, replicas } = this.#deps;
+    const nodeId = found && (replicas.leaderOf(found.row.id) ?? this.#holders.routeOf(found.row).leader);
+    const leader = registry.local().nodes.get(nodeId ?? 0)?.clientAddress || undefined;
+    return new KvorumError(error.code, error.message, { ...error.details, leader }, error.cause);
+  }
+}
+
+function decode(encoded: Uint8Array): unknown {
+  return readValue(new ByteReader(encoded));
+}
+
+function charged(budget: ReadBudget, result: GetResult): GetResult {
+  if (budget.bytesLeft < 0) throw answerFull();
+  if (result.kv !== undefined) budget.bytesLeft -= result.kv.key.length + result.kv.value.length;
+  return result;
+}
+
+function unknownResult({ nodeId }: Routed, { kind, message }: ReplicaFailure): KvorumError {
+  const text = `the write may have happened, so check before you send it again (node ${nodeId}: ${message})`;
+  return new KvorumError(kind === 'timeout' ? 'TIMEOUT' : 'UNAVAILABLE', text, { mayHaveHappened: true });
+}
+
+function unavailable({ keyspace, nodeId, isWrite: isChange }: Routed, { kind, message }: ReplicaFailure): KvorumError {
+  const last = nodeId === undefined ? message : `last asked node ${nodeId}: ${message}`;
+  const text = `no replica of keyspace ${JSON.stringify(keyspace)} served the request in time (${last}); to see the reason: kvorum health`;
+  return new KvorumError(
+    kind === 'timeout' ? 'TIMEOUT' : 'UNAVAILABLE',
+    text,
+    isChange ? { mayHaveHappened: false } : {},
+  );
+}

@@ -1,0 +1,29 @@
+/** Connects the two ends of forwarding to the node's replicas, registry and transport. */
+import { ForwardHost } from '../forwarding/forward-host.js';
+import { LocalReplicas } from '../forwarding/local-replicas.js';
+import { Router } from '../forwarding/router.js';
+import type { RegistryStore } from '../membership/registry/registry-store.js';
+import type { Keyspaces } from './keyspace.js';
+import type { NodeParts } from './node-parts.js';
+
+export interface ForwardingDeps extends Pick<NodeParts, 'data' | 'env' | 'loop' | 'metrics' | 'options' | 'ports'> {
+  readonly keyspaces: Pick<Keyspaces, 'ofShard'>;
+  readonly registry: RegistryStore;
+}
+
+export function createForwarding(deps: ForwardingDeps): { readonly router: Router; readonly forwardHost: ForwardHost } {
+  const { data, env, keyspaces, loop, options, ports, registry } = deps;
+  const { clock, log } = env;
+  const metrics = deps.metrics.forwarding;
+  const replicas = new LocalReplicas(data.nodeId, (shard) => keyspaces.ofShard(shard));
+  const router = new Router({
+    clock,
+    replicas,
+    registry,
+    metrics,
+    requestTimeoutMs: options.requestTimeoutMs,
+    transport: () => ports.transport,
+    endReason: () => loop.endReason,
+  });
+  return { router, forwardHost: new ForwardHost({ clock, log, replicas, metrics }) };
+}

@@ -1,0 +1,238 @@
+/**
+ * Results that are streams, as plain data: a head, then items. So they can come from another node, and go on at another
+ * replica when theirs moves or dies. The rows of such operations name their {@link Streaming}.
+ */
+import { keyAfter, KvorumError } from '@kvorum/protocol';
+import type * as Kv from './kv-service.js';
+import type { Untimed } from './operation.js';
+import { eventBytes } from './watch/change.js';
+import { WATCHES_PER_CONNECTION_MAX } from './watch/limits.js';
+
+/** A stream on one replica. An item is read only when `next` asks for it, one at a time. */
+export interface Source<Head = unknown, Item = unknown> {
+  readonly head: Head;
+  /** Undefined at the end, and after `close`. */
+  next(): Promise<Item | undefined>;
+  /** Idempotent. */
+  close(): void;
+  readonly requestProgress?: () => void;
+}
+
+/** A stream that outlives its replica. */
+export interface RoutedSource<Request, Head, Item> {
+  /** From the first replica. */
+  readonly head: Head;
+  readonly keyspaceId: number;
+  /** Closes the stream when it ends. `rest` gives the request for what was not delivered yet; none: the stream fails. */
+  items(rest?: () => Request): AsyncIterable<Item>;
+  /** Closes the stream on its replica; `items` then opens it again. */
+  release(): void;
+  readonly close: () => void;
+  readonly requestProgress: () => void;
+}
+
+export interface Streaming<Request, Result, Head = unknown, Item = unknown> {
+  /** The request without what cannot leave this node. Default: all of it. */
+  portable?(request: Request): Request;
+  /** On the replica's node. */
+  split(result: Result): Source<Head, Item>;
+  /** On the caller's node. `request` is a copy; only `connection` may be used of the `original`. */
+  join(source: RoutedSource<Request, Head, Item>, request: Request, original: Request): Result;
+}
+
+interface ListPage {
+  readonly rows: readonly Kv.KeyValue[];
+  readonly nextKey: Uint8Array | undefined;
+}
+
+export const listStreaming: Streaming<Untimed<Kv.ListOptions>, Kv.Listing, number, ListPage> = {
+  split({ revision, pages, nextKey }) {
+    const source = sourceOf(revision, pages);
+    let hasBegun = false;
+    return {
+      head: revision,
+      async next() {
+        hasBegun = true;
+        const rows = await source.next();
+        return rows && { rows, nextKey: nextKey() };
+      },
+      close() {
+        // A generator that has not begun would not release its revision.
+        if (!hasBegun) source.next().catch(ignore);
+        hasBegun = true;
+        source.close();
+      },
+    };
+  },
+  join(source, { prefix, from, end, limit = 0, keysOnly, reverse }) {
+    const revision = source.head;
+    let left = limit;
+    let nextKey: Uint8Array | undefined;
+    // Linearizable, so that a replica that is behind waits for the revision.
+    const rest = (): Kv.ListOptions => {
+      const all = { prefix, from, end, limit: left, keysOnly, reverse, revision };
+      if (nextKey === undefined) return all;
+      return reverse === true ? { ...all, end: keyAfter(nextKey) } : { ...all, from: nextKey };
+    };
+    async function* pages(): AsyncGenerator<readonly Kv.KeyValue[]> {
+      for await (const page of source.items(rest)) {
+        ({ nextKey } = page);
+        if (limit > 0) left -= page.rows.length;
+        yield page.rows;
+        if (nextKey === undefined || (limit > 0 && left === 0)) return;
+      }
+      nextKey = undefined;
+    }
+    return { revision, pages: pages(), nextKey: () => nextKey };
+  },
+};
+
+/** A batch of any size travels in pieces of about this size, or of one event. */
+const PIECE_BYTES = 512 * 1024;
+
+interface WatchPiece extends Kv.WatchBatch {
+  /** More events of the same batch follow. */
+  readonly isPiece: boolean;
+}
+
+export const watchStreaming: Streaming<Untimed<Kv.WatchOptions>, Kv.Watch, number, WatchPiece> = {
+  portable: (options) => ({ ...options, connection: undefined }),
+  split: ({ fromRevision, batches, close, requestProgress }) => ({
+    ...sourceOf(fromRevision, piecesOf(batches), close),
+    requestProgress,
+  }),
+  join(source, options, { connection }) {
+    const release = countWatch(connection, source);
+    let fromRevision = source.head;
+    /** Events of `fromRevision` that fragments have delivered, and how many of them the present replica will repeat. */
+    let delivered = 0;
+    let repeated = 0;
+    let events: Kv.WatchEvent[] = [];
+    const rest = (): Kv.WatchOptions => {
+      events = [];
+      repeated = delivered;
+      return { ...options, fromRevision };
+    };
+    async function* batches(): AsyncGenerator<Kv.WatchBatch> {
+      try {
+        for await (const { revision, events: piece, isFragment, isPiece } of source.items(rest)) {
+          const skipped = Math.min(repeated, piece.length);
+          repeated -= skipped;
+          for (const event of piece.slice(skipped)) events.push(event);
+          if (isPiece || (isFragment && events.length === 0)) continue;
+          if (revision >= fromRevision) [fromRevision, delivered] = [revision + 1, 0];
+          if (isFragment) delivered += events.filter(({ kv }) => kv.modRevision > revision).length;
+          yield { revision, events: events.splice(0), isFragment };
+        }
+      } finally {
+        release();
+      }
+    }
+    const close = (): void => {
+      release();
+      source.close();
+    };
+    const { requestProgress, keyspaceId: historyId } = source;
+    return { fromRevision, historyId, batches: batches(), requestProgress, close };
+  },
+};
+
+/** A backup cannot continue on another replica, whose stream has other bytes. */
+export const backupStreaming: Streaming<
+  Untimed<Kv.BackupOptions>,
+  Kv.Backup,
+  Omit<Kv.Backup, 'chunks' | 'close'>,
+  Uint8Array
+> = {
+  split: ({ chunks, close, ...head }) => sourceOf(head, chunks, close),
+  join: (source) => ({ ...source.head, chunks: source.items(), close: source.close }),
+};
+
+export const leasesStreaming: Streaming<Kv.LeaseListOptions, AsyncIterable<Kv.LeasePage>, undefined, Kv.LeasePage> = {
+  split: (pages) => sourceOf(undefined, pages),
+  async *join(source, request) {
+    let { cursor, limit = 0 } = request;
+    for await (const page of source.items(() => ({ cursor, limit }))) {
+      yield page;
+      if (page.cursor === undefined || (limit > 0 && limit === page.leases.length)) return;
+      if (limit > 0) limit -= page.leases.length;
+      ({ cursor } = page);
+    }
+  },
+};
+
+export const leaseKeysStreaming: Streaming<
+  { readonly id: bigint; readonly start?: Uint8Array | undefined },
+  Kv.LeaseKeyListing,
+  Kv.LeaseInfo,
+  readonly Uint8Array[]
+> = {
+  split: ({ lease, pages }) => sourceOf(lease, pages),
+  join(source, { id, start }) {
+    // Most callers want only the lease, and never read or close the pages. So these get a stream of their own.
+    source.release();
+    async function* pages(): AsyncGenerator<readonly Uint8Array[]> {
+      let from = start;
+      for await (const keys of source.items(() => ({ id, start: from }))) {
+        const last = keys.at(-1);
+        if (last !== undefined) from = keyAfter(last);
+        yield keys;
+      }
+    }
+    return { lease: source.head, pages: pages() };
+  },
+};
+
+function sourceOf<Head, Item>(head: Head, items: AsyncIterable<Item>, end?: () => void): Source<Head, Item> {
+  const iterator = items[Symbol.asyncIterator]();
+  return {
+    head,
+    next: () => iterator.next().then((next) => (next.done === true ? undefined : next.value)),
+    close() {
+      end?.();
+      iterator.return?.().catch(ignore);
+    },
+  };
+}
+
+/** Nobody reads a closed stream, so its failure concerns nobody. */
+function ignore(): void {}
+
+async function* piecesOf(batches: AsyncIterable<Kv.WatchBatch>): AsyncGenerator<WatchPiece> {
+  for await (const { revision, events, isFragment } of batches) {
+    let first = 0;
+    let bytes = 0;
+    for (const [at, event] of events.entries()) {
+      if (at > first && bytes + eventBytes(event) > PIECE_BYTES) {
+        yield { revision, events: events.slice(first, at), isFragment, isPiece: true };
+        [first, bytes] = [at, 0];
+      }
+      bytes += eventBytes(event);
+    }
+    yield { revision, events: events.slice(first), isFragment, isPiece: false };
+  }
+}
+
+/** Open watches by client connection. They are counted here, because a replica does not see that connection. */
+const watchCounts = new WeakMap<object, number>();
+
+/** Returns an idempotent function that takes the watch out of the count. */
+function countWatch(connection: object | undefined, source: { close(): void }): () => void {
+  if (connection === undefined) return ignore;
+  const add = (count: number): number => {
+    const sum = (watchCounts.get(connection) ?? 0) + count;
+    watchCounts.set(connection, sum);
+    return sum;
+  };
+  if (add(0) >= WATCHES_PER_CONNECTION_MAX) {
+    source.close();
+    const message = `too many watches on one connection; allowed: ${WATCHES_PER_CONNECTION_MAX}`;
+    throw new KvorumError('TOO_MANY_REQUESTS', message);
+  }
+  add(1);
+  let isCounted = true;
+  return () => {
+    if (isCounted) add(-1);
+    isCounted = false;
+  };
+}
