@@ -14,11 +14,11 @@ import { writeRevisionKey } from './revision.js';
 
 /** Size of an arena; a larger record gets its own. */
 const ARENA_BYTES = 1 << 20;
-const FIRST_CAPACITY = 1 << 12;
+const FIRST_CAPACITY = 1 << 8;
 /**
  * Flushed records may use at most this part of the ring. The rest is reserved for records that wait for a slow disk.
  */
-const HISTORY_SHARE = 1 / 4;
+export const HISTORY_SHARE = 1 / 4;
 
 interface Arena {
   readonly bytes: Uint8Array;
@@ -33,6 +33,8 @@ export class RecordRing {
   start = 0;
   end = 0;
   readonly #bytesMax: number;
+  /** Set by {@link RecordRing.limitTo}. */
+  #unflushedBytesMax = Number.POSITIVE_INFINITY;
   /** Above this size flushed arenas are dropped. */
   readonly #historyBytesMax: number;
   readonly #arenas: Arena[] = [];
@@ -61,7 +63,7 @@ export class RecordRing {
 
   /** Whether unflushed records alone fill the ring: apply must wait for a flush. */
   get isFull(): boolean {
-    return this.#unflushedBytes >= this.#bytesMax - ARENA_BYTES;
+    return this.#unflushedBytes >= this.#bytesMax - ARENA_BYTES || this.#unflushedBytes > this.#unflushedBytesMax;
   }
 
   /** Size of the records that are not in the store. */
@@ -88,6 +90,12 @@ export class RecordRing {
     return this.#arenaBytes;
   }
 
+  /** The same without the part of the newest arena that was never written, which takes no memory. */
+  get bytesUsed(): number {
+    const unused = (this.#arenas.at(-1)?.bytes.length ?? 0) - this.#used;
+    return this.#arenaBytes - Math.max(0, unused) + (this.#spare?.length ?? 0);
+  }
+
   /** `main` of the oldest record in the ring: history from there on is in memory. Infinity when the ring is empty. */
   get oldestMain(): number {
     return this.#first === this.#next ? Number.POSITIVE_INFINITY : this.#main(this.#first);
@@ -104,7 +112,7 @@ export class RecordRing {
    */
   reserve(main: number, sub: number, length: number): void {
     if (this.#used + length > (this.#arenas[this.#arenas.length - 1]?.bytes.length ?? 0)) this.#openArena(length);
-    if (this.#next - this.#first > this.#mask) this.#growIndex();
+    if (this.#next - this.#first > this.#mask) this.#resizeIndex(2 * (this.#mask + 1));
     const at = this.#next & this.#mask;
     this.#mains[at] = main;
     this.#subs[at] = sub;
@@ -159,6 +167,21 @@ export class RecordRing {
     for (let at = this.#flushed; at < number; at += 1) this.#unflushedBytes -= this.#lengths[at & this.#mask] ?? 0;
     this.#flushed = number;
     this.#dropArenas(this.#historyBytesMax);
+  }
+
+  /** For a node with many rings: lowers the limit for unflushed records, and drops flushed ones above `usedBytesMax`. */
+  limitTo(unflushedBytesMax: number, usedBytesMax: number): void {
+    this.#unflushedBytesMax = unflushedBytesMax;
+    if (this.bytesUsed <= usedBytesMax) return;
+    this.#dropArenas(usedBytesMax);
+    this.#spare = undefined;
+    const newest = this.#arenas.at(-1);
+    if (newest === undefined || this.bytesUsed <= usedBytesMax || this.#flushed < this.#next) return;
+    newest.endNumber = this.#next;
+    this.#dropArenas(0);
+    this.#spare = undefined;
+    this.bytes = EMPTY_BYTES;
+    this.#resizeIndex(FIRST_CAPACITY);
   }
 
   /** Number of the first record in the ring that is ≥ {main, sub}. */
@@ -218,8 +241,7 @@ export class RecordRing {
     }
   }
 
-  #growIndex(): void {
-    const capacity = (this.#mask + 1) * 2;
+  #resizeIndex(capacity: number): void {
     const old = { mask: this.#mask, mains: this.#mains, subs: this.#subs, arenas: this.#arenaNumbers };
     const oldStarts = this.#starts;
     const oldLengths = this.#lengths;

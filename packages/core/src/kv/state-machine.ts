@@ -241,6 +241,16 @@ export class StateMachine {
     return this.#state.ring.unflushedBytes;
   }
 
+  /** Memory of the ring. */
+  get ringBytes(): number {
+    return this.#state.ring.bytesUsed;
+  }
+
+  /** See `RecordRing.limitTo`. Results of earlier reads stay valid. */
+  limitRing(unflushedBytesMax: number, usedBytesMax: number): void {
+    this.#state.ring.limitTo(unflushedBytesMax, usedBytesMax);
+  }
+
   /** Number of physical deletes that wait for the next flush. */
   get unflushedDeletes(): number {
     return this.#state.pendingDeletes.length;

@@ -86,6 +86,11 @@ export class ClientPort {
     }
   }
 
+  /** Open connections stay. */
+  limitConnections(connectionsMax: number): void {
+    this.#listener.limitConnections(connectionsMax);
+  }
+
   /**
    * Stops listening, finishes running requests and calls for up to `drainTimeoutMs`, then closes the rest. Idempotent.
    */

@@ -6,7 +6,7 @@ import { fileURLToPath } from 'node:url';
 import type { Env } from '../env/env.js';
 import { createRealEnv } from '../env/real-env.js';
 import { silentLog } from '../env/silent-log.js';
-import { withinDescriptors } from './descriptors.js';
+import { connectionsBeside, replicasWithin, withinDescriptors } from './descriptors.js';
 import { resolveOptions } from '../options/resolve-options.js';
 import { temporaryDirectory } from '../testing/temporary-directory.js';
 
@@ -54,4 +54,13 @@ test('a node without free file descriptors refuses clients, continues to write, 
     errors: [],
   });
   assert.match(warnings.join(), /^only \d+ clients can connect, because the open file limit is 256/);
+});
+
+test('placed replicas may take half of the spare file descriptors, and clients get the rest', () => {
+  const options = resolveOptions({});
+  const within = (limit: number) => ({ descriptors: { limit, open: 20 } });
+  assert.deepEqual([124, 1024, 2155, 2156].map((limit) => replicasWithin(within(limit), options)), [2, 114, 255, undefined]);
+  const clients = withinDescriptors({ ...createRealEnv({ log: silentLog }), ...within(1024) }, options);
+  assert.deepEqual([0, 1, 114].map((replicas) => connectionsBeside(replicas, within(1024), clients)), [916, 904, 452]);
+  assert.equal(connectionsBeside(256, within(20_000), options), 10_000);
 });

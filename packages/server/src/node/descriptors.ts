@@ -3,6 +3,7 @@
  * because a node without file descriptors has to stop.
  */
 import type { Env } from '../env/env.js';
+import { REPLICAS_PER_NODE_MAX } from '../membership/placement/placement.js';
 import type { ResolvedNodeOptions } from '../options/node-options.js';
 
 /** Two stores, each with its next generation and the one before. */
@@ -15,6 +16,10 @@ const FOR_GOSSIP = 10;
 /** A member's data directory may name more nodes than the options, and a cluster can grow while the node runs. */
 const OTHER_NODES_MIN = 6;
 const CLIENTS_MIN = 16;
+/** The store of a placed replica, and a file that is being replaced. */
+const PER_REPLICA = 4;
+/** Replicas that may be on their way to the node. */
+const INCOMING_REPLICAS = 2;
 
 /** The process may not open as many files as a node needs. */
 export class OpenFilesError extends Error {
@@ -28,9 +33,8 @@ export class OpenFilesError extends Error {
  */
 export function withinDescriptors({ descriptors, log }: Env, options: ResolvedNodeOptions): ResolvedNodeOptions {
   if (descriptors === undefined) return options;
-  const { peers, bootstrapExpect = 0, maxConnections } = options;
-  const others = Math.max(peers.size, bootstrapExpect, OTHER_NODES_MIN);
-  const own = descriptors.open + FOR_STORES + FOR_LOG + FOR_GOSSIP + others * PER_NODE;
+  const { maxConnections } = options;
+  const own = ownDescriptors(descriptors, options);
   const { limit } = descriptors;
   const remedy = 'ulimit -n, or LimitNOFILE in systemd';
   if (limit < own + CLIENTS_MIN) {
@@ -44,4 +48,25 @@ export function withinDescriptors({ descriptors, log }: Env, options: ResolvedNo
     { maxConnections },
   );
   return { ...options, maxConnections: limit - own };
+}
+
+type Descriptors = Pick<Env, 'descriptors'>;
+
+/** Placed replicas may take half of what clients could have. Undefined if that is enough for the usual limit. */
+export function replicasWithin({ descriptors }: Descriptors, options: ResolvedNodeOptions): number | undefined {
+  if (descriptors === undefined) return undefined;
+  const replicas = Math.floor((descriptors.limit - ownDescriptors(descriptors, options)) / 2 / PER_REPLICA);
+  return replicas < REPLICAS_PER_NODE_MAX ? replicas : undefined;
+}
+
+/** The clients that can connect while the node holds this many placed replicas. */
+export function connectionsBeside(replicas: number, { descriptors }: Descriptors, options: ResolvedNodeOptions): number {
+  if (descriptors === undefined || replicas === 0) return options.maxConnections;
+  const left = descriptors.limit - ownDescriptors(descriptors, options) - (replicas + INCOMING_REPLICAS) * PER_REPLICA;
+  return Math.min(options.maxConnections, Math.max(1, left));
+}
+
+function ownDescriptors({ open }: NonNullable<Env['descriptors']>, options: ResolvedNodeOptions): number {
+  const others = Math.max(options.peers.size, options.bootstrapExpect ?? 0, OTHER_NODES_MIN);
+  return open + FOR_STORES + FOR_LOG + FOR_GOSSIP + others * PER_NODE;
 }

@@ -12,6 +12,7 @@ import { historyLimits } from '../membership/settings.js';
 import { ShardKvService } from '../service/shard-kv-service.js';
 import { memberKind } from '../shard/configuration/membership.js';
 import type { Replica } from '../shard/replica.js';
+import type { Budget } from './budget.js';
 import type { NodeMembership } from './membership.js';
 import type { NodeParts } from './node-parts.js';
 import { DEFAULT_SHARD } from './status.js';
@@ -22,6 +23,7 @@ export interface KeyspaceDeps extends Pick<NodeParts, 'loop' | 'metrics'> {
   readonly nodeLog: { readonly isNoSpace: boolean };
   readonly fail: (error: unknown) => void;
   readonly cluster: ClusterParts;
+  readonly budget: Pick<Budget, 'historyBytes'>;
   readonly members: () => Promise<readonly ClusterMember[]>;
   readonly membership: Pick<NodeMembership, 'readRefusal' | 'writeRefusal' | 'settings'>;
 }
@@ -77,7 +79,10 @@ export class Keyspace {
       ...env,
       shard: requests,
       isLeader: () => this.replica.isLeader,
-      limits: () => historyLimits(cluster.registry.local().cluster),
+      limits: () => {
+        const limits = historyLimits(cluster.registry.local().cluster);
+        return limits && { ...limits, keepBytes: Math.min(limits.keepBytes, deps.budget.historyBytes()) };
+      },
       isNoSpace: () => nodeLog.isNoSpace || this.voterSpace.warning() !== undefined,
       compactable: (revision) => this.#compactions.compactable(revision, true),
     });

@@ -24,12 +24,12 @@ import { PROTOCOL_MAX } from '../transport/handshake-codec.js';
 import { createGossipKeys, type NodeGossipKeys } from './gossip-keys.js';
 import type { NodeParts } from './node-parts.js';
 import { NodePeers } from './peers.js';
-import { expectedNodesOf, firstSettings, ownChange, registryToMake } from './registration.js';
+import { expectedNodesOf, firstSettings, ownChange, ownRoom, registryToMake } from './registration.js';
 import { RemovalWatch } from './removal-watch.js';
 import { SYSTEM_SHARD } from './status.js';
 
 export interface NodeMembershipDeps
-  extends Pick<NodeParts, 'data' | 'deps' | 'env' | 'loop' | 'lifecycle' | 'options' | 'ports' | 'sockets'> {
+  extends Pick<NodeParts, 'data' | 'deps' | 'env' | 'loop' | 'lifecycle' | 'options' | 'ports' | 'sockets' | 'storage'> {
   readonly members: () => Promise<readonly ClusterMember[]>;
 }
 
@@ -67,7 +67,7 @@ export class NodeMembership {
     this.peers = new NodePeers({ data, options, directory, registry, ports });
     if (gossip !== undefined) gossip.suspicions.isRemoved = (id) => directory.lookup(id) === 'removed';
     this.gossipKeys = createGossipKeys({ ...deps, directory });
-    const own = (row: NodeRow) => ({ ...this.peers.self, ...ownChange(options, row, this.#isLeaving) });
+    const own = (row: NodeRow) => ({ ...this.peers.self, ...ownRoom(deps, registry.local()), ...ownChange(options, row, this.#isLeaving) });
     const missingRegistry = () => registryToMake(deps, this.peers.rows());
     this.#autopilot = new Autopilot(
       { ...env, loop, registry, gossipStateOf: this.gossipOf, own, missingRegistry, fail },

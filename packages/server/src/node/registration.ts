@@ -1,11 +1,12 @@
 /** What a node writes to the registry: its own row, and the first registry of a cluster. */
+import { replicasWithin } from './descriptors.js';
 import type { NodeData } from './node-data.js';
 import type { NodeParts } from './node-parts.js';
 import { SYSTEM_SHARD } from './status.js';
 import { type FirstRegistry, firstRegistry } from '../membership/bootstrap/first-registry.js';
 import type { NodeChange } from '../membership/registry/changes.js';
 import { takeBackLeaveOnStop } from '../membership/registry/leave-on-stop.js';
-import type { NodeRow } from '../membership/registry/registry.js';
+import type { NodeRow, Registry } from '../membership/registry/registry.js';
 import { newClusterSettings, type SettingFields } from '../membership/settings.js';
 import type { ResolvedNodeOptions } from '../options/node-options.js';
 import { wantedVotersFor } from '../options/voters.js';
@@ -18,6 +19,15 @@ export function ownChange({ role }: Pick<ResolvedNodeOptions, 'role'>, row: Node
   const pin = role === 'learner' && row.pin === undefined ? ({ pin: 'learner' } as const) : {};
   // An interrupted stop may have left the node marked as leaving.
   return { ...pin, ...(isLeaving ? {} : takeBackLeaveOnStop(row)) };
+}
+
+/** What the planner must know about this node. Its disk matters only once there is something to place. */
+export function ownRoom(
+  { env, options, storage }: Pick<NodeParts, 'env' | 'options' | 'storage'>,
+  { placement }: Registry,
+): NodeChange {
+  const isShortOfSpace = placement.keyspaces.size > 0 && storage.nodeLog.isNoSpace ? true : undefined;
+  return { isShortOfSpace, replicasMax: options.storage === 'memory' ? undefined : replicasWithin(env, options) };
 }
 
 /**

@@ -8,6 +8,7 @@ import { createProcessProbe } from '../env/process-probe.js';
 import type { ForwardHost } from '../forwarding/forward-host.js';
 import { createExecute, DEFAULT_KEYSPACE, type Execute } from '../service/execute.js';
 import { ShardLoop } from '../shard/shard-loop.js';
+import { type Budget, createBudget } from './budget.js';
 import { clusterParts } from './cluster.js';
 import { createForwarding } from './forwarding.js';
 import { RunningNodeInfo } from './info.js';
@@ -52,6 +53,7 @@ export function createNode(opened: Omit<NodeParts, 'loop' | 'ports' | 'probe'>):
         probe.delayed(ms);
         telemetry.delayed(ms);
       },
+      onTick: () => budget.tick(),
       flushTransport: () => ports.transport?.flush(),
       onFailed: fail,
       onRefusedBy: (peer, refusal) => refusals.handle(peer, refusal),
@@ -66,7 +68,8 @@ export function createNode(opened: Omit<NodeParts, 'loop' | 'ports' | 'probe'>):
   const stats = (withReplicas?: boolean) => info.stats(withReplicas);
   const forCluster = clusterParts({ ...parts, membership, defaultShard: DEFAULT_SHARD, stats });
   const cluster: NodeClusterService = new NodeClusterService(forCluster);
-  const keyspaces = new Keyspaces({ ...parts, nodeLog, fail, cluster: forCluster, members, membership });
+  const budget: Budget = createBudget({ ...parts, settings: () => membership.registry.local().cluster });
+  const keyspaces = new Keyspaces({ ...parts, budget, nodeLog, fail, cluster: forCluster, members, membership });
   const defaultKeyspace = keyspaces.open(DEFAULT_KEYSPACE, DEFAULT_SHARD);
   const replicas = new ReplicaSet({
     ...parts,

@@ -90,8 +90,6 @@ export function createReplica(
   const { data, deps, directory, env, loop, keyspaces, lifecycle, metrics, options, ports, storage } = parts;
   const machine = machineOptions(parts, shard);
   const { featureLevelMax } = machine;
-  // Those of the keyspaces, a placed one that is about to open, and the system shard.
-  const shardCount = keyspaces.all.length + (isPlaced(shard) ? 2 : 1);
   const electionTicks = Math.max(3, Math.round(options.electionTimeoutMs / options.heartbeatMs));
   return new Replica(
     {
@@ -123,7 +121,8 @@ export function createReplica(
       inflightBytesMax: options.maxInflightBytes,
       queueBytesMax: options.requestQueueBytes,
       queueCommandsMax: options.requestQueueCount,
-      logCapBytes: Math.min(options.logRetainBytes, options.logRetainBytesNode / shardCount),
+      // Every node has two shards. With more, `budget.ts` lowers these limits.
+      logCapBytes: Math.min(options.logRetainBytes, options.logRetainBytesNode / 2),
     },
     opened,
   );

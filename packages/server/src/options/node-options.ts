@@ -202,7 +202,7 @@ export interface NodeOptions {
    * MiB.
    */
   readonly logWindowBytes?: number | undefined;
-  /** Memory per shard for applied values that are not flushed yet, and for recent history, in bytes. Default 64 MiB. */
+  /** Memory of all shards for applied values that are not flushed yet, and for recent history, in bytes. Default 64 MiB. */
   readonly ringBytes?: number | undefined;
   /** With less free disk space, writes are refused with NO_SPACE; deletes still work. Default 256 MiB. */
   readonly diskReserveBytes?: number | undefined;

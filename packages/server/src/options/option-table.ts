@@ -395,14 +395,14 @@ export const optionTable = {
     group: 'Storage',
     kind: integer(0, 16 * GIB, 'bytes'),
     default: 16 * MIB,
-    description: 'memory for caching the newest Raft log entries, per shard (Raft group)',
+    description: 'memory for caching the newest Raft log entries, for all shards (Raft groups) together',
   }),
   ringBytes: option({
     group: 'Storage',
     kind: integer(4 * MIB, 16 * GIB, 'bytes'),
     default: 64 * MIB,
     description:
-      'size of the memory buffer for recent writes, per shard (Raft group). Writes wait while it is full of data that is in the write-ahead log, but not yet in the database file',
+      'size of the memory buffer for recent writes, for all shards (Raft groups) together. Writes wait while it is full of data that is in the write-ahead log, but not yet in the database file',
   }),
   diskReserveBytes: option({
     group: 'Storage',

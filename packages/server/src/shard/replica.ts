@@ -22,6 +22,7 @@ import { Appender, type AppendUpdate } from './log/appender.js';
 import { LogTruncator } from './log/log-truncator.js';
 import { LogFetcher } from './log/log-fetcher.js';
 import type { LogWindow } from './log/log-window.js';
+import type { Resources } from './node-budget.js';
 import { definite, type EndReason } from './outcome.js';
 import { Outbox } from './outbox.js';
 import { LeaderEntries } from './proposals/leader-entries.js';
@@ -230,6 +231,33 @@ export class Replica {
     if (!this.role.isSilent) this.#tickCore(number);
     this.snapshots.tick();
     this.#truncator.tick(this.flushedIndex);
+  }
+
+  /** What it uses of the node's budget. */
+  usage(): Resources {
+    const { machine, log } = this;
+    const unflushed = machine?.unflushedBytes ?? 0;
+    const { commands, bytes } = this.proposer.load;
+    return {
+      unflushed,
+      cached: (machine?.ringBytes ?? 0) - unflushed,
+      logWindow: log.bytesInMemory,
+      log: log.bytes,
+      history: machine?.sizes.historyBytes ?? 0,
+      queuedBytes: bytes,
+      queuedCommands: commands,
+      queuedReads: this.reads.length,
+    };
+  }
+
+  /** Keeps to its share of that budget. Call it between turns. */
+  limitTo(share: Resources): void {
+    if (this.role.isSilent) return;
+    this.state.limitTo(share);
+    this.log.limitTo(share.logWindow);
+    this.#truncator.limitTo(share.log, this.flushedIndex);
+    this.proposer.limitTo({ queueBytesMax: share.queuedBytes, queueCommandsMax: share.queuedCommands });
+    this.reads.readsMax = share.queuedReads;
   }
 
   /** Ends requests that have timed out. Called once per tick, also before the node takes part. */

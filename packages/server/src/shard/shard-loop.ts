@@ -25,6 +25,8 @@ export interface ShardLoopDeps {
   readonly metrics: ShardMetrics;
   /** Called with the delay of a late tick. */
   readonly onLoopDelay?: ((ms: number) => void) | undefined;
+  /** Called between turns, with each tick of an active loop. */
+  readonly onTick?: (() => void) | undefined;
   /** Sends everything that is queued for other nodes. */
   readonly flushTransport: () => void;
   readonly onRefusedBy: (peer: number, refusal: Refusal) => void;
@@ -288,6 +290,7 @@ export class ShardLoop {
     if (isStall && this.#stallsInARow <= STALLS_FORGIVEN_MAX) this.#recoverFromStall(lateMs);
     else this.#tickReplicas();
     this.guard(() => this.#stalledDisk.tick(nowMs, this.all));
+    this.guard(() => this.#deps.onTick?.());
   }
 
   #recoverFromStall(lateMs: number): void {

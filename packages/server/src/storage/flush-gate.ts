@@ -5,6 +5,8 @@
 
 /** Runs tasks one after the other, in the order of the calls. */
 export class FlushGate {
+  /** Multiplies the age at which changes are flushed, so that many busy shards cause no more flushes than a few. */
+  ageFactor = 1;
   #last: Promise<unknown> = Promise.resolve();
 
   /** Runs `work` when all earlier tasks have settled. Only the caller gets its failure. */

@@ -82,13 +82,13 @@ export class Flusher {
   /** Call it after each turn that applied something. Cheap if nothing is due. */
   noteApplied(): void {
     if (this.#isStopped || this.#failure !== undefined || this.#running !== undefined) return;
-    const { clock, source } = this.#deps;
+    const { clock, gate, source } = this.#deps;
     const unflushed = {
       rows: rowsOf(source),
       bytes: source.unflushedBytes,
       isIndexAhead: source.appliedIndex > this.#flushedIndex,
     };
-    const dirtyForMs = this.#dirtySinceMs === undefined ? 0 : clock.nowMs() - this.#dirtySinceMs;
+    const dirtyForMs = this.#dirtySinceMs === undefined ? 0 : (clock.nowMs() - this.#dirtySinceMs) / gate.ageFactor;
     const due = this.#isForced ? 'now' : flushDue(this.#policy, unflushed, dirtyForMs);
     if (due === 'clean') return;
     this.#dirtySinceMs ??= clock.nowMs();
@@ -110,6 +110,12 @@ export class Flusher {
       this.#isForced = true;
       this.noteApplied();
     });
+  }
+
+  /** Flushes as soon as the gate allows, because the node needs the memory. */
+  hurry(): void {
+    this.#isForced = true;
+    this.noteApplied();
   }
 
   /**

@@ -16,15 +16,17 @@ export class DraftNode {
   readonly nodeId: number;
   readonly zone: string;
   readonly shards = new Set<DraftShard>();
+  readonly #replicasMax: number;
   readonly #byKeyspace = new Map<string, number>();
 
-  constructor(nodeId: number, zone: string) {
+  constructor(nodeId: number, zone: string, replicasMax = REPLICAS_PER_NODE_MAX) {
+    this.#replicasMax = replicasMax;
     this.nodeId = nodeId;
     this.zone = zone;
   }
 
   get hasRoom(): boolean {
-    return this.shards.size < REPLICAS_PER_NODE_MAX;
+    return this.shards.size < this.#replicasMax;
   }
 
   /** Its shards of one keyspace. */

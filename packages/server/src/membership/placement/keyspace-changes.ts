@@ -121,7 +121,9 @@ function requireRoom(nodes: readonly PlanNode[], shards: ReturnType<typeof planS
   const plan = planPlacement(nodes, shards);
   const own = shards.filter(({ keyspace }) => keyspace === name);
   if (own.every(({ id, replicas }) => (plan.get(id)?.length ?? 0) >= Math.min(replicas, usable))) return;
-  const message = `too few nodes have room for the replicas of ${name}, because a node holds at most ${REPLICAS_PER_NODE_MAX}; add a node, drop a keyspace, or choose fewer replicas`;
+  const low = nodes.find(({ replicasMax }) => replicasMax !== undefined);
+  const limit = low && ` (node ${low.nodeId} only ${low.replicasMax}, until you raise its open file limit)`;
+  const message = `too few nodes have room for the replicas of ${name}, because a node holds at most ${REPLICAS_PER_NODE_MAX}${limit ?? ''}; add a node, drop a keyspace, or choose fewer replicas`;
   throw new KvorumError('TOO_MANY_REPLICAS', message, { field: 'replicas', mayHaveHappened: false });
 }
 

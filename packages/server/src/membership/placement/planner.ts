@@ -14,6 +14,8 @@ export interface PlanNode {
   readonly zone: string;
   /** `full`: keeps its replicas, but gets no more. `draining`: keeps only those that no other node can take. */
   readonly status: 'usable' | 'full' | 'draining';
+  /** Default: the usual limit. */
+  readonly replicasMax?: number | undefined;
 }
 
 export interface PlanShard {
@@ -55,7 +57,7 @@ function assign(
   isAllowed: (shard: PlanShard, nodeId: number) => boolean,
   ring: Ring,
 ): Map<number, number[]> {
-  const nodes = planNodes.map(({ nodeId, zone }) => new DraftNode(nodeId, zone));
+  const nodes = planNodes.map(({ nodeId, zone, replicasMax }) => new DraftNode(nodeId, zone, replicasMax));
   const shards = planShards.map((shard): DraftShard => {
     const { id, keyspace, replicas, nodes: present } = shard;
     return { id, keyspace, replicas, present, allowed: nodes.filter(({ nodeId }) => isAllowed(shard, nodeId)), on: [] };
@@ -92,7 +94,7 @@ function evenOut(nodes: readonly DraftNode[], ring: Ring): void {
   for (;;) {
     const from = least(nodes, [({ shards }) => -shards.size]);
     const to = least(nodes, [({ shards }) => shards.size]);
-    if (from === undefined || to === undefined || from.shards.size - to.shards.size <= 1) return;
+    if (from === undefined || to === undefined || from.shards.size - to.shards.size <= 1 || !to.hasRoom) return;
     const keepsZones = (shard: DraftShard) =>
       from.zone === to.zone || inZone(shard, to.zone) < inZone(shard, from.zone);
     const movable = [...from.shards].filter(

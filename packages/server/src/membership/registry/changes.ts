@@ -18,7 +18,7 @@ export type Step<T> =
 export type NodeChange = Partial<
   Pick<
     NodeRow,
-    'peerAddress' | 'clientAddress' | 'zone' | 'version' | 'state' | 'leaveOnStop' | 'pin' | 'isShortOfSpace'
+    'peerAddress' | 'clientAddress' | 'zone' | 'version' | 'state' | 'leaveOnStop' | 'pin' | 'isShortOfSpace' | 'replicasMax'
   >
 >;
 

@@ -31,6 +31,8 @@ export interface NodeRow {
   readonly replaces?: number | undefined;
   /** Its disk is almost full, so it gets no further replicas. */
   readonly isShortOfSpace?: true | undefined;
+  /** Set if its open file limit allows fewer placed replicas than usual. */
+  readonly replicasMax?: number | undefined;
 }
 
 /** Why a node is no longer a member. */

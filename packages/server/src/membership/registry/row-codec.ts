@@ -69,6 +69,7 @@ export const nodeRow: Field<NodeRow> = object({
   leaveOnStop: optional(oneOf([true])),
   pin: optional(oneOf(['voter', 'learner'])),
   replaces: optional(checked(isNodeId)),
+  replicasMax: optional(count(0)),
   isShortOfSpace: optional(oneOf([true])),
 });
 

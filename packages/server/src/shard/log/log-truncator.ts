@@ -38,6 +38,7 @@ export class LogTruncator {
   readonly #nodeLog: Pick<NodeLog, 'compact' | 'isNoSpace'>;
   readonly #options: LogTruncatorOptions;
   #flushedIndex = 0;
+  #capBytes: number;
   /**
    * Followers that install a snapshot, or have done so and are still catching up; with the ticks since they last
    * answered.
@@ -52,6 +53,13 @@ export class LogTruncator {
     this.#replica = replica;
     this.#nodeLog = nodeLog;
     this.#options = options;
+    this.#capBytes = options.logCapBytes;
+  }
+
+  /** The replica's share of the node's log. */
+  limitTo(shareBytes: number, flushedIndex: number): void {
+    this.#capBytes = Math.min(this.#options.logCapBytes, shareBytes);
+    if (this.#replica.log.bytes > shareBytes) this.flushed(flushedIndex);
   }
 
   /** Everything up to `flushedIndex` is in the store, on disk. */
@@ -73,7 +81,7 @@ export class LogTruncator {
     const nodeLog = this.#nodeLog;
     const { shard } = this.#options;
     // While the disk is full, the log is kept shorter, so a node that was away needs a snapshot sooner.
-    const logCapBytes = this.#options.logCapBytes * (nodeLog.isNoSpace ? NO_SPACE_SHARE : 1);
+    const logCapBytes = this.#capBytes * (nodeLog.isNoSpace ? NO_SPACE_SHARE : 1);
     const usual = this.#retentionIndex(logCapBytes, this.#followersNeed());
     const held = this.#heldIndex(usual);
     const isHeld = held < usual && !nodeLog.isNoSpace;

@@ -45,6 +45,7 @@ export class LogWindow implements LogStorage {
   readonly #outline: LogOutline;
   readonly #options: LogWindowOptions;
   #keptBytes: number;
+  #shareBytes = Number.POSITIVE_INFINITY;
   /** Entries from this index on are in memory. */
   #tailFrom: number;
   /** `places[dead + i]` is the entry at `tailFrom + i`. */
@@ -171,10 +172,13 @@ export class LogWindow implements LogStorage {
   /** Call it at the end of a turn, when the core has taken its entries. Keeps only the newest ones. */
   trim(): void {
     this.#readBack = nothingRead;
-    if (this.#tailBytes <= this.#keptBytes) return;
-    let index = this.#tailFrom - 1;
-    for (let over = this.#tailBytes - this.#keptBytes; over > 0; over -= this.bytesAt(index)) index += 1;
-    this.#dropUpTo(index);
+    this.#keep(Math.min(this.#keptBytes, this.#shareBytes));
+  }
+
+  /** The replica's share of the node's memory. Call it between turns. */
+  limitTo(shareBytes: number): void {
+    this.#shareBytes = shareBytes;
+    this.#keep(shareBytes);
   }
 
   /** Whether entries were requested that are not in memory. */
@@ -219,6 +223,13 @@ export class LogWindow implements LogStorage {
   /** The snapshot that the core can send from now on; undefined withdraws it. */
   offerSnapshot(snapshot: Snapshot | undefined): void {
     this.#offered = snapshot;
+  }
+
+  #keep(bytesMax: number): void {
+    if (this.#tailBytes <= bytesMax) return;
+    let index = this.#tailFrom - 1;
+    for (let over = this.#tailBytes - bytesMax; over > 0; over -= this.bytesAt(index)) index += 1;
+    this.#dropUpTo(index);
   }
 
   #push(entry: Entry): void {

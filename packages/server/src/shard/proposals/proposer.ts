@@ -100,6 +100,15 @@ export class Proposer {
     return this.#queue.length;
   }
 
+  /** What counts against the limits of the queue. */
+  get load(): { readonly commands: number; readonly bytes: number } {
+    return { commands: this.#queue.length + this.#grouped + this.placed.commands, bytes: this.#queue.bytes };
+  }
+
+  limitTo(limits: CommandQueueOptions): void {
+    this.#queue.limits = limits;
+  }
+
   /** Adds a command of a client of this node. */
   add(command: PendingCommand): void {
     if (this.#endReason !== undefined) {

@@ -103,10 +103,15 @@ export class CommandQueue<Item extends QueuedCommands> {
   #others: Item[] = [];
   /** Without priority commands. */
   #bytes = 0;
-  readonly #options: CommandQueueOptions;
+  /** Changes with the replica's share of the node's limits. */
+  limits: CommandQueueOptions;
 
-  constructor(options: CommandQueueOptions) {
-    this.#options = options;
+  constructor(limits: CommandQueueOptions) {
+    this.limits = limits;
+  }
+
+  get bytes(): number {
+    return this.#bytes;
   }
 
   get length(): number {
@@ -116,7 +121,7 @@ export class CommandQueue<Item extends QueuedCommands> {
   /** Whether a new item can join. Items that were accepted once can always return. */
   hasRoomFor({ bytes, isPriority }: QueuedCommands, { commands, unappliedEntries }: Underway): boolean {
     if (isPriority) return this.#priority.length < PRIORITY_COMMANDS_MAX;
-    const { queueBytesMax, queueCommandsMax } = this.#options;
+    const { queueBytesMax, queueCommandsMax } = this.limits;
     const isWithin = this.#others.length + commands < queueCommandsMax && this.#bytes + bytes <= queueBytesMax;
     return isWithin && unappliedEntries <= APPLY_LAG_ENTRIES_MAX;
   }

@@ -75,7 +75,8 @@ export class ReadQueue {
   #ended: Failure | undefined;
   #confirmedCount = 0;
   readonly #retryTicks: number;
-  readonly #readsMax: number;
+  /** Changes with the replica's share of the node's limit. */
+  readsMax: number;
 
   /**
    * @param retryTicks ticks after which an attempt without answer is replaced by a new one
@@ -83,7 +84,12 @@ export class ReadQueue {
    */
   constructor(retryTicks: number, readsMax: number) {
     this.#retryTicks = retryTicks;
-    this.#readsMax = readsMax;
+    this.readsMax = readsMax;
+  }
+
+  /** Reads that wait. */
+  get length(): number {
+    return this.#waiting.length + (this.#attempt?.reads.length ?? 0) + this.#confirmedCount;
   }
 
   add(read: PendingRead): void {
@@ -91,8 +97,8 @@ export class ReadQueue {
       read.settle(this.#ended);
       return;
     }
-    const readsMax = read.isCheck ? this.#readsMax + CHECKS_MAX : this.#readsMax;
-    if (this.#waiting.length + (this.#attempt?.reads.length ?? 0) + this.#confirmedCount >= readsMax) {
+    const readsMax = read.isCheck ? this.readsMax + CHECKS_MAX : this.readsMax;
+    if (this.length >= readsMax) {
       read.settle(definite('overloaded'));
       return;
     }

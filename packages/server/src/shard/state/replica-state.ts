@@ -7,6 +7,7 @@ import type { StateMachine } from '@kvorum/core/kv/state-machine.js';
 import type { FlushPolicy } from '../../storage/flush-policy.js';
 import { Flusher } from '../../storage/flusher.js';
 import type { StoreSnapshot } from '../../storage/revision-store.js';
+import type { Resources } from '../node-budget.js';
 import type { Replica } from '../replica.js';
 import type { ReplicaDeps } from '../replica-deps.js';
 
@@ -63,6 +64,14 @@ export class ReplicaState {
     if (this.#machine === undefined)
       return Promise.reject(new Error('this node is installing a snapshot; try again in a moment'));
     return this.#flusher.flush();
+  }
+
+  /** Keeps the ring within the replica's share of the node's memory. */
+  limitTo({ unflushed, cached }: Pick<Resources, 'unflushed' | 'cached'>): void {
+    const machine = this.#machine;
+    if (machine === undefined) return;
+    machine.limitRing(2 * unflushed, cached + machine.unflushedBytes);
+    if (machine.unflushedBytes > unflushed) this.#flusher.hurry();
   }
 
   /** The present content of the store; undefined while a snapshot is being installed. */
