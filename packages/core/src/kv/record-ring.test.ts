@@ -99,3 +99,22 @@ test('ring lookups and scans equal a plain list', () => {
     { numRuns: 60 },
   );
 });
+
+test('a lower limit drops flushed records, down to none, and leaves unflushed ones and earlier views as they are', () => {
+  const step = fc.tuple(fc.integer({ min: 1, max: 400_000 }), fc.boolean(), fc.constantFrom(0, 300_000, 2 * MIB));
+  const property = fc.property(fc.array(step, { maxLength: 30 }), (steps) => {
+    const ring = new RecordRing(16 * MIB);
+    for (const [at, [length, isFlushed, bytesMax]] of steps.entries()) {
+      write(ring, at + 2, 0, length);
+      const view = ring.get(at + 2, 0);
+      if (isFlushed) ring.markFlushed(ring.nextNumber);
+      ring.limitTo(500_000, bytesMax);
+      assert.ok(!isFlushed || ring.bytesUsed <= bytesMax);
+      assert.equal(ring.isFull, ring.unflushedBytes > 500_000);
+      assert.equal(view?.at(-1), at + 2);
+      for (let main = Math.min(ring.flushedNumber + 2, ring.oldestMain); main <= at + 2; main += 1)
+        assert.equal(ring.get(main, 0)?.at(-1), main);
+    }
+  });
+  fc.assert(property, { seed: 1, numRuns: 40 });
+});

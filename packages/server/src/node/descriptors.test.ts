@@ -59,8 +59,14 @@ test('a node without free file descriptors refuses clients, continues to write, 
 test('placed replicas may take half of the spare file descriptors, and clients get the rest', () => {
   const options = resolveOptions({});
   const within = (limit: number) => ({ descriptors: { limit, open: 20 } });
-  assert.deepEqual([124, 1024, 2155, 2156].map((limit) => replicasWithin(within(limit), options)), [2, 114, 255, undefined]);
+  assert.deepEqual(
+    [124, 1024, 2155, 2156].map((limit) => replicasWithin(within(limit), options)),
+    [2, 114, 255, undefined],
+  );
   const clients = withinDescriptors({ ...createRealEnv({ log: silentLog }), ...within(1024) }, options);
-  assert.deepEqual([0, 1, 114].map((replicas) => connectionsBeside(replicas, within(1024), clients)), [916, 904, 452]);
+  assert.deepEqual(
+    [0, 1, 114].map((replicas) => connectionsBeside(replicas, within(1024), clients)),
+    [916, 904, 452],
+  );
   assert.equal(connectionsBeside(256, within(20_000), options), 10_000);
 });

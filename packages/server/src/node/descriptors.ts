@@ -60,7 +60,11 @@ export function replicasWithin({ descriptors }: Descriptors, options: ResolvedNo
 }
 
 /** The clients that can connect while the node holds this many placed replicas. */
-export function connectionsBeside(replicas: number, { descriptors }: Descriptors, options: ResolvedNodeOptions): number {
+export function connectionsBeside(
+  replicas: number,
+  { descriptors }: Descriptors,
+  options: ResolvedNodeOptions,
+): number {
   if (descriptors === undefined || replicas === 0) return options.maxConnections;
   const left = descriptors.limit - ownDescriptors(descriptors, options) - (replicas + INCOMING_REPLICAS) * PER_REPLICA;
   return Math.min(options.maxConnections, Math.max(1, left));

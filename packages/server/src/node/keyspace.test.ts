@@ -26,6 +26,7 @@ async function keyspacesOfNode(t: TestContext) {
   const cluster = new FakeCluster([1, 2, 3]);
   cluster.full.add(2).add(3);
   const keyspaces = new Keyspaces({
+    budget: { historyBytes: () => Number.POSITIVE_INFINITY },
     env: { ...createRealEnv({ log: silentLog }), clock },
     options: { diskReserveBytes: 1, requestTimeoutMs: 5_000 },
     loop,

@@ -29,7 +29,10 @@ import { RemovalWatch } from './removal-watch.js';
 import { SYSTEM_SHARD } from './status.js';
 
 export interface NodeMembershipDeps
-  extends Pick<NodeParts, 'data' | 'deps' | 'env' | 'loop' | 'lifecycle' | 'options' | 'ports' | 'sockets' | 'storage'> {
+  extends Pick<
+    NodeParts,
+    'data' | 'deps' | 'env' | 'loop' | 'lifecycle' | 'options' | 'ports' | 'sockets' | 'storage'
+  > {
   readonly members: () => Promise<readonly ClusterMember[]>;
 }
 
@@ -67,7 +70,11 @@ export class NodeMembership {
     this.peers = new NodePeers({ data, options, directory, registry, ports });
     if (gossip !== undefined) gossip.suspicions.isRemoved = (id) => directory.lookup(id) === 'removed';
     this.gossipKeys = createGossipKeys({ ...deps, directory });
-    const own = (row: NodeRow) => ({ ...this.peers.self, ...ownRoom(deps, registry.local()), ...ownChange(options, row, this.#isLeaving) });
+    const own = (row: NodeRow) => ({
+      ...this.peers.self,
+      ...ownRoom(deps, registry.local()),
+      ...ownChange(options, row, this.#isLeaving),
+    });
     const missingRegistry = () => registryToMake(deps, this.peers.rows());
     this.#autopilot = new Autopilot(
       { ...env, loop, registry, gossipStateOf: this.gossipOf, own, missingRegistry, fail },

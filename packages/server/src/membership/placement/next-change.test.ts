@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { encodePut, encodeSetFeatureLevel } from '@kvorum/core/kv/command.js';
 import { ManualClock } from '../../env/testing/manual-clock.js';
 import { createSeededRandom } from '../../env/testing/seeded-random.js';
 import { silentLog } from '../../env/silent-log.js';
@@ -7,12 +8,12 @@ import type { MemberState } from '../autopilot/plan-view.js';
 import { firstRegistry } from '../bootstrap/first-registry.js';
 import type { NodeChange, WantedPlacementChange } from '../registry/changes.js';
 import type { NodeRow } from '../registry/registry.js';
+import { REVISIONS_MAX } from '../registry/registry-shard.js';
 import { RegistryStore } from '../registry/registry-store.js';
 import { MemorySystemShard } from '../testing/memory-system-shard.js';
 import { alterKeyspace, createKeyspace, dropKeyspace, existingKeyspace, newShardRow } from './keyspace-changes.js';
 import { INCOMING_MOVES_MAX, nextPlacementChange } from './next-change.js';
 import { EMPTY_PLACEMENT, haveSameNodes, isEnded, KEYSPACES_MAX, type ShardRow } from './placement.js';
-import { encodeSetFeatureLevel } from '@kvorum/core/kv/command.js';
 
 function nodeRow(nodeId: number): NodeRow {
   const incarnation = String(nodeId).padStart(16, '0');
@@ -223,4 +224,21 @@ test('names, replicas and the number of keyspaces have limits', () => {
     if (code === undefined) assert.equal(create()?.keyspaces?.[0]?.name, name);
     else assert.throws(create, { code }, `${name} ${replicas}`);
   }
+});
+
+test('the registry keeps its rows when their old versions are compacted', async () => {
+  const w = await world(3);
+  await w.create('a');
+  const before = w.store.local().placement;
+  const access = w.shard.access(9);
+  const store = new RegistryStore({ clock: new ManualClock(), log: silentLog, shard: access }, { timeoutMs: 1_000 });
+  const compactRevision = async (): Promise<number> => {
+    await w.shard.drive(store.read(true).then(() => store.compact()));
+    const machine = access.machine();
+    return typeof machine === 'string' ? assert.fail(machine) : machine.compactRevision;
+  };
+  assert.equal(await compactRevision(), 0);
+  for (let at = 0; at < REVISIONS_MAX; at += 1) w.shard.write(encodePut(Uint8Array.of(1), Uint8Array.of(1)));
+  assert.ok((await compactRevision()) > REVISIONS_MAX);
+  assert.deepEqual(store.local().placement, before);
 });

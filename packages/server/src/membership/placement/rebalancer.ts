@@ -11,7 +11,7 @@ import { planNodes } from './replan.js';
 export interface RebalancerDeps {
   readonly clock: Clock;
   readonly log: Log;
-  readonly registry: Pick<RegistryStore, 'local' | 'changePlacement'>;
+  readonly registry: Pick<RegistryStore, 'local' | 'changePlacement' | 'compact'>;
   /** Whether this node leads the system shard. */
   readonly leads: () => boolean;
   readonly stateOf: (nodeId: number) => MemberState;
@@ -60,6 +60,7 @@ export class Rebalancer {
       leads() ? nextPlacementChange(this.#viewOf(now)) : undefined,
     );
     this.#logChanges(local.placement, after.placement);
+    await registry.compact();
   }
 
   #viewOf(registry: Registry): LeaderView {

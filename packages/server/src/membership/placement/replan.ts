@@ -37,7 +37,12 @@ function planOnce(use: string, nodes: readonly PlanNode[], shards: readonly Plan
 export function planNodes({ nodes, placement }: PlanInput): PlanNode[] {
   return [...nodes.values()]
     .filter(({ state }) => state !== 'lost')
-    .map((row) => ({ nodeId: row.nodeId, zone: row.zone, status: statusOf(row, placement), replicasMax: row.replicasMax }));
+    .map((row) => ({
+      nodeId: row.nodeId,
+      zone: row.zone,
+      status: statusOf(row, placement),
+      replicasMax: row.replicasMax,
+    }));
 }
 
 /** All shards but those that are being dropped. */

@@ -18,7 +18,15 @@ export type Step<T> =
 export type NodeChange = Partial<
   Pick<
     NodeRow,
-    'peerAddress' | 'clientAddress' | 'zone' | 'version' | 'state' | 'leaveOnStop' | 'pin' | 'isShortOfSpace' | 'replicasMax'
+    | 'peerAddress'
+    | 'clientAddress'
+    | 'zone'
+    | 'version'
+    | 'state'
+    | 'leaveOnStop'
+    | 'pin'
+    | 'isShortOfSpace'
+    | 'replicasMax'
   >
 >;
 

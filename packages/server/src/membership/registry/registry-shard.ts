@@ -3,7 +3,7 @@
  * not changed since. Does not interpret them.
  */
 import { EMPTY_BYTES } from '@kvorum/core/base/bytes.js';
-import { encodePut } from '@kvorum/core/kv/command.js';
+import { encodeCompact, encodePut } from '@kvorum/core/kv/command.js';
 import { CorruptError } from '@kvorum/core/kv/errors.js';
 import type { Row } from '@kvorum/core/kv/read-types.js';
 import type { StateMachine } from '@kvorum/core/kv/state-machine.js';
@@ -19,6 +19,9 @@ export interface RowWrite {
   readonly row: object;
   readonly modRevision: number;
 }
+
+/** Each move of a replica adds a few revisions. */
+export const REVISIONS_MAX = 2_000;
 
 const utf8 = new TextEncoder();
 const text = new TextDecoder();
@@ -62,6 +65,14 @@ export class RegistryShard {
   put(write: RowWrite | Uint8Array, timeoutMs: number): Promise<CommandResult> {
     const command = write instanceof Uint8Array ? write : encodeRowWrite(write);
     return new Promise((resolve) => this.#shard.propose(command, timeoutMs, resolve));
+  }
+
+  /** Deletes old versions of the rows if there are many. Nothing reads them. */
+  async compact(timeoutMs: number): Promise<void> {
+    const machine = this.#shard.machine();
+    if (typeof machine === 'string' || machine.currentRevision - machine.compactRevision < REVISIONS_MAX) return;
+    // After a failure, the next call tries again.
+    await this.put(encodeCompact(machine.currentRevision), timeoutMs);
   }
 
   onChange(listener: () => void): () => void {

@@ -144,6 +144,10 @@ export class RegistryStore {
     return result.outcome.kind === 'put';
   }
 
+  compact(): Promise<void> {
+    return this.#rows.compact(this.#options.timeoutMs);
+  }
+
   #deadline(): number {
     return this.#deps.clock.nowMs() + this.#options.timeoutMs;
   }
