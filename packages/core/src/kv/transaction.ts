@@ -167,29 +167,27 @@ interface Write {
  * puts. The puts are sorted, because comparing each pair of long keys would block the node.
  */
 function writesTwice(operations: readonly Operation[]): boolean {
-  if (operations.length < 2 && !operations.some(isNested)) return false;
-  const writes = writesOf(operations, []);
+  if (!operations.some(isNested) && (operations.length < 2 || !operations.some(isStoring))) return false;
+  const writes = writesOf(operations, [], []);
   const puts = writes.filter(({ operation }) => isStoring(operation));
   puts.sort((a, b) => compareBytes(a.operation.key, b.operation.key));
   const keys = puts.map(({ operation }) => operation.key);
   const meets = (write: Write, from: number, end: number): boolean =>
-    puts.slice(from, end).some((put) => canBothRun(put, write));
+    from < end && puts.slice(from, end).some((put) => canBothRun(put, write));
   return (
     puts.some((put, at) => meets(put, at + 1, endOfEqual(keys, at, put.operation.key))) ||
     writes.some((write) => write.operation.kind === 'delete' && meets(write, ...deletedAmong(keys, write.operation)))
   );
 }
 
-function writesOf(operations: readonly Operation[], path: Write['path']): Write[] {
-  return operations.flatMap((operation, at) => {
-    if (operation.kind === 'get') return [];
-    if (operation.kind !== 'transaction') return [{ operation, path }];
-    const { success, failure } = operation.transaction;
-    return [
-      ...writesOf(success, [...path, { at, isSuccess: true }]),
-      ...writesOf(failure, [...path, { at, isSuccess: false }]),
-    ];
-  });
+function writesOf(operations: readonly Operation[], path: Write['path'], found: Write[]): Write[] {
+  for (const [at, operation] of operations.entries()) {
+    if (operation.kind === 'transaction') {
+      writesOf(operation.transaction.success, [...path, { at, isSuccess: true }], found);
+      writesOf(operation.transaction.failure, [...path, { at, isSuccess: false }], found);
+    } else if (operation.kind !== 'get') found.push({ operation, path });
+  }
+  return found;
 }
 
 /** The positions [first, end) of the sorted keys that a delete covers. */
@@ -202,8 +200,10 @@ function deletedAmong(keys: readonly Uint8Array[], { key, rangeEnd }: DeleteOper
 
 /** The first position at or after `from` that has another key. */
 function endOfEqual(keys: readonly Uint8Array[], from: number, key: Uint8Array): number {
-  const end = keys.findIndex((other, at) => at >= from && other !== key && compareBytes(other, key) !== 0);
-  return end < 0 ? keys.length : end;
+  for (let at = from; ; at += 1) {
+    const other = keys[at];
+    if (other === undefined || (other !== key && compareBytes(other, key) !== 0)) return at;
+  }
 }
 
 /** Only one branch of a nested transaction is executed, so both may write the same keys. */

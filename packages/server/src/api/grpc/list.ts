@@ -24,11 +24,17 @@ export async function* listKeys(request: ListRequest, call: MethodCall): AsyncGe
   let held: KeyValue | undefined;
   for await (const page of pages) {
     for (const row of page) {
-      if (held !== undefined) yield { ...held, revision };
+      if (held !== undefined) yield rowResponse(held, revision, false);
       held = row;
     }
   }
-  if (held !== undefined) yield { ...held, revision, more: nextKey() !== undefined };
+  if (held !== undefined) yield rowResponse(held, revision, nextKey() !== undefined);
+}
+
+/** Field by field: a spread makes an object that is slow to build and to encode. */
+export function rowResponse(row: KeyValue, revision: number, more: boolean): Init<GetResponse> {
+  const { key, value, createRevision, modRevision, version } = row;
+  return { key, value, createRevision, modRevision, version, revision, more };
 }
 
 export function listHeaders({ reverse }: ListOptions, revision: number): Metadata {

@@ -17,6 +17,7 @@ import { operations } from '../../service/operations.js';
 import { refused } from '../../service/refused.js';
 import { txnRefused } from '../../service/request-checks.js';
 import { openBound, type TxnRange, withPrefix } from '../txn-range.js';
+import { rowResponse } from './list.js';
 import type { MethodCall } from './method-row.js';
 import { lifetimeOf, sessionOf } from './requests.js';
 
@@ -69,7 +70,10 @@ function operationOf(message: TxnOperationMessage): TxnOperation {
     const { ttlMs, lease = 0n } = lifetimeOf(set);
     return { kind: 'put', key: set.key, value: set.value, lease, ttlMs };
   }
-  if (removed !== undefined) return { kind: 'delete', ...rangeOf(removed) };
+  if (removed !== undefined) {
+    const { key, rangeEnd } = rangeOf(removed);
+    return { kind: 'delete', key, rangeEnd };
+  }
   if (increment !== undefined) {
     const { key, by, min = Number.MIN_SAFE_INTEGER, max = Number.MAX_SAFE_INTEGER, ttlMs } = increment;
     // The key is copied, because the error of a refused increment names it.
@@ -112,7 +116,7 @@ function txnResponse(branch: TxnBranchResult, revision: number, readsCompacted: 
 function resultResponse(result: TxnOperationResult, revision: number): Init<TxnResultMessage> {
   switch (result.kind) {
     case 'get':
-      return { get: { keys: result.rows.map((row) => ({ ...row, revision })), more: result.isMore } };
+      return { get: { keys: result.rows.map((row) => rowResponse(row, revision, false)), more: result.isMore } };
     case 'put':
       return { set: { ok: true, revision, createRevision: result.createRevision, version: result.version } };
     case 'delete':
