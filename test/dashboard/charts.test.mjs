@@ -108,6 +108,9 @@ test('chart axes follow a theme change without waiting for new data', { skip }, 
   assert.equal(colours.size, 2);
 });
 
+/** Few elections on a busy machine, and requests that outlast one. */
+const calm = { heartbeatMs: 200, electionTimeoutMs: 3_000, requestTimeoutMs: 30_000 };
+
 function bytesIn(folder) {
   const files = readdirSync(folder, { recursive: true }).map((name) =>
     statSync(join(folder, name), { throwIfNoEntry: false }),
@@ -122,8 +125,7 @@ test('a node reports the size of its files as disk use, and none if a store has 
     storesOfSecond.push(store);
     return store;
   };
-  const timings = { heartbeatMs: 200, electionTimeoutMs: 3_000 };
-  const cluster = await startCluster(2, timings, (id) => (id === 2 ? { storeKind: { ...lmdbStoreKind, open } } : {}));
+  const cluster = await startCluster(2, calm, (id) => (id === 2 ? { storeKind: { ...lmdbStoreKind, open } } : {}));
   t.after(() => cluster.close());
   for (const store of storesOfSecond) {
     store.sizeBytes = () => {
@@ -148,7 +150,7 @@ test('a node reports the size of its files as disk use, and none if a store has 
 
 test('the cluster history includes compactions and the lag of a stopped node', async (t) => {
   // The leader must not change: a new one would not know how far the stopped node's log goes.
-  const cluster = await startCluster(3, { heartbeatMs: 200, electionTimeoutMs: 3_000 });
+  const cluster = await startCluster(3, calm);
   t.after(() => cluster.close());
   const leader = await cluster.leader();
   const [stopped, follower] = await cluster.followers();

@@ -10,6 +10,7 @@ import { isPlaced } from '../membership/placement/placement.js';
 import { MetricsRegistry } from '../ops/metrics.js';
 import type { MemberStatus, NodeInfo, NodeStatus } from '../service/kv-service.js';
 import { withoutAdvice } from '../service/public-errors.js';
+import { REQUEST_TIMEOUT_MS_MAX } from '../service/request-checks.js';
 import type { Replica } from '../shard/replica.js';
 import type { PeerTransport } from '../transport/peer-transport.js';
 import { readTimeout, type Timeout } from '../options/timeout.js';
@@ -116,10 +117,12 @@ export class RunningNodeInfo implements NodeInfo {
   }
 
   /** As {@link RunningNodeInfo.checkReady}, but waits until the node is ready. */
-  async ready(timeoutMs: Timeout = this.#deps.options.requestTimeoutMs): Promise<void> {
-    const { defaultKeyspace, env, lifecycle, membership } = this.#deps;
+  async ready(timeoutMs?: Timeout): Promise<void> {
+    const { defaultKeyspace, env, lifecycle, membership, options } = this.#deps;
     const { clock } = env;
-    const untilMs = clock.nowMs() + readTimeout(timeoutMs);
+    // The first election begins after up to two election timeouts, and a split vote takes as long again.
+    const electionsMs = Math.min(5 * options.electionTimeoutMs, REQUEST_TIMEOUT_MS_MAX);
+    const untilMs = clock.nowMs() + readTimeout(timeoutMs ?? Math.max(options.requestTimeoutMs, electionsMs));
     // A node that has just joined waits until the leader adds it to the shard, and a new cluster waits for its first
     // voters.
     const isIn = () => defaultKeyspace.replica.isMember && membership.readyRefusal() === undefined;

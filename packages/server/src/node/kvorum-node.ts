@@ -43,7 +43,7 @@ export interface KvorumNode {
   metricsText(): Promise<string>;
   /**
    * Resolves once a linearizable read succeeds; rejects with a `KvorumError` after `timeoutMs` (default: the request
-   * timeout).
+   * timeout, or five election timeouts if that is longer, up to a minute).
    */
   ready(timeoutMs?: Timeout): Promise<void>;
   /** Finishes running requests, flushes, and closes everything. Idempotent. */

@@ -288,6 +288,19 @@ test('a new cluster does not start before all nodes have connected', async () =>
   }
 });
 
+test('ready() waits for the first election, even if that takes longer than the request timeout', async (t) => {
+  const cluster = await startCluster(2, {
+    storage: 'memory',
+    dataDir: undefined,
+    electionTimeoutMs: 1_000,
+    requestTimeoutMs: 100,
+  });
+  t.after(() => cluster.close());
+  const node = cluster.nodes.get(1) ?? assert.fail('no node');
+  await node.ready();
+  assert.notEqual(defaultShardOf(node).leader, undefined);
+});
+
 test('a leader without a possible successor stops at once', async () => {
   // Waiting for a successor would take an election timeout, which is longer than this test's limit.
   const node = await startNode({ storage: 'memory', clientAddress: 'off', electionTimeoutMs: 100_000 });

@@ -57,6 +57,7 @@ export async function startCluster(
     nodes.set(id, node);
     return node;
   };
+  const electionsMs = 10_000 + 6 * (options.electionTimeoutMs ?? fastTimings.electionTimeoutMs);
   const cluster: TestCluster = {
     depsOf: (id) => (typeof deps === 'function' ? deps(id) : deps),
     nodes,
@@ -67,7 +68,7 @@ export async function startCluster(
       nodes.delete(id);
       await node?.close();
     },
-    leader: () => waitFor(() => agreedLeader(nodes), 'a leader that all nodes know'),
+    leader: () => waitFor(() => agreedLeader(nodes), 'a leader that all nodes know', electionsMs),
     async followers() {
       const leader = await cluster.leader();
       return [...nodes.values()].filter((node) => node !== leader);
