@@ -1,9 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { startNode } from '@kvorum/server';
 import { testNode } from '@kvorum/server/internal/embedded/test-node.js';
 import type { Client } from '../client.js';
+import { Deferred } from '../kv/key-list.js';
 import { failure } from '../testing/client-error.js';
 import { programsOnNode } from '../testing/programs.js';
+import { type Tap, tappedClient } from '../testing/tapped-client.js';
 import type { RateLimitOptions } from './rate-limit.js';
 
 const hourly = { limit: 3, per: '1h' };
@@ -106,3 +109,48 @@ test('a window that begins with a costly call keeps its counter from other perio
   assert.deepEqual(await ask(kv, daily), [true, 4, 0, 24]);
   assert.deepEqual(await ask(kv, { ...hourly, cost: 2 }), [false, 1, 1, 1]);
 });
+
+/** Starts a call, and holds back the answer to its first read. Resolves with a function that lets the call finish. */
+async function afterRead(tap: Tap, call: () => Promise<unknown>): Promise<() => Promise<unknown>> {
+  const [read, goOn] = [new Deferred<void>(), new Deferred<void>()];
+  tap.onAnswer = (method) => {
+    if (method !== 'Batch') return undefined;
+    read.resolve();
+    return goOn.promise;
+  };
+  const calling = call();
+  await read.promise;
+  return () => {
+    goOn.resolve();
+    return calling;
+  };
+}
+
+for (const race of ['the later reader counts first', 'the earlier reader counts first', 'a window ends']) {
+  test(`all programs agree on a counter when the reservation of another period ends: ${race}`, async (t) => {
+    const node = await startNode({ storage: 'memory', clientAddress: '127.0.0.1:0' });
+    const [early, late] = [tappedClient(node.clientAddress ?? ''), tappedClient(node.clientAddress ?? '')];
+    t.after(async () => {
+      await Promise.all([early.client.close(), late.client.close()]);
+      await node.close();
+    });
+    let passed = 0;
+    const count = async ({ client }: Tap): Promise<void> => {
+      if ((await client.rateLimit('ann', daily)).allowed) passed += 1;
+    };
+    await node.put('limit-periods/first/ann', '1000');
+    if (race === 'a window ends') {
+      await early.client.rateLimit('ann', daily);
+      await late.client.deletePrefix('limit-periods/');
+      await count(late);
+    } else {
+      const finishEarly = await afterRead(early, () => count(early));
+      await node.delete('limit-periods/first/ann');
+      const finishLate = await afterRead(late, () => count(late));
+      const order = race === 'the later reader counts first' ? [finishLate, finishEarly] : [finishEarly, finishLate];
+      for (const finish of order) await finish();
+    }
+    for (let round = 0; round < daily.limit; round += 1) for (const tap of [early, late]) await count(tap);
+    assert.equal(passed, daily.limit);
+  });
+}

@@ -3,6 +3,9 @@
  *
  * The counter of the first period under a name is `limits/NAME`, which earlier clients use for any period. The key
  * `limit-periods/first/NAME` says which period that is, and every other period counts in `limit-periods/MS/NAME`.
+ *
+ * Programs must agree on the counter of a period. If it has both a counter of its own and the reservation of
+ * `limits/NAME`, the older one holds. So a call that may have created either of them looks again.
  */
 import { checkOptions } from '../base/call-options-check.js';
 import { ClientError, invalidArgument } from '../base/errors.js';
@@ -34,6 +37,8 @@ export interface RateLimitResult {
 interface Window {
   readonly id: string;
   readonly key: string;
+  /** Whether the key is `limits/NAME`. */
+  readonly isReserved: boolean;
   readonly history: History;
   /** On the client's clock. */
   readonly endMs: number;
@@ -111,8 +116,10 @@ export async function rateLimit(deps: RecipeDeps, name: string, options: RateLim
     const counted = await kv.increment(key, { ...wanted.call(), by: cost, max: limit, ttl: perMs }).catch(ifFull);
     if (counted === undefined) continue;
     const { value } = counted;
-    // The count had gone down before this call, so another window has begun.
-    if (value - cost < count) window = await read();
+    // If the count had gone down before this call, another window has begun.
+    const mayHaveBegun = !window.isReserved && (count === 0 || window.endMs <= clock.nowMs());
+    if (value - cost < count || mayHaveBegun) window = await read();
+    if (window.key !== key && window.isReserved) continue;
     window.count = Math.max(window.count, value);
     const resetMs = value === cost ? perMs : leftMs(window);
     return { allowed: true, remaining: limit - value, retryAfterMs: 0, resetMs };
@@ -130,19 +137,20 @@ async function readWindow({ kv, clock, history }: RecipeDeps, limit: Limit): Pro
     const windowOf = (key: string, row: KeyValue | undefined): Window => {
       // `increment` reports a value that is not a number.
       const count = Number(row?.text() ?? 0) || 0;
-      return { ...seen, key, count, endMs: askedMs + (row?.ttlMs ?? perMs) };
+      return { ...seen, key, isReserved: key === firstKey, count, endMs: askedMs + (row?.ttlMs ?? perMs) };
     };
     const [first, own, period] = await Promise.all([firstKey, ownKey, periodKey].map((key) => kv.get(key, call())));
     const firstMs = first === undefined ? perMs : (first.ttlMs ?? Number.POSITIVE_INFINITY);
     // Earlier clients don't write their period, but a counter that has more time left than this one is not its own.
     const isTaken = firstMs > perMs + TTL_SLACK_MS || (period !== undefined && period.text() !== `${perMs}`);
-    if (own !== undefined || isTaken) return windowOf(ownKey, own);
+    const isOwnOlder = own !== undefined && (period === undefined || own.createRevision < period.createRevision);
+    if (isTaken || isOwnOlder) return windowOf(ownKey, own);
     if ((period?.ttlMs ?? 0) >= Math.min(firstMs + OUTLIVE_MS, TTL_MS_MAX / 2)) return windowOf(firstKey, first);
     const condition = period === undefined ? { ifAbsent: true } : { ifModRevision: period.modRevision };
     try {
       const ttl = Math.min(firstMs + 2 * OUTLIVE_MS, TTL_MS_MAX);
       await kv.set(periodKey, `${perMs}`, { ...call(), ...condition, ttl });
-      return windowOf(firstKey, first);
+      if (period !== undefined || (await kv.get(ownKey, call())) === undefined) return windowOf(firstKey, first);
     } catch (error) {
       if (!(error instanceof ClientError) || error.code !== 'CONDITION_FAILED') throw error;
     }
