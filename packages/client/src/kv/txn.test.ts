@@ -217,3 +217,15 @@ test('a value that is not JSON fails the reads of a transaction, and the error s
     ],
   );
 });
+
+test('a transaction lists the same keys as list(), also with the lowest key as a bound', async (t) => {
+  const node = await startNode({ storage: 'memory', clientAddress: 'off' });
+  t.after(() => node.close());
+  for (const kv of [node, node.prefix('app/')]) {
+    await kv.setMany({ '\0': '', '\0\0': '', '\u0001': '', b: '' });
+    for (const range of [{ end: '\0' }, { start: '\0', end: '\0' }, { start: 'a', end: '\0' }, { end: '\0\0' }]) {
+      const { results } = await kv.txn().list(range).commit();
+      assert.deepEqual(results[0]?.rows.map(String), (await kv.list(range).toArray()).map(String));
+    }
+  }
+});

@@ -130,6 +130,9 @@ export interface Guard {
   readonly message: string;
 }
 
+/** The first and the last key of a range. */
+export type Span = readonly [first: string, last: string];
+
 /** An operation, and how to decode its result. */
 interface Step {
   readonly operation: Init<TxnOperation>;
@@ -171,8 +174,25 @@ export class TxnBuilder implements Txn<[], [], 'then'> {
         `${target} must be compared with ${target === 'value' ? 'text or bytes' : 'a number'}`,
       );
     }
-    this.#compares.push({ key: this.#deps.prefix.key(key), result: operators[operator], [target]: compared });
+    this.#compares.push(compareOf(this.#deps.prefix.key(key), target, operators[operator], compared));
     return this;
+  }
+
+  /** For recipes: compares each key from `first` to `last`. If there is none, the number is 0. */
+  ifAll(
+    [first, last]: Span,
+    target: Exclude<keyof TxnTargets, 'value'>,
+    operator: keyof typeof operators,
+    operand: number,
+  ): this {
+    const range = this.#deps.prefix.range({ start: first, end: `${last}\0` });
+    this.#compares.push({ ...range, result: operators[operator], [target]: operand });
+    return this;
+  }
+
+  /** For recipes: deletes the keys from `first` to `last`. */
+  deleteAll([first, last]: Span): this {
+    return this.#add({ delete: this.#deps.prefix.range({ start: first, end: `${last}\0` }) }, () => undefined);
   }
 
   else(): this {
@@ -272,22 +292,36 @@ export class TxnBuilder implements Txn<[], [], 'then'> {
   }
 }
 
+/** A literal with a computed name would take several times as long. */
+function compareOf(
+  key: Uint8Array,
+  target: keyof TxnTargets,
+  result: (typeof operators)[keyof typeof operators],
+  operand: number | Uint8Array,
+): Init<TxnCompare> {
+  if (typeof operand !== 'number') return { key, result, value: operand };
+  if (target === 'version') return { key, result, version: operand };
+  return target === 'modRevision' ? { key, result, modRevision: operand } : { key, result, createRevision: operand };
+}
+
 /** Refuses a transaction that is too large, as the server would, before it is encoded and sent. */
 function checkSize({ compares = [], success = [], failure = [] }: Init<WireTxn>): void {
   if (Math.max(compares.length, success.length, failure.length) > txnOperationsMax) {
     const allowed = `up to ${txnOperationsMax} comparisons, and up to ${txnOperationsMax} operations in each of the two branches`;
     throw invalidArgument('txn', `the transaction is too large; allowed: ${allowed}`);
   }
-  const parts = [
-    ...compares,
-    ...[...success, ...failure].map((step) => step.get ?? step.set ?? step.delete ?? step.increment ?? {}),
-  ];
   let bytes = 0;
-  for (const part of parts)
-    for (const field of Object.values(part)) if (field instanceof Uint8Array) bytes += field.length;
+  for (const compare of compares) bytes += bytesOf(compare);
+  for (const step of [...success, ...failure]) bytes += bytesOf(step.get ?? step.set ?? step.delete ?? step.increment);
   if (bytes <= requestBytesMax) return;
   const message = `keys and values of the transaction have ${bytes} bytes together; allowed: up to ${requestBytesMax} bytes`;
   throw new ClientError('REQUEST_TOO_LARGE', message, { field: 'operations' });
+}
+
+type ByteFields = { readonly [Name in 'key' | 'value' | 'prefix' | 'start' | 'end']?: Uint8Array | undefined };
+
+function bytesOf({ key, value, prefix, start, end }: ByteFields = {}): number {
+  return (key?.length ?? 0) + (value?.length ?? 0) + (prefix?.length ?? 0) + (start?.length ?? 0) + (end?.length ?? 0);
 }
 
 /**
@@ -325,6 +359,8 @@ function rangeOf(keys: KeyPrefix, { prefix, start, end }: Pick<TxnListOptions, '
   const begin = toBytes('prefix', prefix ?? '');
   if (begin.length > 0) return { prefix: keys.prefix(begin) };
   const range = keys.range({ start: start ?? '', end: end ?? '' });
+  // No key is below the lowest one, but in a transaction the server takes this end as open.
+  if (range.end.length === 1 && range.end[0] === 0) return { start: Uint8Array.of(1), end: Uint8Array.of(1) };
   return range.start.length === 0 ? { ...range, start: firstKey } : range;
 }
 

@@ -37,14 +37,17 @@ export function checkCount(name: string, count: number): number {
   throw invalidArgument(name, `${name} is ${String(count)}; allowed: a positive integer`);
 }
 
-/** Resolves after `ms`, or as soon as `until` settles. */
-export function pause({ clock }: RecipeDeps, ms: number, until?: Promise<void>): Promise<void> {
+/** Resolves after `ms`, or as soon as `until` settles or aborts. */
+export function pause({ clock, aborts }: RecipeDeps, ms: number, until?: Promise<void> | AbortSignal): Promise<void> {
   return new Promise((resolve) => {
-    const timer = clock.schedule(ms, resolve);
+    let stopListening: (() => void) | undefined;
     const end = (): void => {
       timer.cancel();
+      stopListening?.();
       resolve();
     };
-    until?.then(end, end);
+    const timer = clock.schedule(ms, end);
+    if (until !== undefined && 'aborted' in until) stopListening = aborts.listen(until, end);
+    else until?.then(end, end);
   });
 }

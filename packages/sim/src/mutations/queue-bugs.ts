@@ -9,9 +9,10 @@ export const queueBugs = {
     changes: [
       {
         file: `${QUEUE}holder.ts`,
-        find: "txn.if(mark, 'version', '=', 0).if(job,",
-        replace: "txn.if(planted ? `${mark}?` : mark, 'version', '=', 0).if(job,",
+        find: "txn.if(mark, 'version', '=', 0);",
+        replace: "txn.if(planted ? `${mark}?` : mark, 'version', '=', 0);",
       },
+      { file: `${QUEUE}holder.ts`, find: 'else txn.ifAll(', replace: 'else if (!planted) txn.ifAll(' },
     ],
   },
   lateWorkerEndsJob: {

@@ -2,7 +2,7 @@
  * Adds jobs, each behind all whose `add` was acknowledged before its own began, whatever the producers' clocks say.
  *
  * A position begins with a time and a revision. Each transaction that adds jobs also writes an `order` key with their
- * time, which stays until the last of them ends. A producer first reads the latest of these keys, and uses that time if
+ * time, which stays until all of them are gone. A producer first reads the latest of these keys, and uses that time if
  * its own clock is behind. Equal times are ordered by the revision of that read, which every earlier `add` has raised.
  * Producers never make each other try again, unless they add the same id.
  */
@@ -68,7 +68,8 @@ export class Adder {
   async #end(): Promise<Omit<Position, 'index'>> {
     const { kv, clock, random } = this.#deps;
     const prefix = `${this.#prefix}order/`;
-    const list = kv.list({ prefix, limit: 1, keysOnly: true });
+    // The keys of a queue named `QUEUE/order` come before `u`, and the times of five centuries after it.
+    const list = kv.list({ prefix, start: `${prefix}u`, limit: 1, keysOnly: true });
     const [latest] = await list.toArray();
     const latestMs = timeOfOrder(nameIn(latest?.keyText() ?? '', prefix) ?? '');
     const timeMs = Math.max(latestMs, Math.floor(clock.wallMs?.() ?? clock.nowMs()));
@@ -77,7 +78,7 @@ export class Adder {
 
   /** A delayed job is placed at the time when it is due, so that workers don't have to look past it until then. */
   *#placed(calls: readonly Call[], { timeMs, revision, chance }: Omit<Position, 'index'>): Generator<PlacedJob> {
-    let index = 0;
+    let index = calls.length === 1 && calls[0]?.jobs.length === 1 ? 0 : 1;
     for (const call of calls) {
       for (const { json, id, delayMs } of call.jobs) {
         const name = nameAt({ timeMs: timeMs + (delayMs ?? 0), revision, chance, index }, id);

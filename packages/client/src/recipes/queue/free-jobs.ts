@@ -14,7 +14,7 @@ import { nameIn } from './job-keys.js';
 const PAGE_ROWS_MIN = 16;
 const PAGE_ROWS_MAX = 1_000;
 /** A page has the jobs for this many rounds. */
-const PAGE_ROUNDS = 4;
+const PAGE_ROUNDS = 16;
 /** Beyond this number, free jobs are forgotten, and listed when it is their turn. */
 const FREE_MAX = 5_000;
 /** With fewer marked jobs before the cursor, listing them again is cheaper than a watch. */
@@ -64,6 +64,7 @@ export class FreeJobs {
 
   /** For a job that turned out to be marked or gone. If it becomes free again, that is a later change. */
   drop(name: string): void {
+    if (this.#free[0] === name) return void this.#free.shift();
     const at = this.#indexOf(name);
     if (this.#free[at] === name) this.#free.splice(at, 1);
   }
@@ -123,10 +124,12 @@ export class FreeJobs {
     if (this.#history !== history()) return;
     const to = rows[limit - 1]?.key.subarray(toBytes('name', this.#jobs).length) ?? 'end';
     const marks = kv.list({ ...between(this.#marks, from, to), keysOnly: true, revision });
-    const marked = new Set(rows.length === 0 ? [] : await marks.map((row) => row.keyText()).toArray());
+    const marked = new Set(
+      rows.length === 0 ? [] : await marks.map((row) => nameIn(row.keyText(), this.#marks)).toArray(),
+    );
     for (const row of rows) {
       const name = nameIn(row.keyText(), this.#jobs);
-      if (name === undefined || row.key.length > KEY_BYTES_MAX || marked.has(this.#marks + name)) this.#marked += 1;
+      if (name === undefined || row.key.length > KEY_BYTES_MAX || marked.has(name)) this.#marked += 1;
       else this.#add(name);
     }
     this.#cursor = to;
@@ -178,6 +181,7 @@ export class FreeJobs {
   }
 
   #add(name: string): void {
+    if ((this.#free.at(-1) ?? '') < name) return void this.#free.push(name);
     const at = this.#indexOf(name);
     if (this.#free[at] !== name) this.#free.splice(at, 0, name);
   }

@@ -8,16 +8,19 @@ import { ClientError } from '../../base/errors.js';
 import type { KeyValue } from '../../base/key-value.js';
 import type { SetResult } from '../../kv/key-calls.js';
 import type { Lease } from '../../kv/leases.js';
-import type { Txn, TxnRows } from '../../kv/txn.js';
+import type { Span, Txn, TxnBuilder, TxnRows } from '../../kv/txn.js';
 import { type History, historyChanged } from '../../servers/history.js';
 import { pause, type RecipeDeps } from '../recipe.js';
 import { Batcher, chunksOf, type Size } from './batches.js';
 import type { JobKeys } from './job-keys.js';
+import { commitRemoval } from './order-keys.js';
 
 /** The writes that end an attempt. */
 export interface Change {
   readonly deletes: readonly (string | undefined)[];
   readonly sets?: readonly { readonly key: string; readonly value: string; readonly ttl?: number }[];
+  /** Also deletes `job`, `mark` and `tries`. */
+  readonly deletesJob?: boolean;
 }
 
 interface SharedLease {
@@ -45,6 +48,16 @@ interface Ending {
   readonly reject: (error: unknown) => void;
 }
 
+/**
+ * What a transaction expects of the jobs that it ends. `marked`: they still have our marks. `neighbours`: they do, and
+ * there are no other keys between them. `untouched`: they have no marks, but nobody has taken them.
+ */
+type State = 'marked' | 'neighbours' | 'untouched';
+
+/** From this number on, jobs that follow each other are compared and deleted as a range. */
+const RUN_JOBS_MIN = 8;
+/** Each job of a range may need two operations of its own, for its id and its `order` key. */
+const RUN_JOBS_MAX = 60;
 /** After a transaction has lost jobs to another worker, this many also ask which ones. Asking always is too slow. */
 const CONTENDED_CLAIMS = 16;
 /** The delay after a failed attempt to give back jobs. */
@@ -60,6 +73,8 @@ export class Hold {
   /** The modRevision of the job's `mark` and `tries`. */
   readonly revision: number;
   readonly claim: Claim;
+  /** Its position in the claim. Undefined if there were other keys between the claim's jobs. */
+  readonly place: number | undefined;
   /** Whether the job's end is being reported, or has been. */
   isEnding = false;
   /** Whether a report has succeeded or failed. */
@@ -71,12 +86,13 @@ export class Hold {
   #controller: AbortController | undefined = undefined;
   #stopListening: (() => void) | undefined = undefined;
 
-  constructor(parts: Pick<Hold, 'keys' | 'row' | 'attempt' | 'revision' | 'claim'>, aborts: AbortListeners) {
+  constructor(parts: Pick<Hold, 'keys' | 'row' | 'attempt' | 'revision' | 'claim' | 'place'>, aborts: AbortListeners) {
     this.keys = parts.keys;
     this.row = parts.row;
     this.attempt = parts.attempt;
     this.revision = parts.revision;
     this.claim = parts.claim;
+    this.place = parts.place;
     this.#aborts = aborts;
   }
 
@@ -159,15 +175,15 @@ export class Holder {
   }
 
   /** Ends an attempt. Rejects with CONDITION_FAILED if another worker has taken the job. */
-  async end(hold: Hold, { sets = [], deletes }: Change): Promise<void> {
+  async end(hold: Hold, { sets = [], deletes, deletesJob = false }: Change): Promise<void> {
     const { keys, claim } = hold;
     if (hold.isEnding) {
       throw new ClientError('CONDITION_FAILED', `done(), retry() or bury() was already called for job ${keys.id}`);
     }
     hold.isEnding = true;
-    hold.isFreed = deletes.includes(keys.mark) && !deletes.includes(keys.job);
+    hold.isFreed = deletes.includes(keys.mark);
     if (!hold.isOver) claim.open -= 1;
-    const change = { sets, deletes: [...deletes, claim.open === 0 ? claim.key : undefined] };
+    const change = { sets, deletes: [...deletes, claim.open === 0 ? claim.key : undefined], deletesJob };
     try {
       await new Promise<void>((resolve, reject) => this.#endings.push({ hold, change, resolve, reject }));
     } catch (error) {
@@ -194,15 +210,21 @@ export class Holder {
     });
   }
 
-  /** The results of success are the values, then two for each job. Those of failure are two for each job. */
+  #txn(): TxnBuilder {
+    return this.#deps.kv.txn() as TxnBuilder;
+  }
+
+  /** The results of success are the values, the marks and the tries. Those of failure are two for each job. */
   #taking(jobs: readonly JobKeys[], { shared: { lease }, token, key }: Claim, isContended: boolean): Txn {
-    const txn: Txn = this.#deps.kv.txn();
+    const txn = this.#txn();
     // Usually the jobs are neighbours. Values that this list leaves out are read afterwards.
     txn.list({ start: jobs[0]?.job, end: `${jobs.at(-1)?.job}\0`, limit: jobs.length });
-    for (const { job, mark, tries } of jobs) {
-      txn.if(mark, 'version', '=', 0).if(job, 'version', '>', 0);
-      txn.set(tries, '').set(mark, token, { lease });
-    }
+    // One comparison is faster than many, but also fails for a marked job in between.
+    if (isContended || jobs.length < RUN_JOBS_MIN) for (const { mark } of jobs) txn.if(mark, 'version', '=', 0);
+    else txn.ifAll(spanOf(jobs, 'mark'), 'version', '=', 0);
+    // Keys in ascending order cost the server less.
+    for (const { job, mark } of jobs) txn.if(job, 'version', '>', 0).set(mark, token, { lease });
+    for (const { tries } of jobs) txn.set(tries, '');
     txn.set(key, jobs.map(({ name }) => name).join('/'), { lease }).else();
     if (isContended)
       for (const { job, mark } of jobs) txn.get(mark).list({ start: job, end: `${job}\0`, keysOnly: true });
@@ -212,23 +234,30 @@ export class Holder {
   #holdsOf(jobs: readonly JobKeys[], claim: Claim, revision: number, results: readonly unknown[]): Promise<Hold[]> {
     const { kv, aborts } = this.#deps;
     const rows = new Map((results[0] as TxnRows).rows.map((row) => [row.keyText(), row]));
+    // Between names that were made by hand, there could also be the keys of a queue such as `QUEUE/marks`.
+    const areNeighbours = jobs.every(({ job, order }) => rows.has(job) && order !== undefined);
     const holdOf = async (keys: JobKeys, at: number): Promise<Hold> => {
-      const { version: attempt } = results[1 + 2 * at] as SetResult;
+      const { version: attempt } = results[1 + jobs.length + at] as SetResult;
       const row = rows.get(keys.job) ?? (await kv.get(keys.job, { revision }));
       if (row === undefined) throw new ClientError('INTERNAL', `job ${keys.id} was taken, but has no value`);
-      return new Hold({ keys, row, attempt, revision, claim }, aborts);
+      return new Hold({ keys, row, attempt, revision, claim, place: areNeighbours ? at : undefined }, aborts);
     };
     return Promise.all(jobs.map(holdOf));
   }
 
   async #endAll(endings: readonly Ending[]): Promise<void> {
-    await Promise.all([...chunksOf(endings, sizeOf)].map((chunk) => this.#endTogether(chunk)));
+    const runs = runsOf(endings);
+    const others = runs.filter(({ length }) => length < RUN_JOBS_MIN).flat();
+    await Promise.all([
+      ...runs.filter(({ length }) => length >= RUN_JOBS_MIN).map((run) => this.#endTogether(run, 'neighbours')),
+      ...[...chunksOf(others, sizeOf)].map((chunk) => this.#endTogether(chunk)),
+    ]);
   }
 
   /** Never rejects. If the jobs can't end together, each gets its own result. */
-  async #endTogether(endings: readonly Ending[]): Promise<void> {
+  async #endTogether(endings: readonly Ending[], state: State = 'marked'): Promise<void> {
     try {
-      if (await this.#commit(endings, 'marked')) return;
+      if (await this.#commit(endings, state)) return;
       if (endings.length === 1 && (await this.#commit(endings, 'untouched'))) return;
       for (const { hold, reject } of endings) if (endings.length === 1) reject(takenError(hold));
     } catch (error) {
@@ -238,10 +267,9 @@ export class Holder {
     if (endings.length > 1) await Promise.all(endings.map((ending) => this.#endTogether([ending])));
   }
 
-  /** @param state `marked`: the jobs still have our marks. `untouched`: they have none, but nobody has taken them. */
-  async #commit(endings: readonly Ending[], state: 'marked' | 'untouched'): Promise<boolean> {
+  async #commit(endings: readonly Ending[], state: State): Promise<boolean> {
     const { kv, history } = this.#deps;
-    const txn = kv.txn();
+    const txn = this.#txn();
     // In another history, the same revision may belong to the mark of another worker.
     if (endings.some(({ hold }) => hold.claim.history !== history())) {
       if (endings.length > 1) return false;
@@ -249,12 +277,18 @@ export class Holder {
     }
     for (const { hold, change } of endings) {
       const { keys, revision } = hold;
-      if (state === 'marked') txn.if(keys.mark, 'modRevision', '=', revision);
+      if (state !== 'untouched') txn.if(keys.mark, 'modRevision', '=', revision);
       else txn.if(keys.mark, 'version', '=', 0).if(keys.tries, 'modRevision', '=', revision);
       for (const { key, value, ttl } of change.sets ?? []) txn.set(key, value, { ttl });
       for (const key of change.deletes) if (key !== undefined) txn.delete(key);
+      if (change.deletesJob && state !== 'neighbours') txn.delete(keys.job).delete(keys.mark).delete(keys.tries);
     }
-    const { succeeded } = await txn.commit();
+    const gone = endings.filter(({ change }) => change.deletesJob).map(({ hold }) => hold.keys);
+    if (state === 'neighbours') deleteNeighbours(txn, gone, endings[0]?.hold.revision ?? 0);
+    const isWorking = this.#isTaking();
+    const { succeeded, cleanUp } = await commitRemoval(kv, txn, gone);
+    // A worker that goes on need not wait for this. Any other program may be about to end.
+    if (!isWorking) await cleanUp;
     if (succeeded) for (const { resolve } of endings) resolve();
     return succeeded;
   }
@@ -279,14 +313,43 @@ export class Holder {
   }
 }
 
+/** Splits endings into runs of jobs that are done, were taken together, and followed each other then. */
+function runsOf(endings: readonly Ending[]): Ending[][] {
+  const runs: Ending[][] = [];
+  let last: Hold | undefined;
+  for (const ending of endings) {
+    const { hold, change } = ending;
+    const isDone = change.deletesJob === true && change.sets?.length === 0;
+    const run = runs.at(-1) ?? [];
+    const follows = last?.place !== undefined && last.claim === hold.claim && last.place + 1 === hold.place;
+    if (isDone && follows && run.length < RUN_JOBS_MAX) run.push(ending);
+    else runs.push([ending]);
+    last = isDone ? hold : undefined;
+  }
+  return runs;
+}
+
+/** Makes the transaction fail if another job has been put between them. */
+function deleteNeighbours(txn: TxnBuilder, jobs: readonly JobKeys[], takenAt: number): void {
+  txn.ifAll(spanOf(jobs, 'job'), 'createRevision', '<', takenAt);
+  for (const kind of ['job', 'mark', 'tries'] as const) txn.deleteAll(spanOf(jobs, kind));
+}
+
+function spanOf(jobs: readonly JobKeys[], kind: 'job' | 'mark' | 'tries'): Span {
+  const [first, last] = [jobs[0], jobs.at(-1)];
+  if (first === undefined || last === undefined) throw new ClientError('INTERNAL', 'a range of jobs is empty');
+  return [first[kind], last[kind]];
+}
+
 /** Reads the results of the `else` branch of `take`. */
 function isUnavailable(results: readonly unknown[], at: number): boolean {
   const [mark, job] = results.slice(2 * at) as [KeyValue | undefined, TxnRows];
   return mark !== undefined || (job.rows.length === 0 && !job.more);
 }
 
-function sizeOf({ hold, change: { deletes, sets = [] } }: Ending): Size {
-  const operations = sets.length + deletes.filter((key) => key !== undefined).length;
+function sizeOf({ hold, change: { deletes, sets = [], deletesJob } }: Ending): Size {
+  // The fourth is for the `order` key.
+  const operations = (deletesJob ? 4 : 0) + sets.length + deletes.filter((key) => key !== undefined).length;
   const characters = sets.reduce((sum, { value }) => sum + value.length, (operations + 2) * hold.keys.oversized.length);
   return { operations, characters };
 }

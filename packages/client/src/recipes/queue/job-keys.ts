@@ -21,6 +21,8 @@ export interface JobKeys {
   readonly oversized: string;
   /** Tells later producers the time in this job's position; see `adder.ts`. Only some jobs have one. */
   readonly order: string | undefined;
+  /** The prefix of the `job` keys that share this `order` key. Undefined if the job was added alone. */
+  readonly group: string | undefined;
   /** Holds the name of a job that `add` was given an id for. */
   readonly pointer: string | undefined;
 }
@@ -33,7 +35,7 @@ export interface Position {
   readonly revision: number;
   /** A random number below 1, which tells concurrent producers apart. */
   readonly chance: number;
-  /** Counts the jobs that are added together. */
+  /** Counts the jobs that are added together, from 1. It is 0 for a job that is added alone. */
   readonly index: number;
 }
 
@@ -41,10 +43,11 @@ export interface Position {
 const TIME_DIGITS = 9;
 const TIME_MS_MAX = 36 ** TIME_DIGITS - 1;
 const CHANCE_DIGITS = 8;
-const ownName = /^([0-9a-z]{9})([0-9a-z]{22})(?::(.+))?$/s;
+const ALONE = '00000';
+const ownName = /^([0-9a-z]{9})([0-9a-z]{17})([0-9a-z]{5})(?::(.+))?$/s;
 
 export function keysOf(prefix: string, name: string): JobKeys {
-  const [, time, rest, escapedId] = ownName.exec(name) ?? [];
+  const [, time, rest, index = ALONE, escapedId] = ownName.exec(name) ?? [];
   return {
     name,
     id: escapedId?.replaceAll('%2F', '/').replaceAll('%25', '%') ?? name,
@@ -55,6 +58,7 @@ export function keysOf(prefix: string, name: string): JobKeys {
     oversized: `${prefix}oversized/${name}`,
     // The time counts down, so that the latest one is the first key.
     order: time && `${prefix}order/${digits(TIME_MS_MAX - Number.parseInt(time, 36), TIME_DIGITS)}${rest}`,
+    group: index === ALONE ? undefined : `${prefix}jobs/${time}${rest}`,
     pointer: escapedId && `${prefix}ids/${escapedId}`,
   };
 }
@@ -62,7 +66,7 @@ export function keysOf(prefix: string, name: string): JobKeys {
 /** The name of a new job. */
 export function nameAt({ timeMs, revision, chance, index }: Position, id: string | undefined): string {
   const random = digits(Math.floor(chance * 36 ** CHANCE_DIGITS), CHANCE_DIGITS);
-  const position = `${digits(timeMs, TIME_DIGITS)}${digits(revision, 9)}${random}${digits(index, 5)}`;
+  const position = `${digits(timeMs, TIME_DIGITS)}${digits(revision, 9)}${random}${digits(index, ALONE.length)}`;
   return id === undefined ? position : `${position}:${escaped(id)}`;
 }
 
@@ -78,7 +82,7 @@ export function pointerOf(prefix: string, id: string): string {
 
 /** The time in the name of an {@link JobKeys.order} key, or 0 if it has none. */
 export function timeOfOrder(name: string): number {
-  const [, countdown] = ownName.exec(name) ?? [];
+  const [, countdown] = ownName.exec(name + ALONE) ?? [];
   return countdown === undefined ? 0 : TIME_MS_MAX - Number.parseInt(countdown, 36);
 }
 

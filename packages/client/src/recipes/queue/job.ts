@@ -53,7 +53,7 @@ export class Job<T = unknown> {
 
   /** Deletes the finished job. Rejects with CONDITION_FAILED if another worker has taken it in the meantime. */
   async done(): Promise<void> {
-    await this.#end(({ job, mark, tries, pointer }) => ({ deletes: [job, mark, tries, pointer] }));
+    await this.#end(({ pointer }) => ({ deletes: [pointer], deletesJob: true }));
   }
 
   /** Returns the job to the queue, or makes it a dead letter if this was the last attempt. */
@@ -72,19 +72,21 @@ export class Job<T = unknown> {
     const reason = JSON.stringify(typeof error === 'string' ? error : reasonOf(error));
     // From the stored text, because the job may have changed its `value`.
     const letter = `{"value":${isJson ? hold.row.text() : JSON.stringify(hold.row.text())},"error":${reason}}`;
-    await this.#end(({ job, mark, tries, dead, oversized }) => {
+    await this.#end(({ mark, tries, dead, oversized, order, group }) => {
       if (toBytes('value', letter).length <= LETTER_BYTES_MAX) {
-        return { sets: [{ key: dead, value: letter }], deletes: [job, mark, tries] };
+        return { sets: [{ key: dead, value: letter }], deletes: [], deletesJob: true };
       }
       const flags = [mark, oversized].map((key) => ({ key, value: '' }));
-      return { sets: [{ key: dead, value: `{"error":${reason}}` }, ...flags], deletes: [tries] };
+      return {
+        sets: [{ key: dead, value: `{"error":${reason}}` }, ...flags],
+        deletes: [tries, group === undefined ? order : undefined],
+      };
     });
   }
 
   #end(changeOf: (keys: JobKeys) => Change): Promise<void> {
     const { holder, hold } = this.#parts;
-    const { sets = [], deletes } = changeOf(hold.keys);
-    return holder.end(hold, { sets, deletes: [...deletes, hold.keys.order] });
+    return holder.end(hold, changeOf(hold.keys));
   }
 }
 

@@ -113,6 +113,79 @@ test('jobs are stored in the order of their adds, even if the clocks of the prod
   );
 });
 
+const departures: Readonly<Record<string, (queue: Queue, job: Job) => Promise<unknown>>> = {
+  done: (_, job) => job.done(),
+  buried: (_, job) => job.bury('no'),
+  retried: (_, job) => job.retry({ delay: '1h' }),
+  removed: (queue, job) => job.retry().then(() => queue.remove(job.id)),
+};
+
+for (const [name, depart] of Object.entries(departures)) {
+  test(`a slow clock cannot overtake an addMany whose last job was ${name} first`, async (t) => {
+    const queue = kv.queue(`overtake-${name}`);
+    await kv.queue(`overtake-${name}/order`).add('of another queue');
+    await queue.addMany(['first', 'last']);
+    const [first, last] = [await next(queue), await next(queue)];
+    await first.retry();
+    await depart(queue, last);
+    const slow = Object.assign(program(t), { aheadMs: -7_200_000 }).client;
+    await slow.queue(`overtake-${name}`).add('later');
+    const jobs = [await next(queue), await next(queue)];
+    assert.deepEqual(
+      jobs.map(({ value }) => value),
+      ['first', 'later'],
+    );
+    await Promise.all(jobs.map((job) => job.done()));
+    await queue.remove(last.id);
+    assert.equal(await kv.count({ prefix: `queues/overtake-${name}/order/z` }), 0);
+  });
+}
+
+for (const when of ['before', 'after']) {
+  test(`jobs that end together spare a job that was put between them ${when} they were taken`, async () => {
+    const queue = kv.queue(`between-${when}`);
+    const ids = await queue.addMany(numbers(20));
+    const put = (kind: string) => kv.json.set(`queues/between-${when}/${kind}/${ids[9]}x`, 0);
+    if (when === 'before') await Promise.all([put('marks'), put('jobs')]);
+    const jobs = await Promise.all(ids.map(() => next(queue)));
+    if (when === 'after') await Promise.all([put('marks'), put('jobs')]);
+    await Promise.all(jobs.map((job) => job.done()));
+    assert.deepEqual(await queue.counts(), { ...nothing, delayed: 1 });
+  });
+}
+
+test('of many jobs that end together, only the one that another worker holds is refused', async (t) => {
+  const queue = kv.queue('one-lost');
+  const ids = await queue.addMany(numbers(20));
+  const jobs = await Promise.all(ids.map(() => next(queue)));
+  await kv.delete(`queues/one-lost/marks/${ids[9]}`);
+  await next(program(t).client.queue('one-lost'));
+  const results = await Promise.allSettled(jobs.map((job) => job.done()));
+  const refused = ids.filter((_, at) => results[at]?.status === 'rejected');
+  assert.deepEqual([refused, await queue.counts()], [[ids[9]], { ...nothing, active: 1 }]);
+});
+
+test('a worker starts a job only when its last one is deleted, and not if it has lost the job by then', async (t) => {
+  const tap = program(t);
+  await kv.queue('overlap').addMany([0, 1]);
+  const events: string[] = [];
+  const holdBack = async (method: string): Promise<void> => {
+    if (method !== 'Txn') return;
+    tap.onAnswer = () => undefined;
+    while ((await kv.queue('overlap').counts()).waiting > 0);
+    const [mark] = await kv.list({ prefix: 'queues/overlap/marks/' }).toArray();
+    await node.kv.revokeLease(BigInt(mark?.text().split('.')[0] ?? ''), {});
+    // A second caller finds out that the lease is gone.
+    await tap.client.queue('overlap').take({ wait: 0 });
+    events.push('deleted');
+  };
+  const errors = await work(tap.client.queue('overlap'), 2, ({ value, signal }) => {
+    events.push(`run ${value}, lost: ${signal.aborted}`);
+    if (value === 0) tap.onAnswer = holdBack;
+  });
+  assert.deepEqual([events, errors], [['run 0, lost: false', 'deleted', 'run 1, lost: false'], []]);
+});
+
 for (const delayed of [3, 300]) {
   test(`behind ${delayed} delayed jobs, take() gives the first job without a mark, whoever changed the keys`, async (t) => {
     const name = `model-${delayed}`;
@@ -291,6 +364,22 @@ test('counts() and remove() know each state, and a held job cannot be removed', 
   assert.deepEqual(removed, [true, true, false, true, true, false, false]);
   await active.done();
   assert.equal(await kv.count({ prefix: 'queues/states/' }), 0);
+});
+
+test('counts() leaves out the queues whose names continue its own', async () => {
+  const queue = kv.queue('m');
+  for (const kind of ['jobs', 'marks', 'dead', 'oversized', 'active', 'jobs/0', 'jobs/01/x', 'dead/7']) {
+    await kv.queue(`m/${kind}`).addMany(numbers(260), { delay: '1h' });
+  }
+  assert.deepEqual(await queue.counts(), nothing);
+  await addOldDelayed('m', 300);
+  await kv.json.set('queues/m/jobs/made by hand', 0);
+  await queue.addMany(['dead', 'active', 'waiting']);
+  await (await next(queue)).bury('no');
+  const active = await next(queue);
+  assert.deepEqual(await queue.counts(), { waiting: 2, delayed: 300, active: 1, dead: 1 });
+  assert.deepEqual(await kv.queue('m/dead').counts(), { ...nothing, delayed: 260 });
+  await active.done();
 });
 
 test('an id is added once, until its job is gone', async (t) => {

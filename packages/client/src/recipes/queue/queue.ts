@@ -7,7 +7,7 @@ import { checkOptions } from '../../base/call-options-check.js';
 import { ClientError, invalidArgument } from '../../base/errors.js';
 import { encodeJson } from '../../base/json-value.js';
 import { type Duration, durationMs } from '../../kv/call-options.js';
-import { checkCount, checkName, type RecipeDeps } from '../recipe.js';
+import { checkCount, checkName, pause, type RecipeDeps } from '../recipe.js';
 import { Adder, type NewJob } from './adder.js';
 import type { Hold } from './holder.js';
 import { type DeadLetter, Job } from './job.js';
@@ -149,10 +149,7 @@ export class Queue<T = unknown> {
       void Promise.resolve().then(() => onError(error, job));
     };
     const worker = { run, report, wish: { endMs: Number.POSITIVE_INFINITY, signal, isWorker: true } };
-    const loops = Array.from({ length: checkCount('concurrency', concurrency) }, async () => {
-      while (signal?.aborted !== true && (await this.#workOnce(worker)));
-    });
-    await Promise.all(loops);
+    await Promise.all(Array.from({ length: checkCount('concurrency', concurrency) }, () => this.#loop(worker)));
   }
 
   /** Counts the jobs in each state, all at one revision. */
@@ -173,54 +170,71 @@ export class Queue<T = unknown> {
   /** Takes the first job that can run. Those before it become dead letters. */
   async #take(wish: Wish): Promise<Taken<T> | undefined> {
     const { taker } = this.#parts;
+    const { holder } = taker;
+    const attemptsMax = this.#attempts;
     for (;;) {
       const hold = await taker.take(wish);
       if (hold === undefined) return undefined;
-      const parts = { holder: taker.holder, hold, attemptsMax: this.#attempts };
       let burying: Promise<void>;
       try {
-        const job = new Job({ ...parts, value: hold.row.json<T>(), isJson: true });
-        if (hold.attempt <= this.#attempts) return { job, hold };
+        const job = new Job({ holder, hold, attemptsMax, value: hold.row.json<T>(), isJson: true });
+        if (hold.attempt <= attemptsMax) return { job, hold };
         burying = job.bury(
           `attempt ${hold.attempt - 1} left no result, and no more are allowed: its worker may have crashed, been blocked or lost its connection`,
         );
       } catch (error) {
-        burying = new Job({ ...parts, value: hold.row.text(), isJson: false }).bury(error);
+        burying = new Job({ holder, hold, attemptsMax, value: hold.row.text(), isJson: false }).bury(error);
       }
       await burying.finally(() => taker.stoppedWorking(hold));
     }
   }
 
-  /** Takes and runs one job. Returns false if the worker should stop. */
-  async #workOnce(worker: Worker<T>): Promise<boolean> {
-    let taken: Taken<T> | undefined;
-    try {
-      taken = await this.#take(worker.wish);
-      if (taken !== undefined) await this.#runJob(worker, taken);
-    } catch (error) {
-      // The signal was aborted, or the client closed.
-      if (error instanceof ClientError && error.code === 'CANCELLED') return false;
-      worker.report(error, taken?.job);
-      await this.#pause(RETRY_MS, worker.wish.signal);
+  /** Runs one job at a time. It takes the next one while the last is being deleted, so both share a sync. */
+  async #loop(worker: Worker<T>): Promise<void> {
+    const { wish, report } = worker;
+    const { taker } = this.#parts;
+    let deleting: Promise<void> | undefined;
+    while (wish.signal?.aborted !== true) {
+      let taken: Taken<T> | undefined;
+      try {
+        taken = await this.#take(wish);
+        if (taken === undefined) continue;
+        // So a crash repeats at most one job of this loop. After a long wait, the job may be another worker's.
+        await deleting;
+        if (taken.hold.isLost) taker.putBack(taken.hold);
+        if (!taken.hold.isLost && (await this.#runJob(worker, taken))) deleting = this.#finish(worker, taken);
+        else taker.stoppedWorking(taken.hold);
+      } catch (error) {
+        if (taken !== undefined) taker.stoppedWorking(taken.hold);
+        if (isCancelled(error)) break;
+        report(error, taken?.job);
+        await pause(this.#deps, RETRY_MS, wish.signal);
+      }
     }
-    return true;
+    await deleting;
   }
 
-  /** `run` may end the job itself, for example with `bury()`. */
-  async #runJob({ run, report }: Worker<T>, { job, hold }: Taken<T>): Promise<void> {
+  /** True if the job is left to be deleted. `run` may end the job itself, for example with `bury()`. */
+  async #runJob({ run, report }: Worker<T>, { job, hold }: Taken<T>): Promise<boolean> {
     try {
-      try {
-        await run(job);
-      } catch (error) {
-        report(error, job);
-        if (!hold.isEnding) await job.retry({ delay: this.#delayAfter(job, error, report), error });
-        return;
-      }
-      // If its own `retry()` or `bury()` has failed, the job is not done. It has been given back.
-      if (!hold.isEnding && !hold.isOver) await job.done();
-    } finally {
-      this.#parts.taker.stoppedWorking(hold);
+      await run(job);
+    } catch (error) {
+      report(error, job);
+      if (!hold.isEnding) await job.retry({ delay: this.#delayAfter(job, error, report), error });
+      return false;
     }
+    // If its own `retry()` or `bury()` has failed, the job is not done. It has been given back.
+    return !hold.isEnding && !hold.isOver;
+  }
+
+  /** Never rejects. */
+  async #finish({ report }: Worker<T>, { job, hold }: Taken<T>): Promise<void> {
+    try {
+      await job.done();
+    } catch (error) {
+      if (!isCancelled(error)) report(error, job);
+    }
+    this.#parts.taker.stoppedWorking(hold);
   }
 
   /** Undefined: no delay. If the caller's function fails, the job still must be given back. */
@@ -231,20 +245,6 @@ export class Queue<T = unknown> {
       report(ownError, job);
       return doubling(job.attempt);
     }
-  }
-
-  #pause(delayMs: number, signal: AbortSignal | undefined): Promise<void> {
-    const { clock, aborts } = this.#deps;
-    if (signal?.aborted === true) return Promise.resolve();
-    return new Promise((resolve) => {
-      const end = (): void => {
-        timer.cancel();
-        stopListening?.();
-        resolve();
-      };
-      const timer = clock.schedule(delayMs, end);
-      const stopListening = signal && aborts.listen(signal, () => end());
-    });
   }
 }
 
@@ -285,6 +285,11 @@ function checkId(id: string): string {
   if (bytes !== undefined && bytes >= 1 && bytes <= ID_BYTES_MAX) return id;
   const given = bytes === undefined ? `is of type ${typeof id}` : `has ${bytes} bytes`;
   throw invalidArgument('id', `the id ${given}; allowed: a string of 1 to ${ID_BYTES_MAX} bytes`);
+}
+
+/** The signal was aborted, or the client closed. */
+function isCancelled(error: unknown): boolean {
+  return error instanceof ClientError && error.code === 'CANCELLED';
 }
 
 function doubling(attempt: number): number {

@@ -44,11 +44,11 @@ export class Taker {
   readonly #deps: RecipeDeps;
   readonly #prefix: string;
   readonly #free: FreeJobs;
-  readonly #waiters = new Set<Waiter>();
+  #waiters = new Set<Waiter>();
   /** Those whose time is over. They leave as soon as it is known that no job is free. */
   readonly #overdue = new Set<Waiter>();
-  /** The jobs that `work` is running, by name. */
-  readonly #working = new Map<string, Hold>();
+  /** The jobs that `work` is running, by name, each with its claim. */
+  readonly #working = new Map<string, Hold['claim']>();
   #isRunning = false;
   /** Ends the loop's wait for a free job. */
   #sleep: AbortController | undefined = undefined;
@@ -63,7 +63,7 @@ export class Taker {
     this.#prefix = prefix;
     this.holder = new Holder(deps, prefix, timeoutMs, () => this.#isRunning);
     // A job that outlasts its lease here can still count as done, unless this worker itself starts it again.
-    this.#free = new FreeJobs(deps, prefix, (name) => this.#working.get(name)?.isLost === true);
+    this.#free = new FreeJobs(deps, prefix, (name) => this.#working.get(name)?.shared.lease.signal.aborted === true);
   }
 
   /** Resolves with undefined if the servers have no free job at the deadline. */
@@ -86,10 +86,16 @@ export class Taker {
   }
 
   stoppedWorking(hold: Hold): void {
-    if (this.#working.get(hold.keys.name) === hold) this.#working.delete(hold.keys.name);
+    if (this.#working.get(hold.keys.name) === hold.claim) this.#working.delete(hold.keys.name);
     // A job that is tried again without a delay comes before the jobs that are known to be free.
     if (hold.isFreed) this.#catchUpNeeded = this.#catchUp + 1;
     if (hold.isLost) this.#sleep?.abort();
+  }
+
+  /** For a job that was not started. A first attempt can be undone. If this fails, the holder gives the job back. */
+  putBack(hold: Hold): void {
+    const { mark, tries } = hold.keys;
+    this.holder.end(hold, { deletes: [mark, hold.attempt === 1 ? tries : undefined] }).catch(() => undefined);
   }
 
   /** Returns the waiter, so that it can be given its result. Idempotent. */
@@ -97,7 +103,10 @@ export class Taker {
     this.#waiters.delete(waiter);
     this.#overdue.delete(waiter);
     for (const cleanUp of waiter.cleanUps) cleanUp();
-    if (this.#waiters.size === 0) this.#sleep?.abort();
+    if (this.#waiters.size > 0) return waiter;
+    // The garbage collector would keep all later waiters of an old set alive until its next full run.
+    this.#waiters = new Set();
+    this.#sleep?.abort();
     return waiter;
   }
 
@@ -199,14 +208,10 @@ export class Taker {
   }
 
   #hand(hold: Hold, waiter: Waiter | undefined): void {
-    const { name, mark, tries } = hold.keys;
     if (waiter !== undefined && this.#waiters.has(waiter)) {
-      if (waiter.isWorker) this.#working.set(name, hold);
+      if (waiter.isWorker) this.#working.set(hold.keys.name, hold.claim);
       this.#leave(waiter).resolve(hold);
-      return;
-    }
-    // The caller has given up. A first attempt can be undone. If this fails, the holder gives the job back.
-    this.holder.end(hold, { deletes: [mark, hold.attempt === 1 ? tries : undefined] }).catch(() => undefined);
+    } else this.putBack(hold);
   }
 }
 
