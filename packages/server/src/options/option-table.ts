@@ -178,7 +178,7 @@ export const optionTable = {
     kind: boolean(),
     default: false,
     description:
-      'on SIGTERM or Ctrl-C, leave the cluster for good; if no other node can take over its vote, the node stops but stays a member',
+      'on SIGTERM or Ctrl-C, leave the cluster for good; if no other node can take over its vote and its replicas, the node stops but stays a member',
   }),
   /** Undefined: the peer address as bound. */
   advertisePeerAddress: option({
