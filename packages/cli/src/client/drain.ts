@@ -28,13 +28,15 @@ export async function drainNode(
   flags: ConnectionFlags,
   verb: string,
   node: number | undefined,
+  requestMs = CHANGE_MS,
 ): Promise<unknown> {
+  const { timeout = requestMs } = flags;
   const done = new AbortController();
   const progress = showProgress(terminal, flags, node, done.signal);
   try {
     for (;;) {
       try {
-        return await changeCluster(terminal, flags, verb, { node, timeout: flags.timeout ?? CHANGE_MS });
+        return await changeCluster(terminal, { ...flags, timeout }, verb, { node, timeout });
       } catch (error) {
         const isMoving = error instanceof CommandError && error.code === 'TIMEOUT' && 'field' in error.fields;
         if (!isMoving || flags.timeout !== undefined) throw error;

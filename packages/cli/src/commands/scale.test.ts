@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
+import { KvorumError } from '@kvorum/protocol';
 import { fakeMember } from '@kvorum/server/internal/membership/testing/fake-cluster-service.js';
 import { startTestApi } from '@kvorum/server/internal/api/http/testing/test-api.js';
 import { ordinalOf } from '@kvorum/server/internal/membership/pods.js';
@@ -15,7 +16,7 @@ async function fivePods(context: TestContext, given: Readonly<Record<number, obj
   );
   api.cluster.view = { ...api.cluster.view, wantedVoters, members };
   const scale = (...args: string[]): Promise<Ran> => run(['scale', ...args, '-e', `127.0.0.1:${api.port}`]);
-  return { scale, asked: api.cluster.asked };
+  return { scale, asked: api.cluster.asked, cluster: api.cluster };
 }
 
 test('scale: lowers the number of voters first, then replaces voters; learners are pinned before that', async (t) => {
@@ -27,6 +28,22 @@ test('scale: lowers the number of voters first, then replaces voters; learners a
     ['demote', 5, 60_000],
     ['demote', 4, 60_000],
   ]);
+});
+
+test('scale with keyspaces pins all surplus nodes first, then waits for as long as replicas move', async (t) => {
+  const { scale, asked, cluster } = await fivePods(t, {}, 3);
+  const size = { keys: 0, bytes: 0, historyBytes: 0, movesLeft: 0, toleratedFailures: 1, shards: [] };
+  cluster.keyspaces.list = async () => [{ name: 'a', state: 'active', wantedReplicas: 3, ...size }];
+  cluster.demote = async (nodeId, timeoutMs) => {
+    asked.push([nodeId, timeoutMs]);
+    if (asked.length < 5) throw new KvorumError('TIMEOUT', 'moving', { field: 'timeout', mayHaveHappened: true });
+  };
+  const { code, out } = await scale('3');
+  assert.deepEqual([code, out], [0, 'voters: 3\nnode 4 is now a learner\nnode 5 is now a learner\n']);
+  assert.deepEqual(asked.map(String), ['4,1', '5,1', '4,60000', '4,60000', '4,60000', '5,60000']);
+  asked.length = 0;
+  assert.equal((await scale('3', '--timeout', '900')).code, exitCodes.outcomeUnknown.code);
+  assert.deepEqual(asked.map(String), ['4,1', '5,1', '4,900']);
 });
 
 test('scale: new pods change nothing before they exist, and get votes afterwards', async (t) => {

@@ -132,7 +132,7 @@ class Scaler {
         if (!(error instanceof CommandError) || error.exit !== 'outcomeUnknown') throw error;
       });
     }
-    for (const node of nodes) await drainNode(this.#terminal, this.#flags, verb, node);
+    for (const node of nodes) await drainNode(this.#terminal, this.#flags, verb, node, CHANGE_MS);
   }
 
   /** Waits until the surplus pods have stopped: a node that is removed while it runs would join again. */

@@ -3,6 +3,7 @@ import { test } from 'node:test';
 import { confStateOf } from '@kvorum/core/raft/snapshot.js';
 import { FakeCluster } from './testing/fake-cluster.js';
 import { EMPTY_REGISTRY } from '../membership/registry/registry.js';
+import { newShardRow } from '../membership/placement/keyspace-changes.js';
 import { HEALTHS_MAX, MEMBER_CHANGES_MAX } from './limits.js';
 
 test('members combine registry, membership, leader, connections and gossip', async () => {
@@ -167,6 +168,26 @@ test('a node cannot become a voter while all seats are pinned, unless one belong
     code: 'TIMEOUT',
     message: /but the change continues in the background/,
   });
+});
+
+test('leave outlasts its time limit while replicas move, and ends when they no longer can', async () => {
+  for (const end of ['moved', 'stopped']) {
+    const cluster = new FakeCluster([1, 2, 3], [4]);
+    const keyspaces = new Map([['a', { name: 'a', id: 7, replicas: 1, state: 'active', shards: [2] } as const]]);
+    const shards = new Map([[2, newShardRow(2, 'a', 'empty', [4])]]);
+    cluster.registry = { ...cluster.registry, placement: { ...EMPTY_REGISTRY.placement, keyspaces, shards } };
+    const { clock } = cluster.partsOf(1);
+    const moving = clock.setInterval(1_000, () => {
+      if (clock.nowMs() < 100_000) return;
+      moving.cancel();
+      if (end === 'moved') cluster.retire(4);
+      else cluster.dead.add(4);
+    });
+    const left = cluster.service(1).leave(4);
+    if (end === 'moved') await left;
+    else await assert.rejects(left, { message: /^the change is saved, but node 4 keeps .* Start node 4 again/ });
+    assert.ok(clock.nowMs() >= 100_000);
+  }
 });
 
 test('leave and remove end when the node is removed for good, and can be repeated', async () => {

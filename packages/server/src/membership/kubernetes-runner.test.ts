@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { before, test, type TestContext } from 'node:test';
 import { type KeyPair, TestAuthority } from '@kvorum/grpc/internal/node/testing/certificates.js';
 import { KvorumError } from '@kvorum/protocol';
+import { DrainStoppedError } from '../cluster/member-errors.js';
 import { ownKubernetes } from '../env/kubernetes-api.js';
 import { temporaryDirectory } from '../testing/temporary-directory.js';
 import type { ClusterMember } from './cluster-service.js';
@@ -231,6 +232,13 @@ test('a demotion that takes too long is undone, or the message says how to undo 
     assert.deepEqual([cluster.view.members[2]?.pin, world.replicas], [pin, 3]);
     await assert.rejects(retire(runner, 3), { message: pin === 'voter' ? /kvorum promote 3$/ : /kvorum unpin 3$/ });
   }
+});
+
+test('a pod stays if its replicas cannot move, and the message says why', async (t) => {
+  const { runner, cluster, world } = await start(t);
+  cluster.demote = () => Promise.reject(new DrainStoppedError(3, 'rebalancing is paused'));
+  await assert.rejects(retire(runner, 3), { message: 'node 3 was not removed: rebalancing is paused' });
+  assert.deepEqual([cluster.asked.at(-1)?.[0], world.replicas], ['unpin', 3]);
 });
 
 test('each failure says what was not done, and why', async (t) => {

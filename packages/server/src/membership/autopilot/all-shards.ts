@@ -7,7 +7,7 @@ import type { ShardRequests } from '../../shard/shard-requests.js';
 import { isPlaced } from '../placement/placement.js';
 
 /** The node's open shards, and how to query them. */
-export type Shards = Pick<ShardLoop, 'all' | 'shard' | 'requests' | 'isStopping'>;
+export type Shards = Pick<ShardLoop, 'all' | 'shard' | 'requests' | 'isStopping' | 'onAdded' | 'onRemoved'>;
 
 export class AllShards {
   readonly #loop: Shards;

@@ -79,6 +79,7 @@ export class Autopilot {
       this.#keepers.set(shard.shard, keeper);
       this.#endings.push(onMembershipChange(shard, () => keeper.wake()));
     }
+    this.#keepPlaced();
     this.#endings.push(this.#all.onLeadingSystem(() => this.#registryTask.ask()));
     const timer = clock.setInterval(lookMs, () => this.#look(), lookMs / 4);
     this.#endings.push(
@@ -131,21 +132,23 @@ export class Autopilot {
     return silentMs >= deadNodeGraceMs && this.#deps.gossipStateOf(nodeId) !== 'alive' ? 'dead' : 'silent';
   }
 
-  /** Placed replicas come and go, and their keepers with them. */
   #lookAtPlaced(): void {
-    const { loop, registry, fail } = this.#deps;
-    for (const [replica, keeper] of this.#placed) {
-      if (loop.shard(replica.shard) === replica) continue;
+    const { placement } = this.#deps.registry.local();
+    for (const keeper of this.#placed.values()) keeper.look(placement);
+  }
+
+  /** Placed replicas come and go, and their keepers with them. */
+  #keepPlaced(): void {
+    const { loop, fail } = this.#deps;
+    const add = (replica: Replica): void => {
+      if (isPlaced(replica.shard)) this.#placed.set(replica, new PlacedAutopilot(this.#deps, this.#options, replica));
+    };
+    const remove = (replica: Replica): void => {
+      this.#placed.get(replica)?.close().catch(fail);
       this.#placed.delete(replica);
-      keeper.close().catch(fail);
-    }
-    const { placement } = registry.local();
-    for (const replica of loop.all) {
-      if (!isPlaced(replica.shard)) continue;
-      const keeper = this.#placed.get(replica) ?? new PlacedAutopilot(this.#deps, this.#options, replica);
-      this.#placed.set(replica, keeper);
-      keeper.look(placement);
-    }
+    };
+    for (const replica of loop.all) add(replica);
+    this.#endings.push(loop.onAdded(add), loop.onRemoved(remove));
   }
 
   /** The leader of the system shard creates the registry, and cleans it up. */

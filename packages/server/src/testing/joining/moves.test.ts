@@ -1,10 +1,12 @@
 /** Replicas of keyspaces move when nodes come, leave and die, and no node goes while its replica is needed. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { haveSameNodes } from '../../membership/placement/placement.js';
+import { encodePut } from '@kvorum/core/kv/command.js';
 import { RETURN_TIMEOUTS_MIN } from '../../membership/autopilot/leader-return.js';
+import { haveSameNodes } from '../../membership/placement/placement.js';
 import type { KvorumNode } from '../../node/kvorum-node.js';
 import type { StartOptions } from '../../node/start.js';
+import { definite } from '../../shard/outcome.js';
 import type { Replica } from '../../shard/replica.js';
 import { inWorld, type JoiningWorld } from './joining-world.js';
 
@@ -117,9 +119,8 @@ test('a keyspace goes from 1 replica to 3, 5 and 2 while no write fails', () =>
 
 test('a single replica leaves a demoted node and returns to it while no write fails', () =>
   inWorld(async (world) => {
-    const moves = await Moves.start(world, 2, 1);
+    const moves = await Moves.start(world, 3, 1);
     const { cluster } = moves.node(1);
-    await moves.join(3);
     await world.drive(cluster.setWantedVoters(1));
     await world.drive(cluster.demote(3));
     const [first = 0] = moves.holders();
@@ -263,6 +264,21 @@ for (const end of ['returns', 'is dropped'] as const) {
     }));
 }
 
+test('a damaged node keeps its old data in place while a keyspace has its only replica there', () =>
+  inWorld(async (world) => {
+    const moves = await Moves.start(world, 3, 1);
+    const [holder = 0] = moves.holders();
+    const { cluster } = moves.node(moves.other());
+    await world.machine(holder).stop();
+    await world.machine(holder).damageLog();
+    await moves.join(holder);
+    const isSetAside = (): boolean => world.lines.some((line) => line.includes('old data of this node is no longer'));
+    await world.pass(2_000);
+    assert.deepEqual([(await cluster.members()).removed, isSetAside()], [[], false]);
+    await world.drive(cluster.keyspaces.drop('a'));
+    await world.until(isSetAside, 'the end of the old data');
+  }));
+
 test('a sealed shard refuses the writes and membership changes behind the seal, and all reads', () =>
   inWorld(async (world) => {
     const moves = await Moves.start(world, 4, 3);
@@ -279,9 +295,9 @@ test('a sealed shard refuses the writes and membership changes behind the seal, 
       { version: 2, transition: 'auto', changes, context: new Uint8Array(0) },
       1_000,
     );
-    const refusal = { code: 'KEYSPACE_NOT_FOUND' };
-    await assert.rejects(world.drive(kv.put(utf8.encode('late'), utf8.encode('v'))), refusal);
-    await assert.rejects(world.drive(kv.get(utf8.encode('first'))), refusal);
+    const put = encodePut(utf8.encode('late'), utf8.encode('v'));
+    const result = await world.drive(new Promise((resolve) => requests.propose(put, 1_000, resolve)));
+    assert.deepEqual([result, requests.machine()], [definite('sealed'), 'sealed']);
     await world.drive(change);
     const lastIndex = leader.log.lastIndex();
     await world.pass(1_500);
