@@ -17,6 +17,8 @@ export interface ErrorRow {
 export const errorTable = {
   /** An argument is wrong; `field` and `allowed` have details. */
   INVALID_ARGUMENT: { http: 400, grpc: 3, retryable: false },
+  /** In a sharded keyspace, the request needs keys of one slot, but has several. Nothing was done. */
+  CROSS_SLOT: { http: 400, grpc: 3, retryable: false },
   KEY_NOT_FOUND: { http: 404, grpc: 5, retryable: false },
   ROUTE_NOT_FOUND: { http: 404, grpc: 12, retryable: false },
   KEYSPACE_NOT_FOUND: { http: 404, grpc: 5, retryable: false },

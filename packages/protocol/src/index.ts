@@ -19,6 +19,7 @@ export {
   requestBytesMax,
   txnOperationsMax,
 } from './limits.js';
+export { hasTag, slotCount, slotOf, slotOfLease, slotOfRange } from './slots.js';
 export { systemWords } from './system-words.js';
 export type { Init, MessageCodec, MethodShape } from './wire/message.js';
 export { ProtoError } from './wire/proto-error.js';

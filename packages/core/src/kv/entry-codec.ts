@@ -13,12 +13,12 @@
  */
 import { assert } from '../base/assert.js';
 import { byteAt, isSafeU64, readU32, readU64, writeU32, writeU64 } from '../base/bytes.js';
-import { COMMAND_HEAD_BYTES, COMMAND_TRANSACTION, FLAG_EXPIRED, FLAG_INCREMENTS } from './command.js';
+import { COMMAND_HEAD_BYTES, COMMAND_TRANSACTION, FLAG_EXPIRED, FLAG_INCREMENTS, FLAG_SESSION } from './command.js';
 import { CommandFields } from './command-fields.js';
 import { commandRow, levelWithFlags } from './command-table.js';
 import { DecodeError } from './errors.js';
 import type { CommandRow } from './execution.js';
-import { incrementsIn, transactionProblem } from './transaction.js';
+import { incrementsIn, OWN_OPERATIONS_MAX, transactionProblem } from './transaction.js';
 import { TransactionDecoder } from './transaction-codec.js';
 
 export const BATCH_FORMAT = 1;
@@ -74,7 +74,7 @@ export function checkCommand(command: Uint8Array): void {
   const transaction = new TransactionDecoder().decode(command, restStart, restEnd, 'BAD_COMMAND');
   const hasIncrement = incrementsIn(transaction).length > 0;
   if (hasIncrement !== ((flags & FLAG_INCREMENTS) !== 0)) refuse('bad transaction: wrong flag for increments');
-  const problem = transactionProblem(transaction);
+  const problem = transactionProblem(transaction, (flags & FLAG_SESSION) === 0 ? OWN_OPERATIONS_MAX : undefined);
   if (problem !== undefined) refuse(`bad transaction: ${problem}`);
 }
 

@@ -96,10 +96,14 @@ test('a transaction that may write a key twice, is too large or nested too deepl
   ];
   for (const [transaction, problem] of cases) {
     assert.equal(transactionProblem(transaction), problem);
-    const check = (): void => checkCommand(encodeTransaction(transaction));
+    const check = (): void =>
+      checkCommand(encodeTransaction(transaction, { session: 1, sequence: 1, firstUnacknowledged: 1 }));
     if (problem === undefined) check();
     else assert.throws(check, { code: 'BAD_COMMAND' });
   }
+  const checkOwn = (count: number): void => checkCommand(encodeTransaction(all(...times(count, (at) => put(`${at}`)))));
+  checkOwn(1_024);
+  assert.throws(() => checkOwn(1_025), { code: 'BAD_COMMAND' });
 });
 
 test('transactions are read back as encoded; with any changed byte they are refused or have that very encoding', () => {

@@ -11,6 +11,9 @@ import { limitOf } from './command.js';
  */
 export const TRANSACTION_OPERATIONS_MAX = 128;
 
+/** The same limit for the transactions of nodes themselves, which have no session: all shards of a keyspace change in one. */
+export const OWN_OPERATIONS_MAX = 1_024;
+
 /** Most levels of nested transactions, including the outermost. */
 export const TRANSACTION_DEPTH_MAX = 8;
 
@@ -90,16 +93,19 @@ export type CompareTarget =
 export type TransactionProblem = 'tooManyOperations' | 'tooDeep' | 'duplicateKey';
 
 /** Checks a transaction before it is proposed; undefined when it is valid. */
-export function transactionProblem(transaction: Transaction): TransactionProblem | undefined {
-  return sizeProblem(transaction) ?? (writesKeyTwice(transaction) ? 'duplicateKey' : undefined);
+export function transactionProblem(transaction: Transaction, operationsMax?: number): TransactionProblem | undefined {
+  return sizeProblem(transaction, operationsMax) ?? (writesKeyTwice(transaction) ? 'duplicateKey' : undefined);
 }
 
 /** The first part of that check, which reads no keys. */
-export function sizeProblem(transaction: Transaction): TransactionProblem | undefined {
+export function sizeProblem(
+  transaction: Transaction,
+  operationsMax = TRANSACTION_OPERATIONS_MAX,
+): TransactionProblem | undefined {
   if (isDeeper(transaction, TRANSACTION_DEPTH_MAX)) return 'tooDeep';
   const { success, failure } = transaction;
   const most = Math.max(comparesIn(transaction), operationsIn(success), operationsIn(failure));
-  return most > TRANSACTION_OPERATIONS_MAX ? 'tooManyOperations' : undefined;
+  return most > operationsMax ? 'tooManyOperations' : undefined;
 }
 
 /** The second part. */

@@ -2,7 +2,7 @@
  * Creating, altering and dropping a keyspace, as steps for `RegistryStore.changePlacement`: each returns what is left to
  * write, or throws a `KvorumError`. Pure.
  */
-import { isKeyspaceName, KvorumError, keyspaceNamesAllowed } from '@kvorum/protocol';
+import { isKeyspaceName, KvorumError, keyspaceNamesAllowed, slotCount } from '@kvorum/protocol';
 import {
   KEYSPACES_MAX,
   type KeyspaceRow,
@@ -10,38 +10,49 @@ import {
   type PlacementChange,
   REPLICAS_MAX,
   REPLICAS_PER_NODE_MAX,
+  SHARDS_MAX,
   type ShardRow,
-  SLOTS,
 } from './placement.js';
 import { type PlanNode, planPlacement } from './planner.js';
 import { type PlanInput, planNodes, planShards } from './replan.js';
 
 /** `id` is random, and the same in each round of one change. */
-export type NewKeyspace = Pick<KeyspaceRow, 'name' | 'id' | 'replicas'>;
+export interface NewKeyspace extends Pick<KeyspaceRow, 'name' | 'id' | 'replicas'> {
+  /** Undefined for a plain keyspace. */
+  readonly shards?: number | undefined;
+}
 
 /** @param isReachable only such nodes found the shard, so that it serves at once; the others get it by a move */
 export function createKeyspace(
   registry: PlanInput,
-  { name, id, replicas }: NewKeyspace,
+  { name, id, replicas, shards: count }: NewKeyspace,
   isReachable: (nodeId: number) => boolean,
 ): PlacementChange | undefined {
   const { placement } = registry;
   if (placement.keyspaces.get(name)?.id === id) return undefined;
-  checkNewKeyspace(placement, { name, replicas });
+  checkNewKeyspace(placement, { name, replicas, shards: count });
   const nodes = planNodes(registry);
-  const shard = placement.nextShardId;
-  const shards = [...planShards(registry, 'planned'), { id: shard, keyspace: name, replicas, nodes: [] }];
+  const ids = Array.from({ length: count ?? 1 }, (_, at) => placement.nextShardId + at);
+  const shards = [
+    ...planShards(registry, 'planned'),
+    ...ids.map((shard) => ({ id: shard, keyspace: name, replicas, nodes: [] })),
+  ];
   requireRoom(nodes, shards, name);
   const asFounder = (node: PlanNode): PlanNode =>
     node.status === 'usable' && !isReachable(node.nodeId) ? { ...node, status: 'full' } : node;
-  const founders = planPlacement(nodes.map(asFounder), shards).get(shard) ?? [];
-  if (founders.length === 0) {
+  const plan = planPlacement(nodes.map(asFounder), shards);
+  const width = slotCount / ids.length;
+  const rows = ids.map((shard, at) =>
+    newShardRow(shard, name, 'empty', plan.get(shard) ?? [], [at * width, (at + 1) * width]),
+  );
+  if (rows.some(({ founders }) => founders.length === 0)) {
     const message =
       'no node can take the new keyspace now: each is down, leaving, demoted or short of disk space; to see the reason: kvorum health';
     throw new KvorumError('UNAVAILABLE', message, { mayHaveHappened: false });
   }
-  const keyspace: KeyspaceRow = { name, id, replicas, state: 'active', shards: [shard] };
-  return { keyspaces: [keyspace], shards: [newShardRow(shard, name, 'empty', founders)] };
+  const isSharded = count === undefined ? undefined : true;
+  const keyspace: KeyspaceRow = { name, id, replicas, state: 'active', isSharded, shards: ids };
+  return { keyspaces: [keyspace], shards: rows };
 }
 
 /** The planner then adds or removes replicas. */
@@ -84,9 +95,14 @@ export function existingKeyspace({ keyspaces }: Placement, name: string): Keyspa
 }
 
 /** Checks that the name is free, and the limits. */
-export function checkNewKeyspace({ keyspaces }: Placement, { name, replicas }: Omit<NewKeyspace, 'id'>): void {
+export function checkNewKeyspace(
+  { keyspaces }: Placement,
+  { name, replicas, shards = 1 }: Omit<NewKeyspace, 'id'>,
+): void {
   checkName(name);
   checkReplicas(replicas);
+  if (!(Number.isInteger(shards) && shards <= SHARDS_MAX && Number.isInteger(Math.log2(shards))))
+    throw invalid('shards', 'invalid number of shards', `a power of two, from 1 to ${SHARDS_MAX}`);
   // Status and metrics show shard 0 under this name.
   if (name === 'system') throw invalid('name', 'the keyspace name system is reserved', 'any other name');
   const state = name === 'default' ? 'active' : keyspaces.get(name)?.state;
@@ -104,15 +120,15 @@ export function checkNewKeyspace({ keyspaces }: Placement, { name, replicas }: O
   }
 }
 
-/** The row of a shard with all slots. */
 export function newShardRow(
   id: number,
   keyspace: string,
   origin: ShardRow['origin'],
   founders: readonly number[],
+  slots: ShardRow['slots'] = [0, slotCount],
 ): ShardRow {
   const nodes = { founders, planned: founders, wanted: founders, holders: founders, voters: [], corrupt: [] };
-  return { id, keyspace, slots: [0, SLOTS], origin, ...nodes, isSealed: false, revision: 0 };
+  return { id, keyspace, slots, origin, ...nodes, isSealed: false, revision: 0 };
 }
 
 /** Too few nodes are no reason to refuse, because the keyspace grows later. Nodes that are at their limit are. */
@@ -123,7 +139,7 @@ function requireRoom(nodes: readonly PlanNode[], shards: ReturnType<typeof planS
   if (own.every(({ id, replicas }) => (plan.get(id)?.length ?? 0) >= Math.min(replicas, usable))) return;
   const low = nodes.find(({ replicasMax }) => replicasMax !== undefined);
   const limit = low && ` (node ${low.nodeId} only ${low.replicasMax}, until you raise its open file limit)`;
-  const message = `too few nodes have room for the replicas of ${name}, because a node holds at most ${REPLICAS_PER_NODE_MAX}${limit ?? ''}; add a node, drop a keyspace, or choose fewer replicas`;
+  const message = `too few nodes have room for the replicas of ${name}, because a node holds at most ${REPLICAS_PER_NODE_MAX}${limit ?? ''}; add a node, drop a keyspace, or choose fewer replicas or shards`;
   throw new KvorumError('TOO_MANY_REPLICAS', message, { field: 'replicas', mayHaveHappened: false });
 }
 

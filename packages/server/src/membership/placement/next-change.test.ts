@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { encodePut, encodeSetFeatureLevel } from '@kvorum/core/kv/command.js';
+import { slotCount } from '@kvorum/protocol';
 import { ManualClock } from '../../env/testing/manual-clock.js';
 import { createSeededRandom } from '../../env/testing/seeded-random.js';
 import { silentLog } from '../../env/silent-log.js';
@@ -13,7 +14,15 @@ import { RegistryStore } from '../registry/registry-store.js';
 import { MemorySystemShard } from '../testing/memory-system-shard.js';
 import { alterKeyspace, createKeyspace, dropKeyspace, existingKeyspace, newShardRow } from './keyspace-changes.js';
 import { INCOMING_MOVES_MAX, nextPlacementChange } from './next-change.js';
-import { EMPTY_PLACEMENT, haveSameNodes, isEnded, KEYSPACES_MAX, type ShardRow } from './placement.js';
+import {
+  EMPTY_PLACEMENT,
+  haveSameNodes,
+  isEnded,
+  KEYSPACES_MAX,
+  SHARDS_MAX,
+  type ShardRow,
+  shardOfSlot,
+} from './placement.js';
 
 function nodeRow(nodeId: number): NodeRow {
   const incarnation = String(nodeId).padStart(16, '0');
@@ -241,4 +250,22 @@ test('the registry keeps its rows when their old versions are compacted', async 
   for (let at = 0; at < REVISIONS_MAX; at += 1) w.shard.write(encodePut(Uint8Array.of(1), Uint8Array.of(1)));
   assert.ok((await compactRevision()) > REVISIONS_MAX);
   assert.deepEqual(store.local().placement, before);
+});
+
+test('the shards of a keyspace cover every slot once, and are created and ended in one write', async () => {
+  for (const shards of [1, 2, 16, SHARDS_MAX]) {
+    const w = await world(4);
+    const before = w.store.local().revision;
+    const create = (count: number) =>
+      w.change((now) => createKeyspace(now, { name: `k${count}`, id: 1, replicas: 3, shards: count }, () => true));
+    const { placement, revision } = await create(shards);
+    assert.equal(revision, before + 1);
+    const row = existingKeyspace(placement, `k${shards}`);
+    for (let slot = 0; slot < slotCount; slot += 1)
+      assert.equal(shardOfSlot(placement, row, slot)?.id, row.shards[Math.floor((slot * shards) / slotCount)]);
+    for (const invalid of [0, 0.5, 3, 2 * SHARDS_MAX])
+      await assert.rejects(create(invalid), /invalid number of shards/);
+    const ended = await w.change((now) => (now.revision === revision ? { endShards: row.shards } : undefined));
+    assert.deepEqual([ended.placement.shards.size, ended.placement.ended], [0, [[2, 2 + shards]]]);
+  }
 });

@@ -1,12 +1,12 @@
 /** The part of the registry that says which keyspaces exist, and which nodes hold their shards. */
-
-/** Slots of a keyspace, as in Redis Cluster. */
-export const SLOTS = 16_384;
+import { countBelow } from '@kvorum/core/kv/transaction.js';
 
 /** Shards 0 and 1 are on every node, and have no row. */
 export const FIRST_PLACED_SHARD = 2;
 
 export const KEYSPACES_MAX = 1_024;
+/** Of one keyspace. */
+export const SHARDS_MAX = 256;
 /** Of one shard. */
 export const REPLICAS_MAX = 7;
 export const REPLICAS_DEFAULT = 3;
@@ -22,6 +22,8 @@ export interface KeyspaceRow {
   readonly replicas: number;
   /** Only an `active` keyspace takes requests. A `restoring` one has no shards until its backup is loaded. */
   readonly state: 'active' | 'restoring' | 'dropping';
+  /** Its keys have slots, even if it has only one shard. Otherwise it is plain. */
+  readonly isSharded?: true | undefined;
   /** In the order of their slots. */
   readonly shards: readonly number[];
 }
@@ -95,6 +97,12 @@ export function isPlaced(shard: number): boolean {
 /** A shard without a row need not have ended: this registry may be behind, or may have lost the row in a recovery. */
 export function isEnded({ ended }: Pick<Placement, 'ended'>, shard: number): boolean {
   return ended.some(([first, end]) => shard >= first && shard < end);
+}
+
+/** Undefined if the keyspace has no shards at the moment. */
+export function shardOfSlot({ shards }: Pick<Placement, 'shards'>, keyspace: KeyspaceRow, slot: number) {
+  const before = countBelow(keyspace.shards, slot, (id) => ((shards.get(id)?.slots[1] ?? 0) <= slot ? -1 : 1));
+  return shards.get(keyspace.shards[before] ?? 0);
 }
 
 /** The shards that have the node among their holders. */

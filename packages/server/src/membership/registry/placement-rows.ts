@@ -2,11 +2,11 @@
  * Keyspaces and shards as rows of the registry: `keyspaces/<name>`, `shards/<id>`, and `placement` for what belongs to
  * none of them. Pure.
  */
-import type { Compare, Operation } from '@kvorum/core/kv/transaction.js';
+import { type Compare, type Operation, OWN_OPERATIONS_MAX } from '@kvorum/core/kv/transaction.js';
 import { encodeTransaction } from '@kvorum/core/kv/transaction-codec.js';
 import { isKeyspaceName, prefixEnd } from '@kvorum/protocol';
 import { isCount } from '../../storage/checksummed-file.js';
-import { boolean, checked, count, type Field, list, object, oneOf, where } from '../json-fields.js';
+import { boolean, checked, count, type Field, list, object, oneOf, optional, where } from '../json-fields.js';
 import {
   EMPTY_PLACEMENT,
   FIRST_PLACED_SHARD,
@@ -22,7 +22,7 @@ import type { RowWrite } from './registry-shard.js';
 import { BadRowError, decodeRow, encodeRow, nodeIds, parse } from './row-codec.js';
 
 /** Rows that one change can write or delete, within the limit of a transaction. */
-export const CHANGED_ROWS_MAX = 120;
+export const CHANGED_ROWS_MAX = OWN_OPERATIONS_MAX - 2;
 
 const PLACEMENT_KEY = 'placement';
 const KEYSPACES_PREFIX = 'keyspaces/';
@@ -41,6 +41,7 @@ const keyspaceRow: Field<KeyspaceRow> = object({
   id: count(1),
   replicas: where(count(1), (replicas) => replicas <= REPLICAS_MAX),
   state: oneOf(['active', 'restoring', 'dropping']),
+  isSharded: optional(oneOf([true])),
   shards: list(shardId),
 });
 
