@@ -13,8 +13,8 @@ import { nameIn } from './job-keys.js';
 
 const PAGE_ROWS_MIN = 16;
 const PAGE_ROWS_MAX = 1_000;
-/** A page has the jobs for this many rounds. */
-const PAGE_ROUNDS = 16;
+/** A page has the jobs for at least this many rounds. */
+const PAGE_ROUNDS = 4;
 /** Beyond this number, free jobs are forgotten, and listed when it is their turn. */
 const FREE_MAX = 5_000;
 /** With fewer marked jobs before the cursor, listing them again is cheaper than a watch. */
@@ -42,6 +42,9 @@ export class FreeJobs {
   #history: History | undefined = undefined;
   /** About how many keys before the cursor are not free jobs: the cost of starting over. */
   #marked = 0;
+  /** Jobs that were used up since starting over, and before. As many will probably follow, so a page has them all. */
+  #used = 0;
+  #usedBefore = 0;
 
   /** @param isExcluded whether to pass over a free job for now */
   constructor(deps: RecipeDeps, prefix: string, isExcluded: (name: string) => boolean) {
@@ -64,7 +67,11 @@ export class FreeJobs {
 
   /** For a job that turned out to be marked or gone. If it becomes free again, that is a later change. */
   drop(name: string): void {
-    if (this.#free[0] === name) return void this.#free.shift();
+    if (this.#free[0] === name) {
+      this.#free.shift();
+      this.#used += 1;
+      return;
+    }
     const at = this.#indexOf(name);
     if (this.#free[at] === name) this.#free.splice(at, 1);
   }
@@ -106,6 +113,8 @@ export class FreeJobs {
     this.#cursor = 'start';
     this.#revision = 0;
     this.#marked = 0;
+    this.#usedBefore = this.#used;
+    this.#used = 0;
     this.#history = this.#deps.history();
   }
 
@@ -117,7 +126,8 @@ export class FreeJobs {
   async #listPage(wanted: number): Promise<void> {
     const { kv, history } = this.#deps;
     const from = this.#cursor;
-    const limit = Math.min(PAGE_ROWS_MAX, Math.max(PAGE_ROWS_MIN, PAGE_ROUNDS * wanted + this.#marked));
+    const expected = Math.max(0, this.#usedBefore - this.#used) + PAGE_ROUNDS * wanted;
+    const limit = Math.min(PAGE_ROWS_MAX, Math.max(PAGE_ROWS_MIN, expected + this.#marked));
     const jobs = kv.list({ ...between(this.#jobs, from, 'end'), limit, keysOnly: true, revision: this.#revision });
     const rows = await jobs.toArray();
     const revision = this.#revision || (await jobs.revision());

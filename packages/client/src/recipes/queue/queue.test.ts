@@ -1,4 +1,8 @@
-/** What a queue guarantees, and what a job costs. Runs on a real node. */
+/**
+ * What a queue guarantees, and what a job costs. Runs on a real node.
+ *
+ * Longer than 400 lines because all cases share that node and its helpers.
+ */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { after, test, type TestContext } from 'node:test';
