@@ -5,7 +5,7 @@ import type { PeerTransport } from '../transport/peer-transport.js';
 import { ProtocolError } from '../transport/wire.js';
 import { MessageLink, type MessageLinkOwner } from './message-link.js';
 import type { Message } from './messages.js';
-import { type AnyOperation, isWrite, ReplicaFailure } from './replica-failure.js';
+import { type AnyOperation, ReplicaFailure } from './replica-failure.js';
 
 /** How often deadlines are checked, and silence, in milliseconds. */
 const LOOK_MS = 50;
@@ -30,6 +30,7 @@ export interface ForwardedCall {
 interface Waiting {
   readonly kind: 'waiting';
   readonly id: number;
+  readonly operation: AnyOperation;
   readonly call: ForwardedCall | undefined;
   isSent: boolean;
   readonly resolve: (value: unknown) => void;
@@ -73,8 +74,9 @@ export class ForwardClient implements MessageLinkOwner<Queued> {
   call(call: ForwardedCall): Promise<unknown> {
     this.#lastId += 1;
     const id = this.#lastId;
-    const answer = this.#ask(id, call);
-    return call.operation.streaming === undefined ? answer : answer.then((head) => this.#sourceOf(id, head));
+    const { operation } = call;
+    const answer = this.#ask(id, operation, call);
+    return operation.streaming === undefined ? answer : answer.then((head) => this.#sourceOf(id, operation, head));
   }
 
   messageOf(queued: Queued): Message<Uint8Array> | undefined {
@@ -106,25 +108,25 @@ export class ForwardClient implements MessageLinkOwner<Queued> {
     this.#looker?.cancel();
   }
 
-  #ask(id: number, call: ForwardedCall | undefined): Promise<unknown> {
+  #ask(id: number, operation: AnyOperation, call?: ForwardedCall): Promise<unknown> {
     return new Promise((resolve, reject) => {
       if (this.#closedBecause !== undefined) throw new ReplicaFailure('unavailable', this.#closedBecause, false);
-      const waiting: Waiting = { kind: 'waiting', id, call, isSent: false, resolve, reject };
+      const waiting: Waiting = { kind: 'waiting', id, operation, call, isSent: false, resolve, reject };
       (call === undefined ? this.#reads : this.#calls).set(id, waiting);
       this.#messages.send(waiting);
       this.#looker ??= this.#clock.setInterval(LOOK_MS, () => this.#look(), LOOK_MS / 2);
     });
   }
 
-  #sourceOf(id: number, head: unknown): Source {
-    const state = { isOpen: true };
+  #sourceOf(id: number, operation: AnyOperation, head: unknown): Source {
+    let isOpen = true;
     return {
       head,
-      next: () => (state.isOpen ? this.#ask(id, undefined) : Promise.resolve(undefined)),
+      next: () => (isOpen ? this.#ask(id, operation) : Promise.resolve(undefined)),
       requestProgress: () => this.#tell('progress', id),
       close: () => {
-        if (state.isOpen) this.#tell('close', id);
-        state.isOpen = false;
+        if (isOpen) this.#tell('close', id);
+        isOpen = false;
         this.#take(id)?.resolve(undefined);
       },
     };
@@ -134,14 +136,14 @@ export class ForwardClient implements MessageLinkOwner<Queued> {
     if (!this.isClosed) this.#messages.send({ kind, id });
   }
 
-  /** A write that was sent waits for a silent node until its deadline, because it cannot go elsewhere. */
+  /** Writes and backups that have begun wait for a silent node, because they cannot go elsewhere. */
   #look(): void {
     const nowMs = this.#clock.nowMs();
     const { isSilent } = this;
     for (const waiting of isSilent ? [...this.#calls.values(), ...this.#reads.values()] : this.#calls.values()) {
-      const { call, isSent } = waiting;
+      const { call, operation, isSent } = waiting;
       if (call !== undefined && nowMs >= call.untilMs) this.#giveUp(waiting, 'timeout', 'it did not answer in time');
-      else if (isSilent && (!isSent || call === undefined || !isWrite(call.operation)))
+      else if (isSilent && (operation.access === 'read' || (call !== undefined && !isSent)))
         this.#giveUp(waiting, 'unavailable', 'it does not answer');
     }
     if (this.#calls.size + this.#reads.size > 0) return;

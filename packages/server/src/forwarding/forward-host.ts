@@ -40,18 +40,22 @@ export class ForwardHost {
   readonly deps: ForwardHostDeps;
   isStopping = false;
   runningCalls = 0;
+  #hasAccepted = false;
 
   constructor(deps: ForwardHostDeps) {
     this.deps = deps;
   }
 
-  readonly accept: OnForwardingLink = (link) => new HostConnection(this).messages.attach(link);
+  readonly accept: OnForwardingLink = (link) => {
+    this.#hasAccepted = true;
+    return new HostConnection(this).messages.attach(link);
+  };
 
   /** Sends new calls to other nodes, and waits for the running ones: a write that is cut off has an unknown result. */
   async drain(timeoutMs: number): Promise<void> {
     const { clock } = this.deps;
     this.isStopping = true;
-    if (this.deps.metrics.receivedRequests === 0) return;
+    if (!this.#hasAccepted) return;
     await waitUntil(clock, clock.nowMs() + timeoutMs, () => this.runningCalls === 0, DRAIN_LOOK_MS);
     // The answers leave at the end of the turn.
     await new Promise<void>((resolve) => clock.defer(resolve));
