@@ -52,12 +52,15 @@ function call(operation: string, request: unknown = {}, id = 1): Message<Uint8Ar
 
 test('a request that cannot run here is answered, and not forwarded again', async () => {
   const { send } = connect();
-  assert.deepEqual(await send(call('count'), call('constructor'), call('count', { limit: -1 }), call('txn', { options: {} })), [
-    'failure: it has no replica that serves',
-    'failure: its version of kvorum is too old',
-    'error: limit -1 is invalid; allowed: 0 or more',
-    'error: unexpected error in node 1: see the log of that node',
-  ]);
+  assert.deepEqual(
+    await send(call('count'), call('constructor'), call('count', { limit: -1 }), call('txn', { options: {} })),
+    [
+      'failure: it has no replica that serves',
+      'failure: its version of kvorum is too old',
+      'error: limit -1 is invalid; allowed: 0 or more',
+      'error: unexpected error in node 1: see the log of that node',
+    ],
+  );
   await assert.rejects(send({ kind: 'result', id: 1, leader: 1, value: 1 }), ProtocolError);
 });
 
