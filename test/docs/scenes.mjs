@@ -67,6 +67,28 @@ export const scenes = {
     assert.match(await demo.stop(), /was killed.*started.*node 3 stopped.*node 4 /s);
   },
 
+  async 'keyspaces: a new node, a dead one, a drop'({ machine, line, shown }) {
+    const here = await machine();
+    const demo = await here.open('kvorum demo', /Ctrl-C stops all nodes/);
+    here.env.KVORUM_ENDPOINTS = 'localhost:30080';
+    const run = (beginning) => here.run(line(`keyspaces: ${beginning}`));
+    const see = (beginning) => here.until(line(`keyspaces: ${beginning}`), like(shown(`keyspaces: ${beginning}`)));
+    for (const step of ['kvorum keyspace create orders', 'kvorum put', 'kvorum get', 'curl'])
+      assert.match(await run(step), like(shown(`keyspaces: ${step}`)));
+    await run('kvorum keyspace create sessions');
+    await run('for name');
+    await see('kvorum keyspace list');
+    await see('kvorum keyspace describe');
+    await run('kvorum demo add');
+    assert.match(await run('kvorum rebalance'), /No moves left\.$/);
+    await see('kvorum keyspace list --endpoint');
+    await run('kvorum demo kill');
+    await here.until(line('keyspaces: kvorum health'), /node 4 .* is missing as a replica of keyspace/, { code: 1 });
+    assert.match(await run('kvorum keyspace alter'), like(shown('keyspaces: kvorum keyspace alter')));
+    assert.match(await here.run(`echo sessions | ${line('keyspaces: kvorum keyspace drop')}`), /sessions was dropped$/);
+    await demo.stop();
+  },
+
   async certificates({ machine, line }) {
     const here = await machine();
     await here.run(line('cli: kvorum certs create'));

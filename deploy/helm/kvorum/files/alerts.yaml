@@ -10,6 +10,21 @@ groups:
         annotations:
           summary: Shard {{ $labels.shard }} has no leader, so writes fail.
           runbook: docs/operations.md#4-no-quorum
+      - alert: KvorumKeyspaceDown
+        expr: max by (namespace, job, keyspace) (kvorum_keyspace_has_majority) == 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: The keyspace {{ $labels.keyspace }} has no majority of its replicas, or waits for its backup.
+          runbook: docs/keyspaces.md#when-nodes-fail
+      # Longer than deadNodeGraceMs, after which the cluster replaces the replicas of a dead node by itself.
+      - alert: KvorumReplicasMissing
+        expr: count by (namespace, job) (min by (namespace, job, keyspace) (kvorum_keyspace_missing_replicas) > 0)
+        for: 30m
+        labels: { severity: warning }
+        annotations:
+          summary: "Keyspaces with fewer replicas than they should have: {{ $value }}. kvorum health names them."
+          runbook: docs/keyspaces.md#when-nodes-fail
       - alert: KvorumCorruptReplica
         expr: kvorum_shard_corrupt == 1
         labels: { severity: critical }
@@ -52,7 +67,10 @@ groups:
           summary: The event loop of {{ $labels.instance }} is blocked for {{ $value | humanizeDuration }} at a time.
           runbook: docs/operations.md#6-slow
       - alert: KvorumLeaderChanges
-        expr: increase(kvorum_shard_leader_changes_total[15m]) > 10
+        # Five for each shard of the node.
+        expr: >-
+          increase(kvorum_shard_leader_changes_total[15m])
+          > on (namespace, job, instance) 5 * count by (namespace, job, instance) (kvorum_shard_term)
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} saw {{ $value | humanize }} leader changes in 15 minutes."

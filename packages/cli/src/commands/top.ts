@@ -2,6 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { showQuantity } from '@kvorum/client/internal/base/quantity.js';
 import { mergedLines } from '@kvorum/server/internal/cluster/charts/merged-lines.js';
+import { isPlaced } from '@kvorum/server/internal/membership/placement/placement.js';
 import { Command } from 'commander';
 import { showOnOneLine } from '../bytes-text.js';
 import { fetchHealth, fetchHistory, type SeenHealth, type SeenHistory, type SeenKeyspace } from '../client/cluster.js';
@@ -69,7 +70,7 @@ async function look(
   width = Infinity,
 ): Promise<readonly string[]> {
   const { shown: health } = await fetchHealth(terminal, flags);
-  const events = eventsOf(history).map((line) => (line.length > width ? `${line.slice(0, width - 1)}…` : line));
+  const events = eventsOf(history, health).map((line) => (line.length > width ? `${line.slice(0, width - 1)}…` : line));
   return [...describeHealth(health), '', ...loadOf(health, history), '', ...keyspacesOf(health), ...events];
 }
 
@@ -110,12 +111,15 @@ function keyspacesOf({ keyspaces }: SeenHealth): readonly string[] {
   return [...keyspaceTable(first), ...(others === 0 ? [] : [`and ${others} more: kvorum keyspace list`]), ''];
 }
 
-function eventsOf({ nodes }: SeenHistory): readonly string[] {
+function eventsOf({ nodes }: SeenHistory, { keyspaces }: SeenHealth): readonly string[] {
+  const names = new Map(keyspaces.flatMap(({ name, shards }) => shards.map(({ id }) => [String(id), name])));
   return mergedLines(nodes)
     .slice(0, LINES_MAX)
     .map(({ atMs, who, message, fields }) => {
-      const { shard: _, ...others } = fields;
-      const details = Object.entries(others).map(([name, value]) => `${name}: ${value}`);
+      const { shard = '', ...others } = fields;
+      const keyspace = names.get(shard) ?? others['keyspace'];
+      const where = !isPlaced(Number(shard)) ? {} : keyspace === undefined ? { shard } : { keyspace };
+      const details = Object.entries({ ...where, ...others }).map(([name, value]) => `${name}: ${value}`);
       const text = [message, ...details].join(', ');
       return `${new Date(atMs).toTimeString().slice(0, 8)}  ${who}  ${showOnOneLine(Buffer.from(text))}`;
     });

@@ -109,6 +109,8 @@ export interface ClusterHealth {
   readonly suggestions: readonly string[];
 }
 
+export type KeyspacesHealth = Pick<ClusterHealth, 'keyspaces' | 'isRebalancePaused'>;
+
 export interface ClusterService {
   /** The keys that encrypt gossip, and changes of them. */
   readonly gossipKeys: GossipKeyService;

@@ -6,6 +6,7 @@ import { RecentSyncs } from '../cluster/health/recent-syncs.js';
 import type { Timer } from '../env/env.js';
 import type { TransportMetrics } from '../env/node-metrics.js';
 import { waitUntil } from '../env/wait-until.js';
+import type { KeyspacesHealth } from '../membership/cluster-service.js';
 import { isPlaced } from '../membership/placement/placement.js';
 import { MetricsRegistry } from '../ops/metrics.js';
 import type { MemberStatus, NodeInfo, NodeStatus } from '../service/kv-service.js';
@@ -39,6 +40,8 @@ export interface NodeInfoDeps extends NodeParts {
   readonly keyspaces: Keyspaces;
   /** The keyspace that leader, members and readiness refer to. */
   readonly defaultKeyspace: Keyspace;
+  /** The other keyspaces of the cluster, for metrics. */
+  readonly placed: () => KeyspacesHealth;
 }
 
 /** Nodes that start together connect within this time, in milliseconds. */
@@ -54,10 +57,10 @@ export class RunningNodeInfo implements NodeInfo {
   #missingNodesTimer: Timer | undefined;
 
   constructor(deps: NodeInfoDeps) {
-    const { env, metrics, probe } = deps;
+    const { env, metrics, placed, probe } = deps;
     this.#deps = deps;
     this.#startedMs = env.clock.nowMs();
-    this.#metricsRegistry = new MetricsRegistry({ counts: metrics, status: () => this.status(), probe });
+    this.#metricsRegistry = new MetricsRegistry({ counts: metrics, status: () => this.status(), placed, probe });
     this.#syncs = new RecentSyncs(env.clock, metrics.wal.syncMs);
   }
 

@@ -78,7 +78,8 @@ export function createNode(opened: Omit<NodeParts, 'loop' | 'ports' | 'probe'>):
     registry: membership.registry,
     peers: forCluster.peers,
   });
-  const info: RunningNodeInfo = new RunningNodeInfo({ ...parts, membership, keyspaces, defaultKeyspace });
+  const placed = () => cluster.keyspaces.known();
+  const info: RunningNodeInfo = new RunningNodeInfo({ ...parts, membership, keyspaces, defaultKeyspace, placed });
   const tracer = options.tracing ? new CallTracer(version) : undefined;
   const { router, forwardHost } = createForwarding({ ...parts, keyspaces, registry: membership.registry });
   const findService = (name: string) => (name === DEFAULT_KEYSPACE ? defaultKeyspace.service : undefined);

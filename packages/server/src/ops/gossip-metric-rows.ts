@@ -1,4 +1,4 @@
-/** The metrics of gossip; `metric-list.ts` has all others. */
+/** The metrics of gossip, for `metric-list.ts`. */
 import type { MemberState } from '@kvorum/core/swim/message.js';
 import type { GossipMetrics } from '../env/node-metrics.js';
 import { gossipRefusals } from '../transport/gossip/refusals.js';

@@ -1,20 +1,26 @@
 /**
  * All metrics of a node: name, type, meaning and source. docs/metrics.md has a row for each (checked by a test). Units
  * are those of Prometheus: seconds, bytes.
+ *
+ * Longer than 400 lines because it is one table.
  */
 import { grpcMethodNames } from '../api/grpc/method-table.js';
 import { httpMetricNames } from '../api/http/routes.js';
 import type { HistogramCounts, NodeMetrics } from '../env/node-metrics.js';
 import { grpcMethodMetrics, grpcStatusNames, httpRouteMetrics } from '../env/node-metrics.js';
 import type { ProcessStats } from '../env/process-probe.js';
+import type { KeyspacesHealth } from '../membership/cluster-service.js';
 import type { NodeStatus, ShardStatus } from '../service/kv-service.js';
 import { gossipMetricRows } from './gossip-metric-rows.js';
+import { keyspaceMetricRows } from './keyspace-metric-rows.js';
 
 /** The input of a scrape, read once. */
 export interface MetricSource {
   readonly counts: NodeMetrics;
   readonly status: NodeStatus;
   readonly process: ProcessStats;
+  /** Without `default`. */
+  readonly placed: KeyspacesHealth;
 }
 
 export type Labels = Readonly<Record<string, string>>;
@@ -46,6 +52,7 @@ const statusClasses = ['gone', '1xx', '2xx', '3xx', '4xx', '5xx'] as const;
 export const metricList: readonly MetricRow[] = [
   ...nodeRows(),
   ...shardRows(),
+  ...keyspaceMetricRows,
   ...httpRows(),
   ...grpcRows(),
   ...walRows(),

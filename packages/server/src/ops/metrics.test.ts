@@ -13,7 +13,8 @@ function registry() {
   const counts = createNodeMetrics();
   const info = new FakeNodeInfo();
   const probe = createProcessProbe();
-  return { counts, info, probe, metrics: new MetricsRegistry({ counts, status: () => info.status(), probe }) };
+  const placed = () => ({ keyspaces: [], isRebalancePaused: false });
+  return { counts, info, probe, metrics: new MetricsRegistry({ counts, status: () => info.status(), placed, probe }) };
 }
 
 test('a scrape shows all counts so far, also the second time', async () => {

@@ -11,6 +11,7 @@ import { type HistogramMetric, type Labels, type MetricSource, metricList, type 
 export interface MetricsDeps {
   readonly counts: NodeMetrics;
   readonly status: () => NodeStatus;
+  readonly placed: () => MetricSource['placed'];
   readonly probe: ProcessProbe;
 }
 
@@ -35,8 +36,8 @@ export class MetricsRegistry {
   }
 
   #take(): MetricSource {
-    const { counts, status, probe } = this.#deps;
-    this.#source ??= { counts, status: status(), process: probe.read() };
+    const { counts, status, placed, probe } = this.#deps;
+    this.#source ??= { counts, status: status(), placed: placed(), process: probe.read() };
     return this.#source;
   }
 

@@ -4,7 +4,13 @@
  */
 import { shellWord } from '../../options/shell-word.js';
 import { oddUpTo } from '../../options/voters.js';
-import type { ClusterHealth, ClusterMember, ClusterView, NodeHealth } from '../../membership/cluster-service.js';
+import type {
+  ClusterHealth,
+  ClusterMember,
+  ClusterView,
+  KeyspacesHealth,
+  NodeHealth,
+} from '../../membership/cluster-service.js';
 import { isNewerRing, isSameRing, type RingView } from '../../membership/gossip-keys/shared-ring.js';
 import { summaryOf } from './health-summary.js';
 import type { AwaitedNode, NodeStats } from '../../membership/calls/call-table.js';
@@ -68,7 +74,7 @@ export type Diagnosis = Omit<ClusterHealth, 'suggestions'>;
 export function diagnose(
   view: ClusterView,
   answers: ReadonlyMap<number, NodeAnswer>,
-  placed: Pick<ClusterHealth, 'keyspaces' | 'isRebalancePaused'> = { keyspaces: [], isRebalancePaused: false },
+  placed: KeyspacesHealth = { keyspaces: [], isRebalancePaused: false },
 ): Diagnosis {
   const situation = situationOf(view, answers);
   const { nodes, voters, away, quorum, hasLeader } = situation;

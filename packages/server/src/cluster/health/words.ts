@@ -16,7 +16,7 @@ export function namesOf(keyspaces: readonly { readonly name: string }[]): string
 }
 
 export function counted(count: number, what: string): string {
-  return `${count} ${what}${count === 1 ? '' : 's'}`;
+  return `${count.toLocaleString('en-US')} ${what}${count === 1 ? '' : 's'}`;
 }
 
 /** `a, b or c`. */

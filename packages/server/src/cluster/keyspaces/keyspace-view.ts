@@ -4,7 +4,7 @@ import type { DataSize, KeyspaceInfo, ShardInfo } from '../../membership/keyspac
 import { type KeyspaceRow, knownVoters, type Placement, type ShardRow } from '../../membership/placement/placement.js';
 import type { NodeAnswer } from '../health/diagnose.js';
 
-/** The replicas of each node that has answered, by shard. Undefined for an older version, which reports none. */
+/** The replicas of each node that has answered, by shard. Undefined if they are not known: then none is missing. */
 export type Reports = ReadonlyMap<number, ReadonlyMap<number, ReplicaReport> | undefined>;
 
 /** The keyspace `default`, as far as the answering node knows it by itself. */
@@ -80,7 +80,6 @@ function seeShard(
   const { keys = 0, bytes = 0, historyBytes = 0 } = newest ?? {};
   const replicas = ascending([...voters, ...votersOutgoing]);
   const corrupt = ascending([...row.corrupt, ...nodes.filter((nodeId) => reportOf(nodeId)?.isCorrupt)]);
-  // A node of an older version has `default`, and its cluster has nothing else.
   const missing = replicas.filter((nodeId) => !reports.has(nodeId) || reports.get(nodeId)?.has(id) === false);
   const spareOf = (half: readonly number[]): number =>
     half.filter((nodeId) => !missing.includes(nodeId) && !corrupt.includes(nodeId)).length -

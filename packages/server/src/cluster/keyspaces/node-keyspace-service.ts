@@ -2,6 +2,7 @@
 import { KvorumError } from '@kvorum/protocol';
 import { randomId } from '../../env/random-ids.js';
 import { waitUntil } from '../../env/wait-until.js';
+import type { KeyspacesHealth } from '../../membership/cluster-service.js';
 import type {
   CreateKeyspaceOptions,
   KeyspaceInfo,
@@ -32,8 +33,12 @@ import { ReplicaReports } from './replica-reports.js';
 /** The first feature level with keyspaces (core/kv/feature-level.ts). */
 const KEYSPACES_LEVEL = 4;
 const REPLICAS_DEFAULT = 3;
-/** How often `create` asks whether the new keyspace serves, in milliseconds. */
+/** How often a change looks whether it is done, in milliseconds. */
 const LOOK_MS = 25;
+/** The pause between two calls to the nodes of a new keyspace doubles up to this. */
+const PAUSE_MS_MAX = 500;
+/** A new keyspace can serve while its leader cannot write its row. */
+const ASK_ANYWAY_MS = 5_000;
 
 export class NodeKeyspaceService implements KeyspaceService {
   readonly #parts: ClusterParts;
@@ -41,7 +46,7 @@ export class NodeKeyspaceService implements KeyspaceService {
   /** Changes wait here for their turn, because the registry's time limit is too short for hundreds in a row. */
   #lastChange: Promise<unknown> = Promise.resolve();
   #changes = 0;
-  /** The last result of {@link NodeKeyspaceService.plan}. */
+  /** The last result of `#planOf`. */
   #plan: { readonly registry: Registry; readonly placement: Placement } | undefined;
 
   constructor(parts: ClusterParts) {
@@ -61,7 +66,14 @@ export class NodeKeyspaceService implements KeyspaceService {
         ? undefined
         : createKeyspace(registry, { name, id, replicas }, (nodeId) => peers.isConnected(nodeId)),
     );
-    for (;;) {
+    // A leader soon writes its voters into the row. Waiting for that costs nothing, unlike asking the nodes.
+    const hasReported = (): boolean => {
+      const { placement } = this.#parts.registry.local();
+      const row = placement.keyspaces.get(name);
+      return row === undefined || shardsOf(row, placement).every(({ voters }) => voters.length > 0);
+    };
+    for (let pauseMs = LOOK_MS; ; pauseMs = Math.min(2 * pauseMs, PAUSE_MS_MAX)) {
+      await waitUntil(clock, Math.min(untilMs, clock.nowMs() + ASK_ANYWAY_MS), hasReported, LOOK_MS);
       const registry = this.#parts.registry.local();
       const { info, reports } = await this.#describe(registry, existingKeyspace(registry.placement, name));
       const isServing = info.shards.every(
@@ -73,7 +85,7 @@ export class NodeKeyspaceService implements KeyspaceService {
         const message = `the keyspace ${name} exists, but does not serve after ${waitMs} ms; to see the reason: kvorum health`;
         throw new KvorumError('TIMEOUT', message, { mayHaveHappened: true });
       }
-      await new Promise<void>((resolve) => clock.setTimer(LOOK_MS, resolve));
+      await new Promise<void>((resolve) => clock.setTimer(pauseMs, resolve));
     }
   }
 
@@ -123,11 +135,21 @@ export class NodeKeyspaceService implements KeyspaceService {
 
   /** As {@link NodeKeyspaceService.list}, from reports that the caller has. */
   describeAll(registry: Registry, reports: Reports): readonly KeyspaceInfo[] {
-    return describeAll(this.#default(registry), this.plan(registry), reports);
+    return describeAll(this.#default(registry), this.#planOf(registry), reports);
+  }
+
+  /** For metrics, which ask no other node: by this node's registry and connections, so without leaders and sizes. */
+  known(): KeyspacesHealth {
+    const registry = this.#parts.registry.local();
+    const placement = this.#planOf(registry);
+    const connected = viewOf(this.#parts, registry).members.filter(({ isConnected }) => isConnected);
+    const reports = new Map(connected.map(({ nodeId }) => [nodeId, undefined]));
+    const keyspaces = [...placement.keyspaces.values()].map((row) => describeKeyspace(row, placement, reports));
+    return { keyspaces, isRebalancePaused: placement.isPaused };
   }
 
   /** The placement as it will be when the planner has run: right after a join, its rows would show no move. */
-  plan(registry: Registry): Placement {
+  #planOf(registry: Registry): Placement {
     if (this.#plan?.registry !== registry) {
       const shards = new Map(registry.placement.shards);
       for (const row of replan(registry)) shards.set(row.id, row);
@@ -146,11 +168,11 @@ export class NodeKeyspaceService implements KeyspaceService {
   async #rebalance(registry: Registry): Promise<Rebalance> {
     const reports = await this.#askAll(registry);
     const { snapshotBytesPerSecond } = this.#parts.self;
-    return rebalanceOf(this.describeAll(registry, reports), this.plan(registry), reports, snapshotBytesPerSecond);
+    return rebalanceOf(this.describeAll(registry, reports), this.#planOf(registry), reports, snapshotBytesPerSecond);
   }
 
   async #describe(registry: Registry, row: KeyspaceRow): Promise<{ info: KeyspaceInfo; reports: Reports }> {
-    const placement = this.plan(registry);
+    const placement = this.#planOf(registry);
     const nodeIds = new Set(shardsOf(row, placement).flatMap(({ holders, planned }) => [...holders, ...planned]));
     const reports = await this.#reports.ask([...nodeIds].flatMap((nodeId) => registry.nodes.get(nodeId) ?? []));
     return { info: describeKeyspace(row, placement, reports), reports };

@@ -1,0 +1,79 @@
+import assert from 'node:assert/strict';
+import { type TestContext, test } from 'node:test';
+import { exitCodes } from '../exit-codes.js';
+import { startMemoryNode } from '../testing/memory-node.js';
+import { run } from '../testing/run.js';
+
+async function withNode(t: TestContext) {
+  const env = { KVORUM_ENDPOINTS: await startMemoryNode(t) };
+  return (line: string, stdin = '') => run(line.split(' '), { env, stdin });
+}
+
+test('create, list, describe, alter and rebalance say what there is', async (t) => {
+  const kvorum = await withNode(t);
+  const grows = 'Only 1 node can hold it: it grows to 3 replicas when more nodes join.';
+  for (const [line, out] of [
+    ['keyspace create orders', `keyspace orders is ready on node 1\n${grows}`],
+    ['keyspace create cache --replicas 1', 'keyspace cache is ready on node 1'],
+    ['keyspace create cache --if-missing', 'keyspace cache is ready on node 1'],
+    [
+      'keyspace list',
+      `KEYSPACE  STATE     REPLICAS  NODES  KEYS  SIZE
+default   ok        1         all    0     0 bytes
+cache     ok        1         1      0     0 bytes
+orders    degraded  3         1      0     0 bytes`,
+    ],
+    [
+      'keyspace describe orders',
+      `keyspace orders: degraded, set to 3 replicas
+
+SHARD  NODES  LEADER  KEYS  SIZE     HISTORY
+2      1      1       0     0 bytes  0 bytes
+
+${grows}`,
+    ],
+    ['keyspace alter orders --replicas 1', 'keyspace orders is set to 1 replica'],
+    ['rebalance --pause', 'No moves left. Paused: only repairs start. To continue: kvorum rebalance --resume'],
+    ['rebalance --json', '{"isPaused":true,"movesLeft":0,"bytesLeft":0,"msLeft":0,"moves":[]}'],
+    ['rebalance --resume --wait', 'No moves left.'],
+  ] as const) {
+    assert.deepEqual(await kvorum(line), { code: 0, out: `${out}\n`, err: '' }, line);
+  }
+  assert.match((await kvorum('status')).out, /^node 1 also holds 2 shards and leads 2: keyspaces cache and orders$/m);
+  assert.match((await kvorum('top')).out, /^orders +ok +1 +1 +0 +0 bytes$/m);
+});
+
+test('drop needs the name, or --yes', async (t) => {
+  const kvorum = await withNode(t);
+  await kvorum('keyspace create orders');
+  const question = 'This deletes the keyspace orders and its 0 keys for good.\nType its name to go on: \n';
+  for (const [typed, error] of [
+    ['yes\n', 'the typed name is not orders; nothing was dropped'],
+    ['', 'no name was typed; nothing was dropped\n  In a script: kvorum keyspace drop orders --yes'],
+  ]) {
+    const refused = { code: exitCodes.usage.code, out: '', err: `${question}kvorum: ${error}\n` };
+    assert.deepEqual(await kvorum('keyspace drop orders', typed), refused);
+  }
+  const dropped = { code: 0, out: 'keyspace orders was dropped\n', err: question };
+  assert.deepEqual(await kvorum('keyspace drop orders', 'orders\n'), dropped);
+  await kvorum('keyspace create orders');
+  assert.deepEqual(await kvorum('keyspace drop orders --yes --json'), { code: 0, out: '{"name":"orders"}\n', err: '' });
+});
+
+test('errors have a code for scripts', async (t) => {
+  const kvorum = await withNode(t);
+  await kvorum('keyspace create orders');
+  for (const [line, exit, code] of [
+    ['keyspace create orders', 'failed', 'KEYSPACE_EXISTS'],
+    ['keyspace create a/b', 'usage', 'INVALID_ARGUMENT'],
+    ['keyspace create a --replicas 8', 'usage', 'INVALID_USAGE'],
+    ['keyspace alter orders', 'usage', 'INVALID_USAGE'],
+    ['keyspace describe other', 'failed', 'KEYSPACE_NOT_FOUND'],
+    ['keyspace drop orders', 'usage', 'INVALID_USAGE'],
+    ['keyspace drop default', 'failed', 'INVALID_ARGUMENT'],
+    ['rebalance --pause --resume', 'usage', 'INVALID_USAGE'],
+  ] as const) {
+    const ran = await kvorum(`${line} --json`);
+    assert.deepEqual([ran.code, JSON.parse(ran.err).error.code], [exitCodes[exit].code, code], line);
+  }
+});

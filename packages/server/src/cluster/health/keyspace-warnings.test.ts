@@ -1,0 +1,157 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { ClusterMember } from '../../membership/cluster-service.js';
+import { fakeMember } from '../../membership/testing/fake-cluster-service.js';
+import { describeKeyspace } from '../keyspaces/keyspace-view.js';
+import { type FakeKeyspace, fakeKeyspaces } from '../testing/fake-keyspaces.js';
+import { diagnose, type NodeAnswer } from './diagnose.js';
+
+interface Situation {
+  /** Default: 5. The first `voters` vote. */
+  readonly nodes?: number;
+  readonly voters?: number;
+  readonly down?: readonly number[];
+  readonly lost?: readonly number[];
+  readonly isPaused?: boolean;
+}
+
+/** The health, without the warnings that it would also have without keyspaces. */
+function healthOf(given: Record<string, FakeKeyspace>, situation: Situation = {}) {
+  const { nodes = 5, voters = 3, down = [], lost = [], isPaused = false } = situation;
+  const members = Array.from({ length: nodes }, (_, at): ClusterMember => {
+    const state = lost.includes(at + 1) ? 'lost' : 'active';
+    return fakeMember(at + 1, { membership: at < voters ? 'voter' : 'learner', state });
+  });
+  const up = members.map(({ nodeId }) => nodeId).filter((nodeId) => !down.includes(nodeId));
+  const stats = { incarnation: '', clusterId: '', isReady: true, role: 'follower', leader: 1, warnings: [] };
+  const answers = new Map(
+    up.map((nodeId): [number, NodeAnswer] => [nodeId, { stats: { ...stats, nodeId, appliedIndex: 1, lastIndex: 1 } }]),
+  );
+  const view = { clusterId: '', name: '', epoch: 1, wantedVoters: voters, revision: 1, members, removed: [] };
+  const { placement, reports } = fakeKeyspaces(given, up);
+  const keyspaces = [...placement.keyspaces.values()].map((row) => describeKeyspace(row, placement, reports));
+  const health = diagnose(view, answers, { keyspaces, isRebalancePaused: isPaused });
+  return { ...health, warnings: health.warnings.slice(diagnose(view, answers).warnings.length) };
+}
+
+const on = [3, 4, 5];
+const many = Object.fromEntries(Array.from({ length: 200 }, (_, at) => [`k${at}`, { on }]));
+const [FOUR, FIVE] = ['node 4 (10.0.0.4:2380)', 'node 5 (10.0.0.5:2380)'];
+const RESTORE = 'kvorum keyspace drop a, then kvorum keyspace restore FILE a';
+const noLeader = { leader: undefined };
+
+const cases: readonly (readonly [Record<string, FakeKeyspace>, Situation, warning: string])[] = [
+  [
+    many,
+    { down: [5] },
+    `${FIVE} is missing as a replica of keyspaces k0, k1, k2 and 197 more: start it. Otherwise other nodes take over after deadNodeGraceMs, or at once with kvorum remove 5`,
+  ],
+  [
+    { a: { on, row: { planned: [2, 3, 4] } } },
+    { down: [5] },
+    `${FIVE} is missing as a replica of keyspace a: other nodes take over. To see the progress: kvorum rebalance`,
+  ],
+  [
+    { a: { on: [1, 2, 3, 4, 5] } },
+    { down: [5] },
+    `${FIVE} is missing as a replica of keyspace a, and too few nodes are left to take over: start it, or add a node`,
+  ],
+  [
+    { a: { on, reports: { 5: null } } },
+    {},
+    `${FIVE} is missing as a replica of keyspace a: the node answers, and gets a new copy; wait a moment`,
+  ],
+  [
+    { a: { on, row: { corrupt: [5] }, reports: { 5: null } } },
+    {},
+    `${FIVE} has a corrupt replica of keyspace a: it is deleted and copied again. If this repeats, check the node's disk and memory`,
+  ],
+  [
+    { a: { on } },
+    { down: [4, 5] },
+    `no majority in keyspace a, so reads and writes fail there. Start ${FOUR} and ${FIVE}. If they are lost for good: kvorum remove each, and go back to a backup: ${RESTORE}`,
+  ],
+  [
+    { a: { on: [5] } },
+    { down: [5], lost: [5] },
+    `no majority in keyspace a, so reads and writes fail there. Too many replicas are lost or corrupt. Go back to a backup: ${RESTORE}`,
+  ],
+  [
+    { a: { on: [5], reports: { 5: null } } },
+    {},
+    `no majority in keyspace a, so reads and writes fail there. Wait a moment for the replicas on ${FIVE} to start; if they do not, read the log there`,
+  ],
+  [
+    { a: { on, reports: { 3: noLeader, 4: noLeader, 5: noLeader } } },
+    {},
+    'no leader in keyspace a: an election usually takes a second or two',
+  ],
+  [
+    { a: { on: [1], replicas: 3 } },
+    { nodes: 1, voters: 1 },
+    'keyspace a should have 3 replicas, but only 1 node can hold one: start 2 more nodes with --join, or lower the number with kvorum keyspace alter a --replicas 1',
+  ],
+  [
+    { a: { state: 'restoring' }, b: { state: 'restoring' } },
+    {},
+    'no data in keyspaces a and b since the restore. Load it: kvorum keyspace restore FILE',
+  ],
+  [
+    { a: { on: [1], state: 'restoring' } },
+    {},
+    'restoring keyspace a: wait. If kvorum keyspace restore was interrupted, run it again',
+  ],
+  [
+    { a: { on, state: 'dropping' } },
+    { down: [4, 5] },
+    'dropping keyspace a needs a majority of the replicas: start the nodes that are down. Remove those that are lost for good with kvorum remove',
+  ],
+  [
+    { a: { on, row: { planned: [2, 3, 4] } }, b: { on } },
+    { isPaused: true },
+    'moves are paused for keyspace a. To continue: kvorum rebalance --resume',
+  ],
+];
+
+for (const [given, situation, warning] of cases) {
+  test(`one warning: ${warning.slice(0, 110)}`, () => {
+    const { status, warnings } = healthOf(given, situation);
+    assert.deepEqual({ status, warnings }, { status: 'degraded', warnings: [warning] });
+  });
+}
+
+for (const [given, situation, status, tolerated, summary] of [
+  [{ a: { on, row: { planned: [2, 3, 4] } } }, {}, 'ok', 1, 'is healthy. It keeps working if one voter fails.'],
+  [{ a: { on }, b: { on: [4] } }, {}, 'ok', 0, 'is healthy. If one node fails, keyspace b can go down.'],
+  [
+    { a: { on } },
+    { voters: 5 },
+    'ok',
+    1,
+    'is healthy. It keeps working if one node fails; that is the limit of keyspace a.',
+  ],
+  [
+    { a: { on } },
+    { down: [5] },
+    'degraded',
+    0,
+    'works, but needs attention. If one more node fails, keyspace a can go down.',
+  ],
+  [{ a: { on } }, { down: [4, 5] }, 'degraded', 0, 'works, but keyspace a is down.'],
+  [{ a: { on: [1] } }, { down: [1, 2] }, 'down', 0, 'is down: it serves no reads or writes.'],
+  [
+    { a: { on } },
+    { down: [1, 2] },
+    'down',
+    0,
+    'is down: default serves no reads or writes, and no replica moves. There is still a majority in keyspace a.',
+  ],
+] as const) {
+  test(`summary: The cluster ${summary}`, () => {
+    const health = healthOf(given, situation);
+    assert.deepEqual(
+      [health.status, health.toleratedFailures, health.summary],
+      [status, tolerated, `The cluster ${summary}`],
+    );
+  });
+}

@@ -1,0 +1,128 @@
+/** The keyspace service of real nodes, also through its routes. */
+import assert from 'node:assert/strict';
+import { type TestContext, test } from 'node:test';
+import type { KeyspaceInfo } from '../../membership/keyspace-service.js';
+import type { KvorumNode } from '../../node/kvorum-node.js';
+import { startNode } from '../../node/start.js';
+import { startCluster } from '../../testing/cluster.js';
+
+async function startOne(t: TestContext): Promise<KvorumNode> {
+  const node = await startNode({ storage: 'memory', clientAddress: '127.0.0.1:0' });
+  t.after(() => node.close());
+  return node;
+}
+
+/** Asks until the answer fits. */
+async function until<T>(ask: () => Promise<T>, fits: (answer: T) => boolean): Promise<T> {
+  for (;;) {
+    const answer = await ask();
+    if (fits(answer)) return answer;
+    await new Promise((resolve) => setTimeout(resolve, 20));
+  }
+}
+
+const replicasOf = ({ shards }: KeyspaceInfo) => shards.flatMap(({ replicas }) => replicas);
+
+test('a new single node creates, lists, alters and drops keyspaces', async (t) => {
+  const node = await startOne(t);
+  const { keyspaces } = node.cluster;
+  const size = { keys: 0, bytes: 0, historyBytes: 0 };
+  const members = { replicas: [1], leader: 1, learners: [], planned: [1], missing: [], corrupt: [] };
+  const orders = {
+    ...{ name: 'orders', state: 'active', wantedReplicas: 3, ...size, movesLeft: 0, toleratedFailures: 0 },
+    shards: [{ id: 2, ...members, hasMajority: true, ...size }],
+  };
+  assert.deepEqual(await keyspaces.create('orders'), orders);
+  assert.deepEqual(await keyspaces.create('orders', { replicas: 1, ifMissing: true }), orders);
+  assert.deepEqual((await keyspaces.list()).slice(1), [orders]);
+  assert.deepEqual(
+    node.status().shards.map(({ keyspace }) => keyspace),
+    ['system', 'default', 'orders'],
+  );
+  assert.equal((await node.cluster.health()).status, 'degraded');
+  assert.match(await node.metricsText(), /^kvorum_keyspace_missing_replicas\{keyspace="orders"\} 2$/m);
+
+  assert.deepEqual(await keyspaces.alter('orders', { replicas: 1 }), { ...orders, wantedReplicas: 1 });
+  assert.equal((await node.cluster.health()).status, 'ok');
+  await keyspaces.drop('orders');
+  await assert.rejects(keyspaces.describe('orders'), { code: 'KEYSPACE_NOT_FOUND' });
+  assert.equal((await keyspaces.create('orders')).shards[0]?.id, 3);
+});
+
+test('of many callers that create one name, one succeeds', async (t) => {
+  const { keyspaces } = (await startOne(t)).cluster;
+  const results = await Promise.allSettled(Array.from({ length: 20 }, () => keyspaces.create('orders')));
+  const codes = results.map((result) => (result.status === 'fulfilled' ? 'ok' : Object(result.reason).code));
+  assert.deepEqual(codes.sort(), [...Array<string>(19).fill('KEYSPACE_EXISTS'), 'ok']);
+});
+
+test('the routes refuse bad requests with typed errors', async (t) => {
+  const node = await startOne(t);
+  await node.cluster.keyspaces.create('orders');
+  for (const [request, status, code, body] of [
+    ['PUT /keyspaces/orders', 409, 'KEYSPACE_EXISTS'],
+    ['PUT /keyspaces/default', 409, 'KEYSPACE_EXISTS'],
+    ['PUT /keyspaces/', 400, 'INVALID_ARGUMENT'],
+    ['PUT /keyspaces/a%2Fb', 400, 'INVALID_ARGUMENT'],
+    ['PUT /keyspaces/a?replicas=0', 400, 'INVALID_ARGUMENT'],
+    ['PUT /keyspaces/a?replicas=8', 400, 'INVALID_ARGUMENT'],
+    ['PUT /keyspaces/a?replicas=few', 400, 'INVALID_ARGUMENT'],
+    ['PUT /keyspaces/a', 400, 'INVALID_ARGUMENT', '{"replicas":1}'],
+    ['POST /keyspaces/orders', 400, 'INVALID_ARGUMENT'],
+    ['POST /keyspaces/default?replicas=1', 400, 'INVALID_ARGUMENT'],
+    ['DELETE /keyspaces/default', 400, 'INVALID_ARGUMENT'],
+    ['GET /keyspaces/a', 404, 'KEYSPACE_NOT_FOUND'],
+    ['POST /keyspaces/a?replicas=1', 404, 'KEYSPACE_NOT_FOUND'],
+    ['DELETE /keyspaces/a', 404, 'KEYSPACE_NOT_FOUND'],
+  ] as const) {
+    const [method = '', path] = request.split(' ');
+    const answer = await fetch(`http://${node.clientAddress}${path}`, { method, body: body ?? null });
+    assert.deepEqual([answer.status, Object(await answer.json()).error.code], [status, code], request);
+  }
+});
+
+test('before all nodes are upgraded, create names those to upgrade', async (t) => {
+  const cluster = await startCluster(3, { storage: 'memory' }, (id) => (id === 3 ? { protocolMax: 4 } : {}));
+  t.after(() => cluster.close());
+  await cluster.leader();
+  const node = cluster.nodes.get(1) ?? assert.fail();
+  await until(
+    () => node.cluster.members(),
+    ({ members }) => members.every(({ isConnected }) => isConnected),
+  );
+  const message = `keyspaces need this version of kvorum on all nodes: upgrade node 3 (${cluster.nodes.get(3)?.peerAddress})`;
+  await assert.rejects(node.cluster.keyspaces.create('orders'), { code: 'UNAVAILABLE', message });
+  assert.deepEqual((await node.cluster.keyspaces.list()).map(replicasOf), [[1, 2, 3]]);
+});
+
+test('moves show at once after alter, wait during a pause, and a stopped node is named', async (t) => {
+  const cluster = await startCluster(3, { storage: 'memory' });
+  t.after(() => cluster.close());
+  const node = await cluster.leader();
+  const { keyspaces } = node.cluster;
+  await until(
+    () => node.cluster.members(),
+    ({ members }) => members.every(({ isConnected }) => isConnected),
+  );
+  assert.equal(replicasOf(await keyspaces.create('orders', { replicas: 1 })).length, 1);
+  assert.equal((await keyspaces.pause()).isPaused, true);
+  const altered = await keyspaces.alter('orders', { replicas: 3 });
+  assert.deepEqual([altered.movesLeft, replicasOf(altered).length], [2, 1]);
+  assert.deepEqual(
+    (await keyspaces.rebalance()).moves.map(({ state }) => state),
+    ['paused', 'paused'],
+  );
+
+  await keyspaces.resume();
+  const grown = await until(
+    () => keyspaces.describe('orders'),
+    ({ movesLeft }) => movesLeft === 0,
+  );
+  assert.deepEqual([replicasOf(grown), grown.toleratedFailures], [[1, 2, 3], 1]);
+
+  const stopped = [1, 2, 3].find((id) => cluster.nodes.get(id) !== node) ?? assert.fail();
+  await cluster.stop(stopped);
+  const [shard] = (await keyspaces.describe('orders')).shards;
+  assert.deepEqual([shard?.replicas, shard?.missing], [[1, 2, 3], [stopped]]);
+  assert.match((await node.cluster.health()).warnings.join('\n'), /is missing as a replica of keyspace orders/);
+});
