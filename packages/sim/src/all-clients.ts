@@ -65,7 +65,7 @@ function apiWatch({ seed, cluster }: AllClientsDeps, name: string): ApiWatch {
   const random = stream(seed, `watch ${name}`);
   const client = newClient({ processor, network, random }, nodesOf(cluster));
   const log = (what: string): void => cluster.log.add(name, what);
-  return new ApiWatch(name, '', { queue: cluster.queue, client, processor, random, log });
+  return new ApiWatch(name, '', { queue: cluster.queue, client, close: () => client.close(), processor, random, log });
 }
 
 function nodesOf({ machines }: SimCluster): string[] {

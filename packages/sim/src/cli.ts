@@ -6,6 +6,7 @@ import { execFileSync } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { OptionError } from '@kvorum/server/internal/options/option-error.js';
 import { omitStacks, runInProcesses } from './jobs.js';
+import { hasKeyspaceRun, keyspaceKnobs } from './keyspaces/keyspace-knobs.js';
 import { measureGossip } from './gossip/command.js';
 import { huntAll, runOneGroup } from './mutations/command.js';
 import { groupsOf } from './groups/seed-groups.js';
@@ -54,6 +55,9 @@ async function runAll({
     ...(hasGroups ? seeds : [])
       .filter(hasRestoreRun)
       .map((seed): Order => ({ seed, fixed: restoreKnobs, steps, isTwice, groups: [] })),
+    ...(hasGroups ? seeds : [])
+      .filter(hasKeyspaceRun)
+      .map((seed): Order => ({ seed, fixed: keyspaceKnobs, steps, isTwice, groups: [] })),
   ];
   const totals = new Totals();
   const onAnswer = (answer: Answer): void => {

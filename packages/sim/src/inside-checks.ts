@@ -29,9 +29,9 @@ export class InsideChecks {
     this.members = new ConfStateAgreement(reportTo('conf-state agreement'));
   }
 
-  leads({ nodeId, starts }: Machine, shard: number, term: number): void {
+  leads({ nodeId, replicaStarts }: Machine, shard: number, term: number): void {
     this.elections.leads(nodeId, shard, term);
-    this.committed.leads(nodeId, starts, shard, term);
+    this.committed.leads(nodeId, replicaStarts.get(shard) ?? 0, shard, term);
   }
 
   /**
@@ -47,7 +47,8 @@ export class InsideChecks {
   look(machine: Machine): void {
     if (machine.shards === undefined) return;
     for (const replica of machine.shards.all) {
-      const view = viewReplica(machine.nodeId, machine.starts, replica, machine.logs.get(replica.shard));
+      const starts = machine.replicaStarts.get(replica.shard) ?? 0;
+      const view = viewReplica(machine.nodeId, starts, replica, machine.logs.get(replica.shard));
       this.logs.look(view);
       this.committed.look(view);
       this.states.look(view);

@@ -130,6 +130,8 @@ export interface Knobs extends FoundingKnobs {
   readonly recipePrograms: number;
   /** If above 0, the run is of another kind: its whole cluster is restored or emptied this often. Never drawn. */
   readonly replacements: number;
+  /** If above 0, the run is of another kind: it has this many keyspaces besides `default`. Never drawn. */
+  readonly keyspaces: number;
   readonly keys: number;
   readonly valueBytesMax: number;
   /** Mean time between faults. */
@@ -216,6 +218,7 @@ export function drawKnobs(seed: number, fixed: FixedKnobs = {}): Knobs {
     boundedReaders: pick(stream(seed, 'bounded reads'), [0.1, 0.25, 0.5]),
     transactions: drawTransactions(seed, fixed),
     replacements: 0,
+    keyspaces: 0,
     recipePrograms: drawRecipes(stream(seed, 'recipes'), fixed),
     ...drawLives(stream(seed, 'lives'), { nodes, ...definedOf(fixed) }),
   };

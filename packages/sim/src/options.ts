@@ -16,7 +16,7 @@ export interface SimOptions {
   readonly seedsFile: string | undefined;
   /** A group of Raft cores to run alone. */
   readonly group: number | undefined;
-  /** Whether each seed's groups and its run with restores are made too: only if no knobs or steps are given. */
+  /** Whether each seed's groups and its runs with restores or keyspaces are made too: only if no knobs or steps are given. */
   readonly hasGroups: boolean;
   readonly jobs: number;
   /** Knobs that replace those of the seed. */
@@ -46,7 +46,7 @@ export interface HuntAsked {
 }
 
 export const USAGE = `npm run sim -- [options]
-  --seed N             run one seed: a cluster and ten groups of Raft cores; every third also restores a cluster
+  --seed N             run one seed: a cluster and ten groups of Raft cores; two in three also restores or keyspaces
   --seeds K            run K seeds
   --base-seed B        the first of them (default 1)
   --group N            run one group of Raft cores; with --mutations NAME, with that bug

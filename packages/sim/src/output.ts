@@ -34,6 +34,9 @@ export function printGroupFailures({ groupFailures }: Answer, commit: string): v
 /** In this many runs, every kind of fault and work must happen, and the power must fail at every failpoint. */
 const SEEDS_FOR_ALL = 50;
 
+/** What the runs with keyspaces among them must have had. */
+const KEYSPACE_FAULTS = ['placed replica found corrupt', 'pause of minutes', 'late message', 'death', 'operator: drop'];
+
 /** Sums over runs. */
 export class Totals {
   failed = 0;
@@ -48,6 +51,7 @@ export class Totals {
   #groups = 0;
   #runs = 0;
   #restoreRuns = 0;
+  #keyspaceRuns = 0;
   #last: RunReport | undefined;
   #fewest = {
     acknowledged: Number.POSITIVE_INFINITY,
@@ -80,6 +84,12 @@ export class Totals {
       this.#last ??= report;
       return;
     }
+    // A run with keyspaces has minimums of its own.
+    if (report.knobs.keyspaces > 0) {
+      this.#keyspaceRuns += 1;
+      this.#last ??= report;
+      return;
+    }
     this.#runs += 1;
     this.#last = report;
     const menu: ReadonlySet<string> = new Set(faultKinds);
@@ -101,24 +111,32 @@ export class Totals {
    * them.
    */
   missing(): readonly string[] {
-    if (this.#runs < SEEDS_FOR_ALL) return [];
+    if (Math.max(this.#runs, this.#keyspaceRuns) < SEEDS_FOR_ALL) return [];
+    const points = this.#failpointCuts.entries().filter(([, cuts]) => cuts === 0);
+    const ofKeyspaces = this.#keyspaceRuns === 0 ? [] : KEYSPACE_FAULTS;
+    return [
+      ...(this.#runs < SEEDS_FOR_ALL ? [] : this.#missingInUsualRuns()),
+      ...ofKeyspaces.filter((kind) => this.#faults.count(kind) === 0),
+      ...points.map(([name]) => `a power cut at ${name}`),
+    ];
+  }
+
+  #missingInUsualRuns(): readonly string[] {
     const faults = [...faultKinds, ...membershipKinds.map((kind) => `membership: ${kind}`)];
     const works = [
       'snapshots during load',
       'corrupt replicas found',
       ...workloads.map((workload) => `workload ${workload}`),
     ];
-    const points = this.#failpointCuts.entries().filter(([, cuts]) => cuts === 0);
     return [
       ...faults.filter((kind) => this.#faults.count(kind) === 0),
       ...works.filter((work) => this.#counts.count(work) === 0),
-      ...points.map(([name]) => `a power cut at ${name}`),
     ];
   }
 
   print(): void {
     const seconds = (performance.now() - this.#startedMs) / 1000;
-    const seeds = Math.max(this.#runs, this.#restoreRuns);
+    const seeds = Math.max(this.#runs, this.#restoreRuns, this.#keyspaceRuns);
     console.log(`\nfaults: ${list(this.#faults)}`);
     const failpoints = this.#failpointCuts
       .entries()
@@ -134,6 +152,7 @@ export class Totals {
     if (this.#failedGroups.length > 0) console.log(`failed groups: ${this.#failedGroups.join('; ')}`);
     if (this.#groups > 0) console.log(`${this.#groups} groups, ${this.#failedGroups.length} failed`);
     if (this.#restoreRuns > 0) console.log(`${this.#restoreRuns} runs with restores`);
+    if (this.#keyspaceRuns > 0) console.log(`${this.#keyspaceRuns} runs with keyspaces`);
     if (this.failed > 0) console.log(`failed: ${this.#failedSeeds.join('; ')}`);
     console.log(`${seeds} seeds, ${this.failed} failed, ${seconds.toFixed(1)} s`);
   }

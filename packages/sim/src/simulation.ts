@@ -16,12 +16,14 @@ import type { ApiWatch } from './api-clients/api-watch.js';
 import { checkStaleness } from './checkers/staleness.js';
 import type { Violation } from './checkers/violation.js';
 import { FailpointCuts } from './faults/failpoint-cuts.js';
+import { usualFailpoints } from './faults/failpoint-deal.js';
 import { faultyClusterOf } from './faults/faulty-cluster.js';
 import { Moments, NODE_UP } from './faults/moments.js';
 import { FaultSchedule } from './faults/schedule.js';
 import { SureFaults } from './faults/sure-faults.js';
 import { InsideChecks } from './inside-checks.js';
 import { type Activity, isBehind, missedMinimums } from './minimum-activity.js';
+import { KeyspaceRun } from './keyspaces/keyspace-run.js';
 import { drawKnobs, type FaultKind, faultKinds, type Knobs } from './knobs.js';
 import type { Machine } from './machine/machine.js';
 import { firstVotersOf } from './machine/node-options.js';
@@ -67,6 +69,7 @@ const VIOLATIONS_MAX = 5;
 
 /** Runs one seed. Rejects only if the simulator itself has a bug. */
 export function runSeed(seed: number, options: RunOptions = {}): Promise<RunReport> {
+  if ((options.fixed?.keyspaces ?? 0) > 0) return new KeyspaceRun(seed, options).run();
   const isReplaced = (options.fixed?.replacements ?? 0) > 0;
   return (isReplaced ? new RestoreRun(seed, options) : new Simulation(seed, options)).run();
 }
@@ -404,7 +407,7 @@ class Simulation {
       acknowledged: history.acknowledged,
       counts: counts.entries(),
       faults: this.faults.entries(),
-      failpoints: this.failpoints.counts(),
+      failpoints: this.failpoints.counts(usualFailpoints),
       tail: log.tail(),
     };
   }

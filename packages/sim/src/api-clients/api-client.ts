@@ -2,7 +2,7 @@
  * An application with the real client, in a process of its own. It records one operation per call, however often the
  * client retried. It cannot know which node answered.
  */
-import type { Client } from '@kvorum/client';
+import type { Client, Kv } from '@kvorum/client';
 import type { Random } from '@kvorum/server/internal/env/env.js';
 import type { Network } from '@kvorum/server/internal/env/network.js';
 import type { Knobs } from '../knobs.js';
@@ -23,6 +23,8 @@ export interface ApiClientDeps {
   readonly network: Network;
   /** Names of all nodes. */
   readonly nodes: readonly string[];
+  /** A keyspace of a client that others use too. Default: a new client. */
+  readonly client?: Kv;
   readonly log: (what: string) => void;
   readonly isQuiet: () => boolean;
   readonly onDone: (workload: Workload) => void;
@@ -42,7 +44,8 @@ export class ApiClient {
   readonly #deps: ApiClientDeps;
   readonly #knobs: Knobs;
   readonly #requests: RequestSource;
-  readonly #client: Client;
+  readonly #client: Kv;
+  readonly #own: Client | undefined;
   readonly #lanes: number;
   #isStopped = false;
   #waiting = 0;
@@ -56,7 +59,10 @@ export class ApiClient {
     this.processor = processor;
     this.#requests = new RequestSource(id, random, knobs, { isApi: true });
     this.#lanes = integerIn(random, 1, 3);
-    this.#client = newClient({ processor, network, random }, nodes);
+    if (deps.client === undefined) {
+      this.#own = newClient({ processor, network, random }, nodes);
+      this.#client = this.#own;
+    } else this.#client = deps.client;
   }
 
   start(): void {
@@ -69,9 +75,13 @@ export class ApiClient {
     this.#closeWhenDone();
   }
 
+  get isCalling(): boolean {
+    return this.#waiting > 0;
+  }
+
   /** Adds the client's statistics to `counts`. */
   reportStats(counts: Tally): void {
-    const { servers, retries } = this.#client.stats();
+    const { servers = [], retries = 0 } = this.#own?.stats() ?? {};
     counts.add('client retries', retries);
     for (const { reads, writes, batches, failures } of servers) {
       counts.add('client reads sent', reads);
@@ -117,7 +127,7 @@ export class ApiClient {
   }
 
   #closeWhenDone(): void {
-    if (this.#waiting === 0) void this.#client.close();
+    if (this.#waiting === 0) void this.#own?.close();
   }
 }
 

@@ -3,7 +3,7 @@
  * the application restarts a watch only at random, or after an error said that the revision is compacted. It records
  * all events for the checker.
  */
-import { type Client, ClientError, type WatchBatch } from '@kvorum/client';
+import { ClientError, type Kv, type WatchBatch } from '@kvorum/client';
 import type { Random } from '@kvorum/server/internal/env/env.js';
 import type { Processor } from '../machine/processor.js';
 import { textOf } from '../words.js';
@@ -13,9 +13,13 @@ import type { EventQueue } from '../world/event-queue.js';
 
 export interface ApiWatchDeps {
   readonly queue: EventQueue;
-  readonly client: Client;
+  readonly client: Kv;
+  /** Closes the client, unless others use it too. */
+  readonly close?: () => Promise<void>;
   readonly processor: Processor;
   readonly random: Random;
+  /** Whether the application retries after an error with this code. */
+  readonly isExpected?: (code: string) => boolean;
   readonly log: (what: string) => void;
 }
 
@@ -49,7 +53,7 @@ export class ApiWatch {
 
   stop(): void {
     this.#isStopped = true;
-    this.#deps.processor.input(() => void this.#deps.client.close());
+    this.#deps.processor.input(() => void this.#deps.close?.());
   }
 
   /** The client and its process, for other workloads to share. */
@@ -88,10 +92,12 @@ export class ApiWatch {
     const { next } = this.#notes;
     const watch = client.watch({ ...prefix, fromRevision: next, progress: true });
     const from = await watch.started();
+    if (this.#isStopped) return watch.close();
     if (!this.#notes.hasBegun) this.#notes.begin(from);
     else if (from !== next && next > 0) this.bugs.push(`asked from ${next} on, begun at ${from}`);
     const isSlow = chance(random, 0.3);
     for await (const batch of watch) {
+      if (this.#isStopped) break;
       this.#take(batch);
       if (chance(random, WHIM_SHARE)) break;
       if (!isSlow || this.#isHurried || chance(random, 0.8)) continue;
@@ -115,7 +121,7 @@ export class ApiWatch {
     this.#deps.log(`failed ${error instanceof ClientError ? error.code : 'by a bug'}`);
     if (error instanceof ClientError && error.code === 'COMPACTED' && error.compactRevision !== undefined) {
       this.#notes.missed(error.compactRevision);
-    } else if (!(error instanceof ClientError) || !PASSING.has(error.code)) {
+    } else if (!(error instanceof ClientError) || !(PASSING.has(error.code) || this.#deps.isExpected?.(error.code))) {
       this.bugs.push(textOf(error));
     }
   }

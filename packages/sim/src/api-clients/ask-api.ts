@@ -1,6 +1,6 @@
 /** Makes one call with the real client, as an application does, and converts the answer for the history. */
 import {
-  type Client,
+  type Kv,
   ClientError,
   type DeletePrefixResult,
   type DeleteResult,
@@ -18,7 +18,7 @@ import type { TxnRequest, TxnResult, TxnStep } from '../workload/txn-words.js';
 const codesOfBugs: ReadonlySet<string> = new Set(['INTERNAL', 'INVALID_ARGUMENT', 'SEQUENCE_REFUSED']);
 
 /** Never rejects: an error becomes an `unknown` or `refused` answer, and a bug becomes an answer with code `BUG`. */
-export async function askApi(client: Client, request: Request): Promise<Answer> {
+export async function askApi(client: Kv, request: Request): Promise<Answer> {
   try {
     return await call(client, request);
   } catch (error) {
@@ -26,7 +26,7 @@ export async function askApi(client: Client, request: Request): Promise<Answer> 
   }
 }
 
-async function call(client: Client, request: Request): Promise<Answer> {
+async function call(client: Kv, request: Request): Promise<Answer> {
   switch (request.kind) {
     case 'put': {
       const { key, value, ifModRevision, ifAbsent } = request;
@@ -62,7 +62,7 @@ async function call(client: Client, request: Request): Promise<Answer> {
   }
 }
 
-async function list(client: Client, request: Extract<Request, { readonly kind: 'list' }>): Promise<Answer> {
+async function list(client: Kv, request: Extract<Request, { readonly kind: 'list' }>): Promise<Answer> {
   const { prefix, revision } = request;
   const keys: SeenKey[] = [];
   let shown: number | undefined;
@@ -74,7 +74,7 @@ async function list(client: Client, request: Extract<Request, { readonly kind: '
   return shown === undefined ? nothing(request) : seenAt(shown, keys, request);
 }
 
-async function commit(client: Client, { compares, success, failure }: TxnRequest): Promise<Answer> {
+async function commit(client: Kv, { compares, success, failure }: TxnRequest): Promise<Answer> {
   // The steps are known only at run time, so this type has no results.
   const txn: Txn = client.txn();
   for (const { key, target, operator, operand } of compares) txn.if(key, target, operator, operand);

@@ -1,5 +1,5 @@
 /** Uses expiring keys and leases with the real client, which keeps its leases alive until they are revoked. */
-import type { Client, Lease } from '@kvorum/client';
+import type { Kv, Lease } from '@kvorum/client';
 import type { Processor } from '../machine/processor.js';
 import type { Life, LifeAnswer, LifeRequest } from '../workload/life-history.js';
 import type { LifeClient } from '../workload/lives.js';
@@ -8,7 +8,7 @@ import { failure } from './ask-api.js';
 
 export interface LifeApiDeps {
   readonly queue: EventQueue;
-  readonly client: Client;
+  readonly client: Kv;
   readonly processor: Processor;
   readonly log: (what: string) => void;
 }

@@ -7,7 +7,7 @@ import type { Replica } from '@kvorum/server/internal/shard/replica.js';
 
 export interface ReplicaView {
   readonly node: number;
-  /** How many times the node's process has started. */
+  /** Changes whenever the node opens the replica again. */
   readonly process: number;
   readonly shard: number;
   readonly role: string;

@@ -9,7 +9,7 @@ import type { FailpointCount } from '../run-report.js';
 import { chance } from '../world/chance.js';
 import { Tally } from '../world/tally.js';
 import type { FaultyCluster } from './cluster-faults.js';
-import { needsSnapshots, simulatedFailpoints } from './failpoint-deal.js';
+import { needsSnapshots } from './failpoint-deal.js';
 import { leadInTo, triggerOf } from './failpoint-triggers.js';
 
 /** The machine restarts at once, within this time, or as late as after other faults. */
@@ -78,8 +78,8 @@ export class FailpointCuts {
     this.#cut(machine);
   }
 
-  counts(): FailpointCount[] {
-    return simulatedFailpoints.map((name) => ({ name, hits: this.#hits.count(name), cuts: this.#cuts.count(name) }));
+  counts(names: readonly Failpoint[]): FailpointCount[] {
+    return names.map((name) => ({ name, hits: this.#hits.count(name), cuts: this.#cuts.count(name) }));
   }
 
   #cut(machine: Machine): void {
@@ -97,7 +97,8 @@ export class FailpointCuts {
   }
 
   #tryToReach(name: Failpoint): void {
-    if (this.#isOver || !this.#armed.has(name)) return;
+    // Where there are keyspaces, their moves reach the points.
+    if (this.#isOver || !this.#armed.has(name) || this.#cluster.knobs.keyspaces > 0) return;
     const leadIn = leadInTo(name);
     if (leadIn !== undefined && !this.#leadIns.includes(leadIn)) this.#leadIns = [...this.#leadIns, leadIn];
     triggerOf(name)?.(this.#cluster);

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Failpoint } from '@kvorum/server/internal/env/failpoints.js';
 import { runSeed } from '../simulation.js';
-import { dealFailpoints, simulatedFailpoints } from './failpoint-deal.js';
+import { dealFailpoints, usualFailpoints } from './failpoint-deal.js';
 
 test('any fifty consecutive seeds have every failpoint several times', () => {
   for (const base of [0, 1, 777, 123_456_789]) {
@@ -10,7 +10,7 @@ test('any fifty consecutive seeds have every failpoint several times', () => {
     for (let seed = base; seed < base + 50; seed += 1) {
       for (const name of dealFailpoints(seed, 3)) dealt.set(name, (dealt.get(name) ?? 0) + 1);
     }
-    for (const name of simulatedFailpoints) assert.ok((dealt.get(name) ?? 0) >= 4, name);
+    for (const name of usualFailpoints) assert.ok((dealt.get(name) ?? 0) >= 4, name);
   }
 });
 

@@ -35,6 +35,11 @@ export class Moments {
     if (!this.#isOver) for (const { strike } of due) strike(machine);
   }
 
+  /** Drops the faults that still wait. */
+  forget(): void {
+    this.#waiting = [];
+  }
+
   /** No more faults from now on. */
   stop(): void {
     this.#isOver = true;

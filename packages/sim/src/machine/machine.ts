@@ -15,6 +15,7 @@ import type { KvorumNode } from '@kvorum/server/internal/node/kvorum-node.js';
 import { type StartOptions, startNode } from '@kvorum/server/internal/node/start.js';
 import { restoreBackup } from '@kvorum/server/internal/offline/restore.js';
 import type { LogWindow } from '@kvorum/server/internal/shard/log/log-window.js';
+import type { Replica } from '@kvorum/server/internal/shard/replica.js';
 import type { ShardLoop } from '@kvorum/server/internal/shard/shard-loop.js';
 import { MemoryStoreDisk } from '@kvorum/server/internal/storage/memory-revision-store.js';
 import type { StoreKind } from '@kvorum/server/internal/storage/revision-store.js';
@@ -53,6 +54,8 @@ export interface MachineEvents {
   onRole(machine: Machine, shard: number, role: string, term: number): void;
   /** The process has reached a failpoint; a power failure in this call happens exactly there. */
   onFailpoint(machine: Machine, name: Failpoint): void;
+  /** A replica begins to run, at a start too, or is taken out of a running node. */
+  onReplica?(machine: Machine, replica: Replica, isAdded: boolean): void;
   /** What a power failure did to unsynced data. */
   onCut(fate: string, count: number): void;
   /** Entries that are no longer in memory were read from the log on disk. */
@@ -90,7 +93,9 @@ export class Machine {
   node: KvorumNode | undefined;
   shards: ShardLoop | undefined;
   /** By shard, everything in the logs of the running process. */
-  logs = new Map<number, LogWindow>();
+  readonly logs = new Map<number, LogWindow>();
+  /** By shard, how many replicas have run: one for each start, and one each time that a placed replica returns. */
+  readonly replicaStarts = new Map<number, number>();
   processor: Processor | undefined;
   /** The cluster's id for the data directory; 0 before it has one. */
   nodeId: number;
@@ -114,6 +119,8 @@ export class Machine {
   appends: AppendPlace[] = [];
   /** Applies one entry incorrectly, once armed. */
   readonly misreader: Misreader;
+  /** Replaces entries of placed shards. Unlike `misreader`, it is no reason for the node to end. */
+  misreadPlaced: Misreader['read'] | undefined;
   #stores: MemoryStoreDisk;
   #wasFormed = false;
   #directories = 1;
@@ -184,7 +191,7 @@ export class Machine {
       probe: noProbe,
       comparison: { entries: this.#deps.knobs.compareEntries, ms: this.#deps.knobs.compareMs },
       quietAfterTicks: this.#deps.knobs.quietAfterTicks,
-      misread: this.misreader.read,
+      misread: (shard, entry, index) => (this.misreadPlaced ?? this.misreader.read)(shard, entry, index),
       firstMembers: this.#isManaged ? undefined : { voters: firstVotersOf(this.#deps.knobs) },
       inspect: (loop) => whenMine(() => this.#inspect(loop)),
     }).then(
@@ -315,8 +322,19 @@ export class Machine {
   #inspect(loop: ShardLoop): void {
     this.shards = loop;
     for (const { raw } of loop.all) this.#belongsTo(raw.basicStatus().id);
-    const onReadBack = (entries: number): void => this.#deps.events.onReadBack(entries);
-    this.logs = new Map([...loop.all].map(({ shard, log }) => [shard, wholeLog(log, onReadBack)]));
+    const { events } = this.#deps;
+    const onReadBack = (entries: number): void => events.onReadBack(entries);
+    const onAdded = (replica: Replica): void => {
+      if (this.shards !== loop) return;
+      this.logs.set(replica.shard, wholeLog(replica.log, onReadBack));
+      this.replicaStarts.set(replica.shard, (this.replicaStarts.get(replica.shard) ?? 0) + 1);
+      events.onReplica?.(this, replica, true);
+    };
+    for (const replica of loop.all) onAdded(replica);
+    loop.onAdded(onAdded);
+    loop.onRemoved((replica) => {
+      if (this.shards === loop) events.onReplica?.(this, replica, false);
+    });
   }
 
   #failed(error: unknown): void {

@@ -1,10 +1,11 @@
 /**
- * The members of each shard, as seen on all replicas: the newest membership, and older ones that may still apply. A
+ * The members of the two first shards, as seen on all replicas: the newest membership, and older ones that may still apply. A
  * replica that restarts returns to what it had flushed, so an older membership is over only when every member has
  * flushed a later one.
  */
 import type { ConfState } from '@kvorum/core/raft/snapshot.js';
 import { decodeConfState } from '@kvorum/server/internal/shard/configuration/conf-state-codec.js';
+import { isPlaced } from '@kvorum/server/internal/membership/placement/placement.js';
 import { DEFAULT_SHARD } from '@kvorum/server/internal/node/status.js';
 import type { Machine } from '../machine/machine.js';
 
@@ -57,6 +58,7 @@ export class MemberBook {
   look(machine: Machine): void {
     this.#isLossFresh();
     for (const replica of machine.shards?.all ?? []) {
+      if (isPlaced(replica.shard)) continue;
       const { machine: state, confHistory } = replica;
       const book = this.#book(replica.shard);
       book.flushed.set(machine.nodeId, replica.flushedIndex);

@@ -6,12 +6,11 @@ import type { Random } from '@kvorum/server/internal/env/env.js';
 import type { KvService } from '@kvorum/server/internal/service/kv-service.js';
 import { newClient } from '../api-clients/client-host.js';
 import { checkHistories } from '../checkers/histories.js';
-import type { Violation } from '../checkers/violation.js';
 import { drawKnobs, type Knobs } from '../knobs.js';
 import type { Machine } from '../machine/machine.js';
 import { hasPeers } from '../membership/draw-founding.js';
-import { pump } from '../pump.js';
 import type { RunOptions, RunReport } from '../run-report.js';
+import { Script } from '../script.js';
 import { SimCluster } from '../sim-cluster.js';
 import { textOf } from '../words.js';
 import { chance, integerIn, pick, shuffled, spread, stream } from '../world/chance.js';
@@ -35,47 +34,34 @@ interface Backup {
   readonly chunks: readonly Uint8Array[];
 }
 
-/** Ends the run early; the reason is already known. */
-class RunEnded extends Error {}
-
 export class RestoreRun {
   readonly #seed: number;
   readonly #knobs: Knobs;
-  readonly #stepsMax: number;
-  readonly #goesOnAfterBugs: boolean;
   readonly #random: Random;
   readonly #cluster: SimCluster;
   readonly #notes: RestoreNotes = { histories: [], writes: [], watches: [], tokens: [] };
-  readonly #violations: Violation[] = [];
+  readonly #script: Script;
   readonly #faults = new Tally();
   readonly #followers: Program[] = [];
   #history = 0;
 
-  constructor(seed: number, { fixed, print, steps, goesOnAfterBugs = false }: RunOptions) {
+  constructor(seed: number, options: RunOptions) {
+    const { fixed, print } = options;
     const drawn = drawKnobs(seed, fixed);
     this.#seed = seed;
     this.#knobs = { ...drawn, apiClients: FOLLOWERS, firstVoters: drawn.nodes };
-    this.#stepsMax = steps ?? Number.POSITIVE_INFINITY;
-    this.#goesOnAfterBugs = goesOnAfterBugs;
     this.#random = stream(seed, 'restores');
     const ignore = (): void => undefined;
     const ignored = { onLogged: ignore, onUp: ignore, onRole: ignore, onCut: ignore, onReadBack: ignore };
     const onFailed = ({ name }: Machine, error: unknown): void =>
-      this.#violate('nodes run', `${name} ended: ${textOf(error)}`);
+      this.#script.violate('nodes run', `${name} ended: ${textOf(error)}`);
     this.#cluster = new SimCluster({ seed, knobs: this.#knobs, print }, { ...ignored, onFailpoint: ignore, onFailed });
+    this.#script = new Script(this.#cluster, options);
   }
 
   async run(): Promise<RunReport> {
-    const onRejection = (reason: unknown): void => this.#violate('no unhandled rejection', textOf(reason));
-    process.on('unhandledRejection', onRejection);
-    try {
-      await this.#runHistories();
-    } catch (error) {
-      if (!(error instanceof RunEnded)) this.#violate('no uncaught exception', textOf(error));
-    } finally {
-      process.off('unhandledRejection', onRejection);
-    }
-    checkHistories(this.#notes, (message) => this.#violate('histories', message));
+    await this.#script.run(() => this.#runHistories());
+    checkHistories(this.#notes, (message) => this.#script.violate('histories', message));
     this.#cluster.abandon();
     return this.#report();
   }
@@ -114,7 +100,7 @@ export class RestoreRun {
     return new Program({
       ...{ host, knowsHistory, nodes: this.#nodes, notes: this.#notes, history: () => this.#history },
       log: (what) => cluster.log.add(host.name, what),
-      violate: (checker, message) => this.#violate(checker, message),
+      violate: (checker, message) => this.#script.violate(checker, message),
     });
   }
 
@@ -126,9 +112,9 @@ export class RestoreRun {
     const waiting = (): string[] =>
       this.#cluster.machines.filter(({ node }) => node?.status().isReady !== true).map(({ name }) => name);
     const { queue } = this.#cluster;
-    for (const limitMs = queue.nowMs + WAIT_MS_MAX; waiting().length > 0; await this.#sleep(LOOK_EVERY_MS)) {
+    for (const limitMs = queue.nowMs + WAIT_MS_MAX; waiting().length > 0; await this.#script.sleep(LOOK_EVERY_MS)) {
       if (queue.nowMs > limitMs)
-        this.#end('liveness', `history ${this.#history} does not start on ${waiting().join(', ')}`);
+        this.#script.end('liveness', `history ${this.#history} does not start on ${waiting().join(', ')}`);
     }
   }
 
@@ -136,7 +122,7 @@ export class RestoreRun {
   async #runWithFault(): Promise<void> {
     const random = this.#random;
     const { machines, clientHosts, log } = this.#cluster;
-    await this.#sleep(spread(random, 10, 2_000));
+    await this.#script.sleep(spread(random, 10, 2_000));
     if (chance(random, 0.3)) {
       const [name, processor] = pick(random, [...clientHosts]);
       log.add('--', `pause ${name}`);
@@ -145,7 +131,7 @@ export class RestoreRun {
     if (!chance(random, 0.3)) return;
     const machine = pick(random, machines);
     machine.cutPower();
-    await this.#sleep(spread(random, 10, 1_000));
+    await this.#script.sleep(spread(random, 10, 1_000));
     machine.start();
     await this.#awaitCluster();
   }
@@ -167,8 +153,8 @@ export class RestoreRun {
       const mark = `${WRITES_PREFIX}mark-${history}-${round}`;
       const behind = (): string[] => this.#followers.flatMap((program) => program.behind(mark));
       await this.#attempt(host.processor, () => write(mark));
-      if (await this.#until(() => behind().length === 0, 2_000)) break;
-      if (queue.nowMs > limitMs) this.#end('followers', `silent in history ${history}: ${behind().join(', ')}`);
+      if (await this.#script.until(() => behind().length === 0, 2_000)) break;
+      if (queue.nowMs > limitMs) this.#script.end('followers', `silent in history ${history}: ${behind().join(', ')}`);
     }
     host.processor.end();
   }
@@ -179,7 +165,7 @@ export class RestoreRun {
     const links = [...clientHosts.keys()].flatMap((program) => this.#nodes.map((node) => ({ program, node })));
     log.add('--', 'programs are cut off');
     for (const { program, node } of links) network.cut(node, program);
-    await this.#sleep(spread(this.#random, 1, 500));
+    await this.#script.sleep(spread(this.#random, 1, 500));
     for (const { program, node } of links) network.cut(program, node);
   }
 
@@ -195,9 +181,9 @@ export class RestoreRun {
     const restored = backup === undefined ? [] : machines.slice(0, hasPeers(this.#knobs) ? undefined : 1);
     for (const machine of restored) await this.#await(machine.restore(backup?.chunks ?? []));
     for (const machine of restored) machine.start();
-    await this.#until(() => restored.every(({ isUp }) => isUp), WAIT_MS_MAX);
+    await this.#script.until(() => restored.every(({ isUp }) => isUp), WAIT_MS_MAX);
     for (const machine of shuffled(this.#random, machines)) {
-      await this.#sleep(integerIn(this.#random, 0, 100));
+      await this.#script.sleep(integerIn(this.#random, 0, 100));
       machine.start();
     }
   }
@@ -205,12 +191,12 @@ export class RestoreRun {
   /** Asks nodes directly, until one answers. */
   async #ask<T>(what: string, call: (kv: KvService) => Promise<T>): Promise<T> {
     const { queue, machines } = this.#cluster;
-    for (const limitMs = queue.nowMs + WAIT_MS_MAX; queue.nowMs < limitMs; await this.#sleep(RETRY_MS)) {
+    for (const limitMs = queue.nowMs + WAIT_MS_MAX; queue.nowMs < limitMs; await this.#script.sleep(RETRY_MS)) {
       const { node, processor } = pick(this.#random, machines);
       const answer = node && processor && (await this.#attempt(processor, () => call(node.kv)));
       if (answer !== undefined) return answer;
     }
-    return this.#end('liveness', `no node of history ${this.#history} gives ${what}`);
+    return this.#script.end('liveness', `no node of history ${this.#history} gives ${what}`);
   }
 
   /** Runs `call` in a process. Undefined if it fails. */
@@ -228,49 +214,19 @@ export class RestoreRun {
     let isSettled = false;
     const settle = (): void => void (isSettled = true);
     promise.then(settle, settle);
-    if (!(await this.#until(() => isSettled, WAIT_MS_MAX))) this.#end('liveness', 'a call does not end');
+    if (!(await this.#script.until(() => isSettled, WAIT_MS_MAX))) this.#script.end('liveness', 'a call does not end');
     return promise;
   }
 
-  async #sleep(ms: number): Promise<void> {
-    await this.#until(() => false, ms);
-  }
-
-  /** Runs the simulation until `isDone`; false if `withinMs` passes first. */
-  async #until(isDone: () => boolean, withinMs: number): Promise<boolean> {
-    const { queue } = this.#cluster;
-    const isBroken = (): boolean => this.#violations.length > 0 && !this.#goesOnAfterBugs;
-    const isOver = (): boolean => isBroken() || queue.steps >= this.#stepsMax;
-    let isLate = false;
-    const alarm = queue.after(withinMs, () => (isLate = true));
-    await pump(queue, () => isLate || isOver() || isDone());
-    alarm.cancel();
-    if (isOver()) throw new RunEnded();
-    return !isLate;
-  }
-
-  #end(checker: string, message: string): never {
-    this.#violate(checker, message);
-    throw new RunEnded();
-  }
-
-  /** Keeps the first violation of each checker: the others mostly follow from it. */
-  #violate(checker: string, message: string): void {
-    if (this.#violations.some((known) => known.checker === checker)) return;
-    this.#cluster.log.add('!!', `${checker}: ${message}`);
-    this.#violations.push({ checker, message });
-  }
-
   #report(): RunReport {
-    const { log, queue } = this.#cluster;
     const { writes, watches, tokens } = this.#notes;
     const counts = new Tally();
     counts.add('writes open when their history ended', writes.filter(({ first, last }) => first < last).length);
     counts.add('watches across histories checked', watches.length);
     counts.add('tokens across histories checked', tokens.length);
     return {
-      ...{ seed: this.#seed, knobs: this.#knobs, violations: this.#violations, endedByBug: 0, failpoints: [] },
-      ...{ digest: log.digest(), lines: log.lines, tail: log.tail(), steps: queue.steps, simulatedMs: queue.nowMs },
+      ...{ seed: this.#seed, knobs: this.#knobs, endedByBug: 0, failpoints: [] },
+      ...this.#script.report(),
       operations: writes.length,
       acknowledged: writes.filter(({ outcome }) => typeof outcome === 'number').length,
       counts: counts.entries(),

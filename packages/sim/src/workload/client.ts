@@ -3,7 +3,8 @@
  */
 import type { Random } from '@kvorum/server/internal/env/env.js';
 import { DEFAULT_SHARD } from '@kvorum/server/internal/node/status.js';
-import type { WriteSession } from '@kvorum/server/internal/service/kv-service.js';
+import type { KvorumNode } from '@kvorum/server/internal/node/kvorum-node.js';
+import type { KvService, WriteSession } from '@kvorum/server/internal/service/kv-service.js';
 import type { Knobs } from '../knobs.js';
 import type { Machine } from '../machine/machine.js';
 import { chance, exponential, pick } from '../world/chance.js';
@@ -17,6 +18,8 @@ export interface ClientDeps {
   readonly random: Random;
   readonly history: History;
   readonly machines: readonly Machine[];
+  /** Default: the default keyspace. */
+  readonly kvOf?: (node: KvorumNode) => KvService;
   readonly log: (who: string, what: string) => void;
   /** Whether the run has had too little activity so far; if so, clients pause less. */
   readonly isQuiet: () => boolean;
@@ -127,7 +130,7 @@ export class Client {
       finish({ kind: 'unknown', code: 'NONE' });
     });
     processor.input(() => {
-      void perform(node.kv, request, asked.session).then((answer) => {
+      void perform(this.#kvOf(node), request, asked.session).then((answer) => {
         // A dead process sends no answers.
         if (isDone || processor.isDead) return;
         log(`c${this.#id}`, `told ${JSON.stringify(answer)}`);
@@ -179,17 +182,24 @@ export class Client {
     };
     const giveUp = queue.after(GIVE_UP_MS, finish);
     processor?.input(() => {
-      void node?.kv.openSession().then(
-        ({ id }) => {
-          if (isDone || processor.isDead) return;
-          log(`c${this.#id}`, `session ${id}`);
-          this.#sessionId = id;
-          this.#sequence = 0;
-          finish();
-        },
-        () => finish(),
-      );
+      if (node === undefined) return;
+      void this.#kvOf(node)
+        .openSession()
+        .then(
+          ({ id }) => {
+            if (isDone || processor.isDead) return;
+            log(`c${this.#id}`, `session ${id}`);
+            this.#sessionId = id;
+            this.#sequence = 0;
+            finish();
+          },
+          () => finish(),
+        );
     });
+  }
+
+  #kvOf(node: KvorumNode): KvService {
+    return this.#deps.kvOf?.(node) ?? node.kv;
   }
 
   #stamp(): WriteSession | undefined {

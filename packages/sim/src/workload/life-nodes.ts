@@ -2,6 +2,7 @@
  * Calls nodes' services for expiring keys. Each request goes to another node, because all must give the same answers.
  */
 import type { Random } from '@kvorum/server/internal/env/env.js';
+import type { KvorumNode } from '@kvorum/server/internal/node/kvorum-node.js';
 import type { KvService } from '@kvorum/server/internal/service/kv-service.js';
 import type { Machine } from '../machine/machine.js';
 import { pick } from '../world/chance.js';
@@ -14,6 +15,8 @@ export interface LifeNodesDeps {
   readonly queue: EventQueue;
   readonly random: Random;
   readonly machines: readonly Machine[];
+  /** Default: the default keyspace. */
+  readonly kvOf?: (node: KvorumNode) => KvService;
   readonly log: (what: string) => void;
 }
 
@@ -33,7 +36,7 @@ export class LifeNodes implements LifeClient {
   }
 
   ask(request: LifeRequest, id: number): Promise<LifeAnswer> {
-    const { queue, random, machines, log } = this.#deps;
+    const { queue, random, machines, log, kvOf = (node) => node.kv } = this.#deps;
     const up = machines.filter(({ isUp }) => isUp);
     const { name, node, processor, misreader } = up.length === 0 ? {} : pick(random, up);
     return new Promise((resolve) => {
@@ -45,7 +48,7 @@ export class LifeNodes implements LifeClient {
       const giveUp = queue.after(GIVE_UP_MS, () => finish({ kind: 'unknown', code: 'NONE' }));
       log(`ask ${id} ${String(name)} ${JSON.stringify(request)}`);
       processor?.input(() => {
-        void call(node?.kv, request, id).then((answer) => {
+        void call(node && kvOf(node), request, id).then((answer) => {
           // A dead process sends no answers, and those of a corrupt replica are ignored.
           if (!processor.isDead && misreader?.hasMisread !== true) finish(answer);
         });

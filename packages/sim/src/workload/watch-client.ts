@@ -4,6 +4,7 @@
  */
 import { KvorumError } from '@kvorum/protocol';
 import type { Random } from '@kvorum/server/internal/env/env.js';
+import type { KvorumNode } from '@kvorum/server/internal/node/kvorum-node.js';
 import type { KvService, Watch, WatchBatch } from '@kvorum/server/internal/service/kv-service.js';
 import type { Machine } from '../machine/machine.js';
 import { textOf } from '../words.js';
@@ -15,6 +16,8 @@ export interface WatchClientDeps {
   readonly queue: EventQueue;
   readonly random: Random;
   readonly machines: readonly Machine[];
+  /** Default: the default keyspace. */
+  readonly kvOf?: (node: KvorumNode) => KvService;
   readonly log: (who: string, what: string) => void;
 }
 
@@ -104,7 +107,7 @@ export class WatchClient {
     const epoch = this.#epoch;
     log(this.name, `watch ${machine.name} from ${this.#notes.next}`);
     const isMine = (): boolean => this.#epoch === epoch && !processor.isDead;
-    processor.input(() => void this.#follow(machine, node.kv, isMine));
+    processor.input(() => void this.#follow(machine, this.#deps.kvOf?.(node) ?? node.kv, isMine));
   }
 
   /** Reads one watch to its end. Never rejects. */

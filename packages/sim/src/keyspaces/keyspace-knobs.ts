@@ -1,0 +1,66 @@
+/** Which seeds also make a run with keyspaces, and the knobs of such a run. */
+import { dealKeyspaceFailpoints } from '../faults/failpoint-deal.js';
+import { definedOf, drawKnobs, type FaultKind, type FixedKnobs, type Knobs } from '../knobs.js';
+import { chance, integerIn, pick, spread, stream } from '../world/chance.js';
+
+export const keyspaceKnobs: FixedKnobs = { keyspaces: 3 };
+
+const ONE_SEED_IN = 3;
+
+export function hasKeyspaceRun(seed: number): boolean {
+  return seed % ONE_SEED_IN === 1;
+}
+
+/** These destroy no data, and leave the clocks alone: the usual run covers those. */
+const faultMenu: readonly FaultKind[] = [
+  ...(['powerCut', 'processKill', 'allPowerCut', 'pause', 'diskStall', 'storeStalled', 'storeFailed'] as const),
+  ...(['cutOneWay', 'splitNodes', 'bridge', 'isolateLeader', 'resetLink', 'slowLink', 'failedSync'] as const),
+  ...(['cutNewLeader', 'cutInSnapshot', 'cutAfterStart', 'cutAtVoteSync', 'failedWrite'] as const),
+  ...(['clientReset', 'clientAnswersLost', 'clientCutOff'] as const),
+];
+
+/** What is rare or takes long is dealt: each card goes to one run in eight. */
+const cards: readonly Partial<Knobs>[] = [
+  { sureFaults: ['silentCorruption'] },
+  {},
+  { sureFaults: ['wipe'] },
+  { idleMinutes: 2 },
+  { sureFaults: ['silentCorruption'] },
+  {},
+  {},
+  {},
+];
+
+/** Nodes tick slowly and clients are few, because each keyspace adds to the cost of the run. */
+export function drawKeyspaceKnobs(seed: number, fixed: FixedKnobs): Knobs {
+  const random = stream(seed, 'knobs of keyspaces');
+  const hand = Math.floor(seed / ONE_SEED_IN);
+  const card = fixed.faults === undefined ? cards[hand % cards.length] : {};
+  const drawnNodes = pick(random, card?.sureFaults === undefined ? [3, 3, 4, 4, 4, 5, 6] : [4, 4, 5]);
+  const nodes = fixed.nodes ?? drawnNodes;
+  const heartbeatMs = integerIn(random, 120, 240);
+  const share = 0.2 + 0.5 * random.float();
+  return {
+    ...drawKnobs(seed, { nodes }),
+    founding: 'bootstrap',
+    wantedVoters: 3,
+    gossipPreset: pick(random, ['lan', 'local'] as const),
+    deadNodeGraceMs: Math.round(spread(random, 1000, 3000)),
+    heartbeatMs,
+    electionTimeoutMs: Math.round(heartbeatMs * (3 + 3 * random.float())),
+    requestTimeoutMs: integerIn(random, 1000, 4000),
+    quietAfterTicks: integerIn(random, 1, 20),
+    faultsMs: integerIn(random, 10_000, 14_000),
+    faultEveryMs: spread(random, 700, 2000),
+    faultLastsMs: spread(random, 200, 2000),
+    faults: ['resetLink', ...faultMenu.filter((kind) => kind !== 'resetLink' && chance(random, share))],
+    splitProbability: chance(random, 0.2) ? 0.1 : 0,
+    sureFaults: [],
+    failpoints: dealKeyspaceFailpoints(hand),
+    membershipEveryMs: Math.round(spread(random, 500, 1500)),
+    ...{ clients: 2, apiClients: 1, thinkMs: spread(random, 250, 600), keys: integerIn(random, 1, 12) },
+    ...{ lifeEveryMs: 4000, idleMinutes: 0, recipePrograms: 0, boundedReaders: 0.1 },
+    ...card,
+    ...definedOf(fixed),
+  };
+}

@@ -1,0 +1,340 @@
+/**
+ * A run with keyspaces. While clients use them and faults happen, operators create, alter and drop them, and nodes come
+ * and go. Then all faults end: every replica must reach its place, and nothing may be left over.
+ */
+import { confStateOf } from '@kvorum/core/raft/snapshot.js';
+import { newClient } from '../api-clients/client-host.js';
+import { FailpointCuts } from '../faults/failpoint-cuts.js';
+import { keyspaceFailpoints } from '../faults/failpoint-deal.js';
+import { faultyClusterOf } from '../faults/faulty-cluster.js';
+import { Moments, NODE_UP } from '../faults/moments.js';
+import { FaultSchedule } from '../faults/schedule.js';
+import { InsideChecks } from '../inside-checks.js';
+import type { Knobs } from '../knobs.js';
+import type { Machine } from '../machine/machine.js';
+import { MemberBook } from '../membership/member-book.js';
+import { Operators } from '../membership/operators.js';
+import { NodeEnds } from '../node-ends.js';
+import type { RunOptions, RunReport, Violate } from '../run-report.js';
+import { Script } from '../script.js';
+import { type ClusterEvents, SimCluster } from '../sim-cluster.js';
+import { perform } from '../workload/perform.js';
+import { chance, pick, stream } from '../world/chance.js';
+import { Tally } from '../world/tally.js';
+import { KeyspaceFaults } from './keyspace-faults.js';
+import { drawKeyspaceKnobs } from './keyspace-knobs.js';
+import { KeyspaceName } from './keyspace-name.js';
+import { KeyspaceOperators } from './keyspace-operators.js';
+import { LateMessages } from './late-messages.js';
+import { ShardObserver } from './shard-observer.js';
+import { unequal, unplaced } from './unplaced.js';
+
+const LOOK_EVERY_MS = 200;
+/** Operators repeat what they ask for at this interval. */
+const ASK_EVERY_MS = 1_000;
+/** Time for the cluster to reach a state, without faults. */
+const WAIT_MS_MAX = 90_000;
+/** Requests without faults, for whatever the run still lacks. */
+const EXTRA_ROUNDS_MAX = 8;
+/** Nodes leave and change their votes this much more rarely than keyspaces change. */
+const MEMBERS_SLOWER = 2;
+const MINUTE_MS = 60_000;
+
+/** A run in which one of these is lower proves too little. */
+const minimums = { 'replicas deleted': 2, 'replicas that returned': 1, 'names reused': 1, 'calls forwarded': 5 };
+const ACKNOWLEDGED_MIN = 40;
+
+export class KeyspaceRun {
+  readonly #seed: number;
+  readonly #knobs: Knobs;
+  readonly #cluster: SimCluster;
+  readonly #script: Script;
+  readonly #faults = new Tally();
+  readonly #counts = new Tally();
+  readonly #moments = new Moments();
+  readonly #checks: InsideChecks;
+  readonly #observer: ShardObserver;
+  readonly #book: MemberBook;
+  readonly #ends: NodeEnds;
+  readonly #names: readonly KeyspaceName[];
+  readonly #operators: KeyspaceOperators;
+  readonly #members: Operators;
+  readonly #schedule: FaultSchedule;
+  readonly #failpoints: FailpointCuts;
+  readonly #ownFaults: KeyspaceFaults;
+  readonly #late: LateMessages;
+  readonly #violate: Violate = (checker, message) => this.#script.violate(checker, message);
+
+  constructor(seed: number, options: RunOptions) {
+    const { fixed = {}, print, goesOnAfterBugs = false } = options;
+    const knobs = drawKeyspaceKnobs(seed, fixed);
+    const cluster = new SimCluster({ seed, knobs, print }, this.#clusterEvents());
+    const { queue, machines } = cluster;
+    const [faults, counts, moments, violate] = [this.#faults, this.#counts, this.#moments, this.#violate];
+    this.#seed = seed;
+    this.#knobs = knobs;
+    this.#cluster = cluster;
+    this.#script = new Script(cluster, options);
+    this.#checks = new InsideChecks(violate);
+    const host = cluster.addClientHost('app');
+    const client = newClient(
+      host,
+      machines.map(({ name }) => name),
+    );
+    const ofLoads = { seed, knobs, cluster, counts, host, client };
+    const names = Array.from({ length: knobs.keyspaces }, (_, i) => new KeyspaceName(`ks${i + 1}`, ofLoads));
+    this.#names = names;
+    const observer = new ShardObserver({
+      ...{ counts, violate },
+      onRegistry: (rows) => {
+        for (const one of names) one.follow(rows.find(({ name }) => name === one.name));
+      },
+      onSealed: (shard, state) => {
+        const load = names.flatMap(({ loads }) => loads).find((one) => one.shard === shard);
+        if (load === undefined) return;
+        load.droppedMs = Math.min(load.droppedMs, queue.nowMs);
+        load.keepContent(state);
+      },
+    });
+    this.#observer = observer;
+    const randomOf = (name: string) => ({ random: stream(seed, name) });
+    const ofEnds = { offMs: knobs.faultLastsMs, isManaged: true, goesOnAfterBugs };
+    const ends = new NodeEnds({ queue, counts, violate, ...randomOf('ends') }, ofEnds);
+    const book = new MemberBook(machines, confStateOf([1]), {
+      nowMs: () => queue.nowMs,
+      settleMs: knobs.requestTimeoutMs,
+    });
+    this.#ends = ends;
+    this.#book = book;
+    const ofAll = { knobs, cluster, book, ends, moments, faults, counts, violate, areNodesNeeded: () => false };
+    const faulty = (name: string) => {
+      const all = faultyClusterOf({ ...ofAll, ...randomOf(name) }, knobs);
+      return {
+        ...all,
+        leader: () => cluster.leaderOf(pick(all.random, [0, ...observer.registry.placement.shards.keys()])),
+      };
+    };
+    this.#schedule = new FaultSchedule(faulty('faults'), { isQuiet: () => false, holdsBack: () => false });
+    this.#failpoints = new FailpointCuts(faulty('failpoints'));
+    this.#ownFaults = new KeyspaceFaults(faulty('faults of keyspaces'), observer);
+    this.#late = new LateMessages(faulty('late messages'));
+    this.#operators = new KeyspaceOperators({ ...ofAll, observer, names, ...randomOf('operators') });
+    // A single voter of the system shard might be the node that loses its disk.
+    const membershipEveryMs = knobs.sureFaults.includes('wipe') ? 0 : MEMBERS_SLOWER * knobs.membershipEveryMs;
+    const ofMembers = {
+      ...ofAll,
+      ...randomOf('membership'),
+      startLater: (machine: Machine) => ends.startLater(machine),
+    };
+    this.#members = new Operators(ofMembers, { ...knobs, membershipEveryMs });
+  }
+
+  async run(): Promise<RunReport> {
+    await this.#script.run(async () => {
+      await this.#begin();
+      await this.#runFaults();
+      await this.#settle();
+      await this.#addWhatIsMissing();
+      if (this.#knobs.idleMinutes > 0) await this.#pauseForMinutes();
+      await this.#finish();
+    });
+    for (const name of this.#names) name.check(this.#violate);
+    this.#cluster.abandon();
+    return this.#report();
+  }
+
+  /** In larger clusters, the last node may join later. */
+  async #begin(): Promise<void> {
+    const { machines, log, queue } = this.#cluster;
+    const random = stream(this.#seed, 'first nodes');
+    log.add('--', JSON.stringify({ seed: this.#seed, ...this.#knobs }));
+    const first = machines.slice(0, machines.length > 3 && chance(random, 0.5) ? -1 : undefined);
+    for (const machine of first) machine.start();
+    this.#lookEvery();
+    const isReady = ({ node }: Machine): boolean => node?.status().isReady === true;
+    await this.#reach('liveness', () => (first.every(isReady) ? undefined : 'the cluster does not start'));
+    this.#failpoints.start();
+    await this.#reach(
+      'liveness',
+      () => this.#missingKeyspace(),
+      () => this.#operators.createMissing(),
+    );
+    for (const name of this.#names) name.startWriters();
+    for (const late of machines.slice(first.length))
+      queue.after(random.float() * this.#knobs.faultsMs, () => late.start());
+  }
+
+  async #runFaults(): Promise<void> {
+    const sources = [this.#schedule, this.#operators, this.#members];
+    for (const source of [...sources, this.#ownFaults, this.#late]) source.start();
+    await this.#script.sleep(this.#knobs.faultsMs);
+    this.#cluster.log.add('--', 'heal');
+    for (const source of sources) source.stop();
+    this.#moments.forget();
+    this.#cluster.heal();
+  }
+
+  /** Until every keyspace exists and is in its place. */
+  async #settle(): Promise<void> {
+    const operators = this.#operators;
+    const observer = this.#observer;
+    const isLost = (): boolean => observer.registry.nodes.has(this.#ownFaults.lostNode ?? 0);
+    const missing = (): string | undefined =>
+      this.#missingKeyspace() ??
+      unplaced(observer.registry, this.#cluster.machines) ??
+      (operators.isBusy ? 'an operator has no answer' : undefined);
+    await this.#reach('placement settles', missing, () => {
+      if (operators.isBusy) return;
+      operators.allowAll();
+      operators.createMissing();
+      if (isLost()) operators.remove(this.#ownFaults.lostNode ?? 0);
+    });
+  }
+
+  /** A keyspace shrinks and grows, or is dropped, until enough has happened and each failpoint was reached. */
+  async #addWhatIsMissing(): Promise<void> {
+    const operators = this.#operators;
+    const [{ name } = { name: '' }] = this.#names;
+    for (let round = 0; round < EXTRA_ROUNDS_MAX; round += 1) {
+      if (this.#missedMinimums().length === 0 && this.#failpoints.isDone) break;
+      const { replicas = 0 } = this.#observer.registry.placement.keyspaces.get(name) ?? {};
+      if (this.#counts.count('names reused') === 0) operators.drop(name);
+      else operators.alter(name, replicas > operators.replicasMin ? operators.replicasMin : this.#knobs.nodes);
+      await this.#settle();
+    }
+    this.#failpoints.stop();
+  }
+
+  /** A node stands still with everything that is on its way to it, while its replicas move and a keyspace is dropped. */
+  async #pauseForMinutes(): Promise<void> {
+    const random = stream(this.#seed, 'long pause');
+    const { processor, name } = pick(random, this.#cluster.machines);
+    const forMs = this.#knobs.idleMinutes * MINUTE_MS;
+    this.#cluster.log.add('--', `${name} pauses for ${forMs}`);
+    this.#faults.add('pause of minutes');
+    processor?.pause(forMs);
+    await this.#script.sleep(ASK_EVERY_MS);
+    for (const one of this.#names) one.stopCalls();
+    this.#operators.drop(pick(random, this.#names).name);
+    await this.#script.sleep(forMs);
+    await this.#settle();
+  }
+
+  /** Replicas must become equal, and watches must get everything. */
+  async #finish(): Promise<void> {
+    const cluster = this.#cluster;
+    const observer = this.#observer;
+    this.#moments.stop();
+    this.#late.stop();
+    cluster.heal();
+    for (const name of this.#names) name.stopCalls();
+    await this.#settle();
+    const loads = this.#names.flatMap(({ current }) => current ?? []);
+    const goals = loads.map((load) => ({ load, revision: observer.shards.newest(load.shard)?.revision ?? 0 }));
+    const behind = (): string | undefined => {
+      const [name] = goals.flatMap(({ load, revision }) => load.watchesBehind(revision));
+      return name && `${name} is not told of the last revision`;
+    };
+    // Without a write, real clients hear only rarely that there is nothing new.
+    await this.#reach('watches', behind, () => {
+      const { node, processor } = cluster.leader() ?? {};
+      const request = { kind: 'put', key: 'last', value: `${cluster.queue.nowMs}` } as const;
+      for (const { row } of loads) processor?.input(() => void (node && perform(node.keyspace(row.name), request)));
+    });
+    const calling = (): string | undefined => loads.find(({ isCalling }) => isCalling) && 'a call does not end';
+    await this.#reach(
+      'convergence',
+      () => calling() ?? unplaced(observer.registry, cluster.machines) ?? unequal(observer.registry, cluster.machines),
+    );
+    for (const load of loads) {
+      const state = cluster.leaderOf(load.shard)?.shards?.shard(load.shard)?.machine;
+      if (state !== undefined) load.keepContent(state);
+    }
+    for (const missed of this.#missedMinimums()) this.#violate('enough happens', missed);
+  }
+
+  #missingKeyspace(): string | undefined {
+    const missing = this.#names.find(({ current }) => current === undefined);
+    return missing && `${missing.name} is not created`;
+  }
+
+  #missedMinimums(): string[] {
+    const counts = [
+      ...Object.entries(minimums).map(([what, least]) => ({ what, least, count: this.#counts.count(what) })),
+      { what: 'moves', least: 1, count: this.#observer.shards.promotions },
+      { what: 'acknowledged operations', least: ACKNOWLEDGED_MIN, count: this.#sum('acknowledged') },
+    ];
+    return counts.flatMap(({ what, least, count }) =>
+      count < least ? [`${count} ${what}, of at least ${least}`] : [],
+    );
+  }
+
+  /** Runs until nothing is `missing`, and calls `help` now and then. Ends the run if it takes too long. */
+  async #reach(checker: string, missing: () => string | undefined, help?: () => void): Promise<void> {
+    const { queue } = this.#cluster;
+    const limitMs = queue.nowMs + WAIT_MS_MAX;
+    let helpMs = queue.nowMs;
+    for (let why = missing(); why !== undefined; why = missing()) {
+      if (queue.nowMs > limitMs) this.#script.end(checker, why);
+      if (queue.nowMs >= helpMs) {
+        helpMs = queue.nowMs + ASK_EVERY_MS;
+        help?.();
+      }
+      await this.#script.sleep(LOOK_EVERY_MS);
+    }
+  }
+
+  #lookEvery(): void {
+    this.#cluster.queue.after(LOOK_EVERY_MS, () => {
+      for (const machine of this.#cluster.machines) {
+        this.#checks.look(machine);
+        this.#book.look(machine);
+        machine.noteFormed();
+      }
+      this.#observer.look();
+      this.#lookEvery();
+    });
+  }
+
+  #clusterEvents(): ClusterEvents {
+    return {
+      onLogged: (machine, logged) => {
+        this.#moments.happened(machine, logged);
+        this.#ends.logged(machine, logged);
+        this.#ownFaults.logged(machine, logged, this.#violate);
+      },
+      onUp: (machine) => {
+        this.#moments.happened(machine, NODE_UP);
+        this.#late.attach(machine);
+      },
+      onFailed: (machine, error) => this.#ends.ended(machine, error),
+      onFailpoint: (machine, name) => this.#failpoints.hit(machine, name),
+      onRole: (machine, shard, role, term) => {
+        if (role === 'leader') this.#checks.leads(machine, shard, term);
+      },
+      onReplica: (machine, replica, isAdded) => {
+        if (isAdded) this.#observer.added(machine, replica);
+        else this.#observer.removed(machine, replica);
+        this.#late.replicaChanged(machine, replica.shard);
+      },
+      onReadBack: () => undefined,
+      onCut: () => undefined,
+    };
+  }
+
+  #sum(what: 'acknowledged' | 'operations'): number {
+    const histories = this.#names.flatMap(({ loads }) => loads.map(({ history }) => history));
+    return histories.reduce((sum, one) => sum + (what === 'operations' ? one.operations.length : one.acknowledged), 0);
+  }
+
+  #report(): RunReport {
+    this.#counts.add('replicas moved', this.#observer.shards.promotions);
+    return {
+      ...this.#script.report(),
+      ...{ seed: this.#seed, knobs: this.#knobs, endedByBug: this.#ends.byBug },
+      ...{ operations: this.#sum('operations'), acknowledged: this.#sum('acknowledged') },
+      ...{ counts: this.#counts.entries(), faults: this.#faults.entries() },
+      failpoints: this.#failpoints.counts(keyspaceFailpoints),
+    };
+  }
+}
