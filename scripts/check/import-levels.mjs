@@ -34,6 +34,7 @@ const LEVELS = {
     compaction: 5,
     service: 6,
     forwarding: 7,
+    backup: 7,
     api: 7,
     ops: 7,
     node: 8,

@@ -28,6 +28,8 @@ export const LONG = [
   /^packages\/server\/src\/api\/limits\./,
   // Recipes with thousands of jobs or waiters, and clients under restores.
   /^packages\/client\/src\/(recipes\/(lock|queue\/queue)|new-history)\./,
+  // Backups of clusters with keyspaces, and a power failure at each step of a restore.
+  /^packages\/server\/src\/backup\//,
   // The demo and the command as processes.
   /^packages\/cli\/src\/(backup\/|recovery\/|lock\/locked-command\.|demo\/demo\.|main\.)/,
   /^scripts\/start\./,

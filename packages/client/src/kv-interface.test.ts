@@ -593,6 +593,7 @@ const ofClient: Same<Exclude<keyof Client, keyof Kv>, 'servers' | 'stats'> = tru
 type OfNode =
   | 'put'
   | 'kv'
+  | 'restoreKeyspace'
   | 'cluster'
   | 'status'
   | 'metricsText'

@@ -1,5 +1,8 @@
 /** A kvorum node, to embed in any Node.js process. */
 export { type ErrorCode, type ErrorDetails, KvorumError } from '@kvorum/protocol';
+export type { MissingKeyspace } from './storage/backup-format.js';
+export { raiseByDefault } from './storage/restored-state.js';
+export { type BackedUpKeyspace, type BackupContent, verifyBackup } from './storage/verify-backup.js';
 export { checkFiles, type FilesCheck } from './node/check-files.js';
 export type {
   ClusterHealth,
@@ -47,18 +50,17 @@ export type {
 export {
   applyRecovery,
   planRecovery,
-  raiseByDefault,
   type RecoveredNode,
   type RecoveryOptions,
   type RecoveryPlan,
+  saveRecoverable,
+  type SavedKeyspaces,
 } from './offline/recover.js';
 export {
-  type BackupContent,
   type ReadBackup,
   restoreBackup,
   type RestoredNode,
   type RestoreOptions,
-  verifyBackup,
 } from './offline/restore.js';
 export { SnapshotError, type SnapshotErrorCode } from './storage/snapshot-format.js';
 export { DataDirectoryError } from './storage/data-directory.js';

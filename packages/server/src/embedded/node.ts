@@ -16,7 +16,16 @@ export interface StartOptions extends Omit<ServerOptions, 'log'> {
 }
 
 /** The node's methods other than key-value operations. */
-type NodeParts = 'ready' | 'closed' | 'status' | 'metricsText' | 'cluster' | 'kv' | 'clientAddress' | 'peerAddress';
+type NodeParts =
+  | 'ready'
+  | 'closed'
+  | 'status'
+  | 'metricsText'
+  | 'cluster'
+  | 'kv'
+  | 'restoreKeyspace'
+  | 'clientAddress'
+  | 'peerAddress';
 
 /** A running node in this process. */
 export interface KvorumNode extends Kv, Pick<ServerNode, NodeParts> {
@@ -82,6 +91,10 @@ class EmbeddedNode extends Client implements KvorumNode {
 
   ready(timeoutMs?: number | string): Promise<void> {
     return this.#node.ready(timeoutMs);
+  }
+
+  restoreKeyspace(...args: Parameters<ServerNode['restoreKeyspace']>): ReturnType<ServerNode['restoreKeyspace']> {
+    return this.#node.restoreKeyspace(...args);
   }
 
   metricsText(): Promise<string> {

@@ -1,10 +1,11 @@
 /** A running node, for programs that embed it. */
 import { assert } from '@kvorum/core/base/assert.js';
+import type { LoadedKeyspace } from '../backup/restore-keyspace.js';
 import type { ClusterService } from '../membership/cluster-service.js';
 import type { Timeout } from '../options/timeout.js';
 import type { RunningNode } from './running-node.js';
 import { stopNode } from './shutdown.js';
-import type { Execute } from '../service/execute.js';
+import { DEFAULT_KEYSPACE, type Execute } from '../service/execute.js';
 import { createKv } from '../service/kv-facade.js';
 import type {
   DeleteResult,
@@ -24,6 +25,11 @@ export interface NodeListOptions extends Omit<ListOptions, 'prefix' | 'from'> {
   readonly from?: string | Uint8Array | undefined;
 }
 
+export interface RestoreKeyspaceOptions {
+  /** Added to the revision: 0 to 10^12, default a billion. */
+  readonly bumpRevision?: number | undefined;
+}
+
 /** A running node in this process. */
 export interface KvorumNode {
   get(key: string | Uint8Array, options?: ReadOptions): Promise<GetResult>;
@@ -34,6 +40,15 @@ export interface KvorumNode {
   readonly kv: KvService;
   /** The same for another keyspace, on whichever nodes it is. Its calls fail if it does not exist. */
   keyspace(name: string): KvService;
+  /**
+   * Loads a keyspace that is `restoring`, or does not exist, from a backup. Resolves when this node has the data. The
+   * keyspace serves once the cluster has copied it to its other nodes.
+   */
+  restoreKeyspace(
+    name: string,
+    backup: AsyncIterable<Uint8Array>,
+    options?: RestoreKeyspaceOptions,
+  ): Promise<LoadedKeyspace>;
   /** The cluster's members and health, and changes of them. */
   readonly cluster: ClusterService;
   status(): NodeStatus;
@@ -76,7 +91,7 @@ export class LocalNode implements KvorumNode {
   constructor(node: RunningNode) {
     this.#node = node;
     this.execute = node.execute;
-    this.kv = createKv(node.execute);
+    this.kv = { ...createKv(node.execute), backup: (options = {}) => node.backups.open(options, 'local') };
     this.cluster = node.cluster;
     this.closed = node.lifecycle.closed;
     this.clientAddress = node.ports.clientAddress;
@@ -100,7 +115,16 @@ export class LocalNode implements KvorumNode {
   }
 
   keyspace(name: string): KvService {
-    return createKv(this.execute, name);
+    const keyspace = name === '' ? DEFAULT_KEYSPACE : name;
+    return { ...createKv(this.execute, name), backup: (options) => this.kv.backup({ ...options, keyspace }) };
+  }
+
+  restoreKeyspace(
+    name: string,
+    backup: AsyncIterable<Uint8Array>,
+    options: RestoreKeyspaceOptions = {},
+  ): Promise<LoadedKeyspace> {
+    return this.#node.backups.restore(name, backup, options.bumpRevision);
   }
 
   status(): NodeStatus {

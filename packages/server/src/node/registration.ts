@@ -3,6 +3,8 @@ import { replicasWithin } from './descriptors.js';
 import type { NodeData } from './node-data.js';
 import type { NodeParts } from './node-parts.js';
 import { SYSTEM_SHARD } from './status.js';
+import { randomId } from '../env/random-ids.js';
+import { restoringKeyspace } from '../membership/placement/keyspace-changes.js';
 import { type FirstRegistry, firstRegistry } from '../membership/bootstrap/first-registry.js';
 import type { NodeChange } from '../membership/registry/changes.js';
 import { takeBackLeaveOnStop } from '../membership/registry/leave-on-stop.js';
@@ -35,7 +37,7 @@ export function ownRoom(
  * it.
  */
 export function registryToMake(
-  { data, deps, loop, options }: Pick<NodeParts, 'data' | 'deps' | 'loop' | 'options'>,
+  { data, deps, env, loop, options }: Pick<NodeParts, 'data' | 'deps' | 'env' | 'loop' | 'options'>,
   rows: readonly NodeRow[],
 ): FirstRegistry | undefined {
   const { firstVoters, nodeId } = data;
@@ -47,7 +49,10 @@ export function registryToMake(
   const { clusterName: name } = options;
   const expectedNodes = expectedNodesOf({ data, options });
   const registry = firstRegistry({ name, wantedVoters: firstWantedVoters(data, options), expectedNodes, nodes });
-  return { ...registry, cluster: { ...registry.cluster, ...firstSettings(data) } };
+  const keyspaces = (data.directory.restored?.keyspaces ?? []).map((one) =>
+    restoringKeyspace(one, randomId(env.random.float())),
+  );
+  return { ...registry, cluster: { ...registry.cluster, ...firstSettings(data) }, keyspaces };
 }
 
 /** The settings that a cluster begins with. */

@@ -3,6 +3,8 @@
  * of them.
  */
 import { CallTracer } from '../api/tracing/call-tracer.js';
+import { type BackupService, createBackupService } from '../backup/backup-service.js';
+import { requireKeyspaceLevel } from '../cluster/keyspaces/node-keyspace-service.js';
 import { NodeClusterService } from '../cluster/node-cluster-service.js';
 import { createProcessProbe } from '../env/process-probe.js';
 import type { ForwardHost } from '../forwarding/forward-host.js';
@@ -31,6 +33,7 @@ export interface RunningNode extends NodeParts {
   readonly info: RunningNodeInfo;
   readonly execute: Execute;
   readonly forwardHost: ForwardHost;
+  readonly backups: BackupService;
   /** Undefined without tracing. */
   readonly tracer: CallTracer | undefined;
   /** Settles when everything is closed; missing while the node runs. */
@@ -84,5 +87,26 @@ export function createNode(opened: Omit<NodeParts, 'loop' | 'ports' | 'probe'>):
   const { router, forwardHost } = createForwarding({ ...parts, keyspaces, registry: membership.registry });
   const findService = (name: string) => (name === DEFAULT_KEYSPACE ? defaultKeyspace.service : undefined);
   const execute = createExecute({ findService, route: router.execute, tracer });
-  return { ...parts, membership, cluster, keyspaces, replicas, defaultKeyspace, info, execute, forwardHost, tracer };
+  const backups = createBackupService({
+    env,
+    execute,
+    nodeLog,
+    replicas,
+    nodeId: opened.data.nodeId,
+    registry: membership.registry,
+    requireLevel: () => requireKeyspaceLevel(forCluster),
+  });
+  return {
+    ...parts,
+    membership,
+    cluster,
+    keyspaces,
+    replicas,
+    defaultKeyspace,
+    info,
+    execute,
+    backups,
+    forwardHost,
+    tracer,
+  };
 }

@@ -163,7 +163,7 @@ async function openOpsPort(node: RunningNode): Promise<void> {
   const { cluster, execute, info, metrics, options, ports } = node;
   const { clock, log } = node.env;
   if (options.opsAddress === undefined) return;
-  const services = { execute, info, cluster, clock, log, metrics: metrics.http };
+  const services = { execute, backups: node.backups, info, cluster, clock, log, metrics: metrics.http };
   const { drainTimeoutMs } = options;
   ports.opsPort = new OpsPort(services, options.opsAddress, { drainTimeoutMs, hostNames: hostNamesOf(options) });
   log.info('port for probes and metrics opened (opsAddress)', { address: formatAddress(await ports.opsPort.start()) });
@@ -175,7 +175,7 @@ async function openClientPort(node: RunningNode): Promise<void> {
   const { clientAddress, demoRoutes, drainTimeoutMs, maxConnections } = node.options;
   if (clientAddress === undefined) return;
   const { runner = podRunner(node) } = node.deps;
-  const services = { execute, info, cluster, runner, clock, log, metrics, tracer };
+  const services = { execute, backups: node.backups, info, cluster, runner, clock, log, metrics, tracer };
   ports.clientPort = new ClientPort(
     { ...services, certificates: security.client },
     {

@@ -54,7 +54,14 @@ export async function openWaitingPorts(
     metricsText: () => Promise.resolve(''),
   };
   const execute = createExecute({ findService: () => undefined, refusal });
-  const services = { execute, cluster: refusingCluster(refuse), info, clock, log };
+  const services = {
+    execute,
+    backups: { open: refuse, restore: refuse },
+    cluster: refusingCluster(refuse),
+    info,
+    clock,
+    log,
+  };
   const opened: (ClientPort | OpsPort)[] = [];
   const close = async (): Promise<void> => {
     await Promise.all(opened.map((port) => port.close()));

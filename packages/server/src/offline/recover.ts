@@ -2,13 +2,18 @@
  * Recovers a cluster that has lost its majority for good, offline: surveys the data directories of stopped nodes, and
  * starts a new epoch from the best of them. See docs/membership.md, "When a majority is lost".
  */
+import { dirname } from 'node:path';
 import { assert } from '@kvorum/core/base/assert.js';
 import { FeatureLevelError } from '@kvorum/core/kv/errors.js';
-import { type Advice, advise } from '../membership/recovery/advice.js';
+import { RAISE_BY_MAX, raiseByDefault } from '../storage/restored-state.js';
+import type { BackupContent } from '../storage/verify-backup.js';
+import { type Advice, advise, furthestOf } from '../membership/recovery/advice.js';
+import { type KeyspacePlan, planKeyspaces } from '../membership/recovery/keyspace-plan.js';
+import { readSaved, saveKeyspaces } from '../membership/recovery/saved-keyspaces.js';
 import { type OfflineDeps, StoppedNode, readStoppedIdentity } from '../membership/recovery/stopped-node.js';
 import { joinAddressOf, lastAddresses, type NodeAddresses } from '../membership/recovery/last-addresses.js';
 import { nextEpoch } from '../membership/recovery/epoch.js';
-import { finishMoves, recoverNode } from '../membership/recovery/recover-node.js';
+import { finishMoves, RECOVERED_BACKUP, recoverNode } from '../membership/recovery/recover-node.js';
 import { type DirectorySurvey, surveyNode } from '../membership/recovery/survey.js';
 import type { DiskLock } from '../env/disk.js';
 import type { Env } from '../env/env.js';
@@ -25,11 +30,6 @@ import type { StoreKind } from '../storage/revision-store.js';
 import { ChecksummedFileError } from '../storage/checksummed-file.js';
 import { WalVersionError } from '../storage/wal/wal-errors.js';
 
-/** Default of {@link RecoveryOptions.raiseBy}: more than a cluster writes in a day. */
-export const raiseByDefault = 1_000_000_000;
-/** Leaves room for many recoveries of this size below 2^53. */
-export const RAISE_BY_MAX = 1_000_000_000_000;
-
 /** For tests and the simulator: another machine. */
 export interface RecoveryDeps {
   readonly env?: Env | undefined;
@@ -40,6 +40,8 @@ export interface RecoveryDeps {
 /** What stopped nodes have, and what to do. */
 export interface RecoveryPlan extends Advice {
   readonly directories: readonly DirectorySurvey[];
+  /** Those beside `default`. */
+  readonly keyspaces: readonly KeyspacePlan[];
   /** Directories, or folders in them, that are unreadable, or belong to another cluster than the first. */
   readonly unreadable: readonly { readonly path: string; readonly problem: string }[];
 }
@@ -74,6 +76,13 @@ export interface RecoveredNode {
   readonly addresses: NodeAddresses;
   /** The option `join` for the other nodes; undefined if `addresses` is empty. */
   readonly join: string | undefined;
+  /** The other keyspaces, which are `restoring` until they are loaded from this backup; undefined if there are none. */
+  readonly saved: SavedKeyspaces | undefined;
+}
+
+/** A backup with keyspaces from the directories of stopped nodes. */
+export interface SavedKeyspaces extends Pick<BackupContent, 'keyspaces' | 'missing'> {
+  readonly file: string;
 }
 
 /** Shards that every node has, the most important one first. */
@@ -90,17 +99,59 @@ export async function planRecovery(given: readonly string[], deps: RecoveryDeps 
   const complete = completeDeps(deps);
   const dataDirs = given.map(withoutSlash);
   return whileLocked(complete.env, dataDirs, async () => {
-    const paths: string[] = [];
-    for (const dataDir of dataDirs) paths.push(...(await pathsIn(complete.env, dataDir)));
-    const { surveys, unreadable } = await surveyAll(complete, [...new Set(paths)]);
-    const [first] = surveys;
-    const foreign = surveys.filter(({ clusterId }) => clusterId !== first?.clusterId);
-    for (const { path } of foreign) {
-      unreadable.push({ path, problem: `it belongs to a different cluster than ${first?.path}` });
-    }
-    const directories = surveys.filter((survey) => !foreign.includes(survey));
-    return { ...advise(directories, keyspaces), directories, unreadable };
+    const { directories, unreadable } = await surveyWithFolders(complete, dataDirs);
+    const epoch = Math.max(...directories.map((survey) => survey.epoch));
+    const current = directories.filter((survey) => survey.epoch === epoch);
+    return { ...advise(directories, keyspaces), directories, keyspaces: placedIn(current, false), unreadable };
   });
+}
+
+/**
+ * Writes the best copy of each keyspace but `default` to a new backup file, also from folders with older data. Changes
+ * nothing else. For survivors whose directories the recovery could not reach. Without any copy it writes no file.
+ */
+export async function saveRecoverable(
+  { dataDirs: given, acceptCorrupt = false, file }: Omit<RecoveryOptions, 'raiseBy'> & { readonly file: string },
+  deps: RecoveryDeps = {},
+): Promise<Omit<RecoveryPlan, keyof Advice>> {
+  const complete = completeDeps(deps);
+  const { disk } = complete.env;
+  const dataDirs = given.map(withoutSlash);
+  return whileLocked(complete.env, dataDirs, async () => {
+    const surveyed = await surveyWithFolders(complete, dataDirs);
+    const found = placedIn(surveyed.directories, acceptCorrupt);
+    const saved = found.filter(({ copy }) => copy !== undefined);
+    if (saved.length === 0) return { ...surveyed, keyspaces: found };
+    const part = `${file}.part`;
+    try {
+      await saveKeyspaces(complete, saved, part);
+      await readSaved(disk, part);
+      await disk.rename(part, file);
+      await disk.syncDir(dirname(file));
+    } finally {
+      await disk.remove(part);
+    }
+    return { ...surveyed, keyspaces: found };
+  });
+}
+
+async function surveyWithFolders(
+  deps: OfflineDeps,
+  dataDirs: readonly string[],
+): Promise<Pick<RecoveryPlan, 'directories' | 'unreadable'>> {
+  const paths: string[] = [];
+  for (const dataDir of dataDirs) paths.push(...(await pathsIn(deps.env, dataDir)));
+  const { surveys, unreadable } = await surveyAll(deps, [...new Set(paths)]);
+  const [first] = surveys;
+  const foreign = surveys.filter(({ clusterId }) => clusterId !== first?.clusterId);
+  for (const { path } of foreign) {
+    unreadable.push({ path, problem: `it belongs to a different cluster than ${first?.path}` });
+  }
+  return { directories: surveys.filter((survey) => !foreign.includes(survey)), unreadable };
+}
+
+function placedIn(directories: readonly DirectorySurvey[], acceptCorrupt: boolean): readonly KeyspacePlan[] {
+  return planKeyspaces(directories, furthestOf(directories, SYSTEM_SHARD)?.survey.placement, acceptCorrupt);
 }
 
 /**
@@ -129,7 +180,10 @@ export async function applyRecovery(options: RecoveryOptions, deps: RecoveryDeps
     const row = shards.flatMap(({ nodes = [] }) => nodes).find((node) => node.nodeId === nodeId);
     const addresses = await lastAddresses(complete.env.disk, root, row);
     const join = joinAddressOf(addresses);
-    return { dataDir: root, nodeId, clusterId, epoch, revision, keys, oldData, wasRecovered, addresses, join };
+    const file = `${root}/${RECOVERED_BACKUP}`;
+    const content = (await complete.env.disk.exists(file)) ? await readSaved(complete.env.disk, file) : undefined;
+    const saved = content && { file, keyspaces: content.keyspaces, missing: content.missing };
+    return { dataDir: root, nodeId, clusterId, epoch, revision, keys, oldData, wasRecovered, addresses, join, saved };
   });
 }
 
@@ -161,7 +215,15 @@ async function begin(
     nodes.set(shard, await StoppedNode.open(deps, path));
   }
   const epoch = nextEpoch(Math.max(identity.epoch, await newestEpoch(deps.env, root)), identity.nodeId);
-  await recoverNode(deps, { root, identity, epoch, sources: nodes, systemShard: SYSTEM_SHARD, raiseBy });
+  await recoverNode(deps, {
+    root,
+    identity,
+    epoch,
+    sources: nodes,
+    systemShard: SYSTEM_SHARD,
+    keyspaces: placedIn(surveys, acceptCorrupt),
+    raiseBy,
+  });
 }
 
 /** The highest epoch in the directory, because an epoch that has run must never be started again from other data. */

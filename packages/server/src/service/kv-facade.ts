@@ -66,7 +66,10 @@ export function createKv(execute: Execute, keyspace = '') {
     watch: (options: Kv.WatchOptions = {}) => run(operations.watch, options, options),
     /** Counts the keys of a list, without reading them. */
     count: (options: Kv.CountOptions = {}) => run(operations.count, options, options),
-    /** One at a time per node; another one fails with TOO_MANY_REQUESTS. */
+    /**
+     * `node.kv` saves all keyspaces (backup/open-backup.ts), `node.keyspace(name)` only its own. One at a time per node;
+     * another one fails with TOO_MANY_REQUESTS.
+     */
     backup: (options: Kv.BackupOptions = {}) => run(operations.backup, options, options),
     /**
      * Removes versions older than `revision` (revision compaction). Versions that open watches or lists need are kept

@@ -229,16 +229,21 @@ export interface Listing {
 }
 
 export interface BackupOptions {
+  /** Only this keyspace; default: all. */
+  readonly keyspace?: string | undefined;
+  /** Leaves out keyspaces that are not available, instead of failing. `verifyBackup` lists them as `missing`. */
+  readonly skipUnavailable?: boolean | undefined;
   /** `linearizable` (default): all writes acknowledged before the call; `serializable`: what this node has applied. */
   readonly consistency?: 'linearizable' | 'serializable';
   /** Time limit until the stream starts; default: the node's request timeout. */
   readonly timeoutMs?: number | string | undefined;
 }
 
-/** A keyspace at one revision with its history, as a stream in the backup format. */
+/** Keyspaces with their history, each at one revision, as a stream in the backup format. */
 export interface Backup {
+  /** Of `default`; 0 without it. */
   readonly revision: number;
-  /** Approximate size; usually it is smaller. */
+  /** Approximate size; usually it is smaller. 0 with several keyspaces: their sizes are not known at the start. */
   readonly bytesEstimate: number;
   /** Can be read once. Fails if reading takes longer than ten minutes or the node stops. */
   readonly chunks: AsyncIterable<Uint8Array>;

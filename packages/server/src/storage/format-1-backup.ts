@@ -17,13 +17,19 @@ import {
 const LEVEL_OF_ALL = 2;
 const HEADER_AT = SNAPSHOT_MAGIC.length + SECTION_HEADER_BYTES;
 
-/** Converts the chunks of `encodeSnapshot`, in place. A stream that does not have format 2 stays as it is. */
+/**
+ * Converts the chunks of `encodeSnapshot`, in place. Anything else stays as it is, above all a backup with a manifest
+ * (shard 0): format 1 cannot hold it, and those versions refuse it.
+ */
 export async function* asFormat1(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
   let isConverted: boolean | undefined;
   let sequence = 0;
   let crc = 0;
   for await (const given of chunks) {
-    isConverted ??= given.length >= HEADER_AT + 4 && readU32(given, HEADER_AT) === BACKUP_FORMAT;
+    isConverted ??=
+      given.length >= HEADER_AT + 8 &&
+      readU32(given, HEADER_AT) === BACKUP_FORMAT &&
+      readU32(given, HEADER_AT + 4) !== 0;
     const chunk = isConverted && sequence === 0 ? wrapHeader(given) : given;
     if (isConverted) {
       // Each checksum depends on the one before.

@@ -63,6 +63,8 @@ export interface FoundingContent {
 export interface RestoredContent extends Pick<RestoredData, 'origin'> {
   /** Default: none, so that all history is kept. */
   readonly details?: BackupDetails | undefined;
+  /** Default: none. */
+  readonly keyspaces?: RestoredData['keyspaces'];
   /** Creates the stores below this path, durably. */
   readonly fill: (storesPath: string) => Promise<void>;
 }
@@ -76,7 +78,7 @@ export async function createRestoredDirectory(
   deps: DataDirectoryDeps,
   path: string,
   founder: Founder,
-  { origin, details, fill }: RestoredContent,
+  { origin, details, keyspaces = [], fill }: RestoredContent,
 ): Promise<string> {
   const { disk, failpoints } = deps;
   const restored = {
@@ -84,6 +86,7 @@ export async function createRestoredDirectory(
     ownOrigin: randomHexId(deps.random),
     founder: founder.voters.length > 1 ? founder : undefined,
     settings: details?.settings ?? {},
+    keyspaces,
   };
   const lock = await lockDirectory(disk, path, requireEmptyDirectory);
   try {

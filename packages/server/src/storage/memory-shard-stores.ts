@@ -1,5 +1,6 @@
 /** The stores of a node in memory. */
 import { assert } from '@kvorum/core/base/assert.js';
+import type { ClockReading } from './clock-reading.js';
 import type { Corruption } from './corruption-mark.js';
 import { MemoryRevisionStore } from './memory-revision-store.js';
 import type { RevisionStore } from './revision-store.js';
@@ -32,7 +33,7 @@ export class MemoryShardStores implements ShardStores {
 
 class MemoryShardStore implements ShardStore {
   corruption: Corruption | undefined;
-  readonly clockReading = undefined;
+  clockReading: ClockReading | undefined;
   readonly #name: string;
   readonly #onClosed: () => void;
   #store: RevisionStore;
@@ -64,7 +65,12 @@ class MemoryShardStore implements ShardStore {
   }
 
   /** There is no later start. */
-  saveClockReading(): Promise<void> {
+  saveIdentity(): Promise<void> {
+    return Promise.resolve();
+  }
+
+  saveClockReading(reading: ClockReading): Promise<void> {
+    this.clockReading = reading;
     return Promise.resolve();
   }
 

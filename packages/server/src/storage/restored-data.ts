@@ -1,7 +1,8 @@
 /**
  * The file RESTORED, beside the stores that came from a backup. It stays for good, and says what the node needs from the
- * restore: the settings of its first registry, and what its cluster id is made of.
+ * restore: the settings and keyspaces of its first registry, and what its cluster id is made of.
  */
+import { type KeyspaceSettings, keyspaceSettingsOf } from './backup-format.js';
 import type { Disk } from '../env/disk.js';
 import { replaceFile } from '../env/replace-file.js';
 import { type StoredSettings, storedSettingsOf } from './backup-details.js';
@@ -28,6 +29,8 @@ export interface RestoredData {
   /** Set if the restore was given several peers. Then the node cannot start alone or with others by mistake. */
   readonly founder: Founder | undefined;
   readonly settings: StoredSettings;
+  /** Those of the backup beside `default`. They are `restoring` in the first registry. */
+  readonly keyspaces: readonly KeyspaceSettings[];
 }
 
 /** Durable when it resolves. */
@@ -43,11 +46,12 @@ export async function readRestored(disk: Disk, path: string): Promise<RestoredDa
   const { format, origin, ownOrigin, founder } = content;
   requireFormat(file, format, FORMAT);
   const settings = storedSettingsOf(content['settings']);
-  const isWhole = isHexId(origin) && isHexId(ownOrigin);
+  const keyspaces = keyspaceSettingsOf(content['keyspaces'] ?? []);
+  const isWhole = isHexId(origin) && isHexId(ownOrigin) && keyspaces !== undefined;
   if (!isWhole || settings === undefined || !(founder === undefined || isFounder(founder))) {
     throw new ChecksummedFileError(file, 'has an invalid field');
   }
-  return { origin, ownOrigin, founder, settings };
+  return { origin, ownOrigin, founder, settings, keyspaces };
 }
 
 function fileIn(path: string): string {

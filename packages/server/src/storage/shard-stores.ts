@@ -6,6 +6,7 @@
 import type { ClockReading } from './clock-reading.js';
 import type { Corruption } from './corruption-mark.js';
 import type { RevisionStore } from './revision-store.js';
+import type { ShardIdentity } from './shard-identity.js';
 
 /** All shards' stores. */
 export interface ShardStores {
@@ -34,10 +35,12 @@ export interface ShardStore {
   wasRead(): Promise<void>;
   /** Marks the store as corrupt for all later starts; durable when it resolves. */
   markCorrupt(corruption: Corruption): Promise<void>;
-  /** The reading of the wall clock that was there when the store was opened. */
+  /** The reading of the wall clock that was there when the store was opened, or was saved since. */
   readonly clockReading: ClockReading | undefined;
   /** Replaces the reading for later starts; durable when it resolves. One call at a time. Fails with a DiskError. */
   saveClockReading(reading: ClockReading): Promise<void>;
+  /** Records whose data a placed shard has, for a recovery; durable when it resolves. Fails with a DiskError. */
+  saveIdentity(identity: ShardIdentity): Promise<void>;
   /** Starts an empty staging store. One install at a time: another call before its end is an assertion failure. */
   beginInstall(): Promise<StoreInstall>;
   /** Aborts a running install, waits for the store's commits and snapshots. Idempotent. */

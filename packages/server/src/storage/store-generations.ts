@@ -18,6 +18,7 @@ import type { FlushGate } from './flush-gate.js';
 import { MovableStore } from './movable-store.js';
 import { clearOpening, markOpening, tryReading } from './opening-mark.js';
 import { type RevisionStore, StoreError, type StoreKind } from './revision-store.js';
+import { type ShardIdentity, writeShardIdentity } from './shard-identity.js';
 import type { ShardStore, ShardStores, StoreInstall } from './shard-stores.js';
 import { StagingStore } from './staging-store.js';
 
@@ -70,11 +71,8 @@ export class StoreGenerations implements ShardStores {
     return [...this.#open.values()].filter(({ isInUse }) => isInUse);
   }
 
-  async list(): Promise<readonly number[]> {
-    const { disk } = this.#deps;
-    if (!(await disk.exists(this.#root))) return [];
-    const shards = (await disk.list(this.#root)).flatMap((name) => numberAfter('shard-', name) ?? []);
-    return shards.sort((a, b) => a - b);
+  list(): Promise<readonly number[]> {
+    return listStores(this.#deps.disk, this.#root);
   }
 
   async remove(shard: number): Promise<void> {
@@ -94,6 +92,12 @@ export class StoreGenerations implements ShardStores {
   async close(): Promise<void> {
     await Promise.all([...this.#open.values()].map((store) => store.close()));
   }
+}
+
+/** The shards with a store, or with the remains of one, below `root`, in order. */
+export async function listStores(disk: Disk, root: string): Promise<readonly number[]> {
+  if (!(await disk.exists(root))) return [];
+  return (await disk.list(root)).flatMap((name) => numberAfter('shard-', name) ?? []).sort((a, b) => a - b);
 }
 
 /** A shard's store of a stopped node. */
@@ -198,7 +202,12 @@ export class GenerationStore implements ShardStore {
   }
 
   saveClockReading(reading: ClockReading): Promise<void> {
+    this.clockReading = reading;
     return writeClockReading(this.#deps, this.#path, reading);
+  }
+
+  saveIdentity(identity: ShardIdentity): Promise<void> {
+    return writeShardIdentity(this.#deps, this.#path, identity);
   }
 
   /** Opens the current generation, creates the first one if there is none, and removes everything else. */

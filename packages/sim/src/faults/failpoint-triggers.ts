@@ -4,7 +4,7 @@
  */
 import type { Failpoint } from '@kvorum/server/internal/env/failpoints.js';
 import { DEFAULT_SHARD } from '@kvorum/server/internal/node/status.js';
-import { verifyBackup } from '@kvorum/server/internal/offline/restore.js';
+import { verifyBackup } from '@kvorum/server/internal/storage/verify-backup.js';
 import { SnapshotError } from '@kvorum/server/internal/storage/snapshot-format.js';
 import type { Machine } from '../machine/machine.js';
 import { integerIn, pick } from '../world/chance.js';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { KvorumError } from '@kvorum/protocol';
-import { startTestApi } from './testing/test-api.js';
+import { readUntil, startTestApi } from './testing/test-api.js';
 
 const chunks = [1, 2, 3].map((byte) => new Uint8Array(100_000).fill(byte));
 
@@ -60,4 +60,23 @@ test('invalid methods, parameters and keyspaces are refused', async (t) => {
   assert.deepEqual([put.status, put.headers.allow], [405, 'GET']);
   assert.equal((await api.call('GET', '/backup?keyspace=other')).error['code'], 'KEYSPACE_NOT_FOUND');
   assert.equal((await api.call('GET', '/backup?prefix=a')).status, 400);
+});
+
+test('a backup has format 1 unless format 2 is asked for', async (t) => {
+  const api = await startTestApi(t);
+  const formatOf = async (path: string) => (await api.call('GET', path)).body.readUInt32LE(24);
+  assert.deepEqual([await formatOf('/backup'), await formatOf('/backup?format=2')], [1, 2]);
+  assert.equal((await api.call('GET', '/backup?format=3')).error['field'], 'format');
+});
+
+test('only the upload of a backup may take longer than the time limit for a request', async (t) => {
+  const api = await startTestApi(t, { receiveTimeoutMs: 50, headersTimeoutMs: 50 });
+  const [upload, put] = [await api.open(), await api.open()];
+  const answer = readUntil(upload, (text) => text.endsWith('}\n'));
+  upload.write('POST /restore?keyspace=a HTTP/1.1\r\nHost: x\r\nContent-Length: 4\r\n\r\nab');
+  put.write('PUT /kv/a HTTP/1.1\r\nHost: x\r\nContent-Length: 4\r\n\r\nab');
+  assert.match(await readUntil(put, (text) => text.endsWith('}\n')), /REQUEST_TOO_SLOW/);
+  upload.write('cd');
+  assert.match(await answer, /^HTTP\/1.1 200 .*"revision":4/s);
+  for (const socket of [upload, put]) socket.destroy();
 });

@@ -1,41 +1,59 @@
 /**
- * `GET /backup`: the default keyspace at one revision with its history, as a stream in the backup format. The stream is
- * sent as fast as the client reads. After an error the final chunk is not sent, so that the client can tell that the
- * backup is incomplete.
+ * `GET /backup`: keyspaces with their history, as a stream in the backup format. The stream is sent as fast as the
+ * client reads. After an error the final chunk is not sent, so that the client can tell that the backup is incomplete.
+ * `POST /restore` loads one keyspace from such a stream.
  */
-import { KvorumError } from '@kvorum/protocol';
+import { RAISE_BY_MAX } from '../../storage/restored-state.js';
 import type { Backup } from '../../service/kv-service.js';
-import { operations } from '../../service/operations.js';
 import { asFormat1 } from '../../storage/format-1-backup.js';
+import { BACKUP_FORMAT } from '../../storage/snapshot-format.js';
+import { streamBody } from './body.js';
 import { drained } from './drained.js';
 import type { Exchange } from './exchange.js';
-import { parseFlag, parseText, parseTimeout } from './query.js';
+import { invalidValue } from './invalid.js';
+import { integerIn, parseFlag, parseText, parseTimeout } from './query.js';
 import { route } from './route.js';
 
 const PATH = '/backup';
-const parameters = { keyspace: parseText, serializable: parseFlag, timeout: parseTimeout };
+/** How long an upload may stay silent. */
+const UPLOAD_IDLE_MS = 60_000;
+const parameters = {
+  keyspace: parseText,
+  serializable: parseFlag,
+  skipUnavailable: parseFlag,
+  format: integerIn(BACKUP_FORMAT, BACKUP_FORMAT),
+  timeout: parseTimeout,
+};
 
 export const backupRoute = route(
   { name: 'backup', methods: ['GET'], path: PATH, parameters, access: 'backup', ports: 'client', hint: PATH },
-  async (exchange, { keyspace, serializable, timeout }) => {
-    if (keyspace !== undefined && keyspace !== 'default') {
-      throw new KvorumError('KEYSPACE_NOT_FOUND', `unknown keyspace ${JSON.stringify(keyspace.slice(0, 64))}`, {
-        field: 'keyspace',
-        allowed: 'default',
-      });
-    }
+  async (exchange, { keyspace, serializable, skipUnavailable, format, timeout: timeoutMs }, { backups }) => {
     const consistency = serializable === true ? 'serializable' : 'linearizable';
-    await send(exchange, await exchange.execute(operations.backup, { consistency }, timeout));
+    const backup = await backups.open({ keyspace, consistency, skipUnavailable, timeoutMs }, 'remote');
+    await send(exchange, format === undefined ? { ...backup, chunks: asFormat1(backup.chunks) } : backup);
+  },
+);
+
+export const restoreRoute = route(
+  {
+    name: 'backup',
+    methods: ['POST'],
+    path: '/restore',
+    parameters: { keyspace: parseText, bumpRevision: integerIn(0, RAISE_BY_MAX) },
+    access: 'root',
+    ports: 'client',
+  },
+  async (exchange, { keyspace, bumpRevision }, { backups }) => {
+    if (keyspace === undefined) throw invalidValue('keyspace', keyspace, 'the name of a keyspace in the backup');
+    exchange.sendJson(200, await backups.restore(keyspace, streamBody(exchange, UPLOAD_IDLE_MS), bumpRevision));
   },
 );
 
 /** The headers are sent with the first chunk, so that an early failure has its own status. */
 async function send(exchange: Exchange, { revision, bytesEstimate, chunks, close }: Backup): Promise<void> {
-  const { request, response } = exchange;
-  // The `kvorum backup` of versions that know only format 1 sends neither header.
-  const isOldCommand = request.headers['user-agent'] === undefined && request.headers['accept'] === undefined;
+  const { response } = exchange;
   try {
-    for await (const chunk of isOldCommand ? asFormat1(chunks) : chunks) {
+    for await (const chunk of chunks) {
       if (exchange.isGone) return;
       if (!response.headersSent) {
         exchange.begin(200, [

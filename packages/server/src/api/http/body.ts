@@ -1,4 +1,4 @@
-/** Collects a request's body, up to a limit. */
+/** Reads a request's body: whole and up to a limit, or as a stream. */
 import { Buffer } from 'node:buffer';
 import { KvorumError, requestBytesMax } from '@kvorum/protocol';
 import type { Exchange } from './exchange.js';
@@ -44,6 +44,37 @@ export function collectBody(
 /** {@link collectBody} as a promise, which stays pending if the request has ended without a whole body. */
 export function readBody(exchange: Exchange, bytesMax: number, tooLarge = valueTooLarge): Promise<Uint8Array> {
   return new Promise((resolve) => collectBody(exchange, bytesMax, resolve, tooLarge));
+}
+
+/** The connections (HTTP/1) and responses (HTTP/2) of requests whose body is being streamed. */
+const longUploads = new WeakSet<object>();
+
+/** Such a request is exempt from the time limit for arriving. */
+export function isLongUpload(socketOrResponse: object): boolean {
+  return longUploads.has(socketOrResponse);
+}
+
+/** A body of any size and duration. Throws if the client disconnects, or sends nothing for `idleMsMax`. */
+export async function* streamBody(exchange: Exchange, idleMsMax: number): AsyncGenerator<Uint8Array> {
+  const { request, response, clock } = exchange;
+  const upload = request.httpVersion === '2' ? response : request.socket;
+  const startTimer = () => clock.setTimer(idleMsMax, () => response.destroy());
+  let timer = startTimer();
+  longUploads.add(upload);
+  if (exchange.isContinueExpected) response.writeContinue();
+  try {
+    // If the reader gives up, the connection must stay for its error.
+    for await (const chunk of request.iterator({ destroyOnReturn: false })) {
+      timer.cancel();
+      yield chunk;
+      timer = startTimer();
+    }
+  } catch (error) {
+    throw new KvorumError('INVALID_ARGUMENT', 'the upload ended early', { field: 'body' }, error);
+  } finally {
+    timer.cancel();
+    longUploads.delete(upload);
+  }
 }
 
 function valueTooLarge(bytesMax: number): KvorumError {

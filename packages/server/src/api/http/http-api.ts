@@ -8,6 +8,7 @@ import type { OnRequest } from '@kvorum/grpc';
 import { waitUntil } from '../../env/wait-until.js';
 import { splitPeer } from '../tracing/traced-ends.js';
 import { answerBadRequest, answerTooSlow } from './bad-request.js';
+import { isLongUpload } from './body.js';
 import type { HttpRequest, HttpResponse } from './exchange.js';
 import { createRequestHandler, type RequestHandler } from './handler.js';
 import { takeStream } from './http2-exchange.js';
@@ -56,6 +57,7 @@ export class HttpApi {
     }
     const { clock, metrics } = this.#deps;
     const onTooSlow = (response: HttpResponse): void => {
+      if (isLongUpload(response)) return;
       metrics.badRequests += 1;
       answerTooSlow(response);
     };
@@ -96,6 +98,7 @@ export class HttpApi {
     server.on('checkExpectation', (request, response) => handle(request, response, false));
     server.on('connection', (socket: Socket) => socket.on('error', ignore));
     server.on('clientError', (error: NodeJS.ErrnoException, socket) => {
+      if (error.code === 'ERR_HTTP_REQUEST_TIMEOUT' && isLongUpload(socket)) return;
       this.#deps.metrics.badRequests += 1;
       answerBadRequest(error.code, socket, this.#deps.clock);
     });

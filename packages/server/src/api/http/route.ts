@@ -1,5 +1,6 @@
 /** A row of the table of HTTP routes: which requests it takes, who may send them, and what answers them. */
 import type { KvorumError } from '@kvorum/protocol';
+import type { BackupService } from '../../backup/backup-service.js';
 import type { ClusterService } from '../../membership/cluster-service.js';
 import type { NodeRunner } from '../../membership/node-runner.js';
 import type { Access } from '../../service/access.js';
@@ -14,6 +15,7 @@ import type { HttpWatches } from './watch-streams.js';
 export interface RouteDeps extends ExchangeContext {
   readonly info: NodeInfo;
   readonly cluster: ClusterService;
+  readonly backups: BackupService;
   /** Undefined: nodes cannot be started and stopped here. */
   readonly runner?: NodeRunner | undefined;
   /** Undefined: no tracing. */

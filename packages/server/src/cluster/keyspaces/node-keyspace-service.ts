@@ -212,7 +212,7 @@ export class NodeKeyspaceService implements KeyspaceService {
     }
     this.#changes += 1;
     try {
-      await this.#requireLevel();
+      await requireKeyspaceLevel(this.#parts);
       const change = this.#lastChange.then(() => {
         if (this.#parts.clock.nowMs() < untilMs) return this.#parts.registry.changePlacement(step);
         const message = 'earlier changes of keyspaces took too long, and nothing was changed; try again';
@@ -226,26 +226,26 @@ export class NodeKeyspaceService implements KeyspaceService {
       this.#changes -= 1;
     }
   }
+}
 
-  /** A new cluster serves keys a moment before it has its registry and its feature level. */
-  async #requireLevel(): Promise<void> {
-    const { clock, peers, registry, shards } = this.#parts;
-    const isReady = (): boolean =>
-      registry.local().cluster !== undefined && shards.featureLevel(shards.systemShard) >= KEYSPACES_LEVEL;
-    const nodesWith = (holds: (level: number | undefined) => boolean): readonly string[] =>
-      viewOf(this.#parts, registry.local())
-        .members.filter(({ nodeId }) => holds(peers.featureLevelOf(nodeId)))
-        .map(nameOf);
-    const old = () => nodesWith((level = KEYSPACES_LEVEL) => level < KEYSPACES_LEVEL);
-    await waitUntil(clock, clock.nowMs() + REGISTRY_WAIT_MS, () => isReady() || old().length > 0, LOOK_MS);
-    if (isReady()) return;
-    const away = nodesWith((level) => level === undefined);
-    const steps = [
-      ...(old().length === 0 ? [] : [`upgrade ${listed(old(), 'and')}`]),
-      ...(away.length === 0 ? [] : [`start ${listed(away, 'and')} with this version`]),
-    ];
-    if (steps.length === 0) throw membersUnwritten();
-    const message = `keyspaces need this version of kvorum on all nodes: ${steps.join(', and ')}`;
-    throw new KvorumError('UNAVAILABLE', message, { mayHaveHappened: false });
-  }
+/** A new cluster serves keys a moment before it has its registry and its feature level. */
+export async function requireKeyspaceLevel(parts: ClusterParts): Promise<void> {
+  const { clock, peers, registry, shards } = parts;
+  const isReady = (): boolean =>
+    registry.local().cluster !== undefined && shards.featureLevel(shards.systemShard) >= KEYSPACES_LEVEL;
+  const nodesWith = (holds: (level: number | undefined) => boolean): readonly string[] =>
+    viewOf(parts, registry.local())
+      .members.filter(({ nodeId }) => holds(peers.featureLevelOf(nodeId)))
+      .map(nameOf);
+  const old = () => nodesWith((level = KEYSPACES_LEVEL) => level < KEYSPACES_LEVEL);
+  await waitUntil(clock, clock.nowMs() + REGISTRY_WAIT_MS, () => isReady() || old().length > 0, LOOK_MS);
+  if (isReady()) return;
+  const away = nodesWith((level) => level === undefined);
+  const steps = [
+    ...(old().length === 0 ? [] : [`upgrade ${listed(old(), 'and')}`]),
+    ...(away.length === 0 ? [] : [`start ${listed(away, 'and')} with this version`]),
+  ];
+  if (steps.length === 0) throw membersUnwritten();
+  const message = `keyspaces need this version of kvorum on all nodes: ${steps.join(', and ')}`;
+  throw new KvorumError('UNAVAILABLE', message, { mayHaveHappened: false });
 }

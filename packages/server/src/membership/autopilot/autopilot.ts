@@ -158,7 +158,7 @@ export class Autopilot {
     const local = registry.local();
     if (local.cluster === undefined) {
       const first = missingRegistry?.();
-      if (first !== undefined) await registry.adopt(first.cluster, first.nodes);
+      if (first !== undefined) await registry.adopt(first.cluster, first.nodes, first.keyspaces);
       return;
     }
     await this.#openForWrites(local.cluster);

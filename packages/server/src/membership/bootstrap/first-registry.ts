@@ -1,5 +1,6 @@
 /** The first content of a new cluster's registry. Pure. */
 import { oddUpTo } from '../../options/voters.js';
+import type { KeyspaceRow } from '../placement/placement.js';
 import type { ClusterRow, NodeRow } from '../registry/registry.js';
 
 export interface NewCluster {
@@ -14,6 +15,8 @@ export interface NewCluster {
 export interface FirstRegistry {
   readonly cluster: ClusterRow;
   readonly nodes: readonly NodeRow[];
+  /** Those of a restored cluster, which wait for their data. */
+  readonly keyspaces?: readonly KeyspaceRow[];
 }
 
 export function firstRegistry({ name, wantedVoters, expectedNodes, nodes }: NewCluster): FirstRegistry {

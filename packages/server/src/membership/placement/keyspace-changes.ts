@@ -120,6 +120,14 @@ export function checkNewKeyspace(
   }
 }
 
+/** The row of a keyspace that waits for its data from a backup. */
+export function restoringKeyspace(
+  { name, replicas, isSharded }: Pick<KeyspaceRow, 'name' | 'replicas' | 'isSharded'>,
+  id: number,
+): KeyspaceRow {
+  return { name, id, replicas: Math.min(replicas, REPLICAS_MAX), state: 'restoring', isSharded, shards: [] };
+}
+
 export function newShardRow(
   id: number,
   keyspace: string,

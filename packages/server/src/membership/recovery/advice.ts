@@ -26,7 +26,7 @@ export interface Advice {
   readonly words: readonly string[];
 }
 
-interface Found {
+export interface Found {
   readonly directory: DirectorySurvey;
   readonly survey: ShardSurvey;
 }
@@ -86,7 +86,7 @@ function isFurther(a: ShardSurvey, b: ShardSurvey): boolean {
   return a.lastTerm === b.lastTerm ? a.lastIndex > b.lastIndex : a.lastTerm > b.lastTerm;
 }
 
-function furthestOf(directories: readonly DirectorySurvey[], shard: number): Found | undefined {
+export function furthestOf(directories: readonly DirectorySurvey[], shard: number): Found | undefined {
   let furthest: Found | undefined;
   for (const directory of directories) {
     const survey = directory.shards.find((one) => one.shard === shard);

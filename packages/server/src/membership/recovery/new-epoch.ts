@@ -6,7 +6,7 @@
  * ends with COMPACTED and it reads again. Clients that know the history id learn of the change at once.
  */
 import { encodeCompact } from '@kvorum/core/kv/command.js';
-import { buildBatch } from '@kvorum/core/kv/entry-codec.js';
+import { BATCH_COMMANDS_MAX, buildBatch } from '@kvorum/core/kv/entry-codec.js';
 import { encodeMeta } from '@kvorum/core/kv/meta.js';
 import type { StateMachine } from '@kvorum/core/kv/state-machine.js';
 import type { Clock } from '../../env/env.js';
@@ -54,8 +54,10 @@ export async function beginEpoch(
   const machine = await rebuildMachine(target, clock, {}, confState);
   const commands = [encodeCompact(machine.currentRevision), ...options.commands(machine)];
   const header = { shardTimeMs: machine.shardTimeMs, wallClockMs: Math.floor(clock.wallMs()) };
-  const { appliedIndex, appliedTerm } = machine;
-  applyWhole(machine, { data: buildBatch(header, commands), index: appliedIndex + 1, term: appliedTerm });
+  for (let at = 0; at < commands.length; at += BATCH_COMMANDS_MAX) {
+    const data = buildBatch(header, commands.slice(at, at + BATCH_COMMANDS_MAX));
+    applyWhole(machine, { data, index: machine.appliedIndex + 1, term: machine.appliedTerm });
+  }
   await flush(machine);
   return machine;
 }

@@ -5,7 +5,10 @@
  * the old data moves to `removed-<date>/` and is never changed. A recovery that is interrupted before the rename has no
  * effect. After it, the next recovery or the start of the node completes it.
  */
+import { KEYSPACES_LEVEL } from '@kvorum/core/kv/feature-level.js';
+import type { StateMachine } from '@kvorum/core/kv/state-machine.js';
 import { confStateOf } from '@kvorum/core/raft/snapshot.js';
+import { randomId } from '../../env/random-ids.js';
 import { replaceFile } from '../../env/replace-file.js';
 import { encodeConfState } from '../../shard/configuration/conf-state-codec.js';
 import { NEXT, placeNext, retireOldData, settleMoves } from '../../storage/directory-moves.js';
@@ -14,14 +17,23 @@ import { completeMemberDirectory } from '../../storage/member-files.js';
 import { StoreError } from '../../storage/revision-store.js';
 import { StoreGenerations } from '../../storage/store-generations.js';
 import { encodeNodes } from '../known-nodes.js';
+import { restoringKeyspace } from '../placement/keyspace-changes.js';
+import { encodePlacementReset } from '../registry/placement-rows.js';
 import { registryIn } from '../registry/registry-shard.js';
 import type { OfflineDeps, StoppedIdentity, StoppedNode } from './stopped-node.js';
+import type { KeyspacePlan } from './keyspace-plan.js';
 import { ADDRESSES } from './last-addresses.js';
 import { beginEpoch } from './new-epoch.js';
 import { registryCommands } from './registry-commands.js';
+import { saveKeyspaces } from './saved-keyspaces.js';
 
 /** The folder for the new epoch while it is built. */
 const BUILT = 'recovered.tmp';
+
+/** The backup with the keyspaces other than `default`, in the recovered directory. */
+export const RECOVERED_BACKUP = 'recovered.backup';
+/** More shards than the lost nodes can have created, so that no id is used twice. Ids have 32 bits. */
+const SHARD_IDS_SKIPPED = 1_000_000;
 
 /** The node to recover, and its sources. */
 export interface RecoverNodeOptions {
@@ -34,6 +46,8 @@ export interface RecoverNodeOptions {
   /** By shard: the node whose copy is used. */
   readonly sources: ReadonlyMap<number, StoppedNode>;
   readonly systemShard: number;
+  /** They go to {@link RECOVERED_BACKUP}, and are `restoring` in the new epoch. */
+  readonly keyspaces: readonly KeyspacePlan[];
   /** Added to the last revision, index and term of each shard. */
   readonly raiseBy: number;
 }
@@ -46,6 +60,8 @@ export async function recoverNode({ env, storeKind }: OfflineDeps, options: Reco
   await disk.remove(built);
   await disk.makeDir(built);
   await fillStores({ env, storeKind }, options, `${built}/shards`);
+  if (options.keyspaces.length > 0)
+    await saveKeyspaces({ env, storeKind }, options.keyspaces, `${built}/${RECOVERED_BACKUP}`);
   const { nodeId, clusterId, incarnation } = identity;
   const member = { nodeId, clusterId, incarnation, epoch, firstVoters: [nodeId] };
   // The cluster may have changed its keys since the options were written; keys from options only decrypt.
@@ -68,11 +84,21 @@ export async function finishMoves({ env }: Pick<OfflineDeps, 'env'>, root: strin
 
 async function fillStores(
   { env, storeKind }: OfflineDeps,
-  { identity, sources, systemShard, raiseBy }: RecoverNodeOptions,
+  { identity, sources, systemShard, keyspaces, raiseBy }: RecoverNodeOptions,
   path: string,
 ): Promise<void> {
   const { disk, log, clock } = env;
   const confState = encodeConfState(confStateOf([identity.nodeId]));
+  const systemCommands = (machine: StateMachine): readonly Uint8Array[] => {
+    const built = registryIn(machine);
+    const { placement } = built.registry;
+    const rows = keyspaces.map((keyspace) => restoringKeyspace(keyspace, randomId(env.random.float())));
+    const mayHaveKeyspaces = machine.featureLevel >= KEYSPACES_LEVEL;
+    const reset = mayHaveKeyspaces
+      ? encodePlacementReset(placement, rows, placement.nextShardId + SHARD_IDS_SKIPPED)
+      : [];
+    return [...registryCommands(built, identity.nodeId), ...reset];
+  };
   const stores = new StoreGenerations({ disk, kind: storeKind, gate: new FlushGate(), log }, path);
   try {
     for (const [shard, node] of sources) {
@@ -85,7 +111,7 @@ async function fillStores(
           shard,
           confState,
           raiseBy,
-          commands: (machine) => (shard === systemShard ? registryCommands(registryIn(machine), identity.nodeId) : []),
+          commands: (machine) => (shard === systemShard ? systemCommands(machine) : []),
         });
       } finally {
         await left.close();

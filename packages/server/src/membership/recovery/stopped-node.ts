@@ -3,9 +3,11 @@ import type { Disk } from '../../env/disk.js';
 import type { Env } from '../../env/env.js';
 import type { StoreKind } from '../../storage/revision-store.js';
 import { isCount, isHexId, readChecksummed, ChecksummedFileError } from '../../storage/checksummed-file.js';
-import { type StoppedStore, openLeftStore } from '../../storage/store-generations.js';
+import { readKeyspaceName } from '../../storage/shard-identity.js';
+import { listStores, type StoppedStore, openLeftStore } from '../../storage/store-generations.js';
 import { type ReadableLog, readLog } from '../../storage/wal/recover.js';
 import type { RecoveredShard } from '../../storage/wal/wal.js';
+import { isPlaced } from '../placement/placement.js';
 
 /** The identity in a data directory. */
 export interface StoppedIdentity {
@@ -58,6 +60,17 @@ export class StoppedNode {
     const hasLog = await disk.exists(`${path}/wal`);
     const log = hasLog ? await readLog(disk, `${path}/wal`) : { shards: new Map(), damage: undefined };
     return new StoppedNode(deps, path, identity, log);
+  }
+
+  /** The placed shards that have a directory here, with the keyspace that it names. */
+  async placedShards(): Promise<ReadonlyMap<number, string | undefined>> {
+    const { disk } = this.#deps.env;
+    const root = `${this.path}/shards`;
+    const found = new Map<number, string | undefined>();
+    for (const shard of await listStores(disk, root))
+      if (isPlaced(shard) && (await disk.exists(`${root}/shard-${shard}/CURRENT`)))
+        found.set(shard, await readKeyspaceName(disk, `${root}/shard-${shard}`));
+    return found;
   }
 
   /** Undefined if the node has no such shard. Fails with ChecksummedFileError, StoreError or DiskError. */

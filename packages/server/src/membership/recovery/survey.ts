@@ -2,7 +2,8 @@
 import { FeatureLevelError } from '@kvorum/core/kv/errors.js';
 import type { Clock } from '../../env/env.js';
 import { resourceErrorOf } from '../../env/resource-error.js';
-import type { NodeRow } from '../registry/registry.js';
+import { isPlaced, type KeyspaceRow, type Placement } from '../placement/placement.js';
+import type { NodeRow, Registry } from '../registry/registry.js';
 import { registryIn } from '../registry/registry-shard.js';
 import type { StoppedIdentity, StoppedNode, StoppedShard } from './stopped-node.js';
 import { type ReplayedShard, replayShard } from './stopped-shard.js';
@@ -10,6 +11,7 @@ import { type ReplayedShard, replayShard } from './stopped-shard.js';
 /** One shard of a stopped node, as of the end of its log. */
 export interface ShardSurvey {
   readonly shard: number;
+  /** Empty if neither its directory nor the registry names it. */
   readonly keyspace: string;
   /** The last readable entry. */
   readonly lastIndex: number;
@@ -35,6 +37,14 @@ export interface ShardSurvey {
   readonly problems: readonly string[];
   /** The nodes in the registry; only for the system shard. */
   readonly nodes?: readonly NodeRow[];
+  /** The keyspaces in the registry; only for the system shard. */
+  readonly placement?: PlacementSurvey;
+  /** Its keyspace was being dropped. */
+  readonly isSealed?: true;
+}
+
+export interface PlacementSurvey extends Pick<Placement, 'ended'> {
+  readonly keyspaces: readonly (KeyspaceRow & { readonly holders: readonly number[] })[];
 }
 
 /** A shard without usable data. */
@@ -63,16 +73,22 @@ export type Keyspaces = ReadonlyMap<number, string>;
 export async function surveyNode(clock: Clock, node: StoppedNode, keyspaces: Keyspaces): Promise<DirectorySurvey> {
   const shards: ShardSurvey[] = [];
   const lostShards: LostShard[] = [];
-  for (const [shard, keyspace] of keyspaces) {
+  const add = async (shard: number, keyspace: string): Promise<void> => {
     try {
       const left = await node.openShard(shard);
       if (left === undefined) lostShards.push({ shard, keyspace, problem: 'no copy' });
-      else shards.push({ shard, keyspace, ...(await surveyShard(clock, left, keyspace === 'system')) });
+      // A placed replica begins with state, so this one has not begun.
+      else if (isPlaced(shard) && left.store.readMeta() === undefined) await left.close();
+      else shards.push({ shard, keyspace, ...(await surveyShard(clock, left, keyspaces.get(shard) === 'system')) });
     } catch (error) {
       if (error instanceof FeatureLevelError || resourceErrorOf(error) !== undefined) throw error;
       lostShards.push({ shard, keyspace, problem: error instanceof Error ? error.message : String(error) });
     }
-  }
+  };
+  for (const [shard, keyspace] of keyspaces) await add(shard, keyspace);
+  const rows = shards.flatMap(({ placement }) => placement?.keyspaces ?? []);
+  for (const [shard, named] of await node.placedShards())
+    await add(shard, named ?? rows.find((row) => row.shards.includes(shard))?.name ?? '');
   return { path: node.path, ...node.identity, shards, lostShards, logProblem: node.log.damage?.message };
 }
 
@@ -87,12 +103,19 @@ async function surveyShard(clock: Clock, left: StoppedShard, hasRegistry: boolea
     const problems = [marked, replayed.tail.problem].flatMap((problem) => problem ?? []);
     // Only committed entries get into a store.
     const commitIndex = Math.max(log.hardState.commit, replayed.flushed.index);
-    const rows = hasRegistry ? registryIn(replayed.machine).registry.nodes : undefined;
-    const nodes = rows === undefined ? {} : { nodes: [...rows.values()] };
-    return { ...factsOf(replayed), ...nodes, commitIndex, isCorrupt: corruption !== undefined, problems };
+    const registry = hasRegistry ? registryFacts(registryIn(replayed.machine).registry) : {};
+    const sealed = replayed.machine.isSealed ? { isSealed: true as const } : {};
+    return { ...factsOf(replayed), ...registry, ...sealed, commitIndex, isCorrupt: corruption !== undefined, problems };
   } finally {
     await left.close();
   }
+}
+
+function registryFacts({ nodes, placement }: Registry): Pick<ShardFacts, 'nodes' | 'placement'> {
+  const keyspaces = [...placement.keyspaces.values()].map((row) => {
+    return { ...row, holders: row.shards.flatMap((shard) => placement.shards.get(shard)?.holders ?? []) };
+  });
+  return { nodes: [...nodes.values()], placement: { keyspaces, ended: placement.ended } };
 }
 
 function factsOf({

@@ -2,9 +2,9 @@
  * Changes of the registry as steps: each looks at the present registry, and returns the one row to write next, or
  * nothing if all is done. So several nodes can start, interrupt and repeat a change at any time. Pure.
  */
-import { type PlacementChange, shardsHeldBy } from '../placement/placement.js';
+import { type KeyspaceRow, type PlacementChange, shardsHeldBy } from '../placement/placement.js';
 import { type BuiltRegistry, CLUSTER_KEY, nodeKey } from './build-registry.js';
-import { encodePlacementChange, isPlacementKey } from './placement-rows.js';
+import { encodePlacementChange, isPlacementKey, keyspaceWrite } from './placement-rows.js';
 import type { ClusterRow, NodeRow, Registry, RemovedRow } from './registry.js';
 import { notManaged, RegistryError } from './registry-error.js';
 import type { RowWrite } from './registry-shard.js';
@@ -37,12 +37,19 @@ export type WantedNodeChange = NodeChange | ((row: NodeRow) => NodeChange);
 export type ClusterChange = Partial<Pick<ClusterRow, 'wantedVoters' | 'minimumVoters' | 'historyMs' | 'historyBytes'>>;
 
 /** Creates the registry. The cluster's own row comes last: while it is missing, the others do not count. */
-export function createStep(built: BuiltRegistry, cluster: ClusterRow, nodes: readonly NodeRow[]): Step<ClusterRow> {
+export function createStep(
+  built: BuiltRegistry,
+  cluster: ClusterRow,
+  nodes: readonly NodeRow[],
+  keyspaces: readonly KeyspaceRow[] = [],
+): Step<ClusterRow> {
   if (built.bad.some(({ key }) => key === CLUSTER_KEY)) throw unreadableRow(CLUSTER_KEY);
   const { registry } = built;
   if (registry.cluster !== undefined) return { kind: 'done', value: registry.cluster };
   const missing = nodes.find(({ nodeId }) => !isUsed(built, nodeId));
   if (missing !== undefined) return putNode(built, missing.nodeId, missing);
+  const unwritten = keyspaces.find(({ name }) => !registry.placement.keyspaces.has(name));
+  if (unwritten !== undefined) return { kind: 'put', write: keyspaceWrite(unwritten, 0) };
   return putCluster(built, cluster);
 }
 

@@ -2,6 +2,7 @@
  * Keyspaces and shards as rows of the registry: `keyspaces/<name>`, `shards/<id>`, and `placement` for what belongs to
  * none of them. Pure.
  */
+import { encodeDelete, encodePut } from '@kvorum/core/kv/command.js';
 import { type Compare, type Operation, OWN_OPERATIONS_MAX } from '@kvorum/core/kv/transaction.js';
 import { encodeTransaction } from '@kvorum/core/kv/transaction-codec.js';
 import { isKeyspaceName, prefixEnd } from '@kvorum/protocol';
@@ -91,6 +92,11 @@ export function readPlacement(
   return { placement: { ...common, keyspaces, shards: new Map(shards.map((row) => [row.id, row])) }, bad };
 }
 
+/** For a registry that nobody else can change yet. @throws BadRowError */
+export function keyspaceWrite(row: KeyspaceRow, modRevision: number): RowWrite {
+  return { key: `${KEYSPACES_PREFIX}${row.name}`, row: parse(keyspaceRow, { ...row }), modRevision };
+}
+
 /** @throws BadRowError */
 export function shardWrite(row: ShardRow, modRevision: number): RowWrite {
   return { key: `${SHARDS_PREFIX}${row.id}`, row: parse(shardRow, { ...row }), modRevision };
@@ -124,6 +130,30 @@ export function encodePlacementChange({ placement, revision }: Registry, change:
   ];
   if (success.length > CHANGED_ROWS_MAX + 1) throw new BadRowError(`more than ${CHANGED_ROWS_MAX} rows at once`);
   return encodeTransaction({ compares: [...compares, unchanged(nodes, prefixEnd(nodes))], success, failure: [] });
+}
+
+/**
+ * Commands for a stopped node, without conditions and of any number: afterwards there are only these keyspaces, and no
+ * shards. The shards do not count as ended, because that would allow to delete their stores.
+ */
+export function encodePlacementReset(
+  placement: Placement,
+  keyspaces: readonly KeyspaceRow[],
+  nextShardId: number,
+): readonly Uint8Array[] {
+  const common = { nextShardId, ended: placement.ended, isPaused: placement.isPaused, deadNodes: [] };
+  const oldKeys = [
+    ...[...placement.keyspaces.keys()].map((name) => `${KEYSPACES_PREFIX}${name}`),
+    ...[...placement.shards.keys()].map((id) => `${SHARDS_PREFIX}${id}`),
+  ];
+  const writes = [
+    { key: PLACEMENT_KEY, row: parse(placementRow, common) },
+    ...keyspaces.map((row) => keyspaceWrite(row, 0)),
+  ];
+  return [
+    ...oldKeys.map((key) => encodeDelete(utf8.encode(key))),
+    ...writes.map(({ key, row }) => encodePut(utf8.encode(key), encodeRow(row))),
+  ];
 }
 
 const utf8 = new TextEncoder();

@@ -7,7 +7,7 @@ import { assert } from '@kvorum/core/base/assert.js';
 import type { Clock, Log } from '../../env/env.js';
 import type { FailureReason } from '../../shard/outcome.js';
 import type { ShardAccess } from '../../shard/shard-requests.js';
-import type { ShardRow } from '../placement/placement.js';
+import type { KeyspaceRow, ShardRow } from '../placement/placement.js';
 import { type AdmissionRequest, admissionStep } from './admission.js';
 import type { BuiltRegistry } from './build-registry.js';
 import {
@@ -96,8 +96,8 @@ export class RegistryStore {
   }
 
   /** Creates the registry of a cluster whose nodes are known, or of a new one. An existing registry stays as it is. */
-  adopt(cluster: ClusterRow, nodes: readonly NodeRow[]): Promise<ClusterRow> {
-    return this.#change((built) => createStep(built, cluster, nodes));
+  adopt(cluster: ClusterRow, nodes: readonly NodeRow[], keyspaces: readonly KeyspaceRow[] = []): Promise<ClusterRow> {
+    return this.#change((built) => createStep(built, cluster, nodes, keyspaces));
   }
 
   /** Assigns a new id to a joining node; a known one keeps its row, with its new addresses. */

@@ -285,6 +285,7 @@ export class ReplicaSet implements PlacedInbox {
     const keyspace = placement.keyspaces.get(row.keyspace);
     assert(keyspace !== undefined, 'a shard has a keyspace');
     const restored = await this.#storage.begin(row.id, undefined, async (store) => {
+      await store.saveIdentity(row);
       await fill?.(store);
       await commitFounding(store.store, row.founders, keyspace.id);
     });
@@ -309,8 +310,9 @@ export class ReplicaSet implements PlacedInbox {
   async #beginFrom(row: ShardRow, { chunks, message }: IncomingSnapshot, { index, term }: Snapshot): Promise<boolean> {
     const { env } = this.#deps;
     const { id: shard, keyspace } = row;
-    const restored = await this.#storage.begin(shard, this.#tombstones.get(shard), async ({ store }) => {
-      const { meta } = await installSnapshot(chunks, shard, store, env.failpoints);
+    const restored = await this.#storage.begin(shard, this.#tombstones.get(shard), async (store) => {
+      await store.saveIdentity(row);
+      const { meta } = await installSnapshot(chunks, shard, store.store, env.failpoints);
       assert(meta.appliedIndex === index && meta.appliedTerm === term, 'a snapshot is at the position that it names');
     });
     env.log.info('copied a keyspace from another node', { event: logEvents.snapshotInstalled, keyspace, shard, index });

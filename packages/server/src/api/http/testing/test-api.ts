@@ -3,6 +3,9 @@ import { Buffer } from 'node:buffer';
 import { type IncomingHttpHeaders, request } from 'node:http';
 import { connect, type Socket } from 'node:net';
 import type { TestContext } from 'node:test';
+import type { BackupService } from '../../../backup/backup-service.js';
+import { openBackup } from '../../../backup/open-backup.js';
+import { EMPTY_REGISTRY } from '../../../membership/registry/registry.js';
 import { createRealEnv } from '../../../env/real-env.js';
 import { createNodeMetrics, type NodeMetrics } from '../../../env/node-metrics.js';
 import { silentLog } from '../../../env/silent-log.js';
@@ -45,7 +48,20 @@ export class TestApi {
     const { info, cluster, metrics } = this;
     const clock = this.#withIntervals(createRealEnv({ log: silentLog }).clock);
     const log: Log = { ...silentLog, error: (message) => this.logged.push(message) };
-    this.clientPort = new ClientPort({ execute, info, cluster, runner, clock, log, metrics }, { port: 0, ...options });
+    const registry = { read: () => Promise.resolve(EMPTY_REGISTRY) };
+    const backups: BackupService = {
+      open: (given, caller) => openBackup({ env: { clock }, execute, registry }, given, caller),
+      /** Only counts the bytes, as the revision. */
+      async restore(name, backup) {
+        let revision = 0;
+        for await (const chunk of backup) revision += chunk.length;
+        return { name, shard: 2, revision, bumpedRevision: revision };
+      },
+    };
+    this.clientPort = new ClientPort(
+      { execute, backups, info, cluster, runner, clock, log, metrics },
+      { port: 0, ...options },
+    );
   }
 
   async start(): Promise<void> {

@@ -1,0 +1,184 @@
+/** Makes a backup of a running cluster: one keyspace after the other, each from a node that holds it. */
+import { assert } from '@kvorum/core/base/assert.js';
+import { KvorumError } from '@kvorum/protocol';
+import type { Env } from '../env/env.js';
+import { waitUntil } from '../env/wait-until.js';
+import { RegistryError } from '../membership/registry/registry-error.js';
+import type { RegistryStore } from '../membership/registry/registry-store.js';
+import { type Call, DEFAULT_KEYSPACE, type Execute } from '../service/execute.js';
+import type { Backup, BackupOptions } from '../service/kv-service.js';
+import { operations } from '../service/operations.js';
+import {
+  DEFAULT_PART,
+  droppedRecord,
+  type KeyspaceSettings,
+  manifestRecord,
+  missingRecord,
+  shardRecord,
+} from '../storage/backup-format.js';
+
+/** How long a backup waits for another one that reads the same replica. `kvorum backup` waits twice as long. */
+const BUSY_MS_MAX = 30_000;
+const BUSY_PAUSE_MS = 200;
+/** Any key will do to find out whether a keyspace answers. */
+const PROBE_KEY = Uint8Array.of(0);
+
+export interface BackupDeps {
+  readonly env: Pick<Env, 'clock'>;
+  readonly execute: Execute;
+  readonly registry: Pick<RegistryStore, 'read'>;
+}
+
+interface Source extends KeyspaceSettings {
+  /** So that another keyspace of the same name is noticed. */
+  readonly historyId: string | undefined;
+  /** Undefined while it waits for its restore. */
+  readonly shard: number | undefined;
+}
+
+const defaultSource: Source = { ...DEFAULT_PART, historyId: undefined };
+
+/** Rejects with a `KvorumError`, before the first byte, if a keyspace is not available. */
+export async function openBackup(deps: BackupDeps, options: BackupOptions, caller: Call['caller']): Promise<Backup> {
+  const backup = new RunningBackup(deps, options, caller);
+  try {
+    return await backup.start();
+  } catch (error) {
+    backup.close();
+    throw error;
+  }
+}
+
+class RunningBackup {
+  readonly #deps: BackupDeps;
+  readonly #options: BackupOptions;
+  readonly #caller: Call['caller'];
+  readonly #opened = new Map<Source, Backup>();
+  /** The records that take the place of a keyspace's data. */
+  readonly #leftOut = new Map<Source, Uint8Array>();
+  #isClosed = false;
+
+  constructor(deps: BackupDeps, options: BackupOptions, caller: Call['caller']) {
+    this.#deps = deps;
+    this.#options = options;
+    this.#caller = caller;
+  }
+
+  async start(): Promise<Backup> {
+    const { keyspace } = this.#options;
+    if (keyspace === DEFAULT_KEYSPACE) return this.#open(defaultSource);
+    const hasDefault = keyspace === undefined;
+    const own = hasDefault ? await this.#open(defaultSource).catch(this.#leaveOut(defaultSource)) : undefined;
+    const placed = await this.#findPlaced();
+    if (own !== undefined && placed.length === 0) return own;
+    // All at once, so that an outage costs one time limit.
+    await Promise.all(placed.map((source) => this.#probe(source).catch(this.#leaveOut(source))));
+    const chunks = this.#chunks(hasDefault ? [defaultSource, ...placed] : placed);
+    return { revision: own?.revision ?? 0, bytesEstimate: 0, chunks, close: () => this.close() };
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    for (const backup of this.#opened.values()) backup.close();
+  }
+
+  async *#chunks(sources: readonly Source[]): AsyncGenerator<Uint8Array> {
+    try {
+      yield manifestRecord(sources);
+      for (const source of sources) {
+        if (!this.#leftOut.has(source) && !this.#opened.has(source))
+          await this.#openWhenFree(source).catch(this.#leaveOut(source));
+        if (this.#isClosed) throw new KvorumError('UNAVAILABLE', 'the backup was closed before its end');
+        yield this.#leftOut.get(source) ?? shardRecord(source.name, source.shard ?? 0);
+        yield* this.#opened.get(source)?.chunks ?? [];
+      }
+    } finally {
+      this.close();
+    }
+  }
+
+  /** The keyspaces to save beside `default`, by name. */
+  async #findPlaced(): Promise<readonly Source[]> {
+    const { registry } = this.#deps;
+    const { keyspace, consistency, skipUnavailable } = this.#options;
+    const { placement } = await registry.read(consistency !== 'serializable').catch((error: unknown) => {
+      if (!(error instanceof RegistryError)) throw error;
+      const message = `cannot find out which keyspaces exist: ${error.message}. To save those that this node knows, add --serializable`;
+      throw new KvorumError(
+        'UNAVAILABLE',
+        `${message}${skipUnavailable === true ? '' : ' --skip-unavailable'}`,
+        {},
+        error,
+      );
+    });
+    const rows = [...placement.keyspaces.values()].filter(
+      ({ name, state }) => state !== 'dropping' && (keyspace === undefined || name === keyspace),
+    );
+    if (keyspace !== undefined && rows.length === 0) {
+      const message = `unknown keyspace ${JSON.stringify(String(keyspace).slice(0, 64))}; to see all: kvorum keyspace list`;
+      throw new KvorumError('KEYSPACE_NOT_FOUND', message, { field: 'keyspace' });
+    }
+    return rows.map(({ name, replicas, isSharded, id, state, shards }) => {
+      assert(shards.length <= 1, 'a keyspace has one shard');
+      return { name, replicas, isSharded, historyId: String(id), shard: state === 'active' ? shards[0] : undefined };
+    });
+  }
+
+  async #probe(source: Source): Promise<void> {
+    if (source.shard === undefined)
+      throw new KvorumError('UNAVAILABLE', `it waits for its data (kvorum keyspace restore FILE ${source.name})`);
+    const { consistency = 'linearizable' } = this.#options;
+    await this.#deps.execute(operations.get, { key: PROBE_KEY, options: { consistency } }, this.#callTo(source));
+  }
+
+  async #open(source: Source): Promise<Backup> {
+    const { consistency = 'linearizable' } = this.#options;
+    const backup = await this.#deps.execute(operations.backup, { consistency }, this.#callTo(source));
+    this.#opened.set(source, backup);
+    return backup;
+  }
+
+  async #openWhenFree(source: Source): Promise<Backup> {
+    const { clock } = this.#deps.env;
+    const untilMs = clock.nowMs() + BUSY_MS_MAX;
+    for (;;) {
+      try {
+        return await this.#open(source);
+      } catch (error) {
+        if (!isBusy(error) || this.#isClosed || clock.nowMs() >= untilMs) throw error;
+      }
+      await waitUntil(clock, clock.nowMs() + BUSY_PAUSE_MS, () => false);
+    }
+  }
+
+  #callTo({ name, historyId }: Source): Call {
+    return { keyspace: name, caller: this.#caller, timeoutMs: this.#options.timeoutMs, historyId };
+  }
+
+  /** Handles an error of a keyspace: notes why the backup lacks it, or throws if the backup must fail. */
+  #leaveOut(source: Source): (error: unknown) => undefined {
+    const { keyspace, skipUnavailable } = this.#options;
+    return (error) => {
+      const isOfRequest =
+        !(error instanceof KvorumError) || error.code === 'INVALID_ARGUMENT' || error.code === 'STOPPED';
+      if (isOfRequest || isBusy(error) || (source === defaultSource && skipUnavailable !== true)) throw error;
+      const { code, message: problem, details } = error;
+      const failure = `cannot back up the keyspace ${source.name}: ${problem}`;
+      if (keyspace !== undefined) throw new KvorumError(code, failure, details, error);
+      if (code === 'KEYSPACE_NOT_FOUND' || code === 'HISTORY_CHANGED')
+        this.#leftOut.set(source, droppedRecord(source.name));
+      else if (skipUnavailable === true) this.#leftOut.set(source, missingRecord({ ...source, problem }));
+      else
+        throw new KvorumError(
+          code,
+          `${failure}. To save the others without it, add --skip-unavailable`,
+          details,
+          error,
+        );
+    };
+  }
+}
+
+function isBusy(error: unknown): boolean {
+  return error instanceof KvorumError && error.code === 'TOO_MANY_REQUESTS';
+}
