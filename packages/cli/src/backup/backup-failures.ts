@@ -14,7 +14,10 @@ const endings: Readonly<Record<string, Ending>> = {
   SNAPSHOT_DAMAGED: { exit: 'dataDamaged', state: ' is damaged' },
   SNAPSHOT_INCOMPLETE: { exit: 'dataDamaged', state: ' is incomplete' },
   SNAPSHOT_NEWER_FORMAT: { exit: 'failed', hint: 'Use the newer version of kvorum that made the backup.' },
-  SNAPSHOT_OTHER_SHARD: { exit: 'failed' },
+  SNAPSHOT_OTHER_SHARD: {
+    exit: 'failed',
+    hint: 'Load its other keyspaces into a running cluster: kvorum keyspace restore FILE NAME',
+  },
   DATA_DIR_NOT_EMPTY: { exit: 'failed', hint: 'Choose an empty or a new directory with --data-dir.' },
   DATA_DIR_LOCKED: {
     exit: 'cannotStart',

@@ -8,7 +8,9 @@ import { dirname } from 'node:path';
 import type { Writable } from 'node:stream';
 import type { BackupContent } from '@kvorum/server';
 import { CommandError, wordsOf } from '../command-error.js';
-import type { Progress } from '../progress.js';
+import { type Progress, showBytes, showProgress } from '../progress.js';
+import type { Terminal } from '../terminal.js';
+import { explainBackupFailure } from './backup-failures.js';
 
 /** How much to read at a time. */
 const READ_BYTES = 256 * 1024;
@@ -24,11 +26,30 @@ export async function backupBytes(file: string): Promise<number> {
   throw unreadable(file, new Error('not a file'));
 }
 
-/** Reads the whole file. */
-export async function* readBackupFile(file: string, progress: Progress): AsyncGenerator<Uint8Array> {
+/** Checks every byte, and shows the progress. */
+export async function verifyBackupFile(
+  terminal: Terminal,
+  file: string,
+  bytes: number,
+  isJson: boolean,
+): Promise<BackupContent> {
+  const progress = showProgress(terminal, { label: 'verifying', total: bytes, show: showBytes, isJson });
+  const { verifyBackup } = await import('@kvorum/server');
+  return verifyBackup(readBackupFile(file, progress)).catch((error: unknown) => {
+    progress.stop();
+    throw explainBackupFailure(error, file, 'Use another copy of the backup.');
+  });
+}
+
+/** Reads the whole file, or from `start` up to and including `end`. */
+export async function* readBackupFile(
+  file: string,
+  progress: Progress,
+  range: { readonly start?: number; readonly end?: number } = {},
+): AsyncGenerator<Uint8Array> {
   let done = 0;
   try {
-    for await (const chunk of createReadStream(file, { highWaterMark: READ_BYTES })) {
+    for await (const chunk of createReadStream(file, { ...range, highWaterMark: READ_BYTES })) {
       const bytes = Buffer.isBuffer(chunk) ? chunk : Buffer.from(String(chunk));
       done += bytes.length;
       progress.update(done);

@@ -2,9 +2,13 @@
 import type { RestoredNode } from '@kvorum/server';
 import { describeSetting, settingNames } from '../config/setting-rows.js';
 import type { Settings } from '../config/settings.js';
+import { formatAddress } from '@kvorum/server/options/address.js';
+import { counted } from '@kvorum/server/internal/cluster/health/words.js';
+import { keyspaceRestoreLines } from './backup-report.js';
 import { shellWord } from '@kvorum/server/options/shell-word.js';
 
 export interface RestoreContext {
+  readonly file: string;
   readonly settings: Settings;
   /** The flags as given, by option name. */
   readonly flags: Readonly<Record<string, unknown>>;
@@ -19,10 +23,11 @@ export function reportRestore(restored: RestoredNode, context: RestoreContext): 
   const { nodeId, dataDir, clusterId, revision, bumpedRevision, records } = restored;
   // Otherwise the options of the first start can still change the id.
   const cluster = context.settings.node.peers.size > 1 ? `the new cluster ${clusterId}` : 'the new cluster';
+  const others = [...restored.keyspaces, ...restored.missing].filter(({ name }) => name !== restored.keyspace);
   const bump = bumpedRevision - revision;
   return [
     `ok, restored node ${nodeId} of ${cluster} in ${dataDir}`,
-    `The data has ${records} ${records === 1 ? 'record' : 'records'}, up to revision ${revision}.`,
+    `${others.length === 0 ? 'The data' : 'The keyspace default'} has ${counted(records, 'record')}, up to revision ${revision}.`,
     ...(bump === 0
       ? ['The revision was not raised, so revisions and fencing tokens from after the backup will be used again.']
       : [
@@ -31,7 +36,28 @@ export function reportRestore(restored: RestoredNode, context: RestoreContext): 
         ]),
     '',
     ...nextSteps(nodeId, context),
+    ...keyspaceSteps(restored, context),
   ];
+}
+
+function keyspaceSteps({ keyspace, keyspaces, missing }: RestoredNode, context: RestoreContext): readonly string[] {
+  const { file, flags, settings, commandName } = context;
+  const names = keyspaces.flatMap(({ name }) => (name === keyspace ? [] : name));
+  const bump = typeof flags['bumpRevision'] === 'number' ? flags['bumpRevision'] : undefined;
+  const { clientAddress, advertiseClientAddress = clientAddress, tlsCert } = settings.node;
+  const address = advertiseClientAddress && formatAddress(advertiseClientAddress);
+  const load = [
+    '',
+    `When all nodes run, load the other keyspaces (${names.join(', ')}). Until then they refuse requests:`,
+    ...keyspaceRestoreLines({ commandName, file, bump, address, isSecure: tlsCert !== undefined }),
+  ];
+  const lacking = [
+    '',
+    `The backup lacks keyspaces: ${missing.map(({ name }) => name).join(', ')}. Each refuses requests until you load it from another backup, or give it up:`,
+    `  ${commandName} keyspace restore OTHER-FILE NAME`,
+    `  ${commandName} keyspace drop NAME`,
+  ];
+  return [...(names.length === 0 ? [] : load), ...(missing.length === 0 ? [] : lacking)];
 }
 
 function nextSteps(nodeId: number, context: RestoreContext): readonly string[] {

@@ -6,7 +6,14 @@ import { CommandError } from '../command-error.js';
 import { type EndpointFailure, noEndpoint, readAnswerError } from './answer-error.js';
 import { answering } from './answering.js';
 import type { Endpoint } from './endpoint.js';
-import { ask, type HttpAnswer, type HttpMethod, IncompleteAnswerError, NoAnswerError } from './request.js';
+import {
+  ask,
+  type HttpAnswer,
+  type HttpMethod,
+  IncompleteAnswerError,
+  NoAnswerError,
+  type RequestBody,
+} from './request.js';
 
 export interface AnyRequest {
   /** Everything except GET changes something. */
@@ -15,7 +22,7 @@ export interface AnyRequest {
   readonly target: string;
   /** The time limit for each answer, until its headers, in milliseconds. */
   readonly waitMs: number;
-  readonly body?: Uint8Array | undefined;
+  readonly body?: RequestBody | undefined;
   /** What to do if it is unknown whether a change was made. */
   readonly unknownHint?: string;
 }

@@ -10,6 +10,9 @@ export interface BackupRequest {
   /** The node's time limit for the request. Default: the node's own. */
   readonly timeoutMs?: number | undefined;
   readonly isSerializable?: boolean | undefined;
+  /** Default: all. */
+  readonly keyspace?: string | undefined;
+  readonly skipUnavailable?: boolean | undefined;
 }
 
 export interface BackupAnswer {
@@ -26,14 +29,22 @@ const ANSWER_TIMEOUT_MS = 65_000;
 
 /** Starts a backup. `chunks` throws if the stream ends early. */
 export async function fetchBackup(request: BackupRequest): Promise<BackupAnswer> {
-  const { timeoutMs, isSerializable } = request;
+  const { endpoints, timeoutMs, isSerializable, keyspace, skipUnavailable } = request;
   const query = [
     ...(isSerializable === true ? ['serializable'] : []),
     ...(timeoutMs === undefined ? [] : [`timeout=${timeoutMs}`]),
+    ...(keyspace === undefined ? [] : [`keyspace=${encodeURIComponent(keyspace)}`]),
   ];
-  const target = query.length === 0 ? '/backup' : `/backup?${query.join('&')}`;
-  const waitMs = timeoutMs === undefined ? ANSWER_TIMEOUT_MS : timeoutMs + GRACE_MS;
-  const { headers, body } = await askAny(request.endpoints, { method: 'GET', target, waitMs });
+  // The node may wait for `default`, and then for the other keyspaces.
+  const waitMs = timeoutMs === undefined ? ANSWER_TIMEOUT_MS : 2 * timeoutMs + GRACE_MS;
+  const ask = (parts: readonly string[]) =>
+    askAny(endpoints, { method: 'GET', target: `/backup?${parts.join('&')}`, waitMs });
+  const newer = ['format=2', ...(skipUnavailable === true ? ['skipUnavailable'] : [])];
+  const { headers, body } = await ask([...newer, ...query]).catch((error: unknown) => {
+    // Nodes of earlier versions know neither parameter, and have only `default`.
+    if (error instanceof CommandError && error.fields['field'] === 'format') return ask(query);
+    throw error;
+  });
   const estimate = Number(headers['x-kvorum-bytes-estimate'] ?? 0);
   return { bytesEstimate: estimate > 0 ? estimate : undefined, chunks: wholeBody(body) };
 }

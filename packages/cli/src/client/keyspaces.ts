@@ -3,9 +3,11 @@ import { isKeyspaceName, keyspaceNamesAllowed } from '@kvorum/protocol';
 import { z } from 'zod';
 import { CommandError } from '../command-error.js';
 import type { Terminal } from '../terminal.js';
+import { askAny } from './ask-any.js';
 import { askCluster, keyspaceInfo, type SeenKeyspace, withQuery } from './cluster.js';
 import type { ConnectionFlags } from './connection.js';
-import type { ShownAnswer } from './json-answer.js';
+import { readEndpoints } from './endpoint.js';
+import { readShown, type ShownAnswer, unexpectedAnswer } from './json-answer.js';
 
 const keyspaceList = z.object({ keyspaces: z.array(keyspaceInfo) });
 
@@ -27,6 +29,17 @@ const rebalance = z.object({
   ),
 });
 
+const loadedKeyspace = z.object({
+  name: z.string(),
+  shard: z.number(),
+  revision: z.number(),
+  bumpedRevision: z.number(),
+});
+
+/** How long a node may take no data, and how long it may need after the last: it reads the whole store once more. */
+const UPLOAD_IDLE_MS = 300_000;
+
+export type LoadedKeyspace = z.infer<typeof loadedKeyspace>;
 export type SeenRebalance = z.infer<typeof rebalance>;
 
 export function fetchKeyspaces(
@@ -51,6 +64,20 @@ export function askKeyspace(
 export async function dropKeyspace(terminal: Terminal, flags: ConnectionFlags, name: string): Promise<unknown> {
   const target = withQuery(pathOf(name), { timeout: flags.timeout });
   return (await askCluster(terminal, flags, 'DELETE', target, z.looseObject({}))).raw;
+}
+
+/** @param body opens a backup from its beginning */
+export async function uploadKeyspace(
+  terminal: Terminal,
+  flags: ConnectionFlags & { readonly bumpRevision?: number },
+  name: string,
+  body: () => AsyncIterable<Uint8Array>,
+): Promise<LoadedKeyspace> {
+  const target = withQuery('/restore', { keyspace: name, bumpRevision: flags.bumpRevision });
+  const unknownHint = `The keyspace ${name} may not be restored. Type the command again.`;
+  const request = { method: 'POST', target, waitMs: UPLOAD_IDLE_MS, body, unknownHint } as const;
+  const answer = await askAny(readEndpoints(flags, terminal.env), request);
+  return (await readShown(answer, loadedKeyspace, unexpectedAnswer(target))).shown;
 }
 
 /** Without `verb`, it changes nothing. */

@@ -46,8 +46,11 @@ export class NoAnswerError extends Error {
 /** The headers arrived, but the body was incomplete. */
 export class IncompleteAnswerError extends NoAnswerError {}
 
+/** A function opens a stream. Then the time limit of the request begins anew with each piece that is sent. */
+export type RequestBody = Uint8Array | (() => AsyncIterable<Uint8Array>);
+
 export interface AskOptions {
-  readonly body?: Uint8Array | undefined;
+  readonly body?: RequestBody | undefined;
   /** Aborts the request, which then fails with {@link NoAnswerError}. */
   readonly signal?: AbortSignal | undefined;
 }
@@ -88,8 +91,39 @@ export function ask(
       const explained = explain(error);
       reject(new NoAnswerError(wordsOf(explained), explained, isConnected));
     });
-    request.end(body);
+    if (typeof body !== 'function') request.end(body);
+    else
+      sendStream(request, body(), () => timer.refresh()).catch((error: unknown) => {
+        reject(error);
+        request.destroy();
+      });
   });
+}
+
+/** Stops when the node answers, as it does to refuse the rest. Rejects only with errors of `chunks`. */
+async function sendStream(
+  request: ClientRequest,
+  chunks: AsyncIterable<Uint8Array>,
+  onSent: () => void,
+): Promise<void> {
+  let isOver = false;
+  let resume = (): void => undefined;
+  const stop = (): void => {
+    isOver = true;
+    resume();
+  };
+  request.on('drain', () => resume());
+  request.on('close', stop);
+  request.on('response', (answer) => {
+    stop();
+    answer.on('close', () => request.destroy());
+  });
+  for await (const chunk of chunks) {
+    if (isOver) return;
+    onSent();
+    if (!request.write(chunk)) await new Promise<void>((resolve) => (resume = resolve));
+  }
+  request.end();
 }
 
 interface OpenedRequest {
@@ -104,7 +138,6 @@ function openRequest(
   { host, port, tls }: Pick<Endpoint, 'host' | 'port' | 'tls'>,
   options: RequestOptions,
 ): OpenedRequest {
-  // Without this header, a node takes the command for an older version, and sends backups in format 1.
   const to = { ...options, host, port, headers: { 'user-agent': 'kvorum' } };
   if (tls === undefined) return { request: httpRequest(to), connected: 'connect', explain: explainNoAnswer };
   const files = tls();

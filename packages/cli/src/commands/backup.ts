@@ -2,17 +2,20 @@
 import { existsSync } from 'node:fs';
 import { Command } from 'commander';
 import { explainBackupFailure } from '../backup/backup-failures.js';
-import { backupBytes, printBackup, readBackupFile, writeBackupFile } from '../backup/backup-file.js';
+import { backupBytes, printBackup, verifyBackupFile, writeBackupFile } from '../backup/backup-file.js';
+import { reportBackup } from '../backup/backup-report.js';
 import { showBytes, showProgress } from '../progress.js';
 import { readEndpoints } from '../client/endpoint.js';
 import { fetchBackup } from '../client/fetch-backup.js';
 import { CommandError, usageError } from '../command-error.js';
-import { printJson, printLine } from '../output.js';
+import { printJson, printLines } from '../output.js';
 import type { Terminal } from '../terminal.js';
 import { addClientFlags, type ClientFlags } from './client-flags.js';
 
 interface BackupFlags extends ClientFlags {
   readonly serializable?: boolean;
+  readonly keyspace?: string;
+  readonly skipUnavailable?: boolean;
   readonly force?: boolean;
 }
 
@@ -20,6 +23,7 @@ const EXAMPLES = `
 Examples:
   kvorum backup kvorum.backup
   kvorum backup nightly.backup --force -e 10.0.0.2:2379
+  kvorum backup sessions.backup --keyspace sessions
   kvorum backup - | ssh storage 'cat > kvorum.backup'
   kvorum backup verify kvorum.backup
   kvorum restore kvorum.backup --data-dir /var/lib/kvorum`;
@@ -34,13 +38,15 @@ export function backupCommand(terminal: Terminal): Command {
     .summary('back up a running cluster')
     .usage('[options] <file>')
     .description(
-      'Writes all keys with their history, at one revision, to a file. Verifies the backup, and creates the file only when it is complete.',
+      'Writes all keyspaces with their history, each at one revision, to a file. Verifies the backup, and creates the file only when it is complete.',
     )
     .argument('<file>', 'the file to write, or "-" for standard output')
     .option(
       '--serializable',
       'back up the local data of the connected node: needs no quorum, but the data can be out of date',
     )
+    .option('--keyspace <name>', 'save only this keyspace (default: all, whatever KVORUM_KEYSPACE says)')
+    .option('--skip-unavailable', 'leave out keyspaces that do not answer or wait for a restore, instead of failing')
     .option('--force', 'replace an existing file');
   addClientFlags(command, "time limit for the backup to start (default: the node's requestTimeoutMs)")
     .addHelpText('after', EXAMPLES)
@@ -61,14 +67,9 @@ function verifyCommand(terminal: Terminal): Command {
       // commander may have assigned --json to the parent command.
       const isJson = self.optsWithGlobals<{ json?: boolean }>().json === true;
       const bytes = await backupBytes(file);
-      const progress = showProgress(terminal, { label: 'verifying', total: bytes, show: showBytes, isJson });
-      const { verifyBackup } = await import('@kvorum/server');
-      const content = await verifyBackup(readBackupFile(file, progress)).catch((error: unknown) => {
-        progress.stop();
-        throw explainBackupFailure(error, file, 'Use another copy of the backup.');
-      });
+      const content = await verifyBackupFile(terminal, file, bytes, isJson);
       if (isJson) printJson(terminal.stdout, { file, bytes, ...content });
-      else printLine(terminal.stdout, `ok, ${describe(content, bytes)}`);
+      else printLines(terminal.stdout, reportBackup('ok, ', content, bytes));
     });
 }
 
@@ -90,6 +91,8 @@ async function backUp(terminal: Terminal, file: string, flags: BackupFlags): Pro
     endpoints: readEndpoints(flags, terminal.env),
     timeoutMs: flags.timeout,
     isSerializable: flags.serializable,
+    keyspace: flags.keyspace,
+    skipUnavailable: flags.skipUnavailable,
   });
   const progress = showProgress(terminal, { label: 'receiving', total: answer.bytesEstimate, show: showBytes, isJson });
   const copy = { chunks: answer.chunks, verify: verifyBackup, progress };
@@ -101,12 +104,5 @@ async function backUp(terminal: Terminal, file: string, flags: BackupFlags): Pro
   });
   const output = isPrinted ? terminal.stderr : terminal.stdout;
   if (isJson) printJson(output, { file, ...content });
-  else printLine(output, `ok, ${isPrinted ? 'standard output' : file}: ${describe(content, content.bytes)}`);
-}
-
-function describe(
-  { revision, records }: { readonly revision: number; readonly records: number },
-  bytes: number,
-): string {
-  return `revision ${revision}, ${records} ${records === 1 ? 'record' : 'records'}, ${showBytes(bytes)}, verified`;
+  else printLines(output, reportBackup(`ok, ${isPrinted ? 'standard output' : file}: `, content, content.bytes));
 }

@@ -12,6 +12,7 @@ import { formatTable, printJson, printLines } from '../output.js';
 import { showBytes } from '../progress.js';
 import type { Terminal } from '../terminal.js';
 import { addClientFlags, type ClientFlags, numberOption } from './client-flags.js';
+import { keyspaceRestoreCommand } from './keyspace-restore.js';
 
 const EXAMPLES = `
 Examples:
@@ -33,7 +34,8 @@ export function keyspaceCommand(terminal: Terminal): Command {
     .addCommand(listCommand(terminal))
     .addCommand(describeCommand(terminal))
     .addCommand(alterCommand(terminal))
-    .addCommand(dropCommand(terminal));
+    .addCommand(dropCommand(terminal))
+    .addCommand(keyspaceRestoreCommand(terminal));
 }
 
 function createCommand(terminal: Terminal): Command {

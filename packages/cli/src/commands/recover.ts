@@ -2,16 +2,18 @@
  * `kvorum recover`: continues a cluster that has lost its majority for good. Works offline, on the data directories of
  * stopped nodes.
  */
+import { existsSync } from 'node:fs';
 import { Command, InvalidArgumentError, Option } from 'commander';
-import { CommandError } from '../command-error.js';
+import { CommandError, usageError } from '../command-error.js';
 import { explainRecoveryFailure } from '../recovery/recovery-failures.js';
-import { formatPlan, formatRecovered } from '../recovery/format-plan.js';
+import { formatPlan, formatRecovered, formatSaved } from '../recovery/format-plan.js';
 import { printJson, printLines } from '../output.js';
 import type { Terminal } from '../terminal.js';
 
 interface RecoverFlags {
   readonly plan?: boolean;
   readonly apply?: boolean;
+  readonly save?: string;
   readonly dataDir: readonly string[];
   readonly bumpRevision?: number;
   readonly acceptCorrupt?: boolean;
@@ -22,6 +24,7 @@ const EXAMPLES = `
 Examples:
   kvorum recover --plan --data-dir /data/4 --data-dir /data/5
   kvorum recover --apply --data-dir /data/4
+  kvorum recover --save survivor.backup --data-dir /data/6
 
 Use kvorum recover only if the lost nodes will never come back. Never start those nodes again with their old data.`;
 
@@ -41,6 +44,10 @@ export function recoverCommand(terminal: Terminal): Command {
       '--apply',
       'carry out the recovery: takes the newest data of all given directories, and writes it into the first one. The old data of that directory is kept in a subfolder',
     )
+    .option(
+      '--save <file>',
+      'write the keyspaces other than default to a new backup file, for kvorum keyspace restore; changes nothing else',
+    )
     .addOption(directories.makeOptionMandatory())
     .option(
       '--bump-revision <n>',
@@ -54,22 +61,29 @@ export function recoverCommand(terminal: Terminal): Command {
 }
 
 async function recover({ stdout, commandName }: Terminal, flags: RecoverFlags): Promise<void> {
-  const { dataDir: dataDirs, bumpRevision: raiseBy, acceptCorrupt } = flags;
-  if ((flags.plan === true) === (flags.apply === true)) {
-    throw new CommandError('usage', 'use either --plan or --apply', {
+  const { dataDir: dataDirs, bumpRevision: raiseBy, acceptCorrupt, save: file } = flags;
+  if ([flags.plan, flags.apply, file].filter((mode) => mode !== undefined).length !== 1) {
+    throw new CommandError('usage', `use either --plan or --apply${file === undefined ? '' : ' or --save'}`, {
       hint: 'Start with --plan, which changes nothing.',
     });
   }
-  const { applyRecovery, planRecovery } = await import('@kvorum/server');
+  if (file === '') throw usageError('the file name is empty');
+  if (file !== undefined && existsSync(file))
+    throw new CommandError('failed', `${file} already exists`, { code: 'FILE_EXISTS', hint: 'Choose another name.' });
+  const { applyRecovery, planRecovery, saveRecoverable } = await import('@kvorum/server');
   try {
     if (flags.plan === true) {
       const plan = await planRecovery(dataDirs);
       if (flags.json === true) printJson(stdout, plan);
       else printLines(stdout, formatPlan(plan, commandName));
+    } else if (file !== undefined) {
+      const saved = await saveRecoverable({ dataDirs, acceptCorrupt, file });
+      if (flags.json === true) printJson(stdout, { file, ...saved });
+      else printLines(stdout, formatSaved(saved, file, commandName));
     } else {
       const recovered = await applyRecovery({ dataDirs, raiseBy, acceptCorrupt });
       if (flags.json === true) printJson(stdout, recovered);
-      else printLines(stdout, formatRecovered(recovered, commandName));
+      else printLines(stdout, formatRecovered(recovered, commandName, raiseBy));
     }
   } catch (error) {
     throw explainRecoveryFailure(error, dataDirs);

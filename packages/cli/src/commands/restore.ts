@@ -1,5 +1,5 @@
 /** `kvorum restore`: creates a node's data directory for a new cluster from a backup. */
-import { Command, InvalidArgumentError } from 'commander';
+import { Command, InvalidArgumentError, Option } from 'commander';
 import { toNodeOptions } from '@kvorum/server/options/resolve-options.js';
 import { explainBackupFailure } from '../backup/backup-failures.js';
 import { backupBytes, readBackupFile } from '../backup/backup-file.js';
@@ -33,15 +33,11 @@ export function restoreCommand(terminal: Terminal): Command {
   const command = new Command('restore')
     .summary('create a new cluster from a backup')
     .description(
-      'Creates the data directory of one node of a new cluster, with the keys, history and settings of the backup. Verifies the whole file before it writes anything.',
+      'Creates the data directory of one node of a new cluster, with the keys, history and settings of the backup. Verifies the whole file before it writes anything. Keyspaces other than default follow when the cluster runs: kvorum keyspace restore.',
     )
     .argument('<file>', 'the backup file')
     .option('--config <path>', 'YAML file with options (or KVORUM_CONFIG)')
-    .option(
-      '--bump-revision <n>',
-      'skip this many revisions, so that fencing tokens do not go back; restoring the same file again needs a larger number; 0 keeps the revision (default: 1000000000)',
-      parseBump,
-    )
+    .addOption(bumpOption())
     .option('--json', 'print JSON');
   addSettingFlags(command, restoreSettings);
   const listed = command.options.length;
@@ -74,11 +70,20 @@ async function restore(terminal: Terminal, file: string, flags: RestoreFlags): P
     for (const progress of shown) progress.stop();
     throw explainBackupFailure(error, file, 'Nothing was restored. Use another copy of the backup.');
   });
+  // The second reading ends with the keyspace `default`.
+  if (restored.keyspaces.length + restored.missing.length > 1) shown.at(-1)?.finish();
   if (isJson) {
     printJson(terminal.stdout, { file, bytes, ...restored });
     return;
   }
-  printLines(terminal.stdout, reportRestore(restored, { settings, flags, commandName: terminal.commandName }));
+  printLines(terminal.stdout, reportRestore(restored, { file, settings, flags, commandName: terminal.commandName }));
+}
+
+export function bumpOption(): Option {
+  return new Option(
+    '--bump-revision <n>',
+    'skip this many revisions, so that fencing tokens do not go back; restoring the same file again needs a larger number; 0 keeps the revision (default: 1000000000)',
+  ).argParser(parseBump);
 }
 
 function parseBump(text: string): number {

@@ -1,6 +1,8 @@
 /** What `kvorum recover` prints. Its commands can be typed as they are. */
 import type { RecoveredNode, RecoveryPlan } from '@kvorum/server';
+import { counted } from '@kvorum/server/internal/cluster/health/words.js';
 import { shellWord } from '@kvorum/server/options/shell-word.js';
+import { keyspaceRestoreLines } from '../backup/backup-report.js';
 import { describeSetting, settingNames } from '../config/setting-rows.js';
 import { formatTable } from '../output.js';
 
@@ -13,7 +15,7 @@ export function formatPlan(plan: RecoveryPlan, commandName: string): readonly st
   for (const { path, nodeId, clusterId, epoch, shards, lostShards, logProblem } of directories) {
     lines.push(`${path}: node ${nodeId} of cluster ${clusterId}${epoch > 1 ? ', recovered before' : ''}`);
     const rows = shards.map((shard) => [
-      shard.keyspace,
+      nameOf(shard),
       ...[shard.lastIndex, shard.lastTerm, shard.commitIndex, shard.flushedIndex, shard.revision, shard.keys].map(
         String,
       ),
@@ -22,15 +24,19 @@ export function formatPlan(plan: RecoveryPlan, commandName: string): readonly st
     ]);
     if (rows.length > 0) lines.push(...formatTable(header, rows).map((line) => `  ${line}`));
     if (logProblem !== undefined) lines.push(`  Some data is missing here, because ${logProblem}`);
-    for (const { keyspace, problems } of shards)
-      lines.push(...problems.map((problem) => `  keyspace "${keyspace}": ${problem}`));
-    for (const { keyspace, problem } of lostShards) lines.push(`  keyspace "${keyspace}" cannot be used: ${problem}`);
+    for (const shard of shards)
+      lines.push(...shard.problems.map((problem) => `  keyspace "${nameOf(shard)}": ${problem}`));
+    for (const lost of lostShards) lines.push(`  keyspace "${nameOf(lost)}" cannot be used: ${lost.problem}`);
+    if (shards.some(({ keyspace }) => keyspace === ''))
+      lines.push('  Nothing names the keyspace of a shard here, so it is not recovered. Its files are kept.');
     lines.push('');
   }
   for (const { path, problem } of unreadable) lines.push(`${path} cannot be used: ${problem}`, '');
   lines.push(...words);
   if (best !== undefined && !hasQuorum) {
-    const others = new Set(sources.map(({ path }) => path).filter((path) => path !== best));
+    lines.push(...keyspaceLines(plan.keyspaces, commandName));
+    const copies = [...sources, ...plan.keyspaces.flatMap(({ copy }) => copy ?? [])];
+    const others = new Set(copies.map(({ path }) => path).filter((path) => path !== best));
     const flags = dataDirFlags([best, ...others]);
     const isCorrupt = sources.some(({ shard, path }) =>
       directories.some((one) => one.path === path && one.shards.some((copy) => copy.shard === shard && copy.isCorrupt)),
@@ -42,7 +48,7 @@ export function formatPlan(plan: RecoveryPlan, commandName: string): readonly st
 }
 
 /** What was done, then how to start the nodes. */
-export function formatRecovered(recovered: RecoveredNode, commandName: string): readonly string[] {
+export function formatRecovered(recovered: RecoveredNode, commandName: string, bump?: number): readonly string[] {
   const { nodeId, dataDir, revision, keys, oldData, wasRecovered, join } = recovered;
   const done = wasRecovered ? 'ok, this directory was already recovered, so nothing was changed' : 'ok';
   const held = keys === 1 ? '1 key' : `${keys} keys`;
@@ -61,7 +67,107 @@ export function formatRecovered(recovered: RecoveredNode, commandName: string): 
     'Then start the other nodes as usual, but in place of --peers, --bootstrap, --bootstrap-expect and --join, with:',
     `  --join ${join === undefined ? 'HOST-OF-THIS-NODE' : shellWord(join)}`,
     'They join as new nodes; their old data is kept, but not used. Give an empty data directory to each node that had lost its data or is refused.',
+    ...loadLines(recovered, commandName, bump),
   ];
+}
+
+/** What `--save` has written. */
+export function formatSaved(
+  saved: Pick<RecoveryPlan, 'keyspaces' | 'directories' | 'unreadable'>,
+  file: string,
+  commandName: string,
+): readonly string[] {
+  const { keyspaces, directories, unreadable } = saved;
+  const found = keyspaces.filter(({ copy }) => copy !== undefined);
+  const lost = directories.flatMap(({ path, lostShards }) => lostShards.map((one) => ({ ...one, path })));
+  return [
+    found.length === 0
+      ? 'ok, nothing to save: no keyspace but default has a usable copy here'
+      : `ok, ${file}: ${counted(found.length, 'keyspace')}, verified`,
+    ...(found.length === 0 ? [] : copyTable(found)),
+    ...keyspaces.flatMap((one) =>
+      one.copy === undefined && one.isCorrupt ? `The keyspace ${one.name} is missing: ${one.problem}.` : [],
+    ),
+    ...lost.map((one) => `The keyspace ${nameOf(one)} in ${one.path} cannot be used: ${one.problem}`),
+    ...unreadable.map(({ path, problem }) => `${path} cannot be used: ${problem}`),
+    ...(found.length === 0
+      ? []
+      : [
+          '',
+          'Of several copies of a keyspace, the newest has the highest TERM, and then the highest LAST ENTRY.',
+          'To load the keyspaces that are restoring (or one, if you add its name):',
+          ...keyspaceRestoreLines({ commandName, file, bump: undefined, address: undefined }),
+        ]),
+  ];
+}
+
+function keyspaceLines(keyspaces: RecoveryPlan['keyspaces'], commandName: string): readonly string[] {
+  const found = keyspaces.filter(({ copy }) => copy !== undefined);
+  const lines =
+    found.length === 0
+      ? []
+      : ['', 'These keyspaces go to a backup file, which you load when the cluster runs again:', ...copyTable(found)];
+  for (const { name, isUnlisted } of found)
+    if (isUnlisted) lines.push(`The list of keyspaces here is too old to have ${name}, but its data comes back.`);
+  for (const one of keyspaces)
+    if (one.copy === undefined) lines.push(`The keyspace ${one.name} will wait for a restore: ${one.problem}.`);
+  if (!keyspaces.some(({ otherNodes }) => otherNodes.length > 0)) return lines;
+  return [
+    ...lines,
+    'If one of those other nodes survives, add its directory with --data-dir. If it is on another machine, type there:',
+    saveLine(commandName),
+  ];
+}
+
+function copyTable(keyspaces: RecoveryPlan['keyspaces']): readonly string[] {
+  const rows = keyspaces.flatMap(({ name, copy, otherNodes }) =>
+    copy === undefined
+      ? []
+      : [
+          [
+            name,
+            copy.path,
+            ...[copy.lastIndex, copy.lastTerm, copy.revision, copy.keys].map(String),
+            listOf(otherNodes),
+          ],
+        ],
+  );
+  const columns = ['KEYSPACE', 'FROM', 'LAST ENTRY', 'TERM', 'REVISION', 'KEYS', 'ALSO ON NODES'];
+  return formatTable(columns, rows).map((line) => `  ${line}`);
+}
+
+function loadLines(
+  { saved, addresses }: RecoveredNode,
+  commandName: string,
+  bump: number | undefined,
+): readonly string[] {
+  if (saved === undefined) return [];
+  const { file, keyspaces, missing } = saved;
+  const address = addresses.advertiseClientAddress ?? addresses.clientAddress;
+  const load = [
+    `When all nodes run, load the other keyspaces (${keyspaces.map(({ name }) => name).join(', ')}). Until then they refuse requests:`,
+    ...keyspaceRestoreLines({ commandName, file, bump, address }),
+  ];
+  return [
+    '',
+    ...(keyspaces.length === 0 ? [] : load),
+    ...missing.map(({ name, problem }) => `The keyspace ${name} waits for a restore: ${problem}.`),
+    'A surviving node whose directory was not given may have a missing keyspace, or a newer copy of one. Do not empty its directory. While it is stopped, save its copies, and load them first:',
+    saveLine(commandName),
+    ...(missing.length === 0
+      ? []
+      : [
+          `Without any copy, load a keyspace from a backup (${commandName} keyspace restore FILE NAME), or give it up (${commandName} keyspace drop NAME).`,
+        ]),
+  ];
+}
+
+function saveLine(commandName: string): string {
+  return `  ${commandName} recover --save survivor.backup --data-dir DIRECTORY-OF-THAT-NODE`;
+}
+
+function nameOf({ shard, keyspace }: { readonly shard: number; readonly keyspace: string }): string {
+  return keyspace === '' ? `(shard ${shard})` : keyspace;
 }
 
 export function dataDirFlags(paths: readonly string[]): string {
