@@ -44,6 +44,10 @@ const ROWS = {
     'server/src/compaction/limits.ts',
     'HELD_MS_MAX',
   ],
+  'time without data in the body of `POST /restore`, which has no other limit': [
+    'server/src/api/http/backup-route.ts',
+    'UPLOAD_IDLE_MS',
+  ],
   'backups of a node at a time': ['server/src/service/shard-kv-service.ts', 'BACKUPS_MAX'],
   'time to send a backup or snapshot, plus 1 s for each 4 MiB of data': [
     'server/src/storage/snapshot-encoder.ts',
