@@ -198,6 +198,12 @@ export function Confirm({ action, nodes, runner, onClose, onLateFailure }: Confi
             <input value={typed} onInput={({ currentTarget }) => setTyped(currentTarget.value)} />
           </label>
         )}
+        {state.isBusy && (name === 'remove' || name === 'retire') && (
+          <p role="status">
+            If the node holds replicas of keyspaces, they first move to other nodes: <code>kvorum rebalance</code> shows
+            the time left. You can close this dialog.
+          </p>
+        )}
         {state.problem && (
           <p class="danger" role="alert">
             {state.problem}
