@@ -20,6 +20,10 @@ const ROWS = {
   'keys in one answer of `GetLease`': ['server/src/api/grpc/limits.ts', 'LEASE_KEYS_BYTES_MAX'],
   'request line and headers over HTTP': ['server/src/api/http/limits.ts', 'HEADER_BYTES_MAX'],
   'JSON of a transaction over HTTP': ['server/src/api/http/limits.ts', 'TXN_BYTES_MAX'],
+  'running requests to keyspaces other than `default`, on one node': [
+    'server/src/forwarding/router.ts',
+    'ROUTED_BYTES_MAX',
+  ],
   '`timeout` of a request': ['server/src/service/request-checks.ts', 'REQUEST_TIMEOUT_MS_MAX'],
   'time to live of a key': ['core/src/kv/command.ts', 'TTL_MS_MAX'],
   'time to live of a lease': ['core/src/kv/command.ts', 'LEASE_TTL_MS_MAX'],

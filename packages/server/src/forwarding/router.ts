@@ -9,8 +9,8 @@ import { KvorumError } from '@kvorum/protocol';
 import type { ForwardingMetrics } from '../env/node-metrics.js';
 import type { RegistryStore } from '../membership/registry/registry-store.js';
 import type { Call, Execute } from '../service/execute.js';
-import type { GetResult, KeyspaceView } from '../service/kv-service.js';
-import { operations } from '../service/operations.js';
+import type { GetResult } from '../service/kv-service.js';
+import { type KeyspaceView, operations } from '../service/operations.js';
 import { answerFull, failureError } from '../service/public-errors.js';
 import { refused } from '../service/refused.js';
 import { checkTimeout } from '../service/request-checks.js';
@@ -83,7 +83,9 @@ export class Router {
       const routed = this.#prepare(operations.findKeyspace as AnyOperation, {}, { ...call, timeoutMs: undefined });
       const wanted = { ...routed, isWrite: operation.access !== 'read' };
       if (findShard(this.#deps.registry.local().placement, wanted) !== undefined) throw error;
-      return confirmShard(this.#deps, wanted).then(() => Promise.reject(error));
+      return confirmShard(this.#deps, wanted).then(() => {
+        throw error;
+      });
     }
     if (streaming !== undefined) return this.#openStream(streaming, routed, request);
     return operation.name === operations.findKeyspace.name ? this.#describe(routed) : this.#run(routed, request);

@@ -312,16 +312,6 @@ export interface Watch {
   readonly close: () => void;
 }
 
-/** The shard of a keyspace, as one of its replicas knows it. */
-export interface KeyspaceView {
-  readonly historyId: number;
-  readonly featureLevel: number;
-  readonly term: number;
-  readonly leader: number | undefined;
-  readonly voters: readonly number[];
-  readonly learners: readonly number[];
-}
-
 export type NodeRole = 'leader' | 'follower' | 'candidate' | 'preCandidate' | 'learner';
 
 export interface ShardStatus {

@@ -2,7 +2,7 @@
 import { EMPTY_BYTES } from '@kvorum/core/base/bytes.js';
 import { encodeCompact } from '@kvorum/core/kv/command.js';
 import { keyOperations } from './key-operations.js';
-import type { Backup, BackupOptions, CompactResult, KeyspaceView, Watch, WatchOptions } from './kv-service.js';
+import type { Backup, BackupOptions, CompactResult, Watch, WatchOptions } from './kv-service.js';
 import { leaseOperations } from './lease-operations.js';
 import { listOperations, rangeOf } from './list-operations.js';
 import { defineOperation, touched, type Untimed } from './operation.js';
@@ -12,6 +12,16 @@ import { sessionOperations } from './session-operations.js';
 import { backupStreaming, watchStreaming } from './streams.js';
 import { txn } from './transactions.js';
 import { openWatch } from './watch/open-watch.js';
+
+/** The shard of a keyspace, as one of its replicas knows it. */
+export interface KeyspaceView {
+  readonly historyId: number;
+  readonly featureLevel: number;
+  readonly term: number;
+  readonly leader: number | undefined;
+  readonly voters: readonly number[];
+  readonly learners: readonly number[];
+}
 
 export const operations = {
   ...keyOperations,

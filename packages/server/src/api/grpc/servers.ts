@@ -2,8 +2,8 @@
 import type { Init } from '@kvorum/protocol';
 import { type GetServersResponse, type Server, ServerRole } from '@kvorum/protocol/kvorum/v1/servers.js';
 import { DEFAULT_KEYSPACE } from '../../service/execute.js';
-import type { KeyspaceView, MemberStatus, ShardStatus } from '../../service/kv-service.js';
-import { operations } from '../../service/operations.js';
+import type { MemberStatus, ShardStatus } from '../../service/kv-service.js';
+import { type KeyspaceView, operations } from '../../service/operations.js';
 import type { MethodCall } from './method-row.js';
 
 /** Fails on a node without a cluster, because another one may know more. */
