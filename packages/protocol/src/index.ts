@@ -8,7 +8,7 @@ export {
   KvorumError,
 } from './errors.js';
 export { errorDetail, errorFromDetail, errorFromGrpc, type GrpcStatus, grpcStatus } from './grpc-status.js';
-export { historyIdHeader } from './headers.js';
+export { cursorHeader, historyIdHeader } from './headers.js';
 export { keyAfter, prefixEnd } from './key-range.js';
 export { isKeyspaceName, keyspaceNamesAllowed } from './keyspace-name.js';
 export {

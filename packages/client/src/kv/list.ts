@@ -284,6 +284,7 @@ function requestOf(list: ListDeps, listing: Listing): ListRequest {
     keysOnly,
     reverse,
     limit: limit === 0 ? 0 : limit - rows,
+    cursor: '',
   };
 }
 

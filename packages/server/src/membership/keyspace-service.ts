@@ -76,6 +76,8 @@ export interface KeyspaceWaitOptions {
 export interface CreateKeyspaceOptions extends KeyspaceWaitOptions {
   /** 1 to 7; default: 3. With fewer nodes, the keyspace grows when nodes join. */
   readonly replicas?: number | undefined;
+  /** A power of two from 1 to 256, which cannot be changed later. Default: a plain keyspace, without slots. */
+  readonly shards?: number | undefined;
   /** Leaves an active keyspace of this name as it is, instead of failing with KEYSPACE_EXISTS. */
   readonly ifMissing?: boolean | undefined;
 }

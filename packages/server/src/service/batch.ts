@@ -1,17 +1,62 @@
 /** A batch is not an operation: each of its items passes `execute`, and succeeds or fails by itself. */
+import type { Clock, Timer } from '../env/env.js';
 
 /** Starts all items in this turn, so that writes share log entries and reads share one leadership check. */
-export function runBatch<Item, Result>(
+export function startBatch<Item, Result>(
   items: readonly Item[],
   start: (item: Item) => Promise<Result>,
   failed: (cause: unknown) => Result,
-): Promise<Result[]> {
-  const run = (item: Item): Promise<Result> | Result => {
+): Promise<Result>[] {
+  return items.map((item) => {
     try {
       return start(item).catch(failed);
     } catch (cause) {
-      return failed(cause);
+      return Promise.resolve(failed(cause));
     }
+  });
+}
+
+/**
+ * The results in parts, so that a shard without a quorum delays only its own. None waits longer than `waitMs` for the
+ * others. `indexes` is empty if one part has all results, in order.
+ */
+export async function* settledParts<Result>(
+  clock: Clock,
+  running: readonly Promise<Result>[],
+  waitMs: number,
+): AsyncGenerator<{ readonly results: Result[]; readonly indexes: number[] }> {
+  const results = new Array<Result>(running.length);
+  const finished: number[] = [];
+  let left = running.length;
+  let timer: Timer | undefined;
+  let bug: { readonly cause: unknown } | undefined;
+  let isDue = false;
+  let wake: (() => void) | undefined;
+  const send = (): void => {
+    timer?.cancel();
+    timer = undefined;
+    isDue = true;
+    wake?.();
   };
-  return Promise.all(items.map(run));
+  const fail = (cause: unknown): void => {
+    bug = { cause };
+    send();
+  };
+  for (const [at, item] of running.entries()) {
+    item.then((result) => {
+      results[at] = result;
+      finished.push(at);
+      left -= 1;
+      if (left === 0) send();
+      else timer ??= clock.setTimer(waitMs, send);
+    }, fail);
+  }
+  while (left + finished.length > 0) {
+    if (!isDue) await new Promise<void>((resolve) => (wake = resolve));
+    if (bug !== undefined) throw bug.cause;
+    isDue = false;
+    const indexes = finished.splice(0);
+    if (indexes.length === running.length) yield { results, indexes: [] };
+    else if (indexes.length > 0) yield { results: indexes.map((at) => results[at] as Result), indexes };
+  }
 }

@@ -1,6 +1,6 @@
 /** `node.kv`: the operations on one keyspace as methods. All failures are `KvorumError`s. */
 import { KvorumError } from '@kvorum/protocol';
-import { runBatch } from './batch.js';
+import { startBatch } from './batch.js';
 import type { Call, Execute } from './execute.js';
 import type * as Kv from './kv-service.js';
 import type { Operation } from './operation.js';
@@ -53,7 +53,7 @@ export function createKv(execute: Execute, keyspace = '') {
     async batch(writes: readonly Kv.BatchOperation[], options: Timed = {}): Promise<readonly Kv.BatchResult[]> {
       checkBatch(writes);
       checkTimeout(options.timeoutMs);
-      return runBatch(writes, (write) => runWrite(execute, write, callOf(options)), failedResult);
+      return Promise.all(startBatch(writes, (write) => runWrite(execute, write, callOf(options)), failedResult));
     },
     /** Opens a session for {@link Kv.WriteOptions.session}. An unused one ends by itself. */
     openSession: (options?: Timed) => run(operations.openSession, {}, options),

@@ -21,6 +21,15 @@ export interface KeyspaceView {
   readonly leader: number | undefined;
   readonly voters: readonly number[];
   readonly learners: readonly number[];
+  /** Added by the router. A sharded keyspace has no leader or term of its own, and the voters of all its shards. */
+  readonly shards?: readonly ShardView[];
+  readonly isSharded?: boolean;
+}
+
+export interface ShardView extends Pick<KeyspaceView, 'term' | 'leader' | 'voters'> {
+  readonly id: number;
+  /** From the first slot to the one after the last. */
+  readonly slots: readonly [number, number];
 }
 
 export const operations = {

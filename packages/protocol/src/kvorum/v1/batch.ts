@@ -133,6 +133,57 @@ export function readBatchResponse(reader: ProtoReader, base: BatchResponse = emp
   return { results };
 }
 
+/**
+ * The operations that have finished since the last response. A result waits at most 50 ms for the others, so usually
+ * there is one response.
+ */
+export interface StreamBatchResponse {
+  readonly results: readonly BatchResult[];
+  /** The position of each result's operation in the batch, from 0. Empty if this response has all results, in order. */
+  readonly indexes: readonly number[];
+}
+
+const emptyStreamBatchResponse: StreamBatchResponse = {
+  results: [],
+  indexes: [],
+};
+
+export function encodeStreamBatchResponse(message: Init<StreamBatchResponse>): Uint8Array {
+  return sharedWriter.encode(message, writeStreamBatchResponse);
+}
+
+/** Writes the fields in descending order, as ProtoWriter requires. */
+export function writeStreamBatchResponse(writer: ProtoWriter, message: Init<StreamBatchResponse>): void {
+  if (message.indexes) writer.packed(18, message.indexes);
+  if (message.results) writer.messages(10, message.results, writeBatchResult);
+}
+
+export function decodeStreamBatchResponse(bytes: Uint8Array): StreamBatchResponse {
+  return readStreamBatchResponse(new ProtoReader(bytes));
+}
+
+export function readStreamBatchResponse(reader: ProtoReader, base: StreamBatchResponse = emptyStreamBatchResponse): StreamBatchResponse {
+  const results: BatchResult[] = base === emptyStreamBatchResponse ? [] : (base.results as BatchResult[]);
+  const indexes: number[] = base === emptyStreamBatchResponse ? [] : (base.indexes as number[]);
+  while (reader.at < reader.end) {
+    const tag = reader.tag();
+    switch (tag) {
+      case 10: results.push(reader.item().message(readBatchResult)); break;
+      case 16: indexes.push(reader.item().uint32()); break;
+      case 18: for (const outer = reader.open(); ; ) {
+        if (reader.at >= reader.end) {
+          reader.close(outer);
+          break;
+        }
+        indexes.push(reader.item().uint32());
+      }
+      break;
+      default: reader.skip(tag);
+    }
+  }
+  return { results, indexes };
+}
+
 export interface BatchResult {
   /** The gRPC status code that the operation would have alone. 0 means success; then one of the answers is set. */
   readonly code: number;

@@ -1,8 +1,8 @@
 // Generated from kvorum/v1/kv.proto by `npm run protos`: edit that file, not this one.
 import type { MethodShape } from '../../wire/message.js';
-import { type BatchRequest, decodeBatchRequest, encodeBatchRequest, type BatchResponse, decodeBatchResponse, encodeBatchResponse } from './batch.js';
+import { type BatchRequest, decodeBatchRequest, encodeBatchRequest, type BatchResponse, decodeBatchResponse, encodeBatchResponse, type StreamBatchResponse, decodeStreamBatchResponse, encodeStreamBatchResponse } from './batch.js';
 import { type GetRequest, decodeGetRequest, encodeGetRequest, type GetResponse, decodeGetResponse, encodeGetResponse, type ListRequest, decodeListRequest, encodeListRequest, type CountRequest, decodeCountRequest, encodeCountRequest, type CountResponse, decodeCountResponse, encodeCountResponse } from './read.js';
-import { type GetServersRequest, decodeGetServersRequest, encodeGetServersRequest, type GetServersResponse, decodeGetServersResponse, encodeGetServersResponse } from './servers.js';
+import { type GetServersRequest, decodeGetServersRequest, encodeGetServersRequest, type GetServersResponse, decodeGetServersResponse, encodeGetServersResponse, type GetShardsResponse, decodeGetShardsResponse, encodeGetShardsResponse } from './servers.js';
 import { type GrantLeaseRequest, decodeGrantLeaseRequest, encodeGrantLeaseRequest, type GrantLeaseResponse, decodeGrantLeaseResponse, encodeGrantLeaseResponse, type KeepAliveLeaseRequest, decodeKeepAliveLeaseRequest, encodeKeepAliveLeaseRequest, type KeepAliveLeaseResponse, decodeKeepAliveLeaseResponse, encodeKeepAliveLeaseResponse, type RevokeLeaseRequest, decodeRevokeLeaseRequest, encodeRevokeLeaseRequest, type RevokeLeaseResponse, decodeRevokeLeaseResponse, encodeRevokeLeaseResponse, type GetLeaseRequest, decodeGetLeaseRequest, encodeGetLeaseRequest, type GetLeaseResponse, decodeGetLeaseResponse, encodeGetLeaseResponse, type ListLeasesRequest, decodeListLeasesRequest, encodeListLeasesRequest, type ListLeasesResponse, decodeListLeasesResponse, encodeListLeasesResponse } from './lease.js';
 import { type OpenSessionRequest, decodeOpenSessionRequest, encodeOpenSessionRequest, type OpenSessionResponse, decodeOpenSessionResponse, encodeOpenSessionResponse, type KeepAliveSessionRequest, decodeKeepAliveSessionRequest, encodeKeepAliveSessionRequest, type KeepAliveSessionResponse, decodeKeepAliveSessionResponse, encodeKeepAliveSessionResponse, type CloseSessionRequest, decodeCloseSessionRequest, encodeCloseSessionRequest, type CloseSessionResponse, decodeCloseSessionResponse, encodeCloseSessionResponse } from './session.js';
 import { type SetRequest, decodeSetRequest, encodeSetRequest, type SetResponse, decodeSetResponse, encodeSetResponse, type DeleteRequest, decodeDeleteRequest, encodeDeleteRequest, type DeleteResponse, decodeDeleteResponse, encodeDeleteResponse, type IncrementRequest, decodeIncrementRequest, encodeIncrementRequest, type IncrementResponse, decodeIncrementResponse, encodeIncrementResponse, type ExpireRequest, decodeExpireRequest, encodeExpireRequest, type ExpireResponse, decodeExpireResponse, encodeExpireResponse } from './write.js';
@@ -81,6 +81,13 @@ export const kvMethods = {
     request: { encode: encodeBatchRequest, decode: decodeBatchRequest },
     response: { encode: encodeBatchResponse, decode: decodeBatchResponse },
   } satisfies MethodShape<BatchRequest, BatchResponse>,
+  /** The same as Batch, but slow operations do not delay the results of the others. */
+  streamBatch: {
+    path: '/kvorum.v1.KV/StreamBatch',
+    kind: 'serverStream',
+    request: { encode: encodeBatchRequest, decode: decodeBatchRequest },
+    response: { encode: encodeStreamBatchResponse, decode: decodeStreamBatchResponse },
+  } satisfies MethodShape<BatchRequest, StreamBatchResponse>,
   /** Streams changes, from now or from an older revision: each exactly once and in order. */
   watch: {
     path: '/kvorum.v1.KV/Watch',
@@ -95,6 +102,13 @@ export const kvMethods = {
     request: { encode: encodeGetServersRequest, decode: decodeGetServersRequest },
     response: { encode: encodeGetServersResponse, decode: decodeGetServersResponse },
   } satisfies MethodShape<GetServersRequest, GetServersResponse>,
+  /** The shards of a keyspace, with their slots, replicas and leaders. */
+  getShards: {
+    path: '/kvorum.v1.KV/GetShards',
+    kind: 'unary',
+    request: { encode: encodeGetServersRequest, decode: decodeGetServersRequest },
+    response: { encode: encodeGetShardsResponse, decode: decodeGetShardsResponse },
+  } satisfies MethodShape<GetServersRequest, GetShardsResponse>,
   /** Opens a session. Within it, a write that is sent again happens once. */
   openSession: {
     path: '/kvorum.v1.KV/OpenSession',

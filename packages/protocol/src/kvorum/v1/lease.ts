@@ -4,6 +4,11 @@ import { EMPTY_BYTES, ProtoReader } from '../../wire/proto-reader.js';
 import { type ProtoWriter, sharedWriter } from '../../wire/proto-writer.js';
 
 export interface GrantLeaseRequest {
+  /**
+   * In a sharded keyspace, the lease holds only keys with the slot of this key, which need not exist. The slot is the
+   * low 14 bits of the lease's id, so either this or `lease` is required there.
+   */
+  readonly key: Uint8Array;
   /** Empty means `default`. A lease belongs to one keyspace. */
   readonly keyspace: string;
   /** How long the lease lives without a keep-alive; at least 1. */
@@ -13,6 +18,7 @@ export interface GrantLeaseRequest {
 }
 
 const emptyGrantLeaseRequest: GrantLeaseRequest = {
+  key: EMPTY_BYTES,
   keyspace: '',
   ttlMs: 0,
   lease: 0n,
@@ -27,6 +33,7 @@ export function writeGrantLeaseRequest(writer: ProtoWriter, message: Init<GrantL
   if (message.lease) writer.uint64(112, message.lease);
   if (message.ttlMs) writer.uint64Number(96, message.ttlMs);
   if (message.keyspace) writer.string(26, message.keyspace);
+  if (message.key?.length) writer.bytes(10, message.key);
 }
 
 export function decodeGrantLeaseRequest(bytes: Uint8Array): GrantLeaseRequest {
@@ -34,19 +41,21 @@ export function decodeGrantLeaseRequest(bytes: Uint8Array): GrantLeaseRequest {
 }
 
 export function readGrantLeaseRequest(reader: ProtoReader, base: GrantLeaseRequest = emptyGrantLeaseRequest): GrantLeaseRequest {
+  let key = base.key;
   let keyspace = base.keyspace;
   let ttlMs = base.ttlMs;
   let lease = base.lease;
   while (reader.at < reader.end) {
     const tag = reader.tag();
     switch (tag) {
+      case 10: key = reader.bytes(); break;
       case 26: keyspace = reader.string(); break;
       case 96: ttlMs = reader.uint64Number(); break;
       case 112: lease = reader.uint64(); break;
       default: reader.skip(tag);
     }
   }
-  return { keyspace, ttlMs, lease };
+  return { key, keyspace, ttlMs, lease };
 }
 
 export interface GrantLeaseResponse {

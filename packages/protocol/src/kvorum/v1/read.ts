@@ -172,6 +172,11 @@ export interface ListRequest {
    * `kvorum-reverse: true`. Check it: a node of an older version ignores this field.
    */
   readonly reverse: boolean;
+  /**
+   * A list of several slots of a sharded keyspace has revision 0, and the response header `kvorum-cursor`. Send that
+   * here, instead of `revision`, to continue the list.
+   */
+  readonly cursor: string;
 }
 
 const emptyListRequest: ListRequest = {
@@ -185,6 +190,7 @@ const emptyListRequest: ListRequest = {
   limit: 0,
   keysOnly: false,
   reverse: false,
+  cursor: '',
 };
 
 export function encodeListRequest(message: Init<ListRequest>): Uint8Array {
@@ -193,6 +199,7 @@ export function encodeListRequest(message: Init<ListRequest>): Uint8Array {
 
 /** Writes the fields in descending order, as ProtoWriter requires. */
 export function writeListRequest(writer: ProtoWriter, message: Init<ListRequest>): void {
+  if (message.cursor) writer.string(154, message.cursor);
   if (message.reverse) writer.bool(144, message.reverse);
   if (message.keysOnly) writer.bool(88, message.keysOnly);
   if (message.limit) writer.uint64Number(80, message.limit);
@@ -220,6 +227,7 @@ export function readListRequest(reader: ProtoReader, base: ListRequest = emptyLi
   let limit = base.limit;
   let keysOnly = base.keysOnly;
   let reverse = base.reverse;
+  let cursor = base.cursor;
   while (reader.at < reader.end) {
     const tag = reader.tag();
     switch (tag) {
@@ -233,10 +241,11 @@ export function readListRequest(reader: ProtoReader, base: ListRequest = emptyLi
       case 80: limit = reader.uint64Number(); break;
       case 88: keysOnly = reader.bool(); break;
       case 144: reverse = reader.bool(); break;
+      case 154: cursor = reader.string(); break;
       default: reader.skip(tag);
     }
   }
-  return { keyspace, consistency, maxStalenessMs, revision, prefix, start, end, limit, keysOnly, reverse };
+  return { keyspace, consistency, maxStalenessMs, revision, prefix, start, end, limit, keysOnly, reverse, cursor };
 }
 
 /** Counts the keys that begin with `prefix` and are in [start, end). The fields are those of ListRequest. */

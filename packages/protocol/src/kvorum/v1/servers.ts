@@ -113,6 +113,131 @@ export function readGetServersResponse(reader: ProtoReader, base: GetServersResp
   return { servers, clusterId, term, featureLevel, historyId };
 }
 
+/** The fields that GetServersResponse also has mean the same. */
+export interface GetShardsResponse {
+  readonly servers: readonly Server[];
+  readonly clusterId: bigint;
+  readonly featureLevel: number;
+  readonly historyId: number;
+  /** Whether keys have slots. If not, there is one shard, and requests can combine any keys. */
+  readonly isSharded: boolean;
+  /** In the order of their slots. */
+  readonly shards: readonly Shard[];
+}
+
+const emptyGetShardsResponse: GetShardsResponse = {
+  servers: [],
+  clusterId: 0n,
+  featureLevel: 0,
+  historyId: 0,
+  isSharded: false,
+  shards: [],
+};
+
+export function encodeGetShardsResponse(message: Init<GetShardsResponse>): Uint8Array {
+  return sharedWriter.encode(message, writeGetShardsResponse);
+}
+
+/** Writes the fields in descending order, as ProtoWriter requires. */
+export function writeGetShardsResponse(writer: ProtoWriter, message: Init<GetShardsResponse>): void {
+  if (message.shards) writer.messages(58, message.shards, writeShard);
+  if (message.isSharded) writer.bool(48, message.isSharded);
+  if (message.historyId) writer.uint64Number(40, message.historyId);
+  if (message.featureLevel) writer.uint32(32, message.featureLevel);
+  if (message.clusterId) writer.fixed64(17, message.clusterId);
+  if (message.servers) writer.messages(10, message.servers, writeServer);
+}
+
+export function decodeGetShardsResponse(bytes: Uint8Array): GetShardsResponse {
+  return readGetShardsResponse(new ProtoReader(bytes));
+}
+
+export function readGetShardsResponse(reader: ProtoReader, base: GetShardsResponse = emptyGetShardsResponse): GetShardsResponse {
+  const servers: Server[] = base === emptyGetShardsResponse ? [] : (base.servers as Server[]);
+  let clusterId = base.clusterId;
+  let featureLevel = base.featureLevel;
+  let historyId = base.historyId;
+  let isSharded = base.isSharded;
+  const shards: Shard[] = base === emptyGetShardsResponse ? [] : (base.shards as Shard[]);
+  while (reader.at < reader.end) {
+    const tag = reader.tag();
+    switch (tag) {
+      case 10: servers.push(reader.item().message(readServer)); break;
+      case 17: clusterId = reader.fixed64(); break;
+      case 32: featureLevel = reader.uint32(); break;
+      case 40: historyId = reader.uint64Number(); break;
+      case 48: isSharded = reader.bool(); break;
+      case 58: shards.push(reader.item().message(readShard)); break;
+      default: reader.skip(tag);
+    }
+  }
+  return { servers, clusterId, featureLevel, historyId, isSharded, shards };
+}
+
+/** A key's slot is the CRC16 of its {tag}, or else of the whole key, modulo 16,384, as in Redis Cluster. */
+export interface Shard {
+  /** Changes when the shard is recovered. */
+  readonly id: number;
+  readonly firstSlot: number;
+  /** The term of `leader`; 0 if no replica has answered. */
+  readonly term: number;
+  /** The slot after its last one. */
+  readonly endSlot: number;
+  /** The id of a server; empty if unknown. */
+  readonly leader: string;
+  /** The ids of the servers that answer without forwarding. */
+  readonly replicas: readonly string[];
+}
+
+const emptyShard: Shard = {
+  id: 0,
+  firstSlot: 0,
+  term: 0,
+  endSlot: 0,
+  leader: '',
+  replicas: [],
+};
+
+export function encodeShard(message: Init<Shard>): Uint8Array {
+  return sharedWriter.encode(message, writeShard);
+}
+
+/** Writes the fields in descending order, as ProtoWriter requires. */
+export function writeShard(writer: ProtoWriter, message: Init<Shard>): void {
+  if (message.replicas) writer.list(50, message.replicas);
+  if (message.leader) writer.string(42, message.leader);
+  if (message.endSlot) writer.uint32(32, message.endSlot);
+  if (message.term) writer.uint64Number(24, message.term);
+  if (message.firstSlot) writer.uint32(16, message.firstSlot);
+  if (message.id) writer.uint64Number(8, message.id);
+}
+
+export function decodeShard(bytes: Uint8Array): Shard {
+  return readShard(new ProtoReader(bytes));
+}
+
+export function readShard(reader: ProtoReader, base: Shard = emptyShard): Shard {
+  let id = base.id;
+  let firstSlot = base.firstSlot;
+  let term = base.term;
+  let endSlot = base.endSlot;
+  let leader = base.leader;
+  const replicas: string[] = base === emptyShard ? [] : (base.replicas as string[]);
+  while (reader.at < reader.end) {
+    const tag = reader.tag();
+    switch (tag) {
+      case 8: id = reader.uint64Number(); break;
+      case 16: firstSlot = reader.uint32(); break;
+      case 24: term = reader.uint64Number(); break;
+      case 32: endSlot = reader.uint32(); break;
+      case 42: leader = reader.string(); break;
+      case 50: replicas.push(reader.item().string()); break;
+      default: reader.skip(tag);
+    }
+  }
+  return { id, firstSlot, term, endSlot, leader, replicas };
+}
+
 export interface Server {
   /** The node's id, in decimal digits. */
   readonly id: string;

@@ -1,14 +1,20 @@
 // Generated from kvorum/v1/session.proto by `npm run protos`: edit that file, not this one.
 import type { Init } from '../../wire/message.js';
-import { ProtoReader } from '../../wire/proto-reader.js';
+import { EMPTY_BYTES, ProtoReader } from '../../wire/proto-reader.js';
 import { type ProtoWriter, sharedWriter } from '../../wire/proto-writer.js';
 
 export interface OpenSessionRequest {
+  /**
+   * Required in a sharded keyspace: the session belongs to the shard of this key. Writes to other shards fail with
+   * SESSION_EXPIRED.
+   */
+  readonly key: Uint8Array;
   /** Empty means `default`. A session belongs to one keyspace. */
   readonly keyspace: string;
 }
 
 const emptyOpenSessionRequest: OpenSessionRequest = {
+  key: EMPTY_BYTES,
   keyspace: '',
 };
 
@@ -19,6 +25,7 @@ export function encodeOpenSessionRequest(message: Init<OpenSessionRequest>): Uin
 /** Writes the fields in descending order, as ProtoWriter requires. */
 export function writeOpenSessionRequest(writer: ProtoWriter, message: Init<OpenSessionRequest>): void {
   if (message.keyspace) writer.string(26, message.keyspace);
+  if (message.key?.length) writer.bytes(10, message.key);
 }
 
 export function decodeOpenSessionRequest(bytes: Uint8Array): OpenSessionRequest {
@@ -26,15 +33,17 @@ export function decodeOpenSessionRequest(bytes: Uint8Array): OpenSessionRequest 
 }
 
 export function readOpenSessionRequest(reader: ProtoReader, base: OpenSessionRequest = emptyOpenSessionRequest): OpenSessionRequest {
+  let key = base.key;
   let keyspace = base.keyspace;
   while (reader.at < reader.end) {
     const tag = reader.tag();
     switch (tag) {
+      case 10: key = reader.bytes(); break;
       case 26: keyspace = reader.string(); break;
       default: reader.skip(tag);
     }
   }
-  return { keyspace };
+  return { key, keyspace };
 }
 
 export interface OpenSessionResponse {
@@ -83,12 +92,15 @@ export function readOpenSessionResponse(reader: ProtoReader, base: OpenSessionRe
 }
 
 export interface KeepAliveSessionRequest {
+  /** As in OpenSessionRequest. */
+  readonly key: Uint8Array;
   readonly keyspace: string;
   /** FAILED_PRECONDITION with code SESSION_EXPIRED if the session has ended. */
   readonly session: number;
 }
 
 const emptyKeepAliveSessionRequest: KeepAliveSessionRequest = {
+  key: EMPTY_BYTES,
   keyspace: '',
   session: 0,
 };
@@ -101,6 +113,7 @@ export function encodeKeepAliveSessionRequest(message: Init<KeepAliveSessionRequ
 export function writeKeepAliveSessionRequest(writer: ProtoWriter, message: Init<KeepAliveSessionRequest>): void {
   if (message.session) writer.uint64Number(56, message.session);
   if (message.keyspace) writer.string(26, message.keyspace);
+  if (message.key?.length) writer.bytes(10, message.key);
 }
 
 export function decodeKeepAliveSessionRequest(bytes: Uint8Array): KeepAliveSessionRequest {
@@ -108,17 +121,19 @@ export function decodeKeepAliveSessionRequest(bytes: Uint8Array): KeepAliveSessi
 }
 
 export function readKeepAliveSessionRequest(reader: ProtoReader, base: KeepAliveSessionRequest = emptyKeepAliveSessionRequest): KeepAliveSessionRequest {
+  let key = base.key;
   let keyspace = base.keyspace;
   let session = base.session;
   while (reader.at < reader.end) {
     const tag = reader.tag();
     switch (tag) {
+      case 10: key = reader.bytes(); break;
       case 26: keyspace = reader.string(); break;
       case 56: session = reader.uint64Number(); break;
       default: reader.skip(tag);
     }
   }
-  return { keyspace, session };
+  return { key, keyspace, session };
 }
 
 export interface KeepAliveSessionResponse {
@@ -156,12 +171,15 @@ export function readKeepAliveSessionResponse(reader: ProtoReader, base: KeepAliv
 }
 
 export interface CloseSessionRequest {
+  /** As in OpenSessionRequest. */
+  readonly key: Uint8Array;
   readonly keyspace: string;
   /** No error if the session has already ended. */
   readonly session: number;
 }
 
 const emptyCloseSessionRequest: CloseSessionRequest = {
+  key: EMPTY_BYTES,
   keyspace: '',
   session: 0,
 };
@@ -174,6 +192,7 @@ export function encodeCloseSessionRequest(message: Init<CloseSessionRequest>): U
 export function writeCloseSessionRequest(writer: ProtoWriter, message: Init<CloseSessionRequest>): void {
   if (message.session) writer.uint64Number(56, message.session);
   if (message.keyspace) writer.string(26, message.keyspace);
+  if (message.key?.length) writer.bytes(10, message.key);
 }
 
 export function decodeCloseSessionRequest(bytes: Uint8Array): CloseSessionRequest {
@@ -181,17 +200,19 @@ export function decodeCloseSessionRequest(bytes: Uint8Array): CloseSessionReques
 }
 
 export function readCloseSessionRequest(reader: ProtoReader, base: CloseSessionRequest = emptyCloseSessionRequest): CloseSessionRequest {
+  let key = base.key;
   let keyspace = base.keyspace;
   let session = base.session;
   while (reader.at < reader.end) {
     const tag = reader.tag();
     switch (tag) {
+      case 10: key = reader.bytes(); break;
       case 26: keyspace = reader.string(); break;
       case 56: session = reader.uint64Number(); break;
       default: reader.skip(tag);
     }
   }
-  return { keyspace, session };
+  return { key, keyspace, session };
 }
 
 export type CloseSessionResponse = Readonly<Record<string, never>>;

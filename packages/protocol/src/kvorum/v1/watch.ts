@@ -28,6 +28,11 @@ export interface WatchRequest {
   readonly progress: boolean;
   /** Allow several responses for a revision with very many events. Otherwise there is always one. */
   readonly fragment: boolean;
+  /**
+   * For several slots of a sharded keyspace, instead of `from_revision`: delivers what follows this cursor, which is
+   * from a list or a watch.
+   */
+  readonly cursor: string;
 }
 
 const emptyWatchRequest: WatchRequest = {
@@ -40,6 +45,7 @@ const emptyWatchRequest: WatchRequest = {
   prevKv: false,
   progress: false,
   fragment: false,
+  cursor: '',
 };
 
 export function encodeWatchRequest(message: Init<WatchRequest>): Uint8Array {
@@ -48,6 +54,7 @@ export function encodeWatchRequest(message: Init<WatchRequest>): Uint8Array {
 
 /** Writes the fields in descending order, as ProtoWriter requires. */
 export function writeWatchRequest(writer: ProtoWriter, message: Init<WatchRequest>): void {
+  if (message.cursor) writer.string(154, message.cursor);
   if (message.fragment) writer.bool(96, message.fragment);
   if (message.progress) writer.bool(88, message.progress);
   if (message.prevKv) writer.bool(80, message.prevKv);
@@ -73,6 +80,7 @@ export function readWatchRequest(reader: ProtoReader, base: WatchRequest = empty
   let prevKv = base.prevKv;
   let progress = base.progress;
   let fragment = base.fragment;
+  let cursor = base.cursor;
   while (reader.at < reader.end) {
     const tag = reader.tag();
     switch (tag) {
@@ -85,10 +93,11 @@ export function readWatchRequest(reader: ProtoReader, base: WatchRequest = empty
       case 80: prevKv = reader.bool(); break;
       case 88: progress = reader.bool(); break;
       case 96: fragment = reader.bool(); break;
+      case 154: cursor = reader.string(); break;
       default: reader.skip(tag);
     }
   }
-  return { key, keyspace, fromRevision, prefix, start, end, prevKv, progress, fragment };
+  return { key, keyspace, fromRevision, prefix, start, end, prevKv, progress, fragment, cursor };
 }
 
 export interface WatchResponse {
@@ -103,6 +112,11 @@ export interface WatchResponse {
   readonly revision: number;
   /** Only in the first response: the history that the revisions belong to, as in GetServersResponse. */
   readonly historyId: number;
+  /**
+   * Set in a watch of several slots, where `revision` is 0: where to resume after this response. If it begins with `_`,
+   * append it to the cursor that you have; otherwise it replaces that cursor.
+   */
+  readonly cursor: string;
 }
 
 const emptyWatchResponse: WatchResponse = {
@@ -110,6 +124,7 @@ const emptyWatchResponse: WatchResponse = {
   isFragment: false,
   revision: 0,
   historyId: 0,
+  cursor: '',
 };
 
 export function encodeWatchResponse(message: Init<WatchResponse>): Uint8Array {
@@ -118,6 +133,7 @@ export function encodeWatchResponse(message: Init<WatchResponse>): Uint8Array {
 
 /** Writes the fields in descending order, as ProtoWriter requires. */
 export function writeWatchResponse(writer: ProtoWriter, message: Init<WatchResponse>): void {
+  if (message.cursor) writer.string(154, message.cursor);
   if (message.historyId) writer.uint64Number(56, message.historyId);
   if (message.revision) writer.uint64Number(48, message.revision);
   if (message.isFragment) writer.bool(16, message.isFragment);
@@ -133,6 +149,7 @@ export function readWatchResponse(reader: ProtoReader, base: WatchResponse = emp
   let isFragment = base.isFragment;
   let revision = base.revision;
   let historyId = base.historyId;
+  let cursor = base.cursor;
   while (reader.at < reader.end) {
     const tag = reader.tag();
     switch (tag) {
@@ -140,10 +157,11 @@ export function readWatchResponse(reader: ProtoReader, base: WatchResponse = emp
       case 16: isFragment = reader.bool(); break;
       case 48: revision = reader.uint64Number(); break;
       case 56: historyId = reader.uint64Number(); break;
+      case 154: cursor = reader.string(); break;
       default: reader.skip(tag);
     }
   }
-  return { events, isFragment, revision, historyId };
+  return { events, isFragment, revision, historyId, cursor };
 }
 
 export interface WatchEvent {

@@ -4,23 +4,29 @@
  */
 import { SESSION_IDLE_MS, SESSION_WINDOW } from '@kvorum/core/kv/session-codec.js';
 import { type Init, KvorumError, errorDetail, grpcStatus } from '@kvorum/protocol';
-import type { BatchOperation, BatchRequest, BatchResponse, BatchResult } from '@kvorum/protocol/kvorum/v1/batch.js';
+import type {
+  BatchOperation,
+  BatchRequest,
+  BatchResponse,
+  BatchResult,
+  StreamBatchResponse,
+} from '@kvorum/protocol/kvorum/v1/batch.js';
 import { kvMethods } from '@kvorum/protocol/kvorum/v1/kv.js';
 import type { KeepAliveLeaseRequest, KeepAliveLeaseResponse } from '@kvorum/protocol/kvorum/v1/lease.js';
 import type { GetRequest, GetResponse } from '@kvorum/protocol/kvorum/v1/read.js';
 import type * as write from '@kvorum/protocol/kvorum/v1/write.js';
-import { runBatch } from '../../service/batch.js';
+import { settledParts, startBatch } from '../../service/batch.js';
 import type { DeleteResult, GetOptions, GetResult, PutResult } from '../../service/kv-service.js';
 import { operations } from '../../service/operations.js';
 import { conflict, refused } from '../../service/refused.js';
 import { BATCH_OPERATIONS_MAX } from '../../service/request-checks.js';
 import { kvError, kvStatus } from './kv-errors.js';
 import { getLease, listLeases } from './leases.js';
-import { BATCH_ANSWER_BYTES_MAX } from './limits.js';
+import { BATCH_ANSWER_BYTES_MAX, BATCH_PART_MS } from './limits.js';
 import { countKeys, listKeys } from './list.js';
 import { type MethodCall, serviceRows } from './method-row.js';
 import { lifetimeOf, readOptions, sessionOf, writeOptions } from './requests.js';
-import { getServers } from './servers.js';
+import { getServers, getShards } from './servers.js';
 import { runTxn } from './txn.js';
 import { watchKeys } from './watch.js';
 
@@ -30,8 +36,10 @@ export const kvRows = serviceRows(kvMethods, kvStatus, {
   delete: { access: 'write', answer: deleteKey },
   list: { access: 'read', answer: listKeys },
   batch: { access: 'write', answer: batch },
+  streamBatch: { access: 'write', answer: streamBatch },
   watch: { access: 'read', answer: watchKeys },
   getServers: { access: 'user', answer: ({ keyspace }, call) => getServers(keyspace, call) },
+  getShards: { access: 'user', answer: ({ keyspace }, call) => getShards(keyspace, call) },
   openSession: {
     access: 'user',
     answer: async ({ keyspace }, call) => {
@@ -110,8 +118,16 @@ function keepLease({ keyspace, lease }: KeepAliveLeaseRequest, call: MethodCall)
   return call.execute(operations.keepLease, keyspace, { id: lease });
 }
 
+async function batch(request: BatchRequest, call: MethodCall): Promise<Init<BatchResponse>> {
+  return { results: await Promise.all(startItems(request, call)) };
+}
+
+async function* streamBatch(request: BatchRequest, call: MethodCall): AsyncGenerator<Init<StreamBatchResponse>> {
+  yield* settledParts(call.clock, startItems(request, call), BATCH_PART_MS);
+}
+
 /** Each operation has its own keyspace and its own result. */
-async function batch({ operations: items }: BatchRequest, call: MethodCall): Promise<Init<BatchResponse>> {
+function startItems({ operations: items }: BatchRequest, call: MethodCall): Promise<Init<BatchResult>>[] {
   if (items.length === 0 || items.length > BATCH_OPERATIONS_MAX) {
     const allowed = `1 to ${BATCH_OPERATIONS_MAX} operations`;
     const message = `the batch has ${items.length} operations; allowed: ${allowed}`;
@@ -119,7 +135,7 @@ async function batch({ operations: items }: BatchRequest, call: MethodCall): Pro
   }
   const budget = { bytesLeft: BATCH_ANSWER_BYTES_MAX };
   const failed = (cause: unknown): Init<BatchResult> => failedResult(kvError(call.publicError(cause), call.info));
-  return { results: await runBatch(items, (item) => startItem(item, call, budget), failed) };
+  return startBatch(items, (item) => startItem(item, call, budget), failed);
 }
 
 function startItem(item: BatchOperation, call: MethodCall, budget: GetOptions['budget']): Promise<Init<BatchResult>> {

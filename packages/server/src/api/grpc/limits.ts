@@ -22,3 +22,6 @@ export const WATCH_RESPONSE_BYTES = 1_048_576;
  * headers.
  */
 export const CONTINUATION_FRAMES_MAX = 16;
+
+/** How long the finished operations of a StreamBatch wait for the others, in milliseconds. */
+export const BATCH_PART_MS = 50;

@@ -1,6 +1,7 @@
 /** What the table of gRPC methods says about each method, and what a method gets from its call. */
 import type { GrpcError, ServerCall } from '@kvorum/grpc';
 import type { Init, KvorumError, MethodShape } from '@kvorum/protocol';
+import type { Clock } from '../../env/env.js';
 import type { Access } from '../../service/access.js';
 import type { NodeInfo } from '../../service/kv-service.js';
 import type { Operation } from '../../service/operation.js';
@@ -11,6 +12,7 @@ export type ServedInfo = Pick<NodeInfo, 'status' | 'historyId'>;
 export interface MethodCall {
   readonly info: ServedInfo;
   readonly server: ServerCall;
+  readonly clock: Clock;
   /** Runs an operation for this caller, within the deadline of the call. */
   execute<Request, Result>(operation: Operation<Request, Result>, keyspace: string, request: Request): Promise<Result>;
   /** Anything but a `KvorumError` is a bug: it is logged, and becomes INTERNAL. */

@@ -103,6 +103,10 @@ class ServedCall implements MethodCall {
     metrics.openCalls += 1;
   }
 
+  get clock(): Clock {
+    return this.#calls.deps.clock;
+  }
+
   get info(): ServedInfo {
     return this.#calls.deps.info;
   }

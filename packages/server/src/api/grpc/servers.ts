@@ -1,16 +1,50 @@
-/** GetServers: the nodes as this one knows them, with their roles in one keyspace. */
-import type { Init } from '@kvorum/protocol';
-import { type GetServersResponse, type Server, ServerRole } from '@kvorum/protocol/kvorum/v1/servers.js';
+/** GetServers and GetShards: the nodes as this one knows them, with their roles in one keyspace. */
+import { type Init, slotCount } from '@kvorum/protocol';
+import {
+  type GetServersResponse,
+  type GetShardsResponse,
+  type Server,
+  ServerRole,
+} from '@kvorum/protocol/kvorum/v1/servers.js';
 import { DEFAULT_KEYSPACE } from '../../service/execute.js';
-import type { MemberStatus, ShardStatus } from '../../service/kv-service.js';
-import { type KeyspaceView, operations } from '../../service/operations.js';
+import type { MemberStatus, NodeStatus, ShardStatus } from '../../service/kv-service.js';
+import { type KeyspaceView, operations, type ShardView } from '../../service/operations.js';
 import type { MethodCall } from './method-row.js';
 
 /** Fails on a node without a cluster, because another one may know more. */
 export async function getServers(keyspace: string, call: MethodCall): Promise<Init<GetServersResponse>> {
   const view = await call.execute(operations.findKeyspace, keyspace, {});
+  return serversOf(view, call.info.status());
+}
+
+export async function getShards(keyspace: string, call: MethodCall): Promise<Init<GetShardsResponse>> {
+  const view = await call.execute(operations.findKeyspace, keyspace, {});
   const status = call.info.status();
-  const own = status.shards.find((each) => each.keyspace === DEFAULT_KEYSPACE);
+  const { servers, clusterId, featureLevel, historyId } = serversOf(view, status);
+  const shards = (view?.shards ?? [defaultShard(status)]).map(({ id, slots, term, leader, voters }) => ({
+    id,
+    firstSlot: slots[0],
+    endSlot: slots[1],
+    term,
+    leader: String(leader ?? ''),
+    replicas: [...new Set(voters)].map(String),
+  }));
+  return { servers, clusterId, featureLevel, historyId, isSharded: view?.isSharded === true, shards };
+}
+
+/** Learners of `default` answer without forwarding, too. */
+function defaultShard(status: NodeStatus): ShardView {
+  const { shard: id = 0, term = 0, leader } = ownShard(status) ?? {};
+  const voters = status.members.filter(({ membership }) => membership !== 'none').map(({ nodeId }) => nodeId);
+  return { id, slots: [0, slotCount], term, leader, voters };
+}
+
+function ownShard({ shards }: NodeStatus): ShardStatus | undefined {
+  return shards.find(({ keyspace }) => keyspace === DEFAULT_KEYSPACE);
+}
+
+function serversOf(view: KeyspaceView | undefined, status: NodeStatus): Init<GetServersResponse> {
+  const own = ownShard(status);
   const shard = view ?? own;
   return {
     servers: status.members.map((member) =>

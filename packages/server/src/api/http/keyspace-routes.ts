@@ -16,7 +16,7 @@ export const keyspaceRoutes: readonly Route[] = [
   named(['GET', 'HEAD'], {}, (keyspaces, name) => keyspaces.describe(name)),
   named(
     ['PUT'],
-    { replicas: parseSigned, ifMissing: parseFlag, timeout: parseTimeout },
+    { replicas: parseSigned, shards: parseSigned, ifMissing: parseFlag, timeout: parseTimeout },
     (keyspaces, name, { timeout, ...options }, exchange) => {
       refuseBody(exchange);
       return keyspaces.create(name, { ...options, timeoutMs: timeout });

@@ -55,7 +55,7 @@ export class NodeKeyspaceService implements KeyspaceService {
   }
 
   async create(name: string, options: CreateKeyspaceOptions = {}): Promise<KeyspaceInfo> {
-    const { replicas = REPLICAS_DEFAULT, ifMissing = false, timeoutMs = MEMBER_CHANGE_MS_DEFAULT } = options;
+    const { replicas = REPLICAS_DEFAULT, shards, ifMissing = false, timeoutMs = MEMBER_CHANGE_MS_DEFAULT } = options;
     const { clock, peers, random } = this.#parts;
     const waitMs = readTimeout(timeoutMs);
     const untilMs = clock.nowMs() + waitMs;
@@ -64,7 +64,7 @@ export class NodeKeyspaceService implements KeyspaceService {
     await this.#change(untilMs, (registry) =>
       ifMissing && registry.placement.keyspaces.get(name)?.state === 'active'
         ? undefined
-        : createKeyspace(registry, { name, id, replicas }, (nodeId) => peers.isConnected(nodeId)),
+        : createKeyspace(registry, { name, id, replicas, shards }, (nodeId) => peers.isConnected(nodeId)),
     );
     // A leader soon writes its voters into the row. Waiting for that costs nothing, unlike asking the nodes.
     const hasReported = (): boolean => {
