@@ -36,9 +36,14 @@ export async function* askList<T>(
   yield* readList(await send(terminal, flags, { method: 'GET', target }), schema, unexpectedAnswer(target));
 }
 
+/** What goes before the path of a data route. Empty for the default keyspace, so that older nodes know the route. */
+export function keyspacePath({ keyspace = 'default' }: ConnectionFlags): string {
+  return keyspace === 'default' ? '' : `/ks/${keyspace}`;
+}
+
 function send(terminal: Terminal, flags: ConnectionFlags, { method, target, body }: KeysRequest): Promise<HttpAnswer> {
   const timeoutMs = flags.timeout ?? REQUEST_MS;
   const timeout = method === 'GET' ? '' : `${target.includes('?') ? '&' : '?'}timeout=${timeoutMs}`;
-  const request = { method, target: target + timeout, body, waitMs: timeoutMs + GRACE_MS };
+  const request = { method, target: keyspacePath(flags) + target + timeout, body, waitMs: timeoutMs + GRACE_MS };
   return askAny(readEndpoints(flags, terminal.env), { ...request, unknownHint: UNKNOWN_OUTCOME_HINT });
 }

@@ -6,6 +6,8 @@ import { type EndpointFlags, readEndpoints } from './endpoint.js';
 
 export interface ConnectionFlags extends EndpointFlags {
   readonly timeout?: number;
+  /** A valid name. Only commands for keys, leases and locks have it. */
+  readonly keyspace?: string;
 }
 
 /** How long each endpoint may take for its first answer. */
@@ -33,7 +35,7 @@ export async function withClient<T>(
 
 /** Opens a connected client. The caller closes it. Throws a CommandError. */
 export async function openClient(terminal: Terminal, flags: ConnectionFlags, options: ClientOptions): Promise<Client> {
-  const { timeout } = flags;
+  const { timeout, keyspace } = flags;
   const endpoints = readEndpoints(flags, terminal.env);
   const tls = endpoints.find((endpoint) => endpoint.tls !== undefined)?.tls;
   const msPerEndpoint = tls === undefined ? CONNECT_MS_PER_ENDPOINT : TLS_CONNECT_MS_PER_ENDPOINT;
@@ -42,7 +44,7 @@ export async function openClient(terminal: Terminal, flags: ConnectionFlags, opt
   try {
     return await connect(
       endpoints.map(({ url }) => url),
-      { ...times, ...options, ...(tls === undefined ? {} : { tls }) },
+      { ...times, keyspace, ...options, ...(tls === undefined ? {} : { tls }) },
     );
   } catch (error) {
     throw explainFailure(error, endpoints);

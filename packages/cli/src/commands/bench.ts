@@ -11,7 +11,7 @@ import { exitCodes } from '../exit-codes.js';
 import { listenForStop } from '../node/stop-requests.js';
 import { printJson, printLines } from '../output.js';
 import type { Terminal } from '../terminal.js';
-import { addClientFlags, type ClientFlags, numberOption, serializableOption } from './client-flags.js';
+import { addDataFlags, type ClientFlags, numberOption, serializableOption } from './client-flags.js';
 import type { CommandDeps } from './command-deps.js';
 
 interface BenchFlags extends ClientFlags, BenchPlan {
@@ -45,7 +45,7 @@ export function benchCommand(deps: CommandDeps): Command {
       '--no-session',
       'write without a session: a write that gets no answer is not retried, and counts as failed',
     );
-  return addClientFlags(command)
+  return addDataFlags(deps.terminal, command)
     .addHelpText('after', EXAMPLES)
     .action((kind: BenchKind, flags: BenchFlags) => bench(deps, kind, flags));
 }

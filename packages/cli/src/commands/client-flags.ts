@@ -1,8 +1,11 @@
 /** Flags and arguments that client commands share. */
+import { isKeyspaceName, keyspaceNamesAllowed } from '@kvorum/protocol';
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { integer, type OptionKind } from '@kvorum/server/options/option-kinds.js';
 import type { ConnectionFlags } from '../client/connection.js';
 import { CommandError, usageError } from '../command-error.js';
+import { KEYSPACE_VARIABLE, readVariable } from '../config/variables.js';
+import type { Terminal } from '../terminal.js';
 
 export interface ClientFlags extends ConnectionFlags {
   readonly json?: boolean;
@@ -48,6 +51,35 @@ export function addClientFlags(
     .option('--json', 'print JSON');
 }
 
+/** The flags of a command for keys, leases or locks: those of {@link addClientFlags}, and `--keyspace`. */
+export function addDataFlags({ env }: Terminal, command: Command, what?: string): Command {
+  command
+    .option('--keyspace <name>', `the keyspace to use (default: ${KEYSPACE_VARIABLE}, else the keyspace "default")`)
+    .hook('preAction', () => {
+      const { keyspace: given } = command.opts<ClientFlags>();
+      const name = given ?? readVariable(env, KEYSPACE_VARIABLE) ?? 'default';
+      if (!isKeyspaceName(name)) throw wrongKeyspace(given === undefined ? KEYSPACE_VARIABLE : '--keyspace', name);
+      command.setOptionValue('keyspace', name);
+    });
+  return addClientFlags(command, what);
+}
+
+function wrongKeyspace(setting: string, name: string): CommandError {
+  const message = `${setting}: ${JSON.stringify(name)} is invalid; allowed: ${keyspaceNamesAllowed}`;
+  const fields = { option: 'keyspace', allowed: keyspaceNamesAllowed };
+  return new CommandError('usage', message, { code: 'INVALID_OPTION', fields });
+}
+
+/** For advice: `kvorum NAME`, followed by the keyspace of the running command if it needs one. */
+export function sameKeyspace(name: string, { keyspace = 'default' }: ClientFlags): string {
+  return keyspace === 'default' ? `kvorum ${name}` : `kvorum ${name} --keyspace ${keyspace}`;
+}
+
+/** For messages, since the keyspace may come from a forgotten variable. Empty for the default one. */
+export function inKeyspace({ keyspace = 'default' }: ClientFlags): string {
+  return keyspace === 'default' ? '' : ` in the keyspace ${keyspace}`;
+}
+
 export function numberOption(flags: string, description: string, kind: OptionKind<number>): Option {
   return new Option(flags, description).argParser(numberReader(kind));
 }
@@ -88,10 +120,10 @@ export function readKey(text: string, isBase64 = false): Uint8Array {
 /**
  * The argument of a command with `--prefix`. An empty one would mean all keys, and is more likely an unset variable.
  */
-export function prefixText(text: string, isBase64 = false): string {
-  if (isBase64) throw usageError('--prefix and --base64 cannot be combined');
+export function prefixText(text: string, flags: KeyFlags): string {
+  if (flags.base64 === true) throw usageError('--prefix and --base64 cannot be combined');
   if (text !== '') return text;
-  throw wrongKey('the prefix must not be an empty string; to list all keys: kvorum ls');
+  throw wrongKey(`the prefix must not be an empty string; to list all keys: ${sameKeyspace('ls', flags)}`);
 }
 
 /** Node.js skips invalid characters, which would give another key. */

@@ -2,13 +2,14 @@
 import { Command } from 'commander';
 import { z } from 'zod';
 import { askAny } from '../client/ask-any.js';
+import { keyspacePath } from '../client/ask-keys.js';
 import { type Endpoint, readEndpoints } from '../client/endpoint.js';
 import { readShown, type ShownAnswer, unexpectedAnswer } from '../client/json-answer.js';
 import { CommandError } from '../command-error.js';
 import { integer } from '@kvorum/server/options/option-kinds.js';
 import { printJson, printLines } from '../output.js';
 import type { Terminal } from '../terminal.js';
-import { addClientFlags, type ClientFlags, numberReader } from './client-flags.js';
+import { addDataFlags, type ClientFlags, numberReader } from './client-flags.js';
 
 const EXAMPLES = `
 Examples:
@@ -31,31 +32,33 @@ export function compactCommand(terminal: Terminal): Command {
       'delete old versions from before this revision (default: the current revision, which deletes all old versions)',
       readRevision,
     );
-  return addClientFlags(command, 'time limit for the answer (default: 10s)')
+  return addDataFlags(terminal, command, 'time limit for the answer (default: 10s)')
     .addHelpText('after', EXAMPLES)
     .action(async (given: number | undefined, flags: ClientFlags) => {
       const endpoints = readEndpoints(flags, terminal.env);
       const waitMs = flags.timeout ?? ANSWER_MS;
-      const revision = given ?? (await newestRevision(endpoints, waitMs));
-      const { shown, raw } = await compact(endpoints, revision, waitMs);
+      const path = keyspacePath(flags);
+      const revision = given ?? (await newestRevision(endpoints, path, waitMs));
+      const { shown, raw } = await compact(endpoints, path, revision, waitMs);
       if (flags.json === true) printJson(terminal.stdout, raw);
       else printLines(terminal.stdout, describe(revision, shown.compactRevision));
     });
 }
 
-async function newestRevision(endpoints: readonly Endpoint[], waitMs: number): Promise<number> {
-  const answer = await askAny(endpoints, { method: 'GET', target: '/kv/?count', waitMs });
+async function newestRevision(endpoints: readonly Endpoint[], path: string, waitMs: number): Promise<number> {
+  const answer = await askAny(endpoints, { method: 'GET', target: `${path}/kv/?count`, waitMs });
   return (await readShown(answer, count, 'unexpected answer; check that --endpoint is the address of a kvorum node'))
     .shown.revision;
 }
 
 async function compact(
   endpoints: readonly Endpoint[],
+  path: string,
   revision: number,
   waitMs: number,
 ): Promise<ShownAnswer<z.infer<typeof compaction>>> {
   try {
-    const answer = await askAny(endpoints, { method: 'POST', target: `/compact?revision=${revision}`, waitMs });
+    const answer = await askAny(endpoints, { method: 'POST', target: `${path}/compact?revision=${revision}`, waitMs });
     return await readShown(answer, compaction, unexpectedAnswer('/compact'));
   } catch (error) {
     // The cluster or another user has already compacted it.

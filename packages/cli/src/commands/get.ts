@@ -6,8 +6,9 @@ import { CommandError } from '../command-error.js';
 import { printJson } from '../output.js';
 import type { Terminal } from '../terminal.js';
 import {
-  addClientFlags,
+  addDataFlags,
   addKeyFlags,
+  inKeyspace,
   type KeyFlags,
   prefixText,
   readKey,
@@ -29,7 +30,7 @@ export function getCommand(terminal: Terminal): Command {
     .option('--prefix', 'print all keys that begin with KEY, and their values, like kvorum ls')
     .addOption(revisionOption('--revision <n>', 'read the value that the key had at this revision'))
     .addOption(serializableOption());
-  return addClientFlags(addKeyFlags(command))
+  return addDataFlags(terminal, addKeyFlags(command))
     .addHelpText(
       'after',
       '\nExamples:\n  kvorum get hello\n  kvorum get config/app --json\n  kvorum get hello --revision 7\n  kvorum get config/ --prefix\n  kvorum get --base64 /wA=',
@@ -37,7 +38,7 @@ export function getCommand(terminal: Terminal): Command {
     .action(async (text: string, flags: GetFlags) => {
       if (flags.prefix === true) {
         const { listKeys } = await import('./ls.js');
-        await listKeys(terminal, { ...flags, prefix: prefixText(text, flags.base64) });
+        await listKeys(terminal, { ...flags, prefix: prefixText(text, flags) });
         return;
       }
       const key = readKey(text, flags.base64);
@@ -47,7 +48,8 @@ export function getCommand(terminal: Terminal): Command {
           consistency: flags.serializable === true ? 'serializable' : 'linearizable',
         }),
       );
-      if (found === undefined) throw new CommandError('failed', 'key not found', { code: 'KEY_NOT_FOUND' });
+      if (found === undefined)
+        throw new CommandError('failed', `key not found${inKeyspace(flags)}`, { code: 'KEY_NOT_FOUND' });
       const { value, modRevision, createRevision, version, revision, ttlMs } = found;
       if (flags.json === true) {
         const revisions = { modRevision, createRevision, version, revision, ttlMs };

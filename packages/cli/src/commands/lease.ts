@@ -10,7 +10,7 @@ import { CommandError } from '../command-error.js';
 import { listenForStop } from '../node/stop-requests.js';
 import { formatTable, printJson, printLine, printLines, printPaced } from '../output.js';
 import type { Terminal } from '../terminal.js';
-import { addClientFlags, type ClientFlags, readLease, readTtl } from './client-flags.js';
+import { addDataFlags, type ClientFlags, readLease, readTtl } from './client-flags.js';
 
 const lease = z.object({ id: z.string(), ttlMs: z.number(), remainingMs: z.number() });
 const leases = z.object({ leases: z.array(lease) });
@@ -52,7 +52,7 @@ function grantCommand(terminal: Terminal): Command {
     .summary('create a lease and print its id')
     .argument('<ttl>', 'time to live without a keep-alive, such as 30s', readTtl)
     .addOption(new Option('--id <id>', 'id of the new lease (default: any free id)').argParser(readLease));
-  return addClientFlags(command)
+  return addDataFlags(terminal, command)
     .addHelpText('after', '\nExample:\n  kvorum lease grant 30s')
     .action(async (ttlMs: number, flags: ClientFlags & { readonly id?: bigint }) => {
       const target = `/leases?ttl=${ttlMs}ms${flags.id === undefined ? '' : `&id=${flags.id}`}`;
@@ -63,7 +63,7 @@ function grantCommand(terminal: Terminal): Command {
 }
 
 function listCommand(terminal: Terminal): Command {
-  return addClientFlags(new Command('list').alias('ls').summary('show all leases'))
+  return addDataFlags(terminal, new Command('list').alias('ls').summary('show all leases'))
     .addHelpText('after', '\nExample:\n  kvorum lease list')
     .action(async (flags: ClientFlags) => {
       const pieces = askList(terminal, flags, '/leases', leases);
@@ -72,7 +72,7 @@ function listCommand(terminal: Terminal): Command {
 }
 
 function showCommand(terminal: Terminal): Command {
-  return addClientFlags(idCommand('show', 'show a lease and its keys'))
+  return addDataFlags(terminal, idCommand('show', 'show a lease and its keys'))
     .alias('timetolive')
     .addHelpText('after', '\nExample:\n  kvorum lease show 7')
     .action(async (id: bigint, flags: ClientFlags) => {
@@ -87,7 +87,7 @@ function keepAliveCommand(terminal: Terminal): Command {
       'Renews the lease until Ctrl-C, through another node if one fails. Exit code 1 if the lease expires or is revoked.',
     )
     .option('--once', 'send one keep-alive and exit');
-  return addClientFlags(command, 'time limit for each answer (default: 10s)')
+  return addDataFlags(terminal, command, 'time limit for each answer (default: 10s)')
     .addHelpText('after', '\nExample:\n  kvorum lease keep-alive 7')
     .action(async (id: bigint, flags: ClientFlags & { readonly once?: boolean }) => {
       const first = await keepAlive(terminal, flags, id);
@@ -98,7 +98,7 @@ function keepAliveCommand(terminal: Terminal): Command {
 }
 
 function revokeCommand(terminal: Terminal): Command {
-  return addClientFlags(idCommand('revoke', 'revoke a lease and delete its keys'))
+  return addDataFlags(terminal, idCommand('revoke', 'revoke a lease and delete its keys'))
     .addHelpText('after', '\nExample:\n  kvorum lease revoke 7')
     .action(async (id: bigint, flags: ClientFlags) => {
       const { shown, raw } = await askKeys(terminal, flags, { method: 'DELETE', target: `/leases/${id}` }, revoked);

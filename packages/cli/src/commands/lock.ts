@@ -9,7 +9,7 @@ import { exitCodes } from '../exit-codes.js';
 import { runLockedCommand } from '../lock/locked-command.js';
 import { printJson, printLine } from '../output.js';
 import type { Terminal } from '../terminal.js';
-import { addClientFlags, type ClientFlags, readTtl } from './client-flags.js';
+import { addDataFlags, type ClientFlags, readTtl } from './client-flags.js';
 import type { CommandDeps } from './command-deps.js';
 import { wordsAfterDashes } from './run-on-change.js';
 
@@ -84,7 +84,7 @@ export function lockCommands(deps: CommandDeps): readonly Command[] {
           readWait,
         ),
       );
-    addClientFlags(command, 'time limit for each request to a node; see also --wait (default: 10s)');
+    addDataFlags(deps.terminal, command, 'time limit for each request to a node; see also --wait (default: 10s)');
   }
   return [lock, elect];
 }

@@ -9,7 +9,7 @@ import { explainFailure } from '../client/client-failure.js';
 import { CommandError } from '../command-error.js';
 import { printJson, printLine, printPaced } from '../output.js';
 import type { Terminal } from '../terminal.js';
-import { addClientFlags, type ClientFlags, limitOption, revisionOption, serializableOption } from './client-flags.js';
+import { addDataFlags, type ClientFlags, limitOption, revisionOption, serializableOption } from './client-flags.js';
 
 export interface LsFlags extends ClientFlags {
   readonly prefix?: string | undefined;
@@ -49,7 +49,7 @@ export function lsCommand(terminal: Terminal): Command {
     .option('--count', 'print only the number of keys')
     .addOption(revisionOption('--revision <n>', 'list the keys as they were at this revision'))
     .addOption(serializableOption());
-  return addClientFlags(command, 'time limit for receiving each key, not for the whole list (default: 10s)')
+  return addDataFlags(terminal, command, 'time limit for receiving each key, not for the whole list (default: 10s)')
     .addHelpText('after', EXAMPLES)
     .action((argument: string | undefined, given: LsFlags) => {
       if (argument !== undefined && given.prefix !== undefined)

@@ -8,7 +8,7 @@ import { inputTooLarge, readFileStart, readInput } from '../input.js';
 import { printJson, printLine } from '../output.js';
 import { parseJson } from '../parse-json.js';
 import type { Terminal } from '../terminal.js';
-import { addClientFlags, type ClientFlags } from './client-flags.js';
+import { addDataFlags, type ClientFlags, sameKeyspace } from './client-flags.js';
 import { readLines, txnBody } from './txn-words.js';
 
 interface TxnFlags extends ClientFlags {
@@ -60,7 +60,7 @@ export function txnCommand(terminal: Terminal): Command {
     .option('--if <comparison...>', 'comparisons that must all be true')
     .option('--then <request...>', 'requests to run if all comparisons are true')
     .option('--else <request...>', 'requests to run if a comparison is false');
-  return addClientFlags(command)
+  return addDataFlags(terminal, command)
     .addHelpText('after', EXAMPLES)
     .action(async (file: string | undefined, flags: TxnFlags) => {
       const body = file === undefined ? bodyOf(flags) : await readTransaction(terminal, file, flags);
@@ -79,7 +79,7 @@ function bodyOf(flags: TxnFlags): Buffer {
   if (success.length + failure.length === 0) {
     throw usageError(
       'no requests; use --then or --else',
-      "For example: kvorum txn --if 'stock = 42' --then 'put stock 41'",
+      `For example: ${sameKeyspace('txn', flags)} --if 'stock = 42' --then 'put stock 41'`,
     );
   }
   return Buffer.from(JSON.stringify(txnBody(comparisons, success, failure)));

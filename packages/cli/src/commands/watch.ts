@@ -8,7 +8,16 @@ import { CommandError, usageError } from '../command-error.js';
 import { listenForStop } from '../node/stop-requests.js';
 import { printLine } from '../output.js';
 import type { Terminal } from '../terminal.js';
-import { addClientFlags, addKeyFlags, type KeyFlags, limitOption, readKey, revisionOption } from './client-flags.js';
+import {
+  addDataFlags,
+  addKeyFlags,
+  inKeyspace,
+  type KeyFlags,
+  limitOption,
+  readKey,
+  revisionOption,
+  sameKeyspace,
+} from './client-flags.js';
 import { runOnChange, wordsAfterDashes } from './run-on-change.js';
 
 interface WatchFlags extends KeyFlags {
@@ -48,24 +57,29 @@ export function watchCommand(terminal: Terminal): Command {
     )
     .option('--prev', 'also print the previous value')
     .addOption(limitOption('--limit <n>', 'stop after this many changes'));
-  return addClientFlags(addKeyFlags(command), 'time limit for connecting (default: 1s for each endpoint)')
+  return addDataFlags(terminal, addKeyFlags(command), 'time limit for connecting (default: 1s for each endpoint)')
     .addHelpText('after', EXAMPLES)
     .action((_key: string | undefined, _words: readonly string[], flags: WatchFlags, self: Command) => {
       const afterDashes = wordsAfterDashes(self);
       const [named, ...others] = self.args.slice(0, self.args.length - afterDashes.length);
       if (named !== undefined && flags.prefix !== undefined) {
         const shown = showOnOneLine(Buffer.from(named));
-        throw usageError(EXCLUDED, `To watch all keys that begin with ${shown}: kvorum watch --prefix ${shown}`);
+        throw usageError(
+          EXCLUDED,
+          `To watch all keys that begin with ${shown}: ${sameKeyspace('watch', flags)} --prefix ${shown}`,
+        );
       }
       if (others.length > 0)
-        throw usageError('watch takes one key; to run a command at each change, use: kvorum watch KEY -- COMMAND');
+        throw usageError(
+          `watch takes one key; to run a command at each change, use: ${sameKeyspace('watch', flags)} KEY -- COMMAND`,
+        );
       // A single word after `--` is a key that may begin with a dash. A key from a script must never be run as a
       // command.
       const isKey =
         afterDashes.length === 1 && [named, flags.prefix, flags.range].every((given) => given === undefined);
       const [key, words] = isKey ? [afterDashes[0], []] : [named, afterDashes];
       const options = watchOptions(key, flags);
-      const subject = `${subjectOf(key, flags)}${isKey && key?.startsWith('-') === false ? notRun(key) : ''}`;
+      const subject = `${subjectOf(key, flags)}${inKeyspace(flags)}${isKey && key?.startsWith('-') === false ? notRun(key, flags) : ''}`;
       return withClient(terminal, flags, (client) => follow(terminal, client, options, { ...flags, subject, words }));
     });
 }
@@ -84,8 +98,8 @@ function subjectOf(key: string | undefined, { prefix = '', range, base64 }: Watc
 }
 
 /** For users who expect a command after `--`. */
-function notRun(key: string): string {
-  return ` (to run it as a command for all changes: kvorum watch --prefix '' -- ${showOnOneLine(Buffer.from(key))})`;
+function notRun(key: string, flags: WatchFlags): string {
+  return ` (to run it as a command for all changes: ${sameKeyspace('watch', flags)} --prefix '' -- ${showOnOneLine(Buffer.from(key))})`;
 }
 
 interface Following extends WatchFlags {
@@ -111,7 +125,7 @@ async function follow(terminal: Terminal, client: Client, options: WatchOptions,
       if (count === limit) return;
     }
   } catch (error) {
-    if (!stop.signal.aborted) throw withResumeHint(error);
+    if (!stop.signal.aborted) throw withResumeHint(error, flags);
   } finally {
     stop.close();
   }
@@ -136,13 +150,13 @@ function watchOptions(
 }
 
 /** Adds a hint to the error if the next changes were compacted. */
-function withResumeHint(error: unknown): unknown {
+function withResumeHint(error: unknown, flags: WatchFlags): unknown {
   if (!(error instanceof ClientError) || error.code !== 'COMPACTED') return error;
   const { code, compactRevision } = error;
   return new CommandError('failed', error.message, {
     code,
     fields: { compactRevision },
-    hint: 'To catch up, start kvorum watch without --from-revision, and read the current values with kvorum ls while it runs.',
+    hint: `To catch up, start ${sameKeyspace('watch', flags)} without --from-revision, and read the current values with ${sameKeyspace('ls', flags)} while it runs.`,
     cause: error,
   });
 }

@@ -8,7 +8,7 @@ import { readInput } from '../input.js';
 import { printJson, printLine } from '../output.js';
 import type { Terminal } from '../terminal.js';
 import {
-  addClientFlags,
+  addDataFlags,
   addKeyFlags,
   type KeyFlags,
   prefixText,
@@ -73,7 +73,7 @@ function putCommand(terminal: Terminal): Command {
         .conflicts('lease'),
     )
     .addOption(new Option('--lease <id>', 'delete the key when this lease expires or is revoked').argParser(readLease));
-  return addClientFlags(addKeyFlags(command))
+  return addDataFlags(terminal, addKeyFlags(command))
     .addHelpText('after', PUT_EXAMPLES)
     .action(async (text: string, valueText: string, flags: PutFlags) => {
       const key = readKey(text, flags.base64);
@@ -113,7 +113,7 @@ function incrCommand(terminal: Terminal): Command {
     .addOption(
       new Option('--ttl <time>', 'if the key is new, it expires after this time, such as 30s').argParser(readTtl),
     );
-  return addClientFlags(addKeyFlags(command))
+  return addDataFlags(terminal, addKeyFlags(command))
     .addHelpText('after', INCR_EXAMPLES)
     .action(async (text: string, by: number | undefined, flags: IncrFlags) => {
       const key = readKey(text, flags.base64);
@@ -142,7 +142,7 @@ function expireCommand(terminal: Terminal): Command {
     .description('Sets when the key expires, and keeps its value. Exit code 1 if it does not exist, or has a lease.')
     .argument('<key>', 'the key')
     .argument('<ttl>', 'the time from now, such as 30s or 12h, or "never"', readTtlOrNever);
-  return addClientFlags(addKeyFlags(command))
+  return addDataFlags(terminal, addKeyFlags(command))
     .addHelpText('after', EXPIRE_EXAMPLES)
     .action(async (text: string, ttl: number | 'never', flags: KeyFlags) => {
       const key = readKey(text, flags.base64);
@@ -182,14 +182,14 @@ function delCommand(terminal: Terminal): Command {
       ),
     )
     .option('--prefix', 'delete all keys that begin with KEY');
-  return addClientFlags(addKeyFlags(command))
+  return addDataFlags(terminal, addKeyFlags(command))
     .addHelpText(
       'after',
       '\nExamples:\n  kvorum del hello\n  kvorum del hello --if-revision 7\n  kvorum del jobs/ --prefix',
     )
     .action(async (text: string, flags: DelFlags) => {
       if (flags.prefix === true) {
-        await deleteAll(terminal, flags, prefixText(text, flags.base64));
+        await deleteAll(terminal, flags, prefixText(text, flags));
         return;
       }
       const key = readKey(text, flags.base64);

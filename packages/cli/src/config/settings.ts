@@ -10,7 +10,7 @@ import { checkOptions, readOptions } from '@kvorum/server/options/resolve-option
 import { tlsVariables } from '../client/tls-files.js';
 import { type ProcessOptions, processTable } from './process-options.js';
 import { describeSetting, isSettingName, type SettingName, settingNames } from './setting-rows.js';
-import { readVariable, type Variables } from './variables.js';
+import { KEYSPACE_VARIABLE, readVariable, type Variables } from './variables.js';
 import type { FileContent } from './yaml-file.js';
 
 /** Where a value came from. */
@@ -127,7 +127,7 @@ function unknownKeys({ file }: Sources): string[] {
 }
 
 /** Variables for other parts of the command. */
-const otherVariables = ['KVORUM_CONFIG', 'KVORUM_ENDPOINTS', ...tlsVariables];
+const otherVariables = ['KVORUM_CONFIG', 'KVORUM_ENDPOINTS', KEYSPACE_VARIABLE, ...tlsVariables];
 
 const prefixed = /^(?:\W|export\s)*KVORUM_/;
 

@@ -1,5 +1,8 @@
 /** Reads environment variables. */
 
+/** The keyspace of the commands for keys, leases and locks. All others ignore it. */
+export const KEYSPACE_VARIABLE = 'KVORUM_KEYSPACE';
+
 export type Variables = Readonly<Record<string, string | undefined>>;
 
 /**

@@ -60,6 +60,7 @@ export const familiarOptions: ReadonlyMap<string, string> = rows(
   ['key-file, client-key', '--key --tls-key'],
   ['tls-server-name', '--server-name'],
   ['command-timeout, dial-timeout, request-timeout, wait', '--timeout'],
+  ['namespace, ns, db, database, bucket', '--keyspace'],
   ['w, write-out, o, output, format', '--json'],
   [
     'user, username, password, pass, a, token',
