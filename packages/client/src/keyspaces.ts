@@ -92,6 +92,8 @@ export class Keyspaces {
       if (this.#byName.get(keyspace) === parts) this.#byName.delete(keyspace);
     }
     this.#sweepAt = Math.max(KEYSPACES_BEFORE_SWEEP, 2 * this.#others.size);
+    // An iterator that has not moved since keeps the deleted entries in memory.
+    this.#inTurn = this.#others.values();
   }
 
   /** So the client learns that an unused keyspace was dropped, at a cost that does not grow with their number. */

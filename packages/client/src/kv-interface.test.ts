@@ -4,8 +4,10 @@
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { kvMethods } from '@kvorum/protocol/kvorum/v1/kv.js';
 import { startNode as startServerNode } from '@kvorum/server';
 import { type KvorumNode, startNode } from '@kvorum/server/internal/embedded/index.js';
+import type { ClientClock } from './base/deps.js';
 import { KeyValue } from './base/key-value.js';
 import { resolveClientOptions } from './base/options.js';
 import { type Client, createClient } from './client.js';
@@ -14,7 +16,7 @@ import type { TxnResult } from './kv/txn.js';
 import type { Kv } from './kv-interface.js';
 import { createNodeDeps } from './node/node-deps.js';
 import { failure } from './testing/client-error.js';
-import { reportEscapes } from './testing/requested-keys.js';
+import { inspected, keyspacesOf, reportEscapes } from './testing/requested-keys.js';
 
 /** A call, and its formatted result. */
 type Step = readonly [call: (kv: Kv) => Promise<unknown>, expected: unknown];
@@ -570,6 +572,48 @@ test('so does the result of prefix() on an embedded node', async (t) => {
   t.after(() => node.close());
   await follow(node.prefix('app/'));
   assert.equal(await node.count(), await node.count({ prefix: 'app/' }));
+});
+
+test('the result of keyspace() returns the same, and each of its requests names the keyspace and its id', async (t) => {
+  const node = await startServerNode({ storage: 'memory', clientAddress: '127.0.0.1:0' });
+  t.after(() => node.close());
+  await node.cluster.keyspaces.create('app');
+  const seeds = [node.clientAddress ?? ''];
+  const deps = createNodeDeps({ ...resolveClientOptions({}), seeds, tls: undefined });
+  const unused = new Set(Object.values(kvMethods).map(({ path }) => path));
+  const wrong: string[] = [];
+  const connections = inspected(deps.connections, (path, request, { historyId = 0 }) => {
+    const names = [...new Set(keyspacesOf(request))].join();
+    unused.delete(path);
+    if (path === kvMethods.getServers.path || names === 'missing') return;
+    if (names !== 'app' || historyId === 0) wrong.push(`${path} ${names} ${historyId}`);
+  });
+  const keepAlives: (() => void)[] = [];
+  const schedule: ClientClock['schedule'] = (delayMs, run) => {
+    if (delayMs > 600_000) keepAlives.push(run);
+    return delayMs > 600_000 ? { cancel: () => undefined } : deps.clock.schedule(delayMs, run);
+  };
+  const client = createClient(seeds, {}, { ...deps, connections, clock: { ...deps.clock, schedule } });
+  t.after(() => client.close());
+  await follow(client.keyspace('app'));
+  await client.keyspace('app').lease({ ttl: '1h' });
+  for (const run of keepAlives.splice(0)) run();
+  await client.keyspace('app').leases();
+  await client.close();
+  assert.deepEqual(wrong, []);
+  assert.deepEqual([...unused], [kvMethods.getLease.path], 'only the method that the client never calls is left');
+  assert.equal((await node.kv.count({})).revision, 1, 'nothing was written to `default`');
+});
+
+test('so does a prefix in a keyspace of an embedded node', async (t) => {
+  const node = await startNode({ storage: 'memory', clientAddress: 'off' });
+  t.after(() => node.close());
+  await node.cluster.keyspaces.create('app');
+  await follow(node.prefix('a/').keyspace('app'));
+  const app = node.keyspace('app');
+  assert.notEqual(await app.count(), 0);
+  assert.equal(await app.count(), await app.count({ prefix: 'a/' }));
+  assert.equal(await app.keyspace('default').count(), 0);
 });
 
 test('a promise that may be ignored causes no unhandled rejection', async () => {

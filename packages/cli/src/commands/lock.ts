@@ -9,7 +9,7 @@ import { exitCodes } from '../exit-codes.js';
 import { runLockedCommand } from '../lock/locked-command.js';
 import { printJson, printLine } from '../output.js';
 import type { Terminal } from '../terminal.js';
-import { addDataFlags, type ClientFlags, readTtl } from './client-flags.js';
+import { addDataFlags, type ClientFlags, readTtl, sameKeyspace } from './client-flags.js';
 import type { CommandDeps } from './command-deps.js';
 import { wordsAfterDashes } from './run-on-change.js';
 
@@ -69,7 +69,10 @@ export function lockCommands(deps: CommandDeps): readonly Command[] {
         if (value !== undefined) {
           await hold(deps, flags, words, (client, options) => client.elect(name, value, options));
         } else if (words.length === 0) await showLeaders(terminal, flags, name);
-        else throw usageError('VALUE is missing. To run a command as leader: kvorum elect NAME VALUE -- COMMAND');
+        else
+          throw usageError(
+            `VALUE is missing. To run a command as leader: ${sameKeyspace('elect', flags)} NAME VALUE -- COMMAND`,
+          );
       },
     );
   for (const command of [lock, elect]) {
@@ -150,7 +153,7 @@ function argumentsOf(
   const given = command.args.slice(0, command.args.length - words.length);
   if (given.length <= most) return { given, words };
   throw usageError(
-    `put "--" before the command: kvorum ${command.name()} ${given.slice(0, most).join(' ')} -- ${given.slice(most).join(' ')}`,
+    `put "--" before the command: ${sameKeyspace(command.name(), command.opts())} ${given.slice(0, most).join(' ')} -- ${given.slice(most).join(' ')}`,
   );
 }
 

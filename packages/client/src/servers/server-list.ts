@@ -81,6 +81,6 @@ function serverInfo({ id, rpcAddr, isLeader, role, zone, version, isConnected }:
 function roleOf(role: number): ServerInfo['role'] {
   if (role === ServerRole.LEADER) return 'leader';
   if (role === ServerRole.FOLLOWER) return 'follower';
-  if (role === 4) return 'none';
+  if (role === ServerRole.NO_REPLICA) return 'none';
   return role === ServerRole.LEARNER ? 'learner' : 'unknown';
 }

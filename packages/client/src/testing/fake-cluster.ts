@@ -45,6 +45,7 @@ export class FakeCluster implements Connections {
   readonly clock = new VirtualClock();
   readonly store = new ModelStore();
   readonly calls: FakeCall[] = [];
+  readonly opened: string[] = [];
   readonly closed: string[] = [];
   /** An empty address stands for a server that the others have not met yet. */
   addresses: readonly string[];
@@ -55,6 +56,8 @@ export class FakeCluster implements Connections {
   featureLevel = 3;
   /** The history of each server; 0 for none. It refuses calls for another. */
   historyOf: (address: string) => number = () => 0;
+  /** The role of a server that does not lead. */
+  roleOf: (address: string) => number = () => ServerRole.FOLLOWER;
   rowsBeforeFate = 3;
   /** Whether a server has a version that ignores `reverse` and has no method Count. */
   isOld: (address: string) => boolean = () => false;
@@ -77,6 +80,7 @@ export class FakeCluster implements Connections {
   }
 
   open(address: string): Channel {
+    this.opened.push(address);
     return {
       unary: (path, request, options) => this.#call(address, path, request, options),
       stream: (path, request, options) => this.#stream(address, path, request, options),
@@ -173,7 +177,7 @@ export class FakeCluster implements Connections {
   #servers(address: string): Uint8Array {
     const servers = this.addresses.map((rpcAddr, at) => {
       const isLeader = rpcAddr === this.leader;
-      const role = isLeader ? ServerRole.LEADER : ServerRole.FOLLOWER;
+      const role = isLeader ? ServerRole.LEADER : this.roleOf(rpcAddr);
       const [isConnected, zone] = [rpcAddr !== '', this.zones[rpcAddr] ?? ''];
       return { id: String(at + 1), rpcAddr, isLeader, role, isConnected, zone };
     });

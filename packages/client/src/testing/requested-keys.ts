@@ -2,29 +2,45 @@
 import assert from 'node:assert/strict';
 import { prefixEnd } from '@kvorum/protocol';
 import { kvMethods } from '@kvorum/protocol/kvorum/v1/kv.js';
-import type { Connections } from '../base/deps.js';
+import type { AttemptOptions, Connections } from '../base/deps.js';
 
 /** The fields of bytes in requests that are not keys. */
 const notKeys: ReadonlySet<string> = new Set(['value']);
 
 /** Connections that report each part of a request that reaches keys without `prefix`. */
 export function reportEscapes(real: Connections, prefix: string, report: (escape: string) => void): Connections {
-  const check = (path: string, request: Uint8Array): void => {
-    const method = Object.values(kvMethods).find((each) => each.path === path) ?? assert.fail(path);
-    for (const part of partsOf(method.request.decode(request))) {
+  return inspected(real, (path, request) => {
+    for (const part of partsOf(request)) {
       if (!isBelow(part, prefix)) report(`${path} ${JSON.stringify(part)}`);
     }
+  });
+}
+
+/** The keyspaces that a decoded request names, at any depth. Empty text means `default`. */
+export function keyspacesOf(message: unknown): string[] {
+  if (typeof message !== 'object' || message === null || message instanceof Uint8Array) return [];
+  return 'keyspace' in message ? [String(message.keyspace)] : Object.values(message).flatMap(keyspacesOf);
+}
+
+/** Connections that show each request, decoded, before they send it. */
+export function inspected(
+  real: Connections,
+  inspect: (path: string, request: unknown, options: AttemptOptions) => void,
+): Connections {
+  const check = (path: string, request: Uint8Array, options: AttemptOptions): void => {
+    const method = Object.values(kvMethods).find((each) => each.path === path) ?? assert.fail(path);
+    inspect(path, method.request.decode(request), options);
   };
   return {
     open(address) {
       const channel = real.open(address);
       return {
         unary(path, request, options) {
-          check(path, request);
+          check(path, request, options);
           return channel.unary(path, request, options);
         },
         stream(path, request, options) {
-          check(path, request);
+          check(path, request, options);
           return channel.stream(path, request, options);
         },
         close: () => channel.close(),

@@ -13,6 +13,7 @@ import {
   type ServiceTable,
   Status,
 } from '@kvorum/grpc';
+import { historyIdHeader } from '@kvorum/protocol';
 import type { ListRequest } from '@kvorum/protocol/kvorum/v1/read.js';
 import { kvStatus } from '../api/grpc/kv-errors.js';
 import { kvRows } from '../api/grpc/kv-service-table.js';
@@ -20,19 +21,19 @@ import { listHeaders, listOptions } from '../api/grpc/list.js';
 import { publicError, ServedCalls, type ServedCallsDeps } from '../api/grpc/served-calls.js';
 import type { Clock, Env } from '../env/env.js';
 import { createNodeMetrics } from '../env/node-metrics.js';
+import type { KvorumNode } from '../node/kvorum-node.js';
 import type { Execute } from '../service/execute.js';
-import type { NodeInfo, NodeStatus } from '../service/kv-service.js';
+import type { NodeStatus } from '../service/kv-service.js';
 import { operations } from '../service/operations.js';
 
 /** The name of the client's only server, for errors. */
 export const ADDRESS = 'this node';
 const never = new AbortController().signal;
-/** No history id is sent: the client ends with its node, so it never meets another history. */
 const noMetadata = new Metadata();
 
 export interface OwnNode {
   readonly execute: Execute;
-  readonly info: Pick<NodeInfo, 'status' | 'historyId'>;
+  readonly info: Pick<KvorumNode, 'status' | 'historyId'>;
   readonly env: Pick<Env, 'clock' | 'random' | 'log'>;
 }
 
@@ -48,6 +49,7 @@ export function ownClientDeps({ execute, info, env }: OwnNode): ClientDeps {
     clock: clientClock(clock),
     random: { next: () => random.float() },
     connections: { open: () => new OwnChannel(served, methods) },
+    historyIdOf: (keyspace) => info.historyId(keyspace),
   };
 }
 
@@ -98,20 +100,21 @@ class OwnChannel implements Channel {
     }
   }
 
-  async *list(request: ListRequest, { signal, onHeaders }: AttemptOptions): AsyncGenerator<KeyPage> {
+  async *list(request: ListRequest, options: AttemptOptions): AsyncGenerator<KeyPage> {
     try {
-      yield* untilAborted(this.#pages(request, onHeaders), signal);
+      yield* untilAborted(this.#pages(request, options), options.signal);
     } catch (cause) {
       throw this.#answer(cause);
     }
   }
 
   /** An open list is always read, at least its first page, so that its resources are released. */
-  async *#pages(request: ListRequest, onHeaders: AttemptOptions['onHeaders']): AsyncGenerator<KeyPage> {
-    const call = { keyspace: request.keyspace, caller: 'local', timeoutMs: undefined } as const;
+  async *#pages(request: ListRequest, attempt: AttemptOptions): AsyncGenerator<KeyPage> {
+    const historyId = this.#metadata(attempt).get(historyIdHeader);
+    const call = { keyspace: request.keyspace, caller: 'local', timeoutMs: undefined, historyId } as const;
     const options = listOptions(request);
     const { revision, pages } = await this.#deps.execute(operations.list, options, call);
-    onHeaders?.(listHeaders(options, revision));
+    attempt.onHeaders?.(listHeaders(options, revision));
     let isEmpty = true;
     for await (const rows of pages) {
       isEmpty = false;
@@ -131,13 +134,20 @@ class OwnChannel implements Channel {
     return new CallError(status.code, status.message, 'answered', { details: status.details, cause });
   }
 
-  #call(path: string, { timeoutMs, answerMarginMs = 0, signal = never }: AttemptOptions): ServerCall {
+  /** The history of `default` cannot change while the node runs, so its calls are spared the check. */
+  #metadata({ historyId = 0 }: AttemptOptions): Metadata {
+    if (historyId === 0 || historyId === this.#deps.info.historyId()) return noMetadata;
+    return new Metadata().append(historyIdHeader, String(historyId));
+  }
+
+  #call(path: string, options: AttemptOptions): ServerCall {
+    const { timeoutMs, answerMarginMs = 0, signal = never } = options;
     return {
       path,
       peer: ADDRESS,
       authority: undefined,
       connection: this,
-      metadata: noMetadata,
+      metadata: this.#metadata(options),
       deadlineMs: timeoutMs === undefined ? undefined : this.#deps.clock.nowMs() + timeoutMs - answerMarginMs,
       isOver: false,
       signal,

@@ -12,19 +12,22 @@ import { createRealDisk } from '../env/real-disk.js';
 import { createRealNetwork } from '../env/real-network.js';
 import { createRealRandom } from '../env/real-random.js';
 import { silentLog } from '../env/silent-log.js';
+import type { KeyspaceService } from '../membership/keyspace-service.js';
 import { executeOf, type KvorumNode } from '../node/kvorum-node.js';
 import { startNode } from '../node/start.js';
-import { DEFAULT_SHARD } from '../node/status.js';
-import type { Replica } from '../shard/replica.js';
+import { SYSTEM_SHARD } from '../node/status.js';
+import type { ShardLoop } from '../shard/shard-loop.js';
 import { ADDRESS, clientClock, ownClientDeps } from './own-client.js';
 import { TestTime, TICK_MS } from './test-time.js';
 
 /** A `Kv` whose time stands still between calls of `advance`. */
 export interface TestNode extends Kv {
+  /** As on a node from `startNode`. These calls need no `advance`, and take none of the node's time. */
+  readonly cluster: { readonly keyspaces: Pick<KeyspaceService, 'create' | 'drop' | 'list'> };
   /**
-   * Moves the node's time forward. Resolves when everything that was due has happened, in order: keys have expired,
-   * waits have ended, and workers have run their jobs as far as these wait only for this node. Held locks and kept
-   * leases stay. `advance(0)` only waits for that work.
+   * Moves the time of all keyspaces forward. Resolves when everything that was due has happened, in order: keys have
+   * expired, waits have ended, and workers have run their jobs as far as these wait only for this node. Held locks and
+   * kept leases stay. `advance(0)` only waits for that work.
    */
   advance(duration: Duration): Promise<void>;
 }
@@ -47,28 +50,29 @@ export async function testNode(): Promise<TestNode> {
     network: createRealNetwork(new Turn()),
     log: silentLog,
   };
-  let replica: Replica | undefined;
+  let loop: ShardLoop | undefined;
   const node = await startNode(
     { storage: 'memory', clientAddress: 'off', heartbeatMs: TICK_MS },
-    { env, probe: noProbe, inspect: (loop) => (replica = loop.shard(DEFAULT_SHARD)) },
+    { env, probe: noProbe, inspect: (opened) => (loop = opened) },
   );
-  assert(replica !== undefined, 'the shard is open');
+  assert(loop !== undefined, 'the shards are open');
   await time.idle();
   const deps = {
     ...ownClientDeps({ execute: executeOf(node), info: node, env }),
     clock: clientClock(time.program),
     whyClosed: () => 'close() was called on this test node',
   };
-  return new SteppedNode({ node, replica, time }, deps);
+  return new SteppedNode({ node, loop, time }, deps);
 }
 
 interface Parts {
   readonly node: KvorumNode;
-  readonly replica: Replica;
+  readonly loop: ShardLoop;
   readonly time: TestTime;
 }
 
 class SteppedNode extends Client implements TestNode {
+  readonly cluster: TestNode['cluster'];
   readonly #parts: Parts;
   readonly #deps: ClientDeps;
   /** Settles after the last `advance`. Calls that overlap run one after the other. */
@@ -79,6 +83,20 @@ class SteppedNode extends Client implements TestNode {
     super(deps, [ADDRESS], resolveClientOptions({ refreshMs: 3_600_000 }), neverSuspended(parts.time.upkeep));
     this.#parts = parts;
     this.#deps = deps;
+    const { node, time } = parts;
+    const { keyspaces } = node.cluster;
+    this.cluster = {
+      keyspaces: {
+        create: (name, options) => time.finish(keyspaces.create(name, options)),
+        list: () => time.finish(keyspaces.list()),
+        drop: async (name, options) => {
+          await time.finish(keyspaces.drop(name, options));
+          // No keep-alive runs while the time stands still, so only a refused call ends the keyspace's leases.
+          await Promise.allSettled([this.keyspace(name).leases()]);
+          await time.idle();
+        },
+      },
+    };
   }
 
   async advance(duration: Duration): Promise<void> {
@@ -95,10 +113,13 @@ class SteppedNode extends Client implements TestNode {
   }
 
   async #advance(ms: number): Promise<void> {
-    const { replica, time } = this.#parts;
+    const { loop, time } = this.#parts;
     await time.idle();
     let leftMs = ms;
-    while (leftMs > 0 && !this.#isClosed) leftMs -= await time.step(leftMs, { replica, keptLeases: this.keptLeases });
+    while (leftMs > 0 && !this.#isClosed) {
+      const replicas = [...loop.all].filter((replica) => replica !== loop.shard(SYSTEM_SHARD));
+      leftMs -= await time.step(leftMs, { replicas, keptLeases: this.keptLeases });
+    }
     if (this.#isClosed) throw closedError(this.#deps);
   }
 }

@@ -19,10 +19,13 @@ import type { Replica } from '../shard/replica.js';
 export const TICK_MS = 100;
 /** Loop turns in which the node must become idle at one point in time. A call takes a few. */
 export const BUSY_TURNS_MAX = 1_000_000;
+/** Ticks in which the node must create or drop a keyspace. It takes a few. */
+const TASK_TICKS_MAX = 1_000;
 
 /** What decides the length of a step. */
 export interface Deadlines {
-  readonly replica: Pick<Replica, 'machine' | 'time'>;
+  /** One for each keyspace. */
+  readonly replicas: readonly Pick<Replica, 'machine' | 'time'>[];
   /** The number of leases that the client keeps alive. */
   readonly keptLeases: number;
 }
@@ -42,14 +45,18 @@ export class TestTime {
   };
 
   /** Moves to the next deadline, by at most `msMax`, and runs what is due. Call it when idle. Resolves with the time. */
-  async step(msMax: number, { replica: { machine, time }, keptLeases }: Deadlines): Promise<number> {
-    const now = time.now();
-    const { keyMs = Number.POSITIVE_INFINITY, shardMs = Number.POSITIVE_INFINITY } = machine?.nextDeadlines ?? {};
-    const canLeaseExpire = (machine?.leaseCount ?? 0) > keptLeases;
-    const upkeepInMs = canLeaseExpire ? Math.min(this.upkeep.nextInMs, shardMs - now.shardMs) : msMax;
-    const stepMs = Math.max(1, Math.min(msMax, this.program.nextInMs, keyMs - now.keyMs, upkeepInMs));
+  async step(msMax: number, { replicas, keptLeases }: Deadlines): Promise<number> {
+    const inMs = (kind: 'keyMs' | 'shardMs'): number =>
+      Math.min(
+        ...replicas.map(
+          ({ machine, time }) => (machine?.nextDeadlines[kind] ?? Number.POSITIVE_INFINITY) - time.now()[kind],
+        ),
+      );
+    const canLeaseExpire = replicas.reduce((sum, { machine }) => sum + (machine?.leaseCount ?? 0), 0) > keptLeases;
+    const upkeepInMs = canLeaseExpire ? Math.min(this.upkeep.nextInMs, inMs('shardMs')) : msMax;
+    const stepMs = Math.max(1, Math.min(msMax, this.program.nextInMs, inMs('keyMs'), upkeepInMs));
     const upkeepMs = canLeaseExpire ? stepMs : 0;
-    time.limitShardTime(upkeepMs);
+    for (const { time } of replicas) time.limitShardTime(upkeepMs);
     this.#node.move(stepMs);
     this.program.move(stepMs);
     this.upkeep.move(upkeepMs);
@@ -60,6 +67,18 @@ export class TestTime {
     this.program.runDue();
     await this.idle();
     return stepMs;
+  }
+
+  /** Lets the node finish a task that takes some of its ticks, such as founding a shard, without moving the time. */
+  async finish<T>(task: Promise<T>): Promise<T> {
+    let isOver = false;
+    const settled = Promise.allSettled([task]).then(() => (isOver = true));
+    for (let ticks = 0; ticks < TASK_TICKS_MAX; ticks += 1) {
+      await Promise.race([settled, this.idle()]);
+      if (isOver) return task;
+      this.#node.runEarly(TICK_MS);
+    }
+    throw new Error(`bug in kvorum, please report it: the test node did not finish within ${TASK_TICKS_MAX} ticks`);
   }
 
   /** Resolves when the node and its callers have nothing left to do at this time. */

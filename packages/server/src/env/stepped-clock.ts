@@ -99,6 +99,17 @@ export class SteppedClock implements Clock {
     }
   }
 
+  /** Runs the timers that are due within `aheadMs` now, once each, while the time stays. */
+  runEarly(aheadMs: number): void {
+    for (const timer of this.#timers.filter(({ dueMs }) => dueMs <= this.#nowMs + aheadMs).reverse()) {
+      const place = this.#placeOf(timer);
+      // An earlier one may have cancelled it.
+      if (this.#timers[place] !== timer) continue;
+      this.#timers.splice(place, 1);
+      timer.run();
+    }
+  }
+
   /** The number of timers that are due after this one. */
   #placeOf({ dueMs, order }: Waiting): number {
     let [low, high] = [0, this.#timers.length];

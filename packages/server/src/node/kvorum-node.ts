@@ -52,8 +52,11 @@ export interface KvorumNode {
   /** The cluster's members and health, and changes of them. */
   readonly cluster: ClusterService;
   status(): NodeStatus;
-  /** Changes when the cluster is restored, recovered or emptied; 0 until this node knows it. */
-  historyId(): number;
+  /**
+   * Changes when the cluster is restored, recovered or emptied, and when the keyspace is dropped and created again. 0
+   * until this node knows it.
+   */
+  historyId(keyspace?: string): number;
   /** The node's metrics as Prometheus text. */
   metricsText(): Promise<string>;
   /**
@@ -131,8 +134,9 @@ export class LocalNode implements KvorumNode {
     return this.#node.info.status();
   }
 
-  historyId(): number {
-    return this.#node.info.historyId();
+  historyId(keyspace = DEFAULT_KEYSPACE): number {
+    if (keyspace === DEFAULT_KEYSPACE) return this.#node.info.historyId();
+    return this.#node.membership.registry.local().placement.keyspaces.get(keyspace)?.id ?? 0;
   }
 
   ready(timeoutMs?: Timeout): Promise<void> {

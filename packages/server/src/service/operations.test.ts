@@ -99,7 +99,7 @@ test('every row is refused in an unknown keyspace; all but reads say that nothin
   for (const { access, send } of examples) {
     await assert.rejects(send(execute, { ...remote, keyspace: 'other' }), {
       code: 'KEYSPACE_NOT_FOUND',
-      message: 'unknown keyspace "other"; to create it: kvorum keyspace create NAME',
+      message: 'unknown keyspace "other"; to create it: kvorum keyspace create other',
       details: access === 'read' ? { field: 'keyspace' } : { field: 'keyspace', mayHaveHappened: false },
     });
   }

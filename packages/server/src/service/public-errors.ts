@@ -2,7 +2,7 @@
 import { CompactedError, FutureRevisionError, KvError } from '@kvorum/core/kv/errors.js';
 import type { IncrementRefusal, Outcome, SessionRefusal } from '@kvorum/core/kv/outcome.js';
 import { SESSION_WINDOW, SESSIONS_MAX } from '@kvorum/core/kv/session-codec.js';
-import { type ErrorCode, type ErrorDetails, KvorumError } from '@kvorum/protocol';
+import { type ErrorCode, type ErrorDetails, isKeyspaceName, keyspaceNamesAllowed, KvorumError } from '@kvorum/protocol';
 import type { Failure, FailureReason } from '../shard/outcome.js';
 
 /** Longer keys are cut in messages. */
@@ -195,7 +195,10 @@ export function isAnswerFull(error: unknown): boolean {
 
 export function keyspaceNotFound(keyspace: string, isWrite: boolean): KvorumError {
   const details = isWrite ? { field: 'keyspace', mayHaveHappened: false } : { field: 'keyspace' };
-  const message = `unknown keyspace ${JSON.stringify(keyspace.slice(0, 64))}; to create it: kvorum keyspace create NAME`;
+  const advice = isKeyspaceName(keyspace)
+    ? `to create it: kvorum keyspace create ${keyspace}`
+    : `allowed as a name: ${keyspaceNamesAllowed}`;
+  const message = `unknown keyspace ${JSON.stringify(keyspace.slice(0, 64))}; ${advice}`;
   return new KvorumError('KEYSPACE_NOT_FOUND', message, details);
 }
 
