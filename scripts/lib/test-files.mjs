@@ -30,8 +30,8 @@ export const LONG = [
   /^packages\/client\/src\/(recipes\/(lock|queue\/queue)|new-history)\./,
   // Backups of clusters with keyspaces, and a power failure at each step of a restore.
   /^packages\/server\/src\/backup\//,
-  // Keyspaces in the commands and in the node of `kvorum/testing`.
-  /^packages\/(cli\/src\/commands\/keyspace-flag|server\/src\/embedded\/keyspaces)\./,
+  // Keyspaces in the client, in the commands and in the node of `kvorum/testing`.
+  /^packages\/(client\/src\/keyspaces|cli\/src\/commands\/keyspace-flag|server\/src\/embedded\/keyspaces)\./,
   // The demo and the command as processes.
   /^packages\/cli\/src\/(backup\/|recovery\/|lock\/locked-command\.|demo\/demo\.|main\.)/,
   /^scripts\/start\./,

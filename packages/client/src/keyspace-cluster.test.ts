@@ -2,7 +2,6 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { test, type TestContext } from 'node:test';
-import { promisify } from 'node:util';
 import { startCluster, waitFor } from '@kvorum/server/internal/testing/cluster.js';
 import { KvorumRateLimitStore } from './adapters/express-rate-limit.js';
 import { kvorumStore } from './adapters/express-session.js';
@@ -62,7 +61,7 @@ async function useAll(kv: Kv, round: number): Promise<void> {
   const config = await kv.config('config/', { round: 0 });
   await config.set('round', round);
   assert.equal(config.values.round, round);
-  await config.close();
+  config.close();
   const keyv = new KeyvKvorum(kv);
   await keyv.set('a', String(round));
   assert.equal(await keyv.get('a'), String(round));
@@ -73,8 +72,8 @@ async function useAll(kv: Kv, round: number): Promise<void> {
   limiter.init({ windowMs: 3_600_000 });
   assert.equal((await limiter.increment('ann')).totalHits, round);
   const sessions = kvorumStore({ Store: class {} }, kv);
-  await promisify(sessions.set.bind(sessions))('ann', { cookie: {} });
-  assert.deepEqual(await promisify(sessions.get.bind(sessions))('ann'), { cookie: {} });
+  await sessions.set('ann', { cookie: {} });
+  assert.deepEqual(await sessions.get('ann'), { cookie: {} });
   assert.equal((await kv.list({ prefix: 'locked' }).toArray())[0]?.text(), String(round));
 }
 

@@ -69,7 +69,9 @@ export class KvView extends KeyCalls implements Kv {
     };
     this.#updates = new Updates({ ...ownCalls, prefix: verbs.prefix }, parts.turns, history);
     this.json = new JsonView({ ...ownCalls, updates: this.#updates });
-    this.#recipes = { kv: this, prefix: verbs.prefix, clock: deps.clock, random: deps.random, aborts, history };
+    const historyEnded: RecipeDeps['historyEnded'] = (consequence) => parts.servers.historyEnded(consequence);
+    const { clock, random } = deps;
+    this.#recipes = { kv: this, prefix: verbs.prefix, clock, random, aborts, history, historyEnded };
   }
 
   prefix(prefix: Bytes): Kv {

@@ -117,7 +117,7 @@ function bytesOf({ buffer, byteOffset, byteLength }: ArrayBufferView): Buffer {
   return Buffer.from(buffer, byteOffset, byteLength);
 }
 
-const HISTORY_WARNING = `${NEW_HISTORY}. The unstorage driver reports changes from now on; read cached items again`;
+const HISTORY_WARNING = `${NEW_HISTORY}, or the keyspace was dropped and created again. The unstorage driver reports changes from now on; read cached items again`;
 
 /** Resolves once the watch has started. The watch then runs until its signal aborts or `kv` closes. */
 async function follow(kv: Kv, options: WatchOptions & { readonly prefix: string }, listener: Listener): Promise<void> {

@@ -15,6 +15,8 @@ export interface RecipeDeps {
   readonly aborts: AbortListeners;
   /** The client's present history. A revision that was read in an earlier one must not be used. */
   readonly history: () => History;
+  /** The error for what belonged to an earlier history. */
+  readonly historyEnded: (consequence: string) => ClientError;
 }
 
 /** Whether a list or watch has lost its place, by compaction or in a new history. Reading again helps. */

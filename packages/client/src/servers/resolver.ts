@@ -284,7 +284,7 @@ export class Resolver {
       if (!isLate() && servers.isOtherGeneration(serverListOf(answer))) {
         answer = await this.#getServers(endpoint, timeoutMs, history.id);
       }
-      if (isLate()) return this.#askOne(endpoint, timeoutMs);
+      if (isLate()) return await this.#askOne(endpoint, timeoutMs);
       const list = serverListOf(answer);
       if (!servers.update(list, endpoint)) return { kind: 'other', answer: { endpoint, list } };
       servers.featureLevel = Math.max(servers.featureLevel, answer.featureLevel);

@@ -9,7 +9,7 @@ import type { KeyValue } from '../../base/key-value.js';
 import type { SetResult } from '../../kv/key-calls.js';
 import type { Lease } from '../../kv/leases.js';
 import type { Span, Txn, TxnBuilder, TxnRows } from '../../kv/txn.js';
-import { type History, historyChanged } from '../../servers/history.js';
+import type { History } from '../../servers/history.js';
 import { pause, type RecipeDeps } from '../recipe.js';
 import { Batcher, chunksOf, type Size } from './batches.js';
 import type { JobKeys } from './job-keys.js';
@@ -273,7 +273,7 @@ export class Holder {
     // In another history, the same revision may belong to the mark of another worker.
     if (endings.some(({ hold }) => hold.claim.history !== history())) {
       if (endings.length > 1) return false;
-      throw historyChanged('this worker no longer holds the job; if the job is still there, it runs again');
+      throw this.#deps.historyEnded('this worker no longer holds the job; if the job is still there, it runs again');
     }
     for (const { hold, change } of endings) {
       const { keys, revision } = hold;
