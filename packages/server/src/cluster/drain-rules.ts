@@ -15,13 +15,15 @@ export interface Drain {
 }
 
 /** Why the node cannot be drained now; undefined if its replicas only need time to move. */
-export function whyNotDrained(registry: PlanInput, { nodeId, isLost, isUp }: Drain): string | undefined {
-  const { placement } = registry;
-  const own = registry.nodes.get(nodeId);
+export function whyNotDrained(
+  { nodes: present, placement }: PlanInput,
+  { nodeId, isLost, isUp }: Drain,
+): string | undefined {
+  const own = present.get(nodeId);
   const held = shardsHeldBy(placement, nodeId);
   if (own === undefined || held.length === 0) return undefined;
   // A node that is gone for good needs no replacement; a running one does.
-  const nodes = new Map(registry.nodes).set(nodeId, { ...own, state: isLost && !isUp(nodeId) ? 'lost' : 'leaving' });
+  const nodes = new Map(present).set(nodeId, { ...own, state: isLost && !isUp(nodeId) ? 'lost' : 'leaving' });
   const replanned = new Map(replan({ nodes, placement }).map((row) => [row.id, row]));
   const isDropping = ({ keyspace }: ShardRow): boolean => placement.keyspaces.get(keyspace)?.state === 'dropping';
   const rows = held.map((row) => replanned.get(row.id) ?? row);

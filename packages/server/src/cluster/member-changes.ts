@@ -9,6 +9,7 @@ import { KvorumError } from '@kvorum/protocol';
 import { wantedVotersAllowed } from '../options/voters.js';
 import { memberKind } from '../shard/configuration/membership.js';
 import type { ClusterHealth, ClusterMember, ClusterView, NodeHealth } from '../membership/cluster-service.js';
+import { DrainStoppedError } from '../membership/drain-error.js';
 import { type ShardRow, shardsHeldBy } from '../membership/placement/placement.js';
 import type { WantedNodeChange } from '../membership/registry/changes.js';
 import { takeBackLeaveOnStop, wishToLeaveOnStop } from '../membership/registry/leave-on-stop.js';
@@ -18,7 +19,7 @@ import type { ClusterParts } from './cluster-parts.js';
 import { viewOf } from './cluster-view.js';
 import { keyspacesOf, whyNotDrained } from './drain-rules.js';
 import { LEAVE_ON_STOP_MS_MAX, MEMBER_CHANGE_MS_DEFAULT } from './limits.js';
-import { DrainStoppedError, membersUnwritten, noSuchNode, refusedChange } from './member-errors.js';
+import { membersUnwritten, noSuchNode, refusedChange } from './member-errors.js';
 import { whyNeeded } from './removal-rules.js';
 import { waitUntil } from '../env/wait-until.js';
 
@@ -182,14 +183,14 @@ export class MemberChanges {
     if (this.#heldBy(nodeId).length === 0) return false;
     const isUp = answering((await this.#health()).nodes);
     // Linearizable, so that a node that is stopping or cut off does not wait for ever on an old copy.
-    const registry = await this.#parts.registry.read(true).catch((error: unknown) => {
+    const { nodes, placement } = await this.#parts.registry.read(true).catch((error: unknown) => {
       if (!(error instanceof RegistryError)) throw error;
       if (this.#heldBy(nodeId).length === 0) return this.#parts.registry.local();
       throw new DrainStoppedError(nodeId, `${error.message}. To see the reason: kvorum health`);
     });
-    const why = whyNotDrained(registry, { nodeId, isLost: registry.nodes.get(nodeId)?.state === 'lost', isUp });
+    const row = nodes.get(nodeId);
+    const why = whyNotDrained({ nodes, placement }, { nodeId, isLost: row?.state === 'lost', isUp });
     if (why !== undefined) throw new DrainStoppedError(nodeId, why);
-    const row = registry.nodes.get(nodeId);
     if (row?.state === 'active' && row.pin !== 'learner')
       throw refusedChange(`node ${nodeId} keeps its replicas, because the change was taken back; see kvorum members`);
     return true;

@@ -30,18 +30,6 @@ export function refusedChange(message: string): KvorumError {
   return new KvorumError('MEMBERSHIP_REFUSED', message, { mayHaveHappened: false });
 }
 
-/** The change is saved, but the replicas of the node cannot move. */
-export class DrainStoppedError extends KvorumError {
-  /** The reason, and what would help. */
-  readonly why: string;
-
-  constructor(nodeId: number, why: string) {
-    const message = `the change is saved, but node ${nodeId} keeps its replicas for now: ${why}`;
-    super('MEMBERSHIP_REFUSED', message, { mayHaveHappened: true });
-    this.why = why;
-  }
-}
-
 /** For a cluster in its first moment, and for a node that has just joined. */
 export function membersUnwritten(): KvorumError {
   const message = 'this node is starting and has no list of the members yet; try again in a moment';

@@ -1,6 +1,5 @@
 /** Lets dashboard users stop, kill, add and remove the pods of a StatefulSet. */
 import { KvorumError } from '@kvorum/protocol';
-import { DrainStoppedError } from '../cluster/member-errors.js';
 import type { Clock } from '../env/env.js';
 import {
   askKubernetes,
@@ -10,6 +9,7 @@ import {
   readAccount,
 } from '../env/kubernetes-api.js';
 import type { ClusterMember, ClusterService } from './cluster-service.js';
+import { DrainStoppedError } from './drain-error.js';
 import type { NodeRunner } from './node-runner.js';
 import { ordinalOf } from './pods.js';
 

@@ -100,9 +100,9 @@ export class ShardAutopilot {
     const silentMs = (id: number): number | undefined => this.silentMs(id) ?? (all.isAccused(id) ? 0 : undefined);
     const preferred = all.preferredBy(shard.shard);
     const members = memberViews(status.progress, { nodeId, lastIndex, silentMs, isAlive, graceMs });
-    const isHeld = (id: number): boolean =>
-      otherMembers.includes(id) || shardsHeldBy(registry.placement, id).length > 0;
-    const held = status.confState.learners.filter((id) => registry.nodes.get(id)?.state !== 'active' && isHeld(id));
+    const { nodes, placement } = registry;
+    const isHeld = (id: number): boolean => otherMembers.includes(id) || shardsHeldBy(placement, id).length > 0;
+    const held = status.confState.learners.filter((id) => nodes.get(id)?.state !== 'active' && isHeld(id));
     const view: PlanView = { leader: nodeId, confState: status.confState, registry, members, preferred, held };
     return planStep(view);
   }
