@@ -76,6 +76,12 @@ class Rig extends MemberCluster {
     await this.drive(Promise.all(puts));
   }
 
+  /** The stream of one replica. That of `kv.backup` asks a replica only when it is read. */
+  openBackup(id: number): Promise<Kv.Backup> {
+    const call = { keyspace: 'a', caller: 'local', timeoutMs: undefined } as const;
+    return this.drive(executeOf(this.node(id))(operations.backup, {}, call));
+  }
+
   /** Takes the replica from a node that goes on running. */
   async drain(id: number): Promise<void> {
     await this.drive(this.node(id).cluster.setWantedVoters(3));
@@ -221,7 +227,7 @@ test('reads go to another replica when theirs hangs, and so do later writes; a b
   const rig = await Rig.open(t, 4, 3);
   const [outsider, leader] = [rig.outsider(), rig.shardLeader()];
   await rig.drive(rig.kv(outsider).put(key, key));
-  const backup = await rig.drive(rig.kv(outsider).backup());
+  const backup = await rig.openBackup(outsider);
   rig.cutLink(outsider, leader);
   const chunks = collect(backup.chunks);
   assert.equal(text((await rig.drive(rig.kv(outsider).get(key, { timeoutMs: 2000 }))).kv?.value), 'k');
@@ -291,7 +297,7 @@ test('lists and fragmented watches go on where they were when their replica dies
   const kv = rig.kv(outsider);
   await rig.fill(outsider, 1500, 300);
   const lists = await rig.drive(Promise.all([kv.list({ limit: 1400 }), kv.list({ reverse: true })]));
-  const backup = await rig.drive(kv.backup());
+  const backup = await rig.openBackup(outsider);
   const watch = await rig.drive(kv.watch({ fragment: true, prevKv: true }));
   const deletes = [{ kind: 'delete', key, rangeEnd: bytes('l') }] as const;
   await rig.drive(kv.txn({ compares: [], success: deletes, failure: [] }));
