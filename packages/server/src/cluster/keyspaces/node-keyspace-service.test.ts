@@ -52,7 +52,7 @@ test('a new single node creates, lists, alters and drops keyspaces', async (t) =
 test('of many callers that create one name, one succeeds', async (t) => {
   const { keyspaces } = (await startOne(t)).cluster;
   const results = await Promise.allSettled(Array.from({ length: 20 }, () => keyspaces.create('orders')));
-  const codes = results.map((result) => (result.status === 'fulfilled' ? 'ok' : Object(result.reason).code));
+  const codes = results.map((result) => (result.status === 'fulfilled' ? 'ok' : String(Object(result.reason).code)));
   assert.deepEqual(codes.sort(), [...Array<string>(19).fill('KEYSPACE_EXISTS'), 'ok']);
 });
 

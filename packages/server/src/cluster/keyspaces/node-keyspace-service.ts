@@ -61,10 +61,10 @@ export class NodeKeyspaceService implements KeyspaceService {
     const untilMs = clock.nowMs() + waitMs;
     if (ifMissing && name === 'default') return this.describe(name);
     const id = randomId(random.float());
-    await this.#change(untilMs, (registry) =>
-      ifMissing && registry.placement.keyspaces.get(name)?.state === 'active'
+    await this.#change(untilMs, (now) =>
+      ifMissing && now.placement.keyspaces.get(name)?.state === 'active'
         ? undefined
-        : createKeyspace(registry, { name, id, replicas, shards }, (nodeId) => peers.isConnected(nodeId)),
+        : createKeyspace(now, { name, id, replicas, shards }, (nodeId) => peers.isConnected(nodeId)),
     );
     // A leader soon writes its voters into the row. Waiting for that costs nothing, unlike asking the nodes.
     const hasReported = (): boolean => {
@@ -151,9 +151,10 @@ export class NodeKeyspaceService implements KeyspaceService {
   /** The placement as it will be when the planner has run: right after a join, its rows would show no move. */
   #planOf(registry: Registry): Placement {
     if (this.#plan?.registry !== registry) {
-      const shards = new Map(registry.placement.shards);
+      const { placement } = registry;
+      const shards = new Map(placement.shards);
       for (const row of replan(registry)) shards.set(row.id, row);
-      this.#plan = { registry, placement: { ...registry.placement, shards } };
+      this.#plan = { registry, placement: { ...placement, shards } };
     }
     return this.#plan.placement;
   }
@@ -173,8 +174,9 @@ export class NodeKeyspaceService implements KeyspaceService {
 
   async #describe(registry: Registry, row: KeyspaceRow): Promise<{ info: KeyspaceInfo; reports: Reports }> {
     const placement = this.#planOf(registry);
+    const { nodes } = registry;
     const nodeIds = new Set(shardsOf(row, placement).flatMap(({ holders, planned }) => [...holders, ...planned]));
-    const reports = await this.#reports.ask([...nodeIds].flatMap((nodeId) => registry.nodes.get(nodeId) ?? []));
+    const reports = await this.#reports.ask([...nodeIds].flatMap((nodeId) => nodes.get(nodeId) ?? []));
     return { info: describeKeyspace(row, placement, reports), reports };
   }
 
