@@ -6,7 +6,11 @@ const PATTERNS = [
   { what: 'absolute path of a machine', pattern: /(?<![\w.~-])\/(?:home|Users)\/(?!node\/|kvorum\/)\w+\// },
   {
     what: 'registry host',
-    pattern: new RegExp(`\\bregistry\\.${'[a-z0-9-]+'}\\.[a-z]|\\b(?:npm${'js'}|yarn${'pkg'})\\.(?:org|com)`, 'i'),
+    // Not the fields of kvorum's own registry.
+    pattern: new RegExp(
+      `\\bregistry\\.(?!(?:placement|nodes)\\.)${'[a-z0-9-]+'}\\.[a-z]|\\b(?:npm${'js'}|yarn${'pkg'})\\.(?:org|com)`,
+      'i',
+    ),
   },
   { what: 'registry host', pattern: /\/\/[\w.:-]+\/(?:artifactory|nexus|verdaccio|npm-proxy)\//i },
 ];

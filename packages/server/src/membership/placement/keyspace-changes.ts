@@ -101,7 +101,7 @@ export function checkNewKeyspace(
 ): void {
   checkName(name);
   checkReplicas(replicas);
-  if (!(Number.isInteger(shards) && shards <= SHARDS_MAX && Number.isInteger(Math.log2(shards))))
+  if (!(Number.isInteger(shards) && shards >= 1 && shards <= SHARDS_MAX && (shards & (shards - 1)) === 0))
     throw invalid('shards', 'invalid number of shards', `a power of two, from 1 to ${SHARDS_MAX}`);
   // Status and metrics show shard 0 under this name.
   if (name === 'system') throw invalid('name', 'the keyspace name system is reserved', 'any other name');
