@@ -103,7 +103,7 @@ export function shardWrite(row: ShardRow, modRevision: number): RowWrite {
 }
 
 /**
- * A transaction that has no effect if a node, a shard that it writes, or the row `placement` has changed since
+ * A transaction that has no effect if a node, a shard that it writes or ends, or the row `placement` has changed since
  * `registry`. It always writes that row, so two changes never overlap, and a late copy of one does nothing.
  * @throws BadRowError
  */
@@ -116,17 +116,20 @@ export function encodePlacementChange({ placement, revision }: Registry, change:
     deadNodes: change.deadNodes ?? placement.deadNodes,
   };
   const shardWrites = shards.map((row) => shardWrite(row, revision));
+  const endedKeys = endShards.map((id) => `${SHARDS_PREFIX}${id}`);
   const unchanged = (key: Uint8Array, rangeEnd?: Uint8Array): Compare => {
     return { key, rangeEnd, target: 'modRevision', result: 'less', operand: revision + 1 };
   };
   const nodes = utf8.encode('nodes/');
-  const compares = [PLACEMENT_KEY, ...shardWrites.map(({ key }) => key)].map((key) => unchanged(utf8.encode(key)));
+  const compares = [PLACEMENT_KEY, ...shardWrites.map(({ key }) => key), ...endedKeys].map((key) =>
+    unchanged(utf8.encode(key)),
+  );
   const success = [
     put(PLACEMENT_KEY, parse(placementRow, common)),
     ...keyspaces.map((row) => put(`${KEYSPACES_PREFIX}${row.name}`, parse(keyspaceRow, { ...row }))),
     ...shardWrites.map(({ key, row }) => put(key, row)),
     ...deleteKeyspaces.map((name) => remove(`${KEYSPACES_PREFIX}${name}`)),
-    ...endShards.map((id) => remove(`${SHARDS_PREFIX}${id}`)),
+    ...endedKeys.map(remove),
   ];
   if (success.length > CHANGED_ROWS_MAX + 1) throw new BadRowError(`more than ${CHANGED_ROWS_MAX} rows at once`);
   return encodeTransaction({ compares: [...compares, unchanged(nodes, prefixEnd(nodes))], success, failure: [] });
