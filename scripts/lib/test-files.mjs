@@ -19,6 +19,7 @@ export const LONG = [
   /^packages\/server\/src\/node\/(budget|[^/]*clusters?|gossip-keys[^/]*|history|missing-nodes|node|tls|watch-load)\./,
   /^packages\/server\/src\/(forwarding\/router-cluster|api\/keyspace-requests)\./,
   /^packages\/(server\/src\/cluster\/keyspaces\/node-keyspace-service|cli\/src\/commands\/keyspace)\./,
+  /^packages\/server\/src\/node\/replicas\/(?!rules\.)/,
   /^packages\/client\/src\/([^/]*cluster|no-quorum)\./,
   /^packages\/server\/src\/(api\/grpc\/grpc-node|embedded\/version-fixtures)\./,
   // A node or a store that is started again for each kind of damage.

@@ -280,6 +280,22 @@ test('interrupted at each step, a directory of format 1 is converted, and its no
   assert.ok(points.has('identityBeforeRename') && points.has('formatBeforeRename'));
 });
 
+test('with placed replicas a directory has format 3 for good, whether it is converted before, meanwhile or after', async () => {
+  const founder = { nodeId: 1, clusterId: CLUSTER_ID, voters: [1] };
+  const allow = (directory: MemberData) => directory.allowPlaced();
+  const convert = (directory: MemberData) => directory.forgetIntroductions();
+  const both = (directory: MemberData) => Promise.all([convert(directory), allow(directory)]).then(() => undefined);
+  for (const changes of [[allow], [allow, convert], [convert, allow], [both]]) {
+    const disk = new MemoryDisk();
+    const identity = await using(openMemberDirectory(depsOf(disk), ROOT, founder), (made) => made.identity);
+    for (const change of changes) await using(openMemberDirectory(depsOf(disk), ROOT, founder), change);
+    await using(openMemberDirectory(depsOf(disk), ROOT, founder), (again) =>
+      assert.deepEqual(again.identity, identity),
+    );
+    assert.equal(decodeChecksummed('FORMAT', await disk.readFile(`${ROOT}/FORMAT`))['format'], 3);
+  }
+});
+
 test('a full disk delays the conversion at any step, and the node can start meanwhile', async () => {
   const founder = { nodeId: 1, clusterId: CLUSTER_ID, voters: [1] };
   const formatOf = async (disk: MemoryDisk) =>

@@ -17,6 +17,7 @@ import type { AnswerCall } from '../../membership/calls/peer-calls.js';
 import { isEnded, isPlaced, type Placement, type ShardRow } from '../../membership/placement/placement.js';
 import { RegistryError } from '../../membership/registry/registry-error.js';
 import type { RegistryStore } from '../../membership/registry/registry-store.js';
+import type { NodeLog } from '../../shard/log/node-log.js';
 import { logEvents } from '../../shard/log-events.js';
 import type { PlacedInbox } from '../../shard/peer-inbox.js';
 import type { Replica } from '../../shard/replica.js';
@@ -308,11 +309,11 @@ export class ReplicaSet implements PlacedInbox {
   }
 
   async #beginFrom(row: ShardRow, { chunks, message }: IncomingSnapshot, { index, term }: Snapshot): Promise<boolean> {
-    const { env } = this.#deps;
+    const { env, storage } = this.#deps;
     const { id: shard, keyspace } = row;
     const restored = await this.#storage.begin(shard, this.#tombstones.get(shard), async (store) => {
       await store.saveIdentity(row);
-      const { meta } = await installSnapshot(chunks, shard, store.store, env.failpoints);
+      const { meta } = await installSnapshot(whileRoom(chunks, storage.nodeLog), shard, store.store, env.failpoints);
       assert(meta.appliedIndex === index && meta.appliedTerm === term, 'a snapshot is at the position that it names');
     });
     env.log.info('copied a keyspace from another node', { event: logEvents.snapshotInstalled, keyspace, shard, index });
@@ -355,11 +356,12 @@ export class ReplicaSet implements PlacedInbox {
   }
 
   async #delete(shard: number, held: Held, tombstone: Tombstone): Promise<boolean> {
-    const { env, keyspaces, loop } = this.#deps;
+    const { env, keyspaces, lifecycle, loop } = this.#deps;
     const running = held.kind === 'running' ? held : undefined;
     if (running !== undefined) {
       loop.remove(running.replica, () => keyspaces.close(shard));
-      await running.replica.discard();
+      // It may wait for the log, which no longer answers if it has failed.
+      await Promise.race([running.replica.discard(), lifecycle.failed]);
     }
     await this.#storage.delete(shard, tombstone, running?.store);
     this.#tombstones.set(shard, tombstone);
@@ -395,6 +397,15 @@ function endOf(held: Held): Tombstone {
 function endOfLog({ entries, logStart, hardState }: RecoveredShard): Tombstone {
   const { index, term } = entries.at(-1) ?? logStart;
   return { position: { index, term }, term: hardState.term, vote: hardState.vote };
+}
+
+/** A new replica must not take the space that the log needs. */
+async function* whileRoom(chunks: AsyncIterable<Uint8Array>, nodeLog: NodeLog): AsyncGenerator<Uint8Array> {
+  for await (const chunk of chunks) {
+    if (nodeLog.isNoSpace)
+      throw new Error('the disk is almost full (free space is below diskReserveBytes); free some space');
+    yield chunk;
+  }
 }
 
 /** The registry cannot be reached at the moment; any other error is a bug. */

@@ -22,7 +22,11 @@ export function answersNoReplica({ type, term }: Message, tombstone: Tombstone |
 }
 
 /** Rule 2, for founders. `hasRecord`: the log has a replica of the shard, or its tombstone. */
-export function mayFound({ founders, holders }: ShardRow, nodeId: number, hasRecord: boolean): boolean {
+export function mayFound(
+  { founders, holders }: Pick<ShardRow, 'founders' | 'holders'>,
+  nodeId: number,
+  hasRecord: boolean,
+): boolean {
   return !hasRecord && founders.includes(nodeId) && holders.includes(nodeId);
 }
 

@@ -119,6 +119,33 @@ test('hard state, conf state and removal outlive the segments that they were wri
   await again.close();
 });
 
+test('a removed shard begins again with a snapshot, without its old entries, whichever segments are left', async () => {
+  const shard = 2 ** 32 - 1;
+  for (const others of [0, 10, 60]) {
+    const disk = await newDisk();
+    const { wal } = await openFixture(disk);
+    let index = 0;
+    const pass = async (): Promise<void> => {
+      for (const end = index + others; index < end; wal.compact(3, { index, term: 1 }))
+        await write(wal, { shard: 3, entries: [entry(++index, 1, 200)] });
+    };
+    await write(wal, { shard, entries: entries(1, 9, 1), hardState: state(1, 2, 3) });
+    await pass();
+    const tombstone = { position: { index: 4, term: 2 }, term: 2, vote: 3 };
+    await new Promise<void>((resolve) => wal.removeShard(shard, tombstone, resolve));
+    await pass();
+    const snapshot = { index: 5, term: 2, confState: Uint8Array.of(1) };
+    await write(wal, { shard, snapshot, entries: [entry(6, 2)], hardState: state(2, 3, 5) });
+    await pass();
+    await wal.close();
+    const again = await openFixture(disk);
+    const { isRemoved, hardState, logStart } = again.recovered.get(shard) ?? {};
+    assert.deepEqual([isRemoved, hardState, logStart], [false, state(2, 3, 5), { index: 5, term: 2 }]);
+    assert.equal(shape(again.recovered.get(shard)), '6:2');
+    await again.wal.close();
+  }
+});
+
 test('a snapshot mark replaces the log, which continues after it', async () => {
   const disk = await newDisk();
   const { wal } = await openFixture(disk);

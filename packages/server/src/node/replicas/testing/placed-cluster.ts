@@ -1,5 +1,6 @@
 /** Complete nodes with keyspaces on simulated machines, in virtual time. Writes go straight to a shard's leader. */
 import assert from 'node:assert/strict';
+import type { TestContext } from 'node:test';
 import { encodePut } from '@kvorum/core/kv/command.js';
 import type { Log } from '../../../env/env.js';
 import { silentLog } from '../../../env/silent-log.js';
@@ -54,6 +55,16 @@ export class PlacedCluster extends World {
   override logOf(host: string): Log {
     const note = (message: string): void => void this.lines.push(`${host}: ${message}`);
     return { ...silentLog, info: note, warn: note, error: note };
+  }
+
+  /** Started; it ends with the test, which fails if a node has. */
+  static of(t: TestContext, options?: PlacedClusterOptions): Promise<PlacedCluster> {
+    const cluster = new PlacedCluster(options);
+    t.after(() => {
+      cluster.end();
+      for (const { life } of cluster.machines) assert.ifError(life?.failure);
+    });
+    return cluster.start();
   }
 
   async start(): Promise<this> {
@@ -157,10 +168,6 @@ export class PlacedCluster extends World {
   /** Of each replica that runs. */
   keyCounts(shard: number): readonly (number | undefined)[] {
     return this.running(shard).map((id) => this.replica(id, shard)?.machine?.keyCount);
-  }
-
-  assertNoFailures(): void {
-    for (const { life } of this.machines) assert.ifError(life?.failure);
   }
 
   protected override describe(): string {
