@@ -38,7 +38,9 @@ function noteDeadNodes({ nodes, placement, stateOf }: LeaderView): PlacementChan
 function endDropped({ nodes, placement, stateOf }: LeaderView): PlacementChange | undefined {
   const mayReturn = (id: number): boolean => nodes.get(id)?.state !== 'lost' || stateOf(id) === 'heard';
   const takesNoWrites = (row: ShardRow | undefined): boolean =>
-    row === undefined || row.isSealed || !isMajority(knownVoters(row), mayReturn);
+    row === undefined ||
+    row.isSealed ||
+    !isMajority(knownVoters(row), (id) => mayReturn(id) && !row.corrupt.includes(id));
   const keyspace = [...placement.keyspaces.values()].find(
     ({ state, shards }) => state === 'dropping' && shards.every((id) => takesNoWrites(placement.shards.get(id))),
   );

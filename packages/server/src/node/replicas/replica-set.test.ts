@@ -4,8 +4,10 @@ import { encodeDelete } from '@kvorum/core/kv/command.js';
 import { newMessage } from '@kvorum/core/raft/message.js';
 import { confStateOf } from '@kvorum/core/raft/snapshot.js';
 import { shardWrite } from '../../membership/registry/placement-rows.js';
+import { createKv } from '../../service/kv-facade.js';
 import type { Failure } from '../../shard/outcome.js';
 import { misreadPut } from '../../testing/misread.js';
+import { executeOf } from '../kvorum-node.js';
 import { PlacedCluster } from './testing/placed-cluster.js';
 
 test('a new shard begins at level 4, and its first founder leads long before an election timeout', async (t) => {
@@ -184,6 +186,45 @@ test('a replica that cannot be opened is copied again, but stays if it is the on
   await cluster.drive(cluster.node(1).cluster.keyspaces.drop('only'));
   await cluster.pass(500);
   assert.deepEqual(await cluster.storing(only), []);
+});
+
+test('a replica whose files were put back serves again, after its node has withdrawn the report', async (t) => {
+  const cluster = await PlacedCluster.of(t);
+  const shard = await cluster.create('a', 1);
+  await cluster.fill(shard, 10);
+  const [id = 0] = cluster.running(shard);
+  const machine = cluster.machine(id);
+  const path = `data/shards/shard-${shard}/CURRENT`;
+  const sound = await machine.disk.readFile(path);
+  const corrupt = () => cluster.registry(id).local().placement.shards.get(shard)?.corrupt;
+  const restartWith = async (content: Uint8Array): Promise<void> => {
+    await machine.stop();
+    machine.disk = machine.disk.afterProcess();
+    await machine.disk.placeFile(path, content);
+    await cluster.restart(id);
+  };
+  await restartWith(Uint8Array.of(1));
+  await cluster.until(() => corrupt()?.length === 1, 'the report');
+  await restartWith(sound);
+  const atStart = new Promise((resolve) => cluster.loop(id).onAdded(() => resolve(corrupt())));
+  assert.deepEqual(await cluster.drive(atStart), []);
+  await cluster.settle(shard, 1);
+  assert.deepEqual(cluster.keyCounts(shard), [10]);
+});
+
+test('a keyspace compacts with the consent of its own replicas, whatever happens to other nodes', async (t) => {
+  const cluster = await PlacedCluster.of(t);
+  const shard = await cluster.create('a', 2);
+  await cluster.drive(cluster.node(1).cluster.changeSettings({ history: '1m' }));
+  const leader = await cluster.leader(shard);
+  const follower = cluster.running(shard).find((id) => id !== leader) ?? assert.fail();
+  await cluster.machine(cluster.ids.find((id) => id !== leader && id !== follower) ?? 0).stop();
+  await cluster.fill(shard, 10);
+  const kvOf = (id: number) => createKv(executeOf(cluster.node(id)), 'a');
+  const unread = await cluster.drive(kvOf(follower).list());
+  await cluster.fill(shard, 10);
+  await cluster.pass(65_000);
+  assert.equal(cluster.replica(leader, shard)?.machine?.compactRevision, unread.revision);
 });
 
 test('a node sends and receives two snapshots at a time, within its rate, and all arrive', async (t) => {

@@ -278,6 +278,12 @@ export class ReplicaSet implements PlacedInbox {
       );
       return true;
     }
+    // While the row calls it corrupt, a drop need not wait for its seal. So a repaired replica says so before it serves.
+    const isRepaired = restored.store.corruption === undefined && row.corrupt.includes(this.#deps.data.nodeId);
+    if (isRepaired && !(await this.#report(row, false))) {
+      await restored.store.close();
+      return false;
+    }
     this.#run(row, restored);
     return true;
   }
