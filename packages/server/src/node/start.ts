@@ -30,7 +30,7 @@ import { openTransport } from './transport.js';
 import { openWaitingPorts, type WaitingPorts } from './waiting-ports.js';
 import { formatAddress } from '../options/address.js';
 import type { NodeOptions, ResolvedNodeOptions } from '../options/node-options.js';
-import { routeCalls } from '../membership/calls/peer-calls.js';
+import { type AnswerCall, routeCalls } from '../membership/calls/peer-calls.js';
 import { kubernetesRunner } from '../membership/kubernetes-runner.js';
 import type { NodeRunner } from '../membership/node-runner.js';
 import { Telemetry } from '../cluster/charts/telemetry.js';
@@ -126,14 +126,8 @@ async function startOnce(
       lifecycle.state = 'running';
       loop.activate();
     };
-    const calls = new Map([
-      ...membership.calls(),
-      ...node.cluster.calls,
-      ...keyspaces.calls(),
-      ...node.replicas.calls(),
-    ]);
     // After the client port, because peers are told its address.
-    await openTransport({ ...node, onCall: routeCalls(calls), onComplete: activate });
+    await openTransport({ ...node, onCall: routeCalls(callsOf(node)), onComplete: activate });
     // A new cluster of fixed peers starts when all have connected once, so that a node that lost its data cannot vote
     // twice.
     if (lifecycle.failure === undefined) lifecycle.state = 'forming';
@@ -153,6 +147,11 @@ async function startOnce(
     // After a cancelled search, the caller gets its own reason back.
     throw signal?.aborted === true && error === signal.reason ? error : startError(error);
   }
+}
+
+/** The calls of other nodes that a running node answers. */
+function callsOf({ cluster, keyspaces, membership, replicas }: RunningNode): ReadonlyMap<string, AnswerCall> {
+  return new Map([...membership.calls(), ...cluster.calls, ...keyspaces.calls(), ...replicas.calls()]);
 }
 
 function throwStartError(error: unknown): never {

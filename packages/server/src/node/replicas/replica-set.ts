@@ -67,7 +67,7 @@ export class ReplicaSet implements PlacedInbox {
   readonly #steps = new Map<number, Promise<void>>();
   /** Whether the registry was read linearizably since the start. Until then, it may show a shard that has ended. */
   #isCurrent = false;
-  #reading: Promise<void> | undefined;
+  #isReading = false;
   #receiving = 0;
   #retry: Timer | undefined;
   #unsubscribe: (() => void) | undefined;
@@ -188,13 +188,14 @@ export class ReplicaSet implements PlacedInbox {
     const rows = this.#deps.registry.local().placement.shards;
     const shards = new Set([...this.#held.keys(), ...this.#leftovers, ...rows.keys()]);
     if (this.#isCurrent) for (const shard of shards) this.#look(shard);
-    else if (shards.size > 0) this.#reading ??= this.#readRegistry().catch(this.#deps.lifecycle.fail);
+    else if (shards.size > 0 && !this.#isReading) this.#readRegistry().catch(this.#deps.lifecycle.fail);
   }
 
   async #readRegistry(): Promise<void> {
     const { env, registry } = this.#deps;
+    this.#isReading = true;
     const read = await registry.read(true).catch(unlessUnavailable);
-    this.#reading = undefined;
+    this.#isReading = false;
     if (read === false) return this.#retryLater();
     this.#isCurrent = true;
     const { placement } = read;
