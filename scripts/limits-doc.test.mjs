@@ -66,6 +66,10 @@ const ROWS = {
   'replicas of keyspaces on one node': ['server/src/membership/placement/placement.ts', 'REPLICAS_PER_NODE_MAX'],
   'changes of keyspaces that wait at a node': ['server/src/cluster/limits.ts', 'KEYSPACE_CHANGES_MAX'],
   'membership changes that wait at a node': ['server/src/cluster/limits.ts', 'MEMBER_CHANGES_MAX'],
+  'snapshots of keyspaces other than `default` that a node sends at a time, and receives at a time': [
+    'server/src/shard/snapshots/snapshot-slots.ts',
+    'PLACED_SNAPSHOTS_MAX',
+  ],
   'time to leave with `leaveOnStop`': ['server/src/cluster/limits.ts', 'LEAVE_ON_STOP_MS_MAX'],
   'attempts of `update` and `json.update`': ['client/src/kv/update.ts', 'ATTEMPTS_MAX'],
   'a job of a queue, as JSON': ['client/src/recipes/queue/queue.ts', 'JOB_BYTES_MAX'],
