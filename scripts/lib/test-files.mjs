@@ -17,7 +17,7 @@ export const LONG = [
   /^packages\/server\/src\/testing\//,
   /^packages\/server\/src\/offline\//,
   /^packages\/server\/src\/node\/(budget|[^/]*clusters?|gossip-keys[^/]*|history|missing-nodes|node|tls|watch-load)\./,
-  /^packages\/server\/src\/(forwarding\/router-cluster|api\/keyspace-requests)\./,
+  /^packages\/server\/src\/(forwarding\/[^/]*-cluster|api\/(keyspace|sharded)-requests)\./,
   /^packages\/(server\/src\/cluster\/keyspaces\/node-keyspace-service|cli\/src\/commands\/keyspace)\./,
   /^packages\/server\/src\/node\/replicas\/(?!rules\.)/,
   /^packages\/client\/src\/([^/]*cluster|no-quorum)\./,

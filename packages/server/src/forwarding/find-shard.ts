@@ -1,7 +1,7 @@
 /** Which shard a request is for, by the registry. */
 import { KvorumError } from '@kvorum/protocol';
 import type { Clock } from '../env/env.js';
-import type { Placement, ShardRow } from '../membership/placement/placement.js';
+import { type KeyspaceRow, type Placement, type ShardRow, shardOfSlot } from '../membership/placement/placement.js';
 import { RegistryError } from '../membership/registry/registry-error.js';
 import type { RegistryStore } from '../membership/registry/registry-store.js';
 import { checkHistoryId } from '../service/history-id.js';
@@ -15,6 +15,8 @@ export interface Wanted {
   readonly isResumed: boolean;
   readonly isWrite: boolean;
   readonly untilMs: number;
+  /** Only in a sharded keyspace. */
+  readonly slot: number | undefined;
 }
 
 export interface Found {
@@ -22,19 +24,39 @@ export interface Found {
   readonly row: ShardRow;
 }
 
-/** Undefined means nothing unless the placement is from a linearizable read. */
-export function findShard({ keyspaces, shards }: Placement, { keyspace, historyId }: Wanted): Found | undefined {
-  const found = keyspaces.get(keyspace);
-  if (found?.state !== 'active' || (historyId !== undefined && historyId !== String(found.id))) return undefined;
-  const row = shards.get(found.shards[0] ?? 0);
-  return row && { keyspaceId: found.id, row };
+export interface AllShards {
+  readonly keyspace: KeyspaceRow;
+  readonly rows: readonly ShardRow[];
 }
 
-/** The same after a linearizable read. Rejects with the reason if there is no such shard. */
-export async function confirmShard(
+/** Undefined means nothing unless the placement is from a linearizable read. */
+export function findKeyspace({ keyspaces }: Placement, { keyspace, historyId }: Wanted): KeyspaceRow | undefined {
+  const found = keyspaces.get(keyspace);
+  return found?.state === 'active' && (historyId === undefined || historyId === String(found.id)) ? found : undefined;
+}
+
+export function findShard(placement: Placement, wanted: Wanted): Found | undefined {
+  const keyspace = findKeyspace(placement, wanted);
+  if (keyspace === undefined) return undefined;
+  // The request began in a plain keyspace of this name, which was dropped since.
+  if (keyspace.isSharded === true && wanted.slot === undefined) throw keyspaceNotFound(keyspace.name, wanted.isWrite);
+  const row = shardOfSlot(placement, keyspace, wanted.slot ?? 0);
+  return row && { keyspaceId: keyspace.id, row };
+}
+
+/** The keyspace with all its shards. */
+export function findShards(placement: Placement, wanted: Wanted): AllShards | undefined {
+  const keyspace = findKeyspace(placement, wanted);
+  const rows = keyspace?.shards.flatMap((id) => placement.shards.get(id) ?? []) ?? [];
+  return rows.length > 0 && rows.length === keyspace?.shards.length ? { keyspace, rows } : undefined;
+}
+
+/** What `find` gives after a linearizable read. Rejects with the reason if that is nothing. */
+export async function confirm<T>(
   deps: { readonly clock: Clock; readonly registry: Pick<RegistryStore, 'read'> },
   wanted: Wanted,
-): Promise<Found> {
+  find: (placement: Placement, wanted: Wanted) => T | undefined,
+): Promise<T> {
   const { keyspace, historyId, isResumed, isWrite } = wanted;
   const name = JSON.stringify(keyspace.slice(0, 64));
   const details = isWrite ? { mayHaveHappened: false } : {};
@@ -53,7 +75,7 @@ export async function confirmShard(
         (error: Error) => (error instanceof RegistryError ? fail(error.message) : reject(error)),
       );
   });
-  const found = findShard(placement, wanted);
+  const found = find(placement, wanted);
   if (found !== undefined) return found;
   const row = placement.keyspaces.get(keyspace);
   if (row === undefined || row.state === 'dropping' || isResumed) throw keyspaceNotFound(keyspace, isWrite);

@@ -30,7 +30,13 @@ function connect(source?: Source) {
       return link.hasRoom;
     },
   };
-  const host = new ForwardHost({ clock, log: silentLog, replicas, metrics: createNodeMetrics().forwarding });
+  const host = new ForwardHost({
+    clock,
+    log: silentLog,
+    replicas,
+    metrics: createNodeMetrics().forwarding,
+    slotsOf: (shard) => (shard === 9 ? [0, 8192] : undefined),
+  });
   const handler = host.accept(link as unknown as FrameLink);
   /** Resolves with the answers that were written after these messages. */
   const send = async (...messages: Message<Uint8Array>[]): Promise<string[]> => {

@@ -2,13 +2,14 @@
  * Answers the requests that other nodes forward to this one. It runs them on local replicas only, so no request is
  * forwarded twice. They have no spans or request metrics here: the node that the client called has those.
  */
-import { KvorumError } from '@kvorum/protocol';
+import { KvorumError, slotCount } from '@kvorum/protocol';
 import type { Clock, Log, Timer } from '../env/env.js';
 import type { ForwardingMetrics } from '../env/node-metrics.js';
 import { waitUntil } from '../env/wait-until.js';
 import { operations } from '../service/operations.js';
 import { isAnswerFull } from '../service/public-errors.js';
 import { checkTimeout } from '../service/request-checks.js';
+import { slotOfRequest } from '../service/request-slot.js';
 import type { Source } from '../service/streams.js';
 import type { OnForwardingLink } from '../transport/forwarding-links.js';
 import { ProtocolError } from '../transport/wire.js';
@@ -33,6 +34,8 @@ export interface ForwardHostDeps {
   readonly log: Log;
   readonly replicas: LocalReplicas;
   readonly metrics: ForwardingMetrics;
+  /** Undefined if this node's copy of the registry does not have the shard. */
+  readonly slotsOf: (shard: number) => readonly [number, number] | undefined;
 }
 
 /** One per node. */
@@ -128,6 +131,7 @@ class HostConnection implements MessageLinkOwner<Answer> {
       if (operation === undefined) throw new ReplicaFailure('wrongShard', 'its version of kvorum is too old', false);
       operation.check?.(request);
       checkTimeout(timeoutMs);
+      checkSlot(host.deps.slotsOf(shard), operation, request);
       if (operation.streaming !== undefined) this.#streams.set(id, { source: undefined, state: 'reading' });
       replicas.run(shard, operation, withBudget(operation, request, this.#budget), timeoutMs).then(onResult, onError);
     } catch (error) {
@@ -186,4 +190,14 @@ class HostConnection implements MessageLinkOwner<Answer> {
       else if (stream.state === 'read') stream.state = 'unread';
     }
   }
+}
+
+/** A key in the wrong shard would be lost for all readers, so the receiver does not rely on the sender. */
+function checkSlot(slots: readonly [number, number] | undefined, operation: AnyOperation, request: unknown): void {
+  // A part of a merged request asks every shard for the same keys.
+  if (slots === undefined || slots[1] - slots[0] === slotCount || (operation.access === 'read' && operation.merge))
+    return;
+  const slot = slotOfRequest(operation, request) ?? slots[0];
+  if (slot < slots[0] || slot >= slots[1])
+    throw new ReplicaFailure('wrongShard', `its shard does not have slot ${slot}`, false);
 }

@@ -60,7 +60,9 @@ export class RoutedStream implements RoutedSource<unknown, unknown, unknown> {
     while (!this.#isClosed) {
       const source = this.#source;
       if (source === undefined) {
-        await this.#reopen(rest?.());
+        const request = rest?.();
+        if (request === undefined) break;
+        await this.#reopen(request);
         continue;
       }
       try {

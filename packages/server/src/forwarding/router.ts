@@ -4,9 +4,9 @@
  * has certainly not happened (`mayRepeat`).
  */
 import { BytePool } from '@kvorum/core/base/byte-pool.js';
-import { HISTORY_ID_LEVEL } from '@kvorum/core/kv/feature-level.js';
 import { KvorumError } from '@kvorum/protocol';
 import type { ForwardingMetrics } from '../env/node-metrics.js';
+import type { KeyspaceRow, Placement } from '../membership/placement/placement.js';
 import type { RegistryStore } from '../membership/registry/registry-store.js';
 import type { Call, Execute } from '../service/execute.js';
 import type { GetResult } from '../service/kv-service.js';
@@ -14,17 +14,19 @@ import { type KeyspaceView, operations } from '../service/operations.js';
 import { answerFull, failureError } from '../service/public-errors.js';
 import { refused } from '../service/refused.js';
 import { checkTimeout } from '../service/request-checks.js';
+import { keyMissing, slotOfRequest } from '../service/request-slot.js';
 import type { Source, Streaming } from '../service/streams.js';
 import { definite, type FailureReason } from '../shard/outcome.js';
 import { ByteReader } from '../transport/wire.js';
-import { confirmShard, findShard, type Found, type Wanted } from './find-shard.js';
+import { confirm, findKeyspace, findShard, findShards, type Found, type Wanted } from './find-shard.js';
 import { Holders, type HoldersDeps, type Route } from './holders.js';
+import { viewOfKeyspace } from './keyspace-view.js';
 import { budgetOf, type ReadBudget, withBudget } from './local-replicas.js';
 import { type AnyOperation, failureOf, isWrite, mayRepeat, ReplicaFailure } from './replica-failure.js';
 import { RoutedStream } from './routed-stream.js';
 import { NotPlainError, readValue, ValueWriter } from './value-codec.js';
 
-/** Running requests of all keyspaces. One keyspace gets at most half of what the others leave. */
+/** Running requests of all keyspaces. One shard gets at most half of what the others leave. */
 export const ROUTED_BYTES_MAX = 128 * 1024 * 1024;
 
 /** Approximate memory of a running request besides its bytes. */
@@ -35,6 +37,9 @@ const REQUEST_BYTES_MAX = 3 * 1024 * 1024;
 
 /** A replica has this long for a read, or as long as the read has taken so far; then another one is asked. */
 const READ_ATTEMPT_MS = 1_000;
+
+/** How long GetShards waits for the replicas of one shard: the clients of all other shards wait, too. */
+const SHARD_VIEW_MS = 250;
 
 export interface RouterDeps extends HoldersDeps {
   readonly registry: Pick<RegistryStore, 'local' | 'read'>;
@@ -51,6 +56,7 @@ interface Routed extends Wanted {
   readonly encoded: Uint8Array;
   readonly budget: ReadBudget | undefined;
   readonly sinceMs: number;
+  slot: number | undefined;
   /** The shard and the node of the last attempt. */
   found: Found | undefined;
   nodeId: number | undefined;
@@ -63,7 +69,8 @@ export class Router {
   readonly #writer = new ValueWriter('omit');
   readonly #pool = new BytePool();
   readonly #allocate = (length: number): Uint8Array => this.#pool.allocate(length);
-  readonly #bytesByKeyspace = new Map<string, number>();
+  /** By shard, or by keyspace while the shard is unknown. */
+  readonly #bytesByOwner = new Map<number | string, number>();
   #bytes = 0;
 
   constructor(deps: RouterDeps) {
@@ -82,14 +89,62 @@ export class Router {
       // An unknown keyspace is the first thing to report.
       const routed = this.#prepare(operations.findKeyspace as AnyOperation, {}, { ...call, timeoutMs: undefined });
       const wanted = { ...routed, isWrite: operation.access !== 'read' };
-      if (findShard(this.#deps.registry.local().placement, wanted) !== undefined) throw error;
-      return confirmShard(this.#deps, wanted).then(() => {
+      return this.#find(wanted, findKeyspace).then(() => {
         throw error;
       });
     }
-    if (streaming !== undefined) return this.#openStream(streaming, routed, request);
-    return operation.name === operations.findKeyspace.name ? this.#describe(routed) : this.#run(routed, request);
+    if (operation.name === operations.findKeyspace.name) return this.#describe(routed);
+    const keyspace = findKeyspace(this.#deps.registry.local().placement, routed);
+    return keyspace === undefined
+      ? this.#dispatchLater(routed, request)
+      : this.#dispatch(keyspace, routed, request, request);
   }) as Execute;
+
+  /** @param request the original, or a copy of it once the caller has returned */
+  #dispatch(keyspace: KeyspaceRow, routed: Routed, request: unknown, original: unknown): Promise<unknown> {
+    const { operation } = routed;
+    if (keyspace.isSharded === true) {
+      routed.slot ??= slotOfRequest(operation, request);
+      if (routed.slot === undefined) return this.#merge(routed, original);
+    }
+    if (operation.streaming !== undefined) return this.#openStream(operation.streaming, routed, original);
+    return this.#run(routed, request === original ? request : undefined);
+  }
+
+  /** For a keyspace that this node's copy of the registry does not have. */
+  async #dispatchLater(routed: Routed, original: unknown): Promise<unknown> {
+    let keyspace: KeyspaceRow;
+    this.#admit(routed.keyspace, routed);
+    try {
+      keyspace = await this.#find(routed, findKeyspace);
+    } finally {
+      this.#count(routed.keyspace, -bytesOf(routed));
+    }
+    return this.#dispatch(keyspace, routed, decode(routed.encoded), original);
+  }
+
+  async #merge(routed: Routed, original: unknown): Promise<unknown> {
+    const { clock } = this.#deps;
+    const { operation, sinceMs, untilMs } = routed;
+    if (operation.merge === undefined) throw keyMissing();
+    const { keyspace, rows } = await this.#find(routed, findShards);
+    const timeoutMs = Math.max(1, Math.floor(untilMs - sinceMs));
+    const call = { keyspace: keyspace.name, historyId: String(keyspace.id), caller: 'local', timeoutMs } as const;
+    const run = async (slot: number, request: unknown) => this.execute(operation, request, { ...call, slot });
+    const shards = { clock, keyspaceId: keyspace.id, slots: rows.map(({ slots }) => slots), run };
+    return operation.merge(shards, decode(routed.encoded), original);
+  }
+
+  async #find<T>(wanted: Routed, find: (placement: Placement, wanted: Wanted) => T | undefined): Promise<T> {
+    const { endReason, registry } = this.#deps;
+    const ended = endReason();
+    if (ended !== undefined) throw failureError(definite(ended), wanted.isWrite);
+    try {
+      return find(registry.local().placement, wanted) ?? (await confirm(this.#deps, wanted, find));
+    } catch (error) {
+      throw this.#withLeader(error, wanted);
+    }
+  }
 
   #prepare(operation: AnyOperation, request: unknown, call: Omit<Call, 'caller'>, isResumed = false): Routed {
     const timeoutMs = checkTimeout(call.timeoutMs) ?? this.#deps.requestTimeoutMs;
@@ -104,6 +159,7 @@ export class Router {
       encoded: this.#encode(request),
       budget: budgetOf(operation, request),
       sinceMs,
+      slot: call.slot,
       found: undefined,
       nodeId: undefined,
     };
@@ -124,19 +180,19 @@ export class Router {
   /** @param original the request itself, if the caller has not returned yet */
   async #run(routed: Routed, original?: unknown): Promise<unknown> {
     const { endReason, metrics, registry } = this.#deps;
-    const bytes = routed.encoded.length + REQUEST_OVERHEAD_BYTES;
-    const ownBytes = this.#count(routed.keyspace, bytes);
+    routed.found = findShard(registry.local().placement, routed);
+    const owner = routed.found?.row.id ?? routed.keyspace;
+    this.#admit(owner, routed);
     let request = original;
     let isSealed = false;
     try {
-      if (ownBytes > ROUTED_BYTES_MAX - this.#bytes) throw failureError(definite('overloaded'), routed.isWrite);
       for (let attempts = 0; ; attempts += 1) {
         const ended = endReason();
         if (ended !== undefined) throw failureError(definite(ended), routed.isWrite);
-        routed.found = isSealed ? undefined : findShard(registry.local().placement, routed);
+        if (attempts > 0) routed.found = isSealed ? undefined : findShard(registry.local().placement, routed);
         if (routed.found === undefined) {
           request = undefined;
-          routed.found = await confirmShard(this.#deps, routed);
+          routed.found = await confirm(this.#deps, routed, findShard);
         }
         const { row } = routed.found;
         const route = this.#holders.routeOf(row);
@@ -160,9 +216,9 @@ export class Router {
         }
       }
     } catch (error) {
-      throw this.#withLeader(error, routed);
+      throw this.#withLeader(inShard(error, routed), routed);
     } finally {
-      this.#count(routed.keyspace, -bytes);
+      this.#count(owner, -bytesOf(routed));
     }
   }
 
@@ -184,9 +240,9 @@ export class Router {
 
   async #openStream(streaming: Streaming<unknown, unknown>, routed: Routed, original: unknown): Promise<unknown> {
     const first = (await this.#run(routed)) as Source;
-    const { keyspace, operation, nodeId } = routed;
+    const { keyspace, operation, nodeId, slot } = routed;
     const keyspaceId = routed.found?.keyspaceId ?? 0;
-    const call = { keyspace, historyId: String(keyspaceId), timeoutMs: undefined };
+    const call = { keyspace, historyId: String(keyspaceId), timeoutMs: undefined, slot };
     const open = (rest: unknown) => this.#run(this.#prepare(operation, rest, call, true)) as Promise<Source>;
     const errorOf = ({ message }: ReplicaFailure): KvorumError => {
       const problem = `the stream of keyspace ${JSON.stringify(keyspace)} broke off (node ${nodeId}: ${message})`;
@@ -195,27 +251,29 @@ export class Router {
     return streaming.join(new RoutedStream({ keyspaceId, open, errorOf }, first), decode(routed.encoded), original);
   }
 
-  /** Clients need an answer also while no replica gives one: then the registry's hints have to do. */
-  async #describe(given: Routed): Promise<KeyspaceView> {
-    const found = findShard(this.#deps.registry.local().placement, given) ?? (await confirmShard(this.#deps, given));
+  async #describe(routed: Routed): Promise<KeyspaceView> {
+    const found = await this.#find(routed, findShards);
     const nowMs = this.#deps.clock.nowMs();
-    const routed = { ...given, untilMs: nowMs + Math.min(READ_ATTEMPT_MS, (given.untilMs - nowMs) / 2) };
-    try {
-      const view = (await this.#run(routed)) as KeyspaceView;
-      return { ...view, historyId: (routed.found ?? found).keyspaceId };
-    } catch (error) {
-      if (!(error instanceof KvorumError) || (error.code !== 'UNAVAILABLE' && error.code !== 'TIMEOUT')) throw error;
-      const { keyspaceId: historyId, row } = found;
-      const voters = row.voters.length > 0 ? row.voters : row.founders;
-      return { historyId, featureLevel: HISTORY_ID_LEVEL, term: 0, leader: undefined, voters, learners: [] };
-    }
+    const waitMs = found.keyspace.isSharded === true ? SHARD_VIEW_MS : READ_ATTEMPT_MS;
+    const untilMs = nowMs + Math.min(waitMs, (routed.untilMs - nowMs) / 2);
+    return viewOfKeyspace(
+      found,
+      ({ slots }) => this.#run({ ...routed, untilMs, slot: slots[0] }) as Promise<KeyspaceView>,
+    );
   }
 
-  /** Returns the bytes of the keyspace's running requests. */
-  #count(keyspace: string, bytes: number): number {
-    const sum = (this.#bytesByKeyspace.get(keyspace) ?? 0) + bytes;
-    if (sum === 0) this.#bytesByKeyspace.delete(keyspace);
-    else this.#bytesByKeyspace.set(keyspace, sum);
+  /** Counts a request as running, or refuses it. */
+  #admit(owner: number | string, routed: Routed): void {
+    if (this.#count(owner, bytesOf(routed)) <= ROUTED_BYTES_MAX - this.#bytes) return;
+    this.#count(owner, -bytesOf(routed));
+    throw failureError(definite('overloaded'), routed.isWrite);
+  }
+
+  /** Returns the bytes of the owner's running requests. */
+  #count(owner: number | string, bytes: number): number {
+    const sum = (this.#bytesByOwner.get(owner) ?? 0) + bytes;
+    if (sum === 0) this.#bytesByOwner.delete(owner);
+    else this.#bytesByOwner.set(owner, sum);
     this.#bytes += bytes;
     return sum;
   }
@@ -228,6 +286,10 @@ export class Router {
     const leader = registry.local().nodes.get(nodeId ?? 0)?.clientAddress || undefined;
     return new KvorumError(error.code, error.message, { ...error.details, leader }, error.cause);
   }
+}
+
+function bytesOf({ encoded }: Routed): number {
+  return encoded.length + REQUEST_OVERHEAD_BYTES;
 }
 
 function decode(encoded: Uint8Array): unknown {
@@ -245,9 +307,19 @@ function unknownResult({ nodeId }: Routed, { kind, message }: ReplicaFailure): K
   return new KvorumError(kind === 'timeout' ? 'TIMEOUT' : 'UNAVAILABLE', text, { mayHaveHappened: true });
 }
 
-function unavailable({ keyspace, nodeId, isWrite: isChange }: Routed, { kind, message }: ReplicaFailure): KvorumError {
+/** A shard cannot tell the session of another shard from one that has ended. */
+function inShard(error: unknown, { slot }: Routed): unknown {
+  if (slot === undefined || !(error instanceof KvorumError) || error.code !== 'SESSION_EXPIRED') return error;
+  const message = `${error.message}. In a sharded keyspace, a session works only in the shard of the key that it was opened with`;
+  return new KvorumError(error.code, message, error.details, error.cause);
+}
+
+function unavailable(routed: Routed, { kind, message }: ReplicaFailure): KvorumError {
+  const { keyspace, nodeId, found, slot, isWrite: isChange } = routed;
+  const slots =
+    slot === undefined || found === undefined ? '' : `slots ${found.row.slots[0]} to ${found.row.slots[1] - 1} of `;
   const last = nodeId === undefined ? message : `last asked node ${nodeId}: ${message}`;
-  const text = `no replica of keyspace ${JSON.stringify(keyspace)} served the request in time (${last}); to see the reason: kvorum health`;
+  const text = `no replica of ${slots}keyspace ${JSON.stringify(keyspace)} served the request in time (${last}); to see the reason: kvorum health`;
   return new KvorumError(
     kind === 'timeout' ? 'TIMEOUT' : 'UNAVAILABLE',
     text,

@@ -25,5 +25,6 @@ export function createForwarding(deps: ForwardingDeps): { readonly router: Route
     transport: () => ports.transport,
     endReason: () => loop.endReason,
   });
-  return { router, forwardHost: new ForwardHost({ clock, log, replicas, metrics }) };
+  const slotsOf = (shard: number) => registry.local().placement.shards.get(shard)?.slots;
+  return { router, forwardHost: new ForwardHost({ clock, log, replicas, metrics, slotsOf }) };
 }

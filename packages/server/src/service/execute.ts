@@ -20,6 +20,8 @@ export interface Call {
   readonly timeoutMs: number | string | undefined;
   /** The history id that the caller knows the keyspace by. For `default`, the interfaces check it themselves. */
   readonly historyId?: string | undefined;
+  /** Sends the request as it is to the shard of this slot. Never from a client: its keys are not checked. */
+  readonly slot?: number | undefined;
 }
 
 export function isDefaultKeyspace(name: string): boolean {

@@ -48,6 +48,7 @@ export const keyOperations = {
     name: 'put',
     access: 'write',
     ranges: conditionalRanges,
+    leases: ({ options: { lease } }) => (lease === undefined ? [] : [lease]),
     check({ key, value, options }) {
       checkKey(key);
       checkValue(key, value);

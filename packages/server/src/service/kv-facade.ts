@@ -29,7 +29,8 @@ export function createKv(execute: Execute, keyspace = '') {
     txn: (txn: Kv.Txn, options: Pick<Kv.WriteOptions, 'session' | 'timeoutMs'> = {}) =>
       run(operations.txn, { txn, options }, options),
     /** @param id 0n or absent: a free one */
-    grantLease: (ttlMs: number, id = 0n, options?: Timed) => run(operations.grantLease, { ttlMs, id }, options),
+    grantLease: (ttlMs: number, id = 0n, options?: Kv.SlotOptions) =>
+      run(operations.grantLease, { ttlMs, id, key: options?.key }, options),
     /** Resets the lease to its full ttl. This method and the next two reject with LEASE_NOT_FOUND if it has ended. */
     keepLease: (id: bigint, options?: Timed) => run(operations.keepLease, { id }, options),
     /** Ends the lease and deletes its keys. */
@@ -56,11 +57,13 @@ export function createKv(execute: Execute, keyspace = '') {
       return Promise.all(startBatch(writes, (write) => runWrite(execute, write, callOf(options)), failedResult));
     },
     /** Opens a session for {@link Kv.WriteOptions.session}. An unused one ends by itself. */
-    openSession: (options?: Timed) => run(operations.openSession, {}, options),
+    openSession: (options?: Kv.SlotOptions) => run(operations.openSession, { key: options?.key }, options),
     /** Rejects with SESSION_EXPIRED if the session has ended. */
-    keepSession: (id: number, options?: Timed) => run(operations.keepSession, { id }, options),
+    keepSession: (id: number, options?: Kv.SlotOptions) =>
+      run(operations.keepSession, { id, key: options?.key }, options),
     /** Succeeds also if it has ended already. */
-    closeSession: (id: number, options?: Timed) => run(operations.closeSession, { id }, options),
+    closeSession: (id: number, options?: Kv.SlotOptions) =>
+      run(operations.closeSession, { id, key: options?.key }, options),
     list: (options: Kv.ListOptions = {}) => run(operations.list, options, options),
     /** Rejects with COMPACTED if `fromRevision` is below the compact revision. Starts when this node has caught up. */
     watch: (options: Kv.WatchOptions = {}) => run(operations.watch, options, options),
@@ -73,9 +76,10 @@ export function createKv(execute: Execute, keyspace = '') {
     backup: (options: Kv.BackupOptions = {}) => run(operations.backup, options, options),
     /**
      * Removes versions older than `revision` (revision compaction). Versions that open watches or lists need are kept
-     * for up to five minutes.
+     * for up to five minutes. A sharded keyspace takes the cursor of a list or a watch instead.
      */
-    compact: (revision: number) => run(operations.compact, { revision }),
+    compact: (revision: number | string) =>
+      run(operations.compact, typeof revision === 'string' ? { cursor: revision } : { revision }),
   };
 }
 

@@ -128,6 +128,11 @@ export interface TxnResult extends TxnBranchResult {
   readonly isCompacted: boolean;
 }
 
+export interface SlotOptions extends Pick<WriteOptions, 'timeoutMs'> {
+  /** In a sharded keyspace, a lease belongs to the slot of this key, and a session to its shard. It need not exist. */
+  readonly key?: Uint8Array | undefined;
+}
+
 export interface LeaseInfo {
   readonly id: bigint;
   readonly ttlMs: number;
@@ -194,6 +199,8 @@ export interface CompactResult {
   readonly revision: number;
   /** Versions before it are removed. It is lower than requested if a reader still needs older ones: try again later. */
   readonly compactRevision: number;
+  /** In a sharded keyspace, where both revisions are 0: how far it is compacted. */
+  readonly cursor?: string;
 }
 
 export interface SessionInfo {
@@ -215,13 +222,18 @@ export interface ListOptions extends ReadOptions {
   readonly keysOnly?: boolean | undefined;
   /** The same keys, with the highest first. To continue such a list, lower `end`. */
   readonly reverse?: boolean | undefined;
+  /** Instead of `revision`, to continue a list of several slots: its {@link Listing.cursor}. */
+  readonly cursor?: string | undefined;
 }
 
 export type CountOptions = Omit<ListOptions, 'limit' | 'keysOnly' | 'reverse'>;
 
 /** A list that is read page by page; all pages show the same revision. */
 export interface Listing {
+  /** 0 if the list has a `cursor`. */
   readonly revision: number;
+  /** Only in a list of several slots: the revision of each. A watch from it gets every change that the list lacks. */
+  readonly cursor?: string;
   /** Pages in the order of the list; ends at the limit or the last key. Stopping early releases its resources. */
   readonly pages: AsyncIterable<readonly KeyValue[]>;
   /** After the last page: the first key that the limit left out, or undefined. */
@@ -270,6 +282,8 @@ export interface WatchOptions {
   readonly range?: { readonly start: Uint8Array; readonly end?: Uint8Array | undefined } | undefined;
   /** First reported revision, also a future one. 0 or absent: what follows the writes acknowledged before the call. */
   readonly fromRevision?: number | undefined;
+  /** Instead of `fromRevision`, for several slots of a sharded keyspace: reports what follows this cursor. */
+  readonly cursor?: string | undefined;
   readonly prevKv?: boolean | undefined;
   /** Only these events. */
   readonly only?: 'put' | 'delete' | undefined;
@@ -293,6 +307,10 @@ export interface WatchBatch {
   readonly events: readonly WatchEvent[];
   /** More events of the last revision follow. */
   readonly isFragment: boolean;
+  /** Only in a watch of several slots, where `revision` is 0: where to resume after this batch. */
+  readonly cursor?: string;
+  /** The same after only the first `count` events, from 1 to all. */
+  readonly cursorAfter?: (count: number) => string;
 }
 
 /**
@@ -303,6 +321,8 @@ export interface WatchBatch {
 export interface Watch {
   /** The first reported revision. */
   readonly fromRevision: number;
+  /** Only in a watch of several slots, where `fromRevision` is 1: where it starts. */
+  readonly cursor?: string;
   /** Absent in `default`, whose history id is the node's. */
   readonly historyId?: number;
   readonly batches: AsyncIterable<WatchBatch>;

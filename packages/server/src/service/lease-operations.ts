@@ -5,12 +5,21 @@
 import { encodeGrantLease, encodeKeepLease, encodeRevokeLease, LEASE_TTL_MS_MAX } from '@kvorum/core/kv/command.js';
 import type { Outcome } from '@kvorum/core/kv/outcome.js';
 import type { StateMachine } from '@kvorum/core/kv/state-machine.js';
-import { keyAfter, keyBytesMax } from '@kvorum/protocol';
+import { keyAfter, keyBytesMax, slotCount, slotOf } from '@kvorum/protocol';
+import type { Random } from '../env/env.js';
 import { randomLeaseId } from '../env/random-ids.js';
-import type { DeleteResult, LeaseInfo, LeaseKeyListing, LeaseListOptions, LeasePage } from './kv-service.js';
-import { defineOperation } from './operation.js';
+import type {
+  DeleteResult,
+  LeaseInfo,
+  LeaseKeyListing,
+  LeaseListOptions,
+  LeasePage,
+  SlotOptions,
+} from './kv-service.js';
+import { mergedLeases } from './merged/merged-totals.js';
+import { defineOperation, type Untimed } from './operation.js';
 import { leaseNotFound, outcomeError } from './public-errors.js';
-import { checkBound, checkLease, checkLimit, checkTtl } from './request-checks.js';
+import { checkBound, checkLease, checkLimit, checkSlotKey, checkTtl } from './request-checks.js';
 import type { ShardReader } from './shard-reader.js';
 import { leaseKeysStreaming, leasesStreaming } from './streams.js';
 
@@ -22,17 +31,20 @@ const KEYS_STEP = PAGE_BYTES_MAX / keyBytesMax;
 
 export const leaseOperations = {
   /** With the id 0n, the lease gets a free one. */
-  grantLease: defineOperation<{ readonly ttlMs: number; readonly id: bigint }, LeaseInfo>({
+  grantLease: defineOperation<{ readonly ttlMs: number; readonly id: bigint } & Untimed<SlotOptions>, LeaseInfo>({
     name: 'grantLease',
     access: 'write',
     ranges: () => [],
-    check({ ttlMs, id }) {
+    leases: leaseOf,
+    slotKey: ({ key }) => key,
+    check({ ttlMs, id, key }) {
+      checkSlotKey({ key });
       checkTtl(ttlMs, LEASE_TTL_MS_MAX);
       checkLease(id, 0n);
     },
-    run: (service, { ttlMs, id }, timeoutMs) =>
+    run: (service, { ttlMs, id, key }, timeoutMs) =>
       service
-        .propose(encodeGrantLease(id === 0n ? randomLeaseId(service.random) : id, ttlMs), timeoutMs)
+        .propose(encodeGrantLease(id === 0n ? newLeaseId(service.random, key) : id, ttlMs), timeoutMs)
         .then(leaseInfo),
   }),
 
@@ -40,6 +52,7 @@ export const leaseOperations = {
     name: 'keepLease',
     access: 'write',
     ranges: () => [],
+    leases: leaseOf,
     check: ({ id }) => checkLease(id, 1n),
     run: (service, { id }, timeoutMs) => service.propose(encodeKeepLease(id, service.pool), timeoutMs).then(leaseInfo),
   }),
@@ -48,6 +61,7 @@ export const leaseOperations = {
     name: 'revokeLease',
     access: 'write',
     ranges: () => [],
+    leases: leaseOf,
     check: ({ id }) => checkLease(id, 1n),
     async run(service, { id }, timeoutMs) {
       const outcome = await service.propose(encodeRevokeLease(id), timeoutMs);
@@ -61,6 +75,7 @@ export const leaseOperations = {
     access: 'read',
     streaming: leasesStreaming,
     ranges: () => [],
+    merge: (shards, request) => Promise.resolve(mergedLeases(shards, request)),
     check({ cursor = 0, limit = 0 }) {
       checkLimit(cursor, 'cursor');
       checkLimit(limit, 'limit');
@@ -74,6 +89,7 @@ export const leaseOperations = {
     access: 'read',
     streaming: leaseKeysStreaming,
     ranges: () => [],
+    leases: leaseOf,
     check({ id, start }) {
       checkLease(id, 1n);
       if (start !== undefined) checkBound(start, 'start');
@@ -84,6 +100,18 @@ export const leaseOperations = {
     },
   }),
 };
+
+function leaseOf({ id }: { readonly id: bigint }): readonly bigint[] {
+  return [id];
+}
+
+/** With a key, the low bits are its slot. */
+function newLeaseId(random: Random, key: Uint8Array | undefined): bigint {
+  const id = randomLeaseId(random);
+  if (key === undefined) return id;
+  const slots = BigInt(slotCount);
+  return (id / slots || 1n) * slots + BigInt(slotOf(key));
+}
 
 function leaseInfo(outcome: Outcome): LeaseInfo {
   if (outcome.kind !== 'lease') throw outcomeError(outcome);

@@ -3,12 +3,15 @@
  * done in slices of a few milliseconds, so that other work can run in between.
  */
 import { compareBytes, EMPTY_BYTES } from '@kvorum/core/base/bytes.js';
-import type { KeyRange, Pin, ShardTimes } from '@kvorum/core/kv/read-types.js';
+import type { KeyRange, Pin, RangeSlice, ShardTimes } from '@kvorum/core/kv/read-types.js';
 import type { StateMachine } from '@kvorum/core/kv/state-machine.js';
 import { keyAfter, prefixEnd } from '@kvorum/protocol';
 import type { CountOptions, KeyValue, Listing, ListOptions } from './kv-service.js';
+import { cursorNotNeeded } from './merged/cursor.js';
+import { type ListRequest, mergedList, type PageLimits } from './merged/merged-list.js';
+import { mergedCount } from './merged/merged-totals.js';
 import { defineOperation, type Untimed } from './operation.js';
-import { checkListOptions } from './request-checks.js';
+import { checkListOptions, checkRevision } from './request-checks.js';
 import type { ShardKvService } from './shard-kv-service.js';
 import { copyRow, isLinearizable, type ShardReader } from './shard-reader.js';
 import { listStreaming } from './streams.js';
@@ -29,16 +32,18 @@ interface ListRun {
   readonly reverse: boolean;
   /** When the list started. Undefined if compaction need not wait for the list to be continued. */
   readonly beganMs: number | undefined;
+  readonly page: PageLimits | undefined;
   nextKey: Uint8Array | undefined;
 }
 
 export const listOperations = {
-  list: defineOperation<Untimed<ListOptions>, Listing>({
+  list: defineOperation<ListRequest, Listing>({
     name: 'list',
     access: 'read',
     ranges: (options) => [{ access: 'read', ...rangeOf(options) }],
-    check: checkListOptions,
+    check: checkListRequest,
     streaming: listStreaming,
+    merge: mergedList,
     async run(service, options, timeoutMs) {
       const { machine, pin } = await pinned(service, options, timeoutMs);
       const run: ListRun = {
@@ -48,6 +53,7 @@ export const listOperations = {
         reverse: options.reverse === true,
         // A list at a given revision either continues a list whose revision is already held, or has no known start time.
         beganMs: options.revision === undefined ? service.clock.nowMs() : undefined,
+        page: options.page,
         nextKey: undefined,
       };
       return { revision: pin.revision, pages: pagesOf(service, machine, pin, run), nextKey: () => run.nextKey };
@@ -59,6 +65,7 @@ export const listOperations = {
     access: 'read',
     ranges: (options) => [{ access: 'read', ...rangeOf(options) }],
     check: checkListOptions,
+    merge: mergedCount,
     async run(service, options, timeoutMs) {
       const { machine, pin } = await pinned(service, options, timeoutMs);
       const { reader } = service;
@@ -80,6 +87,17 @@ export const listOperations = {
   }),
 };
 
+function checkListRequest(request: ListRequest): void {
+  // Untyped callers can pass null.
+  if (request?.page === undefined) {
+    checkListOptions(request);
+    return;
+  }
+  const { page, ...options } = request;
+  checkListOptions(options);
+  for (const most of [page.rows, page.bytes]) checkRevision(most, 'page');
+}
+
 async function* pagesOf(
   { reader, held }: ShardKvService,
   machine: StateMachine,
@@ -90,20 +108,22 @@ async function* pagesOf(
   try {
     let left = run.limit === 0 ? Number.POSITIVE_INFINITY : run.limit;
     let { range } = run;
-    const { keysOnly, reverse } = run;
-    for (;;) {
+    const { keysOnly, reverse, page: limits } = run;
+    const bytesMax = Math.min(limits?.bytes ?? SLICE_BYTES_MAX, SLICE_BYTES_MAX);
+    for (let isLargeRowDue = false; ; ) {
       reader.requireSame(machine);
-      const rowsMax = Math.min(left, SLICE_ROWS_MAX);
-      const slice = reader.now(() =>
-        machine.range(range, { revision: pin.revision, keysOnly, reverse, rowsMax, bytesMax: SLICE_BYTES_MAX }),
-      );
-      left -= slice.rows.length;
-      run.nextKey = slice.nextKey;
-      const page = slice.rows.map(copyRow);
-      isComplete = slice.nextKey === undefined;
-      if (page.length > 0) yield page;
-      if (slice.nextKey === undefined || left === 0) return;
-      range = reverse ? { start: range.start, end: keyAfter(slice.nextKey) } : { start: slice.nextKey, end: range.end };
+      const rowsMax = Math.min(left, limits?.rows ?? left, SLICE_ROWS_MAX);
+      const valueBytesMax: number = limits === undefined || isLargeRowDue ? Number.POSITIVE_INFINITY : bytesMax;
+      const options = { revision: pin.revision, keysOnly, reverse, rowsMax, bytesMax };
+      const { page, nextKey, isCut } = reader.now(() => pageOf(machine.range(range, options), valueBytesMax));
+      isLargeRowDue = isCut;
+      left -= page.length;
+      run.nextKey = nextKey;
+      isComplete = nextKey === undefined && limits === undefined;
+      if (page.length > 0 || limits !== undefined) yield page;
+      isComplete = nextKey === undefined;
+      if (nextKey === undefined || left === 0) return;
+      range = reverse ? { start: range.start, end: keyAfter(nextKey) } : { start: nextKey, end: range.end };
       await reader.nextTurn();
     }
   } finally {
@@ -112,12 +132,20 @@ async function* pagesOf(
   }
 }
 
+/** Only the last row of a slice can be larger than the slice should be. */
+function pageOf({ rows, nextKey }: RangeSlice, valueBytesMax: number) {
+  const last = rows.at(-1);
+  const isCut = last !== undefined && last.value.length > valueBytesMax;
+  return { page: (isCut ? rows.slice(0, -1) : rows).map(copyRow), nextKey: isCut ? last.key.slice() : nextKey, isCut };
+}
+
 /** The replica's state with the revision to read, pinned. Waits for the deletion of expired keys in the range. */
 async function pinned(
   { reader, held, clock }: ShardKvService,
   options: ListOptions,
   timeoutMs: number | undefined,
 ): Promise<Pinned> {
+  if (options.cursor !== undefined) throw cursorNotNeeded();
   const pinIn = (machine: StateMachine): Pinned => ({
     machine,
     pin: held.hold(reader.now(() => machine.pin(options.revision))),

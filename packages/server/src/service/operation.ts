@@ -2,6 +2,7 @@
 import { limitOf } from '@kvorum/core/kv/command.js';
 import type { KeyRange } from '@kvorum/core/kv/read-types.js';
 import { keyAfter } from '@kvorum/protocol';
+import type { Shards } from './merged/shards.js';
 import type { ShardKvService } from './shard-kv-service.js';
 import type { Streaming } from './streams.js';
 
@@ -15,6 +16,15 @@ export interface Operation<Request, Result> {
   readonly check?: (request: Request) => void;
   /** The keys that a checked request may touch, as far as it names them: a lease's keys are not included. */
   readonly ranges: (request: Request) => readonly TouchedRange[];
+  /** The leases that it uses; 0n is none. In a sharded keyspace, they must have the slot of its keys. */
+  readonly leases?: (request: Request) => readonly bigint[];
+  /** A key that it does not touch, and that only chooses the slot. */
+  readonly slotKey?: (request: Request) => Uint8Array | undefined;
+  /**
+   * Runs a request to a sharded keyspace that has no single slot, on the caller's node. Default: it is refused.
+   * `request` is a copy; only `connection` may be used of the `original`.
+   */
+  merge?(shards: Shards<Request, Result>, request: Request, original: Request): Promise<Result>;
   /** Runs a checked request. A write encodes its command at once, so the caller can then reuse its bytes. */
   readonly run: (service: ShardKvService, request: Request, timeoutMs: number | undefined) => Promise<Result>;
   /** Required if the result is a stream. Other requests and results are plain data, so that they can be forwarded. */

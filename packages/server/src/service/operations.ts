@@ -5,9 +5,12 @@ import { keyOperations } from './key-operations.js';
 import type { Backup, BackupOptions, CompactResult, Watch, WatchOptions } from './kv-service.js';
 import { leaseOperations } from './lease-operations.js';
 import { listOperations, rangeOf } from './list-operations.js';
+import { cursorNotNeeded } from './merged/cursor.js';
+import { type CompactRequest, mergedCompaction } from './merged/merged-totals.js';
+import { mergedWatch } from './merged/merged-watch.js';
 import { defineOperation, touched, type Untimed } from './operation.js';
 import { outcomeError } from './public-errors.js';
-import { checkRevision, checkWatchOptions } from './request-checks.js';
+import { checkCursor, checkRevision, checkWatchOptions } from './request-checks.js';
 import { sessionOperations } from './session-operations.js';
 import { backupStreaming, watchStreaming } from './streams.js';
 import { txn } from './transactions.js';
@@ -57,7 +60,9 @@ export const operations = {
     },
     check: checkWatchOptions,
     streaming: watchStreaming,
+    merge: mergedWatch,
     async run({ reader, hub }, options, timeoutMs) {
+      if (options.cursor !== undefined) throw cursorNotNeeded();
       if ((options.fromRevision ?? 0) === 0) await reader.barrier(timeoutMs);
       reader.requireServing();
       return openWatch(hub, options);
@@ -73,12 +78,14 @@ export const operations = {
     run: (service, { consistency }, timeoutMs) => service.openBackup(consistency !== 'serializable', timeoutMs),
   }),
 
-  compact: defineOperation<{ readonly revision: number }, CompactResult>({
+  compact: defineOperation<CompactRequest, CompactResult>({
     name: 'compact',
     access: 'admin',
     ranges: () => [{ access: 'write', start: EMPTY_BYTES, end: undefined }],
-    check: ({ revision }) => checkRevision(revision, 'revision'),
+    check: ({ revision, cursor }) => (cursor === undefined ? checkRevision(revision, 'revision') : checkCursor(cursor)),
+    merge: mergedCompaction,
     async run(service, { revision }, timeoutMs) {
+      if (revision === undefined) throw cursorNotNeeded();
       await service.reader.barrier(timeoutMs);
       const { currentRevision, compactRevision } = service.reader.machine();
       // An invalid revision is still proposed, so that the state machine reports the error.

@@ -165,8 +165,7 @@ export function outcomeError(outcome: Outcome, write?: string): KvorumError {
  */
 export function transactionRefused({ reason, value }: IncrementRefusal, key: Uint8Array | undefined): KvorumError {
   if (key === undefined) return sequenceReused('different transaction', 'transaction');
-  const shown = new TextDecoder().decode(key.subarray(0, KEY_SHOWN_BYTES_MAX));
-  const name = JSON.stringify(key.length > KEY_SHOWN_BYTES_MAX ? `${shown}…` : shown);
+  const name = shownKey(key);
   const end = 'nothing of the transaction was written';
   return reason === 'notANumber'
     ? notWritten('NOT_A_NUMBER', `the value of key ${name} is not a decimal integer; ${end}`)
@@ -174,6 +173,12 @@ export function transactionRefused({ reason, value }: IncrementRefusal, key: Uin
         'OUT_OF_BOUNDS',
         `the result for key ${name} would be outside the given min and max, so its value stays ${value}; ${end}`,
       );
+}
+
+/** A key in quotes, for a message. */
+export function shownKey(key: Uint8Array, before = ''): string {
+  const shown = before + new TextDecoder().decode(key.subarray(0, KEY_SHOWN_BYTES_MAX));
+  return JSON.stringify(key.length > KEY_SHOWN_BYTES_MAX ? `${shown}…` : shown);
 }
 
 /** The cluster's feature level is too low for a write. */

@@ -24,6 +24,7 @@ import type {
   WriteOptions,
   WriteSession,
 } from './kv-service.js';
+import { CURSOR_CHARS_MAX, invalidCursor } from './merged/cursor.js';
 import { conflict, refused, refusedWith } from './refused.js';
 
 /** Longest request timeout. */
@@ -46,6 +47,7 @@ const watchNames = [
   'prefix',
   'range',
   'fromRevision',
+  'cursor',
   'prevKv',
   'only',
   'progress',
@@ -54,7 +56,7 @@ const watchNames = [
   'timeoutMs',
 ];
 const sessionNames = ['id', 'sequence', 'firstUnacknowledged'];
-const listNames = [...readNames, 'prefix', 'from', 'end', 'limit', 'keysOnly', 'reverse'];
+const listNames = [...readNames, 'prefix', 'from', 'end', 'limit', 'keysOnly', 'reverse', 'cursor'];
 
 /** Bytes of 1 to `keyBytesMax`. */
 export function checkKey(key: unknown): void {
@@ -62,6 +64,16 @@ export function checkKey(key: unknown): void {
   if (length > 0 && length <= keyBytesMax) return;
   const code = length === 0 ? 'INVALID_ARGUMENT' : 'KEY_TOO_LARGE';
   throw refused('key', `the key has ${length} bytes`, `1 to ${keyBytesMax} bytes`, code);
+}
+
+export function checkSlotKey({ key }: { readonly key?: Uint8Array | undefined }): void {
+  if (key !== undefined) checkKey(key);
+}
+
+/** Only its type and size: the keyspace decides the rest. */
+export function checkCursor(cursor: unknown): void {
+  if (cursor === undefined || (typeof cursor === 'string' && cursor.length <= CURSOR_CHARS_MAX)) return;
+  throw invalidCursor();
 }
 
 /** A prefix can be as long as a key, or empty. */
@@ -238,6 +250,7 @@ function checkConditions(options: WriteOptions): void {
 export function checkListOptions(options: ListOptions): void {
   checkNames(options, listNames);
   checkRead(options);
+  checkCursor(options.cursor);
   checkBoolean(options.keysOnly, 'keysOnly');
   checkBoolean(options.reverse, 'reverse');
   if (options.prefix !== undefined) checkPrefix(options.prefix);
@@ -268,6 +281,7 @@ export function checkWatchOptions(options: WatchOptions): void {
   if (only !== undefined && only !== 'put' && only !== 'delete') {
     throw refused('only', `the option "only" is ${show(only)}`, 'put, delete');
   }
+  checkCursor(options.cursor);
   checkBoolean(options.prevKv, 'prevKv');
   checkBoolean(options.progress, 'progress');
   checkBoolean(options.fragment, 'fragment');

@@ -10,18 +10,24 @@ import { SESSION_IDLE_MS, SESSIONS_MAX } from '@kvorum/core/kv/session-codec.js'
 import { KvorumError } from '@kvorum/protocol';
 import { randomId } from '../env/random-ids.js';
 import { definite } from '../shard/outcome.js';
-import type { SessionInfo } from './kv-service.js';
-import { defineOperation } from './operation.js';
+import type { SessionInfo, SlotOptions } from './kv-service.js';
+import { defineOperation, type Untimed } from './operation.js';
 import { failureError, notWritten, outcomeError } from './public-errors.js';
-import { checkRevision } from './request-checks.js';
+import { checkRevision, checkSlotKey } from './request-checks.js';
 import type { ShardKvService } from './shard-kv-service.js';
 
+export interface SessionRequest extends Untimed<SlotOptions> {
+  readonly id: number;
+}
+
 export const sessionOperations = {
-  openSession: defineOperation<Record<string, never>, SessionInfo>({
+  openSession: defineOperation<Untimed<SlotOptions>, SessionInfo>({
     name: 'openSession',
     access: 'write',
     hasSpan: false,
     ranges: () => [],
+    slotKey: ({ key }) => key,
+    check: checkSlotKey,
     async run(service, _request, timeoutMs) {
       const isRandom = await hasRandomSessions(service, timeoutMs);
       const command = isRandom
@@ -33,30 +39,37 @@ export const sessionOperations = {
     },
   }),
 
-  keepSession: defineOperation<{ readonly id: number }, void>({
+  keepSession: defineOperation<SessionRequest, void>({
     name: 'keepSession',
     access: 'write',
     hasSpan: false,
     ranges: () => [],
-    check: ({ id }) => checkRevision(id, 'session.id'),
+    slotKey: ({ key }) => key,
+    check: checkSessionRequest,
     async run(service, { id }, timeoutMs) {
       const outcome = await service.propose(encodeKeepSession(id), timeoutMs);
       if (outcome.kind !== 'sessionKept') throw outcomeError(outcome);
     },
   }),
 
-  closeSession: defineOperation<{ readonly id: number }, void>({
+  closeSession: defineOperation<SessionRequest, void>({
     name: 'closeSession',
     access: 'write',
     hasSpan: false,
     ranges: () => [],
-    check: ({ id }) => checkRevision(id, 'session.id'),
+    slotKey: ({ key }) => key,
+    check: checkSessionRequest,
     async run(service, { id }, timeoutMs) {
       const outcome = await service.propose(encodeCloseSession(id), timeoutMs);
       if (outcome.kind !== 'sessionsEnded') throw outcomeError(outcome);
     },
   }),
 };
+
+function checkSessionRequest(request: SessionRequest): void {
+  checkRevision(request.id, 'session.id');
+  checkSlotKey(request);
+}
 
 /**
  * Whether the shard takes session ids from its nodes. Below that level they come from log indexes, which repeat in

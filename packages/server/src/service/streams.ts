@@ -4,6 +4,7 @@
  */
 import { keyAfter, KvorumError } from '@kvorum/protocol';
 import type * as Kv from './kv-service.js';
+import type { ListRequest } from './merged/merged-list.js';
 import type { Untimed } from './operation.js';
 import { eventBytes } from './watch/change.js';
 import { WATCHES_PER_CONNECTION_MAX } from './watch/limits.js';
@@ -23,8 +24,11 @@ export interface RoutedSource<Request, Head, Item> {
   /** From the first replica. */
   readonly head: Head;
   readonly keyspaceId: number;
-  /** Closes the stream when it ends. `rest` gives the request for what was not delivered yet; none: the stream fails. */
-  items(rest?: () => Request): AsyncIterable<Item>;
+  /**
+   * Closes the stream when it ends. `rest` gives the request for what was not delivered yet, or undefined if that is
+   * nothing. Without `rest`, the stream fails with its replica.
+   */
+  items(rest?: () => Request | undefined): AsyncIterable<Item>;
   /** Closes the stream on its replica; `items` then opens it again. */
   release(): void;
   readonly close: () => void;
@@ -45,7 +49,7 @@ interface ListPage {
   readonly nextKey: Uint8Array | undefined;
 }
 
-export const listStreaming: Streaming<Untimed<Kv.ListOptions>, Kv.Listing, number, ListPage> = {
+export const listStreaming: Streaming<ListRequest, Kv.Listing, number, ListPage> = {
   split({ revision, pages, nextKey }) {
     const source = sourceOf(revision, pages);
     let hasBegun = false;
@@ -64,22 +68,24 @@ export const listStreaming: Streaming<Untimed<Kv.ListOptions>, Kv.Listing, numbe
       },
     };
   },
-  join(source, { prefix, from, end, limit = 0, keysOnly, reverse }) {
+  join(source, { prefix, from, end, limit = 0, keysOnly, reverse, page: limits }) {
     const revision = source.head;
     let left = limit;
     let nextKey: Uint8Array | undefined;
+    let hasBegun = false;
     // Linearizable, so that a replica that is behind waits for the revision.
-    const rest = (): Kv.ListOptions => {
-      const all = { prefix, from, end, limit: left, keysOnly, reverse, revision };
-      if (nextKey === undefined) return all;
+    const rest = (): ListRequest | undefined => {
+      const all = { prefix, from, end, limit: left, keysOnly, reverse, revision, page: limits };
+      if (nextKey === undefined) return hasBegun ? undefined : all;
       return reverse === true ? { ...all, end: keyAfter(nextKey) } : { ...all, from: nextKey };
     };
     async function* pages(): AsyncGenerator<readonly Kv.KeyValue[]> {
       for await (const page of source.items(rest)) {
         ({ nextKey } = page);
+        hasBegun = true;
         if (limit > 0) left -= page.rows.length;
         yield page.rows;
-        if (nextKey === undefined || (limit > 0 && left === 0)) return;
+        if ((nextKey === undefined && limits === undefined) || (limit > 0 && left === 0)) return;
       }
       nextKey = undefined;
     }
@@ -196,7 +202,7 @@ function sourceOf<Head, Item>(head: Head, items: AsyncIterable<Item>, end?: () =
 }
 
 /** Nobody reads a closed stream, so its failure concerns nobody. */
-function ignore(): void {}
+export function ignore(): void {}
 
 async function* piecesOf(batches: AsyncIterable<Kv.WatchBatch>): AsyncGenerator<WatchPiece> {
   for await (const { revision, events, isFragment } of batches) {

@@ -21,6 +21,9 @@ export const txn = defineOperation<{ readonly txn: Txn; readonly options: Pick<W
   name: 'txn',
   access: 'write',
   ranges: ({ txn }) => rangesOf(txn),
+  leases: ({ txn }) => leasesOf(txn),
+  // Without a key it does nothing, so it needs no session, and has no revision.
+  merge: async (shards, { txn }) => ({ ...(await shards.run(0, { txn, options: {} })), revision: 0 }),
   check: ({ txn, options }) => checkTxn(txn, options),
   async run(service, { txn, options }, timeoutMs) {
     const outcome = await service.propose(encodeTransaction(txn, stampOf(options.session), service.pool), timeoutMs);
@@ -40,6 +43,13 @@ function rangesOf({ compares, success, failure }: Txn): TouchedRange[] {
     return touched(operation.kind === 'get' ? 'read' : 'write', operation.key, operation.rangeEnd);
   });
   return [...compares.map(({ key, rangeEnd }) => touched('read', key, rangeEnd)), ...ofOperations];
+}
+
+function leasesOf({ success, failure }: Txn): bigint[] {
+  return [...success, ...failure].flatMap((operation) => {
+    if (operation.kind === 'transaction') return leasesOf(operation.transaction);
+    return operation.kind === 'put' ? (operation.lease ?? []) : [];
+  });
 }
 
 function resultOf(reader: ShardReader, txn: Txn, outcome: TransactionOutcome): TxnResult {

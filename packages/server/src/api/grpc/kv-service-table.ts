@@ -42,20 +42,22 @@ export const kvRows = serviceRows(kvMethods, kvStatus, {
   getShards: { access: 'user', answer: ({ keyspace }, call) => getShards(keyspace, call) },
   openSession: {
     access: 'user',
-    answer: async ({ keyspace }, call) => {
-      const { id, idleMs } = await call.execute(operations.openSession, keyspace, {});
+    answer: async ({ keyspace, key }, call) => {
+      const { id, idleMs } = await call.execute(operations.openSession, keyspace, { key: slotKey(key) });
       return { session: id, idleMs, window: SESSION_WINDOW };
     },
   },
   keepAliveSession: {
     access: 'user',
-    answer: ({ keyspace, session }, call) =>
-      call.execute(operations.keepSession, keyspace, { id: session }).then(() => ({ idleMs: SESSION_IDLE_MS })),
+    answer: ({ keyspace, session, key }, call) =>
+      call
+        .execute(operations.keepSession, keyspace, { id: session, key: slotKey(key) })
+        .then(() => ({ idleMs: SESSION_IDLE_MS })),
   },
   closeSession: {
     access: 'user',
-    answer: ({ keyspace, session }, call) =>
-      call.execute(operations.closeSession, keyspace, { id: session }).then(() => ({})),
+    answer: ({ keyspace, session, key }, call) =>
+      call.execute(operations.closeSession, keyspace, { id: session, key: slotKey(key) }).then(() => ({})),
   },
   increment: { access: 'write', answer: incrementKey },
   expire: { access: 'write', answer: expireKey },
@@ -63,8 +65,8 @@ export const kvRows = serviceRows(kvMethods, kvStatus, {
   count: { access: 'read', answer: countKeys },
   grantLease: {
     access: 'user',
-    answer: async ({ keyspace, ttlMs, lease }, call) => {
-      const granted = await call.execute(operations.grantLease, keyspace, { ttlMs, id: lease });
+    answer: async ({ keyspace, ttlMs, lease, key }, call) => {
+      const granted = await call.execute(operations.grantLease, keyspace, { ttlMs, id: lease, key: slotKey(key) });
       return { lease: granted.id, ttlMs: granted.ttlMs };
     },
   },
@@ -112,6 +114,10 @@ function expireKey(request: write.ExpireRequest, call: MethodCall): Promise<Init
   if (!never && ttlMs === 0) throw refused('ttl_ms', 'neither ttl_ms nor never is set', 'one of them');
   const options = { session: sessionOf(request) };
   return call.execute(operations.expire, keyspace, { key, ttlMs: never ? 'never' : ttlMs, options });
+}
+
+function slotKey(key: Uint8Array): Uint8Array | undefined {
+  return key.length === 0 ? undefined : key.slice();
 }
 
 function keepLease({ keyspace, lease }: KeepAliveLeaseRequest, call: MethodCall): Promise<KeepAliveLeaseResponse> {

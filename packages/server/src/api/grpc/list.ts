@@ -3,7 +3,7 @@
  * messages.
  */
 import { Metadata } from '@kvorum/grpc';
-import type { Init } from '@kvorum/protocol';
+import { cursorHeader, type Init } from '@kvorum/protocol';
 import type { CountRequest, CountResponse, GetResponse, ListRequest } from '@kvorum/protocol/kvorum/v1/read.js';
 import type { CountOptions, KeyValue, ListOptions } from '../../service/kv-service.js';
 import { operations } from '../../service/operations.js';
@@ -19,8 +19,8 @@ const REVERSE_HEADER = 'kvorum-reverse';
 /** Holds the last row back until it is known whether the limit truncated the list. */
 export async function* listKeys(request: ListRequest, call: MethodCall): AsyncGenerator<Init<GetResponse>> {
   const options = listOptions(request);
-  const { revision, pages, nextKey } = await call.execute(operations.list, request.keyspace, options);
-  call.server.sendMetadata(listHeaders(options, revision));
+  const { revision, cursor, pages, nextKey } = await call.execute(operations.list, request.keyspace, options);
+  call.server.sendMetadata(listHeaders(options, revision, cursor));
   let held: KeyValue | undefined;
   for await (const page of pages) {
     for (const row of page) {
@@ -37,8 +37,9 @@ export function rowResponse(row: KeyValue, revision: number, more: boolean): Ini
   return { key, value, createRevision, modRevision, version, revision, more };
 }
 
-export function listHeaders({ reverse }: ListOptions, revision: number): Metadata {
+export function listHeaders({ reverse }: ListOptions, revision: number, cursor?: string): Metadata {
   const headers = new Metadata().append(REVISION_HEADER, String(revision));
+  if (cursor !== undefined) headers.append(cursorHeader, cursor);
   return reverse === true ? headers.append(REVERSE_HEADER, 'true') : headers;
 }
 
@@ -47,8 +48,9 @@ export function countKeys(request: CountRequest, call: MethodCall): Promise<Coun
 }
 
 export function listOptions(request: ListRequest): ListOptions {
-  const { limit, keysOnly, reverse } = request;
-  return { ...countOptions(request), limit, keysOnly, reverse };
+  const { limit, keysOnly, reverse, cursor } = request;
+  const options = { ...countOptions(request), limit, keysOnly, reverse };
+  return cursor === '' ? options : { ...options, cursor };
 }
 
 /** Byte fields of the request are copied. */

@@ -3,7 +3,7 @@
  *
  * An id is a revision: everything up to it was delivered. The events of one revision are sent one by one; all but the
  * last have `<revision>.<n>`, which means that n events of that revision and everything before it were delivered. So a
- * client that resumes anywhere misses nothing and sees nothing twice.
+ * client that resumes anywhere misses nothing and sees nothing twice. In a watch of several slots, an id is a cursor.
  */
 import { errorBody, type KvorumError } from '@kvorum/protocol';
 import type { WatchBatch, WatchEvent } from '../../service/kv-service.js';
@@ -36,6 +36,11 @@ export interface Resumption {
   readonly skipped: number;
 }
 
+/** Whether an id has the form of a cursor, with its three dashes. */
+export function isCursor(id: string): boolean {
+  return /^(?:[^-]+-){3}|^_/.test(id);
+}
+
 /** Reads `Last-Event-ID`; fails with INVALID_ARGUMENT if it is invalid. */
 export function readEventId(id: string): Resumption | 'ended' {
   if (id === ENDED_ID) return 'ended';
@@ -60,6 +65,13 @@ export function failureText(error: KvorumError): string {
 /** Whether there is nothing to resume from after this failure. */
 export function isFinal({ code }: KvorumError): boolean {
   return code === 'COMPACTED' || code === 'HISTORY_CHANGED';
+}
+
+/** The texts of a batch of several slots. `idOf` makes an id of a cursor. */
+export function* mergedTexts(batch: WatchBatch, idOf: (cursor: string) => string): Generator<string> {
+  const { events, cursor = '', cursorAfter = () => cursor } = batch;
+  if (events.length === 0) yield progressText(0, idOf(cursor));
+  for (const [at, event] of events.entries()) yield eventText(event.type, idOf(cursorAfter(at + 1)), dataOf(event));
 }
 
 /** Assigns ids to the events of one watch. */

@@ -5,12 +5,12 @@ import { refused } from '../../service/refused.js';
 import type { Exchange } from './exchange.js';
 import { byteField } from './ndjson.js';
 import { PacedWriter } from './paced-writer.js';
-import { parseFlag, parseLease, parseLimit, parseTimeout, parseTtlOrKeep } from './query.js';
+import { parseBytes, parseFlag, parseLease, parseLimit, parseTimeout, parseTtlOrKeep } from './query.js';
 import { type Route, route } from './route.js';
 
 const all = { group: 'lease', path: '/leases', access: 'user', ports: 'client' } as const;
 const one = { ...all, path: '/leases/{id}', parameters: { timeout: parseTimeout } };
-const grantParameters = { ttl: parseTtlOrKeep, id: parseLease, timeout: parseTimeout };
+const grantParameters = { ttl: parseTtlOrKeep, id: parseLease, key: parseBytes, timeout: parseTimeout };
 
 export const leaseRoutes: readonly Route[] = [
   route({ ...all, methods: ['GET', 'HEAD'], parameters: { limit: parseLimit } }, async (exchange, { limit }) => {
@@ -21,9 +21,9 @@ export const leaseRoutes: readonly Route[] = [
     );
   }),
   route({ ...all, methods: ['POST'], parameters: grantParameters, hint: all.path }, async (exchange, query) => {
-    const { ttl, id = 0n, timeout } = query;
+    const { ttl, id = 0n, key, timeout } = query;
     if (typeof ttl !== 'number') throw refused('ttl', 'missing ttl', 'a duration with a unit: ttl=30s');
-    sendLease(exchange, await exchange.execute(operations.grantLease, { ttlMs: ttl, id }, timeout));
+    sendLease(exchange, await exchange.execute(operations.grantLease, { ttlMs: ttl, id, key }, timeout));
   }),
   route({ ...one, methods: ['GET', 'HEAD'], parameters: { keys: parseFlag } }, async (exchange, query) => {
     const { lease, pages } = await exchange.execute(operations.listLeaseKeys, leaseOf(exchange));

@@ -71,8 +71,9 @@ async function listKeys(exchange: Exchange, query: Query, prefix: Uint8Array): P
 function afterCursor(query: Query, prefix: Uint8Array): ListOptions {
   if (query.cursor === undefined) return {};
   refuseBeside(query, 'cursor', ['revision']);
-  const { revision, key } = decodeCursor(query.cursor, prefix, query.reverse);
-  return query.reverse === true ? { revision, end: keyAfter(key) } : { revision, from: key };
+  const { revision, key, shards } = decodeCursor(query.cursor, prefix, query.reverse);
+  const moment = shards === undefined ? { revision } : { cursor: shards };
+  return query.reverse === true ? { ...moment, end: keyAfter(key) } : { ...moment, from: key };
 }
 
 function refuseBeside(query: Query, name: keyof Query, others: readonly (keyof Query)[]): void {
@@ -85,9 +86,10 @@ function refuseBeside(query: Query, name: keyof Query, others: readonly (keyof Q
 /** The headers are sent after the first page, so that an early failure has its own status. */
 async function sendListing(exchange: Exchange, listing: Listing, { keys, reverse }: Query): Promise<void> {
   const { response } = exchange;
-  const { revision } = listing;
+  const { revision, cursor: shards } = listing;
   const writer = new PacedWriter(exchange);
   const headers = ['Content-Type', 'application/x-ndjson', 'Cache-Control', 'no-store'];
+  if (shards !== undefined) headers.push('X-Kvorum-Cursor', shards);
   const pages = listing.pages[Symbol.asyncIterator]();
   try {
     let page = await pages.next();
@@ -102,7 +104,8 @@ async function sendListing(exchange: Exchange, listing: Listing, { keys, reverse
       if (exchange.isGone) return;
     }
     const nextKey = listing.nextKey();
-    const last = nextKey === undefined ? '' : `{"cursor":"${encodeCursor({ revision, key: nextKey }, reverse)}"}\n`;
+    const last =
+      nextKey === undefined ? '' : `{"cursor":"${encodeCursor({ revision, key: nextKey, shards }, reverse)}"}\n`;
     response.end(writer.takeRest() + last);
   } catch (error) {
     if (!response.headersSent) throw error;

@@ -1,14 +1,22 @@
 /** `GET /kv/{key}?watch` and `GET /kv/?prefix=…&watch`: changes as server-sent events. */
 import { keyBytesMax } from '@kvorum/protocol';
-import { readEventId, type Resumption } from './event-stream.js';
+import { conflict } from '../../service/refused.js';
+import { isCursor, readEventId, type Resumption } from './event-stream.js';
 import type { Exchange } from './exchange.js';
 import { invalidWith } from './invalid.js';
 import { decodeKey, keyTooLarge } from './kv-routes.js';
-import { parseBytes, parseFlag, parseRevision, parseTimeout, type QueryOf } from './query.js';
+import { parseBytes, parseFlag, parseRevision, parseText, parseTimeout, type QueryOf } from './query.js';
 import { type Route, type RouteDeps, route } from './route.js';
 import { EVENT_ID } from './watch-streams.js';
 
-const ofKey = { watch: parseFlag, from: parseRevision, prev: parseFlag, timeout: parseTimeout };
+const ofKey = {
+  watch: parseFlag,
+  from: parseRevision,
+  prev: parseFlag,
+  timeout: parseTimeout,
+  cursor: parseText,
+  shortIds: parseFlag,
+};
 const ofPrefix = { prefix: parseBytes, ...ofKey };
 const watch = { name: 'watch', selector: 'watch', path: '/kv/{key}', access: 'read', ports: 'client' } as const;
 
@@ -29,18 +37,31 @@ function startWatch(exchange: Exchange, query: QueryOf<typeof ofPrefix>, { watch
   if (prefix.length > keyBytesMax) throw keyTooLarge(prefix.length, 'prefix');
   const keys = exchange.pathPart === '' ? { prefix } : { key: decodeKey(exchange.pathPart) };
   const { headers, socket } = exchange.request;
-  const id = headers['last-event-id'];
+  if (query.from !== undefined && query.cursor !== undefined) throw conflict('cursor', 'from and cursor');
   // A proxy or library may send the header without a value before there is an id.
-  const resumed = typeof id === 'string' && id !== '' ? readEventId(id) : undefined;
-  if (resumed === 'ended') {
+  const id = headers['last-event-id']?.toString() || undefined;
+  const start = startOf(id, query);
+  if (start === 'ended') {
     exchange.sendNothing(204);
     return;
   }
-  const resumption = resumed ?? (query.from === undefined ? undefined : resumptionFrom(query.from));
-  const start = { fromRevision: resumption?.fromRevision, prevKv: query.prev };
-  const options = { ...keys, ...start, progress: true, fragment: true, connection: socket };
-  const field = resumed === undefined ? 'from' : EVENT_ID;
-  watches.serve(exchange, { options, timeoutMs: query.timeout, resumption, field });
+  const { resumption, cursor } = start;
+  const position = cursor === undefined ? { fromRevision: resumption?.fromRevision } : { cursor };
+  const options = { ...keys, ...position, prevKv: query.prev, progress: true, fragment: true, connection: socket };
+  const parameter = cursor === undefined ? 'from' : 'cursor';
+  const field = id === undefined ? parameter : EVENT_ID;
+  watches.serve(exchange, { options, timeoutMs: query.timeout, resumption, field, shortIds: query.shortIds });
+}
+
+/** The id of the last event goes before the query. */
+function startOf(
+  id: string | undefined,
+  { from, cursor }: QueryOf<typeof ofKey>,
+): { readonly resumption?: Resumption; readonly cursor?: string | undefined } | 'ended' {
+  if (id === undefined) return from === undefined ? { cursor } : { resumption: resumptionFrom(from) };
+  if (isCursor(id)) return { cursor: id };
+  const resumption = readEventId(id);
+  return resumption === 'ended' ? resumption : { resumption };
 }
 
 function resumptionFrom(fromRevision: number): Resumption {

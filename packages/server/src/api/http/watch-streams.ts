@@ -2,11 +2,12 @@
  * The open watches of an HTTP server. The next batch is read only after the client has received the previous one, so
  * the node keeps just one chunk of text and a cursor for a slow client.
  */
-import { errorTable, KvorumError } from '@kvorum/protocol';
+import { errorTable, keyAfter, KvorumError } from '@kvorum/protocol';
 import type { Clock, Timer } from '../../env/env.js';
 import type { HttpMetrics } from '../../env/node-metrics.js';
 import { historyChanged } from '../../service/history-id.js';
-import type { Watch, WatchOptions } from '../../service/kv-service.js';
+import type { Watch, WatchBatch, WatchOptions } from '../../service/kv-service.js';
+import { createShortener } from '../../service/merged/cursor.js';
 import { operations } from '../../service/operations.js';
 import {
   EventTexts,
@@ -14,6 +15,7 @@ import {
   failureText,
   HEARTBEAT,
   isFinal,
+  mergedTexts,
   progressText,
   type Resumption,
   RETRY_LINE,
@@ -33,6 +35,8 @@ interface Asked {
   readonly resumption: Resumption | undefined;
   /** The parameter or header with the start revision, for errors. */
   readonly field: string;
+  /** In a watch of several slots, an id may be only what to append to the last one. */
+  readonly shortIds?: boolean | undefined;
 }
 
 export interface WatchStreamsDeps {
@@ -117,14 +121,18 @@ class WatchStream {
 
   /** Never rejects. */
   async run(): Promise<void> {
-    const { resumption, options, timeoutMs, field } = this.#asked;
+    const { resumption, options, timeoutMs, field, shortIds } = this.#asked;
     try {
-      if (resumption !== undefined && field === EVENT_ID) await checkWasSent(this.#exchange, resumption, timeoutMs);
+      if (resumption !== undefined && field === EVENT_ID)
+        await checkWasSent(this.#exchange, options, resumption, timeoutMs);
       const watch = await this.#exchange.execute(operations.watch, options, timeoutMs);
       this.#watch = watch;
       if (this.#exchange.isGone) return;
-      this.#begin(progressText(watch.fromRevision - 1, resumption?.id));
-      await this.#deliver(watch, new EventTexts(resumption ?? { fromRevision: watch.fromRevision, skipped: 0 }));
+      const { fromRevision, cursor } = watch;
+      const idOf = shortIds === true ? createShortener() : (whole: string) => whole;
+      const texts = new EventTexts(resumption ?? { fromRevision, skipped: 0 });
+      this.#begin(progressText(fromRevision - 1, cursor === undefined ? resumption?.id : idOf(cursor)));
+      await this.#deliver(watch, (batch) => (cursor === undefined ? texts.of(batch) : mergedTexts(batch, idOf)));
     } catch (cause) {
       this.fail(cause);
     } finally {
@@ -180,11 +188,11 @@ class WatchStream {
     this.#writer.add(RETRY_LINE + text);
   }
 
-  async #deliver(watch: Watch, texts: EventTexts): Promise<void> {
+  async #deliver(watch: Watch, textsOf: (batch: WatchBatch) => Iterable<string>): Promise<void> {
     await this.#writer.flush();
     for await (const batch of watch.batches) {
       this.#writer.resume();
-      for (const text of texts.of(batch)) {
+      for (const text of textsOf(batch)) {
         if (!this.#writer.add(text)) continue;
         await this.#writer.flush();
         if (this.#isOver) break;
@@ -204,17 +212,25 @@ class WatchStream {
   /** Uses the client's name of the field. */
   #named(error: KvorumError): KvorumError {
     const { details } = error;
-    if (details.field !== 'fromRevision') return error;
+    if (details.field !== 'fromRevision' && details.field !== 'cursor') return error;
     return new KvorumError(error.code, error.message, { ...details, field: this.#asked.field }, error.cause);
   }
 }
 
 /** An event id has no history id. But if its revision does not exist yet, it is from another history. */
-async function checkWasSent(exchange: Exchange, resumption: Resumption, timeoutMs: number | undefined): Promise<void> {
+async function checkWasSent(
+  exchange: Exchange,
+  { key, prefix }: WatchOptions,
+  resumption: Resumption,
+  timeoutMs: number | undefined,
+): Promise<void> {
   const sent = resumption.fromRevision - (resumption.skipped === 0 ? 1 : 0);
-  if ((await exchange.execute(operations.count, { consistency: 'serializable' })).revision >= sent) return;
-  const { revision } = await exchange.execute(operations.count, {}, timeoutMs);
-  if (revision < sent) throw historyChanged(`${EVENT_ID} names revision ${sent}, but the newest one is ${revision}`);
+  // In a sharded keyspace, the keys choose the shard. Several slots have revision 0, and the watch is refused later.
+  const keys = key === undefined ? { prefix } : { from: key, end: keyAfter(key) };
+  if ((await exchange.execute(operations.count, { ...keys, consistency: 'serializable' })).revision >= sent) return;
+  const { revision } = await exchange.execute(operations.count, keys, timeoutMs);
+  if (revision !== 0 && revision < sent)
+    throw historyChanged(`${EVENT_ID} names revision ${sent}, but the newest one is ${revision}`);
 }
 
 function isEventSource(accept: string | undefined): boolean {

@@ -1,0 +1,163 @@
+/**
+ * A list of several slots: the lists of all shards, merged in key order. Each shard is read at its own revision, so the
+ * list has every write that was acknowledged before the call, but does not show one moment. It keeps one small page of
+ * each shard.
+ */
+import { compareBytes } from '@kvorum/core/base/bytes.js';
+import { countBelow } from '@kvorum/core/kv/transaction.js';
+import type { KeyValue, Listing, ListOptions } from '../kv-service.js';
+import type { Untimed } from '../operation.js';
+import { ignore } from '../streams.js';
+import { cursorAt, type Slots } from './cursor.js';
+import { errorOfShard, fromAllShards, type Shards, startOf } from './shards.js';
+
+/** What the pages of all shards should have together. */
+export const MERGED_ROWS_KEPT = 16_384;
+export const MERGED_BYTES_KEPT = 4 * 1024 * 1024;
+
+/** A page of the merged list. */
+const PAGE_ROWS_MAX = 1_000;
+const PAGE_BYTES_MAX = 256 * 1024;
+
+/** With a limit, a shard's page has twice its share of the rows and this many more, so that one page mostly suffices. */
+const SPARE_ROWS = 8;
+
+/**
+ * Makes a list a part of a merged one. A value above `bytes` is first left out, so that the page ends before it even if
+ * it is empty then; the next page has it. The list ends only when its reader asks for a page after the last one,
+ * because the merged list may stop before it has used that page.
+ */
+export interface PageLimits {
+  readonly rows: number;
+  readonly bytes: number;
+}
+
+export interface ListRequest extends Untimed<ListOptions> {
+  readonly page?: PageLimits | undefined;
+}
+
+export async function mergedList(shards: Shards<ListRequest, Listing>, request: ListRequest): Promise<Listing> {
+  const { cursor, limit = 0, reverse, ...options } = request;
+  const start = startOf(shards, cursor, 'revision', options.revision);
+  const { length } = shards.slots;
+  const rows = Math.min(MERGED_ROWS_KEPT / length, limit === 0 ? PAGE_ROWS_MAX : (2 * limit) / length + SPARE_ROWS);
+  const page = {
+    rows: Math.min(Math.ceil(rows), limit || PAGE_ROWS_MAX),
+    bytes: Math.ceil(MERGED_BYTES_KEPT / length),
+  };
+  const open = async (slot: number, at: number): Promise<Part> => {
+    const listing = await shards.run(slot, { ...options, reverse, page, revision: start?.[at]?.revision });
+    const part = new Part(listing, shards.slots[at] ?? [slot, slot + 1]);
+    await part.fetch();
+    return part;
+  };
+  const parts = await fromAllShards(shards.slots, open, (part) => part.close(false));
+  const queue = new PartQueue(parts, reverse === true);
+  const revisions = parts.map(({ listing }) => listing.revision);
+  return {
+    revision: 0,
+    cursor: cursorAt(shards, revisions),
+    pages: pagesOf(parts, queue, limit || Number.POSITIVE_INFINITY),
+    nextKey: () => queue.firstKey,
+  };
+}
+
+async function* pagesOf(parts: readonly Part[], queue: PartQueue, limit: number): AsyncGenerator<readonly KeyValue[]> {
+  let page: KeyValue[] = [];
+  let bytes = 0;
+  let isComplete = false;
+  try {
+    for (let left = limit; left > 0; ) {
+      const part = queue.take();
+      if (part === undefined) break;
+      const row = part.take();
+      if (row !== undefined) {
+        page.push(row);
+        bytes += row.key.length + row.value.length;
+        left -= 1;
+      }
+      // At once, because the streams below still refer to the last page, which may have a large value.
+      if (part.needsPage && left > 0) await part.fetch();
+      queue.add(part);
+      if (page.length < PAGE_ROWS_MAX && bytes < PAGE_BYTES_MAX) continue;
+      yield page;
+      [page, bytes] = [[], 0];
+    }
+    isComplete = queue.firstKey === undefined;
+    if (page.length > 0) yield page;
+  } finally {
+    for (const part of parts) part.close(isComplete);
+  }
+}
+
+/** The list of one shard. */
+class Part {
+  readonly listing: Listing;
+  readonly #slots: Slots;
+  readonly #pages: AsyncIterator<readonly KeyValue[]>;
+  #rows: readonly KeyValue[] = [];
+  #at = 0;
+  #nextKey: Uint8Array | undefined;
+
+  constructor(listing: Listing, slots: Slots) {
+    this.listing = listing;
+    this.#slots = slots;
+    this.#pages = listing.pages[Symbol.asyncIterator]();
+  }
+
+  /** No row that is left comes before this key. Undefined at the end. */
+  get key(): Uint8Array | undefined {
+    return this.#rows[this.#at]?.key ?? this.#nextKey;
+  }
+
+  get needsPage(): boolean {
+    return this.#at >= this.#rows.length && this.#nextKey !== undefined;
+  }
+
+  /** Undefined if the page has no more rows. */
+  take(): KeyValue | undefined {
+    this.#at += 1;
+    return this.#rows[this.#at - 1];
+  }
+
+  async fetch(): Promise<void> {
+    const next = await this.#pages.next().catch((error: unknown) => {
+      throw errorOfShard(error, this.#slots);
+    });
+    this.#rows = next.done === true ? [] : next.value;
+    this.#at = 0;
+    this.#nextKey = this.listing.nextKey();
+  }
+
+  /** Unless the merged list is complete, the shard holds the revision for a reader that continues it. */
+  close(isComplete: boolean): void {
+    (isComplete ? this.#pages.next() : this.#pages.return?.())?.catch(ignore);
+  }
+}
+
+/** The parts that have rows left, with the one whose key comes first at the end. */
+class PartQueue {
+  readonly #entries: { readonly key: Uint8Array; readonly part: Part }[] = [];
+  readonly #sign: number;
+
+  constructor(parts: readonly Part[], reverse: boolean) {
+    this.#sign = reverse ? 1 : -1;
+    for (const part of parts) this.add(part);
+  }
+
+  get firstKey(): Uint8Array | undefined {
+    return this.#entries.at(-1)?.key;
+  }
+
+  take(): Part | undefined {
+    return this.#entries.pop()?.part;
+  }
+
+  add(part: Part): void {
+    const { key } = part;
+    if (key === undefined) return;
+    const entry = { key, part };
+    const at = countBelow(this.#entries, entry, (other) => this.#sign * compareBytes(other.key, key));
+    this.#entries.splice(at, 0, entry);
+  }
+}

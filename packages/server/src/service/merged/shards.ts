@@ -1,0 +1,61 @@
+/** What a request for several slots gets from the router, and how it asks all shards. None is ever left out. */
+import { KvorumError } from '@kvorum/protocol';
+import type { Clock } from '../../env/env.js';
+import { refusedWith } from '../refused.js';
+import { type Position, positionsIn, type Slots } from './cursor.js';
+
+export interface Shards<Request, Result> {
+  readonly clock: Clock;
+  readonly keyspaceId: number;
+  /** Of each shard, in order. */
+  readonly slots: readonly Slots[];
+  /** Runs the same operation on the shard of a slot. Streams go on when their replica moves. */
+  run(slot: number, request: Request): Promise<Result>;
+}
+
+/**
+ * Resolves when all shards have answered, with their results in order. Rejects as soon as one fails.
+ * @param release gets each result that is not used then
+ */
+export async function fromAllShards<Result>(
+  all: readonly Slots[],
+  ask: (slot: number, at: number) => Promise<Result>,
+  release?: (result: Result) => void,
+): Promise<Result[]> {
+  const asked = all.map((slots, at) =>
+    ask(slots[0], at).catch((error: unknown) => {
+      throw errorOfShard(error, slots);
+    }),
+  );
+  try {
+    return await Promise.all(asked);
+  } catch (error) {
+    for (const one of asked) one.then(release, () => undefined);
+    throw error;
+  }
+}
+
+/** Where a request starts in each shard; undefined: now. Refuses a revision number. */
+export function startOf(
+  shards: Pick<Shards<unknown, unknown>, 'keyspaceId' | 'slots'>,
+  cursor: string | undefined,
+  field: string,
+  revision: number | undefined,
+): readonly Position[] | undefined {
+  if ((revision ?? 0) === 0) return cursor === undefined ? undefined : positionsIn(cursor, shards);
+  const message = `a revision number works only within one slot, and this request is for several slots of a sharded keyspace. Use the cursor of a list or a watch instead, or a prefix with a complete tag, such as "{tag}"`;
+  throw refusedWith(field, message, 'a cursor', 'CROSS_SLOT');
+}
+
+/** The revisions in an error of one shard mean nothing to a caller with a cursor. */
+export function errorOfShard(error: unknown, [first, end]: Slots): unknown {
+  if (!(error instanceof KvorumError)) return error;
+  const slots = `slots ${first} to ${end - 1}`;
+  if (error.code === 'COMPACTED') {
+    const message = `the history of ${slots} at this cursor was deleted by compaction or a recovery; list the keys again, and go on from the cursor of that list`;
+    return new KvorumError('COMPACTED', message, { field: 'cursor' }, error);
+  }
+  if (error.code !== 'FUTURE_REVISION') return error;
+  const message = `the replica of ${slots} has not reached this cursor`;
+  return new KvorumError('FUTURE_REVISION', message, { field: 'cursor' }, error);
+}
