@@ -6,11 +6,14 @@ import type { AttemptOptions, Connections } from '../base/deps.js';
 
 /** The fields of bytes in requests that are not keys. */
 const notKeys: ReadonlySet<string> = new Set(['value']);
+/** Their key only chooses a slot, so an empty one does not mean all keys. */
+const withOptionalKey: ReadonlySet<string> = new Set([kvMethods.openSession.path, kvMethods.grantLease.path]);
 
 /** Connections that report each part of a request that reaches keys without `prefix`. */
 export function reportEscapes(real: Connections, prefix: string, report: (escape: string) => void): Connections {
   return inspected(real, (path, request) => {
     for (const part of partsOf(request)) {
+      if (Object.keys(part).length === 0 && withOptionalKey.has(path)) continue;
       if (!isBelow(part, prefix)) report(`${path} ${JSON.stringify(part)}`);
     }
   });
