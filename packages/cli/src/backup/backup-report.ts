@@ -28,6 +28,8 @@ export function reportBackup(start: string, content: BackupContent, fileBytes: n
 export interface RestoreLine {
   readonly commandName: string;
   readonly file: string;
+  /** Default: all keyspaces that are restoring. */
+  readonly name?: string;
   /** Undefined: the default. */
   readonly bump: number | undefined;
   /** The client address of a node; undefined if it is unknown. */
@@ -36,13 +38,20 @@ export interface RestoreLine {
 }
 
 /** The command that loads keyspaces from `file`, and what it may need besides. */
-export function keyspaceRestoreLines({ commandName, file, bump, address, isSecure }: RestoreLine): readonly string[] {
+export function keyspaceRestoreLines({
+  commandName,
+  file,
+  name,
+  bump,
+  address,
+  isSecure,
+}: RestoreLine): readonly string[] {
   const bound = parseAddress(address ?? '', 1);
   const reached = bound && formatAddress(isWildcard(bound.host) ? { ...bound, host: '127.0.0.1' } : bound);
   const endpoint = reached === undefined ? [] : ['-e', shellWord(isSecure === true ? `https://${reached}` : reached)];
   const flags = [...(bump === undefined ? [] : ['--bump-revision', bump]), ...endpoint];
   return [
-    `  ${[commandName, 'keyspace restore', shellWord(file), ...flags].join(' ')}`,
+    `  ${[commandName, 'keyspace restore', shellWord(file), name ?? [], flags].flat().join(' ')}`,
     '-e takes the client address of any node. With TLS, add --ca, --cert and --key, as for other commands.',
   ];
 }

@@ -86,7 +86,7 @@ async function recover({ stdout, commandName }: Terminal, flags: RecoverFlags): 
       else printLines(stdout, formatRecovered(recovered, commandName, raiseBy));
     }
   } catch (error) {
-    throw explainRecoveryFailure(error, dataDirs);
+    throw explainRecoveryFailure(error, dataDirs, file !== undefined);
   }
 }
 

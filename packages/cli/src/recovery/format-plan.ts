@@ -95,8 +95,8 @@ export function formatSaved(
       : [
           '',
           'Of several copies of a keyspace, the newest has the highest TERM, and then the highest LAST ENTRY.',
-          'To load the keyspaces that are restoring (or one, if you add its name):',
-          ...keyspaceRestoreLines({ commandName, file, bump: undefined, address: undefined }),
+          'Load each keyspace whose newest copy is in this file, with its name in place of NAME:',
+          ...keyspaceRestoreLines({ commandName, file, name: 'NAME', bump: undefined, address: undefined }),
         ]),
   ];
 }
@@ -144,21 +144,27 @@ function loadLines(
   if (saved === undefined) return [];
   const { file, keyspaces, missing } = saved;
   const address = addresses.advertiseClientAddress ?? addresses.clientAddress;
+  const rows = keyspaces.map(({ name, lastIndex, lastTerm, revision }) => [
+    name,
+    ...[lastIndex, lastTerm, revision].map(String),
+  ]);
+  const held = [
+    `These keyspaces are in ${file}:`,
+    ...formatTable(['KEYSPACE', 'LAST ENTRY', 'TERM', 'REVISION'], rows).map((line) => `  ${line}`),
+  ];
   const load = [
-    `When all nodes run, load the other keyspaces (${keyspaces.map(({ name }) => name).join(', ')}). Until then they refuse requests:`,
+    'When all nodes run, load the keyspaces. Until then they refuse requests:',
     ...keyspaceRestoreLines({ commandName, file, bump, address }),
   ];
+  const withoutCopy = `Without any copy, load a keyspace from a backup (${commandName} keyspace restore FILE NAME), or give it up (${commandName} keyspace drop NAME).`;
   return [
     '',
-    ...(keyspaces.length === 0 ? [] : load),
+    ...(keyspaces.length === 0 ? [] : held),
     ...missing.map(({ name, problem }) => `The keyspace ${name} waits for a restore: ${problem}.`),
-    'A surviving node whose directory was not given may have a missing keyspace, or a newer copy of one. Do not empty its directory. While it is stopped, save its copies, and load them first:',
+    'A surviving node whose directory was not given may have a missing keyspace, or a newer copy of one. Do not empty its directory. Before you load any keyspace, type this there, while that node is stopped:',
     saveLine(commandName),
-    ...(missing.length === 0
-      ? []
-      : [
-          `Without any copy, load a keyspace from a backup (${commandName} keyspace restore FILE NAME), or give it up (${commandName} keyspace drop NAME).`,
-        ]),
+    ...(keyspaces.length === 0 ? [] : load),
+    ...(missing.length === 0 ? [] : [withoutCopy]),
   ];
 }
 

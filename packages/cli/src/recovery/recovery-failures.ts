@@ -17,13 +17,17 @@ const endings: Readonly<Record<string, { readonly exit: ExitName; readonly hint?
 };
 
 /** Explains an error; unknown ones are returned unchanged. */
-export function explainRecoveryFailure(error: unknown, dataDirs: readonly string[]): unknown {
+export function explainRecoveryFailure(error: unknown, dataDirs: readonly string[], isSave = false): unknown {
   if (!(error instanceof Error) || error instanceof CommandError) return error;
   const code = 'code' in error && typeof error.code === 'string' ? error.code : '';
   if (error.name === 'DiskError' || error.name === 'StoreError') {
     const isFull = isDiskFull(error) || isDiskFull(error.cause);
     const hint = `The old data was not changed.${isFull ? ' Recovery needs disk space for a second copy of the data.' : ''}`;
-    return new CommandError('diskFailed', `the node was not recovered: ${error.message}`, { code, hint, cause: error });
+    return new CommandError(
+      'diskFailed',
+      `${isSave ? 'nothing was saved' : 'the node was not recovered'}: ${error.message}`,
+      { code, hint, cause: error },
+    );
   }
   const ending = endings[code];
   if (ending === undefined) return error;

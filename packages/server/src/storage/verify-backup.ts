@@ -16,6 +16,9 @@ export interface KeyspaceContent {
 }
 
 export interface BackedUpKeyspace extends KeyspaceContent, KeyspaceSettings {
+  /** The last log entry that it includes: of two copies, the newer has the higher term, then the higher index. */
+  readonly lastTerm: number;
+  readonly lastIndex: number;
   /** Its place in the file. */
   readonly offset: number;
   readonly bytes: number;
@@ -57,7 +60,15 @@ export async function verifyParts(chunks: AsyncIterable<Uint8Array>): Promise<Ve
     const { name, start } = part;
     const content = await verifySnapshot(part.chunks, part.shard);
     if (name === DEFAULT_PART.name) ofDefault = content;
-    keyspaces.push({ ...settingsOf(part), ...describe(content), offset: start, bytes: part.end() - start });
+    const { appliedTerm: lastTerm, appliedIndex: lastIndex } = content.meta;
+    keyspaces.push({
+      ...settingsOf(part),
+      ...describe(content),
+      lastTerm,
+      lastIndex,
+      offset: start,
+      bytes: part.end() - start,
+    });
   }
   const figures = describe(ofDefault ?? { meta: { ...INITIAL_META, currentRevision: 0 }, rows: 0 });
   return { content: { keyspace: DEFAULT_PART.name, ...figures, keyspaces, missing }, ofDefault };
