@@ -30,7 +30,7 @@ export const LONG = [
   // Recipes with thousands of jobs or waiters, and clients under restores.
   /^packages\/client\/src\/(recipes\/(lock|queue\/queue)|new-history)\./,
   // Backups of clusters with keyspaces, and a power failure at each step of a restore.
-  /^packages\/server\/src\/backup\//,
+  /^packages\/server\/src\/(backup\/|storage\/backup-format\.)/,
   // Keyspaces in the client, in the commands and in the node of `kvorum/testing`.
   /^packages\/(client\/src\/keyspaces|cli\/src\/commands\/keyspace-flag|server\/src\/embedded\/keyspaces)\./,
   // The demo and the command as processes.

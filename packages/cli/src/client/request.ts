@@ -93,7 +93,7 @@ export function ask(
     });
     if (typeof body !== 'function') request.end(body);
     else
-      sendStream(request, body(), () => timer.refresh()).catch((error: unknown) => {
+      sendStream(request, body(), () => timer.refresh()).catch((error: Error) => {
         reject(error);
         request.destroy();
       });

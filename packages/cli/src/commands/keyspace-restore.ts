@@ -68,7 +68,7 @@ async function restore(terminal: Terminal, file: string, name: string | undefine
       yield manifestRecord([keyspace]);
       yield* readBackupFile(file, progress, { start: offset, end: offset + bytes - 1 });
     }
-    const loaded = await uploadKeyspace(terminal, flags, keyspace.name, backup).finally(progress.stop);
+    const loaded = await uploadKeyspace(terminal, flags, keyspace.name, backup).finally(() => progress.stop());
     opening.add(loaded, (nodes) => {
       restored.push({ ...loaded, records, replicas: nodes });
       const where = `${nodes.length === 1 ? 'node' : 'nodes'} ${listed(nodes.map(String), 'and')}`;

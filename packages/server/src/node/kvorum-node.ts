@@ -94,7 +94,7 @@ export class LocalNode implements KvorumNode {
   constructor(node: RunningNode) {
     this.#node = node;
     this.execute = node.execute;
-    this.kv = { ...createKv(node.execute), backup: (options = {}) => node.backups.open(options, 'local') };
+    this.kv = { ...createKv(node.execute), backup: (options) => node.backups.open(options ?? {}, 'local') };
     this.cluster = node.cluster;
     this.closed = node.lifecycle.closed;
     this.clientAddress = node.ports.clientAddress;

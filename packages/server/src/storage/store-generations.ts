@@ -71,8 +71,11 @@ export class StoreGenerations implements ShardStores {
     return [...this.#open.values()].filter(({ isInUse }) => isInUse);
   }
 
-  list(): Promise<readonly number[]> {
-    return listStores(this.#deps.disk, this.#root);
+  async list(): Promise<readonly number[]> {
+    const { disk } = this.#deps;
+    if (!(await disk.exists(this.#root))) return [];
+    const shards = (await disk.list(this.#root)).flatMap((name) => numberAfter('shard-', name) ?? []);
+    return shards.sort((a, b) => a - b);
   }
 
   async remove(shard: number): Promise<void> {
@@ -92,12 +95,6 @@ export class StoreGenerations implements ShardStores {
   async close(): Promise<void> {
     await Promise.all([...this.#open.values()].map((store) => store.close()));
   }
-}
-
-/** The shards with a store, or with the remains of one, below `root`, in order. */
-export async function listStores(disk: Disk, root: string): Promise<readonly number[]> {
-  if (!(await disk.exists(root))) return [];
-  return (await disk.list(root)).flatMap((name) => numberAfter('shard-', name) ?? []).sort((a, b) => a - b);
 }
 
 /** A shard's store of a stopped node. */
@@ -206,9 +203,7 @@ export class GenerationStore implements ShardStore {
     return writeClockReading(this.#deps, this.#path, reading);
   }
 
-  saveIdentity(identity: ShardIdentity): Promise<void> {
-    return writeShardIdentity(this.#deps, this.#path, identity);
-  }
+  readonly saveIdentity = (identity: ShardIdentity) => writeShardIdentity(this.#deps, this.#path, identity);
 
   /** Opens the current generation, creates the first one if there is none, and removes everything else. */
   async start(): Promise<void> {

@@ -44,7 +44,11 @@ export async function readSaved(disk: Disk, file: string): Promise<BackupContent
       yield chunk.subarray(0, count);
     }
   }
-  return verifyBackup(chunks()).finally(() => source.close());
+  try {
+    return await verifyBackup(chunks());
+  } finally {
+    await source.close();
+  }
 }
 
 async function* chunksOf(deps: OfflineDeps, keyspaces: readonly KeyspacePlan[]): AsyncGenerator<Uint8Array> {

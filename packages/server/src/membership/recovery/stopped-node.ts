@@ -4,7 +4,7 @@ import type { Env } from '../../env/env.js';
 import type { StoreKind } from '../../storage/revision-store.js';
 import { isCount, isHexId, readChecksummed, ChecksummedFileError } from '../../storage/checksummed-file.js';
 import { readKeyspaceName } from '../../storage/shard-identity.js';
-import { listStores, type StoppedStore, openLeftStore } from '../../storage/store-generations.js';
+import { type StoppedStore, openLeftStore } from '../../storage/store-generations.js';
 import { type ReadableLog, readLog } from '../../storage/wal/recover.js';
 import type { RecoveredShard } from '../../storage/wal/wal.js';
 import { isPlaced } from '../placement/placement.js';
@@ -67,9 +67,11 @@ export class StoppedNode {
     const { disk } = this.#deps.env;
     const root = `${this.path}/shards`;
     const found = new Map<number, string | undefined>();
-    for (const shard of await listStores(disk, root))
-      if (isPlaced(shard) && (await disk.exists(`${root}/shard-${shard}/CURRENT`)))
-        found.set(shard, await readKeyspaceName(disk, `${root}/shard-${shard}`));
+    const names = (await disk.exists(root)) ? await disk.list(root) : [];
+    for (const shard of names.map((name) => Number(/^shard-(\d+)$/.exec(name)?.[1])).filter(isPlaced)) {
+      const path = `${root}/shard-${shard}`;
+      if (await disk.exists(`${path}/CURRENT`)) found.set(shard, await readKeyspaceName(disk, path));
+    }
     return found;
   }
 
