@@ -24,8 +24,13 @@ function look(shards: PlacedShards, lastIndex: number, commit = lastIndex): void
 }
 
 const cases: readonly (readonly [string, (shards: PlacedShards) => void, readonly string[]])[] = [
-  ['a learner is deleted', (shards) => shards.deleted(SHARD, 3), []],
-  ['a voter is deleted', (shards) => shards.deleted(SHARD, 2), ['voters are kept']],
+  ['a learner without its entry is deleted', (shards) => [look(shards, 5), shards.deleted(SHARD, 3)], []],
+  [
+    'a learner with its entry is deleted',
+    (shards) => [look(shards, 6), shards.deleted(SHARD, 3)],
+    ['members are kept'],
+  ],
+  ['a voter is deleted', (shards) => shards.deleted(SHARD, 2), ['members are kept']],
   ['a node outside is retired', (shards) => shards.retired(SHARD, new Map([[4, {}]])), []],
   ['a learner is retired', (shards) => shards.retired(SHARD, new Map([[3, {}]])), ['members are not retired']],
   ['a log loses entries that are not committed', (shards) => [look(shards, 6, 4), look(shards, 4)], []],

@@ -1,6 +1,6 @@
 /**
  * What must hold while replicas move and shards end. A node keeps the committed entries that it once had, also if its
- * replica was deleted in between. No voter's replica is deleted. A new voter has the entry that added it. A retired
+ * replica was deleted in between. No replica is deleted that votes, or may be about to. A new voter has the entry that added it. A retired
  * node is no member. A sealed shard never changes.
  */
 import type { ConfState } from '@kvorum/core/raft/snapshot.js';
@@ -77,11 +77,14 @@ export class PlacedShards {
   /** A node deletes its replica of a shard that has not ended. */
   deleted(shard: number, node: number): void {
     const newest = this.#newest.get(shard);
-    if (newest !== undefined && votersOf(newest.members).includes(node))
-      this.#violate(
-        'voters are kept',
-        `node ${node} deleted shard ${shard}, of which it is a voter at ${newest.index}`,
-      );
+    if (newest === undefined || !membersOf(newest.members).includes(node)) return;
+    // A learner that lacks the entry that added it may still act on its earlier removal.
+    const key = `${shard} ${node}`;
+    if (!votersOf(newest.members).includes(node) && (this.#kept.get(key) ?? 0) < (this.#addedAt.get(key) ?? 0)) return;
+    this.#violate(
+      'members are kept',
+      `node ${node} deleted shard ${shard}, of which it is a member at ${newest.index}`,
+    );
   }
 
   /** These nodes are retired, and the shard has not ended. */

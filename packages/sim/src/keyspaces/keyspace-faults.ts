@@ -5,7 +5,7 @@ import type { FaultyCluster } from '../faults/cluster-faults.js';
 import type { LoggedEvent, Machine } from '../machine/machine.js';
 import type { Violate } from '../run-report.js';
 import { perform } from '../workload/perform.js';
-import { pick, spread } from '../world/chance.js';
+import { chance, pick, spread } from '../world/chance.js';
 import type { ShardObserver } from './shard-observer.js';
 
 /** The only key that is ever corrupted. Nothing else uses it, because any node may forward a read to a corrupt replica. */
@@ -41,6 +41,18 @@ export class KeyspaceFaults {
     if (event !== logEvents.replicaCorrupt) return;
     if (shard !== this.#corruptShard) violate('only wrong replicas stop', `${name}: ${text}`);
     else if (isPlaced(shard)) this.#cluster.count('placed replica found corrupt');
+  }
+
+  /** After a restart, only the tombstone tells the node that it once had the replica. */
+  replicaRemoved(machine: Machine): void {
+    const cluster = this.#cluster;
+    if (!cluster.knobs.faults.includes('processKill') || !chance(cluster.random, 0.3)) return;
+    cluster.later(spread(cluster.random, 1, 300), () => {
+      if (!machine.isUp) return;
+      cluster.count('restart after a deletion');
+      machine.kill();
+      cluster.start(machine);
+    });
   }
 
   #die(): void {

@@ -58,9 +58,11 @@ export function drawKeyspaceKnobs(seed: number, fixed: FixedKnobs): Knobs {
     sureFaults: [],
     failpoints: dealKeyspaceFailpoints(hand),
     membershipEveryMs: Math.round(spread(random, 500, 1500)),
-    ...{ clients: 2, apiClients: 1, thinkMs: spread(random, 250, 600), keys: integerIn(random, 1, 12) },
+    ...{ clients: 2, thinkMs: spread(random, 250, 600), keys: integerIn(random, 1, 12) },
     ...{ lifeEveryMs: 4000, idleMinutes: 0, recipePrograms: 0, boundedReaders: 0.1 },
     ...card,
     ...definedOf(fixed),
+    // Watches and writers use the real client in any case, so nodes need their client port.
+    apiClients: Math.max(1, fixed.apiClients ?? 0),
   };
 }

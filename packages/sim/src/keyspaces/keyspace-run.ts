@@ -38,6 +38,7 @@ const WAIT_MS_MAX = 90_000;
 const EXTRA_ROUNDS_MAX = 8;
 /** Nodes leave and change their votes this much more rarely than keyspaces change. */
 const MEMBERS_SLOWER = 2;
+const FORWARDING_MS = 3_000;
 const MINUTE_MS = 60_000;
 
 /** A run in which one of these is lower proves too little. */
@@ -86,8 +87,9 @@ export class KeyspaceRun {
     this.#names = names;
     const observer = new ShardObserver({
       ...{ counts, violate },
-      onRegistry: (rows) => {
-        for (const one of names) one.follow(rows.find(({ name }) => name === one.name));
+      onRegistry: (before, after) => {
+        for (const one of names) one.follow(after.keyspaces.get(one.name));
+        this.#late.placementChanged(before, after);
       },
       onSealed: (shard, state) => {
         const load = names.flatMap(({ loads }) => loads).find((one) => one.shard === shard);
@@ -201,6 +203,8 @@ export class KeyspaceRun {
       if (this.#counts.count('names reused') === 0) operators.drop(name);
       else operators.alter(name, replicas > operators.replicasMin ? operators.replicasMin : this.#knobs.nodes);
       await this.#settle();
+      // Only while some nodes have no replica.
+      if (this.#counts.count('calls forwarded') < minimums['calls forwarded']) await this.#script.sleep(FORWARDING_MS);
     }
     this.#failpoints.stop();
   }
@@ -315,6 +319,7 @@ export class KeyspaceRun {
       onReplica: (machine, replica, isAdded) => {
         if (isAdded) this.#observer.added(machine, replica);
         else this.#observer.removed(machine, replica);
+        if (!isAdded) this.#ownFaults.replicaRemoved(machine);
         this.#late.replicaChanged(machine, replica.shard);
       },
       onReadBack: () => undefined,

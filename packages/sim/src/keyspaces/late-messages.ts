@@ -4,7 +4,7 @@
  * replica, when it has a new one, or minutes later.
  */
 import type { Message } from '@kvorum/core/raft/message.js';
-import { isPlaced } from '@kvorum/server/internal/membership/placement/placement.js';
+import { isPlaced, type Placement } from '@kvorum/server/internal/membership/placement/placement.js';
 import { SYSTEM_SHARD } from '@kvorum/server/internal/node/status.js';
 import type { FaultyCluster } from '../faults/cluster-faults.js';
 import type { Machine } from '../machine/machine.js';
@@ -15,11 +15,13 @@ const COPIED_SHARE = { usual: 0.02, rare: 0.5 } as const;
 const USUAL = /^Msg(App|Heartbeat|ReadIndex)/;
 const LATE_MS = [200, 120_000] as const;
 const DEAF_MS = [300, 6_000] as const;
+const AMBUSH_SHARE = 0.3;
 
 export class LateMessages {
   /** By machine and shard. */
   readonly #copies = new Map<string, Set<() => void>>();
   readonly #deafUntilMs = new Map<string, number>();
+  #faultsUntilMs = 0;
   #isStopped = false;
   readonly #cluster: FaultyCluster;
 
@@ -30,7 +32,8 @@ export class LateMessages {
   /** Makes nodes deaf for one shard, until the phase with faults is over. */
   start(): void {
     const { queue, knobs } = this.#cluster;
-    this.#deafenUntil(queue.nowMs + knobs.faultsMs);
+    this.#faultsUntilMs = queue.nowMs + knobs.faultsMs;
+    this.#deafenAtRandom();
   }
 
   stop(): void {
@@ -69,20 +72,39 @@ export class LateMessages {
       if (chance(random, 0.5)) queue.after(exponential(random, 300), deliver);
   }
 
-  #deafenUntil(endMs: number): void {
-    const cluster = this.#cluster;
-    const { queue, random, machines, knobs } = cluster;
-    queue.after(exponential(random, 2 * knobs.faultEveryMs), () => {
-      if (queue.nowMs >= endMs) return;
-      const { name, shards } = pick(random, machines);
-      const placed = [...(shards?.all ?? [])].map(({ shard }) => shard).filter(isPlaced);
-      const shard = placed.length > 0 && chance(random, 0.5) ? pick(random, placed) : SYSTEM_SHARD;
-      const forMs = Math.round(spread(random, ...DEAF_MS));
-      cluster.count('shard unheard');
-      cluster.log(`${name} hears nothing of shard ${shard} for ${forMs}`);
-      this.#deafUntilMs.set(`${name} ${shard}`, queue.nowMs + forMs);
-      this.#deafenUntil(endMs);
+  /** A move or a drop may have begun. Now and then, nodes that it concerns are the last to hear of it. */
+  placementChanged(before: Placement, after: Placement): void {
+    const { random, machines } = this.#cluster;
+    const machinesOf = (ids: readonly number[]): Machine[] => machines.filter(({ nodeId }) => ids.includes(nodeId));
+    for (const { id, keyspace, holders } of after.shards.values()) {
+      const old = machinesOf(before.shards.get(id)?.holders ?? []);
+      const added = machinesOf(holders).filter((machine) => !old.includes(machine));
+      const isDropped = before.keyspaces.get(keyspace)?.state !== after.keyspaces.get(keyspace)?.state;
+      if (old.length === 0 || (added.length === 0 && !isDropped) || !chance(random, AMBUSH_SHARE)) continue;
+      this.#deafen(pick(random, isDropped ? old : added), SYSTEM_SHARD);
+      if (!isDropped) this.#deafen(pick(random, old), id);
+    }
+  }
+
+  #deafenAtRandom(): void {
+    const { queue, random, machines, knobs } = this.#cluster;
+    queue.after(exponential(random, 4 * knobs.faultEveryMs), () => {
+      if (queue.nowMs >= this.#faultsUntilMs) return;
+      const machine = pick(random, machines);
+      const placed = [...(machine.shards?.all ?? [])].map(({ shard }) => shard).filter(isPlaced);
+      this.#deafen(machine, placed.length > 0 && chance(random, 0.5) ? pick(random, placed) : SYSTEM_SHARD);
+      this.#deafenAtRandom();
     });
+  }
+
+  #deafen({ name }: Machine, shard: number): void {
+    const cluster = this.#cluster;
+    const { nowMs } = cluster.queue;
+    if (nowMs >= this.#faultsUntilMs) return;
+    const forMs = Math.round(spread(cluster.random, ...DEAF_MS));
+    cluster.count('shard unheard');
+    cluster.log(`${name} hears nothing of shard ${shard} for ${forMs}`);
+    this.#deafUntilMs.set(`${name} ${shard}`, nowMs + forMs);
   }
 }
 

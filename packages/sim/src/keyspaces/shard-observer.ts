@@ -3,7 +3,7 @@
  * learns here what is true, whatever single nodes believe.
  */
 import type { StateMachine } from '@kvorum/core/kv/state-machine.js';
-import { isEnded, isPlaced, type KeyspaceRow } from '@kvorum/server/internal/membership/placement/placement.js';
+import { isEnded, isPlaced, type Placement } from '@kvorum/server/internal/membership/placement/placement.js';
 import { EMPTY_REGISTRY, type Registry } from '@kvorum/server/internal/membership/registry/registry.js';
 import { registryIn } from '@kvorum/server/internal/membership/registry/registry-shard.js';
 import { SYSTEM_SHARD } from '@kvorum/server/internal/node/status.js';
@@ -17,7 +17,7 @@ export interface ShardObserverDeps {
   readonly counts: Tally;
   readonly violate: Violate;
   /** These two are called in the turn of a node, which they must not disturb. */
-  readonly onRegistry: (keyspaces: readonly KeyspaceRow[]) => void;
+  readonly onRegistry: (before: Placement, after: Placement) => void;
   readonly onSealed: (shard: number, state: StateMachine) => void;
 }
 
@@ -72,8 +72,10 @@ export class ShardObserver {
 
   #readRegistry(state: StateMachine): void {
     if (state.currentRevision <= this.registry.revision) return;
+    const before = this.registry.placement;
     this.registry = registryIn(state).registry;
-    this.#deps.onRegistry([...this.registry.placement.keyspaces.values()]);
+    this.look();
+    this.#deps.onRegistry(before, this.registry.placement);
   }
 
   #applied({ shard, raw, confHistory }: Replica, state: StateMachine): void {

@@ -4,6 +4,7 @@
  */
 import type { Bug } from './bug.js';
 import { historyBugs } from './history-bugs.js';
+import { keyspaceBugs } from './keyspace-bugs.js';
 import { queueBugs } from './queue-bugs.js';
 import { raftBugs } from './raft-bugs.js';
 import { timeBugs } from './time-bugs.js';
@@ -383,4 +384,5 @@ export const bugs = {
   },
   ...queueBugs,
   ...historyBugs,
+  ...keyspaceBugs,
 } as const satisfies Readonly<Record<string, Bug>>;

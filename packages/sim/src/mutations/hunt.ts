@@ -51,7 +51,7 @@ const mereEnds: ReadonlySet<string> = new Set([
 ]);
 
 /** A run without progress may be caused by the bug, but also by the faults. */
-const standstills: ReadonlySet<string> = new Set(['liveness', 'convergence']);
+const standstills: ReadonlySet<string> = new Set(['liveness', 'convergence', 'placement settles']);
 
 /** A group costs a hundredth of a cluster, so a bug in the Raft core gets the groups of this many seeds first. */
 const GROUP_SEEDS_FIRST = 60;

@@ -21,6 +21,15 @@ const locking: FixedKnobs = {
 /** A small cluster that is restored and emptied. */
 const replaced: FixedKnobs = { ...restoreKnobs, nodes: 1 };
 
+/** Busy operators of keyspaces. Nodes often hear nothing of one shard, and connections break. */
+const moving: FixedKnobs = {
+  ...{ keyspaces: 2, nodes: 4, failpoints: [], faults: ['resetLink'], faultEveryMs: 300 },
+  ...{ membershipEveryMs: 400, lifeEveryMs: 0 },
+};
+
+/** Many calls are on their way at each moment. */
+const calling: FixedKnobs = { ...moving, nodes: 3, clients: 4, thinkMs: 100, latencyMs: 15 };
+
 const workloads: { readonly [Name in Mutation]?: FixedKnobs } = {
   damageInMiddleCut: { ...fewFeatures, nodes: 3, faults: ['damageNeeded'], faultEveryMs: 300, failpoints: [] },
   stalenessWithoutQuorum: {
@@ -52,6 +61,15 @@ const workloads: { readonly [Name in Mutation]?: FixedKnobs } = {
   watchResumedInOtherHistory: replaced,
   writeResentInOtherHistory: replaced,
   restoreKeepsRevision: replaced,
+  replicaCreatedEmpty: moving,
+  tombstoneForgotten: { ...moving, faults: ['processKill'], faultEveryMs: 5000, membershipEveryMs: 800 },
+  staleProofAccepted: { ...moving, nodes: 5 },
+  learnerPromotedEarly: moving,
+  heldNodeRetired: moving,
+  sealCheckedWhenProposed: calling,
+  nameFreedBeforeSeal: calling,
+  sealedShardAnswersRead: calling,
+  unknownWriteForwardedAgain: { ...calling, nodes: 4, faultEveryMs: 150 },
   lockTokenReused: { ...locking, faults: ['clientPause'], faultEveryMs: 500 },
   markNotChecked: { ...locking, recipePrograms: 6, faults: ['clientPause'], faultEveryMs: 500 },
   lateWorkerEndsJob: { ...locking, recipePrograms: 6, faults: ['clientPause'], faultEveryMs: 150, faultLastsMs: 3000 },
