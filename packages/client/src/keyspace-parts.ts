@@ -5,9 +5,11 @@
 import type { AbortListeners } from './base/abort-listeners.js';
 import type { Closer } from './base/closer.js';
 import type { ClientDeps } from './base/deps.js';
+import { ClientError } from './base/errors.js';
 import { KeyPrefix } from './base/key-prefix.js';
 import type { ResolvedClientOptions } from './base/options.js';
 import { Dispatcher } from './calls/dispatcher.js';
+import { type CallOptions, timeoutOf } from './kv/call-options.js';
 import type { Leases } from './kv/leases.js';
 import { Turns } from './kv/turns.js';
 import type { VerbDeps } from './kv/verb-deps.js';
@@ -53,7 +55,8 @@ export class KeyspaceParts {
     this.turns = new Turns(deps.clock);
     const untilLevel: VerbDeps['untilLevel'] = (level, timeoutMs, signal) =>
       servers.featureLevel >= level ? undefined : resolver.untilLevel(level, timeoutMs, signal);
-    const verbs = { dispatcher, untilLevel, timeoutMs: options.timeoutMs, prefix: KeyPrefix.none, closer };
+    const isSharded: VerbDeps['isSharded'] = (call) => this.#isSharded(call);
+    const verbs = { dispatcher, untilLevel, isSharded, timeoutMs: options.timeoutMs, prefix: KeyPrefix.none, closer };
     this.verbs = servers.isMain && !servers.isNamed ? verbs : this.#withUse(verbs);
     servers.onHistoryChanged = () => {
       // Calls first: what the listeners of a lease's signal write belongs to the new history.
@@ -77,6 +80,17 @@ export class KeyspaceParts {
   close(): Promise<void> {
     this.resolver.close();
     return this.dispatcher.close();
+  }
+
+  #isSharded(options: CallOptions): boolean | Promise<boolean> {
+    if (!this.servers.isNamed) return false;
+    const { signal } = options;
+    const asked = this.verbs.untilLevel(1, timeoutOf(options, this.verbs.timeoutMs), signal);
+    if (asked === undefined) return this.servers.shards !== undefined;
+    return asked.then(() => {
+      if (signal?.aborted === true) throw new ClientError('CANCELLED', 'the call was cancelled', {}, signal.reason);
+      return this.servers.shards !== undefined;
+    });
   }
 
   #withUse(verbs: VerbDeps): VerbDeps {

@@ -71,7 +71,8 @@ export class KvView extends KeyCalls implements Kv {
     this.json = new JsonView({ ...ownCalls, updates: this.#updates });
     const historyEnded: RecipeDeps['historyEnded'] = (consequence) => parts.servers.historyEnded(consequence);
     const { clock, random } = deps;
-    this.#recipes = { kv: this, prefix: verbs.prefix, clock, random, aborts, history, historyEnded };
+    const { prefix, isSharded } = verbs;
+    this.#recipes = { kv: this, prefix, isSharded, clock, random, aborts, history, historyEnded };
   }
 
   prefix(prefix: Bytes): Kv {
@@ -108,11 +109,11 @@ export class KvView extends KeyCalls implements Kv {
   }
 
   getMany(keys: readonly Bytes[], options: ReadOptions = none): Promise<(KeyValue | undefined)[]> {
-    return getMany(this, keys, options);
+    return getMany(this, this.#verbs, keys, options);
   }
 
   setMany(entries: Entries, options: SetManyOptions = none): Promise<SetManyResult> {
-    return setMany(this, this.#verbs.prefix, entries, options);
+    return setMany(this, this.#verbs, entries, options);
   }
 
   count(options: Omit<ListOptions, 'keysOnly'> = none): Promise<number> {
@@ -120,7 +121,7 @@ export class KvView extends KeyCalls implements Kv {
   }
 
   deletePrefix(prefix: Bytes, options: CallOptions = none): Promise<DeletePrefixResult> {
-    return deletePrefix(this, prefix, options);
+    return deletePrefix(this, this.#verbs, prefix, options);
   }
 
   watch(options: WatchOptions = none): Watch {

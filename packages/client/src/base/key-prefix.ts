@@ -2,7 +2,7 @@
  * Converts between the keys that a caller uses and the keys that are stored. Every key and range of a request comes
  * from here, because nothing else checks keys. So no call can leave the prefix of its `Kv`.
  */
-import { keyAfter, keyBytesMax, prefixEnd } from '@kvorum/protocol';
+import { hasTag, keyAfter, keyBytesMax, prefixEnd, slotOf } from '@kvorum/protocol';
 import { type Bytes, copyOf, toBytes } from './bytes.js';
 import { ClientError } from './errors.js';
 
@@ -22,6 +22,11 @@ export class KeyPrefix {
 
   private constructor(bytes: Uint8Array) {
     this.#bytes = bytes;
+  }
+
+  /** The slot of all its keys, if the prefix has a complete tag. */
+  get slot(): number | undefined {
+    return hasTag(this.#bytes) ? slotOf(this.#bytes) : undefined;
   }
 
   /** This prefix followed by another. It must leave room for a key of one byte. */

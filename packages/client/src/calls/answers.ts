@@ -26,6 +26,21 @@ export function resultsOf(response: Uint8Array, count: number): readonly BatchRe
   return results;
 }
 
+/**
+ * One response of StreamBatch: the calls that it answers, and their results. Throws if it does not fit.
+ * @param open the calls of the batch by position; undefined for those that were answered before
+ */
+export function partOf(
+  response: Uint8Array,
+  open: readonly (Operation | undefined)[],
+): { readonly indexes: readonly number[]; readonly results: readonly BatchResult[] } {
+  const part = kvMethods.streamBatch.response.decode(response);
+  const { results } = part;
+  const indexes = part.indexes.length === 0 && results.length > 0 ? [...open.keys()] : part.indexes;
+  if (results.length === indexes.length && indexes.every((at) => open[at] !== undefined)) return { indexes, results };
+  throw new Error(`${results.length} results do not fit the open operations of a batch of ${open.length}`);
+}
+
 /** Completes a call of a batch, or returns why it failed. */
 export function deliverResult(operation: Operation, result: BatchResult): Failure | undefined {
   const { code, message, error } = result;

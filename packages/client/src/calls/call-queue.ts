@@ -1,5 +1,6 @@
 /** Calls of one lane that wait to be sent. Retries come before new calls. */
 import { Fifo } from '../base/fifo.js';
+import type { LaneIndex } from '../servers/endpoint.js';
 import type { Session } from '../session/session.js';
 import type { Operation } from './operation.js';
 
@@ -18,6 +19,21 @@ function bytesOf(operation: Operation): number {
 /** Where new writes get their session from. Undefined: none is open yet. */
 export interface SessionSource {
   current(): Session | undefined;
+}
+
+/** The calls for one message. */
+export class Batch {
+  readonly operations: Operation[] = [];
+  bytes = 0;
+  /** A further call did not fit, or none may follow. */
+  isFull = false;
+}
+
+export type LaneQueues = Readonly<Record<LaneIndex, CallQueue>>;
+
+export function laneQueues(operationsMax: number, sessions: SessionSource | undefined): LaneQueues {
+  const queue = (): CallQueue => new CallQueue(operationsMax, sessions);
+  return [queue(), queue(), queue(), queue(), new CallQueue(1, sessions), new CallQueue(1, undefined)];
 }
 
 export class CallQueue {
@@ -68,25 +84,33 @@ export class CallQueue {
    * @param share the result of {@link share} at the start of this turn
    */
   take(share: number): Operation[] {
-    const operations: Operation[] = [];
+    const batch = new Batch();
+    this.fill(batch, share);
+    return batch.operations;
+  }
+
+  /** Like {@link take}, for a message that may already have calls from other queues. */
+  fill(batch: Batch, share: number): void {
+    const { operations } = batch;
     const byAnswer = this.#answerBytes === 0 ? share : Math.max(1, Math.floor(BATCH_BYTES_MAX / this.#answerBytes));
     const countMax = Math.min(this.#operationsMax, share, byAnswer);
-    for (let bytes = 0; operations.length < countMax; ) {
+    while (operations.length < countMax) {
       const queue = this.#again.length > 0 ? this.#again : this.#fresh;
       const operation = queue.peek();
-      if (operation === undefined) break;
+      if (operation === undefined) return;
       if (operation.isSettled) {
         queue.shift();
         continue;
       }
-      bytes += CALL_BYTES + bytesOf(operation);
+      const bytes = batch.bytes + CALL_BYTES + bytesOf(operation);
       if (operations.length > 0 && (operation.isAlone || bytes > BATCH_BYTES_MAX)) break;
-      if (operation.kind !== 'get' && !this.#stamp(operation)) break;
+      if (operation.kind !== 'get' && !this.#stamp(operation)) return;
       queue.shift();
       operations.push(operation);
+      batch.bytes = bytes;
       if (operation.isAlone) break;
     }
-    return operations;
+    batch.isFull = true;
   }
 
   /** Returns false if the write can't be sent yet. A retry keeps the number of its first attempt. */

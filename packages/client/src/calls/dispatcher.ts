@@ -2,8 +2,10 @@
  * Sends calls in batches and delivers the responses. Calls made in the same event loop turn share messages, and each
  * message goes to the best server at that moment. Only a few messages per server are in flight at a time, so more load
  * makes messages larger, not more frequent. Retries go through the same queue. A write is never retried if the servers
- * could apply it twice.
+ * could apply it twice. In a sharded keyspace, calls wait in `ShardQueues` instead.
  */
+import type { BatchResult } from '@kvorum/protocol/kvorum/v1/batch.js';
+import { kvMethods } from '@kvorum/protocol/kvorum/v1/kv.js';
 import { AbortListeners } from '../base/abort-listeners.js';
 import type { AttemptOptions, ClientDeps } from '../base/deps.js';
 import { backoffMs } from '../base/backoff.js';
@@ -21,15 +23,17 @@ import {
 } from '../servers/failure.js';
 import { REVISION_IS_VOID } from '../servers/history.js';
 import type { Servers } from '../servers/servers.js';
+import type { Shard } from '../servers/shard-map.js';
 import { SessionKeeper } from '../session/session-keeper.js';
-import { deliver, deliverResult, resultsOf } from './answers.js';
+import { deliver, deliverResult, partOf, resultsOf } from './answers.js';
 import { cancelledError, errorOf, isInDoubt, timeoutError } from './call-errors.js';
 import { attemptTimes, hasTimeForAnother } from './attempt-times.js';
 import { Deadlines } from './deadlines.js';
-import { CallQueue } from './call-queue.js';
+import { type CallQueue, type LaneQueues, laneQueues } from './call-queue.js';
 import { messageOf } from './messages.js';
 import { isRead, type Operation, STALE_ANSWERS_MAX } from './operation.js';
 import { decideRetry } from './retry.js';
+import { type ShardBatch, ShardQueues } from './shard-queues.js';
 
 /** The maximum number of microtasks that a batch waits while new calls keep arriving. */
 const HOPS_MAX = 8;
@@ -60,7 +64,8 @@ export class Dispatcher {
   readonly #deadlines: Deadlines;
   readonly #aborts = new AbortListeners();
   readonly #sessions: SessionKeeper | undefined;
-  readonly #queues: Readonly<Record<LaneIndex, CallQueue>>;
+  readonly #queues: LaneQueues;
+  readonly #shardQueues: ShardQueues;
   readonly #hop = (): void => this.#flushOrWait();
   #isFlushing = false;
   #hops = 0;
@@ -78,10 +83,15 @@ export class Dispatcher {
     this.#inFlightMax = options.maxBatchOperations === 1 ? SINGLES_IN_FLIGHT_MAX : options.maxBatchesInFlight;
     servers.onTried = () => this.#flushSoon();
     this.#deadlines = new Deadlines(deps.clock, (operation) => this.#expire(operation));
-    const waiter = { onSession: () => this.#flushSoon(), onNoSession: (failure: Failure) => this.#failWrites(failure) };
-    this.#sessions = options.session ? new SessionKeeper(deps, servers, options, waiter) : undefined;
-    const queue = (): CallQueue => new CallQueue(options.maxBatchOperations, this.#sessions);
-    this.#queues = [queue(), queue(), queue(), queue(), new CallQueue(1, this.#sessions), new CallQueue(1, undefined)];
+    this.#sessions = this.#newSessions(undefined);
+    this.#queues = laneQueues(options.maxBatchOperations, this.#sessions);
+    this.#shardQueues = new ShardQueues({
+      clock: deps.clock,
+      servers,
+      operationsMax: options.maxBatchOperations,
+      sessionsOf: (shard) => this.#newSessions(shard),
+      onRoom: () => this.#flushSoon(),
+    });
   }
 
   /** Queues a call. Its promise settles by its deadline at the latest. */
@@ -92,7 +102,7 @@ export class Dispatcher {
     }
     this.#deadlines.add(operation);
     if (signal !== undefined) this.#listen(operation, signal);
-    this.#queues[operation.lane].push(operation);
+    this.#queueFor(operation).push(operation);
     this.#submitted += 1;
     this.#flushSoon();
   }
@@ -123,13 +133,13 @@ export class Dispatcher {
     return true;
   }
 
-  /** Rejects all open calls and closes the session. */
+  /** Rejects all open calls and closes the sessions. */
   async close(): Promise<void> {
     this.#isClosed = true;
     for (const operation of this.#deadlines.all())
       this.#reject(operation, cancelledError(operation, undefined, this.#deps));
     this.#deadlines.close();
-    await this.#sessions?.close();
+    await Promise.all([this.#sessions?.close(), this.#shardQueues.close()]);
   }
 
   /**
@@ -138,6 +148,7 @@ export class Dispatcher {
    */
   leaveHistory(): void {
     this.#sessions?.forget();
+    this.#shardQueues.leaveHistory();
     const servers = this.#servers;
     for (const operation of this.#deadlines.all()) {
       if (operation.kind !== 'get') {
@@ -145,6 +156,27 @@ export class Dispatcher {
       } else if (operation.read.revision !== 0) this.#reject(operation, servers.historyEnded(REVISION_IS_VOID));
     }
     this.#flushSoon();
+  }
+
+  #newSessions(shard: Shard | undefined): SessionKeeper | undefined {
+    if (!this.#options.session) return undefined;
+    const waiter = {
+      onSession: () => this.#flushSoon(),
+      onNoSession: (failure: Failure) => this.#failWrites(shard, failure),
+    };
+    return new SessionKeeper(this.#deps, this.#servers, { ...this.#options, shard }, waiter);
+  }
+
+  #sessionsOf({ shardCalls }: Operation): SessionKeeper | undefined {
+    return shardCalls === undefined ? this.#sessions : shardCalls.sessions;
+  }
+
+  /** The queue that the caller puts the call into. */
+  #queueFor(operation: Operation): CallQueue {
+    const calls = (operation.shardCalls ??= this.#shardQueues.callsOf(operation));
+    if (calls === undefined) return this.#queues[operation.lane];
+    this.#shardQueues.markWaiting(calls, operation.lane);
+    return calls.queues[operation.lane];
   }
 
   #listen(operation: Operation, signal: AbortSignal): void {
@@ -187,19 +219,78 @@ export class Dispatcher {
 
   #pump(lane: LaneIndex): void {
     const queue = this.#queues[lane];
-    if (queue.length === 0) return;
     const isUnbatched = lane === Lane.singleWrite || lane === Lane.lease;
+    const inFlightMax = isUnbatched ? UNBATCHED_IN_FLIGHT_MAX : this.#inFlightMax;
+    if (this.#servers.isNamed) {
+      // Reads don't wait for the list of servers, but a batch of them must not mix shards that nobody knows yet.
+      if (!this.#servers.hasAsked && queue.length > 1) return;
+      if (this.#servers.shards !== undefined && !isUnbatched && lane !== Lane.write) this.#sortByShard(queue);
+      for (const batch of this.#shardQueues.take(lane, inFlightMax)) this.#sendForShards(batch);
+    }
+    if (queue.length === 0) return;
     const share = queue.share(isUnbatched || lane === Lane.write ? 1 : this.#servers.equals(lane));
     while (queue.length > 0) {
-      const endpoint = this.#servers.pick(lane, isUnbatched ? UNBATCHED_IN_FLIGHT_MAX : this.#inFlightMax);
+      const endpoint = this.#servers.pick(lane, inFlightMax);
       if (endpoint === undefined) return;
       const operations = queue.take(share);
       if (operations.length === 0) return;
-      this.#send(endpoint, lane, operations);
+      void this.#send(endpoint, lane, operations);
     }
   }
 
-  #send(endpoint: Endpoint, lane: LaneIndex, operations: readonly Operation[]): void {
+  /** For reads that were made before the shards were known. */
+  #sortByShard(queue: CallQueue): void {
+    while (queue.length > 0) for (const read of queue.take(queue.length)) this.#queueFor(read).push(read);
+  }
+
+  /** Resolves when the message has ended. Never rejects. */
+  #send(endpoint: Endpoint, lane: LaneIndex, operations: readonly Operation[]): Promise<void> {
+    const attempt = this.#beginAttempt(endpoint, lane, operations);
+    const { path, bytes } = messageOf(operations, this.#keyspace);
+    return endpoint.channel.unary(path, bytes, attempt).then(
+      (response) => this.#answered(endpoint, lane, operations, response),
+      (cause: unknown) => this.#failed(endpoint, lane, operations, cause),
+    );
+  }
+
+  #sendForShards(batch: ShardBatch): void {
+    const { endpoint, lane, operations, shards } = batch;
+    void (shards.size > 1 ? this.#stream(batch) : this.#send(endpoint, lane, operations)).then(() => {
+      this.#shardQueues.answered(batch, []);
+      this.#flushSoon();
+    });
+  }
+
+  /** Like `#send`, but results come as they are ready, so that no shard waits for another. */
+  async #stream(batch: ShardBatch): Promise<void> {
+    const { endpoint, lane, operations } = batch;
+    const attempt = this.#beginAttempt(endpoint, lane, operations);
+    const { bytes } = messageOf(operations, this.#keyspace);
+    const byIndex: (Operation | undefined)[] = [...operations];
+    let open: readonly Operation[] = operations;
+    try {
+      for await (const response of endpoint.channel.stream(kvMethods.streamBatch.path, bytes, attempt)) {
+        const { indexes, results } = partOf(response, byIndex);
+        this.#deliver(
+          endpoint,
+          indexes.map((at) => byIndex[at]),
+          results,
+        );
+        for (const at of indexes) byIndex[at] = undefined;
+        open = byIndex.filter((operation) => operation !== undefined);
+        if (results.length > 0)
+          for (const { queues } of batch.shards) queues[lane].answerSeen(results.length, response.length);
+        this.#shardQueues.answered(batch, open);
+        this.#flushSoon();
+      }
+      if (open.length > 0) throw new Error(`no results for ${open.length} of ${operations.length} operations`);
+      endpoint.inFlight[lane] -= 1;
+    } catch (cause) {
+      this.#failed(endpoint, lane, open, cause);
+    }
+  }
+
+  #beginAttempt(endpoint: Endpoint, lane: LaneIndex, operations: readonly Operation[]): AttemptOptions {
     let deadlineMs = 0;
     for (const operation of operations) {
       operation.isInFlight = true;
@@ -208,12 +299,8 @@ export class Dispatcher {
       if (operation.deadlineMs > deadlineMs) deadlineMs = operation.deadlineMs;
     }
     endpoint.sent(lane, operations.length);
-    const { path, bytes } = messageOf(operations, this.#keyspace);
     const { timeoutMs, answerMarginMs } = this.#attemptTimes(lane, deadlineMs);
-    endpoint.channel.unary(path, bytes, { timeoutMs, answerMarginMs, historyId: this.#servers.history.id }).then(
-      (response) => this.#answered(endpoint, lane, operations, response),
-      (cause: unknown) => this.#failed(endpoint, lane, operations, cause),
-    );
+    return { timeoutMs, answerMarginMs, historyId: this.#servers.history.id };
   }
 
   /**
@@ -228,39 +315,46 @@ export class Dispatcher {
   }
 
   #answered(endpoint: Endpoint, lane: LaneIndex, operations: readonly Operation[], response: Uint8Array): void {
-    let fault: Failure | undefined;
-    let again: Operation[] | undefined;
+    const [first] = operations;
     try {
-      const [only] = operations;
-      const results = operations.length === 1 ? undefined : resultsOf(response, operations.length);
-      if (results === undefined && only?.isSettled === false) {
-        deliver(only, response);
-        this.#settle(only);
-      }
-      for (let at = 0; results !== undefined && at < results.length; at += 1) {
-        const operation = operations[at];
-        const result = results[at];
-        if (operation === undefined || result === undefined || operation.isSettled) continue;
-        operation.isInFlight = false;
-        const failure = deliverResult(operation, result);
-        if (failure !== undefined && isAnswerFull(failure)) {
-          this.#againAlone(operation, lane);
-          continue;
+      if (operations.length > 1) this.#deliver(endpoint, operations, resultsOf(response, operations.length));
+      else {
+        if (first?.isSettled === false) {
+          deliver(first, response);
+          this.#settle(first);
         }
-        if (failure === undefined) this.#settle(operation);
-        else if (this.#fail(operation, failure, endpoint)) (again ??= []).push(operation);
-        fault ??= failure;
+        endpoint.succeeded();
       }
     } catch (cause) {
       this.#failed(endpoint, lane, operations, cause);
       return;
     }
     endpoint.inFlight[lane] -= 1;
-    this.#queues[lane].answerSeen(operations.length, response.length);
+    (first?.shardCalls?.queues ?? this.#queues)[lane].answerSeen(operations.length, response.length);
+    this.#flushSoon();
+  }
+
+  /** Completes or retries calls of a batch. */
+  #deliver(endpoint: Endpoint, operations: readonly (Operation | undefined)[], results: readonly BatchResult[]): void {
+    let fault: Failure | undefined;
+    let again: Operation[] | undefined;
+    for (let at = 0; at < results.length; at += 1) {
+      const operation = operations[at];
+      const result = results[at];
+      if (operation === undefined || result === undefined || operation.isSettled) continue;
+      operation.isInFlight = false;
+      const failure = deliverResult(operation, result);
+      if (failure !== undefined && isAnswerFull(failure)) {
+        this.#againAlone(operation);
+        continue;
+      }
+      if (failure === undefined) this.#settle(operation);
+      else if (this.#fail(operation, failure, endpoint)) (again ??= []).push(operation);
+      fault ??= failure;
+    }
     if (fault === undefined) endpoint.succeeded();
     else this.#servers.failed(endpoint, fault);
     if (again !== undefined) this.#later(again);
-    this.#flushSoon();
   }
 
   #failed(endpoint: Endpoint, lane: LaneIndex, operations: readonly Operation[], cause: unknown): void {
@@ -273,7 +367,7 @@ export class Dispatcher {
     for (const operation of operations) {
       operation.isInFlight = false;
       if (operation.isSettled) continue;
-      if (isSplit) this.#againAlone(operation, lane);
+      if (isSplit) this.#againAlone(operation);
       else if (this.#fail(operation, failure, endpoint)) again.push(operation);
     }
     if (again.length > 0) this.#later(again);
@@ -281,9 +375,9 @@ export class Dispatcher {
   }
 
   /** Repeats a read whose batch was too large. */
-  #againAlone(operation: Operation, lane: LaneIndex): void {
+  #againAlone(operation: Operation): void {
     operation.isAlone = true;
-    this.#queues[lane].pushAgain(operation);
+    this.#queueFor(operation).pushAgain(operation);
   }
 
   /** Handles a failed attempt. Returns true if the call must be retried after a delay. */
@@ -294,20 +388,22 @@ export class Dispatcher {
       this.#settle(operation);
       return false;
     }
+    operation.shardCalls?.shard.failed(endpoint, failure, this.#deps.clock.nowMs());
     const { session, isMaybeDone, attempts, lane } = operation;
     const isOnce = session !== undefined || lane === Lane.lease;
     const call = { isWrite: !isRead(operation), isOnce, isMaybeDone };
     const decision = decideRetry(call, failure);
     operation.lastFailure = moreTelling(operation.lastFailure, failure);
     if (!failure.isNotDone) operation.isMaybeDone = true;
-    if (failure.error.code === 'SESSION_EXPIRED' && session !== undefined) this.#sessions?.expired(session);
+    if (failure.error.code === 'SESSION_EXPIRED' && session !== undefined)
+      this.#sessionsOf(operation)?.expired(session);
     switch (decision) {
       case 'fail':
         this.#reject(operation, errorOf(call, failure, endpoint.address));
         return false;
       case 'newSession':
         operation.session = undefined;
-        this.#queues[operation.lane].pushAgain(operation);
+        this.#queueFor(operation).pushAgain(operation);
         return false;
       case 'elsewhere':
         if (isTooStale(failure) ? !nextForStale(operation) : attempts > 1) return true;
@@ -334,19 +430,20 @@ export class Dispatcher {
   #again(operation: Operation): void {
     const { lane, deadlineMs, timeoutMs } = operation;
     if (!isNumbered(lane) || hasTimeForAnother(deadlineMs - this.#deps.clock.nowMs(), timeoutMs)) {
-      this.#queues[lane].pushAgain(operation);
+      this.#queueFor(operation).pushAgain(operation);
     }
   }
 
-  #failWrites(failure: Failure): void {
+  #failWrites(shard: Shard | undefined, failure: Failure): void {
     for (const operation of this.#deadlines.all()) {
       if (!isNumbered(operation.lane) || operation.session !== undefined) continue;
+      if (operation.shardCalls?.shard !== shard) continue;
       this.#reject(operation, errorOf({ isWrite: true, isOnce: false, isMaybeDone: false }, failure, undefined));
     }
   }
 
   #expire(operation: Operation): void {
-    const waitedFor = isNumbered(operation.lane) ? this.#sessions?.lastFailure : undefined;
+    const waitedFor = isNumbered(operation.lane) ? this.#sessionsOf(operation)?.lastFailure : undefined;
     this.#reject(operation, timeoutError(operation, (operation.lastFailure ?? waitedFor)?.error));
     this.#flushSoon();
   }

@@ -7,6 +7,7 @@ import type { LaneIndex } from '../servers/endpoint.js';
 import { Consistency, type GetResponse } from '@kvorum/protocol/kvorum/v1/read.js';
 import type { Failure } from '../servers/failure.js';
 import type { Session } from '../session/session.js';
+import type { ShardCalls } from './shard-queues.js';
 
 /** Consistency of a read, as in the protocol. */
 export interface ReadFields {
@@ -70,6 +71,8 @@ interface OperationBase {
   staleAnswers: number;
   /** The most informative failure so far. */
   lastFailure: Failure | undefined;
+  /** Undefined unless the call goes to one shard of a sharded keyspace. */
+  shardCalls: ShardCalls | undefined;
   /** Session and sequence number of the first attempt. All retries use the same. */
   session: Session | undefined;
   sequence: number;
@@ -118,6 +121,8 @@ export interface WriteOperation<Response = unknown> extends OperationBase {
 /** A call that can't be batched. */
 export interface SingleOperation extends OperationBase {
   readonly kind: 'single';
+  /** A stored key or the id of a lease, which decides the slot. Undefined if the call is about all slots. */
+  readonly target: Uint8Array | bigint | undefined;
   readonly path: string;
   readonly encode: (keyspace: string, session: SessionFields) => Uint8Array;
   /** Throws if the response can't be decoded. */
@@ -142,6 +147,7 @@ export function newState(): Pick<
   | 'attempts'
   | 'staleAnswers'
   | 'lastFailure'
+  | 'shardCalls'
   | 'session'
   | 'sequence'
   | 'stopListening'
@@ -157,6 +163,7 @@ export function newState(): Pick<
     attempts: 0,
     staleAnswers: 0,
     lastFailure: undefined,
+    shardCalls: undefined,
     session: undefined,
     sequence: 0,
     stopListening: undefined,

@@ -50,7 +50,7 @@ export class JsonView {
 
   /**
    * Watches keys with JSON values. Fails with INVALID_ARGUMENT at a value that is not JSON; to skip it, watch again
-   * from the error's `revision` + 1.
+   * from the error's `revision` + 1. A watch of several slots cannot skip it: use `kv.watch` for such values.
    */
   watch<T = unknown>(options: WatchOptions = {}): Watch<JsonValue<T>> {
     return this.#client.watch(options, jsonBatches<T>);
@@ -73,19 +73,21 @@ export class JsonView {
 }
 
 /** The batch, or the part of it before the first value that is not JSON, followed by the error. */
-function* jsonBatches<T>({ revision, events, isFragment }: WatchBatch): Generator<WatchBatch<JsonValue<T>>> {
+function* jsonBatches<T>(batch: WatchBatch): Generator<WatchBatch<JsonValue<T>>> {
   const read: WatchEvent<JsonValue<T>>[] = [];
-  for (const event of events) {
+  for (const event of batch.events) {
     try {
       read.push(jsonEvent<T>(event));
     } catch (cause) {
       const isOfOne = read.at(-1)?.revision === event.revision;
-      if (read.length > 0) yield { revision: event.revision - 1, events: read, isFragment: isOfOne };
+      // A part of a batch would have no cursor.
+      if (read.length > 0 && batch.cursor === undefined)
+        yield { revision: event.revision - 1, events: read, isFragment: isOfOne };
       const message = cause instanceof Error ? cause.message : String(cause);
       throw new ClientError('INVALID_ARGUMENT', message, { field: 'value', revision: event.revision }, cause);
     }
   }
-  yield { revision, events: read, isFragment };
+  yield { ...batch, events: read };
 }
 
 function jsonEvent<T>({ type, key, revision, kv, prevKv, expired }: WatchEvent): WatchEvent<JsonValue<T>> {

@@ -1,6 +1,6 @@
-/** The result of `list()`: its rows one by one, and their common revision. */
+/** The result of `list()`: its rows one by one, and their common revision or their cursor. */
 import { showCaller, toCaller } from '../base/caller-line.js';
-import { ClientError } from '../base/errors.js';
+import { ClientError, invalidArgument } from '../base/errors.js';
 import type { KeyValue } from '../base/key-value.js';
 
 /** A promise that is resolved from outside. If it rejects and nobody awaits it, nothing happens. */
@@ -18,6 +18,9 @@ export class Deferred<T> {
   }
 }
 
+/** Where a list is read: at a revision, or at a cursor if it has several slots of a sharded keyspace. */
+export type ListPosition = number | string;
+
 /**
  * An async iterator over rows in key order, or in reverse. It can be read only once. Breaking out of the loop ends the list.
  * @example
@@ -27,7 +30,7 @@ export class Deferred<T> {
  */
 export class KeyList<Row = KeyValue> implements AsyncIterableIterator<Row, undefined, undefined> {
   readonly #pages: AsyncGenerator<readonly Row[], undefined, undefined>;
-  readonly #revision: Deferred<number>;
+  readonly #position: Deferred<ListPosition>;
   #page: readonly Row[] = [];
   #at = 0;
   /** The number of {@link KeyList.next} calls that are waiting for a page, and the latest such call. */
@@ -37,23 +40,36 @@ export class KeyList<Row = KeyValue> implements AsyncIterableIterator<Row, undef
   #ahead: Promise<void> | undefined = undefined;
   #hasBegun = false;
 
-  /** @param revision must settle before the first page, or before the end */
-  constructor(pages: AsyncGenerator<readonly Row[], undefined, undefined>, revision: Deferred<number>) {
+  /** @param position must settle before the first page, or before the end */
+  constructor(pages: AsyncGenerator<readonly Row[], undefined, undefined>, position: Deferred<ListPosition>) {
     this.#pages = pages;
-    this.#revision = revision;
+    this.#position = position;
   }
 
   /**
    * The revision at which the list is read, even if the list is empty. A watch from the next revision misses nothing.
-   * Rejects with the same errors as reading the rows.
+   * Rejects with the same errors as reading the rows, and with CROSS_SLOT if the list has a {@link KeyList.cursor}.
    */
   revision(): Promise<number> {
-    if (!this.#hasBegun) {
-      this.#hasBegun = true;
-      this.#ahead = this.#fill();
-      this.#ahead.catch(() => undefined);
-    }
-    return toCaller(this.#revision.promise);
+    return this.#positionAs((position) => {
+      if (typeof position === 'number') return position;
+      const message =
+        'this list covers several slots of a sharded keyspace, so it has no single revision; use watch({ cursor: await list.cursor() }), or list a prefix with a complete {tag}';
+      throw new ClientError('CROSS_SLOT', message, { field: 'revision' });
+    });
+  }
+
+  /**
+   * For a list of several slots of a sharded keyspace: a watch from this cursor misses nothing. Rejects with the same
+   * errors as reading the rows, and with INVALID_ARGUMENT if the list has a {@link KeyList.revision}.
+   */
+  cursor(): Promise<string> {
+    return this.#positionAs((position) => {
+      if (typeof position === 'string') return position;
+      const message =
+        'only a list of several slots of a sharded keyspace has a cursor; use watch({ fromRevision: (await list.revision()) + 1 })';
+      throw invalidArgument('cursor', message);
+    });
   }
 
   /** All remaining rows. */
@@ -65,7 +81,7 @@ export class KeyList<Row = KeyValue> implements AsyncIterableIterator<Row, undef
 
   /** Converts each row. */
   map<Other>(change: (row: Row) => Other): KeyList<Other> {
-    return new KeyList(changed(this, change), this.#revision);
+    return new KeyList(changed(this, change), this.#position);
   }
 
   next(): Promise<IteratorResult<Row, undefined>> {
@@ -83,7 +99,7 @@ export class KeyList<Row = KeyValue> implements AsyncIterableIterator<Row, undef
   async return(): Promise<IteratorReturnResult<undefined>> {
     this.#hasBegun = true;
     this.#page = [];
-    this.#revision.reject(
+    this.#position.reject(
       new ClientError(
         'CANCELLED',
         'the revision of the list is unknown, because the loop was left before the server had answered; read at least one key first',
@@ -97,6 +113,15 @@ export class KeyList<Row = KeyValue> implements AsyncIterableIterator<Row, undef
 
   [Symbol.asyncIterator](): this {
     return this;
+  }
+
+  #positionAs<T>(check: (position: ListPosition) => T): Promise<T> {
+    if (!this.#hasBegun) {
+      this.#hasBegun = true;
+      this.#ahead = this.#fill();
+      this.#ahead.catch(() => undefined);
+    }
+    return toCaller(this.#position.promise.then(check));
   }
 
   #take(): IteratorResult<Row, undefined> {
@@ -132,7 +157,7 @@ export class KeyList<Row = KeyValue> implements AsyncIterableIterator<Row, undef
       while (this.#at >= this.#page.length) {
         const { done, value } = await this.#pages.next();
         if (done === true) {
-          this.#revision.reject(
+          this.#position.reject(
             new ClientError(
               'INTERNAL',
               'the answer to a list has no revision; check that the address belongs to a kvorum node',
@@ -144,7 +169,7 @@ export class KeyList<Row = KeyValue> implements AsyncIterableIterator<Row, undef
         this.#at = 0;
       }
     } catch (error) {
-      this.#revision.reject(error);
+      this.#position.reject(error);
       throw error;
     }
   }

@@ -3,11 +3,13 @@
  * counts from when it sent the keep-alive, which is earlier. So the holder learns that a lease has expired before
  * anyone else can. Servers don't count time without a quorum, so they may still have such a lease: the client revokes it.
  */
+import { slotCount, slotOf } from '@kvorum/protocol';
 import { kvMethods } from '@kvorum/protocol/kvorum/v1/kv.js';
+import type { Bytes } from '../base/bytes.js';
 import { checkOptions } from '../base/call-options-check.js';
 import type { Closer } from '../base/closer.js';
 import type { ClientClock, ClientDeps, Scheduled } from '../base/deps.js';
-import { ClientError } from '../base/errors.js';
+import { ClientError, invalidArgument } from '../base/errors.js';
 import { Lane } from '../servers/endpoint.js';
 import type { Servers } from '../servers/servers.js';
 import { type CallOptions, checkCallOptions, type Duration, durationMs, timeoutOf } from './call-options.js';
@@ -17,6 +19,11 @@ import type { VerbDeps } from './verb-deps.js';
 export interface LeaseOptions extends CallOptions {
   /** How long the lease survives without keep-alives, for example after this program dies. At least 100 ms. */
   readonly ttl: Duration;
+  /**
+   * In a sharded keyspace, the lease holds only keys with the slot of this key, which need not exist. Required there,
+   * unless the prefix of this `Kv` has a `{tag}`. Other keyspaces don't need it.
+   */
+  readonly key?: Bytes | undefined;
 }
 
 /** Keys that are set with a lease are deleted together when it ends. In JSON, its `id` is text. */
@@ -43,7 +50,9 @@ export interface LeaseInfo {
   readonly remainingMs: number;
 }
 
-const names: ReadonlySet<string> = new Set(['signal', 'timeoutMs', 'ttl']);
+const names: ReadonlySet<string> = new Set(['signal', 'timeoutMs', 'ttl', 'key']);
+const KEY_NEEDED =
+  "in a sharded keyspace a lease holds only keys of one slot, so it needs the option key; for example, lease({ ttl: '10s', key: '{node1}' }) can hold all keys with the tag {node1}";
 const TTL_MS_MIN = 100;
 /** Leases in one answer of a list. The timeout applies to each answer. */
 const LIST_PAGE_LEASES = 5_000;
@@ -112,13 +121,17 @@ export class Leases {
     const ttlMs = durationMs('ttl', options.ttl, TTL_MS_MIN);
     const timeoutMs = timeoutOf(options, verbs.timeoutMs);
     const endMs = clock.nowMs() + timeoutMs;
-    for (let leftMs = timeoutMs; ; leftMs = Math.ceil(endMs - clock.nowMs())) {
+    const slot = options.key === undefined ? verbs.prefix.slot : slotOf(verbs.prefix.key(options.key));
+    const isSharded = slot === undefined && verbs.isSharded(options);
+    if (isSharded !== false && (await isSharded)) throw invalidArgument('key', KEY_NEEDED);
+    const firstMs = isSharded === false ? timeoutMs : Math.ceil(endMs - clock.nowMs());
+    for (let leftMs = firstMs; ; leftMs = Math.ceil(endMs - clock.nowMs())) {
       if (leftMs <= 0)
         throw new ClientError(
           'TIMEOUT',
           `could not create a lease within ${timeoutMs} ms: no answer came in time for a ttl of ${ttlMs} ms; use a longer ttl, or check the cluster with kvorum health`,
         );
-      const id = this.#newId();
+      const id = this.#newId(slot);
       const sent = await this.#ask(verbs, id, ttlMs, { signal: options.signal, timeoutMs: leftMs });
       if (verbs.closer.isClosed) throw verbs.closer.error();
       if (sent !== undefined && msSince(sent, clock) < ttlMs * (1 - MARGIN_PART))
@@ -134,7 +147,9 @@ export class Leases {
     do {
       const page = { cursor, limit: LIST_PAGE_LEASES };
       const encode = (keyspace: string): Uint8Array => request.encode({ keyspace, ...page });
-      const answer = response.decode(await singleCall(verbs, { path, lane: Lane.lease, encode }, options));
+      const answer = response.decode(
+        await singleCall(verbs, { path, lane: Lane.lease, encode, target: undefined }, options),
+      );
       for (const { lease, ttlMs, remainingMs } of answer.leases) all.push(leaseInfo(lease, ttlMs, remainingMs));
       cursor = answer.cursor;
     } while (cursor !== 0);
@@ -198,7 +213,7 @@ export class Leases {
       return request.encode({ keyspace, ttlMs, lease: id });
     };
     try {
-      await singleCall(verbs, { path, lane: Lane.lease, encode }, options);
+      await singleCall(verbs, { path, lane: Lane.lease, encode, target: id }, options);
       return sent.at(-1);
     } catch (error) {
       if (!(error instanceof ClientError) || error.code !== 'LEASE_EXISTS') throw error;
@@ -207,9 +222,12 @@ export class Leases {
     }
   }
 
-  #newId(): bigint {
+  /** @param slot becomes the low bits of the id */
+  #newId(slot: number | undefined): bigint {
     const half = (): bigint => BigInt(Math.floor(this.#deps.random.next() * 2 ** 32));
-    return (half() << 32n) | half() | 1n;
+    const id = (half() << 32n) | half() | 1n;
+    const slots = BigInt(slotCount);
+    return slot === undefined ? id : ((id / slots) | 1n) * slots + BigInt(slot);
   }
 }
 
@@ -360,7 +378,7 @@ class KeptLease implements Lease {
       sent = now(clock);
       return request.encode({ keyspace, lease: this.id });
     };
-    await singleCall(verbs, { path, lane: Lane.lease, encode }, options);
+    await singleCall(verbs, { path, lane: Lane.lease, encode, target: this.id }, options);
     return sent;
   }
 }

@@ -1,8 +1,9 @@
 /**
  * Lists keys as one stream of rows at one revision. If a server is lost, the list continues on another, after the last
- * row and at the same revision. So there are no gaps and no repeats. A count is retried in the same way.
+ * row and at the same revision. So there are no gaps and no repeats. A count is retried in the same way. The
+ * server merges a list of several slots, which has a cursor in place of the revision.
  */
-import { keyAfter } from '@kvorum/protocol';
+import { cursorHeader, keyAfter } from '@kvorum/protocol';
 import { kvMethods } from '@kvorum/protocol/kvorum/v1/kv.js';
 import type { ListRequest } from '@kvorum/protocol/kvorum/v1/read.js';
 import type { AbortListeners } from '../base/abort-listeners.js';
@@ -22,7 +23,7 @@ import { type History, REVISION_IS_VOID } from '../servers/history.js';
 import type { Servers } from '../servers/servers.js';
 import { type Duration, laneOf, listNames, type ReadOptions, readFields, timeoutOf } from './call-options.js';
 import { KeyValue, pageOf } from '../base/key-value.js';
-import { KeyList, Deferred } from './key-list.js';
+import { Deferred, KeyList, type ListPosition } from './key-list.js';
 
 export interface ListOptions extends ReadOptions {
   /** Keys that begin with this. Can be combined with `start` and `end`. */
@@ -54,8 +55,8 @@ export interface ListDeps {
 
 /** The request and its progress, in stored keys. */
 interface Listing {
-  /** The revision of the rows, once a server has sent it. */
-  readonly firstRevision: Deferred<number>;
+  /** The revision or cursor of the rows, once a server has sent it. */
+  readonly position: Deferred<ListPosition>;
   readonly read: ReadFields;
   readonly prefix: Uint8Array;
   start: Uint8Array;
@@ -70,6 +71,8 @@ interface Listing {
   rows: number;
   /** Undefined until a server has sent it. */
   revision: number | undefined;
+  /** Empty until a server has sent one. */
+  cursor: string;
   failures: number;
   /** How many servers had data that was too old. */
   staleAnswers: number;
@@ -85,8 +88,8 @@ const readCall = { isWrite: false, isOnce: false, isMaybeDone: false };
 
 /** Sends nothing before the first row is read. Reading rejects with INVALID_ARGUMENT if an argument is wrong. */
 export function listKeys(list: ListDeps, options: ListOptions): KeyList {
-  const firstRevision = new Deferred<number>();
-  return new KeyList(withRetries(list, options, firstRevision, pagesFrom), firstRevision);
+  const position = new Deferred<ListPosition>();
+  return new KeyList(withRetries(list, options, position, pagesFrom), position);
 }
 
 /** The number of rows that the list would have. */
@@ -105,11 +108,11 @@ export async function countKeys(list: ListDeps, options: ListOptions): Promise<n
 async function* withRetries<Part>(
   list: ListDeps,
   options: ListOptions,
-  firstRevision: Deferred<number>,
+  position: Deferred<ListPosition>,
   attempt: (list: ListDeps, listing: Listing, endpoint: Endpoint) => AsyncIterable<Part>,
 ): AsyncGenerator<Part, undefined, undefined> {
   const ended = new AbortController();
-  const listing = listingOf(list, options, ended.signal, firstRevision);
+  const listing = listingOf(list, options, ended.signal, position);
   const { signal } = options;
   const ends = [list.closer.onClose(() => ended.abort())];
   if (signal !== undefined) ends.push(list.aborts.listen(signal, () => ended.abort(signal.reason)));
@@ -117,7 +120,8 @@ async function* withRetries<Part>(
   try {
     while (listing.limit === 0 || listing.rows < listing.limit) {
       if (listing.signal.aborted) throw cancelled(list, listing);
-      const endpoint = await list.servers.choose(hasGivenUpFollowers(listing) ? Lane.leaderRead : laneOf(listing.read));
+      const lane = hasGivenUpFollowers(listing) ? Lane.leaderRead : laneOf(listing.read);
+      const endpoint = await list.servers.choose(lane, list.servers.shards?.ofKeys(listing));
       const hasRevision = listing.revision !== undefined || listing.read.revision !== 0;
       if (hasRevision && listing.history !== list.servers.history) throw list.servers.historyEnded(REVISION_IS_VOID);
       listing.history = list.servers.history;
@@ -142,7 +146,7 @@ function listingOf(
   list: ListDeps,
   options: ListOptions,
   signal: AbortSignal,
-  firstRevision: Deferred<number>,
+  position: Deferred<ListPosition>,
 ): Listing {
   const read = readFields(options, listNames);
   const { limit = 0, keysOnly = false, reverse = false } = options;
@@ -152,7 +156,7 @@ function listingOf(
     throw invalidArgument('reverse', `reverse is ${String(reverse)}; allowed: true or false`);
   const timeoutMs = timeoutOf(options, list.timeoutMs);
   return {
-    firstRevision,
+    position,
     read,
     ...list.prefix.listRange(options),
     limit,
@@ -163,6 +167,7 @@ function listingOf(
     history: list.servers.history,
     rows: 0,
     revision: undefined,
+    cursor: '',
     failures: 0,
     staleAnswers: 0,
     untilMs: list.deps.clock.nowMs() + timeoutMs,
@@ -197,12 +202,12 @@ async function* pagesFrom(
       historyId: listing.history.id,
       onHeaders: (headers) => {
         isInOrder ||= headers.get(REVERSE_HEADER) === 'true';
-        if (isInOrder) pinRevision(listing, Number(headers.get(REVISION_HEADER) ?? 0));
+        if (isInOrder) pinPosition(listing, Number(headers.get(REVISION_HEADER) ?? 0), headers.get(cursorHeader));
       },
     })) {
       if (!isInOrder) break;
       const page = part instanceof Uint8Array ? pageOf([part]) : part;
-      pinRevision(listing, page.revision);
+      pinPosition(listing, page.revision);
       const last = page.rows.at(-1);
       if (last === undefined) continue;
       giveUpMs = Number.POSITIVE_INFINITY;
@@ -263,16 +268,17 @@ function partsFrom(
   return channel.list?.(request, options) ?? channel.stream(path, codec.encode(request), options);
 }
 
-/** Pins the revision for the rest of the list, even if it continues on another server. */
-function pinRevision(listing: Listing, revision: number): void {
-  if (listing.revision !== undefined || !(revision > 0)) return;
+/** Pins the revision or cursor for the rest of the list, even if it continues on another server. */
+function pinPosition(listing: Listing, revision: number, cursor = ''): void {
+  if (listing.revision !== undefined || !(revision > 0 || cursor !== '')) return;
   listing.revision = revision;
-  listing.firstRevision.resolve(revision);
+  listing.cursor = cursor;
+  listing.position.resolve(cursor === '' ? revision : cursor);
 }
 
 /** A request for the remaining rows. Once the revision is known, every server waits until it has reached it. */
 function requestOf(list: ListDeps, listing: Listing): ListRequest {
-  const { prefix, start, end, limit, keysOnly, reverse, rows, revision } = listing;
+  const { prefix, start, end, limit, keysOnly, reverse, rows, revision, cursor } = listing;
   const read = revision === undefined ? readAfter(listing.read, listing.staleAnswers) : newestOf(listing.read);
   return {
     ...read,
@@ -284,7 +290,7 @@ function requestOf(list: ListDeps, listing: Listing): ListRequest {
     keysOnly,
     reverse,
     limit: limit === 0 ? 0 : limit - rows,
-    cursor: '',
+    cursor,
   };
 }
 
@@ -298,7 +304,7 @@ async function pauseAfter(list: ListDeps, listing: Listing, endpoint: Endpoint, 
   if (listing.signal.aborted) throw cancelled(list, listing);
   if (cause instanceof ClientError) throw cause;
   const failure = naming(failureOf(cause), endpoint.address);
-  list.servers.failed(endpoint, failure);
+  list.servers.failed(endpoint, failure, list.servers.shards?.ofKeys(listing));
   if (isTooStale(failure)) listing.staleAnswers += 1;
   if (decideRetry(readCall, failure) === 'fail') throw errorOf(readCall, failure, endpoint.address);
   listing.failures += 1;

@@ -1,10 +1,15 @@
 /** Calls for many keys, made of single calls that are sent in batches. */
+import { hasTag, slotOf } from '@kvorum/protocol';
 import { type Bytes, toBytes } from '../base/bytes.js';
 import { ClientError, partlyDone } from '../base/errors.js';
 import type { KeyValue } from '../base/key-value.js';
+import { printed } from '../base/printing.js';
 import type { CallOptions, ReadOptions, WriteOptions } from './call-options.js';
 import type { DeleteResult } from './key-calls.js';
 import type { ListOptions } from './list.js';
+import type { VerbDeps } from './verb-deps.js';
+
+export type SlotDeps = Pick<VerbDeps, 'prefix' | 'isSharded'>;
 
 export interface ManyDeps {
   delete(key: Bytes, options: WriteOptions): Promise<DeleteResult>;
@@ -14,7 +19,7 @@ export interface ManyDeps {
 export interface DeletePrefixResult {
   /** How many keys were deleted. */
   readonly deleted: number;
-  /** The revision of the last deletion, or 0 if there was none. */
+  /** The revision of the last deletion. 0 if there was none, or in a sharded keyspace if the prefix has no tag. */
   readonly revision: number;
 }
 
@@ -27,12 +32,21 @@ const READS_MAX = 10_000;
 /** Reads the keys in groups. The timeout applies to each group. */
 export async function getMany(
   client: { get(key: Bytes, options: ReadOptions): Promise<KeyValue | undefined> },
+  slots: SlotDeps,
   keys: readonly Bytes[],
   options: ReadOptions,
 ): Promise<(KeyValue | undefined)[]> {
   const rows: (KeyValue | undefined)[] = [];
   // A copy, because the caller may change its list meanwhile.
   const wanted = keys.slice();
+  const [first] = wanted;
+  if (first !== undefined && (options?.revision ?? 0) !== 0 && (await slots.isSharded(options))) {
+    const other = keyOutside(slotOf(slots.prefix.key(first)), wanted, slots);
+    if (other !== undefined) {
+      const message = `the keys ${shownKey(first)} and ${shownKey(other)} are in different slots, whose revisions are unrelated; leave out the option revision, or give the keys the same {tag}`;
+      throw new ClientError('CROSS_SLOT', message, { field: 'revision' });
+    }
+  }
   for (let at = 0; at < wanted.length; at += READS_MAX) {
     const group = await Promise.all(wanted.slice(at, at + READS_MAX).map((key) => client.get(key, options)));
     for (const row of group) rows.push(row);
@@ -41,7 +55,12 @@ export async function getMany(
 }
 
 /** Deletes the keys that exist now. Keys that are created meanwhile stay. */
-export async function deletePrefix(client: ManyDeps, prefix: Bytes, options: CallOptions): Promise<DeletePrefixResult> {
+export async function deletePrefix(
+  client: ManyDeps,
+  slots: SlotDeps,
+  prefix: Bytes,
+  options: CallOptions,
+): Promise<DeletePrefixResult> {
   // Checked first, because an undefined prefix would delete all keys.
   const begin = toBytes('prefix', prefix);
   let deleted = 0;
@@ -62,12 +81,22 @@ export async function deletePrefix(client: ManyDeps, prefix: Bytes, options: Cal
       if (keys.length === BATCH_KEYS) await deleteKeys();
     }
     await deleteKeys();
+    if (revision > 0 && !hasTag(slots.prefix.prefix(begin)) && (await slots.isSharded(options))) revision = 0;
   } catch (error) {
     if (deleted === 0 || !(error instanceof ClientError)) throw error;
     const outcome = `only some keys with the prefix were deleted (at least ${deleted}); delete it again for the rest`;
     throw partlyDone(error, outcome);
   }
   return { deleted, revision };
+}
+
+/** The first of the keys that has another slot. */
+export function keyOutside(slot: number, keys: readonly Bytes[], { prefix }: SlotDeps): Bytes | undefined {
+  return keys.find((key) => slotOf(prefix.key(key)) !== slot);
+}
+
+export function shownKey(key: Bytes): string {
+  return `"${printed(toBytes('key', key))}"`;
 }
 
 /** Prefers the error of a write that may have happened, because the others say that nothing was changed. */

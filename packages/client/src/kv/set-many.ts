@@ -1,5 +1,5 @@
 /** Writes many keys, as single calls that are sent in batches. */
-import { requestBytesMax } from '@kvorum/protocol';
+import { requestBytesMax, slotOf, slotOfLease } from '@kvorum/protocol';
 import { type Bytes, exactText, valueBytes } from '../base/bytes.js';
 import { checkOptions } from '../base/call-options-check.js';
 import { ClientError, invalidArgument, partlyDone } from '../base/errors.js';
@@ -7,7 +7,7 @@ import type { KeyPrefix } from '../base/key-prefix.js';
 import { printed } from '../base/printing.js';
 import { type CallOptions, type LifetimeOptions, lifetimeFields, timeoutOf } from './call-options.js';
 import type { KeyCalls } from './key-calls.js';
-import { BATCH_KEYS, throwFirstError } from './many.js';
+import { BATCH_KEYS, keyOutside, shownKey, type SlotDeps, throwFirstError } from './many.js';
 
 /** Pairs of key and value, such as an array or a `Map`, or an object with a property for each key. */
 export type Entries = Iterable<readonly [Bytes, Bytes]> | Readonly<Record<string, Bytes>>;
@@ -17,7 +17,7 @@ export interface SetManyOptions extends CallOptions, LifetimeOptions {}
 export interface SetManyResult {
   /** How many different keys were written. */
   readonly written: number;
-  /** The revision of the last write, or 0 if there was none. */
+  /** The revision of the last write. 0 if there was none, or in a sharded keyspace if the keys have several slots. */
   readonly revision: number;
 }
 
@@ -36,14 +36,16 @@ const ENTRIES_ALLOWED = 'allowed: an array of [key, value] pairs, a Map, or an o
 /** Checks everything first, then writes in steps. Stops at the first step that fails. */
 export async function setMany(
   client: Pick<KeyCalls, 'set'>,
-  prefix: KeyPrefix,
+  slots: SlotDeps,
   entries: Entries,
   options: SetManyOptions,
 ): Promise<SetManyResult> {
   checkOptions(options, optionNames);
   lifetimeFields(options);
   timeoutOf(options, 0);
-  const wanted = lastOfEachKey(entries, prefix);
+  const wanted = lastOfEachKey(entries, slots.prefix);
+  const isSharded = wanted.size > 0 && slots.isSharded(options);
+  const hasOneRevision = isSharded === false || !(await isSharded) || checkSlots(wanted, slots, options);
   let written = 0;
   let revision = 0;
   try {
@@ -61,7 +63,17 @@ export async function setMany(
     const outcome = `only some keys were written (at least ${written} of ${wanted.size}); call setMany again to write all`;
     throw partlyDone(error, outcome);
   }
-  return { written, revision };
+  return { written, revision: hasOneRevision ? revision : 0 };
+}
+
+/** Whether all keys have one slot. Throws CROSS_SLOT if there is a lease that cannot hold them all. */
+function checkSlots(entries: ReadonlyMap<string, Entry>, slots: SlotDeps, { lease }: SetManyOptions): boolean {
+  const keys = Array.from(entries.values(), ({ key }) => key);
+  const slot = lease === undefined ? slotOf(slots.prefix.key(keys[0] ?? '')) : slotOfLease(lease.id);
+  const other = keyOutside(slot, keys, slots);
+  if (other === undefined || lease === undefined) return other === undefined;
+  const message = `nothing was written: the key ${shownKey(other)} is not in the slot of the lease; give all keys the same {tag}, and pass one of them as the option key of lease()`;
+  throw new ClientError('CROSS_SLOT', message, { field: 'lease' });
 }
 
 /** Only the last value of a key is sent, because retries can reorder the writes of one step. */

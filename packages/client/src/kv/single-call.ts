@@ -5,7 +5,7 @@ import type { LaneIndex } from '../servers/endpoint.js';
 import { type CallOptions, timeoutOf } from './call-options.js';
 import { LIFETIMES_LEVEL, submitWhenKnown, type VerbDeps } from './verb-deps.js';
 
-export interface SingleCall extends Pick<SingleOperation, 'path' | 'encode'> {
+export interface SingleCall extends Pick<SingleOperation, 'path' | 'encode' | 'target'> {
   readonly lane: LaneIndex;
   /** The feature level that all servers must have. By default that of transactions and leases. */
   readonly level?: number;

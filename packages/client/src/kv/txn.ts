@@ -274,7 +274,8 @@ export class TxnBuilder implements Txn<[], [], 'then'> {
     const encode: Parameters<typeof singleCall>[1]['encode'] = (keyspace, session) =>
       request.encode({ txn: guarded(txn, guards), keyspace, ...session });
     const hasIncrement = [...success, ...failure].some(({ operation }) => operation.increment !== undefined);
-    const call = { path, lane: Lane.singleWrite, encode, level: hasIncrement ? INCREMENT_LEVEL : LIFETIMES_LEVEL };
+    const level = hasIncrement ? INCREMENT_LEVEL : LIFETIMES_LEVEL;
+    const call = { path, lane: Lane.singleWrite, encode, level, target: guards[0]?.key ?? someKeyOf(txn) };
     const answer = response.decode(await singleCall(this.#deps, call, options));
     const own = guards.length === 0 ? answer : ofGuarded(answer, guards);
     return resultOf(own, own.succeeded ? success : failure);
@@ -319,6 +320,13 @@ function checkSize({ compares = [], success = [], failure = [] }: Init<WireTxn>)
 }
 
 type ByteFields = { readonly [Name in 'key' | 'value' | 'prefix' | 'start' | 'end']?: Uint8Array | undefined };
+
+/** A key, or the start of a range. In a sharded keyspace, the server refuses the transaction unless all have its slot. */
+function someKeyOf({ compares = [], success = [], failure = [] }: Init<WireTxn>): Uint8Array {
+  const step = success[0] ?? failure[0];
+  const first: ByteFields | undefined = compares[0] ?? step?.get ?? step?.set ?? step?.delete ?? step?.increment;
+  return first?.key ?? first?.prefix ?? first?.start ?? firstKey;
+}
 
 function bytesOf({ key, value, prefix, start, end }: ByteFields = {}): number {
   return (key?.length ?? 0) + (value?.length ?? 0) + (prefix?.length ?? 0) + (start?.length ?? 0) + (end?.length ?? 0);

@@ -2,6 +2,7 @@
 import type { Closer } from '../base/closer.js';
 import type { KeyPrefix } from '../base/key-prefix.js';
 import type { Operation } from '../calls/operation.js';
+import type { CallOptions } from './call-options.js';
 
 /** The feature level with transactions, counters, leases and expiring keys. */
 export const LIFETIMES_LEVEL = 3;
@@ -15,6 +16,8 @@ export interface VerbDeps {
     timeoutMs: number,
     signal: AbortSignal | undefined,
   ) => Promise<number> | undefined;
+  /** A promise only until a server has told. It rejects with TIMEOUT, KEYSPACE_NOT_FOUND or CANCELLED. */
+  readonly isSharded: (options: CallOptions) => boolean | Promise<boolean>;
   /** The default time limit. */
   readonly timeoutMs: number;
   readonly prefix: KeyPrefix;

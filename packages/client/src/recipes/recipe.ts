@@ -3,6 +3,7 @@ import type { AbortListeners } from '../base/abort-listeners.js';
 import type { ClientClock, ClientRandom } from '../base/deps.js';
 import { ClientError, invalidArgument } from '../base/errors.js';
 import type { KeyPrefix } from '../base/key-prefix.js';
+import type { VerbDeps } from '../kv/verb-deps.js';
 import type { History } from '../servers/history.js';
 import type { Keys } from './keys.js';
 
@@ -10,6 +11,7 @@ export interface RecipeDeps {
   readonly kv: Keys;
   /** The prefix that `kv` puts before all keys. Only needed for a key that is used outside `kv`. */
   readonly prefix: KeyPrefix;
+  readonly isSharded: VerbDeps['isSharded'];
   readonly clock: ClientClock;
   readonly random: ClientRandom;
   readonly aborts: AbortListeners;

@@ -17,6 +17,9 @@ export interface Failure {
 
 const GRPC_RESOURCE_EXHAUSTED = 8;
 
+/** Errors that another server may not have. All others are caused by the request. */
+const serverCodes: ReadonlySet<string> = new Set(['UNAVAILABLE', 'STOPPED', 'TIMEOUT', 'CORRUPT', 'TOO_MANY_REQUESTS']);
+
 /** Converts the rejection of a call. Anything but a {@link ChannelError} is a bug: INTERNAL. */
 export function failureOf(cause: unknown): Failure {
   if (!isChannelError(cause)) {
@@ -64,6 +67,10 @@ function weightOf({ error, isAnswer }: Failure): number {
  */
 export function isTooStale({ error, isAnswer }: Failure): boolean {
   return isAnswer && error.code === 'UNAVAILABLE' && error.details.field === 'max_staleness_ms';
+}
+
+export function isOfServer({ error }: Failure): boolean {
+  return serverCodes.has(error.code);
 }
 
 /** The server says that the keyspace of the request is gone, or has another history. */

@@ -1,5 +1,6 @@
 /** Chooses the server for the next message. */
 import { Lane, type LaneIndex, type ServerInfo } from './endpoint.js';
+import type { Shard } from './shard-map.js';
 
 /** What the choice depends on. */
 export interface Candidate {
@@ -19,6 +20,8 @@ export interface PickRequest {
   readonly nowMs: number;
   /** Increases with each choice, so that equal servers take turns. */
   readonly turn: number;
+  /** In a sharded keyspace, the shard whose leader and replicas count. */
+  readonly shard?: Shard | undefined;
 }
 
 /** Ranks; lower is better. Ranks 0 to 6 depend on the request. */
@@ -98,16 +101,22 @@ function rankOf(candidate: Candidate, request: PickRequest): number {
   return preference + (candidate.isAnswering === false ? ANSWERED_BEFORE : NEVER_ANSWERED);
 }
 
-function preferenceOf(candidate: Candidate, { lane, zone, nowMs }: PickRequest): number {
-  const { info, isOfOurCluster, isForwarding, avoidUntilMs } = candidate;
+function preferenceOf(candidate: Candidate, { lane, zone, nowMs, shard }: PickRequest): number {
+  const { info, isOfOurCluster, avoidUntilMs } = candidate;
   if (!(isOfOurCluster ?? info !== undefined)) return UNKNOWN_SERVER;
-  if (nowMs < avoidUntilMs) return AVOIDED;
+  if (nowMs < (shard?.avoidUntilMs(candidate) ?? avoidUntilMs)) return AVOIDED;
   if (info === undefined) return 6;
+  const isLeader = shard === undefined ? info.isLeader : shard.leader === candidate;
+  const isForwarding = shard === undefined ? candidate.isForwarding : !isLeader && !isAmong(shard.replicas, candidate);
   if (isForwarding === true) return info.isConnected ? 4 : 5;
-  if (lane !== Lane.read && lane !== Lane.localRead) return info.isLeader ? 0 : info.isConnected ? 1 : 5;
+  if (lane !== Lane.read && lane !== Lane.localRead) return isLeader ? 0 : info.isConnected ? 1 : 5;
   if (!info.isConnected) return 5;
-  if (info.isLeader) return 3;
+  if (isLeader) return 3;
   return zone === undefined || info.zone === zone ? 0 : 1;
+}
+
+function isAmong(candidates: readonly Candidate[], candidate: Candidate): boolean {
+  return candidates.includes(candidate);
 }
 
 function isPausing(rank: number): boolean {

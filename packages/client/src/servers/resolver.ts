@@ -6,14 +6,13 @@
  * Without `start`, there is no timer for regular rounds: `refreshIfDue` begins them.
  */
 import { kvMethods } from '@kvorum/protocol/kvorum/v1/kv.js';
-import type { GetServersResponse } from '@kvorum/protocol/kvorum/v1/servers.js';
 import { AbortListeners } from '../base/abort-listeners.js';
 import { backoffMs } from '../base/backoff.js';
 import type { ClientDeps, Scheduled } from '../base/deps.js';
 import { ClientError, type ClientErrorCode, closedError } from '../base/errors.js';
 import type { Endpoint } from './endpoint.js';
 import { endsHistory, type Failure, failureOf, moreTelling, naming } from './failure.js';
-import { hasLeader, serverListOf } from './server-list.js';
+import { hasLeader, serverListOf, type ServersResponse } from './server-list.js';
 import type { ServerAnswer, Servers } from './servers.js';
 
 /** The shortest time between the starts of two rounds. */
@@ -303,12 +302,23 @@ export class Resolver {
       if (!isLate() && (isDropped ? knownId : history.id) !== 0)
         servers.leaveHistory(isDropped ? failure.error : undefined);
       return !isDropped && isLate() ? this.#askOne(endpoint, timeoutMs) : { kind: 'failed', failure };
+    } finally {
+      if (servers.isNamed && !servers.hasAsked) servers.onTried?.();
+      servers.hasAsked = true;
     }
   }
 
-  async #getServers(endpoint: Endpoint, timeoutMs: number, historyId: number): Promise<GetServersResponse> {
-    const { path, response } = kvMethods.getServers;
-    return response.decode(await endpoint.channel.unary(path, this.#request, { timeoutMs, historyId }));
+  /** GetServers works with servers of every version. A sharded keyspace has no term there, and needs GetShards. */
+  async #getServers(endpoint: Endpoint, timeoutMs: number, historyId: number): Promise<ServersResponse> {
+    const { getServers, getShards } = kvMethods;
+    const ask = (path: string): Promise<Uint8Array> =>
+      endpoint.channel.unary(path, this.#request, { timeoutMs, historyId });
+    if (this.#servers.shards === undefined) {
+      const answer = getServers.response.decode(await ask(getServers.path));
+      if (!this.#servers.isNamed || answer.term > 0) return answer;
+    }
+    const { isSharded, shards, ...answer } = getShards.response.decode(await ask(getShards.path));
+    return isSharded ? { ...answer, term: 0, shards } : { ...answer, term: shards[0]?.term ?? 0 };
   }
 
   /**

@@ -1,5 +1,5 @@
 /** The servers of a cluster, as GetServers returns them. */
-import { type GetServersResponse, type Server, ServerRole } from '@kvorum/protocol/kvorum/v1/servers.js';
+import { type GetServersResponse, type Server, ServerRole, type Shard } from '@kvorum/protocol/kvorum/v1/servers.js';
 import type { ServerInfo } from './endpoint.js';
 
 /** The servers in one term. */
@@ -11,7 +11,12 @@ export interface ServerList {
   readonly term: number;
   /** 0 if the server knows none. */
   readonly historyId: number;
+  /** Only in a sharded keyspace, in which the shards have leaders and terms, and the servers have none. */
+  readonly shards?: readonly Shard[];
 }
+
+/** The answer to GetServers, with the shards if the keyspace is sharded. */
+export type ServersResponse = GetServersResponse & Pick<ServerList, 'shards'>;
 
 export const emptyServerList: ServerList = { servers: [], unmet: [], clusterId: 0n, term: 0, historyId: 0 };
 
@@ -19,10 +24,10 @@ export const emptyServerList: ServerList = { servers: [], unmet: [], clusterId: 
  * Leaves out servers without an address. A connected server without one has none for clients; for others it may just be
  * unknown.
  */
-export function serverListOf({ servers, clusterId, term, historyId }: GetServersResponse): ServerList {
+export function serverListOf({ servers, clusterId, term, historyId, shards }: ServersResponse): ServerList {
   const reachable = servers.filter(({ rpcAddr }) => rpcAddr !== '').map(serverInfo);
   const unmet = servers.filter(({ rpcAddr, isConnected }) => rpcAddr === '' && !isConnected).map(({ id }) => id);
-  return { servers: reachable, unmet, clusterId, term, historyId };
+  return { servers: reachable, unmet, clusterId, term, historyId, ...(shards && { shards }) };
 }
 
 /**
@@ -58,8 +63,8 @@ function withKnownAddresses(known: ServerList, received: ServerList): ServerList
   };
 }
 
-export function hasLeader({ servers }: ServerList): boolean {
-  return servers.some(({ isLeader }) => isLeader);
+export function hasLeader({ servers, shards }: ServerList): boolean {
+  return shards?.some(({ leader }) => leader !== '') ?? servers.some(({ isLeader }) => isLeader);
 }
 
 export function isOtherCluster(known: ServerList, answer: ServerList): boolean {

@@ -4,13 +4,11 @@ import type { ClientDeps } from '../base/deps.js';
 import { ClientError, type ClientErrorDetails } from '../base/errors.js';
 import { Channels } from './channels.js';
 import { Endpoint, type LaneCounts, type LaneIndex, type ServerInfo, type ServerStats } from './endpoint.js';
-import { endsHistory, type Failure, isTooStale } from './failure.js';
+import { endsHistory, type Failure, isOfServer, isTooStale } from './failure.js';
 import { type History, historyChanged, keyspaceReplaced } from './history.js';
 import { equalsOf, type PickRequest, pickServer, preferServer } from './picker.js';
 import { emptyServerList, hasLeader, isOtherCluster, newerList, type ServerList, withLeader } from './server-list.js';
-
-/** Errors that another server may not have. All others are caused by the request. */
-const serverCodes: ReadonlySet<string> = new Set(['UNAVAILABLE', 'STOPPED', 'TIMEOUT', 'CORRUPT', 'TOO_MANY_REQUESTS']);
+import { type Shard, ShardMap } from './shard-map.js';
 
 /** How long calls wait for a first answer from the best server, if another one already answers. */
 const HEAD_START_MS = 250;
@@ -59,6 +57,10 @@ export class Servers {
   history: History = { id: 0 };
   /** The feature level that all servers are known to support. Never decreases within a history. */
   featureLevel = 0;
+  /** Undefined unless the keyspace is known to be sharded. That is known together with the feature level. */
+  shards: ShardMap | undefined = undefined;
+  /** Whether any request for the list of servers has ended, with or without success. */
+  hasAsked = false;
   /** Called when the client has moved to another history. */
   onHistoryChanged: (() => void) | undefined = undefined;
   /** Called after a failure or news of another leader: the list may be outdated. */
@@ -122,9 +124,10 @@ export class Servers {
     return this.#list.servers;
   }
 
-  /** Whether some servers have no known address yet, or a named keyspace has no known leader. */
+  /** Whether some servers have no known address yet, or a shard of a named keyspace has no known leader. */
   get isPartial(): boolean {
-    return this.#list.unmet.length > 0 || (this.isNamed && !hasLeader(this.#list));
+    const hasLeaders = this.shards?.all.every((shard) => shard.hasLeader) ?? hasLeader(this.#list);
+    return this.#list.unmet.length > 0 || (this.isNamed && !hasLeaders);
   }
 
   /** All addresses that can be used. */
@@ -138,21 +141,27 @@ export class Servers {
 
   /** The server for the next message. Undefined: wait for an answer, or for {@link onTried}. */
   pick(lane: LaneIndex, inFlightMax: number): Endpoint | undefined {
+    return this.pickFor(undefined, lane, ({ inFlight }) => inFlight[lane] < inFlightMax);
+  }
+
+  /** The same for the calls of a shard, or without one for those of the whole keyspace. */
+  pickFor(shard: Shard | undefined, lane: LaneIndex, hasRoom: (endpoint: Endpoint) => boolean): Endpoint | undefined {
     this.#turns[lane] += 1;
-    const request = this.#request(lane);
-    const hasRoom = ({ inFlight }: Endpoint): boolean => inFlight[lane] < inFlightMax;
-    const preferred = preferServer(this.#endpoints, request, hasRoom);
+    const request = this.#request(lane, shard);
+    // So the usual cost does not grow with the cluster.
+    const endpoints = shard?.hasGoodReplica(request.nowMs) === true ? shard.replicas : this.#endpoints;
+    const preferred = preferServer(endpoints, request, hasRoom);
     if (preferred === undefined || preferred.isAnswering === true) return preferred;
-    const endpoint = pickServer(this.#endpoints, request, hasRoom);
+    const endpoint = pickServer(endpoints, request, hasRoom);
     if (endpoint === preferred || !this.#isAwaited(preferred)) return endpoint;
     this.#turns[lane] -= 1;
     return undefined;
   }
 
   /** For streams, which have no limit per server. */
-  async choose(lane: LaneIndex): Promise<Endpoint> {
+  async choose(lane: LaneIndex, shard?: Shard): Promise<Endpoint> {
     for (;;) {
-      const endpoint = this.pick(lane, Number.POSITIVE_INFINITY);
+      const endpoint = this.pickFor(shard, lane, () => true);
       if (endpoint !== undefined) return endpoint;
       if (this.#endpoints.length === 0) throw new Error('a client needs at least one server');
       await new Promise<void>((resolve) => this.#sleepers.push(resolve));
@@ -165,10 +174,11 @@ export class Servers {
   }
 
   /** Records a failed call, and avoids the server if it was the reason. */
-  failed(endpoint: Endpoint, failure: Failure): void {
+  failed(endpoint: Endpoint, failure: Failure, shard?: Shard): void {
     const { error, isAnswer } = failure;
+    shard?.failed(endpoint, failure, this.#deps.clock.nowMs());
     if (this.isNamed && this.history.id !== 0 && endsHistory(failure)) this.onHistoryInDoubt?.();
-    if (error.code === 'HISTORY_CHANGED') {
+    if (error.code === 'HISTORY_CHANGED' && error.details.field !== 'cursor') {
       // One server proves nothing about the cluster: the resolver asks the others. A late refusal of an earlier id is
       // corrected there, too.
       endpoint.answered();
@@ -176,13 +186,14 @@ export class Servers {
       this.onDoubt?.();
       return;
     }
-    if (isTooStale(failure) || (isAnswer && !isOfServer(error))) {
+    if (isTooStale(failure) || (isAnswer && !isOfServer(failure))) {
       endpoint.succeeded();
       return;
     }
     endpoint.failed(this.#deps.clock.nowMs(), isAnswer);
     const { leader } = error.details;
-    if (leader !== undefined && leader !== endpoint.address) this.#take(withLeader(this.#list, leader));
+    const isOtherLeader = this.shards === undefined && leader !== undefined && leader !== endpoint.address;
+    if (isOtherLeader) this.#take(withLeader(this.#list, leader));
     this.onDoubt?.();
   }
 
@@ -255,6 +266,7 @@ export class Servers {
   #beginHistory(id: number, notFound: KvorumError | undefined): void {
     this.history = { id };
     this.featureLevel = 0;
+    this.shards = undefined;
     this.#notFound = notFound;
     this.#onlyOthersSinceMs = undefined;
     for (const endpoint of this.#endpoints) endpoint.isOfOurCluster = undefined;
@@ -288,8 +300,8 @@ export class Servers {
     });
   }
 
-  #request(lane: LaneIndex): PickRequest {
-    return { lane, zone: this.#zone, nowMs: this.#deps.clock.nowMs(), turn: this.#turns[lane] };
+  #request(lane: LaneIndex, shard?: Shard): PickRequest {
+    return { lane, zone: this.#zone, nowMs: this.#deps.clock.nowMs(), turn: this.#turns[lane], shard };
   }
 
   /** The addresses that the user gave are kept as a last resort. Others are closed when they leave the list. */
@@ -310,6 +322,10 @@ export class Servers {
       if (this.isMain && !kept.includes(endpoint)) this.#channels.closeOne(endpoint.address).catch(() => undefined);
     }
     this.#endpoints = [...listed, ...kept];
+    if (list.shards === undefined) return;
+    // The calls of a shard without a majority can fill a connection.
+    this.#channels.share();
+    (this.shards ??= new ShardMap(list.shards)).update(list.shards, listed);
   }
 }
 
@@ -324,8 +340,4 @@ function dialledOf(servers: readonly ServerInfo[]): readonly ServerInfo[] {
     if (info.isLeader || !byAddress.has(info.address)) byAddress.set(info.address, info);
   }
   return [...byAddress.values()];
-}
-
-function isOfServer({ code }: KvorumError): boolean {
-  return serverCodes.has(code);
 }

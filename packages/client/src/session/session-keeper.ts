@@ -1,23 +1,31 @@
 /**
  * Opens the client's session on the first write, keeps it alive, replaces it if it expires, and closes it at the end.
  * If the answer to opening one is lost, that session stays unused until the servers expire it.
+ *
+ * A sharded keyspace has a keeper for each shard. Only writes keep those sessions alive, because keep-alives would cost
+ * a timer and a log entry per shard. One that was unused for long is replaced before it can expire under a write.
  */
 import { kvMethods } from '@kvorum/protocol/kvorum/v1/kv.js';
 import { backoffMs } from '../base/backoff.js';
 import type { ClientDeps, Scheduled } from '../base/deps.js';
+import { attemptTimes } from '../calls/attempt-times.js';
 import { Lane } from '../servers/endpoint.js';
 import { type Failure, failureOf, moreTelling } from '../servers/failure.js';
 import type { Servers } from '../servers/servers.js';
+import type { Shard } from '../servers/shard-map.js';
 import { Session } from './session.js';
 
 /** The time limit for closing the session. */
 const CLOSE_TIMEOUT_MS = 1_000;
 /** The keep-alive interval, as a fraction of the session's idle timeout. */
 const KEEP_ALIVE_PART = 1 / 3;
+/** A shard's session is replaced if it was unused for this fraction of its idle timeout. */
+const UNUSED_PART = 1 / 2;
 
 export interface SessionKeeperOptions {
   readonly keyspace: string;
   readonly attemptTimeoutMs: number;
+  readonly shard?: Shard | undefined;
 }
 
 /** What waits for a session. */
@@ -35,6 +43,9 @@ export class SessionKeeper {
   readonly #waiter: SessionWaiter;
   readonly #keyspace: string;
   #session: Session | undefined = undefined;
+  /** Names the shard, if there is one. */
+  readonly #key: Uint8Array | undefined;
+  #usedMs = 0;
   #isOpening = false;
   #failures = 0;
   #timer: Scheduled | undefined = undefined;
@@ -48,6 +59,7 @@ export class SessionKeeper {
     this.#options = options;
     this.#waiter = waiter;
     this.#keyspace = options.keyspace === 'default' ? '' : options.keyspace;
+    this.#key = options.shard?.someKey();
   }
 
   get isIdle(): boolean {
@@ -58,6 +70,12 @@ export class SessionKeeper {
   current(): Session | undefined {
     if (this.#session === undefined) this.#startOpening();
     return this.#session;
+  }
+
+  /** For a shard: call this before its writes get their session. */
+  use(nowMs: number): void {
+    if (this.#session !== undefined && nowMs - this.#usedMs > this.#session.idleMs * UNUSED_PART) this.forget();
+    this.#usedMs = nowMs;
   }
 
   /** The servers no longer know `session`. */
@@ -80,7 +98,7 @@ export class SessionKeeper {
     this.#session = undefined;
     if (session === undefined) return;
     const { path, request } = kvMethods.closeSession;
-    const bytes = request.encode({ keyspace: this.#keyspace, session: session.id });
+    const bytes = request.encode({ keyspace: this.#keyspace, key: this.#key, session: session.id });
     await this.#ask(path, bytes, CLOSE_TIMEOUT_MS).catch(() => undefined);
   }
 
@@ -103,7 +121,8 @@ export class SessionKeeper {
 
   async #open(): Promise<Session> {
     const { path, request, response } = kvMethods.openSession;
-    const bytes = await this.#ask(path, request.encode({ keyspace: this.#keyspace }), this.#options.attemptTimeoutMs);
+    const opening = request.encode({ keyspace: this.#keyspace, key: this.#key });
+    const bytes = await this.#ask(path, opening, this.#options.attemptTimeoutMs);
     const { session, idleMs, window } = response.decode(bytes);
     if (session === 0 || idleMs === 0 || window === 0)
       throw new Error('invalid answer to OpenSession; check that the address belongs to a kvorum node');
@@ -116,7 +135,8 @@ export class SessionKeeper {
     this.#failures = 0;
     this.lastFailure = undefined;
     this.#session = session;
-    this.#scheduleKeepAlive(session);
+    this.#usedMs = this.#deps.clock.nowMs();
+    if (this.#options.shard === undefined) this.#scheduleKeepAlive(session);
     this.#waiter.onSession();
   }
 
@@ -154,13 +174,17 @@ export class SessionKeeper {
   }
 
   async #ask(path: string, request: Uint8Array, timeoutMs: number): Promise<Uint8Array> {
-    const endpoint = await this.#servers.choose(Lane.write);
+    const { shard } = this.#options;
+    const endpoint = await this.#servers.choose(Lane.write, shard);
+    // A server that waits for one shard must not look silent, or the other shards would avoid it.
+    const answerMarginMs = shard && attemptTimes(timeoutMs, undefined).answerMarginMs;
+    const attempt = { timeoutMs, answerMarginMs, historyId: this.#servers.history.id };
     try {
-      const response = await endpoint.channel.unary(path, request, { timeoutMs, historyId: this.#servers.history.id });
+      const response = await endpoint.channel.unary(path, request, attempt);
       endpoint.succeeded();
       return response;
     } catch (cause) {
-      this.#servers.failed(endpoint, failureOf(cause));
+      this.#servers.failed(endpoint, failureOf(cause), shard);
       throw cause;
     }
   }

@@ -7,6 +7,8 @@
  * ends, buffered events are dropped. The next stream starts at the position and skips the events that were already
  * delivered. Counting them is enough, because all nodes send the events of a revision in the same order, and a revision
  * is compacted as a whole.
+ *
+ * A watch of several slots has a cursor as its position. That covers exactly the events so far, so none are skipped.
  */
 import { WATCH_ODD_FAILURES_MAX } from './limits.js';
 
@@ -18,6 +20,7 @@ export interface Revisioned {
 /** An error, as far as this file needs it. */
 export interface Failure {
   readonly code: string;
+  readonly field?: string | undefined;
 }
 
 /** How events are delivered. */
@@ -46,6 +49,9 @@ interface Position<E> {
   /** Buffered events of `next`, by response. */
   readonly held: readonly (readonly E[])[];
   readonly heldBytes: number;
+  /** In a watch of several slots: the cursor after the delivered events, and the one after the buffered events. */
+  readonly cursor?: string | undefined;
+  readonly heldCursor?: string;
 }
 
 /** Failed attempts since a stream last worked. */
@@ -72,6 +78,8 @@ export type ResumeEvent<E, F extends Failure> =
       readonly isFragment: boolean;
       /** Only in a stream's first response. */
       readonly historyId?: number;
+      /** Only in a watch of several slots. If it begins with `_`, it continues the one before. */
+      readonly cursor?: string;
       /** The encoded size. */
       readonly bytes: number;
     }
@@ -88,6 +96,7 @@ export type ResumeEvent<E, F extends Failure> =
 export interface Delivery<E> {
   readonly revision: number;
   readonly events: readonly E[];
+  readonly cursor?: string;
   /** More events of the last revision follow. */
   readonly isFragment: boolean;
 }
@@ -96,8 +105,8 @@ export interface Delivery<E> {
 export type Trouble = 'tooLargeRevision' | 'outOfOrder';
 
 export type ResumeOutput<E, F extends Failure> =
-  /** Open a stream from this revision. 0: only new changes. */
-  | { readonly kind: 'open'; readonly fromRevision: number }
+  /** Open a stream from this revision or cursor. 0 and none: only new changes. */
+  | { readonly kind: 'open'; readonly fromRevision: number; readonly cursor?: string }
   /** The watch has begun with this revision. */
   | { readonly kind: 'started'; readonly fromRevision: number }
   | { readonly kind: 'deliver'; readonly batch: Delivery<E> }
@@ -122,6 +131,7 @@ const awayCodes: ReadonlySet<string> = new Set(['UNAVAILABLE', 'STOPPED', 'TIMEO
 /** No server can ever serve this watch. */
 const finalCodes: ReadonlySet<string> = new Set([
   'COMPACTED',
+  'CROSS_SLOT',
   'FUTURE_REVISION',
   'INVALID_ARGUMENT',
   'KEY_TOO_LARGE',
@@ -130,10 +140,10 @@ const finalCodes: ReadonlySet<string> = new Set([
   'ROUTE_NOT_FOUND',
 ]);
 
-/** Starts a watch at `fromRevision`. 0: only new changes. */
-export function startWatch<E, F extends Failure>(fromRevision: number): ResumeStep<E, F> {
+/** Starts a watch at `fromRevision`, or after `cursor`. 0 and none: only new changes. */
+export function startWatch<E, F extends Failure>(fromRevision: number, cursor?: string): ResumeStep<E, F> {
   const at: Position<E> = { next: fromRevision, hasBegun: false, delivered: 0, toSkip: 0, held: [], heldBytes: 0 };
-  return open(at, noSetback);
+  return open({ ...at, cursor }, noSetback);
 }
 
 /** Handles an event. Late events of a closed stream change nothing. */
@@ -156,6 +166,7 @@ export function stepWatch<E extends Revisioned, F extends Failure>(
     case 'silent':
       return resumeLater(state.at, state.setback, false);
     case 'response':
+      if (event.cursor !== undefined) return merged(state, event, event.cursor, options);
       return state.name === 'opening' ? opened(state, event, options) : followed(state, event, options);
   }
 }
@@ -212,6 +223,31 @@ function followed<E extends Revisioned, F extends Failure>(
   };
 }
 
+/** A response of a watch of several slots. Its events are of one shard, and so are those of the fragments before it. */
+function merged<E extends Revisioned, F extends Failure>(
+  { name, at, setback }: Extract<ResumeState<E>, { name: 'opening' | 'following' }>,
+  { events: fresh, isFragment, bytes }: Response<E>,
+  sent: string,
+  options: ResumeOptions,
+): ResumeStep<E, F> {
+  const cursor = sent.startsWith('_') ? `${at.heldCursor ?? ''}${sent}` : sent;
+  // Not 0, which a caller could pass as `fromRevision` without being refused.
+  const outputs: ResumeOutput<E, F>[] = at.hasBegun ? [] : [{ kind: 'started', fromRevision: 1 }];
+  const following = (changes: Partial<Position<E>>): ResumeStep<E, F> => {
+    const after = { ...at, hasBegun: true, heldCursor: cursor, ...changes };
+    return { state: { name: 'following', at: after, setback: name === 'opening' ? setback : noSetback }, outputs };
+  };
+  if (isFragment && !options.mayFragment) {
+    const heldBytes = at.heldBytes + bytes;
+    if (heldBytes > options.heldBytesMax) return endBy('tooLargeRevision');
+    return following({ held: [...at.held, fresh], heldBytes });
+  }
+  const events = [...at.held.flat(), ...fresh];
+  const isProgress = options.wantsProgress && !isFragment && (name === 'following' || !at.hasBegun);
+  if (events.length > 0 || isProgress) outputs.push(deliver({ revision: 0, cursor, events, isFragment }));
+  return following({ cursor, held: [], heldBytes: 0 });
+}
+
 function isInOrder(events: readonly Revisioned[]): boolean {
   return events.every(({ revision }, index) => revision >= (events[index - 1]?.revision ?? 0));
 }
@@ -229,7 +265,7 @@ function withoutDelivered<E extends Revisioned>(
 }
 
 function failed<E, F extends Failure>(at: Position<E>, setback: Setback, failure: F): ResumeStep<E, F> {
-  if (finalCodes.has(failure.code)) return end(failure);
+  if (finalCodes.has(failure.code) || failure.field === 'cursor') return end(failure);
   const isOdd = !awayCodes.has(failure.code);
   if (isOdd && setback.oddFailures + 1 >= WATCH_ODD_FAILURES_MAX) return end(failure);
   return resumeLater(at, setback, isOdd);
@@ -248,7 +284,8 @@ function resumeLater<E, F extends Failure>(at: Position<E>, before: Setback, isO
 
 function open<E, F extends Failure>(before: Position<E>, setback: Setback): ResumeStep<E, F> {
   const at: Position<E> = { ...before, toSkip: before.delivered, held: [], heldBytes: 0 };
-  return { state: { name: 'opening', at, setback }, outputs: [{ kind: 'open', fromRevision: at.next }] };
+  const from = at.cursor === undefined ? { fromRevision: at.next } : { fromRevision: 0, cursor: at.cursor };
+  return { state: { name: 'opening', at, setback }, outputs: [{ kind: 'open', ...from }] };
 }
 
 function deliver<E, F extends Failure>(batch: Delivery<E>): ResumeOutput<E, F> {

@@ -11,29 +11,46 @@ import { checkOptions } from '../base/call-options-check.js';
 import { ClientError, invalidArgument } from '../base/errors.js';
 import type { KeyPrefix } from '../base/key-prefix.js';
 import { KeyValue } from '../base/key-value.js';
+import type { KeyChoice } from '../servers/shard-map.js';
 import type { ResumeEvent } from './resume-state.js';
 import { WatchChange, type WatchEvent, type WatchOptions } from './watch-types.js';
 
-/** Encodes a request that starts at a revision. */
-export type RequestFrom = (fromRevision: number) => Uint8Array;
+export interface WatchRequest {
+  readonly keys: KeyChoice;
+  /** Encodes a request that starts at a revision, or after a cursor. */
+  readonly from: (fromRevision: number, cursor: string | undefined) => Uint8Array;
+}
 
 const watchNames: ReadonlySet<string> = new Set([
-  ...['key', 'prefix', 'start', 'end', 'fromRevision'],
+  ...['key', 'prefix', 'start', 'end', 'fromRevision', 'cursor'],
   ...['prevKv', 'progress', 'fragment', 'signal'],
 ]);
 
 /** Checks the options. Throws INVALID_ARGUMENT or KEY_TOO_LARGE that names the option. */
-export function watchRequest(options: WatchOptions, keyspace: string, prefix: KeyPrefix): RequestFrom {
+export function watchRequest(options: WatchOptions, keyspace: string, prefix: KeyPrefix): WatchRequest {
   checkOptions(options, watchNames);
   const keys = watchedKeys(options, prefix);
   checkRevision('fromRevision', options.fromRevision ?? 0);
+  checkCursor(options, keyspace);
   const { prevKv = false } = options;
   // Fragments keep messages small. Progress is always requested, so that silence means that the server is gone.
-  return (fromRevision) =>
-    encodeWatchRequest({ ...keys, keyspace, fromRevision, prevKv, progress: true, fragment: true });
+  const from: WatchRequest['from'] = (fromRevision, cursor) =>
+    encodeWatchRequest({ ...keys, keyspace, fromRevision, cursor, prevKv, progress: true, fragment: true });
+  return { keys, from };
 }
 
-function watchedKeys({ key, prefix, start, end }: WatchOptions, keys: KeyPrefix): Record<string, Uint8Array> {
+function checkCursor({ cursor, fromRevision = 0 }: WatchOptions, keyspace: string): void {
+  if (cursor === undefined) return;
+  if (typeof cursor !== 'string' || cursor === '') {
+    const given = cursor === '' ? 'empty' : `of type ${typeof cursor}`;
+    throw invalidArgument('cursor', `cursor is ${given}; allowed: the result of list.cursor(), or a batch's cursor`);
+  }
+  if (fromRevision !== 0) throw invalidArgument('cursor', 'cursor and fromRevision cannot be combined');
+  // Older servers would ignore the cursor.
+  if (keyspace === 'default') throw invalidArgument('cursor', 'only sharded keyspaces have cursors; use fromRevision');
+}
+
+function watchedKeys({ key, prefix, start, end }: WatchOptions, keys: KeyPrefix): KeyChoice {
   const isRange = start !== undefined || end !== undefined;
   if (Number(key !== undefined) + Number(prefix !== undefined) + Number(isRange) > 1) {
     const field = prefix === undefined ? 'key' : 'prefix';
@@ -50,11 +67,12 @@ function watchedKeys({ key, prefix, start, end }: WatchOptions, keys: KeyPrefix)
 /** Decodes a response. Throws INTERNAL if it is invalid. */
 export function readResponse(bytes: Uint8Array, prefix: KeyPrefix): ResumeEvent<WatchEvent, never> {
   try {
-    const { events, revision, isFragment, historyId } = decodeWatchResponse(bytes);
+    const { events, revision, isFragment, historyId, cursor } = decodeWatchResponse(bytes);
     const shown = events
       .filter(({ kv }) => kv === undefined || !prefix.hides(kv.key))
       .map((event) => eventOf(event, prefix));
-    return { kind: 'response', events: shown, revision, isFragment, historyId, bytes: bytes.length };
+    const response = { kind: 'response', events: shown, revision, isFragment, historyId, bytes: bytes.length } as const;
+    return cursor === '' ? response : { ...response, cursor };
   } catch (cause) {
     if (cause instanceof ClientError) throw cause;
     const reason = cause instanceof Error ? cause.message : String(cause);

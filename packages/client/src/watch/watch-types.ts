@@ -58,10 +58,12 @@ export class WatchChange<Type, Kv, Value> {
   }
 }
 
-/** Changes in order of revision. */
+/** Changes in order of revision. In a sharded keyspace, only those of one slot have an order. */
 export interface WatchBatch<Value = KeyValue> {
-  /** All changes up to this revision have been delivered. To resume, watch from the next one. */
+  /** All changes up to this revision have been delivered. To resume, watch from the next one. 0 with a `cursor`. */
   readonly revision: number;
+  /** Only in a watch of several slots of a sharded keyspace. To resume after this batch, watch from this cursor. */
+  readonly cursor?: string;
   /** Whole revisions, unless {@link WatchOptions.fragment} is set. Empty if the batch only reports progress. */
   readonly events: readonly WatchEvent<Value>[];
   /** True if the next batch has more events of this batch's last revision. `revision` is then the revision before. */
@@ -78,6 +80,8 @@ export interface WatchOptions {
   readonly end?: Bytes | undefined;
   /** The first revision to deliver. Default 0: only new changes. */
   readonly fromRevision?: number | undefined;
+  /** In a sharded keyspace, instead of `fromRevision`: deliver what follows this cursor of a list or a batch. */
+  readonly cursor?: string | undefined;
   /** Include the previous value of each key. */
   readonly prevKv?: boolean | undefined;
   /**

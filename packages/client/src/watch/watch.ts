@@ -9,6 +9,7 @@ import { toCaller } from '../base/caller-line.js';
 import { ClientError } from '../base/errors.js';
 import type { KeyPrefix } from '../base/key-prefix.js';
 import type { KeyValue } from '../base/key-value.js';
+import type { KeyChoice } from '../servers/shard-map.js';
 import { WATCH_HELD_BYTES_MAX, WATCH_OPEN_TIMEOUT_MS, WATCH_IDLE_TIMEOUT_MS } from './limits.js';
 import {
   type ResumeOptions,
@@ -18,7 +19,7 @@ import {
   stepWatch,
   type Trouble,
 } from './resume-state.js';
-import { readResponse, type RequestFrom, watchRequest } from './watch-messages.js';
+import { readResponse, type WatchRequest, watchRequest } from './watch-messages.js';
 import { type WatchNews, WatchStream } from './watch-stream.js';
 import type { WatchBatch, WatchEvent, WatchOptions } from './watch-types.js';
 
@@ -40,7 +41,7 @@ export interface WatchDeps<Value> {
   readonly random: ClientRandom;
   readonly prefix: KeyPrefix;
   /** Chooses the server for the next stream. */
-  readonly pick: () => WatchServer | Promise<WatchServer>;
+  readonly pick: (keys: KeyChoice) => WatchServer | Promise<WatchServer>;
   /** Called when the watch has ended. This may happen more than once, and before the constructor returns. */
   readonly onEnded: (watch: Watch<Value>) => void;
   /** Converts a batch for the reader. An error from it ends the watch. */
@@ -62,7 +63,7 @@ type Output = ResumeOutput<WatchEvent, ClientError>;
 export class Watch<Value = KeyValue> implements AsyncIterableIterator<WatchBatch<Value>, undefined, undefined> {
   readonly #deps: WatchDeps<Value>;
   readonly #options: ResumeOptions;
-  readonly #requestFrom: RequestFrom;
+  readonly #request: WatchRequest;
   readonly #signal: AbortSignal | undefined;
   readonly #batches: AsyncGenerator<WatchBatch<Value>, undefined, undefined>;
   readonly #started: Promise<number>;
@@ -81,7 +82,7 @@ export class Watch<Value = KeyValue> implements AsyncIterableIterator<WatchBatch
   /** Throws INVALID_ARGUMENT or KEY_TOO_LARGE that names the option. */
   constructor(deps: WatchDeps<Value>, options: WatchOptions, keyspace: string) {
     this.#deps = deps;
-    this.#requestFrom = watchRequest(options, keyspace, deps.prefix);
+    this.#request = watchRequest(options, keyspace, deps.prefix);
     this.#options = {
       mayFragment: options.fragment ?? false,
       wantsProgress: options.progress ?? false,
@@ -96,7 +97,7 @@ export class Watch<Value = KeyValue> implements AsyncIterableIterator<WatchBatch
     this.#started.catch(() => undefined);
     if (this.#signal?.aborted === true) this.#onAbort();
     else this.#signal?.addEventListener('abort', this.#onAbort);
-    this.#batches = this.#run(options.fromRevision ?? 0);
+    this.#batches = this.#run(options.fromRevision ?? 0, options.cursor);
     this.#first = this.#batches.next();
     this.#first.catch(() => undefined);
   }
@@ -108,7 +109,7 @@ export class Watch<Value = KeyValue> implements AsyncIterableIterator<WatchBatch
 
   /**
    * Resolves with the first revision to be delivered, once a server has started the watch. Rejects with the same errors
-   * as reading the watch.
+   * as reading the watch. In a watch of several slots, the number means nothing.
    */
   started(): Promise<number> {
     return toCaller(this.#started);
@@ -163,15 +164,18 @@ export class Watch<Value = KeyValue> implements AsyncIterableIterator<WatchBatch
 
   readonly #onAbort = (): void => this.cancel('the watch was cancelled', this.#signal?.reason);
 
-  async *#run(fromRevision: number): AsyncGenerator<WatchBatch<Value>, undefined, undefined> {
+  async *#run(
+    fromRevision: number,
+    cursor: string | undefined,
+  ): AsyncGenerator<WatchBatch<Value>, undefined, undefined> {
     try {
-      let { state, outputs } = startWatch<WatchEvent, ClientError>(fromRevision);
+      let { state, outputs } = startWatch<WatchEvent, ClientError>(fromRevision, cursor);
       for (;;) {
         let pauseMs = 0;
         for (const output of outputs) {
           if (output.kind === 'deliver') for (const shown of this.#deps.show(output.batch)) yield shown;
           else if (output.kind === 'pause') pauseMs = backoffMs(output.failures, this.#deps.random);
-          else if (output.kind === 'open') await this.#open(output.fromRevision);
+          else if (output.kind === 'open') await this.#open(output.fromRevision, output.cursor);
           else this.#perform(output);
         }
         const news = await this.#news(state, pauseMs);
@@ -219,10 +223,10 @@ export class Watch<Value = KeyValue> implements AsyncIterableIterator<WatchBatch
     return this.#cancelled === undefined ? news : { kind: 'cancelled', failure: this.#cancelled };
   }
 
-  async #open(fromRevision: number): Promise<void> {
-    const server = await this.#deps.pick();
+  async #open(fromRevision: number, cursor: string | undefined): Promise<void> {
+    const server = await this.#deps.pick(this.#request.keys);
     if (this.#cancelled !== undefined) return;
-    const request = this.#requestFrom(fromRevision);
+    const request = this.#request.from(fromRevision, cursor);
     const failureOf = (cause: unknown): ClientError => (cause instanceof ClientError ? cause : server.failed(cause));
     this.#server = server;
     const read = (bytes: Uint8Array): WatchNews => readResponse(bytes, this.#deps.prefix);

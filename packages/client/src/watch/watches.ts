@@ -7,6 +7,7 @@ import type { KeyPrefix } from '../base/key-prefix.js';
 import { Lane } from '../servers/endpoint.js';
 import { failureOf, naming } from '../servers/failure.js';
 import type { Servers } from '../servers/servers.js';
+import type { KeyChoice } from '../servers/shard-map.js';
 import { Watch, type WatchServer } from './watch.js';
 import type { WatchBatch, WatchOptions } from './watch-types.js';
 
@@ -39,7 +40,7 @@ export class Watches {
       this.#open.delete(ended);
       stopListening();
     };
-    const pick = (): Promise<WatchServer> => this.#pick(closer);
+    const pick = (keys: KeyChoice): Promise<WatchServer> => this.#pick(closer, keys);
     const watch = new Watch({ clock, random, prefix, pick, onEnded, show }, options, this.#keyspace);
     if (watch.hasEnded) return watch;
     this.#open.add(watch);
@@ -54,10 +55,11 @@ export class Watches {
   }
 
   /** Throws if the `Kv` is closed, because choosing a server would open a new connection. */
-  async #pick(closer: Closer): Promise<WatchServer> {
+  async #pick(closer: Closer, keys: KeyChoice): Promise<WatchServer> {
     if (closer.isClosed) throw closer.error();
     const servers = this.#servers;
-    const endpoint = await servers.choose(Lane.localRead);
+    const shard = servers.shards?.ofKeys(keys);
+    const endpoint = await servers.choose(Lane.localRead, shard);
     const { address } = endpoint;
     return {
       channel: endpoint.channel,
@@ -68,14 +70,14 @@ export class Watches {
       },
       failed: (cause) => {
         const failure = naming(failureOf(cause), address);
-        servers.failed(endpoint, failure);
+        servers.failed(endpoint, failure, shard);
         const { code, message, details } = failure.error;
         const { compactRevision, field } = details;
         return new ClientError(code, message, { compactRevision, field, server: address }, failure.error);
       },
       fellSilent: () => {
         const error = new KvorumError('UNAVAILABLE', `${address} stopped sending changes`);
-        servers.failed(endpoint, { error, isAnswer: false, isNotDone: true });
+        servers.failed(endpoint, { error, isAnswer: false, isNotDone: true }, shard);
       },
     };
   }

@@ -1,0 +1,173 @@
+/**
+ * The waiting calls of a sharded keyspace. Each shard has its own queues, session and limit of messages in flight, so a
+ * shard without a quorum holds up only its own calls. Shards that choose the same server share their messages.
+ */
+import { slotOf, slotOfLease } from '@kvorum/protocol';
+import type { ClientClock, Scheduled } from '../base/deps.js';
+import { type Endpoint, isNumbered, type LaneCounts, type LaneIndex } from '../servers/endpoint.js';
+import type { Servers } from '../servers/servers.js';
+import type { Shard } from '../servers/shard-map.js';
+import type { SessionKeeper } from '../session/session-keeper.js';
+import { Batch, type LaneQueues, laneQueues } from './call-queue.js';
+import type { Operation } from './operation.js';
+
+/** After this time, a message no longer counts towards its server's limit: it may be waiting for a stalled shard. */
+const COUNTED_MS = 50;
+
+/** The calls of one shard. */
+export interface ShardCalls {
+  readonly shard: Shard;
+  readonly sessions: SessionKeeper | undefined;
+  readonly queues: LaneQueues;
+  /** Messages in which a call of this shard has no result yet. */
+  readonly inFlight: LaneCounts;
+}
+
+/** The calls of one message, from any number of shards. */
+export class ShardBatch extends Batch {
+  readonly endpoint: Endpoint;
+  readonly lane: LaneIndex;
+  readonly sentMs: number;
+  /** Those that still wait for a result. */
+  readonly shards = new Set<ShardCalls>();
+
+  constructor(endpoint: Endpoint, lane: LaneIndex, sentMs: number) {
+    super();
+    this.endpoint = endpoint;
+    this.lane = lane;
+    this.sentMs = sentMs;
+  }
+}
+
+interface LaneState {
+  /** The shards with waiting calls, the longest waiting first. */
+  readonly waiting: Set<ShardCalls>;
+  /** The unanswered messages of each server, the oldest first. */
+  readonly sent: WeakMap<Endpoint, Set<ShardBatch>>;
+}
+
+export interface ShardQueuesDeps {
+  readonly clock: ClientClock;
+  readonly servers: Servers;
+  readonly operationsMax: number;
+  readonly sessionsOf: (shard: Shard) => SessionKeeper | undefined;
+  /** Called when a server may have room again. */
+  readonly onRoom: () => void;
+}
+
+export class ShardQueues {
+  readonly #deps: ShardQueuesDeps;
+  readonly #byShard = new Map<Shard, ShardCalls>();
+  readonly #lanes: LaneState[] = [];
+  #timer: Scheduled | undefined = undefined;
+
+  constructor(deps: ShardQueuesDeps) {
+    this.#deps = deps;
+  }
+
+  /** Undefined if the keyspace is not known to be sharded, or the call has no slot. */
+  callsOf(operation: Operation): ShardCalls | undefined {
+    const { servers, operationsMax, sessionsOf } = this.#deps;
+    if (servers.shards === undefined) return undefined;
+    const slot = slotOfCall(operation);
+    const shard = slot === undefined ? undefined : servers.shards.ofSlot(slot);
+    if (shard === undefined) return undefined;
+    let calls = this.#byShard.get(shard);
+    if (calls === undefined) {
+      const sessions = sessionsOf(shard);
+      calls = { shard, sessions, queues: laneQueues(operationsMax, sessions), inFlight: [0, 0, 0, 0, 0, 0] };
+      this.#byShard.set(shard, calls);
+    }
+    return calls;
+  }
+
+  /** Call this with each call that is put into a queue of `calls`. */
+  markWaiting(calls: ShardCalls, lane: LaneIndex): void {
+    (this.#lanes[lane] ??= { waiting: new Set(), sent: new WeakMap() }).waiting.add(calls);
+  }
+
+  /**
+   * The messages that can be sent now.
+   * @param inFlightMax the limit for each server, and for each shard
+   */
+  take(lane: LaneIndex, inFlightMax: number): ShardBatch[] {
+    const state = this.#lanes[lane];
+    const batches: ShardBatch[] = [];
+    if (state === undefined || state.waiting.size === 0) return batches;
+    const nowMs = this.#deps.clock.nowMs();
+    const unfilled = new Map<Endpoint, ShardBatch>();
+    const hasRoom = (endpoint: Endpoint): boolean =>
+      unfilled.has(endpoint) || this.#hasRoom(state.sent.get(endpoint), inFlightMax, nowMs);
+    for (const calls of [...state.waiting]) {
+      const queue = calls.queues[lane];
+      if (isNumbered(lane)) calls.sessions?.use(nowMs);
+      const inFlightBefore = calls.inFlight[lane];
+      while (queue.length > 0 && calls.inFlight[lane] < inFlightMax) {
+        const endpoint = this.#deps.servers.pickFor(calls.shard, lane, hasRoom);
+        if (endpoint === undefined) break;
+        const batch = unfilled.get(endpoint) ?? new ShardBatch(endpoint, lane, nowMs);
+        const before = batch.operations.length;
+        queue.fill(batch, Number.POSITIVE_INFINITY);
+        if (batch.operations.length === 0) break;
+        if (before === 0) {
+          batches.push(batch);
+          unfilled.set(endpoint, batch);
+          state.sent.set(endpoint, (state.sent.get(endpoint) ?? new Set<ShardBatch>()).add(batch));
+        }
+        if (batch.operations.length > before) {
+          batch.shards.add(calls);
+          calls.inFlight[lane] += 1;
+        }
+        if (!batch.isFull) break;
+        unfilled.delete(endpoint);
+      }
+      if (queue.length === 0 || calls.inFlight[lane] > inFlightBefore) state.waiting.delete(calls);
+      if (queue.length > 0) state.waiting.add(calls);
+    }
+    return batches;
+  }
+
+  /** Records an answer or a failure. @param open the calls of the message that still have no result */
+  answered(batch: ShardBatch, open: readonly Operation[]): void {
+    const { endpoint, lane, shards } = batch;
+    this.#lanes[lane]?.sent.get(endpoint)?.delete(batch);
+    const left = new Set(open.map(({ shardCalls }) => shardCalls));
+    for (const calls of shards) {
+      if (left.has(calls)) continue;
+      shards.delete(calls);
+      calls.inFlight[lane] -= 1;
+    }
+  }
+
+  /** Forgets the shards and their sessions. Reads that wait in their queues are still sent. */
+  leaveHistory(): void {
+    for (const { sessions } of this.#byShard.values()) sessions?.forget();
+    this.#byShard.clear();
+  }
+
+  /** Closes the sessions. Never rejects. */
+  async close(): Promise<void> {
+    this.#timer?.cancel();
+    await Promise.all([...this.#byShard.values()].map(({ sessions }) => sessions?.close()));
+  }
+
+  #hasRoom(sent: Set<ShardBatch> | undefined, inFlightMax: number, nowMs: number): boolean {
+    if (sent === undefined) return true;
+    for (const oldest of sent) {
+      if (oldest.sentMs + COUNTED_MS > nowMs) break;
+      sent.delete(oldest);
+    }
+    if (sent.size < inFlightMax) return true;
+    this.#timer ??= this.#deps.clock.schedule(COUNTED_MS, () => {
+      this.#timer = undefined;
+      this.#deps.onRoom();
+    });
+    return false;
+  }
+}
+
+function slotOfCall(operation: Operation): number | undefined {
+  if (operation.kind !== 'single') return slotOf(operation.kind === 'get' ? operation.key : operation.request.key);
+  const { target } = operation;
+  return typeof target === 'bigint' ? slotOfLease(target) : target && slotOf(target);
+}
