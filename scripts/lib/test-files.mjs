@@ -32,7 +32,7 @@ export const LONG = [
   // Backups of clusters with keyspaces, and a power failure at each step of a restore.
   /^packages\/server\/src\/(backup\/|storage\/backup-format\.)/,
   // Keyspaces in the client, in the commands and in the node of `kvorum/testing`.
-  /^packages\/(client\/src\/keyspaces|cli\/src\/commands\/keyspace-flag|server\/src\/embedded\/keyspaces)\./,
+  /^packages\/(client\/src\/keyspaces|cli\/src\/commands\/keyspace-flag|server\/src\/embedded\/(keyspaces|sharded))\./,
   // The demo and the command as processes.
   /^packages\/cli\/src\/(backup\/|recovery\/|lock\/locked-command\.|demo\/demo\.|main\.)/,
   /^scripts\/start\./,

@@ -4,8 +4,11 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { test } from 'node:test';
 import type { Bytes } from '../base/bytes.js';
 import { ClientError } from '../base/errors.js';
+import { KeyPrefix } from '../base/key-prefix.js';
 import type { KeyValue } from '../base/key-value.js';
 import { deletePrefix, getMany } from './many.js';
+
+const plain = { prefix: KeyPrefix.none, isSharded: () => false };
 
 test('a deletion that fails during the listing rejects the call, without an unhandled rejection', async () => {
   const unhandled: unknown[] = [];
@@ -21,7 +24,7 @@ test('a deletion that fails during the listing rejects the call, without an unha
       }
     },
   };
-  await assert.rejects(deletePrefix(client, 'p/', {}), refusal);
+  await assert.rejects(deletePrefix(client, plain, 'p/', {}), refusal);
   await nextTurn();
   process.off('unhandledRejection', note);
   assert.deepEqual(unhandled, []);
@@ -43,7 +46,7 @@ test('a deletion that fails after others have succeeded does not say that nothin
           : Promise.resolve({ deleted: true, revision: 2 }),
       list: () => Readable.from([{ key: 'p/1' }, { key: 'p/2' }]),
     };
-    await assert.rejects(deletePrefix(client, 'p/', {}), expected);
+    await assert.rejects(deletePrefix(client, plain, 'p/', {}), expected);
   }
 });
 
@@ -57,6 +60,6 @@ test('getMany reads a long list in groups, so that no read times out while it wa
     open.now -= 1;
     return key as unknown as KeyValue;
   };
-  assert.deepEqual(await getMany({ get }, keys, {}), keys);
+  assert.deepEqual(await getMany({ get }, plain, keys, {}), keys);
   assert.equal(open.most, 10_000);
 });

@@ -26,7 +26,7 @@ class Writer {
   }
 
   setMany(entries: Entries, options: SetManyOptions = {}): ReturnType<typeof setMany> {
-    return setMany(this, KeyPrefix.none, entries, options);
+    return setMany(this, { prefix: KeyPrefix.none, isSharded: () => false }, entries, options);
   }
 }
 

@@ -9,10 +9,10 @@ test('a watch resumes with the same keys, even if the caller has changed the byt
   const requests = [{ key }, { prefix: key }, { start: key, end: key }].map((keys) =>
     watchRequest(keys, '', KeyPrefix.none),
   );
-  const before = requests.map((request) => request(1));
+  const before = requests.map((request) => request.from(1, undefined));
   key.fill('x');
   assert.deepEqual(
-    requests.map((request) => decodeWatchRequest(request(1))),
+    requests.map((request) => decodeWatchRequest(request.from(1, undefined))),
     before.map((bytes) => decodeWatchRequest(bytes)),
   );
 });

@@ -113,8 +113,8 @@ class OwnChannel implements Channel {
     const historyId = this.#metadata(attempt).get(historyIdHeader);
     const call = { keyspace: request.keyspace, caller: 'local', timeoutMs: undefined, historyId } as const;
     const options = listOptions(request);
-    const { revision, pages } = await this.#deps.execute(operations.list, options, call);
-    attempt.onHeaders?.(listHeaders(options, revision));
+    const { revision, cursor, pages } = await this.#deps.execute(operations.list, options, call);
+    attempt.onHeaders?.(listHeaders(options, revision, cursor));
     let isEmpty = true;
     for await (const rows of pages) {
       isEmpty = false;
