@@ -79,6 +79,7 @@ export const listNames: ReadonlySet<string> = new Set([
   'limit',
   'keysOnly',
   'reverse',
+  'cursor',
 ]);
 
 const newest: ReadFields = { consistency: Consistency.LINEARIZABLE, maxStalenessMs: 0, revision: 0 };
@@ -108,6 +109,24 @@ export function readFields(options: ReadOptions, names = readNames): ReadFields 
   }
   const message = `maxStalenessMs is ${String(maxStalenessMs)}; allowed: an integer from 1 to ${STALENESS_MS_MAX}`;
   throw invalidArgument('consistency', message);
+}
+
+/** For lists and watches. @param revisionName the option that a cursor replaces */
+export function checkCursor(
+  cursor: string | undefined,
+  keyspace: string,
+  revisionName: string,
+  revision: number,
+): void {
+  if (cursor === undefined) return;
+  if (typeof cursor !== 'string' || cursor === '') {
+    const given = cursor === '' ? 'empty' : `of type ${typeof cursor}`;
+    throw invalidArgument('cursor', `cursor is ${given}; allowed: the result of list.cursor(), or a batch's cursor`);
+  }
+  if (revision !== 0) throw invalidArgument('cursor', `cursor and ${revisionName} cannot be combined`);
+  // Older servers would ignore the cursor.
+  if (keyspace === 'default')
+    throw invalidArgument('cursor', `only sharded keyspaces have cursors; use ${revisionName}`);
 }
 
 export function laneOf({ consistency }: ReadFields): LaneIndex {

@@ -21,7 +21,15 @@ import { type Endpoint, Lane } from '../servers/endpoint.js';
 import { failureOf, isTooStale, naming } from '../servers/failure.js';
 import { type History, REVISION_IS_VOID } from '../servers/history.js';
 import type { Servers } from '../servers/servers.js';
-import { type Duration, laneOf, listNames, type ReadOptions, readFields, timeoutOf } from './call-options.js';
+import {
+  checkCursor,
+  type Duration,
+  laneOf,
+  listNames,
+  type ReadOptions,
+  readFields,
+  timeoutOf,
+} from './call-options.js';
 import { KeyValue, pageOf } from '../base/key-value.js';
 import { Deferred, KeyList, type ListPosition } from './key-list.js';
 
@@ -38,6 +46,8 @@ export interface ListOptions extends ReadOptions {
   readonly keysOnly?: boolean | undefined;
   /** The same range, with the highest key first. `limit` counts from there. */
   readonly reverse?: boolean | undefined;
+  /** In a sharded keyspace, instead of `revision`: read the keys as they were at the cursor of an earlier list. */
+  readonly cursor?: string | undefined;
   /** How long to wait for the next row, including retries. */
   readonly timeoutMs?: Duration | undefined;
 }
@@ -71,7 +81,7 @@ interface Listing {
   rows: number;
   /** Undefined until a server has sent it. */
   revision: number | undefined;
-  /** Empty until a server has sent one. */
+  /** Empty until a server has sent one, unless the caller gave one. */
   cursor: string;
   failures: number;
   /** How many servers had data that was too old. */
@@ -97,6 +107,7 @@ export async function countKeys(list: ListDeps, options: ListOptions): Promise<n
   const keys = { ...options, keysOnly: true, reverse: false };
   let count = 0;
   try {
+    if (keys.cursor !== undefined) throw invalidArgument('cursor', 'count takes no cursor; use list');
     for await (const part of withRetries(list, keys, new Deferred(), countsFrom)) count += part;
   } catch (error) {
     showCaller(error);
@@ -154,6 +165,7 @@ function listingOf(
     throw invalidArgument('limit', `limit is ${String(limit)}; allowed: a whole number`);
   if (typeof reverse !== 'boolean')
     throw invalidArgument('reverse', `reverse is ${String(reverse)}; allowed: true or false`);
+  checkCursor(options.cursor, list.keyspace, 'revision', read.revision);
   const timeoutMs = timeoutOf(options, list.timeoutMs);
   return {
     position,
@@ -167,7 +179,7 @@ function listingOf(
     history: list.servers.history,
     rows: 0,
     revision: undefined,
-    cursor: '',
+    cursor: options.cursor ?? '',
     failures: 0,
     staleAnswers: 0,
     untilMs: list.deps.clock.nowMs() + timeoutMs,
@@ -306,7 +318,8 @@ async function pauseAfter(list: ListDeps, listing: Listing, endpoint: Endpoint, 
   const failure = naming(failureOf(cause), endpoint.address);
   list.servers.failed(endpoint, failure, list.servers.shards?.ofKeys(listing));
   if (isTooStale(failure)) listing.staleAnswers += 1;
-  if (decideRetry(readCall, failure) === 'fail') throw errorOf(readCall, failure, endpoint.address);
+  const isFinal = decideRetry(readCall, failure) === 'fail' || failure.error.details.field === 'cursor';
+  if (isFinal) throw errorOf(readCall, failure, endpoint.address);
   listing.failures += 1;
   const waitMs = backoffMs(listing.failures, random);
   if (clock.nowMs() + waitMs >= listing.untilMs) {

@@ -52,7 +52,7 @@ export interface Keys extends Pick<KeyCalls, keyof KeyCalls> {
   lease(options: LeaseOptions): Promise<Lease>;
   /**
    * Lists keys in order, all at one revision, even if servers fail meanwhile. Sends nothing before the first row is
-   * read.
+   * read. In a sharded keyspace, each slot has its own revision; see {@link KeyList.cursor}.
    */
   list(options?: ListOptions): KeyList;
   /**
@@ -67,7 +67,7 @@ export interface Keys extends Pick<KeyCalls, keyof KeyCalls> {
    */
   setMany(entries: Entries, options?: SetManyOptions): Promise<SetManyResult>;
   /** Counts the keys that `list` would return, without fetching them. */
-  count(options?: Omit<ListOptions, 'keysOnly'>): Promise<number>;
+  count(options?: Omit<ListOptions, 'keysOnly' | 'cursor'>): Promise<number>;
   /**
    * Deletes all keys with a prefix. Not atomic: it works in steps, so readers may see only some of the keys deleted.
    * `options` apply to each step.

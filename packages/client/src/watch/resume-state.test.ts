@@ -235,3 +235,36 @@ test('a watch waits for servers that are down; other errors in a row end it', ()
   assert.deepEqual(run(5, rounds(odd, WATCH_ODD_FAILURES_MAX)).outputs.at(-2), ['end TOO_MANY_REQUESTS']);
   assert.deepEqual(run(5, rounds(update(9), WATCH_ODD_FAILURES_MAX)).outputs.at(-2), ['end by outOfOrder']);
 });
+
+test('a watch of several slots resumes after what it has delivered, also in the middle of a revision', () => {
+  const response = (cursor: string, revisions: readonly number[], isFragment = false) => {
+    const events = revisions.map((revision) => ({ revision }));
+    return { kind: 'response', events, revision: 0, isFragment, cursor, bytes: 1 } as const;
+  };
+  const script = [
+    response('A', []),
+    response('_1', [9]),
+    response('_2', [4], true),
+    response('_3', [4]),
+    response('_4', [5], true),
+    { kind: 'silent' },
+    { kind: 'paused' },
+  ] as const;
+  for (const [mayFragment, expected] of [
+    [false, ['9 A_1', '4,4 A_1_2_3', 'open A_1_2_3']],
+    [true, ['9 A_1', '4 A_1_2', '4 A_1_2_3', '5 A_1_2_3_4', 'open A_1_2_3_4']],
+  ] as const) {
+    let { state } = startWatch<{ revision: number }, never>(0);
+    const seen: string[] = [];
+    for (const event of script) {
+      const step = stepWatch(state, event, { mayFragment, wantsProgress: false, heldBytesMax: 10 });
+      state = step.state;
+      for (const output of step.outputs) {
+        if (output.kind === 'open') seen.push(`open ${output.cursor}`);
+        if (output.kind !== 'deliver') continue;
+        seen.push(`${output.batch.events.map(({ revision }) => revision)} ${output.batch.cursor}`);
+      }
+    }
+    assert.deepEqual(seen, expected);
+  }
+});

@@ -11,6 +11,7 @@ import { checkOptions } from '../base/call-options-check.js';
 import { ClientError, invalidArgument } from '../base/errors.js';
 import type { KeyPrefix } from '../base/key-prefix.js';
 import { KeyValue } from '../base/key-value.js';
+import { checkCursor } from '../kv/call-options.js';
 import type { KeyChoice } from '../servers/shard-map.js';
 import type { ResumeEvent } from './resume-state.js';
 import { WatchChange, type WatchEvent, type WatchOptions } from './watch-types.js';
@@ -31,23 +32,12 @@ export function watchRequest(options: WatchOptions, keyspace: string, prefix: Ke
   checkOptions(options, watchNames);
   const keys = watchedKeys(options, prefix);
   checkRevision('fromRevision', options.fromRevision ?? 0);
-  checkCursor(options, keyspace);
+  checkCursor(options.cursor, keyspace, 'fromRevision', options.fromRevision ?? 0);
   const { prevKv = false } = options;
   // Fragments keep messages small. Progress is always requested, so that silence means that the server is gone.
   const from: WatchRequest['from'] = (fromRevision, cursor) =>
     encodeWatchRequest({ ...keys, keyspace, fromRevision, cursor, prevKv, progress: true, fragment: true });
   return { keys, from };
-}
-
-function checkCursor({ cursor, fromRevision = 0 }: WatchOptions, keyspace: string): void {
-  if (cursor === undefined) return;
-  if (typeof cursor !== 'string' || cursor === '') {
-    const given = cursor === '' ? 'empty' : `of type ${typeof cursor}`;
-    throw invalidArgument('cursor', `cursor is ${given}; allowed: the result of list.cursor(), or a batch's cursor`);
-  }
-  if (fromRevision !== 0) throw invalidArgument('cursor', 'cursor and fromRevision cannot be combined');
-  // Older servers would ignore the cursor.
-  if (keyspace === 'default') throw invalidArgument('cursor', 'only sharded keyspaces have cursors; use fromRevision');
 }
 
 function watchedKeys({ key, prefix, start, end }: WatchOptions, keys: KeyPrefix): KeyChoice {

@@ -24,6 +24,7 @@ test('a list has a cursor from which a watch misses nothing, on both kinds of no
     const cursor = await list.cursor();
     await kv.json.update('c', (old) => old + 1);
     assert.equal((await list.toArray()).map((row) => `${row.keyText()}${row.value}`).join(''), 'a1b1c1d1e1f1g1h1');
+    assert.deepEqual((await kv.list({ start: 'c', limit: 2, cursor }).toArray()).map(String), ['c=1', 'd=1']);
     const { value: batch } = await kv.json.watch({ cursor }).next();
     assert.deepEqual([batch?.revision, batch?.events.map(({ kv }) => kv?.value)], [0, [2]]);
     await kv.delete('a');
@@ -64,6 +65,8 @@ test('a cursor that does not fit ends the watch', async (t) => {
   const cursor = await kv.list().cursor();
   const invalid = { code: 'INVALID_ARGUMENT', field: 'cursor' };
   await assert.rejects(node.keyspace('other').watch({ cursor }).next(), { code: 'HISTORY_CHANGED', field: 'cursor' });
+  await assert.rejects(node.keyspace('other').list({ cursor }).next(), { code: 'HISTORY_CHANGED', field: 'cursor' });
+  await assert.rejects(node.list({ cursor }).next(), invalid);
   await assert.rejects(node.keyspace('plain').watch({ cursor }).next(), invalid);
   await assert.rejects(kv.watch({ cursor: 'nonsense' }).next(), invalid);
   await assert.rejects(node.list().cursor(), invalid);
