@@ -35,6 +35,7 @@ export interface PlacedAutopilotOptions {
 
 type Action =
   | { readonly kind: 'step'; readonly step: MembershipStep }
+  | { readonly kind: 'confirm'; readonly nodeId: number; readonly sinceIndex: number }
   | { readonly kind: 'seal' }
   | { readonly kind: 'report'; readonly before: ShardRow; readonly after: ShardRow };
 
@@ -81,6 +82,8 @@ export class PlacedAutopilot {
     const planInTerm = (): Action | undefined => (replica.raw.term === term ? this.#plan(placement) : undefined);
     const action = planInTerm();
     if (action?.kind === 'seal') replica.seal();
+    else if (action?.kind === 'confirm')
+      replica.comparison.confirm(action.nodeId, action.sinceIndex, () => this.#task.ask());
     else if (action?.kind === 'step') await this.#steps.propose(action.step);
     else if (action?.kind === 'report') {
       // The barrier shows that no newer leader had added a member when the row was read.
@@ -108,6 +111,10 @@ export class PlacedAutopilot {
     if (isDropped && !isJoint) return { kind: 'seal' };
     const isDrained = this.#isDrained(`${raw.term}: ${confState.voters} ${confState.votersOutgoing}`);
     const step = planMove({ row, leader: raw.id, confState, sinceIndex, lastIndex, progress, isDrained });
+    // The copy of a leader that is corrupt, and not found out yet, could outvote the right replicas.
+    const newVoter = step?.changes.find(({ type }) => type === 'addVoter')?.nodeId;
+    if (newVoter !== undefined && !replica.comparison.isConfirmed(newVoter, sinceIndex))
+      return { kind: 'confirm', nodeId: newVoter, sinceIndex };
     if (step !== undefined) return { kind: 'step', step };
     const after = reportMembers(row, confState);
     return after && { kind: 'report', before: row, after };

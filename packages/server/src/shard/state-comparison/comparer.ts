@@ -82,6 +82,12 @@ export class StateComparer {
     return this.#judged.get(node)?.isWrong === true;
   }
 
+  /** Whether this leader saw that the replica has the state of a quorum, at this index or later. */
+  isConfirmed(node: NodeId, sinceIndex: number): boolean {
+    const judged = this.#judged.get(node);
+    return judged?.isWrong === false && judged.index >= sinceIndex;
+  }
+
   /** The leader, or this replica's role, has changed. */
   leaderChanged(): ComparisonOutput[] {
     this.#collected.clear();

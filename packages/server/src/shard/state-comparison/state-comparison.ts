@@ -35,6 +35,7 @@ export class StateComparison {
   readonly #schedule: ComparisonSchedule;
   readonly #replica: ComparedReplica;
   readonly #entries: Pick<LeaderEntries, 'propose'>;
+  #onReport: (() => void) | undefined;
 
   constructor(
     replica: ComparedReplica,
@@ -63,6 +64,7 @@ export class StateComparison {
 
   received(from: number, message: ComparisonMessage): void {
     this.#replica.guard.execute(this.#comparer.received(from, message));
+    this.#onReport?.();
   }
 
   leaderChanged(): void {
@@ -82,6 +84,21 @@ export class StateComparison {
   /** Whether this replica leads and has found that one corrupt. */
   isAccused(node: number): boolean {
     return this.#comparer.isAccused(node);
+  }
+
+  isConfirmed(node: number, sinceIndex: number): boolean {
+    return this.#comparer.isConfirmed(node, sinceIndex);
+  }
+
+  /** As leader, compares now. Calls `onConfirmed` if that confirms the node before the next call. */
+  confirm(node: number, sinceIndex: number, onConfirmed: () => void): void {
+    this.#onReport = () => {
+      if (!this.isConfirmed(node, sinceIndex)) return;
+      this.#onReport = undefined;
+      onConfirmed();
+    };
+    this.#schedule.isDue = true;
+    this.#replica.schedule();
   }
 
   get isDue(): boolean {
