@@ -18,7 +18,10 @@ const DETECTION_MS = [2_000, 9_000] as const;
 export class KeyspaceFaults {
   /** The node whose disk was lost. */
   lostNode: number | undefined;
+  /** The shard in which a corrupt replica has replaced the state of a voter. No majority may be right any more. */
+  spoiledShard: number | undefined;
   #corruptShard: number | undefined;
+  #corruptNode: number | undefined;
   #writes = 0;
   readonly #cluster: FaultyCluster;
   readonly #observer: ShardObserver;
@@ -37,7 +40,11 @@ export class KeyspaceFaults {
   }
 
   /** A snapshot may have spread the wrong value, so any replica of that shard may be found corrupt. */
-  logged({ name }: Machine, { event, shard, text }: LoggedEvent, violate: Violate): void {
+  logged({ name, nodeId, shards }: Machine, { event, shard, text }: LoggedEvent, violate: Violate): void {
+    if (event === logEvents.sendingSnapshot && shard === this.#corruptShard && nodeId === this.#corruptNode) {
+      const to = Number(/"to":(\d+)/.exec(text)?.[1]);
+      if (shards?.shard(shard)?.raw.confState().learners.includes(to) === false) this.spoiledShard = shard;
+    }
     if (event !== logEvents.replicaCorrupt) return;
     if (shard !== this.#corruptShard) violate('only wrong replicas stop', `${name}: ${text}`);
     else if (isPlaced(shard)) this.#cluster.count('placed replica found corrupt');
@@ -96,6 +103,7 @@ export class KeyspaceFaults {
       if (at === -1) return entry;
       cluster.log(`${name} carries out entry ${index} of shard ${shard} wrongly`);
       this.#corruptShard = shard;
+      this.#corruptNode = machine.nodeId;
       const wrong = Uint8Array.from(entry);
       wrong[at] = 0;
       return wrong;

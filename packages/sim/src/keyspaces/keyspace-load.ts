@@ -11,6 +11,7 @@ import { createKv } from '@kvorum/server/internal/service/kv-facade.js';
 import type { KvService } from '@kvorum/server/internal/service/kv-service.js';
 import { ApiClient } from '../api-clients/api-client.js';
 import { ApiWatch } from '../api-clients/api-watch.js';
+import { askApi } from '../api-clients/ask-api.js';
 import type { ClientHost } from '../api-clients/client-host.js';
 import { LifeApi } from '../api-clients/life-api.js';
 import type { FinalState } from '../checkers/acknowledged-writes.js';
@@ -21,7 +22,7 @@ import { checkHistory, checkWatchReports, checkWithFinalState } from '../outside
 import type { Violate } from '../run-report.js';
 import type { SimCluster } from '../sim-cluster.js';
 import { Client } from '../workload/client.js';
-import { History, type Operation, type SeenKey } from '../workload/history.js';
+import { History, type SeenKey } from '../workload/history.js';
 import { LifeHistory } from '../workload/life-history.js';
 import { LifeNodes } from '../workload/life-nodes.js';
 import { Lives } from '../workload/lives.js';
@@ -44,6 +45,7 @@ export interface KeyspaceLoadDeps {
 
 /** Clients of different keyspaces have different numbers, so that no two write the same value. */
 const CLIENTS_MAX = 100;
+const AGAIN_MS = 200;
 
 export class KeyspaceLoad {
   readonly row: KeyspaceRow;
@@ -56,6 +58,8 @@ export class KeyspaceLoad {
   /** Its content at the seal, or at the end of the run. */
   content: { readonly revision: number; readonly keys: ReadonlyMap<string, SeenKey> } | undefined;
   readonly #isNameReused: boolean;
+  #isReleased = false;
+  #isIntroducing = false;
   readonly #lifeHistory = new LifeHistory();
   readonly #direct: readonly Client[];
   readonly #real: readonly ApiClient[];
@@ -87,8 +91,7 @@ export class KeyspaceLoad {
       return new ApiClient(id, { ...all, ...ofClient }, knobs);
     });
     const isExpected = (code: string): boolean =>
-      (code === 'HISTORY_CHANGED' && isNameReused) ||
-      (['HISTORY_CHANGED', 'KEYSPACE_NOT_FOUND'].includes(code) && this.isDropping);
+      ['HISTORY_CHANGED', 'KEYSPACE_NOT_FOUND'].includes(code) && this.isDropping;
     this.#watches = [
       new WatchClient('w0', '', { ...all, log, random: randomOf('w0') }),
       new ApiWatch('w1', '', { ...host, queue, client, isExpected, random: randomOf('w1'), log: logOf('w1') }),
@@ -100,19 +103,23 @@ export class KeyspaceLoad {
   }
 
   start(): void {
-    for (const one of [...this.#direct, ...this.#real, ...this.#watches]) one.start();
+    for (const one of [...this.#direct, this.#watches[0]]) one.start();
+    this.#deps.host.processor.input(() => void this.#startReal());
     const { lifeEveryMs } = this.#deps.knobs;
     if (lifeEveryMs > 0) this.#lives.start(lifeEveryMs);
   }
 
   /** The real client follows the name, so its calls must have ended before another keyspace gets it. */
   releaseName(): void {
+    this.#isReleased = true;
     for (const one of [...this.#real, this.#lives, this.#watches[1]]) one.stop();
   }
 
   get isCalling(): boolean {
     const isOpen = ({ answeredMs }: { readonly answeredMs: number }): boolean => !Number.isFinite(answeredMs);
-    return this.#real.some(({ isCalling }) => isCalling) || this.#lifeHistory.operations.some(isOpen);
+    return (
+      this.#isIntroducing || this.#real.some(({ isCalling }) => isCalling) || this.#lifeHistory.operations.some(isOpen)
+    );
   }
 
   stopCalls(): void {
@@ -149,7 +156,8 @@ export class KeyspaceLoad {
     const { counts } = this.#deps;
     const violate: Violate = (checker, message) =>
       violateAll(checker, `${this.row.name}, shard ${this.shard}: ${message}`);
-    const operations = this.history.operations.map((operation) => this.#comparable(operation));
+    // A node may forward each call to another replica, so its answers are not compared with each other.
+    const operations = this.history.operations.map((operation) => ({ ...operation, process: -1 - operation.id }));
     const watches = this.#watches.map(({ name, bugs, resumed, record }) => ({
       name,
       bugs,
@@ -177,17 +185,19 @@ export class KeyspaceLoad {
   }
 
   /**
-   * A node may forward each call to another replica, so its answers are not compared with each other. And where a read
-   * may be old, it may show the keyspace that had the name before.
+   * Under a reused name, the real client may still read from the earlier keyspace where reads may be old. After a write
+   * it knows this one.
    */
-  #comparable(operation: Operation): Operation {
-    const { id, request, node } = operation;
-    const isOld = this.#isNameReused && node === 0 && 'isSerializable' in request && request.isSerializable;
-    return {
-      ...operation,
-      process: -1 - id,
-      answer: isOld ? { kind: 'refused', code: 'MAY_BE_OLD' } : operation.answer,
-    };
+  async #startReal(): Promise<void> {
+    const { client, host } = this.#deps;
+    for (let isKnown = !this.#isNameReused; !isKnown && !this.#isReleased; ) {
+      this.#isIntroducing = true;
+      const request = { kind: 'put', key: 'first', value: `${this.#deps.cluster.queue.nowMs}` } as const;
+      isKnown = (await askApi(client.keyspace(this.row.name), request)).kind === 'written';
+      this.#isIntroducing = false;
+      if (!isKnown) await new Promise<void>((resolve) => host.processor.setTimer(AGAIN_MS, resolve));
+    }
+    if (!this.#isReleased) for (const one of [...this.#real, this.#watches[1]]) one.start();
   }
 
   #finalState(): FinalState | undefined {

@@ -189,6 +189,8 @@ export class KeyspaceRun {
       if (operators.isBusy) return;
       operators.allowAll();
       operators.createMissing();
+      const spoiled = observer.registry.placement.shards.get(this.#ownFaults.spoiledShard ?? 0);
+      if (spoiled !== undefined) operators.drop(spoiled.keyspace);
       if (isLost()) operators.remove(this.#ownFaults.lostNode ?? 0);
     });
   }

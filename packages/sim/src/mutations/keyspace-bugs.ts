@@ -44,6 +44,11 @@ export const keyspaceBugs = {
         find: 'function isCaughtUp(view, nodeId) {',
         replace: 'function isCaughtUp(view, nodeId) { if (planted) return true;',
       },
+      {
+        file: 'server/src/membership/autopilot/placed-autopilot.ts',
+        find: 'newVoter !== undefined &&',
+        replace: '!planted && newVoter !== undefined &&',
+      },
     ],
   },
   heldNodeRetired: {
