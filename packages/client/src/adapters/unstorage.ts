@@ -117,7 +117,9 @@ function bytesOf({ buffer, byteOffset, byteLength }: ArrayBufferView): Buffer {
   return Buffer.from(buffer, byteOffset, byteLength);
 }
 
-const HISTORY_WARNING = `${NEW_HISTORY}, or the keyspace was dropped and created again. The unstorage driver reports changes from now on; read cached items again`;
+const FROM_NOW_ON = 'The unstorage driver reports changes from now on; read cached items again';
+const HISTORY_WARNING = `${NEW_HISTORY}, or the keyspace was dropped and created again. ${FROM_NOW_ON}`;
+const GAP_WARNING = `changes were deleted by compaction or a recovery before a watch had read them. ${FROM_NOW_ON}`;
 
 /** Resolves once the watch has started. The watch then runs until its signal aborts or `kv` closes. */
 async function follow(kv: Kv, options: WatchOptions & { readonly prefix: string }, listener: Listener): Promise<void> {
@@ -136,6 +138,8 @@ async function follow(kv: Kv, options: WatchOptions & { readonly prefix: string 
       const code = error instanceof ClientError ? error.code : undefined;
       // The changes that the watch has not read yet have been compacted.
       if (code === 'COMPACTED') {
+        // A watch of several slots has no revision to go on from.
+        if (error instanceof ClientError && error.field === 'cursor') process.emitWarning(`kvorum: ${GAP_WARNING}`);
         const fromRevision = error instanceof ClientError ? error.compactRevision : undefined;
         return report(kv.watch({ ...options, fromRevision }));
       }

@@ -9,8 +9,9 @@ import { ClientError } from '../base/errors.js';
 import { LinkedSet } from '../base/linked-set.js';
 import type { CallOptions } from '../kv/call-options.js';
 import { Deferred } from '../kv/key-list.js';
-import { type Claimed, ClaimKeys, type Entry, type Look, type Place } from './claim-keys.js';
+import { type Claimed, ClaimKeys, claimsPrefix, type Entry, type Look, type Place } from './claim-keys.js';
 import type { RecipeDeps } from './recipe.js';
+import { storedName } from './stored-name.js';
 import { watchUntil } from './watch-until.js';
 
 /** How the wait of a candidate ends. */
@@ -164,10 +165,16 @@ export class Candidates {
 
   async #grant(): Promise<ClaimKeys> {
     const { kv, aborts } = this.#deps;
-    const lease = await kv.lease({ ttl: this.#options.ttlMs, ...this.#call() });
-    this.#keys = new ClaimKeys(kv, this.#options, lease);
+    const { kind, name, ttlMs } = this.#options;
+    const claimed = { kind, ...(await storedName(this.#deps, name, this.#call())) };
+    const lease = await kv.lease({ ttl: ttlMs, key: claimsPrefix(claimed), ...this.#call() });
+    this.#keys = new ClaimKeys(kv, claimed, lease);
     if (this.#closed.signal.aborted) this.#revoke(this.#patiently());
     aborts.listen(lease.signal, () => this.#lose(lease.signal.reason));
+    // The lease may be from a keyspace that was created again, in which other programs use other keys.
+    if ((await storedName(this.#deps, name, this.#call())).name !== claimed.name) {
+      throw this.#deps.historyEnded(`the ${kind} was not taken; try again`);
+    }
     return this.#keys;
   }
 

@@ -11,6 +11,8 @@
  *
  * An entry is replaced in one transaction, so no lease that has a candidate is ever missing from the index. The IDs of
  * earlier clients, which write no entry, sort before {@link INDEXED}: those keys are listed.
+ *
+ * In a sharded keyspace NAME has a tag, so all these keys have one slot, and their revisions one order.
  */
 import type { KeyValue } from '../base/key-value.js';
 import type { CallOptions } from '../kv/call-options.js';
@@ -18,6 +20,7 @@ import type { Lease } from '../kv/leases.js';
 import type { TxnListOptions, TxnRows } from '../kv/txn.js';
 import type { Keys } from './keys.js';
 import { checkName } from './recipe.js';
+import type { StoredName } from './stored-name.js';
 
 /** A lock or an election. */
 export interface Claimed {
@@ -85,12 +88,15 @@ export class ClaimKeys {
   readonly #idPrefix: string;
   #ids = 0;
 
-  constructor(kv: Keys, claimed: Claimed, lease: Lease) {
+  constructor(kv: Keys, claimed: Claimed & StoredName, lease: Lease) {
     this.lease = lease;
     this.#kv = kv;
     this.#prefix = claimsPrefix(claimed);
     this.#idPrefix = `${INDEXED}${hex(lease.id)}-`;
-    this.#index = `${claimed.kind}-order/${claimed.name.replaceAll('%', '%25').replaceAll('/', '%2F')}/`;
+    const { kind, name, tagEnd } = claimed;
+    // Escaping the tag would change the slot. A name that continues another has the same tag, and the rest is escaped.
+    const rest = name.slice(tagEnd).replaceAll('%', '%25').replaceAll('/', '%2F');
+    this.#index = `${kind}-order/${name.slice(0, tagEnd)}${rest}/`;
   }
 
   nextId(): string {

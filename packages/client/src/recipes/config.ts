@@ -6,6 +6,7 @@ import { ConfigRules, type Settings, show, type StandardSchema, type Texts } fro
 import { isSame } from './config-shape.js';
 import { type LiveKeys, liveKeys } from './live-keys.js';
 import type { RecipeDeps } from './recipe.js';
+import { checkConfigPrefix } from './stored-name.js';
 
 /** A setting that changed. */
 export type ConfigChange<Values> = {
@@ -127,7 +128,10 @@ export class Config<Values extends object, Input extends object = Values> {
   }
 
   #changes(): AsyncGenerator<LiveKeys, never, undefined> {
-    return liveKeys(this.#deps, this.#prefix, this.#closed.signal);
+    const { signal } = this.#closed;
+    const checked = (): Promise<string> =>
+      checkConfigPrefix(this.#deps, this.#prefix, { signal }).then(() => this.#prefix);
+    return liveKeys(this.#deps, checked, signal);
   }
 
   /** Never rejects. */

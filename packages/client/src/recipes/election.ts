@@ -8,7 +8,8 @@ import type { History } from '../servers/history.js';
 import { Claim, claim, type ClaimOptions, type Held, outageCodes, type Wanted } from './claim.js';
 import { claimsPrefix, inLine } from './claim-keys.js';
 import { liveKeys } from './live-keys.js';
-import { pause, type RecipeDeps } from './recipe.js';
+import { checkName, pause, type RecipeDeps } from './recipe.js';
+import { storedName } from './stored-name.js';
 
 export type ElectOptions = ClaimOptions;
 
@@ -134,13 +135,15 @@ export async function* leaders(
   options: { readonly signal?: AbortSignal | undefined },
 ): AsyncGenerator<Leader | undefined, undefined, undefined> {
   checkOptions(options, observeNames);
-  const prefix = claimsPrefix({ kind: 'election', name });
+  checkName(name);
+  const prefixOf = async (): Promise<string> =>
+    claimsPrefix({ kind: 'election', ...(await storedName(deps, name, options)) });
   let last: KeyValue | undefined;
   let hasReported = false;
   /** The candidates when they were last sorted, the leader at the end. Those who came since then are behind them all. */
   let line: KeyValue[] = [];
   let sortedIn: History | undefined;
-  for await (const { rows, history } of liveKeys(deps, prefix, options.signal)) {
+  for await (const { prefix, rows, history } of liveKeys(deps, prefixOf, options.signal)) {
     const isGone = (row?: KeyValue): boolean =>
       row !== undefined && rows.get(row.keyText())?.createRevision !== row.createRevision;
     while (isGone(line.at(-1))) line.pop();

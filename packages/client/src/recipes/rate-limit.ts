@@ -6,6 +6,8 @@
  *
  * Programs must agree on the counter of a period. If it has both a counter of its own and the reservation of
  * `limits/NAME`, the older one holds. So a call that may have created either of them looks again.
+ *
+ * A sharded keyspace has no earlier clients, so every period has its own counter. One key needs no tag.
  */
 import { checkOptions } from '../base/call-options-check.js';
 import { ClientError, invalidArgument } from '../base/errors.js';
@@ -127,11 +129,12 @@ export async function rateLimit(deps: RecipeDeps, name: string, options: RateLim
 }
 
 /** Finds the counter of this period. If `limits/NAME` is free, reserves it. */
-async function readWindow({ kv, clock, history }: RecipeDeps, limit: Limit): Promise<Window> {
+async function readWindow({ kv, clock, history, isSharded }: RecipeDeps, limit: Limit): Promise<Window> {
   const { name, perMs, call } = limit;
   const [firstKey, ownKey] = [`limits/${name}`, `limit-periods/${perMs}/${name}`];
   const periodKey = `limit-periods/first/${name}`;
   for (;;) {
+    const isOwnOnly = await isSharded(call());
     const seen = { id: idOf(limit), history: history() };
     const askedMs = clock.nowMs();
     const windowOf = (key: string, row: KeyValue | undefined): Window => {
@@ -139,6 +142,7 @@ async function readWindow({ kv, clock, history }: RecipeDeps, limit: Limit): Pro
       const count = Number(row?.text() ?? 0) || 0;
       return { ...seen, key, isReserved: key === firstKey, count, endMs: askedMs + (row?.ttlMs ?? perMs) };
     };
+    if (isOwnOnly) return windowOf(ownKey, await kv.get(ownKey, call()));
     const [first, own, period] = await Promise.all([firstKey, ownKey, periodKey].map((key) => kv.get(key, call())));
     const firstMs = first === undefined ? perMs : (first.ttlMs ?? Number.POSITIVE_INFINITY);
     // Earlier clients don't write their period, but a counter that has more time left than this one is not its own.

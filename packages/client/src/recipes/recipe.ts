@@ -26,6 +26,11 @@ export function needsNewRead(error: unknown): boolean {
   return error instanceof ClientError && (error.code === 'COMPACTED' || error.code === 'HISTORY_CHANGED');
 }
 
+/** Whether a call has failed because its keys had no tag, and the keyspace was created again with shards since `before`. */
+export function needsNewKeys(error: unknown, { history }: Pick<RecipeDeps, 'history'>, before: History): boolean {
+  return error instanceof ClientError && error.code === 'CROSS_SLOT' && history() !== before;
+}
+
 /** Throws INVALID_ARGUMENT unless `name` is a non-empty string. The limit for keys also limits its length. */
 export function checkName(name: string): string {
   if (typeof name === 'string' && name !== '') return name;

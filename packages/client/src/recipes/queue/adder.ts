@@ -10,6 +10,7 @@ import { ClientError, partlyDone } from '../../base/errors.js';
 import type { RecipeDeps } from '../recipe.js';
 import { Batcher, chunksOf, type Size } from './batches.js';
 import { type JobKeys, keysOf, nameAt, nameIn, type Position, pointerOf, timeOfOrder } from './job-keys.js';
+import { withPrefix } from './queue-prefix.js';
 
 export interface NewJob {
   /** The value as JSON. */
@@ -32,17 +33,22 @@ interface PlacedJob extends NewJob {
   readonly call: Call;
 }
 
+/** A position behind all jobs that are waiting below a prefix. */
+interface End extends Omit<Position, 'index'> {
+  readonly prefix: string;
+}
+
 /** Workers of earlier versions don't delete `order` keys. A clock that is behind by less has caught up by then. */
 const ORDER_TTL_MS = 86_400_000;
 
 export class Adder {
   readonly #deps: RecipeDeps;
-  readonly #prefix: string;
+  readonly #name: string;
   readonly #calls = new Batcher<Call>((calls) => this.#addAll(calls));
 
-  constructor(deps: RecipeDeps, prefix: string) {
+  constructor(deps: RecipeDeps, name: string) {
     this.#deps = deps;
-    this.#prefix = prefix;
+    this.#name = name;
   }
 
   /** Resolves with the ids. Jobs keep the order of the calls, even if the calls don't wait for each other. */
@@ -53,8 +59,9 @@ export class Adder {
 
   async #addAll(calls: readonly Call[]): Promise<void> {
     try {
-      for (const chunk of chunksOf(this.#placed(calls, await this.#end()), sizeOf, 1)) {
-        while (!(await this.#write(chunk)));
+      const end = await withPrefix(this.#deps, this.#name, (prefix) => this.#end(prefix));
+      for (const chunk of chunksOf(this.#placed(calls, end), sizeOf, 1)) {
+        while (!(await this.#write(end.prefix, chunk)));
         for (const { keys, call } of chunk) if (call.ids.push(keys.id) === call.jobs.length) call.resolve(call.ids);
       }
     } catch (error) {
@@ -64,33 +71,32 @@ export class Adder {
     }
   }
 
-  /** A position behind all jobs that are waiting. */
-  async #end(): Promise<Omit<Position, 'index'>> {
+  async #end(prefix: string): Promise<End> {
     const { kv, clock, random } = this.#deps;
-    const prefix = `${this.#prefix}order/`;
+    const order = `${prefix}order/`;
     // The keys of a queue named `QUEUE/order` come before `u`, and the times of five centuries after it.
-    const list = kv.list({ prefix, start: `${prefix}u`, limit: 1, keysOnly: true });
+    const list = kv.list({ prefix: order, start: `${order}u`, limit: 1, keysOnly: true });
     const [latest] = await list.toArray();
-    const latestMs = timeOfOrder(nameIn(latest?.keyText() ?? '', prefix) ?? '');
+    const latestMs = timeOfOrder(nameIn(latest?.keyText() ?? '', order) ?? '');
     const timeMs = Math.max(latestMs, Math.floor(clock.wallMs?.() ?? clock.nowMs()));
-    return { timeMs, revision: await list.revision(), chance: random.next() };
+    return { prefix, timeMs, revision: await list.revision(), chance: random.next() };
   }
 
   /** A delayed job is placed at the time when it is due, so that workers don't have to look past it until then. */
-  *#placed(calls: readonly Call[], { timeMs, revision, chance }: Omit<Position, 'index'>): Generator<PlacedJob> {
+  *#placed(calls: readonly Call[], { prefix, timeMs, revision, chance }: End): Generator<PlacedJob> {
     let index = calls.length === 1 && calls[0]?.jobs.length === 1 ? 0 : 1;
     for (const call of calls) {
       for (const { json, id, delayMs } of call.jobs) {
         const name = nameAt({ timeMs: timeMs + (delayMs ?? 0), revision, chance, index }, id);
         index += 1;
-        yield { json, id, delayMs, keys: keysOf(this.#prefix, name), call };
+        yield { json, id, delayMs, keys: keysOf(prefix, name), call };
       }
     }
   }
 
   /** Writes the jobs that are no duplicates. False, and nothing is written, if one of their ids was added meanwhile. */
-  async #write(chunk: readonly PlacedJob[]): Promise<boolean> {
-    const unused = await this.#unusedIds(chunk);
+  async #write(prefix: string, chunk: readonly PlacedJob[]): Promise<boolean> {
+    const unused = await this.#unusedIds(prefix, chunk);
     const txn = this.#deps.kv.txn();
     let order: string | undefined;
     for (const { json, id, delayMs, keys } of chunk) {
@@ -98,7 +104,7 @@ export class Adder {
         const modRevision = unused.get(id);
         if (modRevision === undefined) continue;
         unused.delete(id);
-        const pointer = pointerOf(this.#prefix, id);
+        const pointer = pointerOf(prefix, id);
         txn.if(pointer, 'modRevision', '=', modRevision).set(pointer, keys.name);
       }
       if (delayMs === undefined) order = keys.order;
@@ -110,14 +116,14 @@ export class Adder {
   }
 
   /** The given ids that no job or dead letter has, each with the modRevision of its pointer. */
-  async #unusedIds(chunk: readonly PlacedJob[]): Promise<Map<string, number>> {
+  async #unusedIds(prefix: string, chunk: readonly PlacedJob[]): Promise<Map<string, number>> {
     const { kv } = this.#deps;
     const unused = new Map<string, number>();
     const check = async (id: string): Promise<void> => {
-      const pointer = await kv.get(pointerOf(this.#prefix, id));
+      const pointer = await kv.get(pointerOf(prefix, id));
       if (pointer !== undefined) {
         // A worker of an earlier version leaves the pointer behind.
-        const { job, dead } = keysOf(this.#prefix, pointer.text());
+        const { job, dead } = keysOf(prefix, pointer.text());
         const rows = await kv.getMany([job, dead], { revision: pointer.revision });
         if (rows.some((row) => row !== undefined)) return;
       }

@@ -25,6 +25,8 @@ export interface Change {
 
 interface SharedLease {
   readonly lease: Lease;
+  /** Of the queue's keys. The lease has their slot. */
+  readonly prefix: string;
   /** Jobs that are held, or being taken. */
   jobs: number;
 }
@@ -119,7 +121,6 @@ export class Hold {
 
 export class Holder {
   readonly #deps: RecipeDeps;
-  readonly #prefix: string;
   readonly #timeoutMs: number;
   readonly #isTaking: () => boolean;
   readonly #endings = new Batcher<Ending>((endings) => this.#endAll(endings));
@@ -129,17 +130,16 @@ export class Holder {
   #contendedUntil = 0;
 
   /** @param isTaking whether somebody waits for a job, so that the lease is still needed */
-  constructor(deps: RecipeDeps, prefix: string, timeoutMs: number, isTaking: () => boolean) {
+  constructor(deps: RecipeDeps, timeoutMs: number, isTaking: () => boolean) {
     this.#deps = deps;
-    this.#prefix = prefix;
     this.#timeoutMs = timeoutMs;
     this.#isTaking = isTaking;
   }
 
   /** The lease for {@link Holder.take}. */
-  async lease(): Promise<SharedLease> {
-    if (this.#current?.lease.signal.aborted !== false) {
-      this.#current = { lease: await this.#deps.kv.lease({ ttl: this.#timeoutMs }), jobs: 0 };
+  async lease(prefix: string): Promise<SharedLease> {
+    if (this.#current?.lease.signal.aborted !== false || this.#current.prefix !== prefix) {
+      this.#current = { lease: await this.#deps.kv.lease({ ttl: this.#timeoutMs, key: prefix }), prefix, jobs: 0 };
     }
     return this.#current;
   }
@@ -152,7 +152,7 @@ export class Holder {
     const [jobs = []] = chunksOf(wanted, ({ job }) => ({ operations: 2, characters: 10 * job.length }), 2);
     this.#claims += 1;
     const token = `${shared.lease.id}.${this.#claims}`;
-    const key = `${this.#prefix}active/${token}`;
+    const key = `${shared.prefix}active/${token}`;
     const claim = { shared, token, key, history: this.#deps.history(), open: jobs.length };
     const isContended = this.#claims <= this.#contendedUntil;
     let holds: Hold[] = [];

@@ -11,6 +11,7 @@ import { checkCount, checkName, pause, type RecipeDeps } from '../recipe.js';
 import { Adder, type NewJob } from './adder.js';
 import type { Hold } from './holder.js';
 import { type DeadLetter, Job } from './job.js';
+import { withPrefix } from './queue-prefix.js';
 import { countJobs, listDeadLetters, type QueueCounts, removeJob } from './stored-jobs.js';
 import { Taker, type Wish } from './taker.js';
 
@@ -81,7 +82,7 @@ const REMEMBERED_MAX = 256;
 
 export class Queue<T = unknown> {
   readonly #deps: RecipeDeps;
-  readonly #prefix: string;
+  readonly #name: string;
   readonly #attempts: number;
   readonly #backoff: (attempt: number, error: unknown) => Duration;
   readonly #parts: Parts;
@@ -91,11 +92,11 @@ export class Queue<T = unknown> {
     checkOptions(options, queueNames);
     const { timeout, attempts, backoff = doubling } = options;
     this.#deps = deps;
-    this.#prefix = `queues/${checkName(name)}/`;
+    this.#name = checkName(name);
     this.#attempts = checkCount('attempts', attempts ?? 5);
     const backoffMs = typeof backoff === 'function' ? 0 : durationMs('backoff', backoff, 0);
     this.#backoff = typeof backoff === 'function' ? backoff : () => backoffMs;
-    this.#parts = partsOf(deps, this.#prefix, durationMs('timeout', timeout ?? '30s', 100));
+    this.#parts = partsOf(deps, name, durationMs('timeout', timeout ?? '30s', 100));
   }
 
   /** Adds a job. Its value is stored as JSON. Resolves with the job's id. */
@@ -154,17 +155,18 @@ export class Queue<T = unknown> {
 
   /** Counts the jobs in each state, all at one revision. */
   counts(): Promise<QueueCounts> {
-    return countJobs(this.#deps.kv, this.#prefix);
+    return withPrefix(this.#deps, this.#name, (prefix) => countJobs(this.#deps.kv, prefix));
   }
 
   /** Deletes a waiting or delayed job, or a dead letter. False if there is none with this id, or a worker holds it. */
   async remove(id: string): Promise<boolean> {
-    return removeJob(this.#deps.kv, this.#prefix, checkId(id));
+    checkId(id);
+    return withPrefix(this.#deps, this.#name, (prefix) => removeJob(this.#deps.kv, prefix, id));
   }
 
   /** Lists the jobs that are no longer retried, oldest first. */
   deadLetters(): Promise<DeadLetter<T>[]> {
-    return listDeadLetters<T>(this.#deps.kv, this.#prefix);
+    return withPrefix(this.#deps, this.#name, (prefix) => listDeadLetters<T>(this.#deps.kv, prefix));
   }
 
   /** Takes the first job that can run. Those before it become dead letters. */
@@ -257,11 +259,11 @@ interface Parts {
 /** For each client, with the most recently used queue last. Forgetting one only costs speed. */
 const remembered = new WeakMap<RecipeDeps, Map<string, Parts>>();
 
-function partsOf(deps: RecipeDeps, prefix: string, timeoutMs: number): Parts {
+function partsOf(deps: RecipeDeps, name: string, timeoutMs: number): Parts {
   const queues = remembered.get(deps) ?? new Map<string, Parts>();
   remembered.set(deps, queues);
-  const key = `${prefix}${timeoutMs}`;
-  const parts = queues.get(key) ?? { adder: new Adder(deps, prefix), taker: new Taker(deps, prefix, timeoutMs) };
+  const key = `${name}/${timeoutMs}`;
+  const parts = queues.get(key) ?? { adder: new Adder(deps, name), taker: new Taker(deps, name, timeoutMs) };
   queues.delete(key);
   queues.set(key, parts);
   const [oldest = key] = queues.keys();

@@ -3,10 +3,12 @@
  * so they share its round trips, its watch and its lease. It takes no job that nobody is waiting for.
  */
 import { ClientError } from '../../base/errors.js';
-import { needsNewRead, type RecipeDeps } from '../recipe.js';
+import type { History } from '../../servers/history.js';
+import { needsNewKeys, needsNewRead, type RecipeDeps } from '../recipe.js';
 import { FreeJobs } from './free-jobs.js';
 import { type Hold, Holder } from './holder.js';
 import { keysOf } from './job-keys.js';
+import { queuePrefix } from './queue-prefix.js';
 
 export interface Wish {
   /** The deadline on the client's clock, or infinity. */
@@ -42,8 +44,10 @@ const PROBE_TIMEOUT_MS = 2_500;
 export class Taker {
   readonly holder: Holder;
   readonly #deps: RecipeDeps;
-  readonly #prefix: string;
-  readonly #free: FreeJobs;
+  readonly #name: string;
+  /** Only the loop changes these two, at the start of a round. */
+  #prefix: string;
+  #free: FreeJobs;
   #waiters = new Set<Waiter>();
   /** Those whose time is over. They leave as soon as it is known that no job is free. */
   readonly #overdue = new Set<Waiter>();
@@ -58,12 +62,12 @@ export class Taker {
   #caughtUpMs = Number.NEGATIVE_INFINITY;
   #losses = 0;
 
-  constructor(deps: RecipeDeps, prefix: string, timeoutMs: number) {
+  constructor(deps: RecipeDeps, name: string, timeoutMs: number) {
     this.#deps = deps;
-    this.#prefix = prefix;
-    this.holder = new Holder(deps, prefix, timeoutMs, () => this.#isRunning);
-    // A job that outlasts its lease here can still count as done, unless this worker itself starts it again.
-    this.#free = new FreeJobs(deps, prefix, (name) => this.#working.get(name)?.shared.lease.signal.aborted === true);
+    this.#name = name;
+    this.#prefix = `queues/${name}/`;
+    this.holder = new Holder(deps, timeoutMs, () => this.#isRunning);
+    this.#free = this.#newFreeJobs();
   }
 
   /** Resolves with undefined if the servers have no free job at the deadline. */
@@ -96,6 +100,12 @@ export class Taker {
   putBack(hold: Hold): void {
     const { mark, tries } = hold.keys;
     this.holder.end(hold, { deletes: [mark, hold.attempt === 1 ? tries : undefined] }).catch(() => undefined);
+  }
+
+  #newFreeJobs(): FreeJobs {
+    // A job that outlasts its lease here can still count as done, unless this worker itself starts it again.
+    const isExcluded = (name: string): boolean => this.#working.get(name)?.shared.lease.signal.aborted === true;
+    return new FreeJobs(this.#deps, this.#prefix, isExcluded);
   }
 
   /** Returns the waiter, so that it can be given its result. Idempotent. */
@@ -149,11 +159,15 @@ export class Taker {
   /** Never rejects. */
   async #run(): Promise<void> {
     while (this.#waiters.size > 0) {
+      const history = this.#deps.history();
       try {
-        await this.#round();
+        await this.#round(history);
       } catch (error) {
         this.#caughtUpMs = Number.NEGATIVE_INFINITY;
-        const isPassing = needsNewRead(error) || (error instanceof ClientError && error.code === 'LEASE_NOT_FOUND');
+        const isPassing =
+          needsNewRead(error) ||
+          needsNewKeys(error, this.#deps, history) ||
+          (error instanceof ClientError && error.code === 'LEASE_NOT_FOUND');
         if (!isPassing) for (const waiter of this.#waiters) this.#leave(waiter).reject(error);
       }
     }
@@ -161,8 +175,13 @@ export class Taker {
     this.holder.revokeIfUnused();
   }
 
-  async #round(): Promise<void> {
+  async #round(history: History): Promise<void> {
     const { clock } = this.#deps;
+    const prefix = await queuePrefix(this.#deps, this.#name);
+    if (prefix !== this.#prefix) {
+      this.#prefix = prefix;
+      this.#free = this.#newFreeJobs();
+    }
     const isOld = clock.nowMs() - this.#caughtUpMs > CATCH_UP_MS || this.#losses >= LOSSES_MAX;
     if (isOld || this.#catchUpNeeded > this.#catchUp) {
       this.#catchUp += 1;
@@ -171,6 +190,8 @@ export class Taker {
       this.#losses = 0;
     }
     const [first] = await this.#free.first(Math.min(ROUND_JOBS_MAX, Math.max(1, this.#waiters.size)));
+    // In another history, the queue may have another prefix.
+    if (history !== this.#deps.history()) return;
     if (first !== undefined) return this.#serve();
     for (const waiter of this.#overdue) if (waiter.catchUp <= this.#catchUp) this.#leave(waiter).resolve(undefined);
     if (this.#waiters.size === 0 || this.#catchUpNeeded > this.#catchUp) return;
@@ -184,7 +205,7 @@ export class Taker {
   }
 
   async #serve(): Promise<void> {
-    const lease = await this.holder.lease();
+    const lease = await this.holder.lease(this.#prefix);
     const names = await this.#free.first(ROUND_JOBS_MAX);
     const waiters: Waiter[] = [];
     for (const waiter of this.#waiters) {

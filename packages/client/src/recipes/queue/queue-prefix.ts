@@ -1,0 +1,18 @@
+/** The prefix of all keys of a queue. In a sharded keyspace it has a tag, so every range below it has one slot. */
+import type { RecipeDeps } from '../recipe.js';
+import { storedName } from '../stored-name.js';
+
+export async function queuePrefix(deps: RecipeDeps, name: string): Promise<string> {
+  return `queues/${(await storedName(deps, name)).name}/`;
+}
+
+/** Runs `use` again if its calls show that the keyspace was created again, and the queue has another prefix there. */
+export async function withPrefix<T>(deps: RecipeDeps, name: string, use: (prefix: string) => Promise<T>): Promise<T> {
+  for (;;) {
+    const prefix = await queuePrefix(deps, name);
+    const history = deps.history();
+    const outcome = use(prefix);
+    await Promise.allSettled([outcome]);
+    if (history === deps.history() || prefix === (await queuePrefix(deps, name))) return outcome;
+  }
+}
