@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { EventEmitter } from 'node:events';
-import { type TestContext, test } from 'node:test';
-import { type KvorumNode, startNode } from '@kvorum/server/internal/embedded/index.js';
+import { test } from 'node:test';
 import { connect } from '../connect.js';
 import type { Kv } from '../kv-interface.js';
 import { failure } from '../testing/client-error.js';
+import { memoryKv, memoryNode } from '../testing/suite-node.js';
 import { kvorumStore } from './express-session.js';
 
 /** The part of express-session's `Store` that matters here. */
@@ -14,12 +14,6 @@ class Store extends EventEmitter {
   }
 }
 const session = { Store };
-
-async function memoryNode(t: TestContext): Promise<KvorumNode> {
-  const node = await startNode({ storage: 'memory', clientAddress: '127.0.0.1:0' });
-  t.after(() => node.close());
-  return node;
-}
 
 /** Resolves with the arguments that the callback receives. */
 function called<Result>(
@@ -40,7 +34,7 @@ async function hoursLeft(kv: Kv, id: string): Promise<number | undefined> {
 }
 
 test("the store extends express-session's Store, and has callbacks and promises", async (t) => {
-  const store = kvorumStore(session, await memoryNode(t));
+  const store = kvorumStore(session, await memoryKv(t));
   assert.ok(store instanceof Store && store instanceof EventEmitter);
   assert.equal(store.createSession(), 'made by express-session');
   const ann = { cookie: { expires: inHours(1) }, user: 'ann ü😀', visits: [1, null, { at: 2 }] };
@@ -62,8 +56,8 @@ test("the store extends express-session's Store, and has callbacks and promises"
 });
 
 test('a session expires with its cookie, or after `ttl` if the cookie has no expiry time', async (t) => {
-  const node = await memoryNode(t);
-  const store = kvorumStore(session, node, { ttl: '5h' });
+  const kv = await memoryKv(t);
+  const store = kvorumStore(session, kv, { ttl: '5h' });
   const expected: readonly (readonly [expires: Date | string | null | undefined, hours: number | undefined])[] = [
     [inHours(2), 2],
     [inHours(3).toISOString(), 3],
@@ -76,10 +70,10 @@ test('a session expires with its cookie, or after `ttl` if the cookie has no exp
   ];
   for (const [expires, hours] of expected) {
     await store.set('a', { cookie: { expires } });
-    assert.equal(await hoursLeft(node, 'a'), hours, String(expires));
+    assert.equal(await hoursLeft(kv, 'a'), hours, String(expires));
     await store.set('b', { cookie: { expires: inHours(1) } });
     await store.touch('b', { cookie: { expires } });
-    assert.equal(await hoursLeft(node, 'b'), hours, `${String(expires)}, touched`);
+    assert.equal(await hoursLeft(kv, 'b'), hours, `${String(expires)}, touched`);
   }
   for (const over of [inHours(-1), new Date(0)]) {
     await store.set('a', { cookie: { expires: over } });
@@ -89,9 +83,9 @@ test('a session expires with its cookie, or after `ttl` if the cookie has no exp
 });
 
 test('a touch changes only the cookie, and skips writes that would change little', async (t) => {
-  const node = await memoryNode(t);
-  const store = kvorumStore(session, node);
-  const write = async (): Promise<number | undefined> => (await node.get('session/a'))?.version;
+  const kv = await memoryKv(t);
+  const store = kvorumStore(session, kv);
+  const write = async (): Promise<number | undefined> => (await kv.get('session/a'))?.version;
   await store.set('a', Object.assign({ cookie: { expires: inHours(100) } }, { user: 'ann' }));
   await store.touch('a', Object.assign({ cookie: { expires: inHours(100.9) } }, { user: 'old' }));
   assert.equal(await write(), 1);
@@ -102,20 +96,20 @@ test('a touch changes only the cookie, and skips writes that would change little
 });
 
 test('a touch neither restores a destroyed session nor overwrites a concurrent change', async (t) => {
-  const node = await memoryNode(t);
-  const store = kvorumStore(session, node);
+  const kv = await memoryKv(t);
+  const store = kvorumStore(session, kv);
   const newer = Object.assign({ cookie: { expires: inHours(1) } }, { user: 'newer' });
   /** Another process writes while the session is touched. */
   const touchWhile = async (meanwhile: () => Promise<unknown>): Promise<void> => {
     const late: Pick<Kv, 'get' | 'set' | 'delete' | 'deletePrefix'> = {
       get: async (key) => {
-        const found = await node.get(key);
+        const found = await kv.get(key);
         await meanwhile();
         return found;
       },
-      set: (...call) => node.set(...call),
-      delete: (...call) => node.delete(...call),
-      deletePrefix: (...call) => node.deletePrefix(...call),
+      set: (...call) => kv.set(...call),
+      delete: (...call) => kv.delete(...call),
+      deletePrefix: (...call) => kv.deletePrefix(...call),
     };
     await kvorumStore(session, late as Kv).touch('a', { cookie: { expires: inHours(9) } });
   };
@@ -162,7 +156,7 @@ async function setHalfUsed(kv: Kv): Promise<void> {
 }
 
 test('a slow request does not undo what a later one did to the cookie', async (t) => {
-  const node = await memoryNode(t);
+  const kv = await memoryKv(t);
   const lasting = (hours: number) => ({ originalMaxAge: hours * HOUR_MS });
   const cases = [
     { later: { ...lasting(720), user: 'ann' }, slow: {}, hours: 720 },
@@ -175,44 +169,44 @@ test('a slow request does not undo what a later one did to the cookie', async (t
     { later: lasting(720), slow: lasting(2), hours: 720 },
   ];
   for (const { later, slow, hours } of cases) {
-    await setHalfUsed(node);
-    const endSlow = await beginRequest(node);
-    await (await beginRequest(node))(later);
-    const written = await node.get('session/a');
+    await setHalfUsed(kv);
+    const endSlow = await beginRequest(kv);
+    await (await beginRequest(kv))(later);
+    const written = await kv.get('session/a');
     await endSlow(slow);
-    assert.equal((await node.get('session/a'))?.modRevision, written?.modRevision, JSON.stringify(later));
-    assert.equal(await hoursLeft(node, 'a'), hours, JSON.stringify(later));
+    assert.equal((await kv.get('session/a'))?.modRevision, written?.modRevision, JSON.stringify(later));
+    assert.equal(await hoursLeft(kv, 'a'), hours, JSON.stringify(later));
   }
 });
 
 test('a slow request extends the session or changes its cookie, if later ones have left the cookie alone', async (t) => {
-  const node = await memoryNode(t);
+  const kv = await memoryKv(t);
   for (const hours of [10, 720, 1]) {
-    await setHalfUsed(node);
-    const endSlow = await beginRequest(node);
+    await setHalfUsed(kv);
+    const endSlow = await beginRequest(kv);
     // Another request has saved data, and express-session has lost a millisecond of the lifetime.
     const cookie = { originalMaxAge: 10 * HOUR_MS - 1, expires: inHours(6) };
-    await node.json.set('session/a', { cookie, user: 'ann' }, { ttl: '6h' });
+    await kv.json.set('session/a', { cookie, user: 'ann' }, { ttl: '6h' });
     await endSlow({ originalMaxAge: hours * HOUR_MS });
-    const stored = (await node.json.get<Data>('session/a'))?.value;
+    const stored = (await kv.json.get<Data>('session/a'))?.value;
     assert.deepEqual(
-      [await hoursLeft(node, 'a'), stored?.cookie.originalMaxAge, stored?.user],
+      [await hoursLeft(kv, 'a'), stored?.cookie.originalMaxAge, stored?.user],
       [hours, hours * HOUR_MS, 'ann'],
     );
   }
 });
 
 test('a request that has outlasted its own cookie does not end a session that others have extended', async (t) => {
-  const node = await memoryNode(t);
-  const store = kvorumStore(session, node);
+  const kv = await memoryKv(t);
+  const store = kvorumStore(session, kv);
   // With `rolling: true`, express-session extends the cookie when a stream begins, and calls `touch` when it ends.
   const outlasted = { originalMaxAge: 10 * HOUR_MS, expires: inHours(-1) };
-  await setHalfUsed(node);
+  await setHalfUsed(kv);
   const data = (await store.get<Data>('a')) ?? assert.fail('no session');
   Object.assign(data.cookie, outlasted);
   for (const stale of [data, { cookie: outlasted }]) {
     await store.touch('a', stale);
-    assert.equal(await hoursLeft(node, 'a'), 5);
+    assert.equal(await hoursLeft(kv, 'a'), 5);
   }
   // This is how `cookie.expires = past` ends a session.
   data.cookie.originalMaxAge = -HOUR_MS;
@@ -221,25 +215,25 @@ test('a request that has outlasted its own cookie does not end a session that ot
 });
 
 test('a changed cookie is stored although many other requests extend the session at that moment', async (t) => {
-  const node = await memoryNode(t);
-  await setHalfUsed(node);
-  const others = await Promise.all(Array.from({ length: 50 }, () => beginRequest(node)));
-  const endOwn = await beginRequest(node);
+  const kv = await memoryKv(t);
+  await setHalfUsed(kv);
+  const others = await Promise.all(Array.from({ length: 50 }, () => beginRequest(kv)));
+  const endOwn = await beginRequest(kv);
   await Promise.all([...others.map((end) => end()), endOwn({ originalMaxAge: HOUR_MS })]);
-  assert.deepEqual([await hoursLeft(node, 'a'), (await node.get('session/a'))?.version], [1, 3]);
+  assert.deepEqual([await hoursLeft(kv, 'a'), (await kv.get('session/a'))?.version], [1, 3]);
 });
 
 test('a touch with a session that this store has not read never shortens it', async (t) => {
-  const node = await memoryNode(t);
-  const store = kvorumStore(session, node);
+  const kv = await memoryKv(t);
+  const store = kvorumStore(session, kv);
   await store.set('a', { cookie: { expires: inHours(720) } });
   await store.touch('a', { cookie: { expires: inHours(1) } });
-  assert.equal(await hoursLeft(node, 'a'), 720);
+  assert.equal(await hoursLeft(kv, 'a'), 720);
 });
 
 test('prefixes separate the sessions of two applications', async (t) => {
-  const node = await memoryNode(t);
-  const [one, two] = ['one:', 'two:'].map((prefix) => kvorumStore(session, node, { prefix }));
+  const kv = await memoryKv(t);
+  const [one, two] = ['one:', 'two:'].map((prefix) => kvorumStore(session, kv, { prefix }));
   assert.ok(one !== undefined && two !== undefined);
   for (const store of [one, two]) await store.set('a', { cookie: {} });
   await one.clear();

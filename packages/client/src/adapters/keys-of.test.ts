@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { EventEmitter } from 'node:events';
 import { test } from 'node:test';
-import { startNode } from '@kvorum/server/internal/embedded/index.js';
 import type { Kv } from '../kv-interface.js';
+import { memoryKv } from '../testing/suite-node.js';
 import { KvorumRateLimitStore } from './express-rate-limit.js';
 import { kvorumStore } from './express-session.js';
 import { KeyvKvorum } from './keyv.js';
@@ -58,16 +58,15 @@ const adapters: Readonly<Record<string, (kv: Kv) => Adapter>> = {
 
 for (const [name, create] of Object.entries(adapters)) {
   test(`${name} stays below the prefix of its Kv, and leaves it open`, async (t) => {
-    const node = await startNode({ storage: 'memory', clientAddress: 'off' });
-    t.after(() => node.close());
-    const shop = node.prefix('shop/');
-    const [own, other] = [create(shop), create(node.prefix('blog/'))];
+    const kv = await memoryKv(t);
+    const shop = kv.prefix('shop/');
+    const [own, other] = [create(shop), create(kv.prefix('blog/'))];
     await other.write();
     assert.equal(await own.finds(), false);
     await own.write();
-    assert.deepEqual([await own.finds(), await shop.count(), await node.count()], [true, 1, 2]);
+    assert.deepEqual([await own.finds(), await shop.count(), await kv.count()], [true, 1, 2]);
     await own.clear();
     await own.close();
-    assert.deepEqual([await other.finds(), await shop.count(), await node.count()], [true, 0, 1]);
+    assert.deepEqual([await other.finds(), await shop.count(), await kv.count()], [true, 0, 1]);
   });
 }

@@ -1,15 +1,9 @@
 import assert from 'node:assert/strict';
-import { type TestContext, test } from 'node:test';
-import { type KvorumNode, startNode } from '@kvorum/server/internal/embedded/index.js';
+import { test } from 'node:test';
 import { connect } from '../connect.js';
 import { failure } from '../testing/client-error.js';
+import { memoryKv, memoryNode } from '../testing/suite-node.js';
 import { KeyvKvorum } from './keyv.js';
-
-async function memoryNode(t: TestContext): Promise<KvorumNode> {
-  const node = await startNode({ storage: 'memory', clientAddress: '127.0.0.1:0' });
-  t.after(() => node.close());
-  return node;
-}
 
 /** A store as Keyv 5 uses it: it reads `opts` first. */
 function ofKeyv5(store: KeyvKvorum): KeyvKvorum {
@@ -31,10 +25,10 @@ const times: readonly (readonly [ofKeyv5: number | undefined, ofKeyv6: () => num
 ];
 
 test('a key expires when Keyv says, with the arguments of either version', async (t) => {
-  const node = await memoryNode(t);
-  const [five, six] = [ofKeyv5(new KeyvKvorum(node, { prefix: '5' })), new KeyvKvorum(node, { prefix: '6' })];
+  const kv = await memoryKv(t);
+  const [five, six] = [ofKeyv5(new KeyvKvorum(kv, { prefix: '5' })), new KeyvKvorum(kv, { prefix: '6' })];
   const daysLeft = async (key: string): Promise<number> => {
-    const row = await node.get(key);
+    const row = await kv.get(key);
     return row === undefined ? 0 : Math.ceil((row.ttlMs ?? Number.POSITIVE_INFINITY) / DAY_MS);
   };
   for (const [ttl, expires, days] of times) {
@@ -49,11 +43,11 @@ test('a key expires when Keyv says, with the arguments of either version', async
 });
 
 test('namespaces never share keys, whatever their names', async (t) => {
-  const node = await memoryNode(t);
-  await node.set('keyw', 'not of Keyv');
+  const kv = await memoryKv(t);
+  await kv.set('keyw', 'not of Keyv');
   const namespaces = [undefined, 'a', 'a:', 'a:b', 'a%3Ab', 'b', 'ü😀'];
   const keys = ['', ':', 'b:c', 'c', '%', '/', '\n\0', 'ü😀'];
-  const stores = namespaces.map((namespace) => Object.assign(new KeyvKvorum(node), { namespace }));
+  const stores = namespaces.map((namespace) => Object.assign(new KeyvKvorum(kv), { namespace }));
   for (const store of stores) {
     await store.setMany(keys.map((key) => ({ key, value: `${store.namespace} ${key}` })));
   }
@@ -74,12 +68,12 @@ test('namespaces never share keys, whatever their names', async (t) => {
         keys.map(() => true),
       );
   }
-  assert.equal(await node.count(), 1);
+  assert.equal(await kv.count(), 1);
 });
 
 test('deletions return what each version expects', async (t) => {
-  const node = await memoryNode(t);
-  const [five, six] = [ofKeyv5(new KeyvKvorum(node)), new KeyvKvorum(node)];
+  const kv = await memoryKv(t);
+  const [five, six] = [ofKeyv5(new KeyvKvorum(kv)), new KeyvKvorum(kv)];
   const deleted = async (store: KeyvKvorum, keys: readonly string[]): Promise<unknown> => {
     await store.set('a', '1');
     return store.deleteMany(keys);
@@ -106,9 +100,9 @@ test('calls for many keys are batched', async (t) => {
 });
 
 test('Keyv gets each error once', async (t) => {
-  const node = await memoryNode(t);
+  const kv = await memoryKv(t);
   const heard: unknown[] = [];
-  const [five, six] = [ofKeyv5(new KeyvKvorum(node)), new KeyvKvorum(node)];
+  const [five, six] = [ofKeyv5(new KeyvKvorum(kv)), new KeyvKvorum(kv)];
   // Without a listener, the event would be thrown.
   assert.equal((await failure(five.get('a'.repeat(70_000)))).code, 'KEY_TOO_LARGE');
   for (const store of [five, six]) store.on('error', (error) => heard.push(error));

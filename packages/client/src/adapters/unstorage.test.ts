@@ -1,19 +1,13 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { type TestContext, test } from 'node:test';
-import { type KvorumNode, startNode } from '@kvorum/server/internal/embedded/index.js';
+import { test } from 'node:test';
 import { ClientError } from '../base/errors.js';
 import { failure } from '../testing/client-error.js';
+import { memoryKv, memoryNode } from '../testing/suite-node.js';
 import kvorumDriver from './unstorage.js';
 
-async function memoryNode(t: TestContext): Promise<KvorumNode> {
-  const node = await startNode({ storage: 'memory', clientAddress: '127.0.0.1:0' });
-  t.after(() => node.close());
-  return node;
-}
-
 test('items of every type are read as they were written', async (t) => {
-  const kv = await memoryNode(t);
+  const kv = await memoryKv(t);
   const driver = kvorumDriver({ kv });
   const text = 'ü😀\n\0';
   await driver.setItem('a:b', text);
@@ -56,7 +50,7 @@ test('items of every type are read as they were written', async (t) => {
 });
 
 test('keys are listed and cleared within a base', async (t) => {
-  const kv = await memoryNode(t);
+  const kv = await memoryKv(t);
   await kv.set('a', 'not of unstorage');
   const [plain, one, two] = [undefined, 'one', 'one:two:'].map((base) => kvorumDriver({ kv, base }));
   assert.ok(plain !== undefined && one !== undefined && two !== undefined);
@@ -78,7 +72,7 @@ test('keys are listed and cleared within a base', async (t) => {
 });
 
 test('`ttl` is in seconds, whether set per item or on the driver', async (t) => {
-  const kv = await memoryNode(t);
+  const kv = await memoryKv(t);
   const times: readonly (readonly [ofAll: number | undefined, ofItem: number | undefined, left: unknown])[] = [
     [undefined, undefined, {}],
     [undefined, 0, {}],

@@ -8,6 +8,8 @@ import { executeOf } from '@kvorum/server/internal/node/kvorum-node.js';
 import type { Channel } from '../base/deps.js';
 import { type ClientOptions, resolveClientOptions } from '../base/options.js';
 import { Client } from '../client.js';
+import type { Kv } from '../kv-interface.js';
+import { suite } from './suite-node.js';
 
 export interface Programs {
   /** A new program. @param isCut whether its requests fail at the moment; without a session, writes then fail at once */
@@ -22,6 +24,7 @@ export async function programsOnNode(t: TestContext): Promise<Programs> {
   const env = createRealEnv({ log: silentLog });
   const node = await startNode({ storage: 'memory', clientAddress: 'off' }, { env });
   await node.ready();
+  if (suite.keyspace === 'sharded') await node.cluster.keyspaces.create('sharded', { shards: 4 });
   const deps = ownClientDeps({ execute: executeOf(node), info: node, env });
   const own = deps.connections.open(ADDRESS);
   const clients: Client[] = [];
@@ -47,7 +50,7 @@ export async function programsOnNode(t: TestContext): Promise<Programs> {
       },
       close: () => own.close(),
     };
-    const resolved = resolveClientOptions({ refreshMs: 3_600_000, ...options });
+    const resolved = resolveClientOptions({ refreshMs: 3_600_000, keyspace: suite.keyspace, ...options });
     const client = new Client({ ...deps, connections: { open: () => channel } }, [ADDRESS], resolved);
     clients.push(client);
     return client;
@@ -56,6 +59,6 @@ export async function programsOnNode(t: TestContext): Promise<Programs> {
 }
 
 /** Resolves when this many keys have the prefix. */
-export async function untilCount(kv: Client, prefix: string, count: number): Promise<void> {
+export async function untilCount(kv: Kv, prefix: string, count: number): Promise<void> {
   while ((await kv.count({ prefix })) !== count) await new Promise(setImmediate);
 }
