@@ -25,6 +25,16 @@ export function exitOf(code: string): ExitName {
   return exits[code] ?? 'failed';
 }
 
+/** For `catch`: nodes give advice in the terms of their API, and this adds how to follow it with commands. */
+export function hintAtCrossSlot(field: string, hint: string): (error: unknown) => never {
+  return (error) => {
+    const explained = explainFailure(error);
+    if (!(explained instanceof CommandError) || explained.code !== 'CROSS_SLOT') throw error;
+    const { exit, message, code, fields } = explained;
+    throw fields['field'] === field ? new CommandError(exit, message, { code, fields, hint, cause: error }) : error;
+  };
+}
+
 /** Errors from the client's own checks, before it sends anything. */
 const wrongRequestCodes: ReadonlySet<string> = new Set(['INVALID_ARGUMENT', 'KEY_TOO_LARGE', 'REQUEST_TOO_LARGE']);
 

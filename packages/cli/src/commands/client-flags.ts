@@ -75,6 +75,11 @@ export function sameKeyspace(name: string, { keyspace = 'default' }: ClientFlags
   return keyspace === 'default' ? `kvorum ${name}` : `kvorum ${name} --keyspace ${keyspace}`;
 }
 
+/** For a key and a lease of different slots. */
+export function leaseHint(flags: ClientFlags): string {
+  return `To create a lease for a key: ${sameKeyspace('lease grant', flags)} 30s --for KEY`;
+}
+
 /** For messages, since the keyspace may come from a forgotten variable. Empty for the default one. */
 export function inKeyspace({ keyspace = 'default' }: ClientFlags): string {
   return keyspace === 'default' ? '' : ` in the keyspace ${keyspace}`;

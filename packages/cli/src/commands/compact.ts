@@ -3,13 +3,15 @@ import { Command } from 'commander';
 import { z } from 'zod';
 import { askAny } from '../client/ask-any.js';
 import { keyspacePath } from '../client/ask-keys.js';
+import { hintAtCrossSlot } from '../client/client-failure.js';
 import { type Endpoint, readEndpoints } from '../client/endpoint.js';
 import { readShown, type ShownAnswer, unexpectedAnswer } from '../client/json-answer.js';
+import { readBody } from '../client/request.js';
 import { CommandError } from '../command-error.js';
 import { integer } from '@kvorum/server/options/option-kinds.js';
 import { printJson, printLines } from '../output.js';
 import type { Terminal } from '../terminal.js';
-import { addDataFlags, type ClientFlags, numberReader } from './client-flags.js';
+import { addDataFlags, type ClientFlags, numberReader, sameKeyspace } from './client-flags.js';
 
 const EXAMPLES = `
 Examples:
@@ -17,9 +19,13 @@ Examples:
   kvorum compact 4711     delete the history before revision 4711`;
 
 const ANSWER_MS = 10_000;
+/** Room for one row with the longest key, and a cursor with the next. */
+const ROW_BYTES_MAX = 1024 * 1024;
+const TRY_LATER = 'Try again later: these revisions are kept for at most five minutes.';
 const readRevision = numberReader(integer(1, Number.MAX_SAFE_INTEGER, 'count'));
 const count = z.object({ revision: z.number() });
 const compaction = z.object({ compactRevision: z.number(), revision: z.number() });
+const compactionOfShards = z.object({ cursor: z.string() });
 
 export function compactCommand(terminal: Terminal): Command {
   const command = new Command('compact')
@@ -29,7 +35,7 @@ export function compactCommand(terminal: Terminal): Command {
     )
     .argument(
       '[revision]',
-      'delete old versions from before this revision (default: the current revision, which deletes all old versions)',
+      'delete old versions from before this revision (default: the current revision, which deletes all old versions); not in a sharded keyspace',
       readRevision,
     );
   return addDataFlags(terminal, command, 'time limit for the answer (default: 10s)')
@@ -39,12 +45,16 @@ export function compactCommand(terminal: Terminal): Command {
       const waitMs = flags.timeout ?? ANSWER_MS;
       const path = keyspacePath(flags);
       const revision = given ?? (await newestRevision(endpoints, path, waitMs));
-      const { shown, raw } = await compact(endpoints, path, revision, waitMs);
+      if (revision === 0) return compactShards(terminal, flags, endpoints, waitMs);
+      const { shown, raw } = await compact(endpoints, path, revision, waitMs).catch(
+        hintAtCrossSlot('revision', `To delete the old versions in all shards: ${sameKeyspace('compact', flags)}`),
+      );
       if (flags.json === true) printJson(terminal.stdout, raw);
       else printLines(terminal.stdout, describe(revision, shown.compactRevision));
     });
 }
 
+/** 0 for a sharded keyspace. */
 async function newestRevision(endpoints: readonly Endpoint[], path: string, waitMs: number): Promise<number> {
   const answer = await askAny(endpoints, { method: 'GET', target: `${path}/kv/?count`, waitMs });
   return (await readShown(answer, count, 'unexpected answer; check that --endpoint is the address of a kvorum node'))
@@ -69,11 +79,31 @@ async function compact(
   }
 }
 
+/** The cursor of a list has the newest revision of each shard. The answer has the same cursor if all got that far. */
+async function compactShards(
+  { stdout }: Terminal,
+  flags: ClientFlags,
+  endpoints: readonly Endpoint[],
+  waitMs: number,
+): Promise<void> {
+  const path = keyspacePath(flags);
+  const list = await askAny(endpoints, { method: 'GET', target: `${path}/kv/?limit=1&keys`, waitMs });
+  await readBody(list, ROW_BYTES_MAX);
+  const cursor = list.headers['x-kvorum-cursor'];
+  if (typeof cursor !== 'string') throw new CommandError('failed', unexpectedAnswer('/kv/'));
+  const answer = await askAny(endpoints, { method: 'POST', target: `${path}/compact?cursor=${cursor}`, waitMs });
+  const { shown } = await readShown(answer, compactionOfShards, unexpectedAnswer('/compact'));
+  if (flags.json === true) printJson(stdout, shown);
+  else if (shown.cursor === cursor) printLines(stdout, ['the old versions are deleted in all shards']);
+  else
+    printLines(stdout, [
+      'some shards keep old versions, because a watch or a list request still needs them',
+      TRY_LATER,
+    ]);
+}
+
 function describe(wanted: number, compactRevision: number): readonly string[] {
   const done = `the oldest revision that can be read is ${compactRevision}`;
   if (compactRevision >= wanted) return [done];
-  return [
-    `${done}, not ${wanted}, because a watch or a list request still needs the revisions in between`,
-    'Try again later: these revisions are kept for at most five minutes.',
-  ];
+  return [`${done}, not ${wanted}, because a watch or a list request still needs the revisions in between`, TRY_LATER];
 }

@@ -6,11 +6,11 @@ import { z } from 'zod';
 import { bytesOfField, showOnOneLine } from '../bytes-text.js';
 import { askKeys, askList } from '../client/ask-keys.js';
 import type { ListPiece } from '../client/json-list.js';
-import { CommandError } from '../command-error.js';
+import { CommandError, usageError } from '../command-error.js';
 import { listenForStop } from '../node/stop-requests.js';
 import { formatTable, printJson, printLine, printLines, printPaced } from '../output.js';
 import type { Terminal } from '../terminal.js';
-import { addDataFlags, type ClientFlags, readLease, readTtl } from './client-flags.js';
+import { addDataFlags, type ClientFlags, readLease, readTtl, sameKeyspace } from './client-flags.js';
 
 const lease = z.object({ id: z.string(), ttlMs: z.number(), remainingMs: z.number() });
 const leases = z.object({ leases: z.array(lease) });
@@ -20,6 +20,11 @@ const leaseWithKeys = lease.extend({
 const revoked = z.object({ deleted: z.number(), revision: z.number() });
 
 type Lease = z.infer<typeof lease>;
+
+interface GrantFlags extends ClientFlags {
+  readonly id?: bigint;
+  readonly for?: string;
+}
 
 const EXAMPLES = `
 Example of a service that is listed while it runs:
@@ -51,15 +56,42 @@ function grantCommand(terminal: Terminal): Command {
   const command = new Command('grant')
     .summary('create a lease and print its id')
     .argument('<ttl>', 'time to live without a keep-alive, such as 30s', readTtl)
-    .addOption(new Option('--id <id>', 'id of the new lease (default: any free id)').argParser(readLease));
+    .addOption(new Option('--id <id>', 'id of the new lease (default: any free id)').argParser(readLease))
+    .option('--for <key>', 'needed in a sharded keyspace: the lease can hold this key, and all keys with its {tag}');
   return addDataFlags(terminal, command)
-    .addHelpText('after', '\nExample:\n  kvorum lease grant 30s')
-    .action(async (ttlMs: number, flags: ClientFlags & { readonly id?: bigint }) => {
-      const target = `/leases?ttl=${ttlMs}ms${flags.id === undefined ? '' : `&id=${flags.id}`}`;
-      const { shown, raw } = await askKeys(terminal, flags, { method: 'POST', target }, lease);
+    .addHelpText(
+      'after',
+      "\nExamples:\n  kvorum lease grant 30s\n  kvorum lease grant 30s --keyspace sessions --for '{ann}'",
+    )
+    .action(async (ttlMs: number, flags: GrantFlags) => {
+      const id = flags.id === undefined ? '' : `&id=${flags.id}`;
+      const key = flags.for === undefined ? '' : `&key=${encodeURIComponent(flags.for)}`;
+      const request = { method: 'POST', target: `/leases?ttl=${ttlMs}ms${id}${key}` } as const;
+      const { shown, raw } = await askKeys(terminal, flags, request, lease).catch((error: unknown) => {
+        throw explainGrant(error, ttlMs, flags);
+      });
       if (flags.json === true) printJson(terminal.stdout, raw);
       else printLine(terminal.stdout, shown.id);
     });
+}
+
+/** The API calls the key of a lease `key`, but `--key` is the file for TLS. */
+function explainGrant(error: unknown, ttlMs: number, flags: GrantFlags): unknown {
+  if (!(error instanceof CommandError)) return error;
+  const { exit, message, code, fields } = error;
+  const grant = `${sameKeyspace('lease grant', flags)} ${showQuantity(ttlMs, 'ms')} --for KEY`;
+  if (code === 'CROSS_SLOT')
+    return usageError('the id of --id has another slot than the key of --for', `Leave out --id: ${grant}`);
+  if (flags.key !== undefined && fields['option'] === 'cert') {
+    return new CommandError(exit, message, { code, fields, hint: `To create a lease for a key: ${grant}` });
+  }
+  if (code !== 'INVALID_ARGUMENT' || fields['field'] !== 'key' || flags.for !== undefined) return error;
+  const hint = `Name one of its keys; the others need the same {tag}: ${grant}`;
+  return new CommandError('usage', 'in a sharded keyspace, a lease holds only keys of one slot', {
+    code,
+    fields,
+    hint,
+  });
 }
 
 function listCommand(terminal: Terminal): Command {

@@ -5,7 +5,7 @@ import { decodeCursor, encodeCursor } from '@kvorum/server/internal/api/http/cur
 import { Command } from 'commander';
 import { byteField, showOnOneLine } from '../bytes-text.js';
 import { withClient } from '../client/connection.js';
-import { explainFailure } from '../client/client-failure.js';
+import { explainFailure, hintAtCrossSlot } from '../client/client-failure.js';
 import { CommandError } from '../command-error.js';
 import { printJson, printLine, printPaced } from '../output.js';
 import type { Terminal } from '../terminal.js';
@@ -35,7 +35,7 @@ export function lsCommand(terminal: Terminal): Command {
     .alias('list')
     .summary('list keys and values')
     .description(
-      'Lists keys in order with their values, all at one revision. Text with control characters is printed as JSON. Bytes that are not text are printed as base64, with "base64:" in front.',
+      'Lists keys in order with their values, all at one revision (in a sharded keyspace: one for each shard). Text with control characters is printed as JSON. Bytes that are not text are printed as base64, with "base64:" in front.',
     )
     .argument('[prefix]', 'list only keys that begin with PREFIX')
     .option('--prefix <text>', 'the same as the argument PREFIX')
@@ -65,7 +65,7 @@ export function listKeys(terminal: Terminal, flags: LsFlags): Promise<void> {
   const options = listOptions(flags);
   return withClient(terminal, flags, (client) =>
     flags.count === true ? count(terminal, client, flags, options) : list(terminal, client, flags, options),
-  );
+  ).catch(hintAtCrossSlot('revision', 'Leave out --revision, or list a prefix with a tag.'));
 }
 
 async function count({ stdout }: Terminal, client: Client, flags: LsFlags, options: ListOptions): Promise<void> {
@@ -78,9 +78,10 @@ async function list(terminal: Terminal, client: Client, flags: LsFlags, options:
   const { limit = Number.POSITIVE_INFINITY, json: isJson = false, keysOnly = false } = flags;
   let rows = 0;
   try {
-    for await (const row of client.list(options)) {
+    const listed = client.list(options);
+    for await (const row of listed) {
       if (rows === limit) {
-        reportMore(terminal, flags, row);
+        reportMore(terminal, flags, row, row.revision === 0 ? await listed.cursor() : undefined);
         return;
       }
       rows += 1;
@@ -107,7 +108,7 @@ function listOptions(flags: LsFlags): ListOptions {
   const from = readCursor(cursor, prefix, reverse);
   const range =
     reverse === true ? { start: prefix, end: keyAfter(from.key) } : { start: from.key, end: prefixEnd(prefix) };
-  return { ...shared, ...range, revision: from.revision };
+  return { ...shared, ...range, revision: from.revision, cursor: from.shards };
 }
 
 function readCursor(text: string, prefix: Uint8Array, reverse?: boolean): ReturnType<typeof decodeCursor> {
@@ -122,8 +123,9 @@ function refusedCursor(message: string): CommandError {
   return new CommandError('usage', message, { code: 'INVALID_ARGUMENT', fields: { field: 'cursor' } });
 }
 
-function reportMore({ stdout, stderr }: Terminal, flags: LsFlags, { revision, key }: KeyValue): void {
-  if (flags.json === true) printJson(stdout, { cursor: encodeCursor({ revision, key }, flags.reverse) });
+/** @param shards the cursor of a list of several slots */
+function reportMore({ stdout, stderr }: Terminal, flags: LsFlags, { revision, key }: KeyValue, shards?: string): void {
+  if (flags.json === true) printJson(stdout, { cursor: encodeCursor({ revision, key, shards }, flags.reverse) });
   else printLine(stderr, `(there are more keys than --limit ${flags.limit})`);
 }
 

@@ -27,6 +27,7 @@ export async function runOnChange(
   { env, stderr }: Terminal,
   [program = '', ...args]: readonly string[],
   { type, key, revision, kv }: WatchEvent,
+  cursor: string | undefined,
 ): Promise<void> {
   const child = spawn(program, args, {
     stdio: ['pipe', 'inherit', 'inherit'],
@@ -35,6 +36,7 @@ export async function runOnChange(
       KVORUM_WATCH_EVENT_TYPE: type,
       KVORUM_WATCH_KEY: showOnOneLine(key),
       KVORUM_WATCH_REVISION: String(revision),
+      KVORUM_WATCH_CURSOR: cursor,
     },
   });
   // The program may ignore its input.

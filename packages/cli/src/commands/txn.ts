@@ -3,12 +3,13 @@ import { Command } from 'commander';
 import { z } from 'zod';
 import { bytesOfField, showOnOneLine } from '../bytes-text.js';
 import { askKeys } from '../client/ask-keys.js';
+import { hintAtCrossSlot } from '../client/client-failure.js';
 import { CommandError, usageError, wordsOf } from '../command-error.js';
 import { inputTooLarge, readFileStart, readInput } from '../input.js';
 import { printJson, printLine } from '../output.js';
 import { parseJson } from '../parse-json.js';
 import type { Terminal } from '../terminal.js';
-import { addDataFlags, type ClientFlags, sameKeyspace } from './client-flags.js';
+import { addDataFlags, type ClientFlags, leaseHint, sameKeyspace } from './client-flags.js';
 import { readLines, txnBody } from './txn-words.js';
 
 interface TxnFlags extends ClientFlags {
@@ -33,6 +34,9 @@ const sentTxn = z.record(z.string(), sentBranch).catch({});
 
 /** The same limit as on the nodes. */
 const TXN_BYTES_MAX = 4 * 1024 * 1024;
+
+/** A comparison of a key that begins with a tag, such as `{ann}/stock = 42`. It is not JSON. */
+const TAGGED_LINE = /^\{[^\s"{}]+\}/;
 
 const EXAMPLES = `
 Examples:
@@ -65,7 +69,9 @@ export function txnCommand(terminal: Terminal): Command {
     .action(async (file: string | undefined, flags: TxnFlags) => {
       const body = file === undefined ? bodyOf(flags) : await readTransaction(terminal, file, flags);
       if (body.length > TXN_BYTES_MAX) throw inputTooLarge(TXN_BYTES_MAX);
-      const { shown, raw } = await askKeys(terminal, flags, { method: 'POST', target: '/txn', body }, answer);
+      const { shown, raw } = await askKeys(terminal, flags, { method: 'POST', target: '/txn', body }, answer).catch(
+        hintAtCrossSlot('lease', leaseHint(flags)),
+      );
       if (flags.json === true) printJson(terminal.stdout, raw);
       else print(terminal, shown, sentTxn.parse(parseJson(body.toString().trimStart())));
       if (shown.succeeded) return;
@@ -96,7 +102,9 @@ async function readTransaction(terminal: Terminal, file: string, flags: TxnFlags
     const message = `${file === '-' ? 'the standard input' : file} has no comparisons and no requests`;
     throw usageError(message, 'To see what a transaction looks like: kvorum txn --help');
   }
-  return text.startsWith('{') ? bytes : Buffer.from(JSON.stringify(readLines(bytes.toString('utf8'))));
+  return text.startsWith('{') && !TAGGED_LINE.test(text)
+    ? bytes
+    : Buffer.from(JSON.stringify(readLines(bytes.toString('utf8'))));
 }
 
 function read(file: string): Buffer {
@@ -125,7 +133,8 @@ function print(
     } else if (each.key !== undefined || each.keyBase64 !== undefined) printLine(stdout, showRow(each));
     else hasWritten = true;
   }
-  if (hasWritten) printLine(stdout, `ok, revision ${revision}`);
+  // In a sharded keyspace, a transaction without keys has no revision.
+  if (hasWritten) printLine(stdout, revision === 0 ? 'ok' : `ok, revision ${revision}`);
 }
 
 function showRow({ key, keyBase64, value, valueBase64 }: z.infer<typeof row>): string {

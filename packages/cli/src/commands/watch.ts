@@ -1,6 +1,14 @@
 /** `kvorum watch`: prints changes of keys. */
 import { once } from 'node:events';
-import { type Client, ClientError, type KeyValue, type WatchEvent, type WatchOptions } from '@kvorum/client';
+import {
+  type Client,
+  ClientError,
+  type KeyValue,
+  type WatchBatch,
+  type WatchEvent,
+  type WatchOptions,
+} from '@kvorum/client';
+import { cursorAfterEvent } from '@kvorum/server/internal/service/merged/cursor.js';
 import { Command } from 'commander';
 import { byteField, showOnOneLine } from '../bytes-text.js';
 import { withClient } from '../client/connection.js';
@@ -24,6 +32,7 @@ interface WatchFlags extends KeyFlags {
   readonly prefix?: string;
   readonly range?: readonly string[];
   readonly fromRevision?: number;
+  readonly cursor?: string;
   readonly prev?: boolean;
   readonly limit?: number;
 }
@@ -55,6 +64,7 @@ export function watchCommand(terminal: Terminal): Command {
     .addOption(
       revisionOption('--from-revision <n>', 'start with the changes of this revision (default: only new changes)'),
     )
+    .option('--cursor <text>', 'in a sharded keyspace: continue after the change that has this cursor; see --json')
     .option('--prev', 'also print the previous value')
     .addOption(limitOption('--limit <n>', 'stop after this many changes'));
   return addDataFlags(terminal, addKeyFlags(command), 'time limit for connecting (default: 1s for each endpoint)')
@@ -113,30 +123,48 @@ async function follow(terminal: Terminal, client: Client, options: WatchOptions,
   const { limit = Number.POSITIVE_INFINITY, json: isJson = false, subject, words } = flags;
   const stop = listenForStop(control, false);
   let count = 0;
-  try {
-    const watch = client.watch({ ...options, signal: stop.signal });
-    if (!isJson) printLine(stderr, `watching ${subject}, from revision ${await watch.started()}; stop with Ctrl-C`);
-    for await (const event of watch.events()) {
-      if (words.length > 0) await runOnChange(terminal, words, event);
-      else if (!stdout.write(`${isJson ? JSON.stringify(jsonEvent(event)) : showEvent(event)}\n`)) {
-        await once(stdout, 'drain', { signal: stop.signal });
-      }
+  let hasBegun = false;
+  /** In a watch of several slots: the position after the last change that was handled. */
+  let cursor: string | undefined;
+  const handle = async ({ events, cursor: last }: WatchBatch): Promise<void> => {
+    for (const event of events) {
+      const after =
+        cursor === undefined || event === events.at(-1) ? last : cursorAfterEvent(cursor, event.key, event.revision);
+      let hasRoom = true;
+      if (words.length > 0) await runOnChange(terminal, words, event, after);
+      else hasRoom = stdout.write(`${isJson ? JSON.stringify(jsonEvent(event, after)) : showEvent(event)}\n`);
+      cursor = after;
+      if (!hasRoom) await once(stdout, 'drain', { signal: stop.signal });
       count += 1;
       if (count === limit) return;
+    }
+    cursor = last;
+  };
+  try {
+    // With progress, the first batch has no events, and says where the watch begins.
+    for await (const batch of client.watch({ ...options, progress: true, signal: stop.signal })) {
+      const from = batch.cursor === undefined ? `, from revision ${batch.revision + 1}` : '';
+      if (!hasBegun && !isJson) printLine(stderr, `watching ${subject}${from}; stop with Ctrl-C`);
+      hasBegun = true;
+      await handle(batch);
+      if (count === limit) break;
     }
   } catch (error) {
     if (!stop.signal.aborted) throw withResumeHint(error, flags);
   } finally {
     stop.close();
   }
+  if (cursor !== undefined && !isJson) printLine(stderr, `to continue from here, watch with --cursor ${cursor}`);
 }
 
 function watchOptions(
   key: string | undefined,
-  { prefix, range, fromRevision, prev, base64 }: WatchFlags,
+  { prefix, range, fromRevision, cursor, prev, base64 }: WatchFlags,
 ): WatchOptions {
   const given = [key, prefix, range].filter((each) => each !== undefined);
   if (given.length > 1) throw usageError(EXCLUDED);
+  if (cursor !== undefined && fromRevision !== undefined)
+    throw usageError('--cursor and --from-revision cannot be combined');
   const [start, end, ...more] = range ?? [];
   if (more.length > 0) throw usageError('--range needs one or two keys');
   return {
@@ -145,18 +173,26 @@ function watchOptions(
     ...(start === undefined ? {} : { start }),
     ...(end === undefined ? {} : { end }),
     ...(fromRevision === undefined ? {} : { fromRevision }),
+    ...(cursor === undefined ? {} : { cursor }),
     prevKv: prev === true,
   };
 }
 
-/** Adds a hint to the error if the next changes were compacted. */
+/** Adds a hint to the error if the next changes were compacted, or the watch needs a cursor. */
 function withResumeHint(error: unknown, flags: WatchFlags): unknown {
-  if (!(error instanceof ClientError) || error.code !== 'COMPACTED') return error;
-  const { code, compactRevision } = error;
+  if (!(error instanceof ClientError)) return error;
+  const { code, compactRevision, field } = error;
+  if (code === 'CROSS_SLOT') {
+    const hint =
+      'Leave out --from-revision. To continue an earlier watch, use --cursor: it printed one at its end, or with --json in each line.';
+    return new CommandError('failed', error.message, { code, fields: { field }, hint, cause: error });
+  }
+  if (code !== 'COMPACTED') return error;
+  const start = field === 'cursor' ? '--cursor' : '--from-revision';
   return new CommandError('failed', error.message, {
     code,
     fields: { compactRevision },
-    hint: `To catch up, start ${sameKeyspace('watch', flags)} without --from-revision, and read the current values with ${sameKeyspace('ls', flags)} while it runs.`,
+    hint: `To catch up, start ${sameKeyspace('watch', flags)} without ${start}, and read the current values with ${sameKeyspace('ls', flags)} while it runs.`,
     cause: error,
   });
 }
@@ -169,13 +205,14 @@ function showEvent({ type, key, revision, kv, prevKv, expired }: WatchEvent): st
 }
 
 /** The format of the HTTP API, with the type of the event. */
-function jsonEvent({ type, key, revision, kv, prevKv, expired }: WatchEvent): unknown {
+function jsonEvent({ type, key, revision, kv, prevKv, expired }: WatchEvent, cursor: string | undefined): unknown {
   return {
     type,
     ...byteField('key', key),
     ...(kv === undefined ? { modRevision: revision } : stateFields(kv)),
     ...(expired ? { expired } : {}),
     ...(prevKv === undefined ? {} : { prev: stateFields(prevKv) }),
+    cursor,
   };
 }
 

@@ -2,6 +2,7 @@
 import { requestBytesMax } from '@kvorum/protocol';
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { byteField } from '../bytes-text.js';
+import { hintAtCrossSlot } from '../client/client-failure.js';
 import { withClient } from '../client/connection.js';
 import { CommandError } from '../command-error.js';
 import { readInput } from '../input.js';
@@ -11,6 +12,7 @@ import {
   addDataFlags,
   addKeyFlags,
   type KeyFlags,
+  leaseHint,
   prefixText,
   readKey,
   readLease,
@@ -83,7 +85,7 @@ function putCommand(terminal: Terminal): Command {
       const condition = ifRevision === undefined ? { ifAbsent } : { ifModRevision: ifRevision };
       const result = await withClient(terminal, flags, (client) =>
         client.set(key, value, { ...condition, ...lifetime }),
-      );
+      ).catch(hintAtCrossSlot('lease', leaseHint(flags)));
       if (flags.json === true) printJson(terminal.stdout, { ...byteField('key', key), ...result });
       else printLine(terminal.stdout, `ok, revision ${result.revision}`);
     });
@@ -208,6 +210,9 @@ function delCommand(terminal: Terminal): Command {
 /** No error if there are no keys. */
 async function deleteAll(terminal: Terminal, flags: DelFlags, prefix: string): Promise<void> {
   const { deleted, revision } = await withClient(terminal, flags, (client) => client.deletePrefix(prefix));
-  if (flags.json === true) printJson(terminal.stdout, { prefix, deleted, revision });
-  else printLine(terminal.stdout, deleted === 0 ? 'no keys to delete' : `deleted ${deleted}, revision ${revision}`);
+  // Keys of several slots have no common revision.
+  const isMerged = deleted > 0 && revision === 0;
+  if (flags.json === true) printJson(terminal.stdout, isMerged ? { prefix, deleted } : { prefix, deleted, revision });
+  else if (deleted === 0) printLine(terminal.stdout, 'no keys to delete');
+  else printLine(terminal.stdout, isMerged ? `deleted ${deleted}` : `deleted ${deleted}, revision ${revision}`);
 }

@@ -95,6 +95,19 @@ export function positionsIn(text: string, { keyspaceId, slots }: Ranges): readon
   });
 }
 
+/** For a reader that stops within a batch: the cursor after the event that follows `text`, which a node has sent. */
+export function cursorAfterEvent(text: string, key: Uint8Array, modRevision: number): string {
+  const [, , id, , list = ''] = BASE.exec(text.split(STEP)[0] ?? '') ?? [];
+  const slots = readRanges(list, 0).map(({ end }, at, all): Slots => [all[at - 1]?.end ?? 0, end]);
+  const ranges = { keyspaceId: numberOf(id), slots };
+  const slot = slotOf(key);
+  const at = slots.findIndex(([, end]) => slot < end);
+  const positions = positionsIn(text, ranges);
+  const revision = modRevision - 1;
+  const before = positions[at]?.revision === revision ? positions[at].delivered : 0;
+  return baseText(ranges, positions.with(at, { revision, delivered: before + 1 }));
+}
+
 /**
  * For the messages of one watch: gives each cursor as what to append to the last one, which begins with `_`, or whole
  * if that is not possible, or the receiver's cursor would grow too long.
