@@ -98,3 +98,13 @@ test('a stream is closed when its caller gives up, nobody reads it, or the conne
   handler.onClosed('gone');
   assert.equal(closed, 3);
 });
+
+test('a key of another slot is refused, and its request is not run', async () => {
+  const { send } = connect({ head: 0, next: assert.fail, close: assert.fail });
+  const put = (key: string) => {
+    const writer = new ValueWriter('omit');
+    writer.value({ key: new TextEncoder().encode(key), value: new Uint8Array(0), options: {} });
+    return send({ kind: 'call', id: 1, shard: 9, timeoutMs: 100, operation: 'put', request: writer.take() });
+  };
+  assert.deepEqual(await put('a'), ['failure: its shard does not have slot 15495']);
+});

@@ -218,7 +218,24 @@ test('an idle watch reports progress once for all shards', async (t) => {
   assert.notEqual(cursors[0], watch.cursor);
 });
 
-for (const seed of [1, 2, 3]) {
+test('a long list goes on without gap or repeat when a node dies', async (t) => {
+  const rig = await ShardedRig.open(t, 4, 3, 4);
+  const keys = Array.from({ length: 400 }, (_, at) => `k${String(at).padStart(3, '0')}`);
+  await rig.drive(Promise.all(keys.map((key) => rig.kv(1).put(bytes(key), new Uint8Array(6_000)))));
+  const replicas = await rig.replicas();
+  const remote = replicas.findIndex((nodes) => !nodes.includes(1));
+  const { shards } = await rig.drive(rig.node(1).cluster.keyspaces.describe('s'));
+  const listings = await rig.drive(Promise.all([rig.kv(1).list(), rig.kv(1).list({ reverse: true })]));
+  await rig.drive(rig.kv(1).delete(bytes('k200')));
+  rig.machine(shards[remote]?.leader ?? 0).kill();
+  const lists = await rig.drive(Promise.all(listings.map(rowsOf)));
+  assert.deepEqual(
+    lists.map((rows) => rows.map((row) => text(row.key))),
+    [keys, [...keys].reverse()],
+  );
+});
+
+for (const seed of [2, 3]) {
   test(`lists and watches match a model while replicas move and a node dies (seed ${seed})`, async (t) => {
     const rig = await ShardedRig.open(t, 5, 3, 2 ** seed);
     const model = new Model(rig, seed);

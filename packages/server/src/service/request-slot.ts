@@ -1,5 +1,5 @@
 /** The slot of a request to a sharded keyspace. Names alone decide it, so what works with one shard works with 256. */
-import { type KvorumError, slotOf, slotOfLease, slotOfRange } from '@kvorum/protocol';
+import { hasTag, type KvorumError, slotOf, slotOfLease, slotOfRange } from '@kvorum/protocol';
 import type { Operation, TouchedRange } from './operation.js';
 import { shownKey } from './public-errors.js';
 import { refusedWith } from './refused.js';
@@ -50,8 +50,16 @@ function inOneSlot(first: Named | undefined, next: Named): Named {
     const advice = `A lease holds only keys of one slot: give its keys the same tag${example}, and grant it with one of them as "key"`;
     return crossSlot('lease', `${problem}. ${advice}`);
   }
-  const tagged = `${shownKey(first.name, '{tag}')} and ${shownKey(next.name, '{tag}')}`;
+  const tagged = withOneTag(first.name, next.name);
   return crossSlot('key', `${problem}. Give keys that change together the same tag, as in ${tagged}`);
+}
+
+/** If only one key has a tag, the other gets it: the first may be a lock's, which the caller cannot rename. */
+function withOneTag(a: Uint8Array, b: Uint8Array): string {
+  if (hasTag(a) === hasTag(b)) return `${shownKey(a, '{tag}')} and ${shownKey(b, '{tag}')}`;
+  const [tagged, other] = hasTag(a) ? [a, b] : [b, a];
+  const tag = /\{[^}]{1,100}\}/.exec(new TextDecoder().decode(tagged))?.[0] ?? '{tag}';
+  return `${shownKey(tagged)} and ${shownKey(other, tag)}`;
 }
 
 function crossSlot(field: string, message: string): never {

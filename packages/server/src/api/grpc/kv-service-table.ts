@@ -36,9 +36,9 @@ export const kvRows = serviceRows(kvMethods, kvStatus, {
   delete: { access: 'write', answer: deleteKey },
   list: { access: 'read', answer: listKeys },
   batch: { access: 'write', answer: batch },
-  streamBatch: { access: 'write', answer: streamBatch },
   watch: { access: 'read', answer: watchKeys },
   getServers: { access: 'user', answer: ({ keyspace }, call) => getServers(keyspace, call) },
+  streamBatch: { access: 'write', answer: streamBatch },
   getShards: { access: 'user', answer: ({ keyspace }, call) => getShards(keyspace, call) },
   openSession: {
     access: 'user',

@@ -29,7 +29,7 @@ test('a missing row, a row without access, and a function of the wrong kind do n
 test('metrics name each method once; streams, leases and sessions are no requests for keys', () => {
   assert.deepEqual(grpcMethodNames.slice(0, 7), ['Get', 'Set', 'Delete', 'List', 'Batch', 'Watch', 'GetServers']);
   assert.equal(grpcMethodNames.length, Object.keys(kvMethods).length);
-  for (const name of ['Get', 'Set', 'Delete', 'Batch', 'Increment', 'Txn'])
+  for (const name of ['Get', 'Set', 'Delete', 'Batch', 'StreamBatch', 'Increment', 'Txn'])
     assert.ok(grpcKeyMethodNames.includes(name));
   assert.deepEqual(
     grpcKeyMethodNames.filter((name) => /List|Watch|Lease|Session|Servers/.test(name)),

@@ -23,8 +23,10 @@ export const methodTable: readonly (MethodRow | BuiltInRow)[] = [
 /** The values of the label `method` in metrics. */
 export const grpcMethodNames = namesOf(() => true);
 
-/** The methods that read or write keys and answer once. Streams can last for any time. */
-export const grpcKeyMethodNames = namesOf(({ kind, access }) => kind === 'unary' && ['read', 'write'].includes(access));
+/** The methods that read or write keys and end at once. Lists and watches can last for any time. */
+export const grpcKeyMethodNames = namesOf(
+  ({ kind, access }) => access === 'write' || (kind === 'unary' && access === 'read'),
+);
 
 function namesOf(isWanted: (row: MethodRow) => boolean): readonly string[] {
   return [...new Set(methodTable.flatMap((row) => (row.kind !== 'builtIn' && isWanted(row) ? [row.name] : [])))];

@@ -12,7 +12,7 @@ import { cursorAt, type Slots } from './cursor.js';
 import { errorOfShard, fromAllShards, type Shards, startOf } from './shards.js';
 
 /** What the pages of all shards should have together. */
-export const MERGED_ROWS_KEPT = 16_384;
+const MERGED_ROWS_KEPT = 16_384;
 export const MERGED_BYTES_KEPT = 4 * 1024 * 1024;
 
 /** A page of the merged list. */
@@ -36,7 +36,10 @@ export interface ListRequest extends Untimed<ListOptions> {
   readonly page?: PageLimits | undefined;
 }
 
-export async function mergedList(shards: Shards<ListRequest, Listing>, request: ListRequest): Promise<Listing> {
+export async function mergedList(
+  shards: Omit<Shards<ListRequest, Listing>, 'clock'>,
+  request: ListRequest,
+): Promise<Listing> {
   const { cursor, limit = 0, reverse, ...options } = request;
   const start = startOf(shards, cursor, 'revision', options.revision);
   const { length } = shards.slots;

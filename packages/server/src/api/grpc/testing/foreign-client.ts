@@ -67,8 +67,8 @@ export class ForeignClient {
     });
   }
 
-  list(service: string, request: object): Promise<ListAnswer> {
-    const { path, encode, decode } = methodOf(service, 'List');
+  list(service: string, request: object, method = 'List'): Promise<ListAnswer> {
+    const { path, encode, decode } = methodOf(service, method);
     return new Promise((resolve, reject) => {
       const rows: Record<string, unknown>[] = [];
       let headers: Metadata | undefined;
