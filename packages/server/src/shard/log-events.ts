@@ -5,6 +5,7 @@
 export const logEvents = {
   roleChanged: 'roleChanged',
   sendingSnapshot: 'sendingSnapshot',
+  snapshotEnded: 'snapshotEnded',
   snapshotInstalled: 'snapshotInstalled',
   replicaCorrupt: 'replicaCorrupt',
   dataDamaged: 'dataDamaged',

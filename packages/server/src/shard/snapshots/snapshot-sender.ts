@@ -187,7 +187,7 @@ export class SnapshotSender {
     } finally {
       timer.cancel();
       this.#aborts.delete(tooSlow);
-      this.#transfers.delete(message);
+      this.#endTransfer(message);
     }
   }
 
@@ -206,6 +206,15 @@ export class SnapshotSender {
       transfer.bytes += chunk.length;
       yield chunk;
     }
+  }
+
+  #endTransfer(message: Message): void {
+    const transfer = this.#transfers.get(message);
+    if (transfer === undefined) return;
+    this.#transfers.delete(message);
+    const { to, bytes } = transfer;
+    const { shard } = this.#replica;
+    this.#deps.log.info('the transfer of a snapshot has ended', { event: logEvents.snapshotEnded, shard, to, bytes });
   }
 
   /** A store whose records do not match their hash must not continue to serve. */

@@ -40,4 +40,7 @@ test('a snapshot is logged when it is sent, not while it waits for others', () =
       count('sending all data to another node (snapshot)') <= 8,
       `${count('sending all data to another node (snapshot)')} are told`,
     );
+    const isEachEnded = () =>
+      count('the transfer of a snapshot has ended') === count('sending all data to another node (snapshot)');
+    await world.until(isEachEnded, 'a line for the end of each');
   }));
