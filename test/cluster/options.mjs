@@ -3,12 +3,14 @@ import { parseArgs } from 'node:util';
 import { scenarios } from './scenarios/all.mjs';
 
 const SEED_MAX = 2 ** 32 - 1;
+const MEGABYTES = 200;
 
-export const USAGE = `usage: npm run cluster-test -- [--seed N] [NAME…]
+export const USAGE = `usage: npm run cluster-test -- [--seed N] [--megabytes N] [NAME…]
 
-  NAME      only these scenarios; without a name all but the last:
-${scenarios.map(({ name, about }) => `              ${name.padEnd(16)} ${about}`).join('\n')}
-  --seed N  ports, victims and pauses (default: random, and printed)`;
+  NAME           only these scenarios; without a name all but the last:
+${scenarios.map(({ name, about }) => `                   ${name.padEnd(16)} ${about}`).join('\n')}
+  --seed N       ports, victims and pauses (default: random, and printed)
+  --megabytes N  the data of the scenarios with keyspaces (default: ${MEGABYTES})`;
 
 /** Invalid arguments; the message is for users. */
 export class OptionsError extends Error {}
@@ -22,11 +24,18 @@ export function readOptions(args) {
   const seed = values.seed === undefined ? Math.floor(Math.random() * SEED_MAX) : Number(values.seed);
   if (!Number.isInteger(seed) || seed < 0 || seed > SEED_MAX)
     throw new OptionsError(`--seed is "${String(values.seed)}"; allowed is an integer from 0 to ${SEED_MAX}`);
-  return { scenarios: scenarios.filter(isChosen), seed, isHelp: values.help };
+  const megabytes = Number(values.megabytes ?? MEGABYTES);
+  if (!Number.isInteger(megabytes) || megabytes < 1)
+    throw new OptionsError(`--megabytes is "${values.megabytes}"; allowed is an integer from 1`);
+  return { scenarios: scenarios.filter(isChosen), seed, megabytes, isHelp: values.help };
 }
 
 function parse(args) {
-  const options = { seed: { type: 'string' }, help: { type: 'boolean', default: false } };
+  const options = {
+    seed: { type: 'string' },
+    megabytes: { type: 'string' },
+    help: { type: 'boolean', default: false },
+  };
   try {
     return parseArgs({ args, options, allowPositionals: true });
   } catch (error) {

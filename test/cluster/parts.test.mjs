@@ -21,7 +21,8 @@ test('names select scenarios, in their usual order; an unknown one is refused', 
   assert.deepEqual(names([all[2], all[0]]), [all[0], all[2]]);
   assert.deepEqual(names(['overwrite']), ['overwrite']);
   assert.equal(readOptions(['--seed', '7']).seed, 7);
-  for (const wrong of [['nothing'], ['--seed', 'x'], ['--seed', '-1'], ['--what']])
+  assert.deepEqual([readOptions([]).megabytes, readOptions(['--megabytes', '5']).megabytes], [200, 5]);
+  for (const wrong of [['nothing'], ['--seed', 'x'], ['--seed', '-1'], ['--megabytes', '0'], ['--what']])
     assert.throws(() => readOptions(wrong), OptionsError);
 });
 

@@ -39,26 +39,29 @@ export async function requireEqualReplicas(cluster, ledger) {
   return hash === false ? undefined : hash;
 }
 
+/** Each replica, with the first replica of its shard. Not every node has every shard. */
+function pairsOf(statuses) {
+  const replicas = statuses.flatMap(({ shards }) => shards);
+  return replicas.map((replica) => [replica, replicas.find(({ shard }) => shard === replica.shard)]);
+}
+
 /** All replicas of every shard have applied the last index. */
 function haveApplied(statuses) {
-  const [first] = statuses;
-  return first.shards.every((shard, at) =>
-    statuses.every(({ state, shards }) => {
-      const { appliedIndex, lastIndex } = shards[at];
-      return (
-        state === 'running' && appliedIndex === shard.appliedIndex && lastIndex === appliedIndex && appliedIndex > 0
-      );
-    }),
+  return (
+    statuses.every(({ state }) => state === 'running') &&
+    pairsOf(statuses).every(
+      ([{ appliedIndex, lastIndex }, first]) =>
+        appliedIndex === first.appliedIndex && lastIndex === appliedIndex && appliedIndex > 0,
+    )
   );
 }
 
 /** The content hash of the keys; false if the hashes of any shard differ. */
 function hashOf(statuses) {
-  const [first] = statuses;
-  const isEqual = first.shards.every(({ chainHash, contentHash }, at) =>
-    statuses.every(({ shards }) => shards[at].chainHash === chainHash && shards[at].contentHash === contentHash),
+  const isEqual = pairsOf(statuses).every(
+    ([{ chainHash, contentHash }, first]) => chainHash === first.chainHash && contentHash === first.contentHash,
   );
-  return isEqual && first.shards.find(({ keyspace }) => keyspace === 'default').contentHash;
+  return isEqual && statuses[0].shards.find(({ keyspace }) => keyspace === 'default').contentHash;
 }
 
 function describe({ nodeId, state, shards }) {

@@ -87,6 +87,10 @@ export class Lab {
     return this.cluster.nodes.find((node) => node.id === id);
   }
 
+  place(id) {
+    return this.#plans.get(id).place;
+  }
+
   dataDir(id) {
     return this.#plans.get(id).dataDir;
   }
@@ -110,6 +114,11 @@ export class Lab {
     change(node);
     assert.ok(await node.start(), `node ${node.id} starts again`);
     assert.ok(await hasReturned(this.cluster, node.id), `node ${node.id} catches up`);
+  }
+
+  /** This process may end by itself from now on, as it does when its node has left. */
+  expectEnd(id) {
+    this.node(id).change({ onEnded: () => undefined });
   }
 
   /** Kills a process permanently: its machine and its data are gone. */
@@ -193,7 +202,7 @@ export class Lab {
   async change(path, { patienceMs = 0 } = {}) {
     let answer;
     await until(patienceMs, async () => {
-      answer = await this.http.send(this.#anyAddress(), { method: 'PUT', path, timeoutMs: CHANGE_MS });
+      answer = await this.http.send(this.anyAddress(), { method: 'PUT', path, timeoutMs: CHANGE_MS });
       return answer.status === 200 ? true : undefined;
     });
     assert.equal(answer.status, 200, `${path}: ${answer.kind} ${answer.body}`);
@@ -210,7 +219,7 @@ export class Lab {
    * Starts clients with the address of any node, or `target`; they find the others. `options`: those of the client.
    * `pausesMs`: see load.mjs.
    */
-  async load(options = {}, { target = this.#anyAddress(), pausesMs } = {}) {
+  async load(options = {}, { target = this.anyAddress(), pausesMs } = {}) {
     const { problems, signal } = this;
     const load = await Load.start({ target, options, problems, signal, pausesMs, chance: this.chance.fork() });
     this.#loads.push(load);
@@ -220,7 +229,7 @@ export class Lab {
   /** A client with the address of any node, closed at the end. `version`: an earlier one, see old-version.mjs. */
   async client(version) {
     const library = version === undefined ? { connect } : await import(pathToFileURL(version.client).href);
-    const client = await library.connect(this.#anyAddress());
+    const client = await library.connect(this.anyAddress());
     this.#clients.push(client);
     return client;
   }
@@ -232,7 +241,8 @@ export class Lab {
     await checkCounters({ client, problems: this.problems, writers: load.parts.writers });
   }
 
-  #anyAddress() {
+  /** The client address of a running node. */
+  anyAddress() {
     return this.chance.pick(this.cluster.nodes.filter(({ address }) => address !== undefined)).address;
   }
 

@@ -1,8 +1,9 @@
 /**
- * Transactions, leases, TTLs and counters during an upgrade from a version without them: refused while one node still
- * runs it, and available soon afterwards.
+ * Transactions, leases, TTLs, counters and keyspaces during an upgrade from a version without them: refused while one
+ * node still runs it, and available soon afterwards.
  */
 import assert from 'node:assert/strict';
+import { kvorum } from './commands.mjs';
 
 /** How long a call waits for the upgrade before it is refused. */
 const REFUSED_AFTER_MS = 1_000;
@@ -10,6 +11,7 @@ const REFUSED_AFTER_MS = 1_000;
 const WORKS_WITHIN_MS = 5_000;
 const ADVICE = /only after every node has reported a version of kvorum that supports it/;
 const KEY = 'newer';
+const KEYSPACE = 'orders';
 
 /** Each increments `KEY`, so that a refusal that wrote something is noticed. They resolve with the revision. */
 const CALLS = {
@@ -81,4 +83,19 @@ export async function requireOperations({ client, acknowledged }) {
   const tookMs = performance.now() - startedMs;
   assert.ok(tookMs < WORKS_WITHIN_MS, `the operations work ${Math.round(tookMs)} ms after the upgrade`);
   return tookMs;
+}
+
+/** An upgraded node refuses to create a keyspace, and names the nodes to upgrade. */
+export async function requireKeyspaceRefusal(lab, { upgraded, older }) {
+  const nodeIds = await lab.nodeIds();
+  const output = await kvorum(['keyspace', 'create', KEYSPACE], { endpoint: upgraded.address, code: 7 });
+  assert.match(output, /keyspaces need this version of kvorum on all nodes: upgrade node/);
+  for (const { id } of older) assert.ok(output.includes(`node ${nodeIds.get(id)} `), output);
+}
+
+/** A keyspace can be created, and a client from before the upgrade uses it. */
+export async function requireKeyspace(lab, client) {
+  await kvorum(['keyspace', 'create', KEYSPACE], { endpoint: lab.anyAddress() });
+  await client.keyspace(KEYSPACE).set(KEY, 'placed');
+  assert.equal((await client.keyspace(KEYSPACE).get(KEY))?.text(), 'placed');
 }

@@ -1,5 +1,6 @@
 /** Every scenario, in the order in which they run. */
 import { catchUp } from './catch-up.mjs';
+import { keyspaces } from './keyspaces.mjs';
 import { crash, join, move, removed, replace, wipe } from './membership.mjs';
 import { overwrite } from './overwrite.mjs';
 import { deafLeader, muteLeader, oneFollower, partition } from './partitions.mjs';
@@ -12,7 +13,8 @@ import { oldClients, upgradeClients } from './versions.mjs';
 
 /**
  * Each has a `name`; `about`, what it does; `needs`: `network`, `linux` or commits to build; `limitMs`;
- * `isLong` if it runs only by name; and `run(lab, versions)`, which fails or resolves with its measurements as text.
+ * `isLong` if it runs only by name; and `run(lab, versions, { megabytes })`, which fails or resolves with its
+ * measurements as text.
  */
 export const scenarios = [
   join,
@@ -23,6 +25,7 @@ export const scenarios = [
   move,
   stopAll,
   recover,
+  keyspaces,
   rollingRestart,
   upgrade,
   upgradeManaged,

@@ -1,7 +1,6 @@
 /** The only failure that needs an operator: more than half of the nodes are lost. */
 import assert from 'node:assert/strict';
-import { run } from '../../../scripts/lib/run.mjs';
-import { SCRIPT } from '../../crash/lib/node-process.mjs';
+import { kvorum } from '../lib/commands.mjs';
 import { joinFlags } from '../lib/places.mjs';
 import { seconds } from '../lib/words.mjs';
 
@@ -47,17 +46,10 @@ export const recover = {
 /** Follows the printed plan. Resolves with the process whose directory is used. */
 async function recoverBest(lab) {
   const folders = lab.cluster.ids.flatMap((id) => ['--data-dir', lab.dataDir(id)]);
-  const plan = await kvorum(['recover', '--plan', '--json', ...folders]);
+  const plan = JSON.parse(await kvorum(['recover', '--plan', '--json', ...folders]));
   assert.equal(plan.hasQuorum, false);
   const chosen = lab.cluster.ids.find((id) => lab.dataDir(id) === plan.best);
   assert.ok(chosen !== undefined, `the plan names ${plan.best}`);
   await kvorum(['recover', '--apply', '--json', '--data-dir', plan.best]);
   return chosen;
-}
-
-/** Runs the command; resolves with its JSON output. */
-async function kvorum(args) {
-  const { code, output } = await run(process.execPath, [SCRIPT, ...args]);
-  assert.equal(code, 0, output);
-  return JSON.parse(output);
 }

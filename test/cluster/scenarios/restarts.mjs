@@ -2,7 +2,12 @@
 import assert from 'node:assert/strict';
 import { resumption } from '../../failover/killer.mjs';
 import { until } from '../../crash/lib/cluster.mjs';
-import { requireOperations, requireRefusals } from '../lib/newer-operations.mjs';
+import {
+  requireKeyspace,
+  requireKeyspaceRefusal,
+  requireOperations,
+  requireRefusals,
+} from '../lib/newer-operations.mjs';
 import { MANAGED_COMMIT, OLD_COMMIT } from '../lib/old-version.mjs';
 import { seconds } from '../lib/words.mjs';
 
@@ -57,8 +62,10 @@ export const upgradeManaged = {
     const summary = await rollOver(lab, load, change, async () => {
       worksMs = await check();
       await requireGossip(lab);
+      if (older.length > 0) await requireKeyspaceRefusal(lab, { upgraded: upgraded[0], older });
+      else await requireKeyspace(lab, client);
     });
-    return `${summary}; gossip kept all nodes together; transactions, leases, times to live and counters were refused until the last node was upgraded, and worked ${seconds(worksMs)} later`;
+    return `${summary}; gossip kept all nodes together; transactions, leases, times to live, counters and keyspaces were refused until the last node was upgraded, and worked ${seconds(worksMs)} later`;
   },
 };
 

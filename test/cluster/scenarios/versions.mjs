@@ -4,9 +4,10 @@ import { randomUUID } from 'node:crypto';
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { FEATURE_LEVEL_MAX } from '../../../packages/core/dist/kv/feature-level.js';
-import { run } from '../../../scripts/lib/run.mjs';
-import { nodeEnvironment, until } from '../../crash/lib/cluster.mjs';
+import { until } from '../../crash/lib/cluster.mjs';
 import { SCRIPT } from '../../crash/lib/node-process.mjs';
+import { kvorum } from '../lib/commands.mjs';
+import { requireKeyspace, requireKeyspaceRefusal } from '../lib/newer-operations.mjs';
 import { MANAGED_COMMIT, RECIPES_COMMIT } from '../lib/old-version.mjs';
 import { Programs } from '../lib/programs.mjs';
 
@@ -24,15 +25,18 @@ export const upgradeClients = {
   async run(lab, versions) {
     const { script } = versions[RECIPES_COMMIT];
     await lab.startManaged({ script });
-    const programs = await Programs.start(await clientsOf(lab, versions), lab.problems);
+    const clients = await clientsOf(lab, versions);
+    const programs = await Programs.start(clients, lab.problems);
     await requireCommands(lab, SCRIPT);
     const [first, second, third] = lab.cluster.nodes;
     // Until the last node is upgraded, each can go back.
     for (const [node, to] of [[first], [second], [first, script], [first], [third]]) {
       await programs.more(ROUNDS);
+      if (node === third) await requireKeyspaceRefusal(lab, { upgraded: first, older: [third] });
       await lab.restart(node, () => node.change({ script: to }));
     }
     await requireNewestLevel(lab);
+    await requireKeyspace(lab, clients.current);
     await programs.more(ROUNDS);
     // The history has its first id now. Watches and sessions from before it must also continue on another node.
     for (const node of lab.cluster.nodes) {
@@ -56,7 +60,7 @@ export const oldClients = {
     const replace = async (backup) => {
       await node.kill();
       rmSync(lab.dataDir(1), { recursive: true });
-      if (backup !== undefined) await kvorum(SCRIPT, 'restore', backup, '--data-dir', lab.dataDir(1));
+      if (backup !== undefined) await kvorum(['restore', backup, '--data-dir', lab.dataDir(1)]);
       assert.ok(await node.start(), 'the node starts');
     };
     assert.ok(await node.start(), 'the node starts');
@@ -119,7 +123,7 @@ async function writeWithAll(lab, clients, prefix) {
 /** Sessions in a backup stay valid for clients that know nothing of histories. */
 async function requireSessionsOfBackup(lab, clients, replace) {
   const backup = join(lab.root, 'with-sessions.backup');
-  await kvorum(SCRIPT, 'backup', backup, '-e', lab.cluster.nodes[0].address);
+  await kvorum(['backup', backup, '-e', lab.cluster.nodes[0].address]);
   await writeWithAll(lab, clients, 'after-the-backup');
   await replace(backup);
   assert.deepEqual(await writeWithAll(lab, clients, 'restored'), []);
@@ -127,7 +131,7 @@ async function requireSessionsOfBackup(lab, clients, replace) {
 
 /** The everyday commands of `script` work with the running nodes. Resolves with the path of the backup that it made. */
 async function requireCommands(lab, script) {
-  const ask = (...words) => kvorum(script, ...words, '-e', lab.cluster.nodes[0].address);
+  const ask = (...words) => kvorum([...words, '-e', lab.cluster.nodes[0].address], { script });
   await ask('put', 'command/key', 'value');
   assert.equal((await ask('get', 'command/key')).trim(), 'value');
   assert.match(await ask('ls', '--prefix', 'command/'), /command\/key/);
@@ -135,13 +139,6 @@ async function requireCommands(lab, script) {
   for (const words of [['del', 'command/key'], ['status'], ['health']]) await ask(...words);
   const backup = join(lab.root, `${randomUUID()}.backup`);
   await ask('backup', backup);
-  await kvorum(SCRIPT, 'backup', 'verify', backup);
+  await kvorum(['backup', 'verify', backup]);
   return backup;
-}
-
-/** Resolves with the output; fails unless the exit code is 0. */
-async function kvorum(script, ...words) {
-  const { code, output } = await run(process.execPath, [script, ...words], { env: nodeEnvironment() });
-  assert.equal(code, 0, `${script} ${words.join(' ')}: ${output}`);
-  return output;
 }

@@ -102,6 +102,7 @@ for (const file of await readdir(new URL('versions/', fixturesUrl))) {
       assert.equal((await node.cluster.settings()).history, fixture.history ?? 'everything');
       if (fixture.historyId !== undefined) assert.equal(defaultShardOf(node).historyId, fixture.historyId);
       await requireWork(t, node, fixture);
+      await requireNewKeyspace(node, [1, 2, 3]);
     });
 
     test('the backup is complete', async (t) => {
@@ -116,8 +117,17 @@ for (const file of await readdir(new URL('versions/', fixturesUrl))) {
       const isNew = fixture.featureLevel >= HISTORY_ID_LEVEL;
       assert.equal((await node.cluster.settings()).history, isNew ? fixture.history : 'everything');
       assert.ok(![0, fixture.historyId].includes(defaultShardOf(node).historyId), 'a new history');
+      await requireNewKeyspace(node, [1]);
     });
   });
+}
+
+async function requireNewKeyspace(node: KvorumNode, replicas: readonly number[]): Promise<void> {
+  const { shards } = await node.cluster.keyspaces.create('orders');
+  assert.deepEqual(shards[0]?.replicas, replicas);
+  const key = new TextEncoder().encode('order');
+  await node.keyspace('orders').put(key, key);
+  assert.equal((await node.keyspace('orders').count()).count, 1);
 }
 
 /** A machine whose calendar is two hours after the fixture was written. */
