@@ -33,15 +33,17 @@ for (const shards of [1, 16, 256]) {
       const at = below(random, shards);
       const revision = (positions[at]?.revision ?? 0) + 1;
       const withPosition = cursor.move(at, { revision, delivered: 0 });
-      for (let delivered = 1; below(random, 2) === 0; delivered += 1) {
+      // 0: a report of progress that the next message covers.
+      const messages = below(random, 3);
+      for (let delivered = 1; messages > 0 && below(random, 2) === 0; delivered += 1) {
         positions[at] = { revision: revision - 1, delivered };
         send(withPosition({ revision: revision - 1, delivered }));
       }
       positions[at] = { revision, delivered: 0 };
-      for (let times = below(random, 3); times > 0; times -= 1) send(cursor.text);
+      for (let times = messages; times > 0; times -= 1) send(cursor.text);
     }
     assert.ok(
-      sizes.reduce((sum, size) => sum + size) / sizes.length < 100,
+      sizes.reduce((sum, size) => sum + size) / sizes.length < 64,
       'a whole cursor of 256 shards has 1,000 characters',
     );
   });
