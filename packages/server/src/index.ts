@@ -13,6 +13,7 @@ export type {
 } from './membership/cluster-service.js';
 export type {
   CreateKeyspaceOptions,
+  KeyLocation,
   KeyspaceInfo,
   KeyspaceService,
   Move,

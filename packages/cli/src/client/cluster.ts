@@ -41,18 +41,20 @@ const nodeHealth = z.object({
 const nodeIds = z.array(z.number());
 const dataSize = { keys: z.number(), bytes: z.number(), historyBytes: z.number() };
 
+export const shardInfo = z.object({
+  ...{ id: z.number(), firstSlot: z.number(), endSlot: z.number() },
+  ...{ leader: z.number().nullable(), hasMajority: z.boolean(), ...dataSize },
+  ...{ replicas: nodeIds, planned: nodeIds, missing: nodeIds, corrupt: nodeIds },
+});
+
 export const keyspaceInfo = z.object({
   name: z.string(),
   state: z.string(),
+  isSharded: z.boolean(),
   wantedReplicas: z.number(),
   movesLeft: z.number(),
   ...dataSize,
-  shards: z.array(
-    z.object({
-      ...{ id: z.number(), leader: z.number().nullable(), hasMajority: z.boolean(), ...dataSize },
-      ...{ replicas: nodeIds, planned: nodeIds, missing: nodeIds, corrupt: nodeIds },
-    }),
-  ),
+  shards: z.array(shardInfo),
 });
 
 const clusterHealth = z.object({

@@ -4,12 +4,14 @@ import { z } from 'zod';
 import { CommandError } from '../command-error.js';
 import type { Terminal } from '../terminal.js';
 import { askAny } from './ask-any.js';
-import { askCluster, keyspaceInfo, type SeenKeyspace, withQuery } from './cluster.js';
+import { askCluster, keyspaceInfo, type SeenKeyspace, shardInfo, withQuery } from './cluster.js';
 import type { ConnectionFlags } from './connection.js';
 import { readEndpoints } from './endpoint.js';
 import { readShown, type ShownAnswer, unexpectedAnswer } from './json-answer.js';
 
 const keyspaceList = z.object({ keyspaces: z.array(keyspaceInfo) });
+
+const keyLocation = z.object({ keyspace: z.string(), slot: z.number().nullable(), shard: shardInfo });
 
 const rebalance = z.object({
   isPaused: z.boolean(),
@@ -40,6 +42,7 @@ const loadedKeyspace = z.object({
 const UPLOAD_IDLE_MS = 300_000;
 
 export type LoadedKeyspace = z.infer<typeof loadedKeyspace>;
+export type SeenLocation = z.infer<typeof keyLocation>;
 export type SeenRebalance = z.infer<typeof rebalance>;
 
 export function fetchKeyspaces(
@@ -58,6 +61,19 @@ export function askKeyspace(
   query: Parameters<typeof withQuery>[1] = {},
 ): Promise<ShownAnswer<SeenKeyspace>> {
   return askCluster(terminal, flags, method, withQuery(pathOf(name), query), keyspaceInfo);
+}
+
+export function locateKey(
+  terminal: Terminal,
+  flags: ConnectionFlags,
+  name: string,
+  key: Uint8Array,
+): Promise<ShownAnswer<SeenLocation>> {
+  // Only reserved and binary bytes, so that a long key fits into the request.
+  const encoded = Buffer.from(key)
+    .toString('latin1')
+    .replace(/[^\w./:-]/g, (byte) => `%${byte.charCodeAt(0).toString(16).padStart(2, '0')}`);
+  return askCluster(terminal, flags, 'GET', `${pathOf(name)}/locate?key=${encoded}`, keyLocation);
 }
 
 /** Resolves with the answer. */

@@ -18,10 +18,10 @@ test('create, list, describe, alter and rebalance say what there is', async (t) 
     ['keyspace create cache --if-missing', 'keyspace cache is ready on node 1'],
     [
       'keyspace list',
-      `KEYSPACE  STATE     REPLICAS  NODES  KEYS  SIZE
-default   ok        1         all    0     0 bytes
-cache     ok        1         1      0     0 bytes
-orders    degraded  3         1      0     0 bytes`,
+      `KEYSPACE  STATE     SHARDS  REPLICAS  NODES  KEYS  SIZE
+default   ok        -       1         all    0     0 bytes
+cache     ok        -       1         1      0     0 bytes
+orders    degraded  -       3         1      0     0 bytes`,
     ],
     [
       'keyspace describe orders',
@@ -40,7 +40,35 @@ ${grows}`,
     assert.deepEqual(await kvorum(line), { code: 0, out: `${out}\n`, err: '' }, line);
   }
   assert.match((await kvorum('status')).out, /^node 1 also holds 2 shards and leads 2: keyspaces cache and orders$/m);
-  assert.match((await kvorum('top')).out, /^orders +ok +1 +1 +0 +0 bytes$/m);
+  assert.match((await kvorum('top')).out, /^orders +ok +- +1 +1 +0 +0 bytes$/m);
+});
+
+test('a sharded keyspace shows its slots, and where a key is', async (t) => {
+  const kvorum = await withNode(t);
+  for (const [line, out] of [
+    ['keyspace create s --shards 2 --replicas 1', 'keyspace s is ready on node 1, with 2 shards'],
+    [
+      'keyspace describe s',
+      `keyspace s: ok, 2 shards, set to 1 replica
+
+SHARD  SLOTS       NODES  LEADER  KEYS  SIZE     HISTORY
+2      0-8191      1      1       0     0 bytes  0 bytes
+3      8192-16383  1      1       0     0 bytes  0 bytes
+
+NODE  REPLICAS  LEADS  SIZE
+1     2         2      0 bytes`,
+    ],
+    // The slots are those of Redis Cluster.
+    ['keyspace locate s foo', 'slot 12182, in shard 3 (slots 8192-16383), on node 1; node 1 leads'],
+    ['keyspace locate s ä&%+{bar}', 'slot 5061, in shard 2 (slots 0-8191), on node 1; node 1 leads'],
+    ['keyspace locate s --base64 /3tiYXJ9', 'slot 5061, in shard 2 (slots 0-8191), on node 1; node 1 leads'],
+    ['keyspace locate default foo', 'shard 1, on every node; node 1 leads'],
+  ] as const) {
+    assert.deepEqual(await kvorum(line), { code: 0, out: `${out}\n`, err: '' }, line);
+  }
+  const refused = await kvorum('keyspace alter s --shards 4');
+  assert.equal(refused.code, exitCodes.usage.code);
+  assert.match(refused.err, /^kvorum: the number of shards is chosen at create, and cannot be changed/);
 });
 
 test('drop needs the name, or --yes', async (t) => {
@@ -67,6 +95,7 @@ test('errors have a code for scripts', async (t) => {
     ['keyspace create orders', 'failed', 'KEYSPACE_EXISTS'],
     ['keyspace create a/b', 'usage', 'INVALID_ARGUMENT'],
     ['keyspace create a --replicas 8', 'usage', 'INVALID_USAGE'],
+    ['keyspace create a --shards 12', 'usage', 'INVALID_ARGUMENT'],
     ['keyspace alter orders', 'usage', 'INVALID_USAGE'],
     ['keyspace describe other', 'failed', 'KEYSPACE_NOT_FOUND'],
     ['keyspace drop orders', 'usage', 'INVALID_USAGE'],

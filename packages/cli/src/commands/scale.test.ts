@@ -32,7 +32,7 @@ test('scale: lowers the number of voters first, then replaces voters; learners a
 
 test('scale with keyspaces pins all surplus nodes first, then waits for as long as replicas move', async (t) => {
   const { scale, asked, cluster } = await fivePods(t, {}, 3);
-  const size = { keys: 0, bytes: 0, historyBytes: 0, movesLeft: 0, toleratedFailures: 1, shards: [] };
+  const size = { keys: 0, bytes: 0, historyBytes: 0, movesLeft: 0, toleratedFailures: 1, isSharded: false, shards: [] };
   cluster.keyspaces.list = async () => [{ name: 'a', state: 'active', wantedReplicas: 3, ...size }];
   cluster.demote = async (nodeId, timeoutMs) => {
     asked.push([nodeId, timeoutMs]);

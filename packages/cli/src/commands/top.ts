@@ -8,11 +8,11 @@ import { showOnOneLine } from '../bytes-text.js';
 import { fetchHealth, fetchHistory, type SeenHealth, type SeenHistory, type SeenKeyspace } from '../client/cluster.js';
 import { CommandError, wordsOf } from '../command-error.js';
 import { listenForStop } from '../node/stop-requests.js';
+import { keyspaceTable, stateOf } from '../keyspace-text.js';
 import { formatTable, printLines } from '../output.js';
 import type { Terminal } from '../terminal.js';
 import { addClientFlags, type ClientFlags } from './client-flags.js';
 import { describeHealth } from './health.js';
-import { keyspaceTable, stateOf } from './keyspace.js';
 
 const EVERY_MS = 1_000;
 const LINES_MAX = 10;

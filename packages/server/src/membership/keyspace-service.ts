@@ -16,6 +16,9 @@ export interface DataSize {
 /** A shard as its replicas report it. The lists have node ids, in ascending order. */
 export interface ShardInfo extends DataSize {
   readonly id: number;
+  /** Its slots are from `firstSlot` to below `endSlot`. The only shard of a keyspace has all 16,384. */
+  readonly firstSlot: number;
+  readonly endSlot: number;
   /** The voters in the shard's own configuration. If no replica answers: the last ones known. */
   readonly replicas: readonly number[];
   readonly leader: number | null;
@@ -35,13 +38,24 @@ export interface KeyspaceInfo extends DataSize {
   readonly name: string;
   /** Only an `active` keyspace takes requests. */
   readonly state: 'active' | 'restoring' | 'dropping';
+  /** Whether it was created with `shards`, so that the rules of slots apply. */
+  readonly isSharded: boolean;
   /** As set by `create` or `alter`; for `default`, the cluster's number of voters. */
   readonly wantedReplicas: number;
   /** Replicas to add, remove or move; 0 when `replicas` equal `planned` in every shard. */
   readonly movesLeft: number;
   /** How many more of its nodes may fail while it keeps working. */
   readonly toleratedFailures: number;
+  /** In the order of their slots. */
   readonly shards: readonly ShardInfo[];
+}
+
+/** Where a key is, or would be. */
+export interface KeyLocation {
+  readonly keyspace: string;
+  /** Null unless the keyspace is sharded. */
+  readonly slot: number | null;
+  readonly shard: ShardInfo;
 }
 
 /** A replica that is moved, added (`from` is null) or removed (`to` is null). */
@@ -88,6 +102,8 @@ export interface KeyspaceService {
   /** `default` first, then by name. */
   list(): Promise<readonly KeyspaceInfo[]>;
   describe(name: string): Promise<KeyspaceInfo>;
+  /** The key need not exist. */
+  locate(name: string, key: string | Uint8Array): Promise<KeyLocation>;
   /** Resolves when the change is saved; the moves follow. */
   alter(name: string, change: { readonly replicas: number }): Promise<KeyspaceInfo>;
   /** Deletes the keyspace with all its keys. Resolves when the name is free. */

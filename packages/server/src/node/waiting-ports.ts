@@ -110,7 +110,7 @@ function refusingCluster(refuse: () => Promise<never>): ClusterService {
     gossipKeys: { list: refuse, install: refuse, use: refuse, remove: refuse, rotate: refuse },
     keyspaces: {
       ...{ create: refuse, list: refuse, describe: refuse, alter: refuse, drop: refuse },
-      ...{ rebalance: refuse, pause: refuse, resume: refuse },
+      ...{ rebalance: refuse, pause: refuse, resume: refuse, locate: refuse },
     },
     members: refuse,
     health: refuse,

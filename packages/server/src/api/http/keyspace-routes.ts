@@ -1,8 +1,9 @@
 /** `/keyspaces` and `/cluster/rebalance`: creating, changing and dropping keyspaces, and the moves of their replicas. */
+import { shardsAreFixed } from '../../membership/placement/keyspace-changes.js';
 import { change, read } from './cluster-routes.js';
 import type { Exchange } from './exchange.js';
 import { invalid } from './invalid.js';
-import { parseFlag, parseSigned, parseText, parseTimeout, type QueryParameters } from './query.js';
+import { parseBytes, parseFlag, parseSigned, parseText, parseTimeout, type QueryParameters } from './query.js';
 import { type Route, type RouteDeps, type Row, route } from './route.js';
 
 type Keyspaces = RouteDeps['cluster']['keyspaces'];
@@ -13,6 +14,14 @@ export const keyspaceRoutes: readonly Route[] = [
     path: '/keyspaces',
     hint: '/keyspaces',
   },
+  {
+    ...named(['GET', 'HEAD'], { key: parseBytes }, (keyspaces, name, { key }) => {
+      if (key === undefined) throw invalid('key', 'missing query parameter key', 'a key, percent-encoded');
+      return keyspaces.locate(name, key);
+    }),
+    path: '/keyspaces/{id}/locate',
+    secretParameters: ['key'],
+  },
   named(['GET', 'HEAD'], {}, (keyspaces, name) => keyspaces.describe(name)),
   named(
     ['PUT'],
@@ -22,7 +31,8 @@ export const keyspaceRoutes: readonly Route[] = [
       return keyspaces.create(name, { ...options, timeoutMs: timeout });
     },
   ),
-  named(['POST'], { replicas: parseSigned }, (keyspaces, name, { replicas }) => {
+  named(['POST'], { replicas: parseSigned, shards: parseSigned }, (keyspaces, name, { replicas, shards }) => {
+    if (shards !== undefined) throw shardsAreFixed();
     if (replicas === undefined) throw invalid('replicas', 'missing query parameter replicas', 'a number of replicas');
     return keyspaces.alter(name, { replicas });
   }),

@@ -19,7 +19,11 @@ export function summaryOf(health: Summarized, voters: number, others: readonly K
     const up = namesOf(others.filter((keyspace) => !isDown(keyspace)));
     return `The cluster is down: default serves no reads or writes, and no replica moves. There is still a majority in ${up}.`;
   }
-  if (down.length > 0) return `The cluster works, but ${namesOf(down)} ${down.length === 1 ? 'is' : 'are'} down.`;
+  if (down.length > 0) {
+    const partly = down.filter(({ shards }) => shards.some(({ hasMajority }) => hasMajority)).length;
+    const how = partly === 0 ? 'down' : partly === down.length ? 'partly down' : 'down or partly down';
+    return `The cluster works, but ${namesOf(down)} ${down.length === 1 ? 'is' : 'are'} ${how}.`;
+  }
   const isReady = nodes.every((node) => node.isReady);
   const state = status === 'degraded' ? 'works, but needs attention' : isReady ? 'is healthy' : 'works';
   const more = status === 'degraded' ? ' more' : '';

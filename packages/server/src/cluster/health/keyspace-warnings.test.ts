@@ -37,7 +37,7 @@ function healthOf(given: Record<string, FakeKeyspace>, situation: Situation = {}
 const on = [3, 4, 5];
 const many = Object.fromEntries(Array.from({ length: 200 }, (_, at) => [`k${at}`, { on }]));
 const [FOUR, FIVE] = ['node 4 (10.0.0.4:2380)', 'node 5 (10.0.0.5:2380)'];
-const RESTORE = 'kvorum keyspace drop a, then kvorum keyspace restore FILE a';
+const RECOVER = 'kvorum recover --keyspace a';
 const noLeader = { leader: undefined };
 
 const cases: readonly (readonly [Record<string, FakeKeyspace>, Situation, warning: string])[] = [
@@ -69,17 +69,37 @@ const cases: readonly (readonly [Record<string, FakeKeyspace>, Situation, warnin
   [
     { a: { on } },
     { down: [4, 5] },
-    `no majority in keyspace a, so reads and writes fail there. Start ${FOUR} and ${FIVE}. If they are lost for good: kvorum remove each, and go back to a backup: ${RESTORE}`,
+    `no majority in keyspace a, so reads and writes fail there. Start ${FOUR} and ${FIVE}. If they are lost for good: ${RECOVER}`,
+  ],
+  [
+    { a: { on }, b: { on } },
+    { down: [4, 5] },
+    `no majority in keyspaces a and b, so reads and writes fail there. Start ${FOUR} and ${FIVE}. If they are lost for good: ${RECOVER}, and the same for each other keyspace`,
+  ],
+  [
+    { a: { shards: [on, on, [1, 2, 6], on] } },
+    { nodes: 6, down: [4, 5, 6] },
+    `no majority for slots 0-8191 and 12288-16383 of keyspace a (3 of 4 shards), so reads and writes of their keys fail; the other slots serve. Start ${FOUR} and ${FIVE}. If they are lost for good: ${RECOVER}`,
+  ],
+  [
+    { a: { shards: Array.from({ length: 256 }, (_, at) => (at % 2 === 0 ? [5] : [1])) } },
+    { down: [5] },
+    `no majority for slots 0-63, 128-191, 256-319, 384-447, 512-575, 640-703, 768-831, 896-959 and 120 more ranges of keyspace a (128 of 256 shards), so reads and writes of their keys fail; the other slots serve. Start ${FIVE}. If it is lost for good: ${RECOVER}`,
+  ],
+  [
+    { a: { shards: [on], reports: { 3: null } } },
+    { down: [4, 5], lost: [4, 5] },
+    `no majority for slots 0-16383 of keyspace a (1 of 1 shard), so reads and writes of their keys fail. Too many replicas are lost or corrupt. To go on with what is left: ${RECOVER}`,
   ],
   [
     { a: { on: [5] } },
     { down: [5], lost: [5] },
-    `no majority in keyspace a, so reads and writes fail there. Too many replicas are lost or corrupt. Go back to a backup: ${RESTORE}`,
+    `no majority in keyspace a, so reads and writes fail there. Too many replicas are lost or corrupt. To go on with what is left: ${RECOVER}`,
   ],
   [
     { a: { on: [5], reports: { 5: null } } },
     {},
-    `no majority in keyspace a, so reads and writes fail there. Wait a moment for the replicas on ${FIVE} to start; if they do not, read the log there`,
+    `no majority in keyspace a, so reads and writes fail there. Wait a moment for the replicas on ${FIVE} to start. If they do not, read the log there; if a recovery was interrupted: ${RECOVER}`,
   ],
   [
     { a: { on, reports: { 3: noLeader, 4: noLeader, 5: noLeader } } },
@@ -138,6 +158,7 @@ for (const [given, situation, status, tolerated, summary] of [
     'works, but needs attention. If one more node fails, keyspace a can go down.',
   ],
   [{ a: { on } }, { down: [4, 5] }, 'degraded', 0, 'works, but keyspace a is down.'],
+  [{ a: { shards: [on, [1, 2, 3]] } }, { down: [4, 5] }, 'degraded', 0, 'works, but keyspace a is partly down.'],
   [{ a: { on: [1] } }, { down: [1, 2] }, 'down', 0, 'is down: it serves no reads or writes.'],
   [
     { a: { on } },

@@ -4,7 +4,10 @@
  */
 import type { ClusterMember } from '../../membership/cluster-service.js';
 import type { KeyspaceInfo, ShardInfo } from '../../membership/keyspace-service.js';
-import { counted, listed, nameOf, namesOf } from './words.js';
+import { counted, listed, nameOf, namesOf, slotsOf } from './words.js';
+
+/** Further sharded keyspaces that are down are only named. */
+const SLOT_WARNINGS_MAX = 5;
 
 /** A member, and whether it has answered. */
 export interface HoldingNode extends ClusterMember {
@@ -18,6 +21,8 @@ export function keyspaceWarnings(
 ): readonly string[] {
   const inState = (wanted: KeyspaceInfo['state']) => keyspaces.filter(({ state }) => state === wanted);
   const down = inState('active').filter(isDown);
+  const bySlots = down.filter(({ isSharded }) => isSharded).slice(0, SLOT_WARNINGS_MAX);
+  const byName = down.filter((keyspace) => !bySlots.includes(keyspace));
   const up = inState('active').filter((keyspace) => !isDown(keyspace));
   const leaderless = having(up, ({ leader }) => leader === null);
   const restoring = inState('restoring');
@@ -25,7 +30,8 @@ export function keyspaceWarnings(
   const loading = restoring.filter(({ shards }) => shards.length > 0);
   const moving = isPaused ? up.filter(({ movesLeft }) => movesLeft > 0) : [];
   return [
-    ...about(down, (names) => `no majority in ${names}, so reads and writes fail there. ${wayOut(down, nodes)}`),
+    ...bySlots.map((keyspace) => `${stoppedSlots(keyspace)}. ${wayOut([keyspace], nodes)}`),
+    ...about(byName, (names) => `no majority in ${names}, so reads and writes fail there. ${wayOut(byName, nodes)}`),
     ...about(leaderless, (names) => `no leader in ${names}: an election usually takes a second or two`),
     ...nodes.flatMap((node) => missingOn(node, up, nodes)),
     ...nodes.flatMap((node) => corruptOn(node, up)),
@@ -41,6 +47,7 @@ export function keyspaceWarnings(
   ];
 }
 
+/** Also if only some of its shards are. */
 export function isDown({ shards }: KeyspaceInfo): boolean {
   return shards.some(({ hasMajority }) => !hasMajority);
 }
@@ -54,22 +61,23 @@ function having(keyspaces: readonly KeyspaceInfo[], holds: (shard: ShardInfo) =>
   return keyspaces.filter(({ shards }) => shards.some(holds));
 }
 
+function stoppedSlots({ name, shards }: KeyspaceInfo): string {
+  const stopped = shards.filter(({ hasMajority }) => !hasMajority);
+  const what = `no majority for ${slotsOf(stopped)} of keyspace ${name} (${stopped.length} of ${counted(shards.length, 'shard')})`;
+  return `${what}, so reads and writes of their keys fail${stopped.length < shards.length ? '; the other slots serve' : ''}`;
+}
+
 function wayOut(down: readonly KeyspaceInfo[], nodes: readonly HoldingNode[]): string {
-  const shards = down.flatMap((keyspace) => keyspace.shards);
-  const missing = nodes.filter(({ nodeId }) => shards.some((shard) => shard.missing.includes(nodeId)));
-  const away = missing.filter(({ isAway, state }) => isAway && state !== 'lost');
-  const name = down.length === 1 ? down[0]?.name : 'NAME';
-  const restore = `kvorum keyspace drop ${name}, then kvorum keyspace restore FILE ${name}`;
-  if (away.length > 0) {
-    const which =
-      away.length === 1
-        ? `it is lost for good: kvorum remove ${away[0]?.nodeId}`
-        : 'they are lost for good: kvorum remove each';
-    return `Start ${listed(away.map(nameOf), 'and')}. If ${which}, and go back to a backup: ${restore}`;
-  }
-  if (missing.some(({ isAway }) => !isAway) && shards.every(({ corrupt }) => corrupt.length === 0))
-    return `Wait a moment for the replicas on ${listed(missing.map(nameOf), 'and')} to start; if they do not, read the log there`;
-  return `Too many replicas are lost or corrupt. Go back to a backup: ${restore}`;
+  const shards = down.flatMap((keyspace) => keyspace.shards.filter(({ hasMajority }) => !hasMajority));
+  const missingIds = new Set(shards.flatMap(({ missing }) => missing));
+  const missing = nodes.filter(({ nodeId, state }) => missingIds.has(nodeId) && state !== 'lost');
+  const away = missing.filter(({ isAway }) => isAway);
+  const recover = `kvorum recover --keyspace ${down[0]?.name}${down.length > 1 ? ', and the same for each other keyspace' : ''}`;
+  if (away.length > 0)
+    return `Start ${listed(away.map(nameOf), 'and')}. If ${away.length === 1 ? 'it is' : 'they are'} lost for good: ${recover}`;
+  if (missing.length === missingIds.size && shards.every(({ corrupt }) => corrupt.length === 0))
+    return `Wait a moment for the replicas on ${listed(missing.map(nameOf), 'and')} to start. If they do not, read the log there; if a recovery was interrupted: ${recover}`;
+  return `Too many replicas are lost or corrupt. To go on with what is left: ${recover}`;
 }
 
 function missingOn(node: HoldingNode, up: readonly KeyspaceInfo[], nodes: readonly HoldingNode[]): readonly string[] {

@@ -1,8 +1,13 @@
 /** Parts of the sentences in health reports. */
 import type { ClusterMember } from '../../membership/cluster-service.js';
+import type { ShardInfo } from '../../membership/keyspace-service.js';
 
 /** Further keyspaces are only counted. */
 const NAMES_MAX = 3;
+/** The same for ranges of slots. */
+const RANGES_MAX = 8;
+
+type Slots = Pick<ShardInfo, 'firstSlot' | 'endSlot'>;
 
 export function nameOf({ nodeId, peerAddress }: ClusterMember): string {
   return `node ${nodeId} (${peerAddress})`;
@@ -13,6 +18,22 @@ export function namesOf(keyspaces: readonly { readonly name: string }[]): string
   const names = keyspaces.slice(0, NAMES_MAX).map(({ name }) => name);
   if (keyspaces.length > NAMES_MAX) names.push(`${keyspaces.length - NAMES_MAX} more`);
   return `${names.length === 1 ? 'keyspace' : 'keyspaces'} ${listed(names, 'and')}`;
+}
+
+/** `0-1023`: people read the last slot, not the one after it. */
+export function slotRange({ firstSlot, endSlot }: Slots): string {
+  return `${firstSlot}-${endSlot - 1}`;
+}
+
+/** `slots 0-2047 and 4096-5119`, with neighbours joined. @param shards in the order of their slots */
+export function slotsOf(shards: readonly Slots[]): string {
+  const ranges: Slots[] = [];
+  for (const { firstSlot, endSlot } of shards) {
+    const before = ranges.at(-1)?.endSlot === firstSlot ? ranges.pop() : undefined;
+    ranges.push({ firstSlot: before?.firstSlot ?? firstSlot, endSlot });
+  }
+  const more = ranges.length > RANGES_MAX ? [counted(ranges.length - RANGES_MAX, 'more range')] : [];
+  return `slots ${listed([...ranges.slice(0, RANGES_MAX).map(slotRange), ...more], 'and')}`;
 }
 
 export function counted(count: number, what: string): string {

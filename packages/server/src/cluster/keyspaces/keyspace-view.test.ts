@@ -9,7 +9,7 @@ const on = [1, 2, 3];
 const moving = { planned: [4, 2, 1], wanted: [4, 2, 1], holders: [1, 2, 3, 4] };
 const sound: ShardInfo = {
   ...{ id: 2, replicas: on, leader: 1, learners: [], planned: on, missing: [], corrupt: [], hasMajority: true },
-  ...{ keys: 5, bytes: 900, historyBytes: 100 },
+  ...{ firstSlot: 0, endSlot: 16_384, keys: 5, bytes: 900, historyBytes: 100 },
 };
 
 type Case = readonly [

@@ -1,4 +1,5 @@
 /** Keyspaces as operators see them: the rows of the registry, corrected by what the replicas report. Pure. */
+import { slotCount } from '@kvorum/protocol';
 import type { ReplicaReport } from '../../membership/calls/call-table.js';
 import type { DataSize, KeyspaceInfo, ShardInfo } from '../../membership/keyspace-service.js';
 import { type KeyspaceRow, knownVoters, type Placement, type ShardRow } from '../../membership/placement/placement.js';
@@ -31,7 +32,8 @@ export function describeAll(own: DefaultKeyspace, placement: Placement, reports:
 }
 
 export function describeDefault({ shard: id, voters, wantedVoters }: DefaultKeyspace, reports: Reports): KeyspaceInfo {
-  const seen = seeShard({ id, holders: [...reports.keys()], voters, founders: [], planned: [], corrupt: [] }, reports);
+  const nodes = { holders: [...reports.keys()], voters, founders: [], planned: [], corrupt: [] };
+  const seen = seeShard({ id, slots: [0, slotCount], ...nodes }, reports);
   // Its voters are the cluster's: no plan moves them.
   const shard = { ...seen.shard, planned: seen.shard.replicas };
   return summed({ name: 'default', state: 'active', replicas: wantedVoters }, [{ ...seen, shard }]);
@@ -64,10 +66,11 @@ interface SeenShard {
 }
 
 function seeShard(
-  row: Pick<ShardRow, 'id' | 'holders' | 'voters' | 'founders' | 'planned' | 'corrupt'>,
+  row: Pick<ShardRow, 'id' | 'slots' | 'holders' | 'voters' | 'founders' | 'planned' | 'corrupt'>,
   reports: Reports,
 ): SeenShard {
   const { id } = row;
+  const [firstSlot, endSlot] = row.slots;
   const reportOf = (nodeId: number) => reports.get(nodeId)?.get(id);
   // The planned nodes too, because this copy of the registry may be behind.
   const nodes = ascending([...row.holders, ...row.planned]);
@@ -87,18 +90,21 @@ function seeShard(
   const spareVoters = Math.min(spareOf(voters), spareOf(votersOutgoing.length > 0 ? votersOutgoing : voters));
   const members = { replicas, leader, learners: ascending(learners), planned: ascending(row.planned) };
   const state = { missing, corrupt, hasMajority: spareVoters >= 0 };
-  return { shard: { id, ...members, ...state, keys, bytes, historyBytes }, spareVoters };
+  return { shard: { id, firstSlot, endSlot, ...members, ...state, keys, bytes, historyBytes }, spareVoters };
 }
 
-function summed(row: Pick<KeyspaceRow, 'name' | 'state' | 'replicas'>, seen: readonly SeenShard[]): KeyspaceInfo {
-  const { name, state, replicas: wantedReplicas } = row;
+function summed(
+  row: Pick<KeyspaceRow, 'name' | 'state' | 'isSharded' | 'replicas'>,
+  seen: readonly SeenShard[],
+): KeyspaceInfo {
+  const { name, state, isSharded = false, replicas: wantedReplicas } = row;
   const shards = seen.map(({ shard }) => shard);
   const sum = (field: keyof DataSize): number => shards.reduce((total, shard) => total + shard[field], 0);
   const size = { keys: sum('keys'), bytes: sum('bytes'), historyBytes: sum('historyBytes') };
   const movesLeft = shards.flatMap(movesOf).length;
   const spare = seen.map(({ spareVoters }) => spareVoters);
   const toleratedFailures = spare.length === 0 ? 0 : Math.max(0, Math.min(...spare));
-  return { name, state, wantedReplicas, ...size, movesLeft, toleratedFailures, shards };
+  return { name, state, isSharded, wantedReplicas, ...size, movesLeft, toleratedFailures, shards };
 }
 
 function ascending(nodeIds: readonly number[]): readonly number[] {

@@ -30,7 +30,8 @@ test('a new single node creates, lists, alters and drops keyspaces', async (t) =
   const members = { replicas: [1], leader: 1, learners: [], planned: [1], missing: [], corrupt: [] };
   const orders = {
     ...{ name: 'orders', state: 'active', wantedReplicas: 3, ...size, movesLeft: 0, toleratedFailures: 0 },
-    shards: [{ id: 2, ...members, hasMajority: true, ...size }],
+    isSharded: false,
+    shards: [{ id: 2, firstSlot: 0, endSlot: 16_384, ...members, hasMajority: true, ...size }],
   };
   assert.deepEqual(await keyspaces.create('orders'), orders);
   assert.deepEqual(await keyspaces.create('orders', { replicas: 1, ifMissing: true }), orders);
@@ -68,6 +69,11 @@ test('the routes refuse bad requests with typed errors', async (t) => {
     ['PUT /keyspaces/a?replicas=8', 400, 'INVALID_ARGUMENT'],
     ['PUT /keyspaces/a?replicas=few', 400, 'INVALID_ARGUMENT'],
     ['PUT /keyspaces/a', 400, 'INVALID_ARGUMENT', '{"replicas":1}'],
+    ['PUT /keyspaces/a?shards=3', 400, 'INVALID_ARGUMENT'],
+    ['POST /keyspaces/orders?replicas=1&shards=4', 400, 'INVALID_ARGUMENT'],
+    ['GET /keyspaces/orders/locate', 400, 'INVALID_ARGUMENT'],
+    ['GET /keyspaces/orders/locate?key=', 400, 'INVALID_ARGUMENT'],
+    ['GET /keyspaces/a/locate?key=k', 404, 'KEYSPACE_NOT_FOUND'],
     ['POST /keyspaces/orders', 400, 'INVALID_ARGUMENT'],
     ['POST /keyspaces/default?replicas=1', 400, 'INVALID_ARGUMENT'],
     ['DELETE /keyspaces/default', 400, 'INVALID_ARGUMENT'],

@@ -1,10 +1,11 @@
 /** The keyspace service of a node: writes changes to the registry, and asks the holders of shards what they have. */
-import { KvorumError } from '@kvorum/protocol';
+import { KvorumError, slotOf } from '@kvorum/protocol';
 import { randomId } from '../../env/random-ids.js';
 import { waitUntil } from '../../env/wait-until.js';
 import type { KeyspacesHealth } from '../../membership/cluster-service.js';
 import type {
   CreateKeyspaceOptions,
+  KeyLocation,
   KeyspaceInfo,
   KeyspaceService,
   KeyspaceWaitOptions,
@@ -15,12 +16,14 @@ import {
   createKeyspace,
   dropKeyspace,
   existingKeyspace,
+  shardsAreFixed,
 } from '../../membership/placement/keyspace-changes.js';
 import type { KeyspaceRow, Placement, PlacementChange } from '../../membership/placement/placement.js';
 import { replan } from '../../membership/placement/replan.js';
 import type { Registry } from '../../membership/registry/registry.js';
 import { RegistryError } from '../../membership/registry/registry-error.js';
 import { readTimeout } from '../../options/timeout.js';
+import { checkKey } from '../../service/request-checks.js';
 import type { ClusterParts } from '../cluster-parts.js';
 import { viewOf } from '../cluster-view.js';
 import { listed, nameOf } from '../health/words.js';
@@ -100,7 +103,20 @@ export class NodeKeyspaceService implements KeyspaceService {
     return (await this.#describe(registry, existingKeyspace(registry.placement, name))).info;
   }
 
-  async alter(name: string, { replicas }: { readonly replicas: number }): Promise<KeyspaceInfo> {
+  async locate(name: string, key: string | Uint8Array): Promise<KeyLocation> {
+    const bytes = typeof key === 'string' ? new TextEncoder().encode(key) : key;
+    checkKey(bytes);
+    const slot = slotOf(bytes);
+    const { isSharded, shards } = await this.describe(name);
+    const shard = shards.find(({ firstSlot, endSlot }) => slot >= firstSlot && slot < endSlot);
+    if (shard !== undefined) return { keyspace: name, slot: isSharded ? slot : null, shard };
+    const message = `the keyspace ${name} waits for its data from a backup. To load it: kvorum keyspace restore FILE ${name}`;
+    throw new KvorumError('UNAVAILABLE', message, { mayHaveHappened: false });
+  }
+
+  async alter(name: string, change: { readonly replicas: number }): Promise<KeyspaceInfo> {
+    if ('shards' in change) throw shardsAreFixed();
+    const { replicas } = change;
     const untilMs = this.#parts.clock.nowMs() + MEMBER_CHANGE_MS_DEFAULT;
     const registry = await this.#change(untilMs, (now) => alterKeyspace(now, name, replicas));
     return (await this.#describe(registry, existingKeyspace(registry.placement, name))).info;

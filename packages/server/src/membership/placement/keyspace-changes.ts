@@ -68,6 +68,12 @@ export function alterKeyspace(registry: PlanInput, name: string, replicas: numbe
   return { keyspaces: [{ ...row, replicas }] };
 }
 
+export function shardsAreFixed(): KvorumError {
+  const message =
+    'the number of shards is chosen at create, and cannot be changed. Create another keyspace with the number that you need, and copy the keys';
+  return new KvorumError('INVALID_ARGUMENT', message, { field: 'shards', mayHaveHappened: false });
+}
+
 /**
  * Starts the drop: the shards are sealed, and then the name is free.
  * @param keyspace from {@link existingKeyspace}, so that a later keyspace of the same name is left alone

@@ -16,7 +16,7 @@ export class FakeClusterService implements ClusterService {
   readonly gossipKeys = new FakeGossipKeys();
   readonly keyspaces: KeyspaceService = {
     ...{ create: noKeyspaces, list: async () => [], describe: noKeyspaces, alter: noKeyspaces, drop: noKeyspaces },
-    ...{ rebalance: noKeyspaces, pause: noKeyspaces, resume: noKeyspaces },
+    ...{ rebalance: noKeyspaces, pause: noKeyspaces, resume: noKeyspaces, locate: noKeyspaces },
   };
   view: ClusterView = {
     clusterId: '00000000000000aa',

@@ -1,0 +1,147 @@
+/** Keyspaces and their shards as lines for people. They stay short with hundreds of shards or nodes. */
+import { counted, listed, slotRange, slotsOf } from '@kvorum/server/internal/cluster/health/words.js';
+import type { SeenKeyspace } from './client/cluster.js';
+import type { SeenLocation } from './client/keyspaces.js';
+import { formatTable } from './output.js';
+import { showBytes } from './progress.js';
+
+type SeenShard = SeenKeyspace['shards'][number];
+
+/** Of a table in `describe`, without `--all`. */
+const ROWS_MAX = 32;
+/** More nodes are only counted. */
+const NODES_MAX = 10;
+
+export function keyspaceTable(keyspaces: readonly SeenKeyspace[]): readonly string[] {
+  const rows = keyspaces.map((keyspace) => [
+    keyspace.name,
+    stateOf(keyspace),
+    keyspace.isSharded ? String(keyspace.shards.length) : '-',
+    String(keyspace.wantedReplicas),
+    keyspace.name === 'default' ? 'all' : cell(nodesOf(keyspace.shards, 'replicas')),
+    keyspace.keys.toLocaleString('en-US'),
+    showBytes(keyspace.bytes),
+  ]);
+  return formatTable(['KEYSPACE', 'STATE', 'SHARDS', 'REPLICAS', 'NODES', 'KEYS', 'SIZE'], rows);
+}
+
+/** For people: the worst thing that is true. */
+export function stateOf(keyspace: SeenKeyspace): string {
+  const { state, shards, movesLeft } = keyspace;
+  if (state !== 'active') return state;
+  const stopped = shards.filter(({ hasMajority }) => !hasMajority).length;
+  if (stopped > 0) return stopped === shards.length ? 'down' : 'partly down';
+  if (shards.some(isHurt) || shortage(keyspace).length > 0) return 'degraded';
+  return movesLeft > 0 ? 'moving' : 'ok';
+}
+
+export function createdLines(keyspace: SeenKeyspace): readonly string[] {
+  const { name, isSharded, shards } = keyspace;
+  const divided = isSharded ? `, with ${counted(shards.length, 'shard')}` : '';
+  return [`keyspace ${name} is ready on ${nodesText(nodesOf(shards, 'replicas'))}${divided}`, ...shortage(keyspace)];
+}
+
+export function alteredLines(keyspace: SeenKeyspace): readonly string[] {
+  const { name, wantedReplicas } = keyspace;
+  return [
+    `keyspace ${name} is set to ${counted(wantedReplicas, 'replica')}`,
+    ...shortage(keyspace),
+    ...moves(keyspace),
+  ];
+}
+
+export function describeLines(keyspace: SeenKeyspace, showsAll: boolean): readonly string[] {
+  const { name, isSharded, wantedReplicas, shards } = keyspace;
+  const divided = isSharded ? `${counted(shards.length, 'shard')}, ` : '';
+  const title = `keyspace ${name}: ${stateOf(keyspace)}, ${divided}set to ${counted(wantedReplicas, 'replica')}`;
+  if (shards.length === 0) return [title, `It has no data yet. To load it: kvorum keyspace restore FILE ${name}`];
+  const rowsMax = showsAll ? Number.POSITIVE_INFINITY : ROWS_MAX;
+  const stopped = shards.filter(({ hasMajority }) => !hasMajority);
+  const notes = [
+    ...(name === 'default' ? ['Every node holds it; the nodes above are its voters.'] : []),
+    ...(isSharded && stopped.length > 0 ? [`There is no majority for ${slotsOf(stopped)}.`] : []),
+    ...problems(shards),
+    ...shortage(keyspace),
+    ...moves(keyspace),
+  ];
+  const parts = [[title], shardTable(keyspace, rowsMax), isSharded ? nodeTable(shards, rowsMax) : [], notes];
+  return parts.flatMap((lines, at) => (at === 0 || lines.length === 0 ? lines : ['', ...lines]));
+}
+
+export function locationLines({ keyspace, slot, shard }: SeenLocation): readonly string[] {
+  const where = slot === null ? `shard ${shard.id}` : `slot ${slot}, in shard ${shard.id} (slots ${slotRange(shard)})`;
+  const nodes = keyspace === 'default' ? 'every node' : nodesText(shard.replicas);
+  const elected = shard.leader === null ? 'it has no leader' : `node ${shard.leader} leads`;
+  return [`${where}, on ${nodes}; ${shard.hasMajority ? elected : 'it has no majority'}`, ...problems([shard])];
+}
+
+/** A shortened table prefers the shards that need attention. */
+function shardTable({ isSharded, shards }: SeenKeyspace, rowsMax: number): readonly string[] {
+  const rank = (shard: SeenShard): number => Number(shard.hasMajority) + Number(!isHurt(shard));
+  const shown = new Set(shards.toSorted((a, b) => rank(a) - rank(b)).slice(0, rowsMax));
+  const ifSharded = (text: string): readonly string[] => (isSharded ? [text] : []);
+  const rows = shards
+    .filter((shard) => shown.has(shard))
+    .map((shard) => [
+      ...[String(shard.id), ...ifSharded(slotRange(shard)), cell(shard.replicas)],
+      String(shard.hasMajority ? (shard.leader ?? 'none') : 'no majority'),
+      ...[shard.keys.toLocaleString('en-US'), showBytes(shard.bytes), showBytes(shard.historyBytes)],
+    ]);
+  const table = formatTable(['SHARD', ...ifSharded('SLOTS'), 'NODES', 'LEADER', 'KEYS', 'SIZE', 'HISTORY'], rows);
+  return [...table, ...leftOut(shards.length - rows.length)];
+}
+
+function nodeTable(shards: readonly SeenShard[], rowsMax: number): readonly string[] {
+  const nodeIds = nodesOf(shards, 'replicas');
+  const rows = nodeIds.slice(0, rowsMax).map((nodeId) => {
+    const held = shards.filter(({ replicas }) => replicas.includes(nodeId));
+    const led = held.filter(({ leader }) => leader === nodeId);
+    const bytes = held.reduce((sum, shard) => sum + shard.bytes, 0);
+    return [String(nodeId), String(held.length), String(led.length), showBytes(bytes)];
+  });
+  return [...formatTable(['NODE', 'REPLICAS', 'LEADS', 'SIZE'], rows), ...leftOut(nodeIds.length - rows.length)];
+}
+
+function leftOut(count: number): readonly string[] {
+  return count === 0 ? [] : [`and ${count} more; --all lists them`];
+}
+
+function isHurt({ missing, corrupt }: SeenShard): boolean {
+  return missing.length + corrupt.length > 0;
+}
+
+function problems(shards: readonly SeenShard[]): readonly string[] {
+  return (['missing', 'corrupt'] as const).flatMap((problem) => {
+    const nodes = nodesOf(shards, problem);
+    const what = shards.length === 1 ? 'Its replica is' : 'Replicas are';
+    return nodes.length === 0 ? [] : [`${what} ${problem} on ${nodesText(nodes)}. For advice: kvorum health`];
+  });
+}
+
+function shortage({ name, wantedReplicas, shards }: SeenKeyspace): readonly string[] {
+  const placed = Math.min(...shards.map(({ planned }) => planned.length));
+  if (name === 'default' || placed >= wantedReplicas) return [];
+  return [`Only ${counted(placed, 'node')} can hold it: it grows to ${wantedReplicas} replicas when more nodes join.`];
+}
+
+function moves({ shards, movesLeft }: SeenKeyspace): readonly string[] {
+  if (movesLeft === 0) return [];
+  const goal = nodesText(nodesOf(shards, 'planned'));
+  return [`After ${counted(movesLeft, 'move')} it will be on ${goal}. To see the progress: kvorum rebalance`];
+}
+
+function nodesOf(
+  shards: readonly SeenShard[],
+  list: 'replicas' | 'planned' | 'missing' | 'corrupt',
+): readonly number[] {
+  return [...new Set(shards.flatMap((shard) => shard[list]))].sort((a, b) => a - b);
+}
+
+function nodesText(nodeIds: readonly number[]): string {
+  if (nodeIds.length > NODES_MAX) return counted(nodeIds.length, 'node');
+  return `${nodeIds.length === 1 ? 'node' : 'nodes'} ${listed(nodeIds.map(String), 'and')}`;
+}
+
+function cell(nodeIds: readonly number[]): string {
+  return nodeIds.length > NODES_MAX ? nodesText(nodeIds) : nodeIds.join(',') || '-';
+}
