@@ -21,6 +21,7 @@ import type { Keyspace, Keyspaces } from './keyspace.js';
 import type { NodeMembership } from './membership.js';
 import { nearlyFullWarnings } from './nearly-full.js';
 import type { NodeParts } from './node-parts.js';
+import type { CatchUp } from './replicas/catch-up.js';
 import {
   awayWarning,
   corruptionWarning,
@@ -42,6 +43,7 @@ export interface NodeInfoDeps extends NodeParts {
   readonly defaultKeyspace: Keyspace;
   /** The other keyspaces of the cluster, for metrics. */
   readonly placed: () => KeyspacesHealth;
+  readonly catchUp: Pick<CatchUp, 'refusal'>;
 }
 
 /** Nodes that start together connect within this time, in milliseconds. */
@@ -119,7 +121,7 @@ export class RunningNodeInfo implements NodeInfo {
     };
   }
 
-  /** As {@link RunningNodeInfo.checkReady}, but waits until the node is ready. */
+  /** Waits until the node serves. Requests to a placed replica that is catching up wait for it by themselves. */
   async ready(timeoutMs?: Timeout): Promise<void> {
     const { defaultKeyspace, env, lifecycle, membership, options } = this.#deps;
     const { clock } = env;
@@ -130,10 +132,16 @@ export class RunningNodeInfo implements NodeInfo {
     // voters.
     const isIn = () => defaultKeyspace.replica.isMember && membership.readyRefusal() === undefined;
     await waitUntil(clock, untilMs, () => lifecycle.state !== 'forming' && (lifecycle.state !== 'running' || isIn()));
-    await this.checkReady(Math.max(1, untilMs - clock.nowMs()));
+    await this.#checkServing(Math.max(1, untilMs - clock.nowMs()));
   }
 
   async checkReady(timeoutMs: number): Promise<void> {
+    await this.#checkServing(timeoutMs);
+    const behind = this.#deps.catchUp.refusal();
+    if (behind !== undefined) throw new KvorumError('UNAVAILABLE', behind);
+  }
+
+  async #checkServing(timeoutMs: number): Promise<void> {
     const { defaultKeyspace, lifecycle, membership } = this.#deps;
     if (lifecycle.state !== 'running' && lifecycle.state !== 'forming') throw stoppedError(lifecycle.failure);
     if (lifecycle.state === 'forming') throw new KvorumError('UNAVAILABLE', formingWarning(this.#members()));
@@ -188,9 +196,10 @@ export class RunningNodeInfo implements NodeInfo {
   }
 
   #isReady(): boolean {
-    const { defaultKeyspace, lifecycle, membership } = this.#deps;
+    const { catchUp, defaultKeyspace, lifecycle, membership } = this.#deps;
     const { leader, isMember } = defaultKeyspace.replica;
-    const isRefusing = membership.readyRefusal() !== undefined || this.#corruptionWarnings().length > 0;
+    const isRefusing =
+      (membership.readyRefusal() ?? catchUp.refusal()) !== undefined || this.#corruptionWarnings().length > 0;
     return lifecycle.state === 'running' && leader !== undefined && isMember && !isRefusing;
   }
 
@@ -211,6 +220,7 @@ export class RunningNodeInfo implements NodeInfo {
       isHealth ? membership.readRefusal()?.message : undefined,
       ...this.#corruptionWarnings(),
       ...(isHealth ? [] : [membership.readyRefusal()?.message, ...statusWarnings(lifecycle.state, members, leader)]),
+      this.#deps.catchUp.refusal(),
       defaultKeyspace.voterSpace.warning() ?? ownDisk,
       ...(isHealth ? membership.gossipKeys.warnings() : []),
       ...security.warnings(),

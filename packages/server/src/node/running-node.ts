@@ -82,7 +82,15 @@ export function createNode(opened: Omit<NodeParts, 'loop' | 'ports' | 'probe'>):
     peers: forCluster.peers,
   });
   const placed = () => cluster.keyspaces.known();
-  const info: RunningNodeInfo = new RunningNodeInfo({ ...parts, membership, keyspaces, defaultKeyspace, placed });
+  const { catchUp } = replicas;
+  const info: RunningNodeInfo = new RunningNodeInfo({
+    ...parts,
+    membership,
+    keyspaces,
+    defaultKeyspace,
+    placed,
+    catchUp,
+  });
   const tracer = options.tracing ? new CallTracer(version) : undefined;
   const { router, forwardHost } = createForwarding({ ...parts, keyspaces, registry: membership.registry });
   const findService = (name: string) => (name === DEFAULT_KEYSPACE ? defaultKeyspace.service : undefined);

@@ -31,6 +31,7 @@ import type { RecoveredShard, Tombstone } from '../../storage/wal/wal.js';
 import type { IncomingSnapshot } from '../../transport/transport.js';
 import { failureOf } from '../errors.js';
 import { createReplica, type RestoredShard, type ShardsDeps } from '../shards.js';
+import { CatchUp, type Returning } from './catch-up.js';
 import { answerAppliedMembers, askForProof } from './removal-proof.js';
 import { commitFounding, ReplicaStorage } from './replica-storage.js';
 import { answersNoReplica, mayBeginFrom, mayFound, provesRemoval } from './rules.js';
@@ -54,6 +55,7 @@ const CAMPAIGNS_PER_TICK = 5;
 
 /** One per node: `load`, `start`, `close`. */
 export class ReplicaSet implements PlacedInbox {
+  readonly catchUp: CatchUp;
   readonly #deps: ReplicaSetDeps;
   readonly #storage: ReplicaStorage;
   readonly #slots: SnapshotSlots;
@@ -77,6 +79,7 @@ export class ReplicaSet implements PlacedInbox {
 
   constructor(deps: ReplicaSetDeps) {
     this.#deps = deps;
+    this.catchUp = new CatchUp(deps.env.clock, deps.options.electionTimeoutMs, (shard) => this.#returning(shard));
     this.#storage = new ReplicaStorage(deps);
     this.#slots = new SnapshotSlots(deps.options.snapshotBytesPerSecond);
   }
@@ -88,6 +91,7 @@ export class ReplicaSet implements PlacedInbox {
       if (log.isRemoved) this.#tombstones.set(shard, endOfLog(log));
       else this.#held.set(shard, { kind: 'stored', log });
     }
+    for (const shard of this.#held.keys()) this.catchUp.expect(shard);
     for (const shard of await storage.stores.list())
       if (isPlaced(shard) && !this.#held.has(shard)) this.#leftovers.add(shard);
   }
@@ -174,6 +178,13 @@ export class ReplicaSet implements PlacedInbox {
   #rowToReceive(shard: number): ShardRow | undefined {
     const row = this.#isVacant(shard) ? this.#deps.registry.local().placement.shards.get(shard) : undefined;
     return row?.origin === 'empty' && this.#mayFound(row) ? undefined : row;
+  }
+
+  #returning(shard: number): Returning {
+    const held = this.#held.get(shard);
+    if (held?.kind === 'running') return held.replica;
+    const mayOpen = !this.#isCurrent || this.#deps.registry.local().placement.shards.has(shard);
+    return held?.kind === 'stored' && mayOpen ? 'opening' : undefined;
   }
 
   #isVacant(shard: number): boolean {
