@@ -89,8 +89,7 @@ export const scenes = [
       await story.type('kubectl create secret generic kvorum-gossip --from-file=keys');
       await story.type(SECURED, { isOld: true });
       await story.settled(3);
-      const [ca, cert, key] = ['ca.crt', 'admin.crt', 'admin.key'].map((name) => story.file(`certs/${name}`));
-      const load = await story.load({ tls: { ca, cert, key } });
+      const load = await story.load(clientOptions(story));
       // The chart also works with the values of the older one.
       await story.shell(`${UPGRADE} --dry-run=server`);
       await story.type('helm upgrade kvorum deploy/helm/kvorum --reset-then-reuse-values');
@@ -114,20 +113,26 @@ export const scenes = [
     },
   },
   {
-    name: 'three pods, five, three with kubectl, five again with the old disks, three again',
+    name: 'three pods, five, three with kubectl, five again with the old disks, three again; keyspaces move, no call fails',
     async run(story) {
       const first = "kubectl get pods kvorum-0 kvorum-1 kvorum-2 -o jsonpath='{.items[*].metadata.uid}'";
       const before = await story.shell(first);
+      await story.shell('kubectl exec kvorum-0 -- kvorum keyspace create orders');
+      await story.shell(`curl -sS --fail-with-body ${CERTIFICATE} -X PUT '${NODE}/keyspaces/sessions?shards=4'`);
+      const keyspaces = await story.loadKeyspaces(['orders', 'sessions'], clientOptions(story));
       await story.type(`${UPGRADE} --set replicas=5 --set voters=5`);
       await story.settled(5);
       await story.seated(5, 5);
+      await story.spread(5);
       assert.equal(await story.shell(first), before, 'a remaining pod was restarted');
       await story.type('kubectl exec kvorum-0 -- kvorum scale 3');
       await story.type('kubectl scale statefulset kvorum --replicas 3');
       await story.type('kubectl exec kvorum-0 -- kvorum scale 3 --gone');
       await story.seated(3, 3);
+      await story.spread(3);
       await story.shell(`${UPGRADE} --set replicas=5 --wait --force-conflicts`);
       await story.seated(5, 5);
+      await story.spread(5);
       const scaling = story.type(`${UPGRADE} --set replicas=3`);
       await story.shell('kubectl wait --for=create job/kvorum-prepare-scaling --timeout=60s');
       assert.match(await story.type('kubectl get jobs'), /^kvorum-prepare-scaling /m);
@@ -136,7 +141,10 @@ export const scenes = [
       await scaling;
       await story.settled(3);
       await story.seated(3, 3);
+      await story.spread(3);
       await hello(story);
+      const { calls, keys } = await keyspaces.finish();
+      return `${calls} calls, none failed; all ${keys} keys are there`;
     },
   },
   {
@@ -231,6 +239,11 @@ export const scenes = [
     },
   },
 ];
+
+function clientOptions(story) {
+  const [ca, cert, key] = ['ca.crt', 'admin.crt', 'admin.key'].map((name) => story.file(`certs/${name}`));
+  return { tls: { ca, cert, key } };
+}
 
 function nodeIds(members) {
   return [...members].map(([pod, { nodeId }]) => `${pod}: ${nodeId}`).sort();

@@ -3,8 +3,10 @@ import assert from 'node:assert/strict';
 import { cpSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { connect } from '@kvorum/client';
 import { root } from '../../../scripts/lib/root.mjs';
 import { run } from '../../../scripts/lib/run.mjs';
+import { KeyspaceLoad } from '../../cluster/lib/keyspace-load.mjs';
 import { Load } from '../../cluster/lib/load.mjs';
 import { createChance } from '../../crash/lib/chance.mjs';
 import { Problems } from '../../failover/problems.mjs';
@@ -15,6 +17,8 @@ const POLL_MS = 250;
 const PATIENCE_MS = 300_000;
 /** Time limit for one shell command. Longer than the commands' own timeouts, whose errors are more informative. */
 const COMMAND_SECONDS = 600;
+const SERVICE = 'kvorum.default.svc:2379';
+const KEYSPACE_BYTES = 4_000_000;
 const DOCS = join(root, 'docs/kubernetes.md');
 /** Commands that need Docker, and the one that the docs warn about. */
 const NOT_TYPED = /^(docker|kind|minikube) |^kubectl scale --replicas 0$/;
@@ -89,7 +93,7 @@ export class Story {
   async load(options) {
     const problems = new Problems();
     const load = await Load.start({
-      ...{ target: 'kvorum.default.svc:2379', options, problems, chance: createChance(1) },
+      ...{ target: SERVICE, options, problems, chance: createChance(1) },
       ...{ signal: new AbortController().signal, pausesMs: { writerMs: 20, readerMs: 20 } },
     });
     return {
@@ -99,6 +103,39 @@ export class Story {
         return told;
       },
     };
+  }
+
+  /** Fills keyspaces, and runs a client on them until `finish`, which checks all keys and drops them. */
+  async loadKeyspaces(names, options) {
+    const client = await connect(SERVICE, options);
+    const problems = new Problems();
+    const lab = { problems, chance: createChance(1), signal: new AbortController().signal };
+    const load = new KeyspaceLoad(lab, client, names);
+    await load.fill(KEYSPACE_BYTES);
+    await load.start();
+    return {
+      finish: async () => {
+        await load.finish();
+        assert.ok(problems.isClean, problems.lines.join('\n'));
+        const keys = await load.requireData(client);
+        await client.close();
+        for (const name of names) await this.shell(`kubectl exec kvorum-0 -- kvorum keyspace drop ${name} --yes`);
+        return { calls: load.calls, keys };
+      },
+    };
+  }
+
+  /** Waits until no move is left, and the replicas of keyspaces are spread evenly over this many pods. */
+  async spread(pods) {
+    await this.until('kubectl exec kvorum-0 -- kvorum keyspace list --json', (output) => {
+      const placed = JSON.parse(output).keyspaces.filter(({ name }) => name !== 'default');
+      const shards = placed.flatMap((keyspace) => keyspace.shards);
+      const isSettled = shards.every(({ replicas, missing }) => replicas.length === 3 && missing.length === 0);
+      const holders = shards.flatMap(({ replicas }) => replicas);
+      const counts = [...new Set(holders)].map((nodeId) => holders.filter((id) => id === nodeId).length);
+      const isEven = counts.length === pods && Math.max(...counts) - Math.min(...counts) <= 1;
+      return isSettled && isEven && placed.every(({ movesLeft }) => movesLeft === 0);
+    });
   }
 
   file(name) {
