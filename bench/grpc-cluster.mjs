@@ -4,8 +4,6 @@
  * streams each. Then the latency at a fixed rate of requests, measured from the time when each should have been sent.
  * `node bench/grpc-cluster.mjs [requests]`; build first. h2load is in Debian's nghttp2-client.
  */
-import { writeFileSync } from 'node:fs';
-import { join } from 'node:path';
 import {
   bytesCodec,
   createRealClock,
@@ -15,7 +13,7 @@ import {
 } from '../packages/grpc/dist/index.js';
 import { encodeGetRequest } from '../packages/protocol/dist/kvorum/v1/read.js';
 import { encodeSetRequest } from '../packages/protocol/dist/kvorum/v1/write.js';
-import { h2load, h2loadProblem } from './lib/h2load.mjs';
+import { framed, h2load, h2loadProblem, succeeded } from './lib/h2load.mjs';
 import { startCluster } from './lib/node-processes.mjs';
 import { cpuSecondsPer1000, latencySummary, openLoop } from './lib/open-loop.mjs';
 import { figure } from './lib/report.mjs';
@@ -82,22 +80,4 @@ async function measureOpenLoop(cluster, port, name, method, message) {
   figure(`${what}: longest delay in the load generator`, lateMs, 'ms');
   figure(`${what}: all nodes`, cpu, 'CPU-s per 1,000 operations');
   figure(`${what}: failed`, failed, 'requests', { most: 0 });
-}
-
-/** The number of calls that the node has answered with OK. h2load counts every response as a success. */
-async function succeeded(url) {
-  const { origin, pathname } = new URL(url);
-  const text = await (await fetch(`${origin}/metrics`)).text();
-  const row = new RegExp(`^kvorum_grpc_calls_total\\{method="${pathname.split('/').at(-1)}",code="OK"\\} (\\d+)$`, 'm');
-  return Number(row.exec(text)?.[1] ?? Number.NaN);
-}
-
-/** Creates a file with one length-prefixed, uncompressed gRPC message. */
-function framed(folder, name, message) {
-  const file = join(folder, name);
-  const bytes = Buffer.alloc(5 + message.length);
-  bytes.writeUInt32BE(message.length, 1);
-  bytes.set(message, 5);
-  writeFileSync(file, bytes);
-  return file;
 }

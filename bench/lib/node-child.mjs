@@ -1,6 +1,6 @@
 /**
  * One node of a measured cluster. Ends on request or with its parent. Between the messages `begin` and `end` it
- * measures its event loop and memory.
+ * measures its event loop and memory. It answers `memory` with its resident set and the size of its indexes.
  */
 import { dedicateHeap, startNode } from '../../packages/server/dist/index.js';
 import { sampleLoopDelay } from './loop-delay.mjs';
@@ -9,6 +9,7 @@ import { sampleLoopDelay } from './loop-delay.mjs';
 dedicateHeap();
 
 let endSampling;
+let shards;
 
 function begin() {
   endSampling = sampleLoopDelay();
@@ -28,8 +29,16 @@ function ownBytes() {
   return heapTotal + external;
 }
 
+function memory() {
+  const indexBytes = [...shards.all].reduce((sum, { machine }) => sum + (machine?.indexBytes ?? 0), 0);
+  process.send({ residentBytes: process.memoryUsage.rss(), indexBytes });
+}
+
 try {
-  const node = await startNode(JSON.parse(process.argv[2]));
+  const inspect = (loop) => {
+    shards = loop;
+  };
+  const node = await startNode(JSON.parse(process.argv[2]), { inspect });
   process.send({ clientAddress: node.clientAddress });
   const end = async () => {
     await node.close();
@@ -38,6 +47,7 @@ try {
   process.on('message', (message) => {
     if (message === 'begin') begin();
     else if (message === 'end') finish();
+    else if (message === 'memory') memory();
     else void end();
   });
   process.on('disconnect', end);

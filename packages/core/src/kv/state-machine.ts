@@ -168,6 +168,11 @@ export class StateMachine {
     return { liveBytes: index.liveBytes, historyBytes: writtenBytes - removedBytes - index.liveBytes };
   }
 
+  /** Memory of the index of keys and their versions. */
+  get indexBytes(): number {
+    return this.#state.index.bytesReserved;
+  }
+
   /**
    * Bytes that became history since this state was opened. The increase since a revision is what remains as history
    * after a compaction to that revision.

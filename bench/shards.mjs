@@ -1,0 +1,115 @@
+/**
+ * What a sharded keyspace gains and costs. Scale-out: the same data and the same rate of writes on 3, 6 and 9 nodes,
+ * where the busiest node counts, less what it used without the keyspace. Then the CPU of a write with 16 shards and with
+ * one, and how much the first page of a merged list reads.
+ * `node bench/shards.mjs [section…]`; sections: scale, batch, list. Build first.
+ */
+import { readdirSync, statSync } from 'node:fs';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import {
+  closedLoop,
+  coresDuring,
+  cpuInTurns,
+  KEY_BYTES,
+  keyOf,
+  request,
+  settled,
+  VALUE,
+  withCluster,
+} from './lib/keyspaces.mjs';
+import { ask } from './lib/node-processes.mjs';
+import { openLoop } from './lib/open-loop.mjs';
+import { figure } from './lib/report.mjs';
+
+const SHARDS = 16;
+const IN_FLIGHT = 1_000;
+/** The rate is one that nine nodes and the client keep on two cores. */
+const SCALE = { keys: 100_000, rate: 500, warmSeconds: 3, seconds: 5, idleMs: 2_000 };
+const SHARES_MAX = { 6: 0.6, 9: 0.45 };
+const BATCH = { turns: 3, writes: 40_000 };
+const LIST = { pageRows: 1_000, fewKeys: 5_000, keys: 50_000, repeats: 10 };
+
+const sections = {
+  scale: measureScaleOut,
+  batch: () => withCluster(3, measureBatching),
+  list: () => withCluster(4, measureList),
+};
+for (const name of process.argv.length > 2 ? process.argv.slice(2) : Object.keys(sections)) await sections[name]();
+
+async function measureScaleOut() {
+  const three = await withCluster(3, busiestNode);
+  figure(`busiest of 3 nodes at ${SCALE.rate} writes/s: CPU`, three.CPU * 100, '% of a core');
+  figure(`busiest of 3 nodes: store`, three.store / SCALE.keys, 'bytes/key');
+  figure(`busiest of 3 nodes: index memory`, three['index memory'] / SCALE.keys, 'bytes/key');
+  for (const [size, most] of Object.entries(SHARES_MAX)) {
+    const more = await withCluster(Number(size), busiestNode);
+    for (const [what, cost] of Object.entries(more))
+      figure(`busiest of ${size} nodes / of 3: ${what}`, cost / three[what], '×', { most });
+  }
+}
+
+async function busiestNode({ cluster, client, folder }) {
+  const { keys, rate, warmSeconds, seconds, idleMs } = SCALE;
+  const costsDuring = async (work) => ({
+    CPU: await coresDuring(cluster, work),
+    store: cluster.nodes.map(({ id }) => diskBytes(join(folder, String(id), 'shards'))),
+    'index memory': await Promise.all(cluster.nodes.map(async ({ child }) => (await ask(child, 'memory')).indexBytes)),
+  });
+  await sleep(idleMs);
+  const empty = await costsDuring(() => sleep(idleMs));
+  const kv = await create(cluster, client, 'a', SHARDS);
+  await closedLoop(keys, IN_FLIGHT, (n) => kv.set(keyOf(n), VALUE));
+  const write = async (count) => {
+    const { failed } = await openLoop({ rate, count, send: (n) => kv.set(keyOf(n), VALUE) });
+    if (failed > 0) throw new Error(`${failed} writes failed`);
+  };
+  await write(rate * warmSeconds);
+  const loaded = await costsDuring(() => write(rate * seconds));
+  const busiest = (what) => Math.max(...loaded[what].map((cost, at) => cost - empty[what][at]));
+  return Object.fromEntries(Object.keys(loaded).map((what) => [what, busiest(what)]));
+}
+
+async function measureBatching({ cluster, client }) {
+  const keyspaces = [await create(cluster, client, 'one', 1), await create(cluster, client, 'many', SHARDS)];
+  const loads = keyspaces.map((kv) => (writes) => closedLoop(writes, IN_FLIGHT, (n) => kv.set(keyOf(n), VALUE)));
+  const [one, many] = await cpuInTurns(cluster, BATCH, loads);
+  figure('a write to 1 shard, 1,000 in flight, all nodes', one, 'µs CPU');
+  figure(`a write to ${SHARDS} shards, 1,000 in flight, all nodes`, many, 'µs CPU');
+  figure(`CPU of a write to ${SHARDS} shards / to 1`, many / one, '×', { most: 1.5 });
+}
+
+/** What a list reads from a shard on another node shows in the bytes that its own node receives. */
+async function measureList({ cluster, client }) {
+  const { pageRows, fewKeys, keys, repeats } = LIST;
+  const [node] = cluster.nodes;
+  const kv = await create(cluster, client, 'a', SHARDS);
+  const remote = (await settled(cluster, 'a')).filter(({ replicas }) => !replicas.includes(node.id)).length;
+  const received = async () =>
+    Number(/^kvorum_transport_received_bytes_total (\d+)$/m.exec(await request(node, 'GET', '/metrics'))[1]);
+  const rowsPerShard = async (count) => {
+    await closedLoop(count, IN_FLIGHT, (n) => kv.set(keyOf(n), VALUE));
+    const list = () => request(node, 'GET', `/ks/a/kv/?limit=${pageRows}`);
+    // Waits for the node's own replicas, which receive bytes, too.
+    await list();
+    const before = await received();
+    await closedLoop(repeats, 1, list);
+    return ((await received()) - before) / repeats / remote / (KEY_BYTES + VALUE.length);
+  };
+  const [few, many] = [await rowsPerShard(fewKeys), await rowsPerShard(keys)];
+  const name = `first ${pageRows} rows of a merged list`;
+  figure(`${name}: read from each shard`, many, 'rows', { most: pageRows, because: 'one page' });
+  figure(`${name}: with ${keys / fewKeys} times the keys`, many / few, '×', { most: 1.1 });
+}
+
+async function create(cluster, client, name, shards) {
+  await request(cluster.nodes[0], 'PUT', `/keyspaces/${name}?shards=${shards}`);
+  await settled(cluster, name);
+  return client.keyspace(name);
+}
+
+/** Used blocks, because the files of stores may have holes. */
+function diskBytes(folder) {
+  const blocksOf = (name) => statSync(join(folder, name), { throwIfNoEntry: false })?.blocks ?? 0;
+  return readdirSync(folder, { recursive: true }).reduce((sum, name) => sum + 512 * blocksOf(name), 0);
+}
