@@ -13,7 +13,6 @@ import { ForeignClient } from './grpc/testing/foreign-client.js';
 import { TestEventSource } from './http/testing/event-source.js';
 
 const KV = 'kvorum.v1.KV';
-const keyspace = 's';
 
 async function start(t: TestContext, shards = 4) {
   const node = await startNode({ storage: 'memory', clientAddress: '127.0.0.1:0', peerAddress: '127.0.0.1:0' });
@@ -29,7 +28,7 @@ async function start(t: TestContext, shards = 4) {
   assert.equal((await send('PUT', `/keyspaces/s?replicas=1&shards=${shards}`)).status, 200);
   const client = new ForeignClient(port);
   t.after(() => client.close());
-  const kv = node.keyspace(keyspace);
+  const kv = node.keyspace('s');
   const putAll = (keys: Iterable<string>) => Promise.all([...keys].map((key) => kv.put(bytes(key), bytes('v'))));
   return { node, port, send, ask, client, kv, putAll };
 }
@@ -110,14 +109,14 @@ test('over gRPC, a client finds the shards, batches writes with their sessions, 
     return [isSharded === true, ...rows];
   };
   assert.deepEqual(await shardsOf(''), [false, [16_384, '1', ['1']]]);
-  assert.deepEqual(await shardsOf(keyspace), [true, [8_192, '1', ['1']], [16_384, '1', ['1']]]);
+  assert.deepEqual(await shardsOf('s'), [true, [8_192, '1', ['1']], [16_384, '1', ['1']]]);
 
   const items = [0, 1].map(async (shard) => {
     const key = keyIn(shard, 2);
-    const { session } = await client.call(KV, 'OpenSession', { keyspace, key });
-    await client.call(KV, 'KeepAliveSession', { keyspace, key, session });
-    await client.call(KV, 'GrantLease', { keyspace, key, ttlMs: 1_000 });
-    return { increment: { keyspace, key, session, sequence: 1, firstUnacknowledged: 1 } };
+    const { session } = await client.call(KV, 'OpenSession', { keyspace: 's', key });
+    await client.call(KV, 'KeepAliveSession', { keyspace: 's', key, session });
+    await client.call(KV, 'GrantLease', { keyspace: 's', key, ttlMs: 1_000 });
+    return { increment: { keyspace: 's', key, session, sequence: 1, firstUnacknowledged: 1 } };
   });
   const batch = { operations: await Promise.all(items) };
   const { results } = await client.call(KV, 'Batch', batch);
@@ -129,12 +128,12 @@ test('over gRPC, a client finds the shards, batches writes with their sessions, 
     [1, 1],
   ]);
 
-  const first = await client.list(KV, { keyspace, limit: 1 });
+  const first = await client.list(KV, { keyspace: 's', limit: 1 });
   let cursor = String(first.headers?.get(cursorHeader)[0]);
   await putAll('z');
-  assert.equal((await client.list(KV, { keyspace, cursor })).rows.length, 2);
+  assert.equal((await client.list(KV, { keyspace: 's', cursor })).rows.length, 2);
   for (const key of 'zy') {
-    const watch = client.watch({ keyspace, cursor });
+    const watch = client.watch({ keyspace: 's', cursor });
     await watch.begun();
     if (key === 'y') await putAll(key);
     while (watch.events.length === 0) await new Promise(setImmediate);
@@ -163,7 +162,7 @@ test('a merged list reads about one page from each shard, and keeps little of la
   }
   const run = async (slot: number, request: ListRequest): Promise<Listing> => {
     const listing = await executeOf(node)(operations.list, request, {
-      keyspace,
+      keyspace: 's',
       caller: 'local',
       timeoutMs: 30_000,
       slot,

@@ -19,6 +19,7 @@ const put = (key: string, lease = 0n): Kv.TxnOperation => ({
   lease,
   ttlMs: undefined,
 });
+const ascending = (a: bigint, b: bigint): number => Number(a - b);
 const txnOf = (...success: Kv.TxnOperation[]): Kv.Txn => ({ compares: [], success, failure: [] });
 
 test('transactions, leases and sessions stay within their slot or shard', async (t) => {
@@ -45,7 +46,7 @@ test('transactions, leases and sessions stay within their slot or shard', async 
     ids.add((await kv.grantLease(60_000, BigInt(slotOf(bytes('a'))))).id);
     await kv.put(bytes('a'), value, { lease: 15_495n });
     await assert.rejects(kv.grantLease(60_000), { code: 'INVALID_ARGUMENT', message: /needs a key/ });
-    for (const limit of [0, 1, 2, 5]) assert.deepEqual(await leaseIds(other, limit), [...ids].sort());
+    for (const limit of [0, 1, 2, 5]) assert.deepEqual(await leaseIds(other, limit), [...ids].sort(ascending));
     assert.equal((await other.revokeLease(15_495n)).deleted, 1);
 
     const key = keyIn(2, 4);
@@ -71,7 +72,7 @@ async function leaseIds(kv: Kv.KvService, limit: number): Promise<bigint[]> {
     }
     assert.ok(limit === 0 || ids.length - before <= limit);
   }
-  return ids.sort();
+  return ids.sort(ascending);
 }
 
 test('one shard has all rules of slots, and revisions and cursors are refused where they mean nothing', async (t) => {

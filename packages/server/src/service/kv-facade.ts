@@ -8,6 +8,7 @@ import { operations } from './operations.js';
 import { checkBatch, checkTimeout } from './request-checks.js';
 
 type Timed = Pick<Kv.WriteOptions, 'timeoutMs'>;
+type AtKey = Kv.SlotOptions;
 
 export function createKv(execute: Execute, keyspace = '') {
   const callOf = (options?: Timed): Call => ({ keyspace, caller: 'local', timeoutMs: options?.timeoutMs });
@@ -29,8 +30,7 @@ export function createKv(execute: Execute, keyspace = '') {
     txn: (txn: Kv.Txn, options: Pick<Kv.WriteOptions, 'session' | 'timeoutMs'> = {}) =>
       run(operations.txn, { txn, options }, options),
     /** @param id 0n or absent: a free one */
-    grantLease: (ttlMs: number, id = 0n, options?: Kv.SlotOptions) =>
-      run(operations.grantLease, { ttlMs, id, key: options?.key }, options),
+    grantLease: (ttlMs: number, id = 0n, at?: AtKey) => run(operations.grantLease, { ttlMs, id, key: at?.key }, at),
     /** Resets the lease to its full ttl. This method and the next two reject with LEASE_NOT_FOUND if it has ended. */
     keepLease: (id: bigint, options?: Timed) => run(operations.keepLease, { id }, options),
     /** Ends the lease and deletes its keys. */
@@ -57,13 +57,11 @@ export function createKv(execute: Execute, keyspace = '') {
       return Promise.all(startBatch(writes, (write) => runWrite(execute, write, callOf(options)), failedResult));
     },
     /** Opens a session for {@link Kv.WriteOptions.session}. An unused one ends by itself. */
-    openSession: (options?: Kv.SlotOptions) => run(operations.openSession, { key: options?.key }, options),
+    openSession: (at?: AtKey) => run(operations.openSession, { key: at?.key }, at),
     /** Rejects with SESSION_EXPIRED if the session has ended. */
-    keepSession: (id: number, options?: Kv.SlotOptions) =>
-      run(operations.keepSession, { id, key: options?.key }, options),
+    keepSession: (id: number, at?: AtKey) => run(operations.keepSession, { id, key: at?.key }, at),
     /** Succeeds also if it has ended already. */
-    closeSession: (id: number, options?: Kv.SlotOptions) =>
-      run(operations.closeSession, { id, key: options?.key }, options),
+    closeSession: (id: number, at?: AtKey) => run(operations.closeSession, { id, key: at?.key }, at),
     list: (options: Kv.ListOptions = {}) => run(operations.list, options, options),
     /** Rejects with COMPACTED if `fromRevision` is below the compact revision. Starts when this node has caught up. */
     watch: (options: Kv.WatchOptions = {}) => run(operations.watch, options, options),
@@ -78,9 +76,12 @@ export function createKv(execute: Execute, keyspace = '') {
      * Removes versions older than `revision` (revision compaction). Versions that open watches or lists need are kept
      * for up to five minutes. A sharded keyspace takes the cursor of a list or a watch instead.
      */
-    compact: (revision: number | string) =>
-      run(operations.compact, typeof revision === 'string' ? { cursor: revision } : { revision }),
+    compact: (revision: number | string) => run(operations.compact, compactRequest(revision)),
   };
+}
+
+function compactRequest(revision: number | string) {
+  return typeof revision === 'string' ? { cursor: revision } : { revision };
 }
 
 async function allLeases(pages: AsyncIterable<Kv.LeasePage>): Promise<readonly Kv.LeaseInfo[]> {

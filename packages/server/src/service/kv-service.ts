@@ -1,4 +1,8 @@
-/** Options and results of the operations, and a node's status. Types only. */
+/**
+ * Options and results of the operations, and a node's status. Types only.
+ *
+ * Longer than 400 lines because it is the reference of `node.kv` and `node.status()`, with a comment on each field.
+ */
 import type {
   Compare,
   DeleteOperation,

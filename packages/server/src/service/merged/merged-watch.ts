@@ -77,7 +77,9 @@ class Merger {
         if (batch !== undefined) yield batch;
         else await new Promise<void>((resolve) => (this.#wake = resolve));
       }
-      if (this.#end.failure !== undefined) throw this.#end.failure;
+      const failure: unknown = this.#end.failure;
+      if (failure !== undefined)
+        throw failure instanceof Error ? failure : new Error('a watch failed', { cause: failure });
     } finally {
       this.close();
     }
