@@ -16,7 +16,7 @@ test('a key has the slot of its first tag, or of all its bytes', () => {
 });
 
 test('a range has a slot only if all its keys have it, as one key and a prefix with a tag do', () => {
-  const key = fc.string({ unit: fc.constantFrom(...'{}a~|\0'), maxLength: 5 }).map(bytes);
+  const key = fc.string({ unit: fc.constantFrom('{', '}', 'a', '~', '|', '\0'), maxLength: 5 }).map(bytes);
   const property = fc.property(key, key, key, key, (head, from, to, other) => {
     const [start, end, inside] = [from, to, other].map((rest) => Buffer.concat([head, rest]));
     assert.ok(start !== undefined && end !== undefined && inside !== undefined);

@@ -6,7 +6,7 @@ import { startNode } from '@kvorum/server/internal/embedded/index.js';
 import { type Ran, run, start } from '../testing/run.js';
 import { createTestTerminal } from '../testing/test-terminal.js';
 
-const keys = [...'abcdefgh'].map((letter) => `k/${letter}`);
+const keys = 'abcdefgh'.split('').map((letter) => `k/${letter}`);
 const env = { PATH: process.env['PATH'] ?? '' };
 
 async function setUp(context: TestContext) {
@@ -79,7 +79,7 @@ test('a watch continues after any of its lines, also within a transaction', asyn
     seen.push(line?.key);
     cursor = line?.cursor ?? '';
   }
-  assert.deepEqual(seen.toSorted(), [...keys, '{t}1', '{t}2', '{t}3']);
+  assert.deepEqual(seen.map(String).toSorted(), [...keys, '{t}1', '{t}2', '{t}3']);
   const script = ['sh', '-c', 'test -n "$KVORUM_WATCH_CURSOR"'];
   assert.doesNotMatch((await kvorum('watch', '--limit', '1', '--cursor', first, '--', ...script)).err, /failed/);
   await kvorum('compact');
