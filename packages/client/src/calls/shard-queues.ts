@@ -148,7 +148,7 @@ export class ShardQueues {
   /** Closes the sessions. Never rejects. */
   async close(): Promise<void> {
     this.#timer?.cancel();
-    await Promise.all([...this.#byShard.values()].map(({ sessions }) => sessions?.close()));
+    await Promise.all([...this.#byShard.values()].flatMap(({ sessions }) => sessions?.close() ?? []));
   }
 
   #hasRoom(sent: Set<ShardBatch> | undefined, inFlightMax: number, nowMs: number): boolean {

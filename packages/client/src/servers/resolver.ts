@@ -301,7 +301,7 @@ export class Resolver {
       // A request that was sent before the id was known may be older than the keyspace.
       if (!isLate() && (isDropped ? knownId : history.id) !== 0)
         servers.leaveHistory(isDropped ? failure.error : undefined);
-      return !isDropped && isLate() ? this.#askOne(endpoint, timeoutMs) : { kind: 'failed', failure };
+      return !isDropped && isLate() ? await this.#askOne(endpoint, timeoutMs) : { kind: 'failed', failure };
     } finally {
       if (servers.isNamed && !servers.hasAsked) servers.onTried?.();
       servers.hasAsked = true;

@@ -4,7 +4,7 @@ import { type TestContext, test } from 'node:test';
 import { startNode } from './node.js';
 import { testNode } from './test-node.js';
 
-const letters = Object.fromEntries([...'abcdefgh'].map((key) => [key, '1']));
+const letters = Object.fromEntries('abcdefgh'.split('').map((key) => [key, '1']));
 
 async function start(t: TestContext) {
   const node = await testNode();
