@@ -35,7 +35,14 @@ export function printGroupFailures({ groupFailures }: Answer, commit: string): v
 const SEEDS_FOR_ALL = 50;
 
 /** What the runs with keyspaces among them must have had. */
-const KEYSPACE_FAULTS = ['placed replica found corrupt', 'pause of minutes', 'late message', 'death', 'operator: drop'];
+const KEYSPACE_FAULTS = [
+  'placed replica found corrupt',
+  'pause of minutes',
+  'late message',
+  'death',
+  'operator: drop',
+  'operator: leave',
+];
 
 /** Sums over runs. */
 export class Totals {

@@ -37,13 +37,18 @@ const RETURN_MS = [500, 6_000] as const;
 export class KeyspaceOperators {
   /** With fewer than three replicas, a keyspace does not survive the loss of one. */
   readonly replicasMin: number;
+  /** Mostly lower than the number of nodes: otherwise no node could be drained. */
+  readonly #replicasMax: number;
   readonly #open = new Set<OpenRequest>();
   #isStopped = false;
   readonly #deps: KeyspaceOperatorsDeps;
 
   constructor(deps: KeyspaceOperatorsDeps) {
     this.#deps = deps;
-    this.replicasMin = deps.knobs.sureFaults.length > 0 ? 3 : 1;
+    const { nodes, sureFaults } = deps.knobs;
+    this.replicasMin = sureFaults.length > 0 ? 3 : 1;
+    const spare = pick(deps.random, [1, 1, 2, Number.NEGATIVE_INFINITY]);
+    this.#replicasMax = Math.min(REPLICAS_MAX, Math.max(this.replicasMin, 2, nodes - spare));
   }
 
   get isBusy(): boolean {
@@ -95,11 +100,11 @@ export class KeyspaceOperators {
 
   /** Most requests are taken back soon, so that replicas return to their nodes. */
   #act(): void {
-    const { random, names, observer } = this.#deps;
+    const { knobs, random, names, observer } = this.#deps;
     const { placement, nodes } = observer.registry;
     const { name } = pick(random, names);
     const { nodeId } = pick(random, [...nodes.values()]);
-    const kind = pick(random, ['alter', 'alter', 'alter', 'drain', 'drain', 'drop', 'drop', 'pause'] as const);
+    const kind = pick(random, ['alter', 'alter', 'alter', 'drain', 'drain', 'drop', 'drop', 'pause', 'leave'] as const);
     if (kind === 'drop') this.drop(name);
     if (kind === 'alter') {
       const before = placement.keyspaces.get(name)?.replicas;
@@ -110,6 +115,9 @@ export class KeyspaceOperators {
       this.#ask('demote', `${nodeId}`, (service) => service.demote(nodeId));
       this.#later(() => this.#unpin(nodeId));
     }
+    // Its machine returns as a new node.
+    if (kind === 'leave' && !knobs.sureFaults.includes('wipe'))
+      this.#ask('leave', `${nodeId}`, (service) => service.leave(nodeId));
     if (kind === 'pause') {
       this.#ask('pause', 'moves', ({ keyspaces }) => keyspaces.pause());
       this.#later(() => this.#resume());
@@ -133,7 +141,9 @@ export class KeyspaceOperators {
 
   #drawReplicas(): number {
     const { random } = this.#deps;
-    return chance(random, 0.3) ? 3 : integerIn(random, this.replicasMin, REPLICAS_MAX);
+    return chance(random, 0.3)
+      ? Math.min(3, this.#replicasMax)
+      : integerIn(random, this.replicasMin, this.#replicasMax);
   }
 
   #isCreating(name: string): boolean {
@@ -149,7 +159,7 @@ export class KeyspaceOperators {
     if (node === undefined || processor === undefined) return;
     const request = { kind, about, processor };
     const log = (what: string): void => cluster.log.add('--', `operator at ${name}: ${kind} ${about} ${what}`);
-    const done = (): void => {
+    const succeeded = (): void => {
       log('done');
       faults.add(`operator: ${kind}`);
     };
@@ -163,7 +173,7 @@ export class KeyspaceOperators {
     processor.input(
       () =>
         void call(node.cluster)
-          .then(done, failed)
+          .then(succeeded, failed)
           .finally(() => this.#open.delete(request)),
     );
   }

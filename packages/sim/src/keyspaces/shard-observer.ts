@@ -72,8 +72,9 @@ export class ShardObserver {
 
   #readRegistry(state: StateMachine): void {
     if (state.currentRevision <= this.registry.revision) return;
-    const before = this.registry.placement;
+    const { placement: before, removed } = this.registry;
     this.registry = registryIn(state).registry;
+    this.#deps.counts.add('nodes retired beside keyspaces', this.registry.removed.size - removed.size);
     this.look();
     this.#deps.onRegistry(before, this.registry.placement);
   }
