@@ -64,3 +64,8 @@ test('the index lists every page', () => {
   const missing = pages.filter((path) => /^docs\/[^/]+\.md$/.test(path) && !named.has(path));
   assert.deepEqual(missing, ['docs/README.md']);
 });
+
+test('no page has the marks of a merge conflict', () => {
+  const marked = pages.filter((path) => /^(?:<{7}|>{7}) /m.test(read(path)));
+  assert.deepEqual(marked, []);
+});
