@@ -95,7 +95,7 @@ test('errors have a code for scripts', async (t) => {
     ['keyspace create orders', 'failed', 'KEYSPACE_EXISTS'],
     ['keyspace create a/b', 'usage', 'INVALID_ARGUMENT'],
     ['keyspace create a --replicas 8', 'usage', 'INVALID_USAGE'],
-    ['keyspace create a --shards 12', 'usage', 'INVALID_ARGUMENT'],
+    ['keyspace create a --shards 12', 'usage', 'INVALID_USAGE'],
     ['keyspace alter orders', 'usage', 'INVALID_USAGE'],
     ['keyspace describe other', 'failed', 'KEYSPACE_NOT_FOUND'],
     ['keyspace drop orders', 'usage', 'INVALID_USAGE'],

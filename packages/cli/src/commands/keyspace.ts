@@ -22,7 +22,8 @@ Examples:
   kvorum keyspace alter orders --replicas 5`;
 
 const WAIT = 'how long to wait for the result; after that, the change continues in the background (default: 30s)';
-const SHARDS = `spread its keys over this many shards: a power of two up to ${SHARDS_MAX}, which cannot be changed later (default: not sharded)`;
+const SHARDS = 'spread its keys over this many shards; it cannot be changed later. Without it, the keyspace is plain';
+const SHARD_COUNTS = Array.from({ length: Math.log2(SHARDS_MAX) + 1 }, (_, power) => String(2 ** power));
 const ANSWER = 'time limit for the answer (default: 5s)';
 
 export function keyspaceCommand(terminal: Terminal): Command {
@@ -49,14 +50,14 @@ function createCommand(terminal: Terminal): Command {
     )
     .argument('<name>', 'letters, digits, "-", "_" and "."')
     .addOption(replicasOption(' (default: 3)'))
-    .addOption(numberOption('--shards <count>', SHARDS, integer(1, SHARDS_MAX, 'count')))
+    .addOption(new Option('--shards <count>', SHARDS).choices(SHARD_COUNTS))
     .option('--if-missing', 'if the keyspace exists, leave it as it is, and succeed');
   return addClientFlags(command, WAIT)
     .addHelpText(
       'after',
       '\nExamples:\n  kvorum keyspace create orders\n  kvorum keyspace create sessions --shards 16\n  kvorum keyspace create cache --replicas 1 --if-missing',
     )
-    .action(async (name: string, flags: ClientFlags & { replicas?: number; shards?: number; ifMissing?: true }) => {
+    .action(async (name: string, flags: ClientFlags & { replicas?: number; shards?: string; ifMissing?: true }) => {
       const { replicas, shards, ifMissing, timeout } = flags;
       const answer = await askKeyspace(terminal, flags, 'PUT', name, { replicas, shards, ifMissing, timeout });
       print(terminal, flags, answer, createdLines);

@@ -1,5 +1,5 @@
 /** The keyspace service of a node: writes changes to the registry, and asks the holders of shards what they have. */
-import { KvorumError, slotOf } from '@kvorum/protocol';
+import { KvorumError, keyBytesMax, slotOf } from '@kvorum/protocol';
 import { randomId } from '../../env/random-ids.js';
 import { waitUntil } from '../../env/wait-until.js';
 import type { KeyspacesHealth } from '../../membership/cluster-service.js';
@@ -23,7 +23,6 @@ import { replan } from '../../membership/placement/replan.js';
 import type { Registry } from '../../membership/registry/registry.js';
 import { RegistryError } from '../../membership/registry/registry-error.js';
 import { readTimeout } from '../../options/timeout.js';
-import { checkKey } from '../../service/request-checks.js';
 import type { ClusterParts } from '../cluster-parts.js';
 import { viewOf } from '../cluster-view.js';
 import { listed, nameOf } from '../health/words.js';
@@ -105,7 +104,10 @@ export class NodeKeyspaceService implements KeyspaceService {
 
   async locate(name: string, key: string | Uint8Array): Promise<KeyLocation> {
     const bytes = typeof key === 'string' ? new TextEncoder().encode(key) : key;
-    checkKey(bytes);
+    if (!(bytes instanceof Uint8Array && bytes.length > 0 && bytes.length <= keyBytesMax)) {
+      const allowed = `a string or a Uint8Array of 1 to ${keyBytesMax} bytes`;
+      throw new KvorumError('INVALID_ARGUMENT', `invalid key; allowed: ${allowed}`, { field: 'key', allowed });
+    }
     const slot = slotOf(bytes);
     const { isSharded, shards } = await this.describe(name);
     const shard = shards.find(({ firstSlot, endSlot }) => slot >= firstSlot && slot < endSlot);
