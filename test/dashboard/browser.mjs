@@ -37,6 +37,7 @@ export function useDemo() {
     const ports = ['--port', port, '--peer-port', port + 4, '--gossip-port', port + 8].map(String);
     demo = startDemo({ after: () => undefined }, ['--dir', join(folder, 'demo'), ...ports]);
     await demo.printed(/Dashboard: http:\S+\/ui\n/);
+    await demo.printed(/keyspace users is ready/);
   };
   useBrowser(start, async () => {
     if (demo !== undefined) signalGroup(demo.pid, 'SIGKILL');

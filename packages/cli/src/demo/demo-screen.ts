@@ -74,8 +74,7 @@ export class DemoScreen {
     const demo = demoCommandLine(commandName, dir);
     const first = nodes[0]?.url ?? '';
     const last = nodes.at(-1)?.url ?? '';
-    // All nodes, because any of them may be down when the command is run.
-    const at = nodes.map(({ url }) => `-e ${new URL(url).port}`).join(' ');
+    const at = endpointsOf(nodes);
     const lines = [
       '',
       ...formatTable(['NODE', 'ROLE', 'URL', 'PID'], rows).map((line) => `  ${line}`),
@@ -100,6 +99,22 @@ export class DemoScreen {
     printLines(this.#output, lines);
   }
 
+  /** Called when the sharded keyspace serves. */
+  keyspaceReady(name: string, places: readonly NodePlace[]): void {
+    const { isJson, commandName } = this.#options;
+    if (isJson) {
+      printJson(this.#output, { time: new Date().toISOString(), event: 'keyspace', name });
+      return;
+    }
+    const commands = [`get user/7 --keyspace ${name}`, `keyspace locate ${name} user/7`, `keyspace describe ${name}`];
+    printLines(this.#output, [
+      `The sharded keyspace ${name} is ready. A node that you add gets a part of it. Try:`,
+      ...commands.map((words) => `  ${commandName} ${words} ${endpointsOf(places)}`),
+      `  ${places[0]?.url}/ui/#keyspaces?keyspace=${name} in a browser`,
+      '',
+    ]);
+  }
+
   event(event: DemoEvent): void {
     if (this.#options.isJson) printJson(this.#output, { time: new Date().toISOString(), ...event });
     // The table already shows the roles of the first nodes.
@@ -114,4 +129,9 @@ export class DemoScreen {
   #stamped(text: string): void {
     printLine(this.#output, `${new Date().toTimeString().slice(0, 8)}  ${text}`);
   }
+}
+
+/** All nodes, because any of them may be down when the command is run. */
+function endpointsOf(nodes: readonly { readonly url: string }[]): string {
+  return nodes.map(({ url }) => `-e ${new URL(url).port}`).join(' ');
 }

@@ -27,7 +27,7 @@ test('a demo: run its commands, kill the leader, restart it, remove a node, Ctrl
   const { dir, port, args } = await demoArgs();
   const demo = startDemo(context, args);
   await demo.printed(/NODE +ROLE +URL +PID\n( +[123] +(leader|follower) +http:\S+ +\d+\n){3}/);
-  await demo.printed(/Ctrl-C stops all nodes/);
+  await demo.printed(/Ctrl-C stops all nodes.+keyspace users is ready/s);
   assert.ok(!demo.out().includes('\u001b'), 'plain lines without a terminal');
   assert.equal(await read(`http://127.0.0.1:${port}/Set/hello/world`), "Set key 'hello' to value 'world'\n");
   assert.equal(await read(`http://127.0.0.1:${port + 2}/Get/hello`), 'world');
@@ -52,6 +52,7 @@ test('a demo: run its commands, kill the leader, restart it, remove a node, Ctrl
   const added = await run(['demo', 'add', '--dir', dir]);
   assert.deepEqual([added.out, added.err], [`node 4 joined, at http://127.0.0.1:${port + 3}\n`, '']);
   await demo.printed(/node 4 is a learner\n/);
+  await demo.printed(/node 4 has 6 of its 6 replicas of keyspaces \([\d.]+ KiB\)\n/);
   assert.equal(await read(`http://127.0.0.1:${port + 3}/Get/hello`), 'world');
 
   const removed = await run(['remove', '2', '-e', `127.0.0.1:${port}`]);
@@ -88,7 +89,7 @@ test('a demo: run its commands, kill the leader, restart it, remove a node, Ctrl
 test('printed commands work if any node is down, and if too many are, the error says what to do', async (context) => {
   const { dir, args } = await demoArgs();
   const demo = startDemo(context, args);
-  await demo.printed(/Ctrl-C stops all nodes/);
+  await demo.printed(/Ctrl-C stops all nodes.+ in a browser/s);
   const printed = demo.out().match(/(?<=^ {2}kvorum ).+$/gm) ?? [];
   const wordsOf = (start: string): string[] =>
     printed.find((line) => line.startsWith(start))?.split(' ') ?? assert.fail(`${start} in ${demo.out()}`);
@@ -97,6 +98,9 @@ test('printed commands work if any node is down, and if too many are, the error 
   const [, killed] = /^node (\d) was killed\n$/.exec((await run(killLine)).out) ?? assert.fail();
   assert.match((await run(wordsOf('put '))).out, /^ok/);
   assert.equal((await run(wordsOf('get '))).out, 'world');
+  assert.equal((await run(wordsOf('get user/'))).out, '{"name":"User 7","email":"user7@example.com"}');
+  assert.match((await run(wordsOf('keyspace locate '))).out, /^slot \d+, in shard \d .* on nodes 1, 2 and 3/);
+  assert.match((await run(wordsOf('keyspace describe '))).out, /^keyspace users: degraded, 8 shards/);
   assert.equal((await run(startLine)).out, `node ${killed} started\n`);
   for (const _ of [1, 2]) assert.match((await run(killLine)).out, /^node \d was killed\n$/, 'after an election');
   const refused = await run(killLine);

@@ -6,6 +6,8 @@ import { makeFolder, removeIfEmpty } from '../make-folder.js';
 import type { Terminal } from '../terminal.js';
 import { type ControlDone, type ControlRequest, listenControl } from './control.js';
 import { removeDemoData } from './demo-directory.js';
+import { DemoKeyspace } from './demo-keyspace.js';
+import type { NodePlace } from './plan.js';
 import { type DemoRequest, DemoSetup } from './demo-setup.js';
 import { demoCommandLine, DemoScreen } from './demo-screen.js';
 import { requireFreePorts } from './ports.js';
@@ -26,6 +28,7 @@ const PARENT_CHECK_MS = 250;
 interface RunningDemo {
   readonly setup: DemoSetup;
   readonly supervisor: Supervisor;
+  readonly onAdded: (place: NodePlace) => void;
 }
 
 /** Runs until a signal. Resolves with the exit code. */
@@ -78,7 +81,9 @@ async function follow(
     },
     places,
   );
-  running.demo = { setup, supervisor };
+  const ending = new AbortController();
+  const keyspace = new DemoKeyspace(terminal, screen, ending.signal);
+  running.demo = { setup, supervisor, onAdded: (place) => void keyspace.followMoves(place) };
   stop.second.then(
     () => supervisor.killAll(),
     () => undefined,
@@ -93,10 +98,12 @@ async function follow(
     if (isStarted) {
       await setup.founded();
       screen.ready(supervisor.nodes);
+      if (!isFixed) void keyspace.prepare(places);
     }
     await stop.first;
     screen.note('stopping all nodes (press Ctrl-C again to kill them)');
   } finally {
+    ending.abort();
     await supervisor.close();
     await setup.remember(supervisor.places);
   }
@@ -138,11 +145,12 @@ async function startAll(supervisor: Supervisor): Promise<ControlDone> {
   return { ok: true, nodes: started.map(({ node }) => node), message };
 }
 
-async function add({ setup, supervisor }: RunningDemo): Promise<ControlDone> {
+async function add({ setup, supervisor, onAdded }: RunningDemo): Promise<ControlDone> {
   const place = setup.nextPlace();
   await requireFreePorts([place], 0);
   const id = await supervisor.addNode(place);
   await setup.added({ ...place, nodeId: id });
+  onAdded({ ...place, nodeId: id });
   return { ok: true, node: id, message: `node ${id} joined, at ${place.url}` };
 }
 
