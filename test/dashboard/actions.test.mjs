@@ -46,3 +46,27 @@ test('the dialog says what a removal does to the quorum', () => {
     assert.match(textOf(4, all), /still has 2 of 3 voters running, and needs 2/);
   }
 });
+
+test('the dialog counts the shards of keyspaces, also for a node that is no voter', () => {
+  const nodes = [1, 2, 3, 4].map((nodeId) => fakeMember(nodeId, { membership: nodeId < 4 ? 'voter' : 'learner' }));
+  const shard = (replicas, missing = []) => ({ replicas, missing, corrupt: [], hasMajority: true });
+  for (const [name, shards, isFatal, end] of [
+    ['stop', [shard([1, 2, 3])], false, 'It is not a voter, so the cluster keeps working.'],
+    [
+      'stop',
+      [shard([2, 3, 4])],
+      false,
+      'It holds 1 shard of keyspace a, which keeps working with no replica to spare.',
+    ],
+    [
+      'kill',
+      [shard([2, 3, 4], [3]), shard([1, 2, 4]), shard([4])],
+      true,
+      'there is no majority for 2 shards of keyspace a: reads and writes fail there.',
+    ],
+    ['remove', [shard([2, 3, 4]), shard([4])], false, 'First, other nodes take over its 2 replicas of keyspaces.'],
+  ]) {
+    const said = consequenceOf({ name, node: nodes[3] }, nodes, {}, [{ name: 'a', state: 'active', shards }]);
+    assert.deepEqual([said.text.slice(-end.length), said.isFatal], [end, isFatal]);
+  }
+});

@@ -2,7 +2,8 @@
 import type { JSX } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
 import { RequestError, change, messageOf } from './request.js';
-import type { Node } from './cluster.js';
+import type { KeyspaceInfo, Node, ShardInfo } from './cluster.js';
+import { counted, named } from './format.js';
 
 export type ActionName = 'transfer-leader' | 'start' | 'stop' | 'kill' | 'remove' | 'retire' | 'add';
 
@@ -51,12 +52,59 @@ export function actionsFor(
 
 interface Consequence {
   readonly text: string;
-  /** True if the cluster would lose its quorum. */
+  /** True if the cluster or a shard would lose its quorum. */
   readonly isFatal: boolean;
 }
 
-/** What an action does to the cluster. */
-export function consequenceOf({ name, node }: Action, nodes: readonly Node[], { runner }: Runner): Consequence {
+/** What an action does to the cluster and its keyspaces. */
+export function consequenceOf(
+  action: Action,
+  nodes: readonly Node[],
+  runner: Runner,
+  keyspaces: readonly KeyspaceInfo[] = [],
+): Consequence {
+  const own = forCluster(action, nodes, runner);
+  const others = keyspaces.filter(({ name, state }) => name !== 'default' && state === 'active');
+  const more = others.length === 0 ? undefined : forKeyspaces(action, others);
+  return more === undefined ? own : { text: `${own.text} ${more.text}`, isFatal: own.isFatal || more.isFatal };
+}
+
+/** @param keyspaces without `default` */
+function forKeyspaces({ name, node }: Action, keyspaces: readonly KeyspaceInfo[]): Consequence | undefined {
+  if (node === undefined) return { text: 'Then it gets its share of the replicas of keyspaces.', isFatal: false };
+  const { nodeId } = node;
+  const isHeld = ({ replicas }: ShardInfo): boolean => replicas.includes(nodeId);
+  const held = keyspaces.flatMap(({ shards }) => shards.filter(isHeld));
+  if (held.length === 0 || name === 'start' || name === 'transfer-leader') return undefined;
+  if (name === 'remove' || name === 'retire') {
+    const text = `First, other nodes take over its ${counted(held.length, 'replica')} of keyspaces.`;
+    return { text, isFatal: false };
+  }
+  /** How many more voters of the shard could fail after this one. */
+  const spareOf = ({ replicas, missing, corrupt }: ShardInfo): number =>
+    replicas.filter((id) => id !== nodeId && !missing.includes(id) && !corrupt.includes(id)).length -
+    quorumOf(replicas.length);
+  const stops = (shard: ShardInfo): boolean => isHeld(shard) && shard.hasMajority && spareOf(shard) < 0;
+  const namesWith = (holds: (shard: ShardInfo) => boolean): string =>
+    named(
+      'keyspace',
+      keyspaces.filter(({ shards }) => shards.some(holds)).map((keyspace) => keyspace.name),
+    );
+  const stopped = held.filter(stops).length;
+  if (stopped > 0) {
+    const text = `Without it, there is no majority for ${counted(stopped, 'shard')} of ${namesWith(stops)}: reads and writes fail there.`;
+    return { text, isFatal: true };
+  }
+  const working = held.filter(({ hasMajority }) => hasMajority);
+  if (working.length === 0) return undefined;
+  const spare = Math.min(...working.map(spareOf));
+  const keep = working.length === 1 ? 'which keeps' : 'which keep';
+  const names = namesWith((shard) => isHeld(shard) && shard.hasMajority);
+  const text = `It holds ${counted(working.length, 'shard')} of ${names}, ${keep} working${spare === 0 ? ' with no replica to spare' : ''}.`;
+  return { text, isFatal: false };
+}
+
+function forCluster({ name, node }: Action, nodes: readonly Node[], { runner }: Runner): Consequence {
   const voters = nodes.filter(({ membership }) => membership === 'voter');
   const who = `Node ${node?.nodeId}`;
   if (name === 'add')
@@ -145,6 +193,7 @@ export function ActionButton({ action, onChoose }: ButtonProps): JSX.Element {
 interface ConfirmProps {
   readonly action: Action;
   readonly nodes: readonly Node[];
+  readonly keyspaces: readonly KeyspaceInfo[];
   readonly runner: Runner;
   readonly onClose: () => void;
   /** Called if the action fails after the dialog was closed. */
@@ -152,7 +201,7 @@ interface ConfirmProps {
 }
 
 /** The dialog outlives its button and its node, because an action can still fail after the node has stopped. */
-export function Confirm({ action, nodes, runner, onClose, onLateFailure }: ConfirmProps): JSX.Element {
+export function Confirm({ action, nodes, keyspaces, runner, onClose, onLateFailure }: ConfirmProps): JSX.Element {
   const dialog = useRef<HTMLDialogElement>(null);
   const [typed, setTyped] = useState('');
   const [state, setState] = useState<{ readonly isBusy: boolean; readonly problem?: string }>({ isBusy: false });
@@ -160,7 +209,7 @@ export function Confirm({ action, nodes, runner, onClose, onLateFailure }: Confi
   const now = nodes.find(({ nodeId }) => nodeId === node?.nodeId);
   const isPossible =
     node === undefined ? hasLeader(nodes) : now !== undefined && actionsFor(now, nodes, runner).includes(name);
-  const { text, isFatal } = consequenceOf({ name, node: now ?? node }, nodes, runner);
+  const { text, isFatal } = consequenceOf({ name, node: now ?? node }, nodes, runner, keyspaces);
   const nodeName = `node ${node?.nodeId}`;
   useEffect(() => dialog.current?.showModal(), []);
   // Closing through the DOM returns the focus to the button that opened the dialog.
@@ -200,8 +249,8 @@ export function Confirm({ action, nodes, runner, onClose, onLateFailure }: Confi
         )}
         {state.isBusy && (name === 'remove' || name === 'retire') && (
           <p role="status">
-            If the node holds replicas of keyspaces, they first move to other nodes: <code>kvorum rebalance</code> shows
-            the time left. You can close this dialog.
+            If the node holds replicas of keyspaces, they first move to other nodes: the page of a keyspace shows its
+            moves. You can close this dialog.
           </p>
         )}
         {state.problem && (

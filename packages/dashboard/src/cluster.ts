@@ -6,8 +6,9 @@ import type {
   MemberHistory,
   NodeHealth,
 } from '@kvorum/server/internal/membership/cluster-service.js';
+import type { KeyspaceInfo, ShardInfo } from '@kvorum/server/internal/membership/keyspace-service.js';
 
-export type { MemberHistory, NodeHealth };
+export type { KeyspaceInfo, MemberHistory, NodeHealth, ShardInfo };
 
 export interface Cluster extends ClusterView {
   readonly health: ClusterHealth;

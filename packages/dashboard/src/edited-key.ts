@@ -1,6 +1,7 @@
 /** The state of the key editor: the stored value, unsaved edits, and conflicts with other writers. */
 import { type Dispatch, type StateUpdater, useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { request, RequestError, requestJson, messageOf } from './request.js';
+import { baseOf, splitPath } from './key.js';
 import { type Lifetime, lifetimeProblemOf, queryOf } from './lifetime.js';
 
 export interface StoredKey {
@@ -38,7 +39,7 @@ async function load(path: string, known = none): Promise<StoredKey> {
   }
   const header = (name: string): string | undefined => response.headers.get(`X-Kvorum-${name}`) ?? undefined;
   const lease = header('Lease');
-  const leftMs = lease === undefined ? header('Ttl-Ms') : await leaseLeftMs(lease);
+  const leftMs = lease === undefined ? header('Ttl-Ms') : await leaseLeftMs(splitPath(path).keyspace, lease);
   return {
     bytes: new Uint8Array(await response.arrayBuffer()),
     modRevision: Number(header('Mod-Revision')),
@@ -77,9 +78,9 @@ async function store(
 }
 
 /** Returns 0 if the lease no longer exists. */
-async function leaseLeftMs(id: string): Promise<number> {
+async function leaseLeftMs(keyspace: string, id: string): Promise<number> {
   try {
-    return (await requestJson<{ readonly remainingMs: number }>(`/leases/${id}`)).remainingMs;
+    return (await requestJson<{ readonly remainingMs: number }>(`${baseOf(keyspace)}/leases/${id}`)).remainingMs;
   } catch (error) {
     if (error instanceof RequestError && error.code === 'LEASE_NOT_FOUND') return 0;
     throw error;
@@ -102,8 +103,9 @@ addEventListener('beforeunload', (event) => {
 });
 
 export interface KeyProps {
+  /** With the base of its keyspace. */
   readonly path: string;
-  /** The store's current revision. When it changes, the key may have changed too. */
+  /** When this number changes, the key may have changed too. */
   readonly revision: number | undefined;
   readonly onDeleted: () => void;
 }

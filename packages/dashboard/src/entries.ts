@@ -1,6 +1,6 @@
 /** Reads the entries of the key list: all keys with a prefix, or only the keys and folders directly below it. */
 import { request } from './request.js';
-import { binaryOf, bytesOf, percent, type Row, textOf } from './key.js';
+import { baseOf, binaryOf, bytesOf, percent, type Row, textOf } from './key.js';
 import type { KeyPlace } from './place.js';
 
 export interface Entry extends Row {
@@ -20,23 +20,25 @@ export interface Entries {
 /** A request costs about as much as reading this many keys, so small folders are read through, not skipped. */
 const KEYS_PER_REQUEST = 200;
 
-export type Listed = Pick<KeyPlace, 'prefix' | 'isInFolders'>;
+export type Listed = Pick<KeyPlace, 'keyspace' | 'prefix' | 'isInFolders'>;
 
 /**
  * Reads at least `count` entries, if there are that many. Skips the contents of a folder, however large it is.
  *
  * @param revision the revision to read at. With an explicit revision, the node need not retain it for the next page.
+ * 0 for keys of several slots, which have no common revision.
  */
 export async function readEntries(
-  { prefix, isInFolders }: Listed,
+  { keyspace, prefix, isInFolders }: Listed,
   { start, count, revision }: { readonly start: string; readonly count: number; readonly revision: number },
 ): Promise<Entries> {
   const folder = binaryOf({ key: prefix });
-  const range = `keys&limit=${isInFolders ? KEYS_PER_REQUEST : count}&revision=${revision}&end=${percent(endOf(folder))}`;
+  const moment = revision === 0 ? '' : `&revision=${revision}`;
+  const range = `keys&limit=${isInFolders ? KEYS_PER_REQUEST : count}${moment}&end=${percent(endOf(folder))}`;
   const entries: Entry[] = [];
   let next: string | undefined = start;
   while (next !== undefined && entries.length < count) {
-    const response = await request(`/kv/?${range}&start=${percent(next)}`);
+    const response = await request(`${baseOf(keyspace)}/kv/?${range}&start=${percent(next)}`);
     next = undefined;
     for (const line of (await response.text()).split('\n')) {
       if (line === '') continue;

@@ -33,6 +33,17 @@ export function count(value: number): string {
   return value.toLocaleString('en');
 }
 
+/** `1 shard`, `1,024 shards`. */
+export function counted(value: number, what: string): string {
+  return `${count(value)} ${what}${value === 1 ? '' : 's'}`;
+}
+
+/** `node 1`, `nodes 1 and 2`, or `nodes 1, 2, 3, 4, 5, 6, 7 and 5 more`. */
+export function named(what: string, all: readonly (string | number)[]): string {
+  const shown = all.length > 8 ? [...all.slice(0, 7), `${all.length - 7} more`] : all;
+  return shown.length === 1 ? `${what} ${shown[0]}` : `${what}s ${shown.slice(0, -1).join(', ')} and ${shown.at(-1)}`;
+}
+
 export function clockTime(atMs: number): string {
   return new Date(atMs).toLocaleTimeString('en-GB');
 }

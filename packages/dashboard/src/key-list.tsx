@@ -72,7 +72,7 @@ function useEntries(place: KeyPlace, status: StoreStatus, first: number): Listin
     isReading.current = false;
   };
   useEffect(() => {
-    const seen = `${status.revision} ${first}`;
+    const seen = `${status.cursor ?? status.revision} ${first}`;
     if (seen !== fresh.current) void read((first > 0 && entriesFrom(entries, first, 1)[0]?.at) || start, seen);
   }, [status]);
   const loadMore = (): void => void (entries.next !== undefined && read(entries.next));
@@ -104,7 +104,7 @@ export function KeyList({ place, status, go, shouldFocus }: KeyListProps): JSX.E
     if (shouldFocus.current === true) list.current?.focus();
     shouldFocus.current = false;
   }, []);
-  /** Keys changed after this revision are marked. */
+  /** Keys changed after this revision are marked. None is if the list has several slots. */
   const openedAt = useRef(status.revision);
   openedAt.current ??= status.revision;
   const first = Math.max(0, firstVisible - 10);
@@ -161,6 +161,6 @@ function nameOf(entry: Entry, { prefix, isInFolders }: KeyPlace): string {
 }
 
 function Mark({ row, since = 0 }: { readonly row: Row; readonly since: number | undefined }): JSX.Element | null {
-  if (row.modRevision <= since) return null;
+  if (since === 0 || row.modRevision <= since) return null;
   return <small class="quiet">{(row.createRevision ?? 0) > since ? 'new' : 'changed'}</small>;
 }

@@ -4,7 +4,7 @@ import { useEffect, useRef, useState } from 'preact/hooks';
 import { type EditedKey, type KeyProps, type StoredKey, useEditedKey, type Value } from './edited-key.js';
 import { bytes as showBytes } from './format.js';
 import { History } from './key-history.js';
-import { diffLines, hexDump, textOf } from './key.js';
+import { diffLines, hexDump, splitPath, textOf } from './key.js';
 import { LifetimeField, TimeLeft } from './lifetime.js';
 import { Snippets } from './snippets.js';
 
@@ -31,7 +31,7 @@ export function KeyView(props: KeyProps): JSX.Element {
       {theirs && draft !== undefined && (
         <Conflict theirs={theirs} draft={draft} onOverwrite={() => void save(theirs)} onDiscard={() => void reload()} />
       )}
-      <Editor edited={edited} stored={stored} />
+      <Editor edited={edited} stored={stored} keyspace={splitPath(path).keyspace} />
       <History path={path} newest={stored.modRevision} onEdit={edit} />
       <Snippets path={path} />
     </section>
@@ -55,7 +55,13 @@ function Facts({ stored, onExpire }: { readonly stored: StoredKey; readonly onEx
   );
 }
 
-function Editor({ edited, stored }: { readonly edited: EditedKey; readonly stored: StoredKey }): JSX.Element {
+interface EditorProps {
+  readonly edited: EditedKey;
+  readonly stored: StoredKey;
+  readonly keyspace: string;
+}
+
+function Editor({ edited, stored, keyspace }: EditorProps): JSX.Element {
   const { draft, lifetime, lifetimeProblem, setDraft, setLifetime, save, remove } = edited;
   const [view, setView] = useState<'text' | 'json' | 'hex'>('text');
   const area = useRef<HTMLTextAreaElement>(null);
@@ -88,6 +94,7 @@ function Editor({ edited, stored }: { readonly edited: EditedKey; readonly store
         />
       )}
       <LifetimeField
+        keyspace={keyspace}
         lifetime={lifetime}
         hasExpiry={stored.expiresAtMs !== undefined}
         problem={lifetimeProblem}
@@ -175,7 +182,7 @@ export function Diff({ before, after }: { readonly before: string; readonly afte
 
 /** Decodes the key in a path. A key that is not valid UTF-8 stays percent-encoded. */
 function nameOf(path: string): string {
-  const name = path.slice('/kv/'.length);
+  const name = splitPath(path).key;
   try {
     return decodeURIComponent(name);
   } catch {

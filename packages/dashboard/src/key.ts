@@ -30,6 +30,18 @@ export function percent(binary: string): string {
   return binary.replace(/[^\w/.~-]/g, (letter) => `%${letter.charCodeAt(0).toString(16).padStart(2, '0')}`);
 }
 
+/** What goes before the path of a route for data. */
+export function baseOf(keyspace: string): string {
+  return keyspace === 'default' ? '' : `/ks/${keyspace}`;
+}
+
+/** The parts of a key's path with its base. `key` is still percent-encoded. */
+export function splitPath(path: string): { readonly keyspace: string; readonly key: string } {
+  const [start = '', keyspace = 'default'] = /^(?:\/ks\/([^/]+))?\/kv\//.exec(path) ?? [];
+  return { keyspace, key: path.slice(start.length) };
+}
+
+/** Without the base of its keyspace. */
 export function keyPath(name: Name): string {
   return `/kv/${percent(binaryOf(name))}`;
 }

@@ -2,21 +2,28 @@
 import type { JSX } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
 import type { KeyProps } from './edited-key.js';
-import { binaryOf, keyPath, percent, type Row, showKey } from './key.js';
+import { baseOf, binaryOf, keyPath, percent, type Row, showKey } from './key.js';
 import { KeyList } from './key-list.js';
 import { KeyView } from './key-view.js';
 import { useStoreStatus } from './store-status.js';
-import { goTo, hashOf, type KeyPlace } from './place.js';
+import { goTo, hashOf, type KeyPlace, keysOf } from './place.js';
 import { snippetsOf } from './snippets.js';
 
 const CHANGES_MAX = 100;
 /** Rendering is batched, because there may be thousands of changes a second. */
 const RENDER_INTERVAL_MS = 200;
 
-export function Keys({ place }: { readonly place: KeyPlace }): JSX.Element {
-  const { prefix, isInFolders, selected } = place;
+interface Props {
+  readonly place: KeyPlace;
+  /** The names of all keyspaces. */
+  readonly keyspaces: readonly string[];
+}
+
+export function Keys({ place, keyspaces }: Props): JSX.Element {
+  const { keyspace, prefix, isInFolders, selected } = place;
   const [view, setView] = useState<'keys' | 'changes'>('keys');
-  const status = useStoreStatus(prefix);
+  const status = useStoreStatus(place);
+  const choices = keyspaces.includes(keyspace) ? keyspaces : [...keyspaces, keyspace];
   const shouldFocus = useRef(false);
   const go = (change: Partial<KeyPlace>, isTyping = false): void => goTo({ ...place, ...change }, isTyping);
   return (
@@ -24,6 +31,17 @@ export function Keys({ place }: { readonly place: KeyPlace }): JSX.Element {
       <section class="panel list">
         <h1>Keys</h1>
         <div class="buttons">
+          {choices.length > 1 && (
+            <select
+              aria-label="Keyspace"
+              value={keyspace}
+              onChange={({ currentTarget }) => go(keysOf(currentTarget.value))}
+            >
+              {choices.map((name) => (
+                <option key={name}>{name}</option>
+              ))}
+            </select>
+          )}
           <input
             type="search"
             aria-label="Prefix"
@@ -45,9 +63,15 @@ export function Keys({ place }: { readonly place: KeyPlace }): JSX.Element {
         </div>
         {isInFolders && <Folders place={place} />}
         {view === 'keys' ? (
-          <KeyList key={`${isInFolders} ${prefix}`} place={place} status={status} go={go} shouldFocus={shouldFocus} />
+          <KeyList
+            key={`${keyspace} ${isInFolders} ${prefix}`}
+            place={place}
+            status={status}
+            go={go}
+            shouldFocus={shouldFocus}
+          />
         ) : (
-          <Changes key={prefix} place={place} />
+          <Changes key={`${keyspace} ${prefix}`} place={place} />
         )}
       </section>
       {selected !== undefined && (
@@ -56,9 +80,10 @@ export function Keys({ place }: { readonly place: KeyPlace }): JSX.Element {
             All keys
           </button>
           <Selected
-            key={selected}
-            path={selected}
-            revision={status.revision}
+            key={baseOf(keyspace) + selected}
+            path={baseOf(keyspace) + selected}
+            // With slots, the revision of the list says nothing about this key.
+            revision={keyspace === 'default' ? status.revision : status.polls}
             onDeleted={() => go({ selected: undefined })}
           />
         </div>
@@ -122,7 +147,9 @@ function Changes({ place }: { readonly place: KeyPlace }): JSX.Element {
   const [changes, setChanges] = useState<readonly Change[]>([]);
   const [streams, setStreams] = useState(0);
   useEffect(() => {
-    const source = new EventSource(`/kv/?prefix=${percent(binaryOf({ key: place.prefix }))}&watch`);
+    const source = new EventSource(
+      `${baseOf(place.keyspace)}/kv/?prefix=${percent(binaryOf({ key: place.prefix }))}&watch`,
+    );
     let newest: { readonly type: string; readonly data: string }[] = [];
     const timer = setInterval(() => {
       if (newest.length === 0) return;

@@ -3,6 +3,7 @@ import type { JSX } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import { RequestError, requestJson } from './request.js';
 import { duration } from './format.js';
+import { baseOf } from './key.js';
 
 /** A new expiry chosen by the user. `text` is a duration such as `30s`, or a lease ID. */
 export interface Lifetime {
@@ -20,6 +21,7 @@ export function queryOf(lifetime: Lifetime | undefined): string {
 export function lifetimeProblemOf(error: unknown): string | undefined {
   if (!(error instanceof RequestError)) return undefined;
   if (error.code === 'LEASE_NOT_FOUND') return 'There is no such lease. It may have expired.';
+  if (error.code === 'CROSS_SLOT') return error.message;
   if (error.field === 'lease') return 'Enter a lease ID: a whole number.';
   return error.field === 'ttl' ? 'Enter a time with its unit, such as 30s, 10m, 12h or 7d.' : undefined;
 }
@@ -46,6 +48,7 @@ export function TimeLeft({ expiresAtMs, onExpire }: TimeLeftProps): JSX.Element 
 }
 
 interface FieldProps {
+  readonly keyspace: string;
   readonly lifetime: Lifetime | undefined;
   /** True if the stored key has a TTL or a lease. */
   readonly hasExpiry: boolean;
@@ -53,7 +56,7 @@ interface FieldProps {
   readonly onChange: (lifetime: Lifetime | undefined) => void;
 }
 
-export function LifetimeField({ lifetime, hasExpiry, problem, onChange }: FieldProps): JSX.Element {
+export function LifetimeField({ keyspace, lifetime, hasExpiry, problem, onChange }: FieldProps): JSX.Element {
   const kind = lifetime?.kind ?? (hasExpiry ? 'keep' : 'never');
   const choose = (chosen: string): void => {
     if (chosen === 'ttl' || chosen === 'lease') onChange({ kind: chosen, text: '' });
@@ -81,7 +84,7 @@ export function LifetimeField({ lifetime, hasExpiry, problem, onChange }: FieldP
           onInput={({ currentTarget }) => onChange({ ...lifetime, text: currentTarget.value })}
         />
       )}
-      {lifetime?.kind === 'lease' && <Leases />}
+      {lifetime?.kind === 'lease' && <Leases keyspace={keyspace} />}
       <span id="lifetime-problem" class="danger" role="alert">
         {problem}
       </span>
@@ -98,11 +101,11 @@ interface Lease {
 const LEASES_MAX = 100;
 
 /** Suggestions for the lease field. */
-function Leases(): JSX.Element {
+function Leases({ keyspace }: Pick<FieldProps, 'keyspace'>): JSX.Element {
   const [leases, setLeases] = useState<readonly Lease[]>([]);
   useEffect(() => {
     // Errors are ignored: the user can still type an ID.
-    requestJson<{ readonly leases: readonly Lease[] }>(`/leases?limit=${LEASES_MAX}`).then(
+    requestJson<{ readonly leases: readonly Lease[] }>(`${baseOf(keyspace)}/leases?limit=${LEASES_MAX}`).then(
       (response) => setLeases(response.leases),
       () => undefined,
     );

@@ -4,24 +4,32 @@ import { useEffect, useState } from 'preact/hooks';
 import type { Runner } from './actions.js';
 import { RequestError, requestJson } from './request.js';
 import { Charts } from './charts.js';
-import { followCluster, type LiveState } from './cluster.js';
+import { type Cluster, followCluster, type LiveState } from './cluster.js';
 import { hasDrafts } from './edited-key.js';
 import { Keys } from './keys.js';
+import { KeyspacePage } from './keyspace-page.js';
+import { Keyspaces } from './keyspaces.js';
 import { Overview } from './overview.js';
-import { type KeyPlace, keyPlaceOf } from './place.js';
+import { type KeyPlace, keyPlaceOf, keyspaceOf } from './place.js';
 import { Timeline } from './timeline.js';
 
-const pages = { '': 'Overview', keys: 'Keys', timeline: 'Timeline', charts: 'Charts' } as const;
+const pages = { '': 'Overview', keys: 'Keys', keyspaces: 'Keyspaces', timeline: 'Timeline', charts: 'Charts' } as const;
 type Page = keyof typeof pages;
 
 interface Place {
   readonly page: Page;
   readonly keys: KeyPlace;
+  /** The keyspace whose page is open. */
+  readonly keyspace: string | undefined;
 }
 
 function placeNow(): Place {
   const [page = '', query] = location.hash.slice(1).split('?');
-  return { page: Object.hasOwn(pages, page) ? (page as Page) : '', keys: keyPlaceOf(query) };
+  return {
+    page: Object.hasOwn(pages, page) ? (page as Page) : '',
+    keys: keyPlaceOf(query),
+    keyspace: keyspaceOf(query),
+  };
 }
 
 const noRunner: Runner = { runner: null, actions: [] };
@@ -73,19 +81,32 @@ function App(): JSX.Element {
       {problem && (
         <p class="problem" role="alert">
           {problem}. {other ? <a href={other + location.hash}>Open another node</a> : 'Trying again …'}
-          {place.page === '' && cluster && ' Below is the last known state.'}
+          {(place.page === '' || place.page === 'keyspaces') && cluster && ' Below is the last known state.'}
         </p>
       )}
       {failures.length > 0 && <Failures texts={failures} onDismiss={() => setFailures([])} />}
       <main class={problem && 'outdated'}>
-        {place.page === 'keys' && <Keys place={place.keys} />}
-        {place.page === 'timeline' && <Timeline />}
-        {place.page === 'charts' && <Charts />}
-        {place.page === '' &&
-          (cluster ? <Overview cluster={cluster} runner={runner} onLateFailure={addFailure} /> : <p>Loading …</p>)}
+        <Content place={place} cluster={cluster} runner={runner} onLateFailure={addFailure} />
       </main>
     </>
   );
+}
+
+interface ContentProps {
+  readonly place: Place;
+  readonly cluster: Cluster | undefined;
+  readonly runner: Runner | undefined;
+  readonly onLateFailure: (text: string) => void;
+}
+
+function Content({ place: { page, keys, keyspace }, cluster, ...acting }: ContentProps): JSX.Element {
+  if (page === 'keys') return <Keys place={keys} keyspaces={cluster?.health.keyspaces.map(({ name }) => name) ?? []} />;
+  if (page === 'timeline') return <Timeline />;
+  if (page === 'charts') return <Charts />;
+  if (cluster === undefined) return <p>Loading …</p>;
+  if (page === '') return <Overview cluster={cluster} {...acting} />;
+  if (keyspace === undefined) return <Keyspaces keyspaces={cluster.health.keyspaces} />;
+  return <KeyspacePage key={keyspace} name={keyspace} cluster={cluster} {...acting} />;
 }
 
 interface FailuresProps {

@@ -5,6 +5,7 @@ import { type Action, ActionButton, type ActionName, actionsFor, Confirm, type R
 import { type Cluster, type Node, nodesOf } from './cluster.js';
 import { bytes, count, duration, milliseconds } from './format.js';
 import { useHistory } from './history.js';
+import { WeakestKeyspaces } from './keyspaces.js';
 import { Picture, roleOf } from './picture.js';
 import { Lines } from './timeline.js';
 
@@ -40,6 +41,9 @@ export function Overview({ cluster, runner, onLateFailure }: Props): JSX.Element
           <ActionButton action={{ name: 'add', node: undefined }} onChoose={choose} />
         </p>
       )}
+      {cluster.health.keyspaces.length > 1 && (
+        <WeakestKeyspaces keyspaces={cluster.health.keyspaces} hasLinks={runner !== undefined} />
+      )}
       {runner && (
         <section class="panel">
           <h2>Recent events</h2>
@@ -51,6 +55,7 @@ export function Overview({ cluster, runner, onLateFailure }: Props): JSX.Element
           key={`${chosen.name} ${chosen.node?.nodeId}`}
           action={chosen}
           nodes={nodes}
+          keyspaces={cluster.health.keyspaces}
           runner={runner}
           onClose={() => choose(undefined)}
           onLateFailure={onLateFailure}

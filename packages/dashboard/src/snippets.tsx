@@ -1,7 +1,7 @@
 /** Shell commands and code that read a key, for the user to copy. */
 import type { JSX } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
-import { textOf } from './key.js';
+import { splitPath, textOf } from './key.js';
 
 /** Quotes text for `sh`, where everything between single quotes is literal. */
 function quoted(text: string): string {
@@ -12,14 +12,16 @@ export function snippetsOf(
   path: string,
   { protocol, host }: Pick<Location, 'protocol' | 'host'>,
 ): Readonly<Record<string, string>> {
-  const bytes = Uint8Array.from(path.slice('/kv/'.length).match(/%[0-9a-f]{2}|[^%]/g) ?? [], (part) =>
+  const { keyspace, key: encoded } = splitPath(path);
+  const isNamed = keyspace !== 'default';
+  const bytes = Uint8Array.from(encoded.match(/%[0-9a-f]{2}|[^%]/g) ?? [], (part) =>
     part.length === 3 ? Number.parseInt(part.slice(1), 16) : part.charCodeAt(0),
   );
   const text = textOf(bytes);
   const base64 = btoa(String.fromCharCode(...bytes));
   const endpoint = protocol === 'https:' ? `https://${host}` : host;
   const key = text === undefined ? `--base64 ${base64}` : quoted(text);
-  const option = `-e ${quoted(endpoint)}`;
+  const option = `${isNamed ? `--keyspace ${keyspace} ` : ''}-e ${quoted(endpoint)}`;
   return {
     curl: `curl ${quoted(`${protocol}//${host}${path}`)}`,
     // Without `--no`, npx offers to install whatever package has this name.
@@ -28,7 +30,7 @@ export function snippetsOf(
       "import { connect } from 'kvorum/client';",
       '',
       `const kv = await connect('${endpoint}');`,
-      `const found = await kv.get(${text === undefined ? `Buffer.from('${base64}', 'base64')` : JSON.stringify(text)});`,
+      `const found = await kv${isNamed ? `.keyspace('${keyspace}')` : ''}.get(${text === undefined ? `Buffer.from('${base64}', 'base64')` : JSON.stringify(text)});`,
       'console.log(found?.text());',
       'await kv.close();',
     ].join('\n'),

@@ -1,26 +1,31 @@
-/** Polls the store's revision and key count to detect changes. */
+/** Polls the revision and the key count of a keyspace to detect changes. */
 import { useEffect, useState } from 'preact/hooks';
-import { requestJson, messageOf } from './request.js';
-import { binaryOf, percent } from './key.js';
+import { baseOf, binaryOf, percent } from './key.js';
+import type { KeyPlace } from './place.js';
+import { messageOf, request, requestJson } from './request.js';
 
 const POLL_MS = 1_000;
 
 export interface StoreStatus {
-  /** The store's latest revision; undefined until the first response. */
+  /** The latest revision; undefined until the first response, and 0 if the keys can have several slots. */
   readonly revision: number | undefined;
+  /** Takes the place of the revision 0: it changes with every write. */
+  readonly cursor: string | undefined;
   /** How many keys begin with the prefix. */
   readonly count: number | undefined;
   readonly problem: string | undefined;
+  /** How often the page has asked. */
+  readonly polls: number;
 }
 
-const none: StoreStatus = { revision: undefined, count: undefined, problem: undefined };
+const none: StoreStatus = { revision: undefined, cursor: undefined, count: undefined, problem: undefined, polls: 0 };
 
-async function fetchStatus(prefix: string): Promise<Partial<StoreStatus>> {
+async function fetchStatus(keyspace: string, prefix: string): Promise<Partial<StoreStatus>> {
+  const keys = `${baseOf(keyspace)}/kv/?prefix=${percent(binaryOf({ key: prefix }))}`;
   try {
-    const { count, revision } = await requestJson<StoreStatus>(
-      `/kv/?prefix=${percent(binaryOf({ key: prefix }))}&count`,
-    );
-    return { count, revision, problem: undefined };
+    const { count, revision } = await requestJson<StoreStatus>(`${keys}&count`);
+    const list = revision === 0 ? await request(`${keys}&keys&limit=1`, { method: 'HEAD' }) : undefined;
+    return { count, revision, cursor: list?.headers.get('X-Kvorum-Cursor') ?? undefined, problem: undefined };
   } catch (error) {
     return { problem: messageOf(error) };
   }
@@ -30,15 +35,22 @@ async function fetchStatus(prefix: string): Promise<Partial<StoreStatus>> {
  * Returns a new object once a second. Polls instead of watching, because a browser opens only six connections to a host
  * across all tabs: a few watches would block all other requests.
  */
-export function useStoreStatus(prefix: string): StoreStatus {
-  const [status, setStatus] = useState(none);
+export function useStoreStatus({ keyspace, prefix }: KeyPlace): StoreStatus {
+  // A revision must not be used for another keyspace or slot. Only `default` is known to have no slots.
+  const scope = keyspace === 'default' ? '' : `${keyspace}/${prefix}`;
+  const [known, setKnown] = useState({ ...none, scope });
   useEffect(() => {
     let timer: ReturnType<typeof setTimeout> | undefined;
     let isStopped = false;
     const poll = async (): Promise<void> => {
-      const change = document.hidden ? {} : await fetchStatus(prefix);
+      const change = document.hidden ? {} : await fetchStatus(keyspace, prefix);
       if (isStopped) return;
-      setStatus((before) => ({ ...before, ...change }));
+      setKnown((before) => ({
+        ...(before.scope === scope ? before : none),
+        ...change,
+        scope,
+        polls: before.polls + 1,
+      }));
       timer = setTimeout(() => void poll(), POLL_MS);
     };
     void poll();
@@ -46,6 +58,6 @@ export function useStoreStatus(prefix: string): StoreStatus {
       isStopped = true;
       clearTimeout(timer);
     };
-  }, [prefix]);
-  return status;
+  }, [keyspace, prefix]);
+  return known.scope === scope ? known : none;
 }

@@ -51,7 +51,8 @@ export function Lines({
   );
 }
 
+/** Lines without a shard are about `default`, or about the whole node. */
 function fieldsOf({ fields }: Line): string {
-  const shown = Object.entries(fields).filter(([name]) => name !== 'shard');
+  const shown = Object.entries(fields).filter(([name, value]) => name !== 'shard' || value !== '1');
   return shown.map(([name, value]) => ` ${name}: ${value}`).join(',');
 }

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import type { Log } from '../../env/env.js';
 import { ManualClock } from '../../env/testing/manual-clock.js';
 import { historyCall } from '../../membership/calls/call-table.js';
 import { encodeBody } from '../../membership/calls/peer-calls.js';
@@ -23,6 +24,19 @@ test('the leader records compactions, at most one in five minutes', () => {
   assert.deepEqual([lines.length, lines[0]?.fields, lines[1]?.fields], [12, { revision: '10' }, { revision: '310' }]);
   assert.deepEqual(hourOf((seconds) => ({ compactRevision: seconds, isLeader: false })).lines, []);
   assert.deepEqual(hourOf(() => ({})).lines, []);
+});
+
+test('elections in the shards of keyspaces are not remembered, but their other lines are', () => {
+  const history = new Telemetry(new ManualClock());
+  const ignore = (): void => undefined;
+  const quiet: Log = { debug: ignore, info: ignore, warn: ignore, error: ignore, child: () => quiet };
+  const log = history.listenTo(quiet);
+  for (const shard of [1, 2]) log.info('role changed', { event: 'roleChanged', shard });
+  log.warn('corrupt', { shard: 3 });
+  assert.deepEqual(
+    history.since(-1).lines.map(({ fields }) => fields['shard']),
+    ['1', '3'],
+  );
 });
 
 test('samples of other nodes are read with and without missing entries, if those are numbers', () => {

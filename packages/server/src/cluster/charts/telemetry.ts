@@ -1,6 +1,8 @@
 /** A node's last hour, for the dashboard: a sample of its metrics every ten seconds, and its log lines. */
 import type { Clock, Log, LogFields, Timer } from '../../env/env.js';
 import type { HistoryLine, HistorySample, NodeHistory } from '../../membership/cluster-service.js';
+import { isPlaced } from '../../membership/placement/placement.js';
+import { logEvents } from '../../shard/log-events.js';
 import { quantile } from '../health/recent-syncs.js';
 
 /** Counters and current values. */
@@ -83,6 +85,8 @@ export class Telemetry {
   }
 
   #remember(level: HistoryLine['level'], message: string, fields: LogFields): void {
+    // One dead node causes hundreds of elections in keyspaces, which would push out all other lines.
+    if (fields['event'] === logEvents.roleChanged && isPlaced(Number(fields['shard']))) return;
     this.#lines.push({ atMs: this.#clock.wallMs(), level, message, fields: shown(fields) });
     if (this.#lines.length > LINES_MAX) this.#lines.shift();
   }

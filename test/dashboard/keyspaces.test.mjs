@@ -1,0 +1,42 @@
+// The sharded keyspace of a demo: its page, its keys, and its moves to a new node.
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { open, port, press, skip, useDemo } from './browser.mjs';
+
+useDemo();
+
+test('a key is located, edited and watched, and a new node gets its share', { skip }, async (t) => {
+  const url = (path) => `http://127.0.0.1:${port}${path}`;
+  const overview = await open(t);
+  await overview.getByRole('link', { name: 'users' }).click();
+  await overview.getByText('8 shards with 3 replicas each. 1 node may still fail.').waitFor();
+  assert.equal(await overview.locator('.ring .shard').count(), 8);
+  await fetch(url('/cluster/rebalance/pause'), { method: 'POST' });
+  await press(overview, 'Add a node');
+  await overview.getByRole('dialog').getByRole('button', { name: 'Add a node' }).click();
+
+  const page = await open(t, { path: '#keyspaces?keyspace=users' });
+  await page.getByRole('searchbox', { name: 'Key' }).fill('{foo}/a b');
+  await page.getByText(/Slot 12182, in shard 7 \(slots 10240–12287\), on nodes 1, 2 and 3/).waitFor();
+  await page.getByRole('link', { name: 'Open the key' }).click();
+  await page.getByText('1,000 keys').waitFor();
+  await page.getByRole('textbox', { name: 'Value' }).fill('mine');
+  await press(page, 'Save');
+  await page.getByText('1,001 keys').waitFor();
+  const key = '/kv/%7Bfoo%7D/a%20b';
+  assert.equal(await (await fetch(url(`/ks/users${key}`))).text(), 'mine');
+  assert.equal((await fetch(url(key))).status, 404);
+  await fetch(url('/ks/users/kv/a'), { method: 'PUT', body: 'first' });
+  await page.getByRole('button', { name: 'a', exact: true }).waitFor();
+  await Promise.all([page.waitForResponse(/&watch$/), press(page, 'Live changes')]);
+  await fetch(url('/ks/users/kv/b'), { method: 'PUT', body: 'second' });
+  await page.getByText('put b second').waitFor();
+  await press(page, 'Live changes');
+  await page.getByRole('combobox', { name: 'Keyspace' }).selectOption('default');
+  await page.getByText('0 keys', { exact: true }).waitFor();
+
+  await overview.getByRole('heading', { name: '6 moves left' }).waitFor();
+  await overview.getByRole('row', { name: '4 0 0 0 B 6 arriving' }).waitFor();
+  await fetch(url('/cluster/rebalance/resume'), { method: 'POST' });
+  await overview.getByRole('row', { name: /^4 6 \d [\d.]+ KiB ok$/ }).waitFor();
+});
