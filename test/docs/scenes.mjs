@@ -69,7 +69,7 @@ export const scenes = {
 
   async 'keyspaces: a new node, a dead one, a drop'({ machine, line, shown }) {
     const here = await machine();
-    const demo = await here.open('kvorum demo', /Ctrl-C stops all nodes/);
+    const demo = await here.open('kvorum demo', /keyspace users is ready/);
     here.env.KVORUM_ENDPOINTS = 'localhost:30080';
     const run = (beginning) => here.run(line(`keyspaces: ${beginning}`));
     const see = (beginning) => here.until(line(`keyspaces: ${beginning}`), like(shown(`keyspaces: ${beginning}`)));
@@ -78,14 +78,31 @@ export const scenes = {
     await run('kvorum keyspace create sessions');
     await run('for name');
     await see('kvorum keyspace list');
-    await see('kvorum keyspace describe');
+    await see('kvorum keyspace describe orders');
     await run('kvorum demo add');
     assert.match(await run('kvorum rebalance'), /No moves left\.$/);
     await see('kvorum keyspace list --endpoint');
+    for (const step of ['kvorum keyspace create carts', 'kvorum keyspace locate'])
+      assert.match(await run(step), like(shown(`keyspaces: ${step}`)));
+    await see('kvorum keyspace describe carts');
     await run('kvorum demo kill');
     await here.until(line('keyspaces: kvorum health'), /node 4 .* is missing as a replica of keyspace/, { code: 1 });
     assert.match(await run('kvorum keyspace alter'), like(shown('keyspaces: kvorum keyspace alter')));
     assert.match(await here.run(`echo sessions | ${line('keyspaces: kvorum keyspace drop')}`), /sessions was dropped$/);
+    await demo.stop();
+  },
+
+  async 'the sharded keyspace of the README'({ machine, line }) {
+    const here = await machine();
+    const demo = await here.open('kvorum demo', /keyspace users is ready/);
+    const run = (beginning) => here.run(`${line('README: export')}; ${line(`README: ${beginning}`)}`);
+    await run('kvorum keyspace create');
+    await run('kvorum put');
+    assert.match(await run('curl'), /two books$/);
+    assert.match(await run('kvorum keyspace locate'), /^slot \d+, in shard \d+ /);
+    await run('kvorum demo add');
+    assert.match(await run('kvorum rebalance'), /No moves left\.$/);
+    assert.match(await run('kvorum keyspace describe'), /^4 +12 /m);
     await demo.stop();
   },
 
