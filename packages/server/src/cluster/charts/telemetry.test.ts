@@ -29,7 +29,7 @@ test('the leader records compactions, at most one in five minutes', () => {
 test('elections in the shards of keyspaces are not remembered, but their other lines are', () => {
   const history = new Telemetry(new ManualClock());
   const ignore = (): void => undefined;
-  const quiet: Log = { debug: ignore, info: ignore, warn: ignore, error: ignore, child: () => quiet };
+  const quiet: Log = { isDebug: false, debug: ignore, info: ignore, warn: ignore, error: ignore, child: () => quiet };
   const log = history.listenTo(quiet);
   for (const shard of [1, 2]) log.info('role changed', { event: 'roleChanged', shard });
   log.warn('corrupt', { shard: 3 });
