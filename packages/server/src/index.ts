@@ -1,8 +1,15 @@
 /** A kvorum node, to embed in any Node.js process. */
 export { type ErrorCode, type ErrorDetails, KvorumError } from '@kvorum/protocol';
+export type { RecoverOptions } from './backup/recover-keyspace.js';
+export type { BrokenShard, KeyspaceRecovery, SurvivingCopy } from './backup/recovery-plan.js';
 export type { MissingKeyspace } from './storage/backup-format.js';
 export { raiseByDefault } from './storage/restored-state.js';
-export { type BackedUpKeyspace, type BackupContent, verifyBackup } from './storage/verify-backup.js';
+export {
+  type BackedUpKeyspace,
+  type BackedUpShard,
+  type BackupContent,
+  verifyBackup,
+} from './storage/verify-backup.js';
 export { checkFiles, type FilesCheck } from './node/check-files.js';
 export type {
   ClusterHealth,

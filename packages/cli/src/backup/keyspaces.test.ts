@@ -138,7 +138,7 @@ test('recover keeps every keyspace of which a copy survives, also on another mac
   assert.ok(((await node.cluster.keyspaces.describe(own)).shards[0]?.id ?? 0) > 1_000_000);
 
   const saved = await type(`recover --save ${dirOf('saved')} --data-dir ${dirOf(2)}`);
-  await type(`${lineIn(saved, /^ {2}(kvorum keyspace restore .*) NAME$/m)} ${elsewhere} -e ${clientAddress}`);
+  await type(`${lineIn(done, /^ {2}(kvorum keyspace restore .*)$/m)} ${lineIn(saved, /^ {2}(--with .*)$/m)}`);
   assert.deepEqual(await contentOf(node, elsewhere), [30, BILLION + 31, elsewhere]);
   await assert.rejects(contentOf(node, lost), { code: 'UNAVAILABLE' });
 });

@@ -67,16 +67,18 @@ export class OpeningKeyspaces {
   #check(opening: Opening, states: readonly SeenKeyspace[]) {
     const { name } = opening;
     const found = states.find((one) => one.name === name);
-    const shard = found?.shards.find(({ id }) => id === opening.shard);
-    if (found === undefined || shard === undefined || found.state === 'dropping')
+    const last = found?.shards.find(({ id }) => id === opening.shard);
+    if (found === undefined || last === undefined || found.state === 'dropping')
       throw unfinished(
         name,
         'it was dropped meanwhile, or another restore of it has begun',
         'To see which: kvorum keyspace list',
       );
+    const moving = found.shards.filter(({ planned, replicas }) => String(planned) !== String(replicas));
+    const shard = found.shards.find(({ leader }) => leader === null) ?? moving[0] ?? last;
     if (found.state === 'restoring') return { name, shard };
     this.#opening.delete(opening);
-    opening.onOpen(shard.replicas);
+    opening.onOpen([...new Set(found.shards.flatMap(({ replicas }) => replicas))].sort((a, b) => a - b));
     return undefined;
   }
 }

@@ -4,7 +4,7 @@ import { describeSetting, settingNames } from '../config/setting-rows.js';
 import type { Settings } from '../config/settings.js';
 import { formatAddress } from '@kvorum/server/options/address.js';
 import { counted } from '@kvorum/server/internal/cluster/health/words.js';
-import { keyspaceRestoreLines } from './backup-report.js';
+import { keyspaceRestoreLines, MISSING_SLOTS_ADVICE, missingSlotsLine } from './backup-report.js';
 import { shellWord } from '@kvorum/server/options/shell-word.js';
 
 export interface RestoreContext {
@@ -57,6 +57,8 @@ function keyspaceSteps({ keyspace, keyspaces, missing }: RestoredNode, context: 
     `  ${commandName} keyspace restore OTHER-FILE NAME`,
     `  ${commandName} keyspace drop NAME`,
   ];
+  const partial = keyspaces.flatMap(missingSlotsLine);
+  if (partial.length > 0) load.push(...partial, MISSING_SLOTS_ADVICE);
   return [...(names.length === 0 ? [] : load), ...(missing.length === 0 ? [] : lacking)];
 }
 

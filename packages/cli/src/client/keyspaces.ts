@@ -38,11 +38,42 @@ const loadedKeyspace = z.object({
   bumpedRevision: z.number(),
 });
 
+const nodeIds = z.array(z.number());
+
+const recovery = z.object({
+  name: z.string(),
+  isSharded: z.boolean(),
+  shardCount: z.number(),
+  shards: z.array(
+    z.object({
+      id: z.number(),
+      slots: z.tuple([z.number(), z.number()]),
+      lostNodes: nodeIds,
+      copies: z.array(
+        z.object({
+          nodeId: z.number(),
+          lastIndex: z.number(),
+          lastTerm: z.number(),
+          revision: z.number(),
+          keys: z.number(),
+          isCorrupt: z.boolean(),
+        }),
+      ),
+      damaged: nodeIds,
+      successor: z.object({ replicas: nodeIds, planned: nodeIds }).nullable(),
+    }),
+  ),
+  otherKeyspaces: z.array(z.string()),
+});
+
+/** A survey waits for replicas that are being opened, and a recovery makes three of them. */
+const RECOVERY_MS = 30_000;
 /** How long a node may take no data, and how long it may need after the last: it reads the whole store once more. */
 const UPLOAD_IDLE_MS = 300_000;
 
 export type LoadedKeyspace = z.infer<typeof loadedKeyspace>;
 export type SeenLocation = z.infer<typeof keyLocation>;
+export type SeenRecovery = z.infer<typeof recovery>;
 export type SeenRebalance = z.infer<typeof rebalance>;
 
 export function fetchKeyspaces(
@@ -82,14 +113,32 @@ export async function dropKeyspace(terminal: Terminal, flags: ConnectionFlags, n
   return (await askCluster(terminal, flags, 'DELETE', target, z.looseObject({}))).raw;
 }
 
+/** Without `query`, it changes nothing. */
+export function askRecovery(
+  terminal: Terminal,
+  flags: ConnectionFlags,
+  name: string,
+  query?: Parameters<typeof withQuery>[1],
+): Promise<ShownAnswer<SeenRecovery>> {
+  const target = withQuery('/recover', { keyspace: name, ...query });
+  return askCluster(
+    terminal,
+    { ...flags, timeout: RECOVERY_MS },
+    query === undefined ? 'GET' : 'POST',
+    target,
+    recovery,
+  );
+}
+
 /** @param body opens a backup from its beginning */
 export async function uploadKeyspace(
   terminal: Terminal,
-  flags: ConnectionFlags & { readonly bumpRevision?: number },
+  flags: ConnectionFlags & { readonly bumpRevision?: number; readonly allowMissing?: boolean; readonly shard?: number },
   name: string,
   body: () => AsyncIterable<Uint8Array>,
 ): Promise<LoadedKeyspace> {
-  const target = withQuery('/restore', { keyspace: name, bumpRevision: flags.bumpRevision });
+  const { bumpRevision, allowMissing, shard } = flags;
+  const target = withQuery('/restore', { keyspace: name, bumpRevision, allowMissing, shard });
   const unknownHint = `The keyspace ${name} may not be restored. Type the command again.`;
   const request = { method: 'POST', target, waitMs: UPLOAD_IDLE_MS, body, unknownHint } as const;
   const answer = await askAny(readEndpoints(flags, terminal.env), request);

@@ -38,7 +38,7 @@ export function backupCommand(terminal: Terminal): Command {
     .summary('back up a running cluster')
     .usage('[options] <file>')
     .description(
-      'Writes all keyspaces with their history, each at one revision, to a file. Verifies the backup, and creates the file only when it is complete.',
+      'Writes all keyspaces with their history, each shard at one revision, to a file. Verifies the backup, and creates the file only when it is complete.',
     )
     .argument('<file>', 'the file to write, or "-" for standard output')
     .option(
@@ -46,7 +46,10 @@ export function backupCommand(terminal: Terminal): Command {
       'back up the local data of the connected node: needs no quorum, but the data can be out of date',
     )
     .option('--keyspace <name>', 'save only this keyspace (default: all, whatever KVORUM_KEYSPACE says)')
-    .option('--skip-unavailable', 'leave out keyspaces that do not answer or wait for a restore, instead of failing')
+    .option(
+      '--skip-unavailable',
+      'leave out keyspaces and shards that do not answer or wait for a restore, instead of failing',
+    )
     .option('--force', 'replace an existing file');
   addClientFlags(command, "time limit for the backup to start (default: the node's requestTimeoutMs)")
     .addHelpText('after', EXAMPLES)

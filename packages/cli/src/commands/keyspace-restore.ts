@@ -1,20 +1,28 @@
 /** `kvorum keyspace restore`: loads keyspaces from a backup into a running cluster. */
-import type { BackedUpKeyspace, BackupContent } from '@kvorum/server';
 import { counted, listed } from '@kvorum/server/internal/cluster/health/words.js';
+import { slotsText } from '@kvorum/server/internal/storage/slot-ranges.js';
 import { shellWord } from '@kvorum/server/options/shell-word.js';
 import { Command } from 'commander';
-import { backupBytes, readBackupFile, verifyBackupFile } from '../backup/backup-file.js';
+import { MISSING_SLOTS_ADVICE, missingSlotsLine } from '../backup/backup-report.js';
+import {
+  type CheckedBackup,
+  checkBackup,
+  type FoundKeyspace,
+  findKeyspace,
+  sendKeyspace,
+} from '../backup/backup-parts.js';
 import { OpeningKeyspaces } from '../backup/opening-keyspaces.js';
-import { fetchKeyspaces, uploadKeyspace } from '../client/keyspaces.js';
+import { fetchKeyspaces } from '../client/keyspaces.js';
 import { CommandError, usageError } from '../command-error.js';
 import { printJson, printLine } from '../output.js';
-import { showBytes, showProgress } from '../progress.js';
 import type { Terminal } from '../terminal.js';
 import { addClientFlags, type ClientFlags } from './client-flags.js';
 import { bumpOption } from './restore.js';
 
 interface RestoreFlags extends ClientFlags {
   readonly bumpRevision?: number;
+  readonly with?: readonly string[];
+  readonly allowMissing?: boolean;
 }
 
 /** Keyspaces that may be waiting for their other replicas. Until then they take room on the node that got them. */
@@ -24,6 +32,7 @@ const EXAMPLES = `
 Examples:
   kvorum keyspace restore kvorum.backup
   kvorum keyspace restore kvorum.backup sessions
+  kvorum keyspace restore recovered.backup --with node5.backup --with node6.backup
 
 If the command is interrupted, type it again.`;
 
@@ -35,6 +44,12 @@ export function keyspaceRestoreCommand(terminal: Terminal): Command {
     )
     .argument('<file>', 'the backup file')
     .argument('[name]', 'one keyspace, which must be restoring or not exist (default: all that are restoring)')
+    .option(
+      '--with <file>',
+      'another backup of the same cluster: each shard comes from the file with its newest copy; repeatable',
+      (file: string, before: readonly string[] | undefined) => [...(before ?? []), file],
+    )
+    .option('--allow-missing', 'restore a sharded keyspace although slots are missing; they begin empty')
     .addOption(bumpOption());
   return addClientFlags(command, 'give up if a loaded keyspace has no leader for this time (default: 30s)')
     .addHelpText('after', EXAMPLES)
@@ -43,13 +58,24 @@ export function keyspaceRestoreCommand(terminal: Terminal): Command {
 
 async function restore(terminal: Terminal, file: string, name: string | undefined, flags: RestoreFlags): Promise<void> {
   const isJson = flags.json === true;
-  const { manifestRecord } = await import('@kvorum/server/internal/storage/backup-format.js');
-  const content = await verifyBackupFile(terminal, file, await backupBytes(file), isJson);
+  const backups: CheckedBackup[] = [];
+  for (const one of [file, ...(flags.with ?? [])]) backups.push(await checkBackup(terminal, one, isJson));
+  const found = [...new Set(backups.flatMap(({ keyspaces }) => keyspaces.map((one) => one.name)))].flatMap(
+    (one) => findKeyspace(backups, one) ?? [],
+  );
   const states = new Map((await fetchKeyspaces(terminal, flags)).shown.keyspaces.map((one) => [one.name, one.state]));
   const chosen =
     name === undefined
-      ? content.keyspaces.filter((one) => states.get(one.name) === 'restoring')
-      : [named(content, file, name)];
+      ? found.filter((one) => states.get(one.name) === 'restoring')
+      : [named(backups, found, file, name)];
+  const partial = chosen.flatMap(missingSlotsLine);
+  if (partial.length > 0 && flags.allowMissing !== true) {
+    const hint = [...partial, MISSING_SLOTS_ADVICE].join('\n');
+    throw new CommandError('failed', 'nothing was restored, because slots are missing', {
+      code: 'SLOTS_MISSING',
+      hint,
+    });
+  }
   const restored: object[] = [];
   const say = (line: string): void => {
     if (!isJson) printLine(terminal.stdout, line);
@@ -57,31 +83,29 @@ async function restore(terminal: Terminal, file: string, name: string | undefine
   const opening = new OpeningKeyspaces(terminal, flags);
   for (const keyspace of chosen) {
     await opening.waitUntilAtMost(OPENING_MAX - 1);
-    const { offset, bytes, records } = keyspace;
-    const progress = showProgress(terminal, {
-      label: `sending ${keyspace.name}`,
-      total: bytes,
-      show: showBytes,
-      isJson,
-    });
-    async function* backup(): AsyncGenerator<Uint8Array> {
-      yield manifestRecord([keyspace]);
-      yield* readBackupFile(file, progress, { start: offset, end: offset + bytes - 1 });
-    }
-    const loaded = await uploadKeyspace(terminal, flags, keyspace.name, backup).finally(() => progress.stop());
+    const { shards, missingSlots, isSharded } = keyspace;
+    const records = shards.reduce((sum, shard) => sum + shard.records, 0);
+    const loaded = await sendKeyspace(terminal, flags, keyspace);
     opening.add(loaded, (nodes) => {
-      restored.push({ ...loaded, records, replicas: nodes });
+      restored.push({ ...loaded, records, replicas: nodes, emptySlots: missingSlots.map(({ slots }) => slots) });
       const where = `${nodes.length === 1 ? 'node' : 'nodes'} ${listed(nodes.map(String), 'and')}`;
-      say(
-        `ok, restored ${loaded.name} on ${where}: ${counted(records, 'record')}, revision ${loaded.revision}, now ${loaded.bumpedRevision}`,
-      );
+      const state =
+        isSharded === true
+          ? counted(shards.length + missingSlots.length, 'shard')
+          : `revision ${loaded.revision}, now ${loaded.bumpedRevision}`;
+      say(`ok, restored ${loaded.name} on ${where}: ${counted(records, 'record')}, ${state}`);
+      for (const from of backups.length > 1 ? backups : []) {
+        const slots = shards.flatMap((shard) => (shard.file === from.file ? [shard.slots] : []));
+        if (slots.length > 0) say(`  from ${from.file}${isSharded === true ? `: ${slotsText(slots)}` : ''}`);
+      }
+      if (missingSlots.length > 0) say(`  empty: ${slotsText(missingSlots.map(({ slots }) => slots))}`);
     });
   }
   await opening.waitUntilAtMost(0);
 
   const isChosen = (one: string): boolean => chosen.some((keyspace) => keyspace.name === one);
   const waiting = [...states].flatMap(([one, state]) => (state === 'restoring' && !isChosen(one) ? one : []));
-  const absent = content.keyspaces.flatMap((one) => (states.has(one.name) || isChosen(one.name) ? [] : one.name));
+  const absent = found.flatMap((one) => (states.has(one.name) || isChosen(one.name) ? [] : one.name));
   if (name === undefined) {
     const notes = [
       ...absent.map(
@@ -101,7 +125,13 @@ async function restore(terminal: Terminal, file: string, name: string | undefine
   if (isJson) printJson(terminal.stdout, { file, restored, stillRestoring: waiting });
 }
 
-function named({ keyspaces, missing }: BackupContent, file: string, name: string): BackedUpKeyspace {
+function named(
+  backups: readonly CheckedBackup[],
+  keyspaces: readonly FoundKeyspace[],
+  file: string,
+  name: string,
+): FoundKeyspace {
+  const missing = backups.flatMap((backup) => backup.missing);
   if (name === 'default')
     throw usageError(
       'the keyspace default is restored offline, into a new cluster',

@@ -1,6 +1,6 @@
 /**
  * `kvorum recover`: continues a cluster that has lost its majority for good. Works offline, on the data directories of
- * stopped nodes.
+ * stopped nodes. With `--keyspace`, it repairs shards of a running cluster instead.
  */
 import { existsSync } from 'node:fs';
 import { Command, InvalidArgumentError, Option } from 'commander';
@@ -8,20 +8,20 @@ import { CommandError, usageError } from '../command-error.js';
 import { explainRecoveryFailure } from '../recovery/recovery-failures.js';
 import { formatPlan, formatRecovered, formatSaved } from '../recovery/format-plan.js';
 import { printJson, printLines } from '../output.js';
+import { type OnlineFlags, recoverKeyspace } from '../recovery/recover-keyspace.js';
 import type { Terminal } from '../terminal.js';
+import { addClientFlags } from './client-flags.js';
 
-interface RecoverFlags {
-  readonly plan?: boolean;
+interface RecoverFlags extends OnlineFlags {
   readonly apply?: boolean;
   readonly save?: string;
-  readonly dataDir: readonly string[];
-  readonly bumpRevision?: number;
-  readonly acceptCorrupt?: boolean;
-  readonly json?: boolean;
+  readonly dataDir?: readonly string[];
 }
 
 const EXAMPLES = `
 Examples:
+  kvorum recover --keyspace sessions
+  kvorum recover --keyspace sessions --from kvorum.backup --yes
   kvorum recover --plan --data-dir /data/4 --data-dir /data/5
   kvorum recover --apply --data-dir /data/4
   kvorum recover --save survivor.backup --data-dir /data/6
@@ -34,10 +34,10 @@ export function recoverCommand(terminal: Terminal): Command {
     'data directory of a stopped node; repeat it for each surviving node, so that the newest data is found',
   );
   directories.argParser((path: string, before: readonly string[] | undefined) => [...(before ?? []), path]);
-  return new Command('recover')
-    .summary('recover a cluster that has lost a majority of its nodes')
+  const command = new Command('recover')
+    .summary('recover a cluster or a keyspace that has lost its majority')
     .description(
-      'Last resort when a majority of the voters is lost for good. Stop the surviving nodes, run --plan to find the data directory with the newest data, then --apply to rebuild the cluster from it.',
+      'Last resort when a majority of the voters is lost for good. Stop the surviving nodes, run --plan to find the data directory with the newest data, then --apply to rebuild the cluster from it. If the cluster still runs, and only shards of a keyspace have lost their majority, use --keyspace and stop nothing else.',
     )
     .option('--plan', 'show what can be recovered and what would be lost; changes nothing')
     .option(
@@ -48,20 +48,41 @@ export function recoverCommand(terminal: Terminal): Command {
       '--save <file>',
       'write the keyspaces other than default to a new backup file, for kvorum keyspace restore; changes nothing else',
     )
-    .addOption(directories.makeOptionMandatory())
+    .addOption(directories)
+    .addOption(
+      new Option(
+        '--keyspace <name>',
+        'repair the shards of this keyspace in the running cluster, and remove their lost nodes for good; shows the plan and asks first',
+      ).conflicts(['dataDir', 'apply', 'save']),
+    )
+    .addOption(
+      new Option('--from <file>', 'with --keyspace: load shards without a surviving copy from this backup').conflicts(
+        'empty',
+      ),
+    )
+    .option('--empty', 'with --keyspace: let shards without a surviving copy begin without keys')
+    .option('-y, --yes', 'with --keyspace: do not ask')
     .option(
       '--bump-revision <n>',
       'skip this many revisions, so that none is used twice; keep the default unless more writes than that may be lost (default: 1000000000)',
       parseCount,
     )
-    .option('--accept-corrupt', 'use a copy of the data that is marked as corrupt, if there is no better copy')
-    .option('--json', 'print JSON')
+    .option('--accept-corrupt', 'use a copy of the data that is marked as corrupt, if there is no better copy');
+  return addClientFlags(command, 'with --keyspace: give up if the cluster does not answer for this time (default: 30s)')
     .addHelpText('after', EXAMPLES)
-    .action((flags: RecoverFlags) => recover(terminal, flags));
+    .action((flags: RecoverFlags) =>
+      flags.keyspace === undefined ? recover(terminal, flags) : recoverKeyspace(terminal, flags.keyspace, flags),
+    );
 }
 
 async function recover({ stdout, commandName }: Terminal, flags: RecoverFlags): Promise<void> {
   const { dataDir: dataDirs, bumpRevision: raiseBy, acceptCorrupt, save: file } = flags;
+  if (dataDirs === undefined)
+    throw usageError(
+      'name the data directories of the stopped nodes with --data-dir, or a keyspace of the running cluster with --keyspace',
+    );
+  const online = (['from', 'empty', 'yes', 'endpoint', 'endpoints'] as const).find((flag) => flags[flag] !== undefined);
+  if (online !== undefined) throw usageError(`--${online} needs --keyspace, and cannot be combined with --data-dir`);
   if ([flags.plan, flags.apply, file].filter((mode) => mode !== undefined).length !== 1) {
     throw new CommandError('usage', `use either --plan or --apply${file === undefined ? '' : ' or --save'}`, {
       hint: 'Start with --plan, which changes nothing.',
@@ -79,7 +100,7 @@ async function recover({ stdout, commandName }: Terminal, flags: RecoverFlags): 
     } else if (file !== undefined) {
       const saved = await saveRecoverable({ dataDirs, acceptCorrupt, file });
       if (flags.json === true) printJson(stdout, { file, ...saved });
-      else printLines(stdout, formatSaved(saved, file, commandName));
+      else printLines(stdout, formatSaved(saved, file));
     } else {
       const recovered = await applyRecovery({ dataDirs, raiseBy, acceptCorrupt });
       if (flags.json === true) printJson(stdout, recovered);

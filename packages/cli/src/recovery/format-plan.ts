@@ -1,8 +1,9 @@
 /** What `kvorum recover` prints. Its commands can be typed as they are. */
 import type { RecoveredNode, RecoveryPlan } from '@kvorum/server';
 import { counted } from '@kvorum/server/internal/cluster/health/words.js';
+import { ALL_SLOTS, type Slots, slotsText, areSameSlots } from '@kvorum/server/internal/storage/slot-ranges.js';
 import { shellWord } from '@kvorum/server/options/shell-word.js';
-import { keyspaceRestoreLines } from '../backup/backup-report.js';
+import { keyspaceRestoreLines, MISSING_SLOTS_ADVICE, missingSlotsLine } from '../backup/backup-report.js';
 import { describeSetting, settingNames } from '../config/setting-rows.js';
 import { formatTable } from '../output.js';
 
@@ -75,7 +76,6 @@ export function formatRecovered(recovered: RecoveredNode, commandName: string, b
 export function formatSaved(
   saved: Pick<RecoveryPlan, 'keyspaces' | 'directories' | 'unreadable'>,
   file: string,
-  commandName: string,
 ): readonly string[] {
   const { keyspaces, directories, unreadable } = saved;
   const found = keyspaces.filter(({ copy }) => copy !== undefined);
@@ -83,10 +83,10 @@ export function formatSaved(
   return [
     found.length === 0
       ? 'ok, nothing to save: no keyspace but default has a usable copy here'
-      : `ok, ${file}: ${counted(found.length, 'keyspace')}, verified`,
+      : `ok, ${file}: ${counted(new Set(found.map(({ name }) => name)).size, 'keyspace')}, verified`,
     ...(found.length === 0 ? [] : copyTable(found)),
     ...keyspaces.flatMap((one) =>
-      one.copy === undefined && one.isCorrupt ? `The keyspace ${one.name} is missing: ${one.problem}.` : [],
+      one.copy === undefined && one.isCorrupt ? `The keyspace ${shardName(one)} is missing: ${one.problem}.` : [],
     ),
     ...lost.map((one) => `The keyspace ${nameOf(one)} in ${one.path} cannot be used: ${one.problem}`),
     ...unreadable.map(({ path, problem }) => `${path} cannot be used: ${problem}`),
@@ -94,9 +94,9 @@ export function formatSaved(
       ? []
       : [
           '',
-          'Of several copies of a keyspace, the newest has the highest TERM, and then the highest LAST ENTRY.',
-          'Load each keyspace whose newest copy is in this file, with its name in place of NAME:',
-          ...keyspaceRestoreLines({ commandName, file, name: 'NAME', bump: undefined, address: undefined }),
+          'Copy this file to the recovered node. When you load the keyspaces there with kvorum keyspace restore, add:',
+          `  --with ${shellWord(file)}`,
+          'Each shard then comes from the file with its newest copy. If the recovery wrote no recovered.backup, load this file in its place.',
         ]),
   ];
 }
@@ -107,10 +107,14 @@ function keyspaceLines(keyspaces: RecoveryPlan['keyspaces'], commandName: string
     found.length === 0
       ? []
       : ['', 'These keyspaces go to a backup file, which you load when the cluster runs again:', ...copyTable(found)];
-  for (const { name, isUnlisted } of found)
-    if (isUnlisted) lines.push(`The list of keyspaces here is too old to have ${name}, but its data comes back.`);
-  for (const one of keyspaces)
-    if (one.copy === undefined) lines.push(`The keyspace ${one.name} will wait for a restore: ${one.problem}.`);
+  for (const name of new Set(found.flatMap((one) => (one.isUnlisted ? one.name : []))))
+    lines.push(`The list of keyspaces here is too old to have ${name}, but its data comes back.`);
+  const without = keyspaces.filter(({ copy }) => copy === undefined);
+  for (const { name, slots, problem } of without) {
+    const what = isWhole(slots) ? 'will wait for a restore' : `will lack the ${slotsText([slots])}`;
+    lines.push(`The keyspace ${name} ${what}: ${problem}.`);
+  }
+  if (without.some(({ slots }) => !isWhole(slots))) lines.push(MISSING_SLOTS_ADVICE);
   if (!keyspaces.some(({ otherNodes }) => otherNodes.length > 0)) return lines;
   return [
     ...lines,
@@ -120,12 +124,12 @@ function keyspaceLines(keyspaces: RecoveryPlan['keyspaces'], commandName: string
 }
 
 function copyTable(keyspaces: RecoveryPlan['keyspaces']): readonly string[] {
-  const rows = keyspaces.flatMap(({ name, copy, otherNodes }) =>
+  const rows = keyspaces.flatMap(({ name, slots, copy, otherNodes }) =>
     copy === undefined
       ? []
       : [
           [
-            name,
+            shardName({ name, slots }),
             copy.path,
             ...[copy.lastIndex, copy.lastTerm, copy.revision, copy.keys].map(String),
             listOf(otherNodes),
@@ -144,10 +148,13 @@ function loadLines(
   if (saved === undefined) return [];
   const { file, keyspaces, missing } = saved;
   const address = addresses.advertiseClientAddress ?? addresses.clientAddress;
-  const rows = keyspaces.map(({ name, lastIndex, lastTerm, revision }) => [
-    name,
-    ...[lastIndex, lastTerm, revision].map(String),
-  ]);
+  const rows = keyspaces.flatMap(({ name, shards }) =>
+    shards.map(({ slots, lastIndex, lastTerm, revision }) => [
+      shardName({ name, slots }),
+      ...[lastIndex, lastTerm, revision].map(String),
+    ]),
+  );
+  const partial = keyspaces.flatMap(missingSlotsLine);
   const held = [
     `These keyspaces are in ${file}:`,
     ...formatTable(['KEYSPACE', 'LAST ENTRY', 'TERM', 'REVISION'], rows).map((line) => `  ${line}`),
@@ -161,9 +168,11 @@ function loadLines(
     '',
     ...(keyspaces.length === 0 ? [] : held),
     ...missing.map(({ name, problem }) => `The keyspace ${name} waits for a restore: ${problem}.`),
-    'A surviving node whose directory was not given may have a missing keyspace, or a newer copy of one. Do not empty its directory. Before you load any keyspace, type this there, while that node is stopped:',
+    ...partial,
+    'A surviving node whose directory was not given may have a missing keyspace or shard, or a newer copy of one. Do not empty its directory. Before you load any keyspace, type this there, while that node is stopped:',
     saveLine(commandName),
-    ...(keyspaces.length === 0 ? [] : load),
+    ...load,
+    ...(partial.length === 0 ? [] : [MISSING_SLOTS_ADVICE]),
     ...(missing.length === 0 ? [] : [withoutCopy]),
   ];
 }
@@ -172,8 +181,16 @@ function saveLine(commandName: string): string {
   return `  ${commandName} recover --save survivor.backup --data-dir DIRECTORY-OF-THAT-NODE`;
 }
 
-function nameOf({ shard, keyspace }: { readonly shard: number; readonly keyspace: string }): string {
-  return keyspace === '' ? `(shard ${shard})` : keyspace;
+function nameOf(of: { readonly shard: number; readonly keyspace: string; readonly slots?: Slots }): string {
+  return of.keyspace === '' ? `(shard ${of.shard})` : shardName({ name: of.keyspace, slots: of.slots ?? ALL_SLOTS });
+}
+
+function shardName({ name, slots }: { readonly name: string; readonly slots: Slots }): string {
+  return isWhole(slots) ? name : `${name} (${slotsText([slots])})`;
+}
+
+function isWhole(slots: Slots): boolean {
+  return areSameSlots(slots, ALL_SLOTS);
 }
 
 export function dataDirFlags(paths: readonly string[]): string {

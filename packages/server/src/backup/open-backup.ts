@@ -1,6 +1,5 @@
-/** Makes a backup of a running cluster: one keyspace after the other, each from a node that holds it. */
-import { assert } from '@kvorum/core/base/assert.js';
-import { KvorumError } from '@kvorum/protocol';
+/** Makes a backup of a running cluster: one shard after the other, each from a node that holds it. */
+import { KvorumError, slotOf } from '@kvorum/protocol';
 import type { Env } from '../env/env.js';
 import { waitUntil } from '../env/wait-until.js';
 import { RegistryError } from '../membership/registry/registry-error.js';
@@ -16,12 +15,11 @@ import {
   missingRecord,
   shardRecord,
 } from '../storage/backup-format.js';
+import { ALL_SLOTS, type Slots, slotsText, areSameSlots } from '../storage/slot-ranges.js';
 
 /** How long a backup waits for another one that reads the same replica. `kvorum backup` waits twice as long. */
 const BUSY_MS_MAX = 30_000;
 const BUSY_PAUSE_MS = 200;
-/** Any key will do to find out whether a keyspace answers. */
-const PROBE_KEY = Uint8Array.of(0);
 
 export interface BackupDeps {
   readonly env: Pick<Env, 'clock'>;
@@ -29,14 +27,16 @@ export interface BackupDeps {
   readonly registry: Pick<RegistryStore, 'read'>;
 }
 
+/** One shard. */
 interface Source extends KeyspaceSettings {
+  readonly slots: Slots;
   /** So that another keyspace of the same name is noticed. */
   readonly historyId: string | undefined;
   /** Undefined while it waits for its restore. */
   readonly shard: number | undefined;
 }
 
-const defaultSource: Source = { ...DEFAULT_PART, historyId: undefined };
+const defaultSource: Source = { ...DEFAULT_PART, slots: ALL_SLOTS, historyId: undefined };
 
 /** Rejects with a `KvorumError`, before the first byte, if a keyspace is not available. */
 export async function openBackup(deps: BackupDeps, options: BackupOptions, caller: Call['caller']): Promise<Backup> {
@@ -54,8 +54,10 @@ class RunningBackup {
   readonly #options: BackupOptions;
   readonly #caller: Call['caller'];
   readonly #opened = new Map<Source, Backup>();
-  /** The records that take the place of a keyspace's data. */
+  /** The records that take the place of a shard's data. */
   readonly #leftOut = new Map<Source, Uint8Array>();
+  /** Keyspaces that were dropped during the backup. */
+  readonly #dropped = new Set<string>();
   #isClosed = false;
 
   constructor(deps: BackupDeps, options: BackupOptions, caller: Call['caller']) {
@@ -84,12 +86,19 @@ class RunningBackup {
 
   async *#chunks(sources: readonly Source[]): AsyncGenerator<Uint8Array> {
     try {
-      yield manifestRecord(sources);
+      yield manifestRecord(sources.filter(({ slots }) => slots[0] === 0));
+      let ended: string | undefined;
       for (const source of sources) {
-        if (!this.#leftOut.has(source) && !this.#opened.has(source))
+        if (source.name === ended) continue;
+        if (!this.#dropped.has(source.name) && !this.#leftOut.has(source) && !this.#opened.has(source))
           await this.#openWhenFree(source).catch(this.#leaveOut(source));
         if (this.#isClosed) throw new KvorumError('UNAVAILABLE', 'the backup was closed before its end');
-        yield this.#leftOut.get(source) ?? shardRecord(source.name, source.shard ?? 0);
+        if (this.#dropped.has(source.name)) {
+          ended = source.name;
+          yield droppedRecord(source.name);
+          continue;
+        }
+        yield this.#leftOut.get(source) ?? shardRecord(source.name, source.shard ?? 0, source.slots);
         yield* this.#opened.get(source)?.chunks ?? [];
       }
     } finally {
@@ -97,7 +106,7 @@ class RunningBackup {
     }
   }
 
-  /** The keyspaces to save beside `default`, by name. */
+  /** The shards to save beside `default`, by keyspace and slots. */
   async #findPlaced(): Promise<readonly Source[]> {
     const { registry } = this.#deps;
     const { keyspace, consistency, skipUnavailable } = this.#options;
@@ -118,9 +127,14 @@ class RunningBackup {
       const message = `unknown keyspace ${JSON.stringify(String(keyspace).slice(0, 64))}; to see all: kvorum keyspace list`;
       throw new KvorumError('KEYSPACE_NOT_FOUND', message, { field: 'keyspace' });
     }
-    return rows.map(({ name, replicas, isSharded, id, state, shards }) => {
-      assert(shards.length <= 1, 'a keyspace has one shard');
-      return { name, replicas, isSharded, historyId: String(id), shard: state === 'active' ? shards[0] : undefined };
+    return rows.flatMap(({ name, replicas, isSharded, id, state, shards }): readonly Source[] => {
+      const keyspace = { name, replicas, isSharded, historyId: String(id) };
+      if (state !== 'active') return [{ ...keyspace, shard: undefined, slots: ALL_SLOTS }];
+      return shards.map((shard) => {
+        const slots = placement.shards.get(shard)?.slots;
+        if (slots !== undefined) return { ...keyspace, shard, slots };
+        throw new KvorumError('UNAVAILABLE', `this node cannot read where keyspace ${name} is: see its log`);
+      });
     });
   }
 
@@ -128,7 +142,11 @@ class RunningBackup {
     if (source.shard === undefined)
       throw new KvorumError('UNAVAILABLE', `it waits for its data (kvorum keyspace restore FILE ${source.name})`);
     const { consistency = 'linearizable' } = this.#options;
-    await this.#deps.execute(operations.get, { key: PROBE_KEY, options: { consistency } }, this.#callTo(source));
+    await this.#deps.execute(
+      operations.get,
+      { key: keyIn(source.slots), options: { consistency } },
+      this.#callTo(source),
+    );
   }
 
   async #open(source: Source): Promise<Backup> {
@@ -151,8 +169,9 @@ class RunningBackup {
     }
   }
 
-  #callTo({ name, historyId }: Source): Call {
-    return { keyspace: name, caller: this.#caller, timeoutMs: this.#options.timeoutMs, historyId };
+  #callTo({ name, historyId, isSharded, slots }: Source): Call {
+    const slot = isSharded === true ? slots[0] : undefined;
+    return { keyspace: name, caller: this.#caller, timeoutMs: this.#options.timeoutMs, historyId, slot };
   }
 
   /** Handles an error of a keyspace: notes why the backup lacks it, or throws if the backup must fail. */
@@ -163,19 +182,30 @@ class RunningBackup {
         !(error instanceof KvorumError) || error.code === 'INVALID_ARGUMENT' || error.code === 'STOPPED';
       if (isOfRequest || isBusy(error) || (source === defaultSource && skipUnavailable !== true)) throw error;
       const { code, message: problem, details } = error;
-      const failure = `cannot back up the keyspace ${source.name}: ${problem}`;
-      if (keyspace !== undefined) throw new KvorumError(code, failure, details, error);
-      if (code === 'KEYSPACE_NOT_FOUND' || code === 'HISTORY_CHANGED')
-        this.#leftOut.set(source, droppedRecord(source.name));
-      else if (skipUnavailable === true) this.#leftOut.set(source, missingRecord({ ...source, problem }));
+      const isWhole = areSameSlots(source.slots, ALL_SLOTS);
+      const isDropped = code === 'KEYSPACE_NOT_FOUND' || code === 'HISTORY_CHANGED';
+      const failure = `cannot back up the ${isWhole ? '' : `${slotsText([source.slots])} of the `}keyspace ${source.name}: ${problem}`;
+      if (keyspace !== undefined && (isWhole || isDropped)) throw new KvorumError(code, failure, details, error);
+      if (isDropped) this.#dropped.add(source.name);
+      else if (skipUnavailable === true) this.#leftOut.set(source, missingRecord({ ...source, problem }, source.slots));
       else
         throw new KvorumError(
           code,
-          `${failure}. To save the others without it, add --skip-unavailable`,
+          `${failure}. To save the others without ${isWhole ? 'it' : 'them'}, add --skip-unavailable`,
           details,
           error,
         );
     };
+  }
+}
+
+/** Any of its keys will do to find out whether a shard answers. */
+function keyIn([first, end]: Slots): Uint8Array {
+  // Two bytes reach every slot, and no tag fits into them.
+  for (let number = 0; ; number += 1) {
+    const key = Uint8Array.of(number >> 8, number);
+    const slot = slotOf(key);
+    if (slot >= first && slot < end) return key;
   }
 }
 

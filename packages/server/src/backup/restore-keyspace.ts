@@ -1,22 +1,26 @@
 /**
- * Loads a keyspace from a backup into a running cluster. Its shard is founded on this node, and grows by ordinary moves;
- * the leader of shard 0 opens the keyspace when they are done. Until then it is `restoring` and has served nothing, so
- * another attempt simply ends the shard and begins a new one.
+ * Loads a keyspace from a backup into a running cluster. Its shards are founded on this node, one after the other, and
+ * grow by ordinary moves; the leader of shard 0 opens the keyspace when they are done. Until then it is `restoring` and
+ * has served nothing, so another attempt simply ends the shards and begins new ones.
  */
-import { encodeMeta } from '@kvorum/core/kv/meta.js';
-import { KvorumError } from '@kvorum/protocol';
+import { encodeMeta, INITIAL_META } from '@kvorum/core/kv/meta.js';
+import { KvorumError, slotCount } from '@kvorum/protocol';
 import { explainRegistryError } from '../cluster/member-errors.js';
 import { DiskError, isDiskFull } from '../env/disk.js';
 import type { Env } from '../env/env.js';
 import { randomId } from '../env/random-ids.js';
+import { waitUntil } from '../env/wait-until.js';
 import { checkNewKeyspace, newShardRow } from '../membership/placement/keyspace-changes.js';
 import {
+  haveSameNodes,
   type KeyspaceRow,
+  type Placement,
   type PlacementChange,
   REPLICAS_PER_NODE_MAX,
   shardsHeldBy,
+  successorOf,
 } from '../membership/placement/placement.js';
-import type { Registry } from '../membership/registry/registry.js';
+import { beginSuccessor } from '../membership/recovery/new-epoch.js';
 import { RegistryError } from '../membership/registry/registry-error.js';
 import type { RegistryStore } from '../membership/registry/registry-store.js';
 import { OptionError } from '../options/option-error.js';
@@ -25,11 +29,14 @@ import type { ClockReading } from '../storage/clock-reading.js';
 import { type RevisionStore, StoreError } from '../storage/revision-store.js';
 import { installSnapshot, verifySnapshot } from '../storage/snapshot-decoder.js';
 import { SnapshotError } from '../storage/snapshot-format.js';
-import { type BackupPart, readParts } from '../storage/backup-format.js';
+import { type BackupPart, type MissingPart, readParts } from '../storage/backup-format.js';
+import { type Slots, slotsText, areSameSlots } from '../storage/slot-ranges.js';
 import { checkBump, clockReadingOf, raiseByDefault, restoredMeta } from '../storage/restored-state.js';
+import { beginSuccessors, type RecoverDeps, surveyKeyspace } from './recover-keyspace.js';
+import { bestCopy } from './recovery-plan.js';
 
 export interface RestoreDeps {
-  readonly env: Pick<Env, 'log' | 'random'>;
+  readonly env: Pick<Env, 'clock' | 'log' | 'random'>;
   readonly nodeId: number;
   readonly registry: Pick<RegistryStore, 'local' | 'changePlacement'>;
   /** Rejects unless all nodes know keyspaces. */
@@ -40,28 +47,47 @@ export interface RestoreDeps {
   };
 }
 
+export interface RestoreOptions {
+  /** Added to the revision: 0 to 10^12, default a billion. */
+  readonly bumpRevision?: number | undefined;
+  /** Slots that the backup lacks begin empty. Otherwise such a backup is refused. */
+  readonly allowMissing?: boolean | undefined;
+  /** Loads only the slots of this shard, which a recovery has stopped and of which it has no copy. */
+  readonly shard?: number | undefined;
+}
+
 /** The data is on this node's disk. The keyspace opens when the other nodes have copied it. */
 export interface LoadedKeyspace {
   readonly name: string;
+  /** The last one. */
   readonly shard: number;
-  /** In the backup. */
+  /** In the backup; the highest of its shards. */
   readonly revision: number;
   readonly bumpedRevision: number;
 }
 
-/** Reads and checks all of `backup`. Rejects with a `KvorumError`; then the keyspace has not opened. */
+type Part = BackupPart | MissingPart;
+type Deps = RestoreDeps & RecoverDeps;
+/** Checks the parts before the next one for which `isWanted` holds, and returns that. */
+type SkipTo = (isWanted: (part: Part) => boolean) => Promise<Part | undefined>;
+
+/** Shards that may wait here for their moves, so that this node need not have room for the whole keyspace. */
+const UNPLACED_MAX = 4;
+/** Then the next shard is loaded anyway, before the sender gives up. */
+const PLACING_MS_MAX = 120_000;
+
+/** Reads and checks all of `backup`. Rejects with a `KvorumError`; then nothing of it has opened. */
 export async function restoreKeyspace(
-  deps: RestoreDeps,
+  deps: Deps,
   name: string,
   backup: AsyncIterable<Uint8Array>,
-  bump = raiseByDefault,
+  { bumpRevision: bump = raiseByDefault, allowMissing = false, shard }: RestoreOptions,
 ): Promise<LoadedKeyspace> {
   const parts = readParts(backup);
-  const skipTo = async (wanted?: string): Promise<BackupPart | undefined> => {
+  const skipTo: SkipTo = async (isWanted) => {
     for (let next = await parts.next(); next.done !== true; next = await parts.next()) {
-      if ('problem' in next.value) continue;
-      if (next.value.name === wanted) return next.value;
-      await verifySnapshot(next.value.chunks, next.value.shard);
+      if (isWanted(next.value)) return next.value;
+      if ('chunks' in next.value) await verifySnapshot(next.value.chunks, next.value.shard);
     }
     return undefined;
   };
@@ -70,10 +96,8 @@ export async function restoreKeyspace(
       throw invalid('keyspace', 'the keyspace default is restored offline, into a new cluster: kvorum restore FILE');
     checkBump(bump);
     await deps.requireLevel();
-    const part = await skipTo(name);
-    if (part === undefined)
-      throw invalid('keyspace', `the backup has no keyspace ${JSON.stringify(String(name).slice(0, 64))}`);
-    return await load(deps, part, bump, skipTo);
+    if (shard !== undefined) return await loadSuccessor(deps, name, skipTo, shard, Math.max(1, bump));
+    return await load(deps, name, skipTo, bump, allowMissing);
   } catch (error) {
     throw explain(error);
   } finally {
@@ -81,38 +105,37 @@ export async function restoreKeyspace(
   }
 }
 
-async function load(
-  deps: RestoreDeps,
-  part: BackupPart,
-  bump: number,
-  checkRest: () => Promise<unknown>,
-): Promise<LoadedKeyspace> {
+async function load(deps: Deps, name: string, skipTo: SkipTo, bump: number, allowMissing: boolean) {
   const { env, nodeId, registry } = deps;
-  const { name, replicas, isSharded } = part;
   const id = randomId(env.random.float());
-  const { placement } = await registry.changePlacement((now) => begin(now, { name, id, replicas, isSharded }, nodeId));
-  const [shard = 0] = placement.keyspaces.get(name)?.shards ?? [];
   const requireWanted = (): void => {
     if (registry.local().placement.keyspaces.get(name)?.id !== id) throw superseded(name);
   };
-  async function* chunks(): AsyncGenerator<Uint8Array> {
-    for await (const chunk of part.chunks) {
-      requireWanted();
-      if (deps.nodeLog.isNoSpace) throw noSpace();
-      yield chunk;
-    }
-  }
+  let shard = 0;
   let revision = 0;
   try {
-    await deps.replicas.foundCopy(shard, async (store) => {
-      const content = await installSnapshot(chunks(), part.shard, store);
-      await checkRest();
-      await store.commit({ puts: [], deletes: [], meta: encodeMeta(restoredMeta(content.meta, bump)) });
-      revision = content.meta.currentRevision;
-      return clockReadingOf(content);
-    });
-    requireWanted();
+    for (let end = 0; end < slotCount; ) {
+      const part = usable(name, await skipTo((one) => one.name === name), allowMissing);
+      const { replicas, isSharded, slots } = part;
+      const hasRoom = () => unplaced(registry.local().placement, name) < UNPLACED_MAX;
+      if (end > 0) await waitUntil(env.clock, env.clock.nowMs() + PLACING_MS_MAX, hasRoom);
+      const keyspace = { name, id, replicas, isSharded };
+      const { placement } = await registry.changePlacement((now) => addShard(now.placement, keyspace, slots, nodeId));
+      shard = placement.keyspaces.get(name)?.shards.at(-1) ?? 0;
+      end = slots[1];
+      await deps.replicas.foundCopy(shard, async (store) => {
+        const content = 'chunks' in part ? await install(deps, part, store, requireWanted) : undefined;
+        if (slots[1] === slotCount) await skipTo(() => false);
+        // The other shards are the only hint at how far a missing one had come.
+        const meta = content?.meta ?? { ...INITIAL_META, currentRevision: Math.max(1, revision) };
+        await store.commit({ puts: [], deletes: [], meta: encodeMeta(restoredMeta(meta, bump)) });
+        revision = Math.max(revision, meta.currentRevision);
+        return content && clockReadingOf(content);
+      });
+      requireWanted();
+    }
   } catch (error) {
+    if (shard === 0) throw error;
     requireWanted();
     await giveUp(deps, name, id);
     throw error;
@@ -125,33 +148,94 @@ async function load(
   return { name, shard, revision, bumpedRevision: revision + bump };
 }
 
-/** Takes the place of an earlier attempt. A keyspace that waits for its data keeps its number of replicas. */
-function begin(
-  { placement }: Registry,
+/** If this fails, the successor's row stays unfounded until the next attempt, or a drop, ends it. */
+async function loadSuccessor(deps: Deps, name: string, skipTo: SkipTo, of: number, raiseBy: number) {
+  const { env, nodeId: founder, registry } = deps;
+  const { placement: before } = await registry.read(true);
+  const old = before.shards.get(of);
+  const broken = (await surveyKeyspace(deps, name)).shards.find(({ id }) => id === of);
+  if (old?.isStopped !== true || broken?.successor !== null || bestCopy(broken, false) !== undefined) {
+    const advice = `to see its state: kvorum recover --keyspace ${name} --plan`;
+    throw invalid('shard', `shard ${of} of the keyspace ${name} does not wait for a backup; ${advice}`);
+  }
+  const { isSharded } = before.keyspaces.get(name) ?? {};
+  const part = await skipTo((one) => one.name === name && areSameSlots(one.slots, old.slots));
+  if (part === undefined || 'problem' in part || part.isSharded !== isSharded)
+    throw invalid('body', `the backup has no shard with the ${slotsText([old.slots])} of the keyspace ${name}`);
+  const successors = [{ of, source: 'backup', raiseBy, founder }] as const;
+  const { placement } = await registry.changePlacement((now) => beginSuccessors(now.placement, before, successors));
+  const row = successorOf(placement, of);
+  const requireWanted = (): void => {
+    const isOwn = row?.recovery?.source === 'backup' && row.founders.includes(founder);
+    if (!isOwn || !registry.local().placement.shards.has(row.id)) throw superseded(name);
+  };
+  requireWanted();
+  const loaded = { name, shard: row?.id ?? 0, revision: 0, bumpedRevision: 0 };
+  await deps.replicas.foundCopy(loaded.shard, async (store) => {
+    const content = await install(deps, part, store, requireWanted);
+    await skipTo(() => false);
+    const raised = await beginSuccessor(env.clock, store, { of, raiseBy, firstRevision: old.firstRevision });
+    loaded.revision = content.meta.currentRevision;
+    loaded.bumpedRevision = raised.currentRevision;
+    return clockReadingOf(content);
+  });
+  return loaded;
+}
+
+function usable(name: string, part: Part | undefined, allowMissing: boolean): Part {
+  if (part === undefined || ('problem' in part && part.slots[1] - part.slots[0] === slotCount))
+    throw invalid('keyspace', `the backup has no keyspace ${JSON.stringify(String(name).slice(0, 64))}`);
+  if ('chunks' in part || allowMissing) return part;
+  const message = `the backup lacks the ${slotsText([part.slots])} of the keyspace ${name}. To restore it without their keys, add --allow-missing`;
+  throw invalid('allowMissing', message);
+}
+
+function install({ nodeLog }: RestoreDeps, part: BackupPart, store: RevisionStore, requireWanted: () => void) {
+  async function* chunks(): AsyncGenerator<Uint8Array> {
+    for await (const chunk of part.chunks) {
+      requireWanted();
+      if (nodeLog.isNoSpace) throw noSpace();
+      yield chunk;
+    }
+  }
+  return installSnapshot(chunks(), part.shard, store);
+}
+
+function unplaced({ shards }: Placement, name: string): number {
+  return [...shards.values()].filter((row) => row.keyspace === name && !haveSameNodes(row.voters, row.planned)).length;
+}
+
+/** The first shard takes the place of an earlier attempt. A keyspace that waits for its data keeps its number of replicas. */
+function addShard(
+  placement: Placement,
   keyspace: Pick<KeyspaceRow, 'name' | 'id' | 'replicas' | 'isSharded'>,
+  slots: Slots,
   nodeId: number,
 ): PlacementChange | undefined {
   const { name, id } = keyspace;
   const before = placement.keyspaces.get(name);
-  if (before?.id === id) return undefined;
+  const own = before?.id === id ? before.shards : [];
+  if (own.some((shard) => placement.shards.get(shard)?.slots[0] === slots[0])) return undefined;
+  if (slots[0] > 0 && own.length === 0) throw superseded(name);
   if (before?.state === 'active') {
     const message = `the keyspace ${name} exists, and a restore never overwrites one. To replace it, first delete it with all its keys: kvorum keyspace drop ${name}`;
     throw new KvorumError('KEYSPACE_EXISTS', message, { field: 'keyspace', mayHaveHappened: false });
   }
   if (before?.state !== 'restoring') checkNewKeyspace(placement, keyspace);
-  if (shardsHeldBy(placement, nodeId).filter((row) => row.keyspace !== name).length >= REPLICAS_PER_NODE_MAX) {
+  const endShards = own.length === 0 ? (before?.shards ?? []) : [];
+  if (shardsHeldBy(placement, nodeId).filter((row) => !endShards.includes(row.id)).length >= REPLICAS_PER_NODE_MAX) {
     const message = `node ${nodeId} holds ${REPLICAS_PER_NODE_MAX} replicas, which is the limit; send the backup to another node, or add one`;
     throw new KvorumError('TOO_MANY_REPLICAS', message, { mayHaveHappened: false });
   }
   const shard = placement.nextShardId;
   return {
-    keyspaces: [{ ...keyspace, replicas: (before ?? keyspace).replicas, state: 'restoring', shards: [shard] }],
-    shards: [newShardRow(shard, name, 'copy', [nodeId])],
-    endShards: before?.shards ?? [],
+    keyspaces: [{ ...keyspace, replicas: (before ?? keyspace).replicas, state: 'restoring', shards: [...own, shard] }],
+    shards: [newShardRow(shard, name, 'copy', [nodeId], slots)],
+    endShards,
   };
 }
 
-/** Frees this node of the shard. The name stays taken, so that nobody creates an empty keyspace in its place. */
+/** Frees the nodes of the shards. The name stays taken, so that nobody creates an empty keyspace in its place. */
 async function giveUp({ env, registry }: RestoreDeps, name: string, id: number): Promise<void> {
   try {
     await registry.changePlacement(({ placement }) => {

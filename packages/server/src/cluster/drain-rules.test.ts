@@ -66,7 +66,7 @@ const cases: readonly (readonly [string, Given, string | undefined])[] = [
   [
     'the keyspace has no majority',
     { nodes: 5, on: { a }, lost: [3], down: [2, 3] },
-    'there is no majority to move the replicas of keyspace a. Start nodes 2, 3 again. If they are gone for good: kvorum remove 2, kvorum remove 3, then kvorum keyspace drop a, which deletes its keys',
+    'there is no majority to move the replicas of keyspace a. Start nodes 2, 3 again. If they are gone for good: kvorum recover --keyspace a',
   ],
   [
     'a drop waits for a node that may return',

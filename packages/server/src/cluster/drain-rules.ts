@@ -59,8 +59,8 @@ function withoutMajority(rows: readonly ShardRow[], down: readonly number[], { k
   const ids = [...new Set(down)].sort((a, b) => a - b);
   const [who, they] = ids.length === 1 ? [`node ${ids[0]}`, 'it is'] : [`nodes ${ids.join(', ')}`, 'they are'];
   const kept = rows.filter(({ keyspace }) => keyspaces.get(keyspace)?.state !== 'dropping');
-  const commands = ids.map((id) => `kvorum remove ${id}`);
-  if (kept.length > 0) commands.push(`then kvorum keyspace drop ${nameOf(kept)}, which deletes its keys`);
+  const commands =
+    kept.length > 0 ? [`kvorum recover --keyspace ${nameOf(kept)}`] : ids.map((id) => `kvorum remove ${id}`);
   return `there is no majority to move the replicas of ${keyspacesOf(rows)}. Start ${who} again. If ${they} gone for good: ${commands.join(', ')}`;
 }
 

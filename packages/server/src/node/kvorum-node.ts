@@ -1,6 +1,8 @@
 /** A running node, for programs that embed it. */
 import { assert } from '@kvorum/core/base/assert.js';
-import type { LoadedKeyspace } from '../backup/restore-keyspace.js';
+import type { RecoverOptions } from '../backup/recover-keyspace.js';
+import type { KeyspaceRecovery } from '../backup/recovery-plan.js';
+import type { LoadedKeyspace, RestoreOptions } from '../backup/restore-keyspace.js';
 import type { ClusterService } from '../membership/cluster-service.js';
 import type { Timeout } from '../options/timeout.js';
 import type { RunningNode } from './running-node.js';
@@ -25,10 +27,7 @@ export interface NodeListOptions extends Omit<ListOptions, 'prefix' | 'from'> {
   readonly from?: string | Uint8Array | undefined;
 }
 
-export interface RestoreKeyspaceOptions {
-  /** Added to the revision: 0 to 10^12, default a billion. */
-  readonly bumpRevision?: number | undefined;
-}
+export type RestoreKeyspaceOptions = RestoreOptions;
 
 /** A running node in this process. */
 export interface KvorumNode {
@@ -49,6 +48,11 @@ export interface KvorumNode {
     backup: AsyncIterable<Uint8Array>,
     options?: RestoreKeyspaceOptions,
   ): Promise<LoadedKeyspace>;
+  /**
+   * The shards of a keyspace that have lost their majority. With options, it begins their recovery, which is over when
+   * no shard is left in the result of a later call.
+   */
+  recoverKeyspace(name: string, options?: RecoverOptions): Promise<KeyspaceRecovery>;
   /** The cluster's members and health, and changes of them. */
   readonly cluster: ClusterService;
   status(): NodeStatus;
@@ -127,7 +131,11 @@ export class LocalNode implements KvorumNode {
     backup: AsyncIterable<Uint8Array>,
     options: RestoreKeyspaceOptions = {},
   ): Promise<LoadedKeyspace> {
-    return this.#node.backups.restore(name, backup, options.bumpRevision);
+    return this.#node.backups.restore(name, backup, options);
+  }
+
+  recoverKeyspace(name: string, options?: RecoverOptions): Promise<KeyspaceRecovery> {
+    return this.#node.backups.recover(name, options);
   }
 
   status(): NodeStatus {

@@ -101,6 +101,8 @@ export function createNode(opened: Omit<NodeParts, 'loop' | 'ports' | 'probe'>):
     nodeLog,
     replicas,
     nodeId: opened.data.nodeId,
+    clusterId: opened.data.clusterId,
+    peers: forCluster.peers,
     registry: membership.registry,
     requireLevel: () => requireKeyspaceLevel(forCluster),
   });

@@ -56,7 +56,7 @@ export async function openWaitingPorts(
   const execute = createExecute({ findService: () => undefined, refusal });
   const services = {
     execute,
-    backups: { open: refuse, restore: refuse },
+    backups: { open: refuse, restore: refuse, recover: refuse },
     cluster: refusingCluster(refuse),
     info,
     clock,

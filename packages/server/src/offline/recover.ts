@@ -40,7 +40,7 @@ export interface RecoveryDeps {
 /** What stopped nodes have, and what to do. */
 export interface RecoveryPlan extends Advice {
   readonly directories: readonly DirectorySurvey[];
-  /** Those beside `default`. */
+  /** The shards of those beside `default`. */
   readonly keyspaces: readonly KeyspacePlan[];
   /** Directories, or folders in them, that are unreadable, or belong to another cluster than the first. */
   readonly unreadable: readonly { readonly path: string; readonly problem: string }[];
@@ -120,7 +120,8 @@ export async function saveRecoverable(
   return whileLocked(complete.env, dataDirs, async () => {
     const surveyed = await surveyWithFolders(complete, dataDirs);
     const found = placedIn(surveyed.directories, acceptCorrupt);
-    const saved = found.filter(({ copy }) => copy !== undefined);
+    const withCopy = new Set(found.flatMap(({ name, copy }) => (copy === undefined ? [] : name)));
+    const saved = found.filter(({ name }) => withCopy.has(name));
     if (saved.length === 0) return { ...surveyed, keyspaces: found };
     const part = `${file}.part`;
     try {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
 import { test } from 'node:test';
-import { droppedRecord, manifestRecord } from './backup-format.js';
+import { droppedRecord, manifestRecord, missingRecord, shardRecord } from './backup-format.js';
 import { asFormat1 } from './format-1-backup.js';
 import { verifyBackup } from './verify-backup.js';
 
@@ -48,7 +48,9 @@ test('every changed byte is found', async () => {
 test('parts must be those of the manifest, in its order', async () => {
   const [first, second] = content.keyspaces;
   assert.ok(first !== undefined && second !== undefined);
-  const [one, two] = [first, second].map(({ offset, bytes }) => file.subarray(offset, offset + bytes));
+  const [one, two] = [...first.shards, ...second.shards].map(({ offset, bytes }) =>
+    file.subarray(offset, offset + bytes),
+  );
   assert.ok(one !== undefined && two !== undefined);
   const verify = (...parts: Uint8Array[]) => verifyBackup(inPieces(Buffer.concat(parts)));
   const both = manifestRecord([first, second]);
@@ -60,6 +62,29 @@ test('parts must be those of the manifest, in its order', async () => {
   });
   const { keyspaces, missing, revision } = await verify(both, droppedRecord('default'), two);
   assert.deepEqual([keyspaces.map(({ name }) => name), missing, revision], [['orders'], [], 0]);
+});
+
+test('the parts of a sharded keyspace cover every slot exactly once', async () => {
+  const { shard, offset, bytes } = content.keyspaces[1]?.shards[0] ?? assert.fail();
+  const stream = file.subarray(offset + shardRecord('orders', shard).length, offset + bytes);
+  const keyspace = { name: 'a', replicas: 3, isSharded: true } as const;
+  const data = (first: number, end: number) => Buffer.concat([shardRecord('a', shard, [first, end]), stream]);
+  const gap = (first: number, end: number) => missingRecord({ ...keyspace, problem: 'down' }, [first, end]);
+  const verify = (...parts: Uint8Array[]) =>
+    verifyBackup(inPieces(Buffer.concat([manifestRecord([keyspace]), ...parts])));
+  const refused = [
+    [[data(0, 4096), data(8192, 16_384)], 'the keyspace "a" lacks slots 4096-8191'],
+    [[data(0, 8192), data(4096, 16_384)], 'the keyspace "a" repeats slots 4096-8191'],
+    [[data(0, 8192), data(0, 8192)], 'the keyspace "a" repeats slots 0-8191'],
+    [[data(0, 8192)], 'the end is missing'],
+    [[data(0, 16_384), data(8192, 16_384)], 'there is data after the end'],
+    [[data(0, 16_385)], 'invalid slots in the keyspace "a"'],
+  ] as const;
+  for (const [parts, message] of refused) await assert.rejects(verify(...parts), { message });
+  const [found] = (await verify(data(0, 4096), gap(4096, 8192), data(8192, 16_384))).keyspaces;
+  assert.deepEqual([found?.records, found?.missingSlots], [6, [{ slots: [4096, 8192], problem: 'down' }]]);
+  const dropped = await verify(data(0, 4096), droppedRecord('a'));
+  assert.deepEqual([dropped.keyspaces, dropped.missing], [[], []]);
 });
 
 test('a backup with a manifest is never converted to format 1', async () => {

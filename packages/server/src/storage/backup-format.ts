@@ -1,12 +1,13 @@
 /**
  * A backup file. With only `default` in it, it is one snapshot stream (snapshot-format.ts), as in earlier
- * versions. Otherwise it is a manifest, and then a part for each keyspace of the manifest, in its order:
+ * versions. Otherwise it is a manifest, and then the parts of each keyspace of the manifest, in its order. They cover
+ * the keyspace's slots in ascending order, each slot exactly once:
  *
  * ```
  * record {keyspaces: [{name, replicas, isSharded}]} the manifest
- * record {keyspace, shard, slots}, snapshot stream  its data
- * record {keyspace, problem}                        it was not available
- * record {keyspace, isDropped: true}                it was dropped during the backup
+ * record {keyspace, shard, slots}, snapshot stream  the data of a shard
+ * record {keyspace, slots, problem}                 these slots were not available; without `slots`: all
+ * record {keyspace, isDropped: true}                it was dropped during the backup; its earlier parts do not count
  * ```
  * A record looks like the start of a stream of format 2 for shard 0, which is never backed up: the magic, and a header
  * section with JSON. So earlier versions refuse the file as too new, and never take a part of it for the whole.
@@ -14,6 +15,7 @@
 import { readU32, writeU32 } from '@kvorum/core/base/bytes.js';
 import { isKeyspaceName, slotCount } from '@kvorum/protocol';
 import { isCount, isObject, type JsonObject } from './checksummed-file.js';
+import { ALL_SLOTS, type Slots, slotsOf, slotsText } from './slot-ranges.js';
 import {
   BACKUP_FORMAT,
   SECTION,
@@ -25,8 +27,8 @@ import {
   SnapshotError,
 } from './snapshot-format.js';
 
-/** The slots of a keyspace's only shard. */
-const ALL_SLOTS = [0, slotCount];
+/** As many as a keyspace can have shards. */
+const PARTS_MAX = 256;
 const PAYLOAD_AT = SNAPSHOT_MAGIC.length + SECTION_HEADER_BYTES;
 const JSON_AT = PAYLOAD_AT + 8;
 
@@ -46,8 +48,14 @@ export interface MissingKeyspace extends KeyspaceSettings {
   readonly problem: string;
 }
 
-/** The data of a keyspace in a backup. */
+/** Slots of a keyspace whose data a backup lacks. */
+export interface MissingPart extends MissingKeyspace {
+  readonly slots: Slots;
+}
+
+/** The data of a shard in a backup. */
 export interface BackupPart extends KeyspaceSettings {
+  readonly slots: Slots;
   readonly shard: number;
   /** Where the part begins in the file. */
   readonly start: number;
@@ -67,45 +75,63 @@ export function manifestRecord(keyspaces: readonly KeyspaceSettings[]): Uint8Arr
 }
 
 /** Precedes the snapshot stream of a shard. */
-export function shardRecord(keyspace: string, shard: number): Uint8Array {
-  return encodeRecord({ keyspace, shard, slots: ALL_SLOTS });
+export function shardRecord(keyspace: string, shard: number, slots = ALL_SLOTS): Uint8Array {
+  return encodeRecord({ keyspace, shard, slots });
 }
 
-export function missingRecord({ name, problem }: MissingKeyspace): Uint8Array {
-  return encodeRecord({ keyspace: name, problem });
+export function missingRecord({ name, problem }: MissingKeyspace, slots = ALL_SLOTS): Uint8Array {
+  return encodeRecord({ keyspace: name, slots, problem });
 }
 
 export function droppedRecord(keyspace: string): Uint8Array {
   return encodeRecord({ keyspace, isDropped: true });
 }
 
-/** Splits a backup into its keyspaces. The caller checks their streams. @throws SnapshotError */
-export async function* readParts(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<BackupPart | MissingKeyspace> {
+/**
+ * Splits a backup into its parts. The caller checks their streams. The parts of a keyspace end before the last slot
+ * only if it was dropped. @throws SnapshotError
+ */
+export async function* readParts(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<BackupPart | MissingPart> {
   const source = chunks[Symbol.asyncIterator]();
   const input = new ByteReader(source);
   const end = (): number => input.position;
   try {
     if (!isRecord(await input.peek(JSON_AT))) {
-      yield { ...DEFAULT_PART, start: 0, end, chunks: input.take(Number.POSITIVE_INFINITY) };
+      yield { ...DEFAULT_PART, slots: ALL_SLOTS, start: 0, end, chunks: input.take(Number.POSITIVE_INFINITY) };
       return;
     }
     const keyspaces = keyspaceSettingsOf((await readRecord(input))['keyspaces']);
     if (keyspaces === undefined) throw damaged('invalid list of keyspaces');
-    for (const keyspace of keyspaces) {
-      const start = input.position;
-      const { keyspace: name, shard, slots, problem, isDropped } = await readRecord(input);
-      if (name !== keyspace.name) throw damaged(`the keyspace "${keyspace.name}" is not in its place`);
-      if (typeof problem === 'string') yield { ...keyspace, problem };
-      else if (isDropped !== true) {
-        if (!isCount(shard, 1)) throw damaged(`invalid header of the keyspace "${name}"`);
-        if (String(slots) !== String(ALL_SLOTS))
-          throw new SnapshotError('SNAPSHOT_NEWER_FORMAT', `the keyspace "${name}" has several shards`);
-        yield { ...keyspace, shard, start, end, chunks: readStream(input) };
-      }
-    }
+    for (const keyspace of keyspaces) yield* readKeyspace(input, keyspace);
     if ((await input.peek(1)).length > 0) throw damaged('there is data after the end');
   } finally {
     await source.return?.();
+  }
+}
+
+async function* readKeyspace(input: ByteReader, keyspace: KeyspaceSettings): AsyncGenerator<BackupPart | MissingPart> {
+  for (let next = 0, parts = 1; next < slotCount; parts += 1) {
+    const start = input.position;
+    const { keyspace: name, shard, slots: given, problem, isDropped } = await readRecord(input);
+    if (name !== keyspace.name)
+      throw damaged(
+        `the keyspace "${keyspace.name}" ${next === 0 ? 'is not in its place' : `ends before slot ${next}`}`,
+      );
+    if (isDropped === true) return;
+    const slots = slotsOf(given ?? ALL_SLOTS);
+    if (slots === undefined || parts > PARTS_MAX || (keyspace.isSharded !== true && slots[1] !== slotCount))
+      throw damaged(`invalid slots in the keyspace "${name}"`);
+    if (slots[0] !== next) {
+      const [what, range] =
+        slots[0] > next
+          ? ['lacks', [next, slots[0]] as const]
+          : ['repeats', [slots[0], Math.min(next, slots[1])] as const];
+      throw damaged(`the keyspace "${name}" ${what} ${slotsText([range])}`);
+    }
+    next = slots[1];
+    if (typeof problem === 'string') yield { ...keyspace, slots, problem };
+    else if (!isCount(shard, 1)) throw damaged(`invalid header of the keyspace "${name}"`);
+    else yield { ...keyspace, shard, slots, start, end: () => input.position, chunks: readStream(input) };
   }
 }
 

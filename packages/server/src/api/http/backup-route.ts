@@ -1,7 +1,7 @@
 /**
  * `GET /backup`: keyspaces with their history, as a stream in the backup format. The stream is sent as fast as the
  * client reads. After an error the final chunk is not sent, so that the client can tell that the backup is incomplete.
- * `POST /restore` loads one keyspace from such a stream.
+ * `POST /restore` loads one keyspace from such a stream. `/recover` shows and repairs shards without a majority.
  */
 import { RAISE_BY_MAX } from '../../storage/restored-state.js';
 import type { Backup } from '../../service/kv-service.js';
@@ -39,15 +39,71 @@ export const restoreRoute = route(
     name: 'backup',
     methods: ['POST'],
     path: '/restore',
-    parameters: { keyspace: parseText, bumpRevision: integerIn(0, RAISE_BY_MAX) },
+    parameters: {
+      keyspace: parseText,
+      bumpRevision: integerIn(0, RAISE_BY_MAX),
+      allowMissing: parseFlag,
+      shard: integerIn(1, Number.MAX_SAFE_INTEGER),
+    },
     access: 'root',
     ports: 'client',
   },
-  async (exchange, { keyspace, bumpRevision }, { backups }) => {
+  async (exchange, { keyspace, ...options }, { backups }) => {
     if (keyspace === undefined) throw invalidValue('keyspace', keyspace, 'the name of a keyspace in the backup');
-    exchange.sendJson(200, await backups.restore(keyspace, streamBody(exchange, UPLOAD_IDLE_MS), bumpRevision));
+    exchange.sendJson(200, await backups.restore(keyspace, streamBody(exchange, UPLOAD_IDLE_MS), options));
   },
 );
+
+export const recoverRoutes = [
+  route(
+    {
+      name: 'backup',
+      methods: ['GET'],
+      path: '/recover',
+      parameters: { keyspace: parseText },
+      access: 'observe',
+      ports: 'client',
+    },
+    async (exchange, { keyspace }, { backups }) => {
+      exchange.sendJson(200, await backups.recover(named(keyspace)), ['Cache-Control', 'no-store']);
+    },
+  ),
+  route(
+    {
+      name: 'backup',
+      methods: ['POST'],
+      path: '/recover',
+      parameters: {
+        keyspace: parseText,
+        lostNodes: parseNodes,
+        withoutCopy: parseSource,
+        acceptCorrupt: parseFlag,
+        bumpRevision: integerIn(1, RAISE_BY_MAX),
+      },
+      access: 'root',
+      ports: 'client',
+    },
+    async (exchange, { keyspace, lostNodes = [], ...options }, { backups }) => {
+      exchange.sendJson(200, await backups.recover(named(keyspace), { ...options, lostNodes }));
+    },
+  ),
+];
+
+function named(keyspace: string | undefined): string {
+  if (keyspace === undefined) throw invalidValue('keyspace', keyspace, 'the name of a keyspace');
+  return keyspace;
+}
+
+function parseNodes(text: string | undefined, field: string): readonly number[] {
+  const ids = parseText(text, field).split(',');
+  if (ids.every((id) => /^[1-9]\d{0,8}$/.test(id))) return [...new Set(ids.map(Number))];
+  throw invalidValue(field, text, 'node ids, separated by commas');
+}
+
+function parseSource(text: string | undefined, field: string): 'empty' | 'backup' {
+  if (text === 'empty' || text === 'backup') return text;
+  throw invalidValue(field, text, 'empty or backup');
+}
 
 /** The headers are sent with the first chunk, so that an early failure has its own status. */
 async function send(exchange: Exchange, { revision, bytesEstimate, chunks, close }: Backup): Promise<void> {

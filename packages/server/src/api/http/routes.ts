@@ -1,6 +1,6 @@
 /** The table of HTTP routes, and how a request finds its row. Each row is in the file of its handler. */
 import { KvorumError } from '@kvorum/protocol';
-import { backupRoute, restoreRoute } from './backup-route.js';
+import { backupRoute, recoverRoutes, restoreRoute } from './backup-route.js';
 import { clusterRoutes } from './cluster-routes.js';
 import { compactRoute } from './compact-route.js';
 import { demoRoutes } from './demo-routes.js';
@@ -25,6 +25,7 @@ export const routes: readonly Route[] = [
   ...dataRoutes,
   backupRoute,
   restoreRoute,
+  ...recoverRoutes,
   ...keyspaceRoutes,
   ...clusterRoutes,
   ...gossipKeyRoutes,

@@ -117,7 +117,8 @@ export class PlacedAutopilot {
       return { kind: 'confirm', nodeId: newVoter, sinceIndex };
     if (step !== undefined) return { kind: 'step', step };
     const after = reportMembers(row, confState);
-    return after && { kind: 'report', before: row, after };
+    const firstRevision = row.firstRevision ?? (row.origin === 'copy' ? machine.currentRevision : undefined);
+    return after && { kind: 'report', before: row, after: { ...after, firstRevision } };
   }
 
   #isDrained(voters: string): boolean {

@@ -127,6 +127,11 @@ const examples: Record<keyof typeof calls, readonly [name: string, request: Exam
     { body: { clusterId: a, shard: 2 }, refused: [{ shard: 0 }] },
     { body: { applied: { term: 2, index: 9, members: [1, 3] } }, optional: ['applied'] },
   ],
+  copiesCall: [
+    'copies',
+    { body: { clusterId: a, nodeId: 1, keyspace: 'a' }, refused: [{ nodeId: 0 }] },
+    { body: { copies: [], damaged: [2], busy: [3], connected: [1] }, refused: [{ damaged: [0] }] },
+  ],
   compactionCall: [
     'compaction',
     { body: { revision: 1, shard: 2 }, optional: ['shard'], refused: [{ revision: 0 }] },

@@ -148,6 +148,34 @@ export const appliedMembersCall = defineCall(
   { applied: optional(object(appliedMembers)) },
 );
 
+/** A replica, with the end of its log. */
+const copy = {
+  shard: count(1),
+  lastIndex: count(0),
+  lastTerm: count(0),
+  revision: count(0),
+  keys: count(0),
+  voters: list(count(1)),
+  votersOutgoing: list(count(1)),
+  isCorrupt: boolean,
+  /** It will never get further. */
+  isStopped: optional(boolean),
+};
+export type CopyReport = Message<typeof copy>;
+
+const copies = {
+  copies: list(object(copy)),
+  /** Shards whose replicas cannot be read, and those whose replicas are being opened or made. */
+  damaged: list(count(1)),
+  busy: list(count(1)),
+  /** The nodes that this one hears. */
+  connected: list(count(1)),
+};
+export type CopiesAnswer = Message<typeof copies>;
+
+/** A recovery asks the node `nodeId` what it has of a keyspace. */
+export const copiesCall = defineCall('copies', { clusterId: hexId, nodeId: count(1), keyspace: text }, copies);
+
 /** Has a `code` if the node refuses. */
 const transferAnswer = { code: optional(text), message: optional(text) };
 export type TransferAnswer = Message<typeof transferAnswer>;

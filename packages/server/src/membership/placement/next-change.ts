@@ -1,7 +1,8 @@
 /**
  * What the leader of the system shard writes next about keyspaces. It notes dead nodes, ends dropped keyspaces, plans,
- * opens restored keyspaces, and starts moves: the first of these that has something to do. Pure.
+ * opens restored keyspaces and recovered shards, and starts moves: the first of these that has something to do. Pure.
  */
+import { slotCount } from '@kvorum/protocol';
 import type { MemberState } from '../autopilot/plan-view.js';
 import { CHANGED_ROWS_MAX } from '../registry/placement-rows.js';
 import { haveSameNodes, knownVoters, type PlacementChange, type ShardRow } from './placement.js';
@@ -19,7 +20,14 @@ export interface LeaderView extends PlanInput {
 /** Undefined if everything is done, or has to wait. */
 export function nextPlacementChange(view: LeaderView): PlacementChange | undefined {
   if (view.placement.keyspaces.size === 0) return undefined;
-  return noteDeadNodes(view) ?? endDropped(view) ?? rows(replan(view)) ?? openRestored(view) ?? rows(startMoves(view));
+  return (
+    noteDeadNodes(view) ??
+    endDropped(view) ??
+    rows(replan(view)) ??
+    openRestored(view) ??
+    openRecovered(view) ??
+    rows(startMoves(view))
+  );
 }
 
 function rows(shards: readonly ShardRow[]): PlacementChange | undefined {
@@ -40,20 +48,40 @@ function endDropped({ nodes, placement, stateOf }: LeaderView): PlacementChange 
   const takesNoWrites = (row: ShardRow | undefined): boolean =>
     row === undefined ||
     row.isSealed ||
+    row.isStopped === true ||
     !isMajority(knownVoters(row), (id) => mayReturn(id) && !row.corrupt.includes(id));
   const keyspace = [...placement.keyspaces.values()].find(
     ({ state, shards }) => state === 'dropping' && shards.every((id) => takesNoWrites(placement.shards.get(id))),
   );
-  return keyspace && { deleteKeyspaces: [keyspace.name], endShards: keyspace.shards };
+  if (keyspace === undefined) return undefined;
+  // With the successors of a recovery, which have taken no writes.
+  const endShards = [...placement.shards.values()].flatMap((row) => (row.keyspace === keyspace.name ? row.id : []));
+  return { deleteKeyspaces: [keyspace.name], endShards };
 }
 
 function openRestored({ placement }: LeaderView): PlacementChange | undefined {
   const isInPlace = (row: ShardRow | undefined): boolean => row !== undefined && haveSameNodes(row.voters, row.planned);
   const keyspace = [...placement.keyspaces.values()].find(
     ({ state, shards }) =>
-      state === 'restoring' && shards.length > 0 && shards.every((id) => isInPlace(placement.shards.get(id))),
+      state === 'restoring' &&
+      // Its shards are loaded one after the other.
+      placement.shards.get(shards.at(-1) ?? 0)?.slots[1] === slotCount &&
+      shards.every((id) => isInPlace(placement.shards.get(id))),
   );
   return keyspace && { keyspaces: [{ ...keyspace, state: 'active' }] };
+}
+
+/** A successor takes its slots only when it is on all its nodes, so the old copies stay until they are not needed. */
+function openRecovered({ placement }: LeaderView): PlacementChange | undefined {
+  for (const row of placement.shards.values()) {
+    if (row.recovery === undefined || !haveSameNodes(row.voters, row.planned)) continue;
+    const keyspace = placement.keyspaces.get(row.keyspace);
+    if (keyspace?.state !== 'active') continue;
+    const { of: old } = row.recovery;
+    const shards = keyspace.shards.map((id) => (id === old ? row.id : id));
+    return { keyspaces: [{ ...keyspace, shards }], shards: [{ ...row, recovery: undefined }], endShards: [old] };
+  }
+  return undefined;
 }
 
 /** Why a shard moves, the most urgent first. `restore` and `repair` go on while moves are paused. */
@@ -64,7 +92,8 @@ function startMoves(view: LeaderView): ShardRow[] {
   const isHeard = (id: number): boolean => stateOf(id) === 'heard';
   // A shard without a quorum cannot move, and must not hold up the others. Nor can one that has had no leader yet.
   const movable = [...placement.shards.values()].filter(
-    ({ keyspace, voters }) => placement.keyspaces.get(keyspace)?.state !== 'dropping' && isMajority(voters, isHeard),
+    ({ keyspace, voters, isStopped }) =>
+      placement.keyspaces.get(keyspace)?.state !== 'dropping' && isStopped !== true && isMajority(voters, isHeard),
   );
   const incoming = new Map<number, number>();
   const count = (ids: readonly number[]): void => {
@@ -88,8 +117,12 @@ function startMoves(view: LeaderView): ShardRow[] {
   return started;
 }
 
-function reasonOf({ keyspace, planned, wanted }: ShardRow, { nodes, placement }: LeaderView): (typeof reasons)[number] {
+function reasonOf(
+  { keyspace, planned, wanted, recovery }: ShardRow,
+  { nodes, placement }: LeaderView,
+): (typeof reasons)[number] {
   const leavers = wanted.filter((id) => !planned.includes(id));
+  if (recovery !== undefined) return 'repair';
   if (leavers.some((id) => nodes.get(id)?.state === 'lost' || placement.deadNodes.includes(id))) return 'repair';
   if (placement.keyspaces.get(keyspace)?.state === 'restoring') return 'restore';
   if (planned.length !== wanted.length) return 'resize';

@@ -51,8 +51,23 @@ export interface ShardRow {
   readonly corrupt: readonly number[];
   /** It has applied its seal, so it never accepts a write again. */
   readonly isSealed: boolean;
+  /** It has lost its majority, and a recovery replaces it. Its replicas never run again. */
+  readonly isStopped?: true | undefined;
+  /** It is the successor of such a shard, and its keyspace does not list it yet. */
+  readonly recovery?: ShardRecovery | undefined;
+  /** The revision near which a `copy` began. If all replicas are lost, the successor begins above it. */
+  readonly firstRevision?: number | undefined;
   /** When the row was last written, for compare-and-set. Not stored; 0 in a new row. */
   readonly revision: number;
+}
+
+export interface ShardRecovery {
+  /** The stopped shard. */
+  readonly of: number;
+  /** What the founder begins with: its replica of that shard, a backup that it is sent, or no keys. */
+  readonly source: 'replica' | 'backup' | 'nothing';
+  /** Added to revision, index and term. */
+  readonly raiseBy: number;
 }
 
 export interface Placement {
@@ -103,6 +118,11 @@ export function isEnded({ ended }: Pick<Placement, 'ended'>, shard: number): boo
 export function shardOfSlot({ shards }: Pick<Placement, 'shards'>, keyspace: KeyspaceRow, slot: number) {
   const before = countBelow(keyspace.shards, slot, (id) => ((shards.get(id)?.slots[1] ?? 0) <= slot ? -1 : 1));
   return shards.get(keyspace.shards[before] ?? 0);
+}
+
+/** The shard that a recovery has begun in the place of a stopped one. */
+export function successorOf({ shards }: Pick<Placement, 'shards'>, shard: number): ShardRow | undefined {
+  return [...shards.values()].find(({ recovery }) => recovery?.of === shard);
 }
 
 /** The shards that have the node among their holders. */

@@ -45,11 +45,11 @@ export function planNodes({ nodes, placement }: PlanInput): PlanNode[] {
     }));
 }
 
-/** All shards but those that are being dropped. */
+/** All shards but those that are being dropped or replaced. */
 export function planShards({ nodes, placement }: PlanInput, from: 'planned' | 'wanted'): PlanShard[] {
   return [...placement.shards.values()].flatMap((row) => {
     const keyspace = placement.keyspaces.get(row.keyspace);
-    if (keyspace === undefined || keyspace.state === 'dropping') return [];
+    if (keyspace === undefined || keyspace.state === 'dropping' || row.isStopped === true) return [];
     // A node that should be drained does not keep a replica that it has not got yet.
     const present = row[from].filter((id) => !isDraining(nodes.get(id), placement) || knownVoters(row).includes(id));
     return [{ id: row.id, keyspace: row.keyspace, replicas: keyspace.replicas, nodes: present }];

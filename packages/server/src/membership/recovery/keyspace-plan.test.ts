@@ -7,7 +7,7 @@ function copy(shard: number, lastTerm: number, lastIndex: number, more: Partial<
   const log = { lastTerm, lastIndex, commitIndex: lastIndex, flushedIndex: 0 };
   const members = { voters: [1, 2, 3], votersOutgoing: [], votersBefore: [], learners: [] };
   const data = { revision: 1, compactRevision: 0, keys: 0, isCorrupt: false, problems: [] };
-  return { shard, keyspace: 'a', ...log, ...members, ...data, ...more };
+  return { shard, keyspace: 'a', keyspaceId: 1, ...log, ...members, ...data, ...more };
 }
 
 function directory(shards: readonly ShardSurvey[], at: number): DirectorySurvey {
@@ -17,7 +17,8 @@ function directory(shards: readonly ShardSurvey[], at: number): DirectorySurvey 
 
 function listed(state: 'active' | 'restoring' | 'dropping', shards: number[]): PlacementSurvey {
   return {
-    keyspaces: [{ name: 'a', id: 1, replicas: 5, state, shards, holders: shards.length ? [1, 4] : [] }],
+    keyspaces: [{ name: 'a', id: 1, replicas: 5, state, shards }],
+    shards: shards.map((id) => ({ id, keyspace: 'a', slots: [0, 16_384], holders: [1, 4] })),
     ended: [],
   };
 }
@@ -48,13 +49,20 @@ const cases: readonly (readonly [string, ShardSurvey[][], PlacementSurvey | unde
   ['the registry has lost the row', [[copy(5, 2, 9)]], undefined, ['a ×3: shard 5 of /1; also 2,3; unlisted']],
   [
     'the name is in use again',
-    [[copy(5, 9, 90)], [copy(7, 2, 3)]],
+    [[copy(5, 9, 90)], [copy(7, 2, 3, { keyspaceId: 2 })]],
     listed('dropping', [5]),
     ['a ×3: shard 7 of /2; also 3; unlisted'],
   ],
+  ['a successor wins', [[copy(5, 9, 90)], [copy(7, 10, 91)]], active, ['a ×5: shard 7 of /2; also 3,4']],
+  [
+    'an unfinished successor does not',
+    [[copy(5, 9, 90), copy(7, 9, 80, { isUnrecorded: true })]],
+    active,
+    ['a ×5: shard 5 of /1; also 2,3,4'],
+  ],
   ['it is being dropped', [[copy(5, 2, 9)]], listed('dropping', [5]), []],
   ['one copy is sealed', [[copy(5, 2, 9)], [copy(5, 2, 10, { isSealed: true })]], active, []],
-  ['its shard has ended', [[copy(5, 2, 9)]], { keyspaces: [], ended: [[5, 6]] }, []],
+  ['its shard has ended', [[copy(5, 2, 9)]], { keyspaces: [], shards: [], ended: [[5, 6]] }, []],
 ];
 
 for (const [name, stores, placement, expected] of cases) {
@@ -70,4 +78,13 @@ for (const [name, stores, placement, expected] of cases) {
 test('keyspaces in a recovery: a corrupt copy is taken on request', () => {
   const [plan] = planKeyspaces([directory([copy(5, 2, 9, corrupt)], 0)], active, true);
   assert.equal(plan?.copy?.path, '/1');
+});
+
+test('keyspaces in a recovery: every slot occurs once, also if the registry has lost the rows', () => {
+  const stores = [[copy(6, 2, 9, { slots: [4096, 8192] })], [copy(8, 2, 5, { slots: [12_288, 16_384] })]];
+  const plans = planKeyspaces(stores.map(directory), undefined, false);
+  assert.deepEqual(
+    plans.map((plan) => `${plan.slots} ${plan.isSharded} ${plan.copy?.path}`),
+    ['0,4096 true undefined', '4096,8192 true /1', '8192,12288 true undefined', '12288,16384 true /2'],
+  );
 });

@@ -15,7 +15,9 @@ import type { RevisionStore } from '../../storage/revision-store.js';
 import { installSnapshot } from '../../storage/snapshot-decoder.js';
 import { encodeSnapshot } from '../../storage/snapshot-encoder.js';
 import { applyWhole, replayShard } from './stopped-shard.js';
-import type { StoppedShard } from './stopped-node.js';
+import type { RecoveredShard } from '../../storage/wal/wal.js';
+import type { ShardRecovery, ShardRow } from '../placement/placement.js';
+import { NO_LOG, type StoppedShard } from './stopped-node.js';
 
 /** How a shard continues. */
 export interface NewEpochOptions {
@@ -24,6 +26,8 @@ export interface NewEpochOptions {
   readonly confState: Uint8Array;
   /** Added to the last index, term and revision. */
   readonly raiseBy: number;
+  /** A revision that the shard has had, even if the data is older: the raise begins there. */
+  readonly usedRevision?: number | undefined;
   /** Further commands to write, given the state. */
   readonly commands: (machine: StateMachine) => readonly Uint8Array[];
 }
@@ -36,15 +40,40 @@ export async function beginEpoch(
   options: NewEpochOptions,
 ): Promise<StateMachine> {
   await copyStore(clock, left.store, target, options.shard);
+  return raise(clock, target, left.log, options);
+}
+
+/**
+ * The same for the successor of a placed shard, whose founding sets members and history id.
+ * @param left without it, the successor begins with what `target` has, which may be nothing
+ */
+export async function beginSuccessor(
+  clock: Clock,
+  target: RevisionStore,
+  { of: shard, raiseBy, firstRevision }: Pick<ShardRecovery, 'of' | 'raiseBy'> & Pick<ShardRow, 'firstRevision'>,
+  left?: Pick<StoppedShard, 'store' | 'log'>,
+): Promise<StateMachine> {
+  if (left !== undefined) await copyStore(clock, left.store, target, shard);
+  const options = { confState: NO_LOG.confState, raiseBy, usedRevision: firstRevision, commands: () => [] };
+  return raise(clock, target, left?.log ?? NO_LOG, options);
+}
+
+async function raise(
+  clock: Clock,
+  target: RevisionStore,
+  log: RecoveredShard,
+  options: Omit<NewEpochOptions, 'shard'>,
+): Promise<StateMachine> {
   const flush = (machine: StateMachine): Promise<void> => flushInto(target, machine);
-  const { machine: last } = await replayShard(clock, target, left.log, {}, flush);
+  const { machine: last } = await replayShard(clock, target, log, {}, flush);
   await flush(last);
-  const { confState, raiseBy } = options;
+  const { confState, usedRevision = 0 } = options;
+  const raiseBy = options.raiseBy + Math.max(0, usedRevision - last.currentRevision);
   const meta = {
     ...last.meta,
     appliedIndex: last.appliedIndex + raiseBy,
     // Clients trust the servers with the highest term that they know, which may be one that only the lost nodes had.
-    appliedTerm: Math.max(last.appliedTerm, left.log.hardState.term) + raiseBy,
+    appliedTerm: Math.max(last.appliedTerm, log.hardState.term) + raiseBy,
     currentRevision: last.currentRevision + raiseBy,
     // The first leader draws a new one.
     historyId: 0,

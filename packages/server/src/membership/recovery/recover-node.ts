@@ -92,7 +92,9 @@ async function fillStores(
   const systemCommands = (machine: StateMachine): readonly Uint8Array[] => {
     const built = registryIn(machine);
     const { placement } = built.registry;
-    const rows = keyspaces.map((keyspace) => restoringKeyspace(keyspace, randomId(env.random.float())));
+    const rows = keyspaces
+      .filter(({ slots }) => slots[0] === 0)
+      .map((keyspace) => restoringKeyspace(keyspace, randomId(env.random.float())));
     const mayHaveKeyspaces = machine.featureLevel >= KEYSPACES_LEVEL;
     const reset = mayHaveKeyspaces
       ? encodePlacementReset(placement, rows, placement.nextShardId + SHARD_IDS_SKIPPED)

@@ -54,10 +54,10 @@ export async function readSaved(disk: Disk, file: string): Promise<BackupContent
 async function* chunksOf(deps: OfflineDeps, keyspaces: readonly KeyspacePlan[]): AsyncGenerator<Uint8Array> {
   const { clock } = deps.env;
   const nodes = new Map<string, StoppedNode>();
-  yield manifestRecord(keyspaces);
+  yield manifestRecord(keyspaces.filter(({ slots }) => slots[0] === 0));
   for (const keyspace of keyspaces) {
     if (keyspace.copy === undefined) {
-      yield missingRecord(keyspace);
+      yield missingRecord(keyspace, keyspace.slots);
       continue;
     }
     const { path, shard } = keyspace.copy;
@@ -74,7 +74,7 @@ async function* chunksOf(deps: OfflineDeps, keyspaces: readonly KeyspacePlan[]):
         wallClockMs: Math.max(0, Math.floor(wallMs + keyTimeOf(machine.meta) - keyTimeMs)),
         settings: {},
       };
-      yield shardRecord(keyspace.name, shard);
+      yield shardRecord(keyspace.name, shard, keyspace.slots);
       const snapshot = withBatch(machine.takeFlushBatch(), left.store.openSnapshot());
       yield* encodeSnapshot(clock, snapshot, shard, { details, sendMsMax: Number.POSITIVE_INFINITY });
     } finally {

@@ -3,7 +3,7 @@ import type { Disk } from '../../env/disk.js';
 import type { Env } from '../../env/env.js';
 import type { StoreKind } from '../../storage/revision-store.js';
 import { isCount, isHexId, readChecksummed, ChecksummedFileError } from '../../storage/checksummed-file.js';
-import { readKeyspaceName } from '../../storage/shard-identity.js';
+import { readShardIdentity, type ShardIdentity } from '../../storage/shard-identity.js';
 import { type StoppedStore, openLeftStore } from '../../storage/store-generations.js';
 import { type ReadableLog, readLog } from '../../storage/wal/recover.js';
 import type { RecoveredShard } from '../../storage/wal/wal.js';
@@ -30,7 +30,7 @@ export interface OfflineDeps {
 }
 
 /** The log's answer for a shard that it does not know. */
-const unknownShard: RecoveredShard = {
+export const NO_LOG: RecoveredShard = {
   hardState: { term: 0, vote: 0, commit: 0 },
   logStart: { index: 0, term: 0 },
   confState: new Uint8Array(0),
@@ -62,15 +62,15 @@ export class StoppedNode {
     return new StoppedNode(deps, path, identity, log);
   }
 
-  /** The placed shards that have a directory here, with the keyspace that it names. */
-  async placedShards(): Promise<ReadonlyMap<number, string | undefined>> {
+  /** The placed shards that have a directory here, with the identity in it. */
+  async placedShards(): Promise<ReadonlyMap<number, ShardIdentity | undefined>> {
     const { disk } = this.#deps.env;
     const root = `${this.path}/shards`;
-    const found = new Map<number, string | undefined>();
+    const found = new Map<number, ShardIdentity | undefined>();
     const names = (await disk.exists(root)) ? await disk.list(root) : [];
     for (const shard of names.map((name) => Number(/^shard-(\d+)$/.exec(name)?.[1])).filter(isPlaced)) {
       const path = `${root}/shard-${shard}`;
-      if (await disk.exists(`${path}/CURRENT`)) found.set(shard, await readKeyspaceName(disk, path));
+      if (await disk.exists(`${path}/CURRENT`)) found.set(shard, await readShardIdentity(disk, path));
     }
     return found;
   }
@@ -79,7 +79,7 @@ export class StoppedNode {
   async openShard(shard: number): Promise<StoppedShard | undefined> {
     const { env, storeKind: kind } = this.#deps;
     const left = await openLeftStore({ ...env, kind }, `${this.path}/shards`, shard);
-    return left && { ...left, log: this.log.shards.get(shard) ?? unknownShard };
+    return left && { ...left, log: this.log.shards.get(shard) ?? NO_LOG };
   }
 }
 

@@ -2,14 +2,15 @@
 import { FeatureLevelError } from '@kvorum/core/kv/errors.js';
 import type { Clock } from '../../env/env.js';
 import { resourceErrorOf } from '../../env/resource-error.js';
-import { isPlaced, type KeyspaceRow, type Placement } from '../placement/placement.js';
+import type { ShardIdentity } from '../../storage/shard-identity.js';
+import { isPlaced, type KeyspaceRow, type Placement, type ShardRow } from '../placement/placement.js';
 import type { NodeRow, Registry } from '../registry/registry.js';
 import { registryIn } from '../registry/registry-shard.js';
-import type { StoppedIdentity, StoppedNode, StoppedShard } from './stopped-node.js';
+import { NO_LOG, type StoppedIdentity, type StoppedNode, type StoppedShard } from './stopped-node.js';
 import { type ReplayedShard, replayShard } from './stopped-shard.js';
 
 /** One shard of a stopped node, as of the end of its log. */
-export interface ShardSurvey {
+export interface ShardSurvey extends Partial<Pick<ShardIdentity, 'slots' | 'isSharded'>> {
   readonly shard: number;
   /** Empty if neither its directory nor the registry names it. */
   readonly keyspace: string;
@@ -39,12 +40,17 @@ export interface ShardSurvey {
   readonly nodes?: readonly NodeRow[];
   /** The keyspaces in the registry; only for the system shard. */
   readonly placement?: PlacementSurvey;
+  /** Of a placed shard: the id of its keyspace. */
+  readonly keyspaceId?: number;
+  /** The log does not know this placed shard: the node may have stopped before the store was complete. */
+  readonly isUnrecorded?: boolean;
   /** Its keyspace was being dropped. */
   readonly isSealed?: true;
 }
 
 export interface PlacementSurvey extends Pick<Placement, 'ended'> {
-  readonly keyspaces: readonly (KeyspaceRow & { readonly holders: readonly number[] })[];
+  readonly keyspaces: readonly KeyspaceRow[];
+  readonly shards: readonly Pick<ShardRow, 'id' | 'keyspace' | 'slots' | 'holders'>[];
 }
 
 /** A shard without usable data. */
@@ -73,28 +79,31 @@ export type Keyspaces = ReadonlyMap<number, string>;
 export async function surveyNode(clock: Clock, node: StoppedNode, keyspaces: Keyspaces): Promise<DirectorySurvey> {
   const shards: ShardSurvey[] = [];
   const lostShards: LostShard[] = [];
-  const add = async (shard: number, keyspace: string): Promise<void> => {
+  const add = async (shard: number, identity: Pick<ShardSurvey, 'keyspace' | 'slots' | 'isSharded'>): Promise<void> => {
+    const { keyspace } = identity;
     try {
       const left = await node.openShard(shard);
       if (left === undefined) lostShards.push({ shard, keyspace, problem: 'no copy' });
       // A placed replica begins with state, so this one has not begun.
       else if (isPlaced(shard) && left.store.readMeta() === undefined) await left.close();
-      else shards.push({ shard, keyspace, ...(await surveyShard(clock, left, keyspaces.get(shard) === 'system')) });
+      else shards.push({ shard, ...identity, ...(await surveyShard(clock, left, shard, keyspace === 'system')) });
     } catch (error) {
       if (error instanceof FeatureLevelError || resourceErrorOf(error) !== undefined) throw error;
       lostShards.push({ shard, keyspace, problem: error instanceof Error ? error.message : String(error) });
     }
   };
-  for (const [shard, keyspace] of keyspaces) await add(shard, keyspace);
-  const rows = shards.flatMap(({ placement }) => placement?.keyspaces ?? []);
-  for (const [shard, named] of await node.placedShards())
-    await add(shard, named ?? rows.find((row) => row.shards.includes(shard))?.name ?? '');
+  for (const [shard, keyspace] of keyspaces) await add(shard, { keyspace });
+  const rows = shards.flatMap(({ placement }) => placement?.shards ?? []);
+  for (const [shard, identity] of await node.placedShards()) {
+    const row = rows.find(({ id }) => id === shard);
+    await add(shard, identity ?? (row === undefined ? { keyspace: '' } : { keyspace: row.keyspace, slots: row.slots }));
+  }
   return { path: node.path, ...node.identity, shards, lostShards, logProblem: node.log.damage?.message };
 }
 
 type ShardFacts = Omit<ShardSurvey, 'shard' | 'keyspace'>;
 
-async function surveyShard(clock: Clock, left: StoppedShard, hasRegistry: boolean): Promise<ShardFacts> {
+async function surveyShard(clock: Clock, left: StoppedShard, shard: number, hasRegistry: boolean): Promise<ShardFacts> {
   const { store, log, corruption } = left;
   try {
     const inMemory = { ringBytesMax: Number.MAX_SAFE_INTEGER };
@@ -105,17 +114,32 @@ async function surveyShard(clock: Clock, left: StoppedShard, hasRegistry: boolea
     const commitIndex = Math.max(log.hardState.commit, replayed.flushed.index);
     const registry = hasRegistry ? registryFacts(registryIn(replayed.machine).registry) : {};
     const sealed = replayed.machine.isSealed ? { isSealed: true as const } : {};
-    return { ...factsOf(replayed), ...registry, ...sealed, commitIndex, isCorrupt: corruption !== undefined, problems };
+    const placed = isPlaced(shard)
+      ? { keyspaceId: replayed.machine.meta.historyId, isUnrecorded: log === NO_LOG || log.isRemoved }
+      : {};
+    return {
+      ...factsOf(replayed),
+      ...registry,
+      ...sealed,
+      ...placed,
+      commitIndex,
+      isCorrupt: corruption !== undefined,
+      problems,
+    };
   } finally {
     await left.close();
   }
 }
 
 function registryFacts({ nodes, placement }: Registry): Pick<ShardFacts, 'nodes' | 'placement'> {
-  const keyspaces = [...placement.keyspaces.values()].map((row) => {
-    return { ...row, holders: row.shards.flatMap((shard) => placement.shards.get(shard)?.holders ?? []) };
-  });
-  return { nodes: [...nodes.values()], placement: { keyspaces, ended: placement.ended } };
+  const keyspaces = [...placement.keyspaces.values()];
+  const shards = [...placement.shards.values()].map(({ id, keyspace, slots, holders }) => ({
+    id,
+    keyspace,
+    slots,
+    holders,
+  }));
+  return { nodes: [...nodes.values()], placement: { keyspaces, shards, ended: placement.ended } };
 }
 
 function factsOf({

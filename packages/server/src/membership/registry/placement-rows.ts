@@ -58,6 +58,9 @@ const shardRow: Field<Omit<ShardRow, 'revision'>> = object({
   voters: nodeIds,
   corrupt: nodeIds,
   isSealed: boolean,
+  isStopped: optional(oneOf([true])),
+  recovery: optional(object({ of: shardId, source: oneOf(['replica', 'backup', 'nothing']), raiseBy: count(1) })),
+  firstRevision: optional(count(0)),
 });
 
 export function isPlacementKey(key: string): boolean {

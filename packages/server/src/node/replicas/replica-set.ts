@@ -1,7 +1,8 @@
 /**
  * The replicas of placed shards on this node. It compares them with the registry, and takes one step at a time for each
- * shard: open, found, begin from a snapshot, report as corrupt, delete. `rules.ts` says which steps are safe, and
- * `replica-storage.ts` makes them durable. A replica that the registry does not know stays on disk, and does not run.
+ * shard: open, found, begin from a snapshot, report as corrupt, stop for a recovery, delete. `rules.ts` says which
+ * steps are safe, and `replica-storage.ts` makes them durable. A replica that the registry does not know stays on disk,
+ * and does not run.
  *
  * Longer than 400 lines because every step reads and changes the same state.
  */
@@ -12,9 +13,21 @@ import type { PeersPart } from '../../cluster/cluster-parts.js';
 import { DiskError, isDiskFull } from '../../env/disk.js';
 import type { Timer } from '../../env/env.js';
 import { waitUntil } from '../../env/wait-until.js';
-import type { AppliedMembers } from '../../membership/calls/call-table.js';
-import type { AnswerCall } from '../../membership/calls/peer-calls.js';
-import { isEnded, isPlaced, type Placement, type ShardRow } from '../../membership/placement/placement.js';
+import {
+  type AppliedMembers,
+  type CopiesAnswer,
+  type CopyReport,
+  copiesCall,
+} from '../../membership/calls/call-table.js';
+import { type AnswerCall, answerCall } from '../../membership/calls/peer-calls.js';
+import {
+  isEnded,
+  isPlaced,
+  type Placement,
+  type ShardRecovery,
+  type ShardRow,
+} from '../../membership/placement/placement.js';
+import { beginSuccessor } from '../../membership/recovery/new-epoch.js';
 import { RegistryError } from '../../membership/registry/registry-error.js';
 import type { RegistryStore } from '../../membership/registry/registry-store.js';
 import type { NodeLog } from '../../shard/log/node-log.js';
@@ -28,6 +41,7 @@ import { type RevisionStore, StoreError } from '../../storage/revision-store.js'
 import type { ShardStore } from '../../storage/shard-stores.js';
 import { installSnapshot } from '../../storage/snapshot-decoder.js';
 import type { RecoveredShard, Tombstone } from '../../storage/wal/wal.js';
+import { PeerCallError } from '../../transport/calls/peer-call-error.js';
 import type { IncomingSnapshot } from '../../transport/transport.js';
 import { failureOf } from '../errors.js';
 import { createReplica, type RestoredShard, type ShardsDeps } from '../shards.js';
@@ -35,6 +49,7 @@ import { CatchUp, type Returning } from './catch-up.js';
 import { answerAppliedMembers, askForProof } from './removal-proof.js';
 import { commitFounding, ReplicaStorage } from './replica-storage.js';
 import { answersNoReplica, mayBeginFrom, mayFound, provesRemoval } from './rules.js';
+import { logBehindStore, reportCopy } from './stopped-replica.js';
 
 export interface ReplicaSetDeps extends ShardsDeps {
   readonly registry: Pick<RegistryStore, 'local' | 'read' | 'onChange' | 'replaceShard'>;
@@ -45,7 +60,8 @@ export interface ReplicaSetDeps extends ShardsDeps {
 type Held =
   | { readonly kind: 'stored'; readonly log: RecoveredShard }
   | { readonly kind: 'running'; readonly replica: Replica; readonly store: ShardStore }
-  | { readonly kind: 'damaged'; readonly end: Tombstone; readonly reason: string };
+  | { readonly kind: 'stopped'; readonly replica: Replica; readonly store: ShardStore; readonly report: CopyReport }
+  | { readonly kind: 'damaged'; readonly end: Tombstone; readonly reason: string; readonly store?: ShardStore };
 
 /** Resolves with false if it has to be tried again later. */
 type Step = () => Promise<boolean>;
@@ -65,6 +81,8 @@ export class ReplicaSet implements PlacedInbox {
   readonly #tombstones = new Map<number, Tombstone>();
   /** Stores of an interrupted beginning or deletion. */
   readonly #leftovers = new Set<number>();
+  /** Stopped shards from which a successor is being made. */
+  readonly #sources = new Set<number>();
   /** By shard; they never reject. */
   readonly #steps = new Map<number, Promise<void>>();
   /** Whether the registry was read linearizably since the start. Until then, it may show a shard that has ended. */
@@ -114,7 +132,33 @@ export class ReplicaSet implements PlacedInbox {
 
   /** Calls from other nodes. */
   calls(): ReadonlyMap<string, AnswerCall> {
-    return new Map([answerAppliedMembers(this.#deps.loop, this.#deps.data.clusterId)]);
+    const { data, loop } = this.#deps;
+    const answerCopies = answerCall(copiesCall, ({ clusterId, nodeId, keyspace }) => {
+      if (clusterId === data.clusterId && nodeId === data.nodeId) return this.copies(keyspace);
+      throw new PeerCallError('UNREACHABLE', `another node runs at the address of node ${nodeId}`, true);
+    });
+    return new Map([answerAppliedMembers(loop, data.clusterId), answerCopies]);
+  }
+
+  /** What this node has of a keyspace, for a recovery. */
+  copies(keyspace: string): CopiesAnswer {
+    const { nodes, placement } = this.#deps.registry.local();
+    const copies: CopyReport[] = [];
+    const damaged: number[] = [];
+    const busy: number[] = [];
+    // Also those without a row here: this registry may be behind.
+    for (const shard of new Set([...this.#held.keys(), ...placement.shards.keys()])) {
+      const row = placement.shards.get(shard);
+      const held = this.#held.get(shard);
+      if (row !== undefined && row.keyspace !== keyspace) continue;
+      const willFound = row?.origin === 'empty' && row.isStopped !== true && this.#mayFound(row);
+      if (held?.kind === 'stopped') copies.push(held.report);
+      else if (held?.kind === 'damaged') damaged.push(shard);
+      else if (held?.kind === 'running' && !held.replica.isRemoved)
+        copies.push(reportCopy(held.replica, held.store.store, !held.replica.isServing));
+      else if (held !== undefined || this.#steps.has(shard) || willFound) busy.push(shard);
+    }
+    return { copies, damaged, busy, connected: [...nodes.keys()].filter((id) => this.#deps.peers.isConnected(id)) };
   }
 
   /** Why the shard's replica here could not be opened; undefined if it could, or there is none. */
@@ -177,7 +221,7 @@ export class ReplicaSet implements PlacedInbox {
   /** The shard's row, if only a snapshot can give this node a replica, and it could take one now. */
   #rowToReceive(shard: number): ShardRow | undefined {
     const row = this.#isVacant(shard) ? this.#deps.registry.local().placement.shards.get(shard) : undefined;
-    return row?.origin === 'empty' && this.#mayFound(row) ? undefined : row;
+    return row?.isStopped === true || (row?.origin === 'empty' && this.#mayFound(row)) ? undefined : row;
   }
 
   #returning(shard: number): Returning {
@@ -234,10 +278,16 @@ export class ReplicaSet implements PlacedInbox {
     const hasEnded = row === undefined && isEnded(placement, shard);
     if (this.#leftovers.has(shard) && (row !== undefined || hasEnded || this.#tombstones.has(shard)))
       return () => this.#removeLeftover(shard);
+    if (this.#sources.has(shard)) return undefined;
     if (held !== undefined && hasEnded) return () => this.#delete(shard, held, endOf(held));
     if (row === undefined) return undefined;
     if (held?.kind === 'stored') return () => this.#opening.run(() => this.#open(row, held.log));
+    if (row.isStopped === true)
+      return held?.kind === 'running' ? () => this.#stop(held.replica, held.store) : undefined;
     if (row.origin === 'empty' && this.#mayFound(row)) return () => this.#found(placement, row);
+    const { recovery } = row;
+    if (recovery !== undefined && recovery.source !== 'backup' && this.#mayFound(row))
+      return () => this.#opening.run(() => this.#foundSuccessor(placement, row, recovery));
     const isCorrupt = held !== undefined && (held.kind === 'damaged' || !held.replica.isServing);
     if (isCorrupt !== row.corrupt.includes(nodeId)) return () => this.#report(row, isCorrupt);
     if (held !== undefined && (isCorrupt || !row.holders.includes(nodeId)))
@@ -259,9 +309,7 @@ export class ReplicaSet implements PlacedInbox {
   /** The caller hears of a failure. Nothing was recorded then, so only a failed disk stops the node. */
   #takeForCaller(shard: number, begun: Promise<boolean>): void {
     const settled = begun.catch((error: unknown) => {
-      const isOfDisk =
-        error instanceof DiskError ? !isDiskFull(error) : error instanceof StoreError && error.code === 'STORE_IO';
-      if (isOfDisk) throw error;
+      if (isFailedDisk(error)) throw error;
       return true;
     });
     this.#take(shard, settled);
@@ -304,13 +352,57 @@ export class ReplicaSet implements PlacedInbox {
     const keyspace = placement.keyspaces.get(row.keyspace);
     assert(keyspace !== undefined, 'a shard has a keyspace');
     const restored = await this.#storage.begin(row.id, undefined, async (store) => {
-      await store.saveIdentity(row);
+      await store.saveIdentity({ ...row, isSharded: keyspace.isSharded });
       await fill?.(store);
       await commitFounding(store.store, row.founders, keyspace.id);
     });
     const replica = this.#run(row, restored);
     if (row.founders[0] === this.#deps.data.nodeId && replica !== undefined) this.#campaignFirst(replica);
     return true;
+  }
+
+  /** The replica keeps its store and its log, until its shard has ended. */
+  async #stop(replica: Replica, store: ShardStore): Promise<boolean> {
+    const isCorrupt = !replica.isServing;
+    await this.#halt(replica);
+    const report = { ...reportCopy(replica, store.store, isCorrupt), isStopped: true };
+    this.#held.set(replica.shard, { kind: 'stopped', replica, store, report });
+    this.#deps.env.log.warn('stopped a replica for good, because a recovery replaces its shard', {
+      shard: replica.shard,
+    });
+    return true;
+  }
+
+  async #foundSuccessor(placement: Placement, row: ShardRow, recovery: ShardRecovery): Promise<boolean> {
+    const { env, storage } = this.#deps;
+    const held = recovery.source === 'replica' ? this.#held.get(recovery.of) : undefined;
+    const old = held?.kind === 'stopped' && !this.#steps.has(recovery.of) ? held : undefined;
+    if (this.#isClosed || storage.nodeLog.isNoSpace || (recovery.source === 'replica' && old === undefined))
+      return false;
+    const { firstRevision } = placement.shards.get(recovery.of) ?? {};
+    this.#sources.add(recovery.of);
+    try {
+      return await this.#found(placement, row, async (target) => {
+        const { store, clockReading } = old?.store ?? {};
+        const left = old && store && { store, log: await logBehindStore(old.replica, store, storage.nodeLog) };
+        await beginSuccessor(env.clock, target.store, { ...recovery, firstRevision }, left);
+        if (clockReading !== undefined) await target.saveClockReading(clockReading);
+      });
+    } catch (error) {
+      const { kind, message: reason } = failureOf(error);
+      if (kind === 'damaged' && old !== undefined)
+        this.#held.set(recovery.of, { kind, end: endOf(old), reason, store: old.store });
+      else if (kind !== 'disk' || isFailedDisk(error)) throw error;
+      env.log.error('cannot recover a shard on this node; to see how to go on: kvorum recover --keyspace NAME --plan', {
+        keyspace: row.keyspace,
+        shard: recovery.of,
+        reason,
+      });
+      return false;
+    } finally {
+      this.#sources.delete(recovery.of);
+      this.#look(recovery.of);
+    }
   }
 
   /** A pre-vote changes nothing, so it can be repeated. After an election timeout, the usual timers take over. */
@@ -329,8 +421,9 @@ export class ReplicaSet implements PlacedInbox {
   async #beginFrom(row: ShardRow, { chunks, message }: IncomingSnapshot, { index, term }: Snapshot): Promise<boolean> {
     const { env, storage } = this.#deps;
     const { id: shard, keyspace } = row;
+    const { isSharded } = this.#deps.registry.local().placement.keyspaces.get(keyspace) ?? {};
     const restored = await this.#storage.begin(shard, this.#tombstones.get(shard), async (store) => {
-      await store.saveIdentity(row);
+      await store.saveIdentity({ ...row, isSharded });
       const { meta } = await installSnapshot(whileRoom(chunks, storage.nodeLog), shard, store.store, env.failpoints);
       assert(meta.appliedIndex === index && meta.appliedTerm === term, 'a snapshot is at the position that it names');
     });
@@ -374,18 +467,21 @@ export class ReplicaSet implements PlacedInbox {
   }
 
   async #delete(shard: number, held: Held, tombstone: Tombstone): Promise<boolean> {
-    const { env, keyspaces, lifecycle, loop } = this.#deps;
-    const running = held.kind === 'running' ? held : undefined;
-    if (running !== undefined) {
-      loop.remove(running.replica, () => keyspaces.close(shard));
-      // It may wait for the log, which no longer answers if it has failed.
-      await Promise.race([running.replica.discard(), lifecycle.failed]);
-    }
-    await this.#storage.delete(shard, tombstone, running?.store);
+    const { env } = this.#deps;
+    if (held.kind === 'running') await this.#halt(held.replica);
+    await this.#storage.delete(shard, tombstone, held.kind === 'stored' ? undefined : held.store);
     this.#tombstones.set(shard, tombstone);
     this.#held.delete(shard);
     env.log.info('deleted a replica that this node no longer holds', { shard });
     return true;
+  }
+
+  /** The replica is silent at once. Resolves when it no longer uses its store or the log. */
+  async #halt(replica: Replica): Promise<void> {
+    const { keyspaces, lifecycle, loop } = this.#deps;
+    loop.remove(replica, () => keyspaces.close(replica.shard));
+    // It may wait for the log, which no longer answers if it has failed.
+    await Promise.race([replica.discard(), lifecycle.failed]);
   }
 
   async #removeLeftover(shard: number): Promise<boolean> {
@@ -424,6 +520,11 @@ async function* whileRoom(chunks: AsyncIterable<Uint8Array>, nodeLog: NodeLog): 
       throw new Error('the disk is almost full (free space is below diskReserveBytes); free some space');
     yield chunk;
   }
+}
+
+/** A full disk has not failed. */
+function isFailedDisk(error: unknown): boolean {
+  return error instanceof DiskError ? !isDiskFull(error) : error instanceof StoreError && error.code === 'STORE_IO';
 }
 
 /** The registry cannot be reached at the moment; any other error is a bug. */

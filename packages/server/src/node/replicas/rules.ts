@@ -47,6 +47,6 @@ export function hardStateAfter(tombstone: Tombstone | undefined): HardState {
 }
 
 /** The order of logs in an election (paper 5.4.1). */
-function isOlder(a: LogPosition, b: LogPosition): boolean {
+export function isOlder(a: LogPosition, b: LogPosition): boolean {
   return a.term < b.term || (a.term === b.term && a.index < b.index);
 }

@@ -253,7 +253,7 @@ for (const end of ['returns', 'is dropped'] as const) {
       world.machine(holder).kill();
       await world.pass(500);
       await assert.rejects(world.drive(cluster.remove(holder)), {
-        message: `the change is saved, but node ${holder} keeps its replicas for now: there is no majority to move the replicas of keyspace a. Start node ${holder} again. If it is gone for good: kvorum remove ${holder}, then kvorum keyspace drop a, which deletes its keys`,
+        message: `the change is saved, but node ${holder} keeps its replicas for now: there is no majority to move the replicas of keyspace a. Start node ${holder} again. If it is gone for good: kvorum recover --keyspace a`,
       });
       await world.pass(1_000);
       assert.deepEqual((await cluster.members()).removed, []);

@@ -51,6 +51,7 @@ export class TestApi {
     const registry = { read: () => Promise.resolve(EMPTY_REGISTRY) };
     const backups: BackupService = {
       open: (given, caller) => openBackup({ env: { clock }, execute, registry }, given, caller),
+      recover: (name) => Promise.resolve({ name, isSharded: false, shardCount: 1, shards: [], otherKeyspaces: [] }),
       /** Only counts the bytes, as the revision. */
       async restore(name, backup) {
         let revision = 0;

@@ -1,0 +1,60 @@
+/** What a replica gives to the recovery of its shard: a report of how far it is, and the first state of a successor. */
+import { decodeMeta, INITIAL_META } from '@kvorum/core/kv/meta.js';
+import type { Entry } from '@kvorum/core/raft/entry.js';
+import type { CopyReport } from '../../membership/calls/call-table.js';
+import type { NodeLog } from '../../shard/log/node-log.js';
+import type { Replica } from '../../shard/replica.js';
+import type { RevisionStore } from '../../storage/revision-store.js';
+import type { LogPosition, RecoveredShard } from '../../storage/wal/wal.js';
+import { isOlder } from './rules.js';
+
+const READ_BYTES = 1024 * 1024;
+
+/** @param store ahead of the log if the replica stopped while it installed a snapshot */
+export function reportCopy(replica: Replica, store: RevisionStore, isCorrupt: boolean): CopyReport {
+  const { log, machine, raw, shard } = replica;
+  const applied = machine === undefined ? storedPosition(store) : log.startPosition;
+  const logged = { index: log.lastIndex(), term: termAt(replica, log.lastIndex()) };
+  const { index: lastIndex, term: lastTerm } = isOlder(logged, applied) ? applied : logged;
+  const { voters, votersOutgoing } = raw.confState();
+  const size = { revision: machine?.currentRevision ?? 0, keys: machine?.keyCount ?? 0 };
+  return { shard, lastIndex, lastTerm, ...size, voters, votersOutgoing, isCorrupt };
+}
+
+/** The entries of a stopped replica that its store may lack, whether or not they are known to be committed. */
+export async function logBehindStore(
+  replica: Replica,
+  store: RevisionStore,
+  nodeLog: NodeLog,
+): Promise<RecoveredShard> {
+  const { log, raw, shard } = replica;
+  const index = Math.max(log.startPosition.index, Math.min(storedPosition(store).index, log.lastIndex()));
+  const inMemory = log.held().entries.filter((entry) => entry.index > index);
+  const end = inMemory[0]?.index ?? log.lastIndex() + 1;
+  const read: Entry[] = [];
+  while (index + 1 + read.length < end) {
+    const run = await nodeLog.readEntries(shard, index + 1 + read.length, end, READ_BYTES);
+    // An append that was under way at the stop may have replaced entries. Those were never committed.
+    const same = run.filter((entry) => entry.term === termAt(replica, entry.index));
+    for (const entry of same) read.push(entry);
+    if (same.length === 0) break;
+  }
+  return {
+    logStart: { index, term: termAt(replica, index) },
+    entries: index + 1 + read.length < end ? read : [...read, ...inMemory],
+    hardState: { term: raw.term, vote: 0, commit: 0 },
+    confState: new Uint8Array(0),
+    isRemoved: false,
+  };
+}
+
+function termAt({ log }: Replica, index: number): number {
+  const term = log.term(index);
+  return typeof term === 'number' ? term : 0;
+}
+
+function storedPosition(store: RevisionStore): LogPosition {
+  const stored = store.readMeta();
+  const { appliedIndex: index, appliedTerm: term } = stored === undefined ? INITIAL_META : decodeMeta(stored);
+  return { index, term };
+}
