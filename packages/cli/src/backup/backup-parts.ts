@@ -70,11 +70,12 @@ export function sendKeyspace(
     for (const part of [...shards, ...missingSlots].sort((a, b) => a.slots[0] - b.slots[0])) {
       if ('problem' in part) yield missingRecord({ ...keyspace, problem: part.problem }, part.slots);
       else {
-        const ofPart = { ...progress, update: (done: number) => progress.update(sent + done) };
+        const ofPart = { ...progress, update: (done: number) => progress.update(sent + done), finish: () => undefined };
         yield* readBackupFile(part.file, ofPart, { start: part.offset, end: part.offset + part.bytes - 1 });
         sent += part.bytes;
       }
     }
+    progress.finish();
   }
   return uploadKeyspace(terminal, flags, name, backup).finally(progress.stop);
 }
