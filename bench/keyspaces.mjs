@@ -27,7 +27,7 @@ async function measureIdle({ cluster }) {
   // The empty node is not measured before it has stopped compiling: that would make the replicas look cheaper.
   const empty = await idleCost(cluster);
   const startMs = performance.now();
-  await closedLoop(REPLICAS, REPLICAS, (n) => request(node, 'PUT', `/keyspaces/k${n}`));
+  await closedLoop(REPLICAS, REPLICAS, (n) => request(node, 'PUT', `/keyspaces/k${n}?timeout=60000`));
   figure(`${REPLICAS} keyspaces created at once`, (performance.now() - startMs) / 1000, 's');
   const full = await idleCost(cluster);
   const each = (what) => Math.max(...full[what].map((cost, at) => cost - empty[what][at])) / REPLICAS;
@@ -63,6 +63,8 @@ async function measureForwarding({ cluster, folder }) {
 async function measureMove({ cluster, client }) {
   const [node] = cluster.nodes;
   const { megabytes, valueBytes, rate, quietSeconds } = MOVE;
+  // Otherwise all four nodes are needed as voters, and none can be demoted.
+  await request(node, 'PUT', '/cluster/wanted-voters?voters=3');
   const { leader, replicas } = await createOne(cluster);
   const kv = client.keyspace('a');
   const large = randomBytes(valueBytes);

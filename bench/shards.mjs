@@ -25,7 +25,7 @@ import { figure } from './lib/report.mjs';
 const SHARDS = 16;
 const IN_FLIGHT = 1_000;
 /** The rate is one that nine nodes and the client keep on two cores. */
-const SCALE = { keys: 100_000, rate: 500, warmSeconds: 3, seconds: 5, idleMs: 2_000 };
+const SCALE = { keys: 100_000, rate: 500, warmWrites: 10_000, warmSeconds: 2, seconds: 5, idleMs: 2_000 };
 const SHARES_MAX = { 6: 0.6, 9: 0.45 };
 const BATCH = { turns: 3, writes: 40_000 };
 const LIST = { pageRows: 1_000, fewKeys: 5_000, keys: 50_000, repeats: 10 };
@@ -40,8 +40,8 @@ for (const name of process.argv.length > 2 ? process.argv.slice(2) : Object.keys
 async function measureScaleOut() {
   const three = await withCluster(3, busiestNode);
   figure(`busiest of 3 nodes at ${SCALE.rate} writes/s: CPU`, three.CPU * 100, '% of a core');
-  figure(`busiest of 3 nodes: store`, three.store / SCALE.keys, 'bytes/key');
-  figure(`busiest of 3 nodes: index memory`, three['index memory'] / SCALE.keys, 'bytes/key');
+  figure('busiest of 3 nodes: store', three.store / SCALE.keys, 'bytes/key');
+  figure('busiest of 3 nodes: index memory', three['index memory'] / SCALE.keys, 'bytes/key');
   for (const [size, most] of Object.entries(SHARES_MAX)) {
     const more = await withCluster(Number(size), busiestNode);
     for (const [what, cost] of Object.entries(more))
@@ -50,7 +50,7 @@ async function measureScaleOut() {
 }
 
 async function busiestNode({ cluster, client, folder }) {
-  const { keys, rate, warmSeconds, seconds, idleMs } = SCALE;
+  const { keys, rate, warmWrites, warmSeconds, seconds, idleMs } = SCALE;
   const costsDuring = async (work) => ({
     CPU: await coresDuring(cluster, work),
     store: cluster.nodes.map(({ id }) => diskBytes(join(folder, String(id), 'shards'))),
@@ -60,6 +60,8 @@ async function busiestNode({ cluster, client, folder }) {
   const empty = await costsDuring(() => sleep(idleMs));
   const kv = await create(cluster, client, 'a', SHARDS);
   await closedLoop(keys, IN_FLIGHT, (n) => kv.set(keyOf(n), VALUE));
+  // V8 has yet to compile the code for single writes, which costs every node the same, whatever its load.
+  await closedLoop(warmWrites, SHARDS, (n) => kv.set(keyOf(n), VALUE));
   const write = async (count) => {
     const { failed } = await openLoop({ rate, count, send: (n) => kv.set(keyOf(n), VALUE) });
     if (failed > 0) throw new Error(`${failed} writes failed`);

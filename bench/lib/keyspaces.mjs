@@ -1,10 +1,12 @@
 /** What the benches of keyspaces and shards share: a cluster with a client, its routes for operators, and its CPU. */
+import { readdirSync, readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { connect } from '../../packages/client/dist/index.js';
-import { cpuMicrosOf, startCluster } from './node-processes.mjs';
+import { startCluster } from './node-processes.mjs';
 import { inScratch } from './scratch.mjs';
 
-const SETTLE_MS = 30_000;
+/** Long, because the machine may be busy with other work. */
+const PATIENCE_MS = 60_000;
 
 export const VALUE = new Uint8Array(256).fill(0x76);
 export const KEY_BYTES = 8;
@@ -19,7 +21,8 @@ export function withCluster(size, work) {
     const cluster = await startCluster(folder, size);
     try {
       await cluster.leader();
-      const client = await connect(cluster.ports.map((port) => `127.0.0.1:${port}`));
+      const addresses = cluster.ports.map((port) => `127.0.0.1:${port}`);
+      const client = await connect(addresses, { timeoutMs: PATIENCE_MS });
       return await work({ cluster, client, folder }).finally(() => client.close());
     } finally {
       await cluster.close();
@@ -37,14 +40,14 @@ export async function request({ port }, method, path) {
 
 /** The shards of a keyspace, once no move is left and its leaders are spread evenly over the nodes. */
 export async function settled({ nodes }, name) {
-  const untilMs = performance.now() + SETTLE_MS;
+  const untilMs = performance.now() + PATIENCE_MS;
   for (;;) {
     const text = await request(nodes[0], 'GET', `/keyspaces/${name}`);
     const { movesLeft, shards } = JSON.parse(text);
     const counts = nodes.map(({ id }) => shards.filter(({ leader }) => leader === id).length);
     const isLed = shards.every(({ leader }) => leader !== null) && Math.max(...counts) - Math.min(...counts) <= 1;
     if (movesLeft === 0 && isLed) return shards;
-    if (performance.now() > untilMs) throw new Error(`not settled after ${SETTLE_MS} ms: ${text}`);
+    if (performance.now() > untilMs) throw new Error(`not settled after ${PATIENCE_MS} ms: ${text}`);
     await sleep(250);
   }
 }
@@ -60,11 +63,17 @@ export async function closedLoop(count, inFlight, call) {
 
 /** The share of a core that each node uses during `work`. */
 export async function coresDuring({ nodes }, work) {
-  const before = nodes.map(({ child }) => cpuMicrosOf(child.pid));
+  const before = nodes.map(({ child }) => threadMicros(child.pid));
   const startMs = performance.now();
   await work();
   const micros = (performance.now() - startMs) * 1000;
-  return nodes.map(({ child }, at) => (cpuMicrosOf(child.pid) - before[at]) / micros);
+  return nodes.map(({ child }, at) => (threadMicros(child.pid) - before[at]) / micros);
+}
+
+/** CPU time by the Linux scheduler's count for each thread. The 10 ms steps of `stat` are too coarse for idle nodes. */
+function threadMicros(pid) {
+  const nanosOf = (thread) => Number.parseInt(readFileSync(`/proc/${pid}/task/${thread}/schedstat`, 'latin1'), 10);
+  return readdirSync(`/proc/${pid}/task`).reduce((sum, thread) => sum + nanosOf(thread), 0) / 1000;
 }
 
 /**
