@@ -245,6 +245,21 @@ test('a voter without a replacement cannot leave, unless fewer are wanted', asyn
   await cluster.service(1).leave(3);
 });
 
+test('the advice to accept fewer voters names a number that is allowed', async () => {
+  for (const [voters, fewer] of [
+    [2, 1],
+    [3, 1],
+    [4, 3],
+    [5, 3],
+    [6, 5],
+    [7, 5],
+  ] as const) {
+    const cluster = new FakeCluster(Array.from({ length: voters }, (_, at) => at + 1));
+    await cluster.service(1).setWantedVoters(7);
+    await assert.rejects(cluster.service(1).leave(2), { message: new RegExp(`kvorum members --voters ${fewer}$`) });
+  }
+});
+
 test('a node that is needed for the first voters cannot leave: a new cluster would never accept writes', async () => {
   const cluster = new FakeCluster([1], [2, 3]);
   await cluster.service(1).setWantedVoters(3);

@@ -56,6 +56,6 @@ function helpOf(others: readonly Other[], voters: number): string {
     pinned === undefined
       ? 'First start another node with --join, and wait until it has caught up'
       : `Node ${pinned.nodeId} is pinned as a learner: first make it a voter (kvorum promote ${pinned.nodeId}), or start another node with --join`;
-  const fewer = `. Or accept a cluster that survives ${voters > 3 ? 'fewer failures' : 'no failure'}: kvorum members --voters ${voters > 3 ? voters - 2 : 1}`;
+  const fewer = `. Or accept a cluster that survives ${voters > 3 ? 'fewer failures' : 'no failure'}: kvorum members --voters ${Math.max(1, oddUpTo(voters - 1))}`;
   return voters > 1 ? `${help}${fewer}` : help;
 }
