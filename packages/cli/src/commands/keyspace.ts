@@ -1,5 +1,4 @@
 /** `kvorum keyspace`: creates, shows, changes and drops keyspaces. */
-import { createInterface } from 'node:readline';
 import { counted } from '@kvorum/server/internal/cluster/health/words.js';
 import { shardsAreFixed } from '@kvorum/server/internal/membership/placement/keyspace-changes.js';
 import { REPLICAS_MAX, SHARDS_MAX } from '@kvorum/server/internal/membership/placement/placement.js';
@@ -10,6 +9,7 @@ import { askKeyspace, dropKeyspace, fetchKeyspaces, locateKey } from '../client/
 import { usageError } from '../command-error.js';
 import { alteredLines, createdLines, describeLines, keyspaceTable, locationLines } from '../keyspace-text.js';
 import { printJson, printLines } from '../output.js';
+import { confirmName } from '../confirm-name.js';
 import type { Terminal } from '../terminal.js';
 import { addClientFlags, addKeyFlags, type ClientFlags, numberOption, readKey } from './client-flags.js';
 import { keyspaceRestoreCommand } from './keyspace-restore.js';
@@ -141,18 +141,11 @@ function dropCommand(terminal: Terminal): Command {
 async function confirm(terminal: Terminal, flags: ClientFlags, name: string): Promise<void> {
   const { shown } = await askKeyspace(terminal, flags, 'GET', name);
   const hint = `In a script: kvorum keyspace drop ${name} --yes`;
-  if (flags.json === true) throw usageError('--json cannot ask for the name; nothing was dropped', hint);
   const content = shown.shards.every(({ hasMajority }) => hasMajority)
     ? `its ${counted(shown.keys, 'key')}`
     : 'all its keys';
-  terminal.stderr.write(`This deletes the keyspace ${name} and ${content} for good.\nType its name to go on: `);
-  const lines = createInterface({ input: terminal.stdin, terminal: false });
-  const typed = await lines[Symbol.asyncIterator]().next();
-  lines.close();
-  // Only a terminal shows the typed line with its end.
-  if (typed.done === true || !terminal.isErrorTty) terminal.stderr.write('\n');
-  if (typed.done === true) throw usageError('no name was typed; nothing was dropped', hint);
-  if (typed.value.trim() !== name) throw usageError(`the typed name is not ${name}; nothing was dropped`);
+  const warning = `This deletes the keyspace ${name} and ${content} for good.`;
+  await confirmName(terminal, { name, isJson: flags.json === true, warning, undone: 'dropped', hint });
 }
 
 function replicasOption(more: string): Option {
