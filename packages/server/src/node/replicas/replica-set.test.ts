@@ -1,11 +1,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { encodeDelete } from '@kvorum/core/kv/command.js';
+import { CorruptError } from '@kvorum/core/kv/errors.js';
 import { newMessage } from '@kvorum/core/raft/message.js';
 import { confStateOf } from '@kvorum/core/raft/snapshot.js';
 import { shardWrite } from '../../membership/registry/placement-rows.js';
 import { createKv } from '../../service/kv-facade.js';
 import type { Failure } from '../../shard/outcome.js';
+import { openFixture } from '../../storage/wal/testing/wal-fixture.js';
 import { misreadPut } from '../../testing/misread.js';
 import { executeOf } from '../kvorum-node.js';
 import { PlacedCluster } from './testing/placed-cluster.js';
@@ -121,6 +123,26 @@ test('after a deletion and a restart, a node refuses old snapshots, and returns 
   assert.deepEqual([returned?.term, returned?.vote], [term, vote]);
 });
 
+test('the log forgets the tombstones of ended shards, also if they ended while the node was down', async (t) => {
+  const cluster = await PlacedCluster.of(t);
+  const [kept, ended] = [await cluster.create('kept', 3), await cluster.create('ended', 3)];
+  for (const name of ['kept', 'ended']) await cluster.alter(name, 1);
+  for (const shard of [kept, ended]) await cluster.settle(shard, 1);
+  const away = cluster.ids.find((id) => !cluster.running(ended).includes(id)) ?? assert.fail();
+  await cluster.machine(away).stop();
+  await cluster.drive(cluster.node(cluster.running(ended)[0] ?? 0).cluster.keyspaces.drop('ended'));
+  await cluster.restart(away);
+  await cluster.pass(500);
+  for (let round = 0; round < 12; round += 1) await cluster.fill(1, 20, 1_000);
+  await cluster.pass(500);
+  for (const machine of cluster.machines) await machine.stop();
+  for (const { disk } of cluster.machines) {
+    const { recovered, wal } = await openFixture(disk.afterProcess(), {}, 'data/wal');
+    await wal.close();
+    assert.deepEqual([...recovered.keys()].sort(), [0, 1, kept]);
+  }
+});
+
 test('requests at a removed replica end at once, and only those that were sent may have happened', async (t) => {
   const cluster = await PlacedCluster.of(t);
   const shard = await cluster.create('a', 3);
@@ -160,6 +182,34 @@ test('a replica that differs is copied again while its node goes on', async (t) 
     assert.deepEqual(cluster.keyCounts(shard), [10, 10, 10]);
     assert.deepEqual(cluster.registry(1).local().placement.shards.get(shard)?.corrupt, []);
     assert.equal(cluster.node(victim).status().isReady, true);
+  }
+});
+
+test('a read that finds its local replica corrupt is answered by another one, and a watch there misses nothing', async (t) => {
+  const cluster = await PlacedCluster.of(t);
+  const shard = await cluster.create('a', 3);
+  const key = Uint8Array.of(1);
+  for (const isLeader of [false, true]) {
+    const leader = await cluster.leader(shard);
+    const id = cluster.ids.find((one) => (one === leader) === isLeader) ?? assert.fail();
+    const kv = cluster.node(id).keyspace('a');
+    const watch = await cluster.drive(kv.watch({ key }));
+    const first = await cluster.drive(kv.increment(key));
+    const before = cluster.replica(id, shard);
+    t.mock.method(before?.machine ?? assert.fail(), 'get', () => {
+      throw new CorruptError('a record is missing');
+    });
+    assert.equal((await cluster.drive(kv.get(key))).kv?.modRevision, first.revision);
+    assert.equal(before?.isServing, false);
+    const second = await cluster.drive(kv.increment(key));
+    const read = async (): Promise<readonly number[]> => {
+      const revisions: number[] = [];
+      for await (const { events } of watch.batches)
+        if (revisions.push(...events.map((event) => event.kv.modRevision)) >= 2) break;
+      return revisions;
+    };
+    assert.deepEqual(await cluster.drive(read()), [first.revision, second.revision]);
+    await cluster.settle(shard, 3);
   }
 });
 

@@ -241,7 +241,7 @@ export class ReplicaSet implements PlacedInbox {
 
   #lookAtAll(): void {
     const rows = this.#deps.registry.local().placement.shards;
-    const shards = new Set([...this.#held.keys(), ...this.#leftovers, ...rows.keys()]);
+    const shards = new Set([...this.#held.keys(), ...this.#tombstones.keys(), ...this.#leftovers, ...rows.keys()]);
     if (this.#isCurrent) for (const shard of shards) this.#look(shard);
     else if (shards.size > 0 && !this.#isReading) this.#readRegistry().catch(this.#deps.lifecycle.fail);
   }
@@ -280,7 +280,7 @@ export class ReplicaSet implements PlacedInbox {
       return () => this.#removeLeftover(shard);
     if (this.#sources.has(shard)) return undefined;
     if (held !== undefined && hasEnded) return () => this.#delete(shard, held, endOf(held));
-    if (row === undefined) return undefined;
+    if (row === undefined) return hasEnded && this.#tombstones.has(shard) ? () => this.#forget(shard) : undefined;
     if (held?.kind === 'stored') return () => this.#opening.run(() => this.#open(row, held.log));
     if (row.isStopped === true)
       return held?.kind === 'running' ? () => this.#stop(held.replica, held.store) : undefined;
@@ -482,6 +482,13 @@ export class ReplicaSet implements PlacedInbox {
     loop.remove(replica, () => keyspaces.close(replica.shard));
     // It may wait for the log, which no longer answers if it has failed.
     await Promise.race([replica.discard(), lifecycle.failed]);
+  }
+
+  /** An ended shard never has a row again, and without a row no replica begins. */
+  #forget(shard: number): Promise<boolean> {
+    this.#deps.storage.nodeLog.forgetShard(shard);
+    this.#tombstones.delete(shard);
+    return Promise.resolve(true);
   }
 
   async #removeLeftover(shard: number): Promise<boolean> {

@@ -12,7 +12,10 @@ export type { ShardAppend };
  * Appends in order, with one sync for everything that has arrived; reads back; frees compacted entries; reports low
  * disk space.
  */
-export type NodeLog = Pick<Wal, 'append' | 'readEntries' | 'compact' | 'removeShard' | 'isNoSpace' | 'syncStartedMs'>;
+export type NodeLog = Pick<
+  Wal,
+  'append' | 'readEntries' | 'compact' | 'removeShard' | 'forgetShard' | 'isNoSpace' | 'syncStartedMs'
+>;
 
 /** Stores nothing, so log windows must keep everything: for a node that may lose its data when it stops. */
 export class MemoryNodeLog implements NodeLog {
@@ -30,6 +33,10 @@ export class MemoryNodeLog implements NodeLog {
 
   removeShard(_shard: number, _tombstone: Tombstone, onSynced: () => void): void {
     this.#clock.defer(onSynced);
+  }
+
+  forgetShard(): void {
+    // Nothing is stored.
   }
 
   readEntries(): Promise<never> {

@@ -82,8 +82,11 @@ export function encodeItem(encoder: BatchEncoder, logs: ShardLogs, item: Item): 
       payload.writeTombstone(encoder.memory, at, item.tombstone);
       return shardLog(logs, item.shard).remove(item.tombstone);
     }
-    case 'copy':
-      return encodeCopy(encoder, shardLog(logs, item.shard), item.shard, item.segment, item.entries);
+    case 'copy': {
+      // The shard may have been forgotten while its entries were read.
+      const log = logs.get(item.shard);
+      return log && encodeCopy(encoder, log, item.shard, item.segment, item.entries);
+    }
     case 'opened': {
       const at = encoder.add(RECORD_TYPE.opened, 0, payload.U64_BYTES);
       return payload.writeNumber(encoder.memory, at, encoder.place.batch);

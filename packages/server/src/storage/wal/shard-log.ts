@@ -58,7 +58,7 @@ export class ShardLog {
     this.places.dropThrough(mark.index);
   }
 
-  /** Every segment table repeats the tombstone, so it outlives its own segment. */
+  /** Every segment table repeats the tombstone, so it outlives its own segment, until it is forgotten. */
   remove({ position, term, vote }: Tombstone): void {
     this.install({ ...position, confState: NO_BYTES });
     this.hardState = { term, vote, commit: 0 };

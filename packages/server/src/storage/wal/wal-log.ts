@@ -132,6 +132,10 @@ export class WalLog implements Wal {
     this.#commit.push({ kind: 'remove', shard, tombstone }, false, onSynced);
   }
 
+  forgetShard(shard: ShardId): void {
+    if (this.#logs.get(shard)?.isRemoved === true) this.#logs.delete(shard);
+  }
+
   async readEntries(shard: ShardId, lo: number, hi: number, bytesMax: number): Promise<readonly Entry[]> {
     this.#requireOpen();
     const log = this.#logs.get(shard);

@@ -119,6 +119,28 @@ test('hard state, conf state and removal outlive the segments that they were wri
   await again.close();
 });
 
+test('a forgotten tombstone goes with its segment; a shard that is not removed cannot be forgotten', async () => {
+  for (const others of [0, 60]) {
+    const disk = await newDisk();
+    const { wal } = await openFixture(disk);
+    for (const shard of [1, 2]) await write(wal, { shard, entries: entries(1, 4, 1), hardState: state(1, 2, 3) });
+    await new Promise<void>((resolve) =>
+      wal.removeShard(2, { position: { index: 3, term: 1 }, term: 1, vote: 2 }, resolve),
+    );
+    for (const shard of [1, 2]) wal.forgetShard(shard);
+    wal.compact(1, { index: 3, term: 1 });
+    for (let index = 1; index <= others; index++) {
+      await write(wal, { shard: 3, entries: [entry(index, 1, 200)] });
+      wal.compact(3, { index, term: 1 });
+    }
+    await wal.close();
+    const { recovered, wal: again } = await openFixture(disk);
+    assert.deepEqual(recovered.get(1)?.hardState, state(1, 2, 3));
+    assert.equal(recovered.get(2)?.isRemoved, others === 0 ? true : undefined);
+    await again.close();
+  }
+});
+
 test('a removed shard begins again with a snapshot, without its old entries, whichever segments are left', async () => {
   const shard = 2 ** 32 - 1;
   for (const others of [0, 10, 60]) {

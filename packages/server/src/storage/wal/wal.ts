@@ -133,6 +133,11 @@ export interface Wal {
   /** Replaces everything of a shard by the tombstone, which stays until an append with a snapshot begins the shard again. */
   removeShard(shard: ShardId, tombstone: Tombstone, onSynced: () => void): void;
   /**
+   * Leaves a durable tombstone out of later segments: for a shard that never begins again. A replay may find it as long
+   * as an older segment exists.
+   */
+  forgetShard(shard: ShardId): void;
+  /**
    * Durable entries [lo, hi) from disk, as many as fit into `bytesMax` but at least one; fewer, or none, if an append
    * replaces them meanwhile. Their segment is not freed during the read. Rejects with `WalCompactedError` if `lo` is no
    * longer in the log, with `WalDamagedError` if the disk returns other bytes than were written, with a `DiskError` if

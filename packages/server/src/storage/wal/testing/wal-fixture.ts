@@ -35,7 +35,11 @@ export async function newDisk(): Promise<MemoryDisk> {
   return disk;
 }
 
-export async function openFixture(disk: MemoryDisk, options: Partial<WalOptions> = SMALL): Promise<OpenedFixture> {
+export async function openFixture(
+  disk: MemoryDisk,
+  options: Partial<WalOptions> = SMALL,
+  directory = WAL_DIR,
+): Promise<OpenedFixture> {
   const failures: Error[] = [];
   const space: boolean[] = [];
   const stores = { unusedBytes: 0 };
@@ -45,7 +49,7 @@ export async function openFixture(disk: MemoryDisk, options: Partial<WalOptions>
     onSpace: (isNoSpace: boolean) => space.push(isNoSpace),
   };
   const deps = { disk, clock, log: silentLog, unusedStoreBytes: () => stores.unusedBytes };
-  const opened = await openWal(deps, WAL_DIR, { ...SMALL, ...options }, events);
+  const opened = await openWal(deps, directory, { ...SMALL, ...options }, events);
   return { ...opened, disk, clock, failures, space, stores };
 }
 
