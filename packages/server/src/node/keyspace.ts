@@ -10,6 +10,7 @@ import type { ClusterMember } from '../membership/cluster-service.js';
 import { isPlaced } from '../membership/placement/placement.js';
 import { historyLimits } from '../membership/settings.js';
 import { ShardKvService } from '../service/shard-kv-service.js';
+import type { WatchTotals } from '../service/watch/watch-hub.js';
 import { memberKind } from '../shard/configuration/membership.js';
 import type { Replica } from '../shard/replica.js';
 import type { Budget } from './budget.js';
@@ -44,7 +45,7 @@ export class Keyspace {
   readonly #loop: NodeParts['loop'];
   readonly #placed: Replica | undefined;
 
-  constructor(name: string, shard: number, deps: KeyspaceDeps, placed?: PlacedParts) {
+  constructor(name: string, shard: number, deps: KeyspaceDeps, watchTotals: WatchTotals, placed?: PlacedParts) {
     const { cluster, env, fail, loop, membership, metrics, nodeLog, options } = deps;
     const { clock, log, random } = env;
     this.name = name;
@@ -87,7 +88,7 @@ export class Keyspace {
       compactable: (revision) => this.#compactions.compactable(revision, true),
     });
     this.service = new ShardKvService(
-      { shard: requests, clock, random },
+      { shard: requests, clock, random, watchTotals },
       {
         requestTimeoutMs: options.requestTimeoutMs,
         readRefusal: membership.readRefusal,
@@ -125,6 +126,7 @@ export class Keyspaces {
   /** Those that are on every node. */
   readonly #byName = new Map<string, Keyspace>();
   readonly #answers: SharedAnswers;
+  readonly #watchTotals: WatchTotals = { watches: 0, keptBytes: 0 };
 
   constructor(deps: KeyspaceDeps) {
     this.#deps = deps;
@@ -134,7 +136,8 @@ export class Keyspaces {
   /** @param replica of a placed shard */
   open(name: string, shard: number, replica?: Replica): Keyspace {
     assert(!this.#byShard.has(shard), 'a keyspace is opened once');
-    const keyspace = new Keyspace(name, shard, this.#deps, replica && { replica, answers: this.#answers });
+    const placed = replica && { replica, answers: this.#answers };
+    const keyspace = new Keyspace(name, shard, this.#deps, this.#watchTotals, placed);
     this.#byShard.set(shard, keyspace);
     if (!isPlaced(shard)) this.#byName.set(name, keyspace);
     return keyspace;

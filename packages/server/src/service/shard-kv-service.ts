@@ -18,7 +18,7 @@ import type { Backup, WriteSession } from './kv-service.js';
 import { failureError, tooOldNodes } from './public-errors.js';
 import { checkTimeout } from './request-checks.js';
 import { ShardReader } from './shard-reader.js';
-import { WatchHub } from './watch/watch-hub.js';
+import { WatchHub, type WatchHubDeps } from './watch/watch-hub.js';
 
 /** Defaults of requests. */
 export interface ServiceOptions {
@@ -57,10 +57,7 @@ export class ShardKvService {
   readonly #options: ServiceOptions;
   #runningBackups = 0;
 
-  constructor(
-    deps: { readonly shard: ShardAccess; readonly clock: Clock; readonly random: Random },
-    options: ServiceOptions,
-  ) {
+  constructor(deps: WatchHubDeps & { readonly shard: ShardAccess; readonly random: Random }, options: ServiceOptions) {
     const { shard, clock } = deps;
     this.shard = shard;
     this.clock = clock;

@@ -5,6 +5,7 @@ import type { WatchOptions } from '../kv-service.js';
 import {
   WATCH_BYTES_KEPT,
   WATCH_EVENTS_KEPT,
+  WATCHES_BYTES_KEPT,
   WATCHES_MAX,
   WATCHES_PER_CONNECTION_MAX,
   WATCH_LEADERLESS_MS,
@@ -334,6 +335,21 @@ test('watches of one node: the limit and one more', () => {
   assert.throws(() => rig.open({ key: bytes('k') }), { code: 'TOO_MANY_REQUESTS' });
   assert.equal(rig.hub.size, WATCHES_MAX);
   rig.hub.close();
+});
+
+test('the shards of a node share the limits of watches and of their memory', async () => {
+  const others = { watches: WATCHES_MAX - 1, keptBytes: WATCHES_BYTES_KEPT };
+  const totals = { ...others };
+  const [one, two] = [new WatchRig(totals), new WatchRig(totals)];
+  const reader = one.open();
+  assert.throws(() => two.open(), { code: 'TOO_MANY_REQUESTS' });
+  one.apply(put('a', '2'));
+  await one.rest();
+  assert.equal(totals.keptBytes, others.keptBytes);
+  await readAll(one, reader);
+  assert.equal(reader.events.length, 1);
+  one.hub.close();
+  assert.deepEqual(totals, others);
 });
 
 test('a watch from a revision that this replica has not reached never goes back behind it', async () => {

@@ -46,6 +46,15 @@ export const SLICE_NOTIFICATIONS_MAX = 100;
 export interface WatchHubDeps {
   readonly shard: Pick<ShardAccess, 'machine' | 'isInTouch' | 'onChange' | 'foundCorrupt'>;
   readonly clock: Clock;
+  /** Default: this hub is the only one. */
+  readonly watchTotals?: WatchTotals | undefined;
+}
+
+/** What all hubs of a node have together, because the limits are per node. */
+export interface WatchTotals {
+  watches: number;
+  /** Of events that readers have not taken. */
+  keptBytes: number;
 }
 
 /** One per shard that is watched. */
@@ -67,8 +76,7 @@ export class WatchHub {
   /** A watcher was added to `#toNotify` since events were last collected. */
   #hasJoined = false;
   readonly #perConnection = new Map<object, number>();
-  /** Bytes of events kept for all watchers. */
-  #bytesKept = 0;
+  readonly #totals: WatchTotals;
   #isScheduled = false;
   #stopListening: (() => void) | undefined;
   #inTouchAtMs = 0;
@@ -78,11 +86,12 @@ export class WatchHub {
 
   constructor(deps: WatchHubDeps) {
     this.#deps = deps;
+    this.#totals = deps.watchTotals ?? { watches: 0, keptBytes: 0 };
   }
 
-  /** Bytes of events kept for readers that have not taken them. */
+  /** Bytes of events kept for readers that have not taken them, in all hubs of the node. */
   get keptBytes(): number {
-    return this.#bytesKept;
+    return this.#totals.keptBytes;
   }
 
   /** Watches that are open. */
@@ -236,7 +245,7 @@ export class WatchHub {
       const isOwedMore = watcher.isWaiting && !watcher.isLagging && watcher.bytes > 0;
       if (isOwedMore || watcher.isProgressAsked || watcher.reportAt < Number.POSITIVE_INFINITY)
         this.#toNotify.add(watcher);
-      if (!isOwedMore && (watcher.isOverfull || (this.#bytesKept > WATCHES_BYTES_KEPT && watcher.bytes > 0))) {
+      if (!isOwedMore && (watcher.isOverfull || (this.#totals.keptBytes > WATCHES_BYTES_KEPT && watcher.bytes > 0))) {
         this.#lag(watcher);
       }
     }
@@ -367,7 +376,7 @@ export class WatchHub {
   }
 
   #checkRoom(connection: object | undefined): void {
-    const isFull = this.#watchers.size >= WATCHES_MAX;
+    const isFull = this.#totals.watches >= WATCHES_MAX;
     const ofConnection = connection === undefined ? 0 : (this.#perConnection.get(connection) ?? 0);
     if (!isFull && ofConnection < WATCHES_PER_CONNECTION_MAX) return;
     const where = isFull
@@ -386,6 +395,7 @@ export class WatchHub {
 
   #add(watcher: Watcher): void {
     this.#watchers.add(watcher);
+    this.#totals.watches += 1;
     const { connection, wantsProgress } = watcher.options;
     if (connection !== undefined) this.#perConnection.set(connection, (this.#perConnection.get(connection) ?? 0) + 1);
     if (wantsProgress)
@@ -394,6 +404,7 @@ export class WatchHub {
 
   #endWatch(watcher: Watcher, failure: KvorumError | undefined): void {
     if (!this.#watchers.delete(watcher)) return;
+    this.#totals.watches -= 1;
     const { connection } = watcher.options;
     if (connection !== undefined) {
       const left = (this.#perConnection.get(connection) ?? 1) - 1;
@@ -419,7 +430,7 @@ export class WatchHub {
   #counted<T>(watcher: Watcher, run: () => T): T {
     const before = watcher.bytes;
     const result = run();
-    this.#bytesKept += watcher.bytes - before;
+    this.#totals.keptBytes += watcher.bytes - before;
     return result;
   }
 }

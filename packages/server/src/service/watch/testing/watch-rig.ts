@@ -10,7 +10,7 @@ import { ManualClock } from '../../../env/testing/manual-clock.js';
 import type { FailureReason } from '../../../shard/outcome.js';
 import type { Watch, WatchBatch, WatchEvent, WatchOptions } from '../../kv-service.js';
 import { openWatch } from '../open-watch.js';
-import { WatchHub } from '../watch-hub.js';
+import { WatchHub, type WatchTotals } from '../watch-hub.js';
 
 const machineOptions = { ringBytesMax: 2 << 20, sliceKeysMax: 50 };
 
@@ -23,8 +23,9 @@ export class WatchRig {
   isInTouch = true;
   readonly #listeners = new Set<() => void>();
 
-  constructor() {
+  constructor(watchTotals?: WatchTotals) {
     this.hub = new WatchHub({
+      watchTotals,
       clock: this.clock,
       shard: {
         machine: () => this.unreadable ?? this.machine,
