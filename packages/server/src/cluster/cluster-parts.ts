@@ -49,6 +49,8 @@ export interface ShardsPart {
   membership(shard: number): Pick<MembershipStatus, 'confState' | 'leader'>;
   /** As applied here; 0 while it is unknown. */
   featureLevel(shard: number): number;
+  /** The node has stopped, or failed. */
+  haveStopped(): boolean;
   transferLeader(shard: number, to: number, timeoutMs: number): Promise<TransferResult>;
 }
 

@@ -363,3 +363,34 @@ class Model {
     return below(this.#random, end);
   }
 }
+
+test('the seal ends watches and writes while the drop waits for another shard; that wait ends with its node', async (t) => {
+  const rig = await ShardedRig.open(t, 4, 1, 4);
+  const up = (await rig.replicas()).findIndex((nodes) => nodes.includes(1));
+  const key = keyIn(up, 4);
+  const watches = await rig.drive(Promise.all([1, 2].map((id) => rig.kv(id).watch({ key }))));
+  const seen = watches.map(async ({ batches }) => {
+    const values: string[] = [];
+    const read = async (): Promise<void> => {
+      for await (const { events } of batches) values.push(...events.map(({ kv }) => text(kv.value)));
+    };
+    await assert.rejects(read(), { code: 'KEYSPACE_NOT_FOUND' });
+    return values;
+  });
+  await rig.drive(rig.kv(2).put(key, value));
+  rig.machine(4).kill();
+  await rig.pass(1_000);
+  const drop = assert.rejects(rig.node(2).cluster.keyspaces.drop('s', { timeoutMs: 600_000 }), {
+    code: 'STOPPED',
+    details: { mayHaveHappened: true },
+  });
+  assert.deepEqual(await rig.drive(Promise.all(seen)), [['v'], ['v']]);
+  await assert.rejects(rig.drive(rig.kv(1).put(key, value)), { code: 'KEYSPACE_NOT_FOUND' });
+  assert.ok(
+    rig
+      .node(1)
+      .status()
+      .shards.some(({ keyspace }) => keyspace === 's'),
+  );
+  await rig.drive(Promise.all([drop, rig.node(2).close()]));
+});

@@ -57,6 +57,7 @@ export function clusterParts(deps: ClusterPartsDeps): ClusterParts {
         return { confState: raw?.confState() ?? EMPTY_CONF_STATE, leader };
       },
       featureLevel: (shard) => loop.shard(shard)?.machine?.featureLevel ?? 0,
+      haveStopped: () => loop.endReason !== undefined,
       transferLeader: (shard, to, timeoutMs) => loop.requests(shard).transferLeader(to, timeoutMs),
     },
     peers: {

@@ -75,7 +75,7 @@ export class NodeKeyspaceService implements KeyspaceService {
       return row === undefined || shardsOf(row, placement).every(({ voters }) => voters.length > 0);
     };
     for (let pauseMs = LOOK_MS; ; pauseMs = Math.min(2 * pauseMs, PAUSE_MS_MAX)) {
-      await waitUntil(clock, Math.min(untilMs, clock.nowMs() + ASK_ANYWAY_MS), hasReported, LOOK_MS);
+      await this.#wait(Math.min(untilMs, clock.nowMs() + ASK_ANYWAY_MS), hasReported);
       const registry = this.#parts.registry.local();
       const { info, reports } = await this.#describe(registry, existingKeyspace(registry.placement, name));
       const isServing = info.shards.every(
@@ -134,7 +134,7 @@ export class NodeKeyspaceService implements KeyspaceService {
       return dropKeyspace(now, row);
     });
     const isFree = (): boolean => registry.local().placement.keyspaces.get(name)?.id !== row?.id;
-    if (await waitUntil(clock, untilMs, isFree, LOOK_MS)) return;
+    if (await this.#wait(untilMs, isFree)) return;
     const message = `not finished within ${waitMs} ms, but the keyspace ${name} is still being dropped. To see what is missing: kvorum health`;
     throw new KvorumError('TIMEOUT', message, { mayHaveHappened: true });
   }
@@ -222,6 +222,16 @@ export class NodeKeyspaceService implements KeyspaceService {
       if (isKnown && error instanceof RegistryError) return registry.local();
       throw explainRegistryError(error);
     });
+  }
+
+  /** For the effect of a change; false at `untilMs`. It must not keep the process of a stopped node alive. */
+  async #wait(untilMs: number, isDone: () => boolean): Promise<boolean> {
+    const { clock, shards } = this.#parts;
+    const hasEnded = await waitUntil(clock, untilMs, () => shards.haveStopped() || isDone(), LOOK_MS);
+    if (!shards.haveStopped()) return hasEnded;
+    const message =
+      'this node has stopped, but the cluster continues the change; to see its state, ask another node: kvorum keyspace list';
+    throw new KvorumError('STOPPED', message, { mayHaveHappened: true });
   }
 
   /** Resolves with the registry after the change. */

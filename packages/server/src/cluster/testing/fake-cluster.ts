@@ -116,6 +116,7 @@ export class FakeCluster {
         defaultShard: 1,
         membership: () => ({ confState: this.confState, leader: this.leader }),
         featureLevel: () => FEATURE_LEVEL_MAX,
+        haveStopped: () => false,
         transferLeader: (_, to) => Promise.resolve(this.#transfer(nodeId, to)),
       },
       peers: {
