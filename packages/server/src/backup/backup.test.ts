@@ -100,6 +100,23 @@ test('a keyspace that does not answer fails the backup, unless it may be skipped
     assert.deepEqual(await namesIn(await world.drive(backupOf(node, { skipUnavailable: true }))), ['default,a,c', 'b']);
   }));
 
+test('only a cluster that has had a keyspace needs the quorum of the system shard for a backup', async (t) => {
+  for (const hadKeyspace of [false, true]) {
+    const cluster = await PlacedCluster.of(t);
+    const node = cluster.node(1);
+    await cluster.drive(node.kv.put(key, key));
+    if (hadKeyspace) {
+      await cluster.create('a', 1);
+      await cluster.drive(node.cluster.keyspaces.drop('a'));
+    }
+    for (const id of [2, 3]) cluster.replica(id, 0)?.role.fallSilent();
+    await cluster.pass(1_000);
+    const backup = cluster.drive(backupOf(node));
+    if (hadKeyspace) await assert.rejects(backup, { message: /^cannot find out which keyspaces exist/ });
+    else assert.deepEqual(await namesIn(await backup), ['default', '']);
+  }
+});
+
 test('a restored keyspace has its history, leases and sessions, higher revisions, and all its replicas', () =>
   inWorld(async (world) => {
     const [one, two, three] = await withKeyspaces(world);

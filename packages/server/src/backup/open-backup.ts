@@ -7,6 +7,7 @@ import type { RegistryStore } from '../membership/registry/registry-store.js';
 import { type Call, DEFAULT_KEYSPACE, type Execute } from '../service/execute.js';
 import type { Backup, BackupOptions } from '../service/kv-service.js';
 import { operations } from '../service/operations.js';
+import { ignore } from '../service/streams.js';
 import {
   DEFAULT_PART,
   droppedRecord,
@@ -70,8 +71,11 @@ class RunningBackup {
     const { keyspace } = this.#options;
     if (keyspace === DEFAULT_KEYSPACE) return this.#open(defaultSource);
     const hasDefault = keyspace === undefined;
+    // Meanwhile, because `default` may wait for the same quorum, to read the settings.
+    const finding = this.#findPlaced();
+    finding.catch(ignore);
     const own = hasDefault ? await this.#open(defaultSource).catch(this.#leaveOut(defaultSource)) : undefined;
-    const placed = await this.#findPlaced();
+    const placed = await finding;
     if (own !== undefined && placed.length === 0) return own;
     // All at once, so that an outage costs one time limit.
     await Promise.all(placed.map((source) => this.#probe(source).catch(this.#leaveOut(source))));
@@ -110,8 +114,11 @@ class RunningBackup {
   async #findPlaced(): Promise<readonly Source[]> {
     const { registry } = this.#deps;
     const { keyspace, consistency, skipUnavailable } = this.#options;
-    const { placement } = await registry.read(consistency !== 'serializable').catch((error: unknown) => {
+    const { placement } = await registry.read(consistency !== 'serializable').catch(async (error: unknown) => {
       if (!(error instanceof RegistryError)) throw error;
+      // Programs from before keyspaces rely on a backup that needs only the quorum of `default`.
+      const local = await registry.read(false);
+      if (keyspace === undefined && local.placement.keyspaces.size + local.placement.ended.length === 0) return local;
       const message = `cannot find out which keyspaces exist: ${error.message}. To save those that this node knows, add --serializable`;
       throw new KvorumError(
         'UNAVAILABLE',
