@@ -1,7 +1,7 @@
 /** Recovering shards that have lost their majority while the cluster runs, in virtual time. */
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
-import { slotOf } from '@kvorum/protocol';
+import { type KvorumError, slotOf } from '@kvorum/protocol';
 import type { Failpoint } from '../env/failpoints.js';
 import { type ShardRow, shardsHeldBy } from '../membership/placement/placement.js';
 import { PlacedCluster, type PlacedClusterOptions } from '../node/replicas/testing/placed-cluster.js';
@@ -51,10 +51,20 @@ test('the surviving copy founds a successor with higher revisions, and the lost 
   const [key, [survivor = 0, ...others]] = [keyIn(row), row.holders];
   const { id: lease } = await cluster.drive(kv().grantLease(600_000, undefined, { key }));
   const historyId = cluster.node(outsider).historyId('a');
+  const { cursor = assert.fail() } = await cluster.drive(kv().list());
   assert.deepEqual((await survey()).shards, []);
   await assert.rejects(recover({ lostNodes: others }), { message: /removes only nodes that nobody hears/ });
 
   const lostNodes = await lose(others);
+  const invalid = [{ bumpRevision: 0 }, { bumpRevision: 1.5 }, { withoutCopy: 'none' }, { lostNodes: undefined }];
+  for (const given of invalid) {
+    const details = { field: Object.keys(given)[0], mayHaveHappened: false };
+    await assert.rejects(recover({ lostNodes, ...given } as RecoverOptions), (error: KvorumError) => {
+      const { field, mayHaveHappened } = error.details;
+      assert.deepEqual([error.code, { field, mayHaveHappened }], ['INVALID_ARGUMENT', details]);
+      return true;
+    });
+  }
   const { shards } = await survey();
   assert.ok(shards.length < 4);
   assert.deepEqual([shards[0]?.id, shards[0]?.copies.map(({ nodeId }) => nodeId)], [row.id, [survivor]]);
@@ -73,6 +83,9 @@ test('the surviving copy founds a successor with higher revisions, and the lost 
   assert.equal(cluster.node(outsider).historyId('a'), historyId);
   assert.ok((await cluster.drive(kv().put(key, key, { lease }))).revision > BILLION);
   await assert.rejects(cluster.drive(kv().get(key, { revision: 2 })), { code: 'COMPACTED' });
+  const outdated = { code: 'COMPACTED', details: { field: 'cursor' } };
+  await assert.rejects(cluster.drive(kv().list({ cursor })), outdated);
+  await assert.rejects(cluster.drive(kv().watch({ cursor })), outdated);
   const registry = cluster.registry(outsider);
   const isFree = (id: number): boolean => shardsHeldBy(registry.local().placement, id).length === 0;
   await cluster.until(() => lostNodes.every(isFree), 'the other repairs');

@@ -27,7 +27,8 @@ import { isDraining } from '../membership/placement/replan.js';
 import type { Registry } from '../membership/registry/registry.js';
 import type { RegistryStore } from '../membership/registry/registry-store.js';
 import { DEFAULT_KEYSPACE } from '../service/execute.js';
-import { raiseByDefault } from '../storage/restored-state.js';
+import { refused } from '../service/refused.js';
+import { RAISE_BY_MAX, raiseByDefault } from '../storage/restored-state.js';
 import { PeerCallError } from '../transport/calls/peer-call-error.js';
 import { type BrokenShard, bestCopy, type KeyspaceRecovery, planKeyspaceRecovery } from './recovery-plan.js';
 
@@ -85,6 +86,7 @@ export async function recoverKeyspace(
   options: RecoverOptions,
 ): Promise<KeyspaceRecovery> {
   const { env, registry } = deps;
+  checkOptions(options);
   const { lostNodes, withoutCopy, acceptCorrupt = false, bumpRevision: raiseBy = raiseByDefault } = options;
   const chosenIn = ({ shards }: KeyspaceRecovery): readonly BrokenShard[] => {
     const chosen = shards.filter((one) => one.successor === null && (bestCopy(one, acceptCorrupt) ?? withoutCopy));
@@ -145,6 +147,15 @@ export function beginSuccessors(
     }),
     endShards: due.flatMap(({ earlier }) => earlier ?? []),
   };
+}
+
+/** Before anything is stopped: no node could read the row of a successor with an invalid `raiseBy`. */
+function checkOptions({ lostNodes, withoutCopy, bumpRevision = raiseByDefault }: RecoverOptions): void {
+  if (!Array.isArray(lostNodes)) throw refused('lostNodes', 'invalid lostNodes', 'an array of node ids');
+  if (withoutCopy !== undefined && !['empty', 'backup'].includes(withoutCopy))
+    throw refused('withoutCopy', 'invalid withoutCopy', 'empty or backup');
+  if (!Number.isInteger(bumpRevision) || bumpRevision < 1 || bumpRevision > RAISE_BY_MAX)
+    throw refused('bumpRevision', 'invalid bumpRevision', `a whole number from 1 to ${RAISE_BY_MAX}`);
 }
 
 function stopShards({ shards }: Placement, ids: readonly number[]): PlacementChange | undefined {
