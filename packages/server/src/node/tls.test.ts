@@ -139,6 +139,23 @@ test('three nodes with TLS change authority and certificates under load without 
   }
 });
 
+test('requests, large values and watches are forwarded between nodes with TLS', async (t) => {
+  const authority = await TestAuthority.create();
+  const options = await secured(await temporaryDirectory(), authority, await authority.issueForNode());
+  const cluster = await startCluster(2, { ...options, heartbeatMs: 50, electionTimeoutMs: 1000 });
+  t.after(() => cluster.close());
+  const { shards } = await (await cluster.leader()).cluster.keyspaces.create('a', { replicas: 1 });
+  const kv = cluster.nodes.get(3 - (shards[0]?.leader ?? 0))?.keyspace('a') ?? assert.fail();
+  const [key, value] = [Uint8Array.of(1), new Uint8Array(1024 * 1024).fill(7)];
+  const watch = await kv.watch({ key });
+  await Promise.all(Array.from({ length: 4 }, () => kv.put(key, value)));
+  assert.deepEqual((await kv.get(key)).kv?.value, value);
+  const versions: number[] = [];
+  for await (const { events } of watch.batches)
+    if (versions.push(...events.map((event) => event.kv.version)) >= 4) break;
+  assert.deepEqual(versions, [1, 2, 3, 4]);
+});
+
 test('a node with TLS and one without report that once', async () => {
   const path = await temporaryDirectory();
   const authority = await TestAuthority.create();
