@@ -26,7 +26,7 @@ export function readOptions(args) {
     throw new OptionsError(`--seed is "${String(values.seed)}"; allowed is an integer from 0 to ${SEED_MAX}`);
   const megabytes = Number(values.megabytes ?? MEGABYTES);
   if (!Number.isInteger(megabytes) || megabytes < 1)
-    throw new OptionsError(`--megabytes is "${values.megabytes}"; allowed is an integer from 1`);
+    throw new OptionsError(`--megabytes is "${String(values.megabytes)}"; allowed is an integer from 1`);
   return { scenarios: scenarios.filter(isChosen), seed, megabytes, isHelp: values.help };
 }
 

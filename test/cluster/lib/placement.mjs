@@ -48,7 +48,7 @@ function imbalance(shards, statuses, nodes) {
     if (held.sort().join() !== wanted.sort().join()) return `node ${nodeId} holds ${held}, and votes in ${wanted}`;
     counts.push(held.length);
   }
-  return Math.max(...counts) - Math.min(...counts) > 1 ? `replicas per node: ${counts}` : undefined;
+  return Math.max(...counts) - Math.min(...counts) > 1 ? `replicas per node: ${counts.join()}` : undefined;
 }
 
 /**

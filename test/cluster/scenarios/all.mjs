@@ -6,6 +6,7 @@ import { overwrite } from './overwrite.mjs';
 import { deafLeader, muteLeader, oneFollower, partition } from './partitions.mjs';
 import { recover } from './recover.mjs';
 import { rollingRestart, stopAll, upgrade, upgradeManaged } from './restarts.mjs';
+import { shards, shardsOffline } from './shards.mjs';
 import { sharedLocks } from './shared-locks.mjs';
 import { sharedQueue } from './shared-queue.mjs';
 import { failover, idle } from './speed.mjs';
@@ -26,6 +27,8 @@ export const scenarios = [
   stopAll,
   recover,
   keyspaces,
+  shards,
+  shardsOffline,
   rollingRestart,
   upgrade,
   upgradeManaged,
