@@ -73,6 +73,7 @@ const choices: ReadonlyMap<string, readonly (string | number)[]> = new Map<strin
   ['founding', foundings],
   ['gossipPreset', gossipPresets],
   ['wantedVoters', wantedVotersDrawn],
+  ['shards', [0, 1, 2, 4, 8]],
 ]);
 
 /** The allowed values of a knob; lists are handled elsewhere. */

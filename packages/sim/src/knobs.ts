@@ -132,6 +132,8 @@ export interface Knobs extends FoundingKnobs {
   readonly replacements: number;
   /** If above 0, the run is of another kind: it has this many keyspaces besides `default`. Never drawn. */
   readonly keyspaces: number;
+  /** In a run with keyspaces: the shards of the second one. 0: all are plain. */
+  readonly shards: 0 | 1 | 2 | 4 | 8;
   readonly keys: number;
   readonly valueBytesMax: number;
   /** Mean time between faults. */
@@ -219,6 +221,7 @@ export function drawKnobs(seed: number, fixed: FixedKnobs = {}): Knobs {
     transactions: drawTransactions(seed, fixed),
     replacements: 0,
     keyspaces: 0,
+    shards: 0,
     recipePrograms: drawRecipes(stream(seed, 'recipes'), fixed),
     ...drawLives(stream(seed, 'lives'), { nodes, ...definedOf(fixed) }),
   };

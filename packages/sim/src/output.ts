@@ -43,6 +43,12 @@ const KEYSPACE_FAULTS = [
   'operator: drop',
   'operator: leave',
 ];
+const SHARDED_WORK = [
+  'merged lists',
+  'merged watches from a cursor',
+  'transactions refused across slots',
+  'backups of sharded keyspaces',
+];
 
 /** Sums over runs. */
 export class Totals {
@@ -124,6 +130,9 @@ export class Totals {
     return [
       ...(this.#runs < SEEDS_FOR_ALL ? [] : this.#missingInUsualRuns()),
       ...ofKeyspaces.filter((kind) => this.#faults.count(kind) === 0),
+      ...(this.#counts.count('sharded keyspaces') === 0 ? [] : SHARDED_WORK).filter(
+        (work) => this.#counts.count(work) === 0,
+      ),
       ...points.map(([name]) => `a power cut at ${name}`),
     ];
   }

@@ -119,7 +119,7 @@ function nothing({ revision }: { readonly revision?: number }): Answer {
 
 type Row = Pick<SeenKey, 'modRevision' | 'createRevision' | 'version'> & { keyText(): string; text(): string };
 
-function seen(row: Row): SeenKey {
+export function seen(row: Row): SeenKey {
   const { modRevision, createRevision, version } = row;
   return { key: row.keyText(), value: row.text(), modRevision, createRevision, version };
 }

@@ -6,6 +6,7 @@ import type { LoggedEvent, Machine } from '../machine/machine.js';
 import type { Violate } from '../run-report.js';
 import { perform } from '../workload/perform.js';
 import { chance, pick, spread } from '../world/chance.js';
+import { isInSlots } from './one-slot.js';
 import type { ShardObserver } from './shard-observer.js';
 
 /** The only key that is ever corrupted. Nothing else uses it, because any node may forward a read to a corrupt replica. */
@@ -89,7 +90,9 @@ export class KeyspaceFaults {
     const cluster = this.#cluster;
     if (this.#corruptShard !== undefined) return;
     cluster.later(TRY_EVERY_MS, () => this.#corrupt());
-    const rows = [...this.#observer.registry.placement.shards.values()].filter(({ id }) => this.#mayLoseOne(id));
+    const rows = [...this.#observer.registry.placement.shards.values()].filter(
+      ({ id, slots }) => isInSlots(CORRUPTED_KEY, slots) && this.#mayLoseOne(id),
+    );
     if (rows.length === 0) return;
     const { id, keyspace } = pick(cluster.random, rows);
     const machine = pick(cluster.random, cluster.machines);

@@ -30,13 +30,34 @@ const cards: readonly Partial<Knobs>[] = [
   {},
   {},
 ];
+const LEAVE_CARD = 5;
+
+/** Whether a node must leave in this run, if need be after the faults. By chance alone, that is too rare. */
+export function mustLeave(seed: number, fixed: FixedKnobs): boolean {
+  return fixed.faults === undefined && fixed.nodes === undefined && handOf(seed) % cards.length === LEAVE_CARD;
+}
+
+/**
+ * The first name is always plain, and the second always sharded. The others change between plain and two shards.
+ * @param earlier how many keyspaces had the name
+ */
+export function shardsOf({ shards }: Knobs, nameAt: number, earlier: number): number | undefined {
+  if (shards === 0 || nameAt === 0) return undefined;
+  if (nameAt === 1) return shards;
+  return earlier % 2 === 1 ? 2 : undefined;
+}
+
+function handOf(seed: number): number {
+  return Math.floor(seed / ONE_SEED_IN);
+}
 
 /** Nodes tick slowly and clients are few, because each keyspace adds to the cost of the run. */
 export function drawKeyspaceKnobs(seed: number, fixed: FixedKnobs): Knobs {
   const random = stream(seed, 'knobs of keyspaces');
-  const hand = Math.floor(seed / ONE_SEED_IN);
+  const hand = handOf(seed);
   const card = fixed.faults === undefined ? cards[hand % cards.length] : {};
-  const drawnNodes = pick(random, card?.sureFaults === undefined ? [3, 3, 4, 4, 4, 5, 6] : [4, 4, 5]);
+  const needsSpareNode = card?.sureFaults !== undefined || mustLeave(seed, fixed);
+  const drawnNodes = pick(random, needsSpareNode ? [4, 4, 5] : [3, 3, 4, 4, 4, 5, 6]);
   const nodes = fixed.nodes ?? drawnNodes;
   const heartbeatMs = integerIn(random, 120, 240);
   const share = 0.2 + 0.5 * random.float();
@@ -60,6 +81,7 @@ export function drawKeyspaceKnobs(seed: number, fixed: FixedKnobs): Knobs {
     membershipEveryMs: Math.round(spread(random, 500, 1500)),
     ...{ clients: 2, thinkMs: spread(random, 250, 600), keys: integerIn(random, 1, 12) },
     ...{ lifeEveryMs: 4000, idleMinutes: 0, recipePrograms: 0, boundedReaders: 0.1 },
+    shards: pick(random, [2, 2, 4] as const),
     ...card,
     ...definedOf(fixed),
     // Watches and writers use the real client in any case, so nodes need their client port.

@@ -1,187 +1,101 @@
 /**
- * The clients of one keyspace, from its creation to its drop, and the check of what they saw. Another keyspace with the
- * same name has another load. Clients without a connection name the keyspace's id in each call.
+ * The clients of one keyspace, from its creation to its drop: a load for each shard, and in a sharded keyspace the
+ * requests for several slots. Another keyspace with the same name has another load.
  */
-import type { Client as RealClient } from '@kvorum/client';
-import type { StateMachine } from '@kvorum/core/kv/state-machine.js';
-import type { KeyspaceRow } from '@kvorum/server/internal/membership/placement/placement.js';
-import { executeOf, type KvorumNode } from '@kvorum/server/internal/node/kvorum-node.js';
-import type { Execute } from '@kvorum/server/internal/service/execute.js';
-import { createKv } from '@kvorum/server/internal/service/kv-facade.js';
-import type { KvService } from '@kvorum/server/internal/service/kv-service.js';
-import { ApiClient } from '../api-clients/api-client.js';
-import { ApiWatch } from '../api-clients/api-watch.js';
+import { ClientError } from '@kvorum/client';
+import { KvorumError } from '@kvorum/protocol';
+import type { Random } from '@kvorum/server/internal/env/env.js';
+import type { KeyspaceRow, Placement } from '@kvorum/server/internal/membership/placement/placement.js';
+import type { KvorumNode } from '@kvorum/server/internal/node/kvorum-node.js';
+import { verifyBackup } from '@kvorum/server/internal/storage/verify-backup.js';
 import { askApi } from '../api-clients/ask-api.js';
-import type { ClientHost } from '../api-clients/client-host.js';
-import { LifeApi } from '../api-clients/life-api.js';
-import type { FinalState } from '../checkers/acknowledged-writes.js';
-import { checkDropped } from '../checkers/dropped-keyspaces.js';
-import { checkLifetimes } from '../checkers/lifetimes.js';
-import type { Knobs } from '../knobs.js';
-import { checkHistory, checkWatchReports, checkWithFinalState } from '../outside-checks.js';
 import type { Violate } from '../run-report.js';
-import type { SimCluster } from '../sim-cluster.js';
-import { Client } from '../workload/client.js';
-import { History, type SeenKey } from '../workload/history.js';
-import { LifeHistory } from '../workload/life-history.js';
-import { LifeNodes } from '../workload/life-nodes.js';
-import { Lives } from '../workload/lives.js';
-import type { Workload } from '../workload/requests.js';
-import { WatchClient } from '../workload/watch-client.js';
-import type { WatchRecord } from '../workload/watch-notes.js';
-import { chance, stream } from '../world/chance.js';
-import type { Tally } from '../world/tally.js';
-import { CORRUPTED_KEY } from './keyspace-faults.js';
+import { textOf } from '../words.js';
+import type { SeenKey } from '../workload/history.js';
+import { perform } from '../workload/perform.js';
+import { chance, exponential, pick, shuffled, stream } from '../world/chance.js';
+import { callsOfClient, callsOfNode } from './merged-calls.js';
+import { MergedReader, type MergedReaderDeps } from './merged-reader.js';
+import { type LoadDeps, serviceOf, ShardLoad } from './shard-load.js';
 
-export interface KeyspaceLoadDeps {
-  readonly seed: number;
-  readonly knobs: Knobs;
-  readonly cluster: SimCluster;
-  readonly counts: Tally;
-  /** The process whose real client all keyspaces share. */
-  readonly host: ClientHost;
-  readonly client: RealClient;
-}
-
-/** Clients of different keyspaces have different numbers, so that no two write the same value. */
-const CLIENTS_MAX = 100;
 const AGAIN_MS = 200;
+/** Mean time between backups and transactions of several slots. */
+const ACROSS_EVERY_MS = 4_000;
+/** No fault explains these. */
+const WRONG_CODES = ['INTERNAL', 'INVALID_ARGUMENT', 'CROSS_SLOT'];
+const DROP_CODES = ['HISTORY_CHANGED', 'KEYSPACE_NOT_FOUND'];
 
 export class KeyspaceLoad {
   readonly row: KeyspaceRow;
-  readonly shard: number;
-  readonly history = new History();
+  readonly shards: readonly ShardLoad[];
   /** The registry has accepted a request to drop it. */
   isDropping = false;
-  /** When its shard was sealed or its name was freed, whichever came first. */
-  droppedMs = Number.POSITIVE_INFINITY;
-  /** Its content at the seal, or at the end of the run. */
-  content: { readonly revision: number; readonly keys: ReadonlyMap<string, SeenKey> } | undefined;
   readonly #isNameReused: boolean;
   #isReleased = false;
   #isIntroducing = false;
-  readonly #lifeHistory = new LifeHistory();
-  readonly #direct: readonly Client[];
-  readonly #real: readonly ApiClient[];
-  readonly #watches: readonly [WatchClient, ApiWatch];
-  readonly #lives: Lives;
-  readonly #deps: KeyspaceLoadDeps;
+  #areCallsStopped = false;
+  /** Only in a sharded keyspace. The first calls nodes, the second has the real client. */
+  readonly #readers: readonly [MergedReader, MergedReader] | readonly [];
+  readonly #random: Random;
+  readonly #deps: LoadDeps;
 
-  constructor(row: KeyspaceRow, isNameReused: boolean, deps: KeyspaceLoadDeps) {
-    const { seed, knobs, cluster, counts, host } = deps;
-    const { queue, machines } = cluster;
-    const [shard = 0] = row.shards;
+  constructor(row: KeyspaceRow, placement: Placement, isNameReused: boolean, deps: LoadDeps) {
     this.row = row;
-    this.shard = shard;
     this.#isNameReused = isNameReused;
     this.#deps = deps;
-    const client = deps.client.keyspace(row.name);
-    const kvOf = (node: KvorumNode): KvService => this.#kvOf(node);
-    const randomOf = (name: string) => stream(seed, `${name} of shard ${shard}`);
-    const logOf = (name: string) => (what: string) => cluster.log.add(`${name}/${row.name}`, what);
-    const log = (who: string, what: string): void => logOf(who)(what);
-    const onDone = (workload: Workload): void => counts.add(`keyspace workload ${workload}`);
-    const all = { queue, machines, history: this.history, isQuiet: () => false, onDone, kvOf };
-    const ids = Array.from({ length: knobs.clients }, (_, i) => shard * CLIENTS_MAX + i);
-    this.#direct = ids
-      .slice(knobs.apiClients)
-      .map((id) => new Client(id, { ...all, log, random: randomOf(`${id}`) }, knobs));
-    this.#real = ids.slice(0, knobs.apiClients).map((id) => {
-      const ofClient = { ...host, nodes: [], client, random: randomOf(`${id}`), log: logOf(`c${id}`) };
-      return new ApiClient(id, { ...all, ...ofClient }, knobs);
-    });
-    const isExpected = (code: string): boolean =>
-      ['HISTORY_CHANGED', 'KEYSPACE_NOT_FOUND'].includes(code) && this.isDropping;
-    this.#watches = [
-      new WatchClient('w0', '', { ...all, log, random: randomOf('w0') }),
-      new ApiWatch('w1', '', { ...host, queue, client, isExpected, random: randomOf('w1'), log: logOf('w1') }),
-    ];
-    const random = randomOf('lives');
-    const ofLives = { ...host, ...all, client, random, log: logOf('lives') };
-    const lifeClient = chance(random, 0.5) ? new LifeNodes(ofLives) : new LifeApi(ofLives);
-    this.#lives = new Lives(shard, { queue, random, onDone, history: this.#lifeHistory, client: lifeClient });
+    this.#random = stream(deps.seed, `all slots of shard ${row.shards[0]}`);
+    const isExpected = (code: string): boolean => DROP_CODES.includes(code) && this.isDropping;
+    this.shards = row.shards
+      .flatMap((id) => placement.shards.get(id) ?? [])
+      .map((shard) => new ShardLoad(row, shard, { ...deps, isExpected }));
+    this.#readers = row.isSharded === true ? this.#newReaders() : [];
   }
 
   start(): void {
-    for (const one of [...this.#direct, this.#watches[0]]) one.start();
+    for (const shard of this.shards) shard.startDirect();
     this.#deps.host.processor.input(() => void this.#startReal());
-    const { lifeEveryMs } = this.#deps.knobs;
-    if (lifeEveryMs > 0) this.#lives.start(lifeEveryMs);
+    for (const shard of this.shards) shard.startLives();
+    this.#readers[0]?.start();
+    if (this.row.isSharded === true) this.#askAcrossSlots();
   }
 
   /** The real client follows the name, so its calls must have ended before another keyspace gets it. */
   releaseName(): void {
     this.#isReleased = true;
-    for (const one of [...this.#real, this.#lives, this.#watches[1]]) one.stop();
+    for (const shard of this.shards) shard.stopReal();
+    this.#readers[1]?.stop();
   }
 
   get isCalling(): boolean {
-    const isOpen = ({ answeredMs }: { readonly answeredMs: number }): boolean => !Number.isFinite(answeredMs);
-    return (
-      this.#isIntroducing || this.#real.some(({ isCalling }) => isCalling) || this.#lifeHistory.operations.some(isOpen)
-    );
+    return this.#isIntroducing || this.shards.some(({ isCalling }) => isCalling);
+  }
+
+  /** The last keys of all shards; undefined unless each has kept them. */
+  get keys(): readonly SeenKey[] | undefined {
+    const isKept = this.shards.every(({ content }) => content !== undefined);
+    return isKept ? this.shards.flatMap(({ content }) => [...(content?.keys.values() ?? [])]) : undefined;
   }
 
   stopCalls(): void {
-    for (const one of [...this.#direct, ...this.#real, this.#lives]) one.stop();
+    this.#areCallsStopped = true;
+    for (const shard of this.shards) shard.stopCalls();
+    for (const reader of this.#readers) reader.steady();
   }
 
   stop(): void {
     this.stopCalls();
-    for (const watch of this.#watches) watch.stop();
+    for (const one of [...this.shards, ...this.#readers]) one.stop();
   }
 
-  /** The watches that have not got everything up to this revision. */
-  watchesBehind(revision: number): string[] {
-    return this.#watches.filter((watch) => !watch.hasReached(revision)).map(({ name }) => `${name}/${this.row.name}`);
-  }
-
-  /** Copies the content, because the replica may be deleted. */
-  keepContent(state: StateMachine): void {
-    const decoder = new TextDecoder();
-    const keys = new Map<string, SeenKey>();
-    for (let start: Uint8Array | undefined = new Uint8Array(); start !== undefined; ) {
-      const { rows, nextKey } = state.range({ start, end: undefined });
-      for (const { key: bytes, value, modRevision, createRevision, version } of rows) {
-        const key = decoder.decode(bytes);
-        keys.set(key, { key, value: decoder.decode(value), modRevision, createRevision, version });
-      }
-      start = nextKey;
-    }
-    this.content = { revision: state.currentRevision, keys };
+  /** The watches that have not got everything of the shard up to this revision. */
+  watchesBehind(shard: ShardLoad, revision: number): string[] {
+    const merged = this.#readers.filter((reader) => !reader.hasReached(shard, revision));
+    return [...shard.watchesBehind(revision), ...merged].map(({ name }) => `${name}/${this.row.name}`);
   }
 
   /** @param others the most revisions that writers outside this load can have made */
-  check(others: number, violateAll: Violate): void {
-    const { counts } = this.#deps;
-    const violate: Violate = (checker, message) =>
-      violateAll(checker, `${this.row.name}, shard ${this.shard}: ${message}`);
-    // A node may forward each call to another replica, so its answers are not compared with each other.
-    const operations = this.history.operations.map((operation) => ({ ...operation, process: -1 - operation.id }));
-    const watches = this.#watches.map(({ name, bugs, resumed, record }) => ({
-      name,
-      bugs,
-      resumed,
-      record: sound(record),
-    }));
-    const records = watches.map(({ record }) => record);
-    checkDropped(operations, this.droppedMs, (message) => violate('dropped keyspaces', message));
-    checkWatchReports(watches, operations, { counts, violate });
-    const lives = this.#lifeHistory;
-    for (const { id, answer } of lives.operations)
-      if (answer.kind === 'refused' && answer.code.startsWith('BUG'))
-        violate('typed errors', `life ${id}: ${answer.code}`);
-    // All clocks are right. Only early ends are looked for.
-    const never = Number.POSITIVE_INFINITY;
-    const times = { mostMs: (fromMs: number, toMs: number) => toMs - fromMs, calmMs: never, calendarMs: never };
-    const lifetimes = { ...times, outages: [], leaderless: [], misledStarts: [], unnoticedMs: 0 };
-    const report = (message: string): void => violate('lifetimes', message);
-    counts.add(
-      'keys seen to expire',
-      checkLifetimes({ ...lifetimes, operations: lives.operations, watches: records }, report),
-    );
-    checkHistory(operations, violate, others + lives.revisionsMax);
-    counts.addAll(Object.entries(checkWithFinalState(operations, records, this.#finalState(), violate)));
+  check(others: number, violate: Violate): void {
+    for (const shard of this.shards) shard.check(others, violate);
   }
 
   /**
@@ -197,34 +111,75 @@ export class KeyspaceLoad {
       this.#isIntroducing = false;
       if (!isKnown) await new Promise<void>((resolve) => host.processor.setTimer(AGAIN_MS, resolve));
     }
-    if (!this.#isReleased) for (const one of [...this.#real, this.#watches[1]]) one.start();
+    if (this.#isReleased) return;
+    for (const shard of this.shards) shard.startReal();
+    this.#readers[1]?.start();
   }
 
-  #finalState(): FinalState | undefined {
-    if (this.content === undefined) return undefined;
-    const { revision, keys } = this.content;
-    return { revision, compactRevision: revision, get: (key) => keys.get(key) };
-  }
-
-  #kvOf(node: KvorumNode): KvService {
-    const { cluster, counts } = this.#deps;
-    const { name: keyspace, id } = this.row;
-    const execute: Execute = async (operation, request, call) => {
-      const hasReplica = cluster.machines.some(
-        (one) => one.node === node && one.shards?.shard(this.shard) !== undefined,
-      );
-      const result = await executeOf(node)(operation, request, { ...call, keyspace, historyId: `${id}` });
-      if (!hasReplica) counts.add('calls forwarded');
-      return result;
+  #newReaders(): readonly [MergedReader, MergedReader] {
+    const { cluster, counts, host, client, violate } = this.#deps;
+    const { row, shards } = this;
+    const random = this.#random;
+    const newReader = (name: string, connect: MergedReaderDeps['connect']) =>
+      new MergedReader(name, {
+        ...{ queue: cluster.queue, keyspaceId: row.id, random, counts, shards, connect },
+        onError: (error) => this.#failed(name, error),
+        violate: (message) => violate('merged lists', `${row.name}: ${message}`),
+        log: (what) => cluster.log.add(`${name}/${row.name}`, what),
+      });
+    const atNode = () => {
+      const { node, processor } = pick(random, cluster.machines);
+      return node && processor && { processor, calls: callsOfNode(serviceOf(node, row), pick(random, [0, 0, 15])) };
     };
-    return createKv(execute);
+    const ofClient = { processor: host.processor, calls: callsOfClient(client.keyspace(row.name)) };
+    return [newReader('m0', atNode), newReader('m1', () => ({ ...ofClient }))];
   }
-}
 
-/** Without the one key of which a corrupt replica has another value. */
-function sound(record: WatchRecord): WatchRecord {
-  const steps = record.steps.map((step) =>
-    step.kind === 'batch' ? { ...step, events: step.events.filter(({ key }) => key !== CORRUPTED_KEY) } : step,
-  );
-  return { ...record, steps };
+  #askAcrossSlots(): void {
+    const { queue, machines } = this.#deps.cluster;
+    const random = this.#random;
+    queue.after(exponential(random, ACROSS_EVERY_MS), () => {
+      if (this.#areCallsStopped) return;
+      this.#askAcrossSlots();
+      const { node, processor } = pick(random, machines);
+      if (node === undefined || processor === undefined) return;
+      const isBackup = chance(random, 0.4);
+      const failed = (error: unknown): void => void (processor.isDead || this.#failed('a backup', error));
+      processor.input(() => void (isBackup ? this.#backUp(node).catch(failed) : this.#writeTwoShards(node)));
+    });
+  }
+
+  /** Must be refused. If it is not, a shard ends up with a key of another. */
+  async #writeTwoShards(node: KvorumNode): Promise<void> {
+    const { cluster, counts, violate } = this.#deps;
+    const shards = shuffled(this.#random, this.shards).slice(0, 2);
+    if (shards.length < 2) return;
+    const value = `${cluster.queue.nowMs}`;
+    const success = shards.map(({ tag }) => ({ kind: 'put', key: `${tag}crossed`, value }) as const);
+    const answer = await perform(serviceOf(node, this.row), { kind: 'txn', compares: [], success, failure: [] });
+    if (answer.kind === 'committed') violate('slots', `${this.row.name}: a transaction wrote keys of two shards`);
+    if (answer.kind === 'refused' && answer.code === 'CROSS_SLOT') counts.add('transactions refused across slots');
+  }
+
+  /** It must have each slot once, with all that was applied before the call. */
+  async #backUp(node: KvorumNode): Promise<void> {
+    const { counts, violate } = this.#deps;
+    const { name, id } = this.row;
+    const due = this.shards.map(({ slots, revision }) => ({ slots, revision }));
+    const { keyspaces } = await verifyBackup((await node.kv.backup({ keyspace: name })).chunks);
+    if (this.isDropping) return;
+    const saved = keyspaces.flatMap(({ shards }) => shards);
+    const isWhole = due.every(({ slots, revision }, at) => {
+      const shard = saved[at];
+      return shard?.historyId === id && String(shard.slots) === String(slots) && shard.revision >= revision;
+    });
+    if (isWhole && saved.length === due.length) counts.add('backups of sharded keyspaces');
+    else violate('backups', `${name} had ${JSON.stringify(due)}, but its backup has ${JSON.stringify(saved)}`);
+  }
+
+  #failed(who: string, error: unknown): void {
+    const code = error instanceof KvorumError || error instanceof ClientError ? error.code : 'INTERNAL';
+    if (WRONG_CODES.includes(code) || (DROP_CODES.includes(code) && !this.isDropping))
+      this.#deps.violate('typed errors', `${this.row.name}: ${who} was told ${textOf(error)}`);
+  }
 }

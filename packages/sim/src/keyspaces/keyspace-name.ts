@@ -2,7 +2,7 @@
  * One name, and the keyspaces that have it one after the other. Two writers use the name all the time, also while it
  * is dropped and given out again: one with the real client, and one that calls any node and knows no ids.
  */
-import type { KeyspaceRow } from '@kvorum/server/internal/membership/placement/placement.js';
+import type { Placement } from '@kvorum/server/internal/membership/placement/placement.js';
 import { askApi } from '../api-clients/ask-api.js';
 import { checkHistories } from '../checkers/histories.js';
 import type { WriteNote } from '../restores/notes.js';
@@ -10,7 +10,8 @@ import type { Violate } from '../run-report.js';
 import type { Answer, Request } from '../workload/history.js';
 import { perform } from '../workload/perform.js';
 import { exponential, pick, stream } from '../world/chance.js';
-import { KeyspaceLoad, type KeyspaceLoadDeps } from './keyspace-load.js';
+import { KeyspaceLoad } from './keyspace-load.js';
+import type { LoadDeps } from './shard-load.js';
 
 /** Clients go on for this long after their keyspace is gone, because some nodes don't know it yet. */
 const AFTER_DROP_MS = 1_500;
@@ -26,9 +27,9 @@ export class KeyspaceName {
   readonly #bugs: string[] = [];
   #written = 0;
   #isStopped = false;
-  readonly #deps: KeyspaceLoadDeps;
+  readonly #deps: LoadDeps;
 
-  constructor(name: string, deps: KeyspaceLoadDeps) {
+  constructor(name: string, deps: LoadDeps) {
     this.name = name;
     this.#deps = deps;
   }
@@ -39,7 +40,8 @@ export class KeyspaceName {
   }
 
   /** The registry has changed. */
-  follow(row: KeyspaceRow | undefined): void {
+  follow(placement: Placement): void {
+    const row = placement.keyspaces.get(this.name);
     const { cluster, counts } = this.#deps;
     const { queue } = cluster;
     const { current } = this;
@@ -47,13 +49,14 @@ export class KeyspaceName {
     if (current?.row.id === row?.id) return;
     if (current !== undefined) {
       counts.add('keyspaces dropped');
-      current.droppedMs = Math.min(current.droppedMs, queue.nowMs);
+      for (const shard of current.shards) shard.droppedMs = Math.min(shard.droppedMs, queue.nowMs);
       queue.after(0, () => current.releaseName());
       queue.after(AFTER_DROP_MS, () => current.stop());
     }
-    const next = row && new KeyspaceLoad(row, this.loads.length > 0, this.#deps);
+    const next = row && new KeyspaceLoad(row, placement, this.loads.length > 0, this.#deps);
     this.current = next;
     if (next === undefined) return;
+    if (next.row.isSharded === true) counts.add('sharded keyspaces');
     if (this.loads.push(next) > 1) counts.add('names reused');
     queue.after(0, () => next.start());
   }
@@ -85,11 +88,11 @@ export class KeyspaceName {
     for (const bug of this.#bugs) violate('typed errors', `a writer of ${this.name}: ${bug}`);
     // A keyspace without content was never sealed: the run was cut short, or the keyspace never served.
     const writes = this.#writes.filter(({ first, last }) =>
-      this.loads.slice(first, last + 1).every(({ content }) => content),
+      this.loads.slice(first, last + 1).every(({ keys }) => keys),
     );
-    const histories = this.loads.map(({ content }) => ({
+    const histories = this.loads.map(({ keys = [] }) => ({
       backupRevision: undefined,
-      revisions: new Map([...(content?.keys ?? [])].map(([key, { modRevision }]) => [key, modRevision])),
+      revisions: new Map(keys.map(({ key, modRevision }) => [key, modRevision])),
     }));
     const report = (message: string): void => violate('histories', `${this.name}: ${message}`);
     checkHistories({ histories, writes, watches: [], tokens: [] }, report);

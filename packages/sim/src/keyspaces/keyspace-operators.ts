@@ -9,6 +9,7 @@ import type { SimCluster } from '../sim-cluster.js';
 import { textOf } from '../words.js';
 import { chance, exponential, integerIn, pick, spread } from '../world/chance.js';
 import type { Tally } from '../world/tally.js';
+import { shardsOf } from './keyspace-knobs.js';
 import type { KeyspaceName } from './keyspace-name.js';
 import type { ShardObserver } from './shard-observer.js';
 
@@ -71,10 +72,13 @@ export class KeyspaceOperators {
   }
 
   createMissing(): void {
-    for (const { name, isFree } of this.#deps.names) {
+    const { names, knobs } = this.#deps;
+    for (const [at, { name, isFree, loads }] of names.entries()) {
       if (!isFree || this.#isCreating(name)) continue;
       const replicas = this.#drawReplicas();
-      this.#ask('create', name, ({ keyspaces }) => keyspaces.create(name, { replicas }), `${replicas}`);
+      const shards = shardsOf(knobs, at, loads.length);
+      const words = shards === undefined ? `${replicas}` : `${replicas} in ${shards} shards`;
+      this.#ask('create', name, ({ keyspaces }) => keyspaces.create(name, { replicas, shards }), words);
     }
   }
 
@@ -92,6 +96,11 @@ export class KeyspaceOperators {
     const { placement, nodes } = this.#deps.observer.registry;
     if (placement.isPaused) this.#resume();
     for (const { nodeId, pin } of nodes.values()) if (pin !== undefined) this.#unpin(nodeId);
+  }
+
+  /** Its machine returns as a new node. */
+  leave(nodeId: number): void {
+    this.#ask('leave', `${nodeId}`, (service) => service.leave(nodeId));
   }
 
   remove(nodeId: number): void {
@@ -115,9 +124,7 @@ export class KeyspaceOperators {
       this.#ask('demote', `${nodeId}`, (service) => service.demote(nodeId));
       this.#later(() => this.#unpin(nodeId));
     }
-    // Its machine returns as a new node.
-    if (kind === 'leave' && !knobs.sureFaults.includes('wipe'))
-      this.#ask('leave', `${nodeId}`, (service) => service.leave(nodeId));
+    if (kind === 'leave' && !knobs.sureFaults.includes('wipe')) this.leave(nodeId);
     if (kind === 'pause') {
       this.#ask('pause', 'moves', ({ keyspaces }) => keyspaces.pause());
       this.#later(() => this.#resume());

@@ -22,10 +22,11 @@ import { perform } from '../workload/perform.js';
 import { chance, pick, stream } from '../world/chance.js';
 import { Tally } from '../world/tally.js';
 import { KeyspaceFaults } from './keyspace-faults.js';
-import { drawKeyspaceKnobs } from './keyspace-knobs.js';
+import { drawKeyspaceKnobs, mustLeave } from './keyspace-knobs.js';
 import { KeyspaceName } from './keyspace-name.js';
 import { KeyspaceOperators } from './keyspace-operators.js';
 import { LateMessages } from './late-messages.js';
+import type { ShardLoad } from './shard-load.js';
 import { ShardObserver } from './shard-observer.js';
 import { unequal, unplaced } from './unplaced.js';
 
@@ -48,6 +49,7 @@ const ACKNOWLEDGED_MIN = 40;
 export class KeyspaceRun {
   readonly #seed: number;
   readonly #knobs: Knobs;
+  readonly #mustLeave: boolean;
   readonly #cluster: SimCluster;
   readonly #script: Script;
   readonly #faults = new Tally();
@@ -74,6 +76,7 @@ export class KeyspaceRun {
     const [faults, counts, moments, violate] = [this.#faults, this.#counts, this.#moments, this.#violate];
     this.#seed = seed;
     this.#knobs = knobs;
+    this.#mustLeave = mustLeave(seed, fixed);
     this.#cluster = cluster;
     this.#script = new Script(cluster, options);
     this.#checks = new InsideChecks(violate);
@@ -82,17 +85,18 @@ export class KeyspaceRun {
       host,
       machines.map(({ name }) => name),
     );
-    const ofLoads = { seed, knobs, cluster, counts, host, client };
+    const revisionOf = (shard: number): number => this.#observer.shards.newest(shard)?.revision ?? 0;
+    const ofLoads = { seed, knobs, cluster, counts, host, client, violate, revisionOf };
     const names = Array.from({ length: knobs.keyspaces }, (_, i) => new KeyspaceName(`ks${i + 1}`, ofLoads));
     this.#names = names;
     const observer = new ShardObserver({
       ...{ counts, violate },
       onRegistry: (before, after) => {
-        for (const one of names) one.follow(after.keyspaces.get(one.name));
+        for (const one of names) one.follow(after);
         this.#late.placementChanged(before, after);
       },
       onSealed: (shard, state) => {
-        const load = names.flatMap(({ loads }) => loads).find((one) => one.shard === shard);
+        const load = this.#shardLoads().find(({ id }) => id === shard);
         if (load === undefined) return;
         load.droppedMs = Math.min(load.droppedMs, queue.nowMs);
         load.keepContent(state);
@@ -136,6 +140,7 @@ export class KeyspaceRun {
       await this.#begin();
       await this.#runFaults();
       await this.#settle();
+      if (this.#mustLeave) await this.#letNodeLeave();
       await this.#addWhatIsMissing();
       if (this.#knobs.idleMinutes > 0) await this.#pauseForMinutes();
       await this.#finish();
@@ -195,6 +200,20 @@ export class KeyspaceRun {
     });
   }
 
+  /** A node can leave only if no keyspace needs all nodes. */
+  async #letNodeLeave(): Promise<void> {
+    const random = stream(this.#seed, 'leaving node');
+    const { machines } = this.#cluster;
+    for (let round = 0; round < EXTRA_ROUNDS_MAX && this.#faults.count('operator: leave') === 0; round += 1) {
+      const keyspaces = [...this.#observer.registry.placement.keyspaces.values()];
+      const tooWide = keyspaces.filter(({ replicas }) => replicas >= machines.length);
+      for (const { name } of tooWide) this.#operators.alter(name, machines.length - 1);
+      if (tooWide.length === 0) this.#operators.leave(pick(random, machines).nodeId);
+      await this.#settle();
+    }
+    if (this.#faults.count('operator: leave') === 0) this.#violate('enough happens', 'no node has left');
+  }
+
   /** A keyspace shrinks and grows, or is dropped, until enough has happened and each failpoint was reached. */
   async #addWhatIsMissing(): Promise<void> {
     const operators = this.#operators;
@@ -238,25 +257,27 @@ export class KeyspaceRun {
     for (const name of this.#names) name.stopCalls();
     await this.#settle();
     const loads = this.#names.flatMap(({ current }) => current ?? []);
-    const goals = loads.map((load) => ({ load, revision: observer.shards.newest(load.shard)?.revision ?? 0 }));
+    const goals = loads.flatMap((load) => load.shards.map((shard) => ({ load, shard, revision: shard.revision })));
     const behind = (): string | undefined => {
-      const [name] = goals.flatMap(({ load, revision }) => load.watchesBehind(revision));
+      const [name] = goals.flatMap(({ load, shard, revision }) => load.watchesBehind(shard, revision));
       return name && `${name} is not told of the last revision`;
     };
     // Without a write, real clients hear only rarely that there is nothing new.
     await this.#reach('watches', behind, () => {
       const { node, processor } = cluster.leader() ?? {};
-      const request = { kind: 'put', key: 'last', value: `${cluster.queue.nowMs}` } as const;
-      for (const { row } of loads) processor?.input(() => void (node && perform(node.keyspace(row.name), request)));
+      for (const { load, shard } of goals) {
+        const request = { kind: 'put', key: `${shard.tag}last`, value: `${cluster.queue.nowMs}` } as const;
+        processor?.input(() => void (node && perform(node.keyspace(load.row.name), request)));
+      }
     });
     const calling = (): string | undefined => loads.find(({ isCalling }) => isCalling) && 'a call does not end';
     await this.#reach(
       'convergence',
       () => calling() ?? unplaced(observer.registry, cluster.machines) ?? unequal(observer.registry, cluster.machines),
     );
-    for (const load of loads) {
-      const state = cluster.leaderOf(load.shard)?.shards?.shard(load.shard)?.machine;
-      if (state !== undefined) load.keepContent(state);
+    for (const { shard } of goals) {
+      const state = cluster.leaderOf(shard.id)?.shards?.shard(shard.id)?.machine;
+      if (state !== undefined) shard.keepContent(state);
     }
     for (const missed of this.#missedMinimums()) this.#violate('enough happens', missed);
   }
@@ -331,8 +352,12 @@ export class KeyspaceRun {
     };
   }
 
+  #shardLoads(): readonly ShardLoad[] {
+    return this.#names.flatMap(({ loads }) => loads.flatMap(({ shards }) => shards));
+  }
+
   #sum(what: 'acknowledged' | 'operations'): number {
-    const histories = this.#names.flatMap(({ loads }) => loads.map(({ history }) => history));
+    const histories = this.#shardLoads().map(({ history }) => history);
     return histories.reduce((sum, one) => sum + (what === 'operations' ? one.operations.length : one.acknowledged), 0);
   }
 

@@ -1,8 +1,9 @@
-/** Bugs that show only when replicas move, requests are forwarded or keyspaces are dropped. Part of `bugs.ts`. */
+/** Bugs that show only when replicas move, requests are forwarded, or keyspaces are dropped or sharded. Part of `bugs.ts`. */
 import type { Bug } from './bug.js';
 
 const REPLICAS = 'server/src/node/replicas/';
 const PLACEMENT = 'server/src/membership/placement/';
+const MERGED = 'server/src/service/merged/';
 
 export const keyspaceBugs = {
   replicaCreatedEmpty: {
@@ -98,6 +99,77 @@ export const keyspaceBugs = {
         file: 'server/src/forwarding/replica-failure.ts',
         find: '!failure.mayHaveHappened',
         replace: 'planted || !failure.mayHaveHappened',
+      },
+    ],
+  },
+  slotNotChecked: {
+    story: 'the slot of the second key of a request is not checked',
+    changes: [
+      {
+        file: 'server/src/service/request-slot.ts',
+        find: 'first.slot === next.slot',
+        replace: 'planted || first.slot === next.slot',
+      },
+    ],
+  },
+  listSkipsUnavailableShard: {
+    story: 'a merged list skips an unavailable shard',
+    changes: [
+      {
+        file: `${MERGED}merged-list.ts`,
+        find: 'revision: start?.[at]?.revision });',
+        replace: `revision: start?.[at]?.revision }).catch((error) => {
+          if (!planted || !['UNAVAILABLE', 'TIMEOUT', 'NO_LEADER'].includes(error.code)) throw error;
+          return { revision: 1, pages: (async function* () {})(), nextKey: () => undefined };
+        });`,
+      },
+    ],
+  },
+  watchStartsBeforeAllShards: {
+    story: 'a merged watch delivers before all shards have started',
+    changes: [
+      {
+        file: `${MERGED}merged-watch.ts`,
+        find: 'const known = start?.[at];',
+        replace: `const known = planted && start?.[at]?.revision === 0 ? undefined : start?.[at];
+          if (planted && known === undefined && at > 0) {
+            const late = shards.run(slot, { ...options, connection });
+            const once = (use) => void late.then(use, () => undefined);
+            const watch = { close: () => once((one) => one.close()), requestProgress: () => once((one) => one.requestProgress()) };
+            const batches = (async function* () { yield* (await late).batches; })();
+            once(() => undefined);
+            return { at, slots: shards.slots[at], watch, batches, position: { revision: 0, delivered: 0 }, repeated: 0 };
+          }`,
+      },
+    ],
+  },
+  shardResumedAtNow: {
+    story: 'a merged watch resumes a shard at "now"',
+    changes: [
+      {
+        file: `${MERGED}merged-watch.ts`,
+        find: 'known && known.revision + 1',
+        replace: 'planted && at > 0 ? undefined : known && known.revision + 1',
+      },
+    ],
+  },
+  leaseInWrongShard: {
+    story: 'a lease is granted in the first shard, whatever its slot',
+    changes: [
+      {
+        file: 'server/src/service/request-slot.ts',
+        find: 'if (hasCursor(request))',
+        replace: "if (planted && operation.name === 'grantLease') return 0; if (hasCursor(request))",
+      },
+    ],
+  },
+  backupSkipsShard: {
+    story: 'a backup leaves out an unavailable shard unasked',
+    changes: [
+      {
+        file: 'server/src/backup/open-backup.ts',
+        find: 'else if (skipUnavailable === true)',
+        replace: 'else if (planted || skipUnavailable === true)',
       },
     ],
   },

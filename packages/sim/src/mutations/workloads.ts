@@ -23,12 +23,18 @@ const replaced: FixedKnobs = { ...restoreKnobs, nodes: 1 };
 
 /** Busy operators of keyspaces. Nodes often hear nothing of one shard, and connections break. */
 const moving: FixedKnobs = {
-  ...{ keyspaces: 2, nodes: 4, failpoints: [], faults: ['resetLink'], faultEveryMs: 300 },
+  ...{ keyspaces: 2, shards: 0, nodes: 4, failpoints: [], faults: ['resetLink'], faultEveryMs: 300 },
   ...{ membershipEveryMs: 400, lifeEveryMs: 0 },
 };
 
 /** Many calls are on their way at each moment. */
 const calling: FixedKnobs = { ...moving, nodes: 3, clients: 4, thinkMs: 100, latencyMs: 15 };
+
+/** Readers of a sharded keyspace, whose shards often have no leader. */
+const sharded: FixedKnobs = {
+  ...{ keyspaces: 2, shards: 4, nodes: 4, failpoints: [], faults: ['isolateLeader', 'resetLink'], thinkMs: 60 },
+  ...{ faultEveryMs: 700, faultLastsMs: 2000, requestTimeoutMs: 1000, membershipEveryMs: 3000, lifeEveryMs: 0 },
+};
 
 const workloads: { readonly [Name in Mutation]?: FixedKnobs } = {
   damageInMiddleCut: { ...fewFeatures, nodes: 3, faults: ['damageNeeded'], faultEveryMs: 300, failpoints: [] },
@@ -70,6 +76,12 @@ const workloads: { readonly [Name in Mutation]?: FixedKnobs } = {
   nameFreedBeforeSeal: calling,
   sealedShardAnswersRead: calling,
   unknownWriteForwardedAgain: { ...calling, nodes: 4, faultEveryMs: 150 },
+  slotNotChecked: sharded,
+  listSkipsUnavailableShard: sharded,
+  watchStartsBeforeAllShards: { ...sharded, requestTimeoutMs: 4000, thinkMs: 30, latencyMs: 15 },
+  shardResumedAtNow: sharded,
+  leaseInWrongShard: { ...sharded, thinkMs: 400, lifeEveryMs: 200 },
+  backupSkipsShard: sharded,
   lockTokenReused: { ...locking, faults: ['clientPause'], faultEveryMs: 500 },
   markNotChecked: { ...locking, recipePrograms: 6, faults: ['clientPause'], faultEveryMs: 500 },
   lateWorkerEndsJob: { ...locking, recipePrograms: 6, faults: ['clientPause'], faultEveryMs: 150, faultLastsMs: 3000 },

@@ -114,7 +114,7 @@ function readOptions(request: Extract<Request, { readonly kind: 'get' | 'list' }
   return { consistency: isSerializable ? local : 'linearizable', maxStalenessMs, revision };
 }
 
-function seen(row: KeyValue): SeenKey {
+export function seen(row: KeyValue): SeenKey {
   return {
     key: decoder.decode(row.key),
     value: decoder.decode(row.value),
