@@ -4,6 +4,7 @@ import { Buffer } from 'node:buffer';
 import { test, type TestContext } from 'node:test';
 import { KvorumError } from '@kvorum/protocol';
 import { executeOf } from '../node/kvorum-node.js';
+import { WriteOrder } from '../service/batch.js';
 import type * as Kv from '../service/kv-service.js';
 import type { Operation } from '../service/operation.js';
 import { operations } from '../service/operations.js';
@@ -261,6 +262,38 @@ test('writes wait for a new leader in their order, and fail for certain without 
   });
   assert.ok(rig.clock.nowMs() - sinceMs <= 500);
   assert.equal(text((await rig.drive(kv.get(key, { consistency: 'serializable' }))).kv?.value), '9');
+});
+
+test('a write of a batch that waits for a new leader never takes effect after a later one', async (t) => {
+  const rig = await Rig.open(t, 4, 3);
+  const execute = executeOf(rig.node(rig.outsider()));
+  const call = { keyspace: 'a', caller: 'local', timeoutMs: undefined, order: new WriteOrder() } as const;
+  rig.machine(rig.shardLeader()).kill();
+  await rig.pass(30);
+  // Parts of a large batch leave at different times, and only some of them meet the new leader.
+  const puts: Promise<number | KvorumError>[] = [];
+  let hasSucceeded = false;
+  const succeeded = ({ revision }: Kv.PutResult): number => {
+    hasSucceeded = true;
+    return revision;
+  };
+  for (let count = 0; count < 2_000; count += 1) {
+    if (hasSucceeded) break;
+    puts.push(
+      execute(operations.put, { key, value: key, options: {} }, call).then(succeeded, (error: KvorumError) => error),
+    );
+    await rig.pass(2);
+  }
+  const results = await rig.drive(Promise.all(puts));
+  const revisions = results.filter((result) => typeof result === 'number');
+  assert.deepEqual(
+    revisions,
+    revisions.toSorted((a, b) => a - b),
+  );
+  const refusals = results.filter((result) => result instanceof KvorumError);
+  assert.ok(revisions.length > 0 && refusals.length > 0);
+  for (const { code, details } of refusals) assert.deepEqual([code, details.mayHaveHappened], ['UNAVAILABLE', false]);
+  assert.equal((await rig.drive(execute(operations.get, { key, options: {} }, call))).kv?.version, revisions.length);
 });
 
 test('no write fails and a watch misses nothing while the replica moves away from the node, and the next stops', async (t) => {

@@ -8,6 +8,7 @@ import { KvorumError } from '@kvorum/protocol';
 import type { ForwardingMetrics } from '../env/node-metrics.js';
 import type { KeyspaceRow, Placement } from '../membership/placement/placement.js';
 import type { RegistryStore } from '../membership/registry/registry-store.js';
+import type { OrderedWrite, WriteOrder } from '../service/batch.js';
 import type { Call, Execute } from '../service/execute.js';
 import type { GetResult } from '../service/kv-service.js';
 import { type KeyspaceView, operations } from '../service/operations.js';
@@ -56,6 +57,9 @@ interface Routed extends Wanted {
   readonly encoded: Uint8Array;
   readonly budget: ReadBudget | undefined;
   readonly sinceMs: number;
+  /** Only for a write of a batch. */
+  readonly order: WriteOrder | undefined;
+  readonly write: OrderedWrite | undefined;
   slot: number | undefined;
   /** The shard and the node of the last attempt. */
   found: Found | undefined;
@@ -149,6 +153,7 @@ export class Router {
   #prepare(operation: AnyOperation, request: unknown, call: Omit<Call, 'caller'>, isResumed = false): Routed {
     const timeoutMs = checkTimeout(call.timeoutMs) ?? this.#deps.requestTimeoutMs;
     const sinceMs = this.#deps.clock.nowMs();
+    const order = isWrite(operation) ? call.order : undefined;
     return {
       keyspace: call.keyspace,
       historyId: call.historyId,
@@ -159,6 +164,8 @@ export class Router {
       encoded: this.#encode(request),
       budget: budgetOf(operation, request),
       sinceMs,
+      order,
+      write: order?.add(),
       slot: call.slot,
       found: undefined,
       nodeId: undefined,
@@ -197,6 +204,7 @@ export class Router {
         const { row } = routed.found;
         const route = this.#holders.routeOf(row);
         routed.nodeId = this.#holders.choose(row, route, routed.nodeId);
+        noteSending(routed, row.id);
         try {
           return await this.#attempt(routed, row.id, route, request);
         } catch (error) {
@@ -206,6 +214,7 @@ export class Router {
           // Only the first hint counts, so that an outdated one cannot keep a request from the other holders.
           if (routed.nodeId !== undefined && failure.kind !== 'busy')
             this.#holders.noteFailure(row, route, routed.nodeId, attempts === 0 ? failure.leader : undefined);
+          noteFailure(routed, failure);
           if (!mayRepeat(routed.operation, failure)) throw unknownResult(routed, failure);
           if (failure.kind === 'busy' && (routed.budget?.bytesLeft ?? 0) < 0) throw answerFull();
           isSealed = failure.kind === 'sealed';
@@ -219,6 +228,7 @@ export class Router {
       throw this.#withLeader(inShard(error, routed), routed);
     } finally {
       this.#count(owner, -bytesOf(routed));
+      if (routed.write !== undefined && routed.write.at !== 'unknown') routed.write.at = 'none';
     }
   }
 
@@ -290,6 +300,22 @@ export class Router {
 
 function bytesOf({ encoded }: Routed): number {
   return encoded.length + REQUEST_OVERHEAD_BYTES;
+}
+
+function noteSending({ order, write, nodeId }: Routed, shard: number): void {
+  if (order === undefined || write === undefined || nodeId === undefined) return;
+  if (!order.maySend(write, shard, nodeId)) {
+    const message = 'the replica changed during the batch, and this write would not keep its order; try again';
+    throw new KvorumError('UNAVAILABLE', message, { mayHaveHappened: false });
+  }
+  write.shard = shard;
+  write.at = nodeId;
+}
+
+function noteFailure({ write }: Routed, { mayHaveHappened }: ReplicaFailure): void {
+  if (write === undefined) return;
+  if (mayHaveHappened) write.at = 'unknown';
+  else write.shard = undefined;
 }
 
 function decode(encoded: Uint8Array): unknown {

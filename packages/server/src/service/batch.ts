@@ -60,3 +60,33 @@ export async function* settledParts<Result>(
     else if (indexes.length > 0) yield { results: indexes.map((at) => results[at] as Result), indexes };
   }
 }
+
+/** A write of a batch on its way to a shard. */
+export interface OrderedWrite {
+  readonly position: number;
+  /** Undefined before the first attempt, and after one that has certainly failed. */
+  shard: number | undefined;
+  /** The node that has it; `none` if it has a result, `unknown` if it may still happen at any time. */
+  at: number | 'none' | 'unknown';
+}
+
+/** Keeps the writes of a batch in order, although each of them can be sent again, and to another node. */
+export class WriteOrder {
+  readonly #writes: OrderedWrite[] = [];
+
+  add(): OrderedWrite {
+    const write: OrderedWrite = { position: this.#writes.length, shard: undefined, at: 'none' };
+    this.#writes.push(write);
+    return write;
+  }
+
+  /** False if a later write has gone ahead, or the one before is on another way. */
+  maySend({ position }: OrderedWrite, shard: number, nodeId: number): boolean {
+    const writes = this.#writes;
+    for (let later = position + 1; later < writes.length; later += 1) if (writes[later]?.shard === shard) return false;
+    let before = position - 1;
+    while (before >= 0 && writes[before]?.shard !== shard) before -= 1;
+    const at = writes[before]?.at ?? 'none';
+    return at === 'none' || at === nodeId;
+  }
+}

@@ -3,6 +3,7 @@
  * `operations.ts`. What applies to all operations is a step here.
  */
 import type { KvorumError } from '@kvorum/protocol';
+import type { WriteOrder } from './batch.js';
 import type { Operation } from './operation.js';
 import { keyspaceNotFound } from './public-errors.js';
 import { checkTimeout } from './request-checks.js';
@@ -22,6 +23,8 @@ export interface Call {
   readonly historyId?: string | undefined;
   /** Sends the request as it is to the shard of this slot. Never from a client: its keys are not checked. */
   readonly slot?: number | undefined;
+  /** The same for all writes of a batch. `default` needs none, because its writes are never repeated. */
+  readonly order?: WriteOrder | undefined;
 }
 
 export function isDefaultKeyspace(name: string): boolean {

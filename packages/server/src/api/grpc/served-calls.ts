@@ -14,6 +14,7 @@ import { historyIdHeader, type Init, KvorumError, ProtoError } from '@kvorum/pro
 import type { BatchRequest } from '@kvorum/protocol/kvorum/v1/batch.js';
 import type { Clock, Log } from '../../env/env.js';
 import { type GrpcMethodMetrics, type GrpcMetrics, grpcMethodMetrics } from '../../env/node-metrics.js';
+import { WriteOrder } from '../../service/batch.js';
 import { type Call, type Execute, isDefaultKeyspace } from '../../service/execute.js';
 import { checkHistoryId } from '../../service/history-id.js';
 import type { Operation } from '../../service/operation.js';
@@ -90,6 +91,7 @@ class ServedCall implements MethodCall {
   readonly #startMs: number;
   #closers: (() => void)[] | undefined;
   #historyId: string | undefined;
+  #order: WriteOrder | undefined;
   #isDefaultChecked = false;
 
   constructor(calls: ServedCalls, row: MethodRow, counts: GrpcMethodMetrics, server: ServerCall) {
@@ -115,7 +117,8 @@ class ServedCall implements MethodCall {
     const { deps, caller } = this.#calls;
     this.#checkHistory(keyspace);
     const timeoutMs = timeLeft(this.server.deadlineMs, this.#startMs);
-    const call = { keyspace, caller, timeoutMs, historyId: this.#historyId };
+    if (!isDefaultKeyspace(keyspace)) this.#order ??= new WriteOrder();
+    const call = { keyspace, caller, timeoutMs, historyId: this.#historyId, order: this.#order };
     if (this.#span === undefined) return deps.execute(operation, request, call);
     return this.#span.run(() => deps.execute(operation, request, call));
   }
