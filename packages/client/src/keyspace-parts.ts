@@ -53,10 +53,11 @@ export class KeyspaceParts {
     this.dispatcher = dispatcher;
     this.watches = new Watches(upkeep, servers, options);
     this.turns = new Turns(deps.clock);
-    const untilLevel: VerbDeps['untilLevel'] = (level, timeoutMs, signal) =>
-      servers.featureLevel >= level ? undefined : resolver.untilLevel(level, timeoutMs, signal);
+    const untilLevel: VerbDeps['untilLevel'] = (level, limitMs, signal) =>
+      servers.featureLevel >= level ? undefined : resolver.untilLevel(level, limitMs, signal);
     const isSharded: VerbDeps['isSharded'] = (call) => this.#isSharded(call);
-    const verbs = { dispatcher, untilLevel, isSharded, timeoutMs: options.timeoutMs, prefix: KeyPrefix.none, closer };
+    const { keyspace, timeoutMs } = options;
+    const verbs = { keyspace, dispatcher, untilLevel, isSharded, timeoutMs, prefix: KeyPrefix.none, closer };
     this.verbs = servers.isMain && !servers.isNamed ? verbs : this.#withUse(verbs);
     servers.onHistoryChanged = () => {
       // Calls first: what the listeners of a lease's signal write belongs to the new history.

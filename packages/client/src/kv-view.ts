@@ -71,8 +71,8 @@ export class KvView extends KeyCalls implements Kv {
     this.json = new JsonView({ ...ownCalls, updates: this.#updates });
     const historyEnded: RecipeDeps['historyEnded'] = (consequence) => parts.servers.historyEnded(consequence);
     const { clock, random } = deps;
-    const { prefix, isSharded } = verbs;
-    this.#recipes = { kv: this, prefix, isSharded, clock, random, aborts, history, historyEnded };
+    const { keyspace, prefix, isSharded } = verbs;
+    this.#recipes = { kv: this, keyspace, prefix, isSharded, clock, random, aborts, history, historyEnded };
   }
 
   prefix(prefix: Bytes): Kv {

@@ -3,10 +3,13 @@
  * message goes to the best server at that moment. Only a few messages per server are in flight at a time, so more load
  * makes messages larger, not more frequent. Retries go through the same queue. A write is never retried if the servers
  * could apply it twice. In a sharded keyspace, calls wait in `ShardQueues` instead.
+ *
+ * Longer than 400 lines because sending, answering, retrying and ending a call all change the same queues and timers.
  */
 import type { BatchResult } from '@kvorum/protocol/kvorum/v1/batch.js';
 import { kvMethods } from '@kvorum/protocol/kvorum/v1/kv.js';
 import { AbortListeners } from '../base/abort-listeners.js';
+import { attemptTimes, hasTimeForAnother } from '../base/attempt-times.js';
 import type { AttemptOptions, ClientDeps } from '../base/deps.js';
 import { backoffMs } from '../base/backoff.js';
 import type { Closer } from '../base/closer.js';
@@ -27,7 +30,6 @@ import type { Shard } from '../servers/shard-map.js';
 import { SessionKeeper } from '../session/session-keeper.js';
 import { deliver, deliverResult, partOf, resultsOf } from './answers.js';
 import { cancelledError, errorOf, isInDoubt, timeoutError } from './call-errors.js';
-import { attemptTimes, hasTimeForAnother } from './attempt-times.js';
 import { Deadlines } from './deadlines.js';
 import { type CallQueue, type LaneQueues, laneQueues } from './call-queue.js';
 import { messageOf } from './messages.js';

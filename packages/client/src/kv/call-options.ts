@@ -111,24 +111,6 @@ export function readFields(options: ReadOptions, names = readNames): ReadFields 
   throw invalidArgument('consistency', message);
 }
 
-/** For lists and watches. @param revisionName the option that a cursor replaces */
-export function checkCursor(
-  cursor: string | undefined,
-  keyspace: string,
-  revisionName: string,
-  revision: number,
-): void {
-  if (cursor === undefined) return;
-  if (typeof cursor !== 'string' || cursor === '') {
-    const given = cursor === '' ? 'empty' : `of type ${typeof cursor}`;
-    throw invalidArgument('cursor', `cursor is ${given}; allowed: the result of list.cursor(), or a batch's cursor`);
-  }
-  if (revision !== 0) throw invalidArgument('cursor', `cursor and ${revisionName} cannot be combined`);
-  // Older servers would ignore the cursor.
-  if (keyspace === 'default')
-    throw invalidArgument('cursor', `only sharded keyspaces have cursors; use ${revisionName}`);
-}
-
 export function laneOf({ consistency }: ReadFields): LaneIndex {
   return consistency === Consistency.LINEARIZABLE ? Lane.read : Lane.localRead;
 }

@@ -8,11 +8,12 @@ import { kvMethods } from '@kvorum/protocol/kvorum/v1/kv.js';
 import type { Bytes } from '../base/bytes.js';
 import { checkOptions } from '../base/call-options-check.js';
 import type { Closer } from '../base/closer.js';
-import type { ClientClock, ClientDeps, Scheduled } from '../base/deps.js';
+import type { ClientDeps, Scheduled } from '../base/deps.js';
 import { ClientError, invalidArgument } from '../base/errors.js';
 import { Lane } from '../servers/endpoint.js';
 import type { Servers } from '../servers/servers.js';
 import { type CallOptions, checkCallOptions, type Duration, durationMs, timeoutOf } from './call-options.js';
+import { type Moment, msSince, now } from './moment.js';
 import { singleCall } from './single-call.js';
 import type { VerbDeps } from './verb-deps.js';
 
@@ -71,25 +72,6 @@ const KEEP_ALIVE_MS_MAX = 86_400_000;
 const KEEP_ALIVE_TIMEOUT_MS_MAX = 3_600_000;
 
 type LeaseDeps = Pick<ClientDeps, 'clock' | 'random'>;
-
-/** A point in time on both the monotonic clock and the wall clock. */
-interface Moment {
-  readonly ms: number;
-  readonly wallMs: number;
-}
-
-function now(clock: ClientClock): Moment {
-  return { ms: clock.nowMs(), wallMs: clock.wallMs?.() ?? 0 };
-}
-
-/**
- * Uses the clock that advanced more: the monotonic one may stop while the machine is suspended, and the wall clock may
- * be set back.
- */
-function msSince({ ms, wallMs }: Moment, clock: ClientClock): number {
-  const current = now(clock);
-  return Math.max(current.ms - ms, current.wallMs - wallMs);
-}
 
 /** The keyspace of a lease. */
 interface LeaseOwner {

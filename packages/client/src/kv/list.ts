@@ -9,6 +9,7 @@ import type { ListRequest } from '@kvorum/protocol/kvorum/v1/read.js';
 import type { AbortListeners } from '../base/abort-listeners.js';
 import { backoffMs } from '../base/backoff.js';
 import { type Bytes, copyOf } from '../base/bytes.js';
+import { checkCursor } from '../base/call-options-check.js';
 import { showCaller } from '../base/caller-line.js';
 import type { Closer } from '../base/closer.js';
 import type { AttemptOptions, Channel, ClientDeps, KeyPage, Scheduled } from '../base/deps.js';
@@ -21,15 +22,7 @@ import { type Endpoint, Lane } from '../servers/endpoint.js';
 import { failureOf, isTooStale, naming } from '../servers/failure.js';
 import { type History, REVISION_IS_VOID } from '../servers/history.js';
 import type { Servers } from '../servers/servers.js';
-import {
-  checkCursor,
-  type Duration,
-  laneOf,
-  listNames,
-  type ReadOptions,
-  readFields,
-  timeoutOf,
-} from './call-options.js';
+import { type Duration, laneOf, listNames, type ReadOptions, readFields, timeoutOf } from './call-options.js';
 import { KeyValue, pageOf } from '../base/key-value.js';
 import { Deferred, KeyList, type ListPosition } from './key-list.js';
 

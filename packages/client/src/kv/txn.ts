@@ -1,5 +1,5 @@
 /** Transactions. */
-import { type Init, requestBytesMax, txnOperationsMax } from '@kvorum/protocol';
+import type { Init } from '@kvorum/protocol';
 import { kvMethods } from '@kvorum/protocol/kvorum/v1/kv.js';
 import {
   type Txn as WireTxn,
@@ -29,6 +29,7 @@ import type { DeleteResult, IncrementResult, SetResult } from './key-calls.js';
 import type { ListOptions } from './list.js';
 import type { DeletePrefixResult } from './many.js';
 import { singleCall } from './single-call.js';
+import { checkSize, firstKey, someKeyOf } from './txn-request.js';
 import { LIFETIMES_LEVEL, type VerbDeps } from './verb-deps.js';
 
 /** What a comparison can check. If the key does not exist, all numbers are 0, and no comparison of `value` is true. */
@@ -118,11 +119,10 @@ const lifetimeNames: ReadonlySet<string> = new Set(['ttl', 'lease']);
 const incrementNames: ReadonlySet<string> = new Set(['by', 'min', 'max', 'ttl']);
 /** The feature level from which a transaction can increment. */
 const INCREMENT_LEVEL = 4;
-/** The lowest possible key. */
-const firstKey = new Uint8Array(1);
 
 /** A condition for the whole transaction, including `else()`. */
 export interface Guard {
+  readonly keyspace: string;
   /** The stored key, so that it also guards a transaction of a `Kv` with another prefix. */
   readonly key: Uint8Array;
   readonly createRevision: number;
@@ -202,6 +202,11 @@ export class TxnBuilder implements Txn<[], [], 'then'> {
 
   /** If the condition is not met, neither branch runs, and `commit()` rejects with CONDITION_FAILED. */
   guard(guard: Guard): this {
+    const { keyspace } = this.#deps;
+    if (guard.keyspace !== keyspace) {
+      const message = `a lock or leadership of the keyspace "${guard.keyspace}" cannot guard a transaction of the keyspace "${keyspace}"; take it in "${keyspace}"`;
+      throw invalidArgument('txn', message);
+    }
     this.#guards.push(guard);
     return this;
   }
@@ -303,33 +308,6 @@ function compareOf(
   if (typeof operand !== 'number') return { key, result, value: operand };
   if (target === 'version') return { key, result, version: operand };
   return target === 'modRevision' ? { key, result, modRevision: operand } : { key, result, createRevision: operand };
-}
-
-/** Refuses a transaction that is too large, as the server would, before it is encoded and sent. */
-function checkSize({ compares = [], success = [], failure = [] }: Init<WireTxn>): void {
-  if (Math.max(compares.length, success.length, failure.length) > txnOperationsMax) {
-    const allowed = `up to ${txnOperationsMax} comparisons, and up to ${txnOperationsMax} operations in each of the two branches`;
-    throw invalidArgument('txn', `the transaction is too large; allowed: ${allowed}`);
-  }
-  let bytes = 0;
-  for (const compare of compares) bytes += bytesOf(compare);
-  for (const step of [...success, ...failure]) bytes += bytesOf(step.get ?? step.set ?? step.delete ?? step.increment);
-  if (bytes <= requestBytesMax) return;
-  const message = `keys and values of the transaction have ${bytes} bytes together; allowed: up to ${requestBytesMax} bytes`;
-  throw new ClientError('REQUEST_TOO_LARGE', message, { field: 'operations' });
-}
-
-type ByteFields = { readonly [Name in 'key' | 'value' | 'prefix' | 'start' | 'end']?: Uint8Array | undefined };
-
-/** A key, or the start of a range. In a sharded keyspace, the server refuses the transaction unless all have its slot. */
-function someKeyOf({ compares = [], success = [], failure = [] }: Init<WireTxn>): Uint8Array {
-  const step = success[0] ?? failure[0];
-  const first: ByteFields | undefined = compares[0] ?? step?.get ?? step?.set ?? step?.delete ?? step?.increment;
-  return first?.key ?? first?.prefix ?? first?.start ?? firstKey;
-}
-
-function bytesOf({ key, value, prefix, start, end }: ByteFields = {}): number {
-  return (key?.length ?? 0) + (value?.length ?? 0) + (prefix?.length ?? 0) + (start?.length ?? 0) + (end?.length ?? 0);
 }
 
 /**

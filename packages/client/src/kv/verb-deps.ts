@@ -9,6 +9,7 @@ export const LIFETIMES_LEVEL = 3;
 
 /** What a call needs from its client. */
 export interface VerbDeps {
+  readonly keyspace: string;
   readonly dispatcher: { submit(operation: Operation, signal: AbortSignal | undefined): void };
   /** Waits until all servers have a feature level; see `Resolver`. Returns undefined if they already do. */
   readonly untilLevel: (

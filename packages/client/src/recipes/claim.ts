@@ -49,6 +49,7 @@ export interface Wanted extends Claimed {
 
 /** What an owner has. */
 export interface Held {
+  readonly keyspace: string;
   /** As it is stored, so that it can guard a transaction below another prefix. */
   readonly key: Uint8Array;
   readonly token: number;
@@ -85,7 +86,7 @@ export class Claim {
 
   /**
    * Makes the transaction conditional on ownership. If this program is no longer the owner, `commit()` changes nothing
-   * and rejects with CONDITION_FAILED.
+   * and rejects with CONDITION_FAILED. Throws INVALID_ARGUMENT for a transaction of another keyspace.
    * @example
    * await lock.guard(kv.txn()).set('report', text).commit();
    */
@@ -93,7 +94,8 @@ export class Claim {
     if (!(txn instanceof TxnBuilder))
       throw new TypeError('guard() needs a transaction that is not committed yet, as in guard(kv.txn())');
     const message = `this program has lost the ${this.#kind} ${JSON.stringify(this.name)} or has given it up, so nothing was written`;
-    txn.guard({ key: this.#held.key, createRevision: this.token, message });
+    const { keyspace, key } = this.#held;
+    txn.guard({ keyspace, key, createRevision: this.token, message });
     return txn;
   }
 
@@ -124,7 +126,8 @@ export async function claim(deps: RecipeDeps, wanted: Wanted, options: ClaimOpti
     const outcome = await waitInLine(deps, { candidates, candidate, endMs, signal, what });
     const end = (): Promise<void> => candidates.remove(candidate);
     if (outcome.kind === 'owner') {
-      return { key: deps.prefix.key(outcome.key), token: outcome.token, signal: candidate.ownership.signal, end };
+      const key = deps.prefix.key(outcome.key);
+      return { keyspace: deps.keyspace, key, token: outcome.token, signal: candidate.ownership.signal, end };
     }
     isPatient ||= candidate.place !== undefined;
     if (outcome.kind === 'lost') continue;

@@ -14,7 +14,10 @@ export type ConfigChange<Values> = {
 }[keyof Values];
 
 export interface ConfigOptions {
-  /** Called when a key has an invalid value. The setting then keeps its old value. Default: `console.warn`. */
+  /**
+   * Called when a key has an invalid value, or when the keyspace was dropped or no longer allows the prefix. The
+   * settings concerned then keep their old values. Default: `console.warn`.
+   */
   readonly onInvalid?: ((message: string) => void) | undefined;
 }
 
@@ -34,6 +37,8 @@ export type ConfigDefaults<Input> = [{ readonly [Name in keyof Required<Input>]:
 const optionNames: ReadonlySet<string> = new Set(['onInvalid', 'schema']);
 /** The delay before restarting the watch after an error. */
 const AGAIN_MS = 1_000;
+/** Errors that last until somebody creates the keyspace, or changes the program. */
+const lastingCodes: ReadonlySet<string> = new Set(['KEYSPACE_NOT_FOUND', 'CROSS_SLOT']);
 
 type Position = Pick<LiveKeys, 'revision' | 'history'>;
 
@@ -68,6 +73,8 @@ export class Config<Values extends object, Input extends object = Values> {
   /** How far `values` has come. */
   #position: Position | undefined = undefined;
   #pause: Scheduled | undefined = undefined;
+  /** The lasting error that was last reported, until the settings are read again. */
+  #reportedCode: string | undefined = undefined;
 
   /** Use {@link openConfig}. */
   constructor({ deps, prefix, rules, initial, onInvalid }: ConfigParts) {
@@ -94,10 +101,11 @@ export class Config<Values extends object, Input extends object = Values> {
    */
   async set<Name extends keyof Input & string>(name: Name, value: Input[Name]): Promise<void> {
     const text = this.#rules.textOf(name, value);
-    const checked = this.#lastCheck.then(() =>
-      this.#rules.decide(this.#settings, new Map(this.#stored).set(name, text)),
-    );
-    this.#lastCheck = checked;
+    const checked = this.#lastCheck.then(async () => {
+      await checkConfigPrefix(this.#deps, this.#prefix, {});
+      return this.#rules.decide(this.#settings, new Map(this.#stored).set(name, text));
+    });
+    this.#lastCheck = checked.catch(() => undefined);
     const problem = (await checked).refused.get(name);
     if (problem !== undefined) throw invalidArgument('value', problem);
     const { revision } = await this.#deps.kv.set(this.#prefix + name, text);
@@ -140,9 +148,18 @@ export class Config<Values extends object, Input extends object = Values> {
       for await (const change of changes) await this.#take(change);
     } catch (error) {
       // This config or the client was closed.
-      if (error instanceof ClientError && error.code === 'CANCELLED') this.close();
-      else this.#pause = this.#deps.clock.schedule(AGAIN_MS, () => void this.#follow(this.#changes()));
+      if (error instanceof ClientError && error.code === 'CANCELLED') return this.close();
+      this.#pause = this.#deps.clock.schedule(AGAIN_MS, () => void this.#follow(this.#changes()));
+      this.#wake();
+      if (error instanceof ClientError && lastingCodes.has(error.code)) this.#report(error);
     }
+  }
+
+  #report({ code, message }: ClientError): void {
+    if (code === this.#reportedCode) return;
+    this.#reportedCode = code;
+    const text = `the settings below ${JSON.stringify(this.#prefix)} keep their last values: ${message}`;
+    void Promise.resolve(text).then(this.#onInvalid);
   }
 
   /** The next changes are read only after this has resolved, so a slow schema cannot reorder them. */
@@ -153,6 +170,7 @@ export class Config<Values extends object, Input extends object = Values> {
     const decision = written.length === 0 ? undefined : await this.#rules.decide(this.#settings, stored);
     if (this.#closed.signal.aborted) return;
     this.#stored = stored;
+    this.#reportedCode = undefined;
     if (decision !== undefined) this.#change(decision.settings);
     this.#position = { revision, history };
     this.#wake();

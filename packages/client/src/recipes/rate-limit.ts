@@ -110,7 +110,7 @@ export async function rateLimit(deps: RecipeDeps, name: string, options: RateLim
   if (!isOpen || (known?.count ?? 0) + cost > limit) known = undefined;
   for (; ; known = undefined) {
     let window = known ?? (await read());
-    const { key, count } = window;
+    const { key, count, history: readIn } = window;
     if (count + cost > limit) {
       const resetMs = leftMs(window);
       return { allowed: false, remaining: Math.max(0, limit - count), retryAfterMs: resetMs, resetMs };
@@ -120,8 +120,10 @@ export async function rateLimit(deps: RecipeDeps, name: string, options: RateLim
     const { value } = counted;
     // If the count had gone down before this call, another window has begun.
     const mayHaveBegun = !window.isReserved && (count === 0 || window.endMs <= clock.nowMs());
-    if (value - cost < count || mayHaveBegun) window = await read();
-    if (window.key !== key && window.isReserved) continue;
+    // A keyspace that was created again as the other kind has other counters.
+    const isOutdated = readIn !== history();
+    if (value - cost < count || mayHaveBegun || isOutdated) window = await read();
+    if (window.key !== key && (window.isReserved || isOutdated)) continue;
     window.count = Math.max(window.count, value);
     const resetMs = value === cost ? perMs : leftMs(window);
     return { allowed: true, remaining: limit - value, retryAfterMs: 0, resetMs };

@@ -9,6 +9,7 @@ import type { Keys } from './keys.js';
 
 export interface RecipeDeps {
   readonly kv: Keys;
+  readonly keyspace: string;
   /** The prefix that `kv` puts before all keys. Only needed for a key that is used outside `kv`. */
   readonly prefix: KeyPrefix;
   readonly isSharded: VerbDeps['isSharded'];

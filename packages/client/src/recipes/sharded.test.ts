@@ -1,5 +1,6 @@
 /** Recipes in a sharded keyspace. */
 import assert from 'node:assert/strict';
+import { EventEmitter, once } from 'node:events';
 import { type TestContext, test } from 'node:test';
 import { connect } from '../connect.js';
 import type { Kv } from '../kv-interface.js';
@@ -162,4 +163,40 @@ test('recipes follow a keyspace that is created again as the other kind', async 
     await (await queue.take())?.done();
     await other.withLock('q', async () => assert.equal(await kv.count({ prefix: `locks/${stored}/` }), 1));
   }
+});
+
+test('a lock refuses to guard a transaction of another keyspace', async (t) => {
+  const { node, kv, other } = await setUp(t);
+  const lock = await kv.lock('a');
+  assert.throws(() => lock.guard(node.txn()), { code: 'INVALID_ARGUMENT', message: /take it in "default"$/ });
+  assert.equal((await lock.guard(other.txn()).set('{a}', '1').commit()).succeeded, true);
+});
+
+test('a rate limit counts the first call after its keyspace was created again as the other kind', async (t) => {
+  const { node, kv, other } = await setUp(t);
+  const ask = async (program: Kv): Promise<boolean> => (await program.rateLimit('a', { limit: 2, per: '1h' })).allowed;
+  for (const options of [{}, { shards: 2 }]) {
+    await other.leases();
+    await node.cluster.keyspaces.drop('sharded');
+    await node.cluster.keyspaces.create('sharded', options);
+    assert.deepEqual([await ask(other), await ask(kv), await ask(kv)], [true, true, false]);
+  }
+});
+
+test('settings report that their keyspace was dropped, and that they need a tag in the next one', async (t) => {
+  const node = await memoryNode(t);
+  await node.cluster.keyspaces.create('app');
+  const kv = node.keyspace('app');
+  const reports = new EventEmitter();
+  const config = await kv.config('shop/', { max: 1 }, { onInvalid: (message) => reports.emit('report', message) });
+  t.after(() => config.close());
+  const [[dropped]] = await Promise.all([once(reports, 'report'), node.cluster.keyspaces.drop('app')]);
+  assert.match(String(dropped), /^the settings below "shop\/" keep their last values: .*keyspace create app/);
+  const [[untagged]] = await Promise.all([
+    once(reports, 'report'),
+    node.cluster.keyspaces.create('app', { shards: 2 }),
+  ]);
+  assert.match(String(untagged), /use "\{shop\}\/" instead of "shop\/"$/);
+  assert.equal((await failure(config.set('max', 2))).code, 'CROSS_SLOT');
+  assert.equal(await kv.count(), 0);
 });

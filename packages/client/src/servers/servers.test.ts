@@ -117,3 +117,20 @@ test('a call that waits for one server is not woken by answers of others', async
   );
   assert.equal(clock.timers, 0);
 });
+
+test('a connection to a server that has left is closed, also if an idle keyspace has opened it again', () => {
+  const { servers, open } = start('seed:1');
+  const update = (each: Servers, term: number, addresses: readonly string[]): void => {
+    each.update({ ...list(addresses), term }, at(each, 'seed:1'));
+    for (const endpoint of each.endpoints) void endpoint.channel;
+  };
+  update(servers, 1, ['a:1', 'b:1']);
+  const idle = servers.forKeyspace('idle');
+  update(idle, 1, ['a:1']);
+  assert.deepEqual(open.sort(), ['a:1', 'b:1', 'seed:1'], 'the main keyspace still uses it');
+  update(idle, 2, ['a:1', 'b:1']);
+  update(servers, 2, ['a:1']);
+  void at(idle, 'b:1').channel;
+  update(idle, 3, ['a:1']);
+  assert.deepEqual(open.sort(), ['a:1', 'seed:1']);
+});

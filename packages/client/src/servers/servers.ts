@@ -318,10 +318,12 @@ export class Servers {
     });
     const kept = [...gone.values()].filter(({ isSeed, isIdle }) => isSeed || !isIdle);
     for (const endpoint of kept) endpoint.info = undefined;
-    for (const endpoint of gone.values()) {
-      if (this.isMain && !kept.includes(endpoint)) this.#channels.closeOne(endpoint.address).catch(() => undefined);
-    }
     this.#endpoints = [...listed, ...kept];
+    // The main keyspace decides. Another one may have opened a connection again after that had dropped the address.
+    for (const { address } of gone.values()) {
+      const isUsed = [this, this.#main].some((each) => each.#endpoints.some((other) => other.address === address));
+      if (!isUsed) this.#channels.closeOne(address).catch(() => undefined);
+    }
     if (list.shards === undefined) return;
     // The calls of a shard without a majority can fill a connection.
     this.#channels.share();

@@ -6,9 +6,9 @@
  * a timer and a log entry per shard. One that was unused for long is replaced before it can expire under a write.
  */
 import { kvMethods } from '@kvorum/protocol/kvorum/v1/kv.js';
+import { attemptTimes } from '../base/attempt-times.js';
 import { backoffMs } from '../base/backoff.js';
 import type { ClientDeps, Scheduled } from '../base/deps.js';
-import { attemptTimes } from '../calls/attempt-times.js';
 import { Lane } from '../servers/endpoint.js';
 import { type Failure, failureOf, moreTelling } from '../servers/failure.js';
 import type { Servers } from '../servers/servers.js';

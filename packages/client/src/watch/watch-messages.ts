@@ -7,11 +7,10 @@ import {
   WatchEventKind,
 } from '@kvorum/protocol/kvorum/v1/watch.js';
 import { checkRevision, copyOf } from '../base/bytes.js';
-import { checkOptions } from '../base/call-options-check.js';
+import { checkCursor, checkOptions } from '../base/call-options-check.js';
 import { ClientError, invalidArgument } from '../base/errors.js';
 import type { KeyPrefix } from '../base/key-prefix.js';
 import { KeyValue } from '../base/key-value.js';
-import { checkCursor } from '../kv/call-options.js';
 import type { KeyChoice } from '../servers/shard-map.js';
 import type { ResumeEvent } from './resume-state.js';
 import { WatchChange, type WatchEvent, type WatchOptions } from './watch-types.js';

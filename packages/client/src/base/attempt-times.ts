@@ -2,7 +2,7 @@
  * How long an attempt may take. Each side gives up a little before the one that waits for it. So the server's answer,
  * which says whether a write happened, still arrives before the attempt ends, and the attempt ends before the call.
  */
-import type { AttemptOptions } from '../base/deps.js';
+import type { AttemptOptions } from './deps.js';
 
 const MARGIN_PART = 0.05;
 const MARGIN_MS_MIN = 25;
