@@ -1,5 +1,6 @@
 // Committed files must not depend on a machine or registry: no absolute paths of home or build folders, no hosts of
-// registries. The patterns are split so that this file passes its own rule.
+// registries. Nor may they have the markers of a merge conflict. The patterns are split so that this file passes its
+// own rule.
 
 const PATTERNS = [
   { what: 'absolute path of a machine', pattern: new RegExp(`(?<![\\w.~-])/(?:work|root|tmp/${'wt'})/`) },
@@ -13,6 +14,7 @@ const PATTERNS = [
     ),
   },
   { what: 'registry host', pattern: /\/\/[\w.:-]+\/(?:artifactory|nexus|verdaccio|npm-proxy)\//i },
+  { what: 'marker of a merge conflict', pattern: /^(?:<{7}|>{7}) / },
 ];
 const BINARY = /\.(png|jpe?g|gif|ico|woff2?|bin|mdb|tgz|gz)$/;
 

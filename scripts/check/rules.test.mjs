@@ -158,6 +158,7 @@ test('neutral text', () => {
   const paths = ['work', 'root', 'tmp/wt', 'home/someone', 'Users/someone'].map((folder) => `/${folder}/main`);
   for (const path of paths) assert.equal(found(neutralText, { 'a.md': `see ${path}/` }).length, 1, path);
   assert.equal(found(neutralText, { 'a.md': ['https://registry', 'example', 'org/'].join('.') }).length, 1);
+  assert.equal(found(neutralText, { 'a.md': `${'<'.repeat(7)} HEAD\na\n${'>'.repeat(7)} other` }).length, 2);
   assert.deepEqual(found(neutralText, { 'a.md': 'https://example.org/work/ and packages/root/a' }), []);
 });
 
