@@ -174,8 +174,9 @@ test('a lock refuses to guard a transaction of another keyspace', async (t) => {
 
 test('a rate limit counts the first call after its keyspace was created again as the other kind', async (t) => {
   const { node, kv, other } = await setUp(t);
-  const ask = async (program: Kv): Promise<boolean> => (await program.rateLimit('a', { limit: 2, per: '1h' })).allowed;
-  for (const options of [{}, { shards: 2 }]) {
+  // A new name each time: with a known window, the first call is a write, which fails with HISTORY_CHANGED.
+  for (const [name, options] of Object.entries({ a: {}, b: { shards: 2 } })) {
+    const ask = async (program: Kv) => (await program.rateLimit(name, { limit: 2, per: '1h' })).allowed;
     await other.leases();
     await node.cluster.keyspaces.drop('sharded');
     await node.cluster.keyspaces.create('sharded', options);
