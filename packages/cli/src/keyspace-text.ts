@@ -35,10 +35,14 @@ export function stateOf(keyspace: SeenKeyspace): string {
   return movesLeft > 0 ? 'moving' : 'ok';
 }
 
-export function createdLines(keyspace: SeenKeyspace): readonly string[] {
+/** `askedShards` is the value of `--shards`, which a keyspace that existed before need not have. */
+export function createdLines(keyspace: SeenKeyspace, askedShards?: string): readonly string[] {
   const { name, isSharded, shards } = keyspace;
   const divided = isSharded ? `, with ${counted(shards.length, 'shard')}` : '';
-  return [`keyspace ${name} is ready on ${nodesText(nodesOf(shards, 'replicas'))}${divided}`, ...shortage(keyspace)];
+  const ready = `keyspace ${name} is ready on ${nodesText(nodesOf(shards, 'replicas'))}${divided}`;
+  const differs = askedShards !== undefined && !(isSharded && shards.length === Number(askedShards));
+  const kept = `It existed before${isSharded ? '' : ' and is not sharded'}: --shards ${askedShards} had no effect.`;
+  return [ready, ...(differs ? [kept] : []), ...shortage(keyspace)];
 }
 
 export function alteredLines(keyspace: SeenKeyspace): readonly string[] {

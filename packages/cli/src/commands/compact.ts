@@ -19,8 +19,8 @@ Examples:
   kvorum compact 4711     delete the history before revision 4711`;
 
 const ANSWER_MS = 10_000;
-/** Room for one row with the longest key, and a cursor with the next. */
-const ROW_BYTES_MAX = 1024 * 1024;
+/** Room for one row without its value. */
+const ROW_BYTES_MAX = 1024;
 const TRY_LATER = 'Try again later: these revisions are kept for at most five minutes.';
 const readRevision = numberReader(integer(1, Number.MAX_SAFE_INTEGER, 'count'));
 const count = z.object({ revision: z.number() });
@@ -87,7 +87,8 @@ async function compactShards(
   waitMs: number,
 ): Promise<void> {
   const path = keyspacePath(flags);
-  const list = await askAny(endpoints, { method: 'GET', target: `${path}/kv/?limit=1&keys`, waitMs });
+  // The range has at most one key. A list that a limit cuts would hold its revisions against the next compaction.
+  const list = await askAny(endpoints, { method: 'GET', target: `${path}/kv/?end=%00%00&keys`, waitMs });
   await readBody(list, ROW_BYTES_MAX);
   const cursor = list.headers['x-kvorum-cursor'];
   if (typeof cursor !== 'string') throw new CommandError('failed', unexpectedAnswer('/kv/'));

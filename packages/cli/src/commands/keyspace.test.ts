@@ -17,6 +17,10 @@ test('create, list, describe, alter and rebalance say what there is', async (t) 
     ['keyspace create cache --replicas 1', 'keyspace cache is ready on node 1'],
     ['keyspace create cache --if-missing', 'keyspace cache is ready on node 1'],
     [
+      'keyspace create cache --if-missing --shards 4',
+      'keyspace cache is ready on node 1\nIt existed before and is not sharded: --shards 4 had no effect.',
+    ],
+    [
       'keyspace list',
       `KEYSPACE  STATE     SHARDS  REPLICAS  NODES  KEYS  SIZE
 default   ok        -       1         all    0     0 bytes

@@ -60,7 +60,7 @@ function createCommand(terminal: Terminal): Command {
     .action(async (name: string, flags: ClientFlags & { replicas?: number; shards?: string; ifMissing?: true }) => {
       const { replicas, shards, ifMissing, timeout } = flags;
       const answer = await askKeyspace(terminal, flags, 'PUT', name, { replicas, shards, ifMissing, timeout });
-      print(terminal, flags, answer, createdLines);
+      print(terminal, flags, answer, (keyspace) => createdLines(keyspace, shards));
     });
 }
 

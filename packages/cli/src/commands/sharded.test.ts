@@ -27,6 +27,14 @@ function lines({ out }: Ran): { key?: string; cursor?: string }[] {
     .map((line) => JSON.parse(line));
 }
 
+test('a compaction does not hold revisions against the next one', async (context) => {
+  const { kv, kvorum } = await setUp(context);
+  for (const value of ['2', '3']) {
+    await kv.setMany([...keys, '\0'].map((key) => [key, value] as const));
+    assert.equal((await kvorum('compact')).out, 'the old versions are deleted in all shards\n');
+  }
+});
+
 test('commands print a revision only for one slot', async (context) => {
   const { kvorum, at } = await setUp(context);
   for (const [args, out] of [
