@@ -84,7 +84,7 @@ export function diagnose(
   const holding = nodes.map((node) => ({ ...node, isAway: isAway(node) }));
   const warnings = [
     ...rules.flatMap((rule) => rule(situation)),
-    ...keyspaceWarnings(others, holding, placed.isRebalancePaused),
+    ...keyspaceWarnings(others, holding, placed.isRebalancePaused, alive >= quorum),
   ];
   const active = others.filter(({ state }) => state === 'active');
   const health = {

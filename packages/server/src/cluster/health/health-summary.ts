@@ -15,12 +15,13 @@ export function summaryOf(health: Summarized, voters: number, others: readonly K
   const { status, toleratedFailures, nodes } = health;
   const down = others.filter(isDown);
   if (status === 'down') {
-    if (down.length === others.length) return 'The cluster is down: it serves no reads or writes.';
-    const up = namesOf(others.filter((keyspace) => !isDown(keyspace)));
+    const serving = others.filter((keyspace) => !isDown(keyspace) || hasServingShard(keyspace));
+    if (serving.length === 0) return 'The cluster is down: it serves no reads or writes.';
+    const up = `${serving.some(isDown) ? 'shards of ' : ''}${namesOf(serving)}`;
     return `The cluster is down: default serves no reads or writes, and no replica moves. There is still a majority in ${up}.`;
   }
   if (down.length > 0) {
-    const partly = down.filter(({ shards }) => shards.some(({ hasMajority }) => hasMajority)).length;
+    const partly = down.filter(hasServingShard).length;
     const how = partly === 0 ? 'down' : partly === down.length ? 'partly down' : 'down or partly down';
     return `The cluster works, but ${namesOf(down)} ${down.length === 1 ? 'is' : 'are'} ${how}.`;
   }
@@ -33,6 +34,10 @@ export function summaryOf(health: Summarized, voters: number, others: readonly K
   if (least === 0) return `The cluster ${state}. If one${more} node fails, ${weakest} can go down.`;
   const fail = least === 1 ? `one${more} node fails` : `up to ${least}${more} nodes fail`;
   return `The cluster ${state}. It keeps working if ${fail}; that is the limit of ${weakest}.`;
+}
+
+function hasServingShard({ shards }: KeyspaceInfo): boolean {
+  return shards.some(({ hasMajority }) => hasMajority);
 }
 
 /** @param more set if a voter may have failed already */

@@ -161,6 +161,13 @@ for (const [given, situation, status, tolerated, summary] of [
   [{ a: { shards: [on, [1, 2, 3]] } }, { down: [4, 5] }, 'degraded', 0, 'works, but keyspace a is partly down.'],
   [{ a: { on: [1] } }, { down: [1, 2] }, 'down', 0, 'is down: it serves no reads or writes.'],
   [
+    { a: { shards: [on, [1, 2, 3]] } },
+    { down: [1, 2] },
+    'down',
+    0,
+    'is down: default serves no reads or writes, and no replica moves. There is still a majority in shards of keyspace a.',
+  ],
+  [
     { a: { on } },
     { down: [1, 2] },
     'down',
@@ -176,3 +183,11 @@ for (const [given, situation, status, tolerated, summary] of [
     );
   });
 }
+
+test('without a quorum, no warning advises recover --keyspace, which needs one', () => {
+  const { warnings } = healthOf({ a: { on: [1, 2, 3] }, b: { shards: [on, [1, 2, 3]] } }, { down: [1, 2] });
+  assert.deepEqual(warnings, [
+    'no majority for slots 8192-16383 of keyspace b (1 of 2 shards), so reads and writes of their keys fail; the other slots serve. First restore the quorum',
+    'no majority in keyspace a, so reads and writes fail there. First restore the quorum',
+  ]);
+});

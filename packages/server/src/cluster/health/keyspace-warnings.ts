@@ -14,11 +14,15 @@ export interface HoldingNode extends ClusterMember {
   readonly isAway: boolean;
 }
 
+/** @param hasQuorum whether most voters of the cluster answer */
 export function keyspaceWarnings(
   keyspaces: readonly KeyspaceInfo[],
   nodes: readonly HoldingNode[],
   isPaused: boolean,
+  hasQuorum: boolean,
 ): readonly string[] {
+  // Without a quorum, recover --keyspace is refused, and the offline recovery covers all keyspaces.
+  const advice = (some: readonly KeyspaceInfo[]) => (hasQuorum ? wayOut(some, nodes) : 'First restore the quorum');
   const inState = (wanted: KeyspaceInfo['state']) => keyspaces.filter(({ state }) => state === wanted);
   const down = inState('active').filter(isDown);
   const bySlots = down.filter(({ isSharded }) => isSharded).slice(0, SLOT_WARNINGS_MAX);
@@ -30,8 +34,8 @@ export function keyspaceWarnings(
   const loading = restoring.filter(({ shards }) => shards.length > 0);
   const moving = isPaused ? up.filter(({ movesLeft }) => movesLeft > 0) : [];
   return [
-    ...bySlots.map((keyspace) => `${stoppedSlots(keyspace)}. ${wayOut([keyspace], nodes)}`),
-    ...about(byName, (names) => `no majority in ${names}, so reads and writes fail there. ${wayOut(byName, nodes)}`),
+    ...bySlots.map((keyspace) => `${stoppedSlots(keyspace)}. ${advice([keyspace])}`),
+    ...about(byName, (names) => `no majority in ${names}, so reads and writes fail there. ${advice(byName)}`),
     ...about(leaderless, (names) => `no leader in ${names}: an election usually takes a second or two`),
     ...nodes.flatMap((node) => missingOn(node, up, nodes)),
     ...nodes.flatMap((node) => corruptOn(node, up)),
