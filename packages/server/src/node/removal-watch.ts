@@ -7,7 +7,7 @@ import type { AskPeer } from '../membership/calls/peer-calls.js';
 import { checkMembership } from '../membership/join/check-membership.js';
 import type { GossipMeta } from '../membership/gossip-meta.js';
 import type { NodeDirectory } from '../membership/node-directory.js';
-import { isPlaced } from '../membership/placement/placement.js';
+import { isPlaced, type KeyspaceRow } from '../membership/placement/placement.js';
 import type { Registry, RemovedRow } from '../membership/registry/registry.js';
 import type { RegistryStore } from '../membership/registry/registry-store.js';
 import { isDiskFull } from '../env/disk.js';
@@ -196,13 +196,11 @@ export class RemovalWatch {
 
   /** Moves old data of removed nodes aside. */
   async #retireOldData(): Promise<void> {
-    const { data, env, fail } = this.#deps;
+    const { data, env, fail, registry } = this.#deps;
     try {
       for (let old = this.#unneededData(); old !== undefined; old = this.#unneededData()) {
         const path = await data.directory.retireOldData(old);
-        env.log.info('the old data of this node is no longer needed; you can delete it', {
-          path,
-        });
+        env.log.info(oldDataAdvice(registry.local().placement.keyspaces.values()), { path });
       }
       this.#retiring = undefined;
     } catch (error) {
@@ -217,6 +215,13 @@ export class RemovalWatch {
       ({ node }) => node !== undefined && removed.get(node.nodeId)?.incarnation === node.incarnation,
     );
   }
+}
+
+/** After a recovery, a survivor's old data may have the only copy of a keyspace that is not loaded yet. */
+export function oldDataAdvice(keyspaces: Iterable<Pick<KeyspaceRow, 'state'>>): string {
+  return [...keyspaces].some(({ state }) => state === 'restoring')
+    ? 'keep the old data of this node until all keyspaces are loaded: it may have their only copy. To save them, stop this node and give this path as --data-dir to kvorum recover --save FILE'
+    : 'the old data of this node is no longer needed; you can delete it';
 }
 
 const reasons: Readonly<Record<RemovalReason, string>> = {
