@@ -23,6 +23,9 @@ import { membersUnwritten, noSuchNode, refusedChange } from './member-errors.js'
 import { whyNeeded } from './removal-rules.js';
 import { waitUntil } from '../env/wait-until.js';
 
+/** A voter that leaves can cause an election in the system shard, which must not end the wait for its replicas. */
+const DRAIN_READS_MAX = 3;
+
 /** How long a change waits. */
 interface Patience {
   readonly timeoutMs: number;
@@ -182,18 +185,28 @@ export class MemberChanges {
   async #isMoving(nodeId: number): Promise<boolean> {
     if (this.#heldBy(nodeId).length === 0) return false;
     const isUp = answering((await this.#health()).nodes);
-    // Linearizable, so that a node that is stopping or cut off does not wait for ever on an old copy.
-    const { nodes, placement } = await this.#parts.registry.read(true).catch((error: unknown) => {
-      if (!(error instanceof RegistryError)) throw error;
-      if (this.#heldBy(nodeId).length === 0) return this.#parts.registry.local();
-      throw new DrainStoppedError(nodeId, `${error.message}. To see the reason: kvorum health`);
-    });
+    const { nodes, placement } = await this.#readWhileDraining(nodeId);
     const row = nodes.get(nodeId);
     const why = whyNotDrained({ nodes, placement }, { nodeId, isLost: row?.state === 'lost', isUp });
     if (why !== undefined) throw new DrainStoppedError(nodeId, why);
     if (row?.state === 'active' && row.pin !== 'learner')
       throw refusedChange(`node ${nodeId} keeps its replicas, because the change was taken back; see kvorum members`);
     return true;
+  }
+
+  /** Linearizable, so that a node that is stopping or cut off does not wait for ever on an old copy. */
+  async #readWhileDraining(nodeId: number): Promise<Registry> {
+    const { registry, shards } = this.#parts;
+    for (let reads = 1; ; reads += 1) {
+      try {
+        return await registry.read(true);
+      } catch (error) {
+        if (!(error instanceof RegistryError)) throw error;
+        if (this.#heldBy(nodeId).length === 0) return registry.local();
+        if (reads === DRAIN_READS_MAX || shards.haveStopped())
+          throw new DrainStoppedError(nodeId, `${error.message}. To see the reason: kvorum health`);
+      }
+    }
   }
 
   #heldBy(nodeId: number): readonly ShardRow[] {

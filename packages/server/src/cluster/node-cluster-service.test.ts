@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { confStateOf } from '@kvorum/core/raft/snapshot.js';
+import { RegistryError } from '../membership/registry/registry-error.js';
 import { FakeCluster } from './testing/fake-cluster.js';
 import { EMPTY_REGISTRY } from '../membership/registry/registry.js';
 import { newShardRow } from '../membership/placement/keyspace-changes.js';
@@ -187,6 +188,24 @@ test('leave outlasts its time limit while replicas move, and ends when they no l
     if (end === 'moved') await left;
     else await assert.rejects(left, { message: /^the change is saved, but node 4 keeps .* Start node 4 again/ });
     assert.ok(clock.nowMs() >= 100_000);
+  }
+});
+
+test('leave outlasts two failed reads of the registry while replicas move, but not three', async () => {
+  for (const failures of [2, 3]) {
+    const cluster = new FakeCluster([1, 2, 3], [4]);
+    const keyspaces = new Map([['a', { name: 'a', id: 1, replicas: 1, state: 'active', shards: [2] } as const]]);
+    const shards = new Map([[2, { ...newShardRow(2, 'a', 'empty', [4]), voters: [4] }]]);
+    cluster.registry = { ...cluster.registry, placement: { ...EMPTY_REGISTRY.placement, keyspaces, shards } };
+    let failed = 0;
+    cluster.beforeRead = async () => {
+      if (cluster.row(4)?.state !== 'leaving') return;
+      failed += 1;
+      if (failed <= failures) throw new RegistryError('UNAVAILABLE', 'no quorum');
+      cluster.retire(4);
+    };
+    const left = cluster.service(1).leave(4);
+    await (failures === 2 ? left : assert.rejects(left, /no quorum/));
   }
 });
 

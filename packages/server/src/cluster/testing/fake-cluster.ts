@@ -37,6 +37,8 @@ export class FakeCluster {
   calls = 0;
   /** Called after each write, in place of the shards' leaders. */
   steps: () => void = () => undefined;
+  /** A test can make reads of the registry fail. */
+  beforeRead = (): Promise<void> => Promise.resolve();
   readonly #services = new Map<number, NodeClusterService>();
   #nowMs = 0;
 
@@ -106,7 +108,7 @@ export class FakeCluster {
       },
       registry: {
         local: () => this.registry,
-        read: () => Promise.resolve(this.registry),
+        read: () => this.beforeRead().then(() => this.registry),
         update: (id, change) => this.#update(id, change),
         setCluster: (change) => this.#setCluster(change),
         changePlacement: () => Promise.reject(new Error('use real nodes to test keyspaces')),
