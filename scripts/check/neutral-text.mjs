@@ -9,7 +9,7 @@ const PATTERNS = [
     what: 'registry host',
     // Not the fields of kvorum's own registry.
     pattern: new RegExp(
-      `\\bregistry\\.(?!(?:placement|nodes)\\.)${'[a-z0-9-]+'}\\.[a-z]|\\b(?:npm${'js'}|yarn${'pkg'})\\.(?:org|com)`,
+      `\\bregistry\\.(?!(?:placement|nodes|removed)\\.)${'[a-z0-9-]+'}\\.[a-z]|\\b(?:npm${'js'}|yarn${'pkg'})\\.(?:org|com)`,
       'i',
     ),
   },
