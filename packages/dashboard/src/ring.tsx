@@ -88,6 +88,7 @@ function point(angle: number, radius: number): readonly [string, string] {
 /** The outline of the part of a ring between two angles and two radii. */
 function arc(start: number, end: number, from: number, to: number): string {
   const isLarge = Number(end - start > Math.PI);
-  const outside = `M${point(start, to)}A${to},${to} 0 ${isLarge} 1 ${point(end, to)}`;
-  return `${outside}L${point(end, from)}A${from},${from} 0 ${isLarge} 0 ${point(start, from)}Z`;
+  const at = (angle: number, radius: number): string => point(angle, radius).join();
+  const outside = `M${at(start, to)}A${to},${to} 0 ${isLarge} 1 ${at(end, to)}`;
+  return `${outside}L${at(end, from)}A${from},${from} 0 ${isLarge} 0 ${at(start, from)}Z`;
 }

@@ -77,7 +77,7 @@ export function sendKeyspace(
     }
     progress.finish();
   }
-  return uploadKeyspace(terminal, flags, name, backup).finally(progress.stop);
+  return uploadKeyspace(terminal, flags, name, backup).finally(() => progress.stop());
 }
 
 function layoutOf({ isSharded, shards, missingSlots }: BackedUpKeyspace): string {

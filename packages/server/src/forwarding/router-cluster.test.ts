@@ -1,4 +1,8 @@
-/** Requests to keyspaces through whole nodes, on simulated machines. */
+/**
+ * Requests to keyspaces through whole nodes, on simulated machines.
+ *
+ * Longer than 400 lines because one test runs every operation.
+ */
 import assert from 'node:assert/strict';
 import { Buffer } from 'node:buffer';
 import { test, type TestContext } from 'node:test';

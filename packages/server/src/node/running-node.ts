@@ -74,38 +74,19 @@ export function createNode(opened: Omit<NodeParts, 'loop' | 'ports' | 'probe'>):
   const budget: Budget = createBudget({ ...parts, settings: () => membership.registry.local().cluster });
   const keyspaces = new Keyspaces({ ...parts, budget, nodeLog, fail, cluster: forCluster, members, membership });
   const defaultKeyspace = keyspaces.open(DEFAULT_KEYSPACE, DEFAULT_SHARD);
-  const replicas = new ReplicaSet({
-    ...parts,
-    directory,
-    keyspaces,
-    registry: membership.registry,
-    peers: forCluster.peers,
-  });
-  const placed = () => cluster.keyspaces.known();
-  const { catchUp } = replicas;
-  const info: RunningNodeInfo = new RunningNodeInfo({
-    ...parts,
-    membership,
-    keyspaces,
-    defaultKeyspace,
-    placed,
-    catchUp,
-  });
+  const { registry } = membership;
+  const { peers } = forCluster;
+  const replicas = new ReplicaSet({ ...parts, directory, keyspaces, registry, peers });
+  const ofPlaced = { placed: () => cluster.keyspaces.known(), catchUp: replicas.catchUp };
+  const info: RunningNodeInfo = new RunningNodeInfo({ ...parts, ...ofPlaced, membership, keyspaces, defaultKeyspace });
   const tracer = options.tracing ? new CallTracer(version) : undefined;
-  const { router, forwardHost } = createForwarding({ ...parts, keyspaces, registry: membership.registry });
+  const { router, forwardHost } = createForwarding({ ...parts, keyspaces, registry });
   const findService = (name: string) => (name === DEFAULT_KEYSPACE ? defaultKeyspace.service : undefined);
   const execute = createExecute({ findService, route: router.execute, tracer });
-  const backups = createBackupService({
-    env,
-    execute,
-    nodeLog,
-    replicas,
-    nodeId: opened.data.nodeId,
-    clusterId: opened.data.clusterId,
-    peers: forCluster.peers,
-    registry: membership.registry,
-    requireLevel: () => requireKeyspaceLevel(forCluster),
-  });
+  const { nodeId, clusterId } = opened.data;
+  const requireLevel = () => requireKeyspaceLevel(forCluster);
+  const forBackups = { env, execute, nodeLog, replicas, nodeId, clusterId, peers, registry, requireLevel };
+  const backups = createBackupService(forBackups);
   return {
     ...parts,
     membership,

@@ -139,7 +139,10 @@ test('the log forgets the tombstones of ended shards, also if they ended while t
   for (const { disk } of cluster.machines) {
     const { recovered, wal } = await openFixture(disk.afterProcess(), {}, 'data/wal');
     await wal.close();
-    assert.deepEqual([...recovered.keys()].sort(), [0, 1, kept]);
+    assert.deepEqual(
+      [...recovered.keys()].sort((a, b) => a - b),
+      [0, 1, kept],
+    );
   }
 });
 

@@ -1,3 +1,4 @@
+/** The log through its interface. Longer than 400 lines because each kind of record needs its own cases. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { recoverLog } from './recover.js';
