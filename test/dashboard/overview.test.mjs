@@ -77,7 +77,7 @@ for (const [how, leave] of Object.entries({
     await page.evaluate(() => scrollTo(0, document.body.scrollHeight));
     await fail();
     assert.ok((await failureOn(page).boundingBox()).y >= 0, 'it is above the window');
-    await page.getByRole('link', { name: 'Keys' }).click();
+    await page.getByRole('link', { name: 'Keys', exact: true }).click();
     await page.getByRole('searchbox').waitFor();
     assert.ok(await failureOn(page).isVisible());
     await press(page, 'Dismiss');
