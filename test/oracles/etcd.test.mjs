@@ -154,7 +154,9 @@ test('invalid transactions are refused as in etcd, with few exceptions', { skip 
     nested(9),
     all(put('k'.repeat(65_537))),
   ];
-  const check = (transaction) => () => checkCommand(encodeTransaction(transaction));
+  // As from a client: a node's own transactions have no session, and may be larger.
+  const session = { session: 1, sequence: 1, firstUnacknowledged: 1 };
+  const check = (transaction) => () => checkCommand(encodeTransaction(transaction, session));
   for (const [message, transaction] of refusedByBoth) {
     assert.equal(await refusal(etcd, transaction), message, inspect(transaction, { depth: 5 }));
     assert.throws(check(transaction), { code: 'BAD_COMMAND' });
