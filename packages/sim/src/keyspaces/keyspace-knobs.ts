@@ -30,11 +30,18 @@ const cards: readonly Partial<Knobs>[] = [
   {},
   {},
 ];
-const LEAVE_CARD = 5;
+/** Fifty consecutive seeds have at least sixteen hands. This one has no other card. */
+const LEAVE = { hand: 5, of: 16 };
+
+/** Factors and a limit that pay for the additional shards. */
+const COST = {
+  plain: { faultsMs: 1, thinkMs: 1, heartbeatMs: 1, compareMsMin: 0 },
+  sharded: { faultsMs: 0.8, thinkMs: 1.3, heartbeatMs: 1.3, compareMsMin: 1_000 },
+};
 
 /** Whether a node must leave in this run, if need be after the faults. By chance alone, that is too rare. */
 export function mustLeave(seed: number, fixed: FixedKnobs): boolean {
-  return fixed.faults === undefined && fixed.nodes === undefined && handOf(seed) % cards.length === LEAVE_CARD;
+  return fixed.faults === undefined && fixed.nodes === undefined && handOf(seed) % LEAVE.of === LEAVE.hand;
 }
 
 /**
@@ -59,10 +66,13 @@ export function drawKeyspaceKnobs(seed: number, fixed: FixedKnobs): Knobs {
   const needsSpareNode = card?.sureFaults !== undefined || mustLeave(seed, fixed);
   const drawnNodes = pick(random, needsSpareNode ? [4, 4, 5] : [3, 3, 4, 4, 4, 5, 6]);
   const nodes = fixed.nodes ?? drawnNodes;
-  const heartbeatMs = integerIn(random, 120, 240);
+  const cost = fixed.shards === 0 ? COST.plain : COST.sharded;
+  const heartbeatMs = Math.round(cost.heartbeatMs * integerIn(random, 120, 240));
   const share = 0.2 + 0.5 * random.float();
+  const drawn = drawKnobs(seed, { nodes });
   return {
-    ...drawKnobs(seed, { nodes }),
+    ...drawn,
+    compareMs: Math.max(drawn.compareMs, cost.compareMsMin),
     founding: 'bootstrap',
     wantedVoters: 3,
     gossipPreset: pick(random, ['lan', 'local'] as const),
@@ -71,7 +81,7 @@ export function drawKeyspaceKnobs(seed: number, fixed: FixedKnobs): Knobs {
     electionTimeoutMs: Math.round(heartbeatMs * (3 + 3 * random.float())),
     requestTimeoutMs: integerIn(random, 1000, 4000),
     quietAfterTicks: integerIn(random, 1, 20),
-    faultsMs: integerIn(random, 10_000, 14_000),
+    faultsMs: Math.round(cost.faultsMs * integerIn(random, 10_000, 14_000)),
     faultEveryMs: spread(random, 700, 2000),
     faultLastsMs: spread(random, 200, 2000),
     faults: ['resetLink', ...faultMenu.filter((kind) => kind !== 'resetLink' && chance(random, share))],
@@ -79,9 +89,9 @@ export function drawKeyspaceKnobs(seed: number, fixed: FixedKnobs): Knobs {
     sureFaults: [],
     failpoints: dealKeyspaceFailpoints(hand),
     membershipEveryMs: Math.round(spread(random, 500, 1500)),
-    ...{ clients: 2, thinkMs: spread(random, 250, 600), keys: integerIn(random, 1, 12) },
+    ...{ clients: 2, thinkMs: cost.thinkMs * spread(random, 250, 600), keys: integerIn(random, 1, 12) },
     ...{ lifeEveryMs: 4000, idleMinutes: 0, recipePrograms: 0, boundedReaders: 0.1 },
-    shards: pick(random, [2, 2, 4] as const),
+    shards: pick(random, [2, 2, 2, 4] as const),
     ...card,
     ...definedOf(fixed),
     // Watches and writers use the real client in any case, so nodes need their client port.

@@ -19,8 +19,9 @@ import { MergedReader, type MergedReaderDeps } from './merged-reader.js';
 import { type LoadDeps, serviceOf, ShardLoad } from './shard-load.js';
 
 const AGAIN_MS = 200;
-/** Mean time between backups and transactions of several slots. */
-const ACROSS_EVERY_MS = 4_000;
+/** Mean times in pauses of a client: until a reader closes its watch, and between other requests for several slots. */
+const ATTEMPT_PAUSES = 6;
+const ACROSS_PAUSES = 10;
 /** No fault explains these. */
 const WRONG_CODES = ['INTERNAL', 'INVALID_ARGUMENT', 'CROSS_SLOT'];
 const DROP_CODES = ['HISTORY_CHANGED', 'KEYSPACE_NOT_FOUND'];
@@ -117,12 +118,13 @@ export class KeyspaceLoad {
   }
 
   #newReaders(): readonly [MergedReader, MergedReader] {
-    const { cluster, counts, host, client, violate } = this.#deps;
+    const { cluster, counts, host, client, violate, knobs } = this.#deps;
     const { row, shards } = this;
     const random = this.#random;
     const newReader = (name: string, connect: MergedReaderDeps['connect']) =>
       new MergedReader(name, {
         ...{ queue: cluster.queue, keyspaceId: row.id, random, counts, shards, connect },
+        attemptMs: ATTEMPT_PAUSES * knobs.thinkMs,
         onError: (error) => this.#failed(name, error),
         violate: (message) => violate('merged lists', `${row.name}: ${message}`),
         log: (what) => cluster.log.add(`${name}/${row.name}`, what),
@@ -138,7 +140,7 @@ export class KeyspaceLoad {
   #askAcrossSlots(): void {
     const { queue, machines } = this.#deps.cluster;
     const random = this.#random;
-    queue.after(exponential(random, ACROSS_EVERY_MS), () => {
+    queue.after(exponential(random, ACROSS_PAUSES * this.#deps.knobs.thinkMs), () => {
       if (this.#areCallsStopped) return;
       this.#askAcrossSlots();
       const { node, processor } = pick(random, machines);

@@ -19,6 +19,8 @@ export interface MergedReaderDeps {
   readonly queue: EventQueue;
   readonly random: Random;
   readonly counts: Tally;
+  /** Mean time after which the reader closes its watch. */
+  readonly attemptMs: number;
   readonly keyspaceId: number;
   readonly shards: readonly ShardLoad[];
   /** Where the next attempt runs; undefined if there is no such process now. */
@@ -29,8 +31,6 @@ export interface MergedReaderDeps {
   readonly log: (what: string) => void;
 }
 
-/** Mean time after which the reader closes its watch. */
-const ATTEMPT_MS = 2_500;
 const PAUSE_MS = 300;
 const BEGIN_AGAIN_SHARE = 0.5;
 const LIST_SHARE = 0.6;
@@ -58,13 +58,13 @@ export class MergedReader {
 
   start(): void {
     if (this.#isStopped) return;
-    const { queue, random, connect } = this.#deps;
+    const { queue, random, connect, attemptMs } = this.#deps;
     const attempt: Attempt | undefined = connect();
     this.#attempt = attempt;
     if (attempt === undefined) queue.after(PAUSE_MS, () => this.start());
     else {
       attempt.processor.input(() => void this.#follow(attempt));
-      this.#endLater(attempt, exponential(random, ATTEMPT_MS));
+      this.#endLater(attempt, exponential(random, attemptMs));
     }
   }
 
@@ -85,7 +85,7 @@ export class MergedReader {
   #endLater(attempt: Attempt, afterMs: number): void {
     this.#deps.queue.after(afterMs, () => {
       if (this.#attempt !== attempt) return;
-      if (this.#isSteady && !attempt.processor.isDead) this.#endLater(attempt, ATTEMPT_MS);
+      if (this.#isSteady && !attempt.processor.isDead) this.#endLater(attempt, this.#deps.attemptMs);
       else this.#end(attempt);
     });
   }

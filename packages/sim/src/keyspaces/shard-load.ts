@@ -82,13 +82,14 @@ export class ShardLoad {
     const { seed, cluster, counts, host, isExpected } = deps;
     const { queue, machines } = cluster;
     const isSharded = row.isSharded === true;
-    // The shards of a keyspace share its load.
-    const knobs = { ...deps.knobs, thinkMs: deps.knobs.thinkMs * row.shards.length };
+    // The shards of a keyspace share its load. Beside them, a plain keyspace gets that of one of two shards.
+    const slower = Math.max(row.shards.length, deps.knobs.shards === 0 ? 1 : 2);
+    const knobs = { ...deps.knobs, thinkMs: slower * deps.knobs.thinkMs, lifeEveryMs: slower * deps.knobs.lifeEveryMs };
     this.id = shard;
     this.slots = slots;
     this.tag = isSharded ? tagIn(slots) : '';
     this.#row = row;
-    this.#deps = deps;
+    this.#deps = { ...deps, knobs };
     const whole = deps.client.keyspace(row.name);
     const client = isSharded ? whole.prefix(this.tag) : whole;
     const kvOf = (node: KvorumNode): KvService => this.#kvOf(node);
@@ -120,7 +121,7 @@ export class ShardLoad {
 
   startLives(): void {
     const { lifeEveryMs } = this.#deps.knobs;
-    if (lifeEveryMs > 0) this.#lives.start(lifeEveryMs * this.#row.shards.length);
+    if (lifeEveryMs > 0) this.#lives.start(lifeEveryMs);
   }
 
   startReal(): void {

@@ -32,8 +32,8 @@ const calling: FixedKnobs = { ...moving, nodes: 3, clients: 4, thinkMs: 100, lat
 
 /** Readers of a sharded keyspace, whose shards often have no leader. */
 const sharded: FixedKnobs = {
-  ...{ keyspaces: 2, shards: 4, nodes: 4, failpoints: [], faults: ['isolateLeader', 'resetLink'], thinkMs: 60 },
-  ...{ faultEveryMs: 700, faultLastsMs: 2000, requestTimeoutMs: 1000, membershipEveryMs: 3000, lifeEveryMs: 0 },
+  ...{ keyspaces: 2, shards: 2, nodes: 4, failpoints: [], faults: ['isolateLeader', 'resetLink'], thinkMs: 150 },
+  ...{ faultEveryMs: 500, faultLastsMs: 2000, requestTimeoutMs: 500, lifeEveryMs: 0 },
 };
 
 const workloads: { readonly [Name in Mutation]?: FixedKnobs } = {
@@ -78,7 +78,7 @@ const workloads: { readonly [Name in Mutation]?: FixedKnobs } = {
   unknownWriteForwardedAgain: { ...calling, nodes: 4, faultEveryMs: 150 },
   slotNotChecked: sharded,
   listSkipsUnavailableShard: sharded,
-  watchStartsBeforeAllShards: { ...sharded, requestTimeoutMs: 4000, thinkMs: 30, latencyMs: 15 },
+  watchStartsBeforeAllShards: { ...sharded, requestTimeoutMs: 4000, thinkMs: 80, latencyMs: 15 },
   shardResumedAtNow: sharded,
   leaseInWrongShard: { ...sharded, thinkMs: 400, lifeEveryMs: 200 },
   backupSkipsShard: sharded,
