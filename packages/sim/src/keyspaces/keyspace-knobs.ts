@@ -33,10 +33,13 @@ const cards: readonly Partial<Knobs>[] = [
 /** Fifty consecutive seeds have at least sixteen hands. This one has no other card. */
 const LEAVE = { hand: 5, of: 16 };
 
-/** Factors and a limit that pay for the additional shards. */
+/** Factors, a limit and smaller clusters pay for the additional shards. */
 const COST = {
-  plain: { faultsMs: 1, thinkMs: 1, heartbeatMs: 1, compareMsMin: 0 },
-  sharded: { faultsMs: 0.8, thinkMs: 1.3, heartbeatMs: 1.3, compareMsMin: 1_000 },
+  plain: { faultsMs: 1, thinkMs: 1, heartbeatMs: 1, compareMsMin: 0, nodes: [3, 3, 4, 4, 4, 5, 6] },
+  sharded: {
+    ...{ faultsMs: 0.8, thinkMs: 1.3, heartbeatMs: 1.3, compareMsMin: 1_000 },
+    nodes: [3, 3, 3, 3, 3, 3, 3, 4, 4, 4, 4, 4, 4, 4, 4, 4, 4, 5, 5, 6],
+  },
 };
 
 /** Whether a node must leave in this run, if need be after the faults. By chance alone, that is too rare. */
@@ -63,10 +66,10 @@ export function drawKeyspaceKnobs(seed: number, fixed: FixedKnobs): Knobs {
   const random = stream(seed, 'knobs of keyspaces');
   const hand = handOf(seed);
   const card = fixed.faults === undefined ? cards[hand % cards.length] : {};
-  const needsSpareNode = card?.sureFaults !== undefined || mustLeave(seed, fixed);
-  const drawnNodes = pick(random, needsSpareNode ? [4, 4, 5] : [3, 3, 4, 4, 4, 5, 6]);
-  const nodes = fixed.nodes ?? drawnNodes;
   const cost = fixed.shards === 0 ? COST.plain : COST.sharded;
+  const needsSpareNode = card?.sureFaults !== undefined || mustLeave(seed, fixed);
+  const drawnNodes = pick(random, needsSpareNode ? [4, 4, 5] : cost.nodes);
+  const nodes = fixed.nodes ?? drawnNodes;
   const heartbeatMs = Math.round(cost.heartbeatMs * integerIn(random, 120, 240));
   const share = 0.2 + 0.5 * random.float();
   const drawn = drawKnobs(seed, { nodes });
