@@ -60,11 +60,13 @@ export const scenes = {
     await restore(all.slice(0, 3), docs);
   },
 
-  async 'the demo'({ machine, line }) {
+  async 'the demo, and a keyspace that loses its majority'({ machine, line }) {
     const here = await machine();
     const demo = await here.open('kvorum demo', /Ctrl-C stops all nodes/);
-    for (const action of ['kill', 'start', 'stop', 'add']) await here.run(line(`cli: kvorum demo ${action}`));
-    assert.match(await demo.stop(), /was killed.*started.*node 3 stopped.*node 4 /s);
+    for (const action of ['kill', 'start']) await here.run(line(`cli: kvorum demo ${action}`));
+    await recoverKeyspace(here, line);
+    for (const action of ['add', 'stop']) await here.run(line(`cli: kvorum demo ${action}`));
+    assert.match(await demo.stop(), /was killed.*started.*node 4 .*node 3 stopped.*stopping all nodes/s);
   },
 
   async 'keyspaces: a new node, a dead one, a drop'({ machine, line, shown }) {
@@ -183,6 +185,19 @@ async function leaseAndLock(here, { line }) {
   const observer = await here.open(line('cli: kvorum elect scheduler'), new RegExp(await here.run('hostname')));
   leader.pressEnter();
   await Promise.all([leader.endsWith(0), observer.stop(), keeper.stop()]);
+}
+
+/** With two replicas, the loss of either one takes the majority, and the three nodes of the demo keep theirs. */
+async function recoverKeyspace(here, line) {
+  here.env.KVORUM_ENDPOINTS = 'localhost:30080,localhost:30081,localhost:30082';
+  const created = await here.run('kvorum keyspace create sessions --replicas 2 --if-missing');
+  // The lower id, because the scene still needs node 3.
+  const [, lost] = /on nodes (\d) and \d/.exec(created) ?? assert.fail(created);
+  await here.run('kvorum put ann here --keyspace sessions');
+  await here.run(`kvorum demo kill ${lost}`);
+  const recover = line('membership: kvorum recover --keyspace');
+  await here.until(`echo sessions | ${recover}`, /ok, recovered the keyspace sessions/);
+  await here.until('kvorum get ann --keyspace sessions', /^here$/m);
 }
 
 /** The nodes choose their ids themselves. */
