@@ -31,12 +31,12 @@ const planted: readonly Planted[] = [
   },
   {
     mutation: 'guardOutsideTransaction',
-    first: 3,
+    first: 1,
     message: /recipes: .* wrote at revision \d+, after/,
   },
   {
     mutation: 'leaseWithoutMargin',
-    first: 3,
+    first: 1,
     message: /recipes: .* worked at [\d.]+, though/,
   },
 ];

@@ -88,12 +88,15 @@ const workloads: { readonly [Name in Mutation]?: FixedKnobs } = {
   retriedJobDeleted: { ...locking, faults: ['clientPause'], faultEveryMs: 500, faultsMs: 10_000 },
   guardOutsideTransaction: {
     ...locking,
-    ...{ faults: ['clientPause'], faultEveryMs: 150, faultLastsMs: 1500 },
-    ...{ latencyMs: 24, jitterMs: 0, heartbeatMs: 100, electionTimeoutMs: 1000, requestTimeoutMs: 5000 },
+    // A holder must pause between the check and the write, for longer than its ttl, while another program runs.
+    ...{ recipePrograms: 6, faults: ['clientPause'], faultEveryMs: 250, faultLastsMs: 3000 },
+    ...{ latencyMs: 40, jitterMs: 0, heartbeatMs: 100, electionTimeoutMs: 1000, requestTimeoutMs: 5000 },
   },
   leaseWithoutMargin: {
     ...locking,
-    ...{ faults: ['clientCutOff', 'clockDrift'], faultEveryMs: 150, faultLastsMs: 2500, clockDriftMax: 0.09 },
+    // With one node, every cut stops the keep-alives, and few steps go to replication.
+    ...{ nodes: 1, firstVoters: 1, recipePrograms: 5, faultsMs: 120_000 },
+    ...{ faults: ['clientCutOff', 'clockDrift'], faultEveryMs: 500, faultLastsMs: 2500, clockDriftMax: 0.09 },
     ...{ latencyMs: 1, jitterMs: 0, heartbeatMs: 10, electionTimeoutMs: 100 },
   },
 };
