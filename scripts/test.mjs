@@ -33,6 +33,8 @@ const SHARED = [
   /^packages\/server\/src\/testing\//,
   // Replaces the timers of its process.
   /^packages\/server\/src\/env\/dedicated-heap/,
+  // Makes all suites of its process use a sharded keyspace.
+  /^packages\/client\/src\/adapters\/sharded/,
 ];
 const FILE_TIMEOUT_MS = 180_000;
 /** A file system in memory, and the free space that it must have for the files of tests. */

@@ -64,8 +64,8 @@ for (const [spread, programsFor] of [
 
 test('waiters of one program share one lease', async (t) => {
   const kv = (await programsOnNode(t)).start();
-  await kv.lock('a');
-  for (const _ of numbers(2_500)) kv.lock('a').catch(() => undefined);
+  await kv.lock('a', { ttl: TTL });
+  for (const _ of numbers(2_500)) kv.lock('a', { ttl: TTL }).catch(() => undefined);
   await untilCount(kv, 'locks/a/', 2_501);
   assert.deepEqual([(await kv.leases()).length, await kv.count({ prefix: 'lock-order/' })], [1, 1]);
 });
