@@ -45,7 +45,9 @@ export class KeyspaceLoad {
     this.#isNameReused = isNameReused;
     this.#deps = deps;
     this.#random = stream(deps.seed, `all slots of shard ${row.shards[0]}`);
-    const isExpected = (code: string): boolean => DROP_CODES.includes(code) && this.isDropping;
+    // A watch that starts again from a revision of a dropped plain keyspace can meet a sharded one of the same name.
+    const meetsSharded = (code: string): boolean => code === 'CROSS_SLOT' && row.isSharded !== true && this.#isReleased;
+    const isExpected = (code: string): boolean => (DROP_CODES.includes(code) || meetsSharded(code)) && this.isDropping;
     this.shards = row.shards
       .flatMap((id) => placement.shards.get(id) ?? [])
       .map((shard) => new ShardLoad(row, shard, { ...deps, isExpected }));
