@@ -73,7 +73,7 @@ export function callsOfClient(client: Kv): MergedCalls {
             })),
           };
       }
-      return { cursor: from, batches: batches(), close: () => watch.close() };
+      return { cursor: from, batches: batches(), close: () => void watch.close() };
     },
   };
 }
