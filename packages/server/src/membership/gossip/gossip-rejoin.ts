@@ -44,6 +44,8 @@ export interface GossipRejoinDeps {
   readonly ask: AskPeer;
   /** Gossip has found a node that is not in the list. */
   readonly onUnknownPeer: () => void;
+  /** Called with each search. */
+  readonly onSearch?: (() => void) | undefined;
   /** Called on a bug. */
   readonly fail: (error: unknown) => void;
 }
@@ -73,6 +75,7 @@ export class GossipRejoin {
       this.#logRivals();
       this.#hintSoon();
       this.#lookForLost().catch(fail);
+      this.#deps.onSearch?.();
     };
     const timers: readonly Timer[] = [
       clock.setInterval(REJOIN_MS, look),
@@ -146,12 +149,12 @@ export class GossipRejoin {
     // Also if the list is empty: another cluster may have been created beside this one.
     if (alive.size === 0) gossip.join((await findSeeds(names, this.#options.targets)).addresses);
     for (const one of inRandomTurn(random, lost).slice(0, alive.size === 0 ? REJOIN_ASKED_MAX : 1)) {
-      if (this.#endings.length === 0 || (await this.#joinBy(one))) return;
+      if (this.#endings.length === 0 || (await this.joinBy(one))) return;
     }
   }
 
   /** Whether the node at this peer address reported its gossip address. */
-  async #joinBy(peer: Address): Promise<boolean> {
+  async joinBy(peer: Address): Promise<boolean> {
     const { gossip, ask, log } = this.#deps;
     try {
       const { address } = await ask(formatAddress(peer), gossipCall, {});

@@ -11,6 +11,7 @@ import { inRandomTurn } from '../calls/ask-order.js';
 import { type ClusterEpoch, nodesCall } from '../calls/call-table.js';
 import type { AskPeer } from '../calls/peer-calls.js';
 import type { GossipMeta } from '../gossip-meta.js';
+import type { ReportedNode } from '../known-nodes.js';
 import type { NodeDirectory } from '../node-directory.js';
 
 /** Time limit of one answer, and time between two inquiries, in milliseconds. */
@@ -55,6 +56,16 @@ export class NodeInquiry {
     this.#inquire().then(() => this.#rest(), this.#deps.fail);
   }
 
+  /**
+   * The nodes that one of the members at `addresses` knows; none if nobody answers. For a node without a leader: if it has moved, and the
+   * leader has too, gossip can take minutes to tell them of each other.
+   */
+  async reportedNodes(addresses: readonly string[]): Promise<readonly ReportedNode[]> {
+    let reported: readonly ReportedNode[] = [];
+    await this.#askOneOf(addresses, (nodes) => (reported = nodes));
+    return reported;
+  }
+
   /** Idempotent. */
   close(): void {
     this.#isClosed = true;
@@ -87,13 +98,15 @@ export class NodeInquiry {
   }
 
   /** Whether one has answered. */
-  async #askOneOf(peers: readonly string[]): Promise<boolean> {
+  async #askOneOf(peers: readonly string[], onNodes?: (nodes: readonly ReportedNode[]) => void): Promise<boolean> {
     const { ask, directory, log } = this.#deps;
     for (const peer of peers.slice(0, INQUIRY_ASKED_MAX)) {
       if (this.#isClosed) return true;
       try {
         const { nodes } = await ask(peer, nodesCall, this.#options);
-        if (!this.#isClosed) directory.meet(nodes);
+        if (this.#isClosed) return true;
+        directory.meet(nodes);
+        onNodes?.(nodes);
         return true;
       } catch (error) {
         if (!(error instanceof PeerCallError)) throw error;
