@@ -120,12 +120,17 @@ export class MemberChanges {
 
   async #letGo(nodeId: number, state: NodeState, change: WantedNodeChange, patience: Patience): Promise<void> {
     if ((await this.#read()).removed.has(nodeId)) return;
-    const { member, view } = await this.#find(nodeId);
-    await this.#requireDispensable(view, member, state === 'lost' ? 'lost' : 'left');
-    await this.#drain(nodeId, change, patience, {
-      isDone: () => this.#parts.registry.local().removed.has(nodeId),
-      wish: `node ${nodeId} will be removed as soon as another node can replace it`,
-    });
+    const isDone = (): boolean => this.#parts.registry.local().removed.has(nodeId);
+    const wish = `node ${nodeId} will be removed as soon as another node can replace it`;
+    try {
+      const { member, view } = await this.#find(nodeId);
+      await this.#requireDispensable(view, member, state === 'lost' ? 'lost' : 'left');
+      await this.#drain(nodeId, change, patience, { isDone, wish });
+    } catch (error) {
+      // An earlier request can complete the removal between any two of these steps.
+      const isRefusal = error instanceof RegistryError || error instanceof KvorumError;
+      if (!isRefusal || !isDone()) throw error;
+    }
   }
 
   async setWantedVoters(wantedVoters: number): Promise<void> {

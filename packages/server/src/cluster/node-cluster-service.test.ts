@@ -225,6 +225,16 @@ test('leave and remove end when the node is removed for good, and can be repeate
   }
 });
 
+test('a repeated removal succeeds, at whichever of its steps the first one ends', async () => {
+  for (let steps = 0; steps < 40; steps += 1) {
+    const cluster = new FakeCluster([1, 2, 3], [4]);
+    const removed = cluster.service(1).remove(4);
+    for (let step = 0; step < steps; step += 1) await Promise.resolve();
+    cluster.retire(4);
+    await assert.doesNotReject(removed, `after ${steps} steps`);
+  }
+});
+
 test('a stopped node that cannot leave in time stays a member, unless an operator removed it', async () => {
   const cluster = new FakeCluster([1, 2, 3], [4]);
   const seen: unknown[] = [];
