@@ -3,8 +3,10 @@ import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import type { KeyspaceInfo } from '../../membership/keyspace-service.js';
 import type { KvorumNode } from '../../node/kvorum-node.js';
+import { PlacedCluster } from '../../node/replicas/testing/placed-cluster.js';
 import { startNode } from '../../node/start.js';
 import { startCluster } from '../../testing/cluster.js';
+import { REGISTRY_WAIT_MS } from '../limits.js';
 
 async function startOne(t: TestContext): Promise<KvorumNode> {
   const node = await startNode({ storage: 'memory', clientAddress: '127.0.0.1:0' });
@@ -85,6 +87,14 @@ test('the routes refuse bad requests with typed errors', async (t) => {
     const answer = await fetch(`http://${node.clientAddress}${path}`, { method, body: body ?? null });
     assert.deepEqual([answer.status, Object(await answer.json()).error.code], [status, code], request);
   }
+});
+
+test('create waits for the first election of a new cluster, also if that takes long', async (t) => {
+  const cluster = new PlacedCluster({ node: { heartbeatMs: 500, electionTimeoutMs: 2 * REGISTRY_WAIT_MS } });
+  t.after(() => cluster.end());
+  for (const id of cluster.ids) await cluster.restart(id);
+  const created = await cluster.drive(cluster.node(1).cluster.keyspaces.create('orders'));
+  assert.deepEqual(replicasOf(created), [1, 2, 3]);
 });
 
 test('before all nodes are upgraded, create names those to upgrade', async (t) => {

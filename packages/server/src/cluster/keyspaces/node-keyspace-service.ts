@@ -242,7 +242,7 @@ export class NodeKeyspaceService implements KeyspaceService {
     }
     this.#changes += 1;
     try {
-      await requireKeyspaceLevel(this.#parts);
+      await requireKeyspaceLevel(this.#parts, untilMs);
       const change = this.#lastChange.then(() => {
         if (this.#parts.clock.nowMs() < untilMs) return this.#parts.registry.changePlacement(step);
         const message = 'earlier changes of keyspaces took too long, and nothing was changed; try again';
@@ -258,8 +258,11 @@ export class NodeKeyspaceService implements KeyspaceService {
   }
 }
 
-/** A new cluster serves keys a moment before it has its registry and its feature level. */
-export async function requireKeyspaceLevel(parts: ClusterParts): Promise<void> {
+/**
+ * A new cluster serves keys before it has its registry and its feature level, which need an election in the system shard.
+ * @param untilMs how long to wait for that if all nodes are there; the refusal for an old or absent node comes sooner
+ */
+export async function requireKeyspaceLevel(parts: ClusterParts, untilMs = 0): Promise<void> {
   const { clock, peers, registry, shards } = parts;
   const isReady = (): boolean =>
     registry.local().cluster !== undefined && shards.featureLevel(shards.systemShard) >= KEYSPACES_LEVEL;
@@ -268,12 +271,14 @@ export async function requireKeyspaceLevel(parts: ClusterParts): Promise<void> {
       .members.filter(({ nodeId }) => holds(peers.featureLevelOf(nodeId)))
       .map(nameOf);
   const old = () => nodesWith((level = KEYSPACES_LEVEL) => level < KEYSPACES_LEVEL);
-  await waitUntil(clock, clock.nowMs() + REGISTRY_WAIT_MS, () => isReady() || old().length > 0, LOOK_MS);
+  const away = () => nodesWith((level) => level === undefined);
+  const isOver = (): boolean => isReady() || old().length > 0 || shards.haveStopped();
+  await waitUntil(clock, clock.nowMs() + REGISTRY_WAIT_MS, isOver, LOOK_MS);
+  await waitUntil(clock, untilMs, () => isOver() || away().length > 0, LOOK_MS);
   if (isReady()) return;
-  const away = nodesWith((level) => level === undefined);
   const steps = [
     ...(old().length === 0 ? [] : [`upgrade ${listed(old(), 'and')}`]),
-    ...(away.length === 0 ? [] : [`start ${listed(away, 'and')} with this version`]),
+    ...(away().length === 0 ? [] : [`start ${listed(away(), 'and')} with this version`]),
   ];
   if (steps.length === 0) throw membersUnwritten();
   const message = `keyspaces need this version of kvorum on all nodes: ${steps.join(', and ')}`;
