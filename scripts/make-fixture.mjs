@@ -4,10 +4,11 @@
  *
  * node scripts/make-fixture.mjs test/fixtures/data-v1
  */
-import { cp, mkdtemp, rm } from 'node:fs/promises';
+import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { startNode } from '../packages/server/dist/index.js';
+import { copyCrashImage } from '../packages/server/dist/testing/crash-image.js';
 
 const [target] = process.argv.slice(2);
 if (target === undefined) throw new Error('usage: node scripts/make-fixture.mjs DIRECTORY');
@@ -27,6 +28,6 @@ const second = await startNode(options);
 await second.ready();
 for (let i = 0; i < 10; i += 1) await second.put(`late-${i}`, `${i}`);
 // Copy the files while the node is running, as a crash would leave them: these puts are only in the log.
-await cp(dataDir, target, { recursive: true, filter: (path) => !/\b(LOCK[^/]*|lock\.mdb)$/.test(path) });
+copyCrashImage(dataDir, target);
 await second.close();
 await rm(root, { recursive: true });

@@ -1,9 +1,10 @@
 /** Backups and recoveries of clusters with keyspaces, by the commands that kvorum prints. */
 import assert from 'node:assert/strict';
-import { cp, readdir } from 'node:fs/promises';
+import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { type KvorumNode, type StartOptions, startNode } from '@kvorum/server';
+import { copyCrashImage } from '@kvorum/server/internal/testing/crash-image.js';
 import { freePorts } from '@kvorum/server/internal/testing/free-ports.js';
 import { temporaryDirectory } from '@kvorum/server/internal/testing/temporary-directory.js';
 import { run } from '../testing/run.js';
@@ -111,7 +112,7 @@ test('recover keeps every keyspace of which a copy survives, also on another mac
   await fill(one, own, 20, 40);
   await one.keyspace(own).revokeLease(7n);
   await one.keyspace(own).grantLease(600_000, 8n);
-  await cp(dirOf(1), dirOf('survivor'), { recursive: true, filter: (path) => !/LOCK/.test(path) });
+  copyCrashImage(dirOf(1), dirOf('survivor'));
   await Promise.all(nodes.map((node) => node.close()));
 
   const plan = await type(`recover --plan --data-dir ${dirOf('survivor')}`);

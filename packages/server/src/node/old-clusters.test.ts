@@ -3,7 +3,6 @@
  * converted to one format, whenever a node is killed.
  */
 import assert from 'node:assert/strict';
-import { cpSync } from 'node:fs';
 import { readdir, readFile, rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
@@ -15,6 +14,7 @@ import type { KvorumNode } from './kvorum-node.js';
 import { type StartOptions, startNode } from './start.js';
 import { decodeChecksummed } from '../storage/checksummed-file.js';
 import { waitFor } from '../testing/cluster.js';
+import { copyCrashImage } from '../testing/crash-image.js';
 import { readFixture, unpackFiles } from '../testing/fixtures.js';
 import { temporaryDirectory } from '../testing/temporary-directory.js';
 
@@ -93,7 +93,7 @@ class OldCluster {
     await this.start(id, () => {
       hits += 1;
       if (hits !== count) return;
-      copy(this.pathOf(id), rest);
+      copyCrashImage(this.pathOf(id), rest);
       this.#network.stopHost(`10.0.0.${id}`);
     });
     await waitFor(() => hits >= count || undefined, `step ${count} of the conversion`, 60_000);
@@ -121,11 +121,6 @@ class OldCluster {
     }
     return true;
   }
-}
-
-/** Leaves out files that a running process holds. */
-function copy(from: string, to: string): void {
-  cpSync(from, to, { recursive: true, force: true, filter: (path) => !/\b(LOCK[^/]*|lock\.mdb)$/.test(path) });
 }
 
 /** The writes that made the fixtures, from revision 2 on. One without a value deletes its key. */
@@ -182,7 +177,7 @@ test('a single node that is killed at any step of the conversion is complete, an
   const left: string[] = [];
   await cluster.start(1, (name) => {
     const path = `${cluster.pathOf(1)}-${left.length}-${name}`;
-    copy(cluster.pathOf(1), path);
+    copyCrashImage(cluster.pathOf(1), path);
     left.push(path);
   });
   await untilOneFormat(cluster);
