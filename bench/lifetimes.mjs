@@ -3,8 +3,6 @@
  * h2load on the leader, with alternating kinds of calls, then one node while 100,000 leases with a key each expire
  * within a minute. `node bench/lifetimes.mjs [requests]`; build first. h2load is in Debian's nghttp2-client.
  */
-import { writeFileSync } from 'node:fs';
-import { join } from 'node:path';
 import {
   bytesCodec,
   createRealClock,
@@ -20,7 +18,7 @@ import {
 } from '../packages/protocol/dist/kvorum/v1/lease.js';
 import { encodeTxnRequest } from '../packages/protocol/dist/kvorum/v1/txn.js';
 import { encodeSetRequest } from '../packages/protocol/dist/kvorum/v1/write.js';
-import { h2load, h2loadProblem } from './lib/h2load.mjs';
+import { framed, h2load, h2loadProblem } from './lib/h2load.mjs';
 import { ask, cpuMicrosOf, startCluster } from './lib/node-processes.mjs';
 import { figure } from './lib/report.mjs';
 import { inScratch } from './lib/scratch.mjs';
@@ -178,14 +176,4 @@ async function inParallel(count, atOnce, run) {
 
 function sleepUntil(ms) {
   return new Promise((resolve) => setTimeout(resolve, ms - performance.now()));
-}
-
-/** Creates a file with one length-prefixed, uncompressed gRPC message. */
-function framed(folder, name, message) {
-  const file = join(folder, name);
-  const bytes = Buffer.alloc(5 + message.length);
-  bytes.writeUInt32BE(message.length, 1);
-  bytes.set(message, 5);
-  writeFileSync(file, bytes);
-  return file;
 }
