@@ -20,7 +20,6 @@ import type { NodeRow, Registry } from '../membership/registry/registry.js';
 import { RegistryError } from '../membership/registry/registry-error.js';
 import { RegistryStore } from '../membership/registry/registry-store.js';
 import type { SettingFields } from '../membership/settings.js';
-import { formatAddress, parseAddress } from '../options/address.js';
 import { PROTOCOL_MAX } from '../transport/handshake-codec.js';
 import { createGossipKeys, type NodeGossipKeys } from './gossip-keys.js';
 import type { NodeParts } from './node-parts.js';
@@ -53,8 +52,6 @@ export class NodeMembership {
   /** The name of the cluster in gossip. */
   #name: string;
   #isLeaving = false;
-  /** Searches of gossip in a row at which the system shard had no leader. */
-  #leaderlessSearches = 0;
 
   constructor(deps: NodeMembershipDeps) {
     this.#deps = deps;
@@ -88,11 +85,15 @@ export class NodeMembership {
       { ...env, named, directory, ask: askPeer(env, INQUIRY_MS), fail },
       { clusterId, epoch },
     );
-    const onUnknownPeer = () => this.inquiry.unknownPeerSeen();
-    const onSearch = () => void this.#findLeader().catch(fail);
+    const { inquiry } = this;
+    const hasLeader = () => loop.shard(SYSTEM_SHARD)?.leader !== undefined;
+    const isConnected = (id: number) => ports.transport?.isConnected(id) === true;
     this.#gossipRejoin =
       gossip &&
-      new GossipRejoin({ ...env, gossip, directory, ask, onUnknownPeer, onSearch, fail }, { clusterId, targets });
+      new GossipRejoin(
+        { ...env, gossip, directory, ask, inquiry, hasLeader, isConnected, fail },
+        { clusterId, targets },
+      );
     this.removalWatch = new RemovalWatch(
       { env, data, loop, directory, registry, ask, named, fail, protocolOf: (id) => this.protocolOf(id) },
       { deadNodeGraceMs },
@@ -204,22 +205,6 @@ export class NodeMembership {
     this.removalWatch.close();
     void this.#autopilot.close();
     await this.#deps.sockets?.gossip?.close();
-  }
-
-  /** A node that stays without a leader asks one that it reaches where the others are, and joins their gossip. */
-  async #findLeader(): Promise<void> {
-    const { loop, ports } = this.#deps;
-    this.#leaderlessSearches = loop.shard(SYSTEM_SHARD)?.leader === undefined ? this.#leaderlessSearches + 1 : 0;
-    const isConnected = (nodeId: number): boolean => ports.transport?.isConnected(nodeId) === true;
-    if (this.#leaderlessSearches < 2) return;
-    const connected = [...this.directory.peers()].flatMap(([id, at]) =>
-      at && isConnected(id) ? [formatAddress(at)] : [],
-    );
-    for (const { nodeId, peerAddress } of await this.inquiry.reportedNodes(connected)) {
-      const address = parseAddress(peerAddress, 1);
-      if (address && this.directory.peers().has(nodeId) && !isConnected(nodeId))
-        await this.#gossipRejoin?.joinBy(address);
-    }
   }
 
   /** A cluster keeps the name that it was created with, because new nodes look for it by that name. */

@@ -13,6 +13,7 @@ import { inRandomTurn } from '../calls/ask-order.js';
 import { gossipCall } from '../calls/call-table.js';
 import type { AskPeer } from '../calls/peer-calls.js';
 import { findSeeds } from '../join/find-seeds.js';
+import type { NodeInquiry } from '../join/node-inquiry.js';
 import type { NodeDirectory } from '../node-directory.js';
 import type { ClusterGossip } from './cluster-gossip.js';
 
@@ -25,7 +26,7 @@ export const REJOIN_MS = 10_000;
  */
 const EARLY_MS: readonly number[] = [1_000, 3_000, 6_000];
 
-/** Nodes that are asked in one search while gossip knows nobody, one after the other until one answers. */
+/** Nodes that are asked in one search while gossip knows no other, one after the other until one answers. */
 export const REJOIN_ASKED_MAX = 5;
 
 /** Other clusters of the same name that are logged, so that outsiders cannot fill the log. */
@@ -42,17 +43,17 @@ export interface GossipRejoinDeps {
   readonly gossip: Pick<ClusterGossip, 'join' | 'onChange' | 'peersOf' | 'rivalsOf'>;
   readonly directory: Pick<NodeDirectory, 'hint' | 'lookup' | 'onChange' | 'peers'>;
   readonly ask: AskPeer;
-  /** Gossip has found a node that is not in the list. */
-  readonly onUnknownPeer: () => void;
-  /** Called with each search. */
-  readonly onSearch?: (() => void) | undefined;
+  readonly inquiry: Pick<NodeInquiry, 'unknownPeerSeen' | 'askOneOf'>;
+  /** Whether this node knows a leader of the system shard. */
+  readonly hasLeader: () => boolean;
+  readonly isConnected: (nodeId: number) => boolean;
   /** Called on a bug. */
   readonly fail: (error: unknown) => void;
 }
 
 export interface GossipRejoinOptions {
   readonly clusterId: string;
-  /** Contacted while gossip knows nobody. */
+  /** Contacted while gossip knows no other node. */
   readonly targets: readonly JoinTarget[];
 }
 
@@ -63,6 +64,8 @@ export class GossipRejoin {
   readonly #rivals = new Set<string>();
   #isDue = false;
   #isLooking = false;
+  /** Searches in a row at which there was no leader. */
+  #leaderlessSearches = 0;
 
   constructor(deps: GossipRejoinDeps, options: GossipRejoinOptions) {
     this.#deps = deps;
@@ -75,7 +78,7 @@ export class GossipRejoin {
       this.#logRivals();
       this.#hintSoon();
       this.#lookForLost().catch(fail);
-      this.#deps.onSearch?.();
+      this.#lookForLeader().catch(fail);
     };
     const timers: readonly Timer[] = [
       clock.setInterval(REJOIN_MS, look),
@@ -100,10 +103,10 @@ export class GossipRejoin {
     this.#deps.clock.defer(() => {
       this.#isDue = false;
       if (this.#endings.length === 0) return;
-      const { gossip, directory, onUnknownPeer } = this.#deps;
+      const { gossip, directory, inquiry } = this.#deps;
       const living = gossip.peersOf(this.#options.clusterId);
       for (const { nodeId, incarnation, peerAddress } of living) directory.hint(nodeId, incarnation, peerAddress);
-      if (living.some(({ nodeId }) => directory.lookup(nodeId) === 'unknownNode')) onUnknownPeer();
+      if (living.some(({ nodeId }) => directory.lookup(nodeId) === 'unknownNode')) inquiry.unknownPeerSeen();
     });
   }
 
@@ -149,12 +152,28 @@ export class GossipRejoin {
     // Also if the list is empty: another cluster may have been created beside this one.
     if (alive.size === 0) gossip.join((await findSeeds(names, this.#options.targets)).addresses);
     for (const one of inRandomTurn(random, lost).slice(0, alive.size === 0 ? REJOIN_ASKED_MAX : 1)) {
-      if (this.#endings.length === 0 || (await this.joinBy(one))) return;
+      if (this.#endings.length === 0 || (await this.#joinBy(one))) return;
+    }
+  }
+
+  /**
+   * If this node and its leader have both moved, gossip keeps their old addresses for minutes. So a node that stays
+   * without a leader asks a connected node where the others are, and joins their gossip.
+   */
+  async #lookForLeader(): Promise<void> {
+    const { directory, inquiry, hasLeader, isConnected } = this.#deps;
+    this.#leaderlessSearches = hasLeader() ? 0 : this.#leaderlessSearches + 1;
+    if (this.#leaderlessSearches < 2) return;
+    const connected = [...directory.peers()].flatMap(([id, at]) => (at && isConnected(id) ? [formatAddress(at)] : []));
+    for (const { nodeId, peerAddress } of (await inquiry.askOneOf(connected)) ?? []) {
+      if (this.#endings.length === 0) return;
+      const address = parseAddress(peerAddress, 1);
+      if (address && directory.peers().has(nodeId) && !isConnected(nodeId)) await this.#joinBy(address);
     }
   }
 
   /** Whether the node at this peer address reported its gossip address. */
-  async joinBy(peer: Address): Promise<boolean> {
+  async #joinBy(peer: Address): Promise<boolean> {
     const { gossip, ask, log } = this.#deps;
     try {
       const { address } = await ask(formatAddress(peer), gossipCall, {});

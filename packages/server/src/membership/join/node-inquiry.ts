@@ -56,14 +56,22 @@ export class NodeInquiry {
     this.#inquire().then(() => this.#rest(), this.#deps.fail);
   }
 
-  /**
-   * The nodes that one of the members at `addresses` knows; none if nobody answers. For a node without a leader: if it has moved, and the
-   * leader has too, gossip can take minutes to tell them of each other.
-   */
-  async reportedNodes(addresses: readonly string[]): Promise<readonly ReportedNode[]> {
-    let reported: readonly ReportedNode[] = [];
-    await this.#askOneOf(addresses, (nodes) => (reported = nodes));
-    return reported;
+  /** The list of the first of these members that answers, which the directory learns too. Undefined if none does. */
+  async askOneOf(peers: readonly string[]): Promise<readonly ReportedNode[] | undefined> {
+    const { ask, directory, log } = this.#deps;
+    for (const peer of peers.slice(0, INQUIRY_ASKED_MAX)) {
+      if (this.#isClosed) return [];
+      try {
+        const { nodes } = await ask(peer, nodesCall, this.#options);
+        if (this.#isClosed) return [];
+        directory.meet(nodes);
+        return nodes;
+      } catch (error) {
+        if (!(error instanceof PeerCallError)) throw error;
+        log.debug('cannot get the list of nodes from another node', { peer, error: error.message });
+      }
+    }
+    return undefined;
   }
 
   /** Idempotent. */
@@ -83,10 +91,10 @@ export class NodeInquiry {
   async #inquire(): Promise<void> {
     const { directory, random, log, named } = this.#deps;
     const known = directory.witnesses();
-    const isAnswered =
-      (await this.#askOneOf(inRandomTurn(random, known))) ||
-      (await this.#askOneOf((await named()).map(({ peerAddress }) => peerAddress)));
-    if (isAnswered) {
+    const answer =
+      (await this.askOneOf(inRandomTurn(random, known))) ??
+      (await this.askOneOf((await named()).map(({ peerAddress }) => peerAddress)));
+    if (answer !== undefined) {
       this.#hasWarned = false;
       return;
     }
@@ -95,24 +103,5 @@ export class NodeInquiry {
     log.warn(
       'no member that this node knows is reachable, but gossip shows nodes of this cluster that it does not know. The members have probably changed: restart this node with the option join set to the address of a current member',
     );
-  }
-
-  /** Whether one has answered. */
-  async #askOneOf(peers: readonly string[], onNodes?: (nodes: readonly ReportedNode[]) => void): Promise<boolean> {
-    const { ask, directory, log } = this.#deps;
-    for (const peer of peers.slice(0, INQUIRY_ASKED_MAX)) {
-      if (this.#isClosed) return true;
-      try {
-        const { nodes } = await ask(peer, nodesCall, this.#options);
-        if (this.#isClosed) return true;
-        directory.meet(nodes);
-        onNodes?.(nodes);
-        return true;
-      } catch (error) {
-        if (!(error instanceof PeerCallError)) throw error;
-        log.debug('cannot get the list of nodes from another node', { peer, error: error.message });
-      }
-    }
-    return false;
   }
 }
