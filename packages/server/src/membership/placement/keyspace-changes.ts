@@ -3,6 +3,7 @@
  * write, or throws a `KvorumError`. Pure.
  */
 import { isKeyspaceName, KvorumError, keyspaceNamesAllowed, slotCount } from '@kvorum/protocol';
+import { refused } from '../../service/refused.js';
 import {
   KEYSPACES_MAX,
   type KeyspaceRow,
@@ -13,7 +14,7 @@ import {
   SHARDS_MAX,
   type ShardRow,
 } from './placement.js';
-import { type PlanNode, planPlacement } from './planner.js';
+import { type PlanNode, type PlanShard, planPlacement } from './planner.js';
 import { type PlanInput, planNodes, planShards } from './replan.js';
 
 /** `id` is random, and the same in each round of one change. */
@@ -37,10 +38,10 @@ export function createKeyspace(
     ...planShards(registry, 'planned'),
     ...ids.map((shard) => ({ id: shard, keyspace: name, replicas, nodes: [] })),
   ];
-  requireRoom(nodes, shards, name);
-  const asFounder = (node: PlanNode): PlanNode =>
-    node.status === 'usable' && !isReachable(node.nodeId) ? { ...node, status: 'full' } : node;
-  const plan = planPlacement(nodes.map(asFounder), shards);
+  const withAll = planOrRefuse(nodes, shards, name);
+  const isAway = ({ status, nodeId }: PlanNode): boolean => status === 'usable' && !isReachable(nodeId);
+  const asFounder = (node: PlanNode): PlanNode => (isAway(node) ? { ...node, status: 'full' } : node);
+  const plan = nodes.some(isAway) ? planPlacement(nodes.map(asFounder), shards) : withAll;
   const width = slotCount / ids.length;
   const rows = ids.map((shard, at) =>
     newShardRow(shard, name, 'empty', plan.get(shard) ?? [], [at * width, (at + 1) * width]),
@@ -63,7 +64,7 @@ export function alterKeyspace(registry: PlanInput, name: string, replicas: numbe
   if (row.replicas === replicas) return undefined;
   if (replicas > row.replicas) {
     const shards = planShards(registry, 'planned').map((one) => (one.keyspace === name ? { ...one, replicas } : one));
-    requireRoom(planNodes(registry), shards, name);
+    planOrRefuse(planNodes(registry), shards, name);
   }
   return { keyspaces: [{ ...row, replicas }] };
 }
@@ -90,7 +91,7 @@ export function dropKeyspace({ placement }: PlanInput, { name, id }: KeyspaceRow
 export function existingKeyspace({ keyspaces }: Placement, name: string): KeyspaceRow {
   checkName(name);
   if (name === 'default')
-    throw invalid(
+    throw refused(
       'name',
       'the keyspace default is on every node, and cannot be altered or dropped',
       'another keyspace',
@@ -108,9 +109,9 @@ export function checkNewKeyspace(
   checkName(name);
   checkReplicas(replicas);
   if (!(Number.isInteger(shards) && shards >= 1 && shards <= SHARDS_MAX && (shards & (shards - 1)) === 0))
-    throw invalid('shards', 'invalid number of shards', `a power of two, from 1 to ${SHARDS_MAX}`);
+    throw refused('shards', 'invalid number of shards', `a power of two, from 1 to ${SHARDS_MAX}`);
   // Status and metrics show shard 0 under this name.
-  if (name === 'system') throw invalid('name', 'the keyspace name system is reserved', 'any other name');
+  if (name === 'system') throw refused('name', 'the keyspace name system is reserved', 'any other name');
   const state = name === 'default' ? 'active' : keyspaces.get(name)?.state;
   if (state !== undefined) {
     const messages = {
@@ -146,11 +147,11 @@ export function newShardRow(
 }
 
 /** Too few nodes are no reason to refuse, because the keyspace grows later. Nodes that are at their limit are. */
-function requireRoom(nodes: readonly PlanNode[], shards: ReturnType<typeof planShards>, name: string): void {
+function planOrRefuse(nodes: readonly PlanNode[], shards: readonly PlanShard[], name: string): Map<number, number[]> {
   const usable = nodes.filter(({ status }) => status === 'usable').length;
   const plan = planPlacement(nodes, shards);
   const own = shards.filter(({ keyspace }) => keyspace === name);
-  if (own.every(({ id, replicas }) => (plan.get(id)?.length ?? 0) >= Math.min(replicas, usable))) return;
+  if (own.every(({ id, replicas }) => (plan.get(id)?.length ?? 0) >= Math.min(replicas, usable))) return plan;
   const low = nodes.find(({ replicasMax }) => replicasMax !== undefined);
   const limit = low && ` (node ${low.nodeId} only ${low.replicasMax}, until you raise its open file limit)`;
   const message = `too few nodes have room for the replicas of ${name}, because a node holds at most ${REPLICAS_PER_NODE_MAX}${limit ?? ''}; add a node, drop a keyspace, or choose fewer replicas or shards`;
@@ -160,17 +161,12 @@ function requireRoom(nodes: readonly PlanNode[], shards: ReturnType<typeof planS
 function checkName(name: unknown): void {
   if (isKeyspaceName(name)) return;
   const shown = typeof name === 'string' ? JSON.stringify(name.slice(0, 80)) : typeof name;
-  throw invalid('name', `invalid keyspace name ${shown}`, keyspaceNamesAllowed);
+  throw refused('name', `invalid keyspace name ${shown}`, keyspaceNamesAllowed);
 }
 
 function checkReplicas(replicas: number): void {
   if (Number.isInteger(replicas) && replicas >= 1 && replicas <= REPLICAS_MAX) return;
-  throw invalid('replicas', 'invalid number of replicas', `1 to ${REPLICAS_MAX}`);
-}
-
-function invalid(field: string, problem: string, allowed: string): KvorumError {
-  const details = { field, allowed, mayHaveHappened: false };
-  return new KvorumError('INVALID_ARGUMENT', `${problem}; allowed: ${allowed}`, details);
+  throw refused('replicas', 'invalid number of replicas', `1 to ${REPLICAS_MAX}`);
 }
 
 function notFound(name: string): KvorumError {

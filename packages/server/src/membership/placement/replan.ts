@@ -1,4 +1,4 @@
-/** Gives the planner its input from the registry, and turns its result into rows. Pure. */
+/** Gives the planner its input from the registry, and turns its result into rows. */
 import type { NodeRow, Registry } from '../registry/registry.js';
 import { knownVoters, type Placement, type ShardRow } from './placement.js';
 import { type PlanNode, type PlanShard, planPlacement } from './planner.js';
@@ -13,7 +13,7 @@ export function replan(registry: PlanInput): readonly ShardRow[] {
   if (registry.placement.shards.size === 0) return [];
   const nodes = planNodes(registry);
   const changedRows = (from: 'planned' | 'wanted'): ShardRow[] => {
-    const plan = planOnce(from, nodes, planShards(registry, from));
+    const plan = cachedPlan(from, nodes, planShards(registry, from));
     return [...registry.placement.shards.values()].flatMap((row) => {
       const planned = plan.get(row.id) ?? [];
       return planned.length === 0 || String(planned) === String(row.planned) ? [] : [{ ...row, planned }];
@@ -22,14 +22,15 @@ export function replan(registry: PlanInput): readonly ShardRow[] {
   return changedRows('planned').length === 0 ? [] : changedRows('wanted');
 }
 
+/** Shared by the nodes of a process. That changes no result, because the planner is pure. */
 const lastPlans = new Map<string, { readonly input: string; readonly plan: ReadonlyMap<number, number[]> }>();
 
 /** Most changes of the registry leave the planner's input as it was, and a large plan takes long. */
-function planOnce(use: string, nodes: readonly PlanNode[], shards: readonly PlanShard[]) {
+function cachedPlan(from: 'planned' | 'wanted', nodes: readonly PlanNode[], shards: readonly PlanShard[]) {
   const input = JSON.stringify([nodes, shards]);
-  const last = lastPlans.get(use);
+  const last = lastPlans.get(from);
   const plan = last?.input === input ? last.plan : planPlacement(nodes, shards);
-  lastPlans.set(use, { input, plan });
+  lastPlans.set(from, { input, plan });
   return plan;
 }
 
