@@ -53,7 +53,7 @@ test('the surviving copy founds a successor with higher revisions, and the lost 
   const historyId = cluster.node(outsider).historyId('a');
   const { cursor = assert.fail() } = await cluster.drive(kv().list());
   assert.deepEqual((await survey()).shards, []);
-  await assert.rejects(recover({ lostNodes: others }), { message: /removes only nodes that nobody hears/ });
+  await assert.rejects(recover({ lostNodes: others }), { message: /removes only nodes that no other node hears/ });
 
   const lostNodes = await lose(others);
   const invalid = [{ bumpRevision: 0 }, { bumpRevision: 1.5 }, { withoutCopy: 'none' }, { lostNodes: undefined }];

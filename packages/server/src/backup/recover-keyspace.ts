@@ -98,7 +98,7 @@ export async function recoverKeyspace(
   const heard = lostNodes.filter((nodeId) => !before.shards.some((one) => one.lostNodes.includes(nodeId)));
   if (heard.length > 0)
     throw refusedChange(
-      `the recovery cannot remove ${nodesOf(heard)}: it removes only nodes that nobody hears, and that hold a shard without a majority. ${lookAgain(name)}`,
+      `the recovery cannot remove ${nodesOf(heard)}: it removes only nodes that no other node hears, and that hold a shard without a majority. ${lookAgain(name)}`,
     );
   const ids = chosenIn(before).map(({ id }) => id);
   if (ids.length === 0) return before;

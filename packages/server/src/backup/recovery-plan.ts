@@ -2,6 +2,7 @@
 import type { CopiesAnswer, CopyReport } from '../membership/calls/call-table.js';
 import { type KeyspaceRow, knownVoters, type ShardRow, successorOf } from '../membership/placement/placement.js';
 import type { Registry } from '../membership/registry/registry.js';
+import { isMajority } from '../shard/configuration/membership.js';
 
 /** A replica on a node that answers. Its revision and keys leave out the entries that it has not applied. */
 export interface SurvivingCopy extends Pick<CopyReport, 'lastIndex' | 'lastTerm' | 'revision' | 'keys' | 'isCorrupt'> {
@@ -112,7 +113,7 @@ function seeShard(row: ShardRow, answers: ReadonlyMap<number, CopiesAnswer>, hea
   };
 }
 
-/** Otherwise the next recovery ends this successor, which has served nobody, and begins another. */
+/** Otherwise the next recovery ends this successor, which has served no request, and begins another. */
 function canFinish(successor: ShardRow, seen: SeenShard, old: Omit<SeenShard, 'hasMajority'>): boolean {
   if (seen.hasMajority) return true;
   const [founder = 0] = successor.founders;
@@ -121,8 +122,4 @@ function canFinish(successor: ShardRow, seen: SeenShard, old: Omit<SeenShard, 'h
   const source = successor.recovery?.source;
   const hasCopy = old.busy.includes(founder) || old.copies.some(({ nodeId }) => nodeId === founder);
   return source === 'nothing' || (source === 'replica' && hasCopy);
-}
-
-function isMajority(voters: readonly number[], counts: (nodeId: number) => boolean): boolean {
-  return voters.filter(counts).length * 2 > voters.length;
 }

@@ -205,7 +205,7 @@ function unplaced({ shards }: Placement, name: string): number {
   return [...shards.values()].filter((row) => row.keyspace === name && !haveSameNodes(row.voters, row.planned)).length;
 }
 
-/** The first shard takes the place of an earlier attempt. A keyspace that waits for its data keeps its number of replicas. */
+/** The first shard replaces an earlier attempt. A keyspace that waits for its data keeps its number of replicas. */
 function addShard(
   placement: Placement,
   keyspace: Pick<KeyspaceRow, 'name' | 'id' | 'replicas' | 'isSharded'>,
@@ -235,7 +235,7 @@ function addShard(
   };
 }
 
-/** Frees the nodes of the shards. The name stays taken, so that nobody creates an empty keyspace in its place. */
+/** Frees the nodes of the shards. The name stays taken, so that no empty keyspace is created in its place. */
 async function giveUp({ env, registry }: RestoreDeps, name: string, id: number): Promise<void> {
   try {
     await registry.changePlacement(({ placement }) => {

@@ -1,6 +1,7 @@
 /** Decides whether the placed replicas of a node can move to other nodes, and says what would help if not. Pure. */
 import { knownVoters, type Placement, type ShardRow, shardsHeldBy } from '../membership/placement/placement.js';
 import { isDraining, type PlanInput, replan } from '../membership/placement/replan.js';
+import { isMajority } from '../shard/configuration/membership.js';
 
 /** Keyspaces that a message names. */
 const NAMES_MAX = 5;
@@ -28,11 +29,11 @@ export function whyNotDrained(
   const isDropping = ({ keyspace }: ShardRow): boolean => placement.keyspaces.get(keyspace)?.state === 'dropping';
   const rows = held.map((row) => replanned.get(row.id) ?? row);
   const moving = rows.filter((row) => !isDropping(row));
-  const hasMajority = (row: ShardRow, counts: (id: number) => boolean): boolean =>
-    knownVoters(row).filter(counts).length * 2 > knownVoters(row).length;
   // A drop ends without a majority as soon as none can return.
   const mayReturn = (id: number): boolean => isUp(id) || nodes.get(id)?.state !== 'lost';
-  const stopped = rows.filter((row) => !hasMajority(row, isUp) && (!isDropping(row) || hasMajority(row, mayReturn)));
+  const stopped = rows.filter(
+    (row) => !isMajority(knownVoters(row), isUp) && (!isDropping(row) || isMajority(knownVoters(row), mayReturn)),
+  );
   const isDown = (id: number): boolean => !isUp(id);
   if (stopped.length > 0) return withoutMajority(stopped, stopped.flatMap(knownVoters).filter(isDown), placement);
   const kept = moving.filter(({ planned }) => planned.includes(nodeId));

@@ -35,7 +35,7 @@ export function createBudget({ env, loop, options, ports, settings, storage }: B
     tick() {
       const replicas = [...loop.all];
       const placed = replicas.length - FIRST_PLACED_SHARD;
-      // The system shard needs next to nothing, so `default` alone has nobody to share with.
+      // The system shard needs next to nothing, so `default` alone need not share.
       if (placed <= 0 && budget.share === undefined) return;
       budget.divide(replicas);
       ports.clientPort?.limitConnections(connectionsBeside(placed, env, options));

@@ -1,4 +1,5 @@
 /** Keyspaces as operators see them: the rows of the registry, corrected by what the replicas report. Pure. */
+import { quorumOf } from '@kvorum/core/raft/quorum/majority.js';
 import { slotCount } from '@kvorum/protocol';
 import type { ReplicaReport } from '../../membership/calls/call-table.js';
 import type { DataSize, KeyspaceInfo, ShardInfo } from '../../membership/keyspace-service.js';
@@ -85,8 +86,7 @@ function seeShard(
   const corrupt = ascending([...row.corrupt, ...nodes.filter((nodeId) => reportOf(nodeId)?.isCorrupt)]);
   const missing = replicas.filter((nodeId) => !reports.has(nodeId) || reports.get(nodeId)?.has(id) === false);
   const spareOf = (half: readonly number[]): number =>
-    half.filter((nodeId) => !missing.includes(nodeId) && !corrupt.includes(nodeId)).length -
-    (Math.floor(half.length / 2) + 1);
+    half.filter((nodeId) => !missing.includes(nodeId) && !corrupt.includes(nodeId)).length - quorumOf(half.length);
   const spareVoters = Math.min(spareOf(voters), spareOf(votersOutgoing.length > 0 ? votersOutgoing : voters));
   const members = { replicas, leader, learners: ascending(learners), planned: ascending(row.planned) };
   const state = { missing, corrupt, hasMajority: spareVoters >= 0 };

@@ -1,4 +1,5 @@
 /** The keyspace service of a node: writes changes to the registry, and asks the holders of shards what they have. */
+import { KEYSPACES_LEVEL } from '@kvorum/core/kv/feature-level.js';
 import { KvorumError, keyBytesMax, slotOf } from '@kvorum/protocol';
 import { randomId } from '../../env/random-ids.js';
 import { waitUntil } from '../../env/wait-until.js';
@@ -18,7 +19,12 @@ import {
   existingKeyspace,
   shardsAreFixed,
 } from '../../membership/placement/keyspace-changes.js';
-import type { KeyspaceRow, Placement, PlacementChange } from '../../membership/placement/placement.js';
+import {
+  type KeyspaceRow,
+  type Placement,
+  type PlacementChange,
+  REPLICAS_DEFAULT,
+} from '../../membership/placement/placement.js';
 import { replan } from '../../membership/placement/replan.js';
 import type { Registry } from '../../membership/registry/registry.js';
 import { RegistryError } from '../../membership/registry/registry-error.js';
@@ -32,9 +38,6 @@ import { describeAll, describeDefault, describeKeyspace, type Reports, shardsOf 
 import { rebalanceOf } from './rebalance-view.js';
 import { ReplicaReports } from './replica-reports.js';
 
-/** The first feature level with keyspaces (core/kv/feature-level.ts). */
-const KEYSPACES_LEVEL = 4;
-const REPLICAS_DEFAULT = 3;
 /** How often a change looks whether it is done, in milliseconds. */
 const LOOK_MS = 25;
 /** The pause between two calls to the nodes of a new keyspace doubles up to this. */

@@ -1,12 +1,11 @@
 /** The moves that are left, and an estimate of the time that they need. Pure. */
 import type { KeyspaceInfo, Move, Rebalance, ShardInfo } from '../../membership/keyspace-service.js';
+import { INCOMING_MOVES_MAX } from '../../membership/placement/next-change.js';
 import type { Placement } from '../../membership/placement/placement.js';
 import { movesOf, type Reports } from './keyspace-view.js';
 
 /** What a move takes besides its copy: changes of the registry and of the members, in milliseconds. */
 const MOVE_MS = 1_000;
-/** A node takes this many new replicas at a time. */
-const MOVES_AT_ONCE = 2;
 /** A younger snapshot says little about the speed, in milliseconds. */
 const MEASURED_MS_MIN = 500;
 
@@ -38,7 +37,8 @@ export function rebalanceOf(
   const copyMs = [...bytesBySender].map(([nodeId, bytes]) =>
     bytes === 0 ? 0 : (1000 * bytes) / (measuredSpeed(nodeId, reports) ?? bytesPerSecond),
   );
-  const ms = Math.max(0, ...copyMs) + Math.ceil(Math.max(0, ...movesByReceiver.values()) / MOVES_AT_ONCE) * MOVE_MS;
+  const ms =
+    Math.max(0, ...copyMs) + Math.ceil(Math.max(0, ...movesByReceiver.values()) / INCOMING_MOVES_MAX) * MOVE_MS;
   const willEnd = moves.every(({ state }) => state === 'running' || state === 'waiting');
   return {
     isPaused: placement.isPaused,

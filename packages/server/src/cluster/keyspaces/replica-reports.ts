@@ -44,7 +44,7 @@ export class ReplicaReports {
   #call(node: Asked): Promise<NodeAnswer> {
     const { self, peers } = this.#parts;
     const { nodeId } = node;
-    // A silent node loses its connection within seconds, so nobody waits for it again and again.
+    // A silent node loses its connection within seconds, so later calls do not wait for it.
     if (nodeId !== self.nodeId && !peers.isConnected(nodeId)) return Promise.resolve({ error: 'not connected' });
     const call = fetchStats(this.#parts, node, HEALTH_MS_DEFAULT, true).finally(() => this.#running.delete(nodeId));
     this.#running.set(nodeId, call);

@@ -16,7 +16,7 @@ export const RETURN_TIMEOUTS_MIN = 4;
  * The wait doubles with each request up to this, so that a node that keeps losing its leadership (a slow disk, a bad
  * network) causes few elections. Leading for this long resets it.
  */
-export const RETURN_TIMEOUTS_MAX = 256;
+const RETURN_TIMEOUTS_MAX = 256;
 
 /** One per placed replica. */
 export class LeaderReturn {

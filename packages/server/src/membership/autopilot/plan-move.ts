@@ -7,7 +7,7 @@
  */
 import type { ConfChangeSingle } from '@kvorum/core/raft/confchange/conf-change.js';
 import type { ConfState } from '@kvorum/core/raft/snapshot.js';
-import { isJoint, type MemberProgress, memberKind } from '../../shard/configuration/membership.js';
+import { isJoint, isMajority, type MemberProgress, memberKind } from '../../shard/configuration/membership.js';
 import { haveSameNodes, type ShardRow } from '../placement/placement.js';
 import { CAUGHT_UP_ENTRIES_MAX } from './member-views.js';
 import { type MembershipStep, type StepReason, votersAfter } from './plan-step.js';
@@ -30,8 +30,9 @@ export function planMove(view: MoveView): MembershipStep | undefined {
   const { confState } = view;
   if (isJoint(confState)) return confState.autoLeave ? undefined : { reason: 'leaveJoint', changes: [] };
   const { voters } = confState;
-  if (!hasLiveMajority(view, voters)) return undefined;
-  return possibleSteps(view).find((step) => hasLiveMajority(view, votersAfter(voters, step)));
+  const live = (nodeId: number): boolean => isLive(view, nodeId);
+  if (!isMajority(voters, live)) return undefined;
+  return possibleSteps(view).find((step) => isMajority(votersAfter(voters, step), live));
 }
 
 /** The row with what the leader knows about the members; undefined if it says so already. */
@@ -85,10 +86,6 @@ function exchange(voters: readonly number[], leaver: number, newcomer: number): 
   ];
   // A single voter is the leader, and cannot transfer leadership first.
   return { reason: 'replaceVoter', changes, staysJoint: voters.length === 1 };
-}
-
-function hasLiveMajority(view: MoveView, voters: readonly number[]): boolean {
-  return voters.filter((id) => isLive(view, id)).length * 2 > voters.length;
 }
 
 /** A node that answers, but waits for a snapshot, cannot help to commit. */

@@ -6,8 +6,9 @@
  * only when another node takes it, or when fewer voters are wanted.
  */
 import type { ConfChangeSingle } from '@kvorum/core/raft/confchange/conf-change.js';
+import { isMajority } from '../../shard/configuration/membership.js';
 import { candidates, chooseLeavers, chooseNewcomers } from './choose-nodes.js';
-import { hasLiveQuorum, pinOf, type PlanView, stateOf, wantedState } from './plan-view.js';
+import { pinOf, type PlanView, stateOf, wantedState } from './plan-view.js';
 
 /** The reason for a step; one per rule, in the order in which they are tried. */
 export type StepReason =
@@ -147,7 +148,8 @@ function exchange(
 /** Whether live nodes are a quorum before and after: a joint change needs both. */
 function isCarried(view: PlanView, step: MembershipStep): boolean {
   const { voters } = view.confState;
-  return hasLiveQuorum(view, voters) && hasLiveQuorum(view, votersAfter(voters, step));
+  const isHeard = (nodeId: number): boolean => stateOf(view, nodeId) === 'heard';
+  return isMajority(voters, isHeard) && isMajority(votersAfter(voters, step), isHeard);
 }
 
 export function votersAfter(voters: readonly number[], { changes }: MembershipStep): readonly number[] {

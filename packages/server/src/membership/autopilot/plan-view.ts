@@ -53,8 +53,3 @@ export function neighborsOf({ registry: { nodes } }: PlanView, nodeId: number, v
   const zone = nodes.get(nodeId)?.zone ?? '';
   return voters.filter((id) => id !== nodeId && (nodes.get(id)?.zone ?? '') === zone).length;
 }
-
-/** Whether more than half of `voters` were heard. */
-export function hasLiveQuorum(view: PlanView, voters: readonly number[]): boolean {
-  return voters.filter((id) => stateOf(view, id) === 'heard').length * 2 > voters.length;
-}

@@ -13,7 +13,7 @@
  *   and makes another.
  * - A coordinator that has begun to create the cluster releases nothing.
  *
- * So two coordinators can never count the same node. A coordinator that dies keeps its promises, because nobody else
+ * So two coordinators can never count the same node. A coordinator that dies keeps its promises, because no other node
  * can know whether it has created the cluster. If enough other nodes have promised nothing to it, they continue without
  * it.
  */

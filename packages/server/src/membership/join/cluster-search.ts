@@ -175,7 +175,7 @@ export class ClusterSearch {
     );
   }
 
-  /** Asks one node after the other to admit this one. @param areAll whether there is nobody else to ask */
+  /** Asks one node after the other to admit this one. @param areAll whether there is no other node to ask */
   async #askToJoin(contacts: readonly string[], areAll: boolean): Promise<JoinAnswer | undefined> {
     const refusals: PeerCallError[] = [];
     let noQuorum: string | undefined;

@@ -1,5 +1,5 @@
 /**
- * Answers to nodes that want to join, and to nodes that returned and find nobody who knows them. Any member can answer,
+ * Answers to nodes that want to join, and to nodes that returned and find no node that knows them. Any member can answer,
  * because the registry finds the leader.
  */
 import { PROTOCOL_MAX, PROTOCOL_MIN } from '../../transport/handshake-codec.js';

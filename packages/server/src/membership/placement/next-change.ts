@@ -3,6 +3,7 @@
  * opens restored keyspaces and recovered shards, and starts moves: the first of these that has something to do. Pure.
  */
 import { slotCount } from '@kvorum/protocol';
+import { isMajority } from '../../shard/configuration/membership.js';
 import type { MemberState } from '../autopilot/plan-view.js';
 import { CHANGED_ROWS_MAX } from '../registry/placement-rows.js';
 import { haveSameNodes, knownVoters, type PlacementChange, type ShardRow } from './placement.js';
@@ -127,8 +128,4 @@ function reasonOf(
   if (placement.keyspaces.get(keyspace)?.state === 'restoring') return 'restore';
   if (planned.length !== wanted.length) return 'resize';
   return leavers.some((id) => isDraining(nodes.get(id), placement)) ? 'drain' : 'balance';
-}
-
-function isMajority(voters: readonly number[], counts: (nodeId: number) => boolean): boolean {
-  return voters.filter(counts).length * 2 > voters.length;
 }

@@ -5,6 +5,7 @@
  * be committed: the rule by which voters judge candidates (Raft, section 5.4.1). So the longest log of each shard has
  * everything that any of the directories can prove.
  */
+import { isMajority } from '../../shard/configuration/membership.js';
 import { areRivals } from './epoch.js';
 import type { DirectorySurvey, Keyspaces, ShardSurvey } from './survey.js';
 
@@ -148,7 +149,7 @@ function hasQuorum(directories: readonly DirectorySurvey[], furthest: readonly F
   return furthest.every(({ survey }) => {
     const here = new Set(directories.filter((one) => isSound(one, survey.shard)).map(({ nodeId }) => nodeId));
     const groups = [survey.voters, survey.votersOutgoing, ...survey.votersBefore].filter((group) => group.length > 0);
-    return groups.every((group) => group.filter((voter) => here.has(voter)).length * 2 > group.length);
+    return groups.every((group) => isMajority(group, (voter) => here.has(voter)));
   });
 }
 

@@ -95,7 +95,7 @@ export function readPlacement(
   return { placement: { ...common, keyspaces, shards: new Map(shards.map((row) => [row.id, row])) }, bad };
 }
 
-/** For a registry that nobody else can change yet. @throws BadRowError */
+/** For a registry that no other node can change yet. @throws BadRowError */
 export function keyspaceWrite(row: KeyspaceRow, modRevision: number): RowWrite {
   return { key: `${KEYSPACES_PREFIX}${row.name}`, row: parse(keyspaceRow, { ...row }), modRevision };
 }

@@ -131,9 +131,7 @@ export class RegistryStore {
     return change;
   }
 
-  /**
-   * One compare-and-set: false if the row has changed since `before` was read. It must add no holder.
-   */
+  /** One compare-and-set: false if the row has changed since `before` was read. It must add no holder. */
   async replaceShard(before: ShardRow, after: ShardRow): Promise<boolean> {
     assert(
       after.id === before.id && after.holders.every((nodeId) => before.holders.includes(nodeId)),

@@ -1,7 +1,7 @@
 /**
  * The durable steps of placed replicas. The log alone says whether a replica exists: its first record is written after
  * the store is complete, and its tombstone before the store is touched. So a crash leaves a whole replica or none, and
- * at most a store that nobody needs.
+ * at most an unused store.
  */
 import { KEYSPACES_LEVEL } from '@kvorum/core/kv/feature-level.js';
 import { decodeMeta, encodeMeta, INITIAL_META } from '@kvorum/core/kv/meta.js';
@@ -13,9 +13,7 @@ import type { RecoveredShard, Tombstone } from '../../storage/wal/wal.js';
 import { type RestoredShard, repairOf, restoreShard, type ShardsDeps } from '../shards.js';
 import { hardStateAfter } from './rules.js';
 
-/**
- * A placed shard begins after this position, or later. So no log has entry 1, and a new member can only start from a snapshot.
- */
+/** A placed shard begins after this position, or later. So no log has entry 1, and a new member needs a snapshot. */
 const FOUNDED_AT = { index: 1, term: 1 } as const;
 
 /** One per node. Calls for one shard must not overlap. */

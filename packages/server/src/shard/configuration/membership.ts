@@ -24,6 +24,11 @@ export function isJoint(confState: ConfState): boolean {
   return confState.votersOutgoing.length > 0;
 }
 
+/** Whether `counts` holds for more than half of `voters`. False if there are none. */
+export function isMajority(voters: readonly number[], counts: (nodeId: number) => boolean): boolean {
+  return voters.filter(counts).length * 2 > voters.length;
+}
+
 /** Every node in `change`. */
 export function nodesOf(change: ConfChange): readonly number[] {
   return asV2(change).changes.map(({ nodeId }) => nodeId);
