@@ -159,6 +159,32 @@ test('after a broken upload the keyspace waits, and can be loaded again or dropp
     assert.equal(await world.drive(valueOf(two, 'a')), 'a');
   }));
 
+test('a restore founds no more replicas on a node than its open file limit allows', () =>
+  inWorld(async (world) => {
+    const restartWith = async (openFilesMax: number): Promise<KvorumNode> => {
+      await world.machine(1).stop();
+      world.machine(1).openFilesMax = openFilesMax;
+      const node = await world.start(1, {});
+      // The node writes its limit to the registry.
+      await world.pass(1_000);
+      return node;
+    };
+    const first = await world.start(1, { bootstrap: true });
+    await world.drive(first.cluster.keyspaces.create('a', { shards: 4 }));
+    await world.drive(first.keyspace('a').put(key, bytes('a')));
+    const backup = await world.drive(backupOf(first));
+    await world.drive(first.cluster.keyspaces.drop('a'));
+    await assert.rejects(world.drive((await restartWith(112)).restoreKeyspace('a', streamOf(backup))), {
+      code: 'TOO_MANY_REPLICAS',
+      message:
+        'node 1 has room for only 3 replicas until you raise its open file limit; send the backup to another node, or add one',
+    });
+    const raised = await restartWith(120);
+    await world.drive(raised.restoreKeyspace('a', streamOf(backup)));
+    await world.drive(opened(world, raised, 'a'));
+    assert.equal(await world.drive(valueOf(raised, 'a')), 'a');
+  }));
+
 test('of two restores of one keyspace the later wins, and the earlier says so', () =>
   inWorld(async (world) => {
     const [one, two] = await withKeyspaces(world);

@@ -5,6 +5,7 @@
  */
 import { encodeMeta, INITIAL_META } from '@kvorum/core/kv/meta.js';
 import { KvorumError, slotCount } from '@kvorum/protocol';
+import { counted } from '../cluster/health/words.js';
 import { explainRegistryError } from '../cluster/member-errors.js';
 import { DiskError, isDiskFull } from '../env/disk.js';
 import type { Env } from '../env/env.js';
@@ -21,6 +22,7 @@ import {
   successorOf,
 } from '../membership/placement/placement.js';
 import { beginSuccessor } from '../membership/recovery/new-epoch.js';
+import type { Registry } from '../membership/registry/registry.js';
 import { RegistryError } from '../membership/registry/registry-error.js';
 import type { RegistryStore } from '../membership/registry/registry-store.js';
 import { OptionError } from '../options/option-error.js';
@@ -120,7 +122,7 @@ async function load(deps: Deps, name: string, skipTo: SkipTo, bump: number, allo
       const hasRoom = () => unplaced(registry.local().placement, name) < UNPLACED_MAX;
       if (end > 0) await waitUntil(env.clock, env.clock.nowMs() + PLACING_MS_MAX, hasRoom);
       const keyspace = { name, id, replicas, isSharded };
-      const { placement } = await registry.changePlacement((now) => addShard(now.placement, keyspace, slots, nodeId));
+      const { placement } = await registry.changePlacement((now) => addShard(now, keyspace, slots, nodeId));
       shard = placement.keyspaces.get(name)?.shards.at(-1) ?? 0;
       end = slots[1];
       await deps.replicas.foundCopy(shard, async (store) => {
@@ -207,7 +209,7 @@ function unplaced({ shards }: Placement, name: string): number {
 
 /** The first shard replaces an earlier attempt. A keyspace that waits for its data keeps its number of replicas. */
 function addShard(
-  placement: Placement,
+  { nodes, placement }: Registry,
   keyspace: Pick<KeyspaceRow, 'name' | 'id' | 'replicas' | 'isSharded'>,
   slots: Slots,
   nodeId: number,
@@ -223,8 +225,10 @@ function addShard(
   }
   if (before?.state !== 'restoring') checkNewKeyspace(placement, keyspace);
   const endShards = own.length === 0 ? (before?.shards ?? []) : [];
-  if (shardsHeldBy(placement, nodeId).filter((row) => !endShards.includes(row.id)).length >= REPLICAS_PER_NODE_MAX) {
-    const message = `node ${nodeId} holds ${REPLICAS_PER_NODE_MAX} replicas, which is the limit; send the backup to another node, or add one`;
+  const { replicasMax = REPLICAS_PER_NODE_MAX } = nodes.get(nodeId) ?? {};
+  if (shardsHeldBy(placement, nodeId).filter((row) => !endShards.includes(row.id)).length >= replicasMax) {
+    const until = replicasMax < REPLICAS_PER_NODE_MAX ? ' until you raise its open file limit' : '';
+    const message = `node ${nodeId} has room for only ${counted(replicasMax, 'replica')}${until}; send the backup to another node, or add one`;
     throw new KvorumError('TOO_MANY_REPLICAS', message, { mayHaveHappened: false });
   }
   const shard = placement.nextShardId;

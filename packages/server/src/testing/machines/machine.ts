@@ -44,6 +44,8 @@ export class Machine {
   life: ProcessLife | undefined;
   /** The newest protocol of the next started version; see StartDeps. */
   protocolMax: number | undefined;
+  /** The open file limit of the next start. Default: none. */
+  openFilesMax: number | undefined;
   #stores: CutStores;
   readonly #world: World;
   readonly #options: MachineOptions;
@@ -57,9 +59,10 @@ export class Machine {
 
   /** @param more further options of this start */
   start(more: StartOptions = {}): ProcessLife {
-    const { host, protocolMax } = this;
+    const { host, openFilesMax, protocolMax } = this;
     const { node, deps } = this.#options;
     const env = this.#newProcess();
+    if (openFilesMax !== undefined) env.descriptors = { limit: openFilesMax, open: 0 };
     let shards: ShardLoop | undefined;
     const inspect = (opened: ShardLoop): void => void (shards = opened);
     const started = startNode(

@@ -2,7 +2,7 @@
  * The environment of one node process. After the process is killed, it has no further effect: its timers and turns do
  * not run, its connections are reset and no call to disk or network returns. So the killed node need not cooperate.
  */
-import type { Clock, Env, Log, Random, Timer } from '../../env/env.js';
+import type { Clock, Descriptors, Env, Log, Random, Timer } from '../../env/env.js';
 import type { Failpoint, Failpoints } from '../../env/failpoints.js';
 import type { Address, Connection, DatagramSocket, Listener, Network } from '../../env/network.js';
 import type { MemoryDisk } from '../../env/testing/memory-disk.js';
@@ -22,6 +22,7 @@ export class ProcessEnv implements Env {
   readonly network: Network;
   readonly log: Log;
   readonly failpoints: Failpoints;
+  descriptors: Descriptors | undefined;
   readonly #world: ProcessWorld;
   readonly #host: string;
 
