@@ -46,8 +46,16 @@ export function replicaReport({ shard, leader, raw, machine, guard, snapshots }:
   const { voters, votersOutgoing, learners } = raw.confState();
   const { liveBytes: bytes = 0, historyBytes = 0 } = machine?.sizes ?? {};
   return {
-    ...{ shard, term: raw.term, leader, appliedIndex: machine?.appliedIndex ?? 0, voters, votersOutgoing, learners },
-    ...{ keys: machine?.keyCount ?? 0, bytes, historyBytes },
+    shard,
+    term: raw.term,
+    leader,
+    appliedIndex: machine?.appliedIndex ?? 0,
+    voters,
+    votersOutgoing,
+    learners,
+    keys: machine?.keyCount ?? 0,
+    bytes,
+    historyBytes,
     isCorrupt: guard.corruption !== undefined,
     sending: snapshots.progress(),
   };
