@@ -3,7 +3,6 @@
  * write, or throws a `KvorumError`. Pure.
  */
 import { isKeyspaceName, KvorumError, keyspaceNamesAllowed, slotCount } from '@kvorum/protocol';
-import { refused } from '../../service/refused.js';
 import {
   KEYSPACES_MAX,
   type KeyspaceRow,
@@ -91,7 +90,7 @@ export function dropKeyspace({ placement }: PlanInput, { name, id }: KeyspaceRow
 export function existingKeyspace({ keyspaces }: Placement, name: string): KeyspaceRow {
   checkName(name);
   if (name === 'default')
-    throw refused(
+    throw invalid(
       'name',
       'the keyspace default is on every node, and cannot be altered or dropped',
       'another keyspace',
@@ -109,9 +108,9 @@ export function checkNewKeyspace(
   checkName(name);
   checkReplicas(replicas);
   if (!(Number.isInteger(shards) && shards >= 1 && shards <= SHARDS_MAX && (shards & (shards - 1)) === 0))
-    throw refused('shards', 'invalid number of shards', `a power of two, from 1 to ${SHARDS_MAX}`);
+    throw invalid('shards', 'invalid number of shards', `a power of two, from 1 to ${SHARDS_MAX}`);
   // Status and metrics show shard 0 under this name.
-  if (name === 'system') throw refused('name', 'the keyspace name system is reserved', 'any other name');
+  if (name === 'system') throw invalid('name', 'the keyspace name system is reserved', 'any other name');
   const state = name === 'default' ? 'active' : keyspaces.get(name)?.state;
   if (state !== undefined) {
     const messages = {
@@ -161,12 +160,17 @@ function planOrRefuse(nodes: readonly PlanNode[], shards: readonly PlanShard[], 
 function checkName(name: unknown): void {
   if (isKeyspaceName(name)) return;
   const shown = typeof name === 'string' ? JSON.stringify(name.slice(0, 80)) : typeof name;
-  throw refused('name', `invalid keyspace name ${shown}`, keyspaceNamesAllowed);
+  throw invalid('name', `invalid keyspace name ${shown}`, keyspaceNamesAllowed);
 }
 
 function checkReplicas(replicas: number): void {
   if (Number.isInteger(replicas) && replicas >= 1 && replicas <= REPLICAS_MAX) return;
-  throw refused('replicas', 'invalid number of replicas', `1 to ${REPLICAS_MAX}`);
+  throw invalid('replicas', 'invalid number of replicas', `1 to ${REPLICAS_MAX}`);
+}
+
+function invalid(field: string, problem: string, allowed: string): KvorumError {
+  const details = { field, allowed, mayHaveHappened: false };
+  return new KvorumError('INVALID_ARGUMENT', `${problem}; allowed: ${allowed}`, details);
 }
 
 function notFound(name: string): KvorumError {
