@@ -103,6 +103,10 @@ export class KeyspaceOperators {
     this.#ask('leave', `${nodeId}`, (service) => service.leave(nodeId));
   }
 
+  wantVoters(count: number): void {
+    this.#ask('want', `${count} voters`, (service) => service.setWantedVoters(count));
+  }
+
   remove(nodeId: number): void {
     this.#ask('remove', `${nodeId}`, (service) => service.remove(nodeId));
   }

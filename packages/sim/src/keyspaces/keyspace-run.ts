@@ -39,6 +39,8 @@ const WAIT_MS_MAX = 90_000;
 const EXTRA_ROUNDS_MAX = 8;
 /** Nodes leave and change their votes this much more rarely than keyspaces change. */
 const MEMBERS_SLOWER = 2;
+/** A run in which a node must leave has more nodes than this. */
+const SPARING_VOTERS = 3;
 const FORWARDING_MS = 3_000;
 const MINUTE_MS = 60_000;
 
@@ -200,18 +202,22 @@ export class KeyspaceRun {
     });
   }
 
-  /** A node can leave only if no keyspace needs all nodes. */
+  /** A node can leave only if no keyspace needs all nodes, nor do the voters of the cluster. */
   async #letNodeLeave(): Promise<void> {
     const random = stream(this.#seed, 'leaving node');
+    const operators = this.#operators;
     const { machines } = this.#cluster;
-    for (let round = 0; round < EXTRA_ROUNDS_MAX && this.#faults.count('operator: leave') === 0; round += 1) {
-      const keyspaces = [...this.#observer.registry.placement.keyspaces.values()];
-      const tooWide = keyspaces.filter(({ replicas }) => replicas >= machines.length);
-      for (const { name } of tooWide) this.#operators.alter(name, machines.length - 1);
-      if (tooWide.length === 0) this.#operators.leave(pick(random, machines).nodeId);
-      await this.#settle();
-    }
-    if (this.#faults.count('operator: leave') === 0) this.#violate('enough happens', 'no node has left');
+    const staying = (): string | undefined =>
+      this.#faults.count('operator: leave') === 0 ? 'no node has left' : undefined;
+    await this.#reach('enough happens', staying, () => {
+      if (operators.isBusy) return;
+      const { placement, cluster } = this.#observer.registry;
+      const tooWide = [...placement.keyspaces.values()].filter(({ replicas }) => replicas >= machines.length);
+      for (const { name } of tooWide) operators.alter(name, machines.length - 1);
+      if (cluster !== undefined && cluster.wantedVoters >= machines.length) operators.wantVoters(SPARING_VOTERS);
+      else if (tooWide.length === 0) operators.leave(pick(random, machines).nodeId);
+    });
+    await this.#settle();
   }
 
   /** A keyspace shrinks and grows, or is dropped, until enough has happened and each failpoint was reached. */
