@@ -11,6 +11,7 @@ import {
   type FoundingKnobs,
   hasPeers,
   isSureOfChanges,
+  nodesMinOf,
   STATIC_FOUNDING,
 } from './membership/draw-founding.js';
 import { chance, integerIn, pick, shuffled, spread, stream } from './world/chance.js';
@@ -178,7 +179,7 @@ export function drawKnobs(seed: number, fixed: FixedKnobs = {}): Knobs {
   const random = stream(seed, 'knobs');
   const comparing = stream(seed, 'comparing states');
   const heartbeatMs = integerIn(random, 20, 100);
-  const nodes = Math.max(isSureOfChanges(seed) ? 3 : 1, pick(random, [1, 2, 3, 3, 3, 3, 3, 4, 5, 5, 5, 6, 7]));
+  const nodes = Math.max(nodesMinOf(seed), pick(random, [1, 2, 3, 3, 3, 3, 3, 4, 5, 5, 5, 6, 7]));
   const failpoints = fixed.failpoints ?? dealFailpoints(seed, fixed.nodes ?? nodes);
   const ofFailpoints = stream(seed, 'knobs of failpoints');
   // Most seeds get a configuration that reaches their failpoints.

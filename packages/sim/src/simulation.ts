@@ -27,6 +27,7 @@ import { KeyspaceRun } from './keyspaces/keyspace-run.js';
 import { drawKnobs, type FaultKind, faultKinds, type Knobs } from './knobs.js';
 import type { Machine } from './machine/machine.js';
 import { firstVotersOf } from './machine/node-options.js';
+import { isSureOfChanges } from './membership/draw-founding.js';
 import { MemberBook } from './membership/member-book.js';
 import { MembershipChanges } from './membership/membership-changes.js';
 import { Operators } from './membership/operators.js';
@@ -58,6 +59,8 @@ const LOAD_MARGIN = 1.2;
 const FAULTS_MARGIN = 2;
 /** Time for failpoints that were not reached during the faults. */
 const FAILPOINTS_MS_MAX = 18_000;
+/** Time for the kinds of membership change that were not made during the faults. */
+const CHANGES_MS_MAX = 18_000;
 /** Time for watches to get all events after replicas have become equal. */
 const WATCHES_MS_MAX = 30_000;
 /** Maximum time for the write that ends the history. */
@@ -100,6 +103,8 @@ class Simulation {
    * happen.
    */
   readonly isFloored: boolean;
+  /** Whether the run must make each kind of membership change. */
+  readonly isSureOfChanges: boolean;
   readonly book: MemberBook;
   readonly membership: MembershipChanges | Operators;
 
@@ -107,6 +112,7 @@ class Simulation {
     this.seed = seed;
     this.stepsMax = steps ?? Number.POSITIVE_INFINITY;
     this.isFloored = steps === undefined && fixed?.faults === undefined && fixed?.faultsMs === undefined;
+    this.isSureOfChanges = isSureOfChanges(seed) && Object.keys(fixed ?? {}).length === 0;
     this.knobs = drawKnobs(seed, fixed);
     const { knobs, counts } = this;
     const isManaged = knobs.founding !== 'static';
@@ -183,6 +189,7 @@ class Simulation {
     this.membership.start();
     if (!(await this.#until(() => queue.nowMs >= knobs.faultsMs))) return;
     await this.#reachTheRest();
+    await this.#makeMissingChanges();
     this.#heal();
     const until = this.#until.bind(this);
     const recovery: RecoveryDeps = { cluster, book, history, counts, violate: this.violate.bind(this), until };
@@ -194,14 +201,13 @@ class Simulation {
     // Transactions can become possible late, when a lost member has been removed.
     const isEnough = (): boolean => !this.#isQuiet() && this.#activity().neverDone.length === 0;
     await this.#until(() => queue.nowMs >= loadUntilMs && (isEnough() || queue.nowMs >= RUN_MS_MAX));
-    const { neverDone } = this.#activity();
+    // Counted now, because no requests are made while the run waits for jobs, replicas and watches.
+    const activity = this.#activity();
     this.isLoaded = false;
     for (const client of [...clients, this.expiringKeys]) client.stop();
     await this.recipes.drain(recovery);
     await converge(recovery);
     if (this.#isCutShort) return;
-    // Counted now, because no requests are made while watches finish.
-    const activity = { ...this.#activity(), neverDone };
     await this.expiringKeys.passIdleMinutes(recovery);
     await this.#finishWatches();
     if (this.#isCutShort) return;
@@ -273,6 +279,19 @@ class Simulation {
     cluster.heal();
     const limitMs = knobs.faultsMs + FAILPOINTS_MS_MAX;
     await this.#until(() => isDone() || cluster.queue.nowMs >= limitMs);
+  }
+
+  /** With all faults stopped: a node that is away can leave a changed membership without a quorum. */
+  async #makeMissingChanges(): Promise<void> {
+    const { cluster, membership } = this;
+    if (!this.isSureOfChanges || !(membership instanceof MembershipChanges) || membership.isDone) return;
+    cluster.log.add('--', 'missing changes');
+    for (const faults of [this.schedule, this.sureFaults, this.failpoints]) faults.stop();
+    this.moments.forget();
+    cluster.heal();
+    membership.hurry();
+    const limitMs = cluster.queue.nowMs + CHANGES_MS_MAX;
+    await this.#until(() => membership.isDone || cluster.queue.nowMs >= limitMs);
   }
 
   #heal(): void {

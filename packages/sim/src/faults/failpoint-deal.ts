@@ -24,6 +24,9 @@ export const keyspaceFailpoints = simulatedFailpoints.filter((name) =>
   /^(replica|snapshot|generation|current)/.test(name),
 );
 
+/** The steps by which a node that has left puts its data aside. Usual runs reach them only by chance. */
+export const leaveFailpoints = simulatedFailpoints.filter((name) => name.startsWith('move'));
+
 const SEEDS_PER_ROUND = Math.ceil(usualFailpoints.length / PER_SEED);
 
 /** The failpoints of a seed that a cluster of this size can reach. */

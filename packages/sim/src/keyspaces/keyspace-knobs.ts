@@ -1,5 +1,5 @@
 /** Which seeds also make a run with keyspaces, and the knobs of such a run. */
-import { dealKeyspaceFailpoints } from '../faults/failpoint-deal.js';
+import { dealKeyspaceFailpoints, leaveFailpoints } from '../faults/failpoint-deal.js';
 import { definedOf, drawKnobs, type FaultKind, type FixedKnobs, type Knobs } from '../knobs.js';
 import { chance, integerIn, pick, spread, stream } from '../world/chance.js';
 
@@ -32,6 +32,9 @@ const cards: readonly Partial<Knobs>[] = [
 ];
 /** Fifty consecutive seeds have at least sixteen hands. This one has no other card. */
 const LEAVE = { hand: 5, of: 16 };
+
+/** One run in eight has power cuts for sure, and so a node that is dead for longer than the grace time. */
+const DEATH = { hand: 1, of: 8 };
 
 /** Factors, a limit and smaller clusters pay for the additional shards. */
 const COST = {
@@ -73,6 +76,7 @@ export function drawKeyspaceKnobs(seed: number, fixed: FixedKnobs): Knobs {
   const heartbeatMs = Math.round(cost.heartbeatMs * integerIn(random, 120, 240));
   const share = 0.2 + 0.5 * random.float();
   const drawn = drawKnobs(seed, { nodes });
+  const isDealt = (kind: FaultKind): boolean => kind === 'powerCut' && hand % DEATH.of === DEATH.hand;
   return {
     ...drawn,
     compareMs: Math.max(drawn.compareMs, cost.compareMsMin),
@@ -87,10 +91,13 @@ export function drawKeyspaceKnobs(seed: number, fixed: FixedKnobs): Knobs {
     faultsMs: Math.round(cost.faultsMs * integerIn(random, 10_000, 14_000)),
     faultEveryMs: spread(random, 700, 2000),
     faultLastsMs: spread(random, 200, 2000),
-    faults: ['resetLink', ...faultMenu.filter((kind) => kind !== 'resetLink' && chance(random, share))],
+    faults: [
+      'resetLink',
+      ...faultMenu.filter((kind) => kind !== 'resetLink' && (chance(random, share) || isDealt(kind))),
+    ],
     splitProbability: chance(random, 0.2) ? 0.1 : 0,
     sureFaults: [],
-    failpoints: dealKeyspaceFailpoints(hand),
+    failpoints: [...dealKeyspaceFailpoints(hand), ...(mustLeave(seed, fixed) ? leaveFailpoints : [])],
     membershipEveryMs: Math.round(spread(random, 500, 1500)),
     ...{ clients: 2, thinkMs: cost.thinkMs * spread(random, 250, 600), keys: integerIn(random, 1, 12) },
     ...{ lifeEveryMs: 4000, idleMinutes: 0, recipePrograms: 0, boundedReaders: 0.1 },

@@ -3,9 +3,10 @@
  * and go. Then all faults end: every replica must reach its place, and nothing may be left over.
  */
 import { confStateOf } from '@kvorum/core/raft/snapshot.js';
+import type { Failpoint } from '@kvorum/server/internal/env/failpoints.js';
 import { newClient } from '../api-clients/client-host.js';
 import { FailpointCuts } from '../faults/failpoint-cuts.js';
-import { keyspaceFailpoints } from '../faults/failpoint-deal.js';
+import { keyspaceFailpoints, leaveFailpoints } from '../faults/failpoint-deal.js';
 import { faultyClusterOf } from '../faults/faulty-cluster.js';
 import { Moments, NODE_UP } from '../faults/moments.js';
 import { FaultSchedule } from '../faults/schedule.js';
@@ -36,12 +37,13 @@ const ASK_EVERY_MS = 1_000;
 /** Time for the cluster to reach a state, without faults. */
 const WAIT_MS_MAX = 90_000;
 /** Requests without faults, for whatever the run still lacks. */
-const EXTRA_ROUNDS_MAX = 8;
+const EXTRA_ROUNDS_MAX = 30;
 /** Nodes leave and change their votes this much more rarely than keyspaces change. */
 const MEMBERS_SLOWER = 2;
 /** A run in which a node must leave has more nodes than this. */
 const SPARING_VOTERS = 3;
-const FORWARDING_MS = 3_000;
+/** Time in which each client makes a few calls. */
+const CALLING_MS = 3_000;
 const MINUTE_MS = 60_000;
 
 /** A run in which one of these is lower proves too little. */
@@ -207,17 +209,21 @@ export class KeyspaceRun {
     const random = stream(this.#seed, 'leaving node');
     const operators = this.#operators;
     const { machines } = this.#cluster;
-    const staying = (): string | undefined =>
-      this.#faults.count('operator: leave') === 0 ? 'no node has left' : undefined;
-    await this.#reach('enough happens', staying, () => {
-      if (operators.isBusy) return;
+    const missing = (): string | undefined => {
+      if (this.#faults.count('operator: leave') === 0) return 'no node has left';
+      const [point] = this.#uncut(leaveFailpoints);
+      return point && `no power cut at ${point}`;
+    };
+    for (let round = 0, why = missing(); why !== undefined; round += 1, why = missing()) {
+      if (round === EXTRA_ROUNDS_MAX) this.#script.end('enough happens', why);
       const { placement, cluster } = this.#observer.registry;
       const tooWide = [...placement.keyspaces.values()].filter(({ replicas }) => replicas >= machines.length);
       for (const { name } of tooWide) operators.alter(name, machines.length - 1);
       if (cluster !== undefined && cluster.wantedVoters >= machines.length) operators.wantVoters(SPARING_VOTERS);
       else if (tooWide.length === 0) operators.leave(pick(random, machines).nodeId);
-    });
-    await this.#settle();
+      await this.#script.sleep(ASK_EVERY_MS);
+      await this.#settle();
+    }
   }
 
   /** A keyspace shrinks and grows, or is dropped, until enough has happened and each failpoint was reached. */
@@ -225,15 +231,18 @@ export class KeyspaceRun {
     const operators = this.#operators;
     const [{ name } = { name: '' }] = this.#names;
     // The others need a replica that has fallen behind, and the usual runs are sure to reach them.
-    const due = this.#knobs.failpoints.filter((point) => point.startsWith('replica'));
+    const due = keyspaceFailpoints.filter((point) => point.startsWith('replica'));
     for (let round = 0; round < EXTRA_ROUNDS_MAX; round += 1) {
-      if (this.#missedMinimums().length === 0 && this.#failpoints.counts(due).every(({ cuts }) => cuts > 0)) break;
+      if (this.#missedMinimums().length === 0 && this.#uncut(due).length === 0) break;
       const { replicas = 0 } = this.#observer.registry.placement.keyspaces.get(name) ?? {};
       if (this.#counts.count('names reused') === 0) operators.drop(name);
       else operators.alter(name, replicas > operators.replicasMin ? operators.replicasMin : this.#knobs.nodes);
       await this.#settle();
-      // Only while some nodes have no replica.
-      if (this.#counts.count('calls forwarded') < minimums['calls forwarded']) await this.#script.sleep(FORWARDING_MS);
+      // Calls are forwarded only while some nodes have no replica, and a client may stay at one that has.
+      if (this.#counts.count('calls forwarded') < minimums['calls forwarded']) {
+        for (const load of this.#shardLoads()) load.changeNodes();
+        await this.#script.sleep(CALLING_MS);
+      } else if (this.#sum('acknowledged') < ACKNOWLEDGED_MIN) await this.#script.sleep(CALLING_MS);
     }
     this.#failpoints.stop();
   }
@@ -291,6 +300,12 @@ export class KeyspaceRun {
   #missingKeyspace(): string | undefined {
     const missing = this.#names.find(({ current }) => current === undefined);
     return missing && `${missing.name} is not created`;
+  }
+
+  /** Those of the points that this run has, and at which the power has not failed yet. */
+  #uncut(points: readonly Failpoint[]): Failpoint[] {
+    const own = points.filter((point) => this.#knobs.failpoints.includes(point));
+    return this.#failpoints.counts(own).flatMap(({ name, cuts }) => (cuts === 0 ? [name] : []));
   }
 
   #missedMinimums(): string[] {
@@ -374,7 +389,7 @@ export class KeyspaceRun {
       ...{ seed: this.#seed, knobs: this.#knobs, endedByBug: this.#ends.byBug },
       ...{ operations: this.#sum('operations'), acknowledged: this.#sum('acknowledged') },
       ...{ counts: this.#counts.entries(), faults: this.#faults.entries() },
-      failpoints: this.#failpoints.counts(keyspaceFailpoints),
+      failpoints: this.#failpoints.counts([...new Set([...keyspaceFailpoints, ...this.#knobs.failpoints])]),
     };
   }
 }

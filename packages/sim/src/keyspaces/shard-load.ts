@@ -128,6 +128,10 @@ export class ShardLoad {
     for (const one of [...this.#real, ...this.#realWatches]) one.start();
   }
 
+  changeNodes(): void {
+    for (const client of this.#direct) client.changeNode();
+  }
+
   stopReal(): void {
     for (const one of [...this.#real, this.#lives, ...this.#realWatches]) one.stop();
   }

@@ -40,6 +40,8 @@ export interface DrawFrom {
   readonly sound: readonly number[];
   /** Kinds that this run has already made. Others come first, so that each run makes most kinds. */
   readonly made: ReadonlySet<MembershipKind>;
+  /** If a kind that is missing is impossible now, the change makes it possible. */
+  readonly isHurried: boolean;
 }
 
 /** With fewer voters than this, voters are rarely removed. */
@@ -53,10 +55,22 @@ export function drawChange(from: DrawFrom): Drawn | undefined {
     return others.length === 0 ? undefined : { kind: 'transfer leader', to: pick(random, others) };
   }
   if (confState.votersOutgoing.length > 0) return { kind: 'leave joint', change: LEAVE_JOINT };
+  // With one voter, many kinds are impossible: the usual choice adds more.
+  const wanted = from.isHurried && confState.voters.length > 1 ? membershipKinds.filter((kind) => !made.has(kind)) : [];
+  const step = wanted.length === 0 ? undefined : stepTowards(pick(random, wanted), from);
+  if (step !== undefined) return step;
   const isFew = confState.voters.length < VOTERS_LIKED_MIN && chance(random, 0.8);
   const kinds = isFew ? growing : all;
   const missing = kinds.filter((kind) => !made.has(kind));
   return draws[pick(random, missing.length > 0 && chance(random, 0.7) ? missing : kinds)](from);
+}
+
+/** A change of this kind, or one after which it is possible. */
+function stepTowards(kind: MembershipKind, from: DrawFrom): Drawn | undefined {
+  if (kind === 'transfer leader') return undefined;
+  if (kind === 'leave joint') return enterJoint(from);
+  const needsLearner = kind === 'promote learner' || kind === 'remove learner';
+  return draws[kind](from) ?? (needsLearner ? demote(from) : (removeLearner(from) ?? removeVoter(from)));
 }
 
 type Draw = (from: DrawFrom) => Drawn | undefined;

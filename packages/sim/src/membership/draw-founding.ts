@@ -55,6 +55,12 @@ export function isSureOfChanges(seed: number): boolean {
   return seed % 10 === 0;
 }
 
+/** One of these seeds in five has enough nodes for each kind of change even after it has lost two. */
+export function nodesMinOf(seed: number): number {
+  if (!isSureOfChanges(seed)) return 1;
+  return seed % 50 === 0 ? 5 : 3;
+}
+
 export function drawFounding(seed: number, random: Random, nodes: number): FoundingKnobs {
   const hasPeers = chance(random, PEERS_SHARE);
   const founding = chance(random, 0.5) ? 'bootstrap' : 'expect';

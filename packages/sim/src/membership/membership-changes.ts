@@ -9,7 +9,7 @@ import type { Machine } from '../machine/machine.js';
 import type { SimCluster } from '../sim-cluster.js';
 import { chance, exponential } from '../world/chance.js';
 import type { Tally } from '../world/tally.js';
-import { type Drawn, drawChange, type MembershipKind } from './draw-change.js';
+import { type Drawn, drawChange, type MembershipKind, membershipKinds } from './draw-change.js';
 import { isMinorityLost, type MemberBook } from './member-book.js';
 
 export interface MembershipChangesDeps {
@@ -32,12 +32,15 @@ export interface MembershipChangesOptions {
 /** A change that removes its leader is repeated at its successors this many times. */
 const ASKED_AGAIN_MAX = 5;
 const SYSTEM_SHARE = 0.15;
+/** Mean time between changes while the run waits for the kinds that it lacks. */
+const HURRIED_MS = 50;
 
 export class MembershipChanges {
   readonly #deps: MembershipChangesDeps;
   readonly #options: MembershipChangesOptions;
   readonly #made = new Set<MembershipKind>();
   #isStopped = false;
+  #isHurried = false;
 
   constructor(deps: MembershipChangesDeps, options: MembershipChangesOptions) {
     this.#deps = deps;
@@ -47,7 +50,8 @@ export class MembershipChanges {
   start(): void {
     const { cluster, random } = this.#deps;
     if (this.#options.membershipEveryMs === 0) return;
-    cluster.queue.after(exponential(random, this.#options.membershipEveryMs), () => {
+    const meanMs = this.#isHurried ? HURRIED_MS : this.#options.membershipEveryMs;
+    cluster.queue.after(exponential(random, meanMs), () => {
       if (this.#isStopped) return;
       const shard = chance(random, SYSTEM_SHARE) ? 0 : DEFAULT_SHARD;
       this.#ask(shard, (machine, loop) => this.#draw(shard, machine, loop));
@@ -57,6 +61,17 @@ export class MembershipChanges {
 
   stop(): void {
     this.#isStopped = true;
+  }
+
+  /** Whether each kind of change was made that can be. To replace a voter needs a leader and two other sound nodes. */
+  get isDone(): boolean {
+    const isSmall = this.#sound().length < 3;
+    return membershipKinds.every((kind) => this.#made.has(kind) || (isSmall && kind === 'replace voter'));
+  }
+
+  /** From now on changes come quickly, and prepare the kinds that are missing. */
+  hurry(): void {
+    this.#isHurried = true;
   }
 
   /** Asks the leader, in its own process and time. */
@@ -73,13 +88,18 @@ export class MembershipChanges {
   }
 
   #draw(shard: number, machine: Machine, loop: ShardLoop): Drawn | undefined {
-    const { random, book, cluster } = this.#deps;
+    const { random } = this.#deps;
     const replica = loop.shard(shard);
     if (replica === undefined) return undefined;
-    const lost = book.lost();
-    const sound = cluster.machines.map(({ id }) => id).filter((id) => !lost.has(id));
+    const sound = this.#sound();
     const confState = replica.raw.confState();
-    return drawChange({ random, confState, leader: machine.id, sound, made: this.#made });
+    return drawChange({ random, confState, leader: machine.id, sound, made: this.#made, isHurried: this.#isHurried });
+  }
+
+  #sound(): number[] {
+    const { book, cluster } = this.#deps;
+    const lost = book.lost();
+    return cluster.machines.map(({ id }) => id).filter((id) => !lost.has(id));
   }
 
   #change(

@@ -78,6 +78,11 @@ export class Client {
     this.#isStopped = true;
   }
 
+  /** The next call goes to any node. */
+  changeNode(): void {
+    this.#machine = undefined;
+  }
+
   #thinkThenAsk(): void {
     const { queue, random, isQuiet } = this.#deps;
     const meanMs = this.#knobs.thinkMs * (isQuiet() ? HURRIED_SHARE : 1);
