@@ -76,9 +76,10 @@ export class KeyspaceFaults {
   #wipe(): void {
     const cluster = this.#cluster;
     const machine = pick(cluster.random, cluster.machines);
-    const shards = [...this.#observer.registry.placement.shards.keys()];
-    if (!shards.every((shard) => this.#mayLoseOne(shard)) || !cluster.mayLose(machine))
-      return cluster.later(TRY_EVERY_MS, () => this.#wipe());
+    const { keyspaces, shards } = this.#observer.registry.placement;
+    // A keyspace that is missing may be in the log already, with only the two founders that were reachable.
+    const isSafe = keyspaces.size >= cluster.knobs.keyspaces && [...shards.keys()].every((id) => this.#mayLoseOne(id));
+    if (!isSafe || !cluster.mayLose(machine)) return cluster.later(TRY_EVERY_MS, () => this.#wipe());
     cluster.count('disk with placed replicas lost');
     this.lostNode = machine.nodeId;
     machine.wipe();
