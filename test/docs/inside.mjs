@@ -1,5 +1,5 @@
 /**
- * For commands.test.mjs, as process 1 of separate namespaces that have no way to another network: runs one scene, and
+ * For play.mjs, as process 1 of separate namespaces that have no way to another network: runs one scene, and
  * prints the name of each line that it takes from the docs.
  */
 import assert from 'node:assert/strict';
@@ -8,9 +8,9 @@ import { join } from 'node:path';
 import { Network } from '../cluster/lib/network.mjs';
 import { commandLines } from './command-lines.mjs';
 import { Machine } from './machine.mjs';
-import { scenes } from './scenes.mjs';
+import { keyspaceScenes, scenes } from './scenes.mjs';
 
-assert.equal(process.pid, 1, 'only commands.test.mjs can start this');
+assert.equal(process.pid, 1, 'only play.mjs can start this');
 const [scene, folder] = process.argv.slice(2);
 const lines = commandLines();
 
@@ -25,7 +25,7 @@ function find(beginning) {
 process.umask(0o022);
 execFileSync('mount', ['-t', 'tmpfs', 'machines', folder]);
 const network = await Network.open();
-await scenes[scene]({
+await (scenes[scene] ?? keyspaceScenes[scene])({
   machine: async (host = '10.0.0.1') => Machine.start(await network.addPlace({ host }), join(folder, host)),
   shown: (beginning) => find(beginning).shown,
   line(beginning) {

@@ -69,6 +69,49 @@ export const scenes = {
     assert.match(await demo.stop(), /was killed.*started.*node 4 .*node 3 stopped.*stopping all nodes/s);
   },
 
+  async certificates({ machine, line }) {
+    const here = await machine();
+    await here.run(line('cli: kvorum certs create'));
+    const node = await here.open(line('cli: kvorum serve --tls-cert'), STARTED);
+    const variables = line('cli: export KVORUM_CA');
+    await here.run(`${variables}; ${line('cli: kvorum put hello')}`);
+    assert.equal(await here.run(`${variables}; ${line('cli: kvorum get hello')}`), 'world');
+    assert.match(await here.run(line('cli: curl --cacert')), /"isReady":true/);
+    await node.stop();
+    // It asks for a password, twice.
+    await here.run(`printf 'secret\\nsecret\\n' | ${line('kubernetes: openssl')}`);
+  },
+
+  async 'a configuration file and a log file'({ machine, line, shown }) {
+    const here = await machine();
+    const check = 'configuration: kvorum config check';
+    here.write('kvorum.yaml', 'dataDir: /var/lib/kvorum\nhartbeatMs: 50\nnodeId: 0\n');
+    assert.equal(await here.run(line(check), { code: 2 }), shown(check));
+    here.write('kvorum.yaml', 'dataDir: /var/lib/kvorum\n');
+    const terminal = here.start(`${line('operations: nohup')} echo $! > pid; wait $!`);
+    await here.until('cat pid /var/log/kvorum.log', /node started/);
+    await here.run('kill $(cat pid)');
+    await terminal.endsWith(0);
+  },
+
+  async 'completion in shells, and a bundle'({ machine, line }) {
+    const here = await machine();
+    await here.run(`${line('cli: source <(kvorum completion bash')}; complete -p kvorum`);
+    const zsh = `autoload compinit; compinit -u -D; ${line('cli: source <(kvorum completion zsh')}; echo $_comps[kvorum]`;
+    assert.match(await here.run(zsh, { shell: 'zsh' }), /^_kvorum$/m);
+    await here.run('mkdir -p .config/fish/completions');
+    const fish = `${line('cli: kvorum completion fish')}; complete -C 'kvorum hea'`;
+    assert.match(await here.run(fish, { shell: 'fish' }), /^health/m);
+    here.write('app.mjs', "import { startNode } from 'kvorum'; console.log(typeof startNode);");
+    await here.run(`mkdir node_modules && ln -s /app node_modules/kvorum && ${line('embedding: esbuild')}`);
+    assert.equal(await here.run('node app.bundle.mjs'), 'function');
+  },
+};
+
+/** The pages whose lines `keyspaceScenes` run. */
+export const KEYSPACE_PAGES = ['README', 'keyspaces'];
+
+export const keyspaceScenes = {
   async 'keyspaces: a new node, a dead one, a drop'({ machine, line, shown }) {
     const here = await machine();
     const demo = await here.open('kvorum demo', /keyspace users is ready/);
@@ -106,44 +149,6 @@ export const scenes = {
     assert.match(await run('kvorum rebalance'), /No moves left\.$/);
     assert.match(await run('kvorum keyspace describe'), /^4 +12 /m);
     await demo.stop();
-  },
-
-  async certificates({ machine, line }) {
-    const here = await machine();
-    await here.run(line('cli: kvorum certs create'));
-    const node = await here.open(line('cli: kvorum serve --tls-cert'), STARTED);
-    const variables = line('cli: export KVORUM_CA');
-    await here.run(`${variables}; ${line('cli: kvorum put hello')}`);
-    assert.equal(await here.run(`${variables}; ${line('cli: kvorum get hello')}`), 'world');
-    assert.match(await here.run(line('cli: curl --cacert')), /"isReady":true/);
-    await node.stop();
-    // It asks for a password, twice.
-    await here.run(`printf 'secret\\nsecret\\n' | ${line('kubernetes: openssl')}`);
-  },
-
-  async 'a configuration file and a log file'({ machine, line, shown }) {
-    const here = await machine();
-    const check = 'configuration: kvorum config check';
-    here.write('kvorum.yaml', 'dataDir: /var/lib/kvorum\nhartbeatMs: 50\nnodeId: 0\n');
-    assert.equal(await here.run(line(check), { code: 2 }), shown(check));
-    here.write('kvorum.yaml', 'dataDir: /var/lib/kvorum\n');
-    const terminal = here.start(`${line('operations: nohup')} echo $! > pid; wait $!`);
-    await here.until('cat pid /var/log/kvorum.log', /node started/);
-    await here.run('kill $(cat pid)');
-    await terminal.endsWith(0);
-  },
-
-  async 'completion in shells, and a bundle'({ machine, line }) {
-    const here = await machine();
-    await here.run(`${line('cli: source <(kvorum completion bash')}; complete -p kvorum`);
-    const zsh = `autoload compinit; compinit -u -D; ${line('cli: source <(kvorum completion zsh')}; echo $_comps[kvorum]`;
-    assert.match(await here.run(zsh, { shell: 'zsh' }), /^_kvorum$/m);
-    await here.run('mkdir -p .config/fish/completions');
-    const fish = `${line('cli: kvorum completion fish')}; complete -C 'kvorum hea'`;
-    assert.match(await here.run(fish, { shell: 'fish' }), /^health/m);
-    here.write('app.mjs', "import { startNode } from 'kvorum'; console.log(typeof startNode);");
-    await here.run(`mkdir node_modules && ln -s /app node_modules/kvorum && ${line('embedding: esbuild')}`);
-    assert.equal(await here.run('node app.bundle.mjs'), 'function');
   },
 };
 

@@ -1,0 +1,71 @@
+/**
+ * Runs the command lines in the code blocks of the docs, with real nodes. A new line needs a step in scenes.mjs, or a
+ * reason here. Needs root, for namespaces.
+ */
+import assert from 'node:assert/strict';
+import { execFile } from 'node:child_process';
+import { existsSync, rmSync } from 'node:fs';
+import { test } from 'node:test';
+import { fileURLToPath } from 'node:url';
+import { promisify } from 'node:util';
+import { makeScratch } from '../cluster/lib/scratch.mjs';
+import { containerProblem, NAMESPACES } from '../deploy/lib/run-check.mjs';
+import { commandLines, FOR_DOCKER, FOR_SYSTEMD } from './command-lines.mjs';
+import { PROGRAMS } from './machine.mjs';
+
+/** Pages with a test that finds such lines by itself: http-api-doc.test.ts and test/kubernetes. */
+const OWN_TEST = /^http-api: .*curl |^kubernetes: (kubectl|helm|npx|curl) |^operations: (kubectl|helm|npx) /;
+/** Other lines that no scene runs: which, how many, and why. */
+const NOT_HERE = [
+  [/^README: npm start$/, 1, 'scripts/start.test.mjs runs it'],
+  [/^(README|embedding): (npm run pack|npm install|npx kvorum demo)/, 4, 'scripts/pack-test.mjs runs them'],
+  [/^(README|testing): npm (test|run test:all|run check|run sim)/, 6, 'they run the tests, as .ci/run does'],
+  [/^kubernetes: (kind|minikube) /, 7, 'kind and minikube need images from the internet'],
+  [/^kubernetes: docker save /, 1, "--platform needs Docker's API 1.48, and the engine of Debian 12 has 1.41"],
+];
+
+const INSIDE = fileURLToPath(new URL('inside.mjs', import.meta.url));
+/** For all scenes of a test file. It ends before the limit of a test file, so that a scene that hangs shows its output. */
+const LIMIT_MS = 170_000;
+const SHOWN_CHARACTERS = 12_000;
+
+/** Resolves with the names of the lines that the scene ran. */
+async function play(scene) {
+  const folder = makeScratch();
+  const timeout = Math.max(1, Math.round(LIMIT_MS - performance.now()));
+  const args = [...NAMESPACES, process.execPath, INSIDE, scene, folder];
+  try {
+    const { stdout } = await promisify(execFile)('unshare', args, { timeout, killSignal: 'SIGKILL' });
+    return stdout.trim().split('\n');
+  } catch ({ stderr, killed }) {
+    throw new Error(`${killed ? 'it did not end' : 'it failed'}; its last output:\n${stderr.slice(-SHOWN_CHARACTERS)}`);
+  } finally {
+    rmSync(folder, { recursive: true });
+  }
+}
+
+const missing = PROGRAMS.map((name) => `/bin/${name}`).filter((path) => !existsSync(path));
+const skip = (await containerProblem()) ?? (missing.length > 0 && `needs ${missing.join(', ')}`);
+
+/** Plays the scenes, and requires that they run the lines of all pages whose names `isOwn` accepts. */
+export function testPages(title, scenes, isOwn) {
+  test(`every command line of ${title} runs, or has a reason not to`, { skip, concurrency: 2 }, async (t) => {
+    const ran = [];
+    await Promise.all(Object.keys(scenes).map((scene) => t.test(scene, async () => ran.push(...(await play(scene))))));
+    const left = linesForScenes().filter((name) => isOwn(name.split(':')[0]) && !ran.includes(name));
+    assert.equal(left.length, 0, `no scene in test/docs/scenes.mjs ran these lines:\n${left.join('\n')}`);
+    t.diagnostic(`${new Set(ran).size} lines ran`);
+  });
+}
+
+function linesForScenes() {
+  let left = commandLines()
+    .map(({ name }) => name)
+    .filter((name) => ![OWN_TEST, FOR_SYSTEMD, FOR_DOCKER].some((pattern) => pattern.test(name)));
+  for (const [pattern, count, reason] of NOT_HERE) {
+    const found = left.filter((name) => pattern.test(name));
+    assert.equal(found.length, count, `expected ${count} lines with the reason "${reason}":\n${found.join('\n')}`);
+    left = left.filter((name) => !pattern.test(name));
+  }
+  return left;
+}
