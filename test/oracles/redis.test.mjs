@@ -3,12 +3,12 @@ import assert from 'node:assert/strict';
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
-import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { test } from 'node:test';
 import { slotOf } from '@kvorum/protocol';
+import { freePorts } from '@kvorum/server/internal/testing/free-ports.js';
 import fc from 'fast-check';
 
 const isMissing = ['redis-server', 'redis-cli'].some((name) => spawnSync(name, ['--version']).status !== 0);
@@ -33,7 +33,7 @@ async function startRedis(t) {
   const folder = mkdtempSync(join(tmpdir(), 'kvorum-redis-'));
   const socket = join(folder, 'socket');
   // In cluster mode Redis also listens on a port for other nodes.
-  const ports = ['--port', '0', '--bind', '127.0.0.1', '--cluster-port', String(await freePort())];
+  const ports = ['--port', '0', '--bind', '127.0.0.1', '--cluster-port', String(await freePorts(1))];
   const flags = [...ports, '--cluster-enabled', 'yes', '--unixsocket', socket, '--save', ''];
   const redis = spawn('redis-server', flags, { cwd: folder, stdio: ['ignore', 'pipe', 'inherit'] });
   const exited = once(redis, 'exit');
@@ -48,12 +48,4 @@ async function startRedis(t) {
     lines.push(line);
   }
   assert.fail(lines.join('\n'));
-}
-
-async function freePort() {
-  const server = createServer().listen(0, '127.0.0.1');
-  await once(server, 'listening');
-  const { port } = server.address();
-  await new Promise((resolve) => server.close(resolve));
-  return port;
 }

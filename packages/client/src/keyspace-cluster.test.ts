@@ -7,7 +7,7 @@ import { KvorumRateLimitStore } from './adapters/express-rate-limit.js';
 import { kvorumStore } from './adapters/express-session.js';
 import { KeyvKvorum } from './adapters/keyv.js';
 import kvorumDriver from './adapters/unstorage.js';
-import { resolveClientOptions } from './base/options.js';
+import { type ClientOptions, resolveClientOptions } from './base/options.js';
 import { type Client, createClient } from './client.js';
 import type { Kv } from './kv-interface.js';
 import { createNodeDeps } from './node/node-deps.js';
@@ -30,9 +30,9 @@ async function setUp(t: TestContext, size = 3) {
   const holder = shards[0]?.leader ?? assert.fail('no leader');
   const other = (holder % size) + 1;
   /** @param isBehindProxy whether the client can reach only the node without a replica */
-  const clientOf = (isBehindProxy: boolean): Client => {
+  const clientOf = (isBehindProxy: boolean, more: ClientOptions = {}): Client => {
     const seed = nodeOf(other).clientAddress ?? '';
-    const options = { timeoutMs: PATIENCE_MS, refreshMs: 200 };
+    const options = { timeoutMs: PATIENCE_MS, refreshMs: 200, ...more };
     const deps = createNodeDeps({ ...resolveClientOptions(options), seeds: [seed], tls: undefined });
     const open = (address: string) => {
       if (!isBehindProxy || address === seed) return deps.connections.open(address);
@@ -78,7 +78,7 @@ async function useAll(kv: Kv, round: number): Promise<void> {
 }
 
 test('recipes, adapters and watches work while the replica moves, directly and through a node without one', async (t) => {
-  const { nodeOf, holder, other, clientOf, keyspaces } = await setUp(t, 4);
+  const { nodeOf, holder, other, clientOf } = await setUp(t, 4);
   const direct = clientOf(false);
   let [isMoving, rounds] = [true, 0];
   const run = async (kv: Kv): Promise<void> => {
@@ -104,7 +104,7 @@ test('recipes, adapters and watches work while the replica moves, directly and t
         .status()
         .shards.some(({ keyspace }) => keyspace === 'app');
     await waitFor(() => (holds(holder) ? undefined : true), 'the end of the move', PATIENCE_MS);
-    return (await keyspaces.describe('app')).shards[0]?.leader ?? assert.fail('no leader');
+    return [1, 2, 3, 4].find(holds) ?? assert.fail('no replica');
   };
   const [next] = await Promise.all([
     move().finally(() => {
@@ -182,7 +182,8 @@ test('calls of a keyspace without a majority fill a connection, and other keyspa
   const { shards } = await keyspaces.create('stalled', { replicas: 2 });
   const victim = shards[0]?.replicas.find((id) => id !== other) ?? assert.fail('no replica');
   await nodeOf(other).cluster.keyspaces.create('healthy');
-  const client = clientOf(true);
+  // No attempt ends just because the machine is slow.
+  const client = clientOf(true, { attemptTimeoutMs: PATIENCE_MS / 2 });
   const stalled = client.keyspace('stalled');
   await Promise.all([stalled.set('a', '1'), client.keyspace('healthy').set('a', '1')]);
   await cluster.stop(victim);

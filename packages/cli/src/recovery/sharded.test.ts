@@ -59,8 +59,10 @@ test('recover --keyspace asks first, and takes a backup for shards without a cop
   assert.match(await type(`backup ${pathOf('whole')} -e ${clientAddress}`), /^a +\(4 shards\) +6\d /m);
   assert.match(await type(recover), /^ok, nothing to recover/);
   await three.close();
+  // Node 3 may have been the leader, and an election must not use up the time of the backup.
+  await one.ready(30_000);
 
-  const backup = `backup ${pathOf('partial')} -e ${clientAddress} --timeout 2s`;
+  const backup = `backup ${pathOf('partial')} -e ${clientAddress} --timeout 5s`;
   assert.match(await type(backup, 7), /cannot back up the slots \d+-\d+ of the keyspace a: .*--skip-unavailable/);
   assert.match(await type(`${backup} --skip-unavailable`), /^The keyspace a lacks the slots \d+-\d+/m);
   assert.match(await type(`${recover} --plan`), /^ +\d+ +\d+-\d+ +3 +- +none\n[^]*use --from BACKUP/m);

@@ -5,7 +5,7 @@ import { test, type TestContext } from 'node:test';
 import { historyIdHeader } from '@kvorum/protocol';
 import { ServerRole } from '@kvorum/protocol/kvorum/v1/servers.js';
 import { startNode } from '../node/start.js';
-import { startCluster } from '../testing/cluster.js';
+import { startCluster, waitFor } from '../testing/cluster.js';
 import { ForeignClient } from './grpc/testing/foreign-client.js';
 
 const KV = 'kvorum.v1.KV';
@@ -111,5 +111,7 @@ test('over gRPC, a node without a replica names the leader and the id of the key
     assert.equal((await client.failure(KV, method, set, ofDefault)).error.code, 'HISTORY_CHANGED');
 
   await cluster.stop(holder);
+  const members = () => cluster.nodes.get(3 - holder)?.status().members;
+  await waitFor(() => members()?.find(({ isConnected }) => !isConnected), 'the lost connection');
   assert.deepEqual(await servers(), [historyId, 4, ServerRole.FOLLOWER, ServerRole.NO_REPLICA]);
 });

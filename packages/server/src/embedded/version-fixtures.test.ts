@@ -123,6 +123,9 @@ for (const file of await readdir(new URL('versions/', fixturesUrl))) {
 }
 
 async function requireNewKeyspace(node: KvorumNode, replicas: readonly number[]): Promise<void> {
+  // Only connected nodes get a replica at once.
+  const areConnected = () => node.status().members.every(({ isConnected }) => isConnected) || undefined;
+  await waitFor(areConnected, 'all connections', WAIT_MS);
   const { shards } = await node.cluster.keyspaces.create('orders');
   assert.deepEqual(shards[0]?.replicas, replicas);
   const key = new TextEncoder().encode('order');

@@ -8,6 +8,7 @@ import { type Disk, DiskError } from '../env/disk.js';
 import { createRealEnv } from '../env/real-env.js';
 import { silentLog } from '../env/silent-log.js';
 import type { KvorumNode } from './kvorum-node.js';
+import { PlacedCluster } from './replicas/testing/placed-cluster.js';
 import { startNode } from './start.js';
 import { NodeFailedError } from './errors.js';
 import { defaultShardOf, startCluster, waitFor } from '../testing/cluster.js';
@@ -289,15 +290,13 @@ test('a new cluster does not start before all nodes have connected', async () =>
 });
 
 test('ready() waits for the first election, even if that takes longer than the request timeout', async (t) => {
-  const cluster = await startCluster(2, {
-    storage: 'memory',
-    dataDir: undefined,
-    electionTimeoutMs: 1_000,
-    requestTimeoutMs: 100,
-  });
-  t.after(() => cluster.close());
-  const node = cluster.nodes.get(1) ?? assert.fail('no node');
-  await node.ready();
+  // In virtual time, because several split votes in a row can outlast any limit.
+  const cluster = new PlacedCluster({ nodes: 2, node: { electionTimeoutMs: 1_000, requestTimeoutMs: 100 } });
+  t.after(() => cluster.end());
+  for (const id of cluster.ids) await cluster.restart(id);
+  const node = cluster.node(1);
+  assert.equal(defaultShardOf(node).leader, undefined);
+  await cluster.drive(node.ready());
   assert.notEqual(defaultShardOf(node).leader, undefined);
 });
 

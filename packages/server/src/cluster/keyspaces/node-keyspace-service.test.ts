@@ -132,7 +132,7 @@ test('moves show at once after alter, wait during a pause, and a stopped node is
   await keyspaces.resume();
   const grown = await until(
     () => keyspaces.describe('orders'),
-    ({ movesLeft }) => movesLeft === 0,
+    ({ movesLeft, toleratedFailures }) => movesLeft === 0 && toleratedFailures > 0,
   );
   assert.deepEqual([replicasOf(grown), grown.toleratedFailures], [[1, 2, 3], 1]);
 
