@@ -2,39 +2,30 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { test, type TestContext } from 'node:test';
-import { startCluster, waitFor } from '@kvorum/server/internal/testing/cluster.js';
+import { waitFor } from '@kvorum/server/internal/testing/cluster.js';
 import { KvorumRateLimitStore } from './adapters/express-rate-limit.js';
 import { kvorumStore } from './adapters/express-session.js';
 import { KeyvKvorum } from './adapters/keyv.js';
 import kvorumDriver from './adapters/unstorage.js';
-import { type ClientOptions, resolveClientOptions } from './base/options.js';
-import { type Client, createClient } from './client.js';
+import type { ClientDeps } from './base/deps.js';
+import type { ClientOptions } from './base/options.js';
+import type { Client } from './client.js';
 import type { Kv } from './kv-interface.js';
-import { createNodeDeps } from './node/node-deps.js';
 import { failure } from './testing/client-error.js';
+import { realCluster } from './testing/real-cluster.js';
 
 const PATIENCE_MS = 60_000;
 
 /** A cluster with the keyspace `app` on one node. */
 async function setUp(t: TestContext, size = 3) {
-  const timings = { heartbeatMs: 40, electionTimeoutMs: 300, drainTimeoutMs: 0 };
-  const cluster = await startCluster(size, { storage: 'memory', clientAddress: '127.0.0.1:0', ...timings });
-  const clients: Client[] = [];
-  t.after(async () => {
-    await Promise.all(clients.map((client) => client.close()));
-    await cluster.close();
-  });
-  await cluster.leader();
-  const nodeOf = (id: number) => cluster.nodes.get(id) ?? assert.fail(`node ${id}`);
+  const { cluster, nodeOf, connectTo } = await realCluster(t, size, { heartbeatMs: 40, electionTimeoutMs: 300 });
   const { shards } = await nodeOf(1).cluster.keyspaces.create('app', { replicas: 1 });
   const holder = shards[0]?.leader ?? assert.fail('no leader');
   const other = (holder % size) + 1;
   /** @param isBehindProxy whether the client can reach only the node without a replica */
   const clientOf = (isBehindProxy: boolean, more: ClientOptions = {}): Client => {
     const seed = nodeOf(other).clientAddress ?? '';
-    const options = { timeoutMs: PATIENCE_MS, refreshMs: 200, ...more };
-    const deps = createNodeDeps({ ...resolveClientOptions(options), seeds: [seed], tls: undefined });
-    const open = (address: string) => {
+    const open = (deps: ClientDeps, address: string) => {
       if (!isBehindProxy || address === seed) return deps.connections.open(address);
       const refused = Object.assign(new Error('refused'), { code: 14, delivery: 'not_sent' });
       const refuse = (): never => {
@@ -42,11 +33,10 @@ async function setUp(t: TestContext, size = 3) {
       };
       return { unary: () => Promise.reject(refused), stream: refuse, close: () => Promise.resolve() };
     };
-    const client = createClient(seed, options, { ...deps, connections: { open } });
-    clients.push(client);
-    return client;
+    const options = { timeoutMs: PATIENCE_MS, refreshMs: 200, ...more };
+    return connectTo(seed, options, (deps) => ({ connections: { open: (address) => open(deps, address) } }));
   };
-  return { cluster, nodeOf, holder, other, clientOf, keyspaces: nodeOf(other).cluster.keyspaces };
+  return { cluster, nodeOf, holder, other, connectTo, clientOf, keyspaces: nodeOf(other).cluster.keyspaces };
 }
 
 /** Uses each recipe and adapter once. */
@@ -154,19 +144,17 @@ test('a drop ends what is open, and the same Kv works when the name is in use ag
 });
 
 test('a write that is delayed past a drop and a create is not acknowledged', async (t) => {
-  const { nodeOf, other, keyspaces } = await setUp(t);
-  const seeds = [nodeOf(other).clientAddress ?? ''];
+  const { nodeOf, other, keyspaces, connectTo } = await setUp(t);
+  const seed = nodeOf(other).clientAddress ?? '';
   for (const session of [true, false]) {
     const options = { session, timeoutMs: PATIENCE_MS, refreshMs: 3_600_000 };
-    const deps = createNodeDeps({ ...resolveClientOptions(options), seeds, tls: undefined });
     let delay: Promise<unknown> = Promise.resolve();
-    const open = (address: string) => {
+    const open = (deps: ClientDeps, address: string) => {
       const channel = deps.connections.open(address);
       const unary: typeof channel.unary = (...args) => delay.then(() => channel.unary(...args));
       return { unary, stream: channel.stream.bind(channel), close: () => channel.close() };
     };
-    const client = createClient(seeds, options, { ...deps, connections: { open } });
-    t.after(() => client.close());
+    const client = connectTo(seed, options, (deps) => ({ connections: { open: (address) => open(deps, address) } }));
     const app = client.keyspace('app');
     await app.set('a', 'old');
     delay = keyspaces.drop('app').then(() => keyspaces.create('app', { replicas: 1 }));

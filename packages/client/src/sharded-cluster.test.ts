@@ -2,12 +2,11 @@
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { slotOf } from '@kvorum/protocol';
-import { startCluster, waitFor } from '@kvorum/server/internal/testing/cluster.js';
-import type { Channel } from './base/deps.js';
-import { resolveClientOptions } from './base/options.js';
-import { type Client, createClient } from './client.js';
-import { createNodeDeps } from './node/node-deps.js';
+import { waitFor } from '@kvorum/server/internal/testing/cluster.js';
+import type { Channel, ClientDeps } from './base/deps.js';
+import type { Client } from './client.js';
 import { failure } from './testing/client-error.js';
+import { realCluster } from './testing/real-cluster.js';
 
 const PATIENCE_MS = 60_000;
 const keysOf = (count: number): string[] => Array.from({ length: count }, (_, at) => `k${1_000 + at}`);
@@ -15,23 +14,12 @@ const lost = (): Error => Object.assign(new Error('lost'), { code: 14, delivery:
 
 /** A cluster with the keyspace `app`, and a client whose calls a test can count and whose answers it can lose. */
 async function setUp(t: TestContext, size: number, settings: { shards: number; replicas: number }) {
-  const timings = { heartbeatMs: 100, electionTimeoutMs: 1_000, drainTimeoutMs: 0 };
-  const cluster = await startCluster(size, { storage: 'memory', clientAddress: '127.0.0.1:0', ...timings });
-  const clients: Client[] = [];
-  t.after(async () => {
-    await Promise.all(clients.map((client) => client.close()));
-    await cluster.close();
-  });
-  await cluster.leader();
-  const nodeOf = (id: number) => cluster.nodes.get(id) ?? assert.fail(`node ${id}`);
+  const { cluster, nodeOf, connectTo } = await realCluster(t, size, { heartbeatMs: 100, electionTimeoutMs: 1_000 });
   const { shards } = await nodeOf(1).cluster.keyspaces.create('app', { ...settings, timeoutMs: PATIENCE_MS });
   const shardOf = (key: string) =>
     shards[Math.floor((slotOf(Buffer.from(key)) * shards.length) / 16_384)] ?? assert.fail(key);
   const tap = { calls: [] as string[], timers: 0, isLost: (_method: string): boolean => false };
-  const connect = (): Client => {
-    const seeds = [nodeOf(1).clientAddress ?? ''];
-    const options = { timeoutMs: PATIENCE_MS, attemptTimeoutMs: PATIENCE_MS / 2, refreshMs: 500 };
-    const deps = createNodeDeps({ ...resolveClientOptions(options), seeds, tls: undefined });
+  const tapped = (deps: ClientDeps): Partial<ClientDeps> => {
     const begin = (path: string): string => {
       tap.calls.push(path.slice(path.lastIndexOf('/') + 1));
       return tap.calls.at(-1) ?? '';
@@ -60,10 +48,10 @@ async function setUp(t: TestContext, size: number, settings: { shards: number; r
       if (delayMs > PATIENCE_MS) tap.timers += 1;
       return deps.clock.schedule(delayMs, run);
     };
-    const client = createClient(seeds, options, { ...deps, clock: { ...deps.clock, schedule }, connections: { open } });
-    clients.push(client);
-    return client;
+    return { clock: { ...deps.clock, schedule }, connections: { open } };
   };
+  const options = { timeoutMs: PATIENCE_MS, attemptTimeoutMs: PATIENCE_MS / 2, refreshMs: 500 };
+  const connect = (): Client => connectTo(nodeOf(1).clientAddress ?? '', options, tapped);
   const count = (method: string): number => tap.calls.filter((each) => each === method).length;
   return { cluster, nodeOf, shardOf, tap, count, connect };
 }

@@ -1,4 +1,5 @@
 /** Many programs on one real node in memory, without sockets. Their traffic is counted, and can be cut off. */
+import assert from 'node:assert/strict';
 import type { TestContext } from 'node:test';
 import { startNode } from '@kvorum/server';
 import { ADDRESS, ownClientDeps } from '@kvorum/server/internal/embedded/own-client.js';
@@ -19,6 +20,7 @@ export interface Programs {
 }
 
 const UNAVAILABLE = 14;
+const PATIENCE_MS = 60_000;
 
 export async function programsOnNode(t: TestContext): Promise<Programs> {
   const env = createRealEnv({ log: silentLog });
@@ -58,7 +60,13 @@ export async function programsOnNode(t: TestContext): Promise<Programs> {
   return { start, traffic };
 }
 
-/** Resolves when this many keys have the prefix. */
+/** Resolves when this many keys have the prefix. Rejects if that takes more than a minute. */
 export async function untilCount(kv: Kv, prefix: string, count: number): Promise<void> {
-  while ((await kv.count({ prefix })) !== count) await new Promise(setImmediate);
+  const endMs = performance.now() + PATIENCE_MS;
+  for (;;) {
+    const found = await kv.count({ prefix });
+    if (found === count) return;
+    assert.ok(performance.now() < endMs, `after ${PATIENCE_MS} ms, ${prefix} has ${found} keys instead of ${count}`);
+    await new Promise(setImmediate);
+  }
 }
