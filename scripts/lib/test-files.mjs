@@ -28,7 +28,7 @@ export const LONG = [
   // Requests at the size of each limit.
   /^packages\/server\/src\/api\/limits\./,
   // Recipes with thousands of jobs or waiters, and clients under restores.
-  /^packages\/client\/src\/(recipes\/(lock|queue\/queue)|new-history)\./,
+  /^packages\/client\/src\/(recipes\/(lock|nested-names|queue\/(queue|taker))|new-history)\./,
   // Backups of clusters with keyspaces, and a power failure at each step of a restore.
   /^packages\/server\/src\/(backup\/|storage\/backup-format\.)/,
   // Keyspaces in the client, in the commands and in the node of `kvorum/testing`.

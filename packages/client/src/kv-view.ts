@@ -72,7 +72,19 @@ export class KvView extends KeyCalls implements Kv {
     const historyEnded: RecipeDeps['historyEnded'] = (consequence) => parts.servers.historyEnded(consequence);
     const { clock, random } = deps;
     const { keyspace, prefix, isSharded } = verbs;
-    this.#recipes = { kv: this, keyspace, prefix, isSharded, clock, random, aborts, history, historyEnded };
+    const countShallow: RecipeDeps['countShallow'] = (options) => countKeys(this.#listDeps(), options, true);
+    this.#recipes = {
+      kv: this,
+      countShallow,
+      keyspace,
+      prefix,
+      isSharded,
+      clock,
+      random,
+      aborts,
+      history,
+      historyEnded,
+    };
   }
 
   prefix(prefix: Bytes): Kv {

@@ -87,6 +87,7 @@ interface Listing {
 const REVISION_HEADER = 'kvorum-revision';
 /** The response header that confirms `reverse`. Older servers ignore the field, and list in ascending order. */
 const REVERSE_HEADER = 'kvorum-reverse';
+const SLASH = 0x2f;
 const readCall = { isWrite: false, isOnce: false, isMaybeDone: false };
 
 /** Sends nothing before the first row is read. Reading rejects with INVALID_ARGUMENT if an argument is wrong. */
@@ -95,13 +96,14 @@ export function listKeys(list: ListDeps, options: ListOptions): KeyList {
   return new KeyList(withRetries(list, options, position, pagesFrom), position);
 }
 
-/** The number of rows that the list would have. */
-export async function countKeys(list: ListDeps, options: ListOptions): Promise<number> {
+/** The number of rows that the list would have. `shallow` leaves out the keys that have a slash after the prefix. */
+export async function countKeys(list: ListDeps, options: ListOptions, shallow = false): Promise<number> {
+  const attempt = (_: ListDeps, listing: Listing, endpoint: Endpoint) => countsFrom(list, listing, endpoint, shallow);
   const keys = { ...options, keysOnly: true, reverse: false };
   let count = 0;
   try {
     if (keys.cursor !== undefined) throw invalidArgument('cursor', 'count takes no cursor; use list');
-    for await (const part of withRetries(list, keys, new Deferred(), countsFrom)) count += part;
+    for await (const part of withRetries(list, keys, new Deferred(), attempt)) count += part;
   } catch (error) {
     showCaller(error);
   }
@@ -236,16 +238,23 @@ async function* pagesFrom(
 }
 
 /** One attempt: counts the remaining rows on one server. A server without the method Count has to list them. */
-async function* countsFrom(list: ListDeps, listing: Listing, endpoint: Endpoint): AsyncGenerator<number> {
+async function* countsFrom(
+  list: ListDeps,
+  listing: Listing,
+  endpoint: Endpoint,
+  shallow: boolean,
+): AsyncGenerator<number> {
   try {
-    yield await askCount(list, listing, endpoint);
+    yield await askCount(list, listing, endpoint, shallow);
   } catch (cause) {
     if (failureOf(cause).error.code !== 'ROUTE_NOT_FOUND') throw cause;
-    for await (const rows of pagesFrom(list, listing, endpoint)) yield rows.length;
+    const nameAt = list.prefix.strip(listing.prefix).length;
+    const isCounted = ({ key }: KeyValue): boolean => !shallow || !key.includes(SLASH, nameAt);
+    for await (const rows of pagesFrom(list, listing, endpoint)) yield rows.filter(isCounted).length;
   }
 }
 
-async function askCount(list: ListDeps, listing: Listing, endpoint: Endpoint): Promise<number> {
+async function askCount(list: ListDeps, listing: Listing, endpoint: Endpoint, shallow: boolean): Promise<number> {
   const { path, request, response } = kvMethods.count;
   const { signal, history, failures, untilMs } = listing;
   const { limit, ...fields } = requestOf(list, listing);
@@ -257,7 +266,10 @@ async function askCount(list: ListDeps, listing: Listing, endpoint: Endpoint): P
     // A node in this process does not end a read when its signal aborts.
     const stopListening = list.aborts.listen(signal, () => reject(cancelled(list, listing)));
     const options = { timeoutMs, signal, historyId: history.id };
-    void endpoint.channel.unary(path, request.encode(fields), options).then(resolve, reject).finally(stopListening);
+    void endpoint.channel
+      .unary(path, request.encode({ ...fields, shallow }), options)
+      .then(resolve, reject)
+      .finally(stopListening);
   });
   const { count } = response.decode(answer);
   return limit === 0 ? count : Math.min(count, limit);

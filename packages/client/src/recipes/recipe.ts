@@ -9,6 +9,8 @@ import type { Keys } from './keys.js';
 
 export interface RecipeDeps {
   readonly kv: Keys;
+  /** Counts the keys with a prefix, except those with a further slash: they belong to a recipe with a longer name. */
+  readonly countShallow: (options: { readonly prefix: string; readonly revision: number }) => Promise<number>;
   readonly keyspace: string;
   /** The prefix that `kv` puts before all keys. Only needed for a key that is used outside `kv`. */
   readonly prefix: KeyPrefix;

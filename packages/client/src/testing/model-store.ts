@@ -102,9 +102,12 @@ export class ModelStore {
     }
   }
 
-  #keysIn({ start, end }: Pick<ListRequest, 'start' | 'end'>): string[] {
+  #keysIn({ prefix, start, end }: Pick<ListRequest, 'prefix' | 'start' | 'end'>): string[] {
     const [from, to] = [Buffer.from(start).toString(), Buffer.from(end).toString()];
-    return [...this.rows.keys()].sort().filter((key) => key >= from && (to === '' || key < to));
+    const begin = Buffer.from(prefix).toString();
+    return [...this.rows.keys()]
+      .sort()
+      .filter((key) => key.startsWith(begin) && key >= from && (to === '' || key < to));
   }
 
   #result({ get, set, delete: delete_, increment }: BatchOperation): Init<BatchResult> {

@@ -168,6 +168,11 @@ export class KeyIndex {
     return end === undefined || this.#pages.isBelow(this.#page(0), this.#slot(0), end);
   }
 
+  /** Where the key at the position first has `byte`, from `from` on; -1 if nowhere. */
+  indexInKey(byte: number, from: number): number {
+    return this.#pages.indexInKey(this.#page(0), this.#slot(0), byte, from);
+  }
+
   /** Writes `state` to the entry at the position. The position stays valid. */
   update(): void {
     const page = this.#page(0);

@@ -82,6 +82,30 @@ test('lists in both directions and counts equal a simple model at every revision
   fc.assert(property, { numRuns: 25, seed: 28 });
 });
 
+test('a shallow count equals a filtered list at every revision, in slices of any size', () => {
+  const part = fc.constantFrom('/', '.', '0', 'a', 'k'.repeat(300));
+  const key = fc.array(part, { maxLength: 4 }).map((parts) => `job/${parts.join('')}`);
+  const changes = fc.array(fc.tuple(key, fc.nat(2)), { maxLength: 120, size: 'max' });
+  const property = fc.property(changes, fc.integer({ min: 1, max: 50 }), (all, costMax) => {
+    const machine = new MemoryStore().open();
+    const commands = all.map(([name, kind]) =>
+      kind === 0 ? encodeDelete(bytes(name)) : encodePut(bytes(name), bytes('')),
+    );
+    apply(machine, [encodePut(bytes('job'), bytes('')), encodePut(bytes('job0'), bytes('')), ...commands]);
+    for (let revision = machine.currentRevision; revision >= 1; revision -= 7) {
+      let count = 0;
+      for (let start: Uint8Array | undefined = jobs.start; start !== undefined; ) {
+        const slice = machine.countShallow({ ...jobs, start }, jobs.start.length, revision, costMax);
+        count += slice.count;
+        start = slice.nextKey;
+      }
+      const names = listed(machine, jobs, revision, false).map((name) => name.slice(jobs.start.length));
+      assert.equal(count, names.filter((name) => !name.includes('/')).length);
+    }
+  });
+  fc.assert(property, { numRuns: 25, seed: 28 });
+});
+
 const jobs = { start: bytes('job/'), end: bytes('job0') };
 const jobOf = (n: number): Uint8Array => bytes(`job/${String(n).padStart(6, '0')}`);
 

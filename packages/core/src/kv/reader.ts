@@ -24,6 +24,9 @@ export const SLICE_COST_MAX = 10_000;
 
 /** Cost of reading one record from the store: 2.4 µs. */
 const RECORD_READ_COST = 8;
+/** Cost of finding a key from the root of the index. */
+const SEEK_COST = 8;
+const SLASH = 0x2f;
 
 /** Reads a shard's state. */
 export class Reader {
@@ -94,6 +97,30 @@ export class Reader {
       if (this.#existsAt(at, subEnd)) correction += 1;
     }
     return { count: index.count(range.start, nextKey ?? range.end) + correction, nextKey };
+  }
+
+  /** Counts the keys without a slash after their first `prefixBytes`. It skips the others, one whole prefix at a time. */
+  countShallow(range: KeyRange, prefixBytes: number, revision: number, costMax: number): CountSlice {
+    const at = this.#readable(revision, SUB_END);
+    const { index, recordReads } = this.#state;
+    const scan = { changedAfter: at, withLive: true, reverse: false };
+    let count = 0;
+    let looked = 0;
+    for (let isThere = index.seek(range.start, scan); isThere && index.isBelow(range.end); ) {
+      if (this.#cost(looked, recordReads) >= costMax) return { count, nextKey: index.copyKey() };
+      const slashAt = index.indexInKey(SLASH, prefixBytes);
+      looked += slashAt < 0 ? 1 : SEEK_COST;
+      if (slashAt < 0) {
+        index.load();
+        if (this.#existsAt(at, SUB_END)) count += 1;
+        isThere = index.next(scan);
+      } else {
+        const afterPrefix = index.copyKey().subarray(0, slashAt + 1);
+        afterPrefix[slashAt] = SLASH + 1;
+        isThere = index.seek(afterPrefix, scan);
+      }
+    }
+    return { count, nextKey: undefined };
   }
 
   pin(revision: number | undefined): Pin {

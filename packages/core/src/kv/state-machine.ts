@@ -312,6 +312,14 @@ export class StateMachine {
   }
 
   /**
+   * Counts the keys in a range that have no slash after their first `prefixBytes`, which all of them must share.
+   * @throws CompactedError, FutureRevisionError, CorruptError
+   */
+  countShallow(range: KeyRange, prefixBytes: number, revision: number, costMax = SLICE_COST_MAX): CountSlice {
+    return this.#reader.countShallow(range, prefixBytes, revision, costMax);
+  }
+
+  /**
    * At most `max` keys and leases whose deadline is at or before `now`, and no further keys once these have
    * `keyBytesMax` bytes. The leader proposes to end them. Empty while `isApplying`.
    * @throws CorruptError

@@ -20,6 +20,11 @@ import { listStreaming } from './streams.js';
 const SLICE_ROWS_MAX = 1000;
 const SLICE_BYTES_MAX = 256 * 1024;
 
+export interface CountRequest extends Untimed<CountOptions> {
+  /** Leaves out the keys that have a slash after `prefix`. */
+  readonly shallow?: boolean;
+}
+
 interface Pinned {
   readonly machine: StateMachine;
   readonly pin: Pin;
@@ -60,11 +65,11 @@ export const listOperations = {
     },
   }),
 
-  count: defineOperation<Untimed<CountOptions>, { readonly count: number; readonly revision: number }>({
+  count: defineOperation<CountRequest, { readonly count: number; readonly revision: number }>({
     name: 'count',
     access: 'read',
     ranges: (options) => [{ access: 'read', ...rangeOf(options) }],
-    check: checkListOptions,
+    check: checkCountRequest,
     merge: mergedCount,
     async run(service, options, timeoutMs) {
       const { machine, pin } = await pinned(service, options, timeoutMs);
@@ -73,7 +78,11 @@ export const listOperations = {
         let range = rangeOf(options);
         let count = 0;
         for (;;) {
-          const slice = reader.now(() => machine.count(range, pin.revision, SLICE_ROWS_MAX));
+          const slice = reader.now(() =>
+            options.shallow === true
+              ? machine.countShallow(range, options.prefix?.length ?? 0, pin.revision)
+              : machine.count(range, pin.revision, SLICE_ROWS_MAX),
+          );
           count += slice.count;
           if (slice.nextKey === undefined) return { count, revision: pin.revision };
           range = { start: slice.nextKey, end: range.end };
@@ -96,6 +105,16 @@ function checkListRequest(request: ListRequest): void {
   const { page, ...options } = request;
   checkListOptions(options);
   for (const most of [page.rows, page.bytes]) checkRevision(most, 'page');
+}
+
+function checkCountRequest(request: CountRequest): void {
+  // Untyped callers can pass null.
+  if (request?.shallow !== true) {
+    checkListOptions(request);
+    return;
+  }
+  const { shallow: _, ...options } = request;
+  checkListOptions(options);
 }
 
 async function* pagesOf(

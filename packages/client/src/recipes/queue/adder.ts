@@ -75,11 +75,17 @@ export class Adder {
     const { kv, clock, random } = this.#deps;
     const order = `${prefix}order/`;
     // The keys of a queue named `QUEUE/order` come before `u`, and the times of five centuries after it.
-    const list = kv.list({ prefix: order, start: `${order}u`, limit: 1, keysOnly: true });
-    const [latest] = await list.toArray();
-    const latestMs = timeOfOrder(nameIn(latest?.keyText() ?? '', order) ?? '');
-    const timeMs = Math.max(latestMs, Math.floor(clock.wallMs?.() ?? clock.nowMs()));
-    return { prefix, timeMs, revision: await list.revision(), chance: random.next() };
+    for (let start = `${order}u`; ; ) {
+      const list = kv.list({ prefix: order, start, limit: 1, keysOnly: true });
+      const key = (await list.toArray())[0]?.keyText() ?? order;
+      const name = nameIn(key, order);
+      if (name !== undefined) {
+        const timeMs = Math.max(timeOfOrder(name), Math.floor(clock.wallMs?.() ?? clock.nowMs()));
+        return { prefix, timeMs, revision: await list.revision(), chance: random.next() };
+      }
+      // Skips a queue such as `QUEUE/order/x`.
+      start = `${key.slice(0, key.indexOf('/', order.length))}0`;
+    }
   }
 
   /** A delayed job is placed at the time when it is due, so that workers don't have to look past it until then. */

@@ -80,8 +80,9 @@ export class FreeJobs {
   async catchUp(): Promise<void> {
     const { kv, clock } = this.#deps;
     if (this.#marked < MARKED_MIN) return this.#startOver();
-    // A watch does not tell when it has reached the present, so write a key that it will report.
-    const { revision } = await kv.set(`${this.#prefix}look`, '', { ttl: 1 });
+    // A watch does not tell when it has reached the present, so write a key that it will report. Without its last slash,
+    // the key of a queue `QUEUE/jobs` would be a job of `QUEUE`.
+    const { revision } = await kv.set(`${this.#prefix}look/now`, '', { ttl: 1 });
     if (revision - this.#revision > REVISIONS_PER_MARKED * this.#marked) return this.#startOver();
     let eventsLeft = EVENTS_PER_MARKED * this.#marked;
     const late = new AbortController();
@@ -149,7 +150,7 @@ export class FreeJobs {
   async #follow(signal: AbortSignal, isEnough: (batch: WatchBatch) => boolean): Promise<void> {
     const { kv, history } = this.#deps;
     if (this.#history !== history()) return this.#startOver();
-    // This range also has the key `look`. Progress keeps the revision ahead of compaction.
+    // This range also has the key `look/now`. Progress keeps the revision ahead of compaction.
     const range = { start: this.#jobs, end: endOf(this.#marks) };
     try {
       for await (const batch of kv.watch({ ...range, fromRevision: this.#revision + 1, progress: true, signal })) {

@@ -234,8 +234,7 @@ export class Holder {
   #holdsOf(jobs: readonly JobKeys[], claim: Claim, revision: number, results: readonly unknown[]): Promise<Hold[]> {
     const { kv, aborts } = this.#deps;
     const rows = new Map((results[0] as TxnRows).rows.map((row) => [row.keyText(), row]));
-    // Between names that were made by hand, there could also be the keys of a queue such as `QUEUE/marks`.
-    const areNeighbours = jobs.every(({ job, order }) => rows.has(job) && order !== undefined);
+    const areNeighbours = jobs.every(({ job }) => rows.has(job));
     const holdOf = async (keys: JobKeys, at: number): Promise<Hold> => {
       const { version: attempt } = results[1 + jobs.length + at] as SetResult;
       const row = rows.get(keys.job) ?? (await kv.get(keys.job, { revision }));
@@ -329,9 +328,10 @@ function runsOf(endings: readonly Ending[]): Ending[][] {
   return runs;
 }
 
-/** Makes the transaction fail if another job has been put between them. */
+/** Makes the transaction fail if there are other keys between theirs: of a later job, or of a queue `QUEUE/tries/X`. */
 function deleteNeighbours(txn: TxnBuilder, jobs: readonly JobKeys[], takenAt: number): void {
   txn.ifAll(spanOf(jobs, 'job'), 'createRevision', '<', takenAt);
+  for (const kind of ['mark', 'tries'] as const) txn.ifAll(spanOf(jobs, kind), 'modRevision', '=', takenAt);
   for (const kind of ['job', 'mark', 'tries'] as const) txn.deleteAll(spanOf(jobs, kind));
 }
 

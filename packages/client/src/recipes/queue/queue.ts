@@ -155,7 +155,7 @@ export class Queue<T = unknown> {
 
   /** Counts the jobs in each state, all at one revision. */
   counts(): Promise<QueueCounts> {
-    return withPrefix(this.#deps, this.#name, (prefix) => countJobs(this.#deps.kv, prefix));
+    return withPrefix(this.#deps, this.#name, (prefix) => countJobs(this.#deps, prefix));
   }
 
   /** Deletes a waiting or delayed job, or a dead letter. False if there is none with this id, or a worker holds it. */

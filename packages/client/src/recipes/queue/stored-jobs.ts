@@ -1,8 +1,6 @@
 /** Calls that count, list and remove the jobs of a queue without taking them. */
-import { toBytes } from '../../base/bytes.js';
 import type { KeyValue } from '../../base/key-value.js';
 import type { DeleteResult } from '../../kv/key-calls.js';
-import type { ListOptions } from '../../kv/list.js';
 import type { RecipeDeps } from '../recipe.js';
 import { DeadLetter } from './job.js';
 import { keysOf, nameIn, pointerOf } from './job-keys.js';
@@ -22,16 +20,11 @@ export interface QueueCounts {
 
 type Kv = RecipeDeps['kv'];
 
-/** The names of jobs that are due from 2019 to 2059. The servers count these; other keys must be listed. */
-const USUAL_NAMES = { start: '0k', end: '0{' };
-const PAGE_ROWS = 250;
-const SLASH = 0x2f;
-
-export async function countJobs(kv: Kv, prefix: string): Promise<QueueCounts> {
+export async function countJobs({ kv, countShallow }: RecipeDeps, prefix: string): Promise<QueueCounts> {
   const any = kv.list({ prefix, limit: 1, keysOnly: true });
   await any.toArray();
   const revision = await any.revision();
-  const count = (kind: string): Promise<number> => countNames(kv, `${prefix}${kind}/`, revision);
+  const count = (kind: string): Promise<number> => countShallow({ prefix: `${prefix}${kind}/`, revision });
   const [jobs, marks, active, dead, oversized] = await Promise.all([
     count('jobs'),
     count('marks'),
@@ -43,29 +36,6 @@ export async function countJobs(kv: Kv, prefix: string): Promise<QueueCounts> {
   const marked = Math.min(jobs, marks);
   const held = Math.min(marked, active);
   return { waiting: jobs - marked, delayed: Math.max(0, marked - held - oversized), active: held, dead };
-}
-
-/** Counts the keys with a prefix, except those with a further slash: they belong to a queue with a longer name. */
-async function countNames(kv: Kv, prefix: string, revision: number): Promise<number> {
-  const [start, end] = [`${prefix}${USUAL_NAMES.start}`, `${prefix}${USUAL_NAMES.end}`];
-  const [all, usual] = await Promise.all([kv.count({ prefix, revision }), kv.count({ start, end, revision })]);
-  if (all === usual) return all;
-  const others = [{ end: start }, { start: end }].map((range) => listNames(kv, { prefix, revision, ...range }));
-  return (await Promise.all(others)).reduce((sum, count) => sum + count, usual);
-}
-
-/** The same count by listing. It reads at most one page of each other queue. */
-async function listNames(kv: Kv, options: ListOptions & { readonly prefix: string }): Promise<number> {
-  const nameAt = toBytes('name', options.prefix).length;
-  let count = 0;
-  for (let { start } = options; ; ) {
-    const rows = await kv.list({ ...options, start, limit: PAGE_ROWS, keysOnly: true }).toArray();
-    count += rows.filter(({ key }) => !key.includes(SLASH, nameAt)).length;
-    const last = rows[PAGE_ROWS - 1]?.key;
-    if (last === undefined) return count;
-    const slashAt = last.indexOf(SLASH, nameAt);
-    start = Uint8Array.from(slashAt < 0 ? [...last, 0] : [...last.subarray(0, slashAt), SLASH + 1]);
-  }
 }
 
 /** Each `active` key names the jobs that a worker took together. It still holds those whose mark has that key's name. */

@@ -257,6 +257,11 @@ export interface CountRequest {
   readonly prefix: Uint8Array;
   readonly start: Uint8Array;
   readonly end: Uint8Array;
+  /**
+   * Only in this message: leaves out the keys that have a "/" after `prefix`. The server then has to look at each key
+   * that it counts.
+   */
+  readonly shallow: boolean;
 }
 
 const emptyCountRequest: CountRequest = {
@@ -267,6 +272,7 @@ const emptyCountRequest: CountRequest = {
   prefix: EMPTY_BYTES,
   start: EMPTY_BYTES,
   end: EMPTY_BYTES,
+  shallow: false,
 };
 
 export function encodeCountRequest(message: Init<CountRequest>): Uint8Array {
@@ -275,6 +281,7 @@ export function encodeCountRequest(message: Init<CountRequest>): Uint8Array {
 
 /** Writes the fields in descending order, as ProtoWriter requires. */
 export function writeCountRequest(writer: ProtoWriter, message: Init<CountRequest>): void {
+  if (message.shallow) writer.bool(160, message.shallow);
   if (message.end?.length) writer.bytes(74, message.end);
   if (message.start?.length) writer.bytes(66, message.start);
   if (message.prefix?.length) writer.bytes(58, message.prefix);
@@ -296,6 +303,7 @@ export function readCountRequest(reader: ProtoReader, base: CountRequest = empty
   let prefix = base.prefix;
   let start = base.start;
   let end = base.end;
+  let shallow = base.shallow;
   while (reader.at < reader.end) {
     const tag = reader.tag();
     switch (tag) {
@@ -306,10 +314,11 @@ export function readCountRequest(reader: ProtoReader, base: CountRequest = empty
       case 58: prefix = reader.bytes(); break;
       case 66: start = reader.bytes(); break;
       case 74: end = reader.bytes(); break;
+      case 160: shallow = reader.bool(); break;
       default: reader.skip(tag);
     }
   }
-  return { keyspace, consistency, maxStalenessMs, revision, prefix, start, end };
+  return { keyspace, consistency, maxStalenessMs, revision, prefix, start, end, shallow };
 }
 
 export interface CountResponse {

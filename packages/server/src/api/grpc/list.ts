@@ -44,7 +44,8 @@ export function listHeaders({ reverse }: ListOptions, revision: number, cursor?:
 }
 
 export function countKeys(request: CountRequest, call: MethodCall): Promise<CountResponse> {
-  return call.execute(operations.count, request.keyspace, countOptions(request));
+  const options = countOptions(request);
+  return call.execute(operations.count, request.keyspace, request.shallow ? { ...options, shallow: true } : options);
 }
 
 export function listOptions(request: ListRequest): ListOptions {
@@ -54,7 +55,7 @@ export function listOptions(request: ListRequest): ListOptions {
 }
 
 /** Byte fields of the request are copied. */
-function countOptions(request: CountRequest): CountOptions {
+function countOptions(request: CountRequest | ListRequest): CountOptions {
   const options = readOptions(request);
   // Empty fields are left out.
   checkBound(request.start, 'start');
