@@ -12,6 +12,8 @@ export interface Tap {
   bytes: number;
   /** Added to the wall clock. A step forward looks like a suspended machine. */
   aheadMs: number;
+  /** Runs before a call is sent. */
+  onRequest: (method: string) => unknown;
   /** Runs after the node has answered a call. If it throws, the client gets that instead of the answer. */
   onAnswer: (method: string) => unknown;
 }
@@ -29,6 +31,7 @@ export function tappedClient(address: string): Tap {
     return {
       async unary(path, request, attempt) {
         const method = begin(path);
+        await tap.onRequest(method);
         const answer = await channel.unary(path, request, attempt);
         tap.bytes += answer.length;
         await tap.onAnswer(method);
@@ -44,7 +47,13 @@ export function tappedClient(address: string): Tap {
       close: () => channel.close(),
     };
   };
-  const tap: Omit<Tap, 'client'> = { calls: [], bytes: 0, aheadMs: 0, onAnswer: () => undefined };
+  const tap: Omit<Tap, 'client'> = {
+    calls: [],
+    bytes: 0,
+    aheadMs: 0,
+    onRequest: () => undefined,
+    onAnswer: () => undefined,
+  };
   const deps = { clock: { ...clock, wallMs: () => Date.now() + tap.aheadMs }, random, connections: { open } };
   return Object.assign(tap, { client: createClient(address, {}, deps) });
 }

@@ -1,21 +1,22 @@
 /** Lets many jobs share a round trip. */
 import { requestBytesMax, txnOperationsMax } from '@kvorum/protocol';
 
-/** Runs one batch at a time. What arrives meanwhile is the next batch, so more load makes batches larger. */
+/** Runs only so many batches at a time. What arrives meanwhile is the next batch, so more load makes batches larger. */
 export class Batcher<Item> {
   readonly #run: (items: readonly Item[]) => Promise<void>;
+  readonly #runningMax: number;
   #waiting: Item[] = [];
-  #isRunning = false;
+  #running = 0;
 
   /** @param run must not reject */
-  constructor(run: (items: readonly Item[]) => Promise<void>) {
+  constructor(run: (items: readonly Item[]) => Promise<void>, runningMax = 1) {
     this.#run = run;
+    this.#runningMax = runningMax;
   }
 
   push(item: Item): void {
-    this.#waiting.push(item);
-    if (this.#isRunning) return;
-    this.#isRunning = true;
+    if (this.#waiting.push(item) > 1 || this.#running === this.#runningMax) return;
+    this.#running += 1;
     void Promise.resolve().then(() => this.#runAll());
   }
 
@@ -25,7 +26,7 @@ export class Batcher<Item> {
       this.#waiting = [];
       await this.#run(items);
     }
-    this.#isRunning = false;
+    this.#running -= 1;
   }
 }
 

@@ -59,7 +59,7 @@ export class FreeJobs {
   async first(count: number): Promise<string[]> {
     for (;;) {
       if (this.#history !== this.#deps.history()) this.#startOver();
-      const names = this.#known(count);
+      const names = this.known(count);
       if (names.length > 0 || this.#cursor === 'end') return names;
       await this.#listPage(count).catch((error: unknown) => this.#failed(error));
     }
@@ -100,10 +100,11 @@ export class FreeJobs {
 
   /** Call it after `first` has found nothing. Resolves when that may have changed, or when the signal aborts. */
   untilFree(signal: AbortSignal): Promise<void> {
-    return this.#follow(signal, () => this.#cursor !== 'end' || this.#known(1).length > 0);
+    return this.#follow(signal, () => this.#cursor !== 'end' || this.known(1).length > 0);
   }
 
-  #known(count: number): string[] {
+  /** Like {@link FreeJobs.first}, but only those that are known without a call. */
+  known(count: number): string[] {
     const names: string[] = [];
     for (const name of this.#free) if (!this.#isExcluded(name) && names.push(name) === count) break;
     return names;

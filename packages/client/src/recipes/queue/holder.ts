@@ -23,7 +23,7 @@ export interface Change {
   readonly deletesJob?: boolean;
 }
 
-interface SharedLease {
+export interface SharedLease {
   readonly lease: Lease;
   /** Of the queue's keys. The lease has their slot. */
   readonly prefix: string;
@@ -43,6 +43,14 @@ interface Claim {
   open: number;
 }
 
+/** A transaction that is taking jobs. */
+export interface Take {
+  readonly jobs: readonly JobKeys[];
+  readonly claim: Claim;
+  /** All jobs or none. `unavailable` has jobs that are known not to be free now, whoever has them. */
+  readonly outcome: Promise<{ readonly holds: Hold[]; readonly unavailable: JobKeys[] }>;
+}
+
 interface Ending {
   readonly hold: Hold;
   readonly change: Change;
@@ -57,7 +65,7 @@ interface Ending {
 type State = 'marked' | 'neighbours' | 'untouched';
 
 /** From this number on, jobs that follow each other are compared and deleted as a range. */
-const RUN_JOBS_MIN = 8;
+export const RUN_JOBS_MIN = 8;
 /** Each job of a range may need two operations of its own, for its id and its `order` key. */
 const RUN_JOBS_MAX = 60;
 /** After a transaction has lost jobs to another worker, this many also ask which ones. Asking always is too slow. */
@@ -123,7 +131,8 @@ export class Holder {
   readonly #deps: RecipeDeps;
   readonly #timeoutMs: number;
   readonly #isTaking: () => boolean;
-  readonly #endings = new Batcher<Ending>((endings) => this.#endAll(endings));
+  /** Two at a time, like takes: otherwise one half of a worker would wait a round trip for the other. */
+  readonly #endings = new Batcher<Ending>((endings) => this.#endAll(endings), 2);
   /** The lease for the next jobs. */
   #current: SharedLease | undefined = undefined;
   #claims = 0;
@@ -144,21 +153,31 @@ export class Holder {
     return this.#current;
   }
 
+  /** Whether a take with this lease will probably succeed, so that another one can follow before its answer. */
+  expectsSuccess(shared: SharedLease): boolean {
+    return shared === this.#current && !shared.lease.signal.aborted && this.#claims >= this.#contendedUntil;
+  }
+
   /**
-   * Takes as many of the first jobs as fit into a transaction, or none if any of those is marked or gone. `unavailable`
-   * has jobs that are known not to be free now, whoever has them.
+   * Takes as many of the first jobs as fit into a transaction, or none if any of those is marked or gone.
+   * @param earlier an unanswered take of earlier jobs. Unless that has succeeded, this one fails, and so can't overtake.
    */
-  async take(wanted: readonly JobKeys[], shared: SharedLease): Promise<{ holds: Hold[]; unavailable: JobKeys[] }> {
+  take(wanted: readonly JobKeys[], shared: SharedLease, earlier?: Take): Take {
     const [jobs = []] = chunksOf(wanted, ({ job }) => ({ operations: 2, characters: 10 * job.length }), 2);
     this.#claims += 1;
     const token = `${shared.lease.id}.${this.#claims}`;
     const key = `${shared.prefix}active/${token}`;
     const claim = { shared, token, key, history: this.#deps.history(), open: jobs.length };
+    return { jobs, claim, outcome: this.#take(jobs, claim, earlier?.claim) };
+  }
+
+  async #take(jobs: readonly JobKeys[], claim: Claim, earlier: Claim | undefined): Take['outcome'] {
+    const { shared } = claim;
     const isContended = this.#claims <= this.#contendedUntil;
     let holds: Hold[] = [];
     shared.jobs += jobs.length;
     try {
-      const { succeeded, results, revision } = await this.#taking(jobs, claim, isContended).commit();
+      const { succeeded, results, revision } = await this.#taking(jobs, claim, earlier, isContended).commit();
       if (succeeded) holds = await this.#holdsOf(jobs, claim, revision, results);
       else this.#contendedUntil = this.#claims + CONTENDED_CLAIMS;
       return { holds, unavailable: jobs.filter((_, at) => succeeded || (isContended && isUnavailable(results, at))) };
@@ -215,8 +234,14 @@ export class Holder {
   }
 
   /** The results of success are the values, the marks and the tries. Those of failure are two for each job. */
-  #taking(jobs: readonly JobKeys[], { shared: { lease }, token, key }: Claim, isContended: boolean): Txn {
+  #taking(
+    jobs: readonly JobKeys[],
+    { shared: { lease }, token, key }: Claim,
+    earlier: Claim | undefined,
+    isContended: boolean,
+  ): Txn {
     const txn = this.#txn();
+    if (earlier !== undefined) txn.if(earlier.key, 'version', '>', 0);
     // Usually the jobs are neighbours. Values that this list leaves out are read afterwards.
     txn.list({ start: jobs[0]?.job, end: `${jobs.at(-1)?.job}\0`, limit: jobs.length });
     // One comparison is faster than many, but also fails for a marked job in between.

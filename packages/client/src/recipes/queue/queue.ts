@@ -130,7 +130,8 @@ export class Queue<T = unknown> {
     checkOptions(options, takeNames);
     const { wait, signal } = options;
     const waitMs = wait === undefined ? Number.POSITIVE_INFINITY : durationMs('wait', wait, 0);
-    return (await this.#take({ endMs: this.#deps.clock.nowMs() + waitMs, signal, isWorker: false }))?.job;
+    const endMs = this.#deps.clock.nowMs() + waitMs;
+    return (await this.#take({ endMs, signal, isWorker: false, concurrency: 1 }))?.job;
   }
 
   /**
@@ -149,7 +150,7 @@ export class Queue<T = unknown> {
       // An error in the listener must not end the work.
       void Promise.resolve().then(() => onError(error, job));
     };
-    const worker = { run, report, wish: { endMs: Number.POSITIVE_INFINITY, signal, isWorker: true } };
+    const worker = { run, report, wish: { endMs: Number.POSITIVE_INFINITY, signal, isWorker: true, concurrency } };
     await Promise.all(Array.from({ length: checkCount('concurrency', concurrency) }, () => this.#loop(worker)));
   }
 

@@ -1,12 +1,15 @@
 /**
  * Hands jobs to all callers of one client that wait for them, in order of arrival. One loop does this for all of them,
  * so they share its round trips, its watch and its lease. It takes no job that nobody is waiting for.
+ *
+ * A worker with a high concurrency is served in two halves, each with its own transaction, so that the server can work on one half while
+ * this program works on the other.
  */
 import { ClientError } from '../../base/errors.js';
 import type { History } from '../../servers/history.js';
 import { needsNewKeys, needsNewRead, type RecipeDeps } from '../recipe.js';
 import { FreeJobs } from './free-jobs.js';
-import { type Hold, Holder } from './holder.js';
+import { type Hold, Holder, RUN_JOBS_MIN, type SharedLease, type Take } from './holder.js';
 import { keysOf } from './job-keys.js';
 import { queuePrefix } from './queue-prefix.js';
 
@@ -16,6 +19,8 @@ export interface Wish {
   readonly signal: AbortSignal | undefined;
   /** True for `work`, which must call {@link Taker.stoppedWorking}, and can do with slightly old knowledge. */
   readonly isWorker: boolean;
+  /** How many callers come and go together with this one, including itself. */
+  readonly concurrency: number;
 }
 
 interface Waiter extends Omit<Wish, 'endMs'> {
@@ -27,6 +32,14 @@ interface Waiter extends Omit<Wish, 'endMs'> {
   readonly cleanUps: (() => void)[];
   readonly resolve: (hold: Hold | undefined) => void;
   readonly reject: (error: unknown) => void;
+}
+
+/** A take whose jobs go to certain waiters. */
+interface Serving {
+  readonly take: Take;
+  /** Settles when the waiters have their jobs, or know that they get none. */
+  readonly done: Promise<void>;
+  isDone: boolean;
 }
 
 /** The most jobs that one transaction can take. */
@@ -56,6 +69,8 @@ export class Taker {
   #isRunning = false;
   /** Ends the loop's wait for a free job. */
   #sleep: AbortController | undefined = undefined;
+  /** Ends the loop's wait for more callers. */
+  #wake: (() => void) | undefined = undefined;
   /** Catch-ups are numbered: the last that has begun, and the one that the latest waiter needs. */
   #catchUp = 0;
   #catchUpNeeded = 0;
@@ -71,17 +86,27 @@ export class Taker {
   }
 
   /** Resolves with undefined if the servers have no free job at the deadline. */
-  take({ endMs, signal, isWorker }: Wish): Promise<Hold | undefined> {
+  take({ endMs, signal, isWorker, concurrency }: Wish): Promise<Hold | undefined> {
     const { clock, aborts } = this.#deps;
     if (signal?.aborted === true) return Promise.reject(cancelled(signal));
     return new Promise((resolve, reject) => {
-      const waiter: Waiter = { signal, isWorker, catchUp: 0, isServed: false, cleanUps: [], resolve, reject };
+      const waiter: Waiter = {
+        signal,
+        isWorker,
+        concurrency,
+        catchUp: 0,
+        isServed: false,
+        cleanUps: [],
+        resolve,
+        reject,
+      };
       this.#waiters.add(waiter);
       if (signal !== undefined) waiter.cleanUps.push(aborts.listen(signal, () => this.#cancel(waiter, signal)));
       if (!isWorker) this.#askForCatchUp(waiter);
       const leftMs = endMs - clock.nowMs();
       if (leftMs <= 0) this.#timeIsOver(waiter);
       else if (Number.isFinite(leftMs)) this.#later(waiter, leftMs, () => this.#timeIsOver(waiter));
+      this.#wake?.();
       if (this.#isRunning) return;
       this.#isRunning = true;
       // Callers that arrive in the same turn share the first round.
@@ -182,8 +207,7 @@ export class Taker {
       this.#prefix = prefix;
       this.#free = this.#newFreeJobs();
     }
-    const isOld = clock.nowMs() - this.#caughtUpMs > CATCH_UP_MS || this.#losses >= LOSSES_MAX;
-    if (isOld || this.#catchUpNeeded > this.#catchUp) {
+    if (this.#needsCatchUp()) {
       this.#catchUp += 1;
       await this.#free.catchUp();
       this.#caughtUpMs = clock.nowMs();
@@ -204,19 +228,83 @@ export class Taker {
     this.#caughtUpMs = clock.nowMs();
   }
 
+  #needsCatchUp(): boolean {
+    const isOld = this.#deps.clock.nowMs() - this.#caughtUpMs > CATCH_UP_MS || this.#losses >= LOSSES_MAX;
+    return isOld || this.#catchUpNeeded > this.#catchUp;
+  }
+
+  /** Keeps up to two takes in flight. None is left at its end, so lists and watches never race with them. */
   async #serve(): Promise<void> {
-    const lease = await this.holder.lease(this.#prefix);
-    const names = await this.#free.first(ROUND_JOBS_MAX);
+    const { holder } = this;
+    const lease = await holder.lease(this.#prefix);
+    await this.#free.first(ROUND_JOBS_MAX);
+    const half = Math.ceil((this.#unserved(1)[0]?.concurrency ?? 0) / 2);
+    const canOverlap = holder.expectsSuccess(lease);
+    const size = canOverlap && half >= RUN_JOBS_MIN ? Math.min(half, ROUND_JOBS_MAX) : ROUND_JOBS_MAX;
+    let earlier = this.#send(lease, size);
+    let later = canOverlap && earlier !== undefined ? this.#send(lease, size, earlier) : undefined;
+    try {
+      while (earlier !== undefined) {
+        later ??= await this.#sendWhenFull(lease, size, earlier);
+        await earlier.done;
+        [earlier, later] = [later, undefined];
+      }
+    } finally {
+      // After an error, the first one is reported.
+      await Promise.allSettled([later?.done]);
+    }
+  }
+
+  /** Sends the next take as soon as `size` callers wait. Undefined if `earlier` is done first, or none should follow. */
+  async #sendWhenFull(lease: SharedLease, size: number, earlier: Serving): Promise<Serving | undefined> {
+    while (!earlier.isDone && !this.#needsCatchUp() && this.holder.expectsSuccess(lease)) {
+      if (this.#unserved(size).length === size) return this.#send(lease, size, earlier);
+      await new Promise<void>((resolve) => {
+        this.#wake = resolve;
+      });
+      this.#wake = undefined;
+    }
+    return undefined;
+  }
+
+  /** The first waiters that a new take can serve. */
+  #unserved(countMax: number): Waiter[] {
     const waiters: Waiter[] = [];
     for (const waiter of this.#waiters) {
-      if (waiters.length === names.length || waiter.catchUp > this.#catchUp) break;
-      waiter.isServed = true;
-      waiters.push(waiter);
+      if (waiters.length === countMax || waiter.catchUp > this.#catchUp) break;
+      if (!waiter.isServed) waiters.push(waiter);
     }
-    if (waiters.length === 0) return;
+    return waiters;
+  }
+
+  /** Takes the first known jobs that `earlier` is not taking. Undefined if there are no such jobs, or no waiters. */
+  #send(lease: SharedLease, countMax: number, earlier?: Serving): Serving | undefined {
+    const unserved = this.#unserved(countMax);
+    const taking = new Set(earlier?.take.jobs.map(({ name }) => name));
+    const names = unserved.length === 0 ? [] : this.#free.known(taking.size + unserved.length);
+    const wanted = names.filter((name) => !taking.has(name)).slice(0, unserved.length);
+    if (wanted.length === 0) return undefined;
+    const take = this.holder.take(
+      wanted.map((name) => keysOf(this.#prefix, name)),
+      lease,
+      earlier?.take,
+    );
+    const waiters = unserved.slice(0, take.jobs.length);
+    for (const waiter of waiters) waiter.isServed = true;
+    const serving = { take, done: this.#handOut(take, waiters, earlier?.done), isDone: false };
+    const end = (): void => {
+      serving.isDone = true;
+      this.#wake?.();
+    };
+    serving.done.then(end, end);
+    return serving;
+  }
+
+  /** Waits for the earlier take, whose answer may come later, so that the jobs start in order. */
+  async #handOut(take: Take, waiters: readonly Waiter[], earlier: Promise<void> | undefined): Promise<void> {
     try {
-      const wanted = names.slice(0, waiters.length).map((name) => keysOf(this.#prefix, name));
-      const { holds, unavailable } = await this.holder.take(wanted, lease);
+      if (earlier !== undefined) await Promise.allSettled([earlier, take.outcome]);
+      const { holds, unavailable } = await take.outcome;
       for (const { name } of unavailable) this.#free.drop(name);
       this.#losses = holds.length === 0 ? this.#losses + 1 : 0;
       for (const [at, hold] of holds.entries()) this.#hand(hold, waiters[at]);
