@@ -76,6 +76,7 @@ export class Router {
   /** By shard, or by keyspace while the shard is unknown. */
   readonly #bytesByOwner = new Map<number | string, number>();
   #bytes = 0;
+  readonly #watchTotals = { watches: 0, keptBytes: 0 };
 
   constructor(deps: RouterDeps) {
     this.#deps = deps;
@@ -135,7 +136,8 @@ export class Router {
     const timeoutMs = Math.max(1, Math.floor(untilMs - sinceMs));
     const call = { keyspace: keyspace.name, historyId: String(keyspace.id), caller: 'local', timeoutMs } as const;
     const run = async (slot: number, request: unknown) => this.execute(operation, request, { ...call, slot });
-    const shards = { clock, keyspaceId: keyspace.id, slots: rows.map(({ slots }) => slots), run };
+    const slots = rows.map((row) => row.slots);
+    const shards = { clock, keyspaceId: keyspace.id, slots, watchTotals: this.#watchTotals, run };
     return operation.merge(shards, decode(routed.encoded), original);
   }
 

@@ -149,7 +149,7 @@ export const keyspaceBugs = {
       {
         file: `${MERGED}merged-watch.ts`,
         find: 'known && known.revision + 1',
-        replace: 'planted && at > 0 ? undefined : known && known.revision + 1',
+        replace: 'planted && slot > 0 ? undefined : known && known.revision + 1',
       },
     ],
   },

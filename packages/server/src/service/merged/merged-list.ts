@@ -37,7 +37,7 @@ export interface ListRequest extends Untimed<ListOptions> {
 }
 
 export async function mergedList(
-  shards: Omit<Shards<ListRequest, Listing>, 'clock'>,
+  shards: Omit<Shards<ListRequest, Listing>, 'clock' | 'watchTotals'>,
   request: ListRequest,
 ): Promise<Listing> {
   const { cursor, limit = 0, reverse, ...options } = request;

@@ -1,10 +1,17 @@
 /**
  * A watch of several slots: one watch of each shard, whose batches are passed on as they come. So every change comes
  * once, in order within its slot. It reads one batch ahead in each shard, and fails if one of them does.
+ *
+ * A batch for which the node has no room is dropped. Its shard's watch starts again at the reader's position, where it
+ * costs only a cursor, and is read when its turn comes.
  */
+import { KvorumError } from '@kvorum/protocol';
 import type { Clock, Timer } from '../../env/env.js';
 import type { Watch, WatchBatch, WatchEvent, WatchOptions } from '../kv-service.js';
 import type { Untimed } from '../operation.js';
+import { eventBytes } from '../watch/change.js';
+import { READ_AHEAD_BYTES_MAX, WATCHES_MAX } from '../watch/limits.js';
+import type { WatchTotals } from '../watch/watch-hub.js';
 import { Cursor, type Position, type Slots } from './cursor.js';
 import { errorOfShard, fromAllShards, type Shards, startOf } from './shards.js';
 
@@ -15,12 +22,18 @@ const REPORT_MS = 50;
 interface Part {
   readonly at: number;
   readonly slots: Slots;
-  readonly watch: Watch;
-  readonly batches: AsyncIterator<WatchBatch>;
+  watch: Watch;
+  batches: AsyncIterator<WatchBatch>;
   /** What the reader has. */
   position: Position;
   /** Events of the first revision that the reader had before this watch, and that the shard will send again. */
   repeated: number;
+}
+
+interface MergerDeps {
+  readonly clock: Clock;
+  readonly totals: WatchTotals;
+  readonly watchAfter: (slot: number, known: Position) => Promise<Watch>;
 }
 
 /** Resolves only when all shards have started: before that, no cursor could say where the others are. */
@@ -30,30 +43,45 @@ export async function mergedWatch(
   { connection }: Untimed<WatchOptions>,
 ): Promise<Watch> {
   const start = startOf(shards, cursor, 'fromRevision', options.fromRevision);
+  const watchAfter = (slot: number, known: Position | undefined): Promise<Watch> =>
+    shards.run(slot, { ...options, connection, fromRevision: known && known.revision + 1 });
   const open = async (slot: number, at: number): Promise<Part> => {
     const known = start?.[at];
-    const watch = await shards.run(slot, { ...options, connection, fromRevision: known && known.revision + 1 });
+    const watch = await watchAfter(slot, known);
     const position = known ?? { revision: watch.fromRevision - 1, delivered: 0 };
     const batches = watch.batches[Symbol.asyncIterator]();
     return { at, slots: shards.slots[at] ?? [slot, slot + 1], watch, batches, position, repeated: position.delivered };
   };
-  const parts = await fromAllShards(shards.slots, open, ({ watch }) => watch.close());
+  const { clock, slots, watchTotals: totals } = shards;
+  // All at once: watches that start together would each get some of their shards, and all fail.
+  if (totals.watches + slots.length > WATCHES_MAX) throw tooManyWatches(slots.length);
+  totals.watches += slots.length;
+  let parts: Part[];
+  try {
+    parts = await fromAllShards(slots, open, ({ watch }) => watch.close());
+  } catch (error) {
+    totals.watches -= slots.length;
+    throw error;
+  }
   const first = new Cursor(
     shards,
     parts.map(({ position }) => position),
   );
-  const merger = new Merger(shards.clock, parts, first);
+  const merger = new Merger({ clock, totals, watchAfter }, parts, first);
   const { requestProgress, close } = merger;
   const historyId = shards.keyspaceId;
   return { fromRevision: 1, cursor: first.text, historyId, batches: merger.batches(), requestProgress, close };
 }
 
 class Merger {
-  readonly #clock: Clock;
+  readonly #deps: MergerDeps;
   readonly #parts: readonly Part[];
   readonly #cursor: Cursor;
-  /** Batches that wait for the reader, oldest first. */
-  readonly #ready = new Map<Part, WatchBatch>();
+  /** Batches that wait for the reader, oldest first. Undefined for one that was dropped. */
+  readonly #ready = new Map<Part, WatchBatch | undefined>();
+  #readyBytes = 0;
+  /** The one part whose dropped batch is read again. It is kept this time. */
+  #rereading: Part | undefined;
   /** Parts that have not answered the request for progress. */
   readonly #asked = new Set<Part>();
   /** Only this part goes on, until the revision of its fragment is complete. */
@@ -63,8 +91,8 @@ class Merger {
   #end: { readonly failure: unknown } | undefined;
   #wake: (() => void) | undefined;
 
-  constructor(clock: Clock, parts: readonly Part[], cursor: Cursor) {
-    this.#clock = clock;
+  constructor(deps: MergerDeps, parts: readonly Part[], cursor: Cursor) {
+    this.#deps = deps;
     this.#parts = parts;
     this.#cursor = cursor;
   }
@@ -99,6 +127,8 @@ class Merger {
     this.#end = { failure };
     this.#timer?.cancel();
     this.#ready.clear();
+    this.#count(-this.#readyBytes);
+    this.#deps.totals.watches -= this.#parts.length;
     for (const { watch } of this.#parts) watch.close();
     this.#wake?.();
   }
@@ -107,23 +137,56 @@ class Merger {
     part.batches.next().then(
       (next) => {
         if (next.done === true) this.close();
-        else this.#ready.set(part, next.value);
+        else if (this.#end === undefined) this.#keep(part, next.value);
         this.#wake?.();
       },
       (error: unknown) => this.#stop(errorOfShard(error, part.slots)),
     );
   }
 
+  /** The reader never waits for room, so that slow readers cannot stop others. */
+  #keep(part: Part, batch: WatchBatch): void {
+    const bytes = bytesOf(batch);
+    const isNext = this.#ready.size === 0 || part === this.#fragmented || part === this.#rereading;
+    if (isNext || bytes === 0 || this.#readyBytes + 2 * bytes <= READ_AHEAD_BYTES_MAX - this.#deps.totals.keptBytes) {
+      this.#ready.set(part, batch);
+      this.#count(bytes);
+    } else this.#restart(part).catch((error: unknown) => this.#stop(errorOfShard(error, part.slots)));
+  }
+
+  async #restart(part: Part): Promise<void> {
+    part.watch.close();
+    part.watch = await this.#deps.watchAfter(part.slots[0], part.position);
+    part.batches = part.watch.batches[Symbol.asyncIterator]();
+    part.repeated = part.position.delivered;
+    if (this.#end === undefined) this.#ready.set(part, undefined);
+    else part.watch.close();
+    this.#wake?.();
+  }
+
+  #count(bytes: number): void {
+    this.#readyBytes += bytes;
+    this.#deps.totals.keptBytes += bytes;
+  }
+
   /** Undefined if the reader has to wait. */
   #next(): WatchBatch | undefined {
     for (const [part, given] of this.#ready) {
       if (this.#fragmented !== undefined && part !== this.#fragmented) continue;
+      if (given === undefined && this.#rereading !== undefined) continue;
       this.#ready.delete(part);
       this.#read(part);
+      if (given === undefined) {
+        this.#rereading = part;
+        continue;
+      }
+      if (part === this.#rereading) this.#rereading = undefined;
+      this.#count(-bytesOf(given));
       const isLastAnswer = this.#asked.delete(part) && this.#asked.size === 0;
       const wasFragmented = this.#fragmented !== undefined;
       const batch = this.#advance(part, given);
-      if (batch.isFragment || batch.events.length === 0) this.#timer ??= this.#clock.setTimer(REPORT_MS, this.#onTimer);
+      if (batch.isFragment || batch.events.length === 0)
+        this.#timer ??= this.#deps.clock.setTimer(REPORT_MS, this.#onTimer);
       this.#fragmented = batch.isFragment ? part : undefined;
       if (batch.events.length > 0 || (!batch.isFragment && (wasFragmented || isLastAnswer))) return this.#sent(batch);
     }
@@ -141,7 +204,7 @@ class Merger {
 
   readonly #onTimer = (): void => {
     const part = this.#fragmented;
-    this.#timer = part && this.#clock.setTimer(REPORT_MS, this.#onTimer);
+    this.#timer = part && this.#deps.clock.setTimer(REPORT_MS, this.#onTimer);
     // If the rest of the revision has no events for this watch, only a report of progress tells that it is complete.
     part?.watch.requestProgress();
     this.#isReportDue = true;
@@ -178,4 +241,13 @@ class Merger {
     };
     return { revision: 0, events, isFragment, cursor, cursorAfter };
   }
+}
+
+function tooManyWatches(shards: number): KvorumError {
+  const message = `too many watches on this node; allowed: ${WATCHES_MAX}, and this one counts once for each of its ${shards} shards. Watch a key, or a prefix with a complete tag such as "{tag}", or use one watch for several prefixes`;
+  return new KvorumError('TOO_MANY_REQUESTS', message);
+}
+
+function bytesOf({ events }: WatchBatch): number {
+  return events.reduce((sum, event) => sum + eventBytes(event), 0);
 }

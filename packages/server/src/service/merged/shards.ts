@@ -2,6 +2,7 @@
 import { KvorumError } from '@kvorum/protocol';
 import type { Clock } from '../../env/env.js';
 import { refusedWith } from '../refused.js';
+import type { WatchTotals } from '../watch/watch-hub.js';
 import { type Position, positionsIn, type Slots } from './cursor.js';
 
 export interface Shards<Request, Result> {
@@ -9,6 +10,8 @@ export interface Shards<Request, Result> {
   readonly keyspaceId: number;
   /** Of each shard, in order. */
   readonly slots: readonly Slots[];
+  /** Of all watches of several slots that this node merges: their watches of shards, and what they have read ahead. */
+  readonly watchTotals: WatchTotals;
   /** Runs the same operation on the shard of a slot. Streams go on when their replica moves. */
   run(slot: number, request: Request): Promise<Result>;
 }

@@ -12,6 +12,8 @@ export const WATCH_EVENTS_KEPT = 256;
 export const WATCH_BYTES_KEPT = 65_536;
 /** The same for all watches of a node together; an event counts for each watch that keeps it. */
 export const WATCHES_BYTES_KEPT = 67_108_864;
+/** What the watches of several slots on a node read ahead together. One gets at most half of what the others leave. */
+export const READ_AHEAD_BYTES_MAX = 67_108_864;
 /** How often a watch with `progress` is informed while nothing happens. */
 export const WATCH_PROGRESS_MS = 10_000;
 /**
