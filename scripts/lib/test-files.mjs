@@ -33,8 +33,8 @@ export const LONG = [
   /^packages\/server\/src\/(backup\/|storage\/backup-format\.)/,
   // Keyspaces in the client, in the commands and in the node of `kvorum/testing`.
   /^packages\/(client\/src\/keyspaces|cli\/src\/commands\/keyspace-flag|server\/src\/embedded\/(keyspaces|sharded))\./,
-  // Recipes, adapters and commands in a sharded keyspace.
-  /^packages\/(client\/src\/(recipes|adapters)|cli\/src\/commands)\/sharded\./,
+  // Recipes, adapters, watches and commands in a sharded keyspace.
+  /^packages\/(client\/src\/(recipes|adapters|watch)|cli\/src\/commands)\/sharded\./,
   // The demo and the command as processes.
   /^packages\/cli\/src\/(backup\/|recovery\/|lock\/locked-command\.|demo\/demo\.|main\.)/,
   /^scripts\/start\./,

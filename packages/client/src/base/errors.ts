@@ -16,6 +16,8 @@ export interface ClientErrorDetails {
   readonly revision?: number | undefined;
   /** COMPACTED: the oldest revision that can still be read. */
   readonly compactRevision?: number | undefined;
+  /** In a `json.watch` of several slots: where to go on after a value that is not JSON. */
+  readonly cursor?: string | undefined;
   /** The name of the invalid argument or option. */
   readonly field?: string | undefined;
   /** The address of the server that answered last. */
@@ -32,6 +34,7 @@ export class ClientError extends Error {
   // These fields use `declare`, because Node.js prints real fields even if they are undefined.
   declare readonly revision: number | undefined;
   declare readonly compactRevision: number | undefined;
+  declare readonly cursor: string | undefined;
   declare readonly field: string | undefined;
   declare readonly server: string | undefined;
   /** Why the TLS connection to the last server failed, if that is the reason. */
@@ -42,10 +45,11 @@ export class ClientError extends Error {
     super(message, below === undefined ? undefined : { cause: below });
     this.code = code;
     this.mayHaveHappened = details.mayHaveHappened ?? false;
-    const { revision, compactRevision, field, server } = details;
+    const { revision, compactRevision, cursor, field, server } = details;
     const tls = tlsCodeOf(cause);
     if (revision !== undefined) this.revision = revision;
     if (compactRevision !== undefined) this.compactRevision = compactRevision;
+    if (cursor !== undefined) this.cursor = cursor;
     if (field !== undefined) this.field = field;
     if (server !== undefined) this.server = server;
     if (tls !== undefined) this.tls = tls;

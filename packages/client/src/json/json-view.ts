@@ -50,7 +50,7 @@ export class JsonView {
 
   /**
    * Watches keys with JSON values. Fails with INVALID_ARGUMENT at a value that is not JSON; to skip it, watch again
-   * from the error's `revision` + 1. A watch of several slots cannot skip it: use `kv.watch` for such values.
+   * from the error's `revision` + 1, or in a watch of several slots from its `cursor`.
    */
   watch<T = unknown>(options: WatchOptions = {}): Watch<JsonValue<T>> {
     return this.#client.watch(options, jsonBatches<T>);
@@ -72,22 +72,35 @@ export class JsonView {
   }
 }
 
-/** The batch, or the part of it before the first value that is not JSON, followed by the error. */
+/**
+ * The batch; or if a value is not JSON, the part before it, followed by the error. Only a whole batch has a cursor, so
+ * a watch of several slots first delivers all its other events.
+ */
 function* jsonBatches<T>(batch: WatchBatch): Generator<WatchBatch<JsonValue<T>>> {
+  const { cursor } = batch;
   const read: WatchEvent<JsonValue<T>>[] = [];
+  let first: { readonly revision: number; readonly cause: unknown } | undefined;
   for (const event of batch.events) {
     try {
       read.push(jsonEvent<T>(event));
     } catch (cause) {
-      const isOfOne = read.at(-1)?.revision === event.revision;
-      // A part of a batch would have no cursor.
-      if (read.length > 0 && batch.cursor === undefined)
-        yield { revision: event.revision - 1, events: read, isFragment: isOfOne };
-      const message = cause instanceof Error ? cause.message : String(cause);
-      throw new ClientError('INVALID_ARGUMENT', message, { field: 'value', revision: event.revision }, cause);
+      first ??= { revision: event.revision, cause };
+      if (cursor === undefined) break;
     }
   }
-  yield { ...batch, events: read };
+  if (first === undefined) {
+    yield { ...batch, events: read };
+    return;
+  }
+  const { revision, cause } = first;
+  let message = cause instanceof Error ? cause.message : String(cause);
+  if (cursor === undefined) {
+    if (read.length > 0) yield { revision: revision - 1, events: read, isFragment: read.at(-1)?.revision === revision };
+  } else {
+    if (read.length > 0) yield { ...batch, events: read };
+    message += `; to skip such changes (${batch.events.length - read.length} so far), watch from this error's cursor`;
+  }
+  throw new ClientError('INVALID_ARGUMENT', message, { field: 'value', revision, cursor }, cause);
 }
 
 function jsonEvent<T>({ type, key, revision, kv, prevKv, expired }: WatchEvent): WatchEvent<JsonValue<T>> {

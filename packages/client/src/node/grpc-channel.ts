@@ -31,6 +31,9 @@ const MESSAGE_BYTES_MAX = 16 * 1024 * 1024;
 /** Watches and lists on one connection. Servers allow about 256 open calls, and other calls need room. */
 const STREAMS_PER_CONNECTION_MAX = 100;
 
+/** Servers allow 10,000 watches of shards on one connection, so a watch of more shards counts as several streams. */
+const SHARDS_PER_STREAM = 10_000 / STREAMS_PER_CONNECTION_MAX;
+
 /** Extra connections to one server for calls, if keyspaces share the channel and its connections are full. */
 const SPARE_CONNECTIONS_MAX = 8;
 
@@ -102,12 +105,13 @@ class GrpcChannel implements Channel {
 
   stream(path: string, request: Uint8Array, options: AttemptOptions): AsyncIterable<Uint8Array> {
     const method = this.#method(path);
-    return this.#streamed((client) => client.serverStream(method, request, this.#callOptions(options)));
+    const weight = Math.ceil((options.shards ?? 1) / SHARDS_PER_STREAM);
+    return this.#streamed(weight, (client) => client.serverStream(method, request, this.#callOptions(options)));
   }
 
   list(request: ListRequest, options: AttemptOptions): AsyncIterable<KeyPage> {
     const callOptions = this.#callOptions(options);
-    return this.#streamed(async function* (client) {
+    return this.#streamed(1, async function* (client) {
       const messages = client.serverStream(listMethod, request, callOptions);
       for await (const message of messages) yield pageOf([message, ...messages.takeWaiting()]);
     });
@@ -147,22 +151,22 @@ class GrpcChannel implements Channel {
     return connection;
   }
 
-  async *#streamed<T>(begin: (client: GrpcClient) => AsyncIterable<T>): AsyncGenerator<T> {
-    const connection = this.#withRoom();
-    connection.streams += 1;
+  async *#streamed<T>(weight: number, begin: (client: GrpcClient) => AsyncIterable<T>): AsyncGenerator<T> {
+    const connection = this.#withRoom(STREAMS_PER_CONNECTION_MAX - weight);
+    connection.streams += weight;
     try {
       for await (const part of begin(this.#orSpare(connection.client))) yield part;
     } finally {
-      connection.streams -= 1;
+      connection.streams -= weight;
       if (connection.streams === 0 && this.#further.delete(connection)) void connection.client.close();
     }
   }
 
-  #withRoom(): Connection {
+  #withRoom(streamsMax: number): Connection {
     const next = this.#connection();
-    if (this.#isClosed || next.streams < STREAMS_PER_CONNECTION_MAX) return next;
+    if (this.#isClosed || next.streams <= streamsMax) return next;
     for (const connection of [...this.#connections, ...this.#further]) {
-      if (connection.streams < STREAMS_PER_CONNECTION_MAX) return connection;
+      if (connection.streams <= streamsMax) return connection;
     }
     const further = { client: this.#open(), streams: 0 };
     this.#further.add(further);

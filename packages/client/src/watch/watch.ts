@@ -28,6 +28,8 @@ export interface WatchServer {
   readonly channel: Pick<Channel, 'stream'>;
   /** The history id to send; 0 for none. */
   readonly historyId?: number;
+  /** How many shards the watch may follow there. */
+  readonly shards?: number;
   /** Call after each response, with the history id in it. */
   succeeded(historyId: number): void;
   /** Call when the stream failed. Returns the error, and makes the client prefer other servers. */
@@ -231,7 +233,11 @@ export class Watch<Value = KeyValue> implements AsyncIterableIterator<WatchBatch
     this.#server = server;
     const read = (bytes: Uint8Array): WatchNews => readResponse(bytes, this.#deps.prefix);
     this.#stream = new WatchStream({ clock: this.#deps.clock, read, failureOf }, (signal) =>
-      server.channel.stream(kvMethods.watch.path, request, { signal, historyId: server.historyId }),
+      server.channel.stream(kvMethods.watch.path, request, {
+        signal,
+        historyId: server.historyId,
+        shards: server.shards,
+      }),
     );
   }
 

@@ -11,6 +11,9 @@ import type { KeyChoice } from '../servers/shard-map.js';
 import { Watch, type WatchServer } from './watch.js';
 import type { WatchBatch, WatchOptions } from './watch-types.js';
 
+/** The most shards that a keyspace can have. */
+const SHARDS_MAX = 256;
+
 export interface WatchesOptions {
   readonly keyspace: string;
 }
@@ -64,6 +67,7 @@ export class Watches {
     return {
       channel: endpoint.channel,
       historyId: servers.history.id,
+      shards: shard === undefined ? shardCountOf(servers) : 1,
       succeeded: (historyId) => {
         endpoint.succeeded();
         servers.learnHistoryId(historyId, endpoint);
@@ -81,4 +85,9 @@ export class Watches {
       },
     };
   }
+}
+
+/** A watch does not wait until a server has described its keyspace. */
+function shardCountOf({ isNamed, featureLevel, shards }: Servers): number {
+  return shards?.all.length ?? (isNamed && featureLevel === 0 ? SHARDS_MAX : 1);
 }
