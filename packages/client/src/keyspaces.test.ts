@@ -170,7 +170,10 @@ test('a write for a dropped keyspace never reaches its successor, which works at
   cluster.fate = ({ address }) => (address === 'c:1' ? 'notSent' : 'ok');
   const startMs = clock.nowMs();
   const error = await failure(clock.until(app.set('a', '2')));
-  assert.match(error.message, /^the keyspace "app" was dropped and created again/);
+  assert.equal(
+    error.message,
+    'the keyspace "app" was dropped and created again, restored or recovered, so this write, which may be meant for the old keyspace, is not sent to the new one. Later calls work: read the key, and write it again if that is still right',
+  );
   assert.equal((await clock.until(app.set('a', '3'))).version, 2);
   assert.ok(clock.nowMs() - startMs < 300);
   assert.equal(askedFor('app').filter(({ method }) => method === 'OpenSession').length, 2);

@@ -48,6 +48,9 @@ const SINGLES_IN_FLIGHT_MAX = 1_000;
 const UNBATCHED_IN_FLIGHT_MAX = 256;
 
 const WRITE_IN_DOUBT = 'this write may or may not be in its data; read the key before you write it again';
+/** A write that was made after a drop looks like one that was delayed, so both fail. */
+const WRITE_NOT_CARRIED_OVER =
+  'this write, which may be meant for the old keyspace, is not sent to the new one. Later calls work: read the key, and write it again if that is still right';
 
 export interface DispatcherOptions {
   readonly session: boolean;
@@ -152,9 +155,10 @@ export class Dispatcher {
     this.#sessions?.forget();
     this.#shardQueues.leaveHistory();
     const servers = this.#servers;
+    const consequence = servers.isNamed ? WRITE_NOT_CARRIED_OVER : WRITE_IN_DOUBT;
     for (const operation of this.#deadlines.all()) {
       if (operation.kind !== 'get') {
-        this.#reject(operation, servers.historyEnded(WRITE_IN_DOUBT, { mayHaveHappened: true }));
+        this.#reject(operation, servers.historyEnded(consequence, { mayHaveHappened: true }));
       } else if (operation.read.revision !== 0) this.#reject(operation, servers.historyEnded(REVISION_IS_VOID));
     }
     this.#flushSoon();
