@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
+import { startCluster } from '@kvorum/server/internal/testing/cluster.js';
 import { exitCodes } from '../exit-codes.js';
 import { startMemoryNode } from '../testing/memory-node.js';
 import { run } from '../testing/run.js';
@@ -109,4 +110,27 @@ test('errors have a code for scripts', async (t) => {
     const ran = await kvorum(`${line} --json`);
     assert.deepEqual([ran.code, JSON.parse(ran.err).error.code], [exitCodes[exit].code, code], line);
   }
+});
+
+test('nothing advises to create the reserved keyspace', async (t) => {
+  const kvorum = await withNode(t);
+  const advice = 'that name is reserved. To see the keyspaces: kvorum keyspace list';
+  for (const line of ['get a --keyspace system', 'put a 1 --keyspace system'])
+    assert.equal((await kvorum(line)).err, `kvorum: unknown keyspace "system"; ${advice}\n`, line);
+});
+
+test('rebalance --wait ends if a pause holds the moves back, and its advice works', async (t) => {
+  const cluster = await startCluster(2, { storage: 'memory', clientAddress: '127.0.0.1:0', drainTimeoutMs: 0 });
+  t.after(() => cluster.close());
+  await cluster.leader();
+  const node = cluster.nodes.get(1) ?? assert.fail('no node');
+  const { keyspaces } = node.cluster;
+  await keyspaces.create('orders', { replicas: 2 });
+  await keyspaces.pause();
+  await keyspaces.alter('orders', { replicas: 1 });
+  const kvorum = (line: string) => run(line.split(' '), { env: { KVORUM_ENDPOINTS: node.clientAddress ?? '' } });
+  const { code, err } = await kvorum('rebalance --wait');
+  const message = 'kvorum: rebalancing is paused, with 1 move left and none running';
+  assert.deepEqual([code, err], [exitCodes.failed.code, `${message}\n  To go on: kvorum rebalance --resume --wait\n`]);
+  assert.match((await kvorum('rebalance --resume --wait')).out, /No moves left\.\n$/);
 });

@@ -3,6 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { counted } from '@kvorum/server/internal/cluster/health/words.js';
 import { Command, Option } from 'commander';
 import { askRebalance, type SeenRebalance } from '../client/keyspaces.js';
+import { CommandError } from '../command-error.js';
 import { formatTable, printJson, printLine, printLines } from '../output.js';
 import { showBytes } from '../progress.js';
 import type { Terminal } from '../terminal.js';
@@ -33,7 +34,7 @@ export function rebalanceCommand(terminal: Terminal): Command {
       new Option('--pause', 'start no more moves, except repairs; running ones finish').conflicts(['resume', 'wait']),
     )
     .option('--resume', 'undo --pause')
-    .option('--wait', 'print the progress until no move is left');
+    .option('--wait', 'print the progress until no move is left; fails if a pause holds them back');
   return addClientFlags(command, 'time limit for each answer (default: 5s)')
     .addHelpText('after', EXAMPLES)
     .action((flags: RebalanceFlags) => rebalance(terminal, flags));
@@ -46,13 +47,22 @@ async function rebalance(terminal: Terminal, flags: RebalanceFlags): Promise<voi
   if (flags.json === true) printJson(stdout, raw);
   else printLines(stdout, [...table(shown), summary(shown)]);
   while (flags.wait === true && shown.movesLeft > 0) {
-    const before = summary(shown);
+    const before = shown;
     await sleep(EVERY_MS);
     ({ shown, raw } = await askRebalance(terminal, flags));
-    if (summary(shown) === before) continue;
+    // Twice, because a repair looks paused until it starts.
+    if (isHeldBack(before) && isHeldBack(shown)) {
+      const message = `rebalancing is paused, with ${counted(shown.movesLeft, 'move')} left and none running`;
+      throw new CommandError('failed', message, { hint: 'To go on: kvorum rebalance --resume --wait' });
+    }
+    if (summary(shown) === summary(before)) continue;
     if (flags.json === true) printJson(stdout, raw);
     else printLine(stdout, summary(shown));
   }
+}
+
+function isHeldBack({ moves }: SeenRebalance): boolean {
+  return moves.some(({ state }) => state === 'paused') && moves.every(({ state }) => state !== 'running');
 }
 
 function table({ moves }: SeenRebalance): readonly string[] {

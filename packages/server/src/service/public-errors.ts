@@ -200,9 +200,9 @@ export function isAnswerFull(error: unknown): boolean {
 
 export function keyspaceNotFound(keyspace: string, isWrite: boolean): KvorumError {
   const details = isWrite ? { field: 'keyspace', mayHaveHappened: false } : { field: 'keyspace' };
-  const advice = isKeyspaceName(keyspace)
-    ? `to create it: kvorum keyspace create ${keyspace}`
-    : `allowed as a name: ${keyspaceNamesAllowed}`;
+  let advice = `to create it: kvorum keyspace create ${keyspace}`;
+  if (keyspace === 'system') advice = 'that name is reserved. To see the keyspaces: kvorum keyspace list';
+  else if (!isKeyspaceName(keyspace)) advice = `allowed as a name: ${keyspaceNamesAllowed}`;
   const message = `unknown keyspace ${JSON.stringify(keyspace.slice(0, 64))}; ${advice}`;
   return new KvorumError('KEYSPACE_NOT_FOUND', message, details);
 }
