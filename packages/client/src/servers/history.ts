@@ -26,9 +26,5 @@ export function keyspaceReplaced(keyspace: string, consequence: string, details?
   return new ClientError('HISTORY_CHANGED', `${what}, so ${consequence}`, details);
 }
 
-export function isHistoryChanged(error: unknown): boolean {
-  return error instanceof ClientError && error.code === 'HISTORY_CHANGED';
-}
-
 /** For reads at a revision. */
 export const REVISION_IS_VOID = 'the revision of this read no longer means the same data; start the read again';
