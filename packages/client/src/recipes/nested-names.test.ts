@@ -50,7 +50,7 @@ for (const when of ['before', 'after']) {
     if (when === 'after') await nest(when, ids[4] ?? '');
     const keys = await nestedKeys(when);
     assert.deepEqual(await queue.counts(), { ...nothing, waiting: 2, active: 10 });
-    await Promise.all(jobs.map((job) => job?.done()));
+    await Promise.all(jobs.map(async (job) => job?.done()));
     await (await queue.take())?.bury('no');
     assert.deepEqual(await queue.counts(), { ...nothing, waiting: 1, dead: 1 });
     const letters = await queue.deadLetters();
@@ -71,7 +71,7 @@ for (const kind of ['jobs', 'marks', 'tries']) {
     const jobs = await Promise.all(ids.map(() => queue.take()));
     const nested = kv.queue(`run-${kind}/${kind}/${ids[4]}`);
     await nested.add(0);
-    await Promise.all(jobs.map((job) => job?.done()));
+    await Promise.all(jobs.map(async (job) => job?.done()));
     assert.deepEqual([await queue.counts(), await nested.counts()], [nothing, { ...nothing, waiting: 1 }]);
   });
 }

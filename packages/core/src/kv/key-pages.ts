@@ -23,6 +23,8 @@
  *
  * Keys longer than {@link INLINE_KEY_BYTES_MAX} are replaced by a heap handle. The first key of an inner page counts as
  * the lowest and is empty.
+ *
+ * Longer than 400 lines because every method depends on this layout.
  */
 import { assert } from '../base/assert.js';
 import { byteAt, cloneBytes, copyBytes, EMPTY_BYTES, readU32 } from '../base/bytes.js';
