@@ -32,6 +32,10 @@ const ROWS = {
   'idle time of a session': ['core/src/kv/session-codec.ts', 'SESSION_IDLE_MS'],
   'client connections of a node': ['server/src/api/http/options.ts', 'connectionsMax'],
   'watches of a node': ['server/src/service/watch/limits.ts', 'WATCHES_MAX'],
+  'changes that the watches of several slots on a node read ahead': [
+    'server/src/service/watch/limits.ts',
+    'READ_AHEAD_BYTES_MAX',
+  ],
   'watches of a node over HTTP': ['server/src/api/http/limits.ts', 'WATCH_STREAMS_MAX'],
   'open dashboards of a node': ['server/src/api/http/limits.ts', 'LIVE_STREAMS_MAX'],
   'gRPC calls on one connection, watches included': ['grpc/src/http2/http2-options.ts', 'concurrentStreamsMax'],
