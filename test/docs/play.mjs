@@ -49,7 +49,7 @@ const skip = (await containerProblem()) ?? (missing.length > 0 && `needs ${missi
 
 /** Plays the scenes, and requires that they run the lines of all pages whose names `isOwn` accepts. */
 export function testPages(title, scenes, isOwn) {
-  test(`every command line of ${title} runs, or has a reason not to`, { skip, concurrency: 2 }, async (t) => {
+  void test(`every command line of ${title} runs, or has a reason not to`, { skip, concurrency: 2 }, async (t) => {
     const ran = [];
     await Promise.all(Object.keys(scenes).map((scene) => t.test(scene, async () => ran.push(...(await play(scene))))));
     const left = linesForScenes().filter((name) => isOwn(name.split(':')[0]) && !ran.includes(name));
