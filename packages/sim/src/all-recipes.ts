@@ -6,19 +6,20 @@ import { RecipeProgram } from './recipes/recipe-program.js';
 import type { RecoveryDeps } from './recovery.js';
 
 /** Jobs of programs that died return to the queue after some time, and are then done one by one. */
-const DRAIN_MS_MAX = 60_000;
+export const DRAIN_MS_MAX = 60_000;
 
 export class AllRecipes {
   readonly #notes = newRecipeNotes();
   readonly #programs: readonly RecipeProgram[];
   #isDrained = false;
 
-  constructor({ cluster, knobs }: Pick<AllClientsDeps, 'cluster' | 'knobs'>) {
+  constructor({ cluster, knobs }: Pick<AllClientsDeps, 'cluster' | 'knobs'>, keyspace?: string) {
     const { queue, machines, log } = cluster;
     const nodes = machines.map(({ name }) => name);
     this.#programs = Array.from({ length: knobs.apiClients === 0 ? 0 : knobs.recipePrograms }, (_, at) => {
       const host = cluster.addClientHost(`p${at}`);
-      return new RecipeProgram({ host, queue, nodes, notes: this.#notes, log: (what) => log.add(host.name, what) });
+      const ofAll = { queue, nodes, keyspace, notes: this.#notes };
+      return new RecipeProgram({ ...ofAll, host, log: (what) => log.add(host.name, what) });
     });
   }
 

@@ -127,7 +127,7 @@ export interface Knobs extends FoundingKnobs {
   readonly lifeEveryMs: number;
   /** Number of minutes after the load in which nobody writes and the leader is lost while keys expire. */
   readonly idleMinutes: number;
-  /** Programs that use locks, elections and queues. */
+  /** Programs that use locks, elections and queues. Never drawn for a run with keyspaces. */
   readonly recipePrograms: number;
   /** If above 0, the run is of another kind: its whole cluster is restored or emptied this often. Never drawn. */
   readonly replacements: number;

@@ -6,6 +6,7 @@ import type { LoggedEvent, Machine } from '../machine/machine.js';
 import type { Violate } from '../run-report.js';
 import { perform } from '../workload/perform.js';
 import { chance, pick, spread } from '../world/chance.js';
+import { RECIPES_KEYSPACE } from './keyspace-knobs.js';
 import { isInSlots } from './one-slot.js';
 import type { ShardObserver } from './shard-observer.js';
 
@@ -78,7 +79,8 @@ export class KeyspaceFaults {
     const machine = pick(cluster.random, cluster.machines);
     const { keyspaces, shards } = this.#observer.registry.placement;
     // A keyspace that is missing may be in the log already, with only the two founders that were reachable.
-    const isSafe = keyspaces.size >= cluster.knobs.keyspaces && [...shards.keys()].every((id) => this.#mayLoseOne(id));
+    const areAllThere = keyspaces.size === cluster.knobs.keyspaces + (cluster.knobs.recipePrograms > 0 ? 1 : 0);
+    const isSafe = areAllThere && [...shards.keys()].every((id) => this.#mayLoseOne(id));
     if (!isSafe || !cluster.mayLose(machine)) return cluster.later(TRY_EVERY_MS, () => this.#wipe());
     cluster.count('disk with placed replicas lost');
     this.lostNode = machine.nodeId;
@@ -92,7 +94,8 @@ export class KeyspaceFaults {
     if (this.#corruptShard !== undefined) return;
     cluster.later(TRY_EVERY_MS, () => this.#corrupt());
     const rows = [...this.#observer.registry.placement.shards.values()].filter(
-      ({ id, slots }) => isInSlots(CORRUPTED_KEY, slots) && this.#mayLoseOne(id),
+      ({ id, slots, keyspace }) =>
+        keyspace !== RECIPES_KEYSPACE && isInSlots(CORRUPTED_KEY, slots) && this.#mayLoseOne(id),
     );
     if (rows.length === 0) return;
     const { id, keyspace } = pick(cluster.random, rows);

@@ -5,6 +5,9 @@ import { chance, integerIn, pick, spread, stream } from '../world/chance.js';
 
 export const keyspaceKnobs: FixedKnobs = { keyspaces: 3 };
 
+/** With the knob `recipePrograms`, their keyspace. It moves like the others, but is never dropped. */
+export const RECIPES_KEYSPACE = 'recipes';
+
 const ONE_SEED_IN = 3;
 
 export function hasKeyspaceRun(seed: number): boolean {

@@ -9,7 +9,7 @@ import type { SimCluster } from '../sim-cluster.js';
 import { textOf } from '../words.js';
 import { chance, exponential, integerIn, pick, spread } from '../world/chance.js';
 import type { Tally } from '../world/tally.js';
-import { shardsOf } from './keyspace-knobs.js';
+import { RECIPES_KEYSPACE, shardsOf } from './keyspace-knobs.js';
 import type { KeyspaceName } from './keyspace-name.js';
 import type { ShardObserver } from './shard-observer.js';
 
@@ -74,12 +74,14 @@ export class KeyspaceOperators {
   createMissing(): void {
     const { names, knobs } = this.#deps;
     for (const [at, { name, isFree, loads }] of names.entries()) {
-      if (!isFree || this.#isCreating(name)) continue;
-      const replicas = this.#drawReplicas();
-      const shards = shardsOf(knobs, at, loads.length);
-      const words = shards === undefined ? `${replicas}` : `${replicas} in ${shards} shards`;
-      this.#ask('create', name, ({ keyspaces }) => keyspaces.create(name, { replicas, shards }), words);
+      if (isFree) this.#create(name, shardsOf(knobs, at, loads.length));
     }
+    if (this.lacksRecipes) this.#create(RECIPES_KEYSPACE, knobs.shards === 0 ? undefined : knobs.shards);
+  }
+
+  get lacksRecipes(): boolean {
+    const { knobs, observer } = this.#deps;
+    return knobs.recipePrograms > 0 && !observer.registry.placement.keyspaces.has(RECIPES_KEYSPACE);
   }
 
   alter(name: string, replicas: number): void {
@@ -133,6 +135,13 @@ export class KeyspaceOperators {
       this.#ask('pause', 'moves', ({ keyspaces }) => keyspaces.pause());
       this.#later(() => this.#resume());
     }
+  }
+
+  #create(name: string, shards: number | undefined): void {
+    if (this.#isCreating(name)) return;
+    const replicas = this.#drawReplicas();
+    const words = shards === undefined ? `${replicas}` : `${replicas} in ${shards} shards`;
+    this.#ask('create', name, ({ keyspaces }) => keyspaces.create(name, { replicas, shards }), words);
   }
 
   #resume(): void {

@@ -1,9 +1,12 @@
 /**
  * A run with keyspaces. While clients use them and faults happen, operators create, alter and drop them, and nodes come
  * and go. Then all faults end: every replica must reach its place, and nothing may be left over.
+ *
+ * Longer than 400 lines because each phase uses the state of the phase before.
  */
 import { confStateOf } from '@kvorum/core/raft/snapshot.js';
 import type { Failpoint } from '@kvorum/server/internal/env/failpoints.js';
+import { AllRecipes, DRAIN_MS_MAX } from '../all-recipes.js';
 import { newClient } from '../api-clients/client-host.js';
 import { FailpointCuts } from '../faults/failpoint-cuts.js';
 import { keyspaceFailpoints, leaveFailpoints } from '../faults/failpoint-deal.js';
@@ -23,7 +26,7 @@ import { perform } from '../workload/perform.js';
 import { chance, pick, stream } from '../world/chance.js';
 import { Tally } from '../world/tally.js';
 import { KeyspaceFaults } from './keyspace-faults.js';
-import { drawKeyspaceKnobs, mustLeave } from './keyspace-knobs.js';
+import { drawKeyspaceKnobs, mustLeave, RECIPES_KEYSPACE } from './keyspace-knobs.js';
 import { KeyspaceName } from './keyspace-name.js';
 import { KeyspaceOperators } from './keyspace-operators.js';
 import { LateMessages } from './late-messages.js';
@@ -64,6 +67,7 @@ export class KeyspaceRun {
   readonly #book: MemberBook;
   readonly #ends: NodeEnds;
   readonly #names: readonly KeyspaceName[];
+  readonly #recipes: AllRecipes;
   readonly #operators: KeyspaceOperators;
   readonly #members: Operators;
   readonly #schedule: FaultSchedule;
@@ -93,6 +97,7 @@ export class KeyspaceRun {
     const ofLoads = { seed, knobs, cluster, counts, host, client, violate, revisionOf };
     const names = Array.from({ length: knobs.keyspaces }, (_, i) => new KeyspaceName(`ks${i + 1}`, ofLoads));
     this.#names = names;
+    this.#recipes = new AllRecipes({ cluster, knobs }, RECIPES_KEYSPACE);
     const observer = new ShardObserver({
       ...{ counts, violate },
       onRegistry: (before, after) => {
@@ -146,10 +151,14 @@ export class KeyspaceRun {
       await this.#settle();
       if (this.#mustLeave) await this.#letNodeLeave();
       await this.#addWhatIsMissing();
+      if (this.#knobs.recipePrograms > 0) await this.#drainRecipes();
       if (this.#knobs.idleMinutes > 0) await this.#pauseForMinutes();
       await this.#finish();
     });
     for (const name of this.#names) name.check(this.#violate);
+    // All clocks are right.
+    if (this.#knobs.recipePrograms > 0)
+      this.#recipes.check((fromMs, toMs) => toMs - fromMs, { counts: this.#counts, violate: this.#violate });
     this.#cluster.abandon();
     return this.#report();
   }
@@ -171,6 +180,7 @@ export class KeyspaceRun {
       () => this.#operators.createMissing(),
     );
     for (const name of this.#names) name.startWriters();
+    this.#recipes.start();
     for (const late of machines.slice(first.length))
       queue.after(random.float() * this.#knobs.faultsMs, () => late.start());
   }
@@ -247,6 +257,13 @@ export class KeyspaceRun {
     this.#failpoints.stop();
   }
 
+  #drainRecipes(): Promise<void> {
+    return this.#recipes.drain({
+      cluster: this.#cluster,
+      until: (isDone) => this.#script.until(isDone, 2 * DRAIN_MS_MAX),
+    });
+  }
+
   /** A node stands still with everything that is on its way to it, while its replicas move and a keyspace is dropped. */
   async #pauseForMinutes(): Promise<void> {
     const random = stream(this.#seed, 'long pause');
@@ -298,6 +315,7 @@ export class KeyspaceRun {
   }
 
   #missingKeyspace(): string | undefined {
+    if (this.#operators.lacksRecipes) return `${RECIPES_KEYSPACE} is not created`;
     const missing = this.#names.find(({ current }) => current === undefined);
     return missing && `${missing.name} is not created`;
   }

@@ -2,7 +2,7 @@
  * A program that uses locks, elections and queues with the real client, and sometimes dies while it holds a lock,
  * leadership or job.
  */
-import { type Client, ClientError, type Job, type Leadership, type Lock, type Queue } from '@kvorum/client';
+import { type Client, ClientError, type Job, type Kv, type Leadership, type Lock, type Queue } from '@kvorum/client';
 import { type ClientHost, newClient } from '../api-clients/client-host.js';
 import { textOf } from '../words.js';
 import { chance, exponential, integerIn, pick } from '../world/chance.js';
@@ -13,6 +13,8 @@ export interface RecipeProgramDeps {
   readonly host: ClientHost;
   readonly queue: EventQueue;
   readonly nodes: readonly string[];
+  /** Undefined for `default`. */
+  readonly keyspace: string | undefined;
   readonly notes: RecipeNotes;
   readonly log: (what: string) => void;
 }
@@ -63,6 +65,11 @@ export class RecipeProgram {
     this.#deps.host.processor.input(() => void this.#client.close());
   }
 
+  get #keyspace(): Kv {
+    const { keyspace } = this.#deps;
+    return keyspace === undefined ? this.#client : this.#client.keyspace(keyspace);
+  }
+
   /** Never rejects. */
   async #run(): Promise<void> {
     const { random } = this.#deps.host;
@@ -88,8 +95,8 @@ export class RecipeProgram {
     const options = { ttl, wait: integerIn(random, 0, 3_000) };
     notes.calls += 2;
     const held = await (kind === 'lock'
-      ? this.#client.lock('one', options)
-      : this.#client.elect('one', host.name, options));
+      ? this.#keyspace.lock('one', options)
+      : this.#keyspace.elect('one', host.name, options));
     log(`has ${kind} ${held.token}`);
     const { token } = held;
     const from = { name: kind, program: host.name, token, ttlMs: options.ttl, fromMs: queue.nowMs };
@@ -111,7 +118,9 @@ export class RecipeProgram {
     await this.#sleep(exponential(host.random, THINK_MS));
     if (!(await this.#isStillHeld(held, workMs))) return;
     notes.calls += 1;
-    const writing = held.guard(this.#client.txn()).set(`recipes/${name}`, `${held.token}.${notes.calls}`).commit();
+    // In a sharded keyspace, a lock guards only keys that have its name as their tag.
+    const key = this.#deps.keyspace === undefined ? `recipes/${name}` : `recipes/{one}/${name}`;
+    const writing = held.guard(this.#keyspace.txn()).set(key, `${held.token}.${notes.calls}`).commit();
     // While the write is unanswered, the program continues with other work until the signal aborts.
     let isWaiting = true;
     const ended = (): void => void (isWaiting = false);
@@ -135,7 +144,7 @@ export class RecipeProgram {
 
   async #work(): Promise<void> {
     const { random } = this.#deps.host;
-    const jobs = this.#client.queue<number>(QUEUE_NAME, { timeout: JOB_TIMEOUT_MS, attempts: 1_000 });
+    const jobs = this.#keyspace.queue<number>(QUEUE_NAME, { timeout: JOB_TIMEOUT_MS, attempts: 1_000 });
     this.#deps.notes.calls += 4;
     if (!this.#isDraining && chance(random, 0.5)) return this.#add(jobs);
     if (chance(random, 0.7)) {
