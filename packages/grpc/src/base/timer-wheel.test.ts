@@ -83,3 +83,17 @@ test('a timer fires even if rounding makes the elapsed time slightly too short',
   assert.ok(clock.now() - 0.47 < 2, 'the case that is meant');
   assert.equal(fired, 1);
 });
+
+test('a timer fires whatever the origin of the wheel, also where the time passes a power of two and is rounded anew', () => {
+  for (let thousandths = 1; thousandths < 1000; thousandths += 1) {
+    for (const delayMs of [2, 64, 4096]) {
+      const clock = new ManualClock();
+      clock.advance(thousandths / 1000);
+      const wheel = new TimerWheel(clock);
+      let fired = 0;
+      wheel.start(new WheelTimer({ onExpired: () => (fired += 1) }), delayMs);
+      clock.advance(delayMs + 1);
+      assert.equal(fired, 1, `${delayMs} ms from ${thousandths / 1000}`);
+    }
+  }
+});

@@ -145,7 +145,7 @@ export class TimerWheel {
   #reachedMs(): number {
     const nowMs = this.#clock.now();
     const wholeMs = Math.floor(nowMs - this.#originMs);
-    return this.#originMs + wholeMs + 1 <= nowMs ? wholeMs + 1 : wholeMs;
+    return this.#originMs + (wholeMs + 1) <= nowMs ? wholeMs + 1 : wholeMs;
   }
 
   #lowestLevel(): number {
