@@ -8,6 +8,9 @@ import type { RecoveryDeps } from './recovery.js';
 /** Jobs of programs that died return to the queue after some time, and are then done one by one. */
 export const DRAIN_MS_MAX = 60_000;
 
+/** More programs would compete for most jobs, and a worker that loses jobs has only one take in flight. */
+const BUSY_PROGRAMS_MAX = 2;
+
 export class AllRecipes {
   readonly #notes = newRecipeNotes();
   readonly #programs: readonly RecipeProgram[];
@@ -18,7 +21,7 @@ export class AllRecipes {
     const nodes = machines.map(({ name }) => name);
     this.#programs = Array.from({ length: knobs.apiClients === 0 ? 0 : knobs.recipePrograms }, (_, at) => {
       const host = cluster.addClientHost(`p${at}`);
-      const ofAll = { queue, nodes, keyspace, notes: this.#notes };
+      const ofAll = { queue, nodes, keyspace, isBusy: knobs.recipePrograms <= BUSY_PROGRAMS_MAX, notes: this.#notes };
       return new RecipeProgram({ ...ofAll, host, log: (what) => log.add(host.name, what) });
     });
   }

@@ -127,7 +127,7 @@ export interface Knobs extends FoundingKnobs {
   readonly lifeEveryMs: number;
   /** Number of minutes after the load in which nobody writes and the leader is lost while keys expire. */
   readonly idleMinutes: number;
-  /** Programs that use locks, elections and queues. Never drawn for a run with keyspaces. */
+  /** Programs that use locks, elections and queues; one or two keep the queue busy. Never drawn with keyspaces. */
   readonly recipePrograms: number;
   /** If above 0, the run is of another kind: its whole cluster is restored or emptied this often. Never drawn. */
   readonly replacements: number;
@@ -289,7 +289,7 @@ function drawTransactions(seed: number, { clients }: FixedKnobs): number {
 
 /** Off for saved knobs, like transactions. Each program costs as much as another client. */
 function drawRecipes(random: Random, { clients }: FixedKnobs): number {
-  return clients === undefined && chance(random, 0.25) ? 3 : 0;
+  return clients === undefined && chance(random, 0.25) ? pick(random, [1, 2, 3, 3]) : 0;
 }
 
 /** Ranges from 0, where followers are mostly served from disk, to more than the log retains. */

@@ -15,6 +15,8 @@ export interface RecipeProgramDeps {
   readonly nodes: readonly string[];
   /** Undefined for `default`. */
   readonly keyspace: string | undefined;
+  /** Jobs come by the dozen, and workers are large enough to take them as ranges, with two takes in flight. */
+  readonly isBusy: boolean;
   readonly notes: RecipeNotes;
   readonly log: (what: string) => void;
 }
@@ -25,6 +27,8 @@ const THINK_MS = 150;
 const OTHER_WORK_MS = 10;
 /** Probability of dying while holding a lock, leadership or job. */
 const DEATH_SHARE = 0.15;
+/** In a busy queue, the probability of dying with a job, and that of retrying it. */
+const BUSY_MISHAP_SHARE = 0.01;
 /** Expected errors: a node was lost or slow, or another program was faster. */
 export const passingCodes: ReadonlySet<string> = new Set([
   'CANCELLED',
@@ -143,11 +147,12 @@ export class RecipeProgram {
   }
 
   async #work(): Promise<void> {
-    const { random } = this.#deps.host;
+    const { host, isBusy } = this.#deps;
+    const { random } = host;
     const jobs = this.#keyspace.queue<number>(QUEUE_NAME, { timeout: JOB_TIMEOUT_MS, attempts: 1_000 });
     this.#deps.notes.calls += 4;
     if (!this.#isDraining && chance(random, 0.5)) return this.#add(jobs);
-    if (chance(random, 0.7)) {
+    if (chance(random, isBusy ? 0.1 : 0.7)) {
       const job = await jobs.take({ wait: integerIn(random, 0, 500) });
       return job && this.#attempt(job);
     }
@@ -155,16 +160,16 @@ export class RecipeProgram {
     void this.#sleep(integerIn(random, 50, 500)).then(() => stop.abort());
     const onError = (error: unknown): void => this.#failed(error);
     await jobs.work((job) => this.#attempt(job), {
-      concurrency: integerIn(random, 1, 4),
+      concurrency: isBusy ? integerIn(random, 16, 24) : integerIn(random, 1, 4),
       signal: stop.signal,
       onError,
     });
   }
 
   async #add(jobs: Queue<number>): Promise<void> {
-    const { host, notes, log } = this.#deps;
+    const { host, isBusy, notes, log } = this.#deps;
     const { random } = host;
-    const values = Array.from({ length: pick(random, [1, 1, 3]) }, () => (notes.calls += 1));
+    const values = Array.from({ length: pick(random, isBusy ? [1, 24, 48] : [1, 1, 3]) }, () => (notes.calls += 1));
     const delay = chance(random, 0.2) ? integerIn(random, 1, 1_000) : undefined;
     const id = chance(random, 0.2) ? (value: number) => `id-${value}` : undefined;
     for (const added of await jobs.addMany(values, { delay, id })) {
@@ -175,7 +180,7 @@ export class RecipeProgram {
 
   /** Ends the job itself, also in `work`, to learn whether that succeeded. */
   async #attempt(job: Job<number>): Promise<void> {
-    const { host, notes, queue, log } = this.#deps;
+    const { host, isBusy, notes, queue, log } = this.#deps;
     const { random } = host;
     const client = this.#client;
     log(`took ${job.id}, attempt ${job.attempt}`);
@@ -183,11 +188,12 @@ export class RecipeProgram {
     const from = { name: job.id, program: host.name, token: job.attempt, ttlMs: JOB_TIMEOUT_MS, fromMs: queue.nowMs };
     const attempt = { ...from, workMs: [], writes: [] };
     notes.attempts.push(attempt);
-    await this.#sleep(exponential(random, 50));
+    await this.#sleep(isBusy ? 1 : exponential(random, 50));
     await this.#isStillHeld(job, attempt.workMs);
-    if (!this.#isDraining && !this.#isStopped && client === this.#client && chance(random, DEATH_SHARE)) {
+    const mayDie = !this.#isDraining && !this.#isStopped && client === this.#client;
+    if (mayDie && chance(random, isBusy ? BUSY_MISHAP_SHARE : DEATH_SHARE)) {
       await this.#die();
-    } else if (pick(random, [true, false, true]) || this.#isDraining) {
+    } else if ((isBusy ? !chance(random, BUSY_MISHAP_SHARE) : pick(random, [true, false, true])) || this.#isDraining) {
       notes.done.add(job.id);
       await job.done();
       notes.lastAttempts.push(attempt);
