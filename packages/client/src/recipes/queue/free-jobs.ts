@@ -6,6 +6,7 @@
  * All of this is only a hint: the transaction that takes a job checks it.
  */
 import { toBytes, toText } from '../../base/bytes.js';
+import type { TxnRows } from '../../kv/txn.js';
 import type { History } from '../../servers/history.js';
 import type { WatchBatch } from '../../watch/watch-types.js';
 import { needsNewRead, type RecipeDeps } from '../recipe.js';
@@ -26,6 +27,13 @@ const REVISIONS_PER_MARKED = 50;
 const CATCH_UP_MS_MAX = 3_000;
 /** A job with a longer key is ignored, because its other keys would be too long. */
 const KEY_BYTES_MAX = 60_000;
+
+/** The first jobs and marks from the name `from` on, as a take saw them when it failed. */
+export interface QueueHead {
+  readonly from: string;
+  readonly jobs: TxnRows;
+  readonly marks: TxnRows;
+}
 
 export class FreeJobs {
   readonly #deps: RecipeDeps;
@@ -74,6 +82,21 @@ export class FreeJobs {
     }
     const at = this.#indexOf(name);
     if (this.#free[at] === name) this.#free.splice(at, 1);
+  }
+
+  /** Drops the jobs that turned out to be marked or gone. Returns whether there were any. */
+  dropTaken({ from, jobs, marks }: QueueHead): boolean {
+    const names = jobs.rows.map((row) => row.keyText().slice(this.#jobs.length));
+    const free = new Set(names);
+    for (const row of marks.rows) free.delete(row.keyText().slice(this.#marks.length));
+    const start = this.#indexOf(from);
+    const end = jobs.more ? this.#indexOf(`${names.at(-1) ?? ''}\0`) : this.#free.length;
+    const kept = this.#free.slice(start, end).filter((name) => free.has(name));
+    const dropped = end - start - kept.length;
+    if (dropped <= 0) return false;
+    this.#free.splice(start, end - start, ...kept);
+    this.#used += dropped;
+    return true;
   }
 
   /** Afterwards, `first` knows of every write that was acknowledged before this call. */
@@ -217,6 +240,6 @@ function between(prefix: string, from: Uint8Array | string, to: Uint8Array | 'en
 }
 
 /** The first key after all with a prefix that ends in a slash. */
-function endOf(prefix: string): string {
+export function endOf(prefix: string): string {
   return `${prefix.slice(0, -1)}0`;
 }

@@ -10,6 +10,7 @@ import type { SetResult } from '../../kv/key-calls.js';
 import type { Lease } from '../../kv/leases.js';
 import type { Span, Txn, TxnBuilder, TxnRows } from '../../kv/txn.js';
 import type { History } from '../../servers/history.js';
+import { endOf, type QueueHead } from './free-jobs.js';
 import { pause, type RecipeDeps } from '../recipe.js';
 import { Batcher, chunksOf, type Size } from './batches.js';
 import type { JobKeys } from './job-keys.js';
@@ -47,8 +48,14 @@ interface Claim {
 export interface Take {
   readonly jobs: readonly JobKeys[];
   readonly claim: Claim;
-  /** All jobs or none. `unavailable` has jobs that are known not to be free now, whoever has them. */
-  readonly outcome: Promise<{ readonly holds: Hold[]; readonly unavailable: JobKeys[] }>;
+  /** All jobs, or none and what the queue looks like now. */
+  readonly outcome: Promise<{ readonly holds: Hold[]; readonly head?: QueueHead }>;
+}
+
+interface TakerState {
+  /** It may be about to use the lease, even if its last caller has left. */
+  isRunning(): boolean;
+  hasWaiters(): boolean;
 }
 
 interface Ending {
@@ -68,7 +75,9 @@ type State = 'marked' | 'neighbours' | 'untouched';
 export const RUN_JOBS_MIN = 8;
 /** Each job of a range may need two operations of its own, for its id and its `order` key. */
 const RUN_JOBS_MAX = 60;
-/** After a transaction has lost jobs to another worker, this many also ask which ones. Asking always is too slow. */
+/** A transaction that fails lists this many jobs and marks beyond its own, so that the next one can succeed. */
+const HEAD_ROWS = 24;
+/** After a transaction has lost jobs to another worker, this many go one at a time, and compare each mark. */
 const CONTENDED_CLAIMS = 16;
 /** The delay after a failed attempt to give back jobs. */
 const GIVE_BACK_PAUSE_MS = 1_000;
@@ -130,7 +139,7 @@ export class Hold {
 export class Holder {
   readonly #deps: RecipeDeps;
   readonly #timeoutMs: number;
-  readonly #isTaking: () => boolean;
+  readonly #taker: TakerState;
   /** Two at a time, like takes: otherwise one half of a worker would wait a round trip for the other. */
   readonly #endings = new Batcher<Ending>((endings) => this.#endAll(endings), 2);
   /** The lease for the next jobs. */
@@ -138,11 +147,10 @@ export class Holder {
   #claims = 0;
   #contendedUntil = 0;
 
-  /** @param isTaking whether somebody waits for a job, so that the lease is still needed */
-  constructor(deps: RecipeDeps, timeoutMs: number, isTaking: () => boolean) {
+  constructor(deps: RecipeDeps, timeoutMs: number, taker: TakerState) {
     this.#deps = deps;
     this.#timeoutMs = timeoutMs;
-    this.#isTaking = isTaking;
+    this.#taker = taker;
   }
 
   /** The lease for {@link Holder.take}. */
@@ -178,9 +186,13 @@ export class Holder {
     shared.jobs += jobs.length;
     try {
       const { succeeded, results, revision } = await this.#taking(jobs, claim, earlier, isContended).commit();
-      if (succeeded) holds = await this.#holdsOf(jobs, claim, revision, results);
-      else this.#contendedUntil = this.#claims + CONTENDED_CLAIMS;
-      return { holds, unavailable: jobs.filter((_, at) => succeeded || (isContended && isUnavailable(results, at))) };
+      if (succeeded) {
+        holds = await this.#holdsOf(jobs, claim, revision, results);
+        return { holds };
+      }
+      this.#contendedUntil = this.#claims + CONTENDED_CLAIMS;
+      const [marks, listed] = results as readonly unknown[] as [TxnRows, TxnRows];
+      return { holds, head: { from: jobs[0]?.name ?? '', jobs: listed, marks } };
     } catch (error) {
       // The lease has ended on the servers. This tells its other jobs at once, and has nothing else to do.
       if (error instanceof ClientError && error.code === 'LEASE_NOT_FOUND')
@@ -221,7 +233,7 @@ export class Holder {
     if (shared === undefined) return;
     const { lease } = shared;
     const isUnused = (): boolean =>
-      shared.jobs === 0 && !lease.signal.aborted && !(shared === this.#current && this.#isTaking());
+      shared.jobs === 0 && !lease.signal.aborted && !(shared === this.#current && this.#taker.isRunning());
     if (!isUnused()) return;
     this.#deps.clock.schedule(0, () => {
       // If this fails, the lease expires.
@@ -233,10 +245,10 @@ export class Holder {
     return this.#deps.kv.txn() as TxnBuilder;
   }
 
-  /** The results of success are the values, the marks and the tries. Those of failure are two for each job. */
+  /** The results of success are the values, the marks and the tries. Those of failure are the marks and the jobs. */
   #taking(
     jobs: readonly JobKeys[],
-    { shared: { lease }, token, key }: Claim,
+    { shared: { lease, prefix }, token, key }: Claim,
     earlier: Claim | undefined,
     isContended: boolean,
   ): Txn {
@@ -251,9 +263,9 @@ export class Holder {
     for (const { job, mark } of jobs) txn.if(job, 'version', '>', 0).set(mark, token, { lease });
     for (const { tries } of jobs) txn.set(tries, '');
     txn.set(key, jobs.map(({ name }) => name).join('/'), { lease }).else();
-    if (isContended)
-      for (const { job, mark } of jobs) txn.get(mark).list({ start: job, end: `${job}\0`, keysOnly: true });
-    return txn;
+    const head = { limit: jobs.length + HEAD_ROWS, keysOnly: true };
+    txn.list({ ...head, start: jobs[0]?.mark, end: endOf(`${prefix}marks/`) });
+    return txn.list({ ...head, start: jobs[0]?.job, end: endOf(`${prefix}jobs/`) });
   }
 
   #holdsOf(jobs: readonly JobKeys[], claim: Claim, revision: number, results: readonly unknown[]): Promise<Hold[]> {
@@ -309,10 +321,9 @@ export class Holder {
     }
     const gone = endings.filter(({ change }) => change.deletesJob).map(({ hold }) => hold.keys);
     if (state === 'neighbours') deleteNeighbours(txn, gone, endings[0]?.hold.revision ?? 0);
-    const isWorking = this.#isTaking();
     const { succeeded, cleanUp } = await commitRemoval(kv, txn, gone);
     // A worker that goes on need not wait for this. Any other program may be about to end.
-    if (!isWorking) await cleanUp;
+    if (!this.#taker.hasWaiters()) await cleanUp;
     if (succeeded) for (const { resolve } of endings) resolve();
     return succeeded;
   }
@@ -367,11 +378,6 @@ function spanOf(jobs: readonly JobKeys[], kind: 'job' | 'mark' | 'tries'): Span 
 }
 
 /** Reads the results of the `else` branch of `take`. */
-function isUnavailable(results: readonly unknown[], at: number): boolean {
-  const [mark, job] = results.slice(2 * at) as [KeyValue | undefined, TxnRows];
-  return mark !== undefined || (job.rows.length === 0 && !job.more);
-}
-
 function sizeOf({ hold, change: { deletes, sets = [], deletesJob } }: Ending): Size {
   // The fourth is for the `order` key.
   const operations = (deletesJob ? 4 : 0) + sets.length + deletes.filter((key) => key !== undefined).length;

@@ -105,6 +105,15 @@ test('a worker takes many jobs in a round trip, in order and with one lease, and
   assert.equal(await kv.count({ prefix: 'queues/bulk/' }), 0);
 });
 
+test('a worker that stops leaves no keys, whatever the size of its last round', async () => {
+  for (const count of [1, 24, 25, 26, 50, 51, 75, 100, 125]) {
+    const queue = kv.queue(`last-${count}`);
+    await queue.addMany(numbers(count));
+    await work(queue, count, () => undefined, 50);
+    assert.equal(await kv.count({ prefix: `queues/last-${count}/` }), 0, `${count} jobs`);
+  }
+});
+
 test('jobs are stored in the order of their adds, even if the clocks of the producers differ by hours', async (t) => {
   const producers = [0, 7_200_000, -7_200_000].map((aheadMs) => Object.assign(program(t), { aheadMs }).client);
   for (const value of numbers(30)) await producers[value % 3]?.queue('order').add(value);

@@ -117,3 +117,20 @@ test('a busy worker sends a take while the one before is unanswered, and never r
   await queue.work(run, { concurrency: 20, signal: stop.signal });
   assert.deepEqual([started, runningMax], [numbers(200), 20]);
 });
+
+for (const [held, done] of [
+  [1, 0],
+  [0, 1],
+  [6, 6],
+] as const) {
+  test(`after another worker took ${held} jobs and finished ${done}, only one take fails`, async (t) => {
+    const { tap, queue } = await setUp(t);
+    const other = kv.queue(t.name, { timeout: '1h' });
+    tap.onRequest = inTurn(async () => {
+      const jobs = await Promise.all(numbers(held + done).map(() => other.take()));
+      await Promise.all(jobs.slice(held).map(async (job) => job?.done()));
+    });
+    const job = await queue.take();
+    assert.deepEqual([job?.value, tap.calls.filter((method) => method === 'Txn').length], [held + done, 2]);
+  });
+}

@@ -46,7 +46,7 @@ interface Serving {
 const ROUND_JOBS_MAX = 63;
 /** A busy worker notices this late that an earlier job has become free. */
 const CATCH_UP_MS = 100;
-/** After losing jobs to other workers this often in a row, the next ones are probably gone, too. */
+/** If this many takes in a row fail without showing which jobs were taken, a catch-up has to tell. */
 const LOSSES_MAX = 3;
 /** How long a cancelled caller waits for a job that is being taken for it, so that the attempt is not wasted. */
 const CANCEL_GRACE_MS = 1_000;
@@ -81,7 +81,10 @@ export class Taker {
     this.#deps = deps;
     this.#name = name;
     this.#prefix = `queues/${name}/`;
-    this.holder = new Holder(deps, timeoutMs, () => this.#isRunning);
+    this.holder = new Holder(deps, timeoutMs, {
+      isRunning: () => this.#isRunning,
+      hasWaiters: () => this.#waiters.size > 0,
+    });
     this.#free = this.#newFreeJobs();
   }
 
@@ -304,9 +307,9 @@ export class Taker {
   async #handOut(take: Take, waiters: readonly Waiter[], earlier: Promise<void> | undefined): Promise<void> {
     try {
       if (earlier !== undefined) await Promise.allSettled([earlier, take.outcome]);
-      const { holds, unavailable } = await take.outcome;
-      for (const { name } of unavailable) this.#free.drop(name);
-      this.#losses = holds.length === 0 ? this.#losses + 1 : 0;
+      const { holds, head } = await take.outcome;
+      for (const { keys } of holds) this.#free.drop(keys.name);
+      this.#losses = head === undefined || this.#free.dropTaken(head) ? 0 : this.#losses + 1;
       for (const [at, hold] of holds.entries()) this.#hand(hold, waiters[at]);
     } finally {
       for (const waiter of waiters) {
