@@ -269,3 +269,20 @@ test('the shards of a keyspace cover every slot once, and are created and ended 
     assert.deepEqual([ended.placement.shards.size, ended.placement.ended], [0, [[2, 2 + shards]]]);
   }
 });
+
+test('no row names a node that was removed while its replica was corrupt', async () => {
+  const { shard, store, create, rows, edit, update, plan, finishMoves } = await world(4);
+  await create('a');
+  const [row = assert.fail()] = rows();
+  const [gone = 0, other = 0] = row.holders;
+  await edit(row, { corrupt: [gone, other] });
+  await update(gone, { state: 'lost' });
+  await plan();
+  await finishMoves();
+  await plan();
+  assert.deepEqual(rows()[0]?.corrupt, [gone, other]);
+  await shard.drive(store.retire(gone, 'left'));
+  await plan();
+  const lists = rows().flatMap(({ planned, wanted, holders, voters }) => [planned, wanted, holders, voters]);
+  assert.deepEqual([lists.flat().includes(gone), rows()[0]?.corrupt], [false, [other]]);
+});

@@ -23,6 +23,7 @@ export function nextPlacementChange(view: LeaderView): PlacementChange | undefin
   if (view.placement.keyspaces.size === 0) return undefined;
   return (
     noteDeadNodes(view) ??
+    rows(forgetCorrupt(view)) ??
     endDropped(view) ??
     rows(replan(view)) ??
     openRestored(view) ??
@@ -41,6 +42,14 @@ function noteDeadNodes({ nodes, placement, stateOf }: LeaderView): PlacementChan
     placement.deadNodes.includes(id) ? stateOf(id) !== 'heard' : stateOf(id) === 'dead';
   const deadNodes = [...nodes.keys()].filter(isDead);
   return haveSameNodes(deadNodes, placement.deadNodes) ? undefined : { deadNodes };
+}
+
+/** A node reports that it has deleted its corrupt replica. One that was removed for good no longer can. */
+function forgetCorrupt({ nodes, placement }: LeaderView): ShardRow[] {
+  return [...placement.shards.values()].flatMap((row) => {
+    const corrupt = row.corrupt.filter((id) => nodes.has(id) || row.holders.includes(id));
+    return corrupt.length === row.corrupt.length ? [] : { ...row, corrupt };
+  });
 }
 
 /** The name is free only when no shard can accept a write any more. */
