@@ -47,6 +47,8 @@ export interface ShardsPart {
   readonly systemShard: number;
   readonly defaultShard: number;
   membership(shard: number): Pick<MembershipStatus, 'confState' | 'leader'>;
+  /** Whether this node has applied the change that added it. Before that, it refuses the shard's requests. */
+  isMember(shard: number): boolean;
   /** As applied here; 0 while it is unknown. */
   featureLevel(shard: number): number;
   /** The node has stopped, or failed. */

@@ -56,6 +56,7 @@ export function clusterParts(deps: ClusterPartsDeps): ClusterParts {
         const { raw, leader } = loop.shard(shard) ?? {};
         return { confState: raw?.confState() ?? EMPTY_CONF_STATE, leader };
       },
+      isMember: (shard) => loop.shard(shard)?.isMember === true,
       featureLevel: (shard) => loop.shard(shard)?.machine?.featureLevel ?? 0,
       haveStopped: () => loop.endReason !== undefined,
       transferLeader: (shard, to, timeoutMs) => loop.requests(shard).transferLeader(to, timeoutMs),

@@ -7,6 +7,8 @@ import { PlacedCluster } from '../../node/replicas/testing/placed-cluster.js';
 import { startNode } from '../../node/start.js';
 import { startCluster } from '../../testing/cluster.js';
 import { REGISTRY_WAIT_MS } from '../limits.js';
+import { FakeCluster } from '../testing/fake-cluster.js';
+import { requireKeyspaceLevel } from './node-keyspace-service.js';
 
 async function startOne(t: TestContext): Promise<KvorumNode> {
   const node = await startNode({ storage: 'memory', clientAddress: '127.0.0.1:0' });
@@ -95,6 +97,13 @@ test('create waits for the first election of a new cluster, also if that takes l
   for (const id of cluster.ids) await cluster.restart(id);
   const created = await cluster.drive(cluster.node(1).cluster.keyspaces.create('orders'));
   assert.deepEqual(replicasOf(created), [1, 2, 3]);
+});
+
+test('a change waits for a joining node that has the registry, but is not yet a member of its shard', async () => {
+  const parts = new FakeCluster([1, 2, 3], [4]).partsOf(4);
+  const isMember = (): boolean => parts.clock.nowMs() >= REGISTRY_WAIT_MS / 2;
+  await requireKeyspaceLevel({ ...parts, shards: { ...parts.shards, isMember } });
+  assert.ok(isMember());
 });
 
 test('before all nodes are upgraded, create names those to upgrade', async (t) => {

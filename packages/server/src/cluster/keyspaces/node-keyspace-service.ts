@@ -278,7 +278,12 @@ export async function requireKeyspaceLevel(parts: ClusterParts, untilMs = 0): Pr
   const isOver = (): boolean => isReady() || old().length > 0 || shards.haveStopped();
   await waitUntil(clock, clock.nowMs() + REGISTRY_WAIT_MS, isOver, LOOK_MS);
   await waitUntil(clock, untilMs, () => isOver() || away().length > 0, LOOK_MS);
-  if (isReady()) return;
+  if (isReady()) {
+    // A node that is joining applies the registry before the change that adds it.
+    const isIn = (): boolean => shards.isMember(shards.systemShard) || shards.haveStopped();
+    if (!isIn()) await waitUntil(clock, clock.nowMs() + REGISTRY_WAIT_MS, isIn, LOOK_MS);
+    return;
+  }
   const steps = [
     ...(old().length === 0 ? [] : [`upgrade ${listed(old(), 'and')}`]),
     ...(away().length === 0 ? [] : [`start ${listed(away(), 'and')} with this version`]),

@@ -117,6 +117,7 @@ export class FakeCluster {
         systemShard: 0,
         defaultShard: 1,
         membership: () => ({ confState: this.confState, leader: this.leader }),
+        isMember: () => true,
         featureLevel: () => FEATURE_LEVEL_MAX,
         haveStopped: () => false,
         transferLeader: (_, to) => Promise.resolve(this.#transfer(nodeId, to)),
