@@ -14,7 +14,9 @@ export async function kvorum(words, { script = SCRIPT, endpoint, code = 0 } = {}
 
 /** The words after `kvorum` of each printed command that begins with `start` and goes to the end of its line. */
 export function printedCommands(output, start) {
-  const lines = [...output.matchAll(new RegExp(`(?:^ +|: )kvorum (${start}.*)$`, 'gm'))].map(([, line]) => line);
+  const lines = [...output.matchAll(new RegExp(`(?:^ +|: )(?:npx )?kvorum (${start}.*)$`, 'gm'))].map(
+    ([, line]) => line,
+  );
   assert.ok(lines.length > 0, `no command "kvorum ${start}" in:\n${output}`);
   return lines.map((line) => line.match(/'[^']*'|\S+/g).map((word) => word.replace(/^'(.*)'$/, '$1')));
 }
