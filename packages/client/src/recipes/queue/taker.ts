@@ -2,8 +2,8 @@
  * Hands jobs to all callers of one client that wait for them, in order of arrival. One loop does this for all of them,
  * so they share its round trips, its watch and its lease. It takes no job that nobody is waiting for.
  *
- * A worker with a high concurrency is served in two halves, each with its own transaction, so that the server can work on one half while
- * this program works on the other.
+ * A worker with a high concurrency is served in two halves, each with its own transaction, so that the server can
+ * work on one half while this program works on the other.
  */
 import { ClientError } from '../../base/errors.js';
 import type { History } from '../../servers/history.js';
