@@ -168,7 +168,7 @@ export class KeyIndex {
     return end === undefined || this.#pages.isBelow(this.#page(0), this.#slot(0), end);
   }
 
-  /** Where the key at the position first has `byte`, from `from` on; -1 if nowhere. */
+  /** Where the key at the position first has `byte`, from `from` on; `~length` if nowhere. */
   indexInKey(byte: number, from: number): number {
     return this.#pages.indexInKey(this.#page(0), this.#slot(0), byte, from);
   }

@@ -231,13 +231,13 @@ export class KeyPages {
     return length < key.length;
   }
 
-  /** Where an entry's key first has `byte`, from the position `from` on; -1 if nowhere. */
+  /** Where an entry's key first has `byte`, from the position `from` on; `~length` if nowhere. */
   indexInKey(page: number, slot: number, byte: number, from: number): number {
     this.#findKey(page, slot);
     const bytes = this.#keyBytes;
     const end = this.#keyEnd;
     for (let at = this.#keyStart + from; at < end; at += 1) if (bytes[at] === byte) return at - this.#keyStart;
-    return -1;
+    return ~(end - this.#keyStart);
   }
 
   /** Whether an entry with a key of `keyBytes` fits, after removing gaps. */

@@ -106,6 +106,17 @@ test('a shallow count equals a filtered list at every revision, in slices of any
   fc.assert(property, { numRuns: 25, seed: 28 });
 });
 
+test('a slice of a shallow count has fewer keys if they are long', () => {
+  const machine = new MemoryStore().open();
+  const keys = Array.from({ length: 10 }, (_, n) => bytes(`job/${n}${'x'.repeat(10_000)}`));
+  apply(
+    machine,
+    keys.map((key) => encodePut(key, bytes(''))),
+  );
+  const slice = machine.countShallow(jobs, jobs.start.length, machine.currentRevision, 100);
+  assert.deepEqual(slice, { count: 3, nextKey: keys[3] });
+});
+
 const jobs = { start: bytes('job/'), end: bytes('job0') };
 const jobOf = (n: number): Uint8Array => bytes(`job/${String(n).padStart(6, '0')}`);
 

@@ -26,6 +26,7 @@ export const SLICE_COST_MAX = 10_000;
 const RECORD_READ_COST = 8;
 /** Cost of finding a key from the root of the index. */
 const SEEK_COST = 8;
+const SCANNED_BYTES_PER_COST = 256;
 const SLASH = 0x2f;
 
 /** Reads a shard's state. */
@@ -109,7 +110,7 @@ export class Reader {
     for (let isThere = index.seek(range.start, scan); isThere && index.isBelow(range.end); ) {
       if (this.#cost(looked, recordReads) >= costMax) return { count, nextKey: index.copyKey() };
       const slashAt = index.indexInKey(SLASH, prefixBytes);
-      looked += slashAt < 0 ? 1 : SEEK_COST;
+      looked += (slashAt < 0 ? 1 : SEEK_COST) + Math.floor((slashAt < 0 ? ~slashAt : slashAt) / SCANNED_BYTES_PER_COST);
       if (slashAt < 0) {
         index.load();
         if (this.#existsAt(at, SUB_END)) count += 1;
