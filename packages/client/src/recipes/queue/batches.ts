@@ -62,3 +62,24 @@ export function* chunksOf<Item>(items: Iterable<Item>, sizeOf: (item: Item) => S
   }
   if (chunk.length > 0) yield chunk;
 }
+
+/** Lets callers go on in the order in which they came. Those that become ready together also go on together. */
+export class Line {
+  readonly #waiting = new Set<{ isReady: boolean; readonly resolve: () => void }>();
+
+  /** Resolves when `ready` and those of all earlier calls have resolved. They must not reject. */
+  after(ready: Promise<void> | undefined): Promise<void> {
+    return new Promise((resolve) => {
+      const place = { isReady: false, resolve };
+      this.#waiting.add(place);
+      void Promise.resolve(ready).then(() => {
+        place.isReady = true;
+        for (const first of this.#waiting) {
+          if (!first.isReady) break;
+          this.#waiting.delete(first);
+          first.resolve();
+        }
+      });
+    });
+  }
+}

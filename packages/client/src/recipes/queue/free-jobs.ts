@@ -103,8 +103,8 @@ export class FreeJobs {
   async catchUp(): Promise<void> {
     const { kv, clock } = this.#deps;
     if (this.#marked < MARKED_MIN) return this.#startOver();
-    // A watch does not tell when it has reached the present, so write a key that it will report. Without its last slash,
-    // the key of a queue `QUEUE/jobs` would be a job of `QUEUE`.
+    // A watch does not tell when it has reached the present, so write a key that it will report. It is not `look`:
+    // for a queue named `Q/jobs`, that would be a job of `Q`.
     const { revision } = await kv.set(`${this.#prefix}look/now`, '', { ttl: 1 });
     if (revision - this.#revision > REVISIONS_PER_MARKED * this.#marked) return this.#startOver();
     let eventsLeft = EVENTS_PER_MARKED * this.#marked;

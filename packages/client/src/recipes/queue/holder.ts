@@ -77,7 +77,7 @@ export const RUN_JOBS_MIN = 8;
 const RUN_JOBS_MAX = 60;
 /** A transaction that fails lists this many jobs and marks beyond its own, so that the next one can succeed. */
 const HEAD_ROWS = 24;
-/** After a transaction has lost jobs to another worker, this many go one at a time, and compare each mark. */
+/** After a transaction has lost jobs to another worker, this many takes don't overlap, and compare each mark. */
 const CONTENDED_CLAIMS = 16;
 /** The delay after a failed attempt to give back jobs. */
 const GIVE_BACK_PAUSE_MS = 1_000;
@@ -377,7 +377,6 @@ function spanOf(jobs: readonly JobKeys[], kind: 'job' | 'mark' | 'tries'): Span 
   return [first[kind], last[kind]];
 }
 
-/** Reads the results of the `else` branch of `take`. */
 function sizeOf({ hold, change: { deletes, sets = [], deletesJob } }: Ending): Size {
   // The fourth is for the `order` key.
   const operations = (deletesJob ? 4 : 0) + sets.length + deletes.filter((key) => key !== undefined).length;

@@ -9,6 +9,7 @@ import { encodeJson } from '../../base/json-value.js';
 import { type Duration, durationMs } from '../../kv/call-options.js';
 import { checkCount, checkName, pause, type RecipeDeps } from '../recipe.js';
 import { Adder, type NewJob } from './adder.js';
+import { Line } from './batches.js';
 import type { Hold } from './holder.js';
 import { type DeadLetter, Job } from './job.js';
 import { withPrefix } from './queue-prefix.js';
@@ -59,6 +60,8 @@ export interface WorkOptions {
 interface Worker<T> {
   readonly run: (job: Job<T>) => unknown;
   readonly wish: Wish;
+  /** Its jobs start in the order in which they were taken, also if earlier ones are deleted in another. */
+  readonly starts: Line;
   readonly report: NonNullable<WorkOptions['onError']>;
 }
 
@@ -150,7 +153,8 @@ export class Queue<T = unknown> {
       // An error in the listener must not end the work.
       void Promise.resolve().then(() => onError(error, job));
     };
-    const worker = { run, report, wish: { endMs: Number.POSITIVE_INFINITY, signal, isWorker: true, concurrency } };
+    const wish = { endMs: Number.POSITIVE_INFINITY, signal, isWorker: true, concurrency };
+    const worker = { run, report, wish, starts: new Line() };
     await Promise.all(Array.from({ length: checkCount('concurrency', concurrency) }, () => this.#loop(worker)));
   }
 
@@ -203,7 +207,7 @@ export class Queue<T = unknown> {
         taken = await this.#take(wish);
         if (taken === undefined) continue;
         // So a crash repeats at most one job of this loop. After a long wait, the job may be another worker's.
-        await deleting;
+        await worker.starts.after(deleting);
         if (taken.hold.isLost) taker.putBack(taken.hold);
         if (!taken.hold.isLost && (await this.#runJob(worker, taken))) deleting = this.#finish(worker, taken);
         else taker.stoppedWorking(taken.hold);

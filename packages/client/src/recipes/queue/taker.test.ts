@@ -1,4 +1,4 @@
-/** Two takes in flight: whatever happens to the earlier one, jobs start in order, and only for callers that wait. */
+/** Two takes in flight: unless an answer is lost, jobs start in order, and only for callers that wait. */
 import assert from 'node:assert/strict';
 import { after, test, type TestContext } from 'node:test';
 import { startNode } from '@kvorum/server';
@@ -116,6 +116,22 @@ test('a busy worker sends a take while the one before is unanswered, and never r
   };
   await queue.work(run, { concurrency: 20, signal: stop.signal });
   assert.deepEqual([started, runningMax], [numbers(200), 20]);
+});
+
+test('jobs start in order, whichever answer to a take or a deletion is late', async (t) => {
+  for (const late of numbers(6)) {
+    const { tap, queue, started } = await setUp(t, `${t.name} ${late}`);
+    const stop = new AbortController();
+    const roundTrips = async (): Promise<void> => {
+      for (const _ of numbers(5)) await kv.get('none');
+    };
+    tap.onAnswer = inTurn(...numbers(late).map(() => () => undefined), roundTrips);
+    await queue.work(({ value }) => started.push(value) === 200 && stop.abort(), {
+      concurrency: 20,
+      signal: stop.signal,
+    });
+    assert.deepEqual(started, numbers(200), `answer ${late}`);
+  }
 });
 
 for (const [held, done] of [
