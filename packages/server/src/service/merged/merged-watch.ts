@@ -148,7 +148,9 @@ class Merger {
   #keep(part: Part, batch: WatchBatch): void {
     const bytes = bytesOf(batch);
     const isNext = this.#ready.size === 0 || part === this.#fragmented || part === this.#rereading;
-    if (isNext || bytes === 0 || this.#readyBytes + 2 * bytes <= READ_AHEAD_BYTES_MAX - this.#deps.totals.keptBytes) {
+    // A part that skips events it has delivered would have to skip them again.
+    const isNeeded = isNext || part.repeated > 0 || bytes === 0;
+    if (isNeeded || this.#readyBytes + 2 * bytes <= READ_AHEAD_BYTES_MAX - this.#deps.totals.keptBytes) {
       this.#ready.set(part, batch);
       this.#count(bytes);
     } else this.#restart(part).catch((error: unknown) => this.#stop(errorOfShard(error, part.slots)));
