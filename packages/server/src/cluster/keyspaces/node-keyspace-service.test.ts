@@ -102,7 +102,9 @@ test('create waits for the first election of a new cluster, also if that takes l
 test('a change waits for a joining node that has the registry, but is not yet a member of its shard', async () => {
   const parts = new FakeCluster([1, 2, 3], [4]).partsOf(4);
   const isMember = (): boolean => parts.clock.nowMs() >= REGISTRY_WAIT_MS / 2;
-  await requireKeyspaceLevel({ ...parts, shards: { ...parts.shards, isMember } });
+  const joining = { ...parts, shards: { ...parts.shards, isMember } };
+  await assert.rejects(requireKeyspaceLevel(joining, REGISTRY_WAIT_MS / 4), /this node is joining or leaving/);
+  await requireKeyspaceLevel(joining);
   assert.ok(isMember());
 });
 

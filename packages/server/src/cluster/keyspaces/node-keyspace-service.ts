@@ -281,8 +281,10 @@ export async function requireKeyspaceLevel(parts: ClusterParts, untilMs = 0): Pr
   if (isReady()) {
     // A node that is joining applies the registry before the change that adds it.
     const isIn = (): boolean => shards.isMember(shards.systemShard) || shards.haveStopped();
-    if (!isIn()) await waitUntil(clock, clock.nowMs() + REGISTRY_WAIT_MS, isIn, LOOK_MS);
-    return;
+    const endMs = Math.min(untilMs || Number.POSITIVE_INFINITY, clock.nowMs() + REGISTRY_WAIT_MS);
+    if (isIn() || (await waitUntil(clock, endMs, isIn, LOOK_MS))) return;
+    const message = 'this node is joining or leaving the cluster; try again in a moment, or ask another node';
+    throw new KvorumError('UNAVAILABLE', message, { mayHaveHappened: false });
   }
   const steps = [
     ...(old().length === 0 ? [] : [`upgrade ${listed(old(), 'and')}`]),
