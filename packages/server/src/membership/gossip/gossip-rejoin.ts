@@ -161,11 +161,11 @@ export class GossipRejoin {
    * without a leader asks a connected node where the others are, and joins their gossip.
    */
   async #lookForLeader(): Promise<void> {
-    const { directory, inquiry, hasLeader, isConnected } = this.#deps;
+    const { directory, inquiry, hasLeader, isConnected, random } = this.#deps;
     this.#leaderlessSearches = hasLeader() ? 0 : this.#leaderlessSearches + 1;
     if (this.#leaderlessSearches < 2) return;
     const connected = [...directory.peers()].flatMap(([id, at]) => (at && isConnected(id) ? [formatAddress(at)] : []));
-    for (const { nodeId, peerAddress } of (await inquiry.askOneOf(connected)) ?? []) {
+    for (const { nodeId, peerAddress } of (await inquiry.askOneOf(inRandomTurn(random, connected))) ?? []) {
       if (this.#endings.length === 0) return;
       const address = parseAddress(peerAddress, 1);
       if (address && directory.peers().has(nodeId) && !isConnected(nodeId)) await this.#joinBy(address);
