@@ -1,5 +1,5 @@
 /** Copies the data directory of a running node, which creates, replaces and deletes files at any time. */
-import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { errorCode } from '../env/disk-failure.js';
@@ -40,7 +40,7 @@ function readTree(root: string): Tree | undefined {
     read('.');
     return tree;
   } catch (error) {
-    if (errorCode(error) === 'ENOENT' && tree.size > 1) return undefined;
+    if (errorCode(error) === 'ENOENT' && existsSync(root)) return undefined;
     throw error;
   }
 }

@@ -271,18 +271,18 @@ test('the shards of a keyspace cover every slot once, and are created and ended 
 });
 
 test('no row names a node that was removed while its replica was corrupt', async () => {
-  const { shard, store, create, rows, edit, update, plan, finishMoves } = await world(4);
-  await create('a');
-  const [row = assert.fail()] = rows();
+  const w = await world(4);
+  await w.create('a');
+  const [row = assert.fail()] = w.rows();
   const [gone = 0, other = 0] = row.holders;
-  await edit(row, { corrupt: [gone, other] });
-  await update(gone, { state: 'lost' });
-  await plan();
-  await finishMoves();
-  await plan();
-  assert.deepEqual(rows()[0]?.corrupt, [gone, other]);
-  await shard.drive(store.retire(gone, 'left'));
-  await plan();
-  const lists = rows().flatMap(({ planned, wanted, holders, voters }) => [planned, wanted, holders, voters]);
-  assert.deepEqual([lists.flat().includes(gone), rows()[0]?.corrupt], [false, [other]]);
+  await w.edit(row, { corrupt: [gone, other] });
+  await w.update(gone, { state: 'lost' });
+  await w.plan();
+  await w.finishMoves();
+  await w.plan();
+  assert.deepEqual(w.rows()[0]?.corrupt, [gone, other]);
+  await w.shard.drive(w.store.retire(gone, 'left'));
+  await w.plan();
+  const lists = w.rows().flatMap(({ planned, wanted, holders, voters }) => [planned, wanted, holders, voters]);
+  assert.deepEqual([lists.flat().includes(gone), w.rows()[0]?.corrupt], [false, [other]]);
 });

@@ -44,7 +44,7 @@ function noteDeadNodes({ nodes, placement, stateOf }: LeaderView): PlacementChan
   return haveSameNodes(deadNodes, placement.deadNodes) ? undefined : { deadNodes };
 }
 
-/** A node reports that it has deleted its corrupt replica. One that was removed for good no longer can. */
+/** A node reports that it has deleted its corrupt replica. A removed node cannot; an unreadable one still holds it. */
 function forgetCorrupt({ nodes, placement }: LeaderView): ShardRow[] {
   return [...placement.shards.values()].flatMap((row) => {
     const corrupt = row.corrupt.filter((id) => nodes.has(id) || row.holders.includes(id));

@@ -47,7 +47,7 @@ export interface ShardRow {
   readonly holders: readonly number[];
   /** As its leader last reported them; empty before the first report. */
   readonly voters: readonly number[];
-  /** Nodes whose replica is corrupt, until they have deleted it. */
+  /** Nodes whose replica is corrupt, until they have deleted it or are removed. */
   readonly corrupt: readonly number[];
   /** It has applied its seal, so it never accepts a write again. */
   readonly isSealed: boolean;
