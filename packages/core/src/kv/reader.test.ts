@@ -114,7 +114,7 @@ test('a slice of a shallow count has fewer keys if they are long', () => {
     keys.map((key) => encodePut(key, bytes(''))),
   );
   const slice = machine.countShallow(jobs, jobs.start.length, machine.currentRevision, 100);
-  assert.deepEqual(slice, { count: 3, nextKey: keys[3] });
+  assert.deepEqual(slice, { count: 3, nextKey: Uint8Array.from(keys[3] ?? []) });
 });
 
 const jobs = { start: bytes('job/'), end: bytes('job0') };
