@@ -286,3 +286,23 @@ test('no row names a node that was removed while its replica was corrupt', async
   const lists = w.rows().flatMap(({ planned, wanted, holders, voters }) => [planned, wanted, holders, voters]);
   assert.deepEqual([lists.flat().includes(gone), w.rows()[0]?.corrupt], [false, [other]]);
 });
+
+for (const giving of ['leaving', 'dead'] as const) {
+  for (const taking of ['leaving', 'lost', 'dead'] as const) {
+    test(`a ${giving} node keeps its replica if the only node that could take it is then ${taking}`, async () => {
+      const w = await world(4);
+      await w.create('a');
+      const voters = w.rows()[0]?.voters ?? [];
+      const taker = [1, 2, 3, 4].find((id) => !voters.includes(id)) ?? 0;
+      const lose = async (nodeId: number, state: typeof taking): Promise<void> => {
+        if (state === 'dead') w.states.set(nodeId, state);
+        else await w.update(nodeId, { state });
+        await w.plan();
+      };
+      await lose(voters[0] ?? 0, giving);
+      assert.ok(w.rows()[0]?.wanted.includes(taker));
+      await lose(taker, taking);
+      assert.deepEqual(w.rows()[0]?.wanted.toSorted(), voters.toSorted());
+    });
+  }
+}

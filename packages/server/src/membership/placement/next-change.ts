@@ -117,7 +117,8 @@ function startMoves(view: LeaderView): ShardRow[] {
     if (reason === 'balance' && !view.isSettled) break;
     for (const row of waiting.filter((one) => reasonOf(one, view) === reason)) {
       const { planned, wanted, holders } = row;
-      const newcomers = planned.filter((id) => !wanted.includes(id));
+      const keepsDeadVoter = (id: number): boolean => row.voters.includes(id) && placement.deadNodes.includes(id);
+      const newcomers = planned.filter((id) => !wanted.includes(id) && !keepsDeadVoter(id));
       if (reason === 'balance' && !haveSameNodes(wanted, row.voters)) continue;
       if (!newcomers.every((id) => isHeard(id) && (incoming.get(id) ?? 0) < INCOMING_MOVES_MAX)) continue;
       count(newcomers);

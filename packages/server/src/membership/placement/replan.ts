@@ -53,7 +53,9 @@ export function planShards({ nodes, placement }: PlanInput, from: 'planned' | 'w
     if (keyspace === undefined || keyspace.state === 'dropping' || row.isStopped === true) return [];
     // A node that should be drained does not keep a replica that it has not got yet.
     const present = row[from].filter((id) => !isDraining(nodes.get(id), placement) || knownVoters(row).includes(id));
-    return [{ id: row.id, keyspace: row.keyspace, replicas: keyspace.replicas, nodes: present }];
+    // If no other node can take over any more, a voter that was giving its replica away keeps it.
+    const givers = knownVoters(row).filter((id) => !present.includes(id) && isDraining(nodes.get(id), placement));
+    return [{ id: row.id, keyspace: row.keyspace, replicas: keyspace.replicas, nodes: [...present, ...givers] }];
   });
 }
 
