@@ -302,7 +302,7 @@ for (const giving of ['leaving', 'dead'] as const) {
       await lose(voters[0] ?? 0, giving);
       assert.ok(w.rows()[0]?.wanted.includes(taker));
       await lose(taker, taking);
-      assert.deepEqual(w.rows()[0]?.wanted.toSorted(), voters.toSorted());
+      assert.deepEqual(new Set(w.rows()[0]?.wanted), new Set(voters));
     });
   }
 }
