@@ -1,7 +1,7 @@
 /** Lets many jobs share a round trip. */
 import { requestBytesMax, txnOperationsMax } from '@kvorum/protocol';
 
-/** Runs only so many batches at a time. What arrives meanwhile is the next batch, so more load makes batches larger. */
+/** Runs at most `runningMax` batches at once. Items that arrive meanwhile form the next one, so load makes it larger. */
 export class Batcher<Item> {
   readonly #run: (items: readonly Item[]) => Promise<void>;
   readonly #runningMax: number;
