@@ -30,6 +30,7 @@ const LEVELS = {
     transport: 2,
     shard: 3,
     membership: 4,
+    rights: 5,
     cluster: 5,
     compaction: 5,
     service: 6,

@@ -19,6 +19,18 @@ export const errorTable = {
   INVALID_ARGUMENT: { http: 400, grpc: 3, retryable: false },
   /** In a sharded keyspace, the request needs keys of one slot, but has several. Nothing was done. */
   CROSS_SLOT: { http: 400, grpc: 3, retryable: false },
+  /** Credentials are missing, wrong or no longer valid. Nothing was done. */
+  UNAUTHENTICATED: { http: 401, grpc: 16, retryable: false },
+  /** The caller is known, but lacks a right. Nothing was done. */
+  PERMISSION_DENIED: { http: 403, grpc: 7, retryable: false },
+  USER_NOT_FOUND: { http: 404, grpc: 5, retryable: false },
+  ROLE_NOT_FOUND: { http: 404, grpc: 5, retryable: false },
+  TOKEN_NOT_FOUND: { http: 404, grpc: 5, retryable: false },
+  USER_EXISTS: { http: 409, grpc: 6, retryable: false },
+  ROLE_EXISTS: { http: 409, grpc: 6, retryable: false },
+  TOKEN_EXISTS: { http: 409, grpc: 6, retryable: false },
+  /** The change of users or rights is not possible, or a limit is reached. Nothing was changed. */
+  RIGHTS_REFUSED: { http: 409, grpc: 9, retryable: false },
   KEY_NOT_FOUND: { http: 404, grpc: 5, retryable: false },
   ROUTE_NOT_FOUND: { http: 404, grpc: 12, retryable: false },
   KEYSPACE_NOT_FOUND: { http: 404, grpc: 5, retryable: false },

@@ -191,7 +191,7 @@ test('every operation gives the same results and errors as in default, on a repl
   const rig = await Rig.open(t, 2, 1);
   await rig.create('b', 1);
   const use = (id: number, keyspace: string) => {
-    const call = { keyspace, caller: 'remote', timeoutMs: undefined } as const;
+    const call = { keyspace, caller: 'anonymous', timeoutMs: undefined } as const;
     return rig.drive(useEverything((operation, request) => executeOf(rig.node(id))(operation, request, call)));
   };
   const expected = await use(1, '');
@@ -375,7 +375,7 @@ test('a drop ends watches and refuses writes; the id of a dropped keyspace is re
   await rig.create('a', 1);
   for (const { batches } of [reading, late])
     await assert.rejects(rig.drive(collect(batches)), { code: 'KEYSPACE_NOT_FOUND' });
-  const call = { keyspace: 'a', caller: 'remote', timeoutMs: undefined, historyId: String(late.historyId) } as const;
+  const call = { keyspace: 'a', caller: 'anonymous', timeoutMs: undefined, historyId: String(late.historyId) } as const;
   for (const id of rig.ids) {
     const put = executeOf(rig.node(id))(operations.put, { key, value: key, options: {} }, call);
     await assert.rejects(rig.drive(put), { code: 'HISTORY_CHANGED', details: { mayHaveHappened: false } });

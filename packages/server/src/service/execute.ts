@@ -3,6 +3,7 @@
  * `operations.ts`. What applies to all operations is a step here.
  */
 import type { KvorumError } from '@kvorum/protocol';
+import type { Caller } from '../rights/caller.js';
 import type { WriteOrder } from './batch.js';
 import type { Operation } from './operation.js';
 import { keyspaceNotFound } from './public-errors.js';
@@ -15,8 +16,7 @@ export const DEFAULT_KEYSPACE = 'default';
 export interface Call {
   /** Its name; empty for the default keyspace. */
   readonly keyspace: string;
-  /** `local` is the program that embeds the node. */
-  readonly caller: 'remote' | 'local';
+  readonly caller: Caller;
   /** Time until the caller's deadline; undefined: the node's request timeout. */
   readonly timeoutMs: number | string | undefined;
   /** The history id that the caller knows the keyspace by. For `default`, the interfaces check it themselves. */

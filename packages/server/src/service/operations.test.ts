@@ -11,7 +11,7 @@ import type { ShardKvService } from './shard-kv-service.js';
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 const text = (key: Uint8Array | undefined): string => new TextDecoder().decode(key);
 const key = bytes('k');
-const remote: Call = { keyspace: '', caller: 'remote', timeoutMs: undefined };
+const remote: Call = { keyspace: '', caller: 'anonymous', timeoutMs: undefined };
 
 interface Example {
   readonly name: string;

@@ -2,6 +2,7 @@
 import type { GrpcError, ServerCall } from '@kvorum/grpc';
 import type { Init, KvorumError, MethodShape } from '@kvorum/protocol';
 import type { Clock } from '../../env/env.js';
+import type { Caller } from '../../rights/caller.js';
 import type { Access } from '../../service/access.js';
 import type { NodeInfo } from '../../service/kv-service.js';
 import type { Operation } from '../../service/operation.js';
@@ -13,6 +14,7 @@ export interface MethodCall {
   readonly info: ServedInfo;
   readonly server: ServerCall;
   readonly clock: Clock;
+  readonly caller: Caller;
   /** Runs an operation for this caller, within the deadline of the call. */
   execute<Request, Result>(operation: Operation<Request, Result>, keyspace: string, request: Request): Promise<Result>;
   /** Anything but a `KvorumError` is a bug: it is logged, and becomes INTERNAL. */

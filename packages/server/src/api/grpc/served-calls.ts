@@ -14,8 +14,9 @@ import { historyIdHeader, type Init, KvorumError, ProtoError } from '@kvorum/pro
 import type { BatchRequest } from '@kvorum/protocol/kvorum/v1/batch.js';
 import type { Clock, Log } from '../../env/env.js';
 import { type GrpcMethodMetrics, type GrpcMetrics, grpcMethodMetrics } from '../../env/node-metrics.js';
+import type { Caller, Credentials, Identify } from '../../rights/caller.js';
 import { WriteOrder } from '../../service/batch.js';
-import { type Call, type Execute, isDefaultKeyspace } from '../../service/execute.js';
+import { type Execute, isDefaultKeyspace } from '../../service/execute.js';
 import { checkHistoryId } from '../../service/history-id.js';
 import type { Operation } from '../../service/operation.js';
 import { REQUEST_TIMEOUT_MS_MAX } from '../../service/request-checks.js';
@@ -29,6 +30,8 @@ export interface ServedCallsDeps {
   readonly clock: Clock;
   readonly log: Log;
   readonly metrics: GrpcMetrics;
+  /** Undefined: every remote caller is anonymous. */
+  readonly identify?: Identify | undefined;
   /** Undefined: no tracing. */
   readonly tracer?: CallTracer | undefined;
 }
@@ -36,14 +39,14 @@ export interface ServedCallsDeps {
 /** The calls of one port, or of an embedded node's client. */
 export class ServedCalls {
   readonly deps: ServedCallsDeps;
-  readonly caller: Call['caller'];
+  readonly origin: 'remote' | 'local';
   /** What open streams have passed to {@link MethodCall.onClose}. */
   readonly closers = new Set<() => void>();
   isStopping = false;
 
-  constructor(deps: ServedCallsDeps, caller: Call['caller']) {
+  constructor(deps: ServedCallsDeps, origin: 'remote' | 'local') {
     this.deps = deps;
-    this.caller = caller;
+    this.origin = origin;
   }
 
   /** A row's method, for a gRPC server. */
@@ -81,9 +84,12 @@ export function publicError(cause: unknown, log: Log): KvorumError {
   return new KvorumError('INTERNAL', 'unexpected error in this node: see the log of the node', details, cause);
 }
 
+type UnaryAnswer = (request: unknown, call: MethodCall) => unknown;
+
 /** One call, from its start until it is counted. */
 class ServedCall implements MethodCall {
   readonly server: ServerCall;
+  caller: Caller = 'anonymous';
   readonly #calls: ServedCalls;
   readonly #row: MethodRow;
   readonly #counts: GrpcMethodMetrics;
@@ -114,11 +120,11 @@ class ServedCall implements MethodCall {
   }
 
   execute<Request, Result>(operation: Operation<Request, Result>, keyspace: string, request: Request): Promise<Result> {
-    const { deps, caller } = this.#calls;
+    const { deps } = this.#calls;
     this.#checkHistory(keyspace);
     const timeoutMs = timeLeft(this.server.deadlineMs, this.#startMs);
     if (!isDefaultKeyspace(keyspace)) this.#order ??= new WriteOrder();
-    const call = { keyspace, caller, timeoutMs, historyId: this.#historyId, order: this.#order };
+    const call = { keyspace, caller: this.caller, timeoutMs, historyId: this.#historyId, order: this.#order };
     if (this.#span === undefined) return deps.execute(operation, request, call);
     return this.#span.run(() => deps.execute(operation, request, call));
   }
@@ -134,10 +140,10 @@ class ServedCall implements MethodCall {
     if (this.server.signal.aborted || this.#calls.isStopping) close();
   }
 
-  answer(answer: (request: unknown, call: MethodCall) => unknown, request: unknown): unknown {
+  answer(answer: UnaryAnswer, request: unknown): unknown {
     try {
-      this.#begin(request);
-      const response = answer(request, this);
+      const waiting = this.#begin(request);
+      const response = waiting === undefined ? answer(request, this) : this.#answerAfter(waiting, answer, request);
       if (!(response instanceof Promise)) return this.#answered(response);
       return response.then(
         (value) => this.#answered(value),
@@ -159,7 +165,8 @@ class ServedCall implements MethodCall {
     let code: number = Status.CANCELLED;
     let failure: GrpcError | undefined;
     try {
-      this.#begin(input);
+      const waiting = this.#begin(input);
+      if (waiting !== undefined) await waiting;
       yield* answer(input, this);
       if (this.#closers !== undefined && this.#calls.isStopping)
         throw new KvorumError('STOPPED', 'the node is stopping; continue on another node');
@@ -178,8 +185,26 @@ class ServedCall implements MethodCall {
     }
   }
 
+  /** The request is copied, because the connection reuses its bytes. */
+  async #answerAfter(waiting: Promise<void>, answer: UnaryAnswer, request: unknown): Promise<unknown> {
+    const codec = this.#row.request;
+    const copy = codec.decode(new Uint8Array(codec.encode(request as Init<unknown>)));
+    await waiting;
+    return answer(copy, this);
+  }
+
+  /** Finds the caller. Returns a promise only if it has to wait. */
+  #begin(request: unknown): Promise<void> | undefined {
+    const { deps, origin } = this.#calls;
+    const caller = origin === 'local' ? origin : (deps.identify?.(credentialsOf(this.server)) ?? 'anonymous');
+    if (caller instanceof Promise) return caller.then((known) => this.#admit(known, request));
+    this.#admit(caller, request);
+    return undefined;
+  }
+
   /** Another history of `default` refuses the whole call, before anything of it runs. */
-  #begin(request: unknown): void {
+  #admit(caller: Caller, request: unknown): void {
+    this.caller = caller;
     this.#historyId = this.server.metadata.get(historyIdHeader);
     if (this.#historyId !== undefined) this.#checkHistory(keyspaceOf(request));
   }
@@ -216,6 +241,10 @@ class ServedCall implements MethodCall {
     latencyMs.observe(clock.nowMs() - this.#startMs);
     if (this.#span !== undefined) endSpan(this.#span, failure);
   }
+}
+
+function credentialsOf({ metadata, connection, peer }: ServerCall): Credentials {
+  return { authorization: metadata.get('token') ?? metadata.get('authorization'), cookie: undefined, connection, peer };
 }
 
 /** Empty if the request names none. A batch has that of its first operation. */

@@ -29,7 +29,7 @@ export const backupRoute = route(
   { name: 'backup', methods: ['GET'], path: PATH, parameters, access: 'backup', ports: 'client', hint: PATH },
   async (exchange, { keyspace, serializable, skipUnavailable, format, timeout: timeoutMs }, { backups }) => {
     const consistency = serializable === true ? 'serializable' : 'linearizable';
-    const backup = await backups.open({ keyspace, consistency, skipUnavailable, timeoutMs }, 'remote');
+    const backup = await backups.open({ keyspace, consistency, skipUnavailable, timeoutMs }, exchange.caller);
     await send(exchange, format === undefined ? { ...backup, chunks: asFormat1(backup.chunks) } : backup);
   },
 );

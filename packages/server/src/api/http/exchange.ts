@@ -8,6 +8,7 @@ import type { Readable, Writable } from 'node:stream';
 import { errorBody, type ErrorCode, errorTable, historyIdHeader, KvorumError } from '@kvorum/protocol';
 import type { Clock, Log } from '../../env/env.js';
 import { type HttpMetrics, httpRouteMetrics } from '../../env/node-metrics.js';
+import type { Caller } from '../../rights/caller.js';
 import type { Execute } from '../../service/execute.js';
 import type { Operation } from '../../service/operation.js';
 import { refuseCrossSite } from './cross-site.js';
@@ -69,6 +70,8 @@ export class Exchange {
   /** What the route's placeholder stands for, still encoded. */
   pathPart = '';
   metricName = 'other';
+  /** Set before the handler of the route runs. */
+  caller: Caller = 'anonymous';
   /** The code of the error that ended the response, also after its status was sent. */
   errorCode: ErrorCode | undefined;
   readonly #context: ExchangeContext;
@@ -120,7 +123,7 @@ export class Exchange {
   ): Promise<Result> {
     const { keyspace = '' } = this;
     const historyId = keyspace === '' ? undefined : this.request.headers[historyIdHeader]?.toString();
-    return this.#context.execute(operation, request, { keyspace, caller: 'remote', timeoutMs, historyId });
+    return this.#context.execute(operation, request, { keyspace, caller: this.caller, timeoutMs, historyId });
   }
 
   get clock(): Clock {

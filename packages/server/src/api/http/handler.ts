@@ -2,6 +2,7 @@
 import { IncomingMessage } from 'node:http';
 import type { Socket } from 'node:net';
 import { historyIdHeader } from '@kvorum/protocol';
+import type { Caller, Credentials } from '../../rights/caller.js';
 import { isDefaultKeyspace } from '../../service/execute.js';
 import { checkHistoryId } from '../../service/history-id.js';
 import { traceRequest } from '../tracing/traced-requests.js';
@@ -11,7 +12,7 @@ import { invalid } from './invalid.js';
 import { PIPELINED_REQUESTS_MAX } from './limits.js';
 import type { CompleteHttpOptions } from './options.js';
 import { checkContentHeaders, refuseConditions } from './request-headers.js';
-import type { Route, RouteDeps } from './route.js';
+import type { Route, RouteDeps, Served } from './route.js';
 import { findRoute, metricNameOf, refuseMethod, refusePath } from './routes.js';
 
 /** Serves one request. `isContinueExpected`: the client waits for `100 Continue` before it sends the body. */
@@ -68,8 +69,22 @@ function dispatch(exchange: Exchange, deps: RouteDeps, options: CompleteHttpOpti
   }
   exchange.metricName = metricNameOf(route);
   if (isWriteMethod) exchange.beginWrite();
-  const served = route.serve(exchange, deps);
+  const caller = deps.identify?.(credentialsOf(request)) ?? 'anonymous';
+  const served =
+    caller instanceof Promise
+      ? caller.then((known) => serveAs(known, exchange, route, deps))
+      : serveAs(caller, exchange, route, deps);
   if (served !== undefined) served.catch((error: unknown) => exchange.fail(error));
+}
+
+function serveAs(caller: Caller, exchange: Exchange, route: Route, deps: RouteDeps): Served {
+  exchange.caller = caller;
+  return route.serve(exchange, deps);
+}
+
+function credentialsOf({ headers, socket }: HttpRequest): Credentials {
+  const { authorization, cookie } = headers;
+  return { authorization, cookie, connection: socket, peer: socket.remoteAddress ?? '' };
 }
 
 function isOnPort({ ports, group }: Route, method: string | undefined, options: CompleteHttpOptions): boolean {

@@ -3,6 +3,7 @@ import type { KvorumError } from '@kvorum/protocol';
 import type { BackupService } from '../../backup/backup-service.js';
 import type { ClusterService } from '../../membership/cluster-service.js';
 import type { NodeRunner } from '../../membership/node-runner.js';
+import type { Identify } from '../../rights/caller.js';
 import type { Access } from '../../service/access.js';
 import type { NodeInfo } from '../../service/kv-service.js';
 import type { CallTracer } from '../tracing/call-tracer.js';
@@ -16,6 +17,8 @@ export interface RouteDeps extends ExchangeContext {
   readonly info: NodeInfo;
   readonly cluster: ClusterService;
   readonly backups: BackupService;
+  /** Undefined: every caller is anonymous. */
+  readonly identify?: Identify | undefined;
   /** Undefined: nodes cannot be started and stopped here. */
   readonly runner?: NodeRunner | undefined;
   /** Undefined: no tracing. */

@@ -1,0 +1,28 @@
+/** Who sends a request. A caller holds no rights: they are looked up at each check, so that a change applies at once. */
+
+/** `local` is the program that embeds the node, or the node itself. `anonymous` has sent no credentials. */
+export type Caller = 'local' | 'anonymous' | UserCaller;
+
+/** Names its credential, so that a stream can end when that does. Without one, it came with a client certificate. */
+export interface UserCaller {
+  readonly userId: number;
+  /** For a password or a sign-in token: the number of the user's password. */
+  readonly passwordNumber?: number | undefined;
+  /** For a named token: its hash. */
+  readonly tokenHash?: string | undefined;
+}
+
+/** What a request says about its sender. */
+export interface Credentials {
+  /** The header `Authorization`, or gRPC's `token`. */
+  readonly authorization: string | undefined;
+  /** The header `Cookie`; never from gRPC. */
+  readonly cookie: string | undefined;
+  /** The same object for all requests of a connection. */
+  readonly connection: object;
+  /** The client's address: for gRPC with its port. */
+  readonly peer: string;
+}
+
+/** Throws or rejects with UNAUTHENTICATED if the credentials are wrong. Returns a promise only if it has to wait. */
+export type Identify = (credentials: Credentials) => Caller | Promise<Caller>;
