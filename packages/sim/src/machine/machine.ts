@@ -121,6 +121,8 @@ export class Machine {
   readonly misreader: Misreader;
   /** Replaces entries of placed shards. Unlike `misreader`, it is no reason for the node to end. */
   misreadPlaced: Misreader['read'] | undefined;
+  /** Brings back the faults of old data that is still on the disk, by the text of its file IDENTITY. */
+  readonly #oldFaults = new Map<string, () => void>();
   #stores: MemoryStoreDisk;
   #wasFormed = false;
   #directories = 1;
@@ -150,9 +152,7 @@ export class Machine {
 
   /** The random id of the data directory, which gossip shows to everybody. */
   directoryId(): string | undefined {
-    const files = this.disk.files().filter(({ path }) => /^\/data\/(next\/)?CANDIDATE$/.test(path));
-    const file = files.find(({ path }) => path.includes('next')) ?? files[0];
-    const text = file && new TextDecoder().decode(file.inode.live.view());
+    const text = this.#textOf('/data/next/CANDIDATE') ?? this.#textOf('/data/CANDIDATE');
     return /"incarnation":"([0-9a-f]{16})"/.exec(text ?? '')?.[1];
   }
 
@@ -175,6 +175,8 @@ export class Machine {
   start(): void {
     if (this.isOn) return;
     const { events } = this.#deps;
+    // A crash between setting `next/` aside and creating another one leaves only the old data, which is opened again.
+    if (this.#textOf('/data/next/FORMAT') === undefined) this.#oldFaults.get(this.#textOf('/data/IDENTITY') ?? '')?.();
     const { processor, random } = this.#startProcess();
     const whenMine = (run: () => void): void => {
       if (this.processor === processor) run();
@@ -314,9 +316,21 @@ export class Machine {
     this.nodeId = nodeId;
     if (nodeId === 0) return;
     // Damage of the old data no longer matters.
+    const { isDamaged } = this;
     this.isWiped = false;
     this.isDamaged = false;
-    this.misreader.disarm();
+    const rearm = this.misreader.disarm();
+    const old = this.#textOf('/data/next/IDENTITY') === undefined ? undefined : this.#textOf('/data/IDENTITY');
+    if (old === undefined || this.#oldFaults.has(old)) return;
+    this.#oldFaults.set(old, () => {
+      this.isDamaged ||= isDamaged;
+      rearm();
+    });
+  }
+
+  #textOf(path: string): string | undefined {
+    const file = this.disk.files().find((found) => found.path === path);
+    return file && new TextDecoder().decode(file.inode.live.view());
   }
 
   #inspect(loop: ShardLoop): void {

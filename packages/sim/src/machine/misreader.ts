@@ -29,9 +29,13 @@ export class Misreader {
     this.#state ??= { mask, index: undefined };
   }
 
-  /** Call when the machine becomes a new node, with new state. */
-  disarm(): void {
+  /** Call when the machine becomes a new node, with new state. Returns a function that brings the fault back. */
+  disarm(): () => void {
+    const state = this.#state;
     this.#state = undefined;
+    return () => {
+      this.#state = state ?? this.#state;
+    };
   }
 
   /** What the machine reads instead of the entry. */
