@@ -10,6 +10,7 @@ import { invalidArgument } from './base/errors.js';
 import type { ResolvedClientOptions } from './base/options.js';
 import { type ClientParts, KeyspaceParts } from './keyspace-parts.js';
 import { Leases } from './kv/leases.js';
+import { withCredentials } from './servers/credentials.js';
 import { Servers } from './servers/servers.js';
 
 /** With this many keyspaces, the client forgets those that are idle and not known to exist. */
@@ -41,7 +42,11 @@ export class Keyspaces {
       onUse: (parts) => this.#add(parts),
     };
     const { zone, keyspace } = options;
-    this.main = new KeyspaceParts(this.#client, new Servers(upkeep, { seeds, zone, keyspace }));
+    const servers = new Servers(
+      { clock: upkeep.clock, connections: withCredentials(upkeep, options) },
+      { seeds, zone, keyspace },
+    );
+    this.main = new KeyspaceParts(this.#client, servers);
     this.#byName.set(keyspace, this.main);
     this.main.resolver.start(() => this.#refreshNext());
   }

@@ -83,9 +83,16 @@ export interface Channel {
   close(): Promise<void>;
 }
 
+/** The token for a call of the method with this path, if it needs one. */
+export type TokenSource = (path: string) => string | undefined;
+
 export interface Connections {
-  /** Never throws. Connects later, on the first call. @param address `host:port` */
-  open(address: string): Channel;
+  /**
+   * Never throws. Connects later, on the first call.
+   * @param address `host:port`
+   * @param tokenFor is asked as each call begins. Its answer is sent as the metadata `authorization: Bearer TOKEN`
+   */
+  open(address: string, tokenFor?: TokenSource): Channel;
 }
 
 export interface ClientDeps {

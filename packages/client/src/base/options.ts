@@ -37,17 +37,21 @@ export interface ClientOptions {
   readonly keyspace?: string | undefined;
   /** Whether to use TLS, and the certificates for it. Default: as the target's scheme says, otherwise no TLS. */
   readonly tls?: TlsOption | undefined;
+  /** With `password`: the client signs in as this user, and again whenever its token has ended. */
+  readonly user?: string | undefined;
+  readonly password?: string | undefined;
+  /** A token from `kvorum token create`, instead of `user` and `password`. */
+  readonly token?: string | undefined;
 }
+
+type WithoutDefault = 'zone' | 'tls' | 'user' | 'password' | 'token';
 
 /** Options with defaults filled in. */
 export type ResolvedClientOptions = {
-  readonly [Name in Exclude<keyof ClientOptions, 'zone' | 'tls'>]-?: Name extends `${string}Ms`
+  readonly [Name in Exclude<keyof ClientOptions, WithoutDefault>]-?: Name extends `${string}Ms`
     ? number
     : Exclude<ClientOptions[Name], undefined>;
-} & {
-  readonly zone: string | undefined;
-  readonly tls: TlsOption | undefined;
-};
+} & { readonly [Name in WithoutDefault]: ClientOptions[Name] };
 
 const defaults: ResolvedClientOptions = {
   session: true,
@@ -63,8 +67,12 @@ const defaults: ResolvedClientOptions = {
   refreshMs: 5_000,
   keyspace: 'default',
   tls: undefined,
+  user: undefined,
+  password: undefined,
+  token: undefined,
 };
 
+const tokenPattern = /^[!-~]+$/;
 const HOUR_MS = 3_600_000;
 const timeoutRange = [1, HOUR_MS] as const;
 /** Allowed integers, both ends included. */
@@ -98,7 +106,25 @@ export function resolveClientOptions(options: ClientOptions): ResolvedClientOpti
     }
   }
   checkTls(resolved.tls);
+  checkCredentials(resolved);
   return resolved;
+}
+
+/** No message shows a value, because a secret may be in the wrong option. */
+function checkCredentials({ user, password, token }: ResolvedClientOptions): void {
+  for (const [name, value] of Object.entries({ user, password, token })) {
+    if (value === undefined || (typeof value === 'string' && value !== '')) continue;
+    throw refused(
+      name,
+      `${name} is ${value === '' ? 'empty' : `of type ${typeof value}`}; allowed: a non-empty string`,
+    );
+  }
+  if (token !== undefined && (user ?? password) !== undefined)
+    throw refused('token', 'a token was given together with a user or password; pass only one of the two');
+  if (token !== undefined && !tokenPattern.test(token.trim()))
+    throw refused('token', 'token has characters that no token has; pass it as kvorum token create printed it');
+  if (user !== undefined && password === undefined) throw refused('password', 'user needs the option password');
+  if (user === undefined && password !== undefined) throw refused('user', 'password needs the option user');
 }
 
 /** The time limit of one call in milliseconds. Throws as {@link resolveClientOptions} does. */

@@ -19,6 +19,8 @@ const schemes = new Map<string, boolean | undefined>([
 const schemed = /^([a-z]+):\/\/(.*)$/;
 /** A host name, an IPv4 address or an IPv6 address in brackets, with an optional port. */
 const endpoint = /^(\[[0-9a-fA-F:.%]+\]|[^[\]:/@\s]+)(?::(\d{1,5}))?$/;
+const NO_CREDENTIALS =
+  'an address cannot have credentials or parameters ("@" or "?"), because addresses appear in logs; give the user and password, or the token, as options';
 const PORT_MAX = 65_535;
 /** Where a node with default settings listens. */
 const THIS_MACHINE = '127.0.0.1';
@@ -41,6 +43,8 @@ export function parseTarget(target: string | readonly string[] = THIS_MACHINE): 
 }
 
 function readPart(part: string): { readonly isTls: boolean | undefined; readonly rest: string } {
+  // Before any message that shows the address.
+  if (/[@?]/.test(part)) throw invalidArgument('target', NO_CREDENTIALS);
   const text = part.trim();
   const [, scheme, rest] = schemed.exec(text) ?? [];
   if (scheme === undefined || rest === undefined || !schemes.has(scheme)) return { isTls: undefined, rest: text };

@@ -10,7 +10,7 @@ import { Metadata } from '@kvorum/grpc/internal/grpc/metadata.js';
 import { historyIdHeader } from '@kvorum/protocol';
 import { kvMethods } from '@kvorum/protocol/kvorum/v1/kv.js';
 import type { ListRequest } from '@kvorum/protocol/kvorum/v1/read.js';
-import type { AttemptOptions, Channel, Connections, KeyPage } from '../base/deps.js';
+import type { AttemptOptions, Channel, Connections, KeyPage, TokenSource } from '../base/deps.js';
 import { pageOf } from '../base/key-value.js';
 
 export interface GrpcConnectionsDeps {
@@ -64,9 +64,9 @@ export function grpcConnections(
     return client;
   };
   return {
-    open: (address) => {
+    open: (address, tokenFor) => {
       const connector = connectorOf(address);
-      return new GrpcChannel(connectionsPerServer, () => clientOf(connector));
+      return new GrpcChannel(connectionsPerServer, () => clientOf(connector), tokenFor);
     },
   };
 }
@@ -88,29 +88,36 @@ class GrpcChannel implements Channel {
   /** Extra connections for calls. Undefined unless the channel is shared. */
   #spare: GrpcClient[] | undefined = undefined;
   readonly #methods = new Map<string, BytesMethod>();
-  /** The last history id that was sent, and its metadata. */
+  readonly #tokenFor: TokenSource | undefined;
+  /** The last history id and token that were sent, and their metadata. */
   #historyId = 0;
+  #token: string | undefined = undefined;
   #metadata: Metadata | undefined = undefined;
   #next = 0;
   #isClosed = false;
 
-  constructor(connections: number, open: () => GrpcClient) {
+  constructor(connections: number, open: () => GrpcClient, tokenFor: TokenSource | undefined) {
+    this.#tokenFor = tokenFor;
     this.#open = open;
     this.#connections = Array.from({ length: connections }, () => ({ client: open(), streams: 0 }));
   }
 
   unary(path: string, request: Uint8Array, options: AttemptOptions): Promise<Uint8Array> {
-    return this.#orSpare(this.#connection().client).unary(this.#method(path), request, this.#callOptions(options));
+    return this.#orSpare(this.#connection().client).unary(
+      this.#method(path),
+      request,
+      this.#callOptions(path, options),
+    );
   }
 
   stream(path: string, request: Uint8Array, options: AttemptOptions): AsyncIterable<Uint8Array> {
     const method = this.#method(path);
     const weight = Math.ceil((options.shards ?? 1) / SHARDS_PER_STREAM);
-    return this.#streamed(weight, (client) => client.serverStream(method, request, this.#callOptions(options)));
+    return this.#streamed(weight, (client) => client.serverStream(method, request, this.#callOptions(path, options)));
   }
 
   list(request: ListRequest, options: AttemptOptions): AsyncIterable<KeyPage> {
-    const callOptions = this.#callOptions(options);
+    const callOptions = this.#callOptions(listMethod.path, options);
     return this.#streamed(1, async function* (client) {
       const messages = client.serverStream(listMethod, request, callOptions);
       for await (const message of messages) yield pageOf([message, ...messages.takeWaiting()]);
@@ -135,12 +142,18 @@ class GrpcChannel implements Channel {
     return spare.find(({ isFull }) => !isFull) ?? client;
   }
 
-  #callOptions({ timeoutMs, answerMarginMs, signal, onHeaders, historyId = 0 }: AttemptOptions): CallOptions {
-    if (historyId !== 0 && historyId !== this.#historyId) {
+  #callOptions(path: string, options: AttemptOptions): CallOptions {
+    const { timeoutMs, answerMarginMs, signal, onHeaders, historyId = 0 } = options;
+    const token = this.#tokenFor?.(path);
+    const hasMetadata = historyId !== 0 || token !== undefined;
+    if (hasMetadata && (historyId !== this.#historyId || token !== this.#token)) {
       this.#historyId = historyId;
-      this.#metadata = new Metadata().append(historyIdHeader, String(historyId));
+      this.#token = token;
+      this.#metadata = new Metadata();
+      if (historyId !== 0) this.#metadata.append(historyIdHeader, String(historyId));
+      if (token !== undefined) this.#metadata.append('authorization', `Bearer ${token}`);
     }
-    const metadata = historyId === 0 ? undefined : this.#metadata;
+    const metadata = hasMetadata ? this.#metadata : undefined;
     return { timeoutMs, answerMarginMs, signal, metadata, onMetadata: onHeaders };
   }
 
