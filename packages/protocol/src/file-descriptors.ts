@@ -45,6 +45,15 @@ export const fileDescriptors: readonly FileDescriptor[] = [
     ].join(''),
   },
   {
+    name: 'kvorum/v1/auth.proto',
+    base64: [
+      'ChRrdm9ydW0vdjEvYXV0aC5wcm90bxIJa3ZvcnVtLnYxIj8KDVNpZ25JblJlcXVlc3QSEgoEdXNlchgBIAEoCVIEdXNlchIaCghwYXNzd29yZB',
+      'gCIAEoCVIIcGFzc3dvcmQiTgoOU2lnbkluUmVzcG9uc2USFAoFdG9rZW4YASABKAlSBXRva2VuEiYKDWV4cGlyZXNfaW5fbXMYAiABKARCAjAC',
+      'UgtleHBpcmVzSW5NczJFCgRBdXRoEj0KBlNpZ25JbhIYLmt2b3J1bS52MS5TaWduSW5SZXF1ZXN0Ghkua3ZvcnVtLnYxLlNpZ25JblJlc3Bvbn',
+      'NlYgZwcm90bzM=',
+    ].join(''),
+  },
+  {
     name: 'kvorum/v1/batch.proto',
     base64: [
       'ChVrdm9ydW0vdjEvYmF0Y2gucHJvdG8SCWt2b3J1bS52MRoVa3ZvcnVtL3YxL2Vycm9yLnByb3RvGhVrdm9ydW0vdjEvbGVhc2UucHJvdG8aFG',

@@ -28,6 +28,8 @@ export interface Env {
   readonly tls?: Tls | undefined;
   /** `network` without TLS, for gossip, which has its own encryption. */
   readonly plainNetwork?: Network | undefined;
+  /** Undefined: passwords are hashed at the lowest cost, because a simulated machine has no threads. */
+  readonly scrypt?: Scrypt | undefined;
   /** For tests and the simulator; undefined on a real machine. */
   readonly failpoints?: Failpoints | undefined;
 }
@@ -37,6 +39,13 @@ export interface Descriptors {
   readonly limit: number;
   /** Open ones when the node started. */
   readonly open: number;
+}
+
+/** The hash function for passwords (RFC 7914), which does not block the event loop. */
+export interface Scrypt {
+  /** For new hashes. */
+  readonly cost: { readonly N: number; readonly r: number; readonly p: number };
+  readonly derive: (password: string, salt: Uint8Array, length: number, cost: Scrypt['cost']) => Promise<Uint8Array>;
 }
 
 /** A running timer; `cancel` is idempotent and can be called after it fired. */

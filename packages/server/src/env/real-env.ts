@@ -6,6 +6,7 @@ import { createRealDisk } from './real-disk.js';
 import { realNames } from './real-names.js';
 import { createRealNetwork } from './real-network.js';
 import { createRealRandom } from './real-random.js';
+import { realScrypt } from './real-scrypt.js';
 import { createRealTls } from './real-tls.js';
 import { runSubprocess } from './real-subprocess.js';
 
@@ -22,5 +23,6 @@ export function createRealEnv(options: { readonly log: Log }): Env {
     names: realNames,
     descriptors: readDescriptors(),
     runSubprocess,
+    scrypt: realScrypt,
   };
 }
