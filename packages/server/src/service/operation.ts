@@ -3,6 +3,7 @@ import { limitOf } from '@kvorum/core/kv/command.js';
 import type { KeyRange } from '@kvorum/core/kv/read-types.js';
 import { keyAfter } from '@kvorum/protocol';
 import type { Shards } from './merged/shards.js';
+import type { Owner } from './owner.js';
 import type { ShardKvService } from './shard-kv-service.js';
 import type { Streaming } from './streams.js';
 
@@ -25,8 +26,16 @@ export interface Operation<Request, Result> {
    * `request` is a copy; only `connection` may be used of the `original`.
    */
   merge?(shards: Shards<Request, Result>, request: Request, original: Request): Promise<Result>;
-  /** Runs a checked request. A write encodes its command at once, so the caller can then reuse its bytes. */
-  readonly run: (service: ShardKvService, request: Request, timeoutMs: number | undefined) => Promise<Result>;
+  /**
+   * Runs a checked request. A write encodes its command at once, so the caller can then reuse its bytes. If it names a
+   * lease or a session, it passes `owner` to `propose`. There is no owner while rights are off.
+   */
+  readonly run: (
+    service: ShardKvService,
+    request: Request,
+    timeoutMs: number | undefined,
+    owner?: Owner,
+  ) => Promise<Result>;
   /** Required if the result is a stream. Other requests and results are plain data, so that they can be forwarded. */
   readonly streaming?: Streaming<Request, Result>;
 }

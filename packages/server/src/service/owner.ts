@@ -1,0 +1,12 @@
+/** What an operation knows about its caller: enough to decide about leases and sessions, whose ids anybody can name. */
+import type { CommandCaller } from '@kvorum/core/kv/owners.js';
+import type { KeyRange } from '@kvorum/core/kv/read-types.js';
+
+/** A caller in one keyspace, while rights are on. */
+export interface Owner extends CommandCaller {
+  /** The caller's range that has `key`; undefined if they lack the right. Not asked of root. */
+  granted(access: 'read' | 'write', key: Uint8Array): KeyRange | undefined;
+}
+
+/** The program that embeds a node. No user has its id. */
+export const LOCAL_OWNER: Owner = { id: Number.MAX_SAFE_INTEGER, isRoot: true, granted: () => undefined };
