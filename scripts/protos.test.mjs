@@ -21,7 +21,10 @@ test('descriptors have the full names of all files, types and methods, as other 
   const names = new Set(decoded.map(({ name }) => name));
   const types = new Set(
     decoded.flatMap((file) =>
-      [...(file.messageType ?? []), ...(file.enumType ?? [])].map(({ name }) => `.${file.package}.${name}`),
+      [...(file.messageType ?? []), ...(file.enumType ?? [])].flatMap(({ name, enumType = [] }) => [
+        `.${file.package}.${name}`,
+        ...enumType.map((inner) => `.${file.package}.${name}.${inner.name}`),
+      ]),
     ),
   );
   for (const file of decoded) {

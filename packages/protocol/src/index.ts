@@ -21,6 +21,6 @@ export {
 } from './limits.js';
 export { hasTag, slotCount, slotOf, slotOfLease, slotOfRange } from './slots.js';
 export { systemWords } from './system-words.js';
-export type { Init, MessageCodec, MethodShape } from './wire/message.js';
+export { encoded, type Init, type MessageCodec, type MethodShape } from './wire/message.js';
 export { ProtoError } from './wire/proto-error.js';
 export { messageDepthMax, messageItemsMax } from './wire/proto-reader.js';

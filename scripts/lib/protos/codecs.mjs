@@ -1,7 +1,7 @@
 // Generates the codecs of a .proto file in TypeScript: an interface, an encoder and a decoder per message, and a table
 // of methods per service. For speed the code has one line per field and direction, and uses no tables at run time.
 import { relative } from 'node:path/posix';
-import { camelCase, fieldOf } from './schema.mjs';
+import { camelCase, enumsIn, fieldOf } from './schema.mjs';
 
 /** @param up path back to the proto folder, if the file is in a subfolder */
 export function codecText(file, up) {
@@ -56,6 +56,7 @@ function enumText(type) {
 function messageText(type) {
   const fields = type.fieldsArray.map(fieldOf).sort((a, b) => a.id - b.id);
   return [
+    ...enumsIn(type).map(enumText),
     interfaceText(type, fields),
     emptyText(type, fields),
     encoderText(type, fields),
@@ -135,7 +136,7 @@ ${loop}}
 `;
 }
 
-function readCase({ local, tag, itemTag, method, single, isMessage, isList, isPacked, others }, fields) {
+function readCase({ local, tag, itemTag, readMethod: method, single, isMessage, isList, isPacked, others }, fields) {
   if (isList && isMessage) return `      case ${tag}: ${local}.push(reader.item().message(read${single})); break;\n`;
   if (isList && !isPacked) return `      case ${tag}: ${local}.push(reader.item().${method}()); break;\n`;
   if (isPacked) {

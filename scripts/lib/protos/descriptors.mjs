@@ -2,6 +2,7 @@
 // do this: it combines the files of a package into one and leaves type names relative, which other libraries refuse.
 import { createRequire } from 'node:module';
 import protobuf from 'protobufjs';
+import { enumsIn } from './schema.mjs';
 
 const { FileDescriptorProto } = createRequire(import.meta.url)('protobufjs/ext/descriptor');
 const TYPES = { int64: 3, uint64: 4, int32: 5, fixed64: 6, bool: 8, string: 9, bytes: 12, uint32: 13 };
@@ -40,10 +41,7 @@ export function descriptorOf(file) {
     package: file.package,
     dependency: [...imports].sort(),
     messageType: file.messages.map(messageOf),
-    enumType: file.enums.map((type) => ({
-      name: type.name,
-      value: Object.entries(type.values).map(([name, number]) => ({ name, number })),
-    })),
+    enumType: file.enums.map(enumOf),
     service: file.services.map((service) => ({ name: service.name, method: service.methodsArray.map(methodOf) })),
     syntax: 'proto3',
   };
@@ -65,7 +63,12 @@ function messageOf(type) {
       ...(jstype === undefined ? {} : { options: { jstype } }),
     };
   });
-  return { name: type.name, field: fields, oneofDecl: type.oneofsArray.map(({ name }) => ({ name })) };
+  const oneofDecl = type.oneofsArray.map(({ name }) => ({ name }));
+  return { name: type.name, field: fields, enumType: enumsIn(type).map(enumOf), oneofDecl };
+}
+
+function enumOf(type) {
+  return { name: type.name, value: Object.entries(type.values).map(([name, number]) => ({ name, number })) };
 }
 
 function methodOf(method) {

@@ -78,6 +78,8 @@ export function fieldOf(field) {
     throw new Error(`${where}: ${field.type} is not supported`);
   if (field.options?.proto3_optional) throw new Error(`${where}: optional is not supported`);
   const method = isNumber ? `${type}Number` : type;
+  // etcd accepts any int64 as a limit, revision or operand.
+  const isClamped = method === 'int64Number' && /[\\/]etcd[\\/][^\\/]*$/.test(field.parent.filename);
   // Only numbers can be packed. In other lists, each item has its own tag.
   const isPacked = field.repeated && !isMessage && WIRE[type] !== 2;
   if (isPacked && !PACKED.has(method) && !isEnum) throw new Error(`${where}: a list of ${field.type} is not supported`);
@@ -95,11 +97,17 @@ export function fieldOf(field) {
     isPresence: isMessage || (field.partOf !== null && field.partOf !== undefined),
     others: field.partOf?.fieldsArray.filter((other) => other !== field).map((other) => camelCase(other.name)) ?? [],
     method,
+    readMethod: isClamped ? 'int64Clamped' : method,
     single,
     tag: (field.id << 3) | (isMessage || isPacked ? 2 : WIRE[type]),
     itemTag: (field.id << 3) | (isMessage ? 2 : WIRE[type]),
     zero: DEFAULTS[single === 'bigint' ? 'bigint' : type] ?? '0',
   };
+}
+
+/** The enums that are declared inside a message. */
+export function enumsIn(type) {
+  return type.nestedArray.filter((object) => object instanceof protobuf.Enum);
 }
 
 export function camelCase(name) {

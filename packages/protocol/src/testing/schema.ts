@@ -5,6 +5,17 @@ import { fileURLToPath } from 'node:url';
 import fc from 'fast-check';
 import protobuf from 'protobufjs';
 import * as api from '../api/kv.js';
+import * as etcdAuth from '../etcd/auth.js';
+import * as etcdCluster from '../etcd/cluster.js';
+import * as etcdElection from '../etcd/election.js';
+import * as etcdHeader from '../etcd/header.js';
+import * as etcdKv from '../etcd/kv.js';
+import * as etcdLease from '../etcd/lease.js';
+import * as etcdLock from '../etcd/lock.js';
+import * as etcdMaintenance from '../etcd/maintenance.js';
+import * as etcdMvcc from '../etcd/mvcc.js';
+import * as etcdPermission from '../etcd/permission.js';
+import * as etcdWatch from '../etcd/watch.js';
 import * as any from '../google/protobuf/any.js';
 import * as empty from '../google/protobuf/empty.js';
 import * as status from '../google/rpc/status.js';
@@ -24,6 +35,11 @@ const modules: Readonly<Record<string, readonly object[]>> = {
   '.kvorum.v1': [batch, error, lease, read, servers, session, txn, watch, write],
   '.kvorum.testing': [everything],
   '.api': [api],
+  '.etcdserverpb': [etcdAuth, etcdCluster, etcdHeader, etcdKv, etcdLease, etcdMaintenance, etcdWatch],
+  '.mvccpb': [etcdMvcc],
+  '.authpb': [etcdPermission],
+  '.v3lockpb': [etcdLock],
+  '.v3electionpb': [etcdElection],
   '.google.protobuf': [any, empty],
   '.google.rpc': [status],
 };

@@ -7,6 +7,11 @@ export type Init<T> = T extends Uint8Array | string | number | bigint | boolean 
     ? readonly Init<Item>[]
     : { readonly [Field in keyof T]?: Init<T[Field]> | undefined };
 
+/** The bytes of a nested message, in its place in the input of an encoder. Only encoders can use the result. */
+export function encoded<T>(bytes: Uint8Array): Init<T> {
+  return bytes as Init<T>;
+}
+
 /** Encodes and decodes one type of message. */
 export interface MessageCodec<T> {
   encode(message: Init<T>): Uint8Array;

@@ -121,6 +121,13 @@ export class ProtoReader {
     return value;
   }
 
+  /** Any int64; one beyond the safe integers becomes the nearest of them. */
+  int64Clamped(): number {
+    this.#varint();
+    const value = (this.#high | 0) * TWO_32 + this.#low;
+    return Math.max(Math.min(value, Number.MAX_SAFE_INTEGER), Number.MIN_SAFE_INTEGER);
+  }
+
   fixed64(): bigint {
     const start = this.at;
     this.#advance(8);

@@ -107,8 +107,12 @@ export class ProtoWriter {
     this.#varint(tag);
   }
 
-  /** Writes a nested message, or any other length-delimited field. */
+  /** Writes a nested message, or any other length-delimited field. Copies one that is `encoded` already. */
   message<M>(tag: number, message: M, write: (writer: ProtoWriter, message: M) => void): void {
+    if (message instanceof Uint8Array) {
+      this.bytes(tag, message);
+      return;
+    }
     const before = this.#end - this.#at;
     write(this, message);
     this.#reserve(HEAD_BYTES_MAX);

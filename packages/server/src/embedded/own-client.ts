@@ -24,6 +24,7 @@ import { createNodeMetrics } from '../env/node-metrics.js';
 import type { KvorumNode } from '../node/kvorum-node.js';
 import type { Execute } from '../service/execute.js';
 import type { NodeStatus } from '../service/kv-service.js';
+import { positionOf } from '../service/node-position.js';
 import { operations } from '../service/operations.js';
 
 /** The name of the client's only server, for errors. */
@@ -40,7 +41,11 @@ export interface OwnNode {
 /** What a client of `address` needs: the node, with its clock and random numbers. */
 export function ownClientDeps({ execute, info, env }: OwnNode): ClientDeps {
   const { clock, random, log } = env;
-  const ownInfo = { status: () => alone(info.status()), historyId: () => info.historyId() };
+  const ownInfo = {
+    status: () => alone(info.status()),
+    historyId: () => info.historyId(),
+    position: () => positionOf(info.status()),
+  };
   // The node's metrics only count network requests.
   const served = { execute, info: ownInfo, clock, log, metrics: createNodeMetrics().grpc };
   const calls = new ServedCalls(served, 'local');

@@ -9,7 +9,7 @@ import { waitUntil } from '../env/wait-until.js';
 import type { KeyspacesHealth } from '../membership/cluster-service.js';
 import { isPlaced } from '../membership/placement/placement.js';
 import { MetricsRegistry } from '../ops/metrics.js';
-import type { MemberStatus, NodeInfo, NodeStatus } from '../service/kv-service.js';
+import type { MemberStatus, NodeInfo, NodePosition, NodeStatus } from '../service/kv-service.js';
 import { withoutAdvice } from '../service/public-errors.js';
 import { REQUEST_TIMEOUT_MS_MAX } from '../service/request-checks.js';
 import type { Replica } from '../shard/replica.js';
@@ -166,6 +166,12 @@ export class RunningNodeInfo implements NodeInfo {
 
   historyId(): number {
     return this.#deps.defaultKeyspace.replica.machine?.historyId ?? 0;
+  }
+
+  position(): NodePosition {
+    const { clusterId, nodeId } = this.#deps.data;
+    const { leader, machine, raw } = this.#deps.defaultKeyspace.replica;
+    return { clusterId, nodeId, leader, term: raw.term, revision: machine?.currentRevision ?? 0 };
   }
 
   isLive(): boolean {

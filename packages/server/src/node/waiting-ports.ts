@@ -13,6 +13,7 @@ import { formatAddress } from '../options/address.js';
 import type { ResolvedNodeOptions } from '../options/node-options.js';
 import { createExecute } from '../service/execute.js';
 import type { NodeInfo, NodeStatus } from '../service/kv-service.js';
+import { positionOf } from '../service/node-position.js';
 import { version } from './version.js';
 
 export interface WaitingPorts {
@@ -50,6 +51,7 @@ export async function openWaitingPorts(
     status,
     checkReady: refuse,
     historyId: () => 0,
+    position: () => positionOf(status()),
     isLive: () => true,
     metricsText: () => Promise.resolve(''),
   };

@@ -406,6 +406,11 @@ export interface NodeStatus {
   readonly uptimeMs: number;
 }
 
+/** A node's place in the keyspace `default`. */
+export interface NodePosition
+  extends Pick<NodeStatus, 'clusterId' | 'nodeId'>,
+    Pick<ShardStatus, 'leader' | 'term' | 'revision'> {}
+
 /** What the ops routes need from a node. */
 export interface NodeInfo {
   status(): NodeStatus;
@@ -413,6 +418,8 @@ export interface NodeInfo {
   checkReady(timeoutMs: number): Promise<void>;
   /** {@link ShardStatus.historyId} of the default keyspace, without the cost of a status. */
   historyId(): number;
+  /** Cheap enough for every request. */
+  position(): NodePosition;
   /** False once the node has failed; needs no quorum. */
   isLive(): boolean;
   /** Prometheus text. */

@@ -4,6 +4,7 @@ import type { IncrementRefusal, Outcome, SessionRefusal } from '@kvorum/core/kv/
 import { SESSION_WINDOW, SESSIONS_MAX } from '@kvorum/core/kv/session-codec.js';
 import { type ErrorCode, type ErrorDetails, isKeyspaceName, keyspaceNamesAllowed, KvorumError } from '@kvorum/protocol';
 import type { Failure, FailureReason } from '../shard/outcome.js';
+import { withReason } from './refused.js';
 
 /** Longer keys are cut in messages. */
 const KEY_SHOWN_BYTES_MAX = 100;
@@ -86,7 +87,7 @@ export function failureError(failure: Failure, isWrite: boolean, fullDisks?: str
   const next = elsewhere === undefined ? advice : `${send} to ${elsewhere}`;
   const error = new KvorumError(code, next === undefined ? problem : `${problem}; ${next}`, details);
   problems.set(error, problem);
-  return error;
+  return withReason(error, failure.reason);
 }
 
 /**

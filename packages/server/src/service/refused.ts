@@ -1,5 +1,6 @@
 /** Errors for invalid requests. Nothing was written. `field` is the name that the caller has used. */
 import { type ErrorCode, KvorumError } from '@kvorum/protocol';
+import type { FailureReason } from '../shard/outcome.js';
 
 /** The message ends with what is allowed. */
 export function refused(field: string, problem: string, allowed: string, code?: ErrorCode): KvorumError {
@@ -14,6 +15,20 @@ export function refusedWith(
   code: ErrorCode = 'INVALID_ARGUMENT',
 ): KvorumError {
   return new KvorumError(code, message, { field, allowed, mayHaveHappened: false });
+}
+
+/** Tells errors of one code apart, for interfaces that have their own texts. It is not forwarded between nodes. */
+export type ErrorReason = FailureReason | 'duplicateKey' | 'tooDeep' | 'tooManyOperations';
+
+const reasons = new WeakMap<KvorumError, ErrorReason>();
+
+export function withReason(error: KvorumError, reason: ErrorReason): KvorumError {
+  reasons.set(error, reason);
+  return error;
+}
+
+export function reasonOf(error: KvorumError): ErrorReason | undefined {
+  return reasons.get(error);
 }
 
 /** @param names fields that exclude each other, as in `ttl and lease` */

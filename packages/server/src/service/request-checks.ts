@@ -25,7 +25,7 @@ import type {
   WriteSession,
 } from './kv-service.js';
 import { CURSOR_CHARS_MAX, invalidCursor } from './merged/cursor.js';
-import { conflict, refused, refusedWith } from './refused.js';
+import { conflict, refused, refusedWith, withReason } from './refused.js';
 
 /** Longest request timeout. */
 export const REQUEST_TIMEOUT_MS_MAX = 60_000;
@@ -166,7 +166,7 @@ export function checkTxn(txn: Txn, options: Pick<WriteOptions, 'session' | 'time
 
 export function txnRefused(problem: keyof typeof problems): KvorumError {
   const [what, allowed] = problems[problem];
-  return refused('txn', `the transaction ${what}`, allowed);
+  return withReason(refused('txn', `the transaction ${what}`, allowed), problem);
 }
 
 /** Returns the total size of all keys and values. */

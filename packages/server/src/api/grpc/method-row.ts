@@ -7,7 +7,7 @@ import type { Access } from '../../service/access.js';
 import type { NodeInfo } from '../../service/kv-service.js';
 import type { Operation } from '../../service/operation.js';
 
-export type ServedInfo = Pick<NodeInfo, 'status' | 'historyId'>;
+export type ServedInfo = Pick<NodeInfo, 'status' | 'historyId' | 'position'>;
 
 /** A running call, for the method that answers it. */
 export interface MethodCall {
@@ -43,7 +43,7 @@ interface Answers<Request, Response> {
 type Kind = keyof Answers<unknown, unknown>;
 
 /** A row for each generated method of a service. */
-type ServiceRows<Methods> = {
+export type ServiceRows<Methods> = {
   readonly [Name in keyof Methods]: Methods[Name] extends MethodShape<infer Request, infer Response> & {
     readonly kind: infer Own extends Kind;
   }

@@ -1,5 +1,6 @@
 /** All gRPC methods of the client port. A method without a row is not served. */
 import type { Access } from '../../service/access.js';
+import { etcdRows } from '../etcd/etcd-table.js';
 import { apiKvRows } from './api-kv-table.js';
 import { kvRows } from './kv-service-table.js';
 import type { MethodRow } from './method-row.js';
@@ -14,6 +15,7 @@ interface BuiltInRow {
 export const methodTable: readonly (MethodRow | BuiltInRow)[] = [
   ...kvRows,
   ...apiKvRows,
+  ...etcdRows,
   { kind: 'builtIn', path: '/grpc.health.v1.Health/Check', access: 'open' },
   { kind: 'builtIn', path: '/grpc.health.v1.Health/Watch', access: 'open' },
   { kind: 'builtIn', path: '/grpc.reflection.v1.ServerReflection/ServerReflectionInfo', access: 'user' },

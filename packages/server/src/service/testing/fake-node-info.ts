@@ -1,5 +1,6 @@
 /** A NodeInfo whose answers a test sets. */
-import type { NodeInfo, NodeStatus } from '../kv-service.js';
+import type { NodeInfo, NodePosition, NodeStatus } from '../kv-service.js';
+import { positionOf } from '../node-position.js';
 
 export class FakeNodeInfo implements NodeInfo {
   isAlive = true;
@@ -80,6 +81,10 @@ export class FakeNodeInfo implements NodeInfo {
 
   historyId(): number {
     return this.status().shards[0]?.historyId ?? 0;
+  }
+
+  position(): NodePosition {
+    return positionOf(this.status());
   }
 
   isLive(): boolean {

@@ -1,0 +1,92 @@
+/** The errors of etcd's API. Its clients match the status code and the exact text. */
+import { GrpcError, Status } from '@kvorum/grpc';
+import { type ErrorCode, errorTable, type KvorumError } from '@kvorum/protocol';
+import { type ErrorReason, reasonOf } from '../../service/refused.js';
+
+const errors = {
+  emptyKey: [Status.INVALID_ARGUMENT, 'key is not provided'],
+  keyNotFound: [Status.INVALID_ARGUMENT, 'key not found'],
+  valueProvided: [Status.INVALID_ARGUMENT, 'value is provided'],
+  leaseProvided: [Status.INVALID_ARGUMENT, 'lease is provided'],
+  tooManyOperations: [Status.INVALID_ARGUMENT, 'too many operations in txn request'],
+  duplicateKey: [Status.INVALID_ARGUMENT, 'duplicate key given in txn request'],
+  invalidSort: [Status.INVALID_ARGUMENT, 'invalid sort option'],
+  requestTooLarge: [Status.INVALID_ARGUMENT, 'request is too large'],
+  compacted: [Status.OUT_OF_RANGE, 'mvcc: required revision has been compacted'],
+  futureRevision: [Status.OUT_OF_RANGE, 'mvcc: required revision is a future revision'],
+  noSpace: [Status.RESOURCE_EXHAUSTED, 'mvcc: database space exceeded'],
+
+  leaseNotFound: [Status.NOT_FOUND, 'requested lease not found'],
+  leaseExists: [Status.FAILED_PRECONDITION, 'lease already exists'],
+  leaseTtlTooLarge: [Status.OUT_OF_RANGE, 'too large lease TTL'],
+
+  memberNotFound: [Status.NOT_FOUND, 'member not found'],
+  notLeader: [Status.FAILED_PRECONDITION, 'not leader'],
+  badTransferee: [Status.FAILED_PRECONDITION, 'bad leader transferee'],
+  notLearner: [Status.FAILED_PRECONDITION, 'can only promote a learner member'],
+
+  userNameEmpty: [Status.INVALID_ARGUMENT, 'user name is empty'],
+  roleNameEmpty: [Status.INVALID_ARGUMENT, 'role name is empty'],
+  authFailed: [Status.INVALID_ARGUMENT, 'authentication failed, invalid user ID or password'],
+  permissionNotGiven: [Status.INVALID_ARGUMENT, 'permission not given'],
+  invalidAuthManagement: [Status.INVALID_ARGUMENT, 'invalid auth management'],
+  rootUserMissing: [Status.FAILED_PRECONDITION, 'root user does not exist'],
+  rootRoleMissing: [Status.FAILED_PRECONDITION, 'root user does not have root role'],
+  userExists: [Status.FAILED_PRECONDITION, 'user name already exists'],
+  userNotFound: [Status.FAILED_PRECONDITION, 'user name not found'],
+  roleExists: [Status.FAILED_PRECONDITION, 'role name already exists'],
+  roleNotFound: [Status.FAILED_PRECONDITION, 'role name not found'],
+  roleNotGranted: [Status.FAILED_PRECONDITION, 'role is not granted to the user'],
+  permissionNotGranted: [Status.FAILED_PRECONDITION, 'permission is not granted to the role'],
+  authNotEnabled: [Status.FAILED_PRECONDITION, 'authentication is not enabled'],
+  permissionDenied: [Status.PERMISSION_DENIED, 'permission denied'],
+  invalidToken: [Status.UNAUTHENTICATED, 'invalid auth token'],
+
+  tooManyRequests: [Status.RESOURCE_EXHAUSTED, 'too many requests'],
+  corrupt: [Status.DATA_LOSS, 'corrupt cluster'],
+  noLeader: [Status.UNAVAILABLE, 'no leader'],
+  leaderChanged: [Status.UNAVAILABLE, 'leader changed'],
+  stopped: [Status.UNAVAILABLE, 'server stopped'],
+  timeout: [Status.UNAVAILABLE, 'request timed out'],
+} as const;
+
+export type EtcdErrorName = keyof typeof errors;
+
+/** A write whose result is unknown is a timeout: after "no leader" and "leader changed", clients may repeat it. */
+const byReason: Partial<Record<ErrorReason, EtcdErrorName>> = {
+  noLeader: 'noLeader',
+  superseded: 'leaderChanged',
+  disconnected: 'timeout',
+  snapshotInstalled: 'timeout',
+  duplicateKey: 'duplicateKey',
+  tooManyOperations: 'tooManyOperations',
+};
+
+const byCode: Partial<Record<ErrorCode, EtcdErrorName>> = {
+  KEY_NOT_FOUND: 'keyNotFound',
+  REQUEST_TOO_LARGE: 'requestTooLarge',
+  COMPACTED: 'compacted',
+  FUTURE_REVISION: 'futureRevision',
+  NO_SPACE: 'noSpace',
+  LEASE_NOT_FOUND: 'leaseNotFound',
+  LEASE_EXISTS: 'leaseExists',
+  NODE_NOT_FOUND: 'memberNotFound',
+  TOO_MANY_REQUESTS: 'tooManyRequests',
+  CORRUPT: 'corrupt',
+  STOPPED: 'stopped',
+  TIMEOUT: 'timeout',
+};
+
+/** For a method to throw. */
+export function etcdError(name: EtcdErrorName, cause?: KvorumError): GrpcError {
+  const [code, text] = errors[name];
+  return new GrpcError(code, `etcdserver: ${text}`, { cause });
+}
+
+/** The status of a failed call. An error that etcd does not have keeps kvorum's code and message. */
+export function etcdStatus(error: KvorumError): GrpcError {
+  const reason = reasonOf(error);
+  const name = (reason && byReason[reason]) ?? byCode[error.code];
+  if (name !== undefined) return etcdError(name, error);
+  return new GrpcError(errorTable[error.code].grpc, error.message, { cause: error });
+}
