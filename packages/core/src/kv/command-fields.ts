@@ -16,6 +16,7 @@ import {
 } from './command.js';
 import { DecodeError } from './errors.js';
 import { FEATURE_LEVEL_BOUND, FEATURE_LEVEL_MIN } from './feature-level.js';
+import { CALLER_BYTES, CALLER_CHECKED, CALLER_ROOT, type CommandCaller } from './owners.js';
 
 /** One decoded command. A decoder sets only the fields that its command has. */
 export class CommandFields {
@@ -25,6 +26,10 @@ export class CommandFields {
   commandIndex = -1;
   type = 0;
   flags = 0;
+  /** Undefined while rights are off, and for the leader's own commands. */
+  caller: CommandCaller | undefined;
+  /** Used again for each command that has a caller. */
+  readonly callerFields = { id: 0, isRoot: false };
   bodyStart = 0;
   bodyEnd = 0;
   /** Lease id of a put, or of a command on one lease. */
@@ -44,7 +49,7 @@ export class CommandFields {
   number = 0;
   keyStart = 0;
   keyEnd = 0;
-  /** Value of a put, rangeEnd of a delete, numbers of an increment, or a transaction. */
+  /** Value of a put, rangeEnd of a delete, numbers of an increment, ranges of a revocation, or a transaction. */
   restStart = 0;
   restEnd = 0;
   /** The code of errors: bad bytes in the log are corruption, those of a single command are refused. */
@@ -55,6 +60,17 @@ export class CommandFields {
     if (!condition)
       throw new DecodeError(this.errorCode, `${message} (command ${this.commandIndex}, offset ${this.bodyEnd})`);
   }
+}
+
+/** Decodes the caller's id. The body follows it. */
+export function decodeCaller(fields: CommandFields, kind: number): CommandCaller {
+  const { callerFields, bodyStart, bodyEnd } = fields;
+  fields.check(kind === CALLER_CHECKED || kind === CALLER_ROOT, 'unknown kind of caller');
+  fields.check(bodyEnd - bodyStart >= CALLER_BYTES, 'command body is cut short');
+  callerFields.id = numberAt(fields, bodyStart);
+  callerFields.isRoot = kind === CALLER_ROOT;
+  fields.bodyStart += CALLER_BYTES;
+  return callerFields;
 }
 
 /** Decodes the session stamp, if there is one. The rest of the body follows it. */
@@ -117,6 +133,23 @@ export function decodeLeaseId(fields: CommandFields): void {
   checkLength(fields, isExpiry ? 16 : 8);
   if (isExpiry) fields.term = numberAt(fields, fields.bodyStart);
   readLease(fields, fields.bodyEnd - 8);
+}
+
+/** Only a caller who is not root has ranges after the lease id. */
+export function decodeRevokeLease(fields: CommandFields): void {
+  if (fields.caller === undefined || fields.caller.isRoot) {
+    decodeLeaseId(fields);
+    return;
+  }
+  const { bytes, bodyStart, bodyEnd } = fields;
+  fields.check(fields.flags === 0 && bodyEnd - bodyStart >= 8, 'bad revocation');
+  readLease(fields, bodyStart);
+  fields.restStart = bodyStart + 8;
+  fields.restEnd = bodyEnd;
+  let at = fields.restStart;
+  let bounds = 0;
+  for (; at + 4 <= bodyEnd; bounds += 1) at += 4 + readU32(bytes, at);
+  fields.check(at === bodyEnd && bounds % 2 === 0, 'bad ranges');
 }
 
 /** Decodes the optional fields and the key. The rest of the body follows them. */

@@ -8,8 +8,10 @@ import { assert } from '../base/assert.js';
 import { byteAt } from '../base/bytes.js';
 import type { CommandType } from './command.js';
 import type { CommandRow } from './execution.js';
+import { OWNERS_LEVEL } from './feature-level.js';
 import { keyCommands } from './key-commands.js';
 import { leaseCommands } from './lease-commands.js';
+import { CALLER_NONE } from './owners.js';
 import { sessionCommands } from './session-commands.js';
 import { shardCommands } from './shard-commands.js';
 
@@ -43,7 +45,7 @@ export function levelWithFlags(row: CommandRow, flags: number): number | undefin
 export function levelOfCommand(bytes: Uint8Array): number {
   const level = levelWithFlags(rowOf(bytes), byteAt(bytes, 1));
   assert(level !== undefined, 'a valid command has only the flags of its row');
-  return level;
+  return bytes[2] === CALLER_NONE ? level : Math.max(level, OWNERS_LEVEL);
 }
 
 /** {@link CommandRow.isPriority} of a command. An invalid one has no priority. */

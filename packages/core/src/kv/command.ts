@@ -6,9 +6,9 @@
  * |---|---|
  * | 0 | type u8 |
  * | 1 | flags u8: which optional fields the body has |
- * | 2 | reserved u16, zero |
- * | 4 | body length u32 |
- * | 8 | body |
+ * | 2 | kind of caller u8 (`owners.ts`); reserved u8, zero |
+ * | 4 | length of the rest u32 |
+ * | 8 | [caller's id u64], body |
  *
  * Bodies (little-endian; fields in brackets are present if their flag is set):
  * - put: [session stamp] [lease u64] [ifModRevision u64] [ttl ms u64] key length u32, key, value
@@ -27,7 +27,7 @@
  * - expire: [session stamp] [ttl ms u64] key length u32, key
  * - transaction: [session stamp], then as in `transaction-codec.ts`
  * - grantLease: lease u64 (0: choose a free id), ttl ms u64
- * - revokeLease: [term u64] lease u64
+ * - revokeLease: [term u64] lease u64; with a caller who is not root, ranges: each start and end as length u32, bytes
  * - keepLease: lease u64
  *
  * A session stamp is session u64, sequence u64, firstUnacknowledged u64.
@@ -38,6 +38,7 @@
 import { assert } from '../base/assert.js';
 import type { BytePool } from '../base/byte-pool.js';
 import { copyBytes, writeI64, writeU32, writeU64 } from '../base/bytes.js';
+import type { KeyRange } from './read-types.js';
 
 export const COMMAND_PUT = 1;
 export const COMMAND_DELETE = 2;
@@ -364,6 +365,24 @@ export function encodeRevokeLease(lease: bigint, expiredInTerm?: number): Uint8A
   const command = startCommand(COMMAND_REVOKE_LEASE, isExpiry ? FLAG_EXPIRED : 0, isExpiry ? 16 : 8);
   if (isExpiry) writeU64(command, COMMAND_HEAD_BYTES, expiredInTerm);
   writeLease(command, command.length - 8, lease);
+  return command;
+}
+
+/**
+ * Encodes the end of a lease for a caller who is not root: only if all its keys are in `ranges`, which are in order.
+ * It is valid only with such a caller.
+ */
+export function encodeRevokeLeaseWithin(lease: bigint, ranges: readonly KeyRange[]): Uint8Array {
+  const bounds = ranges.flatMap(({ start, end = RANGE_END_OPEN }) => [start, end]);
+  const body = bounds.reduce((sum, { length }) => sum + 4 + length, 8);
+  const command = startCommand(COMMAND_REVOKE_LEASE, 0, body);
+  writeLease(command, COMMAND_HEAD_BYTES, lease);
+  let at = COMMAND_HEAD_BYTES + 8;
+  for (const bound of bounds) {
+    writeU32(command, at, bound.length);
+    command.set(bound, at + 4);
+    at += 4 + bound.length;
+  }
   return command;
 }
 

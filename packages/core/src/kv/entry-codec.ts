@@ -14,10 +14,11 @@
 import { assert } from '../base/assert.js';
 import { byteAt, isSafeU64, readU32, readU64, writeU32, writeU64 } from '../base/bytes.js';
 import { COMMAND_HEAD_BYTES, COMMAND_TRANSACTION, FLAG_EXPIRED, FLAG_INCREMENTS, FLAG_SESSION } from './command.js';
-import { CommandFields } from './command-fields.js';
+import { CommandFields, decodeCaller } from './command-fields.js';
 import { commandRow, levelWithFlags } from './command-table.js';
 import { DecodeError } from './errors.js';
 import type { CommandRow } from './execution.js';
+import { CALLER_NONE } from './owners.js';
 import { incrementsIn, OWN_OPERATIONS_MAX, transactionProblem } from './transaction.js';
 import { TransactionDecoder } from './transaction-codec.js';
 
@@ -133,7 +134,7 @@ export class CommandCursor extends CommandFields {
     this.check(bytes.length - head >= COMMAND_HEAD_BYTES, 'command head is cut short');
     this.type = byteAt(bytes, head);
     this.flags = byteAt(bytes, head + 1);
-    this.check(byteAt(bytes, head + 2) === 0 && byteAt(bytes, head + 3) === 0, 'reserved bytes are not zero');
+    this.check(byteAt(bytes, head + 3) === 0, 'reserved bytes are not zero');
     this.bodyStart = head + COMMAND_HEAD_BYTES;
     const end = this.bodyStart + readU32(bytes, head + 4);
     this.check(end <= bytes.length, 'command body is cut short');
@@ -141,6 +142,8 @@ export class CommandCursor extends CommandFields {
     const row = commandRow(this.type);
     this.check(row !== undefined, 'unknown command type');
     this.check(levelWithFlags(row, this.flags) !== undefined, 'unknown flag');
+    const callerKind = byteAt(bytes, head + 2);
+    this.caller = callerKind === CALLER_NONE ? undefined : decodeCaller(this, callerKind);
     row.decode(this);
     return row;
   }

@@ -2,7 +2,8 @@
 import type { CommandFields } from './command-fields.js';
 import { Counter } from './counter.js';
 import { KeyBudget, KeyWriter } from './key-writer.js';
-import type { Outcome } from './outcome.js';
+import type { DeniedOutcome, Outcome } from './outcome.js';
+import { NO_OWNER } from './owners.js';
 import { RowReader } from './row-reader.js';
 import type { ShardState } from './shard-state.js';
 import { TransactionDecoder } from './transaction-codec.js';
@@ -82,6 +83,15 @@ export class Execution {
     this.#copiedBytes = bytes + (this.#copyingIndex === this.entryIndex ? this.#copiedBytes : 0);
     this.#copyingIndex = this.entryIndex;
     this.budget.spend(bytes);
+  }
+
+  /** The owner of what the command creates. */
+  get callerId(): number {
+    return this.fields.caller?.id ?? NO_OWNER;
+  }
+
+  denied(what: DeniedOutcome['what']): DeniedOutcome {
+    return { kind: 'denied', what, caller: this.callerId, revision: this.state.currentRevision };
   }
 
   /** The id that commands of feature levels 1 to 3 give to a session or lease. Other histories have the same ones. */

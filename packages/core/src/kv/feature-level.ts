@@ -8,7 +8,7 @@
  * | 1 | commands 1 to 8, meta rows of format 1 |
  * | 2 | command 9 (setFeatureLevel), meta rows of format 2; a registry of nodes in the system shard |
  * | 3 | commands 10 to 14 and flags from 32 on: counters, transactions, leases, expiring keys; rows of leases, records with a deadline |
- * | 4 | commands from 15 on: random session ids, the history id, key time, the seal; increments in transactions; meta rows of format 3 |
+ * | 4 | commands from 15 on: random session ids, the history id, key time, the seal; increments in transactions; callers and owners; meta rows of format 3 |
  */
 import { FeatureLevelError } from './errors.js';
 
@@ -32,6 +32,9 @@ export const KEYSPACES_LEVEL = 4;
 
 /** The first level at which a shard can be sealed. */
 export const SEAL_LEVEL = 4;
+
+/** The first level at which commands carry their caller, and leases and sessions have owners. */
+export const OWNERS_LEVEL = 4;
 
 /** The meta row has one byte for the level. */
 export const FEATURE_LEVEL_BOUND = 255;

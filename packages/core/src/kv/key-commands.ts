@@ -3,7 +3,6 @@ import { byteAt, cloneBytes, readI64 } from '../base/bytes.js';
 import {
   COMMAND_DELETE,
   COMMAND_EXPIRE,
-  COMMAND_HEAD_BYTES,
   COMMAND_INCREMENT,
   COMMAND_PUT,
   COMMAND_TRANSACTION,
@@ -24,7 +23,9 @@ import {
 import { type CommandFields, decodeKeyed, decodeStamp } from './command-fields.js';
 import type { CommandRow, Execution, Task } from './execution.js';
 import { LIFETIMES_LEVEL } from './feature-level.js';
-import type { Outcome, WriteOutcome } from './outcome.js';
+import { isForeignLease, namesForeignLease } from './lease-commands.js';
+import type { DeniedOutcome, Outcome, WriteOutcome } from './outcome.js';
+import { bodyStartOf } from './owners.js';
 import { runOnce } from './session-commands.js';
 import { storesData } from './transaction.js';
 import { TransactionDecoder } from './transaction-codec.js';
@@ -99,10 +100,11 @@ function decodePut(fields: CommandFields): void {
   decodeKeyed(fields);
 }
 
-function runPut(execution: Execution): WriteOutcome {
+function runPut(execution: Execution): WriteOutcome | DeniedOutcome {
   const { state, fields, writer } = execution;
   const { index, currentRevision: revision } = state;
   const { source } = writer;
+  if (isForeignLease(execution)) return execution.denied('lease');
   if (!hasLease(execution)) return { kind: 'leaseNotFound', revision };
   const isKnown = index.locate(fields.bytes, fields.keyStart, fields.keyEnd);
   const modRevision = isKnown && !index.state.isTombstone ? index.state.main : 0;
@@ -186,8 +188,11 @@ function* changeDeadline(execution: Execution): Task<WriteOutcome> {
   return { kind: 'expire', result: isPast ? 'missing' : 'changed', revision: revision + 1 };
 }
 
-function runTransaction({ fields, decoder, transactions }: Execution): WriteOutcome | Task<WriteOutcome> {
-  return transactions.run(decoder.decode(fields.bytes, fields.restStart, fields.restEnd, 'BAD_ENTRY'));
+function runTransaction(execution: Execution): WriteOutcome | DeniedOutcome | Task<WriteOutcome> {
+  const { fields, decoder, transactions } = execution;
+  const transaction = decoder.decode(fields.bytes, fields.restStart, fields.restEnd, 'BAD_ENTRY');
+  if (fields.caller !== undefined && namesForeignLease(execution, transaction)) return execution.denied('lease');
+  return transactions.run(transaction);
 }
 
 function deleteKey(execution: Execution): WriteOutcome {
@@ -241,6 +246,6 @@ function conditionHolds({ flags, revision }: CommandFields, modRevision: number)
 
 function transactionStores(bytes: Uint8Array): boolean {
   const stampBytes = (byteAt(bytes, 1) & FLAG_SESSION) === 0 ? 0 : SESSION_STAMP_BYTES;
-  const start = COMMAND_HEAD_BYTES + stampBytes;
+  const start = bodyStartOf(bytes) + stampBytes;
   return storesData(new TransactionDecoder().decode(bytes, start, bytes.length, 'BAD_COMMAND'));
 }

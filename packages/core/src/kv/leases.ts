@@ -2,14 +2,16 @@
  * The leases of a shard. A lease ends at its deadline, together with its keys; a keep-alive extends the deadline.
  *
  * Only applied entries change them, so all replicas have the same leases at the same applied index. Each lease is a row
- * of a side table, in the lowest free place. There may be many leases, so they are in typed arrays: about 30 bytes
+ * of a side table, in the lowest free place. There may be many leases, so they are in typed arrays: about 40 bytes
  * each, plus the deadline (`deadlines.ts`) and the keys (`lease-keys.ts`).
  *
- * The body of a row: id u64, time to live in ms u64, deadline in ms of shard time u64, little-endian.
+ * The body of a row: id u64, time to live in ms u64, deadline in ms of shard time u64, and the owner u64 if it
+ * has one; little-endian.
  */
 import { assert } from '../base/assert.js';
 import { isSafeU64, readU32, readU64, writeU32, writeU64 } from '../base/bytes.js';
 import { type Deadlines, grown } from './deadlines.js';
+import { NO_OWNER } from './owners.js';
 import type { Lease, LeaseSlice } from './read-types.js';
 import { leaseOf } from './row-reader.js';
 import {
@@ -26,6 +28,7 @@ import type { ContentHash } from './state-hash.js';
 export const LEASES_MAX = 1_000_000;
 
 const BODY_BYTES = 24;
+const OWNED_BODY_BYTES = 32;
 const FIRST_CAPACITY = 1 << 10;
 
 /** All leases of a shard. Ids are unsigned 32-bit halves; an existing lease is identified by its place. */
@@ -36,6 +39,7 @@ export class Leases {
   #idsLow = new Uint32Array(FIRST_CAPACITY);
   #idsHigh = new Uint32Array(FIRST_CAPACITY);
   #ttls = new Float64Array(FIRST_CAPACITY);
+  #owners = new Float64Array(FIRST_CAPACITY);
   /** Each lease's slot in `Deadlines`. */
   #slots = new Uint32Array(FIRST_CAPACITY);
   /** One bit per place, 1 when it is used. There is no free place before the word `#firstFree`. */
@@ -44,8 +48,9 @@ export class Leases {
   #places = new PlaceTable(this.#idsLow, this.#idsHigh);
   /** Places whose rows changed since the last flush batch. */
   #unflushed = new Set<number>();
-  /** Buffer for rows that are only hashed: two for each keep-alive. */
+  /** Buffers for rows that are only hashed: two for each keep-alive. */
   readonly #scratch = startSideRow(BODY_BYTES);
+  readonly #ownedScratch = startSideRow(OWNED_BODY_BYTES);
 
   constructor(content: ContentHash, deadlines: Deadlines) {
     this.#content = content;
@@ -58,7 +63,7 @@ export class Leases {
 
   /** Memory in use, in bytes. */
   get bytesReserved(): number {
-    return this.#ttls.length * 20 + this.#taken.length * 4 + this.#places.bytesReserved;
+    return this.#ttls.length * 28 + this.#taken.length * 4 + this.#places.bytesReserved;
   }
 
   /** The place of a lease; undefined when it doesn't exist. */
@@ -74,26 +79,32 @@ export class Leases {
   /** The lease at a used place. */
   at(place: number): Lease {
     const id = leaseOf(this.#idsLow[place] ?? 0, this.#idsHigh[place] ?? 0);
-    return { id, ttlMs: this.#ttls[place] ?? 0, deadlineMs: this.#deadlines.timeOf(this.#slots[place] ?? 0) };
+    const deadlineMs = this.#deadlines.timeOf(this.#slots[place] ?? 0);
+    return { id, ttlMs: this.#ttls[place] ?? 0, deadlineMs, owner: this.ownerAt(place) };
   }
 
-  /** At most `leasesMax` leases, starting at a place. */
-  slice(from: number, leasesMax: number): LeaseSlice {
+  /** A lease that doesn't exist has no owner. */
+  ownerAt(place: number | undefined): number {
+    return place === undefined ? NO_OWNER : (this.#owners[place] ?? NO_OWNER);
+  }
+
+  /** At most `leasesMax` leases, starting at a place. With `owner`, only theirs. */
+  slice(from: number, leasesMax: number, owner?: number): LeaseSlice {
     const leases: Lease[] = [];
     const end = this.#taken.length * 32;
     for (let place = from; place < end; place += 1) {
       if (leases.length === leasesMax) return { leases, next: place };
-      if (this.#isTaken(place)) leases.push(this.at(place));
+      if (this.#isTaken(place) && (owner === undefined || this.#owners[place] === owner)) leases.push(this.at(place));
     }
     return { leases, next: undefined };
   }
 
   /** Creates a lease that ends `ttlMs` after `nowMs`. Its id must be free. */
-  grant(low: number, high: number, ttlMs: number, nowMs: number): void {
+  grant(low: number, high: number, ttlMs: number, nowMs: number, owner: number): void {
     while (this.#taken[this.#firstFree] === 0xffff_ffff) this.#firstFree += 1;
     const free = ~(this.#taken[this.#firstFree] ?? 0);
     const place = this.#firstFree * 32 + 31 - Math.clz32(free & -free);
-    this.#take(place, low, high, ttlMs, nowMs + ttlMs);
+    this.#take(place, low, high, ttlMs, nowMs + ttlMs, owner);
     this.#addRow(place);
   }
 
@@ -119,12 +130,14 @@ export class Leases {
   restore(sub: number, row: Uint8Array): boolean {
     const body = SIDE_ROW_HEADER_BYTES;
     const place = sub - LEASE_ROWS_START;
-    if (row.length !== body + BODY_BYTES || !isSideRow(row) || place < 0 || place >= LEASES_MAX) return false;
+    const isOwned = row.length === body + OWNED_BODY_BYTES && isSafeU64(row, body + BODY_BYTES);
+    const owner = isOwned ? readU64(row, body + BODY_BYTES) : NO_OWNER;
+    if (row.length !== body + bodyBytesOf(owner) || !isSideRow(row) || place < 0 || place >= LEASES_MAX) return false;
     const low = readU32(row, body);
     const high = readU32(row, body + 4);
     if ((low | high) === 0 || this.find(low, high) !== undefined) return false;
     if (!isSafeU64(row, body + 8) || !isSafeU64(row, body + 16) || readU64(row, body + 16) === 0) return false;
-    this.#take(place, low, high, readU64(row, body + 8), readU64(row, body + 16));
+    this.#take(place, low, high, readU64(row, body + 8), readU64(row, body + 16), owner);
     this.#content.add(SIDE_ROW_MAIN, sub, row, 0, row.length);
     return true;
   }
@@ -135,7 +148,7 @@ export class Leases {
     this.#unflushed = new Set();
     return places.map((place) => ({
       sub: LEASE_ROWS_START + place,
-      row: this.#isTaken(place) ? this.#fill(startSideRow(BODY_BYTES), place) : undefined,
+      row: this.#isTaken(place) ? this.#rowOf(place).slice() : undefined,
     }));
   }
 
@@ -143,13 +156,14 @@ export class Leases {
     return ((this.#taken[place >>> 5] ?? 0) & (1 << (place & 31))) !== 0;
   }
 
-  #take(place: number, low: number, high: number, ttlMs: number, deadlineMs: number): void {
+  #take(place: number, low: number, high: number, ttlMs: number, deadlineMs: number, owner: number): void {
     while (place >= this.#ttls.length) this.#grow();
     this.#taken[place >>> 5] = (this.#taken[place >>> 5] ?? 0) | (1 << (place & 31));
     this.#size += 1;
     this.#idsLow[place] = low;
     this.#idsHigh[place] = high;
     this.#ttls[place] = ttlMs;
+    this.#owners[place] = owner;
     this.#slots[place] = 0;
     this.#setDeadline(place, deadlineMs);
     this.#places.add(place);
@@ -160,8 +174,11 @@ export class Leases {
     this.#slots[place] = this.#deadlines.set(slot, deadlineMs, SIDE_ROW_MAIN, LEASE_ROWS_START + place);
   }
 
-  /** Writes the row of a place into `row`, and returns it. */
-  #fill(row: Uint8Array, place: number): Uint8Array {
+  /** The row of a place, valid until the next call. */
+  #rowOf(place: number): Uint8Array {
+    const owner = this.ownerAt(place);
+    const row = owner === NO_OWNER ? this.#scratch : this.#ownedScratch;
+    if (owner !== NO_OWNER) writeU64(row, SIDE_ROW_HEADER_BYTES + BODY_BYTES, owner);
     writeU32(row, SIDE_ROW_HEADER_BYTES, this.#idsLow[place] ?? 0);
     writeU32(row, SIDE_ROW_HEADER_BYTES + 4, this.#idsHigh[place] ?? 0);
     writeU64(row, SIDE_ROW_HEADER_BYTES + 8, this.#ttls[place] ?? 0);
@@ -170,13 +187,13 @@ export class Leases {
   }
 
   #addRow(place: number): void {
-    const row = this.#fill(this.#scratch, place);
+    const row = this.#rowOf(place);
     this.#content.add(SIDE_ROW_MAIN, LEASE_ROWS_START + place, row, 0, row.length);
     this.#unflushed.add(place);
   }
 
   #removeRow(place: number): void {
-    this.#content.remove(SIDE_ROW_MAIN, LEASE_ROWS_START + place, this.#fill(this.#scratch, place));
+    this.#content.remove(SIDE_ROW_MAIN, LEASE_ROWS_START + place, this.#rowOf(place));
     this.#unflushed.add(place);
   }
 
@@ -186,10 +203,15 @@ export class Leases {
     this.#idsLow = grown(this.#idsLow, new Uint32Array(capacity));
     this.#idsHigh = grown(this.#idsHigh, new Uint32Array(capacity));
     this.#ttls = grown(this.#ttls, new Float64Array(capacity));
+    this.#owners = grown(this.#owners, new Float64Array(capacity));
     this.#slots = grown(this.#slots, new Uint32Array(capacity));
     this.#taken = grown(this.#taken, new Uint32Array(capacity / 32));
     this.#places.useIds(this.#idsLow, this.#idsHigh);
   }
+}
+
+function bodyBytesOf(owner: number): number {
+  return owner === NO_OWNER ? BODY_BYTES : OWNED_BODY_BYTES;
 }
 
 /** Finds places by lease id: a hash table with open addressing, at most three quarters full. */

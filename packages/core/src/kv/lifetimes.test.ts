@@ -212,12 +212,12 @@ class Bench {
       keyMs: firstOf(model.keys.values()),
     });
     for (const [id, known] of model.leases) {
-      assert.deepEqual(machine.lease(id), { id, ...known });
+      assert.deepEqual(machine.lease(id), { id, ...known, owner: 0 });
       const attached = [...model.keys].filter(([, { lease: of }]) => of === id).map(([name]) => name);
       assert.deepEqual(machine.leaseKeys(id).map(text), attached.sort());
     }
     assert.deepEqual(
-      new Map(machine.leases(0, 100).leases.map(({ id, ...known }) => [id, known])),
+      new Map(machine.leases(0, 100).leases.map(({ id, ttlMs, deadlineMs }) => [id, { ttlMs, deadlineMs }])),
       new Map(model.leases),
     );
   }

@@ -111,6 +111,18 @@ export interface LeaseRefusedOutcome {
   readonly revision: number;
 }
 
+/**
+ * Nothing changed. The `lease` or `session` belongs to another user; or the lease has `keys` outside of the ranges of
+ * its revocation. No session stores this, so the write can be sent again with other credentials.
+ */
+export interface DeniedOutcome {
+  readonly kind: 'denied';
+  readonly what: 'lease' | 'session' | 'keys';
+  /** The id in the command. */
+  readonly caller: number;
+  readonly revision: number;
+}
+
 /** Revisions below `compactRevision` can no longer be read. */
 export interface CompactOutcome {
   readonly kind: 'compact';
@@ -218,6 +230,7 @@ export type WriteOutcome =
 /** `revision` is the shard's revision right after the command, or for a repeated write, after its first execution. */
 export type Outcome =
   | WriteOutcome
+  | DeniedOutcome
   | EntryFullOutcome
   | CompactOutcome
   | CompareOutcome

@@ -25,6 +25,8 @@ export interface Lease {
   readonly ttlMs: number;
   /** In ms of shard time. */
   readonly deadlineMs: number;
+  /** See `owners.ts`. */
+  readonly owner: number;
 }
 
 /** A moment on both clocks of a shard (`meta.ts`), in ms. */

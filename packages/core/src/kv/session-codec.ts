@@ -7,14 +7,15 @@
  * | 0 | session u64 |
  * | 8 | firstUnacknowledged u64 |
  * | 16 | used at: ms of shardTime u64 |
- * | 24 | number of outcomes u32, zero u32 |
- * | 32 | outcomes in order of their sequences |
+ * | 24 | number of outcomes u32, whether it has an owner u32 (0 or 1) |
+ * | 32 | [owner u64], outcomes in order of their sequences |
  *
  * An outcome: sequence u64, kind u32, number of results u32, revision u64, two fields of 8 bytes, results u64 each.
  * Only transactions have results. `storedForms` in `outcome.ts` has the kinds and their fields.
  */
 import { isSafeU64, readI64, readU32, readU64, writeI64, writeU32, writeU64 } from '../base/bytes.js';
 import { formOfCode, formOfKind, type WriteOutcome } from './outcome.js';
+import { NO_OWNER } from './owners.js';
 import { isSideRow, SIDE_ROW_HEADER_BYTES, startSideRow } from './side-row.js';
 
 /** How far a sequence may be ahead of the first unacknowledged one: the number of outcomes that a session stores. */
@@ -27,11 +28,14 @@ export const SESSIONS_MAX = 10_000;
 export const SESSION_IDLE_MS = 3_600_000;
 
 const HEAD_BYTES = 32;
+const OWNER_BYTES = 8;
 const OUTCOME_BYTES = 40;
 const RESULT_BYTES = 8;
 
 export interface SessionState {
   readonly id: number;
+  /** See `owners.ts`. */
+  owner: number;
   firstUnacknowledged: number;
   /** shardTime of the last command in this session. */
   usedAtMs: number;
@@ -41,12 +45,17 @@ export interface SessionState {
 
 export function encodeSession(session: SessionState): Uint8Array {
   const outcomes = [...session.outcomes].sort(([a], [b]) => a - b);
-  const row = startSideRow(outcomes.reduce((sum, [, outcome]) => sum + bytesOf(outcome), HEAD_BYTES));
+  const headBytes = HEAD_BYTES + (session.owner === NO_OWNER ? 0 : OWNER_BYTES);
+  const row = startSideRow(outcomes.reduce((sum, [, outcome]) => sum + bytesOf(outcome), headBytes));
   writeU64(row, SIDE_ROW_HEADER_BYTES, session.id);
   writeU64(row, SIDE_ROW_HEADER_BYTES + 8, session.firstUnacknowledged);
   writeU64(row, SIDE_ROW_HEADER_BYTES + 16, session.usedAtMs);
   writeU32(row, SIDE_ROW_HEADER_BYTES + 24, outcomes.length);
-  let at = SIDE_ROW_HEADER_BYTES + HEAD_BYTES;
+  if (session.owner !== NO_OWNER) {
+    writeU32(row, SIDE_ROW_HEADER_BYTES + 28, 1);
+    writeU64(row, SIDE_ROW_HEADER_BYTES + HEAD_BYTES, session.owner);
+  }
+  let at = SIDE_ROW_HEADER_BYTES + headBytes;
   for (const [sequence, outcome] of outcomes) {
     writeOutcome(row, at, sequence, outcome);
     at += bytesOf(outcome);
@@ -59,14 +68,15 @@ export function decodeSession(row: Uint8Array): SessionState | undefined {
   const body = SIDE_ROW_HEADER_BYTES;
   if (row.length < body + HEAD_BYTES || !isSideRow(row)) return undefined;
   const count = readU32(row, body + 24);
-  if (count > SESSION_WINDOW || readU32(row, body + 28) !== 0) return undefined;
+  const owner = readOwner(row);
+  if (count > SESSION_WINDOW || owner === undefined) return undefined;
   if (!isSafeU64(row, body) || !isSafeU64(row, body + 8) || !isSafeU64(row, body + 16)) return undefined;
   const outcomes = new Map<number, WriteOutcome>();
   const firstUnacknowledged = readU64(row, body + 8);
-  const session = { id: readU64(row, body), firstUnacknowledged, usedAtMs: readU64(row, body + 16), outcomes };
+  const session = { id: readU64(row, body), owner, firstUnacknowledged, usedAtMs: readU64(row, body + 16), outcomes };
   if (session.id === 0 || firstUnacknowledged === 0) return undefined;
   let before = firstUnacknowledged - 1;
-  let at = body + HEAD_BYTES;
+  let at = body + HEAD_BYTES + (owner === NO_OWNER ? 0 : OWNER_BYTES);
   while (outcomes.size < count) {
     if (row.length - at < OUTCOME_BYTES) return undefined;
     const outcome = readOutcome(row, at);
@@ -78,6 +88,15 @@ export function decodeSession(row: Uint8Array): SessionState | undefined {
     at += bytesOf(outcome);
   }
   return at === row.length ? session : undefined;
+}
+
+function readOwner(row: Uint8Array): number | undefined {
+  const at = SIDE_ROW_HEADER_BYTES + HEAD_BYTES;
+  const hasOwner = readU32(row, at - 4);
+  if (hasOwner === 0) return NO_OWNER;
+  if (hasOwner !== 1 || row.length < at + OWNER_BYTES || !isSafeU64(row, at)) return undefined;
+  const owner = readU64(row, at);
+  return owner === NO_OWNER ? undefined : owner;
 }
 
 function bytesOf(outcome: WriteOutcome): number {

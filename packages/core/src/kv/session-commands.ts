@@ -9,7 +9,7 @@ import {
 } from './command.js';
 import { decodeNumber, decodeOpenSession, decodeSessionId, decodeStartSession } from './command-fields.js';
 import type { CommandRow, Execution, Task } from './execution.js';
-import type { Outcome, WriteOutcome } from './outcome.js';
+import type { DeniedOutcome, Outcome, WriteOutcome } from './outcome.js';
 
 export const sessionCommands = {
   [COMMAND_OPEN_SESSION]: { level: 1, needsRoom: false, decode: decodeOpenSession, run: runOpenSession },
@@ -41,23 +41,28 @@ export const sessionCommands = {
 function runOpenSession(execution: Execution): Outcome {
   const { sessions, shardTimeMs, currentRevision: revision } = execution.state;
   if (sessions.isFull(execution.fields.number)) return { kind: 'sessionRefused', reason: 'tooManySessions', revision };
-  return { kind: 'sessionOpened', revision, session: sessions.open(execution.idFromIndex(), shardTimeMs) };
+  const session = sessions.open(execution.idFromIndex(), shardTimeMs, execution.callerId);
+  return { kind: 'sessionOpened', revision, session };
 }
 
 /** Opens a session with the id that the node has drawn. A full table evicts the session that was idle longest. */
-function runStartSession({ state, fields }: Execution): Outcome {
+function runStartSession({ state, fields, callerId }: Execution): Outcome {
   const { sessions, shardTimeMs, currentRevision: revision } = state;
   if (sessions.isFull(fields.number)) sessions.evict();
-  return { kind: 'sessionOpened', revision, session: sessions.open(fields.session, shardTimeMs) };
+  return { kind: 'sessionOpened', revision, session: sessions.open(fields.session, shardTimeMs, callerId) };
 }
 
-function runKeepSession({ state, fields }: Execution): Outcome {
+function runKeepSession(execution: Execution): Outcome {
+  if (!claimSession(execution)) return execution.denied('session');
+  const { state, fields } = execution;
   const { sessions, shardTimeMs, currentRevision: revision } = state;
   if (sessions.keep(fields.session, shardTimeMs)) return { kind: 'sessionKept', revision };
   return { kind: 'sessionRefused', reason: 'sessionExpired', revision };
 }
 
-function runCloseSession({ state, fields }: Execution): Outcome {
+function runCloseSession(execution: Execution): Outcome {
+  if (!claimSession(execution)) return execution.denied('session');
+  const { state, fields } = execution;
   const sessions = state.sessions.close(fields.session) ? 1 : 0;
   return { kind: 'sessionsEnded', revision: state.currentRevision, sessions };
 }
@@ -70,18 +75,23 @@ function runExpireSessions({ state, fields }: Execution): Outcome {
 /** Runs `write`, unless the command has a stamp that its session has already answered, or refuses. */
 export function runOnce(
   execution: Execution,
-  write: (execution: Execution) => WriteOutcome | Task<WriteOutcome>,
+  write: (execution: Execution) => WriteOutcome | DeniedOutcome | Task<WriteOutcome>,
 ): Outcome | Task {
   const { flags, session, sequence, firstUnacknowledged } = execution.fields;
   if ((flags & FLAG_SESSION) === 0) return write(execution);
+  if (!claimSession(execution)) return execution.denied('session');
   const { sessions, shardTimeMs, currentRevision: revision } = execution.state;
   const verdict = sessions.begin(session, sequence, firstUnacknowledged, shardTimeMs);
   if (verdict.kind === 'repeat') return verdict.outcome;
   if (verdict.kind === 'refuse') return { kind: 'sessionRefused', reason: verdict.reason, revision };
   const result = write(execution);
   if (result.kind === undefined) return storeWhenDone(execution, result);
-  sessions.end(session, sequence, result);
+  if (result.kind !== 'denied') sessions.end(session, sequence, result);
   return result;
+}
+
+function claimSession({ state, fields: { session, caller } }: Execution): boolean {
+  return caller === undefined || state.sessions.claim(session, caller);
 }
 
 function* storeWhenDone({ state, fields }: Execution, task: Task<WriteOutcome>): Task {

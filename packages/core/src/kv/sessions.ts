@@ -8,6 +8,7 @@
 import { assert } from '../base/assert.js';
 import type { Hash64 } from './meta.js';
 import type { SessionRefusal, WriteOutcome } from './outcome.js';
+import { type CommandCaller, mayUse, NO_OWNER } from './owners.js';
 import { decodeSession, encodeSession, SESSION_WINDOW, type SessionState } from './session-codec.js';
 import { LEASE_ROWS_START, SIDE_ROW_MAIN, type SideRow } from './side-row.js';
 import type { ContentHash } from './state-hash.js';
@@ -70,14 +71,24 @@ export class Sessions {
   }
 
   /** Opens a session and returns its id: `wanted`, or the next free one. */
-  open(wanted: number, nowMs: number): number {
+  open(wanted: number, nowMs: number, owner: number): number {
     let id = wanted;
     while (this.#byId.has(id)) id = (id % Number.MAX_SAFE_INTEGER) + 1;
     const free = this.#byPlace.indexOf(undefined);
     const place = free < 0 ? this.#byPlace.length : free;
-    this.#add({ id, place, firstUnacknowledged: 1, usedAtMs: nowMs, outcomes: new Map() });
+    this.#add({ id, place, owner, firstUnacknowledged: 1, usedAtMs: nowMs, outcomes: new Map() });
     this.#unhashed.add(place);
     return id;
+  }
+
+  /** False if the session exists, and `caller` may not use it. One without an owner becomes the caller's. */
+  claim(id: number, caller: CommandCaller): boolean {
+    const session = this.#byId.get(id);
+    if (session === undefined) return true;
+    if (session.owner !== NO_OWNER) return mayUse(caller, session.owner);
+    session.owner = caller.id;
+    this.#unhashed.add(session.place);
+    return true;
   }
 
   /** Marks a session as used; false when it doesn't exist. */

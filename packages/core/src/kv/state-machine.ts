@@ -332,9 +332,9 @@ export class StateMachine {
     return this.#state.lifetimes.leases.get(id);
   }
 
-  /** One slice of all leases. */
-  leases(from = 0, leasesMax = SLICE_ROWS_MAX): LeaseSlice {
-    return this.#state.lifetimes.leases.slice(from, leasesMax);
+  /** One slice of all leases, or of those of `owner`. */
+  leases(from = 0, leasesMax = SLICE_ROWS_MAX, owner?: number): LeaseSlice {
+    return this.#state.lifetimes.leases.slice(from, leasesMax, owner);
   }
 
   /**

@@ -54,8 +54,8 @@ export const keyOperations = {
       checkValue(key, value);
       checkPutOptions(options);
     },
-    async run(service, request, timeoutMs) {
-      const outcome = await service.propose(putCommand(service, request), timeoutMs);
+    async run(service, request, timeoutMs, owner) {
+      const outcome = await service.propose(putCommand(service, request), timeoutMs, owner);
       if (outcome.kind !== 'put') throw outcomeError(outcome, 'put');
       return { revision: outcome.revision, createRevision: outcome.createRevision, version: outcome.version };
     },
@@ -69,11 +69,11 @@ export const keyOperations = {
       checkKey(key);
       checkWriteOptions(options);
     },
-    async run(service, { key, options }, timeoutMs) {
+    async run(service, { key, options }, timeoutMs, owner) {
       // A missing key has modRevision 0.
       const ifModRevision = options.ifAbsent === true ? 0 : options.ifModRevision;
       const command = encodeDelete(key, { ifModRevision, session: stampOf(options.session) });
-      const outcome = await service.propose(command, timeoutMs);
+      const outcome = await service.propose(command, timeoutMs, owner);
       if (outcome.kind !== 'delete') throw outcomeError(outcome, 'delete');
       return { revision: outcome.revision, deleted: outcome.deleted };
     },
@@ -87,9 +87,9 @@ export const keyOperations = {
       checkKey(key);
       checkIncrement(options);
     },
-    async run(service, { key, options: { by, min, max, ttlMs, session } }, timeoutMs) {
+    async run(service, { key, options: { by, min, max, ttlMs, session } }, timeoutMs, owner) {
       const command = encodeIncrement(key, { by, min, max, ttlMs, session: stampOf(session) }, service.pool);
-      const outcome = await service.propose(command, timeoutMs);
+      const outcome = await service.propose(command, timeoutMs, owner);
       if (outcome.kind !== 'increment') throw outcomeError(outcome, 'increment');
       return { revision: outcome.revision, value: outcome.value };
     },
@@ -104,10 +104,11 @@ export const keyOperations = {
       if (ttlMs !== 'never') checkTtl(ttlMs, TTL_MS_MAX);
       checkWriteOptions(options, ['session', 'timeoutMs']);
     },
-    async run(service, { key, ttlMs, options }, timeoutMs) {
+    async run(service, { key, ttlMs, options }, timeoutMs, owner) {
       const outcome = await service.propose(
         encodeExpire(key, ttlMs, stampOf(options.session), service.pool),
         timeoutMs,
+        owner,
       );
       if (outcome.kind === 'entryFull') throw tooManyCopies();
       if (outcome.kind !== 'expire') throw outcomeError(outcome, 'expire');

@@ -2,8 +2,9 @@
  * Operations on leases. Lists come in pages, with other work in between. Leases have no history, so a list is not a
  * snapshot: it has everything that exists from its start to its end once, and may miss what comes or goes meanwhile.
  */
-import { encodeGrantLease, encodeKeepLease, encodeRevokeLease, LEASE_TTL_MS_MAX } from '@kvorum/core/kv/command.js';
+import { encodeGrantLease, encodeKeepLease, LEASE_TTL_MS_MAX } from '@kvorum/core/kv/command.js';
 import type { Outcome } from '@kvorum/core/kv/outcome.js';
+import { mayUse } from '@kvorum/core/kv/owners.js';
 import type { StateMachine } from '@kvorum/core/kv/state-machine.js';
 import { keyAfter, keyBytesMax, slotCount, slotOf } from '@kvorum/protocol';
 import type { Random } from '../env/env.js';
@@ -16,9 +17,11 @@ import type {
   LeasePage,
   SlotOptions,
 } from './kv-service.js';
+import { endLease, mayLackKeys, requireKeys } from './lease-rights.js';
 import { mergedLeases } from './merged/merged-totals.js';
 import { defineOperation, type Untimed } from './operation.js';
-import { leaseNotFound, outcomeError } from './public-errors.js';
+import type { Owner } from './owner.js';
+import { deniedError, leaseNotFound, outcomeError } from './public-errors.js';
 import { checkBound, checkLease, checkLimit, checkSlotKey, checkTtl } from './request-checks.js';
 import type { ShardReader } from './shard-reader.js';
 import { leaseKeysStreaming, leasesStreaming } from './streams.js';
@@ -42,9 +45,9 @@ export const leaseOperations = {
       checkTtl(ttlMs, LEASE_TTL_MS_MAX);
       checkLease(id, 0n);
     },
-    run: (service, { ttlMs, id, key }, timeoutMs) =>
+    run: (service, { ttlMs, id, key }, timeoutMs, owner) =>
       service
-        .propose(encodeGrantLease(id === 0n ? newLeaseId(service.random, key) : id, ttlMs), timeoutMs)
+        .propose(encodeGrantLease(id === 0n ? newLeaseId(service.random, key) : id, ttlMs), timeoutMs, owner)
         .then(leaseInfo),
   }),
 
@@ -54,7 +57,12 @@ export const leaseOperations = {
     ranges: () => [],
     leases: leaseOf,
     check: ({ id }) => checkLease(id, 1n),
-    run: (service, { id }, timeoutMs) => service.propose(encodeKeepLease(id, service.pool), timeoutMs).then(leaseInfo),
+    async run(service, { id }, timeoutMs, owner) {
+      // Otherwise a user would keep a lock after its grant was revoked. This replica may be behind, so it looks twice.
+      if (owner !== undefined && mayLackKeys(service.reader.machine(), id, owner))
+        await service.reader.read({}, timeoutMs, (machine) => requireKeys(machine, id, owner, 'write'));
+      return leaseInfo(await service.propose(encodeKeepLease(id, service.pool), timeoutMs, owner));
+    },
   }),
 
   revokeLease: defineOperation<{ readonly id: bigint }, DeleteResult>({
@@ -63,8 +71,8 @@ export const leaseOperations = {
     ranges: () => [],
     leases: leaseOf,
     check: ({ id }) => checkLease(id, 1n),
-    async run(service, { id }, timeoutMs) {
-      const outcome = await service.propose(encodeRevokeLease(id), timeoutMs);
+    async run(service, { id }, timeoutMs, owner) {
+      const outcome = await endLease(service, id, timeoutMs, owner);
       if (outcome.kind !== 'leaseRevoked') throw outcomeError(outcome);
       return { revision: outcome.revision, deleted: outcome.deleted };
     },
@@ -80,8 +88,8 @@ export const leaseOperations = {
       checkLimit(cursor, 'cursor');
       checkLimit(limit, 'limit');
     },
-    run: ({ reader }, { cursor = 0, limit = 0 }, timeoutMs) =>
-      reader.read({}, timeoutMs, () => leasePages(reader, cursor, limit === 0 ? Number.POSITIVE_INFINITY : limit)),
+    run: ({ reader }, { cursor = 0, limit = 0 }, timeoutMs, owner) =>
+      reader.read({}, timeoutMs, () => leasePages(reader, cursor, limit || Number.POSITIVE_INFINITY, owner)),
   }),
 
   listLeaseKeys: defineOperation<{ readonly id: bigint; readonly start?: Uint8Array | undefined }, LeaseKeyListing>({
@@ -94,9 +102,9 @@ export const leaseOperations = {
       checkLease(id, 1n);
       if (start !== undefined) checkBound(start, 'start');
     },
-    async run({ reader }, { id, start }, timeoutMs) {
-      const lease = await reader.read({}, timeoutMs, (machine) => requireLease(reader, machine, id));
-      return { lease, pages: keyPages(reader, id, start) };
+    async run({ reader }, { id, start }, timeoutMs, owner) {
+      const lease = await reader.read({}, timeoutMs, (machine) => requireLease(reader, machine, id, owner));
+      return { lease, pages: keyPages(reader, id, start, owner) };
     },
   }),
 };
@@ -119,9 +127,15 @@ function leaseInfo(outcome: Outcome): LeaseInfo {
 }
 
 /** A cursor is a place in the table of leases. A lease keeps its place, which is the same on all replicas. */
-async function* leasePages(reader: ShardReader, first: number, limit: number): AsyncGenerator<LeasePage> {
+async function* leasePages(
+  reader: ShardReader,
+  first: number,
+  limit: number,
+  owner: Owner | undefined,
+): AsyncGenerator<LeasePage> {
+  const onlyOf = owner?.isRoot === false ? owner.id : undefined;
   for (let from = first, left = limit; ; await reader.nextTurn()) {
-    const slice = reader.machine().leases(from, Math.min(left, PAGE_ITEMS_MAX));
+    const slice = reader.machine().leases(from, Math.min(left, PAGE_ITEMS_MAX), onlyOf);
     const nowMs = reader.time().shardMs;
     const leases = slice.leases
       .filter(({ deadlineMs }) => deadlineMs > nowMs)
@@ -137,11 +151,14 @@ async function* keyPages(
   reader: ShardReader,
   id: bigint,
   start: Uint8Array | undefined,
+  owner: Owner | undefined,
 ): AsyncGenerator<readonly Uint8Array[]> {
   for (let from = start; ; await reader.nextTurn()) {
     const machine = reader.machine();
     // Otherwise the list of a lease that has ended meanwhile would look complete.
-    requireLease(reader, machine, id);
+    requireLease(reader, machine, id, owner);
+    // All keys, not only those of the page: else `start` could be used to search for the names of the others.
+    if (owner !== undefined) requireKeys(machine, id, owner, 'read');
     const { keys, next } = keyPage(machine, id, from);
     yield keys;
     if (next === undefined) return;
@@ -149,10 +166,11 @@ async function* keyPages(
   }
 }
 
-function requireLease(reader: ShardReader, machine: StateMachine, id: bigint): LeaseInfo {
+function requireLease(reader: ShardReader, machine: StateMachine, id: bigint, owner: Owner | undefined): LeaseInfo {
   const lease = machine.lease(id);
   const remainingMs = lease === undefined ? 0 : lease.deadlineMs - reader.time().shardMs;
   if (lease === undefined || remainingMs <= 0) throw leaseNotFound();
+  if (owner !== undefined && !mayUse(owner, lease.owner)) throw deniedError('lease', owner.id);
   return { id, ttlMs: lease.ttlMs, remainingMs };
 }
 

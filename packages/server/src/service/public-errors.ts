@@ -1,6 +1,7 @@
 /** Turns results of shards into the public errors of `@kvorum/protocol`. The only place that does so. */
 import { CompactedError, FutureRevisionError, KvError } from '@kvorum/core/kv/errors.js';
-import type { IncrementRefusal, Outcome, SessionRefusal } from '@kvorum/core/kv/outcome.js';
+import type { DeniedOutcome, IncrementRefusal, Outcome, SessionRefusal } from '@kvorum/core/kv/outcome.js';
+import { NO_OWNER } from '@kvorum/core/kv/owners.js';
 import { SESSION_WINDOW, SESSIONS_MAX } from '@kvorum/core/kv/session-codec.js';
 import { type ErrorCode, type ErrorDetails, isKeyspaceName, keyspaceNamesAllowed, KvorumError } from '@kvorum/protocol';
 import type { Failure, FailureReason } from '../shard/outcome.js';
@@ -137,6 +138,8 @@ export function outcomeError(outcome: Outcome, write?: string): KvorumError {
           );
     case 'sessionRefused':
       return sessionError(outcome.reason);
+    case 'denied':
+      return deniedError(outcome.what, outcome.caller);
     case 'leaseNotFound':
       return leaseNotFound();
     case 'leaseRefused':
@@ -210,6 +213,21 @@ export function keyspaceNotFound(keyspace: string, isWrite: boolean): KvorumErro
 
 export function leaseNotFound(): KvorumError {
   return notWritten('LEASE_NOT_FOUND', 'no such lease; it may have expired');
+}
+
+/**
+ * A lease or session that the caller may not use. It names neither the owner nor a key. A client without credentials
+ * signs in after this, and one with a foreign session opens its own.
+ * @param needed the right that the caller lacks on the `keys` of the lease
+ */
+export function deniedError(what: DeniedOutcome['what'], caller: number, needed = 'write'): KvorumError {
+  const problem =
+    what === 'keys' ? `the lease has keys that you may not ${needed}` : `the ${what} belongs to another user`;
+  if (caller === NO_OWNER) return notWritten('UNAUTHENTICATED', `${problem}; sign in, or send a token`);
+  if (what === 'session') return notWritten('SESSION_EXPIRED', `${problem}; open a new one`);
+  const advice =
+    what === 'keys' ? 'root can list them with: kvorum lease show ID' : 'only its owner and root may use it';
+  return notWritten('PERMISSION_DENIED', `${problem}; ${advice}`);
 }
 
 /** The session used this sequence before, for another kind of write, so the saved result does not fit. */

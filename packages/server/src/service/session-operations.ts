@@ -28,12 +28,12 @@ export const sessionOperations = {
     ranges: () => [],
     slotKey: ({ key }) => key,
     check: checkSlotKey,
-    async run(service, _request, timeoutMs) {
+    async run(service, _request, timeoutMs, owner) {
       const isRandom = await hasRandomSessions(service, timeoutMs);
       const command = isRandom
         ? encodeStartSession(randomId(service.random.float()), SESSIONS_MAX)
         : encodeOpenSession(SESSIONS_MAX);
-      const outcome = await service.propose(command, timeoutMs);
+      const outcome = await service.propose(command, timeoutMs, owner);
       if (outcome.kind !== 'sessionOpened') throw outcomeError(outcome);
       return { id: outcome.session, idleMs: SESSION_IDLE_MS };
     },
@@ -46,8 +46,8 @@ export const sessionOperations = {
     ranges: () => [],
     slotKey: ({ key }) => key,
     check: checkSessionRequest,
-    async run(service, { id }, timeoutMs) {
-      const outcome = await service.propose(encodeKeepSession(id), timeoutMs);
+    async run(service, { id }, timeoutMs, owner) {
+      const outcome = await service.propose(encodeKeepSession(id), timeoutMs, owner);
       if (outcome.kind !== 'sessionKept') throw outcomeError(outcome);
     },
   }),
@@ -59,8 +59,8 @@ export const sessionOperations = {
     ranges: () => [],
     slotKey: ({ key }) => key,
     check: checkSessionRequest,
-    async run(service, { id }, timeoutMs) {
-      const outcome = await service.propose(encodeCloseSession(id), timeoutMs);
+    async run(service, { id }, timeoutMs, owner) {
+      const outcome = await service.propose(encodeCloseSession(id), timeoutMs, owner);
       if (outcome.kind !== 'sessionsEnded') throw outcomeError(outcome);
     },
   }),

@@ -7,6 +7,7 @@ import type { SessionStamp } from '@kvorum/core/kv/command.js';
 import { levelOfCommand } from '@kvorum/core/kv/command-table.js';
 import { FEATURE_LEVEL_MIN } from '@kvorum/core/kv/feature-level.js';
 import type { Outcome } from '@kvorum/core/kv/outcome.js';
+import { type CommandCaller, withCaller } from '@kvorum/core/kv/owners.js';
 import { KvorumError } from '@kvorum/protocol';
 import type { Clock, Random } from '../env/env.js';
 import { waitUntil } from '../env/wait-until.js';
@@ -68,10 +69,11 @@ export class ShardKvService {
     this.hub = new WatchHub(deps);
   }
 
-  /** Sends a command to the shard, and resolves with its outcome. */
-  propose(command: Uint8Array, timeoutMs: number | undefined): Promise<Outcome> {
+  /** Sends a command to the shard, and resolves with its outcome. One that names a lease or session needs its `caller`. */
+  propose(encoded: Uint8Array, timeoutMs: number | undefined, caller?: CommandCaller): Promise<Outcome> {
     const refusal = this.#options.writeRefusal?.();
     if (refusal !== undefined) return Promise.reject(refusal);
+    const command = caller === undefined ? encoded : withCaller(encoded, caller, this.pool);
     const level = levelOfCommand(command);
     if (level > FEATURE_LEVEL_MIN && this.reader.machine().featureLevel < level)
       return this.#submitAtLevel(command, level, timeoutMs);

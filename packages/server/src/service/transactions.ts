@@ -25,8 +25,12 @@ export const txn = defineOperation<{ readonly txn: Txn; readonly options: Pick<W
   // Without a key it does nothing, so it needs no session, and has no revision.
   merge: async (shards, { txn }) => ({ ...(await shards.run(0, { txn, options: {} })), revision: 0 }),
   check: ({ txn, options }) => checkTxn(txn, options),
-  async run(service, { txn, options }, timeoutMs) {
-    const outcome = await service.propose(encodeTransaction(txn, stampOf(options.session), service.pool), timeoutMs);
+  async run(service, { txn, options }, timeoutMs, owner) {
+    const outcome = await service.propose(
+      encodeTransaction(txn, stampOf(options.session), service.pool),
+      timeoutMs,
+      owner,
+    );
     if (outcome.kind === 'transactionRefused')
       throw transactionRefused(outcome, incrementsIn(txn)[outcome.increment]?.key);
     if (outcome.kind !== 'transaction') throw outcomeError(outcome, 'transaction');

@@ -178,7 +178,7 @@ export const bugs = {
     changes: [
       {
         file: 'server/src/service/transactions.ts',
-        find: 'const outcome = await service.propose(encodeTransaction(txn, stampOf(options.session), service.pool), timeoutMs);',
+        find: 'const outcome = await service.propose(encodeTransaction(txn, stampOf(options.session), service.pool), timeoutMs, owner);',
         replace: `
           const inParts = async () => {
             const part = (success) => encodeTransaction({ compares: [], success, failure: [] }, stampOf(options.session));
@@ -186,12 +186,12 @@ export const bugs = {
             const compared = await service.propose(encodeTransaction({ compares: txn.compares, success: [], failure: [] }), timeoutMs);
             if (compared.kind !== 'transaction') return compared;
             const { succeeded } = compared;
-            const written = await service.propose(succeeded ? held : failed, timeoutMs);
+            const written = await service.propose(succeeded ? held : failed, timeoutMs, owner);
             return written.kind === 'transaction' ? { ...written, succeeded } : written;
           };
           const outcome = planted
             ? await inParts()
-            : await service.propose(encodeTransaction(txn, stampOf(options.session), service.pool), timeoutMs);`,
+            : await service.propose(encodeTransaction(txn, stampOf(options.session), service.pool), timeoutMs, owner);`,
       },
     ],
   },
