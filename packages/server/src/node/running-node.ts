@@ -8,6 +8,7 @@ import { requireKeyspaceLevel } from '../cluster/keyspaces/node-keyspace-service
 import { NodeClusterService } from '../cluster/node-cluster-service.js';
 import { createProcessProbe } from '../env/process-probe.js';
 import type { ForwardHost } from '../forwarding/forward-host.js';
+import type { RightsStore } from '../rights/rights-store.js';
 import { createExecute, DEFAULT_KEYSPACE, type Execute } from '../service/execute.js';
 import { ShardLoop } from '../shard/shard-loop.js';
 import { type Budget, createBudget } from './budget.js';
@@ -19,12 +20,14 @@ import { NodeMembership } from './membership.js';
 import type { NodeParts, Ports } from './node-parts.js';
 import { Refusals } from './refusals.js';
 import { ReplicaSet } from './replicas/replica-set.js';
+import { createRights } from './rights.js';
 import { DEFAULT_SHARD } from './status.js';
 import { version } from './version.js';
 
 export interface RunningNode extends NodeParts {
   readonly membership: NodeMembership;
   readonly cluster: NodeClusterService;
+  readonly rights: RightsStore;
   readonly keyspaces: Keyspaces;
   /** The replicas of placed shards. */
   readonly replicas: ReplicaSet;
@@ -71,6 +74,7 @@ export function createNode(opened: Omit<NodeParts, 'loop' | 'ports' | 'probe'>):
   const stats = (withReplicas?: boolean) => info.stats(withReplicas);
   const forCluster = clusterParts({ ...parts, membership, defaultShard: DEFAULT_SHARD, stats });
   const cluster: NodeClusterService = new NodeClusterService(forCluster);
+  const rights = createRights({ ...parts, membership, cluster: forCluster });
   const budget: Budget = createBudget({ ...parts, settings: () => membership.registry.local().cluster });
   const keyspaces = new Keyspaces({ ...parts, budget, nodeLog, fail, cluster: forCluster, members, membership });
   const defaultKeyspace = keyspaces.open(DEFAULT_KEYSPACE, DEFAULT_SHARD);
@@ -91,6 +95,7 @@ export function createNode(opened: Omit<NodeParts, 'loop' | 'ports' | 'probe'>):
     ...parts,
     membership,
     cluster,
+    rights,
     keyspaces,
     replicas,
     defaultKeyspace,

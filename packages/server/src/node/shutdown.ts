@@ -47,6 +47,7 @@ async function closeInOrder(node: RunningNode): Promise<void> {
   if (lifecycle.failure === undefined) lifecycle.state = 'stopping';
   // Running requests finish while the shards still serve them.
   await Promise.all([ports.clientPort?.close(), node.forwardHost.drain(options.drainTimeoutMs)]);
+  node.rights.close();
   await membership.close();
   loop.end('stopping');
   const steps = node.replicas.close();
@@ -64,6 +65,7 @@ async function closeInOrder(node: RunningNode): Promise<void> {
 async function closeAtOnce(node: RunningNode): Promise<void> {
   const { loop, keyspaces, membership, ports, replicas, sockets, storage } = node;
   loop.end('failed');
+  node.rights.close();
   const steps = replicas.close();
   for (const keyspace of keyspaces.all) keyspace.close();
   await Promise.allSettled([...loop.all].map((shard) => shard.abandon()));

@@ -2,6 +2,7 @@
 import type { Env } from '../env/env.js';
 import type { ProcessProbe } from '../env/process-probe.js';
 import type { NodeRunner } from '../membership/node-runner.js';
+import type { RightsStore } from '../rights/rights-store.js';
 import type { ShardLoop } from '../shard/shard-loop.js';
 import type { ComparisonCadence } from '../shard/state-comparison/state-comparison.js';
 import type { FlushPolicy } from '../storage/flush-policy.js';
@@ -28,8 +29,8 @@ export interface StartDeps {
   readonly firstMembers?: FirstMembers | undefined;
   /** When a store is rewritten to free disk space. Default: the constants in `store-rewriter.ts`. */
   readonly rewrite?: RewriteOptions | undefined;
-  /** Called with the open shards, which it must not change. */
-  readonly inspect?: ((loop: ShardLoop) => void) | undefined;
+  /** Called with the open shards, which it must not change, and the store of users and rights. */
+  readonly inspect?: ((loop: ShardLoop, rights: RightsStore) => void) | undefined;
   readonly testing?: WalTestSwitches | undefined;
   /** Starts and stops node processes. Default: not available. */
   readonly runner?: NodeRunner | undefined;

@@ -111,10 +111,11 @@ async function startOnce(
     await Promise.race([openShards({ ...node, directory: membership.directory }), lifecycle.failed]);
     lifecycle.throwIfFailed();
     await node.replicas.load();
-    deps.inspect?.(loop);
+    deps.inspect?.(loop, node.rights);
     info.start();
     // The registry in the system shard has the peers, which the transport needs.
     membership.start();
+    node.rights.start();
     for (const keyspace of keyspaces.all) keyspace.start();
     lifecycle.throwIfFailed();
     await waitingPorts?.close();
@@ -150,8 +151,14 @@ async function startOnce(
 }
 
 /** The calls of other nodes that a running node answers. */
-function callsOf({ cluster, keyspaces, membership, replicas }: RunningNode): ReadonlyMap<string, AnswerCall> {
-  return new Map([...membership.calls(), ...cluster.calls, ...keyspaces.calls(), ...replicas.calls()]);
+function callsOf({ cluster, keyspaces, membership, replicas, rights }: RunningNode): ReadonlyMap<string, AnswerCall> {
+  return new Map([
+    ...membership.calls(),
+    ...cluster.calls,
+    ...keyspaces.calls(),
+    ...replicas.calls(),
+    ...rights.calls(),
+  ]);
 }
 
 function throwStartError(error: unknown): never {

@@ -9,4 +9,5 @@ export const logEvents = {
   snapshotInstalled: 'snapshotInstalled',
   replicaCorrupt: 'replicaCorrupt',
   dataDamaged: 'dataDamaged',
+  rightsChanged: 'rightsChanged',
 } as const;

@@ -265,7 +265,7 @@ export class NodeKeyspaceService implements KeyspaceService {
  * A new cluster serves keys before it has its registry and its feature level, which need an election in the system shard.
  * @param untilMs how long to wait for that if all nodes are there; the refusal for an old or absent node comes sooner
  */
-export async function requireKeyspaceLevel(parts: ClusterParts, untilMs = 0): Promise<void> {
+export async function requireKeyspaceLevel(parts: ClusterParts, untilMs = 0, what = 'keyspaces'): Promise<void> {
   const { clock, peers, registry, shards } = parts;
   const isReady = (): boolean =>
     registry.local().cluster !== undefined && shards.featureLevel(shards.systemShard) >= KEYSPACES_LEVEL;
@@ -291,6 +291,6 @@ export async function requireKeyspaceLevel(parts: ClusterParts, untilMs = 0): Pr
     ...(away().length === 0 ? [] : [`start ${listed(away(), 'and')} with this version`]),
   ];
   if (steps.length === 0) throw membersUnwritten();
-  const message = `keyspaces need this version of kvorum on all nodes: ${steps.join(', and ')}`;
+  const message = `${what} need this version of kvorum on all nodes: ${steps.join(', and ')}`;
   throw new KvorumError('UNAVAILABLE', message, { mayHaveHappened: false });
 }

@@ -137,6 +137,11 @@ const examples: Record<keyof typeof calls, readonly [name: string, request: Exam
     { body: { revision: 1, shard: 2 }, optional: ['shard'], refused: [{ revision: 0 }] },
     { body: { neededFrom: 0 }, refused: [{ neededFrom: -1 }] },
   ],
+  rightsCall: [
+    'rights',
+    { body: { incarnation: a, revision: 0, mustSave: true }, refused: [{ revision: -1 }] },
+    { body: { revision: 1, plainPorts: ['peer'] } },
+  ],
   transferCall: [
     'transferLeader',
     { body: { to: 1 }, refused: [{ to: 0 }] },

@@ -276,3 +276,10 @@ export const historyCall = defineCall(
     lines: orElse(list(object(line), 'skip'), []),
   },
 );
+
+/** Waits until a node has this revision of the rights, and with `mustSave` until that is on its disk. */
+export const rightsCall = defineCall(
+  'rights',
+  { incarnation: hexId, revision: count(0), mustSave: boolean },
+  { revision: count(0), plainPorts: list(text) },
+);

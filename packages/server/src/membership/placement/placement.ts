@@ -18,6 +18,8 @@ export interface KeyspaceRow {
   readonly name: string;
   /** Random, and new after a restore or a recovery. Clients know it as the history id of the keyspace. */
   readonly id: number;
+  /** The id that it was created with, if `id` is another by now. Grants name it by that. */
+  readonly firstId?: number | undefined;
   /** How many nodes should hold each shard. */
   readonly replicas: number;
   /** Only an `active` keyspace takes requests. A `restoring` one has no shards until its backup is loaded. */
@@ -26,6 +28,10 @@ export interface KeyspaceRow {
   readonly isSharded?: true | undefined;
   /** In the order of their slots. */
   readonly shards: readonly number[];
+}
+
+export function firstIdOf({ id, firstId = id }: KeyspaceRow): number {
+  return firstId;
 }
 
 /** A shard of such a keyspace. Its lists have node ids. They are hints: only its own log says who its members are. */

@@ -40,6 +40,7 @@ const placementRow = object({ nextShardId: shardId, ended: list(range), isPaused
 const keyspaceRow: Field<KeyspaceRow> = object({
   name: checked(isKeyspaceName),
   id: count(1),
+  firstId: optional(count(1)),
   replicas: where(count(1), (replicas) => replicas <= REPLICAS_MAX),
   state: oneOf(['active', 'restoring', 'dropping']),
   isSharded: optional(oneOf([true])),

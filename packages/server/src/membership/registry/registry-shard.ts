@@ -5,7 +5,7 @@
 import { EMPTY_BYTES } from '@kvorum/core/base/bytes.js';
 import { encodeCompact, encodePut } from '@kvorum/core/kv/command.js';
 import { CorruptError } from '@kvorum/core/kv/errors.js';
-import type { Row } from '@kvorum/core/kv/read-types.js';
+import type { KeyRange, Row } from '@kvorum/core/kv/read-types.js';
 import type { StateMachine } from '@kvorum/core/kv/state-machine.js';
 import type { CommandResult, FailureReason } from '../../shard/outcome.js';
 import type { ShardAccess } from '../../shard/shard-requests.js';
@@ -23,13 +23,18 @@ export interface RowWrite {
 /** Each move of a replica adds a few revisions. */
 export const REVISIONS_MAX = 2_000;
 
+/** The rows of users and rights (`rights/rows.ts`) share the shard, but are no part of the registry. */
+export const RIGHTS_PREFIX = 'rights/';
+
 const utf8 = new TextEncoder();
 const text = new TextDecoder();
+
+export const RIGHTS_RANGE = { start: utf8.encode(RIGHTS_PREFIX), end: utf8.encode('rights0') };
 
 /** One per node. */
 export class RegistryShard {
   readonly #shard: ShardAccess;
-  #last: { readonly machine: StateMachine; readonly built: BuiltRegistry } | undefined;
+  #last: { readonly machine: StateMachine; readonly revision: number; readonly built: BuiltRegistry } | undefined;
 
   constructor(shard: ShardAccess) {
     this.#shard = shard;
@@ -43,16 +48,18 @@ export class RegistryShard {
   }
 
   /**
-   * What this replica has applied, or why it cannot be read now. Returns the same object until the shard is written to.
+   * What this replica has applied, or why it cannot be read now. Returns the same object until the registry is written to.
    */
   look(): BuiltRegistry | FailureReason {
     const machine = this.#shard.machine();
     if (typeof machine === 'string') return machine;
     const last = this.#last;
-    if (last?.machine === machine && last.built.registry.revision === machine.currentRevision) return last.built;
+    if (last?.machine === machine && last.revision === machine.currentRevision) return last.built;
     try {
-      const built = registryIn(machine, last?.machine === machine ? last.built.registry : undefined);
-      this.#last = { machine, built };
+      const earlier = last?.machine === machine ? last : undefined;
+      const isSame = earlier && keysChangedSince(machine, earlier.revision)?.every(isOfRights);
+      const built = earlier && isSame ? earlier.built : registryIn(machine, earlier?.built.registry);
+      this.#last = { machine, revision: machine.currentRevision, built };
       return built;
     } catch (error) {
       if (!(error instanceof CorruptError)) throw error;
@@ -82,7 +89,9 @@ export class RegistryShard {
 
 /** The registry in the state of a system shard. @throws CorruptError */
 export function registryIn(machine: StateMachine, earlier?: Registry): BuiltRegistry {
-  return buildRegistry(rowsOf(machine), machine.currentRevision, earlier);
+  const below = rowsIn(machine, { start: EMPTY_BYTES, end: RIGHTS_RANGE.start });
+  const above = rowsIn(machine, { start: RIGHTS_RANGE.end, end: undefined });
+  return buildRegistry([...below, ...above], machine.currentRevision, earlier);
 }
 
 /** The command for a write. */
@@ -90,10 +99,29 @@ export function encodeRowWrite({ key, row, modRevision }: RowWrite): Uint8Array 
   return encodePut(utf8.encode(key), encodeRow(row), { ifModRevision: modRevision });
 }
 
-function rowsOf(machine: StateMachine): StoredRow[] {
+/** The keys that were written or deleted after `revision`; undefined if compaction has removed that. @throws CorruptError */
+export function keysChangedSince(machine: StateMachine, revision: number): readonly string[] | undefined {
+  if (revision < machine.compactRevision) return undefined;
+  const keys = new Set<string>();
+  const until = { main: machine.currentRevision + 1, sub: 0 };
+  for (let from = { main: revision + 1, sub: 0 }; from.main < until.main; ) {
+    from = machine.history({ from, until }, ({ key }) => {
+      keys.add(text.decode(key));
+      return true;
+    });
+  }
+  return [...keys];
+}
+
+function isOfRights(key: string): boolean {
+  return key.startsWith(RIGHTS_PREFIX);
+}
+
+/** @throws CorruptError */
+export function rowsIn(machine: StateMachine, range: KeyRange): StoredRow[] {
   const found: StoredRow[] = [];
-  for (let start: Uint8Array | undefined = EMPTY_BYTES; start !== undefined; ) {
-    const slice = machine.range({ start, end: undefined });
+  for (let start: Uint8Array | undefined = range.start; start !== undefined; ) {
+    const slice = machine.range({ start, end: range.end });
     found.push(...slice.rows.map(copyOf));
     start = slice.nextKey;
   }

@@ -39,7 +39,12 @@ export interface RegistryStoreOptions {
 }
 
 /** Failures of a put after which another read shows the result. */
-const uncertain: ReadonlySet<FailureReason> = new Set(['superseded', 'timeout', 'disconnected', 'snapshotInstalled']);
+export const uncertainFailures: ReadonlySet<FailureReason> = new Set([
+  'superseded',
+  'timeout',
+  'disconnected',
+  'snapshotInstalled',
+]);
 
 /** One per node, leader or not. Failures are {@link RegistryError}s. Repeating a change is safe. */
 export class RegistryStore {
@@ -156,7 +161,7 @@ export class RegistryStore {
       const next = step(await this.#lookAfterBarrier(untilMs - clock.nowMs(), hasPut));
       if (next.kind === 'done') return next.value;
       const result = await this.#rows.put(next.write, Math.max(1, untilMs - clock.nowMs()));
-      if (result.kind === 'failure' && !uncertain.has(result.reason)) {
+      if (result.kind === 'failure' && !uncertainFailures.has(result.reason)) {
         throw unavailable(result.reason, hasPut || result.mayHaveHappened);
       }
     }
@@ -185,7 +190,7 @@ export class RegistryStore {
   }
 }
 
-const causes: Record<FailureReason, string> = {
+export const failureCauses: Record<FailureReason, string> = {
   noLeader: 'there is no leader',
   overloaded: 'too many requests are waiting',
   noSpace: 'a disk is full',
@@ -204,7 +209,7 @@ const causes: Record<FailureReason, string> = {
 function unavailable(reason: FailureReason, mayHaveHappened: boolean): RegistryError {
   return new RegistryError(
     'UNAVAILABLE',
-    `the list of members is not available at the moment, because ${causes[reason]}`,
+    `the list of members is not available at the moment, because ${failureCauses[reason]}`,
     mayHaveHappened,
   );
 }

@@ -1,0 +1,50 @@
+/** Gives the store of users and rights what it needs from its node. */
+import type { ClusterParts } from '../cluster/cluster-parts.js';
+import { requireKeyspaceLevel } from '../cluster/keyspaces/node-keyspace-service.js';
+import { isLoopback } from '../options/address.js';
+import { RightsStore } from '../rights/rights-store.js';
+import type { NodeMembership } from './membership.js';
+import type { NodeParts } from './node-parts.js';
+import { SYSTEM_SHARD } from './status.js';
+
+export interface NodeRightsDeps extends Pick<NodeParts, 'data' | 'deps' | 'env' | 'loop' | 'options' | 'sockets'> {
+  readonly membership: Pick<NodeMembership, 'registry'>;
+  readonly cluster: ClusterParts;
+}
+
+export function createRights(deps: NodeRightsDeps): RightsStore {
+  const { cluster, data, env, loop, options } = deps;
+  const { registry } = deps.membership;
+  const { nodeId, incarnation } = data;
+  const isFounder = data.firstVoters.includes(nodeId) || deps.deps.firstMembers !== undefined;
+  return new RightsStore({
+    ...env,
+    nodeId,
+    incarnation,
+    registry,
+    shard: loop.requests(SYSTEM_SHARD),
+    timeoutMs: options.requestTimeoutMs,
+    clockDriftBound: options.clockDriftBound,
+    plainPorts: plainPortsOf(deps),
+    call: cluster.peers.call,
+    requireLevel: () => requireKeyspaceLevel(cluster, 0, 'users and rights'),
+    // Turning rights on succeeds only when all members have saved it. So a copy that says "off" is right if it goes back
+    // to the start of the cluster, or includes the admission of this node.
+    isConclusive: () => isFounder || registry.local().nodes.has(nodeId) || registry.local().removed.has(nodeId),
+    save: async () => {
+      const replica = loop.shard(SYSTEM_SHARD);
+      if (replica === undefined || loop.endReason !== undefined) return false;
+      // A disk error ends the node by itself. Otherwise a snapshot is being installed, or the node stops.
+      const [result] = await Promise.allSettled([(async () => replica.state.flush())()]);
+      return result.status === 'fulfilled';
+    },
+  });
+}
+
+function plainPortsOf({ options, sockets }: NodeRightsDeps): readonly string[] {
+  const { clientAddress, peerAddress, peerTlsCert, tlsCert } = options;
+  return [
+    ...(sockets !== undefined && peerTlsCert === undefined && !isLoopback(peerAddress.host) ? ['peer'] : []),
+    ...(clientAddress !== undefined && tlsCert === undefined && !isLoopback(clientAddress.host) ? ['client'] : []),
+  ];
+}

@@ -1,0 +1,299 @@
+/** The changes of users and rights: for each, when it is refused, and which rows it writes. Pure. */
+import { compareBytes } from '@kvorum/core/base/bytes.js';
+import type { KeyRange } from '@kvorum/core/kv/read-types.js';
+import { RightsError } from './rights-error.js';
+import {
+  type Ability,
+  ANONYMOUS,
+  abilities,
+  GRANT_BYTES_MAX,
+  GRANT_KEY_BYTES_MAX,
+  GRANTS_MAX,
+  isRoot,
+  NAME_CHARS_MAX,
+  NO_RIGHTS,
+  type Permission,
+  permissions,
+  type Rights,
+  ROLES_MAX,
+  ROLES_PER_USER_MAX,
+  ROOT,
+  type Role,
+  rootsOf,
+  TOKENS_MAX,
+  TOKENS_PER_USER_MAX,
+  USERS_MAX,
+  type User,
+} from './rights.js';
+import { compareGrants, grantKey, grantPut, memberKey, type RowPut, rolePut, tokenKey, userPut } from './rows.js';
+
+interface KeysOfRole extends KeyRange {
+  readonly role: string;
+  /** Its name. */
+  readonly keyspace: string;
+}
+
+/** `user`, `role` and `token` are names. Granting what is granted already succeeds. */
+export type RightsChange = Readonly<
+  | { kind: 'addUser'; user: string; passwordHash?: string | undefined; roles?: readonly string[] | undefined }
+  | { kind: 'deleteUser'; user: string }
+  | { kind: 'setPassword'; user: string; passwordHash: string | undefined }
+  | { kind: 'grantRole' | 'revokeRole'; user: string; role: string }
+  // Adding `root` succeeds, because etcd's tools do it.
+  | { kind: 'addRole' | 'deleteRole'; role: string }
+  // Replaces the permission of a grant on exactly this range.
+  | ({ kind: 'grant'; permission: Permission } & KeysOfRole)
+  // Removes the grant on exactly this range; with `permission`, only that part of it.
+  | ({ kind: 'revoke'; permission?: Permission | undefined } & KeysOfRole)
+  | { kind: 'grantAbility' | 'revokeAbility'; role: string; ability: Ability }
+  | { kind: 'addToken'; user: string; token: string; hash: string }
+  | { kind: 'deleteToken'; user: string; token: string }
+  | { kind: 'disable' }
+>;
+
+/** These go with further steps, so only the store makes them. A password is that of `root`, who is created if needed. */
+export type OwnChange = Readonly<
+  | { kind: 'enable'; passwordHash?: string | undefined }
+  // Like `enable`, but does nothing if there is a root.
+  | { kind: 'firstRoot'; passwordHash: string }
+  | { kind: 'resetRoot'; passwordHash: string }
+>;
+
+export interface ChangeContext {
+  /** For a user that is created. */
+  readonly newId: number;
+  readonly wallMs: number;
+  readonly keyspaceId: (name: string) => number | undefined;
+}
+
+/** What one transaction writes. */
+export interface Writes {
+  readonly puts?: readonly RowPut[];
+  /** A key that ends with a slash is a prefix. */
+  readonly deletes?: readonly string[];
+  readonly isEnabled?: boolean;
+}
+
+/** Grants of dropped keyspaces that one grant to the same role clears away. */
+const ENDED_GRANTS_MAX = 500;
+
+/** Undefined if there is nothing to do. @throws RightsError */
+export function writesOf(rights: Rights, change: RightsChange | OwnChange, context: ChangeContext): Writes | undefined {
+  switch (change.kind) {
+    case 'addUser':
+      return addUser(rights, change, context);
+    case 'deleteUser': {
+      const user = userOf(rights, change.user);
+      requireOtherRoot(rights, user);
+      const { name, id, roles } = user;
+      return { deletes: [`users/${name}`, `tokens/${id}/`, ...roles.map((role) => memberKey(role, name))] };
+    }
+    case 'setPassword':
+      return { puts: [passwordPut(userOf(rights, change.user), change.passwordHash)] };
+    case 'grantRole': {
+      const { name, roles } = userOf(rights, change.user);
+      if (roles.includes(roleOf(rights, change.role).name)) return undefined;
+      requireRoom(roles.length, ROLES_PER_USER_MAX, 'roles for each user');
+      return { puts: [[memberKey(change.role, name), {}]] };
+    }
+    case 'revokeRole': {
+      const user = userOf(rights, change.user);
+      checkName('role', change.role);
+      if (!user.roles.includes(change.role)) {
+        const message = `the user ${user.name} does not have the role ${change.role}; to see the roles: kvorum user show ${user.name}`;
+        throw new RightsError('roleNotGranted', message);
+      }
+      if (change.role === ROOT) requireOtherRoot(rights, user);
+      return { deletes: [memberKey(change.role, user.name)] };
+    }
+    case 'addRole':
+      checkName('role', change.role);
+      if (change.role === ROOT) return undefined;
+      if (rights.roles.has(change.role)) throw new RightsError('roleExists', `the role ${change.role} already exists`);
+      requireRoom(rights.roles.size - NO_RIGHTS.roles.size, ROLES_MAX, 'roles');
+      return { puts: [rolePut({ name: change.role, abilities: [] })] };
+    case 'deleteRole': {
+      const { name } = roleOf(rights, change.role);
+      if (NO_RIGHTS.roles.has(name))
+        throw new RightsError('builtInRole', `the role ${name} is built in, and cannot be deleted`);
+      return { deletes: [`roles/${name}`, `grants/${name}/`, `members/${name}/`] };
+    }
+    case 'grant':
+      return grant(rights, change, context);
+    case 'revoke':
+      return revoke(rights, change, context);
+    case 'grantAbility':
+    case 'revokeAbility': {
+      const role = roleOf(rights, change.role);
+      const { kind, ability } = change;
+      checkOneOf('ability', ability, abilities);
+      const has = role.abilities.includes(ability);
+      if (kind === 'revokeAbility' && !has) throw notGranted(role, `the ability ${ability}`);
+      if (kind === 'grantAbility' && has) return undefined;
+      const after = abilities.filter((one) => (one === ability ? !has : role.abilities.includes(one)));
+      return { puts: [rolePut({ name: role.name, abilities: after })] };
+    }
+    case 'addToken':
+    case 'deleteToken':
+      return changeToken(rights, change, context);
+    case 'disable':
+      return rights.isEnabled ? { isEnabled: false } : undefined;
+    case 'enable':
+      if (rights.isEnabled) return undefined;
+      if (change.passwordHash === undefined) requireRoot(rights);
+      return { puts: change.passwordHash ? rootPuts(rights, change.passwordHash, context) : [], isEnabled: true };
+    case 'firstRoot':
+      if (rootsOf(rights).length > 0) return undefined;
+      return { puts: rootPuts(rights, change.passwordHash, context), isEnabled: true };
+    case 'resetRoot':
+      return { puts: rootPuts(rights, change.passwordHash, context) };
+  }
+}
+
+/** @throws RightsError */
+export function userOf({ users }: Rights, name: string): User {
+  checkName('user', name);
+  const user = users.get(name);
+  if (user !== undefined) return user;
+  throw new RightsError('userNotFound', `there is no user ${name}; to see all: kvorum user list`, { field: 'user' });
+}
+
+/** @throws RightsError */
+export function roleOf({ roles }: Rights, name: string): Role {
+  checkName('role', name);
+  const role = roles.get(name);
+  if (role !== undefined) return role;
+  throw new RightsError('roleNotFound', `there is no role ${name}; to see all: kvorum role list`, { field: 'role' });
+}
+
+type Change<Kind> = RightsChange & { readonly kind: Kind };
+
+function addUser(rights: Rights, { user: name, passwordHash, roles = [] }: Change<'addUser'>, context: ChangeContext) {
+  checkName('user', name);
+  if (name === ANONYMOUS) {
+    const message = 'the name anonymous is reserved for callers without credentials';
+    throw new RightsError('invalid', message, { field: 'user', allowed: 'any other name' });
+  }
+  if (rights.users.has(name)) throw new RightsError('userExists', `the user ${name} already exists`);
+  requireRoom(rights.users.size, USERS_MAX, 'users');
+  requireRoom(new Set(roles).size - 1, ROLES_PER_USER_MAX, 'roles for each user');
+  const members = [...new Set(roles)].map((role): RowPut => [memberKey(roleOf(rights, role).name, name), {}]);
+  return { puts: [userPut({ name, id: context.newId, passwordHash, passwordNumber: 1 }), ...members] };
+}
+
+function passwordPut(user: User, passwordHash: string | undefined): RowPut {
+  return userPut({ ...user, passwordHash, passwordNumber: user.passwordNumber + 1 });
+}
+
+/** No limit applies, so that there is always a way back in. */
+function rootPuts({ users }: Rights, passwordHash: string, { newId }: ChangeContext): readonly RowPut[] {
+  const user = users.get(ROOT) ?? { name: ROOT, id: newId, roles: [], passwordNumber: 0 };
+  return [passwordPut(user, passwordHash), [memberKey(ROOT, ROOT), {}]];
+}
+
+function grant(rights: Rights, change: Change<'grant'>, context: ChangeContext): Writes | undefined {
+  const { keyspace, permission } = change;
+  const { role, range, old } = findGrant(rights, change, context);
+  checkOneOf('permission', permission, permissions);
+  if (old?.permission === permission) return undefined;
+  if (old === undefined) {
+    let [count, bytes] = [0, range.start.length + (range.end?.length ?? 0)];
+    for (const { grants } of rights.roles.values()) {
+      count += grants.length;
+      for (const { start, end } of grants) bytes += start.length + (end?.length ?? 0);
+    }
+    requireRoom(count, GRANTS_MAX, 'grants');
+    requireRoom(bytes - 1, GRANT_BYTES_MAX, 'bytes in the keys of all grants');
+  }
+  const ended = role.grants.filter((one) => one.keyspaceId !== context.keyspaceId(one.keyspace));
+  return {
+    puts: [grantPut(role.name, { ...range, keyspace, permission })],
+    deletes: ended.slice(0, ENDED_GRANTS_MAX).map((one) => grantKey(role.name, one)),
+  };
+}
+
+function revoke(rights: Rights, change: Change<'revoke'>, context: ChangeContext): Writes {
+  const { permission = 'readwrite' } = change;
+  const { role, old } = findGrant(rights, change, context);
+  checkOneOf('permission', permission, permissions);
+  if (old === undefined) throw notGranted(role, 'a grant on exactly these keys');
+  if (permission === 'readwrite' || permission === old.permission) return { deletes: [grantKey(role.name, old)] };
+  if (old.permission !== 'readwrite') throw notGranted(role, `a grant to ${permission} exactly these keys`);
+  return { puts: [grantPut(role.name, { ...old, permission: permission === 'read' ? 'write' : 'read' })] };
+}
+
+function findGrant(rights: Rights, { role: name, keyspace, start, end }: KeysOfRole, context: ChangeContext) {
+  const role = roleOf(rights, name);
+  // The end of a single key has one more byte.
+  if (Math.max(start.length, (end?.length ?? 0) - 1) > GRANT_KEY_BYTES_MAX) {
+    const allowed = `at most ${GRANT_KEY_BYTES_MAX} bytes`;
+    throw new RightsError('invalid', 'the key of the grant is too long; use a prefix of it', { field: 'key', allowed });
+  }
+  if (end !== undefined && compareBytes(start, end) >= 0)
+    throw new RightsError('emptyRange', 'the range has no keys: its end must come after its start', { field: 'to' });
+  const keyspaceId = context.keyspaceId(keyspace);
+  if (keyspaceId === undefined) {
+    const message = `unknown keyspace ${JSON.stringify(keyspace.slice(0, 64))}; to see all: kvorum keyspace list`;
+    throw new RightsError('keyspaceNotFound', message, { field: 'keyspace' });
+  }
+  const range = { keyspaceId, start, end };
+  return { role, range, old: role.grants.find((one) => compareGrants(one, range) === 0) };
+}
+
+function changeToken(rights: Rights, change: Change<'addToken' | 'deleteToken'>, { wallMs }: ChangeContext): Writes {
+  const { token: name } = change;
+  const user = userOf(rights, change.user);
+  checkName('token', name);
+  const own = [...rights.tokens.values()].filter(({ userId }) => userId === user.id);
+  const old = own.find((token) => token.name === name);
+  if (change.kind === 'deleteToken') {
+    if (old !== undefined) return { deletes: [tokenKey(old)] };
+    throw new RightsError('tokenNotFound', `the user ${user.name} has no token ${name}; to see all: kvorum token list`);
+  }
+  if (old !== undefined) {
+    const message = `the user ${user.name} already has a token ${name}; choose another name, or revoke that token first`;
+    throw new RightsError('tokenExists', message);
+  }
+  requireRoom(own.length, TOKENS_PER_USER_MAX, 'tokens for each user');
+  requireRoom(rights.tokens.size, TOKENS_MAX, 'tokens');
+  const row = { name, createdMs: Math.floor(wallMs) };
+  return { puts: [[tokenKey({ ...row, userId: user.id, hash: change.hash }), row]] };
+}
+
+function requireRoot(rights: Rights): void {
+  if (rootsOf(rights).length > 0) return;
+  const message = 'no user has the role root, so nobody could manage the cluster: give a password for the user root';
+  throw new RightsError(rights.users.has(ROOT) ? 'rootRoleMissing' : 'rootUserMissing', message);
+}
+
+/** While rights are off, nobody can be locked out. */
+function requireOtherRoot(rights: Rights, user: User): void {
+  if (!rights.isEnabled || !isRoot(user) || rootsOf(rights).length > 1) return;
+  const message = `${user.name} is the last user with the role root; first give it to another one: kvorum user grant USER root`;
+  throw new RightsError('lastRoot', message);
+}
+
+function requireRoom(used: number, max: number, what: string): void {
+  if (used < max) return;
+  throw new RightsError('limit', `the limit of ${max.toLocaleString('en-US')} ${what} is reached; remove some first`);
+}
+
+function notGranted({ name }: Role, what: string): RightsError {
+  const message = `the role ${name} does not have ${what}; to see what it has: kvorum role show ${name}`;
+  return new RightsError('permissionNotGranted', message);
+}
+
+/** Names need no quotes in a shell, and have no colon, which ends the name in HTTP Basic. */
+function checkName(field: 'user' | 'role' | 'token', name: string): void {
+  if (name.length <= NAME_CHARS_MAX && /^\w[\w.@+-]*$/.test(name)) return;
+  const allowed = `1 to ${NAME_CHARS_MAX} letters, digits and _ . @ + -, beginning with a letter, a digit or _`;
+  const ifEmpty = ({ user: 'emptyUserName', role: 'emptyRoleName', token: 'invalid' } as const)[field];
+  // The name is not shown, because it may be a password in the wrong place.
+  if (name === '') throw new RightsError(ifEmpty, `the ${field} name is empty`, { field, allowed });
+  throw new RightsError('invalid', `invalid ${field} name`, { field, allowed });
+}
+
+function checkOneOf(field: string, value: string, allowed: readonly string[]): void {
+  if (!allowed.includes(value))
+    throw new RightsError('invalid', `invalid ${field}`, { field, allowed: allowed.join(', ') });
+}

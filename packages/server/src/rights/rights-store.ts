@@ -1,0 +1,261 @@
+/** The users and rights of the cluster, as one node reads and changes them. Failures are `KvorumError`s. */
+import { KvorumError } from '@kvorum/protocol';
+import { listed } from '../cluster/health/words.js';
+import type { LogFields, Timer } from '../env/env.js';
+import { randomId } from '../env/random-ids.js';
+import type { AnswerCall } from '../membership/calls/peer-calls.js';
+import { firstIdOf } from '../membership/placement/placement.js';
+import type { RegistryStore } from '../membership/registry/registry-store.js';
+import { logEvents } from '../shard/log-events.js';
+import { type OwnChange, type RightsChange, writesOf } from './changes.js';
+import { type ConfirmationDeps, Confirmations } from './confirmations.js';
+import { ACKNOWLEDGE_MS, LocalRights, type LocalRightsDeps } from './local-rights.js';
+import { DEFAULT_KEYSPACE_ID, type Grant, type Rights, type Role } from './rights.js';
+import { RightsError } from './rights-error.js';
+import { RightsWriter, type RightsWriterDeps } from './rights-writer.js';
+import type { RowPut } from './rows.js';
+
+/** Changes that a node logs in a minute; further ones are only counted. */
+export const LOGGED_CHANGES_MAX = 30;
+const LOG_PERIOD_MS = 60_000;
+
+export interface RightsStoreDeps extends LocalRightsDeps, RightsWriterDeps, ConfirmationDeps {
+  readonly registry: Pick<RegistryStore, 'local'>;
+  /** Rejects unless the shards have the feature level that keeps out nodes which would not check rights. */
+  readonly requireLevel: () => Promise<void>;
+}
+
+export interface EnableOptions {
+  /** Of the user `root`, who is created if needed, and gets the role `root`. Not used if rights are on already. */
+  readonly passwordHash?: string | undefined;
+  /** Accepts ports that other machines can reach without TLS. */
+  readonly trustNetwork?: boolean | undefined;
+}
+
+export class RightsStore {
+  readonly #deps: RightsStoreDeps;
+  readonly #local: LocalRights;
+  readonly #writer: RightsWriter;
+  readonly #confirmations: Confirmations;
+  /** Changes in the present minute. */
+  #changes = 0;
+  #logTimer: Timer | undefined;
+
+  constructor(deps: RightsStoreDeps) {
+    this.#deps = deps;
+    this.#local = new LocalRights(deps);
+    this.#writer = new RightsWriter(deps, this.#local);
+    this.#confirmations = new Confirmations(deps, this.#local);
+  }
+
+  /** Call it when the system shard is open. */
+  start(): void {
+    let wasEnabled = this.#local.applied.isEnabled;
+    this.#local.onChange(({ isEnabled }) => {
+      // After a crash, a node does not know which entries of its log were committed.
+      if (isEnabled && !wasEnabled) void this.#deps.save();
+      wasEnabled = isEnabled;
+    });
+    this.#local.start();
+  }
+
+  /** Ends all waits. Idempotent. */
+  close(): void {
+    this.#local.close();
+    this.#endLogPeriod();
+  }
+
+  calls(): ReadonlyMap<string, AnswerCall> {
+    return new Map([this.#confirmations.answer()]);
+  }
+
+  /** As applied on this node. Cheap, and the same object until rights change. */
+  local(): Rights {
+    return this.#local.shown;
+  }
+
+  /** Includes every change that was committed before the call. */
+  async read(): Promise<Rights> {
+    await this.#whenKnown();
+    return this.#writer.read();
+  }
+
+  /** Calls `listener` after `local()` has changed, outside of the shard's turn. Returns a function that unsubscribes. */
+  onChange(listener: (rights: Rights) => void): () => void {
+    return this.#local.onChange(listener);
+  }
+
+  /** Whether `local()` has every acknowledged change. Always true while it says that rights are off. */
+  isFresh(): boolean {
+    return this.#local.isFresh();
+  }
+
+  /** Rejects with UNAVAILABLE if the time is over first. */
+  async whenFresh(timeoutMs: number): Promise<void> {
+    if (!(await this.#local.until(() => this.isFresh(), timeoutMs))) throw this.#outdated();
+  }
+
+  /** What the grants of a keyspace have as their `keyspaceId`. It stays through restores and recoveries. */
+  readonly keyspaceId = (name: string): number | undefined => {
+    if (name === 'default' || name === '') return DEFAULT_KEYSPACE_ID;
+    const row = this.#deps.registry.local().placement.keyspaces.get(name);
+    return row && firstIdOf(row);
+  };
+
+  /** Without those that have ended with their keyspace. */
+  grantsOf({ grants }: Role): readonly Grant[] {
+    return grants.filter(({ keyspace, keyspaceId }) => keyspaceId === this.keyspaceId(keyspace));
+  }
+
+  /**
+   * Resolves with the rights after the change, when no node lets a new request pass by older ones.
+   * @param by the name of the caller, for the log
+   */
+  async change(change: RightsChange, by?: string): Promise<Rights> {
+    await this.#deps.requireLevel();
+    await this.#whenKnown();
+    await this.commit('keyspace' in change && change.keyspace === '' ? { ...change, keyspace: 'default' } : change, by);
+    const rights = this.#local.applied;
+    const untilMs = this.#deps.clock.nowMs() + ACKNOWLEDGE_MS;
+    // Also if nothing was written: the change that made it needless may not be acknowledged yet.
+    const { missing } = await this.#askAll(rights.revision, false);
+    if (missing.length > 0) await this.#local.until(() => false, untilMs - this.#deps.clock.nowMs());
+    if (missing.length === 0 || !this.#local.isClosed) return rights;
+    const message = 'the change was made, but this node stopped before all others had it';
+    throw new KvorumError('STOPPED', message, { mayHaveHappened: true });
+  }
+
+  /** Turns rights on. Resolves when every member has saved that: one that lags would stay open. */
+  async enable({ passwordHash, trustNetwork }: EnableOptions, by?: string): Promise<{ readonly wasEnabled: boolean }> {
+    await this.#deps.requireLevel();
+    const before = await this.read();
+    const change = { kind: 'enable', passwordHash } as const;
+    if (writesOf(before, change, this.#context()) !== undefined) {
+      const { missing, plainPorts } = await this.#askAll(before.revision, false);
+      if (missing.length > 0) {
+        const message = `rights stay off, because no answer came from ${listed(missing, 'and')}, which would stay open. Start every node, or remove those that are gone for good (kvorum remove), then try again`;
+        throw new KvorumError('UNAVAILABLE', message, { mayHaveHappened: false });
+      }
+      if (plainPorts.length > 0 && trustNetwork !== true) {
+        const message = `rights stay off, because ${plainPortsText(plainPorts)}. Set up TLS, or add --trust-network if only trusted machines can connect`;
+        throw new RightsError('plainNetwork', message, { field: 'trustNetwork' });
+      }
+    }
+    const wasEnabled = !(await this.commit(change, by));
+    const { missing } = await this.#askAll(this.#local.applied.revision, true);
+    if (missing.length === 0) return { wasEnabled };
+    const message = `rights are on, but no confirmation came from ${listed(missing, 'and')}, which may still serve everybody. Start, reconnect or stop every such node; to check again, run kvorum auth enable as root`;
+    throw new KvorumError('UNAVAILABLE', message, { mayHaveHappened: true });
+  }
+
+  /** Only the write, without waiting for other nodes: for the start of a node. False if there was nothing to do. */
+  async commit(change: RightsChange | OwnChange, by?: string): Promise<boolean> {
+    const context = this.#context();
+    const isWritten = await this.#writer.commit((rights) => writesOf(rights, change, context));
+    if (isWritten) this.#log(change, by);
+    return isWritten;
+  }
+
+  /** Takes the rights of a backup, unless the cluster has some. */
+  load(rows: readonly RowPut[], isEnabled: boolean): Promise<boolean> {
+    return this.#writer.load(rows, isEnabled);
+  }
+
+  /** For the health report. */
+  warning(): string | undefined {
+    const { plainPorts } = this.#deps;
+    if (plainPorts.length === 0 || !this.#local.applied.isEnabled) return undefined;
+    return `rights are on, but ${plainPortsText(plainPorts)}. Set up TLS, or make sure that only trusted machines can connect`;
+  }
+
+  #context() {
+    const { clock, random } = this.#deps;
+    return { newId: randomId(random.float()), wallMs: clock.wallMs(), keyspaceId: this.keyspaceId };
+  }
+
+  async #whenKnown(): Promise<void> {
+    if (!(await this.#local.until(() => this.local().isKnown, this.#deps.timeoutMs))) throw this.#outdated();
+  }
+
+  #outdated(): KvorumError {
+    if (this.#local.isClosed) return new KvorumError('STOPPED', 'the node is stopping', { mayHaveHappened: false });
+    const message = this.local().isKnown
+      ? 'this node cannot check rights, because no majority of the voters has confirmed its copy of them; try another node, or see kvorum health'
+      : 'this node is starting, and does not have the users and rights of its cluster yet; try again in a moment, or ask another node';
+    return new KvorumError('UNAVAILABLE', message, { mayHaveHappened: false });
+  }
+
+  /** A node that is admitted later serves nothing until it has applied that, and thus this revision. */
+  async #askAll(revision: number, mustSave: boolean) {
+    const { nodes, unreadable } = this.#deps.registry.local();
+    const untilMs = this.#deps.clock.nowMs() + ACKNOWLEDGE_MS;
+    const members = [...nodes.values()];
+    const answers = await Promise.all(
+      members.map((member) => this.#confirmations.from(member, { revision, mustSave }, untilMs)),
+    );
+    const silent = members.filter((_, at) => answers[at] === undefined);
+    return {
+      missing: [
+        ...silent.map(({ nodeId, peerAddress }) => `node ${nodeId} (${peerAddress})`),
+        ...[...unreadable].map((nodeId) => `node ${nodeId}`),
+      ],
+      plainPorts: [...new Set(answers.flatMap((answer) => answer?.plainPorts ?? []))],
+    };
+  }
+
+  /** Names only: no hash, and no key, because the timeline is for users who may not read keys. */
+  #log(change: RightsChange | OwnChange, by: string | undefined): void {
+    const { clock, log } = this.#deps;
+    const { kind, user, role, token, ability, permission, keyspace }: LoggedFields = change;
+    const fields: LogFields = { event: logEvents.rightsChanged, user, role, token, ability, permission, keyspace, by };
+    if (kind === 'disable' || kind === 'resetRoot') log.warn(logMessages[kind], fields);
+    else {
+      if (!this.#local.isClosed) this.#logTimer ??= clock.setTimer(LOG_PERIOD_MS, () => this.#endLogPeriod());
+      if (kind !== 'enable') this.#changes += 1;
+      if (kind === 'enable' || this.#changes <= LOGGED_CHANGES_MAX) log.info(logMessages[kind], fields);
+    }
+  }
+
+  #endLogPeriod(): void {
+    const changes = this.#changes - LOGGED_CHANGES_MAX;
+    if (changes > 0)
+      this.#deps.log.info('further changes of users and rights were made', { event: logEvents.rightsChanged, changes });
+    this.#logTimer?.cancel();
+    this.#logTimer = undefined;
+    this.#changes = 0;
+  }
+}
+
+type Kind = (RightsChange | OwnChange)['kind'];
+type LoggedFields = { readonly kind: Kind } & {
+  readonly [Name in 'user' | 'role' | 'token' | 'ability' | 'permission' | 'keyspace']?: string | undefined;
+};
+
+const logMessages: Readonly<Record<Kind, string>> = {
+  addUser: 'a user was added',
+  deleteUser: 'a user was deleted',
+  setPassword: 'a password was changed',
+  grantRole: 'a user got a role',
+  revokeRole: 'a user lost a role',
+  addRole: 'a role was added',
+  deleteRole: 'a role was deleted',
+  grant: 'a role got a grant',
+  revoke: 'a role lost a grant',
+  grantAbility: 'a role got an ability',
+  revokeAbility: 'a role lost an ability',
+  addToken: 'a token was created',
+  deleteToken: 'a token was revoked',
+  enable: 'rights were turned on',
+  disable: 'rights were turned off: every caller may do everything',
+  firstRoot: 'the user root was created from rootPasswordFile, and rights were turned on',
+  resetRoot: 'the password of root was reset from rootPasswordFile; remove the option resetRoot before the next start',
+};
+
+/** @param ports `peer` or `client` */
+function plainPortsText(ports: readonly string[]): string {
+  const dangers = [
+    ...(ports.includes('peer') ? ['whoever reaches a peer port without TLS (peerTlsCert) can copy all data'] : []),
+    ...(ports.includes('client') ? ['passwords and tokens travel in plain text without TLS (tlsCert)'] : []),
+  ];
+  return dangers.join(', and ');
+}

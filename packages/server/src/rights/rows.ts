@@ -1,0 +1,179 @@
+/**
+ * Rights as JSON rows of the system shard, below `rights/`. Each fact has a row, so a change writes and parses little,
+ * and deleting a role is a few range deletes, however many users have it. Pure.
+ *
+ * | key | row |
+ * |---|---|
+ * | `head` | the switch and the signing key. Every change writes it; without it, other rows do not count |
+ * | `users/USER`, `roles/ROLE` | id and password; abilities |
+ * | `members/ROLE/USER` | empty: the user has the role |
+ * | `grants/ROLE/DIGEST` | a grant; the digest is of its keyspace and range |
+ * | `tokens/USER_ID/HASH` | a named token |
+ * | `receipts/NODE_ID` | the id of the last change that this node made (`rights-writer.ts`) |
+ */
+import { Buffer } from 'node:buffer';
+import { createHash } from 'node:crypto';
+import { compareBytes } from '@kvorum/core/base/bytes.js';
+import { boolean, count, type Field, list, object, oneOf, optional, text } from '../membership/json-fields.js';
+import { BadRowError, decodeRow, parse } from '../membership/registry/row-codec.js';
+import { abilities, type Grant, type NamedToken, permissions, type Rights, type Role, type User } from './rights.js';
+
+export const HEAD_KEY = 'head';
+
+/** A row without `rights/` in its key; without a value, it was deleted. */
+export interface ChangedRow {
+  readonly key: string;
+  readonly value: Uint8Array | undefined;
+}
+
+export type GrantRange = Pick<Grant, 'keyspaceId' | 'start' | 'end'>;
+
+/** A key with its row. */
+export type RowPut = readonly [key: string, row: object];
+
+const headRow = object({ isEnabled: boolean, signingKey: text });
+const userRow = object({ id: count(1), passwordHash: optional(text), passwordNumber: count(0) });
+const roleRow = object({ abilities: list(oneOf(abilities), 'skip') });
+const grantRow = object({
+  keyspace: text,
+  keyspaceId: count(0),
+  start: text,
+  end: optional(text),
+  permission: oneOf(permissions),
+});
+const tokenRow = object({ name: text, createdMs: count(0) });
+
+export function headPut(isEnabled: boolean, signingKey: Uint8Array): RowPut {
+  return [HEAD_KEY, { isEnabled, signingKey: base64(signingKey) }];
+}
+
+export function userPut({ name, id, passwordHash, passwordNumber }: Omit<User, 'roles'>): RowPut {
+  return [`users/${name}`, { id, passwordHash, passwordNumber }];
+}
+
+export function rolePut({ name, abilities }: Omit<Role, 'grants'>): RowPut {
+  return [`roles/${name}`, { abilities }];
+}
+
+export function memberKey(role: string, user: string): string {
+  return `members/${role}/${user}`;
+}
+
+export function grantKey(role: string, { keyspaceId, start, end }: GrantRange): string {
+  const range = JSON.stringify([keyspaceId, base64(start), end && base64(end)]);
+  return `grants/${role}/${createHash('sha256').update(range).digest('hex').slice(0, 32)}`;
+}
+
+export function grantPut(role: string, grant: Grant): RowPut {
+  const { keyspace, keyspaceId, start, end, permission } = grant;
+  return [grantKey(role, grant), { keyspace, keyspaceId, start: base64(start), end: end && base64(end), permission }];
+}
+
+export function tokenKey({ userId, hash }: NamedToken): string {
+  return `tokens/${userId}/${hash}`;
+}
+
+/**
+ * The rights after these rows have changed. An unreadable row counts as deleted, so it allows nothing, and an
+ * unreadable head as "on".
+ */
+export function withRows(
+  before: Rights,
+  rows: readonly ChangedRow[],
+  revision: number,
+  onBadRow: (key: string, reason: string) => void,
+): Rights {
+  /** Yields the parts of each key of a table, with its row. */
+  function* table<Row>(name: string, field: Field<Row>): Generator<[string, string, Row | undefined]> {
+    for (const { key, value } of rows) {
+      if (!key.startsWith(name)) continue;
+      const [, first = '', second = ''] = key.split('/');
+      let row: Row | undefined;
+      try {
+        row = value && parse(field, decodeRow(value));
+      } catch (error) {
+        if (!(error instanceof BadRowError)) throw error;
+        onBadRow(key, error.message);
+      }
+      yield [first, second, row];
+    }
+  }
+  const users = new Draft(before.users);
+  const usersById = new Draft(before.usersById);
+  const roles = new Draft(before.roles);
+  const tokens = new Draft(before.tokens);
+  const setUser = (name: string, user: User | undefined): void => {
+    const old = users.map.get(name);
+    if (old !== undefined && old.id !== user?.id) usersById.set(old.id, undefined);
+    if (user !== undefined) usersById.set(user.id, user);
+    users.set(name, user);
+  };
+  let { isEnabled, signingKey } = before;
+  for (const [, , head] of table(HEAD_KEY, headRow)) {
+    isEnabled = head?.isEnabled ?? true;
+    const key = head && bytesOf(head.signingKey);
+    if (key === undefined || signingKey === undefined || compareBytes(key, signingKey) !== 0) signingKey = key;
+  }
+  for (const [name, , row] of table('users/', userRow))
+    setUser(name, row && { name, ...row, roles: users.map.get(name)?.roles ?? [] });
+  for (const [name, , row] of table('roles/', roleRow))
+    roles.set(name, row && { name, ...row, grants: roles.map.get(name)?.grants ?? [] });
+  for (const [role, name, row] of table('members/', object({}))) {
+    const user = users.map.get(name);
+    if (user === undefined) continue;
+    const others = user.roles.filter((one) => one !== role);
+    setUser(name, { ...user, roles: row === undefined ? others : [...others, role].sort() });
+  }
+  const grants = new Map<Role, Map<string, Grant>>();
+  for (const [name, digest, row] of table('grants/', grantRow)) {
+    const role = roles.map.get(name);
+    if (role === undefined) continue;
+    const own = grants.get(role) ?? new Map(role.grants.map((grant) => [digests.get(grant) ?? '', grant]));
+    grants.set(role, own);
+    if (row === undefined) own.delete(digest);
+    else {
+      const grant = { ...row, start: bytesOf(row.start), end: row.end === undefined ? undefined : bytesOf(row.end) };
+      digests.set(grant, digest);
+      own.set(digest, grant);
+    }
+  }
+  for (const [role, own] of grants) roles.set(role.name, { ...role, grants: [...own.values()].sort(compareGrants) });
+  for (const [userId, hash, row] of table('tokens/', tokenRow))
+    tokens.set(hash, row && { ...row, userId: Number(userId), hash });
+  const maps = { users: users.map, usersById: usersById.map, roles: roles.map, tokens: tokens.map };
+  return { isEnabled, isKnown: true, revision, signingKey, ...maps };
+}
+
+/** The digest in the key of each grant's row, because computing them again would make a change slow. */
+const digests = new WeakMap<Grant, string>();
+
+/** By keyspace, start and end; 0 for the same range. */
+export function compareGrants(a: GrantRange, b: GrantRange): number {
+  const byEnd = () => (a.end && b.end ? compareBytes(a.end, b.end) : Number(!a.end) - Number(!b.end));
+  return a.keyspaceId - b.keyspaceId || compareBytes(a.start, b.start) || byEnd();
+}
+
+/** A map that is copied when it is first changed. */
+class Draft<Key, Value> {
+  map: ReadonlyMap<Key, Value>;
+  #copy: Map<Key, Value> | undefined;
+
+  constructor(map: ReadonlyMap<Key, Value>) {
+    this.map = map;
+  }
+
+  set(key: Key, value: Value | undefined): void {
+    this.#copy ??= new Map(this.map);
+    this.map = this.#copy;
+    if (value === undefined) this.#copy.delete(key);
+    else this.#copy.set(key, value);
+  }
+}
+
+function base64(bytes: Uint8Array): string {
+  return Buffer.from(bytes).toString('base64');
+}
+
+function bytesOf(encoded: string): Uint8Array {
+  return new Uint8Array(Buffer.from(encoded, 'base64'));
+}
