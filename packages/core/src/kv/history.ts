@@ -52,6 +52,11 @@ export class History {
     this.#state = state;
   }
 
+  /** Where the history begins: at the compactRevision, or at a lower pin, which delays the removal of records. */
+  get firstRevision(): number {
+    return this.#state.pins.lowest(this.#state.compactRevision);
+  }
+
   /**
    * Calls `visit` for each record until it returns false. `visit` must not read from the shard. Returns where the next
    * slice starts: `until`, or the revision after the current one, when there are no more records yet. If that is within
@@ -60,7 +65,7 @@ export class History {
   slice(options: HistoryOptions, visit: (record: HistoryRecord) => boolean): Revision {
     const { currentRevision, compactRevision, ring, store } = this.#state;
     const { from } = options;
-    if (from.main < compactRevision) throw new CompactedError(from.main, compactRevision);
+    if (from.main < this.firstRevision) throw new CompactedError(from.main, compactRevision);
     const end = earlier(options.until, { main: currentRevision + 1, sub: 0 });
     const recordsMax = options.recordsMax ?? HISTORY_SLICE_RECORDS_MAX;
     const bytesMax = options.bytesMax ?? HISTORY_SLICE_BYTES_MAX;

@@ -29,7 +29,13 @@ export class Pins {
   }
 
   hasBelow(revision: number): boolean {
-    for (const held of this.#holders.keys()) if (held < revision) return true;
-    return false;
+    return this.lowest(revision) < revision;
+  }
+
+  /** The lowest pinned revision, or `revision` if that is lower. */
+  lowest(revision: number): number {
+    let lowest = revision;
+    for (const held of this.#holders.keys()) lowest = Math.min(lowest, held);
+    return lowest;
   }
 }

@@ -349,6 +349,11 @@ export class StateMachine {
     return this.#reader.pin(revision);
   }
 
+  /** See {@link History.firstRevision}. */
+  get firstHistoryRevision(): number {
+    return this.#history.firstRevision;
+  }
+
   /**
    * One slice of the history, for watches. Returns where the next one starts. See {@link History.slice}.
    * @throws CompactedError, CorruptError

@@ -75,3 +75,19 @@ test('a quiet watch that wants previous values does not delay a compaction to th
   await rig.rest();
   assert.deepEqual([quiet.revision, rig.hub.neededFrom(currentRevision)], [currentRevision, currentRevision]);
 });
+
+for (const writes of [2, 900]) {
+  test(`a watch that is up to date gets all of ${writes} writes that are compacted in the same turn`, async () => {
+    const rig = new WatchRig();
+    rig.apply(put('k', 'old'));
+    const reader = rig.open({ key: bytes('k'), prevKv: true });
+    reader.read();
+    rig.apply(put('k', 'new'), ...Array.from({ length: writes - 2 }, () => put('other', 'x')));
+    rig.apply(encodeDelete(bytes('k')), encodeCompact(writes + 2));
+    rig.flush();
+    assert.equal(rig.machine.compactSlice(), false, 'the records stay until they are read');
+    await readAll(rig, reader);
+    assert.deepEqual(reader.events.map(show), ['3 put k new before old@2', `${writes + 2} delete k before new@3`]);
+    assert.equal(rig.machine.compactSlice(), true);
+  });
+}

@@ -23,7 +23,7 @@ export class Change {
     this.#event = {
       type: record.isTombstone ? 'delete' : 'put',
       ...(record.isExpired ? { isExpired: true } : {}),
-      kv: copyRow(record.row),
+      kv: copyWithLease(record.row),
       prevKv: undefined,
     };
   }
@@ -33,10 +33,14 @@ export class Change {
     if (!wantsPrevious) return this.#event;
     if (this.#withPrevious === undefined) {
       const row = previousRow(this.#previous);
-      this.#withPrevious = row === undefined ? this.#event : { ...this.#event, prevKv: copyRow(row) };
+      this.#withPrevious = row === undefined ? this.#event : { ...this.#event, prevKv: copyWithLease(row) };
     }
     return this.#withPrevious;
   }
+}
+
+function copyWithLease(row: Row): WatchEvent['kv'] {
+  return row.lease === 0n ? copyRow(row) : { ...copyRow(row), lease: row.lease };
 }
 
 /** Approximate memory of an event. */

@@ -219,6 +219,7 @@ test('a failed watch reports the failure, and never progress past missed events'
   rig.apply(put('a', '2'));
   await rig.turn();
   rig.apply(put('a', '3'), put('a', '4'), encodeCompact(4));
+  rig.replaceMachine();
   reader.read();
   reader.watch.requestProgress();
   await readAll(rig, reader);

@@ -14,6 +14,7 @@
  */
 import { CorruptError } from '@kvorum/core/kv/errors.js';
 import type { HistoryOptions, HistoryRecord } from '@kvorum/core/kv/history.js';
+import type { Pin } from '@kvorum/core/kv/read-types.js';
 import type { Revision } from '@kvorum/core/kv/revision.js';
 import type { StateMachine } from '@kvorum/core/kv/state-machine.js';
 import { KvorumError } from '@kvorum/protocol';
@@ -63,6 +64,8 @@ export class WatchHub {
   #position: Revision = { main: 0, sub: 0 };
   /** The synced watchers have received everything that was applied. */
   #isUpToDate = true;
+  /** Keeps what synced watchers have not received yet, so that a compaction right behind a write does not end them. */
+  #pin: Pin | undefined;
   readonly #watchers = new Set<Watcher>();
   readonly #synced = new WatcherIndex<Watcher>();
   readonly #catchingUp = new WatcherIndex<Watcher>();
@@ -110,7 +113,7 @@ export class WatchHub {
     // The reader may have seen writes that the restore lost. One that starts before the gap has not, and runs across it.
     const gapEnd = machine.gapEndAt(options.fromRevision);
     if (gapEnd !== undefined) throw skipped(options.fromRevision, gapEnd);
-    if (this.#watchers.size === 0) this.#start(currentRevision);
+    if (this.#watchers.size === 0) this.#start(machine);
     const fromRevision = options.fromRevision === 0 ? currentRevision + 1 : options.fromRevision;
     const watcher = new Watcher({ ...options, fromRevision });
     this.#add(watcher);
@@ -225,11 +228,19 @@ export class WatchHub {
 
   /** Collects newly applied events for synced watchers. */
   #gatherNew(machine: StateMachine): void {
-    this.#skipCompacted(machine.compactRevision);
+    if (this.#position.main < machine.firstHistoryRevision) this.#skipCompacted(machine.compactRevision);
     const { touched, next } = this.#gather(machine, { from: this.#position }, this.#synced, () => true);
     this.#position = next;
     this.#isUpToDate = next.main > machine.currentRevision;
+    if (next.main > machine.compactRevision) this.#movePin(machine);
     for (const watcher of touched) this.#toNotify.add(watcher);
+  }
+
+  /** A hub that stays behind keeps its old pin until it has passed the next compaction, and then has none. */
+  #movePin(machine: StateMachine): void {
+    if (!this.#isUpToDate && (this.#pin?.revision ?? 0) >= machine.compactRevision) return;
+    this.#pin?.release();
+    this.#pin = this.#isUpToDate ? machine.pin() : undefined;
   }
 
   /** Serves the first watchers that may have a batch to deliver, and moves those with more to come to the end. */
@@ -348,7 +359,6 @@ export class WatchHub {
 
   /** Synced watchers cannot get events that were compacted before they were read. */
   #skipCompacted(compactRevision: number): void {
-    if (this.#position.main >= compactRevision) return;
     for (const watcher of this.#watchers) {
       if (!watcher.isLagging && watcher.options.fromRevision < compactRevision)
         this.#endWatch(watcher, compacted(compactRevision));
@@ -385,9 +395,10 @@ export class WatchHub {
     throw new KvorumError('TOO_MANY_REQUESTS', `too many watches on ${where}`);
   }
 
-  #start(currentRevision: number): void {
-    this.#position = { main: currentRevision + 1, sub: 0 };
+  #start(machine: StateMachine): void {
+    this.#position = { main: machine.currentRevision + 1, sub: 0 };
     this.#isUpToDate = true;
+    this.#movePin(machine);
     this.#inTouchAtMs = this.#deps.clock.nowMs();
     this.#touchTimer = this.#deps.clock.setInterval(WATCH_LEADERLESS_MS / 5, () => this.#checkTouch());
     this.#stopListening = this.#deps.shard.onChange(() => this.#changed());
@@ -416,6 +427,7 @@ export class WatchHub {
     this.#toNotify.delete(watcher);
     this.#counted(watcher, () => watcher.end(failure));
     if (this.#watchers.size > 0) return;
+    this.#pin?.release();
     this.#stopListening?.();
     this.#touchTimer?.cancel();
     this.#progressTimer?.cancel();
