@@ -1,4 +1,6 @@
 /** All methods of etcd's API. They work on the keyspace `default`. */
 import type { MethodRow } from '../grpc/method-row.js';
+import { leaseRows } from './lease.js';
+import { watchRows } from './watch.js';
 
-export const etcdRows: readonly MethodRow[] = [];
+export const etcdRows: readonly MethodRow[] = [...watchRows, ...leaseRows];

@@ -1,0 +1,82 @@
+/** For calls that wait for changes: they outlast an election, and end when the client leaves or the node stops. */
+import { GrpcError, Status } from '@kvorum/grpc';
+import { type Init, KvorumError } from '@kvorum/protocol';
+import type { KeyValue } from '@kvorum/protocol/etcd/mvcc.js';
+import type { Watch, WatchEvent, WatchOptions } from '../../service/kv-service.js';
+import { operations } from '../../service/operations.js';
+import type { MethodCall } from '../grpc/method-row.js';
+import { etcdLease, wantsLeader } from './etcd-call.js';
+import { etcdError } from './etcd-errors.js';
+
+/** How long a request on a stream waits for a leader, before the whole stream fails. */
+export const ELECTION_WAIT_MS = 5_000;
+const RETRY_MS = 100;
+
+export class LongCall {
+  readonly #call: MethodCall;
+  readonly #watches = new Set<Watch>();
+  #isClosed = false;
+
+  constructor(call: MethodCall) {
+    this.#call = call;
+    call.onClose(() => {
+      this.#isClosed = true;
+      this.closeWatches();
+    });
+  }
+
+  /** Fails if nobody waits for the answer, or the node stops. */
+  requireOpen(): void {
+    if (!this.#isClosed) return;
+    const { signal } = this.#call.server;
+    throw signal.aborted ? signal.reason : etcdError('stopped');
+  }
+
+  /** Repeats `work` while the node has no leader, unless the client has asked to be told. */
+  async retry<T>(work: () => Promise<T>, forMs = Number.POSITIVE_INFINITY): Promise<T> {
+    const { clock, info } = this.#call;
+    for (const untilMs = clock.nowMs() + forMs; ; ) {
+      this.requireOpen();
+      try {
+        return await work();
+      } catch (error) {
+        if (!isOutage(error) || clock.nowMs() >= untilMs) throw error;
+        if (wantsLeader(this.#call) && info.position().leader === undefined) throw etcdError('noLeader', error);
+      }
+      await new Promise<void>((resolve) => clock.setTimer(RETRY_MS, resolve));
+    }
+  }
+
+  /** The events of a watch that counts for the connection's limit. They end with the call, or with `closeWatches`. */
+  async watch(options: WatchOptions): Promise<AsyncGenerator<WatchEvent>> {
+    const { connection } = this.#call.server;
+    const watch = await this.#call.execute(operations.watch, '', { ...options, connection });
+    this.#watches.add(watch);
+    if (this.#isClosed) this.closeWatches();
+    return eventsOf(watch);
+  }
+
+  closeWatches(): void {
+    for (const watch of this.#watches) watch.close();
+    this.#watches.clear();
+  }
+}
+
+async function* eventsOf({ batches }: Watch): AsyncGenerator<WatchEvent> {
+  for await (const { events } of batches) yield* events;
+}
+
+export function isOutage(error: unknown): error is KvorumError {
+  return error instanceof KvorumError && (error.code === 'UNAVAILABLE' || error.code === 'TIMEOUT');
+}
+
+/** Ends a stream so that the client continues on another node. After "no leader", Go's client gives up instead. */
+export function unavailable(call: MethodCall, error: KvorumError): GrpcError {
+  if (error.code === 'STOPPED') return etcdError('stopped', error);
+  if (isOutage(error) && wantsLeader(call)) return etcdError('noLeader', error);
+  return new GrpcError(Status.UNAVAILABLE, error.message, { cause: error });
+}
+
+export function etcdKeyValue(kv: WatchEvent['kv']): Init<KeyValue> {
+  return kv.lease === undefined ? kv : { ...kv, lease: etcdLease(kv.lease) };
+}

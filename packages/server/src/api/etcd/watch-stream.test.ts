@@ -1,0 +1,134 @@
+import assert from 'node:assert/strict';
+import { PassThrough } from 'node:stream';
+import { test } from 'node:test';
+import { encodeCompact } from '@kvorum/core/kv/command.js';
+import { createSeededRandom } from '../../env/testing/seeded-random.js';
+import type { WatchOptions } from '../../service/kv-service.js';
+import { WATCH_LEADERLESS_MS } from '../../service/watch/limits.js';
+import { openWatch } from '../../service/watch/open-watch.js';
+import { bytes, put, WatchRig } from '../../service/watch/testing/watch-rig.js';
+import { NO_WATCH_ID, OUTPUT_BYTES_MAX, type WatchAnswer, WatchStream } from './watch-stream.js';
+
+/** A stream whose client reads only as many answers as the test allows. */
+function openStream(rig: WatchRig) {
+  const requests = new PassThrough({ objectMode: true });
+  const stream = new WatchStream({
+    open: async (options) => openWatch(rig.hub, options),
+    revision: () => rig.machine.currentRevision,
+  });
+  const received: WatchAnswer[] = [];
+  let allowed = 0;
+  let wake: (() => void) | undefined;
+  const ended = (async () => {
+    for await (const answer of stream.answers(requests)) {
+      if (received.push(answer) >= allowed) await new Promise<void>((resolve) => (wake = resolve));
+    }
+  })();
+  return {
+    stream,
+    received,
+    ended,
+    create: (options: WatchOptions) =>
+      requests.write({ kind: 'create', id: 0n, options: { fromRevision: 0, ...options } }),
+    askProgress: () => requests.write({ kind: 'progress' }),
+    /** Runs turns, in which the client reads up to `count` answers. */
+    async read(count: number, turns = 1): Promise<void> {
+      allowed = received.length + count;
+      if (count > 0) wake?.();
+      for (let turn = 0; turn < turns; turn += 1) {
+        rig.clock.runDeferred();
+        await new Promise(setImmediate);
+      }
+    },
+  };
+}
+
+const isProgress = ({ id }: WatchAnswer): boolean => id === NO_WATCH_ID;
+
+test('under constant writes, progress comes, and is exactly between the events before and after it', async () => {
+  for (let seed = 1; seed <= 12; seed += 1) {
+    const random = createSeededRandom(seed);
+    const below = (count: number): number => Math.floor(random.float() * count);
+    const rig = new WatchRig();
+    const client = openStream(rig);
+    const written: number[][] = [[], [], []];
+    const write = (count: number): void => {
+      const keys = Array.from({ length: count }, () => below(2) * below(3));
+      for (const [at, key] of keys.entries()) written[key]?.push(rig.machine.currentRevision + 1 + at);
+      rig.apply(...keys.map((key) => put(`${key}`, '')));
+    };
+    write(1 + below(2) * 700);
+    const watches: { key: number; from: number }[] = [];
+    for (let step = 0; step < 60; step += 1) {
+      if (step === 0 || below(6) === 0) {
+        const watch = { key: below(3), from: 1 + below(rig.machine.currentRevision + 3) };
+        watches.push(watch);
+        client.create({ key: bytes(`${watch.key}`), fromRevision: watch.from });
+      }
+      if (below(3) === 0) client.askProgress();
+      await client.read(below(4) * 4);
+      write(1 + below(3));
+    }
+    assert.ok(client.received.some(isProgress), `seed ${seed}: no progress`);
+    client.askProgress();
+    await client.read(Number.POSITIVE_INFINITY, 20);
+    const seen = new Map<bigint, number[]>();
+    for (const answer of client.received) {
+      if (answer.kind === 'created') seen.set(answer.id, []);
+      if (answer.kind === 'events') seen.get(answer.id)?.push(...answer.events.map(({ kv }) => kv.modRevision));
+      if (!isProgress(answer)) continue;
+      for (const [id, revisions] of seen) {
+        const { key, from } = watches[Number(id)] ?? assert.fail();
+        const expected = written[key]?.filter((revision) => revision >= from && revision <= answer.revision);
+        assert.deepEqual(revisions, expected, `seed ${seed}: watch ${id} at progress ${answer.revision}`);
+        assert.ok(from <= answer.revision + 1, `seed ${seed}: progress before the start of watch ${id}`);
+      }
+    }
+    assert.equal(client.received.at(-1)?.revision, rig.machine.currentRevision);
+    client.stream.close();
+    await client.ended;
+    assert.equal(rig.hub.size, 0);
+  }
+});
+
+test('a client that stops reading keeps a limited number of events, and later gets all of them', async () => {
+  const rig = new WatchRig();
+  const client = openStream(rig);
+  const value = 'v'.repeat(1 << 20);
+  const kept = OUTPUT_BYTES_MAX / value.length;
+  const count = kept + 50;
+  for (let n = 0; n < count; n += 1) client.create({ key: bytes('k') });
+  await client.read(count, 2);
+  for (let n = 0; n < 2; n += 1) {
+    rig.apply(put('k', value));
+    await client.read(0, 5);
+  }
+  assert.deepEqual([rig.hub.size, rig.hub.keptBytes], [kept, 0]);
+  await client.read(Number.POSITIVE_INFINITY, 30);
+  const revisions = Array.from({ length: count }, (): number[] => []);
+  for (const answer of client.received)
+    if (answer.kind === 'events') revisions[Number(answer.id)]?.push(...answer.events.map(({ kv }) => kv.modRevision));
+  assert.deepEqual(revisions, Array(count).fill([2, 3]));
+});
+
+test('a compaction cancels only the watch that is behind; without a leader the stream fails', async () => {
+  const rig = new WatchRig();
+  const client = openStream(rig);
+  for (const key of ['busy', 'quiet']) client.create({ key: bytes(key) });
+  await client.read(2, 2);
+  for (const count of [1, 600]) {
+    rig.apply(...Array.from({ length: count }, () => put('busy', '')));
+    await client.read(0, 5);
+  }
+  rig.apply(encodeCompact(602));
+  await client.read(Number.POSITIVE_INFINITY, 5);
+  client.askProgress();
+  await client.read(Number.POSITIVE_INFINITY, 5);
+  assert.deepEqual(
+    client.received.map(({ id, kind }) => `${id} ${kind}`),
+    ['0 created', '1 created', '0 events', '0 canceled', '-1 progress'],
+  );
+  rig.isInTouch = false;
+  rig.clock.advance(WATCH_LEADERLESS_MS);
+  await assert.rejects(client.ended, { code: 'UNAVAILABLE' });
+});

@@ -1,0 +1,158 @@
+/** etcd's service Watch: translates between its messages and a {@link WatchStream}. */
+import { Buffer } from 'node:buffer';
+import { compareBytes, EMPTY_BYTES } from '@kvorum/core/base/bytes.js';
+import { Status } from '@kvorum/grpc';
+import { type Init, keyAfter, keyBytesMax, KvorumError, prefixEnd } from '@kvorum/protocol';
+import { EventType } from '@kvorum/protocol/etcd/mvcc.js';
+import {
+  encodeWatchResponse,
+  FilterType,
+  type WatchCreateRequest,
+  watchMethods,
+  type WatchRequest,
+  type WatchResponse,
+} from '@kvorum/protocol/etcd/watch.js';
+import type { WatchEvent, WatchOptions } from '../../service/kv-service.js';
+import { operations } from '../../service/operations.js';
+import { WATCH_RESPONSE_BYTES } from '../grpc/limits.js';
+import type { MethodCall } from '../grpc/method-row.js';
+import { endOf, etcdService, header } from './etcd-call.js';
+import { etcdError, etcdStatus } from './etcd-errors.js';
+import { ELECTION_WAIT_MS, etcdKeyValue, LongCall, unavailable } from './long-call.js';
+import { type WatchAnswer, WatchStream, type WatchStreamRequest } from './watch-stream.js';
+
+/** With `fragment`, a revision is split at this size. */
+const FRAGMENT_BYTES = 2 * 1024 * 1024;
+/** Events that are encoded without a pause: some 5 ms. */
+const SLICE_EVENTS_MAX = 2_000;
+
+export const watchRows = etcdService(watchMethods, { watch: { access: 'read', answer: watch } });
+
+/** The limit of watches per connection does not apply: Kubernetes has one connection for all watches of a resource. */
+async function* watch(
+  requests: AsyncIterable<WatchRequest>,
+  call: MethodCall,
+): AsyncGenerator<Init<WatchResponse> | Uint8Array> {
+  const long = new LongCall(call);
+  const stream = new WatchStream({
+    open: (options) => long.retry(() => call.execute(operations.watch, '', options), ELECTION_WAIT_MS),
+    revision: () => call.info.position().revision,
+  });
+  call.onClose(() => stream.close());
+  const heads = new Heads(call);
+  try {
+    for await (const answer of stream.answers(translated(requests))) {
+      if (answer.kind !== 'events') {
+        yield { header: header(call, answer.revision), watchId: answer.id, ...fieldsOf(answer) };
+        continue;
+      }
+      // In protobuf, messages that follow each other are one message with the fields of all.
+      const { id, revision, events, mayFragment } = answer;
+      let parts: Uint8Array[] = [];
+      let bytes = 0;
+      let before = 0;
+      for (const event of events) {
+        const part = encodedEvent(event);
+        const isFragment = event.kv.modRevision === before;
+        const bytesMax = isFragment ? FRAGMENT_BYTES : WATCH_RESPONSE_BYTES;
+        if (bytes > 0 && bytes + part.length > bytesMax && (mayFragment || !isFragment)) {
+          yield Buffer.concat([
+            encodeWatchResponse({ header: header(call, before), watchId: id, fragment: isFragment }),
+            ...parts,
+          ]);
+          parts = [];
+          bytes = 0;
+        }
+        if (parts.push(part) % SLICE_EVENTS_MAX === 0) await new Promise<void>((resolve) => call.clock.defer(resolve));
+        bytes += part.length;
+        before = event.kv.modRevision;
+      }
+      yield Buffer.concat([heads.at(revision), encodeWatchResponse({ watchId: id }), ...parts]);
+    }
+  } catch (error) {
+    throw error instanceof KvorumError ? unavailable(call, error) : error;
+  }
+}
+
+/** The encoded header, which is the same for all watches that get one change. */
+class Heads {
+  readonly #call: MethodCall;
+  #revision = -1;
+  #bytes: Uint8Array = new Uint8Array();
+
+  constructor(call: MethodCall) {
+    this.#call = call;
+  }
+
+  at(revision: number): Uint8Array {
+    if (revision !== this.#revision) this.#bytes = encodeWatchResponse({ header: header(this.#call, revision) });
+    this.#revision = revision;
+    return this.#bytes;
+  }
+}
+
+/** All watches of a node share the object of an event, so it is encoded once. */
+const encodedEvents = new WeakMap<WatchEvent, Uint8Array>();
+
+function encodedEvent(event: WatchEvent): Uint8Array {
+  let bytes = encodedEvents.get(event);
+  if (bytes === undefined) {
+    const type = event.type === 'put' ? EventType.PUT : EventType.DELETE;
+    const prevKv = event.prevKv && etcdKeyValue(event.prevKv);
+    bytes = encodeWatchResponse({ events: [{ type, kv: etcdKeyValue(event.kv), prevKv }] });
+    encodedEvents.set(event, bytes);
+  }
+  return bytes;
+}
+
+function fieldsOf(answer: WatchAnswer): Init<WatchResponse> {
+  if (answer.kind === 'refused') return { created: true, canceled: true, cancelReason: textOf(answer.reason) };
+  if (answer.kind !== 'canceled') return { created: answer.kind === 'created' };
+  const { reason } = answer;
+  if (reason?.code === 'COMPACTED') return { canceled: true, compactRevision: reason.details.compactRevision };
+  return { canceled: true, cancelReason: reason && textOf(reason) };
+}
+
+/** Go's text of a status, which its client matches to decide whether to sign in again. */
+function textOf(reason: string | KvorumError): string {
+  if (typeof reason === 'string') return reason;
+  const { code, message } = etcdStatus(reason);
+  const names: Partial<Record<number, string>> = {
+    [Status.INVALID_ARGUMENT]: 'InvalidArgument',
+    [Status.PERMISSION_DENIED]: 'PermissionDenied',
+    [Status.UNAUTHENTICATED]: 'Unauthenticated',
+  };
+  return names[code] === undefined ? reason.message : `rpc error: code = ${names[code]} desc = ${message}`;
+}
+
+async function* translated(requests: AsyncIterable<WatchRequest>): AsyncGenerator<WatchStreamRequest> {
+  for await (const { createRequest, cancelRequest, progressRequest } of requests) {
+    if (createRequest !== undefined) yield creation(createRequest);
+    else if (cancelRequest !== undefined) yield { kind: 'cancel', id: cancelRequest.watchId };
+    else if (progressRequest !== undefined) yield { kind: 'progress' };
+  }
+}
+
+function creation(request: WatchCreateRequest): WatchStreamRequest {
+  const { startRevision: fromRevision, filters, prevKv, progressNotify: progress, fragment } = request;
+  if (fromRevision < 0) return { kind: 'refuse', reason: etcdError('compacted').message };
+  const start = request.key.length === 0 ? Uint8Array.of(0) : request.key;
+  const end = endOf(start, request.rangeEnd);
+  if (end !== undefined && compareBytes(start, end) >= 0)
+    return { kind: 'refuse', reason: 'mvcc: watcher range is empty' };
+  const hasNoPuts = filters.includes(FilterType.NOPUT);
+  const hasNoDeletes = filters.includes(FilterType.NODELETE);
+  const only = hasNoPuts ? 'delete' : hasNoDeletes ? 'put' : undefined;
+  const keys = keysOf(start, hasNoPuts && hasNoDeletes ? start : end);
+  return { kind: 'create', id: request.watchId, options: { ...keys, only, fromRevision, prevKv, progress, fragment } };
+}
+
+/** Watches of a key or prefix cost nothing while other keys change; those of other ranges do. */
+function keysOf(start: Uint8Array, end: Uint8Array | undefined): WatchOptions {
+  if (end !== undefined && start.length <= keyBytesMax) {
+    if (compareBytes(end, keyAfter(start)) === 0) return { key: start };
+    if (compareBytes(end, prefixEnd(start) ?? EMPTY_BYTES) === 0) return { prefix: start };
+  }
+  // No key is long enough for the rest of a bound to matter.
+  return { range: { start: start.subarray(0, keyBytesMax + 1), end: end?.subarray(0, keyBytesMax + 1) } };
+}
