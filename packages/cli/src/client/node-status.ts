@@ -13,7 +13,8 @@ const shardStatus = z.object({
   commitIndex: z.number(),
   appliedIndex: z.number(),
   revision: z.number().default(0),
-  keys: z.number().default(0),
+  /** Only for callers with the ability observe. */
+  keys: z.number().optional(),
 });
 
 const memberStatus = z.object({

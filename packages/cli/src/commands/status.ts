@@ -75,7 +75,7 @@ function describe(seen: readonly Seen[]): string[] {
     const { nodeId, isReady, state } = each.status;
     const shard = defaultShard(each.status);
     const numbers =
-      shard === undefined ? ['-', '-', '-', '-'] : [shard.term, shard.appliedIndex, shard.revision, shard.keys];
+      shard === undefined ? ['-', '-', '-', '-'] : [shard.term, shard.appliedIndex, shard.revision, shard.keys ?? '-'];
     const leader = shard?.leader === undefined || shard.leader === null ? 'none' : `node ${shard.leader}`;
     return [
       each.url,

@@ -22,6 +22,14 @@ import { ALL_SLOTS, type Slots, slotsText, areSameSlots } from '../storage/slot-
 const BUSY_MS_MAX = 30_000;
 const BUSY_PAUSE_MS = 200;
 
+/** These errors are not about one keyspace, so they end the backup. */
+const requestCodes: ReadonlySet<string> = new Set([
+  'INVALID_ARGUMENT',
+  'STOPPED',
+  'UNAUTHENTICATED',
+  'PERMISSION_DENIED',
+]);
+
 export interface BackupDeps {
   readonly env: Pick<Env, 'clock'>;
   readonly execute: Execute;
@@ -152,7 +160,8 @@ class RunningBackup {
     await this.#deps.execute(
       operations.get,
       { key: keyIn(source.slots), options: { consistency } },
-      this.#callTo(source),
+      // The ability to back up includes no grant, and the value is not used.
+      { ...this.#callTo(source), caller: 'local' },
     );
   }
 
@@ -185,8 +194,7 @@ class RunningBackup {
   #leaveOut(source: Source): (error: unknown) => undefined {
     const { keyspace, skipUnavailable } = this.#options;
     return (error) => {
-      const isOfRequest =
-        !(error instanceof KvorumError) || error.code === 'INVALID_ARGUMENT' || error.code === 'STOPPED';
+      const isOfRequest = !(error instanceof KvorumError) || requestCodes.has(error.code);
       if (isOfRequest || isBusy(error) || (source === defaultSource && skipUnavailable !== true)) throw error;
       const { code, message: problem, details } = error;
       const isWhole = areSameSlots(source.slots, ALL_SLOTS);

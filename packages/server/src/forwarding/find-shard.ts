@@ -1,10 +1,17 @@
 /** Which shard a request is for, by the registry. */
 import { KvorumError } from '@kvorum/protocol';
 import type { Clock } from '../env/env.js';
-import { type KeyspaceRow, type Placement, type ShardRow, shardOfSlot } from '../membership/placement/placement.js';
+import {
+  firstIdOf,
+  type KeyspaceRow,
+  type Placement,
+  type ShardRow,
+  shardOfSlot,
+} from '../membership/placement/placement.js';
 import { RegistryError } from '../membership/registry/registry-error.js';
 import type { RegistryStore } from '../membership/registry/registry-store.js';
 import { checkHistoryId } from '../service/history-id.js';
+import type { Owner } from '../service/owner.js';
 import { keyspaceNotFound } from '../service/public-errors.js';
 
 export interface Wanted {
@@ -14,6 +21,8 @@ export interface Wanted {
   /** A stream that goes on: it ends with its keyspace, even if the name is in use again. */
   readonly isResumed: boolean;
   readonly isWrite: boolean;
+  /** Its grants end with their keyspace, also while the request is on its way. */
+  readonly owner?: Pick<Owner, 'keyspaceId'> | undefined;
   readonly untilMs: number;
   /** Only in a sharded keyspace. */
   readonly slot: number | undefined;
@@ -30,9 +39,15 @@ export interface AllShards {
 }
 
 /** Undefined means nothing unless the placement is from a linearizable read. */
-export function findKeyspace({ keyspaces }: Placement, { keyspace, historyId }: Wanted): KeyspaceRow | undefined {
-  const found = keyspaces.get(keyspace);
-  return found?.state === 'active' && (historyId === undefined || historyId === String(found.id)) ? found : undefined;
+export function findKeyspace({ keyspaces }: Placement, wanted: Wanted): KeyspaceRow | undefined {
+  const found = keyspaces.get(wanted.keyspace);
+  if (found?.state !== 'active' || isSuccessor(found, wanted)) return undefined;
+  return wanted.historyId === undefined || wanted.historyId === String(found.id) ? found : undefined;
+}
+
+/** A new keyspace with the name of the one that the caller's grants are for. */
+function isSuccessor(row: KeyspaceRow, { owner }: Wanted): boolean {
+  return owner?.keyspaceId !== undefined && owner.keyspaceId !== firstIdOf(row);
 }
 
 export function findShard(placement: Placement, wanted: Wanted): Found | undefined {
@@ -78,7 +93,8 @@ export async function confirm<T>(
   const found = find(placement, wanted);
   if (found !== undefined) return found;
   const row = placement.keyspaces.get(keyspace);
-  if (row === undefined || row.state === 'dropping' || isResumed) throw keyspaceNotFound(keyspace, isWrite);
+  if (row === undefined || row.state === 'dropping' || isResumed || isSuccessor(row, wanted))
+    throw keyspaceNotFound(keyspace, isWrite);
   if (row.state === 'restoring') {
     const message = `keyspace ${name} waits for its data from the backup. If that is not being loaded yet, run: kvorum keyspace restore FILE ${keyspace}`;
     throw new KvorumError('UNAVAILABLE', message, details);

@@ -1,4 +1,5 @@
 /** Forwards requests to one other node, over one connection. When that ends, the router makes a new client. */
+import type { CommandCaller } from '@kvorum/core/kv/owners.js';
 import type { Clock, Timer } from '../env/env.js';
 import type { Source } from '../service/streams.js';
 import type { PeerTransport } from '../transport/peer-transport.js';
@@ -18,6 +19,7 @@ export interface ForwardedCall {
   readonly operation: AnyOperation;
   /** Encoded. */
   readonly request: Uint8Array;
+  readonly owner?: CommandCaller | undefined;
   /** How long the replica may wait for its leader. */
   readonly timeoutMs: number;
   /** The caller's deadline, on this node's clock. */
@@ -86,7 +88,8 @@ export class ForwardClient implements MessageLinkOwner<Queued> {
     queued.isSent = true;
     if (call === undefined) return { kind: 'next', id };
     const timeoutMs = Math.max(1, Math.floor(Math.min(call.timeoutMs, call.untilMs - this.#clock.nowMs())));
-    return { kind: 'call', id, shard: call.shard, timeoutMs, operation: call.operation.name, request: call.request };
+    const { shard, owner, operation, request } = call;
+    return { kind: 'call', id, shard, timeoutMs, owner, operation: operation.name, request };
   }
 
   onMessage(message: Message): void {

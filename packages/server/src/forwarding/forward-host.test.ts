@@ -7,6 +7,7 @@ import type { Source } from '../service/streams.js';
 import { FRAME_HEADER_BYTES, FrameType } from '../transport/frame.js';
 import type { FrameLink } from '../transport/frame-link.js';
 import { ByteReader, ProtocolError } from '../transport/wire.js';
+import { LOCAL_OWNER } from '../service/owner.js';
 import { ForwardHost, UNREAD_STREAM_MS } from './forward-host.js';
 import { LocalReplicas } from './local-replicas.js';
 import { type Message, readMessage, writeMessage } from './messages.js';
@@ -31,6 +32,7 @@ function connect(source?: Source) {
     },
   };
   const host = new ForwardHost({
+    ownerIn: () => LOCAL_OWNER,
     clock,
     log: silentLog,
     replicas,

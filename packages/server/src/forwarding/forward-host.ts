@@ -2,11 +2,13 @@
  * Answers the requests that other nodes forward to this one. It runs them on local replicas only, so no request is
  * forwarded twice. They have no spans or request metrics here: the node that the client called has those.
  */
+import type { CommandCaller } from '@kvorum/core/kv/owners.js';
 import { KvorumError, slotCount } from '@kvorum/protocol';
 import type { Clock, Log, Timer } from '../env/env.js';
 import type { ForwardingMetrics } from '../env/node-metrics.js';
 import { waitUntil } from '../env/wait-until.js';
 import { operations } from '../service/operations.js';
+import type { Owner } from '../service/owner.js';
 import { isAnswerFull } from '../service/public-errors.js';
 import { checkTimeout } from '../service/request-checks.js';
 import { slotOfRequest } from '../service/request-slot.js';
@@ -36,6 +38,8 @@ export interface ForwardHostDeps {
   readonly metrics: ForwardingMetrics;
   /** Undefined if this node's copy of the registry does not have the shard. */
   readonly slotsOf: (shard: number) => readonly [number, number] | undefined;
+  /** Adds the grants that the caller has in the shard's keyspace. */
+  readonly ownerIn: (shard: number, caller: CommandCaller) => Owner;
 }
 
 /** One per node. */
@@ -111,7 +115,7 @@ class HostConnection implements MessageLinkOwner<Answer> {
     for (const id of this.#streams.keys()) this.#close(id);
   }
 
-  #call({ id, shard, timeoutMs, operation: name, request }: Extract<Message, { kind: 'call' }>): void {
+  #call({ id, shard, timeoutMs, owner: caller, operation: name, request }: Extract<Message, { kind: 'call' }>): void {
     const host = this.#host;
     const { metrics, replicas } = host.deps;
     const operation = operationsByName.get(name);
@@ -133,7 +137,10 @@ class HostConnection implements MessageLinkOwner<Answer> {
       checkTimeout(timeoutMs);
       checkSlot(host.deps.slotsOf(shard), operation, request);
       if (operation.streaming !== undefined) this.#streams.set(id, { source: undefined, state: 'reading' });
-      replicas.run(shard, operation, withBudget(operation, request, this.#budget), timeoutMs).then(onResult, onError);
+      const owner = caller && host.deps.ownerIn(shard, caller);
+      replicas
+        .run(shard, operation, withBudget(operation, request, this.#budget), timeoutMs, owner)
+        .then(onResult, onError);
     } catch (error) {
       onError(error);
     }

@@ -2,6 +2,7 @@
 import type { GetOptions } from '../service/kv-service.js';
 import type { KeyRequest } from '../service/key-operations.js';
 import { type KeyspaceView, operations } from '../service/operations.js';
+import type { Owner } from '../service/owner.js';
 import type { ShardKvService } from '../service/shard-kv-service.js';
 import { memberKind } from '../shard/configuration/membership.js';
 import type { Replica } from '../shard/replica.js';
@@ -42,7 +43,7 @@ export class LocalReplicas {
    * Resolves with the result of a checked request, or with a `Source` if that is a stream. May throw. Pass errors
    * through `failureOf`.
    */
-  run(shard: number, operation: AnyOperation, request: unknown, timeoutMs: number): Promise<unknown> {
+  run(shard: number, operation: AnyOperation, request: unknown, timeoutMs: number, owner?: Owner): Promise<unknown> {
     const local = this.serving(shard);
     if (local === undefined)
       throw new ReplicaFailure('wrongShard', 'it has no replica that serves', false, this.leaderOf(shard));
@@ -51,7 +52,7 @@ export class LocalReplicas {
       throw new ReplicaFailure('wrongShard', 'its replica knows no leader', false);
     if (operation.name === operations.findKeyspace.name) return Promise.resolve(viewOf(local.replica));
     const { streaming } = operation;
-    const result = operation.run(local.service, request, timeoutMs);
+    const result = operation.run(local.service, request, timeoutMs, owner);
     return streaming === undefined ? result : result.then((stream) => streaming.split(stream));
   }
 }

@@ -40,8 +40,28 @@ const values: readonly (readonly [unknown, string])[] = [
 
 const messages: readonly (readonly [Message, string])[] = [
   [
-    { kind: 'call', id: 1, shard: 2, timeoutMs: 1000, operation: 'get', request: { key: Uint8Array.of(7) } },
-    '01 0100000000000000 0200000000000000 e8030000 03 676574 09 01000000 03 6b6579 07 01000000 07',
+    {
+      kind: 'call',
+      id: 1,
+      shard: 2,
+      timeoutMs: 1000,
+      owner: undefined,
+      operation: 'get',
+      request: { key: Uint8Array.of(7) },
+    },
+    '01 0100000000000000 0200000000000000 e8030000 00 03 676574 09 01000000 03 6b6579 07 01000000 07',
+  ],
+  [
+    {
+      kind: 'call',
+      id: 1,
+      shard: 2,
+      timeoutMs: 1000,
+      owner: { id: 9, isRoot: true },
+      operation: 'get',
+      request: { key: Uint8Array.of(7) },
+    },
+    '01 0100000000000000 0200000000000000 e8030000 02 0900000000000000 03 676574 09 01000000 03 6b6579 07 01000000 07',
   ],
   [{ kind: 'next', id: 2 ** 32 }, '02 0000000001000000'],
   [{ kind: 'progress', id: 3 }, '03 0300000000000000'],

@@ -3,7 +3,8 @@
  * a u8 kind, the u64 id of its call, and the fields below; names and values are those of `value-codec.ts`.
  *
  * ```
- * 1 call      u64 shard, u32 timeoutMs, name of the operation, value: its request
+ * 1 call      u64 shard, u32 timeoutMs, u8 caller (0: rights are off, 1: not root, 2: root), u64 its id unless that
+ *             is 0, name of the operation, value: its request
  * 2 next      asks for the next item of the stream that the call has opened
  * 3 progress  asks the watch for a progress report
  * 4 close     closes the stream
@@ -13,6 +14,7 @@
  * ```
  * `call` and `next` get one of the last three as their answer, unless the stream is closed first.
  */
+import type { CommandCaller } from '@kvorum/core/kv/owners.js';
 import { type ErrorCode, errorTable, KvorumError } from '@kvorum/protocol';
 import { type ByteReader, ProtocolError, UnknownKindError } from '../transport/wire.js';
 import { failureKinds, ReplicaFailure } from './replica-failure.js';
@@ -23,6 +25,8 @@ interface CallMessage<Request> {
   readonly id: number;
   readonly shard: number;
   readonly timeoutMs: number;
+  /** The sender has checked its rights. */
+  readonly owner?: CommandCaller | undefined;
   readonly operation: string;
   readonly request: Request;
 }
@@ -44,6 +48,8 @@ export function writeMessage(writer: ValueWriter, message: Message<Uint8Array>):
   if (message.kind === 'call') {
     writer.u64(message.shard);
     writer.u32(message.timeoutMs);
+    writer.u8(message.owner === undefined ? 0 : 1 + Number(message.owner.isRoot));
+    if (message.owner !== undefined) writer.u64(message.owner.id);
     writer.name(message.operation);
     writer.raw(message.request);
   } else if (message.kind === 'result') {
@@ -70,7 +76,9 @@ export function readMessage(reader: ByteReader): Message {
   if (kind === 'call') {
     const shard = reader.u64();
     const timeoutMs = reader.u32();
-    return { kind, id, shard, timeoutMs, operation: readName(reader), request: readValue(reader) };
+    const caller = reader.u8();
+    const owner = caller === 0 ? undefined : { id: reader.u64(), isRoot: caller === 2 };
+    return { kind, id, shard, timeoutMs, owner, operation: readName(reader), request: readValue(reader) };
   }
   if (kind === 'result') return { kind, id, leader: reader.u64() || undefined, value: readValue(reader) };
   if (kind === 'error') return { kind, id, error: readError(reader) };

@@ -9,9 +9,11 @@ import type { ForwardingMetrics } from '../env/node-metrics.js';
 import type { KeyspaceRow, Placement } from '../membership/placement/placement.js';
 import type { RegistryStore } from '../membership/registry/registry-store.js';
 import type { OrderedWrite, WriteOrder } from '../service/batch.js';
-import type { Call, Execute } from '../service/execute.js';
+import type { Call } from '../service/execute.js';
+import type { Start } from '../service/guard.js';
 import type { GetResult } from '../service/kv-service.js';
 import { type KeyspaceView, operations } from '../service/operations.js';
+import type { Owner } from '../service/owner.js';
 import { answerFull, failureError } from '../service/public-errors.js';
 import { refused } from '../service/refused.js';
 import { checkTimeout } from '../service/request-checks.js';
@@ -55,6 +57,7 @@ interface Routed extends Wanted {
   readonly operation: AnyOperation;
   /** The caller may reuse the request's bytes after the call, so later attempts need this copy. */
   readonly encoded: Uint8Array;
+  readonly owner: Owner | undefined;
   readonly budget: ReadBudget | undefined;
   readonly sinceMs: number;
   /** Only for a write of a batch. */
@@ -74,7 +77,7 @@ export class Router {
   readonly #pool = new BytePool();
   readonly #allocate = (length: number): Uint8Array => this.#pool.allocate(length);
   /** By shard, or by keyspace while the shard is unknown. */
-  readonly #bytesByOwner = new Map<number | string, number>();
+  readonly #bytesByAccount = new Map<number | string, number>();
   #bytes = 0;
   readonly #watchTotals = { watches: 0, keptBytes: 0 };
 
@@ -84,15 +87,20 @@ export class Router {
   }
 
   /** Requests and results keep their types on the way, which the compiler cannot follow. */
-  readonly execute = ((operation: AnyOperation, request: unknown, call: Call): Promise<unknown> => {
+  readonly execute = ((operation: AnyOperation, request: unknown, call: Call, owner?: Owner): Promise<unknown> => {
     const { streaming } = operation;
     let routed: Routed;
     try {
       operation.check?.(request);
-      routed = this.#prepare(operation, streaming?.portable?.(request) ?? request, call);
+      routed = this.#prepare(operation, streaming?.portable?.(request) ?? request, call, owner);
     } catch (error) {
       // An unknown keyspace is the first thing to report.
-      const routed = this.#prepare(operations.findKeyspace as AnyOperation, {}, { ...call, timeoutMs: undefined });
+      const routed = this.#prepare(
+        operations.findKeyspace as AnyOperation,
+        {},
+        { ...call, timeoutMs: undefined },
+        owner,
+      );
       const wanted = { ...routed, isWrite: operation.access !== 'read' };
       return this.#find(wanted, findKeyspace).then(() => {
         throw error;
@@ -103,7 +111,7 @@ export class Router {
     return keyspace === undefined
       ? this.#dispatchLater(routed, request)
       : this.#dispatch(keyspace, routed, request, request);
-  }) as Execute;
+  }) as Start;
 
   /** @param request the original, or a copy of it once the caller has returned */
   #dispatch(keyspace: KeyspaceRow, routed: Routed, request: unknown, original: unknown): Promise<unknown> {
@@ -135,7 +143,8 @@ export class Router {
     const { keyspace, rows } = await this.#find(routed, findShards);
     const timeoutMs = Math.max(1, Math.floor(untilMs - sinceMs));
     const call = { keyspace: keyspace.name, historyId: String(keyspace.id), caller: 'local', timeoutMs } as const;
-    const run = async (slot: number, request: unknown) => this.execute(operation, request, { ...call, slot });
+    const run = async (slot: number, request: unknown) =>
+      this.execute(operation, request, { ...call, slot }, routed.owner);
     const slots = rows.map((row) => row.slots);
     const shards = { clock, keyspaceId: keyspace.id, slots, watchTotals: this.#watchTotals, run };
     return operation.merge(shards, decode(routed.encoded), original);
@@ -152,7 +161,13 @@ export class Router {
     }
   }
 
-  #prepare(operation: AnyOperation, request: unknown, call: Omit<Call, 'caller'>, isResumed = false): Routed {
+  #prepare(
+    operation: AnyOperation,
+    request: unknown,
+    call: Omit<Call, 'caller'>,
+    owner: Owner | undefined,
+    isResumed = false,
+  ): Routed {
     const timeoutMs = checkTimeout(call.timeoutMs) ?? this.#deps.requestTimeoutMs;
     const sinceMs = this.#deps.clock.nowMs();
     const order = isWrite(operation) ? call.order : undefined;
@@ -164,6 +179,7 @@ export class Router {
       untilMs: sinceMs + timeoutMs,
       operation,
       encoded: this.#encode(request),
+      owner,
       budget: budgetOf(operation, request),
       sinceMs,
       order,
@@ -190,8 +206,8 @@ export class Router {
   async #run(routed: Routed, original?: unknown): Promise<unknown> {
     const { endReason, metrics, registry } = this.#deps;
     routed.found = findShard(registry.local().placement, routed);
-    const owner = routed.found?.row.id ?? routed.keyspace;
-    this.#admit(owner, routed);
+    const account = routed.found?.row.id ?? routed.keyspace;
+    this.#admit(account, routed);
     let request = original;
     let isSealed = false;
     try {
@@ -229,24 +245,30 @@ export class Router {
     } catch (error) {
       throw this.#withLeader(inShard(error, routed), routed);
     } finally {
-      this.#count(owner, -bytesOf(routed));
+      this.#count(account, -bytesOf(routed));
       if (routed.write !== undefined && routed.write.at !== 'unknown') routed.write.at = 'none';
     }
   }
 
   #attempt(routed: Routed, shard: number, route: Route, original: unknown): Promise<unknown> {
     const { clock, metrics, replicas } = this.#deps;
-    const { operation, encoded, budget, nodeId, sinceMs, untilMs } = routed;
+    const { operation, encoded, owner, budget, nodeId, sinceMs, untilMs } = routed;
     if (nodeId === undefined) throw new ReplicaFailure('unavailable', 'no node with a replica is connected', false);
     const nowMs = clock.nowMs();
     const attemptMs = isWrite(operation) ? untilMs - nowMs : Math.max(READ_ATTEMPT_MS, nowMs - sinceMs);
     const timeoutMs = Math.max(1, Math.min(attemptMs, untilMs - nowMs));
     if (nodeId === replicas.nodeId)
-      return replicas.run(shard, operation, original ?? withBudget(operation, decode(encoded), budget), timeoutMs);
+      return replicas.run(
+        shard,
+        operation,
+        original ?? withBudget(operation, decode(encoded), budget),
+        timeoutMs,
+        owner,
+      );
     metrics.forwardedRequests += 1;
     const result = this.#holders
       .clientOf(nodeId)
-      .call({ shard, operation, request: encoded, timeoutMs, untilMs, route });
+      .call({ shard, operation, request: encoded, owner, timeoutMs, untilMs, route });
     return budget === undefined ? result : result.then((found) => charged(budget, found as GetResult));
   }
 
@@ -255,7 +277,8 @@ export class Router {
     const { keyspace, operation, nodeId, slot } = routed;
     const keyspaceId = routed.found?.keyspaceId ?? 0;
     const call = { keyspace, historyId: String(keyspaceId), timeoutMs: undefined, slot };
-    const open = (rest: unknown) => this.#run(this.#prepare(operation, rest, call, true)) as Promise<Source>;
+    const open = (rest: unknown) =>
+      this.#run(this.#prepare(operation, rest, call, routed.owner, true)) as Promise<Source>;
     const errorOf = ({ message }: ReplicaFailure): KvorumError => {
       const problem = `the stream of keyspace ${JSON.stringify(keyspace)} broke off (node ${nodeId}: ${message})`;
       return new KvorumError('UNAVAILABLE', `${problem}; try again`, { leader: undefined });
@@ -275,17 +298,17 @@ export class Router {
   }
 
   /** Counts a request as running, or refuses it. */
-  #admit(owner: number | string, routed: Routed): void {
-    if (this.#count(owner, bytesOf(routed)) <= ROUTED_BYTES_MAX - this.#bytes) return;
-    this.#count(owner, -bytesOf(routed));
+  #admit(account: number | string, routed: Routed): void {
+    if (this.#count(account, bytesOf(routed)) <= ROUTED_BYTES_MAX - this.#bytes) return;
+    this.#count(account, -bytesOf(routed));
     throw failureError(definite('overloaded'), routed.isWrite);
   }
 
-  /** Returns the bytes of the owner's running requests. */
-  #count(owner: number | string, bytes: number): number {
-    const sum = (this.#bytesByOwner.get(owner) ?? 0) + bytes;
-    if (sum === 0) this.#bytesByOwner.delete(owner);
-    else this.#bytesByOwner.set(owner, sum);
+  /** Returns the bytes of the account's running requests. */
+  #count(account: number | string, bytes: number): number {
+    const sum = (this.#bytesByAccount.get(account) ?? 0) + bytes;
+    if (sum === 0) this.#bytesByAccount.delete(account);
+    else this.#bytesByAccount.set(account, sum);
     this.#bytes += bytes;
     return sum;
   }

@@ -1,18 +1,20 @@
 /** Connects the two ends of forwarding to the node's replicas, registry and transport. */
-import { ForwardHost } from '../forwarding/forward-host.js';
+import { ForwardHost, type ForwardHostDeps } from '../forwarding/forward-host.js';
 import { LocalReplicas } from '../forwarding/local-replicas.js';
 import { Router } from '../forwarding/router.js';
 import type { RegistryStore } from '../membership/registry/registry-store.js';
+import type { Guard } from '../service/guard.js';
 import type { Keyspaces } from './keyspace.js';
 import type { NodeParts } from './node-parts.js';
 
 export interface ForwardingDeps extends Pick<NodeParts, 'data' | 'env' | 'loop' | 'metrics' | 'options' | 'ports'> {
   readonly keyspaces: Pick<Keyspaces, 'ofShard'>;
   readonly registry: RegistryStore;
+  readonly guard: Guard;
 }
 
 export function createForwarding(deps: ForwardingDeps): { readonly router: Router; readonly forwardHost: ForwardHost } {
-  const { data, env, keyspaces, loop, options, ports, registry } = deps;
+  const { data, env, guard, keyspaces, loop, options, ports, registry } = deps;
   const { clock, log } = env;
   const metrics = deps.metrics.forwarding;
   const replicas = new LocalReplicas(data.nodeId, (shard) => keyspaces.ofShard(shard));
@@ -26,5 +28,7 @@ export function createForwarding(deps: ForwardingDeps): { readonly router: Route
     endReason: () => loop.endReason,
   });
   const slotsOf = (shard: number) => registry.local().placement.shards.get(shard)?.slots;
-  return { router, forwardHost: new ForwardHost({ clock, log, replicas, metrics, slotsOf }) };
+  const ownerIn: ForwardHostDeps['ownerIn'] = (shard, caller) =>
+    guard.forwardedOwner(caller, registry.local().placement.shards.get(shard)?.keyspace);
+  return { router, forwardHost: new ForwardHost({ clock, log, replicas, metrics, slotsOf, ownerIn }) };
 }

@@ -10,6 +10,7 @@ import { createProcessProbe } from '../env/process-probe.js';
 import type { ForwardHost } from '../forwarding/forward-host.js';
 import type { RightsStore } from '../rights/rights-store.js';
 import { createExecute, DEFAULT_KEYSPACE, type Execute } from '../service/execute.js';
+import { Guard } from '../service/guard.js';
 import { ShardLoop } from '../shard/shard-loop.js';
 import { type Budget, createBudget } from './budget.js';
 import { clusterParts } from './cluster.js';
@@ -34,6 +35,7 @@ export interface RunningNode extends NodeParts {
   /** Status, health and calls between nodes name no keyspace: they mean this one. */
   readonly defaultKeyspace: Keyspace;
   readonly info: RunningNodeInfo;
+  readonly guard: Guard;
   readonly execute: Execute;
   readonly forwardHost: ForwardHost;
   readonly backups: BackupService;
@@ -84,9 +86,10 @@ export function createNode(opened: Omit<NodeParts, 'loop' | 'ports' | 'probe'>):
   const ofPlaced = { placed: () => cluster.keyspaces.known(), catchUp: replicas.catchUp };
   const info: RunningNodeInfo = new RunningNodeInfo({ ...parts, ...ofPlaced, membership, keyspaces, defaultKeyspace });
   const tracer = options.tracing ? new CallTracer(version) : undefined;
-  const { router, forwardHost } = createForwarding({ ...parts, keyspaces, registry });
+  const guard = new Guard({ rights, clock: env.clock, requestTimeoutMs: options.requestTimeoutMs });
+  const { router, forwardHost } = createForwarding({ ...parts, keyspaces, registry, guard });
   const findService = (name: string) => (name === DEFAULT_KEYSPACE ? defaultKeyspace.service : undefined);
-  const execute = createExecute({ findService, route: router.execute, tracer });
+  const execute = createExecute({ findService, route: router.execute, guard, tracer });
   const { nodeId, clusterId } = opened.data;
   const requireLevel = () => requireKeyspaceLevel(forCluster);
   const forBackups = { env, execute, nodeLog, replicas, nodeId, clusterId, peers, registry, requireLevel };
@@ -100,6 +103,7 @@ export function createNode(opened: Omit<NodeParts, 'loop' | 'ports' | 'probe'>):
     replicas,
     defaultKeyspace,
     info,
+    guard,
     execute,
     backups,
     forwardHost,

@@ -166,22 +166,22 @@ function throwStartError(error: unknown): never {
 }
 
 async function openOpsPort(node: RunningNode): Promise<void> {
-  const { cluster, execute, info, metrics, options, ports } = node;
+  const { backups, cluster, execute, guard, info, metrics, options, ports } = node;
   const { clock, log } = node.env;
   if (options.opsAddress === undefined) return;
-  const services = { execute, backups: node.backups, info, cluster, clock, log, metrics: metrics.http };
+  const services = { execute, guard, backups, info, cluster, clock, log, metrics: metrics.http };
   const { drainTimeoutMs } = options;
   ports.opsPort = new OpsPort(services, options.opsAddress, { drainTimeoutMs, hostNames: hostNamesOf(options) });
   log.info('port for probes and metrics opened (opsAddress)', { address: formatAddress(await ports.opsPort.start()) });
 }
 
 async function openClientPort(node: RunningNode): Promise<void> {
-  const { cluster, execute, info, metrics, ports, security, tracer } = node;
+  const { backups, cluster, execute, guard, info, metrics, ports, security, tracer } = node;
   const { clock, log } = node.env;
   const { clientAddress, demoRoutes, drainTimeoutMs, maxConnections } = node.options;
   if (clientAddress === undefined) return;
   const { runner = podRunner(node) } = node.deps;
-  const services = { execute, backups: node.backups, info, cluster, runner, clock, log, metrics, tracer };
+  const services = { execute, guard, backups, info, cluster, runner, clock, log, metrics, tracer };
   ports.clientPort = new ClientPort(
     { ...services, certificates: security.client },
     {

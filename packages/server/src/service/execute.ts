@@ -5,6 +5,7 @@
 import type { KvorumError } from '@kvorum/protocol';
 import type { Caller } from '../rights/caller.js';
 import type { WriteOrder } from './batch.js';
+import type { Guard, Start } from './guard.js';
 import type { Operation } from './operation.js';
 import { keyspaceNotFound } from './public-errors.js';
 import { checkTimeout } from './request-checks.js';
@@ -42,7 +43,9 @@ export interface ExecuteDeps {
   /** The service of `default`; undefined for other names. */
   readonly findService: (keyspace: string) => ShardKvService | undefined;
   /** Checks and runs requests to other keyspaces, here or on another node. It may throw. Default: there are none. */
-  readonly route?: Execute | undefined;
+  readonly route?: Start | undefined;
+  /** Decides who may send a request. Default: everybody. */
+  readonly guard?: Guard | undefined;
   /** Why the node serves no request yet; undefined if it does. */
   readonly refusal?: (() => KvorumError | undefined) | undefined;
   /** Runs work in a span. Default: no tracing. */
@@ -50,19 +53,23 @@ export interface ExecuteDeps {
 }
 
 /** One per node. Every put and get runs through it, so it adds no promise, and without a tracer no closure. */
-export function createExecute({ findService, route, refusal, tracer }: ExecuteDeps): Execute {
+export function createExecute({ findService, route, guard, refusal, tracer }: ExecuteDeps): Execute {
+  const start: Start = (operation, request, call, owner) => {
+    const { keyspace, timeoutMs } = call;
+    const service = findService(keyspace === '' ? DEFAULT_KEYSPACE : keyspace);
+    if (service === undefined) {
+      if (route === undefined) throw keyspaceNotFound(keyspace, operation.access !== 'read');
+      return route(operation, request, call, owner);
+    }
+    if (owner === undefined) operation.check?.(request);
+    return operation.run(service, request, checkTimeout(timeoutMs), owner);
+  };
   const execute: Execute = (operation, request, call) => {
     try {
-      const { keyspace, timeoutMs } = call;
       const refused = refusal?.();
       if (refused !== undefined) throw refused;
-      const service = findService(keyspace === '' ? DEFAULT_KEYSPACE : keyspace);
-      if (service === undefined) {
-        if (route === undefined) throw keyspaceNotFound(keyspace, operation.access !== 'read');
-        return route(operation, request, call);
-      }
-      operation.check?.(request);
-      return operation.run(service, request, checkTimeout(timeoutMs));
+      if (guard === undefined) return start(operation, request, call, undefined);
+      return guard.run(operation, request, call, start);
     } catch (error) {
       return Promise.reject(error instanceof Error ? error : new Error(String(error)));
     }

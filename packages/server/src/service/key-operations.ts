@@ -17,7 +17,7 @@ import {
   checkWriteOptions,
 } from './request-checks.js';
 import { type ShardKvService, stampOf } from './shard-kv-service.js';
-import { copyRow } from './shard-reader.js';
+import { copyRow, isLinearizable } from './shard-reader.js';
 
 export interface KeyRequest<Options> {
   readonly key: Uint8Array;
@@ -36,6 +36,8 @@ export const keyOperations = {
   get: defineOperation<KeyRequest<Kv.GetOptions>, Kv.GetResult>({
     name: 'get',
     access: 'read',
+    needs: 'keys',
+    acceptsOldData: ({ options }) => !isLinearizable(options),
     ranges: ({ key }) => [touched('read', key)],
     check({ key, options }) {
       checkKey(key);
@@ -47,6 +49,8 @@ export const keyOperations = {
   put: defineOperation<PutRequest, Kv.PutResult>({
     name: 'put',
     access: 'write',
+    needs: 'keys',
+    forWriter: (result, { key }, mayRead) => (mayRead(key) ? result : result.then(withoutHistory)),
     ranges: conditionalRanges,
     leases: ({ options: { lease } }) => (lease === undefined ? [] : [lease]),
     check({ key, value, options }) {
@@ -64,6 +68,7 @@ export const keyOperations = {
   delete: defineOperation<KeyRequest<Kv.WriteOptions>, Kv.DeleteResult>({
     name: 'delete',
     access: 'write',
+    needs: 'keys',
     ranges: conditionalRanges,
     check({ key, options }) {
       checkKey(key);
@@ -82,6 +87,7 @@ export const keyOperations = {
   increment: defineOperation<KeyRequest<Kv.IncrementOptions>, Kv.IncrementResult>({
     name: 'increment',
     access: 'write',
+    needs: 'keys',
     ranges: ({ key }) => [touched('read', key), touched('write', key)],
     check({ key, options }) {
       checkKey(key);
@@ -98,7 +104,9 @@ export const keyOperations = {
   expire: defineOperation<ExpireRequest, { readonly existed: boolean; readonly revision: number }>({
     name: 'expire',
     access: 'write',
-    ranges: ({ key }) => [touched('write', key)],
+    needs: 'keys',
+    // The answer says whether the key exists, and whether it has a lease.
+    ranges: ({ key }) => [touched('read', key), touched('write', key)],
     check({ key, ttlMs, options }) {
       checkKey(key);
       if (ttlMs !== 'never') checkTtl(ttlMs, TTL_MS_MAX);
@@ -117,6 +125,11 @@ export const keyOperations = {
     },
   }),
 };
+
+/** A put's result for a caller who may not read the key. As in etcd, a delete still says how many keys it removed. */
+export function withoutHistory<Result extends Omit<Kv.PutResult, 'revision'>>(result: Result): Result {
+  return { ...result, createRevision: 0, version: 0 };
+}
 
 /** A condition reveals the key's revision, so it counts as a read. */
 function conditionalRanges({ key, options }: KeyRequest<Kv.WriteOptions>): readonly TouchedRange[] {

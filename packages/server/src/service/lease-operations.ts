@@ -37,6 +37,7 @@ export const leaseOperations = {
   grantLease: defineOperation<{ readonly ttlMs: number; readonly id: bigint } & Untimed<SlotOptions>, LeaseInfo>({
     name: 'grantLease',
     access: 'write',
+    needs: 'user',
     ranges: () => [],
     leases: leaseOf,
     slotKey: ({ key }) => key,
@@ -54,6 +55,7 @@ export const leaseOperations = {
   keepLease: defineOperation<{ readonly id: bigint }, LeaseInfo>({
     name: 'keepLease',
     access: 'write',
+    needs: 'user',
     ranges: () => [],
     leases: leaseOf,
     check: ({ id }) => checkLease(id, 1n),
@@ -68,6 +70,7 @@ export const leaseOperations = {
   revokeLease: defineOperation<{ readonly id: bigint }, DeleteResult>({
     name: 'revokeLease',
     access: 'write',
+    needs: 'user',
     ranges: () => [],
     leases: leaseOf,
     check: ({ id }) => checkLease(id, 1n),
@@ -81,6 +84,7 @@ export const leaseOperations = {
   listLeases: defineOperation<LeaseListOptions, AsyncIterable<LeasePage>>({
     name: 'listLeases',
     access: 'read',
+    needs: 'user',
     streaming: leasesStreaming,
     ranges: () => [],
     merge: (shards, request) => Promise.resolve(mergedLeases(shards, request)),
@@ -95,6 +99,7 @@ export const leaseOperations = {
   listLeaseKeys: defineOperation<{ readonly id: bigint; readonly start?: Uint8Array | undefined }, LeaseKeyListing>({
     name: 'listLeaseKeys',
     access: 'read',
+    needs: 'user',
     streaming: leaseKeysStreaming,
     ranges: () => [],
     leases: leaseOf,

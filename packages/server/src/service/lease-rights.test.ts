@@ -158,7 +158,7 @@ test('to end a lease needs write on its keys, and to list them read, also for it
 
 test('a key that is attached while a lease is being revoked is checked, too', async () => {
   const service = await executeOf(node)(
-    { name: 'service', access: 'read', ranges: () => [], run: (found) => Promise.resolve(found) },
+    { name: 'service', access: 'read', needs: 'user', ranges: () => [], run: (found) => Promise.resolve(found) },
     {},
     { keyspace: '', caller: 'local', timeoutMs: undefined },
   );

@@ -45,6 +45,8 @@ export const listOperations = {
   list: defineOperation<ListRequest, Listing>({
     name: 'list',
     access: 'read',
+    needs: 'keys',
+    acceptsOldData: (options) => !isLinearizable(options),
     ranges: (options) => [{ access: 'read', ...rangeOf(options) }],
     check: checkListRequest,
     streaming: listStreaming,
@@ -68,6 +70,8 @@ export const listOperations = {
   count: defineOperation<CountRequest, { readonly count: number; readonly revision: number }>({
     name: 'count',
     access: 'read',
+    needs: 'keys',
+    acceptsOldData: (options) => !isLinearizable(options),
     ranges: (options) => [{ access: 'read', ...rangeOf(options) }],
     check: checkCountRequest,
     merge: mergedCount,

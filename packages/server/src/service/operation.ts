@@ -11,6 +11,15 @@ export interface Operation<Request, Result> {
   /** The same as its key in the table. */
   readonly name: string;
   readonly access: 'read' | 'write' | 'admin';
+  /**
+   * What the caller needs. `keys`: the grants for all its `ranges`. `user`: any user, with a grant in the keyspace unless
+   * that is `default`; `run` gets the owner. Otherwise an ability.
+   */
+  readonly needs: 'keys' | 'user' | 'backup' | 'operate';
+  /** Whether it also runs on a node that may not know the newest rights. Default: it waits. */
+  readonly acceptsOldData?: (request: Request) => boolean;
+  /** Takes out of the result what it says about keys that the caller may only write. Called right after `run`. */
+  forWriter?(result: Promise<Result>, request: Request, mayRead: (key: Uint8Array) => boolean): Promise<Result>;
   /** Whether a traced call gets the span `kvorum.NAME` for it. Default: yes, unless it is a read. */
   readonly hasSpan?: boolean;
   /** Throws if the request is invalid. */

@@ -55,7 +55,7 @@ const examples = [
   example(operations.delete, { key, options: { ifAbsent: false } }, 'write k..k\0'),
   example(operations.delete, { key, options: { ifModRevision: 1 } }, 'read k..k\0', 'write k..k\0'),
   example(operations.increment, { key, options: {} }, 'read k..k\0', 'write k..k\0'),
-  example(operations.expire, { key, ttlMs: 'never', options: {} }, 'write k..k\0'),
+  example(operations.expire, { key, ttlMs: 'never', options: {} }, 'read k..k\0', 'write k..k\0'),
   example(operations.txn, { txn, options: {} }, 'read a..a\0', 'write p..p\0', 'read c..d', 'write x..', 'read g..h'),
   example(operations.list, {}, 'read ..'),
   example(operations.list, { prefix: key, from: bytes('k1'), end: bytes('k5') }, 'read k1..k5'),

@@ -46,6 +46,8 @@ export const operations = {
   findKeyspace: defineOperation<Record<string, never>, KeyspaceView | undefined>({
     name: 'findKeyspace',
     access: 'read',
+    needs: 'user',
+    acceptsOldData: () => true,
     ranges: () => [],
     run: () => Promise.resolve(undefined),
   }),
@@ -53,6 +55,7 @@ export const operations = {
   watch: defineOperation<Untimed<WatchOptions>, Watch>({
     name: 'watch',
     access: 'read',
+    needs: 'keys',
     ranges({ key, prefix, range }) {
       if (key !== undefined) return [touched('read', key)];
       const { start, end } = range ?? rangeOf({ prefix });
@@ -72,6 +75,8 @@ export const operations = {
   backup: defineOperation<Untimed<BackupOptions>, Backup>({
     name: 'backup',
     access: 'admin',
+    needs: 'backup',
+    acceptsOldData: ({ consistency }) => consistency === 'serializable',
     hasSpan: false,
     streaming: backupStreaming,
     ranges: () => [{ access: 'read', start: EMPTY_BYTES, end: undefined }],
@@ -81,6 +86,7 @@ export const operations = {
   compact: defineOperation<CompactRequest, CompactResult>({
     name: 'compact',
     access: 'admin',
+    needs: 'operate',
     ranges: () => [{ access: 'write', start: EMPTY_BYTES, end: undefined }],
     check: ({ revision, cursor }) => (cursor === undefined ? checkRevision(revision, 'revision') : checkCursor(cursor)),
     merge: mergedCompaction,

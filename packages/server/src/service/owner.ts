@@ -4,6 +4,8 @@ import type { KeyRange } from '@kvorum/core/kv/read-types.js';
 
 /** A caller in one keyspace, while rights are on. */
 export interface Owner extends CommandCaller {
+  /** The keyspace that the grants are for, as grants name it; undefined if the request needs none. */
+  readonly keyspaceId?: number | undefined;
   /** The caller's range that has `key`; undefined if they lack the right. Not asked of root. */
   granted(access: 'read' | 'write', key: Uint8Array): KeyRange | undefined;
 }

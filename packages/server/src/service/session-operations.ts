@@ -24,6 +24,7 @@ export const sessionOperations = {
   openSession: defineOperation<Untimed<SlotOptions>, SessionInfo>({
     name: 'openSession',
     access: 'write',
+    needs: 'user',
     hasSpan: false,
     ranges: () => [],
     slotKey: ({ key }) => key,
@@ -42,6 +43,7 @@ export const sessionOperations = {
   keepSession: defineOperation<SessionRequest, void>({
     name: 'keepSession',
     access: 'write',
+    needs: 'user',
     hasSpan: false,
     ranges: () => [],
     slotKey: ({ key }) => key,
@@ -55,6 +57,7 @@ export const sessionOperations = {
   closeSession: defineOperation<SessionRequest, void>({
     name: 'closeSession',
     access: 'write',
+    needs: 'user',
     hasSpan: false,
     ranges: () => [],
     slotKey: ({ key }) => key,

@@ -35,9 +35,14 @@ export interface RoutedSource<Request, Head, Item> {
   readonly requestProgress: () => void;
 }
 
+/** Makes items fail when the caller's right to them is gone. A watch passes its `close`, so that it ends while idle. */
+export type Gate = <Item>(items: AsyncIterable<Item>, closeWatch?: () => void) => AsyncIterable<Item>;
+
 export interface Streaming<Request, Result, Head = unknown, Item = unknown> {
   /** The request without what cannot leave this node. Default: all of it. */
   portable?(request: Request): Request;
+  /** The same result, with its items behind the gate. */
+  guarded(result: Result, gate: Gate): Result;
   /** On the replica's node. */
   split(result: Result): Source<Head, Item>;
   /** On the caller's node. `request` is a copy; only `connection` may be used of the `original`. */
@@ -50,6 +55,7 @@ interface ListPage {
 }
 
 export const listStreaming: Streaming<ListRequest, Kv.Listing, number, ListPage> = {
+  guarded: (listing, gate) => ({ ...listing, pages: gate(listing.pages) }),
   split({ revision, pages, nextKey }) {
     const source = sourceOf(revision, pages);
     let hasBegun = false;
@@ -103,6 +109,7 @@ interface WatchPiece extends Kv.WatchBatch {
 
 export const watchStreaming: Streaming<Untimed<Kv.WatchOptions>, Kv.Watch, number, WatchPiece> = {
   portable: (options) => ({ ...options, connection: undefined }),
+  guarded: (watch, gate) => ({ ...watch, batches: gate(watch.batches, watch.close) }),
   split: ({ fromRevision, batches, close, requestProgress }) => ({
     ...sourceOf(fromRevision, piecesOf(batches), close),
     requestProgress,
@@ -150,11 +157,13 @@ export const backupStreaming: Streaming<
   Omit<Kv.Backup, 'chunks' | 'close'>,
   Uint8Array
 > = {
+  guarded: (backup, gate) => ({ ...backup, chunks: gate(backup.chunks) }),
   split: ({ chunks, close, ...head }) => sourceOf(head, chunks, close),
   join: (source) => ({ ...source.head, chunks: source.items(), close: source.close }),
 };
 
 export const leasesStreaming: Streaming<Kv.LeaseListOptions, AsyncIterable<Kv.LeasePage>, undefined, Kv.LeasePage> = {
+  guarded: (pages, gate) => gate(pages),
   split: (pages) => sourceOf(undefined, pages),
   async *join(source, request) {
     let { cursor, limit = 0 } = request;
@@ -173,6 +182,7 @@ export const leaseKeysStreaming: Streaming<
   Kv.LeaseInfo,
   readonly Uint8Array[]
 > = {
+  guarded: ({ lease, pages }, gate) => ({ lease, pages: gate(pages) }),
   split: ({ lease, pages }) => sourceOf(lease, pages),
   join(source, { id, start }) {
     // Most callers want only the lease, and never read or close the pages. So these get a stream of their own.

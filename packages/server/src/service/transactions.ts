@@ -6,7 +6,8 @@ import type { StateMachine } from '@kvorum/core/kv/state-machine.js';
 import { incrementsIn } from '@kvorum/core/kv/transaction.js';
 import { encodeTransaction } from '@kvorum/core/kv/transaction-codec.js';
 import { KvorumError } from '@kvorum/protocol';
-import type { Txn, TxnOperation, TxnOperationResult, TxnResult, WriteOptions } from './kv-service.js';
+import { withoutHistory } from './key-operations.js';
+import type { Txn, TxnBranchResult, TxnOperation, TxnOperationResult, TxnResult, WriteOptions } from './kv-service.js';
 import { defineOperation, touched, type TouchedRange } from './operation.js';
 import { outcomeError, transactionRefused, withoutAdvice } from './public-errors.js';
 import { checkTxn } from './request-checks.js';
@@ -20,6 +21,11 @@ const BYTES_MAX = 1024 * 1024;
 export const txn = defineOperation<{ readonly txn: Txn; readonly options: Pick<WriteOptions, 'session'> }, TxnResult>({
   name: 'txn',
   access: 'write',
+  needs: 'keys',
+  forWriter(running, { txn }, mayRead) {
+    const hide = hiderOf(txn, mayRead);
+    return running.then((result) => ({ ...result, results: hide(result) }));
+  },
   ranges: ({ txn }) => rangesOf(txn),
   leases: ({ txn }) => leasesOf(txn),
   // Without a key it does nothing, so it needs no session, and has no revision.
@@ -47,6 +53,21 @@ function rangesOf({ compares, success, failure }: Txn): TouchedRange[] {
     return touched(operation.kind === 'get' ? 'read' : 'write', operation.key, operation.rangeEnd);
   });
   return [...compares.map(({ key, rangeEnd }) => touched('read', key, rangeEnd)), ...ofOperations];
+}
+
+/** Asks about the keys at once, because their bytes are not valid when the result comes. */
+function hiderOf(txn: Txn, mayRead: (key: Uint8Array) => boolean): (branch: TxnBranchResult) => TxnOperationResult[] {
+  const hiderOfOne = (operation: TxnOperation): ((result: TxnOperationResult) => TxnOperationResult) => {
+    const inner = operation.kind === 'transaction' ? hiderOf(operation.transaction, mayRead) : undefined;
+    const isReadable = operation.kind === 'put' && mayRead(operation.key);
+    return (result) => {
+      if (result.kind === 'transaction' && inner !== undefined) return { ...result, results: inner(result) };
+      return result.kind === 'put' && !isReadable ? withoutHistory(result) : result;
+    };
+  };
+  const [success, failure] = [txn.success.map(hiderOfOne), txn.failure.map(hiderOfOne)];
+  return ({ succeeded, results }) =>
+    results.map((result, at) => (succeeded ? success : failure)[at]?.(result) ?? result);
 }
 
 function leasesOf({ success, failure }: Txn): bigint[] {

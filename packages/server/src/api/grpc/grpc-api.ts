@@ -98,7 +98,7 @@ export class GrpcApi {
       methodTable.map((row) => {
         const method = row.kind === 'builtIn' ? builtIn.get(row.path) : this.#calls.serve(row);
         assert(method !== undefined, `the gRPC package has no method ${row.path}`);
-        return [row.path, method];
+        return [row.path, row.kind === 'builtIn' ? this.#calls.guardBuiltIn(method, row.access) : method];
       }),
     );
   }

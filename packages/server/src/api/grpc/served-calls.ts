@@ -1,4 +1,5 @@
 /** Serves rows of the method table. Adds what all calls share: history id, deadline, errors, metrics and spans. */
+import { assert } from '@kvorum/core/base/assert.js';
 import {
   bidi,
   bytesCodec,
@@ -14,14 +15,17 @@ import { historyIdHeader, type Init, KvorumError, ProtoError } from '@kvorum/pro
 import type { BatchRequest } from '@kvorum/protocol/kvorum/v1/batch.js';
 import type { Clock, Log } from '../../env/env.js';
 import { type GrpcMethodMetrics, type GrpcMetrics, grpcMethodMetrics } from '../../env/node-metrics.js';
-import type { Caller, Credentials, Identify } from '../../rights/caller.js';
+import type { Caller, Identify } from '../../rights/caller.js';
+import type { Access } from '../../service/access.js';
 import { WriteOrder } from '../../service/batch.js';
 import { type Execute, isDefaultKeyspace } from '../../service/execute.js';
+import type { Guard } from '../../service/guard.js';
 import { checkHistoryId } from '../../service/history-id.js';
 import type { Operation } from '../../service/operation.js';
 import { REQUEST_TIMEOUT_MS_MAX } from '../../service/request-checks.js';
 import type { CallSpan, CallTracer } from '../tracing/call-tracer.js';
 import { endSpan, startSpan } from '../tracing/traced-methods.js';
+import { kvStatus } from './kv-errors.js';
 import type { MethodCall, MethodRow, ServedInfo } from './method-row.js';
 
 export interface ServedCallsDeps {
@@ -32,6 +36,8 @@ export interface ServedCallsDeps {
   readonly metrics: GrpcMetrics;
   /** Undefined: every remote caller is anonymous. */
   readonly identify?: Identify | undefined;
+  /** Undefined: everybody may call every method. */
+  readonly guard?: Guard | undefined;
   /** Undefined: no tracing. */
   readonly tracer?: CallTracer | undefined;
 }
@@ -66,6 +72,21 @@ export class ServedCalls {
           return call.stream(row.answer, messages);
         });
     }
+  }
+
+  /** A method of the gRPC package, for callers with this access. Those that are not open take and return streams. */
+  guardBuiltIn(method: Method, access: Access): Method {
+    if (access === 'open') return method;
+    assert(method.kind === 'bidi', 'only reflection needs a user');
+    const { deps } = this;
+    return bidi(method.request, method.response, async function* (requests, server) {
+      try {
+        await deps.guard?.admit(await callerOf(deps, server, access), access, false);
+      } catch (cause) {
+        throw kvStatus(publicError(cause, deps.log), deps.info);
+      }
+      yield* method.handle(requests, server);
+    });
   }
 
   /** Ends the streams that would not end by themselves, also those that open later. */
@@ -193,20 +214,29 @@ class ServedCall implements MethodCall {
     return answer(copy, this);
   }
 
-  /** Finds the caller. Returns a promise only if it has to wait. */
+  /** Finds the caller, and throws or rejects unless they may call the method. Returns a promise only if it has to wait. */
   #begin(request: unknown): Promise<void> | undefined {
     const { deps, origin } = this.#calls;
-    const caller = origin === 'local' ? origin : (deps.identify?.(credentialsOf(this.server)) ?? 'anonymous');
-    if (caller instanceof Promise) return caller.then((known) => this.#admit(known, request));
-    this.#admit(caller, request);
+    const caller = origin === 'local' ? origin : callerOf(deps, this.server, this.#row.access);
+    const keyspace = keyspaceOf(request);
+    return caller instanceof Promise
+      ? caller.then((known) => this.#admit(known, keyspace))
+      : this.#admit(caller, keyspace);
+  }
+
+  #admit(caller: Caller, keyspace: string): Promise<void> | undefined {
+    const { access } = this.#row;
+    this.caller = caller;
+    const waiting = this.#calls.deps.guard?.admit(caller, access, access === 'operate' || access === 'root');
+    if (waiting !== undefined) return waiting.then(() => this.#readHistoryId(keyspace));
+    this.#readHistoryId(keyspace);
     return undefined;
   }
 
   /** Another history of `default` refuses the whole call, before anything of it runs. */
-  #admit(caller: Caller, request: unknown): void {
-    this.caller = caller;
+  #readHistoryId(keyspace: string): void {
     this.#historyId = this.server.metadata.get(historyIdHeader);
-    if (this.#historyId !== undefined) this.#checkHistory(keyspaceOf(request));
+    if (this.#historyId !== undefined) this.#checkHistory(keyspace);
   }
 
   /** The router checks the ids of other keyspaces. */
@@ -243,8 +273,12 @@ class ServedCall implements MethodCall {
   }
 }
 
-function credentialsOf({ metadata, connection, peer }: ServerCall): Credentials {
-  return { authorization: metadata.get('token') ?? metadata.get('authorization'), cookie: undefined, connection, peer };
+/** Open methods do not look at credentials, so that an old token does not keep a client from signing in. */
+function callerOf({ identify }: ServedCallsDeps, server: ServerCall, access: Access): Caller | Promise<Caller> {
+  if (identify === undefined || access === 'open') return 'anonymous';
+  const { metadata, connection, peer } = server;
+  const authorization = metadata.get('token') ?? metadata.get('authorization');
+  return identify({ authorization, cookie: undefined, connection, peer });
 }
 
 /** Empty if the request names none. A batch has that of its first operation. */

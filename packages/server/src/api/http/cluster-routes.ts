@@ -159,7 +159,7 @@ function processChange(action: RunAction): Route {
       );
     return { nodeId };
   });
-  return guarded(requireActionHeader, route);
+  return { ...guarded(requireActionHeader, route), acceptsOldRights: action === 'start' };
 }
 
 /** Throws synchronously if the runner does not support the action. */

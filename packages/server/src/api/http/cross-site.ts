@@ -44,13 +44,20 @@ export function hostNamesOf(options: OwnHosts): HostNames {
 
 /**
  * Throws if a browser uses a host name that may not be this node's, or posts from a page of another site. Reads are
- * checked only if `browserHosts` is set, because pages may read through a proxy whose name the node does not know.
+ * checked only if `browserHosts` is set or rights are on, because pages may read through a proxy whose name the node
+ * does not know.
  */
-export function refuseForeignHost({ method, headers }: Head, isWrite: boolean, { own, trusted }: HostNames): void {
-  if ((!isWrite && trusted.length === 0) || !isBrowser(headers)) return;
+export function refuseForeignHost(
+  { method, headers }: Head,
+  isWrite: boolean,
+  names: HostNames,
+  areRightsOn = false,
+): void {
+  const { trusted } = names;
+  if ((!isWrite && !areRightsOn && trusted.length === 0) || !isBrowser(headers)) return;
   const { host = '', origin } = headers;
   const name = hostOf(host);
-  if (!isAddress(name) && !/(^|\.)localhost$/.test(name) && !own.includes(name) && !trusted.includes(name)) {
+  if (!isOwn(name, names)) {
     const shown = JSON.stringify(name.slice(0, 253));
     const message = `browsers are not allowed to ${isWrite ? 'change' : 'read'} anything through the host name ${shown}; if the name is yours, add it to the option browserHosts`;
     const allowed = 'an IP address, localhost, the host of advertiseClientAddress, and names in browserHosts';
@@ -68,8 +75,17 @@ export function refuseForeignHost({ method, headers }: Head, isWrite: boolean, {
   );
 }
 
+/** Whether the request may be from a page of another site that reads the answer. */
+export function isForeignPage({ headers }: Pick<Head, 'headers'>, names: HostNames): boolean {
+  return isBrowser(headers) && !isOwn(hostOf(headers.host ?? ''), names);
+}
+
+function isOwn(name: string, { own, trusted }: HostNames): boolean {
+  return isAddress(name) || /(^|\.)localhost$/.test(name) || own.includes(name) || trusted.includes(name);
+}
+
 /** PowerShell sends a browser's User-Agent, but does not run web pages. */
-function isBrowser(headers: Head['headers']): boolean {
+export function isBrowser(headers: Head['headers']): boolean {
   const program = headers['user-agent'] ?? '';
   const isPage = program.startsWith('Mozilla/') && !program.includes('PowerShell/');
   return headers.origin !== undefined || headers['sec-fetch-site'] !== undefined || isPage;

@@ -11,7 +11,7 @@ import { type HttpMetrics, httpRouteMetrics } from '../../env/node-metrics.js';
 import type { Caller } from '../../rights/caller.js';
 import type { Execute } from '../../service/execute.js';
 import type { Operation } from '../../service/operation.js';
-import { refuseCrossSite } from './cross-site.js';
+import { isBrowser, refuseCrossSite } from './cross-site.js';
 import { LINGER_BYTES_MAX, LINGER_MS } from './limits.js';
 
 /** A request as routes use it: from `node:http`, or a stream of HTTP/2. */
@@ -51,6 +51,10 @@ export interface ExchangeContext {
 export type HeaderList = string[];
 
 const JSON_TYPE = 'application/json';
+
+/** With `Basic`, a browser would open its own dialog, and then send the password for pages of any site. */
+const BEARER = 'Bearer realm="kvorum"';
+const BASIC_OR_BEARER = `Basic realm="kvorum", charset="UTF-8", ${BEARER}`;
 
 /** With a name after it, this selects the keyspace of a data route. */
 export const KEYSPACE_PREFIX = '/ks/';
@@ -135,6 +139,7 @@ export class Exchange {
     if (this.isGone) return;
     const isUnread = hasUnreadBody(this.request);
     this.#status = status;
+    if (status === 401) headers.push('WWW-Authenticate', isBrowser(this.request.headers) ? BEARER : BASIC_OR_BEARER);
     headers.push('Content-Length', String(typeof body === 'string' ? Buffer.byteLength(body) : body.length));
     if (isUnread || this.#context.isDraining) headers.push('Connection', 'close');
     this.response.writeHead(status, headers);

@@ -44,20 +44,20 @@ export function createRequestHandler(deps: RouteDeps, options: CompleteHttpOptio
 
 function dispatch(exchange: Exchange, deps: RouteDeps, options: CompleteHttpOptions): void {
   const { request } = exchange;
-  const { method, headers } = request;
+  const { method } = request;
   checkHead(request);
   const { route, isServed } = findRoute(exchange);
   const isWriteMethod = method !== 'GET' && method !== 'HEAD';
   // Checked here, not in `Exchange.beginWrite`, so that every possible write to a foreign host name gets the same
   // error, even if its route or method is unknown.
   const mayWrite = isWriteMethod || (route?.group === 'demo' && route.access === 'write');
-  // Ops routes are exempt: some monitoring services send a browser's User-Agent, and these routes expose no keys.
-  if (route?.group !== 'ops') refuseForeignHost(request, mayWrite, options.hostNames);
-  if (mayWrite) checkContentHeaders(headers);
-  if (route?.conditions !== 'supported') refuseConditions(headers, mayWrite, route?.conditions);
-  // The router checks the ids of other keyspaces.
-  if (isDefaultKeyspace(exchange.keyspace ?? '')) checkHistoryId(deps.info, headers[historyIdHeader]?.toString());
-  if (route === undefined || !isOnPort(route, method, options)) {
+  const isGuarded = deps.guard?.isOn === true;
+  // Some monitoring services send a browser's User-Agent. So probes are exempt, and so are metrics while rights are off.
+  if (route?.group !== 'ops' || (isGuarded && route.access !== 'open'))
+    refuseForeignHost(request, mayWrite, options.hostNames, isGuarded);
+  const isFound = route !== undefined && isOnPort(route, method, options);
+  if (!isGuarded && !(isFound && isServed)) checkHeaders(exchange, route, deps, mayWrite);
+  if (!isFound) {
     refusePath(exchange, options.opsOnly);
     return;
   }
@@ -69,17 +69,42 @@ function dispatch(exchange: Exchange, deps: RouteDeps, options: CompleteHttpOpti
   }
   exchange.metricName = metricNameOf(route);
   if (isWriteMethod) exchange.beginWrite();
-  const caller = deps.identify?.(credentialsOf(request)) ?? 'anonymous';
+  const waiting = options.opsOnly ? undefined : admit(exchange, route, deps);
   const served =
-    caller instanceof Promise
-      ? caller.then((known) => serveAs(known, exchange, route, deps))
-      : serveAs(caller, exchange, route, deps);
+    waiting === undefined
+      ? serveRoute(exchange, route, deps, mayWrite)
+      : waiting.then(() => serveRoute(exchange, route, deps, mayWrite));
   if (served !== undefined) served.catch((error: unknown) => exchange.fail(error));
 }
 
-function serveAs(caller: Caller, exchange: Exchange, route: Route, deps: RouteDeps): Served {
+/** Finds the caller, and throws or rejects unless they may use the route. Returns a promise only if it has to wait. */
+function admit(exchange: Exchange, route: Route, deps: RouteDeps): Promise<void> | undefined {
+  if (route.access === 'open' && route.identifies !== true) return undefined;
+  const caller = deps.identify?.(credentialsOf(exchange.request)) ?? 'anonymous';
+  if (caller instanceof Promise) return caller.then((known) => admitAs(known, exchange, route, deps));
+  return admitAs(caller, exchange, route, deps);
+}
+
+function admitAs(caller: Caller, exchange: Exchange, route: Route, { guard }: RouteDeps): Promise<void> | undefined {
   exchange.caller = caller;
+  // Writes of keys wait in `execute`, for their own time limit.
+  const isChange = exchange.isWrite && route.access !== 'write' && route.acceptsOldRights !== true;
+  return guard?.admit(caller, route.access, isChange);
+}
+
+function serveRoute(exchange: Exchange, route: Route, deps: RouteDeps, mayWrite: boolean): Served {
+  // A handler would wait for the end of a response that has ended already.
+  if (exchange.isGone) return undefined;
+  checkHeaders(exchange, route, deps, mayWrite);
   return route.serve(exchange, deps);
+}
+
+function checkHeaders(exchange: Exchange, route: Route | undefined, { info }: RouteDeps, mayWrite: boolean): void {
+  const { headers } = exchange.request;
+  if (mayWrite) checkContentHeaders(headers);
+  if (route?.conditions !== 'supported') refuseConditions(headers, mayWrite, route?.conditions);
+  // The router checks the ids of other keyspaces.
+  if (isDefaultKeyspace(exchange.keyspace ?? '')) checkHistoryId(info, headers[historyIdHeader]?.toString());
 }
 
 function credentialsOf({ headers, socket }: HttpRequest): Credentials {

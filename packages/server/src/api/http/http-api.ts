@@ -22,7 +22,7 @@ import { HttpWatches } from './watch-streams.js';
 /** Interval of checks for running requests while draining, in milliseconds. */
 const DRAIN_LOOK_MS = 5;
 
-export type HttpApiDeps = Omit<RouteDeps, 'isDraining' | 'watches' | 'live' | 'ready'>;
+export type HttpApiDeps = Omit<RouteDeps, 'isDraining' | 'isOpsPort' | 'hostNames' | 'watches' | 'live' | 'ready'>;
 
 export class HttpApi {
   readonly #deps: RouteDeps;
@@ -38,8 +38,10 @@ export class HttpApi {
     this.#deps = {
       ...deps,
       isDraining: false,
+      isOpsPort: options.opsOnly,
+      hostNames: options.hostNames,
       watches: new HttpWatches(deps, options),
-      live: new LiveStreams(deps),
+      live: new LiveStreams(options.opsOnly ? { ...deps, guard: undefined } : deps),
       ready: new ReadyCheck(deps, options),
     };
     this.#options = options;

@@ -36,10 +36,13 @@ export const keyspaceRoutes: readonly Route[] = [
     if (replicas === undefined) throw invalid('replicas', 'missing query parameter replicas', 'a number of replicas');
     return keyspaces.alter(name, { replicas });
   }),
-  named(['DELETE'], { timeout: parseTimeout }, async (keyspaces, name, { timeout }) => {
-    await keyspaces.drop(name, { timeoutMs: timeout });
-    return { name };
-  }),
+  {
+    ...named(['DELETE'], { timeout: parseTimeout }, async (keyspaces, name, { timeout }) => {
+      await keyspaces.drop(name, { timeoutMs: timeout });
+      return { name };
+    }),
+    access: 'root',
+  },
   read('rebalance', {}, ({ cluster }) => cluster.keyspaces.rebalance()),
   // PUT too, like the other changes under `/cluster`.
   { ...change('rebalance/pause', {}, ({ cluster }) => cluster.keyspaces.pause()), methods: ['POST', 'PUT'] },

@@ -6,7 +6,8 @@ import { KvorumError } from '@kvorum/protocol';
 import type { Clock, Timer } from '../../env/env.js';
 import type { HttpMetrics } from '../../env/node-metrics.js';
 import type { ClusterService } from '../../membership/cluster-service.js';
-import { eventStreamHeaders, RETRY_LINE } from './event-stream.js';
+import type { Guard } from '../../service/guard.js';
+import { eventStreamHeaders, failureText, RETRY_LINE } from './event-stream.js';
 import type { Exchange } from './exchange.js';
 import { LIVE_MS, LIVE_STREAMS_MAX } from './limits.js';
 
@@ -14,6 +15,7 @@ export interface LiveStreamsDeps {
   readonly cluster: ClusterService;
   readonly clock: Clock;
   readonly metrics: Pick<HttpMetrics, 'openDashboards'>;
+  readonly guard?: Guard | undefined;
 }
 
 export class LiveStreams {
@@ -35,7 +37,13 @@ export class LiveStreams {
     exchange.response.write(RETRY_LINE);
     this.#open.add(exchange);
     this.#deps.metrics.openDashboards += 1;
+    const { guard } = this.#deps;
+    const unsubscribe = guard?.streams.onChange(() => {
+      const refusal = guard.refusal(exchange.caller, 'observe');
+      if (refusal !== undefined && !exchange.isGone) exchange.response.end(failureText(refusal));
+    });
     exchange.response.on('close', () => {
+      unsubscribe?.();
       if (this.#open.delete(exchange)) this.#deps.metrics.openDashboards -= 1;
     });
     if (this.#timer === undefined) void this.#report();
@@ -68,7 +76,7 @@ export class LiveStreams {
     }
     if (this.#isStopped) return;
     // A viewer that has not read the previous event skips this one.
-    for (const { response } of this.#open) if (!response.writableNeedDrain) response.write(text);
+    for (const { response, isGone } of this.#open) if (!isGone && !response.writableNeedDrain) response.write(text);
     this.#timer = undefined;
     if (this.#open.size === 0) return;
     this.#timer = clock.setTimer(Math.max(0, startedMs + LIVE_MS - clock.nowMs()), () => void this.#report());

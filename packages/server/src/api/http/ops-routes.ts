@@ -5,7 +5,11 @@
 import process from 'node:process';
 import { KvorumError } from '@kvorum/protocol';
 import type { Access } from '../../service/access.js';
-import type { Route } from './route.js';
+import { DEFAULT_KEYSPACE } from '../../service/execute.js';
+import type { NodeStatus } from '../../service/kv-service.js';
+import { isForeignPage } from './cross-site.js';
+import type { Exchange } from './exchange.js';
+import type { Route, RouteDeps } from './route.js';
 
 /** Version of the routes and bodies in docs/http-api.md; raised if a change could break a client. */
 const HTTP_PROTOCOL_VERSION = 1;
@@ -15,15 +19,24 @@ export const opsRoutes: readonly Route[] = [
     if (!info.isLive()) throw new KvorumError('STOPPED', 'this node has failed: see the log of the node');
     exchange.sendText(200, 'ok\n');
   }),
-  opsRoute('/readyz', 'open', async (exchange, { ready }) => {
-    await ready.check();
+  opsRoute('/readyz', 'open', async (exchange, deps) => {
+    await deps.ready.check().catch((error: unknown) => {
+      if (!(error instanceof KvorumError) || mayKnow(exchange, deps, 'observe')) throw error;
+      // The reason may name a keyspace.
+      throw new KvorumError(error.code, 'this node is not ready; to see the reason: kvorum health');
+    });
     exchange.sendText(200, 'ok\n');
   }),
   // `health` as a string, like etcd; then the whole status. Always 200: monitor the status code of `/readyz`.
-  opsRoute('/health', 'open', (exchange, { info }) => {
-    const status = info.status();
-    exchange.sendJson(200, { health: String(status.isReady), ...status });
-  }),
+  {
+    ...opsRoute('/health', 'open', (exchange, deps) => {
+      const status = deps.info.status();
+      const health = String(status.isReady);
+      if (mayKnow(exchange, deps, 'observe')) exchange.sendJson(200, { health, ...status });
+      else exchange.sendJson(200, mayKnow(exchange, deps, 'user') ? { health, ...withoutKeys(status) } : { health });
+    }),
+    identifies: true,
+  },
   opsRoute('/version', 'open', (exchange, { info }) => {
     const { version } = info.status();
     exchange.sendJson(200, { version, node: process.versions.node, protocol: HTTP_PROTOCOL_VERSION });
@@ -32,6 +45,25 @@ export const opsRoutes: readonly Route[] = [
     exchange.send(200, ['Content-Type', 'text/plain; version=0.0.4; charset=utf-8'], await info.metricsText());
   }),
 ];
+
+/** For open routes that say more to some callers. */
+function mayKnow(exchange: Exchange, { guard, isOpsPort, hostNames }: RouteDeps, access: 'user' | 'observe'): boolean {
+  if (guard?.isOn !== true) return true;
+  if (isForeignPage(exchange.request, hostNames)) return false;
+  if (isOpsPort) return true;
+  return (access !== 'user' || exchange.caller !== 'anonymous') && guard.refusal(exchange.caller, access) === undefined;
+}
+
+/** Counts, sizes and hashes depend on the keys of all users, and warnings may name keyspaces. */
+function withoutKeys(status: NodeStatus): object {
+  const shards = status.shards
+    .filter(({ keyspace }) => keyspace === DEFAULT_KEYSPACE)
+    .map(({ shard, keyspace, role, leader, term, commitIndex, appliedIndex, revision, featureLevel, historyId }) => ({
+      ...{ shard, keyspace, role, leader, term },
+      ...{ commitIndex, appliedIndex, revision, featureLevel, historyId },
+    }));
+  return { ...status, warnings: [], shards };
+}
 
 function opsRoute(path: string, access: Access, serve: Route['serve']): Route {
   return { group: 'ops', methods: ['GET', 'HEAD'], path, parameters: {}, access, ports: 'all', hint: path, serve };

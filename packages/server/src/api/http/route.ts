@@ -5,8 +5,10 @@ import type { ClusterService } from '../../membership/cluster-service.js';
 import type { NodeRunner } from '../../membership/node-runner.js';
 import type { Identify } from '../../rights/caller.js';
 import type { Access } from '../../service/access.js';
+import type { Guard } from '../../service/guard.js';
 import type { NodeInfo } from '../../service/kv-service.js';
 import type { CallTracer } from '../tracing/call-tracer.js';
+import type { HostNames } from './cross-site.js';
 import type { Exchange, ExchangeContext } from './exchange.js';
 import type { LiveStreams } from './live-streams.js';
 import { parseQuery, type QueryParameters } from './query.js';
@@ -19,6 +21,11 @@ export interface RouteDeps extends ExchangeContext {
   readonly backups: BackupService;
   /** Undefined: every caller is anonymous. */
   readonly identify?: Identify | undefined;
+  /** Undefined: everybody may use every route of this port. */
+  readonly guard?: Guard | undefined;
+  /** The ops port, which is open even while rights are on. */
+  readonly isOpsPort: boolean;
+  readonly hostNames: HostNames;
   /** Undefined: nodes cannot be started and stopped here. */
   readonly runner?: NodeRunner | undefined;
   /** Undefined: no tracing. */
@@ -35,6 +42,10 @@ export interface Row<Query> {
   readonly path: string;
   readonly parameters: QueryParameters<Query>;
   readonly access: Access;
+  /** An open route whose answer depends on the caller. Others do not look at credentials. */
+  readonly identifies?: true;
+  /** A change that is needed most without a quorum, so it does not wait for the newest rights. */
+  readonly acceptsOldRights?: boolean;
   /** `allForGet`: on the ops port, the path does not exist for other methods. */
   readonly ports: 'client' | 'all' | 'allForGet';
   /** The label in metrics; default: the group, or `other`. */

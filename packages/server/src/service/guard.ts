@@ -1,0 +1,268 @@
+/**
+ * The one place that decides whether a caller may do something. Rights are looked up in this node's copy, where the
+ * request arrives. What no row allows is refused.
+ */
+import { type CommandCaller, NO_OWNER } from '@kvorum/core/kv/owners.js';
+import type { KeyRange } from '@kvorum/core/kv/read-types.js';
+import { KvorumError } from '@kvorum/protocol';
+import type { Clock } from '../env/env.js';
+import type { Caller, UserCaller } from '../rights/caller.js';
+import { abilityDenied, credentialsEnded, keysDenied, keyspaceDenied, noCredentials } from '../rights/denials.js';
+import { covers, type GrantedRanges, type Permissions, permissionsOf, rangeWith } from '../rights/permissions.js';
+import type { RightsStore } from '../rights/rights-store.js';
+import { ANONYMOUS, type Rights, type User } from '../rights/rights.js';
+import { definite } from '../shard/outcome.js';
+import type { Access } from './access.js';
+import type { Call } from './execute.js';
+import { GuardedStreams } from './guarded-streams.js';
+import type { Operation } from './operation.js';
+import { LOCAL_OWNER, type Owner } from './owner.js';
+import { failureError } from './public-errors.js';
+import { checkTimeout } from './request-checks.js';
+
+/** Memory of all requests that wait until the node knows the newest rights. */
+export const WAITING_BYTES_MAX = 64 * 1024 * 1024;
+
+/** Approximate memory of a waiting request besides its bytes. */
+const WAITING_OVERHEAD_BYTES = 1024;
+
+export interface GuardDeps {
+  readonly rights: Pick<RightsStore, 'local' | 'onChange' | 'keyspaceId' | 'isFresh' | 'whenFresh'>;
+  readonly clock: Clock;
+  readonly requestTimeoutMs: number;
+}
+
+/** Runs a request that may run. With an owner, the request is already checked. */
+export type Start = <Request, Result>(
+  operation: Operation<Request, Result>,
+  request: Request,
+  call: Call,
+  owner: Owner | undefined,
+) => Promise<Result>;
+
+/** One per node. */
+export class Guard {
+  readonly streams: GuardedStreams;
+  readonly #deps: GuardDeps;
+  /** The rights that `#byUser` is from. Its key undefined is for callers without credentials. */
+  #rights: Rights | undefined;
+  readonly #byUser = new Map<User | undefined, Permissions>();
+  /** Users with the same roles share their permissions, which last until one of those roles changes. */
+  readonly #byRoles = new Map<string, Permissions>();
+  #waitingBytes = 0;
+
+  constructor(deps: GuardDeps) {
+    this.#deps = deps;
+    this.streams = new GuardedStreams(deps);
+  }
+
+  get isOn(): boolean {
+    return this.#deps.rights.local().isEnabled;
+  }
+
+  /**
+   * The step before the handler of a route or method. Throws or rejects if it is refused, and returns a promise only if
+   * it has to wait. Rows that need `read` or `write` pass with any right, because only `execute` knows their keys.
+   * @param isChange it changes something without `execute`, so old rights are not good enough
+   */
+  admit(caller: Caller, access: Access, isChange: boolean): Promise<void> | undefined {
+    const { rights, requestTimeoutMs } = this.#deps;
+    const { isEnabled, isKnown } = rights.local();
+    if (!isEnabled || access === 'open' || caller === 'local') return undefined;
+    if (!isKnown || (isChange && !rights.isFresh()))
+      return rights.whenFresh(requestTimeoutMs).then(() => this.require(caller, access));
+    this.require(caller, access);
+    return undefined;
+  }
+
+  /** Throws unless the caller has this access, as far as this node knows. */
+  require(caller: Caller, access: Access): void {
+    const refusal = this.refusal(caller, access);
+    if (refusal !== undefined) throw refusal;
+  }
+
+  refusal(caller: Caller, access: Access): KvorumError | undefined {
+    const rights = this.#deps.rights.local();
+    if (!rights.isEnabled || access === 'open' || caller === 'local') return undefined;
+    const user = caller === 'anonymous' ? undefined : userOf(rights, caller);
+    if (user === undefined && caller !== 'anonymous') return credentialsEnded();
+    return refusalOf(user, this.#permissionsOf(rights, user), access);
+  }
+
+  /** The step of `execute`. May throw. */
+  run<Request, Result>(operation: Operation<Request, Result>, request: Request, call: Call, start: Start) {
+    const { rights } = this.#deps;
+    const now = rights.local();
+    if (!now.isEnabled) return this.#start(operation, request, call, start, undefined);
+    operation.check?.(request);
+    if (call.caller === 'local') return start(operation, request, call, now.isKnown ? LOCAL_OWNER : undefined);
+    if (!now.isKnown || !(rights.isFresh() || operation.acceptsOldData?.(request) === true))
+      return this.#runWhenFresh(operation, request, call, start);
+    return this.#start(operation, request, call, start, this.#ownerOf(now, operation, request, call));
+  }
+
+  /** The owner of a request that another node has checked and forwarded. */
+  forwardedOwner({ id, isRoot }: CommandCaller, keyspace: string | undefined): Owner {
+    const { rights } = this.#deps;
+    const granted: Owner['granted'] = (access, key) => {
+      if (keyspace === undefined || !rights.isFresh())
+        throw new KvorumError('UNAVAILABLE', 'it does not know the newest rights', { mayHaveHappened: false });
+      const now = rights.local();
+      const user = now.usersById.get(id);
+      if (user === undefined && id !== NO_OWNER) return undefined;
+      const ranges = this.#permissionsOf(now, user).keyspaces.get(rights.keyspaceId(keyspace) ?? -1);
+      return ranges && rangeWith(ranges[access], key);
+    };
+    return { id, isRoot, granted };
+  }
+
+  /** Requests go on in the order of their arrival. They are copied, because callers reuse their bytes. */
+  async #runWhenFresh<Request, Result>(
+    operation: Operation<Request, Result>,
+    request: Request,
+    call: Call,
+    start: Start,
+  ): Promise<Result> {
+    const { rights, clock, requestTimeoutMs } = this.#deps;
+    const timeoutMs = checkTimeout(call.timeoutMs) ?? requestTimeoutMs;
+    const untilMs = clock.nowMs() + timeoutMs;
+    const size = { bytes: WAITING_OVERHEAD_BYTES };
+    const copy = copyOf(request, size);
+    this.#waitingBytes += size.bytes;
+    try {
+      if (this.#waitingBytes > WAITING_BYTES_MAX)
+        throw failureError(definite('overloaded'), operation.access !== 'read');
+      await rights.whenFresh(timeoutMs);
+    } finally {
+      this.#waitingBytes -= size.bytes;
+    }
+    const rest = { ...call, timeoutMs: Math.max(1, Math.floor(untilMs - clock.nowMs())) };
+    return this.#start(operation, copy, rest, start, this.#ownerOf(rights.local(), operation, copy, rest));
+  }
+
+  #start<Request, Result>(
+    operation: Operation<Request, Result>,
+    request: Request,
+    call: Call,
+    start: Start,
+    owner: Holder | undefined,
+  ): Promise<Result> {
+    const { streaming } = operation;
+    if (streaming !== undefined && call.caller !== 'local') {
+      const copy = copyOf(request, { bytes: 0 });
+      const recheck = (now: Rights): void => void this.#ownerOf(now, operation, copy, call);
+      return start(operation, copy, call, owner).then((stream) =>
+        streaming.guarded(stream, this.streams.gate(recheck)),
+      );
+    }
+    const result = start(operation, request, call, owner);
+    if (owner?.ranges?.hasWriteOnly !== true) return result;
+    return operation.forWriter?.(result, request, (key) => owner.granted('read', key) !== undefined) ?? result;
+  }
+
+  /** Throws unless the caller may send this checked request. Undefined while rights are off. */
+  #ownerOf<Request>(
+    rights: Rights,
+    operation: Operation<Request, unknown>,
+    request: Request,
+    call: Call,
+  ): Holder | undefined {
+    const { caller } = call;
+    if (!rights.isEnabled || caller === 'local') return undefined;
+    const user = caller === 'anonymous' ? undefined : userOf(rights, caller);
+    if (user === undefined && caller !== 'anonymous') throw credentialsEnded();
+    const permissions = this.#permissionsOf(rights, user);
+    const id = user?.id ?? NO_OWNER;
+    if (permissions.isRoot) return new Holder(id, true, undefined, undefined);
+    const { needs } = operation;
+    const refusal = refusalOf(user, permissions, needs === 'keys' ? 'user' : needs);
+    if (refusal !== undefined) throw refusal;
+    if (needs !== 'keys' && needs !== 'user') return new Holder(id, false, undefined, undefined);
+    const keyspace = call.keyspace || 'default';
+    const keyspaceId = this.#deps.rights.keyspaceId(keyspace);
+    const ranges = keyspaceId === undefined ? undefined : permissions.keyspaces.get(keyspaceId);
+    for (const range of operation.ranges(request))
+      if (ranges === undefined || !covers(ranges[range.access], range))
+        throw keysDenied(user, keyspace, range.access, range);
+    // Clients with an ability ask for the servers of a keyspace before they use it.
+    if (
+      ranges === undefined &&
+      keyspace !== 'default' &&
+      (operation.access !== 'read' || permissions.abilities.size === 0)
+    )
+      throw keyspaceDenied(user, keyspace);
+    return new Holder(id, false, ranges, ranges && keyspaceId);
+  }
+
+  #permissionsOf(rights: Rights, user: User | undefined): Permissions {
+    if (rights !== this.#rights) this.#forget(rights);
+    const known = this.#byUser.get(user);
+    if (known !== undefined) return known;
+    const names = user?.roles ?? [ANONYMOUS];
+    const key = JSON.stringify(names);
+    const permissions = this.#byRoles.get(key) ?? permissionsOf(names.flatMap((name) => rights.roles.get(name) ?? []));
+    if (permissions.roles.length === names.length) this.#byRoles.set(key, permissions);
+    this.#byUser.set(user, permissions);
+    return permissions;
+  }
+
+  #forget(rights: Rights): void {
+    this.#rights = rights;
+    this.#byUser.clear();
+    if (this.#byRoles.size > rights.users.size + 1) this.#byRoles.clear();
+    for (const [key, { roles }] of this.#byRoles)
+      if (roles.some((role) => rights.roles.get(role.name) !== role)) this.#byRoles.delete(key);
+  }
+}
+
+/** A caller with their grants in one keyspace. */
+class Holder implements Owner {
+  readonly id: number;
+  readonly isRoot: boolean;
+  readonly ranges: GrantedRanges | undefined;
+  readonly keyspaceId: number | undefined;
+
+  constructor(id: number, isRoot: boolean, ranges: GrantedRanges | undefined, keyspaceId: number | undefined) {
+    this.id = id;
+    this.isRoot = isRoot;
+    this.ranges = ranges;
+    this.keyspaceId = keyspaceId;
+  }
+
+  granted(access: 'read' | 'write', key: Uint8Array): KeyRange | undefined {
+    return this.ranges && rangeWith(this.ranges[access], key);
+  }
+}
+
+/** Undefined if the user or their credential is gone. */
+function userOf(rights: Rights, { userId, passwordNumber, tokenHash }: UserCaller): User | undefined {
+  const user = rights.usersById.get(userId);
+  if (passwordNumber !== undefined && user?.passwordNumber !== passwordNumber) return undefined;
+  return tokenHash === undefined || rights.tokens.get(tokenHash)?.userId === userId ? user : undefined;
+}
+
+function refusalOf(
+  user: User | undefined,
+  { isRoot, abilities, keyspaces }: Permissions,
+  access: Exclude<Access, 'open'>,
+): KvorumError | undefined {
+  if (isRoot) return undefined;
+  if (user === undefined && abilities.size + keyspaces.size === 0) return noCredentials();
+  if (access === 'user' || access === 'read' || access === 'write') return undefined;
+  return access !== 'root' && abilities.has(access) ? undefined : abilityDenied(user, access);
+}
+
+/** A request with bytes of its own, whose size is added to `size`. `budget` and `connection` are shared on purpose. */
+function copyOf<Value>(value: Value, size: { bytes: number }): Value {
+  if (typeof value !== 'object' || value === null) return value;
+  if (value instanceof Uint8Array) {
+    size.bytes += value.length;
+    return new Uint8Array(value) as Value;
+  }
+  if (Array.isArray(value)) return value.map((item: unknown) => copyOf(item, size)) as Value;
+  const fields = Object.entries(value).map(([name, field]) => [
+    name,
+    name === 'budget' || name === 'connection' ? field : copyOf(field, size),
+  ]);
+  return Object.fromEntries(fields) as Value;
+}
