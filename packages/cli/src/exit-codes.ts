@@ -28,6 +28,7 @@ export const exitCodes = {
     code: 8,
     meaning: 'no answer to a write, so the write may have happened; read the key before you try again',
   },
+  denied: { code: 9, meaning: 'credentials are missing or wrong, or the user lacks a right; nothing was changed' },
   internal: { code: 70, meaning: 'a bug in kvorum; please report it' },
   interrupted: { code: 130, meaning: 'stopped at once by a second Ctrl-C or SIGTERM' },
 } as const;

@@ -65,7 +65,12 @@ export function createProgram(terminal: Terminal, commands: readonly Command[], 
     .description('A distributed, durable key-value store.')
     .version(version, '-v, --version', 'print the version')
     .helpCommand('help [command]', 'show the help of a command')
-    .addHelpText('after', PROGRAM_HELP);
+    .addHelpText('after', PROGRAM_HELP)
+    .hook('preAction', async (_program, command) => {
+      if (!command.options.some(({ long }) => long === '--user')) return;
+      const { readCredentials } = await import('./client/credentials.js');
+      command.setOptionValue('credentials', await readCredentials(terminal, command.opts()));
+    });
   for (const command of commands) program.addCommand(command);
   forEachCommand(program, (command) => {
     command

@@ -50,7 +50,7 @@ export async function* answering(
 
 async function listenTo(endpoint: Endpoint, waitMs: number, signal: AbortSignal): Promise<Heard> {
   try {
-    const { body } = await ask(endpoint, 'GET', '/livez', waitMs, { signal });
+    const { body } = await ask({ ...endpoint, credentials: undefined }, 'GET', '/livez', waitMs, { signal });
     body.destroy();
     return { endpoint, failure: undefined };
   } catch (error) {

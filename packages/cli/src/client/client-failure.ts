@@ -10,6 +10,8 @@ const exits: Readonly<Record<string, ExitName>> = {
   UNAVAILABLE: 'unavailable',
   TIMEOUT: 'unavailable',
   STOPPED: 'unavailable',
+  UNAUTHENTICATED: 'denied',
+  PERMISSION_DENIED: 'denied',
 };
 
 /** What to do if it is unknown whether a write happened. */

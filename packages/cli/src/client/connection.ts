@@ -44,7 +44,7 @@ export async function openClient(terminal: Terminal, flags: ConnectionFlags, opt
   try {
     return await connect(
       endpoints.map(({ url }) => url),
-      { ...times, keyspace, ...options, ...(tls === undefined ? {} : { tls }) },
+      { ...times, keyspace, ...endpoints[0]?.credentials, ...options, ...(tls === undefined ? {} : { tls }) },
     );
   } catch (error) {
     throw explainFailure(error, endpoints);

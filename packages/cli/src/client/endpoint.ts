@@ -6,6 +6,8 @@ import { clientPortDefault } from '@kvorum/protocol';
 import { formatAddress, parseAddress } from '@kvorum/server/options/address.js';
 import { CommandError } from '../command-error.js';
 import { readVariable } from '../config/variables.js';
+import type { Credentials } from './credentials.js';
+import { findLogin } from './logins.js';
 import { readTlsFlags, type TlsFlags, type TlsSource } from './tls-files.js';
 
 export interface Endpoint {
@@ -17,11 +19,15 @@ export interface Endpoint {
   readonly url: string;
   /** TLS options; undefined: no TLS. */
   readonly tls?: TlsSource | undefined;
+  /** The same for all endpoints of a command. */
+  readonly credentials?: Credentials | undefined;
 }
 
 export interface EndpointFlags extends TlsFlags {
   readonly endpoint?: readonly string[];
   readonly endpoints?: readonly string[];
+  /** From flags and variables. Default: the stored login for the endpoints. */
+  readonly credentials?: Credentials | undefined;
 }
 
 const ENDPOINTS_VARIABLE = 'KVORUM_ENDPOINTS';
@@ -40,7 +46,11 @@ export function readEndpoints(
   const whole = texts.filter((text) => text !== '');
   if (whole.length === 0) throw notAllowed(setting, given.join(','));
   const tls = readTlsFlags(flags, env);
-  return whole.map((text) => parseEndpoint(setting, text, tls));
+  const parsed = whole.map((text) => parseEndpoint(setting, text, tls));
+  const urls = parsed.map(({ url }) => url);
+  const token = flags.credentials === undefined ? findLogin(env, urls)?.token : undefined;
+  const credentials = token === undefined ? flags.credentials : { token };
+  return credentials === undefined ? parsed : parsed.map((each) => ({ ...each, credentials }));
 }
 
 function parseEndpoint(setting: string, text: string, files: TlsSource | undefined): Endpoint {

@@ -10,7 +10,10 @@ import { request as httpsRequest } from 'node:https';
 import { TlsError, type TlsErrorCode } from '@kvorum/client';
 import { explainTlsFailure, tlsOptionsFor } from '@kvorum/client/internal/node/tls-options.js';
 import { wordsOf } from '../command-error.js';
+import { authorizationOf } from './credentials.js';
 import type { Endpoint } from './endpoint.js';
+
+type Target = Pick<Endpoint, 'host' | 'port' | 'tls' | 'credentials'>;
 
 export type HttpMethod = 'GET' | 'PUT' | 'POST' | 'DELETE';
 
@@ -60,7 +63,7 @@ export interface AskOptions {
  * NoAnswerError}.
  */
 export function ask(
-  endpoint: Pick<Endpoint, 'host' | 'port' | 'tls'>,
+  endpoint: Target,
   method: HttpMethod,
   target: string,
   timeoutMs: number,
@@ -135,10 +138,11 @@ interface OpenedRequest {
 
 /** Throws {@link NoAnswerError} if the certificates can't be used. */
 function openRequest(
-  { host, port, tls }: Pick<Endpoint, 'host' | 'port' | 'tls'>,
+  { host, port, tls, credentials }: Target,
   options: RequestOptions,
 ): OpenedRequest {
-  const to = { ...options, host, port, headers: { 'user-agent': 'kvorum' } };
+  const headers = { 'user-agent': 'kvorum', ...(credentials && { authorization: authorizationOf(credentials) }) };
+  const to = { ...options, host, port, headers };
   if (tls === undefined) return { request: httpRequest(to), connected: 'connect', explain: explainNoAnswer };
   const files = tls();
   const explain = (error: Error): Error => explainTlsFailure(error, files);

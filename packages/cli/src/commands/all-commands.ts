@@ -31,6 +31,13 @@ export const commandGroups: readonly CommandGroup[] = [
   { names: ['health'], load: async ({ terminal }) => [(await import('./health.js')).healthCommand(terminal)] },
   { names: ['top'], load: async ({ terminal }) => [(await import('./top.js')).topCommand(terminal)] },
   { names: ['keyspace'], load: async ({ terminal }) => [(await import('./keyspace.js')).keyspaceCommand(terminal)] },
+  {
+    names: ['auth', 'login', 'logout', 'whoami'],
+    load: async ({ terminal }) => (await import('./auth.js')).authCommands(terminal),
+  },
+  { names: ['user'], load: async ({ terminal }) => [(await import('./user.js')).userCommand(terminal)] },
+  { names: ['role'], load: async ({ terminal }) => [(await import('./role.js')).roleCommand(terminal)] },
+  { names: ['token'], load: async ({ terminal }) => [(await import('./user.js')).tokenCommand(terminal)] },
   { names: ['rebalance'], load: async ({ terminal }) => [(await import('./rebalance.js')).rebalanceCommand(terminal)] },
   { names: ['members'], load: async ({ terminal }) => [(await import('./members.js')).membersCommand(terminal)] },
   {

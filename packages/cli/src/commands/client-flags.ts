@@ -22,11 +22,19 @@ const limitKind = integer(1, 1_000_000_000, 'count');
 /** 100 years, the same limit as on the nodes. */
 const TTL_MS_MAX = 3_155_760_000_000;
 
+/** The flags of {@link addConnectionFlags}, and those for credentials, which `program.ts` reads before the action. */
+export function addClientFlags(command: Command, what?: string): Command {
+  return addConnectionFlags(command, what)
+    .option('--user <name>', 'act as this user (KVORUM_USER; default: as after kvorum login)')
+    .option('--password-file <file>', 'file with the password of --user (KVORUM_PASSWORD_FILE; default: a prompt)')
+    .option('--token-file <file>', 'file with a token (KVORUM_AUTH_TOKEN_FILE, or the token in KVORUM_AUTH_TOKEN)');
+}
+
 /**
  * Adds `--endpoint`, `--endpoints`, the TLS flags, `--timeout` and `--json`.
  * @param what completes the description of `--timeout`
  */
-export function addClientFlags(
+export function addConnectionFlags(
   command: Command,
   what = 'time limit for the whole request, including retries (default: 10s)',
 ): Command {

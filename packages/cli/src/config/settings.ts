@@ -7,6 +7,7 @@ import type { ResolvedNodeOptions } from '@kvorum/server/options/node-options.js
 import { type OptionProblem, showGiven } from '@kvorum/server/options/option-error.js';
 import { isOptionName, showOption } from '@kvorum/server/options/option-table.js';
 import { checkOptions, readOptions } from '@kvorum/server/options/resolve-options.js';
+import { credentialVariables } from '../client/credentials.js';
 import { tlsVariables } from '../client/tls-files.js';
 import { type ProcessOptions, processTable } from './process-options.js';
 import { describeSetting, isSettingName, type SettingName, settingNames } from './setting-rows.js';
@@ -127,7 +128,7 @@ function unknownKeys({ file }: Sources): string[] {
 }
 
 /** Variables for other parts of the command. */
-const otherVariables = ['KVORUM_CONFIG', 'KVORUM_ENDPOINTS', KEYSPACE_VARIABLE, ...tlsVariables];
+const otherVariables = ['KVORUM_CONFIG', 'KVORUM_ENDPOINTS', KEYSPACE_VARIABLE, ...tlsVariables, ...Object.values(credentialVariables)];
 
 const prefixed = /^(?:\W|export\s)*KVORUM_/;
 

@@ -5,12 +5,15 @@ import type { Command, CommanderError } from 'commander';
 import { CommandError } from '../command-error.js';
 import { familiarCommands, familiarOptions } from './familiar-words.js';
 
+/** The value of an unknown option such as `--password=…`. */
+const secretValue = /^(unknown option '-[\w-]*(?:pass|token)[\w-]*=).*/s;
+
 /**
  * @param command where the error occurred
  * @param args all arguments
  */
 export function explainUsage(command: Command, reason: CommanderError, args: readonly string[]): CommandError {
-  const message = withoutKeys(reason.message.replace(/^error: /, ''));
+  const message = withoutKeys(reason.message.replace(/^error: /, '').replace(secretValue, "$1…'"));
   return new CommandError('usage', message, { code: 'INVALID_USAGE', hint: hintFor(command, reason, args) });
 }
 

@@ -20,7 +20,7 @@ export const familiarCommands: ReadonlyMap<string, string> = rows(
   ['subscribe, psubscribe, monitor, tail, listen', 'kvorum watch KEY'],
   // The cluster
   ['ping, check, endpoint health, cluster info', 'kvorum health'],
-  ['info, cluster-info, endpoint, endpoint status, role, leader', 'kvorum status'],
+  ['info, cluster-info, endpoint, endpoint status, leader', 'kvorum status'],
   ['member, member list, nodes, get nodes, peers, cluster nodes, operator raft list-peers', 'kvorum members'],
   ['member add', 'kvorum join ADDRESS, on the new machine'],
   ['member remove, operator raft remove-peer, force-leave', 'kvorum remove NODE'],
@@ -43,8 +43,11 @@ export const familiarCommands: ReadonlyMap<string, string> = rows(
   ['snapshot, snapshot save, save, bgsave, dump, export, kv export', 'kvorum backup FILE'],
   ['snapshot status, snapshot inspect', 'kvorum backup verify FILE'],
   ['snapshot restore, import, kv import', 'kvorum restore FILE'],
+  // Rights
+  ['acl, users, acl list', 'kvorum user list'],
+  ['signin, sign-in, auth login', 'kvorum login USER'],
+  ['passwd, password', 'kvorum user passwd'],
   // Not available
-  ['user, auth, acl, login', 'kvorum has no users and passwords. Certificates control access: kvorum certs create'],
   ['defrag, alarm', 'Not needed: nodes manage their disk space. To see problems: kvorum health'],
 );
 
@@ -62,10 +65,9 @@ export const familiarOptions: ReadonlyMap<string, string> = rows(
   ['command-timeout, dial-timeout, request-timeout, wait', '--timeout'],
   ['namespace, ns, db, database, bucket', '--keyspace'],
   ['w, write-out, o, output, format', '--json'],
-  [
-    'user, username, password, pass, a, token',
-    'kvorum has no users and passwords. Certificates control access: --cert, --key',
-  ],
+  ['username', '--user'],
+  ['password, pass, a, new-user-password', '--new-password-file --password-file'],
+  ['token', '--token-file'],
   // Keys and values
   ['recurse, recursive, r, R, all', '--prefix'],
   ['rev, from-rev, start-rev, version', '--revision --from-revision'],

@@ -3,8 +3,8 @@
  * -h … get`.
  */
 
-const withValue = /^(?:-e|--(?:endpoints?|ca|cert|key|keyspace|server-name|timeout))$/;
-const withoutValue = /^(?:-e.+|--json|--(?:endpoints?|ca|cert|key|keyspace|server-name|timeout)=.*)$/s;
+const withValue = /^(?:-e|--(?:endpoints?|ca|cert|key|keyspace|server-name|timeout|user|password-file|token-file))$/;
+const withoutValue = /^(?:-e.+|--json|--(?:endpoints?|ca|cert|key|keyspace|server-name|timeout|user|password-file|token-file)=.*)$/s;
 
 /** Moves client options from before the command to after it. The command may be in capitals, as in Redis. */
 export function inOrder(args: readonly string[]): readonly string[] {

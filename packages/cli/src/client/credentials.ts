@@ -1,0 +1,79 @@
+/** Who a command says that it is. Flags come before variables, and these before a stored login (`logins.ts`). */
+import { usageError } from '../command-error.js';
+import { readVariable } from '../config/variables.js';
+import { canPrompt, readPassword, readSecretFile } from '../secret-input.js';
+import type { Terminal } from '../terminal.js';
+
+/** As options of the client. */
+export type Credentials = { readonly user: string; readonly password: string } | { readonly token: string };
+
+export interface CredentialFlags {
+  readonly user?: string;
+  readonly passwordFile?: string;
+  readonly tokenFile?: string;
+}
+
+export const credentialVariables = {
+  user: 'KVORUM_USER',
+  password: 'KVORUM_PASSWORD',
+  passwordFile: 'KVORUM_PASSWORD_FILE',
+  token: 'KVORUM_AUTH_TOKEN',
+  tokenFile: 'KVORUM_AUTH_TOKEN_FILE',
+} as const;
+
+/** Call it once: it may ask for a password, and a file may be a pipe. Throws a usage error. */
+export async function readCredentials(terminal: Terminal, flags: CredentialFlags): Promise<Credentials | undefined> {
+  const { env } = terminal;
+  const names = credentialVariables;
+  if (flags.tokenFile !== undefined) {
+    if ((flags.user ?? flags.passwordFile) !== undefined)
+      throw usageError('--token-file cannot be combined with --user or --password-file');
+    return tokenOf('--token-file', readSecretFile('--token-file', flags.tokenFile));
+  }
+  if ((flags.user ?? flags.passwordFile) === undefined) {
+    const [token, file] = [readVariable(env, names.token), readVariable(env, names.tokenFile)];
+    if (token !== undefined) return tokenOf(names.token, token);
+    if (file !== undefined) return tokenOf(names.tokenFile, readSecretFile(names.tokenFile, file));
+  }
+  const user = flags.user ?? readVariable(env, names.user);
+  if (user !== undefined) return { user: userName(user), password: await passwordOf(terminal, user, flags) };
+  if (flags.passwordFile !== undefined) throw usageError(`--password-file needs --user or ${names.user}`);
+  return undefined;
+}
+
+/** The password from flag or variables; undefined if they have none. */
+export function givenPassword({ env }: Terminal, { passwordFile }: CredentialFlags): string | undefined {
+  if (passwordFile !== undefined) return readSecretFile('--password-file', passwordFile);
+  const file = readVariable(env, credentialVariables.passwordFile);
+  if (file !== undefined) return readSecretFile(credentialVariables.passwordFile, file);
+  // Not `readVariable`: spaces and quotes may belong to it.
+  return env[credentialVariables.password] || undefined;
+}
+
+/** Refuses etcdctl's `name:password` without repeating it. */
+export function userName(text: string): string {
+  if (!text.includes(':')) return text;
+  const hint = 'Give the name alone. Passwords come from a prompt or a file, because others can see arguments.';
+  throw usageError('the name of a user cannot contain ":"', hint);
+}
+
+/** The header `Authorization`. */
+export function authorizationOf(credentials: Credentials): string {
+  if ('token' in credentials) return `Bearer ${credentials.token}`;
+  return `Basic ${Buffer.from(`${credentials.user}:${credentials.password}`).toString('base64')}`;
+}
+
+/** Never from a pipe on standard input, which may hold the value of a key. */
+async function passwordOf(terminal: Terminal, user: string, flags: CredentialFlags): Promise<string> {
+  const given = givenPassword(terminal, flags);
+  if (given !== undefined) return given;
+  if (canPrompt(terminal)) return readPassword(terminal, { user, flag: '--password-file', file: undefined });
+  const hint = `Name a file that has it, with --password-file or ${credentialVariables.passwordFile}.`;
+  throw usageError(`the password of ${user} is needed, and standard input is no terminal`, hint);
+}
+
+function tokenOf(setting: string, text: string): Credentials {
+  const token = text.trim();
+  if (/^[!-~]+$/.test(token)) return { token };
+  throw usageError(`${setting}: this is not a token`, 'Give it as kvorum token create printed it.');
+}
