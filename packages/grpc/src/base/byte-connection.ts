@@ -23,6 +23,8 @@ export interface ByteConnection {
   resume(): void;
   /** The peer's address, for logs. */
   readonly remote: string;
+  /** The peer's certificate as DER, if TLS has verified one. */
+  readonly certificate?: Uint8Array | undefined;
   /** Set once by the owner, in the same turn in which it gets the connection. */
   handler: ByteConnectionHandler | undefined;
 }

@@ -1,5 +1,6 @@
 /** A {@link ByteConnection} over a socket of `node:net` or `node:tls`. */
 import type { Socket } from 'node:net';
+import { TLSSocket } from 'node:tls';
 import type { ByteConnection, ByteConnectionHandler } from '../base/byte-connection.js';
 
 /** A connected socket. It has an error handler from the start: without one, a lost connection would end the process. */
@@ -48,6 +49,11 @@ export class SocketConnection implements ByteConnection {
     socket.on('drain', () => this.#handler?.onDrain());
     socket.on('end', () => this.#handler?.onEnd());
     socket.on('data', (chunk) => this.#handler?.onData(chunk));
+  }
+
+  get certificate(): Uint8Array | undefined {
+    const socket = this.#socket;
+    return socket instanceof TLSSocket && socket.authorized ? socket.getPeerCertificate()?.raw : undefined;
   }
 
   get queuedBytes(): number {

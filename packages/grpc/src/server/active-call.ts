@@ -27,6 +27,8 @@ const NOTHING = new Uint8Array(0);
 export interface ClientEnd {
   /** The client's address. */
   readonly peer: string;
+  /** The client's certificate as DER, if TLS has verified one. */
+  readonly certificate?: Uint8Array | undefined;
 }
 
 type Owned = MessageInputOwner & MessageOutputOwner & PumpSink<unknown>;

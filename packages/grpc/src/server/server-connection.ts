@@ -32,6 +32,7 @@ export interface ServerConnectionOptions {
 
 export class ServerConnection implements Http2Handler, Expiring, ClientEnd {
   readonly peer: string;
+  readonly certificate: Uint8Array | undefined;
   readonly #deps: ServerConnectionDeps;
   readonly #http2: Http2Connection;
   readonly #keepalive: Keepalive;
@@ -44,6 +45,7 @@ export class ServerConnection implements Http2Handler, Expiring, ClientEnd {
     const { runtime, options } = deps;
     this.#deps = deps;
     this.peer = connection.remote;
+    this.certificate = connection.certificate;
     this.#http2 = new Http2Connection(
       { connection, runtime, handler: this },
       { role: 'server', limits: options.http2 },

@@ -1,0 +1,205 @@
+/**
+ * Finds out who is calling. Each connection remembers its last credentials and whose they are, so that most requests
+ * cost two comparisons of strings. That is also why a token does not expire on a connection that has accepted it.
+ *
+ * While rights are off, wrong credentials count as none. Right ones already give their user, so that requests and
+ * streams go on when rights are turned on.
+ */
+import { Buffer } from 'node:buffer';
+import { assert } from '@kvorum/core/base/assert.js';
+import { KvorumError } from '@kvorum/protocol';
+import type { Env } from '../env/env.js';
+import type { Caller, Credentials, UserCaller } from './caller.js';
+import type { Passwords } from './passwords.js';
+import type { Rights, User } from './rights.js';
+import type { RightsStore } from './rights-store.js';
+import { hashOfToken, readSignInToken, SIGN_IN_MS, signInToken } from './tokens.js';
+
+export const COOKIE_NAME = 'kvorum_token';
+/** Failed sign-ins are counted, and logged at most this often, so that they cannot fill the log or the timeline. */
+export const FAILURE_LOG_MS = 10_000;
+
+const cookiePattern = new RegExp(`(?:^|;)\\s*${COOKIE_NAME}=([^;\\s]+)`);
+
+export interface AuthenticatorDeps {
+  readonly env: Pick<Env, 'clock' | 'log'>;
+  readonly store: Pick<RightsStore, 'local' | 'isFresh' | 'whenFresh'>;
+  readonly passwords: Passwords;
+  /** The common name of the connection's client certificate, unless that is a node's. */
+  readonly certificateName: (connection: object) => string | undefined;
+  /** How long to wait for this node's copy of the rights before refusing what it does not know. */
+  readonly timeoutMs: number;
+}
+
+export interface SignedIn {
+  readonly user: string;
+  readonly token: string;
+  /** Wall-clock milliseconds since 1970. */
+  readonly expiresAtMs: number;
+}
+
+interface Remembered extends Pick<Credentials, 'authorization' | 'cookie'> {
+  /** The version for which `caller` holds. */
+  rights: Rights;
+  /** A promise while they are checked, and if they are wrong. */
+  caller: Caller | Promise<Caller>;
+}
+
+export class Authenticator {
+  readonly #deps: AuthenticatorDeps;
+  readonly #connections = new WeakMap<object, Remembered>();
+  #failures = 0;
+  #failureLoggedMs = Number.NEGATIVE_INFINITY;
+
+  constructor(deps: AuthenticatorDeps) {
+    this.#deps = deps;
+  }
+
+  /** See `Identify`. */
+  readonly identify = (credentials: Credentials): Caller | Promise<Caller> => {
+    const rights = this.#deps.store.local();
+    if (!rights.isEnabled && rights.users.size === 0) return 'anonymous';
+    const last = this.#connections.get(credentials.connection);
+    if (last === undefined || last.authorization !== credentials.authorization || last.cookie !== credentials.cookie)
+      return this.#identifyAnew(credentials, rights);
+    const { caller } = last;
+    if (last.rights === rights) return caller;
+    if (caller instanceof Promise || userOf(rights, caller) === undefined) return this.#identifyAnew(credentials, rights);
+    last.rights = rights;
+    return caller;
+  };
+
+  /** Needs no quorum. Rejects with UNAUTHENTICATED if the user or password is wrong, also while rights are off. */
+  async signIn(name: string, password: string, address: string): Promise<SignedIn> {
+    const { id: userId, passwordNumber } = await this.#checkPassword(name, password, address);
+    const { signingKey } = this.#deps.store.local();
+    assert(signingKey !== undefined, 'rights with a user have a signing key');
+    const expiresAtMs = Math.floor(this.#deps.env.clock.wallMs()) + SIGN_IN_MS;
+    return { user: name, token: signInToken(signingKey, { userId, passwordNumber, expiresAtMs }), expiresAtMs };
+  }
+
+  get isEnabled(): boolean {
+    return this.#deps.store.local().isEnabled;
+  }
+
+  /** False while rights are off and there is no such user: then checking a password would only cost time. */
+  isNeeded(name: string): boolean {
+    return this.isEnabled || this.#deps.store.local().users.has(name);
+  }
+
+  #identifyAnew(credentials: Credentials, rights: Rights): Caller | Promise<Caller> {
+    const { authorization, cookie, connection } = credentials;
+    const caller = this.#find(credentials, rights);
+    const remembered = { authorization, cookie, rights, caller };
+    this.#connections.set(connection, remembered);
+    if (!(caller instanceof Promise)) return caller;
+    // Concurrent requests share one check, and keep their order. Each of them gets its error.
+    caller.then(
+      (known) => (remembered.caller = known),
+      (error: unknown) => {
+        if (!isWrongCredentials(error) && this.#connections.get(connection) === remembered)
+          this.#connections.delete(connection);
+      },
+    );
+    return caller;
+  }
+
+  #find(credentials: Credentials, rights: Rights): Caller | Promise<Caller> {
+    const { authorization, cookie = '', connection, peer } = credentials;
+    const text = authorization || cookiePattern.exec(cookie)?.[1];
+    if (text === undefined) return this.#byCertificate(connection, rights);
+    const basic = /^Basic +(.*)$/i.exec(text)?.[1];
+    if (basic !== undefined) {
+      const [name = '', ...password] = Buffer.from(basic, 'base64').toString().split(':');
+      if (!this.isNeeded(name)) return 'anonymous';
+      return this.#checkPassword(name, password.join(':'), peer).then(
+        ({ id, passwordNumber }) => ({ userId: id, passwordNumber }),
+        (error: unknown) => (this.isEnabled ? Promise.reject(error) : 'anonymous'),
+      );
+    }
+    const token = text.replace(/^Bearer +/i, '');
+    const found = this.#byToken(token, rights);
+    if (typeof found === 'object') return found;
+    return rights.isEnabled ? this.#byNewToken(token, peer) : 'anonymous';
+  }
+
+  /** With `tlsClientCa`, every client needs a certificate, so one that names no user is not an error. */
+  #byCertificate(connection: object, rights: Rights): Caller | Promise<Caller> {
+    const name = this.#deps.certificateName(connection);
+    if (name === undefined) return 'anonymous';
+    const callerIn = ({ users }: Rights): Caller => {
+      const userId = users.get(name)?.id;
+      return userId === undefined ? 'anonymous' : { userId };
+    };
+    return rights.isKnown ? callerIn(rights) : this.#fresh().then(callerIn);
+  }
+
+  #byToken(token: string, rights: Rights): UserCaller | 'expired' | 'unknown' {
+    const signed = readSignInToken(rights.signingKey, token);
+    if (signed === undefined) {
+      const named = rights.tokens.get(hashOfToken(token));
+      return named === undefined ? 'unknown' : { userId: named.userId, tokenHash: named.hash };
+    }
+    if (signed.expiresAtMs <= this.#deps.env.clock.wallMs()) return 'expired';
+    const caller = { userId: signed.userId, passwordNumber: signed.passwordNumber };
+    return userOf(rights, caller) === undefined ? 'unknown' : caller;
+  }
+
+  /** The token may be newer than this node's copy of the rights. */
+  async #byNewToken(token: string, address: string): Promise<Caller> {
+    const rights = await this.#fresh();
+    const found = this.#byToken(token, rights);
+    if (typeof found === 'object') return found;
+    if (!rights.isEnabled) return 'anonymous';
+    if (found === 'expired') throw wrongCredentials('the sign-in has expired; sign in again (kvorum login USER)');
+    this.#noteFailure('token', address, undefined);
+    throw wrongCredentials(
+      'the token is not valid: it is wrong or revoked, or its user or password has changed; sign in again (kvorum login USER), or use another token',
+    );
+  }
+
+  async #checkPassword(name: string, password: string, address: string): Promise<User> {
+    const { store, passwords } = this.#deps;
+    const user = store.local().users.get(name);
+    if ((await passwords.verify(password, user?.passwordHash, address)) && user !== undefined) return user;
+    // The password may be newer than this node's copy of the rights.
+    const newer = (await this.#fresh()).users.get(name);
+    const isChanged = newer !== undefined && newer.passwordHash !== user?.passwordHash;
+    if (isChanged && (await passwords.verify(password, newer.passwordHash, address))) return newer;
+    // An unknown name is not logged: it may be a password in the wrong field.
+    this.#noteFailure('password', address, newer?.name);
+    throw wrongCredentials('wrong user name or password');
+  }
+
+  async #fresh(): Promise<Rights> {
+    const { store, timeoutMs } = this.#deps;
+    if (this.isEnabled && !store.isFresh()) await store.whenFresh(timeoutMs);
+    return store.local();
+  }
+
+  #noteFailure(credential: 'password' | 'token', host: string, user: string | undefined): void {
+    const { clock, log } = this.#deps.env;
+    this.#failures += 1;
+    if (clock.nowMs() - this.#failureLoggedMs < FAILURE_LOG_MS) return;
+    log.warn('sign-in failed', { credential, user, host, failures: this.#failures });
+    this.#failures = 0;
+    this.#failureLoggedMs = clock.nowMs();
+  }
+}
+
+/** Undefined for a caller that is no user, or whose credential has ended. */
+export function userOf(rights: Rights, caller: Caller): User | undefined {
+  if (typeof caller === 'string') return undefined;
+  const { userId, passwordNumber, tokenHash } = caller;
+  const user = rights.usersById.get(userId);
+  if (tokenHash !== undefined && !rights.tokens.has(tokenHash)) return undefined;
+  return passwordNumber === undefined || passwordNumber === user?.passwordNumber ? user : undefined;
+}
+
+export function isWrongCredentials(error: unknown): boolean {
+  return error instanceof KvorumError && error.code === 'UNAUTHENTICATED';
+}
+
+function wrongCredentials(message: string): KvorumError {
+  return new KvorumError('UNAUTHENTICATED', message, { mayHaveHappened: false });
+}
