@@ -3,6 +3,7 @@ import { z } from 'zod';
 import { formatTable, printJson, printLines } from '../output.js';
 import type { Terminal } from '../terminal.js';
 import { askAny } from './ask-any.js';
+import { withQuery } from './cluster.js';
 import type { ConnectionFlags } from './connection.js';
 import { readEndpoints } from './endpoint.js';
 import { readShown, type ShownAnswer, unexpectedAnswer } from './json-answer.js';
@@ -22,6 +23,7 @@ export interface RightsRequest {
   readonly method: HttpMethod;
   /** The segments after `/auth/`. */
   readonly path: readonly string[];
+  readonly query?: Readonly<Record<string, string | undefined>>;
   readonly body?: object;
 }
 
@@ -29,10 +31,10 @@ export interface RightsRequest {
 export async function askRights<T>(
   terminal: Terminal,
   flags: Flags,
-  { method, path, body }: RightsRequest,
+  { method, path, query = {}, body }: RightsRequest,
   schema: z.ZodType<T>,
 ): Promise<ShownAnswer<T>> {
-  const target = `/auth/${path.map(encodeURIComponent).join('/')}`;
+  const target = withQuery(`/auth/${path.map(encodeURIComponent).join('/')}`, query);
   const answer = await askAny(readEndpoints(flags, terminal.env), {
     method,
     target,

@@ -59,15 +59,17 @@ function enableCommand(terminal: Terminal): Command {
       const isAsked = flags.newPasswordFile !== undefined || !(await hasRoot(terminal, flags));
       const password = isAsked ? await readPassword(terminal, question) : undefined;
       const body = { password, trustNetwork: flags.trustNetwork };
-      const done = `rights are on. To sign in: ${terminal.commandName} login root`;
-      await changeRights(terminal, flags, { method: 'POST', path: ['enable'], body }, done);
+      const answer = z.object({ wasEnabled: z.boolean() });
+      await showRights(terminal, flags, { method: 'POST', path: ['enable'], body }, answer, ({ wasEnabled }) => [
+        wasEnabled ? 'rights were on already; nothing was changed' : `rights are on. To sign in: ${terminal.commandName} login root`,
+      ]);
     });
 }
 
 async function hasRoot(terminal: Terminal, flags: ClientFlags): Promise<boolean> {
   try {
-    await askRights(terminal, flags, { method: 'GET', path: ['users', 'root'] }, seenUser);
-    return true;
+    const { shown } = await askRights(terminal, flags, { method: 'GET', path: ['users', 'root'] }, seenUser);
+    return shown.roles.includes('root');
   } catch (error) {
     if (error instanceof CommandError && error.code === 'USER_NOT_FOUND') return false;
     throw error;

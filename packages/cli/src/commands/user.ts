@@ -105,9 +105,11 @@ export function tokenCommand(terminal: Terminal): Command {
   const revoke = rightsCommand('revoke', 'end a token', 'token revoke deploy')
     .alias('delete')
     .argument('<name>', 'from kvorum token list')
-    .action((name: string, flags: ClientFlags) =>
-      changeRights(terminal, flags, { method: 'DELETE', path: ['tokens', name] }, `token ${name} was revoked`),
-    );
+    .option('--for <user>', 'its user, if several have a token of this name', userName)
+    .action((name: string, flags: ClientFlags & { for?: string }) => {
+      const request = { method: 'DELETE', path: ['tokens', name], query: { user: flags.for } } as const;
+      return changeRights(terminal, flags, request, `token ${name} was revoked`);
+    });
   return new Command('token')
     .summary('manage tokens for programs and scripts')
     .description('A token has the rights of its user, and works until it is revoked. Only root manages tokens.')

@@ -9,7 +9,7 @@ import { Buffer } from 'node:buffer';
 import { assert } from '@kvorum/core/base/assert.js';
 import { KvorumError } from '@kvorum/protocol';
 import type { Env } from '../env/env.js';
-import type { Caller, Credentials, UserCaller } from './caller.js';
+import { type Caller, type Credentials, type UserCaller, userOf } from './caller.js';
 import type { Passwords } from './passwords.js';
 import type { Rights, User } from './rights.js';
 import type { RightsStore } from './rights-store.js';
@@ -173,7 +173,7 @@ export class Authenticator {
 
   async #fresh(): Promise<Rights> {
     const { store, timeoutMs } = this.#deps;
-    if (this.isEnabled && !store.isFresh()) await store.whenFresh(timeoutMs);
+    if (!store.isFresh()) await store.whenFresh(timeoutMs);
     return store.local();
   }
 
@@ -187,16 +187,7 @@ export class Authenticator {
   }
 }
 
-/** Undefined for a caller that is no user, or whose credential has ended. */
-export function userOf(rights: Rights, caller: Caller): User | undefined {
-  if (typeof caller === 'string') return undefined;
-  const { userId, passwordNumber, tokenHash } = caller;
-  const user = rights.usersById.get(userId);
-  if (tokenHash !== undefined && !rights.tokens.has(tokenHash)) return undefined;
-  return passwordNumber === undefined || passwordNumber === user?.passwordNumber ? user : undefined;
-}
-
-export function isWrongCredentials(error: unknown): boolean {
+function isWrongCredentials(error: unknown): boolean {
   return error instanceof KvorumError && error.code === 'UNAUTHENTICATED';
 }
 

@@ -1,4 +1,5 @@
 /** Who sends a request. A caller holds no rights: they are looked up at each check, so that a change applies at once. */
+import type { Rights, User } from './rights.js';
 
 /** `local` is the program that embeds the node, or the node itself. `anonymous` has sent no credentials. */
 export type Caller = 'local' | 'anonymous' | UserCaller;
@@ -26,3 +27,12 @@ export interface Credentials {
 
 /** Throws or rejects with UNAUTHENTICATED if the credentials are wrong. Returns a promise only if it has to wait. */
 export type Identify = (credentials: Credentials) => Caller | Promise<Caller>;
+
+/** Undefined for a caller that is no user, or whose credential has ended. */
+export function userOf(rights: Rights, caller: Caller): User | undefined {
+  if (typeof caller === 'string') return undefined;
+  const { userId, passwordNumber, tokenHash } = caller;
+  const user = rights.usersById.get(userId);
+  if (tokenHash !== undefined && !rights.tokens.has(tokenHash)) return undefined;
+  return passwordNumber === undefined || passwordNumber === user?.passwordNumber ? user : undefined;
+}

@@ -2,6 +2,7 @@
 import type { Access } from '../../service/access.js';
 import { etcdRows } from '../etcd/etcd-table.js';
 import { apiKvRows } from './api-kv-table.js';
+import { authRows } from './auth-table.js';
 import { kvRows } from './kv-service-table.js';
 import type { MethodRow } from './method-row.js';
 
@@ -14,6 +15,7 @@ interface BuiltInRow {
 
 export const methodTable: readonly (MethodRow | BuiltInRow)[] = [
   ...kvRows,
+  ...authRows,
   ...apiKvRows,
   ...etcdRows,
   { kind: 'builtIn', path: '/grpc.health.v1.Health/Check', access: 'open' },

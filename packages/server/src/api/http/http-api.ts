@@ -54,7 +54,8 @@ export class HttpApi {
     let socket = this.#sockets.get(client);
     if (socket === undefined) {
       const { peerAddress, peerPort } = splitPeer(client.peer);
-      socket = { remoteAddress: peerAddress, remotePort: peerPort, encrypted: this.#options.isSecure };
+      const { certificate } = client;
+      socket = { remoteAddress: peerAddress, remotePort: peerPort, encrypted: this.#options.isSecure, certificate };
       this.#sockets.set(client, socket);
     }
     const { clock, metrics } = this.#deps;

@@ -1,0 +1,166 @@
+/**
+ * Manages users, roles and named tokens for a caller; HTTP and etcd's API both use it. Only root may, except that users
+ * can read their own user and roles, and change their own password.
+ */
+import { KvorumError } from '@kvorum/protocol';
+import type { Random } from '../env/env.js';
+import { type Caller, userOf } from '../rights/caller.js';
+import { type RightsChange, roleOf, userOf as userNamed } from '../rights/changes.js';
+import type { Passwords } from '../rights/passwords.js';
+import { ANONYMOUS, type NamedToken, type Rights, ROOT, type Role, type User } from '../rights/rights.js';
+import { RightsError } from '../rights/rights-error.js';
+import type { RightsStore } from '../rights/rights-store.js';
+import { hashOfToken, namedToken } from '../rights/tokens.js';
+import type { Guard } from './guard.js';
+
+export interface RightsAdminDeps {
+  readonly store: RightsStore;
+  readonly guard: Guard;
+  readonly passwords: Passwords;
+  readonly random: Random;
+}
+
+/** A password in plain text, and the address in whose turn it is hashed. */
+export interface NewPassword {
+  readonly text: string;
+  readonly address: string;
+}
+
+/** The changes without a password or token. */
+export type PlainChange = Exclude<RightsChange, { kind: 'addUser' | 'setPassword' | 'addToken' }>;
+
+/** Lists are sorted by name. Roles come without the grants that have ended with their keyspace. */
+export class RightsAdmin {
+  readonly #deps: RightsAdminDeps;
+
+  constructor(deps: RightsAdminDeps) {
+    this.#deps = deps;
+  }
+
+  /** Open to everybody. */
+  async status(): Promise<Pick<Rights, 'isEnabled' | 'revision'>> {
+    const { store } = this.#deps;
+    return store.local().isKnown ? store.local() : store.read();
+  }
+
+  /** The caller's user and roles, as this node knows them. */
+  async self(caller: Caller): Promise<{ readonly user: User | undefined; readonly roles: readonly Role[] }> {
+    await this.status();
+    const rights = this.#deps.store.local();
+    const user = userOf(rights, caller);
+    return { user, roles: (user?.roles ?? [ANONYMOUS]).map((name) => this.roleIn(rights, name)) };
+  }
+
+  async users(caller: Caller): Promise<readonly User[]> {
+    return byName([...(await this.#read(caller)).users.values()]);
+  }
+
+  async user(caller: Caller, name: string): Promise<User> {
+    return userNamed(await this.#read(caller, (own) => own.name === name), name);
+  }
+
+  async roles(caller: Caller): Promise<readonly Role[]> {
+    const rights = await this.#read(caller);
+    return byName([...rights.roles.keys()].map((name) => this.roleIn(rights, name)));
+  }
+
+  async role(caller: Caller, name: string): Promise<Role> {
+    return this.roleIn(await this.#read(caller, (own) => own.roles.includes(name)), name);
+  }
+
+  async tokens(caller: Caller): Promise<readonly (NamedToken & { readonly user: string })[]> {
+    const { tokens, usersById } = await this.#read(caller);
+    return byName([...tokens.values()].map((token) => ({ ...token, user: usersById.get(token.userId)?.name ?? '' })));
+  }
+
+  /** Resolves with the rights after the change. */
+  async change(caller: Caller, change: PlainChange): Promise<Rights> {
+    await this.#requireRoot(caller);
+    return this.#deps.store.change(change, this.#nameOf(caller));
+  }
+
+  async addUser(caller: Caller, user: string, password?: NewPassword, roles?: readonly string[]): Promise<Rights> {
+    const passwordHash = await this.#hash(password, () => this.#requireRoot(caller));
+    return this.#deps.store.change({ kind: 'addUser', user, passwordHash, roles }, this.#nameOf(caller));
+  }
+
+  /** Without `password`, the user has none any more. */
+  async setPassword(caller: Caller, user: string, password?: NewPassword): Promise<Rights> {
+    const passwordHash = await this.#hash(password, async () => {
+      await this.#deps.guard.admit(caller, 'user', true);
+      if (this.#nameOf(caller) !== user || this.#deps.guard.refusal(caller, 'root') === undefined) return this.#requireRoot(caller);
+      // Otherwise whoever has a token or a certificate could keep their access after that has ended.
+      if (typeof caller === 'object' && caller.passwordNumber !== undefined && password !== undefined) return;
+      const message = 'users can only replace their own password, after signing in with it; anything else needs root';
+      throw new KvorumError('PERMISSION_DENIED', message, { mayHaveHappened: false });
+    });
+    return this.#deps.store.change({ kind: 'setPassword', user, passwordHash }, this.#nameOf(caller));
+  }
+
+  /** Resolves with the token, which is stored nowhere. */
+  async createToken(caller: Caller, user: string, name: string): Promise<string> {
+    await this.#requireRoot(caller);
+    const token = namedToken(this.#deps.random);
+    await this.#deps.store.change({ kind: 'addToken', user, token: name, hash: hashOfToken(token) }, this.#nameOf(caller));
+    return token;
+  }
+
+  /** @param user needed only if several users have a token of this name */
+  async revokeToken(caller: Caller, name: string, user?: string): Promise<void> {
+    const holders = (await this.tokens(caller)).filter((token) => token.name === name).map((token) => token.user);
+    const holder = user ?? holders[0];
+    if (holder === undefined) throw new RightsError('tokenNotFound', 'there is no such token; to see all: kvorum token list');
+    if (user === undefined && holders.length > 1) {
+      const message = `${holders.length} users have a token ${name}; name one: kvorum token revoke ${name} --for ${holder}`;
+      throw new RightsError('invalid', message, { field: 'user' });
+    }
+    await this.change(caller, { kind: 'deleteToken', user: holder, token: name });
+  }
+
+  /** See `RightsStore.enable`. `password` is that of the user `root`. */
+  async enable(caller: Caller, password?: NewPassword, trustNetwork?: boolean): Promise<{ readonly wasEnabled: boolean }> {
+    const passwordHash = await this.#hash(password, () => this.#requireRoot(caller));
+    return this.#deps.store.enable({ passwordHash, trustNetwork }, this.#nameOf(caller));
+  }
+
+  /** For the result of a change. */
+  roleIn(rights: Rights, name: string): Role {
+    const role = roleOf(rights, name);
+    return { ...role, grants: this.#deps.store.grantsOf(role) };
+  }
+
+  /** The right is checked before the work, and after the wait for it. */
+  async #hash(password: NewPassword | undefined, requireRight: () => Promise<void>): Promise<string | undefined> {
+    await requireRight();
+    if (password === undefined) return undefined;
+    const hash = await this.#deps.passwords.hash(password.text, password.address);
+    await requireRight();
+    return hash;
+  }
+
+  async #requireRoot(caller: Caller): Promise<void> {
+    await this.#deps.guard.admit(caller, ROOT, true);
+  }
+
+  async #read(caller: Caller, isOwn?: (user: User) => boolean): Promise<Rights> {
+    const rights = await this.#deps.store.read();
+    const user = userOf(rights, caller);
+    if (user === undefined || isOwn?.(user) !== true) await this.#requireRoot(caller);
+    return rights;
+  }
+
+  #nameOf(caller: Caller): string | undefined {
+    return userOf(this.#deps.store.local(), caller)?.name;
+  }
+}
+
+function byName<Item extends { readonly name: string }>(items: Item[]): readonly Item[] {
+  return items.sort((a, b) => Number(a.name > b.name) - Number(a.name < b.name));
+}
+
+/** For a port that is open before the node has joined its cluster, and so has no rights. */
+export function onceStarted<Part>(part: Part | undefined): Part {
+  if (part !== undefined) return part;
+  const message = 'this node is starting, and has no users yet; try again in a moment, or ask another node';
+  throw new KvorumError('UNAVAILABLE', message, { mayHaveHappened: false });
+}
