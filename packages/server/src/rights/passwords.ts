@@ -39,7 +39,7 @@ export async function hashPassword(deps: Omit<PasswordDeps, 'clock'>, password: 
 export function checkNewPassword(password: string): void {
   if (password !== '' && Buffer.byteLength(password) <= PASSWORD_BYTES_MAX) return;
   const details = { field: 'password', allowed: `1 to ${PASSWORD_BYTES_MAX} bytes`, mayHaveHappened: false };
-  throw new KvorumError('INVALID_ARGUMENT', `the password is ${password === '' ? 'empty' : 'too long'}`, details);
+  throw new KvorumError('INVALID_ARGUMENT', `the password is ${password === '' ? 'empty' : 'too long'}; allowed: ${details.allowed}`, details);
 }
 
 export class Passwords {

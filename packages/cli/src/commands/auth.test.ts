@@ -1,0 +1,159 @@
+import assert from 'node:assert/strict';
+import { mkdir, readFile, stat, writeFile } from 'node:fs/promises';
+import { createServer } from 'node:http';
+import { once } from 'node:events';
+import { join } from 'node:path';
+import { PassThrough } from 'node:stream';
+import { type TestContext, test } from 'node:test';
+import { temporaryDirectory } from '@kvorum/server/internal/testing/temporary-directory.js';
+import { startMemoryNode } from '../testing/memory-node.js';
+import { run, start } from '../testing/run.js';
+import { createTestTerminal } from '../testing/test-terminal.js';
+import { makeCertificateFolder, startTlsNode } from '../testing/tls-node.js';
+
+/** Runs lines of `kvorum` in a new home folder. `ok` gives the output of one that must succeed. */
+async function shell(address: string, more: Record<string, string> = {}) {
+  const home = await temporaryDirectory();
+  const base = { HOME: home, KVORUM_ENDPOINTS: address, ...more };
+  const kvorum = (line: string, stdin = '', env = {}) => run(line.split(' '), { stdin, env: { ...base, ...env } });
+  const ok = async (line: string, stdin = '', env = {}) => {
+    const { code, out, err } = await kvorum(line, stdin, env);
+    assert.equal(code, 0, `${line}: ${err}`);
+    return out;
+  };
+  return { home, kvorum, ok, env: base };
+}
+
+async function closed(t: TestContext) {
+  const session = await shell(await startMemoryNode(t));
+  assert.equal(await session.ok('auth enable', 'secret\n'), 'rights are on. To sign in: kvorum login root\n');
+  return session;
+}
+
+test('a cluster is closed, an application gets a prefix, and loses it again', async (t) => {
+  const { ok, kvorum } = await shell(await startMemoryNode(t));
+  await ok('role add shop');
+  assert.equal(
+    await ok('role grant shop readwrite --prefix shop/'),
+    'role shop now has readwrite on prefix "shop/" in the keyspace default\n',
+  );
+  await ok('user add shop --role shop --no-password');
+  const asShop = { KVORUM_AUTH_TOKEN: await ok('token create web --for shop') };
+  await ok('put shop/a 1', '', asShop);
+  await ok('auth enable', 'secret');
+  assert.equal(await ok('auth status --json'), '{"enabled":true}\n');
+  assert.equal(await ok('get shop/a', '', asShop), '1');
+  assert.match(await ok('login root', 'secret\r\n'), /^signed in as root at http:\/\/127\.0\.0\.1:\d+, until 2\S+Z\n$/);
+  for (const line of ['get other', 'ls other/', 'ls', 'health']) {
+    const { code, err } = await kvorum(line, '', asShop);
+    assert.equal(code, 9, err);
+    await ok((/to allow it: kvorum (.*)/.exec(err)?.[1] ?? assert.fail(err)).replaceAll("'", ''));
+    assert.notEqual((await kvorum(line, '', asShop)).code, 9, line);
+  }
+  await ok('role revoke shop read --all');
+  await ok('role grant shop write --from AQ== --to /w== --base64');
+  assert.deepEqual((await ok('whoami', '', asShop)).split('\n'), [
+    ...['user: shop', 'roles: shop', 'abilities: observe', ''],
+    'ACCESS     KEYSPACE  KEYS',
+    'write      default   from "\\u0001" to base64:/w==',
+    'read       default   key "other"',
+    'read       default   prefix "other/"',
+    'readwrite  default   prefix "shop/"',
+    '',
+  ]);
+  assert.equal(await ok('user list'), 'USER  PASSWORD  ROLES\nroot  yes       root\nshop  no        shop\n');
+  assert.match(await ok('token list'), /^TOKEN {2}USER {2}CREATED\nweb {4}shop {2}2\S+Z\n$/);
+  await ok('token revoke web');
+  assert.equal((await kvorum('get shop/a', '', asShop)).code, 9);
+  assert.equal(await ok('logout'), 'signed out root\n');
+  assert.equal((await kvorum('get shop/a')).code, 9);
+});
+
+test('every kind of command sends credentials, and ends with code 9 without them', async (t) => {
+  const { ok, kvorum, home } = await closed(t);
+  const asRoot = { KVORUM_USER: 'root', KVORUM_PASSWORD: 'secret' };
+  const lines = ['put a 1', 'watch a --from-revision 1 --limit 1', 'lease list', 'lock job -- true', 'servers', 'status'];
+  lines.push('health', 'members', 'settings', 'keyspace list', 'compact 2', 'rebalance', `backup ${join(home, 'backup')}`);
+  for (const line of lines) {
+    const { code, err } = await kvorum(line);
+    assert.deepEqual([code, /kvorum login/.test(err)], [9, true], `${line}: ${err}`);
+    await ok(line, '', asRoot);
+  }
+});
+
+test('a login is private, gives way to flags and variables, and goes to no other endpoint', async (t) => {
+  const { ok, kvorum, home, env } = await closed(t);
+  await ok('login root', 'secret');
+  const path = join(home, '.config/kvorum/logins.json');
+  assert.equal((await stat(path)).mode & 0o777, 0o600);
+  assert.doesNotMatch(await readFile(path, 'utf8'), /secret/);
+  const file = join(home, 'password');
+  await writeFile(file, ' a b \n');
+  await ok(`user add ada --new-password-file ${file}`);
+  assert.match(await ok(`--user ada --password-file ${file} whoami`, '', { KVORUM_AUTH_TOKEN: 'x' }), /^user: ada/);
+  assert.match(await ok('whoami', '', { KVORUM_USER: 'ada', KVORUM_PASSWORD_FILE: file }), /^user: ada/);
+
+  const seen: unknown[] = [];
+  const other = createServer(({ headers }, response) => response.end(void seen.push(headers.authorization)));
+  await once(other.listen(0, '127.0.0.1'), 'listening');
+  t.after(() => other.close());
+  const { port } = Object(other.address());
+  await kvorum(`whoami -e ${port}`);
+  await kvorum(`status -e ${port},${env.KVORUM_ENDPOINTS}`);
+  assert.deepEqual(new Set(seen), new Set([undefined]));
+  assert.match(await ok('whoami'), /^user: root/);
+});
+
+test('a client certificate is the user of its name, over gRPC and HTTP, but not that of a node', async (t) => {
+  const folder = await makeCertificateFolder();
+  const as = ({ cert, key }: typeof folder.node) => ({ KVORUM_CA: folder.ca, KVORUM_CERT: cert, KVORUM_KEY: key });
+  const { ok, kvorum } = await shell(await startTlsNode(t, folder), as(folder.client));
+  for (const name of ['c', 'n']) await ok(`user add ${name} --role root --no-password`);
+  await ok('auth enable', 'secret');
+  await ok('put a 1');
+  assert.match(await ok('whoami'), /^user: c\n/);
+  assert.match(await ok('whoami', '', as(folder.node)), /^user: - /);
+  assert.equal((await kvorum('put a 1', '', as(folder.node))).code, 9);
+});
+
+test('a prompt shows nothing of a password, and asks twice for a new one', async (t) => {
+  const { env, ok } = await shell(await startMemoryNode(t));
+  const type = async (keys: string) => {
+    const { terminal, err, ...rest } = createTestTerminal({ env });
+    const stdin = Object.assign(new PassThrough(), { isTTY: true });
+    stdin.write(keys);
+    const code = await start(['user', 'add', 'ada'], { ...rest, err, terminal: { ...terminal, stdin } });
+    return [code, err().replace('New password of ada: \n', '')];
+  };
+  assert.deepEqual(await type('one\rtwo\r'), [2, 'Type it again: \nkvorum: the two passwords differ; nothing was changed\n']);
+  assert.deepEqual(await type('on\x03'), [2, 'kvorum: no password was typed; nothing was changed\n']);
+  assert.deepEqual(await type('onx\x7fe\rone\r'), [0, 'Type it again: \n']);
+  await ok('login ada', 'one');
+});
+
+test('wrong usage is refused before any request, and repeats no secret', async () => {
+  const { kvorum, home } = await shell('');
+  const toNobody = { KVORUM_ENDPOINTS: 'no endpoint' };
+  for (const [line, stdin, message] of [
+    ['get a --user ada:secret', '', /cannot contain ":"/],
+    ['user add ada:secret', '', /cannot contain ":"/],
+    ['login ada secret', '', /too many arguments/],
+    ['get a --password=secret', '', /Did you mean --password-file\?/],
+    ['get a --token secret', '', /Did you mean --token-file\?/],
+    ['get a --user ada --password-file secret', '', /--password-file: cannot read the file/],
+    ['put a - --user ada', 'secret', /standard input is no terminal/],
+    ['user add ada', '', /standard input is empty/],
+    ['user add ada', 'secret\nsecret\n', /several lines/],
+    ['role grant shop read', '', /the keys are missing/],
+    ['role grant shop read a --all', '', /in several ways/],
+    ['role grant shop read --prefix ', '', /the key is empty/],
+    ['role grant shop read a --to b', '', /--to needs --from/],
+    ['role grant shop observe --all', '', /takes no keys/],
+  ] as const) {
+    const { code, err } = await kvorum(line, stdin, toNobody);
+    assert.deepEqual([code, message.test(err), err.includes('secret')], [2, true, false], `${line}: ${err}`);
+  }
+  await mkdir(join(home, '.config/kvorum'), { recursive: true });
+  await writeFile(join(home, '.config/kvorum/logins.json'), '[secret');
+  assert.match((await kvorum('logout')).err, /logins\.json \(it is not a list of logins\)\n {2}Delete the file/);
+});

@@ -1,0 +1,163 @@
+import assert from 'node:assert/strict';
+import { Buffer } from 'node:buffer';
+import { type TestContext, test } from 'node:test';
+import type { Log } from '../../env/env.js';
+import { createRealEnv } from '../../env/real-env.js';
+import { startNode } from '../../node/start.js';
+import { cheapScrypt } from '../../rights/passwords.js';
+import { registerTracing } from '../tracing/testing/test-tracing.js';
+import { AUTH_BODY_BYTES_MAX } from './auth-routes.js';
+
+const basic = (text: string) => ({ authorization: `Basic ${Buffer.from(text).toString('base64')}` });
+const root = basic('root:secret-root');
+const ada = basic('ada:secret-ada');
+
+/** A node with rights on, and the user ada with the role shop. */
+async function start(t: TestContext, tracing = false) {
+  const lines: unknown[] = [];
+  const write = (...line: unknown[]) => void lines.push(line);
+  const log: Log = { debug: write, info: write, warn: write, error: write, isDebug: true, child: () => log };
+  const env = { ...createRealEnv({ log }), scrypt: cheapScrypt };
+  const node = await startNode({ storage: 'memory', clientAddress: '127.0.0.1:0', tracing }, { env });
+  t.after(() => node.close());
+  await node.ready();
+  const call = async (request: string, headers: Record<string, string> = {}, sent?: object | string) => {
+    const [method = '', path] = request.split(' ');
+    const body = typeof sent === 'object' ? JSON.stringify(sent) : (sent ?? null);
+    const answer = await fetch(`http://${node.clientAddress}${path}`, { method, headers, body });
+    const text = await answer.text();
+    const json = text.startsWith('{') ? JSON.parse(text) : {};
+    return { status: answer.status, text, json, cookie: answer.headers.get('set-cookie') };
+  };
+  await call('POST /auth/roles', {}, { name: 'shop' });
+  await call('POST /auth/users', {}, { name: 'ada', password: 'secret-ada', roles: ['shop'] });
+  assert.deepEqual((await call('POST /auth/enable', {}, { password: 'secret-root' })).json, { enabled: true, wasEnabled: false });
+  return { call, lines };
+}
+
+test('grants come back as they were given, and /auth/me has those of the caller', async (t) => {
+  const { call } = await start(t);
+  const all = [{ prefix: '' }, { key: 'ä' }, { prefix: 'a/' }, { from: 'a' }, { from: 'a', to: 'c' }, { keyBase64: '/w==' }];
+  for (const keys of [...all, { prefixBase64: 'Af8=' }]) {
+    const grant = { access: 'read', keyspace: 'default', ...keys };
+    assert.deepEqual((await call('POST /auth/roles/shop/grant', root, grant)).json.grants, [grant]);
+    assert.deepEqual((await call('GET /auth/me', ada)).json.grants, [grant]);
+    assert.deepEqual((await call('POST /auth/roles/shop/revoke', root, grant)).json.grants, []);
+  }
+  await call('POST /auth/roles/shop/grant', root, { ability: 'observe' });
+  const me = { enabled: true, user: 'ada', roles: ['shop'], isRoot: false, abilities: ['observe'], grants: [] };
+  assert.deepEqual((await call('GET /auth/me', ada)).json, me);
+  assert.deepEqual((await call('GET /auth/me')).json, { ...me, user: null, roles: ['anonymous'], abilities: [] });
+  assert.equal((await call('GET /auth/me', { authorization: 'wrong' })).status, 401);
+});
+
+test('users read their own user and roles, and replace their password; all else is for root', async (t) => {
+  const { call } = await start(t);
+  await call('POST /auth/roles/anonymous/grant', root, { access: 'read', prefix: '' });
+  const named = { authorization: (await call('POST /auth/tokens', root, { name: 'ci', user: 'ada' })).json.token };
+  const rows: readonly (readonly [string, object | undefined, number])[] = [
+    ['GET /auth/users/ada', undefined, 200],
+    ['GET /auth/roles/shop', undefined, 200],
+    ...['users', 'users/root', 'users/missing', 'roles', 'roles/root', 'roles/missing', 'tokens'].map(
+      (path) => [`GET /auth/${path}`, undefined, 403] as const,
+    ),
+    ['POST /auth/users/root/password', { password: 'x' }, 403],
+    ['POST /auth/users/missing/password', { password: 'x' }, 403],
+    ['POST /auth/users/ada/password', { password: null }, 403],
+    ['POST /auth/users/ada/grant', { role: 'root' }, 403],
+    ['POST /auth/roles/shop/grant', { ability: 'backup' }, 403],
+    ['POST /auth/tokens', { name: 'mine' }, 403],
+    ['POST /auth/disable', {}, 403],
+    ['DELETE /auth/users/ada', undefined, 403],
+  ];
+  for (const [request, body, status] of rows) {
+    assert.equal((await call(request, ada, body)).status, status, request);
+    assert.equal((await call(request, {}, body)).status, 401, request);
+  }
+  assert.equal((await call('POST /auth/users/ada/password', named, { password: 'x' })).status, 403);
+  assert.equal((await call('POST /auth/users/ada/password', ada, { password: 'x' })).status, 204);
+  assert.equal((await call('GET /auth/me', basic('ada:x'))).json.user, 'ada');
+  assert.equal((await call('GET /auth/me', named)).json.user, 'ada');
+  assert.equal((await call('GET /auth/me', ada)).status, 401);
+});
+
+test('named tokens are revoked one by one', async (t) => {
+  const { call } = await start(t);
+  const create = async (body: object) => ({ authorization: (await call('POST /auth/tokens', root, body)).json.token });
+  const [ofAda, ofRoot] = [await create({ name: 'ci', user: 'ada' }), await create({ name: 'ci' })];
+  const { error } = (await call('DELETE /auth/tokens/ci', root)).json;
+  assert.match(error.message, /^2 users have a token ci; name one: kvorum token revoke ci --for (ada|root)$/);
+  assert.equal((await call('DELETE /auth/tokens/ci?user=ada', root)).status, 204);
+  assert.equal((await call('GET /auth/me', ofAda)).status, 401);
+  assert.equal((await call('DELETE /auth/tokens/ci', ofRoot)).status, 204);
+  assert.equal((await call('DELETE /auth/tokens/ci', root)).json.error.code, 'TOKEN_NOT_FOUND');
+});
+
+test('a cookie is set instead of the token, also over an old one, and not for pages of other sites', async (t) => {
+  const { call } = await start(t);
+  const body = { user: 'ada', password: 'secret-ada', cookie: true };
+  const { cookie, json } = await call('POST /auth/sign-in', { cookie: 'kvorum_token=old' }, body);
+  assert.deepEqual(Object.keys(json), ['user', 'expiresAt']);
+  assert.match(cookie ?? '', /^kvorum_token=kvs_\S+; Max-Age=43200; Path=\/; HttpOnly; SameSite=Strict$/);
+  assert.equal((await call('GET /auth/me', { cookie: cookie?.split(';')[0] ?? '' })).json.user, 'ada');
+  assert.match((await call('POST /auth/sign-out')).cookie ?? '', /^kvorum_token=; Max-Age=0;/);
+  assert.equal((await call('POST /auth/sign-in', { origin: 'http://other.example' }, body)).status, 400);
+  const { token } = (await call('POST /auth/tokens', root, { name: 'ci' })).json;
+  assert.ok((await call('POST /auth/sign-in', {}, { token, cookie: true })).cookie?.startsWith(`kvorum_token=${token};`));
+  for (const wrong of ['', `${token}; Domain=x`, `${token}\n`, ada.authorization])
+    assert.equal((await call('POST /auth/sign-in', {}, { token: wrong, cookie: true })).status, 401);
+});
+
+test('a wrong body is refused with its field, and changes nothing', async (t) => {
+  const { call } = await start(t);
+  const grant = 'roles/shop/grant';
+  for (const [path, body, field] of [
+    ['users', '[]', 'body'],
+    ['users', {}, 'name'],
+    ['users', { name: 'bob', pasword: 'x' }, 'pasword'],
+    ['users', { name: 'bob', password: '' }, 'password'],
+    ['users', { name: 'bob', roles: 'shop' }, 'roles'],
+    ['users/ada/password', {}, 'password'],
+    ['enable', { trustNetwork: 'yes' }, 'trustNetwork'],
+    [grant, { prefix: 'a' }, 'access'],
+    [grant, { access: 'all', prefix: 'a' }, 'access'],
+    [grant, { access: 'read' }, 'key'],
+    [grant, { access: 'read', key: '' }, 'key'],
+    [grant, { access: 'read', key: 'a', prefix: 'a' }, 'key'],
+    [grant, { access: 'read', prefix: 'a', to: 'b' }, 'key'],
+    [grant, { ability: 'observe', prefix: 'a' }, 'prefix'],
+  ] as const) {
+    const { status, json } = await call(`POST /auth/${path}`, root, body);
+    assert.deepEqual([status, json.error?.field], [400, field], JSON.stringify(body));
+  }
+  assert.equal((await call('POST /auth/sign-out', {}, '{}'.padEnd(AUTH_BODY_BYTES_MAX))).status, 204);
+  assert.equal((await call('POST /auth/sign-out', {}, '{}'.padEnd(AUTH_BODY_BYTES_MAX + 1))).status, 413);
+  assert.deepEqual((await call('GET /auth/roles/shop', root)).json, { name: 'shop', abilities: [], grants: [] });
+  assert.equal((await call('GET /auth/users/bob', root)).status, 404);
+});
+
+test('no password, token or hash is in a log line, span, metric, the timeline or an answer', async (t) => {
+  const tracing = registerTracing(t);
+  const { call, lines } = await start(t, true);
+  const { token } = (await call('POST /auth/tokens', root, { name: 'ci' })).json;
+  const signedIn = (await call('POST /auth/sign-in', {}, { user: 'ada', password: 'secret-ada' })).json.token;
+  const answers = [
+    await call('POST /auth/sign-in', {}, { user: 'secret-ada', password: 'secret-wrong' }),
+    await call('POST /auth/sign-in', {}, '{"password": secret-ada}'),
+    await call('POST /auth/sign-in?password=secret-ada'),
+    await call('POST /auth/users', root, { name: 'bob:secret-bob' }),
+    await call('POST /auth/users', root, { name: 'bob', password: ['secret-bob'] }),
+    await call(`DELETE /auth/tokens/${token}`, root),
+    await call(`DELETE /auth/tokens/${token}?user=root`, root),
+    await call('PUT /kv/a', { authorization: signedIn }),
+    await call('GET /kv/a', { authorization: `${token}x` }),
+    await call('GET /kv/a', { cookie: `kvorum_token=${signedIn}x` }),
+    ...(await Promise.all(
+      ['auth/users', 'auth/tokens', 'metrics', 'cluster/history'].map((path) => call(`GET /${path}`, { authorization: token })),
+    )),
+  ];
+  assert.match(answers.at(-1)?.text ?? '', /sign-in failed/);
+  const spans = await tracing.until(answers.length + 5);
+  const everything = JSON.stringify([lines, spans, answers], (_, value) => (typeof value === 'bigint' ? 0 : value));
+  assert.doesNotMatch(everything, /secret-|kv[st]_|scrypt:|Basic [\w=]{8}/);
+});

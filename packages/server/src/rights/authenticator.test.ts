@@ -1,0 +1,163 @@
+import assert from 'node:assert/strict';
+import { Buffer } from 'node:buffer';
+import { test } from 'node:test';
+import type { LogFields } from '../env/env.js';
+import { silentLog } from '../env/silent-log.js';
+import { ManualClock } from '../env/testing/manual-clock.js';
+import { createSeededRandom } from '../env/testing/seeded-random.js';
+import { Authenticator, FAILURE_LOG_MS } from './authenticator.js';
+import { hashPassword, Passwords } from './passwords.js';
+import { NO_RIGHTS, type Rights, UNKNOWN_RIGHTS, type User } from './rights.js';
+import { hashOfToken, namedToken, SIGN_IN_MS } from './tokens.js';
+
+const random = createSeededRandom(1);
+const ada: User = { name: 'ada', id: 7, roles: [], passwordNumber: 1, passwordHash: await hashPassword({ random }, 'a:ä') };
+const adaLater: User = { ...ada, passwordNumber: 2, passwordHash: await hashPassword({ random }, 'new') };
+const named = namedToken(random);
+const hash = hashOfToken(named);
+const signingKey = random.bytes(32);
+const byPassword = { userId: 7, passwordNumber: 1 };
+const byNamed = { userId: 7, tokenHash: hash };
+const wrong = { code: 'UNAUTHENTICATED' };
+
+function rightsWith(user: User | undefined, more: Partial<Rights> = {}): Rights {
+  const users = user === undefined ? [] : [user];
+  return {
+    ...{ ...NO_RIGHTS, isEnabled: true, signingKey },
+    users: new Map(users.map((each) => [each.name, each])),
+    usersById: new Map(users.map((each) => [each.id, each])),
+    tokens: new Map(users.map(({ id }) => [hash, { name: 'ci', userId: id, hash, createdMs: 0 }])),
+    ...more,
+  };
+}
+
+function basic(text: string): string {
+  return `Basic ${Buffer.from(text).toString('base64')}`;
+}
+
+/** With `state.newest`, the node's copy is behind until somebody waits for it. */
+function rig(rights = rightsWith(ada)) {
+  const clock = new ManualClock();
+  const state: { rights: Rights; newest?: Rights | undefined } = { rights };
+  const logged: (LogFields | undefined)[] = [];
+  const store = {
+    local: () => state.rights,
+    isFresh: () => state.newest === undefined,
+    whenFresh: async () => void Object.assign(state, { rights: state.newest, newest: undefined }),
+  };
+  const log = { ...silentLog, warn: (_message: string, fields?: LogFields) => void logged.push(fields) };
+  const certificateName = (connection: object) => ('name' in connection ? String(connection.name) : undefined);
+  const passwords = new Passwords({ clock, random });
+  const auth = new Authenticator({ env: { clock, log }, store, passwords, certificateName, timeoutMs: 1 });
+  let hosts = 0;
+  // Each from an address of its own, so that none waits.
+  const ask = (authorization?: string, connection: object = {}, cookie?: string) =>
+    auth.identify({ authorization, cookie, connection, host: `host ${++hosts}` });
+  return { auth, ask, clock, state, logged };
+}
+
+test('each kind of credentials gives its user: the header before the cookie, and that before the certificate', async () => {
+  const { auth, ask } = rig();
+  const { token } = await auth.signIn('ada', 'a:ä', 'host');
+  const certificate = () => ({ name: 'ada' });
+  for (const text of [token, `Bearer ${token}`, `bearer  ${token}`]) assert.deepEqual(ask(text), byPassword);
+  assert.deepEqual(await ask(basic('ada:a:ä')), byPassword);
+  assert.deepEqual(ask(named, certificate(), `kvorum_token=${token}`), byNamed);
+  assert.deepEqual(ask(undefined, certificate(), `a=b; kvorum_token=${token}; c=d`), byPassword);
+  assert.deepEqual(ask(undefined, certificate(), `my_kvorum_token=${token}`), { userId: 7 });
+  assert.equal(ask(undefined, { name: 'nobody' }), 'anonymous');
+  assert.equal(ask(), 'anonymous');
+});
+
+test('wrong credentials are an error while rights are on, also with a certificate, and none while they are off', async () => {
+  const [on, off] = [rig(), rig(rightsWith(ada, { isEnabled: false }))];
+  const { token } = await on.auth.signIn('ada', 'a:ä', 'host');
+  const changed = [...token].map((letter, at) => token.slice(0, at) + (letter === '1' ? '2' : '1') + token.slice(at + 1));
+  const foreign = await rig(rightsWith(ada, { signingKey: random.bytes(32) })).auth.signIn('ada', 'a:ä', 'host');
+  const passwords = ['ada:a', 'ada', 'ada:', 'bob:a:ä', ''].map(basic);
+  for (const text of [...changed, ...passwords, foreign.token, `${token}A`, hash, 'Bearer', 'Basic', 'Digest x']) {
+    await assert.rejects(async () => on.ask(text, { name: 'ada' }), wrong, text);
+    assert.equal(await off.ask(text), 'anonymous', text);
+  }
+  assert.deepEqual(off.ask(token), byPassword);
+});
+
+test('a connection pays for its credentials once, and each request is judged by its own', async () => {
+  const { ask, state } = rig();
+  const connection = {};
+  const first = ask(basic('ada:a:ä'), connection);
+  assert.equal(ask(basic('ada:a:ä'), connection), first);
+  const caller = await first;
+  state.rights = rightsWith(ada);
+  assert.equal(ask(basic('ada:a:ä'), connection), caller);
+  assert.equal(ask(undefined, connection), 'anonymous');
+  assert.deepEqual(ask(undefined, connection, `kvorum_token=${named}`), byNamed);
+  assert.equal(ask(undefined, connection), 'anonymous');
+});
+
+test('a sign-in ends after 12 hours, but not on a connection that has accepted it', async () => {
+  const { auth, ask, clock, state } = rig();
+  const { token } = await auth.signIn('ada', 'a:ä', 'host');
+  const connection = {};
+  clock.advance(SIGN_IN_MS - 1);
+  assert.deepEqual(ask(token, connection), byPassword);
+  clock.advance(1);
+  state.rights = rightsWith({ ...ada, roles: ['other'] });
+  assert.deepEqual(ask(token, connection), byPassword);
+  await assert.rejects(async () => ask(token), { ...wrong, message: /has expired/ });
+});
+
+for (const [change, rights, kept] of [
+  ['a new password', rightsWith(adaLater), ['named']],
+  ['revoking the named token', rightsWith(ada, { tokens: new Map() }), ['signIn', 'basic']],
+  ['deleting the user', rightsWith(undefined), []],
+  ['another user of the same name', rightsWith({ ...adaLater, id: 8, passwordNumber: 1 }, { tokens: new Map() }), []],
+] as const) {
+  test(`after ${change}, open connections keep only: ${kept.join(', ') || 'nothing'}`, async () => {
+    const { auth, ask, state } = rig();
+    const all = { signIn: (await auth.signIn('ada', 'a:ä', 'host')).token, basic: basic('ada:a:ä'), named };
+    const open = Object.entries(all).map(([name, text]) => ({ name, text }));
+    for (const connection of open) await ask(connection.text, connection);
+    state.rights = rights;
+    const after = await Promise.allSettled(open.map(async (connection) => ask(connection.text, connection)));
+    assert.deepEqual(open.flatMap(({ name }, at) => (after[at]?.status === 'fulfilled' ? name : [])), kept);
+  });
+}
+
+test('what was ignored while rights were off is refused when they are on', async () => {
+  const { ask, state } = rig(rightsWith(ada, { isEnabled: false }));
+  const connection = {};
+  assert.equal(ask('wrong', connection), 'anonymous');
+  state.rights = rightsWith(ada);
+  await assert.rejects(async () => ask('wrong', connection), wrong);
+});
+
+test('a node whose copy is behind catches up before it refuses, and never waits to accept', async () => {
+  const { token } = await rig(rightsWith(adaLater)).auth.signIn('ada', 'new', 'host');
+  for (const before of [rightsWith(ada, { tokens: new Map() }), rightsWith(undefined), UNKNOWN_RIGHTS]) {
+    for (const text of [token, named, basic('ada:new'), ...(before.isKnown ? [] : [undefined])]) {
+      const { ask, state, clock } = rig(before);
+      state.newest = rightsWith(adaLater);
+      const ticks = setInterval(() => clock.advance(100), 0);
+      assert.equal(Object(await ask(text, { name: 'ada' })).userId, 7);
+      clearInterval(ticks);
+    }
+  }
+  const { auth, state } = rig();
+  state.newest = state.rights;
+  await auth.signIn('ada', 'a:ä', 'host');
+  assert.notEqual(state.newest, undefined);
+});
+
+test('failures are counted and logged at a limited rate, without a name that is no user', async () => {
+  const { ask, clock, logged } = rig();
+  const fail = (text: string) => assert.rejects(async () => ask(text), wrong);
+  await fail(basic('ada:guess'));
+  for (let count = 0; count < 100; count += 1) await fail('guess');
+  clock.advance(FAILURE_LOG_MS);
+  await fail(basic('secret:ada'));
+  assert.deepEqual(logged, [
+    { credential: 'password', user: 'ada', host: 'host 1', failures: 1 },
+    { credential: 'password', user: undefined, host: 'host 102', failures: 101 },
+  ]);
+});

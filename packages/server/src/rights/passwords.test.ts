@@ -1,0 +1,120 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { setImmediate as turn } from 'node:timers/promises';
+import type { Scrypt } from '../env/env.js';
+import { realScrypt } from '../env/real-scrypt.js';
+import { ManualClock } from '../env/testing/manual-clock.js';
+import { createSeededRandom } from '../env/testing/seeded-random.js';
+import {
+  cheapScrypt,
+  hashPassword,
+  PASSWORD_BYTES_MAX,
+  PASSWORD_WAIT_MS_MAX,
+  Passwords,
+  WAITING_ADDRESSES_MAX,
+  WAITING_PER_ADDRESS_MAX,
+  WRONG_PASSWORD_PAUSE_MS,
+} from './passwords.js';
+
+const random = createSeededRandom(1);
+const stored = await hashPassword({ random }, 'right');
+const tooMany = { code: 'TOO_MANY_REQUESTS' };
+
+/** `hashed` has the passwords in the order of their scrypts. */
+function rig() {
+  const clock = new ManualClock();
+  const hashed: string[] = [];
+  let isRunning = false;
+  const derive: Scrypt['derive'] = async (password, salt, length, cost) => {
+    assert.equal(isRunning, false, 'one scrypt at a time');
+    assert.deepEqual(cost, cheapScrypt.cost);
+    isRunning = true;
+    hashed.push(password);
+    await Promise.resolve();
+    isRunning = false;
+    return cheapScrypt.derive(password, salt, length, cost);
+  };
+  return { clock, hashed, passwords: new Passwords({ clock, random, scrypt: { ...cheapScrypt, derive } }) };
+}
+
+test('a hash has its own salt and cost, so a node with another cost checks it', async () => {
+  assert.notEqual(await hashPassword({ random }, 'right'), stored);
+  const real = await hashPassword({ random, scrypt: realScrypt }, 'right');
+  assert.match(real, /^scrypt:16384:8:2:[\w-]{22}:[\w-]{43}$/);
+  assert.equal(await new Passwords({ clock: new ManualClock(), random }).verify('right', real, 'a'), true);
+});
+
+test('a new password has 1 to 1,024 bytes', async () => {
+  await hashPassword({ random }, 'ä'.repeat(PASSWORD_BYTES_MAX / 2));
+  await assert.rejects(hashPassword({ random }, `${'ä'.repeat(PASSWORD_BYTES_MAX / 2)}a`), {
+    message: 'the password is too long; allowed: 1 to 1024 bytes',
+  });
+  await assert.rejects(hashPassword({ random }, ''), { code: 'INVALID_ARGUMENT' });
+});
+
+test('a correct password costs one scrypt; a wrong one and a missing user cost one each time', async () => {
+  const { passwords, hashed } = rig();
+  const all = await Promise.all(Array.from({ length: 50 }, () => passwords.verify('right', stored, 'a')));
+  assert.deepEqual([new Set(all), hashed], [new Set([true]), ['right']]);
+  assert.equal(await passwords.verify('wrong', stored, 'b'), false);
+  assert.equal(await passwords.verify('right', undefined, 'c'), false);
+  assert.equal(await passwords.verify('', undefined, 'd'), false);
+  assert.deepEqual(hashed, ['right', 'wrong', 'right', '']);
+});
+
+test('addresses take turns', async () => {
+  const { passwords, hashed } = rig();
+  await Promise.all(['a1', 'a2', 'a3', 'b1', 'b2', 'c1'].map((text) => passwords.hash(text, text.charAt(0))));
+  assert.deepEqual(hashed, ['a1', 'b1', 'c1', 'a2', 'b2', 'a3']);
+});
+
+for (const [wrongFrom, rightFrom, isDelayed] of [
+  ['10.0.0.1', '10.0.0.1', true],
+  ['10.0.0.1', '::ffff:10.0.0.1', true],
+  ['10.0.0.1', '10.0.0.2', false],
+  ['::ffff:10.0.0.1', '::ffff:10.0.0.2', false],
+  ['2001:db8::1', '2001:db8:0:0:1:2:3:4', true],
+  ['2001:db8::1', '2001:db8:0:1::1', false],
+] as const) {
+  test(`a wrong password from ${wrongFrom} ${isDelayed ? 'delays' : 'does not delay'} a remembered one from ${rightFrom}`, async () => {
+    const { passwords, clock } = rig();
+    await passwords.verify('right', stored, 'elsewhere');
+    assert.equal(await passwords.verify('wrong', stored, wrongFrom), false);
+    const right = passwords.verify('right', stored, rightFrom);
+    assert.equal(await Promise.race([right, turn('waits')]), isDelayed ? 'waits' : true);
+    clock.advance(WRONG_PASSWORD_PAUSE_MS);
+    assert.equal(await right, true);
+  });
+}
+
+test('a full queue refuses also the right password, and what has waited too long is not hashed', async () => {
+  const { passwords, clock, hashed } = rig();
+  await passwords.verify('right', stored, 'b');
+  const guesses = Promise.allSettled(
+    Array.from({ length: WAITING_PER_ADDRESS_MAX }, () => passwords.verify('wrong', stored, 'a')),
+  );
+  await assert.rejects(passwords.verify('right', stored, 'a'), tooMany);
+  assert.equal(await passwords.verify('right', stored, 'b'), true);
+  await turn();
+  clock.advance(PASSWORD_WAIT_MS_MAX + 1);
+  assert.equal((await guesses).filter(({ status }) => status === 'rejected').length, WAITING_PER_ADDRESS_MAX - 1);
+  assert.deepEqual(hashed, ['right', 'wrong']);
+  assert.equal(await passwords.verify('right', stored, 'a'), true);
+});
+
+test('the number of waiting addresses is limited', async () => {
+  const { passwords, clock } = rig();
+  await Promise.all(Array.from({ length: WAITING_ADDRESSES_MAX }, (_, at) => passwords.verify('wrong', stored, `${at}`)));
+  await assert.rejects(passwords.verify('right', stored, 'one more'), tooMany);
+  await turn();
+  clock.advance(WRONG_PASSWORD_PAUSE_MS);
+  await turn();
+  assert.equal(await passwords.verify('right', stored, 'one more'), true);
+});
+
+test('closing refuses what waits', async () => {
+  const { passwords } = rig();
+  const waiting = passwords.verify('right', stored, 'a');
+  passwords.close();
+  await assert.rejects(waiting, { code: 'STOPPED' });
+});
