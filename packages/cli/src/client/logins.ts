@@ -44,7 +44,8 @@ export async function replaceLogins(env: Variables, urls: readonly string[], add
 
 function pathOf(env: Variables): string | undefined {
   const home = readVariable(env, 'HOME');
-  const folder = readVariable(env, 'XDG_CONFIG_HOME') ?? readVariable(env, 'APPDATA') ?? (home && join(home, '.config'));
+  const folder =
+    readVariable(env, 'XDG_CONFIG_HOME') ?? readVariable(env, 'APPDATA') ?? (home && join(home, '.config'));
   return folder && join(folder, 'kvorum', 'logins.json');
 }
 

@@ -1,5 +1,7 @@
 /** Reads a node's `/health`. The schemas have only the fields that commands show. */
 import { z } from 'zod';
+import { CommandError } from '../command-error.js';
+import { readAnswerError } from './answer-error.js';
 import type { Endpoint } from './endpoint.js';
 import { readShown } from './json-answer.js';
 import { ask } from './request.js';
@@ -40,6 +42,9 @@ const nodeStatus = z.object({
   uptimeMs: z.number().default(0),
 });
 
+/** For callers without credentials. */
+const healthOnly = z.strictObject({ health: z.unknown().nonoptional() });
+
 export type SeenStatus = z.infer<typeof nodeStatus>;
 export type SeenShard = z.infer<typeof shardStatus>;
 
@@ -49,9 +54,12 @@ export async function fetchStatus(
   timeoutMs: number,
 ): Promise<{ status: SeenStatus; raw: unknown }> {
   const answer = await ask(endpoint, 'GET', '/health', timeoutMs);
+  if (answer.status === 401 || answer.status === 403) throw await readAnswerError(answer);
   const foreignAnswer = `unexpected answer to /health (HTTP ${answer.status}); is this a kvorum node?`;
-  const { shown: status, raw } = await readShown(answer, nodeStatus, foreignAnswer);
-  return { status, raw };
+  const { shown: status, raw } = await readShown(answer, nodeStatus.or(healthOnly), foreignAnswer);
+  if ('nodeId' in status) return { status, raw };
+  const hint = 'Sign in: kvorum login USER';
+  throw new CommandError('denied', 'the node shows its status only to users', { code: 'UNAUTHENTICATED', hint });
 }
 
 /** The shard of the default keyspace. */

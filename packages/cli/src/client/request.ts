@@ -137,10 +137,7 @@ interface OpenedRequest {
 }
 
 /** Throws {@link NoAnswerError} if the certificates can't be used. */
-function openRequest(
-  { host, port, tls, credentials }: Target,
-  options: RequestOptions,
-): OpenedRequest {
+function openRequest({ host, port, tls, credentials }: Target, options: RequestOptions): OpenedRequest {
   const headers = { 'user-agent': 'kvorum', ...(credentials && { authorization: authorizationOf(credentials) }) };
   const to = { ...options, host, port, headers };
   if (tls === undefined) return { request: httpRequest(to), connected: 'connect', explain: explainNoAnswer };

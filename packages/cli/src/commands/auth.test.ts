@@ -72,8 +72,23 @@ test('a cluster is closed, an application gets a prefix, and loses it again', as
 test('every kind of command sends credentials, and ends with code 9 without them', async (t) => {
   const { ok, kvorum, home } = await closed(t);
   const asRoot = { KVORUM_USER: 'root', KVORUM_PASSWORD: 'secret' };
-  const lines = ['put a 1', 'watch a --from-revision 1 --limit 1', 'lease list', 'lock job -- true', 'servers', 'status'];
-  lines.push('health', 'members', 'settings', 'keyspace list', 'compact 2', 'rebalance', `backup ${join(home, 'backup')}`);
+  const lines = [
+    'put a 1',
+    'watch a --from-revision 1 --limit 1',
+    'lease list',
+    'lock job -- true',
+    'servers',
+    'status',
+  ];
+  lines.push(
+    'health',
+    'members',
+    'settings',
+    'keyspace list',
+    'compact 2',
+    'rebalance',
+    `backup ${join(home, 'backup')}`,
+  );
   for (const line of lines) {
     const { code, err } = await kvorum(line);
     assert.deepEqual([code, /kvorum login/.test(err)], [9, true], `${line}: ${err}`);
@@ -125,7 +140,10 @@ test('a prompt shows nothing of a password, and asks twice for a new one', async
     const code = await start(['user', 'add', 'ada'], { ...rest, err, terminal: { ...terminal, stdin } });
     return [code, err().replace('New password of ada: \n', '')];
   };
-  assert.deepEqual(await type('one\rtwo\r'), [2, 'Type it again: \nkvorum: the two passwords differ; nothing was changed\n']);
+  assert.deepEqual(await type('one\rtwo\r'), [
+    2,
+    'Type it again: \nkvorum: the two passwords differ; nothing was changed\n',
+  ]);
   assert.deepEqual(await type('on\x03'), [2, 'kvorum: no password was typed; nothing was changed\n']);
   assert.deepEqual(await type('onx\x7fe\rone\r'), [0, 'Type it again: \n']);
   await ok('login ada', 'one');

@@ -5,14 +5,29 @@ import { fetchMembers } from '../client/cluster.js';
 import { type CredentialFlags, credentialVariables, givenPassword, userName } from '../client/credentials.js';
 import { readEndpoints } from '../client/endpoint.js';
 import { replaceLogins } from '../client/logins.js';
-import { askRights, changeRights, listed, rightsLines, seenRole, seenSwitch, seenUser, showRights } from '../client/rights.js';
+import {
+  askRights,
+  changeRights,
+  listed,
+  rightsLines,
+  seenRole,
+  seenSwitch,
+  seenUser,
+  showRights,
+} from '../client/rights.js';
 import { CommandError } from '../command-error.js';
 import { readVariable } from '../config/variables.js';
 import { printJson, printLine } from '../output.js';
 import { readPassword } from '../secret-input.js';
 import type { Terminal } from '../terminal.js';
 import { addConnectionFlags, type ClientFlags } from './client-flags.js';
-import { NEW_PASSWORD_FLAG, newPasswordOption, type NewPasswordFlags, rightsCommand, RIGHTS_WAIT } from './rights-command.js';
+import {
+  NEW_PASSWORD_FLAG,
+  newPasswordOption,
+  type NewPasswordFlags,
+  rightsCommand,
+  RIGHTS_WAIT,
+} from './rights-command.js';
 
 const EXAMPLES = `
 Examples:
@@ -48,7 +63,12 @@ export function authCommands(terminal: Terminal): readonly Command[] {
 }
 
 function enableCommand(terminal: Terminal): Command {
-  return rightsCommand('enable', 'turn rights on, and create the user root', 'auth enable', `auth enable ${NEW_PASSWORD_FLAG} root.txt`)
+  return rightsCommand(
+    'enable',
+    'turn rights on, and create the user root',
+    'auth enable',
+    `auth enable ${NEW_PASSWORD_FLAG} root.txt`,
+  )
     .description(
       'Turns rights on, and ends when every node checks them. Creates the user root if it is missing, and asks for its password.',
     )
@@ -61,7 +81,9 @@ function enableCommand(terminal: Terminal): Command {
       const body = { password, trustNetwork: flags.trustNetwork };
       const answer = z.object({ wasEnabled: z.boolean() });
       await showRights(terminal, flags, { method: 'POST', path: ['enable'], body }, answer, ({ wasEnabled }) => [
-        wasEnabled ? 'rights were on already; nothing was changed' : `rights are on. To sign in: ${terminal.commandName} login root`,
+        wasEnabled
+          ? 'rights were on already; nothing was changed'
+          : `rights are on. To sign in: ${terminal.commandName} login root`,
       ]);
     });
 }
@@ -83,9 +105,15 @@ function loginCommand(terminal: Terminal): Command {
       'Asks for the password, and stores a token in ~/.config/kvorum/logins.json. Other commands send it to this cluster, and to no other.',
     )
     .argument('<user>', 'the name of the user', userName)
-    .option('--password-file <file>', 'file with the password (default: KVORUM_PASSWORD_FILE, a prompt, or standard input)');
+    .option(
+      '--password-file <file>',
+      'file with the password (default: KVORUM_PASSWORD_FILE, a prompt, or standard input)',
+    );
   return addConnectionFlags(command, RIGHTS_WAIT)
-    .addHelpText('after', '\nExamples:\n  kvorum login root\n  kvorum login ada -e https://10.0.0.1:2379 < password.txt')
+    .addHelpText(
+      'after',
+      '\nExamples:\n  kvorum login root\n  kvorum login ada -e https://10.0.0.1:2379 < password.txt',
+    )
     .action((user: string, flags: ClientFlags & CredentialFlags) => logIn(terminal, user, flags));
 }
 
@@ -99,7 +127,9 @@ async function logIn(terminal: Terminal, user: string, flags: ClientFlags & Cred
   const { token, expiresAt } = (await askRights(terminal, flags, request, signedIn)).shown;
   const { members } = (await fetchMembers(terminal, { ...flags, credentials: { token } })).shown;
   const scheme = given.some((url) => url.startsWith('https:')) ? 'https' : 'http';
-  const advertised = members.flatMap(({ clientAddress }) => (clientAddress === '' ? [] : `${scheme}://${clientAddress}`));
+  const advertised = members.flatMap(({ clientAddress }) =>
+    clientAddress === '' ? [] : `${scheme}://${clientAddress}`,
+  );
   // Through a tunnel or a proxy, the nodes' own addresses may belong to somebody else here.
   const urls = given.some((url) => advertised.includes(url)) ? [...new Set([...given, ...advertised])] : given;
   await replaceLogins(env, urls, { urls, user, token });
@@ -122,7 +152,11 @@ function logoutCommand(terminal: Terminal): Command {
       const urls = urlsOf(terminal, flags);
       const users = (await replaceLogins(terminal.env, urls)).map(({ user }) => user);
       if (flags.json === true) printJson(terminal.stdout, { users });
-      else printLine(terminal.stdout, users.length > 0 ? `signed out ${listed(users)}` : `nobody is signed in at ${listed(urls)}`);
+      else
+        printLine(
+          terminal.stdout,
+          users.length > 0 ? `signed out ${listed(users)}` : `nobody is signed in at ${listed(urls)}`,
+        );
     });
 }
 

@@ -12,7 +12,9 @@ export interface NewPasswordFlags extends ClientFlags {
 /** A command with the flags of a client. `examples` are without the word `kvorum`. */
 export function rightsCommand(name: string, summary: string, ...examples: readonly string[]): Command {
   const lines = [examples.length === 1 ? '\nExample:' : '\nExamples:', ...examples.map((each) => `  kvorum ${each}`)];
-  const command = new Command(name).summary(summary).description(`${summary.replace(/^./, (first) => first.toUpperCase())}.`);
+  const command = new Command(name)
+    .summary(summary)
+    .description(`${summary.replace(/^./, (first) => first.toUpperCase())}.`);
   return addClientFlags(command, RIGHTS_WAIT).addHelpText('after', lines.join('\n'));
 }
 

@@ -32,11 +32,18 @@ export function roleCommand(terminal: Terminal): Command {
   const list = rightsCommand('list', 'list all roles', 'role list')
     .alias('ls')
     .action((flags: ClientFlags) =>
-      showRights(terminal, flags, { method: 'GET', path: ['roles'] }, z.object({ roles: z.array(seenRole) }), ({ roles }) =>
-        formatTable(
-          ['ROLE', 'GRANTS', 'ABILITIES'],
-          roles.map(({ name, grants, abilities }) => (name === 'root' ? [name, EVERYTHING] : [name, String(grants.length), listed(abilities)])),
-        ),
+      showRights(
+        terminal,
+        flags,
+        { method: 'GET', path: ['roles'] },
+        z.object({ roles: z.array(seenRole) }),
+        ({ roles }) =>
+          formatTable(
+            ['ROLE', 'GRANTS', 'ABILITIES'],
+            roles.map(({ name, grants, abilities }) =>
+              name === 'root' ? [name, EVERYTHING] : [name, String(grants.length), listed(abilities)],
+            ),
+          ),
       ),
     );
   const show = rightsCommand('show', 'show what a role allows', 'role show readers')
@@ -57,7 +64,10 @@ export function roleCommand(terminal: Terminal): Command {
     .description(
       'A role allows reading or writing keys, and can have abilities. The role root may do everything. The role anonymous is that of callers without credentials.',
     )
-    .addHelpText('after', '\nExamples:\n  kvorum role add readers\n  kvorum role grant readers read --prefix shop/\n  kvorum user grant ada readers')
+    .addHelpText(
+      'after',
+      '\nExamples:\n  kvorum role add readers\n  kvorum role grant readers read --prefix shop/\n  kvorum user grant ada readers',
+    )
     .addCommand(add)
     .addCommand(list)
     .addCommand(show)
@@ -68,7 +78,8 @@ export function roleCommand(terminal: Terminal): Command {
 
 function rightChange(terminal: Terminal, verb: 'grant' | 'revoke', summary: string, result: string): Command {
   const examples = ['readwrite --prefix shop/', 'read config/rates', 'read --all --keyspace orders', 'observe'];
-  const rights = 'access to keys, or an ability: observe (health, metrics), operate (members, settings, keyspaces) or backup';
+  const rights =
+    'access to keys, or an ability: observe (health, metrics), operate (members, settings, keyspaces) or backup';
   return rightsCommand(verb, summary, ...examples.map((each) => `role ${verb} shop ${each}`))
     .alias(`${verb}-permission`)
     .argument('<role>', NAME)
@@ -83,7 +94,12 @@ function rightChange(terminal: Terminal, verb: 'grant' | 'revoke', summary: stri
     .action((role: string, right: string, key: string | undefined, flags: GrantFlags) => {
       const { keyspace = 'default', prefix, all, from, to } = flags;
       const send = (body: object, what: string) =>
-        changeRights(terminal, flags, { method: 'POST', path: ['roles', role, verb], body }, `role ${role} ${result} ${what}`);
+        changeRights(
+          terminal,
+          flags,
+          { method: 'POST', path: ['roles', role, verb], body },
+          `role ${role} ${result} ${what}`,
+        );
       if (ACCESSES.includes(right)) {
         const keys = keysOf(key, flags);
         return send({ access: right, keyspace, ...keys }, `${right} on ${keysText(keys)} in the keyspace ${keyspace}`);

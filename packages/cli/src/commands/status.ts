@@ -56,6 +56,7 @@ async function ask(endpoint: Endpoint, timeoutMs: number): Promise<Seen> {
   try {
     return { url: endpoint.url, ...(await fetchStatus(endpoint, timeoutMs)) };
   } catch (error) {
+    if (error instanceof CommandError && error.exit === 'denied') throw error;
     const reason = wordsOf(error);
     return {
       url: endpoint.url,

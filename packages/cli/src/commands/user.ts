@@ -18,8 +18,12 @@ export function userCommand(terminal: Terminal): Command {
   const list = rightsCommand('list', 'list all users', 'user list')
     .alias('ls')
     .action((flags: ClientFlags) =>
-      showRights(terminal, flags, { method: 'GET', path: ['users'] }, z.object({ users: z.array(seenUser) }), ({ users }) =>
-        userTable(users),
+      showRights(
+        terminal,
+        flags,
+        { method: 'GET', path: ['users'] },
+        z.object({ users: z.array(seenUser) }),
+        ({ users }) => userTable(users),
       ),
     );
   const show = rightsCommand('show', 'show a user', 'user show ada')
@@ -35,8 +39,13 @@ export function userCommand(terminal: Terminal): Command {
     );
   return new Command('user')
     .summary('manage users')
-    .description('A user may do what their roles allow. Only root manages users; everybody can change their own password.')
-    .addHelpText('after', '\nExamples:\n  kvorum user add ada --role readers\n  kvorum user grant ada root\n  kvorum user passwd')
+    .description(
+      'A user may do what their roles allow. Only root manages users; everybody can change their own password.',
+    )
+    .addHelpText(
+      'after',
+      '\nExamples:\n  kvorum user add ada --role readers\n  kvorum user grant ada root\n  kvorum user passwd',
+    )
     .addCommand(addCommand(terminal))
     .addCommand(list)
     .addCommand(show)
@@ -48,13 +57,16 @@ export function userCommand(terminal: Terminal): Command {
 
 function addCommand(terminal: Terminal): Command {
   const gather = (role: string, before: readonly string[] = []) => [...before, role];
-  return withPasswordFlags(rightsCommand('add', 'create a user', 'user add ada --role readers', 'user add shop --no-password'))
+  return withPasswordFlags(
+    rightsCommand('add', 'create a user', 'user add ada --role readers', 'user add shop --no-password'),
+  )
     .alias('create')
     .argument('<name>', 'the name; for a client certificate, its common name', userName)
     .option('--role <name>', 'give the user this role; repeatable', gather)
     .action(async (name: string, flags: PasswordFlags & { role?: string[] }) => {
       const body = { name, roles: flags.role, password: await newPassword(terminal, name, flags) };
-      const next = flags.role === undefined ? `. To give it a role: ${terminal.commandName} user grant ${name} ROLE` : '';
+      const next =
+        flags.role === undefined ? `. To give it a role: ${terminal.commandName} user grant ${name} ROLE` : '';
       await changeRights(terminal, flags, { method: 'POST', path: ['users'], body }, `user ${name} was created${next}`);
     });
 }
@@ -78,12 +90,21 @@ function passwdCommand(terminal: Terminal): Command {
       const name = given ?? (await ownName(terminal, flags, 'kvorum user passwd NAME'));
       const password = (await newPassword(terminal, name, flags)) ?? null;
       const done = `the password of ${name} was ${password === null ? 'removed' : 'changed'}; sign-ins with the old one have ended`;
-      await changeRights(terminal, flags, { method: 'POST', path: ['users', name, 'password'], body: { password } }, done);
+      await changeRights(
+        terminal,
+        flags,
+        { method: 'POST', path: ['users', name, 'password'], body: { password } },
+        done,
+      );
     });
 }
 
 export function tokenCommand(terminal: Terminal): Command {
-  const create = rightsCommand('create', 'create a token, and print it once', 'token create deploy --for shop > token.txt')
+  const create = rightsCommand(
+    'create',
+    'create a token, and print it once',
+    'token create deploy --for shop > token.txt',
+  )
     .alias('add')
     .argument('<name>', 'the name by which it is listed and revoked')
     .option('--for <user>', 'the user whose rights it has (default: you)', userName)
@@ -92,14 +113,22 @@ export function tokenCommand(terminal: Terminal): Command {
       const request = { method: 'POST', path: ['tokens'], body: { name, user } } as const;
       await showRights(terminal, flags, request, z.object({ token: z.string() }), ({ token }) => [token]);
       if (flags.json !== true)
-        printLine(terminal.stderr, `token ${name} of ${user} was created. It cannot be shown again. Commands take it from KVORUM_AUTH_TOKEN`);
+        printLine(
+          terminal.stderr,
+          `token ${name} of ${user} was created. It cannot be shown again. Commands take it from KVORUM_AUTH_TOKEN`,
+        );
     });
-  const seenTokens = z.object({ tokens: z.array(z.object({ name: z.string(), user: z.string(), createdAt: z.string() })) });
+  const seenTokens = z.object({
+    tokens: z.array(z.object({ name: z.string(), user: z.string(), createdAt: z.string() })),
+  });
   const list = rightsCommand('list', 'list the names of all tokens', 'token list')
     .alias('ls')
     .action((flags: ClientFlags) =>
       showRights(terminal, flags, { method: 'GET', path: ['tokens'] }, seenTokens, ({ tokens }) =>
-        formatTable(['TOKEN', 'USER', 'CREATED'], tokens.map(({ name, user, createdAt }) => [name, user, createdAt.replace(/\.\d+Z$/, 'Z')])),
+        formatTable(
+          ['TOKEN', 'USER', 'CREATED'],
+          tokens.map(({ name, user, createdAt }) => [name, user, createdAt.replace(/\.\d+Z$/, 'Z')]),
+        ),
       ),
     );
   const revoke = rightsCommand('revoke', 'end a token', 'token revoke deploy')
@@ -113,7 +142,10 @@ export function tokenCommand(terminal: Terminal): Command {
   return new Command('token')
     .summary('manage tokens for programs and scripts')
     .description('A token has the rights of its user, and works until it is revoked. Only root manages tokens.')
-    .addHelpText('after', '\nExamples:\n  kvorum token create deploy --for shop > token.txt\n  kvorum get shop/open --token-file token.txt')
+    .addHelpText(
+      'after',
+      '\nExamples:\n  kvorum token create deploy --for shop > token.txt\n  kvorum get shop/open --token-file token.txt',
+    )
     .addCommand(create)
     .addCommand(list)
     .addCommand(revoke);
@@ -130,7 +162,12 @@ async function newPassword(terminal: Terminal, user: string, flags: PasswordFlag
 }
 
 async function ownName(terminal: Terminal, flags: ClientFlags, usage: string): Promise<string> {
-  const { shown } = await askRights(terminal, flags, { method: 'GET', path: ['me'] }, z.object({ user: z.string().nullable() }));
+  const { shown } = await askRights(
+    terminal,
+    flags,
+    { method: 'GET', path: ['me'] },
+    z.object({ user: z.string().nullable() }),
+  );
   if (shown.user === null) throw usageError('no user is named, and you are not signed in', `Name one: ${usage}`);
   return shown.user;
 }

@@ -128,7 +128,13 @@ function unknownKeys({ file }: Sources): string[] {
 }
 
 /** Variables for other parts of the command. */
-const otherVariables = ['KVORUM_CONFIG', 'KVORUM_ENDPOINTS', KEYSPACE_VARIABLE, ...tlsVariables, ...Object.values(credentialVariables)];
+const otherVariables = [
+  'KVORUM_CONFIG',
+  'KVORUM_ENDPOINTS',
+  KEYSPACE_VARIABLE,
+  ...tlsVariables,
+  ...Object.values(credentialVariables),
+];
 
 const prefixed = /^(?:\W|export\s)*KVORUM_/;
 

@@ -4,7 +4,8 @@
  */
 
 const withValue = /^(?:-e|--(?:endpoints?|ca|cert|key|keyspace|server-name|timeout|user|password-file|token-file))$/;
-const withoutValue = /^(?:-e.+|--json|--(?:endpoints?|ca|cert|key|keyspace|server-name|timeout|user|password-file|token-file)=.*)$/s;
+const withoutValue =
+  /^(?:-e.+|--json|--(?:endpoints?|ca|cert|key|keyspace|server-name|timeout|user|password-file|token-file)=.*)$/s;
 
 /** Moves client options from before the command to after it. The command may be in capitals, as in Redis. */
 export function inOrder(args: readonly string[]): readonly string[] {

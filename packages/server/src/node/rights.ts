@@ -1,8 +1,13 @@
 /** Gives the store of users and rights what it needs from its node. */
+import { certificateName, hostOf } from '../api/client-connection.js';
 import type { ClusterParts } from '../cluster/cluster-parts.js';
 import { requireKeyspaceLevel } from '../cluster/keyspaces/node-keyspace-service.js';
 import { isLoopback } from '../options/address.js';
+import { Authenticator } from '../rights/authenticator.js';
+import type { Passwords } from '../rights/passwords.js';
 import { RightsStore } from '../rights/rights-store.js';
+import type { Guard } from '../service/guard.js';
+import { RightsAdmin } from '../service/rights-admin.js';
 import type { NodeMembership } from './membership.js';
 import type { NodeParts } from './node-parts.js';
 import { SYSTEM_SHARD } from './status.js';
@@ -39,6 +44,21 @@ export function createRights(deps: NodeRightsDeps): RightsStore {
       return result.status === 'fulfilled';
     },
   });
+}
+
+interface SignInDeps extends Pick<NodeParts, 'env' | 'options'> {
+  readonly rights: RightsStore;
+  readonly guard: Guard;
+  readonly passwords: Passwords;
+}
+
+/** What the client port needs to know its callers, and to let them manage rights. */
+export function signInParts({ env, options, rights: store, guard, passwords }: SignInDeps) {
+  const auth = new Authenticator({
+    ...{ env, store, passwords, hostOf, timeoutMs: options.requestTimeoutMs },
+    certificateName: (connection) => certificateName(connection, { names: options.peerTlsNames }),
+  });
+  return { auth, identify: auth.identify, admin: new RightsAdmin({ store, guard, passwords, random: env.random }) };
 }
 
 function plainPortsOf({ options, sockets }: NodeRightsDeps): readonly string[] {

@@ -8,6 +8,7 @@ import { requireKeyspaceLevel } from '../cluster/keyspaces/node-keyspace-service
 import { NodeClusterService } from '../cluster/node-cluster-service.js';
 import { createProcessProbe } from '../env/process-probe.js';
 import type { ForwardHost } from '../forwarding/forward-host.js';
+import { Passwords } from '../rights/passwords.js';
 import type { RightsStore } from '../rights/rights-store.js';
 import { createExecute, DEFAULT_KEYSPACE, type Execute } from '../service/execute.js';
 import { Guard } from '../service/guard.js';
@@ -36,6 +37,7 @@ export interface RunningNode extends NodeParts {
   readonly defaultKeyspace: Keyspace;
   readonly info: RunningNodeInfo;
   readonly guard: Guard;
+  readonly passwords: Passwords;
   readonly execute: Execute;
   readonly forwardHost: ForwardHost;
   readonly backups: BackupService;
@@ -104,6 +106,7 @@ export function createNode(opened: Omit<NodeParts, 'loop' | 'ports' | 'probe'>):
     defaultKeyspace,
     info,
     guard,
+    passwords: new Passwords(env),
     execute,
     backups,
     forwardHost,

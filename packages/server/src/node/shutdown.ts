@@ -48,6 +48,7 @@ async function closeInOrder(node: RunningNode): Promise<void> {
   // Running requests finish while the shards still serve them.
   await Promise.all([ports.clientPort?.close(), node.forwardHost.drain(options.drainTimeoutMs)]);
   node.rights.close();
+  node.passwords.close();
   await membership.close();
   loop.end('stopping');
   const steps = node.replicas.close();
@@ -66,6 +67,7 @@ async function closeAtOnce(node: RunningNode): Promise<void> {
   const { loop, keyspaces, membership, ports, replicas, sockets, storage } = node;
   loop.end('failed');
   node.rights.close();
+  node.passwords.close();
   const steps = replicas.close();
   for (const keyspace of keyspaces.all) keyspace.close();
   await Promise.allSettled([...loop.all].map((shard) => shard.abandon()));

@@ -19,6 +19,7 @@ import { type KvorumNode, LocalNode } from './kvorum-node.js';
 import { Lifecycle } from './lifecycle.js';
 import { rejoinAfter } from './rejoin.js';
 import type { NodeParts } from './node-parts.js';
+import { signInParts } from './rights.js';
 import { createNode, type RunningNode } from './running-node.js';
 import { NodeSecurity } from './security.js';
 import { openShards } from './shards.js';
@@ -183,7 +184,7 @@ async function openClientPort(node: RunningNode): Promise<void> {
   const { runner = podRunner(node) } = node.deps;
   const services = { execute, guard, backups, info, cluster, runner, clock, log, metrics, tracer };
   ports.clientPort = new ClientPort(
-    { ...services, certificates: security.client },
+    { ...services, ...signInParts(node), certificates: security.client },
     {
       ...clientAddress,
       demoRoutes,

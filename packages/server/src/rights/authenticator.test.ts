@@ -11,7 +11,13 @@ import { NO_RIGHTS, type Rights, UNKNOWN_RIGHTS, type User } from './rights.js';
 import { hashOfToken, namedToken, SIGN_IN_MS } from './tokens.js';
 
 const random = createSeededRandom(1);
-const ada: User = { name: 'ada', id: 7, roles: [], passwordNumber: 1, passwordHash: await hashPassword({ random }, 'a:ä') };
+const ada: User = {
+  name: 'ada',
+  id: 7,
+  roles: [],
+  passwordNumber: 1,
+  passwordHash: await hashPassword({ random }, 'a:ä'),
+};
 const adaLater: User = { ...ada, passwordNumber: 2, passwordHash: await hashPassword({ random }, 'new') };
 const named = namedToken(random);
 const hash = hashOfToken(named);
@@ -48,11 +54,12 @@ function rig(rights = rightsWith(ada)) {
   const log = { ...silentLog, warn: (_message: string, fields?: LogFields) => void logged.push(fields) };
   const certificateName = (connection: object) => ('name' in connection ? String(connection.name) : undefined);
   const passwords = new Passwords({ clock, random });
-  const auth = new Authenticator({ env: { clock, log }, store, passwords, certificateName, timeoutMs: 1 });
   let hosts = 0;
-  // Each from an address of its own, so that none waits.
+  // Each check from an address of its own, so that none waits.
+  const hostOf = () => `host ${++hosts}`;
+  const auth = new Authenticator({ env: { clock, log }, store, passwords, hostOf, certificateName, timeoutMs: 1 });
   const ask = (authorization?: string, connection: object = {}, cookie?: string) =>
-    auth.identify({ authorization, cookie, connection, host: `host ${++hosts}` });
+    auth.identify({ authorization, cookie, connection });
   return { auth, ask, clock, state, logged };
 }
 
@@ -72,7 +79,9 @@ test('each kind of credentials gives its user: the header before the cookie, and
 test('wrong credentials are an error while rights are on, also with a certificate, and none while they are off', async () => {
   const [on, off] = [rig(), rig(rightsWith(ada, { isEnabled: false }))];
   const { token } = await on.auth.signIn('ada', 'a:ä', 'host');
-  const changed = [...token].map((letter, at) => token.slice(0, at) + (letter === '1' ? '2' : '1') + token.slice(at + 1));
+  const changed = [...token].map(
+    (letter, at) => token.slice(0, at) + (letter === '1' ? '2' : '1') + token.slice(at + 1),
+  );
   const foreign = await rig(rightsWith(ada, { signingKey: random.bytes(32) })).auth.signIn('ada', 'a:ä', 'host');
   const passwords = ['ada:a', 'ada', 'ada:', 'bob:a:ä', ''].map(basic);
   for (const text of [...changed, ...passwords, foreign.token, `${token}A`, hash, 'Bearer', 'Basic', 'Digest x']) {
@@ -120,7 +129,10 @@ for (const [change, rights, kept] of [
     for (const connection of open) await ask(connection.text, connection);
     state.rights = rights;
     const after = await Promise.allSettled(open.map(async (connection) => ask(connection.text, connection)));
-    assert.deepEqual(open.flatMap(({ name }, at) => (after[at]?.status === 'fulfilled' ? name : [])), kept);
+    assert.deepEqual(
+      open.flatMap(({ name }, at) => (after[at]?.status === 'fulfilled' ? name : [])),
+      kept,
+    );
   });
 }
 

@@ -25,6 +25,7 @@ export interface AuthenticatorDeps {
   readonly env: Pick<Env, 'clock' | 'log'>;
   readonly store: Pick<RightsStore, 'local' | 'isFresh' | 'whenFresh'>;
   readonly passwords: Passwords;
+  readonly hostOf: (connection: object) => string;
   /** The common name of the connection's client certificate, unless that is a node's. */
   readonly certificateName: (connection: object) => string | undefined;
   /** How long to wait for this node's copy of the rights before refusing what it does not know. */
@@ -64,7 +65,8 @@ export class Authenticator {
       return this.#identifyAnew(credentials, rights);
     const { caller } = last;
     if (last.rights === rights) return caller;
-    if (caller instanceof Promise || userOf(rights, caller) === undefined) return this.#identifyAnew(credentials, rights);
+    if (caller instanceof Promise || userOf(rights, caller) === undefined)
+      return this.#identifyAnew(credentials, rights);
     last.rights = rights;
     return caller;
   };
@@ -105,14 +107,14 @@ export class Authenticator {
   }
 
   #find(credentials: Credentials, rights: Rights): Caller | Promise<Caller> {
-    const { authorization, cookie = '', connection, peer } = credentials;
+    const { authorization, cookie = '', connection } = credentials;
     const text = authorization || cookiePattern.exec(cookie)?.[1];
     if (text === undefined) return this.#byCertificate(connection, rights);
     const basic = /^Basic +(.*)$/i.exec(text)?.[1];
     if (basic !== undefined) {
       const [name = '', ...password] = Buffer.from(basic, 'base64').toString().split(':');
       if (!this.isNeeded(name)) return 'anonymous';
-      return this.#checkPassword(name, password.join(':'), peer).then(
+      return this.#checkPassword(name, password.join(':'), this.#deps.hostOf(connection)).then(
         ({ id, passwordNumber }) => ({ userId: id, passwordNumber }),
         (error: unknown) => (this.isEnabled ? Promise.reject(error) : 'anonymous'),
       );
@@ -120,7 +122,7 @@ export class Authenticator {
     const token = text.replace(/^Bearer +/i, '');
     const found = this.#byToken(token, rights);
     if (typeof found === 'object') return found;
-    return rights.isEnabled ? this.#byNewToken(token, peer) : 'anonymous';
+    return rights.isEnabled ? this.#byNewToken(token, this.#deps.hostOf(connection)) : 'anonymous';
   }
 
   /** With `tlsClientCa`, every client needs a certificate, so one that names no user is not an error. */

@@ -21,8 +21,6 @@ export interface Credentials {
   readonly cookie: string | undefined;
   /** The same object for all requests of a connection. */
   readonly connection: object;
-  /** The client's address: for gRPC with its port. */
-  readonly peer: string;
 }
 
 /** Throws or rejects with UNAUTHENTICATED if the credentials are wrong. Returns a promise only if it has to wait. */
@@ -33,6 +31,6 @@ export function userOf(rights: Rights, caller: Caller): User | undefined {
   if (typeof caller === 'string') return undefined;
   const { userId, passwordNumber, tokenHash } = caller;
   const user = rights.usersById.get(userId);
-  if (tokenHash !== undefined && !rights.tokens.has(tokenHash)) return undefined;
+  if (tokenHash !== undefined && rights.tokens.get(tokenHash)?.userId !== userId) return undefined;
   return passwordNumber === undefined || passwordNumber === user?.passwordNumber ? user : undefined;
 }

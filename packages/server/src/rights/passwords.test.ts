@@ -104,7 +104,9 @@ test('a full queue refuses also the right password, and what has waited too long
 
 test('the number of waiting addresses is limited', async () => {
   const { passwords, clock } = rig();
-  await Promise.all(Array.from({ length: WAITING_ADDRESSES_MAX }, (_, at) => passwords.verify('wrong', stored, `${at}`)));
+  await Promise.all(
+    Array.from({ length: WAITING_ADDRESSES_MAX }, (_, at) => passwords.verify('wrong', stored, `${at}`)),
+  );
   await assert.rejects(passwords.verify('right', stored, 'one more'), tooMany);
   await turn();
   clock.advance(WRONG_PASSWORD_PAUSE_MS);

@@ -17,7 +17,7 @@ const REMEMBERED_MAX = 10_000;
 const SALT_BYTES = 16;
 const HASH_BYTES = 32;
 
-export type PasswordDeps = Pick<Env, 'clock' | 'random' | 'scrypt'>;
+type PasswordDeps = Pick<Env, 'clock' | 'random' | 'scrypt'>;
 
 /** For machines without threads, and for tests: so cheap that it needs none, and protects nothing. */
 export const cheapScrypt: Scrypt = {
@@ -39,12 +39,16 @@ export async function hashPassword(deps: Omit<PasswordDeps, 'clock'>, password: 
 export function checkNewPassword(password: string): void {
   if (password !== '' && Buffer.byteLength(password) <= PASSWORD_BYTES_MAX) return;
   const details = { field: 'password', allowed: `1 to ${PASSWORD_BYTES_MAX} bytes`, mayHaveHappened: false };
-  throw new KvorumError('INVALID_ARGUMENT', `the password is ${password === '' ? 'empty' : 'too long'}; allowed: ${details.allowed}`, details);
+  throw new KvorumError(
+    'INVALID_ARGUMENT',
+    `the password is ${password === '' ? 'empty' : 'too long'}; allowed: ${details.allowed}`,
+    details,
+  );
 }
 
 export class Passwords {
   readonly #deps: PasswordDeps;
-  readonly #key: Uint8Array;
+  #key: Uint8Array | undefined;
   /** By stored hash: a keyed hash of the password that has matched it. */
   readonly #correct = new Map<string, Buffer>();
   /** An address has a queue while it has work or pauses. */
@@ -55,7 +59,6 @@ export class Passwords {
 
   constructor(deps: PasswordDeps) {
     this.#deps = deps;
-    this.#key = deps.random.bytes(HASH_BYTES);
   }
 
   /** Like {@link hashPassword}, when it is the turn of `address`. */
@@ -70,6 +73,7 @@ export class Passwords {
    */
   verify(password: string, stored: string | undefined, address: string): Promise<boolean> {
     return this.#enqueue(address, async (sinceMs) => {
+      this.#key ??= this.#deps.random.bytes(HASH_BYTES);
       const keyed = createHmac('sha256', this.#key).update(password).digest();
       const known = this.#correct.get(stored ?? '');
       if (known !== undefined && timingSafeEqual(known, keyed)) return true;

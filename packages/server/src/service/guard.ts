@@ -6,7 +6,7 @@ import { type CommandCaller, NO_OWNER } from '@kvorum/core/kv/owners.js';
 import type { KeyRange } from '@kvorum/core/kv/read-types.js';
 import { KvorumError } from '@kvorum/protocol';
 import type { Clock } from '../env/env.js';
-import type { Caller, UserCaller } from '../rights/caller.js';
+import { type Caller, userOf } from '../rights/caller.js';
 import { abilityDenied, credentialsEnded, keysDenied, keyspaceDenied, noCredentials } from '../rights/denials.js';
 import { covers, type GrantedRanges, type Permissions, permissionsOf, rangeWith } from '../rights/permissions.js';
 import type { RightsStore } from '../rights/rights-store.js';
@@ -232,13 +232,6 @@ class Holder implements Owner {
   granted(access: 'read' | 'write', key: Uint8Array): KeyRange | undefined {
     return this.ranges && rangeWith(this.ranges[access], key);
   }
-}
-
-/** Undefined if the user or their credential is gone. */
-function userOf(rights: Rights, { userId, passwordNumber, tokenHash }: UserCaller): User | undefined {
-  const user = rights.usersById.get(userId);
-  if (passwordNumber !== undefined && user?.passwordNumber !== passwordNumber) return undefined;
-  return tokenHash === undefined || rights.tokens.get(tokenHash)?.userId === userId ? user : undefined;
 }
 
 function refusalOf(

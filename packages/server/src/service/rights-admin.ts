@@ -88,7 +88,8 @@ export class RightsAdmin {
   async setPassword(caller: Caller, user: string, password?: NewPassword): Promise<Rights> {
     const passwordHash = await this.#hash(password, async () => {
       await this.#deps.guard.admit(caller, 'user', true);
-      if (this.#nameOf(caller) !== user || this.#deps.guard.refusal(caller, 'root') === undefined) return this.#requireRoot(caller);
+      if (this.#nameOf(caller) !== user || this.#deps.guard.refusal(caller, 'root') === undefined)
+        return this.#requireRoot(caller);
       // Otherwise whoever has a token or a certificate could keep their access after that has ended.
       if (typeof caller === 'object' && caller.passwordNumber !== undefined && password !== undefined) return;
       const message = 'users can only replace their own password, after signing in with it; anything else needs root';
@@ -101,7 +102,10 @@ export class RightsAdmin {
   async createToken(caller: Caller, user: string, name: string): Promise<string> {
     await this.#requireRoot(caller);
     const token = namedToken(this.#deps.random);
-    await this.#deps.store.change({ kind: 'addToken', user, token: name, hash: hashOfToken(token) }, this.#nameOf(caller));
+    await this.#deps.store.change(
+      { kind: 'addToken', user, token: name, hash: hashOfToken(token) },
+      this.#nameOf(caller),
+    );
     return token;
   }
 
@@ -109,7 +113,8 @@ export class RightsAdmin {
   async revokeToken(caller: Caller, name: string, user?: string): Promise<void> {
     const holders = (await this.tokens(caller)).filter((token) => token.name === name).map((token) => token.user);
     const holder = user ?? holders[0];
-    if (holder === undefined) throw new RightsError('tokenNotFound', 'there is no such token; to see all: kvorum token list');
+    if (holder === undefined)
+      throw new RightsError('tokenNotFound', 'there is no such token; to see all: kvorum token list');
     if (user === undefined && holders.length > 1) {
       const message = `${holders.length} users have a token ${name}; name one: kvorum token revoke ${name} --for ${holder}`;
       throw new RightsError('invalid', message, { field: 'user' });
@@ -118,7 +123,11 @@ export class RightsAdmin {
   }
 
   /** See `RightsStore.enable`. `password` is that of the user `root`. */
-  async enable(caller: Caller, password?: NewPassword, trustNetwork?: boolean): Promise<{ readonly wasEnabled: boolean }> {
+  async enable(
+    caller: Caller,
+    password?: NewPassword,
+    trustNetwork?: boolean,
+  ): Promise<{ readonly wasEnabled: boolean }> {
     const passwordHash = await this.#hash(password, () => this.#requireRoot(caller));
     return this.#deps.store.enable({ passwordHash, trustNetwork }, this.#nameOf(caller));
   }

@@ -1,7 +1,7 @@
 /** The method of kvorum.v1.Auth. */
 import { authMethods } from '@kvorum/protocol/kvorum/v1/auth.js';
 import { SIGN_IN_MS } from '../../rights/tokens.js';
-import { splitPeer } from '../tracing/traced-ends.js';
+import { hostOf } from '../client-connection.js';
 import { kvStatus } from './kv-errors.js';
 import { serviceRows } from './method-row.js';
 
@@ -13,7 +13,7 @@ export const authRows = serviceRows(authMethods, kvStatus, {
       const withoutRights = { token: 'none', expiresInMs: 0 };
       if (!auth.isNeeded(user)) return withoutRights;
       try {
-        const { token } = await auth.signIn(user, password, splitPeer(server.peer).peerAddress);
+        const { token } = await auth.signIn(user, password, hostOf(server.connection));
         return { token, expiresInMs: SIGN_IN_MS };
       } catch (error) {
         if (auth.isEnabled) throw error;

@@ -2,10 +2,12 @@
 import type { GrpcError, ServerCall } from '@kvorum/grpc';
 import type { Init, KvorumError, MethodShape } from '@kvorum/protocol';
 import type { Clock } from '../../env/env.js';
+import type { Authenticator } from '../../rights/authenticator.js';
 import type { Caller } from '../../rights/caller.js';
 import type { Access } from '../../service/access.js';
 import type { NodeInfo } from '../../service/kv-service.js';
 import type { Operation } from '../../service/operation.js';
+import type { RightsAdmin } from '../../service/rights-admin.js';
 
 export type ServedInfo = Pick<NodeInfo, 'status' | 'historyId' | 'position'>;
 
@@ -14,6 +16,9 @@ export interface MethodCall {
   readonly info: ServedInfo;
   readonly server: ServerCall;
   readonly clock: Clock;
+  /** Both throw UNAVAILABLE before the node has joined its cluster. */
+  readonly auth: Authenticator;
+  readonly admin: RightsAdmin;
   readonly caller: Caller;
   /** Runs an operation for this caller, within the deadline of the call. */
   execute<Request, Result>(operation: Operation<Request, Result>, keyspace: string, request: Request): Promise<Result>;

@@ -15,6 +15,7 @@ import { historyIdHeader, type Init, KvorumError, ProtoError } from '@kvorum/pro
 import type { BatchRequest } from '@kvorum/protocol/kvorum/v1/batch.js';
 import type { Clock, Log } from '../../env/env.js';
 import { type GrpcMethodMetrics, type GrpcMetrics, grpcMethodMetrics } from '../../env/node-metrics.js';
+import type { Authenticator } from '../../rights/authenticator.js';
 import type { Caller, Identify } from '../../rights/caller.js';
 import type { Access } from '../../service/access.js';
 import { WriteOrder } from '../../service/batch.js';
@@ -23,6 +24,7 @@ import type { Guard } from '../../service/guard.js';
 import { checkHistoryId } from '../../service/history-id.js';
 import type { Operation } from '../../service/operation.js';
 import { REQUEST_TIMEOUT_MS_MAX } from '../../service/request-checks.js';
+import { onceStarted, type RightsAdmin } from '../../service/rights-admin.js';
 import type { CallSpan, CallTracer } from '../tracing/call-tracer.js';
 import { endSpan, startSpan } from '../tracing/traced-methods.js';
 import { kvStatus } from './kv-errors.js';
@@ -38,6 +40,8 @@ export interface ServedCallsDeps {
   readonly identify?: Identify | undefined;
   /** Undefined: everybody may call every method. */
   readonly guard?: Guard | undefined;
+  readonly auth?: Authenticator | undefined;
+  readonly admin?: RightsAdmin | undefined;
   /** Undefined: no tracing. */
   readonly tracer?: CallTracer | undefined;
 }
@@ -130,6 +134,14 @@ class ServedCall implements MethodCall {
     this.#span = tracer && startSpan(tracer, server);
     this.#startMs = clock.nowMs();
     metrics.openCalls += 1;
+  }
+
+  get auth(): Authenticator {
+    return onceStarted(this.#calls.deps.auth);
+  }
+
+  get admin(): RightsAdmin {
+    return onceStarted(this.#calls.deps.admin);
   }
 
   get clock(): Clock {
@@ -276,9 +288,9 @@ class ServedCall implements MethodCall {
 /** Open methods do not look at credentials, so that an old token does not keep a client from signing in. */
 function callerOf({ identify }: ServedCallsDeps, server: ServerCall, access: Access): Caller | Promise<Caller> {
   if (identify === undefined || access === 'open') return 'anonymous';
-  const { metadata, connection, peer } = server;
+  const { metadata, connection } = server;
   const authorization = metadata.get('token') ?? metadata.get('authorization');
-  return identify({ authorization, cookie: undefined, connection, peer });
+  return identify({ authorization, cookie: undefined, connection });
 }
 
 /** Empty if the request names none. A batch has that of its first operation. */

@@ -31,13 +31,23 @@ async function start(t: TestContext, tracing = false) {
   };
   await call('POST /auth/roles', {}, { name: 'shop' });
   await call('POST /auth/users', {}, { name: 'ada', password: 'secret-ada', roles: ['shop'] });
-  assert.deepEqual((await call('POST /auth/enable', {}, { password: 'secret-root' })).json, { enabled: true, wasEnabled: false });
+  assert.deepEqual((await call('POST /auth/enable', {}, { password: 'secret-root' })).json, {
+    enabled: true,
+    wasEnabled: false,
+  });
   return { call, lines };
 }
 
 test('grants come back as they were given, and /auth/me has those of the caller', async (t) => {
   const { call } = await start(t);
-  const all = [{ prefix: '' }, { key: 'ä' }, { prefix: 'a/' }, { from: 'a' }, { from: 'a', to: 'c' }, { keyBase64: '/w==' }];
+  const all = [
+    { prefix: '' },
+    { key: 'ä' },
+    { prefix: 'a/' },
+    { from: 'a' },
+    { from: 'a', to: 'c' },
+    { keyBase64: '/w==' },
+  ];
   for (const keys of [...all, { prefixBase64: 'Af8=' }]) {
     const grant = { access: 'read', keyspace: 'default', ...keys };
     assert.deepEqual((await call('POST /auth/roles/shop/grant', root, grant)).json.grants, [grant]);
@@ -103,7 +113,9 @@ test('a cookie is set instead of the token, also over an old one, and not for pa
   assert.match((await call('POST /auth/sign-out')).cookie ?? '', /^kvorum_token=; Max-Age=0;/);
   assert.equal((await call('POST /auth/sign-in', { origin: 'http://other.example' }, body)).status, 400);
   const { token } = (await call('POST /auth/tokens', root, { name: 'ci' })).json;
-  assert.ok((await call('POST /auth/sign-in', {}, { token, cookie: true })).cookie?.startsWith(`kvorum_token=${token};`));
+  assert.ok(
+    (await call('POST /auth/sign-in', {}, { token, cookie: true })).cookie?.startsWith(`kvorum_token=${token};`),
+  );
   for (const wrong of ['', `${token}; Domain=x`, `${token}\n`, ada.authorization])
     assert.equal((await call('POST /auth/sign-in', {}, { token: wrong, cookie: true })).status, 401);
 });
@@ -153,7 +165,9 @@ test('no password, token or hash is in a log line, span, metric, the timeline or
     await call('GET /kv/a', { authorization: `${token}x` }),
     await call('GET /kv/a', { cookie: `kvorum_token=${signedIn}x` }),
     ...(await Promise.all(
-      ['auth/users', 'auth/tokens', 'metrics', 'cluster/history'].map((path) => call(`GET /${path}`, { authorization: token })),
+      ['auth/users', 'auth/tokens', 'metrics', 'cluster/history'].map((path) =>
+        call(`GET /${path}`, { authorization: token }),
+      ),
     )),
   ];
   assert.match(answers.at(-1)?.text ?? '', /sign-in failed/);

@@ -8,8 +8,9 @@ import { SIGN_IN_MS } from '../../rights/tokens.js';
 import type { Access } from '../../service/access.js';
 import { refused, refusedWith } from '../../service/refused.js';
 import { type NewPassword, onceStarted, type RightsAdmin } from '../../service/rights-admin.js';
+import { hostOf } from '../client-connection.js';
 import { readBody } from './body.js';
-import { credentialsOf, type Exchange } from './exchange.js';
+import type { Exchange } from './exchange.js';
 import { grantJson, readRight } from './grant-json.js';
 import { Fields } from './json-fields.js';
 import { decodePercent } from './percent.js';
@@ -34,9 +35,15 @@ type Answer = (asked: Asked) => Promise<object | undefined>;
 
 export const authRoutes: readonly Route[] = [
   get('status', 'open', async ({ admin }) => ({ enabled: (await admin.status()).isEnabled })),
-  { ...get('me', 'open', me), hint: '/auth/me' },
+  { ...get('me', 'open', me), identifies: true, hint: '/auth/me' },
   post('sign-in', 'open', signIn),
-  post('sign-out', 'open', () => async ({ exchange, headers }) => void headers.push('Set-Cookie', cookieOf(exchange, '', 0))),
+  post(
+    'sign-out',
+    'open',
+    () =>
+      async ({ exchange, headers }) =>
+        void headers.push('Set-Cookie', cookieOf(exchange, '', 0)),
+  ),
   post('enable', 'root', (body) => {
     const [password, trustNetwork] = [secretIn(body, 'password'), body.flag('trustNetwork')];
     return async ({ admin, caller, exchange }) => {
@@ -44,7 +51,9 @@ export const authRoutes: readonly Route[] = [
       return { enabled: true, wasEnabled };
     };
   }),
-  post('disable', 'root', () => async ({ admin, caller }) => ({ enabled: (await admin.change(caller, { kind: 'disable' })).isEnabled })),
+  post('disable', 'root', () => async ({ admin, caller }) => ({
+    enabled: (await admin.change(caller, { kind: 'disable' })).isEnabled,
+  })),
 
   get('users', 'root', async ({ admin, caller }) => ({ users: (await admin.users(caller)).map(userJson) })),
   post('users', 'root', (body) => {
@@ -78,7 +87,11 @@ export const authRoutes: readonly Route[] = [
   rightChange('revoke'),
 
   get('tokens', 'root', async ({ admin, caller }) => ({
-    tokens: (await admin.tokens(caller)).map(({ name, user, createdMs }) => ({ name, user, createdAt: new Date(createdMs) })),
+    tokens: (await admin.tokens(caller)).map(({ name, user, createdMs }) => ({
+      name,
+      user,
+      createdAt: new Date(createdMs),
+    })),
   })),
   post('tokens', 'root', (body) => {
     const [name, given] = [required(body, 'name'), body.text('user')];
@@ -96,9 +109,8 @@ export const authRoutes: readonly Route[] = [
   },
 ];
 
-async function me({ admin, auth, exchange }: Asked): Promise<object> {
-  // Open routes take wrong credentials as none, but here that must show.
-  const { user, roles } = await admin.self(await auth.identify(credentialsOf(exchange.request)));
+async function me({ admin, auth, caller }: Asked): Promise<object> {
+  const { user, roles } = await admin.self(caller);
   const isRoot = !auth.isEnabled || roles.some(({ name }) => name === ROOT);
   return {
     enabled: auth.isEnabled,
@@ -116,7 +128,9 @@ function signIn(body: Fields): Answer {
   if (token !== undefined) {
     if (isCookie !== true) throw refusedWith('cookie', 'a token needs no sign-in, except for a cookie', 'true');
     return async ({ admin, auth, exchange, headers }) => {
-      const credentials = { ...credentialsOf(exchange.request), authorization: `Bearer ${token}`, connection: {} };
+      // Not the real connection, which may have accepted a token that has expired since.
+      const connection = { remoteAddress: hostOf(exchange.request.socket) };
+      const credentials = { authorization: `Bearer ${token}`, cookie: undefined, connection };
       const { user } = await admin.self(await auth.identify(credentials));
       if (user === undefined) throw new KvorumError('UNAUTHENTICATED', 'the token is not valid');
       headers.push('Set-Cookie', cookieOf(exchange, token, SIGN_IN_MS));
@@ -125,7 +139,7 @@ function signIn(body: Fields): Answer {
   }
   const [user, password] = [required(body, 'user'), required(body, 'password')];
   return async ({ auth, exchange, headers }) => {
-    const { token, expiresAtMs } = await auth.signIn(user, password, credentialsOf(exchange.request).peer);
+    const { token, expiresAtMs } = await auth.signIn(user, password, hostOf(exchange.request.socket));
     if (isCookie === true) headers.push('Set-Cookie', cookieOf(exchange, token, SIGN_IN_MS));
     return { user, token: isCookie === true ? undefined : token, expiresAt: new Date(expiresAtMs) };
   };
@@ -149,7 +163,8 @@ function rightChange(verb: 'grant' | 'revoke'): Route {
   return post(`roles/{id}/${verb}`, 'root', (body) => {
     const right = readRight(body);
     return async ({ admin, caller, name: role }) => {
-      const change = 'ability' in right ? { kind: `${verb}Ability` as const, role, ...right } : { kind: verb, role, ...right };
+      const change =
+        'ability' in right ? { kind: `${verb}Ability` as const, role, ...right } : { kind: verb, role, ...right };
       return roleJson(admin.roleIn(await admin.change(caller, change), role));
     };
   });
@@ -223,7 +238,7 @@ function rolesIn(body: Fields): readonly string[] {
 }
 
 function sent({ request }: Exchange, text: string | undefined): NewPassword | undefined {
-  return text === undefined ? undefined : { text, address: credentialsOf(request).peer };
+  return text === undefined ? undefined : { text, address: hostOf(request.socket) };
 }
 
 function userJson({ name, roles, passwordHash }: User): object {

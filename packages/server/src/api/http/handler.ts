@@ -109,7 +109,7 @@ function checkHeaders(exchange: Exchange, route: Route | undefined, { info }: Ro
 
 function credentialsOf({ headers, socket }: HttpRequest): Credentials {
   const { authorization, cookie } = headers;
-  return { authorization, cookie, connection: socket, peer: socket.remoteAddress ?? '' };
+  return { authorization, cookie, connection: socket };
 }
 
 function isOnPort({ ports, group }: Route, method: string | undefined, options: CompleteHttpOptions): boolean {

@@ -4,9 +4,11 @@ import type { BackupService } from '../../backup/backup-service.js';
 import type { ClusterService } from '../../membership/cluster-service.js';
 import type { NodeRunner } from '../../membership/node-runner.js';
 import type { Identify } from '../../rights/caller.js';
+import type { Authenticator } from '../../rights/authenticator.js';
 import type { Access } from '../../service/access.js';
 import type { Guard } from '../../service/guard.js';
 import type { NodeInfo } from '../../service/kv-service.js';
+import type { RightsAdmin } from '../../service/rights-admin.js';
 import type { CallTracer } from '../tracing/call-tracer.js';
 import type { HostNames } from './cross-site.js';
 import type { Exchange, ExchangeContext } from './exchange.js';
@@ -23,6 +25,9 @@ export interface RouteDeps extends ExchangeContext {
   readonly identify?: Identify | undefined;
   /** Undefined: everybody may use every route of this port. */
   readonly guard?: Guard | undefined;
+  /** Both undefined on the ops port, and before the node has joined its cluster. */
+  readonly auth?: Authenticator | undefined;
+  readonly admin?: RightsAdmin | undefined;
   /** The ops port, which is open even while rights are on. */
   readonly isOpsPort: boolean;
   readonly hostNames: HostNames;
@@ -51,7 +56,7 @@ export interface Row<Query> {
   /** The label in metrics; default: the group, or `other`. */
   readonly name?: string;
   /** The label of a family of paths, also for requests with a wrong method. */
-  readonly group?: 'lease' | 'cluster' | 'demo' | 'ops';
+  readonly group?: 'lease' | 'auth' | 'cluster' | 'demo' | 'ops';
   /** The route takes only requests with this query parameter, such as `watch`. */
   readonly selector?: string;
   /** Further paths, without placeholders. */

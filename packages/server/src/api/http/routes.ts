@@ -1,5 +1,6 @@
 /** The table of HTTP routes, and how a request finds its row. Each row is in the file of its handler. */
 import { KvorumError } from '@kvorum/protocol';
+import { authRoutes } from './auth-routes.js';
 import { backupRoute, recoverRoutes, restoreRoute } from './backup-route.js';
 import { clusterRoutes } from './cluster-routes.js';
 import { compactRoute } from './compact-route.js';
@@ -29,6 +30,7 @@ export const routes: readonly Route[] = [
   ...keyspaceRoutes,
   ...clusterRoutes,
   ...gossipKeyRoutes,
+  ...authRoutes,
   ...demoRoutes,
   ...opsRoutes,
   uiRoute,

@@ -1,13 +1,19 @@
-/** The user that a client's certificate names. TLS has already verified the certificate. */
+/** What a connection says about its client. It is the socket of an HTTP request, or the connection of a gRPC call. */
 import { X509Certificate } from 'node:crypto';
 import { TLSSocket } from 'node:tls';
 import { objectionTo } from '../env/real-certificates.js';
 import type { PeerRules } from '../env/tls.js';
+import { splitPeer } from './tracing/traced-ends.js';
+
+/** The client's address, without the port. */
+export function hostOf(connection: object): string {
+  if ('peer' in connection) return splitPeer(String(connection.peer)).peerAddress;
+  return 'remoteAddress' in connection ? String(connection.remoteAddress ?? '') : '';
+}
 
 /**
- * Its common name. Undefined without a certificate, with several names, and for a node's certificate: whoever can name
- * a node must not become a user by that.
- * @param connection the socket of HTTP/1, or an object with the `certificate` of an HTTP/2 connection
+ * The common name of its verified certificate. Undefined without one, with several names, and for a node's certificate:
+ * whoever can name a node must not become a user by that.
  */
 export function certificateName(connection: object, nodes: PeerRules): string | undefined {
   const bytes = bytesOf(connection);
