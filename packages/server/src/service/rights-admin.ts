@@ -113,8 +113,9 @@ export class RightsAdmin {
   async revokeToken(caller: Caller, name: string, user?: string): Promise<void> {
     const holders = (await this.tokens(caller)).filter((token) => token.name === name).map((token) => token.user);
     const holder = user ?? holders[0];
-    if (holder === undefined)
-      throw new RightsError('tokenNotFound', 'there is no such token; to see all: kvorum token list');
+    // The name is not shown: it may be the token itself.
+    if (holder === undefined || !holders.includes(holder))
+      throw new RightsError('tokenNotFound', 'there is no token of this name; to see all: kvorum token list');
     if (user === undefined && holders.length > 1) {
       const message = `${holders.length} users have a token ${name}; name one: kvorum token revoke ${name} --for ${holder}`;
       throw new RightsError('invalid', message, { field: 'user' });

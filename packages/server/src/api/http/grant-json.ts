@@ -8,7 +8,8 @@ import { refused } from '../../service/refused.js';
 import type { Fields } from './json-fields.js';
 
 export function grantJson({ permission: access, keyspace, start, end }: Grant): object {
-  if (end !== undefined && compareBytes(end, keyAfter(start)) === 0) return { access, keyspace, ...field('key', start) };
+  if (end !== undefined && compareBytes(end, keyAfter(start)) === 0)
+    return { access, keyspace, ...field('key', start) };
   const after = prefixEnd(start);
   const isPrefix = end === undefined || after === undefined ? end === after : compareBytes(end, after) === 0;
   if (isPrefix) return { access, keyspace, ...field('prefix', start) };
