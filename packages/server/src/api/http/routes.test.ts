@@ -24,9 +24,10 @@ test('no two rows take the same request', () => {
   assert.equal(new Set(requests).size, requests.length);
 });
 
-test('only probes, the version and the files of the dashboard are open to everybody', () => {
+test('only probes, the version, signing in and the files of the dashboard are open to everybody', () => {
   const open = routes.filter(({ access }) => access === 'open').map(({ path }) => path);
-  assert.deepEqual(open, ['/Health', '/livez', '/readyz', '/health', '/version', '/ui/{file}']);
+  const signIn = ['/auth/status', '/auth/me', '/auth/sign-in', '/auth/sign-out'];
+  assert.deepEqual(open, [...signIn, '/Health', '/livez', '/readyz', '/health', '/version', '/ui/{file}']);
 });
 
 test('the labels in metrics come from the rows', () => {
