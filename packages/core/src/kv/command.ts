@@ -91,8 +91,8 @@ export const FLAG_TTL = 32;
 export const FLAG_KEEP_LIFETIME = 64;
 /** The command deletes or revokes something that has expired, according to the leader of the term that it carries. */
 export const FLAG_EXPIRED = 128;
-/** A transaction contains an increment. All bits are in use, so it has that of FLAG_LEASE, which only a put has. */
-export const FLAG_INCREMENTS = 1;
+/** A transaction `needsLevel4`. All bits are in use, so it has that of FLAG_LEASE, which only a put has. */
+export const FLAG_LEVEL_4 = 1;
 
 export const SESSION_STAMP_BYTES = 24;
 

@@ -6,6 +6,7 @@ import { compareBytes } from '../base/bytes.js';
 import { limitOf } from './command.js';
 import type { KeyState } from './key-index.js';
 import type { KeyBudget } from './key-writer.js';
+import type { Row } from './read-types.js';
 import { leaseOf, RowReader } from './row-reader.js';
 import type { ShardState } from './shard-state.js';
 import { type Compare, type CompareResult, countBelow } from './transaction.js';
@@ -52,9 +53,9 @@ export class Comparisons {
   }
 
   /** @param key undefined when it doesn't exist */
-  holdsFor({ target, result, operand }: Compare, key: KeyState | undefined): boolean {
-    if (key === undefined) return target !== 'value' && isResult(result, order(0, operand));
-    return isResult(result, order(this.#read(target, key), operand));
+  holdsFor(compare: Compare, key: KeyState | undefined): boolean {
+    if (key === undefined) return holdsForRow(compare, undefined);
+    return isResult(compare.result, order(this.#read(compare.target, key), compare.operand));
   }
 
   /**
@@ -106,6 +107,8 @@ export class Comparisons {
         return this.#rows.read(this.#state.requireRecord(key.main, key.sub)).value;
       case 'lease':
         return leaseOf(key.leaseLow, key.leaseHigh);
+      case 'signedLease':
+        return BigInt.asIntN(64, leaseOf(key.leaseLow, key.leaseHigh));
       case 'modRevision':
         return key.main;
       case 'createRevision':
@@ -114,6 +117,12 @@ export class Comparisons {
         return key.version;
     }
   }
+}
+
+/** A comparison with a key that was read; undefined when it doesn't exist. */
+export function holdsForRow({ target, result, operand }: Compare, row: Row | undefined): boolean {
+  if (row === undefined) return target !== 'value' && isResult(result, order(0, operand));
+  return isResult(result, order(target === 'signedLease' ? BigInt.asIntN(64, row.lease) : row[target], operand));
 }
 
 function groupOf(target: Target, all: readonly RangedCompare[], bounds: readonly Uint8Array[]): Group {
@@ -146,7 +155,7 @@ function rankOf(value: Operand, operands: readonly Operand[]): number {
 }
 
 /** Both are bytes, or neither is. */
-function order(a: Operand, b: Operand): number {
+export function order(a: Operand, b: Operand): number {
   if (typeof a === 'object' && typeof b === 'object') return compareBytes(a, b);
   return a < b ? -1 : Number(a > b);
 }

@@ -13,13 +13,13 @@
  */
 import { assert } from '../base/assert.js';
 import { byteAt, isSafeU64, readU32, readU64, writeU32, writeU64 } from '../base/bytes.js';
-import { COMMAND_HEAD_BYTES, COMMAND_TRANSACTION, FLAG_EXPIRED, FLAG_INCREMENTS, FLAG_SESSION } from './command.js';
+import { COMMAND_HEAD_BYTES, COMMAND_TRANSACTION, FLAG_EXPIRED, FLAG_LEVEL_4, FLAG_SESSION } from './command.js';
 import { CommandFields, decodeCaller } from './command-fields.js';
 import { commandRow, levelWithFlags } from './command-table.js';
 import { DecodeError } from './errors.js';
 import type { CommandRow } from './execution.js';
 import { CALLER_NONE } from './owners.js';
-import { incrementsIn, OWN_OPERATIONS_MAX, transactionProblem } from './transaction.js';
+import { needsLevel4, OWN_OPERATIONS_MAX, transactionProblem } from './transaction.js';
 import { TransactionDecoder } from './transaction-codec.js';
 
 export const BATCH_FORMAT = 1;
@@ -73,8 +73,7 @@ export function checkCommand(command: Uint8Array): void {
   if ((flags & FLAG_EXPIRED) !== 0) refuse('only the leader may end expired keys and leases');
   if (type !== COMMAND_TRANSACTION) return;
   const transaction = new TransactionDecoder().decode(command, restStart, restEnd, 'BAD_COMMAND');
-  const hasIncrement = incrementsIn(transaction).length > 0;
-  if (hasIncrement !== ((flags & FLAG_INCREMENTS) !== 0)) refuse('bad transaction: wrong flag for increments');
+  if (needsLevel4(transaction) !== ((flags & FLAG_LEVEL_4) !== 0)) refuse('bad transaction: wrong flag for its level');
   const problem = transactionProblem(transaction, (flags & FLAG_SESSION) === 0 ? OWN_OPERATIONS_MAX : undefined);
   if (problem !== undefined) refuse(`bad transaction: ${problem}`);
 }

@@ -62,7 +62,7 @@ export class Execution {
     this.featureLevelMax = featureLevelMax;
     this.writer = new KeyWriter(state, this.budget);
     this.counter = new Counter(state, this.writer);
-    this.transactions = new TransactionRunner(state, this.writer, this.counter, this.budget);
+    this.transactions = new TransactionRunner(this);
   }
 
   /**
@@ -75,7 +75,11 @@ export class Execution {
 
   /** Whether this entry may write another stored value again; see {@link ENTRY_COPY_BYTES_MAX}. */
   get mayCopy(): boolean {
-    return this.#copyingIndex !== this.entryIndex || this.#copiedBytes < ENTRY_COPY_BYTES_MAX;
+    return this.copyBytesLeft > 0;
+  }
+
+  get copyBytesLeft(): number {
+    return ENTRY_COPY_BYTES_MAX - (this.#copyingIndex === this.entryIndex ? this.#copiedBytes : 0);
   }
 
   /** Counts a stored value that the command writes again. */

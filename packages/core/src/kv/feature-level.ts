@@ -8,7 +8,7 @@
  * | 1 | commands 1 to 8, meta rows of format 1 |
  * | 2 | command 9 (setFeatureLevel), meta rows of format 2; a registry of nodes in the system shard |
  * | 3 | commands 10 to 14 and flags from 32 on: counters, transactions, leases, expiring keys; rows of leases, records with a deadline |
- * | 4 | commands from 15 on: random session ids, the history id, key time, the seal; increments in transactions; callers and owners; meta rows of format 3 |
+ * | 4 | commands from 15 on: random session ids, the history id, key time, the seal; in transactions: increments, puts on existing keys, reads at a revision, signed leases; callers and owners; meta rows of format 3 |
  */
 import { FeatureLevelError } from './errors.js';
 

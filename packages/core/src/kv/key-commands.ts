@@ -9,7 +9,7 @@ import {
   FLAG_EXPIRED,
   FLAG_IF_ABSENT,
   FLAG_IF_MOD_REVISION,
-  FLAG_INCREMENTS,
+  FLAG_LEVEL_4,
   FLAG_KEEP_LIFETIME,
   FLAG_LEASE,
   FLAG_RANGE_END,
@@ -74,7 +74,7 @@ export const keyCommands = {
     level: 3,
     flags: [
       [FLAG_SESSION, 3],
-      [FLAG_INCREMENTS, 4],
+      [FLAG_LEVEL_4, 4],
     ],
     needsRoom: transactionStores,
     decode: decodeStamp,

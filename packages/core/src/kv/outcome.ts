@@ -49,6 +49,20 @@ export interface TransactionRefusedOutcome extends IncrementRefusal {
   readonly increment: number;
 }
 
+const STEP_REFUSALS = ['keyMissing', 'compacted', 'futureRevision', 'tooMuchCopied'] as const;
+
+/**
+ * Nothing changed, because an operation of the chosen branch can't run: a put needs a key that is missing, the revision
+ * of a read is not readable, or puts would keep more values than an entry may copy.
+ */
+export interface StepRefusedOutcome {
+  readonly kind: 'stepRefused';
+  readonly revision: number;
+  readonly reason: (typeof STEP_REFUSALS)[number];
+  /** With `compacted`: the next revision that can be read. Else 0. */
+  readonly compactRevision: number;
+}
+
 /**
  * `changed`: the key has its new time to live, or none, as of `revision`. `missing`: it does not exist, or had expired.
  * `hasLease`: nothing changed, because a lease ends the key.
@@ -225,6 +239,7 @@ export type WriteOutcome =
   | ExpireOutcome
   | TransactionOutcome
   | TransactionRefusedOutcome
+  | StepRefusedOutcome
   | LeaseNotFoundOutcome;
 
 /** `revision` is the shard's revision right after the command, or for a repeated write, after its first execution. */
@@ -338,6 +353,17 @@ const storedForms = [
       revision,
       value,
       increment: both >>> 1,
+    }),
+  },
+  {
+    kind: 'stepRefused',
+    code: 10,
+    pack: ({ reason, compactRevision }) => [STEP_REFUSALS.indexOf(reason), compactRevision],
+    unpack: (revision, index, compactRevision) => ({
+      kind: 'stepRefused',
+      revision,
+      reason: STEP_REFUSALS[index] ?? 'keyMissing',
+      compactRevision,
     }),
   },
 ] satisfies readonly FormOf<WriteOutcome>[];

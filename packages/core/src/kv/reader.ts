@@ -124,8 +124,11 @@ export class Reader {
     return { count, nextKey: undefined };
   }
 
-  pin(revision: number | undefined): Pin {
-    return this.#state.pins.add(this.#readable(revision, SUB_END));
+  pin(revision: number | undefined, kept?: Pin): Pin {
+    const { currentRevision, pins } = this.#state;
+    const isKept = kept !== undefined && revision !== undefined && kept.revision <= revision;
+    if (isKept && revision <= currentRevision) return pins.add(revision);
+    return pins.add(this.#readable(revision, SUB_END));
   }
 
   /** Finds expired keys and leases. */

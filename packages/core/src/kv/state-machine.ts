@@ -344,9 +344,18 @@ export class StateMachine {
     return this.#state.lifetimes.leaseKeys.keys(Number(id & 0xffff_ffffn), Number(id >> 32n), keysMax, from);
   }
 
-  /** Keeps `revision` (default: the current one) readable. @throws CompactedError, FutureRevisionError */
-  pin(revision?: number): Pin {
-    return this.#reader.pin(revision);
+  /**
+   * Keeps `revision` (default: the current one) readable.
+   * @param kept a pin that is still held: no revision from its own on has lost a record, even if it is compacted by now
+   * @throws CompactedError, FutureRevisionError
+   */
+  pin(revision?: number, kept?: Pin): Pin {
+    return this.#reader.pin(revision, kept);
+  }
+
+  /** A pin below all revisions that are readable now or later. It delays only compactions that are still to come. */
+  keepHistory(): Pin {
+    return this.#state.pins.add(this.#state.compactRevision);
   }
 
   /** See {@link History.firstRevision}. */

@@ -6,10 +6,10 @@
  * | offset in an item | field |
  * |---|---|
  * | 0 | kind u8: index in the lists below |
- * | 1 | detail u8: expected result of a comparison, or which lifetime a put gives |
+ * | 1 | detail u8: expected result of a comparison, or which lifetime a put gives + 16 × its index in `EXISTING` |
  * | 2 | zero u16 |
  * | 4 | key length u32, 8: rangeEnd length u32, 0 for none, 12: length of the rest u32 |
- * | 16 | number u64: operand of a comparison, lease or ttl ms of a put, ttl ms of an increment or 0 |
+ * | 16 | number u64: operand of a comparison, lease or ttl ms of a put, ttl ms of an increment, revision of a get, or 0 |
  * | 24 | key, rangeEnd, rest: the value compared or put, by, min and max of an increment as i64, or a transaction |
  */
 import type { BytePool } from '../base/byte-pool.js';
@@ -27,7 +27,7 @@ import {
 } from '../base/bytes.js';
 import {
   COMMAND_TRANSACTION,
-  FLAG_INCREMENTS,
+  FLAG_LEVEL_4,
   FLAG_SESSION,
   INCREMENT_BYTES,
   KEY_BYTES_MAX,
@@ -44,16 +44,17 @@ import { leaseOf } from './row-reader.js';
 import {
   type Compare,
   type IncrementOperation,
-  incrementsIn,
+  needsLevel4,
   type Operation,
   type PutOperation,
   type Transaction,
   TRANSACTION_DEPTH_MAX,
 } from './transaction.js';
 
-const TARGETS = ['version', 'createRevision', 'modRevision', 'value', 'lease'] as const;
+const TARGETS = ['version', 'createRevision', 'modRevision', 'value', 'lease', 'signedLease'] as const;
 const RESULTS = ['equal', 'greater', 'less', 'notEqual'] as const;
 const OPERATIONS = ['get', 'put', 'delete', 'transaction', 'increment'] as const;
+const EXISTING = [undefined, 'replaceValue', 'keepValue'] as const;
 
 /** What the number of a put means. */
 const LIFETIME_LEASE = 1;
@@ -66,8 +67,7 @@ const ITEM_HEAD_BYTES = 24;
 /** Encodes the command of a transaction for which `transactionProblem` returns undefined. */
 export function encodeTransaction(transaction: Transaction, session?: SessionStamp, pool?: BytePool): Uint8Array {
   const stampBytes = session === undefined ? 0 : SESSION_STAMP_BYTES;
-  const flags =
-    (session === undefined ? 0 : FLAG_SESSION) | (incrementsIn(transaction).length === 0 ? 0 : FLAG_INCREMENTS);
+  const flags = (session === undefined ? 0 : FLAG_SESSION) | (needsLevel4(transaction) ? FLAG_LEVEL_4 : 0);
   const command = startCommand(COMMAND_TRANSACTION, flags, stampBytes + treeBytes(transaction), pool);
   writeTree(command, writeStamp(command, session), transaction);
   return command;
@@ -106,7 +106,7 @@ function writeTree(bytes: Uint8Array, at: number, { compares, success, failure }
 
 function writeCompare(bytes: Uint8Array, at: number, { target, result, key, rangeEnd, operand }: Compare): number {
   bytes[at + 1] = RESULTS.indexOf(result);
-  if (typeof operand === 'bigint') writeLease(bytes, at + 16, operand);
+  if (typeof operand === 'bigint') writeLease(bytes, at + 16, BigInt.asUintN(64, operand));
   else if (typeof operand === 'number') writeU64(bytes, at + 16, operand);
   const rest = operand instanceof Uint8Array ? operand : EMPTY_BYTES;
   return writeItem(bytes, at, TARGETS.indexOf(target), key, rangeEnd, rest);
@@ -124,6 +124,7 @@ function writeOperation(bytes: Uint8Array, at: number, operation: Operation): nu
     writeU64(bytes, at + 16, operation.ttlMs ?? 0);
     return writeItem(bytes, at, kind, operation.key, undefined, numbersOf(operation));
   }
+  if (operation.kind === 'get' && operation.revision !== undefined) writeU64(bytes, at + 16, operation.revision);
   if (operation.kind !== 'put') return writeItem(bytes, at, kind, operation.key, operation.rangeEnd);
   writeLifetime(bytes, at, operation);
   return writeItem(bytes, at, kind, operation.key, undefined, operation.value);
@@ -137,9 +138,9 @@ function numbersOf({ by, min, max }: IncrementOperation): Uint8Array {
   return numbers;
 }
 
-function writeLifetime(bytes: Uint8Array, at: number, { lease, ttlMs }: PutOperation): void {
+function writeLifetime(bytes: Uint8Array, at: number, { lease, ttlMs, existing }: PutOperation): void {
   const ofTtl = ttlMs === 'keep' ? LIFETIME_KEPT : ttlMs === undefined ? 0 : LIFETIME_TTL;
-  bytes[at + 1] = lease === 0n ? ofTtl : LIFETIME_LEASE;
+  bytes[at + 1] = (lease === 0n ? ofTtl : LIFETIME_LEASE) | (EXISTING.indexOf(existing) << 4);
   if (lease !== 0n) writeLease(bytes, at + 16, lease);
   else if (typeof ttlMs === 'number') writeU64(bytes, at + 16, ttlMs);
 }
@@ -154,13 +155,14 @@ function writeItem(
   rest = EMPTY_BYTES,
 ): number {
   bytes[at] = kind;
-  let end = at + ITEM_HEAD_BYTES;
-  for (const [index, part] of [key, rangeEnd, rest].entries()) {
-    writeU32(bytes, at + 4 + 4 * index, part.length);
-    copyBytes(bytes, end, part, 0, part.length);
-    end += part.length;
-  }
-  return end;
+  const keyEnd = writePart(bytes, at + 4, at + ITEM_HEAD_BYTES, key);
+  return writePart(bytes, at + 12, writePart(bytes, at + 8, keyEnd, rangeEnd), rest);
+}
+
+function writePart(bytes: Uint8Array, lengthAt: number, at: number, part: Uint8Array): number {
+  writeU32(bytes, lengthAt, part.length);
+  copyBytes(bytes, at, part, 0, part.length);
+  return at + part.length;
 }
 
 /** Decodes the items of transactions. Can be used again. */
@@ -251,6 +253,7 @@ export class TransactionDecoder {
     }
     this.#checkNoRest();
     if (target === 'lease') return { target, result, key, rangeEnd, operand: this.#lease() };
+    if (target === 'signedLease') return { target, result, key, rangeEnd, operand: BigInt.asIntN(64, this.#lease()) };
     return { target, result, key, rangeEnd, operand: this.#number(Number.MAX_SAFE_INTEGER) };
   }
 
@@ -258,13 +261,14 @@ export class TransactionDecoder {
     this.#next();
     const kind = OPERATIONS[this.#kind];
     this.#check(kind !== undefined, 'unknown operation');
-    if (kind === 'put') return this.#put();
+    if (kind === 'put') return this.#detail < 16 ? this.#put(this.#detail) : this.#putOnExisting();
     this.#check(this.#detail === 0, 'unknown detail');
     if (kind === 'increment') return this.#increment();
-    this.#checkNoNumber();
+    const revision = this.#number(kind === 'get' ? Number.MAX_SAFE_INTEGER : 0);
     if (kind !== 'transaction') {
       this.#check(this.#key.length > 0, 'key length out of range');
       this.#checkNoRest();
+      if (revision !== 0) return { kind: 'get', key: this.#key, rangeEnd: this.#rangeEnd, revision };
       return { kind, key: this.#key, rangeEnd: this.#rangeEnd };
     }
     this.#check(this.#restStart === this.#head + ITEM_HEAD_BYTES, 'a transaction has no key');
@@ -272,23 +276,30 @@ export class TransactionDecoder {
     return { kind, transaction: nested.decode(this.#bytes, this.#restStart, this.#at, this.#code, depth - 1) };
   }
 
-  #put(): Operation {
+  #putOnExisting(): PutOperation {
+    const existing = EXISTING[this.#detail >> 4];
+    this.#check(existing !== undefined, 'unknown detail');
+    if (existing === 'keepValue') this.#checkNoRest();
+    return { ...this.#put(this.#detail & 15), existing };
+  }
+
+  #put(lifetime: number): PutOperation {
     this.#check(this.#key.length > 0 && this.#rangeEnd === undefined, 'a put has one key');
     const key = this.#key;
     const value = this.#value();
-    if (this.#detail === LIFETIME_LEASE) {
+    if (lifetime === LIFETIME_LEASE) {
       const lease = this.#lease();
       this.#check(lease !== 0n, 'lease id is 0');
       return { kind: 'put', key, value, lease, ttlMs: undefined };
     }
-    if (this.#detail === LIFETIME_TTL) {
+    if (lifetime === LIFETIME_TTL) {
       const ttlMs = this.#number(TTL_MS_MAX);
       this.#check(ttlMs > 0, 'time to live out of range');
       return { kind: 'put', key, value, lease: 0n, ttlMs };
     }
     this.#checkNoNumber();
-    this.#check(this.#detail === 0 || this.#detail === LIFETIME_KEPT, 'unknown detail');
-    return { kind: 'put', key, value, lease: 0n, ttlMs: this.#detail === 0 ? undefined : 'keep' };
+    this.#check(lifetime === 0 || lifetime === LIFETIME_KEPT, 'unknown detail');
+    return { kind: 'put', key, value, lease: 0n, ttlMs: lifetime === 0 ? undefined : 'keep' };
   }
 
   #increment(): Operation {

@@ -2,13 +2,19 @@
  * Executes transactions: first all comparisons, which choose the operations, then these, all at one revision. Like
  * range deletes it may pause. Until it is done `currentRevision` does not change, so none of its writes is visible.
  */
-import { compareBytes } from '../base/bytes.js';
+import { cloneBytes, compareBytes } from '../base/bytes.js';
 import { limitOf } from './command.js';
-import type { Task } from './execution.js';
+import type { Execution, Task } from './execution.js';
 import { Comparisons, type RangedCompare } from './comparisons.js';
 import type { Counter } from './counter.js';
-import type { KeyBudget, KeyWriter } from './key-writer.js';
-import type { LeaseNotFoundOutcome, TransactionOutcome, TransactionRefusedOutcome } from './outcome.js';
+import { gapEndAt } from './gaps.js';
+import type { KeyWriter } from './key-writer.js';
+import type {
+  LeaseNotFoundOutcome,
+  StepRefusedOutcome,
+  TransactionOutcome,
+  TransactionRefusedOutcome,
+} from './outcome.js';
 import { SUB_END } from './revision.js';
 import type { ShardState } from './shard-state.js';
 import {
@@ -24,7 +30,7 @@ import {
 /** An operation after all comparisons have been made. */
 type Step = Exclude<Operation, { kind: 'transaction' }> | { readonly kind: 'branch'; readonly succeeded: boolean };
 
-type Result = TransactionOutcome | TransactionRefusedOutcome | LeaseNotFoundOutcome;
+type Result = TransactionOutcome | TransactionRefusedOutcome | LeaseNotFoundOutcome | StepRefusedOutcome;
 
 /** A delete of a range may pause, a delete of one key doesn't. */
 type RangeDelete = DeleteOperation & { readonly rangeEnd: Uint8Array };
@@ -34,6 +40,7 @@ type RangeDelete = DeleteOperation & { readonly rangeEnd: Uint8Array };
  * than a whole small transaction.
  */
 export class TransactionRunner {
+  readonly #execution: Execution;
   readonly #state: ShardState;
   readonly #writer: KeyWriter;
   readonly #counter: Counter;
@@ -55,7 +62,9 @@ export class TransactionRunner {
   /** Number of records written. */
   #subs = 0;
 
-  constructor(state: ShardState, writer: KeyWriter, counter: Counter, budget: KeyBudget) {
+  constructor(execution: Execution) {
+    const { state, writer, counter, budget } = execution;
+    this.#execution = execution;
     this.#state = state;
     this.#writer = writer;
     this.#counter = counter;
@@ -63,8 +72,8 @@ export class TransactionRunner {
   }
 
   /**
-   * Executes a transaction completely, or not at all if it names a lease that doesn't exist or an increment is
-   * refused. Returns its outcome, or the remaining work.
+   * Executes a transaction completely, or not at all if one of its steps is refused.
+   * Returns its outcome, or the remaining work.
    */
   run(transaction: Transaction): Result | Task<Result> {
     this.#located = undefined;
@@ -80,9 +89,7 @@ export class TransactionRunner {
   #execute(transaction: Transaction): Result | Task<Result> {
     this.#succeeded = this.#allHold(transaction);
     this.#steps = this.#stepsOf(this.#succeeded ? transaction.success : transaction.failure);
-    if (this.#steps.some((step) => this.#isLeaseMissing(step)))
-      return { kind: 'leaseNotFound', revision: this.#state.currentRevision };
-    const refused = this.#computeSums(transaction);
+    const refused = this.#checkSteps() ?? this.#computeSums(transaction);
     if (refused !== undefined) return refused;
     this.#results = [];
     this.#reads = [];
@@ -90,6 +97,33 @@ export class TransactionRunner {
     this.#subs = 0;
     const range = this.#advance();
     return range === undefined ? this.#finish() : this.#deleteRanges(range);
+  }
+
+  /** The first step that can't run, checked before anything is written. */
+  #checkSteps(): LeaseNotFoundOutcome | StepRefusedOutcome | undefined {
+    const { index, lifetimes, currentRevision: revision, compactRevision, gaps } = this.#state;
+    let copiedBytes = 0;
+    for (const step of this.#steps) {
+      if (step.kind === 'get' && step.revision !== undefined) {
+        if (step.revision > revision) return this.#refusal('futureRevision');
+        const readable = step.revision < compactRevision ? compactRevision : gapEndAt(gaps, step.revision);
+        if (readable !== undefined) return this.#refusal('compacted', readable);
+      }
+      if (step.kind !== 'put') continue;
+      if (step.lease !== 0n && lifetimes.leases.get(step.lease) === undefined)
+        return { kind: 'leaseNotFound', revision };
+      if (step.existing === undefined) continue;
+      this.#located = undefined;
+      if (!index.locate(step.key) || index.state.isTombstone) return this.#refusal('keyMissing');
+      if (step.existing !== 'keepValue') continue;
+      copiedBytes += index.state.recordBytes;
+      if (copiedBytes > this.#execution.copyBytesLeft) return this.#refusal('tooMuchCopied');
+    }
+    return undefined;
+  }
+
+  #refusal(reason: StepRefusedOutcome['reason'], compactRevision = 0): StepRefusedOutcome {
+    return { kind: 'stepRefused', revision: this.#state.currentRevision, reason, compactRevision };
   }
 
   /**
@@ -169,10 +203,6 @@ export class TransactionRunner {
     });
   }
 
-  #isLeaseMissing(step: Step): boolean {
-    return step.kind === 'put' && step.lease !== 0n && this.#state.lifetimes.leases.get(step.lease) === undefined;
-  }
-
   #holds(compare: Compare): boolean {
     if (compare.rangeEnd !== undefined) return !this.#failed.has(compare);
     const { index } = this.#state;
@@ -190,10 +220,11 @@ export class TransactionRunner {
     return this.#state.index.locate(key);
   }
 
-  #put({ key, value, lease, ttlMs }: PutOperation, main: number, sub: number): void {
+  #put({ key, value: given, lease, ttlMs, existing }: PutOperation, main: number, sub: number): void {
     const { keyTimeMs } = this.#state;
     const { source } = this.#writer;
     const isKnown = this.#locate(key);
+    const value = existing === 'keepValue' ? this.#copyValue() : given;
     source.setKey(key, 0, key.length);
     source.setValue(value, 0, value.length);
     source.setLease(Number(lease & 0xffff_ffffn), Number(lease >> 32n));
@@ -201,6 +232,14 @@ export class TransactionRunner {
       ttlMs === 'keep' ? this.#writer.keepLifetime(isKnown) : ttlMs === undefined ? 0 : keyTimeMs + ttlMs;
     this.#writer.put(isKnown, main, sub, deadlineMs);
     this.#results.push(source.version, source.createRevision);
+  }
+
+  /** The value of the located key. A copy, because the ring may give the old record's memory to the new one. */
+  #copyValue(): Uint8Array {
+    const { main, sub } = this.#state.index.state;
+    const value = cloneBytes(this.#execution.rows.read(this.#state.requireRecord(main, sub)).value);
+    this.#execution.countCopy(value.length);
+    return value;
   }
 
   #increment({ key, ttlMs = 0 }: IncrementOperation, main: number): void {

@@ -9,7 +9,7 @@ import {
   encodeRevokeLease,
   encodeSetFeatureLevel,
   encodeStartSession,
-  FLAG_INCREMENTS,
+  FLAG_LEVEL_4,
 } from './command.js';
 import { isPriority, levelOfCommand, needsRoom } from './command-table.js';
 import { buildBatch, checkCommand } from './entry-codec.js';
@@ -257,8 +257,8 @@ test('a transaction with an increment needs feature level 4 and disk space, and 
   assert.deepEqual([levelOfCommand(command), needsRoom(command)], [4, true]);
   for (const each of [command, encodeTransaction(all(put('a')))]) {
     checkCommand(each);
-    each[1] = (each[1] ?? 0) ^ FLAG_INCREMENTS;
-    assert.throws(() => checkCommand(each), /wrong flag for increments/);
+    each[1] = (each[1] ?? 0) ^ FLAG_LEVEL_4;
+    assert.throws(() => checkCommand(each), /wrong flag for its level/);
   }
 });
 

@@ -11,7 +11,7 @@ import { limitOf } from './command.js';
  */
 export const TRANSACTION_OPERATIONS_MAX = 128;
 
-/** The same limit for the transactions of nodes themselves, which have no session: all shards of a keyspace change in one. */
+/** The same limit without a session: for etcd's API, and for nodes, which change all shards of a keyspace in one. */
 export const OWN_OPERATIONS_MAX = 1_024;
 
 /** Most levels of nested transactions, including the outermost. */
@@ -36,6 +36,8 @@ export interface GetOperation {
   readonly key: Uint8Array;
   /** For [key, rangeEnd), as in a delete. */
   readonly rangeEnd: Uint8Array | undefined;
+  /** The read is of this revision (≥ 1) instead. Unless it was readable before the transaction, nothing is written. */
+  readonly revision?: number | undefined;
 }
 
 export interface PutOperation {
@@ -46,6 +48,8 @@ export interface PutOperation {
   readonly lease: bigint;
   /** As in a single put (`PutOptions`). */
   readonly ttlMs: number | 'keep' | undefined;
+  /** The key must exist, or the transaction writes nothing. With `keepValue`, `value` must be empty. */
+  readonly existing?: 'replaceValue' | 'keepValue' | undefined;
 }
 
 export interface DeleteOperation {
@@ -83,11 +87,14 @@ export type Compare = {
   readonly rangeEnd: Uint8Array | undefined;
 } & CompareTarget;
 
-/** What is compared, and with what. A lease is an unsigned 64-bit number, the others are integers ≥ 0. */
+/**
+ * What is compared, and with what. A lease is an unsigned 64-bit number; `signedLease` reads the same bits as a signed
+ * one. The others are integers ≥ 0.
+ */
 export type CompareTarget =
   | { readonly target: 'version' | 'createRevision' | 'modRevision'; readonly operand: number }
   | { readonly target: 'value'; readonly operand: Uint8Array }
-  | { readonly target: 'lease'; readonly operand: bigint };
+  | { readonly target: 'lease' | 'signedLease'; readonly operand: bigint };
 
 /** Why a well-formed transaction is refused. */
 export type TransactionProblem = 'tooManyOperations' | 'tooDeep' | 'duplicateKey';
@@ -115,8 +122,31 @@ export function writesKeyTwice({ success, failure }: Transaction): boolean {
 
 /** Whether any branch puts or increments a key. */
 export function storesData(transaction: Transaction): boolean {
-  const { success, failure } = transaction;
-  return [...success, ...failure].some(isStoring) || nestedIn(transaction).some(storesData);
+  return hasOperation(transaction, isStoring);
+}
+
+/** Whether `test` is true for an operation of any branch, at any depth. */
+export function hasOperation({ success, failure }: Transaction, test: (operation: Operation) => boolean): boolean {
+  for (const each of success) if (test(each) || (isNested(each) && hasOperation(each.transaction, test))) return true;
+  for (const each of failure) if (test(each) || (isNested(each) && hasOperation(each.transaction, test))) return true;
+  return false;
+}
+
+/** Whether replicas at feature level 3 could not execute it. */
+export function needsLevel4(transaction: Transaction): boolean {
+  return transaction.compares.some(isSigned) || hasOperation(transaction, isOfLevel4);
+}
+
+function isSigned({ target }: Compare): boolean {
+  return target === 'signedLease';
+}
+
+function isOfLevel4(operation: Operation): boolean {
+  if (operation.kind === 'get') return operation.revision !== undefined;
+  if (operation.kind === 'put') return operation.existing !== undefined;
+  return operation.kind === 'transaction'
+    ? operation.transaction.compares.some(isSigned)
+    : operation.kind === 'increment';
 }
 
 /** The increments of all branches. Sessions store positions in this list, so never change its order. */

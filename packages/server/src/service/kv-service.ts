@@ -22,6 +22,8 @@ export interface KeyValue {
   readonly createRevision: number;
   readonly modRevision: number;
   readonly version: number;
+  /** Only if the key was written with a lease. */
+  readonly lease?: bigint;
 }
 
 export interface ReadOptions {
@@ -102,7 +104,7 @@ export interface Txn {
 }
 
 export type TxnOperation =
-  | (GetOperation & { readonly limit: number; readonly keysOnly: boolean })
+  | (Omit<GetOperation, 'revision'> & { readonly limit: number; readonly keysOnly: boolean })
   | PutOperation
   | DeleteOperation
   | IncrementOperation

@@ -162,18 +162,19 @@ function pageOf({ rows, nextKey }: RangeSlice, valueBytesMax: number) {
   return { page: (isCut ? rows.slice(0, -1) : rows).map(copyRow), nextKey: isCut ? last.key.slice() : nextKey, isCut };
 }
 
-/** The replica's state with the revision to read, pinned. Waits for the deletion of expired keys in the range. */
-async function pinned(
+/** The replica's state with the revision to read, pinned. Waits for the deletion of expired keys in the ranges. */
+export async function pinned(
   { reader, held, clock }: ShardKvService,
   options: ListOptions,
   timeoutMs: number | undefined,
+  ranges = (): readonly KeyRange[] => [rangeOf(options)],
 ): Promise<Pinned> {
   if (options.cursor !== undefined) throw cursorNotNeeded();
   const pinIn = (machine: StateMachine): Pinned => ({
     machine,
     pin: held.hold(reader.now(() => machine.pin(options.revision))),
   });
-  const pinUnlessExpired = (machine: StateMachine) => expiredBy(reader, machine, options) ?? pinIn(machine);
+  const pinUnlessExpired = (machine: StateMachine) => expiredBy(reader, machine, options, ranges) ?? pinIn(machine);
   const drop = (found: Pinned | ShardTimes): void => {
     if ('pin' in found) found.pin.release();
   };
@@ -186,20 +187,28 @@ async function pinned(
 }
 
 /** The present time, if the read would return expired keys and must not; otherwise undefined. */
-function expiredBy(reader: ShardReader, machine: StateMachine, options: ListOptions): ShardTimes | undefined {
+function expiredBy(
+  reader: ShardReader,
+  machine: StateMachine,
+  options: ListOptions,
+  ranges: () => readonly KeyRange[],
+): ShardTimes | undefined {
   const now = machine.hasDeadlines ? reader.expiryTime(options) : undefined;
   if (now === undefined || !machine.hasDue(now)) return undefined;
   // While an entry is only partly applied, the state cannot tell which keys have expired.
   if (machine.isApplying) return now;
-  const { start, end } = rangeOf(options);
   const { keys, leases } = reader.now(() => machine.due(now, SLICE_ROWS_MAX, SLICE_BYTES_MAX));
   const isPart = keys.length === SLICE_ROWS_MAX || keys.reduce((sum, key) => sum + key.length, 0) >= SLICE_BYTES_MAX;
   // Such a read waits only after a start, when any number of keys may have expired.
   if (isPart && !isLinearizable(options)) return now;
-  const expired = [...keys, ...leases.flatMap((lease) => machine.leaseKeys(lease, start, 1))];
-  const isListed = (key: Uint8Array): boolean =>
-    compareBytes(key, start) >= 0 && (end === undefined || compareBytes(key, end) < 0);
-  return expired.some(isListed) ? now : undefined;
+  const all = ranges();
+  // Looking for each key in each range would take longer than the leader needs to delete them.
+  if (all.length > 1 && all.length * (keys.length + leases.length) > SLICE_ROWS_MAX) return now;
+  const hasExpired = ({ start, end }: KeyRange): boolean =>
+    [...keys, ...leases.flatMap((lease) => machine.leaseKeys(lease, start, 1))].some(
+      (key) => compareBytes(key, start) >= 0 && (end === undefined || compareBytes(key, end) < 0),
+    );
+  return all.some(hasExpired) ? now : undefined;
 }
 
 /** The keys that a list selects. */

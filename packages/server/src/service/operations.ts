@@ -10,6 +10,7 @@ import { type CompactRequest, mergedCompaction } from './merged/merged-totals.js
 import { mergedWatch } from './merged/merged-watch.js';
 import { defineOperation, touched, type Untimed } from './operation.js';
 import { outcomeError } from './public-errors.js';
+import { rangeOperations } from './range-operations.js';
 import { checkCursor, checkRevision, checkWatchOptions } from './request-checks.js';
 import { sessionOperations } from './session-operations.js';
 import { backupStreaming, watchStreaming } from './streams.js';
@@ -40,6 +41,7 @@ export const operations = {
   ...listOperations,
   ...leaseOperations,
   ...sessionOperations,
+  ...rangeOperations,
   txn,
 
   /** Where a keyspace is. Undefined for `default`, which the node's status describes; the router answers for others. */
@@ -83,20 +85,21 @@ export const operations = {
     run: (service, { consistency }, timeoutMs) => service.openBackup(consistency !== 'serializable', timeoutMs),
   }),
 
-  compact: defineOperation<CompactRequest, CompactResult>({
+  /** With `isExact`, it does not wait for readers that may come back; running reads have their pins. */
+  compact: defineOperation<CompactRequest & { readonly isExact?: boolean }, CompactResult>({
     name: 'compact',
     access: 'admin',
     needs: 'operate',
     ranges: () => [{ access: 'write', start: EMPTY_BYTES, end: undefined }],
     check: ({ revision, cursor }) => (cursor === undefined ? checkRevision(revision, 'revision') : checkCursor(cursor)),
     merge: mergedCompaction,
-    async run(service, { revision }, timeoutMs) {
+    async run(service, { revision, isExact }, timeoutMs) {
       if (revision === undefined) throw cursorNotNeeded();
       await service.reader.barrier(timeoutMs);
       const { currentRevision, compactRevision } = service.reader.machine();
       // An invalid revision is still proposed, so that the state machine reports the error.
       const isValid = revision > compactRevision && revision <= currentRevision;
-      const allowed = isValid ? await service.compactable(revision) : revision;
+      const allowed = isValid && isExact !== true ? await service.compactable(revision) : revision;
       if (isValid && allowed <= compactRevision) return { revision: currentRevision, compactRevision };
       const outcome = await service.propose(encodeCompact(allowed), timeoutMs);
       if (outcome.kind !== 'compact') throw outcomeError(outcome);

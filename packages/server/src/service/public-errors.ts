@@ -1,6 +1,13 @@
 /** Turns results of shards into the public errors of `@kvorum/protocol`. The only place that does so. */
 import { CompactedError, FutureRevisionError, KvError } from '@kvorum/core/kv/errors.js';
-import type { DeniedOutcome, IncrementRefusal, Outcome, SessionRefusal } from '@kvorum/core/kv/outcome.js';
+import { ENTRY_COPY_BYTES_MAX } from '@kvorum/core/kv/execution.js';
+import type {
+  DeniedOutcome,
+  IncrementRefusal,
+  Outcome,
+  SessionRefusal,
+  StepRefusedOutcome,
+} from '@kvorum/core/kv/outcome.js';
 import { NO_OWNER } from '@kvorum/core/kv/owners.js';
 import { SESSION_WINDOW, SESSIONS_MAX } from '@kvorum/core/kv/session-codec.js';
 import { type ErrorCode, type ErrorDetails, isKeyspaceName, keyspaceNamesAllowed, KvorumError } from '@kvorum/protocol';
@@ -136,6 +143,8 @@ export function outcomeError(outcome: Outcome, write?: string): KvorumError {
             `this revision does not exist yet; the newest revision is ${outcome.revision}`,
             { field: 'revision', currentRevision: outcome.revision },
           );
+    case 'stepRefused':
+      return stepError(outcome);
     case 'sessionRefused':
       return sessionError(outcome.reason);
     case 'denied':
@@ -177,6 +186,21 @@ export function transactionRefused({ reason, value }: IncrementRefusal, key: Uin
         'OUT_OF_BOUNDS',
         `the result for key ${name} would be outside the given min and max, so its value stays ${value}; ${end}`,
       );
+}
+
+/** The error for a transaction whose reads have failed with `error`. A bug's error is returned as it is. */
+export function readsFailed(revision: number, error: unknown): unknown {
+  if (!(error instanceof KvorumError)) return error;
+  const message = `the transaction was committed at revision ${revision}, but its reads failed: ${withoutAdvice(error)}. Do not send it again; read the keys separately`;
+  return new KvorumError(error.code, message, { ...error.details, mayHaveHappened: true }, error);
+}
+
+function stepError({ reason, revision, compactRevision }: StepRefusedOutcome): KvorumError {
+  if (reason === 'keyMissing')
+    return notWritten('KEY_NOT_FOUND', 'a put needs its key to exist, but it does not; nothing was written');
+  if (reason !== 'tooMuchCopied') return outcomeError({ kind: 'failed', reason, revision, compactRevision });
+  const message = `the values that this and simultaneous puts keep exceed ${ENTRY_COPY_BYTES_MAX} bytes: try again, with fewer keys in one transaction`;
+  return notWritten('TOO_MANY_REQUESTS', message);
 }
 
 /** A key in quotes, for a message. */

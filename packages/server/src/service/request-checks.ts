@@ -10,6 +10,7 @@ import {
   TRANSACTION_DEPTH_MAX,
   TRANSACTION_OPERATIONS_MAX,
   sizeProblem,
+  type Transaction,
   writesKeyTwice,
 } from '@kvorum/core/kv/transaction.js';
 import { readTimeout } from '../options/timeout.js';
@@ -158,7 +159,12 @@ const problems = {
 
 export function checkTxn(txn: Txn, options: Pick<WriteOptions, 'session' | 'timeoutMs'>): void {
   checkWriteOptions(options, ['session', 'timeoutMs']);
-  const problem = sizeProblem(txn);
+  checkTxnSize(txn, TRANSACTION_OPERATIONS_MAX);
+}
+
+/** Everything but its options. */
+export function checkTxnSize(txn: Transaction, operationsMax: number): void {
+  const problem = sizeProblem(txn, operationsMax);
   if (problem !== undefined) throw txnRefused(problem);
   checkTotalBytes(checkTxnParts(txn), 'transaction');
   if (writesKeyTwice(txn)) throw txnRefused('duplicateKey');
@@ -170,7 +176,7 @@ export function txnRefused(problem: keyof typeof problems): KvorumError {
 }
 
 /** Returns the total size of all keys and values. */
-function checkTxnParts({ compares, success, failure }: Txn): number {
+function checkTxnParts({ compares, success, failure }: Transaction): number {
   let bytes = 0;
   for (const { key, rangeEnd, operand } of compares) {
     checkRange(key, rangeEnd);
@@ -195,7 +201,7 @@ function checkTxnParts({ compares, success, failure }: Txn): number {
   return bytes;
 }
 
-function checkRange(key: Uint8Array, rangeEnd: Uint8Array | undefined): void {
+export function checkRange(key: Uint8Array, rangeEnd: Uint8Array | undefined): void {
   checkKey(key);
   if (rangeEnd !== undefined) checkBound(rangeEnd, 'end');
 }

@@ -203,11 +203,9 @@ export function isLinearizable({ consistency }: ReadOptions): boolean {
 
 /** A row whose bytes belong to the caller. */
 export function copyRow(row: Row): KeyValue {
-  return {
-    key: row.key.slice(),
-    value: row.value.slice(),
-    createRevision: row.createRevision,
-    modRevision: row.modRevision,
-    version: row.version,
-  };
+  const { createRevision, modRevision, version, lease } = row;
+  const key = row.key.slice();
+  const value = row.value.slice();
+  if (lease === 0n) return { key, value, createRevision, modRevision, version };
+  return { key, value, createRevision, modRevision, version, lease };
 }

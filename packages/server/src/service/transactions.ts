@@ -3,16 +3,16 @@ import { CompactedError } from '@kvorum/core/kv/errors.js';
 import type { TransactionOutcome } from '@kvorum/core/kv/outcome.js';
 import { SLICE_COST_MAX } from '@kvorum/core/kv/reader.js';
 import type { StateMachine } from '@kvorum/core/kv/state-machine.js';
-import { incrementsIn } from '@kvorum/core/kv/transaction.js';
+import { incrementsIn, type Transaction } from '@kvorum/core/kv/transaction.js';
 import { encodeTransaction } from '@kvorum/core/kv/transaction-codec.js';
-import { KvorumError } from '@kvorum/protocol';
 import { withoutHistory } from './key-operations.js';
 import type { Txn, TxnBranchResult, TxnOperation, TxnOperationResult, TxnResult, WriteOptions } from './kv-service.js';
 import { defineOperation, touched, type TouchedRange } from './operation.js';
-import { outcomeError, transactionRefused, withoutAdvice } from './public-errors.js';
+import { outcomeError, readsFailed, transactionRefused } from './public-errors.js';
 import { checkTxn } from './request-checks.js';
 import { stampOf } from './shard-kv-service.js';
 import { copyRow, type ShardReader } from './shard-reader.js';
+import type { WholeTxn } from './whole-txn.js';
 
 /** Maximum rows that all reads of one transaction return together; reading them takes about 2 ms. */
 const ROWS_MAX = 1_000;
@@ -45,12 +45,16 @@ export const txn = defineOperation<{ readonly txn: Txn; readonly options: Pick<W
 });
 
 /** Includes both branches, because only the state decides which one runs. */
-function rangesOf({ compares, success, failure }: Txn): TouchedRange[] {
+export function rangesOf({ compares, success, failure }: Txn | WholeTxn): TouchedRange[] {
   const ofOperations = [...success, ...failure].flatMap((operation) => {
     if (operation.kind === 'transaction') return rangesOf(operation.transaction);
-    if (operation.kind === 'put') return touched('write', operation.key);
-    if (operation.kind === 'increment') return [touched('read', operation.key), touched('write', operation.key)];
-    return touched(operation.kind === 'get' ? 'read' : 'write', operation.key, operation.rangeEnd);
+    if (operation.kind === 'get') return touched('read', operation.key, operation.rangeEnd);
+    const write = touched('write', operation.key, operation.kind === 'delete' ? operation.rangeEnd : undefined);
+    const isRead =
+      operation.kind === 'increment' ||
+      ('prevKv' in operation && operation.prevKv === true) ||
+      (operation.kind === 'put' && operation.existing !== undefined);
+    return isRead ? [{ ...write, access: 'read' as const }, write] : write;
   });
   return [...compares.map(({ key, rangeEnd }) => touched('read', key, rangeEnd)), ...ofOperations];
 }
@@ -70,7 +74,7 @@ function hiderOf(txn: Txn, mayRead: (key: Uint8Array) => boolean): (branch: TxnB
     results.map((result, at) => (succeeded ? success : failure)[at]?.(result) ?? result);
 }
 
-function leasesOf({ success, failure }: Txn): bigint[] {
+export function leasesOf({ success, failure }: Transaction): bigint[] {
   return [...success, ...failure].flatMap((operation) => {
     if (operation.kind === 'transaction') return leasesOf(operation.transaction);
     return operation.kind === 'put' ? (operation.lease ?? []) : [];
@@ -90,9 +94,7 @@ function resultOf(reader: ShardReader, txn: Txn, outcome: TransactionOutcome): T
       }
     });
   } catch (error) {
-    if (!(error instanceof KvorumError)) throw error;
-    const message = `the transaction was committed at revision ${revision}, but its reads failed: ${withoutAdvice(error)}. Do not send it again; read the keys separately`;
-    throw new KvorumError(error.code, message, { ...error.details, mayHaveHappened: true }, error);
+    throw readsFailed(revision, error);
   }
 }
 

@@ -195,7 +195,7 @@ export class LifetimeModel {
     if (found.length === 0 && target === 'value') return false;
     const none = { createRevision: 0, modRevision: 0, version: 0, lease: 0n, value: '' };
     return (found.length === 0 ? [none] : found).every((key) => {
-      const side = key[target];
+      const side = target === 'signedLease' ? BigInt.asIntN(64, key.lease) : key[target];
       const other = operand instanceof Uint8Array ? text(operand) : operand;
       if (result === 'equal') return side === other;
       if (result === 'notEqual') return side !== other;

@@ -86,6 +86,8 @@ export function etcdError(name: EtcdErrorName, cause?: KvorumError): GrpcError {
 /** The status of a failed call. An error that etcd does not have keeps kvorum's code and message. */
 export function etcdStatus(error: KvorumError): GrpcError {
   const reason = reasonOf(error);
+  // The reads of a transaction have failed after its writes. etcd's text would say that nothing was written.
+  if (error.code === 'COMPACTED' && error.details.mayHaveHappened === true) return etcdError('timeout', error);
   const name = (reason && byReason[reason]) ?? byCode[error.code];
   if (name !== undefined) return etcdError(name, error);
   return new GrpcError(errorTable[error.code].grpc, error.message, { cause: error });

@@ -1,6 +1,7 @@
 /** All methods of etcd's API. They work on the keyspace `default`. */
 import type { MethodRow } from '../grpc/method-row.js';
+import { etcdKvRows } from './kv.js';
 import { leaseRows } from './lease.js';
 import { watchRows } from './watch.js';
 
-export const etcdRows: readonly MethodRow[] = [...watchRows, ...leaseRows];
+export const etcdRows: readonly MethodRow[] = [...etcdKvRows, ...watchRows, ...leaseRows];
