@@ -23,4 +23,5 @@ export { hasTag, slotCount, slotOf, slotOfLease, slotOfRange } from './slots.js'
 export { systemWords } from './system-words.js';
 export { encoded, type Init, type MessageCodec, type MethodShape } from './wire/message.js';
 export { ProtoError } from './wire/proto-error.js';
-export { messageDepthMax, messageItemsMax } from './wire/proto-reader.js';
+export { messageDepthMax, messageItemsMax, ProtoReader } from './wire/proto-reader.js';
+export { type ProtoWriter, sharedWriter } from './wire/proto-writer.js';

@@ -3,17 +3,18 @@
  * bytes of a connection tell them apart.
  */
 import type { TlsOptions } from 'node:tls';
-import { GrpcListener } from '@kvorum/grpc';
+import { GrpcListener, type Method } from '@kvorum/grpc';
 import type { Address } from '../env/network.js';
 import type { GrpcMetrics, HttpMetrics } from '../env/node-metrics.js';
 import type { TlsMaterial } from '../env/tls.js';
 import { LogLimiter } from '../env/log-limiter.js';
 import { GrpcApi } from './grpc/grpc-api.js';
+import type { PortServices } from './grpc/method-row.js';
 import { listenError } from './listen-error.js';
 import { HttpApi, type HttpApiDeps } from './http/http-api.js';
 import { type CompleteHttpOptions, type HttpApiOptions, httpDefaults } from './http/options.js';
 
-export interface ClientPortDeps extends Omit<HttpApiDeps, 'metrics'> {
+export interface ClientPortDeps extends Omit<HttpApiDeps, 'metrics'>, Pick<PortServices, 'isDiskFull'> {
   readonly metrics: { readonly http: HttpMetrics; readonly grpc: GrpcMetrics };
   /** Undefined: the port does not use TLS. */
   readonly certificates?: PortCertificates | undefined;
@@ -38,8 +39,10 @@ export class ClientPort {
     const limiter = new LogLimiter(deps.clock);
     const { host, port, connectionsMax, headersTimeoutMs } = options;
     this.#options = options;
-    this.#http = new HttpApi({ ...deps, metrics: metrics.http }, options);
-    this.#grpc = new GrpcApi({ ...deps, metrics: metrics.grpc, onRequest: this.#http.onRequest }, options);
+    const grpcMethod = (path: string): Method | undefined => this.#grpc.methods.get(path);
+    const services = { ...deps, isSecure: options.isSecure };
+    this.#http = new HttpApi({ ...deps, metrics: metrics.http, grpcMethod }, options);
+    this.#grpc = new GrpcApi({ ...deps, metrics: metrics.grpc, services, onRequest: this.#http.onRequest }, options);
     this.#listener = new GrpcListener(
       {
         runtime: this.#grpc.runtime,

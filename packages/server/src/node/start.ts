@@ -184,7 +184,12 @@ async function openClientPort(node: RunningNode): Promise<void> {
   const { runner = podRunner(node) } = node.deps;
   const services = { execute, guard, backups, info, cluster, runner, clock, log, metrics, tracer };
   ports.clientPort = new ClientPort(
-    { ...services, ...signInParts(node), certificates: security.client },
+    {
+      ...services,
+      ...signInParts(node),
+      certificates: security.client,
+      isDiskFull: () => node.storage.nodeLog.isNoSpace,
+    },
     {
       ...clientAddress,
       demoRoutes,

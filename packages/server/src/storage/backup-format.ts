@@ -11,10 +11,12 @@
  * ```
  * A record looks like the start of a stream of format 2 for shard 0, which is never backed up: the magic, and a header
  * section with JSON. So earlier versions refuse the file as too new, and never take a part of it for the whole.
+ * Both kinds of file may have the ending that etcd's tools need (etcd-ending.ts).
  */
 import { readU32, writeU32 } from '@kvorum/core/base/bytes.js';
 import { isKeyspaceName, slotCount } from '@kvorum/protocol';
 import { isCount, isObject, type JsonObject } from './checksummed-file.js';
+import { ETCD_ENDING_BYTES_MAX, EtcdEnding } from './etcd-ending.js';
 import { ALL_SLOTS, type Slots, slotsOf, slotsText } from './slot-ranges.js';
 import {
   BACKUP_FORMAT,
@@ -97,13 +99,13 @@ export async function* readParts(chunks: AsyncIterable<Uint8Array>): AsyncGenera
   const end = (): number => input.position;
   try {
     if (!isRecord(await input.peek(JSON_AT))) {
-      yield { ...DEFAULT_PART, slots: ALL_SLOTS, start: 0, end, chunks: input.take(Number.POSITIVE_INFINITY) };
+      yield { ...DEFAULT_PART, slots: ALL_SLOTS, start: 0, end, chunks: readOnlyStream(input) };
       return;
     }
     const keyspaces = keyspaceSettingsOf((await readRecord(input))['keyspaces']);
     if (keyspaces === undefined) throw damaged('invalid list of keyspaces');
     for (const keyspace of keyspaces) yield* readKeyspace(input, keyspace);
-    if ((await input.peek(1)).length > 0) throw damaged('there is data after the end');
+    if (!(await input.isAtEnd())) throw damaged('there is data after the end');
   } finally {
     await source.return?.();
   }
@@ -193,9 +195,16 @@ async function* readStream(input: ByteReader): AsyncGenerator<Uint8Array> {
   }
 }
 
+/** The stream of a file without a manifest. Its decoder refuses whatever follows it. */
+async function* readOnlyStream(input: ByteReader): AsyncGenerator<Uint8Array> {
+  yield* readStream(input);
+  if (!(await input.isAtEnd())) yield* input.take(Number.POSITIVE_INFINITY);
+}
+
 /** Reads by length from chunks of any size. A chunk is not used after the next one was asked for. */
 class ByteReader {
   position = 0;
+  readonly #ending = new EtcdEnding();
   readonly #source: AsyncIterator<Uint8Array>;
   #rest: Uint8Array = new Uint8Array(0);
 
@@ -214,12 +223,19 @@ class ByteReader {
     return this.#rest.subarray(0, count);
   }
 
+  /** Whether nothing follows, or only what etcd's tools need. */
+  async isAtEnd(): Promise<boolean> {
+    const rest = await this.peek(ETCD_ENDING_BYTES_MAX + 1);
+    return rest.length === 0 || this.#ending.bytes().equals(rest);
+  }
+
   /** The next bytes in pieces; fewer only at the end. */
   async *take(count: number): AsyncGenerator<Uint8Array> {
     for (let left = count; left > 0 && (await this.peek(1)).length > 0; ) {
       const piece = this.#rest.subarray(0, Math.min(left, this.#rest.length));
       this.#rest = this.#rest.subarray(piece.length);
       this.position += piece.length;
+      this.#ending.add(piece);
       left -= piece.length;
       yield piece;
     }

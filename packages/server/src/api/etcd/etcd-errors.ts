@@ -83,6 +83,13 @@ export function etcdError(name: EtcdErrorName, cause?: KvorumError): GrpcError {
   return new GrpcError(code, `etcdserver: ${text}`, { cause });
 }
 
+/** The answer of a method that kvorum does not have. */
+export function unsupported(what: string, advice: string): () => never {
+  return () => {
+    throw new GrpcError(Status.UNIMPLEMENTED, `kvorum does not support ${what}: ${advice}`);
+  };
+}
+
 /** The status of a failed call. An error that etcd does not have keeps kvorum's code and message. */
 export function etcdStatus(error: KvorumError): GrpcError {
   const reason = reasonOf(error);

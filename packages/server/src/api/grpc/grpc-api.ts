@@ -40,6 +40,7 @@ export class GrpcApi {
   /** Takes connections. */
   readonly server: GrpcServer;
   readonly runtime: Runtime;
+  readonly methods: ServiceTable;
   readonly #deps: GrpcApiDeps;
   readonly #health = new HealthService();
   readonly #calls: ServedCalls;
@@ -61,10 +62,11 @@ export class GrpcApi {
       continuationFramesMax: CONTINUATION_FRAMES_MAX,
     };
     const http2: Partial<Http2Limits> = { drainTimeoutMs, ...headers };
+    this.methods = this.#table();
     this.server = new GrpcServer(
       {
         runtime: this.runtime,
-        services: this.#table(),
+        services: this.methods,
         onRequest: deps.onRequest,
         onError: (error, { path }) =>
           log.error('bug in kvorum, please report it: unexpected error in a gRPC call', { path, cause: text(error) }),

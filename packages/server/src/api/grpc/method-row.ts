@@ -1,7 +1,9 @@
 /** What the table of gRPC methods says about each method, and what a method gets from its call. */
 import type { GrpcError, ServerCall } from '@kvorum/grpc';
 import type { Init, KvorumError, MethodShape } from '@kvorum/protocol';
+import type { BackupService } from '../../backup/backup-service.js';
 import type { Clock } from '../../env/env.js';
+import type { ClusterService } from '../../membership/cluster-service.js';
 import type { Authenticator } from '../../rights/authenticator.js';
 import type { Caller } from '../../rights/caller.js';
 import type { Access } from '../../service/access.js';
@@ -10,6 +12,17 @@ import type { Operation } from '../../service/operation.js';
 import type { RightsAdmin } from '../../service/rights-admin.js';
 
 export type ServedInfo = Pick<NodeInfo, 'status' | 'historyId' | 'position'>;
+
+/** What methods for operators need beside `execute`. */
+export interface PortServices {
+  readonly info: NodeInfo;
+  readonly cluster: ClusterService;
+  readonly backups: BackupService;
+  /** Whether the client port uses TLS. */
+  readonly isSecure: boolean;
+  /** Whether this node's free space is below its reserve. */
+  readonly isDiskFull?: (() => boolean) | undefined;
+}
 
 /** A running call, for the method that answers it. */
 export interface MethodCall {
@@ -20,6 +33,8 @@ export interface MethodCall {
   readonly auth: Authenticator;
   readonly admin: RightsAdmin;
   readonly caller: Caller;
+  /** Only on the client port. */
+  readonly services: PortServices;
   /** Runs an operation for this caller, within the deadline of the call. */
   execute<Request, Result>(operation: Operation<Request, Result>, keyspace: string, request: Request): Promise<Result>;
   /** Anything but a `KvorumError` is a bug: it is logged, and becomes INTERNAL. */

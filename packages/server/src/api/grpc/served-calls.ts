@@ -28,7 +28,7 @@ import { onceStarted, type RightsAdmin } from '../../service/rights-admin.js';
 import type { CallSpan, CallTracer } from '../tracing/call-tracer.js';
 import { endSpan, startSpan } from '../tracing/traced-methods.js';
 import { kvStatus } from './kv-errors.js';
-import type { MethodCall, MethodRow, ServedInfo } from './method-row.js';
+import type { MethodCall, MethodRow, PortServices, ServedInfo } from './method-row.js';
 
 export interface ServedCallsDeps {
   readonly execute: Execute;
@@ -36,6 +36,7 @@ export interface ServedCallsDeps {
   readonly clock: Clock;
   readonly log: Log;
   readonly metrics: GrpcMetrics;
+  readonly services?: PortServices | undefined;
   /** Undefined: every remote caller is anonymous. */
   readonly identify?: Identify | undefined;
   /** Undefined: everybody may call every method. */
@@ -146,6 +147,12 @@ class ServedCall implements MethodCall {
 
   get clock(): Clock {
     return this.#calls.deps.clock;
+  }
+
+  get services(): PortServices {
+    const { services } = this.#calls.deps;
+    assert(services !== undefined, 'this method is served only on the client port');
+    return services;
   }
 
   get info(): ServedInfo {

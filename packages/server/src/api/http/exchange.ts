@@ -80,6 +80,8 @@ export class Exchange {
   caller: Caller = 'anonymous';
   /** The code of the error that ended the response, also after its status was sent. */
   errorCode: ErrorCode | undefined;
+  /** Set if the route has its own form of errors. */
+  sendError: ((exchange: Exchange, error: KvorumError) => void) | undefined;
   readonly #context: ExchangeContext;
   readonly #startedMs: number;
   #status = 0;
@@ -187,6 +189,7 @@ export class Exchange {
     if (this.response.headersSent) this.#breakOff(cause);
     if (this.isGone) return;
     const error = this.publicError(cause);
+    if (this.sendError !== undefined) return this.sendError(this, error);
     // RFC 9110, 12.5.3.
     if (error.code === 'UNSUPPORTED_ENCODING') headers.push('Accept-Encoding', 'identity');
     this.sendJson(errorTable[error.code].http, errorBody(error), headers);

@@ -47,6 +47,7 @@ function dispatch(exchange: Exchange, deps: RouteDeps, options: CompleteHttpOpti
   const { method } = request;
   checkHead(request);
   const { route, isServed } = findRoute(exchange);
+  if (!options.opsOnly) exchange.sendError = route?.sendError;
   const isWriteMethod = method !== 'GET' && method !== 'HEAD';
   // Checked here, not in `Exchange.beginWrite`, so that every possible write to a foreign host name gets the same
   // error, even if its route or method is unknown.

@@ -21,7 +21,14 @@ test('without a quorum, /livez, /health, /version and /metrics work, and /readyz
   assert.equal(status['nodeId'], 1);
   assert.deepEqual(status['warnings'], ['no leader: 1 of 3 nodes is connected, 2 are needed']);
   const version = await api.call('GET', '/version');
-  assert.deepEqual(JSON.parse(version.text), { version: '0.1.0', node: process.versions.node, protocol: 1 });
+  assert.deepEqual(JSON.parse(version.text), {
+    version: '0.1.0',
+    node: process.versions.node,
+    protocol: 1,
+    etcdserver: '3.7.0',
+    etcdcluster: '3.7.0',
+    storage: '3.7.0',
+  });
   const metrics = await api.call('GET', '/metrics');
   assert.equal(metrics.headers['content-type'], 'text/plain; version=0.0.4; charset=utf-8');
   assert.equal(metrics.text, 'kvorum_up 1\n');

@@ -7,6 +7,7 @@ import { KvorumError } from '@kvorum/protocol';
 import type { Access } from '../../service/access.js';
 import { DEFAULT_KEYSPACE } from '../../service/execute.js';
 import type { NodeStatus } from '../../service/kv-service.js';
+import { ETCD_VERSION } from '../etcd/maintenance.js';
 import { isForeignPage } from './cross-site.js';
 import type { Exchange } from './exchange.js';
 import type { Route, RouteDeps } from './route.js';
@@ -39,7 +40,8 @@ export const opsRoutes: readonly Route[] = [
   },
   opsRoute('/version', 'open', (exchange, { info }) => {
     const { version } = info.status();
-    exchange.sendJson(200, { version, node: process.versions.node, protocol: HTTP_PROTOCOL_VERSION });
+    const ofEtcd = { etcdserver: ETCD_VERSION, etcdcluster: ETCD_VERSION, storage: ETCD_VERSION };
+    exchange.sendJson(200, { version, node: process.versions.node, protocol: HTTP_PROTOCOL_VERSION, ...ofEtcd });
   }),
   opsRoute('/metrics', 'observe', async (exchange, { info }) => {
     exchange.send(200, ['Content-Type', 'text/plain; version=0.0.4; charset=utf-8'], await info.metricsText());

@@ -1,4 +1,5 @@
 /** A row of the table of HTTP routes: which requests it takes, who may send them, and what answers them. */
+import type { Method } from '@kvorum/grpc';
 import type { KvorumError } from '@kvorum/protocol';
 import type { BackupService } from '../../backup/backup-service.js';
 import type { ClusterService } from '../../membership/cluster-service.js';
@@ -35,6 +36,8 @@ export interface RouteDeps extends ExchangeContext {
   readonly runner?: NodeRunner | undefined;
   /** Undefined: no tracing. */
   readonly tracer?: CallTracer | undefined;
+  /** The gRPC methods of the same port, by path. */
+  readonly grpcMethod?: ((path: string) => Method | undefined) | undefined;
   readonly watches: HttpWatches;
   readonly live: LiveStreams;
   readonly ready: ReadyCheck;
@@ -69,6 +72,8 @@ export interface Row<Query> {
   readonly secretParameters?: readonly string[];
   /** Spans do not show the query, or the path and the query, of any request that starts like this path. */
   readonly secretPart?: 'query' | 'path';
+  /** Replaces the usual form of errors. */
+  readonly sendError?: Exchange['sendError'];
   /** Replaces the usual answer to a wrong method. */
   readonly refuseMethod?: (exchange: Exchange, allow: string) => void;
 }

@@ -27,7 +27,9 @@ test('no two rows take the same request', () => {
 test('only probes, the version, signing in and the files of the dashboard are open to everybody', () => {
   const open = routes.filter(({ access }) => access === 'open').map(({ path }) => path);
   const signIn = ['/auth/status', '/auth/me', '/auth/sign-in', '/auth/sign-out'];
-  assert.deepEqual(open, [...signIn, '/Health', '/livez', '/readyz', '/health', '/version', '/ui/{file}']);
+  // Each of its methods has its own rule.
+  const gateway = ['/v3/{method}', '/v3beta/{method}'];
+  assert.deepEqual(open, [...signIn, '/Health', '/livez', '/readyz', '/health', '/version', '/ui/{file}', ...gateway]);
 });
 
 test('the labels in metrics come from the rows', () => {

@@ -1,5 +1,6 @@
 /** The table of HTTP routes, and how a request finds its row. Each row is in the file of its handler. */
 import { KvorumError } from '@kvorum/protocol';
+import { gatewayRoutes } from '../etcd/gateway.js';
 import { authRoutes } from './auth-routes.js';
 import { backupRoute, recoverRoutes, restoreRoute } from './backup-route.js';
 import { clusterRoutes } from './cluster-routes.js';
@@ -34,6 +35,7 @@ export const routes: readonly Route[] = [
   ...demoRoutes,
   ...opsRoutes,
   uiRoute,
+  ...gatewayRoutes,
 ];
 
 /** The values of the label `route` in metrics. */

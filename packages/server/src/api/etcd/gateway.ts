@@ -1,0 +1,202 @@
+/**
+ * etcd's JSON gateway: `POST /v3/…` runs the gRPC method of that name, with its messages as JSON. The gRPC call finds
+ * the caller, checks their rights and counts the method, as it does for any other client.
+ */
+import { Buffer } from 'node:buffer';
+import { assert } from '@kvorum/core/base/assert.js';
+import { GrpcError, Metadata, type Method, type ServerCall, Status } from '@kvorum/grpc';
+import { KvorumError } from '@kvorum/protocol';
+import { readBody } from '../http/body.js';
+import { drained } from '../http/drained.js';
+import type { Exchange } from '../http/exchange.js';
+import { LIST_CHUNK_CHARS, TXN_BYTES_MAX } from '../http/limits.js';
+import type { Route, RouteDeps } from '../http/route.js';
+import { etcdStatus } from './etcd-errors.js';
+import { etcdRows } from './etcd-table.js';
+import { fromJson, toJson } from './json-codec.js';
+import { type MessageType, type MethodSchema, readSchema } from './json-schema.js';
+
+export const gatewayRoutes = ['/v3', '/v3beta'].map(
+  (root): Route => ({
+    name: 'etcd',
+    methods: ['POST'],
+    path: `${root}/{method}`,
+    parameters: {},
+    // Each method has its own rule.
+    access: 'open',
+    ports: 'client',
+    sendError: (exchange, error) => sendStatus(exchange, etcdStatus(error)),
+    refuseMethod: (exchange, allow) =>
+      exchange.sendJson(405, { code: Status.UNIMPLEMENTED, message: 'Method Not Allowed' }, ['Allow', allow]),
+    serve,
+  }),
+);
+
+/** The paths that do not follow from the name of their method. */
+const irregularPaths: Readonly<Record<string, readonly string[]>> = {
+  Compact: ['kv/compaction'],
+  RangeStream: [],
+  Watch: ['watch'],
+  Lock: ['lock/lock'],
+  LeaseRevoke: ['lease/revoke', 'kv/lease/revoke'],
+  LeaseTimeToLive: ['lease/timetolive', 'kv/lease/timetolive'],
+  LeaseLeases: ['lease/leases', 'kv/lease/leases'],
+  MoveLeader: ['maintenance/transfer-leadership'],
+  Authenticate: ['auth/authenticate'],
+  UserChangePassword: ['auth/user/changepw'],
+  UserGrantRole: ['auth/user/grant'],
+  UserRevokeRole: ['auth/user/revoke'],
+  RoleGrantPermission: ['auth/role/grant'],
+  RoleRevokePermission: ['auth/role/revoke'],
+};
+
+/** The gRPC path of each path of the gateway. */
+export const gatewayPaths: ReadonlyMap<string, string> = new Map(
+  etcdRows.flatMap(({ service, name, path }) => {
+    const folder = service.replace(/.*\./, '');
+    const regular = `${folder}/${name.replace(folder, '').replace(/^(Member|User|Role)/, '$1/')}`.toLowerCase();
+    return (irregularPaths[name] ?? [regular]).map((own) => [own, path] as const);
+  }),
+);
+
+/** By gRPC status; 500 for all others. */
+const httpStatuses: Readonly<Record<number, number>> = {
+  [Status.CANCELLED]: 499,
+  [Status.INVALID_ARGUMENT]: 400,
+  [Status.DEADLINE_EXCEEDED]: 504,
+  [Status.NOT_FOUND]: 404,
+  [Status.ALREADY_EXISTS]: 409,
+  [Status.PERMISSION_DENIED]: 403,
+  [Status.RESOURCE_EXHAUSTED]: 429,
+  [Status.FAILED_PRECONDITION]: 400,
+  [Status.ABORTED]: 409,
+  [Status.OUT_OF_RANGE]: 400,
+  [Status.UNIMPLEMENTED]: 501,
+  [Status.UNAVAILABLE]: 503,
+  [Status.UNAUTHENTICATED]: 401,
+};
+
+const METADATA_PREFIX = 'grpc-metadata-';
+/** Read at the first request. */
+let schema: ReadonlyMap<string, MethodSchema> | undefined;
+
+async function serve(exchange: Exchange, { grpcMethod }: RouteDeps): Promise<void> {
+  const path = gatewayPaths.get(exchange.pathPart) ?? '';
+  const method = grpcMethod?.(path);
+  schema ??= readSchema();
+  const types = schema.get(path);
+  if (method === undefined || types === undefined)
+    return sendStatus(exchange, new GrpcError(Status.NOT_FOUND, 'Not Found'));
+  const { buffer, byteOffset, length } = await readBody(exchange, TXN_BYTES_MAX, tooLarge);
+  const requests = fromJson(types.request, Buffer.from(buffer, byteOffset, length).toString());
+  try {
+    const call = callOf(exchange, path);
+    if (method.kind === 'unary') {
+      const response = await method.handle(onlyRequest(method, requests), call);
+      await sendPieces(exchange, await jsonOf(exchange, types.response, method.response.encode(response)));
+    } else await sendStream(exchange, method, types.response, responsesOf(method, requests, call));
+  } catch (error) {
+    if (!(error instanceof GrpcError)) throw error;
+    sendStatus(exchange, error, method.kind !== 'unary');
+  }
+}
+
+/** An empty body stands for an empty message. */
+function onlyRequest(method: Method, [first = new Uint8Array(0), ...more]: readonly Uint8Array[]): unknown {
+  if (more.length > 0) throw new GrpcError(Status.INVALID_ARGUMENT, 'malformed request: more than one JSON object');
+  return method.request.decode(first);
+}
+
+function responsesOf(
+  method: Method,
+  requests: readonly Uint8Array[],
+  call: ServerCall,
+): AsyncIterable<unknown> | Iterable<unknown> {
+  if (method.kind === 'serverStream') return method.handle(onlyRequest(method, requests), call);
+  assert(method.kind === 'bidi', 'etcd has no other kinds of methods');
+  async function* decoded(): AsyncGenerator<unknown> {
+    for (const request of requests) yield await Promise.resolve(method.request.decode(request));
+  }
+  return method.handle(decoded(), call);
+}
+
+/** As in etcd, a header `Grpc-Metadata-NAME` becomes the metadata NAME. */
+function callOf({ request, response }: Exchange, path: string): ServerCall {
+  const { headers, socket } = request;
+  const over = new AbortController();
+  response.on('close', () => {
+    if (!response.writableFinished) over.abort(new GrpcError(Status.CANCELLED, 'the client has disconnected'));
+  });
+  // Watches and waiting locks may be silent for any time. Only a client that has stopped reading is dropped.
+  response.on('timeout', () => response.writableLength > 0 && response.destroy());
+  const fields = Object.entries(headers).flatMap(([name, value = '']) => {
+    if (name === 'authorization') return [name, String(value)];
+    return name.startsWith(METADATA_PREFIX) ? [name.slice(METADATA_PREFIX.length), String(value)] : [];
+  });
+  return {
+    path,
+    peer: `${socket.remoteAddress}:${socket.remotePort}`,
+    authority: headers.host,
+    connection: socket,
+    metadata: Metadata.fromHeaders(fields),
+    deadlineMs: undefined,
+    signal: over.signal,
+    get isOver() {
+      return over.signal.aborted;
+    },
+    // The gateway sends no metadata.
+    sendMetadata: () => undefined,
+    setTrailer: () => undefined,
+  };
+}
+
+/** Each response is a line in a chunk of its own: some clients parse chunks, not lines. */
+async function sendStream(
+  exchange: Exchange,
+  method: Method,
+  type: MessageType,
+  responses: AsyncIterable<unknown> | Iterable<unknown>,
+): Promise<void> {
+  const { response } = exchange;
+  for await (const message of responses) {
+    const pieces = await jsonOf(exchange, type, method.response.encode(message));
+    if (exchange.isGone) return;
+    if (!response.headersSent) exchange.begin(200, ['Content-Type', 'application/json']);
+    if (!response.write(`{"result":${pieces.join('')}}\n`)) await drained(exchange);
+  }
+  if (response.headersSent) response.end();
+  else exchange.send(200, [], '');
+}
+
+async function sendPieces(exchange: Exchange, pieces: readonly string[]): Promise<void> {
+  if (pieces.length === 1) return exchange.sendJsonText(200, pieces.join(''));
+  exchange.begin(200, ['Content-Type', 'application/json']);
+  for (const piece of pieces) if (!exchange.isGone && !exchange.response.write(piece)) await drained(exchange);
+  exchange.response.end('\n');
+}
+
+/** A large message is converted in pieces, with pauses for other work. */
+async function jsonOf({ clock }: Exchange, type: MessageType, bytes: Uint8Array): Promise<readonly string[]> {
+  const pieces: string[] = [];
+  let parts: string[] = [];
+  let chars = 0;
+  for (const part of toJson(type, bytes)) {
+    parts.push(part);
+    chars += part.length;
+    if (chars < LIST_CHUNK_CHARS) continue;
+    pieces.push(parts.join(''));
+    [parts, chars] = [[], 0];
+    await new Promise<void>((resolve) => clock.defer(resolve));
+  }
+  return [...pieces, parts.join('')];
+}
+
+function sendStatus(exchange: Exchange, { code, message }: GrpcError, isStream = false): void {
+  const body = isStream ? { error: { code, message } } : { code, message };
+  if (!exchange.response.headersSent) exchange.sendJson(httpStatuses[code] ?? 500, body);
+  else if (!exchange.isGone) exchange.response.end(`${JSON.stringify(body)}\n`);
+}
+
+function tooLarge(bytesMax: number): KvorumError {
+  return new KvorumError('REQUEST_TOO_LARGE', `request too large; allowed: ${bytesMax} bytes of JSON`);
+}

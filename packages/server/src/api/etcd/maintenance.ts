@@ -1,0 +1,105 @@
+/** etcd's service Maintenance. */
+import { GrpcError, Status } from '@kvorum/grpc';
+import type { Init } from '@kvorum/protocol';
+import {
+  AlarmAction,
+  type AlarmMember,
+  AlarmType,
+  maintenanceMethods,
+  type SnapshotResponse,
+  type StatusResponse,
+} from '@kvorum/protocol/etcd/maintenance.js';
+import { DEFAULT_KEYSPACE } from '../../service/execute.js';
+import { EtcdEnding } from '../../storage/etcd-ending.js';
+import type { MethodCall } from '../grpc/method-row.js';
+import { etcdService, header } from './etcd-call.js';
+import { etcdError, unsupported } from './etcd-errors.js';
+
+/** The version of etcd whose API this is. Clients choose features by it, and some accept only numbers. */
+export const ETCD_VERSION = '3.7.0';
+
+const changeAlarm = unsupported('changing alarms', 'they end with their cause; to see it: kvorum health');
+
+export const maintenanceRows = etcdService(maintenanceMethods, {
+  status: { access: 'user', answer: (_, call) => statusOf(call) },
+  alarm: {
+    access: 'user',
+    answer: ({ action, alarm }, call) => {
+      if (action !== AlarmAction.GET) return changeAlarm();
+      const alarms = alarmsOf(call).filter((own) => alarm === AlarmType.NONE || own.alarm === alarm);
+      return { header: header(call), alarms };
+    },
+  },
+  // Stores are rewritten automatically.
+  defragment: { access: 'operate', answer: (_, call) => ({ header: header(call) }) },
+  hashKV: { access: 'observe', answer: unsupported('HashKV', 'nodes compare their data by themselves: kvorum health') },
+  snapshot: { access: 'backup', answer: (_, call) => snapshot(call) },
+  moveLeader: {
+    access: 'operate',
+    answer: async ({ targetID }, call) => {
+      const { members } = call.info.status();
+      if (!members.some(({ isSelf, isLeader }) => isSelf && isLeader)) throw etcdError('notLeader');
+      const target = members.find(({ nodeId }) => BigInt(nodeId) === targetID);
+      if (target?.membership !== 'voter') throw etcdError('badTransferee');
+      await call.services.cluster.transferLeader(target.nodeId);
+      return { header: header(call) };
+    },
+  },
+  hash: { access: 'observe', answer: unsupported('Hash', 'use HashKV, or compare the nodes with: kvorum health') },
+  downgrade: {
+    access: 'operate',
+    answer: unsupported(
+      'Downgrade',
+      'until the last node is upgraded, each can go back to its old version; see them with: kvorum members',
+    ),
+  },
+});
+
+function statusOf(call: MethodCall): Init<StatusResponse> {
+  const shard = call.info.status().shards.find(({ keyspace }) => keyspace === DEFAULT_KEYSPACE);
+  if (shard === undefined) throw new GrpcError(Status.UNAVAILABLE, 'this node is starting; try again in a moment');
+  const size = shard.liveBytes + shard.historyBytes;
+  const alarms = alarmsOf(call).map(
+    ({ memberID, alarm }) => `memberID:${memberID} alarm:${alarm === AlarmType.NOSPACE ? 'NOSPACE' : 'CORRUPT'}`,
+  );
+  return {
+    header: header(call),
+    version: ETCD_VERSION,
+    storageVersion: ETCD_VERSION,
+    dbSize: size,
+    dbSizeInUse: size,
+    leader: BigInt(shard.leader ?? 0),
+    raftIndex: shard.commitIndex,
+    raftTerm: shard.term,
+    raftAppliedIndex: shard.appliedIndex,
+    errors: shard.leader === undefined ? [etcdError('noLeader').message, ...alarms] : alarms,
+    isLearner: shard.role === 'learner',
+    downgradeInfo: {},
+  };
+}
+
+/** Those of this node. */
+function alarmsOf({ info, services }: MethodCall): readonly AlarmMember[] {
+  const { nodeId, shards } = info.status();
+  const isCorrupt = shards.some(
+    ({ keyspace, corruption }) => keyspace === DEFAULT_KEYSPACE && corruption !== undefined,
+  );
+  const alarms = [...(services.isDiskFull?.() ? [AlarmType.NOSPACE] : []), ...(isCorrupt ? [AlarmType.CORRUPT] : [])];
+  return alarms.map((alarm) => ({ memberID: BigInt(nodeId), alarm }));
+}
+
+/** A backup of all keyspaces. Its size is not known in advance, so `remainingBytes` is an estimate until it is 0. */
+async function* snapshot(call: MethodCall): AsyncGenerator<Init<SnapshotResponse>> {
+  const { revision, bytesEstimate, chunks, close } = await call.services.backups.open({}, call.caller);
+  const common = { header: header(call, revision), version: ETCD_VERSION };
+  const ending = new EtcdEnding();
+  try {
+    for await (const blob of chunks) {
+      ending.add(blob);
+      yield { ...common, blob, remainingBytes: Math.max(1, Math.round(bytesEstimate) - ending.bytesBefore) };
+    }
+    yield { ...common, blob: ending.bytes() };
+  } finally {
+    close();
+  }
+}
