@@ -31,6 +31,8 @@ export const LONG = [
   /^packages\/server\/src\/api\/limits\./,
   // Recipes with thousands of jobs or waiters, and clients under restores.
   /^packages\/client\/src\/(recipes\/(lock|nested-names|queue\/(queue|taker))|new-history)\./,
+  // Clients that sign in.
+  /^packages\/client\/src\/(recipes\/)?rights\./,
   // Backups of clusters with keyspaces, and a power failure at each step of a restore.
   /^packages\/server\/src\/(backup\/|storage\/backup-format\.)/,
   // Keyspaces in the client, in the commands and in the node of `kvorum/testing`.

@@ -8,8 +8,8 @@ import { createNodeDeps } from './node/node-deps.js';
 /**
  * Connects to a cluster. One reachable server is enough to find the others. Without a target, it connects to a node on
  * this machine at the default port.
- * Rejects with a {@link ClientError}: INVALID_ARGUMENT for a wrong target or option, KEYSPACE_NOT_FOUND, or UNAVAILABLE
- * if no server answers within `connectTimeoutMs`.
+ * Rejects with a {@link ClientError}: INVALID_ARGUMENT for a wrong target or option, KEYSPACE_NOT_FOUND,
+ * UNAUTHENTICATED for wrong or missing credentials, or UNAVAILABLE if no server answers within `connectTimeoutMs`.
  * @example
  * const client = await connect('kvorum://10.0.0.1,10.0.0.2:2379');
  * await client.set('greeting', 'hello');

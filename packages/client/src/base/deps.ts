@@ -34,6 +34,8 @@ export interface AttemptOptions {
   readonly signal?: AbortSignal | undefined;
   /** Sent as the metadata `kvorum-history-id`, unless it is 0. */
   readonly historyId?: number | undefined;
+  /** No caller waits for it, so it is no reason to send a refused password again. */
+  readonly isProbe?: boolean | undefined;
   /** For a watch: how many shards it may follow. Default: 1. */
   readonly shards?: number | undefined;
   /** For streams: called with the response headers, whose names are in lower case. */

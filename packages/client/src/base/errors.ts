@@ -77,6 +77,11 @@ export function invalidArgument(field: string, message: string, cause?: unknown)
   return new ClientError('INVALID_ARGUMENT', message, { field }, cause);
 }
 
+/** Whether the caller's credentials or rights are the reason, so that repeating the call does not help. */
+export function isDenial(error: unknown): boolean {
+  return error instanceof ClientError && (error.code === 'UNAUTHENTICATED' || error.code === 'PERMISSION_DENIED');
+}
+
 /** For calls after the client was closed. */
 export function closedError({ whyClosed }: Pick<ClientDeps, 'whyClosed'>, details?: ClientErrorDetails): ClientError {
   return new ClientError('CANCELLED', whyClosed?.() ?? 'the client is closed', details);

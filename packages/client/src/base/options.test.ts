@@ -182,3 +182,19 @@ test('docs/client.md has the options, defaults and ranges of the code', () => {
     );
   }
 });
+
+test('wrong credentials are refused, and no message shows them', () => {
+  const rows: [() => unknown, string][] = [
+    [() => resolveClientOptions({ user: 'secret' }), 'password'],
+    [() => resolveClientOptions({ password: 'secret' }), 'user'],
+    [() => resolveClientOptions({ user: 'secret', password: '' }), 'password'],
+    [() => resolveClientOptions({ user: 'a', password: 'secret', token: 'secret' }), 'token'],
+    [() => resolveClientOptions({ token: 'secret\nsecret' }), 'token'],
+    [() => resolveClientOptions(JSON.parse('{"token":["secret"]}')), 'token'],
+    [() => parseTarget('kvorum://ann:secret@a'), 'target'],
+    [() => parseTarget(['a', 'redis://:secret,secret@b']), 'target'],
+    [() => parseTarget('a?token=secret'), 'target'],
+  ];
+  for (const [run, field] of rows) assert.throws(run, { code: 'INVALID_ARGUMENT', field, message: /^(?!.*secret)/ });
+  assert.doesNotThrow(() => resolveClientOptions({ token: 'from-a-file\n' }));
+});

@@ -21,6 +21,7 @@ import {
   isAnswerFull,
   isTooLarge,
   isTooStale,
+  isUnauthenticated,
   moreTelling,
   naming,
 } from '../servers/failure.js';
@@ -350,7 +351,8 @@ export class Dispatcher {
       if (operation === undefined || result === undefined || operation.isSettled) continue;
       operation.isInFlight = false;
       const failure = deliverResult(operation, result);
-      if (failure !== undefined && isAnswerFull(failure)) {
+      // Sent alone, a call whose token has ended within the batch gets a new one.
+      if (failure !== undefined && (isAnswerFull(failure) || (isUnauthenticated(failure) && !operation.isAlone))) {
         this.#againAlone(operation);
         continue;
       }
@@ -380,7 +382,7 @@ export class Dispatcher {
     this.#flushSoon();
   }
 
-  /** Repeats a read whose batch was too large. */
+  /** Repeats a call outside of a batch. */
   #againAlone(operation: Operation): void {
     operation.isAlone = true;
     this.#queueFor(operation).pushAgain(operation);

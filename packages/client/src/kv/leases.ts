@@ -9,7 +9,7 @@ import type { Bytes } from '../base/bytes.js';
 import { checkOptions } from '../base/call-options-check.js';
 import type { Closer } from '../base/closer.js';
 import type { ClientDeps, Scheduled } from '../base/deps.js';
-import { ClientError, invalidArgument } from '../base/errors.js';
+import { ClientError, invalidArgument, isDenial } from '../base/errors.js';
 import { Lane } from '../servers/endpoint.js';
 import type { Servers } from '../servers/servers.js';
 import { type CallOptions, checkCallOptions, type Duration, durationMs, timeoutOf } from './call-options.js';
@@ -343,7 +343,7 @@ class KeptLease implements Lease {
       this.livesFrom(await this.#call(kvMethods.keepAliveLease, { timeoutMs }));
     } catch (cause) {
       const pauseMs = Math.min(this.#leftMs(), this.ttlMs * PAUSE_PART, PAUSE_MS_MAX);
-      if (isGone(cause)) this.end(cause);
+      if (isGone(cause) || isDenial(cause)) this.end(cause);
       else if (pauseMs <= 0) this.#abandon(cause);
       else this.#keepAliveIn(pauseMs, cause);
     }

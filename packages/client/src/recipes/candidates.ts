@@ -5,7 +5,7 @@
  * One loop makes all calls, one step at a time. If a step fails, nobody knows which keys exist, and a forgotten key
  * would block the line for as long as its lease lives. So the lease is given up, and those who wait begin again.
  */
-import { ClientError } from '../base/errors.js';
+import { ClientError, isDenial } from '../base/errors.js';
 import { LinkedSet } from '../base/linked-set.js';
 import type { CallOptions } from '../kv/call-options.js';
 import { Deferred } from '../kv/key-list.js';
@@ -370,7 +370,9 @@ export class Candidates {
 
   /** Tells those who have left how the lease has ended. */
   #settleLeft(error: unknown): void {
-    const isGone = error === undefined || (error instanceof ClientError && error.code === 'LEASE_NOT_FOUND');
+    const wasDenied = isDenial(error) && isDenial(this.#keys?.lease.signal.reason);
+    const isGone =
+      error === undefined || wasDenied || (error instanceof ClientError && error.code === 'LEASE_NOT_FOUND');
     for (const candidate of this.#left.toArray()) {
       if (!isGone) candidate.removal?.reject(error);
       this.#noteRemoved(candidate);

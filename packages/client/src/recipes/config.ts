@@ -1,7 +1,7 @@
 /** Live configuration: settings that all programs of a cluster share. */
 import { checkOptions } from '../base/call-options-check.js';
 import type { Scheduled } from '../base/deps.js';
-import { ClientError, invalidArgument } from '../base/errors.js';
+import { ClientError, invalidArgument, isDenial } from '../base/errors.js';
 import { ConfigRules, type Settings, show, type StandardSchema, type Texts } from './config-rules.js';
 import { isSame } from './config-shape.js';
 import { type LiveKeys, liveKeys } from './live-keys.js';
@@ -37,6 +37,8 @@ export type ConfigDefaults<Input> = [{ readonly [Name in keyof Required<Input>]:
 const optionNames: ReadonlySet<string> = new Set(['onInvalid', 'schema']);
 /** The delay before restarting the watch after an error. */
 const AGAIN_MS = 1_000;
+/** After a denial. Only an operator can end that, but the settings must not stay old for ever. */
+const DENIED_AGAIN_MS = 30_000;
 /** Errors that last until somebody creates the keyspace, or changes the program. */
 const lastingCodes: ReadonlySet<string> = new Set(['KEYSPACE_NOT_FOUND', 'CROSS_SLOT']);
 
@@ -149,9 +151,12 @@ export class Config<Values extends object, Input extends object = Values> {
     } catch (error) {
       // This config or the client was closed.
       if (error instanceof ClientError && error.code === 'CANCELLED') return this.close();
-      this.#pause = this.#deps.clock.schedule(AGAIN_MS, () => void this.#follow(this.#changes()));
+      const delayMs = isDenial(error) ? DENIED_AGAIN_MS : AGAIN_MS;
+      this.#pause = this.#deps.clock.schedule(delayMs, () => void this.#follow(this.#changes()));
+      // Closing the client does not end this pause.
+      if (isDenial(error)) this.#pause.holdProcess?.(false);
       this.#wake();
-      if (error instanceof ClientError && lastingCodes.has(error.code)) this.#report(error);
+      if (error instanceof ClientError && (lastingCodes.has(error.code) || isDenial(error))) this.#report(error);
     }
   }
 

@@ -78,6 +78,11 @@ export function endsHistory({ error, isAnswer }: Failure): boolean {
   return isAnswer && (error.code === 'KEYSPACE_NOT_FOUND' || error.code === 'HISTORY_CHANGED');
 }
 
+/** The server wants credentials, or does not accept those that it got. */
+export function isUnauthenticated({ error, isAnswer }: Failure): boolean {
+  return isAnswer && error.code === 'UNAUTHENTICATED';
+}
+
 /** The server is healthy, but the answer of the batch had no room for this read. */
 export function isAnswerFull({ error, isAnswer }: Failure): boolean {
   return isAnswer && error.code === 'TOO_MANY_REQUESTS' && error.details.field === 'operations';

@@ -8,10 +8,10 @@
 import { kvMethods } from '@kvorum/protocol/kvorum/v1/kv.js';
 import { AbortListeners } from '../base/abort-listeners.js';
 import { backoffMs } from '../base/backoff.js';
-import type { ClientDeps, Scheduled } from '../base/deps.js';
+import type { AttemptOptions, ClientDeps, Scheduled } from '../base/deps.js';
 import { ClientError, type ClientErrorCode, closedError } from '../base/errors.js';
 import type { Endpoint } from './endpoint.js';
-import { endsHistory, type Failure, failureOf, moreTelling, naming } from './failure.js';
+import { endsHistory, type Failure, failureOf, isUnauthenticated, moreTelling, naming } from './failure.js';
 import { hasLeader, serverListOf, type ServersResponse } from './server-list.js';
 import type { ServerAnswer, Servers } from './servers.js';
 
@@ -78,7 +78,7 @@ export class Resolver {
       this.#needsAnotherRound = this.#round !== undefined;
       this.#startRound();
     };
-    servers.tryOut = (endpoint) => this.#askOne(endpoint, ASK_TIMEOUT_MS);
+    servers.tryOut = (endpoint) => this.#askOne(endpoint, { timeoutMs: ASK_TIMEOUT_MS, isProbe: true });
   }
 
   /** Starts the regular rounds. @param onRound called after each that a server has answered */
@@ -97,7 +97,8 @@ export class Resolver {
   }
 
   /**
-   * Asks until a server answers. Rejects with UNAVAILABLE if none does within `timeoutMs`, or with KEYSPACE_NOT_FOUND.
+   * Asks until a server answers. Rejects with UNAVAILABLE if none does within `timeoutMs`, or with KEYSPACE_NOT_FOUND
+   * or a denial.
    */
   async refresh(timeoutMs: number): Promise<void> {
     const untilMs = this.#deps.clock.nowMs() + timeoutMs;
@@ -106,7 +107,7 @@ export class Resolver {
       const outcome = await this.#ask(untilMs, true);
       if (outcome === 'answered' && !this.#isClosed) return;
       if (outcome !== 'answered' && outcome !== tooLate) reason = moreTelling(reason, outcome);
-      if (reason !== undefined) requireKeyspace(reason);
+      if (reason !== undefined) throwIfFinal(reason);
       const waitMs = backoffMs(attempt, this.#deps.random);
       if (this.#isClosed || this.#deps.clock.nowMs() + waitMs >= untilMs) break;
       await this.#firstOf([], waitMs);
@@ -118,7 +119,7 @@ export class Resolver {
   /**
    * Waits until all servers have a feature level: an older one would, for example, silently write a key that never
    * expires. Resolves with the remaining time, at once if `signal` aborts, which the caller has to check. Rejects with
-   * TIMEOUT or KEYSPACE_NOT_FOUND.
+   * TIMEOUT, KEYSPACE_NOT_FOUND or a denial.
    */
   async untilLevel(level: number, timeoutMs: number, signal: AbortSignal | undefined): Promise<number> {
     const { clock, random } = this.#deps;
@@ -138,7 +139,7 @@ export class Resolver {
       if (outcome === 'answered') last = outcome;
       else if (outcome !== undefined) {
         if (isEarly && isNoKeyspace(outcome)) continue;
-        requireKeyspace(outcome);
+        throwIfFinal(outcome);
         last = moreTelling(last === 'answered' ? undefined : last, outcome);
       }
       const pauseMs = Math.min(leftMs(), backoffMs(attempt, random));
@@ -188,7 +189,8 @@ export class Resolver {
     if (this.#round !== undefined || this.#isClosed) return;
     this.#round = this.#ask(Number.POSITIVE_INFINITY, false).then((outcome) => {
       this.#round = undefined;
-      this.#failedRounds = outcome === 'answered' ? 0 : this.#failedRounds + 1;
+      // Asking again soon does not help against wrong credentials.
+      this.#failedRounds = outcome === 'answered' || isUnauthenticated(outcome) ? 0 : this.#failedRounds + 1;
       const isPartial = this.#servers.isPartial || this.#servers.history.id === 0;
       this.#partialRounds = isPartial ? this.#partialRounds + 1 : 0;
       if (this.#onRound === undefined) this.#outdatedMs = this.#deps.clock.nowMs() + this.#pauseMs();
@@ -217,11 +219,11 @@ export class Resolver {
     const endpoints = this.#inTurn(isAwaited || !this.#servers.isMain);
     const { history } = this.#servers;
     const replies: Reply[] = [];
-    for await (const reply of this.#replies(endpoints, untilMs)) {
+    for await (const reply of this.#replies(endpoints, untilMs, !isAwaited)) {
       // A server of ours without a leader may be all that is left of a cluster that was replaced.
       if (reply.kind === 'ours' && (reply.hasLeader || !this.#knowsOthers())) return 'answered';
       replies.push(reply);
-      if (reply.kind === 'failed' && isNoKeyspace(reply.failure)) return reply.failure;
+      if (reply.kind === 'failed' && (isAwaited ? isFinal : isNoKeyspace)(reply.failure)) return reply.failure;
     }
     // Another round may have moved the client meanwhile.
     if (history !== this.#servers.history) return 'answered';
@@ -231,7 +233,7 @@ export class Resolver {
   }
 
   /** Asks each server once, the next when one has replied or has had its head start. Yields replies as they arrive. */
-  async *#replies(endpoints: readonly Endpoint[], untilMs: number): AsyncGenerator<Reply> {
+  async *#replies(endpoints: readonly Endpoint[], untilMs: number, isProbe: boolean): AsyncGenerator<Reply> {
     const unasked = [...endpoints];
     const open = new Map<Endpoint, Promise<readonly [Endpoint, Reply]>>();
     while (unasked.length + open.size > 0) {
@@ -241,7 +243,7 @@ export class Resolver {
       if (next !== undefined)
         open.set(
           next,
-          this.#askOne(next, timeoutMs).then((reply) => [next, reply]),
+          this.#askOne(next, { timeoutMs, isProbe }).then((reply) => [next, reply]),
         );
       const first = await this.#firstOf(
         open.values(),
@@ -272,18 +274,18 @@ export class Resolver {
     return first;
   }
 
-  async #askOne(endpoint: Endpoint, timeoutMs: number): Promise<Reply> {
+  async #askOne(endpoint: Endpoint, attempt: AttemptOptions): Promise<Reply> {
     const servers = this.#servers;
     const { history } = servers;
     const knownId = history.id;
     const isLate = (): boolean => servers.isNamed && history !== servers.history;
     try {
-      let answer = await this.#getServers(endpoint, timeoutMs, 0);
+      let answer = await this.#getServers(endpoint, attempt, 0);
       // This server may be behind. It refuses our id only after it has asked a majority.
       if (!isLate() && servers.isOtherGeneration(serverListOf(answer))) {
-        answer = await this.#getServers(endpoint, timeoutMs, history.id);
+        answer = await this.#getServers(endpoint, attempt, history.id);
       }
-      if (isLate()) return await this.#askOne(endpoint, timeoutMs);
+      if (isLate()) return await this.#askOne(endpoint, attempt);
       const list = serverListOf(answer);
       if (!servers.update(list, endpoint)) return { kind: 'other', answer: { endpoint, list } };
       servers.featureLevel = Math.max(servers.featureLevel, answer.featureLevel);
@@ -301,7 +303,7 @@ export class Resolver {
       // A request that was sent before the id was known may be older than the keyspace.
       if (!isLate() && (isDropped ? knownId : history.id) !== 0)
         servers.leaveHistory(isDropped ? failure.error : undefined);
-      return !isDropped && isLate() ? await this.#askOne(endpoint, timeoutMs) : { kind: 'failed', failure };
+      return !isDropped && isLate() ? await this.#askOne(endpoint, attempt) : { kind: 'failed', failure };
     } finally {
       if (servers.isNamed && !servers.hasAsked) servers.onTried?.();
       servers.hasAsked = true;
@@ -309,10 +311,10 @@ export class Resolver {
   }
 
   /** GetServers works with servers of every version. A sharded keyspace has no term there, and needs GetShards. */
-  async #getServers(endpoint: Endpoint, timeoutMs: number, historyId: number): Promise<ServersResponse> {
+  async #getServers(endpoint: Endpoint, attempt: AttemptOptions, historyId: number): Promise<ServersResponse> {
     const { getServers, getShards } = kvMethods;
     const ask = (path: string): Promise<Uint8Array> =>
-      endpoint.channel.unary(path, this.#request, { timeoutMs, historyId });
+      endpoint.channel.unary(path, this.#request, { ...attempt, historyId });
     if (this.#servers.shards === undefined) {
       const answer = getServers.response.decode(await ask(getServers.path));
       if (!this.#servers.isNamed || answer.term > 0) return answer;
@@ -353,10 +355,15 @@ function otherHistory({ endpoint }: ServerAnswer): Failure {
   return failureOf(new Error(`the node at ${endpoint.address} ${what}; check the addresses`));
 }
 
-/** Throws KEYSPACE_NOT_FOUND if that is the failure. */
-function requireKeyspace(failure: Failure): void {
+function throwIfFinal(failure: Failure): void {
   const { code, message, details } = failure.error;
-  if (isNoKeyspace(failure)) throw new ClientError(code, message, { field: details.field }, failure.error);
+  if (isFinal(failure)) throw new ClientError(code, message, { field: details.field }, failure.error);
+}
+
+/** A caller that waits gets this error at once. */
+function isFinal(failure: Failure): boolean {
+  const isRefused = failure.isAnswer && failure.error.code === 'PERMISSION_DENIED';
+  return isRefused || isUnauthenticated(failure) || isNoKeyspace(failure);
 }
 
 /** All servers of a cluster would answer the same. */

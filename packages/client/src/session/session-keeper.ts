@@ -10,7 +10,7 @@ import { attemptTimes } from '../base/attempt-times.js';
 import { backoffMs } from '../base/backoff.js';
 import type { ClientDeps, Scheduled } from '../base/deps.js';
 import { Lane } from '../servers/endpoint.js';
-import { type Failure, failureOf, moreTelling } from '../servers/failure.js';
+import { type Failure, failureOf, isUnauthenticated, moreTelling } from '../servers/failure.js';
 import type { Servers } from '../servers/servers.js';
 import type { Shard } from '../servers/shard-map.js';
 import { Session } from './session.js';
@@ -169,7 +169,9 @@ export class SessionKeeper {
     try {
       await this.#ask(path, bytes, this.#options.attemptTimeoutMs);
     } catch (cause) {
-      if (failureOf(cause).error.code === 'SESSION_EXPIRED') this.expired(session);
+      const failure = failureOf(cause);
+      // Otherwise an idle client would keep sending a wrong password.
+      if (failure.error.code === 'SESSION_EXPIRED' || isUnauthenticated(failure)) this.expired(session);
     }
   }
 

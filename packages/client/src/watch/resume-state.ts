@@ -136,8 +136,10 @@ const finalCodes: ReadonlySet<string> = new Set([
   'INVALID_ARGUMENT',
   'KEY_TOO_LARGE',
   'KEYSPACE_NOT_FOUND',
+  'PERMISSION_DENIED',
   'REQUEST_TOO_LARGE',
   'ROUTE_NOT_FOUND',
+  'UNAUTHENTICATED',
 ]);
 
 /** Starts a watch at `fromRevision`, or after `cursor`. 0 and none: only new changes. */

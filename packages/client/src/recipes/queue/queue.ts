@@ -4,7 +4,7 @@
  */
 import { toBytes } from '../../base/bytes.js';
 import { checkOptions } from '../../base/call-options-check.js';
-import { ClientError, invalidArgument } from '../../base/errors.js';
+import { ClientError, invalidArgument, isDenial } from '../../base/errors.js';
 import { encodeJson } from '../../base/json-value.js';
 import { type Duration, durationMs } from '../../kv/call-options.js';
 import { checkCount, checkName, pause, type RecipeDeps } from '../recipe.js';
@@ -63,6 +63,8 @@ interface Worker<T> {
   /** Its jobs start in the order in which they were taken, also if earlier ones are deleted in another. */
   readonly starts: Line;
   readonly report: NonNullable<WorkOptions['onError']>;
+  /** Ends all its loops. */
+  denial?: unknown;
 }
 
 interface Taken<T> {
@@ -139,6 +141,7 @@ export class Queue<T = unknown> {
 
   /**
    * Takes jobs and passes them to `run`. A job is done when `run` resolves, and tried again later when it rejects.
+   * If taking a job is denied, this rejects once the running jobs have ended.
    * @example
    * await kv.queue<Email>('emails').work(async ({ value }) => send(value), { signal });
    */
@@ -154,8 +157,9 @@ export class Queue<T = unknown> {
       void Promise.resolve().then(() => onError(error, job));
     };
     const wish = { endMs: Number.POSITIVE_INFINITY, signal, isWorker: true, concurrency };
-    const worker = { run, report, wish, starts: new Line() };
+    const worker: Worker<T> = { run, report, wish, starts: new Line() };
     await Promise.all(Array.from({ length: checkCount('concurrency', concurrency) }, () => this.#loop(worker)));
+    if (worker.denial !== undefined) throw worker.denial;
   }
 
   /** Counts the jobs in each state, all at one revision. */
@@ -201,7 +205,7 @@ export class Queue<T = unknown> {
     const { wish, report } = worker;
     const { taker } = this.#parts;
     let deleting: Promise<void> | undefined;
-    while (wish.signal?.aborted !== true) {
+    while (wish.signal?.aborted !== true && worker.denial === undefined) {
       let taken: Taken<T> | undefined;
       try {
         taken = await this.#take(wish);
@@ -213,7 +217,8 @@ export class Queue<T = unknown> {
         else taker.stoppedWorking(taken.hold);
       } catch (error) {
         if (taken !== undefined) taker.stoppedWorking(taken.hold);
-        if (isCancelled(error)) break;
+        if (isDenial(error)) worker.denial = error;
+        if (isCancelled(error) || isDenial(error)) break;
         report(error, taken?.job);
         await pause(this.#deps, RETRY_MS, wish.signal);
       }

@@ -1,0 +1,155 @@
+/** Clients with credentials, on real nodes. */
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { type TestContext, test } from 'node:test';
+import { inspect } from 'node:util';
+import { authMethods } from '@kvorum/protocol/kvorum/v1/auth.js';
+import type { Connections } from './base/deps.js';
+import { type ClientOptions, resolveClientOptions } from './base/options.js';
+import { createClient } from './client.js';
+import { connect } from './connect.js';
+import { createNodeDeps } from './node/node-deps.js';
+import { rightsOf } from './testing/guarded-node.js';
+import { realCluster } from './testing/real-cluster.js';
+import { memoryNode } from './testing/suite-node.js';
+
+const PASSWORD = 'a secret of ann';
+const all = { access: 'readwrite', prefix: 'app/' } as const;
+
+async function guarded(t: TestContext) {
+  const node = await memoryNode(t);
+  const rights = rightsOf(t, node.clientAddress);
+  await rights.enable();
+  return { node, rights, ann: await rights.addUser('ann', [all], PASSWORD) };
+}
+
+/** @param signInPath replaces the path of SignIn */
+function counting(t: TestContext, address = '', options: ClientOptions = {}, signInPath = authMethods.signIn.path) {
+  const deps = createNodeDeps({ ...resolveClientOptions(options), seeds: [address], tls: undefined });
+  const seen = { signIns: 0, lists: 0, skippedMs: 0, onList: (): void => undefined };
+  const open: Connections['open'] = (to, tokenFor) => {
+    const channel = deps.connections.open(to, tokenFor);
+    const unary = channel.unary.bind(channel);
+    channel.unary = (path, request, attempt) => {
+      if (path.endsWith('/GetServers')) seen.onList();
+      if (path !== authMethods.signIn.path) return unary(path, request, attempt);
+      seen.signIns += 1;
+      return unary(signInPath, request, attempt);
+    };
+    return channel;
+  };
+  const clock = { ...deps.clock, nowMs: () => deps.clock.nowMs() + seen.skippedMs };
+  const client = createClient(address, options, { ...deps, clock, connections: { open } });
+  t.after(() => client.close());
+  return { client, seen };
+}
+
+test('a client signs in once for many calls, and again when its token has ended', async (t) => {
+  const { node, rights, ann } = await guarded(t);
+  const { client, seen } = counting(t, node.clientAddress, ann);
+  const app = client.prefix('app/');
+  const calls = () =>
+    Promise.all(Array.from({ length: 1_000 }, (_, at) => (at % 2 ? app.increment('n') : app.get('n'))));
+  const watch = app.watch({ key: 'signal' });
+  const [lock] = await Promise.all([app.lock('l'), calls(), watch.started(), app.count()]);
+  const job = app.queue('q').take();
+  assert.equal(seen.signIns, 1);
+  // Setting a password ends all tokens.
+  await rights.post('users/ann/password', { password: PASSWORD });
+  await Promise.all([calls(), app.set('signal', '1'), app.queue('q').add('x')]);
+  assert.equal((await watch.next()).value?.events.length, 1);
+  assert.equal((await job)?.value, 'x');
+  await lock.guard(app.txn()).commit();
+  assert.deepEqual([seen.signIns, lock.signal.aborted, (await app.get('n'))?.text()], [2, false, '1000']);
+  const shown = inspect([client, app, lock, watch], { depth: Number.POSITIVE_INFINITY, showHidden: true });
+  assert.ok(!shown.includes(PASSWORD));
+});
+
+test('wrong credentials fail every kind of call, and only calls send a password again', async (t) => {
+  const { node, rights, ann } = await guarded(t);
+  for (const options of [{}, { token: 'secret' }, { user: 'bob', password: 'secret' }]) {
+    const error: unknown = await connect(node.clientAddress, options).catch((cause: unknown) => cause);
+    assert.match(inspect(error, { depth: 9 }), /^(?![^]*secret)[^]*code: 'UNAUTHENTICATED'/);
+  }
+  const { client, seen } = counting(t, node.clientAddress, { ...ann, password: 'the next one', refreshMs: 100 });
+  const kv = client.prefix('app/');
+  const calls = [
+    ...[kv.get('a'), kv.set('a', '1'), kv.set('a', '1', { ttl: '1m' }), kv.list().toArray(), kv.count()],
+    ...[kv.watch().next(), kv.lock('l'), kv.queue('q').work(() => undefined), kv.keyspace('other').get('a')],
+  ];
+  await Promise.all(calls.map((call) => assert.rejects(call, { code: 'UNAUTHENTICATED', mayHaveHappened: false })));
+  assert.equal(seen.signIns, 1);
+  seen.skippedMs += 2_000;
+  for (let round = 0; round < 2; round += 1)
+    await new Promise<void>((resolve) => Object.assign(seen, { onList: resolve }));
+  assert.equal(seen.signIns, 1);
+  await rights.post('users/ann/password', { password: 'the next one' });
+  await kv.set('a', '1');
+});
+
+test('what has lost its right ends with a denial', async (t) => {
+  const { rights, ann } = await guarded(t);
+  const bob = await rights.addUser('bob', [all]);
+  for (const [options, revoke, code] of [
+    [ann, () => rights.post('roles/ann/revoke', all), 'PERMISSION_DENIED'],
+    [bob, () => rights.remove('users/bob'), 'UNAUTHENTICATED'],
+  ] as const) {
+    const kv = (await rights.connect(options)).prefix(`app/${code}/`);
+    const lock = await kv.lock('l', { ttl: '2s' });
+    const watch = kv.watch({ key: 'a' });
+    await watch.started();
+    const reported = new Promise<string>((onInvalid) => void kv.config('c/', { size: 1 }, { onInvalid }));
+    const ending = [watch.next(), kv.lock('l'), kv.queue('q').work(() => undefined, { concurrency: 3 })];
+    const ended = Promise.all([once(lock.signal, 'abort'), ...ending.map((call) => assert.rejects(call, { code }))]);
+    await kv.config('c/', { size: 1 });
+    await revoke();
+    await ended;
+    assert.equal(lock.signal.reason.code, code);
+    assert.match(await reported, /keep their last values/);
+    await lock.release();
+  }
+});
+
+test('a server without SignIn is used without it', async (t) => {
+  const node = await memoryNode(t);
+  const options = { user: 'ann', password: PASSWORD };
+  const { client, seen } = counting(t, node.clientAddress, options, '/kvorum.v1.Missing/SignIn');
+  await client.set('a', '1');
+  assert.deepEqual([(await client.get('a'))?.text(), seen.signIns], ['1', 1]);
+});
+
+test('no call fails while rights are turned on and off in a cluster under load', async (t) => {
+  const { nodeOf } = await realCluster(t, 3, { heartbeatMs: 100, electionTimeoutMs: 3_000 });
+  const rights = rightsOf(t, nodeOf(1).clientAddress);
+  // Before the user exists.
+  const early = await rights.connect({ user: 'ann', password: PASSWORD });
+  const clients = [early, await rights.connect(await rights.addUser('ann', [all], PASSWORD))];
+  clients.push(await rights.connect(await rights.addUser('bob', [all])));
+  let isOver = false;
+  const loads = clients.map(async (client, at) => {
+    const kv = client.prefix(`app/${at}/`);
+    const [lock, watch] = [await kv.lock('held'), kv.watch({ key: 'n' })];
+    await watch.started();
+    let count = 0;
+    while (!isOver) {
+      const work = [kv.increment('n'), kv.increment('n'), kv.get('n'), kv.list().toArray(), kv.withLock('l', () => 0)];
+      await Promise.all(work);
+      count += 2;
+    }
+    let expected = 0;
+    for await (const event of watch.events()) {
+      expected += 1;
+      assert.equal(event.kv?.text(), String(expected));
+      if (expected === count) break;
+    }
+    await lock.guard(kv.txn()).commit();
+    await lock.release();
+  });
+  const switching = async (): Promise<void> => {
+    for (const change of [rights.enable, () => rights.post('disable'), rights.enable]) {
+      await change();
+      await Promise.all(clients.map((client) => client.set('app/step', '')));
+    }
+  };
+  await Promise.all([...loads, switching().finally(() => (isOver = true))]);
+});
