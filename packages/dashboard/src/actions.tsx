@@ -1,7 +1,7 @@
 /** Actions on nodes: their buttons, and the dialog that explains the consequences and asks for confirmation. */
 import type { JSX } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
-import { RequestError, change, messageOf } from './request.js';
+import { RequestError, messageOf, send } from './request.js';
 import type { KeyspaceInfo, Node, ShardInfo } from './cluster.js';
 import { counted, named } from './format.js';
 
@@ -217,7 +217,7 @@ export function Confirm({ action, nodes, keyspaces, runner, onClose, onLateFailu
   const run = async (): Promise<void> => {
     setState({ isBusy: true });
     try {
-      await change(`/cluster/${name}${node === undefined ? '' : `?node=${node.nodeId}`}`);
+      await send('PUT', `/cluster/${name}${node === undefined ? '' : `?node=${node.nodeId}`}`);
       close();
     } catch (error) {
       // No response is expected when the node that serves this page stops or kills itself.

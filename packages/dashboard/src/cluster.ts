@@ -7,6 +7,7 @@ import type {
   NodeHealth,
 } from '@kvorum/server/internal/membership/cluster-service.js';
 import type { KeyspaceInfo, ShardInfo } from '@kvorum/server/internal/membership/keyspace-service.js';
+import { DENIED_EVENT } from './request.js';
 
 export type { KeyspaceInfo, MemberHistory, NodeHealth, ShardInfo };
 
@@ -47,7 +48,8 @@ export function followCluster(listener: (state: LiveState) => void): () => void 
     listener(state);
   };
   let source: EventSource;
-  let idleTimer: ReturnType<typeof setTimeout>;
+  let again: ReturnType<typeof setTimeout> | undefined;
+  let idleTimer: ReturnType<typeof setTimeout> | undefined;
   const resetIdleTimer = (ms = IDLE_TIMEOUT_MS): void => {
     clearTimeout(idleTimer);
     const timer = setTimeout(() => void onIdle(timer), ms);
@@ -70,8 +72,10 @@ export function followCluster(listener: (state: LiveState) => void): () => void 
     source.addEventListener('cluster', ({ data }) => onMessage({ cluster: JSON.parse(String(data)) }));
     source.addEventListener('failure', ({ data }) => onMessage({ problem: JSON.parse(String(data)).message }));
     source.onerror = () => {
+      // An `EventSource` does not tell the status.
+      dispatchEvent(new Event(DENIED_EVENT));
       // The browser does not reconnect after a response that is not an event stream.
-      if (source.readyState === EventSource.CLOSED) setTimeout(connect, 1_000);
+      if (source.readyState === EventSource.CLOSED) again = setTimeout(connect, 1_000);
       if (state.problem !== undefined) return;
       change({ problem: noAnswer });
       // Look for another node immediately.
@@ -81,7 +85,9 @@ export function followCluster(listener: (state: LiveState) => void): () => void 
   connect();
   resetIdleTimer();
   return () => {
+    clearTimeout(again);
     clearTimeout(idleTimer);
+    idleTimer = undefined;
     source.onerror = null;
     source.close();
   };

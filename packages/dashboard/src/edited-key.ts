@@ -77,12 +77,13 @@ async function store(
   }
 }
 
-/** Returns 0 if the lease no longer exists. */
-async function leaseLeftMs(keyspace: string, id: string): Promise<number> {
+/** Returns 0 if the lease no longer exists, and undefined if it is another user's. */
+async function leaseLeftMs(keyspace: string, id: string): Promise<number | undefined> {
   try {
     return (await requestJson<{ readonly remainingMs: number }>(`${baseOf(keyspace)}/leases/${id}`)).remainingMs;
   } catch (error) {
     if (error instanceof RequestError && error.code === 'LEASE_NOT_FOUND') return 0;
+    if (error instanceof RequestError && (error.status === 401 || error.status === 403)) return undefined;
     throw error;
   }
 }
@@ -96,6 +97,10 @@ const unsaved = new Map<string, Unsaved>();
 function forget(path: string, draft: Unsaved['draft'], lifetime: Unsaved['lifetime']): void {
   const kept = unsaved.get(path);
   if (kept?.draft === draft && kept?.lifetime === lifetime) unsaved.delete(path);
+}
+
+export function dropDrafts(): void {
+  unsaved.clear();
 }
 
 addEventListener('beforeunload', (event) => {

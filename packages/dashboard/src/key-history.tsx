@@ -66,7 +66,8 @@ interface Props {
   readonly path: string;
   /** The key's current `modRevision`. */
   readonly newest: number;
-  readonly onEdit: (value: Value) => void;
+  /** Undefined if the user may only read. */
+  readonly onEdit: ((value: Value) => void) | undefined;
 }
 
 export function History({ path, newest, onEdit }: Props): JSX.Element {
@@ -98,7 +99,7 @@ export function History({ path, newest, onEdit }: Props): JSX.Element {
             <span class="who">{modRevision}</span>
             <span>
               {type === 'delete' ? 'deleted' : (value ?? `base64:${valueBase64}`).slice(0, 200)}{' '}
-              {type === 'put' && (
+              {type === 'put' && onEdit && (
                 <button
                   type="button"
                   aria-label={`Edit this version: revision ${modRevision}`}

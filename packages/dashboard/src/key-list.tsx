@@ -5,8 +5,8 @@ import { messageOf } from './request.js';
 import { type Entry, readEntries } from './entries.js';
 import { entriesFrom, type EntryList, indexOf, merged } from './entry-list.js';
 import { count } from './format.js';
-import { binaryOf, keyPath, type Row, showKey } from './key.js';
-import type { KeyPlace } from './place.js';
+import { keyPath, type Row, showKey } from './key.js';
+import { boundsOf, type KeyPlace } from './place.js';
 import type { StoreStatus } from './store-status.js';
 
 const ROW_HEIGHT = 28;
@@ -50,7 +50,7 @@ interface Arrows {
 
 /** @param first the index of the first visible row; one page of entries from there is kept up to date */
 function useEntries(place: KeyPlace, status: StoreStatus, first: number): Listing {
-  const start = binaryOf({ key: place.prefix });
+  const { start } = boundsOf(place);
   const [entries, setKnown] = useState<EntryList>({ parts: [], length: 0, next: start });
   const [problem, setProblem] = useState<string | undefined>('Loading …');
   const isReading = useRef(false);

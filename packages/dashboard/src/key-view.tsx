@@ -4,14 +4,17 @@ import { useEffect, useRef, useState } from 'preact/hooks';
 import { type EditedKey, type KeyProps, type StoredKey, useEditedKey, type Value } from './edited-key.js';
 import { bytes as showBytes } from './format.js';
 import { History } from './key-history.js';
-import { diffLines, hexDump, splitPath, textOf } from './key.js';
+import { boundsOfPath, diffLines, hexDump, splitPath, textOf } from './key.js';
 import { LifetimeField, TimeLeft } from './lifetime.js';
+import { may, useMe } from './me.js';
 import { Snippets } from './snippets.js';
 
 export function KeyView(props: KeyProps): JSX.Element {
   const { path } = props;
   const edited = useEditedKey(props);
   const { stored, draft, theirs, problem, setDraft, save, reload } = edited;
+  const { keyspace } = splitPath(path);
+  const mayWrite = may(useMe(), 'write', keyspace, boundsOfPath(path));
   const heading = useRef<HTMLHeadingElement>(null);
   /** Also scrolls to the editor, which may be off screen above a long history. */
   const edit = (value: Value): void => {
@@ -31,8 +34,8 @@ export function KeyView(props: KeyProps): JSX.Element {
       {theirs && draft !== undefined && (
         <Conflict theirs={theirs} draft={draft} onOverwrite={() => void save(theirs)} onDiscard={() => void reload()} />
       )}
-      <Editor edited={edited} stored={stored} keyspace={splitPath(path).keyspace} />
-      <History path={path} newest={stored.modRevision} onEdit={edit} />
+      <Editor edited={edited} stored={stored} keyspace={keyspace} mayWrite={mayWrite} />
+      <History path={path} newest={stored.modRevision} onEdit={mayWrite ? edit : undefined} />
       <Snippets path={path} />
     </section>
   );
@@ -46,6 +49,7 @@ function Facts({ stored, onExpire }: { readonly stored: StoredKey; readonly onEx
     <p class="quiet">
       revision {modRevision}, version {version}, {showBytes(bytes.length)}
       {left && lease === undefined && <>, expires in {left}</>}
+      {!left && lease !== undefined && `, expires with lease ${lease}`}
       {left && lease !== undefined && (
         <>
           , expires with lease {lease} in {left} unless the lease is kept alive
@@ -59,9 +63,10 @@ interface EditorProps {
   readonly edited: EditedKey;
   readonly stored: StoredKey;
   readonly keyspace: string;
+  readonly mayWrite: boolean;
 }
 
-function Editor({ edited, stored, keyspace }: EditorProps): JSX.Element {
+function Editor({ edited, stored, keyspace, mayWrite }: EditorProps): JSX.Element {
   const { draft, lifetime, lifetimeProblem, setDraft, setLifetime, save, remove } = edited;
   const [view, setView] = useState<'text' | 'json' | 'hex'>('text');
   const area = useRef<HTMLTextAreaElement>(null);
@@ -89,21 +94,26 @@ function Editor({ edited, stored, keyspace }: EditorProps): JSX.Element {
           ref={area}
           aria-label="Value"
           spellcheck={false}
+          readOnly={!mayWrite}
           value={typed ?? (view === 'json' ? json : undefined) ?? text ?? ''}
           onInput={({ currentTarget }) => setDraft(withLineEndings(currentTarget.value, text))}
         />
       )}
-      <LifetimeField
-        keyspace={keyspace}
-        lifetime={lifetime}
-        hasExpiry={stored.expiresAtMs !== undefined}
-        problem={lifetimeProblem}
-        onChange={setLifetime}
-      />
+      {mayWrite && (
+        <LifetimeField
+          keyspace={keyspace}
+          lifetime={lifetime}
+          hasExpiry={(stored.expiresAtMs ?? stored.lease) !== undefined}
+          problem={lifetimeProblem}
+          onChange={setLifetime}
+        />
+      )}
       <div class="buttons">
-        <button class="primary" disabled={!isChanged && !isNew}>
-          Save
-        </button>
+        {mayWrite && (
+          <button class="primary" disabled={!isChanged && !isNew}>
+            Save
+          </button>
+        )}
         {isChanged && (
           <button type="button" onClick={() => void edited.reload()}>
             Discard changes
@@ -128,7 +138,7 @@ function Editor({ edited, stored, keyspace }: EditorProps): JSX.Element {
         >
           Hex
         </button>
-        {!isNew && (
+        {!isNew && mayWrite && (
           <button type="button" onClick={() => void remove()}>
             Delete
           </button>

@@ -20,6 +20,26 @@ export function binaryOf({ key, keyBase64 }: Name): string {
   return binary;
 }
 
+/** The keys from `start` up to, but not including, `end`, as binary strings. An empty `end` means no end. */
+export interface Bounds {
+  readonly start: string;
+  readonly end: string;
+}
+
+/** The first key after all keys with this prefix. */
+export function endOf(prefix: string): string {
+  const head = prefix.replace(/\xff+$/, '');
+  return head === '' ? '' : head.slice(0, -1) + String.fromCharCode(head.charCodeAt(head.length - 1) + 1);
+}
+
+/** The one key of a path from {@link keyPath}. */
+export function boundsOfPath(path: string): Bounds {
+  const start = splitPath(path).key.replace(/%([0-9a-f]{2})|\P{ASCII}+/giu, (text, hex?: string) =>
+    hex === undefined ? binaryOf({ key: text }) : String.fromCharCode(Number.parseInt(hex, 16)),
+  );
+  return { start, end: `${start}\0` };
+}
+
 /** Converts a binary string, from {@link binaryOf} or `atob`, to bytes. */
 export function bytesOf(binary: string): Uint8Array<ArrayBuffer> {
   return Uint8Array.from(binary, (letter) => letter.charCodeAt(0));

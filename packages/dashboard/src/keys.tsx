@@ -2,11 +2,12 @@
 import type { JSX } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
 import type { KeyProps } from './edited-key.js';
-import { baseOf, binaryOf, keyPath, percent, type Row, showKey } from './key.js';
+import { baseOf, keyPath, type Row, showKey } from './key.js';
 import { KeyList } from './key-list.js';
 import { KeyView } from './key-view.js';
+import { grantsFor, may, placeOf, showKeysOf, startOf, useMe } from './me.js';
 import { useStoreStatus } from './store-status.js';
-import { goTo, hashOf, type KeyPlace, keysOf } from './place.js';
+import { boundsOf, goTo, hashOf, type KeyPlace, keysOf, rangeQueryOf } from './place.js';
 import { snippetsOf } from './snippets.js';
 
 const CHANGES_MAX = 100;
@@ -15,15 +16,17 @@ const RENDER_INTERVAL_MS = 200;
 
 interface Props {
   readonly place: KeyPlace;
-  /** The names of all keyspaces. */
+  /** Those with keys that the user may read. */
   readonly keyspaces: readonly string[];
 }
 
 export function Keys({ place, keyspaces }: Props): JSX.Element {
   const { keyspace, prefix, isInFolders, selected } = place;
   const [view, setView] = useState<'keys' | 'changes'>('keys');
-  const status = useStoreStatus(place);
-  const choices = keyspaces.includes(keyspace) ? keyspaces : [...keyspaces, keyspace];
+  const me = useMe();
+  const bounds = boundsOf(place);
+  const mayList = (bounds.end === '' || bounds.start < bounds.end) && may(me, 'read', keyspace, bounds);
+  const status = useStoreStatus(place, mayList);
   const shouldFocus = useRef(false);
   const go = (change: Partial<KeyPlace>, isTyping = false): void => goTo({ ...place, ...change }, isTyping);
   return (
@@ -31,17 +34,7 @@ export function Keys({ place, keyspaces }: Props): JSX.Element {
       <section class="panel list">
         <h1>Keys</h1>
         <div class="buttons">
-          {choices.length > 1 && (
-            <select
-              aria-label="Keyspace"
-              value={keyspace}
-              onChange={({ currentTarget }) => go(keysOf(currentTarget.value))}
-            >
-              {choices.map((name) => (
-                <option key={name}>{name}</option>
-              ))}
-            </select>
-          )}
+          <Scope place={place} keyspaces={keyspaces} go={go} />
           <input
             type="search"
             aria-label="Prefix"
@@ -59,20 +52,20 @@ export function Keys({ place, keyspaces }: Props): JSX.Element {
           >
             Live changes
           </button>
-          <NewKey prefix={prefix} go={go} />
+          {(me.isRoot || grantsFor(me, 'write', keyspace).length > 0) && <NewKey prefix={prefix} go={go} />}
         </div>
         {isInFolders && <Folders place={place} />}
-        {view === 'keys' ? (
+        {!mayList && <p class="quiet">You may not list these keys. Choose from your grants.</p>}
+        {mayList && view === 'keys' && (
           <KeyList
-            key={`${keyspace} ${isInFolders} ${prefix}`}
+            key={`${keyspace} ${isInFolders} ${rangeQueryOf(place)}`}
             place={place}
             status={status}
             go={go}
             shouldFocus={shouldFocus}
           />
-        ) : (
-          <Changes key={`${keyspace} ${prefix}`} place={place} />
         )}
+        {mayList && view === 'changes' && <Changes key={`${keyspace} ${rangeQueryOf(place)}`} place={place} />}
       </section>
       {selected !== undefined && (
         <div>
@@ -83,12 +76,56 @@ export function Keys({ place, keyspaces }: Props): JSX.Element {
             key={baseOf(keyspace) + selected}
             path={baseOf(keyspace) + selected}
             // With slots, the revision of the list says nothing about this key.
-            revision={keyspace === 'default' ? status.revision : status.polls}
+            revision={keyspace === 'default' && mayList ? status.revision : status.polls}
             onDeleted={() => go({ selected: undefined })}
           />
         </div>
       )}
     </div>
+  );
+}
+
+/** Chooses the keyspace, and one of the grants in it. */
+function Scope({ place, keyspaces, go }: Props & Pick<NewKeyProps, 'go'>): JSX.Element {
+  const { keyspace, prefix, within } = place;
+  const me = useMe();
+  const choices = keyspaces.includes(keyspace) ? keyspaces : [...keyspaces, keyspace];
+  const grants = may(me, 'read', keyspace, boundsOf(keysOf(keyspace))) ? [] : grantsFor(me, 'read', keyspace);
+  const places = new Map(grants.map((grant) => [showKeysOf(grant), placeOf(grant)]));
+  const [chosen = ''] =
+    [...places].find(
+      ([, each]) => prefix.startsWith(each.prefix) && JSON.stringify(each.within) === JSON.stringify(within),
+    ) ?? [];
+  return (
+    <>
+      {choices.length > 1 && (
+        <select
+          aria-label="Keyspace"
+          value={keyspace}
+          onChange={({ currentTarget: { value } }) => go(startOf(me, value) ?? keysOf(value))}
+        >
+          {choices.map((name) => (
+            <option key={name}>{name}</option>
+          ))}
+        </select>
+      )}
+      {places.size > 0 && (
+        <select
+          aria-label="Grant"
+          value={chosen}
+          onChange={({ currentTarget }) => go(places.get(currentTarget.value) ?? {})}
+        >
+          <option value="" disabled>
+            Your grants
+          </option>
+          {[...places.keys()].map((name) => (
+            <option key={name} value={name}>
+              {name}
+            </option>
+          ))}
+        </select>
+      )}
+    </>
   );
 }
 
@@ -147,9 +184,7 @@ function Changes({ place }: { readonly place: KeyPlace }): JSX.Element {
   const [changes, setChanges] = useState<readonly Change[]>([]);
   const [streams, setStreams] = useState(0);
   useEffect(() => {
-    const source = new EventSource(
-      `${baseOf(place.keyspace)}/kv/?prefix=${percent(binaryOf({ key: place.prefix }))}&watch`,
-    );
+    const source = new EventSource(`${baseOf(place.keyspace)}/kv/?${rangeQueryOf(place)}&watch`);
     let newest: { readonly type: string; readonly data: string }[] = [];
     const timer = setInterval(() => {
       if (newest.length === 0) return;

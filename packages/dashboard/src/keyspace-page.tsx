@@ -5,8 +5,9 @@ import { useEffect, useRef, useState } from 'preact/hooks';
 import { type Action, ActionButton, Confirm, hasLeader, type Runner } from './actions.js';
 import { type Cluster, type KeyspaceInfo, type Node, nodesOf, type ShardInfo } from './cluster.js';
 import { bytes, count, counted, named } from './format.js';
-import { binaryOf, keyPath, percent } from './key.js';
+import { binaryOf, boundsOfPath, keyPath, percent } from './key.js';
 import { roleIn, roles, slotRange, stateOfKeyspace, stateOfShard } from './keyspace-state.js';
+import { may, startOf, useMe } from './me.js';
 import { hashOf, keysOf } from './place.js';
 import { messageOf, requestJson } from './request.js';
 import { Ring, TRACKS_MAX } from './ring.js';
@@ -25,6 +26,8 @@ interface Props {
 
 export function KeyspacePage({ name, cluster, runner, onLateFailure }: Props): JSX.Element {
   const [action, setAction] = useState<Action>();
+  const me = useMe();
+  const start = startOf(me, name);
   const nodes = nodesOf(cluster);
   const { keyspaces } = cluster.health;
   const keyspace = keyspaces.find((each) => each.name === name);
@@ -46,8 +49,8 @@ export function KeyspacePage({ name, cluster, runner, onLateFailure }: Props): J
         <div class="buttons summary">
           <span>{summaryOf(keyspace)}</span>
           {level !== 'ok' && level !== 'moving' && <a href="#">What to do</a>}
-          <a href={hashOf(keysOf(name))}>Browse its keys</a>
-          {runner?.actions.includes('add') && hasLeader(nodes) && (
+          {start && <a href={hashOf(start)}>Browse its keys</a>}
+          {me.abilities.includes('operate') && runner?.actions.includes('add') && hasLeader(nodes) && (
             <ActionButton action={{ name: 'add', node: undefined }} onChoose={setAction} />
           )}
         </div>
@@ -78,6 +81,8 @@ function Placement({ keyspace, nodes }: PartProps & { readonly nodes: readonly N
   const { name, shards } = keyspace;
   const [key, setKey] = useState('');
   const [clicked, setClicked] = useState<number>();
+  const me = useMe();
+  const selected = keyPath({ key });
   const { slot, problem } = useSlot(name, key);
   const located = shards.find(({ firstSlot, endSlot }) => slot !== undefined && slot >= firstSlot && slot < endSlot);
   const chosen = shards.find(({ id }) => id === clicked) ?? located;
@@ -115,7 +120,9 @@ function Placement({ keyspace, nodes }: PartProps & { readonly nodes: readonly N
             <p role="status" class={problem && 'danger'}>
               {problem}
               {located && `${keyspace.isSharded ? `Slot ${slot}, in` : 'In'} shard ${whereIs(located, keyspace)} `}
-              {located && <a href={hashOf({ ...keysOf(name), selected: keyPath({ key }) })}>Open the key</a>}
+              {located && may(me, 'read', name, boundsOfPath(selected)) && (
+                <a href={hashOf({ ...(startOf(me, name) ?? keysOf(name)), selected })}>Open the key</a>
+              )}
             </p>
           </section>
           <section class="panel">

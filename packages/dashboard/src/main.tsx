@@ -2,59 +2,107 @@
 import { type JSX, render } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import type { Runner } from './actions.js';
-import { RequestError, requestJson } from './request.js';
+import { messageOf, RequestError, requestJson } from './request.js';
 import { Charts } from './charts.js';
 import { type Cluster, followCluster, type LiveState } from './cluster.js';
 import { hasDrafts } from './edited-key.js';
 import { Keys } from './keys.js';
 import { KeyspacePage } from './keyspace-page.js';
 import { Keyspaces } from './keyspaces.js';
+import { grantsFor, type Me, MeContext, startOf, useMe } from './me.js';
 import { Overview } from './overview.js';
 import { type KeyPlace, keyPlaceOf, keyspaceOf } from './place.js';
+import { type Session, SignIn, useSession } from './sign-in.js';
 import { Timeline } from './timeline.js';
+import { Users } from './users.js';
 
-const pages = { '': 'Overview', keys: 'Keys', keyspaces: 'Keyspaces', timeline: 'Timeline', charts: 'Charts' } as const;
+const pages = {
+  '': 'Overview',
+  keys: 'Keys',
+  keyspaces: 'Keyspaces',
+  timeline: 'Timeline',
+  charts: 'Charts',
+  users: 'Users',
+} as const;
 type Page = keyof typeof pages;
 
+function pagesOf(me: Me): readonly Page[] {
+  const mayOpen = (page: Page): boolean =>
+    page === 'keys' ? grantsFor(me, 'read').length > 0 : page !== 'users' && me.abilities.includes('observe');
+  return (Object.keys(pages) as Page[]).filter((page) => me.isRoot || mayOpen(page));
+}
+
 interface Place {
-  readonly page: Page;
+  /** Undefined if the user may open none. */
+  readonly page: Page | undefined;
   readonly keys: KeyPlace;
   /** The keyspace whose page is open. */
   readonly keyspace: string | undefined;
 }
 
-function placeNow(): Place {
-  const [page = '', query] = location.hash.slice(1).split('?');
+function placeOf(hash: string, me: Me): Place {
+  const [name, query] = hash.slice(1).split('?');
+  const allowed = pagesOf(me);
+  const keys = keyPlaceOf(query);
+  const start =
+    query === undefined && (startOf(me, 'default') ?? startOf(me, grantsFor(me, 'read')[0]?.keyspace ?? ''));
   return {
-    page: Object.hasOwn(pages, page) ? (page as Page) : '',
-    keys: keyPlaceOf(query),
+    page: allowed.find((page) => page === name) ?? allowed[0],
+    keys: start || keys,
     keyspace: keyspaceOf(query),
   };
 }
 
 const noRunner: Runner = { runner: null, actions: [] };
+const noState: LiveState = { cluster: undefined, problem: undefined, other: undefined };
 
 function App(): JSX.Element {
-  const [live, setLive] = useState<LiveState>({ cluster: undefined, problem: undefined, other: undefined });
-  const [place, setPlace] = useState(placeNow);
+  const session = useSession();
+  const [hash, setHash] = useState(location.hash);
+  useEffect(() => addEventListener('hashchange', () => setHash(location.hash)), []);
+  const { me, hasEnded, problem } = session;
+  useEffect(() => {
+    if (hash === '#sign-in' && me?.user) location.replace('#');
+  }, [hash, me]);
+  if (me === undefined) return <main>{problem === undefined ? '' : `${problem}. Trying again …`}</main>;
+  const isWanted = hash === '#sign-in' || pagesOf(me).length === 0;
+  const isSigningIn = hasEnded || (me.enabled && me.user === null && isWanted);
+  return (
+    <MeContext.Provider value={me}>
+      <Pages key={`${me.user} ${isSigningIn}`} session={session} place={isSigningIn ? undefined : placeOf(hash, me)} />
+    </MeContext.Provider>
+  );
+}
+
+/** The live state and the runner, if the user may see them. */
+function useCluster(
+  mayObserve: boolean,
+): LiveState & { readonly runner: Runner | undefined; readonly isReadOnly: boolean } {
+  const [live, setLive] = useState(noState);
   const [runner, setRunner] = useState<Runner>();
   const [isReadOnly, setReadOnly] = useState(false);
-  const [failures, setFailures] = useState<readonly string[]>([]);
-  const addFailure = (text: string): void => setFailures((earlier) => [...earlier, text]);
-  useEffect(() => followCluster(setLive), []);
   useEffect(() => {
-    const onHash = (): void => setPlace(placeNow());
-    addEventListener('hashchange', onHash);
-    return () => removeEventListener('hashchange', onHash);
-  }, []);
-  useEffect(() => {
+    if (!mayObserve) return setLive(noState);
     requestJson<Runner>('/cluster/runner').then(setRunner, (error: unknown) => {
       // The ops port serves only the data for the overview.
       if (error instanceof RequestError && error.code === 'ROUTE_NOT_FOUND') setReadOnly(true);
       else setRunner(noRunner);
     });
-  }, []);
-  const { cluster, problem, other } = live;
+    return followCluster(setLive);
+  }, [mayObserve]);
+  return { ...live, runner, isReadOnly };
+}
+
+/** @param place undefined for the sign-in */
+function Pages({ session, place }: { readonly session: Session; readonly place: Place | undefined }): JSX.Element {
+  const me = useMe();
+  const { cluster, problem, other, runner, isReadOnly } = useCluster(
+    place !== undefined && me.abilities.includes('observe'),
+  );
+  const [failures, setFailures] = useState<readonly string[]>([]);
+  const addFailure = (text: string): void => setFailures((earlier) => [...earlier, text]);
+  const signOut = (): void =>
+    void session.signOut().catch((error) => addFailure(`Signing out failed: ${messageOf(error)}`));
   const status = problem === undefined ? cluster?.health.status : 'no answer';
   useEffect(() => {
     document.title = cluster === undefined ? 'kvorum' : `${status} · ${cluster.name} · kvorum`;
@@ -63,6 +111,7 @@ function App(): JSX.Element {
     // Switching to another node would lose drafts and failure messages.
     if (other !== undefined && !hasDrafts() && failures.length === 0) location.replace(other + location.hash);
   }, [other, failures]);
+  const links = isReadOnly ? [['', 'Overview (read-only)']] : pagesOf(me).map((name) => [name, pages[name]]);
   return (
     <>
       <header>
@@ -70,23 +119,38 @@ function App(): JSX.Element {
           kvorum <span class="quiet">{cluster?.name}</span>
         </a>
         <nav aria-label="Pages">
-          {Object.entries(isReadOnly ? { '': 'Overview (read-only)' } : pages).map(([name, title]) => (
-            <a key={name} href={`#${name}`} aria-current={place.page === name ? 'page' : undefined}>
+          {links.map(([name, title]) => (
+            <a key={name} href={`#${name}`} aria-current={place?.page === name ? 'page' : undefined}>
               {title}
             </a>
           ))}
         </nav>
         {status && <span class={`pill ${problem === undefined ? status : 'down'}`}>{status}</span>}
+        {me.enabled && (
+          <span class="account">
+            {me.user}{' '}
+            {(me.user !== null || session.hasEnded) && (
+              <button type="button" onClick={signOut}>
+                Sign out
+              </button>
+            )}
+            {me.user === null && place && <a href="#sign-in">Sign in</a>}
+          </span>
+        )}
       </header>
       {problem && (
         <p class="problem" role="alert">
           {problem}. {other ? <a href={other + location.hash}>Open another node</a> : 'Trying again …'}
-          {(place.page === '' || place.page === 'keyspaces') && cluster && ' Below is the last known state.'}
+          {(place?.page === '' || place?.page === 'keyspaces') && cluster && ' Below is the last known state.'}
         </p>
       )}
       {failures.length > 0 && <Failures texts={failures} onDismiss={() => setFailures([])} />}
       <main class={problem && 'outdated'}>
-        <Content place={place} cluster={cluster} runner={runner} onLateFailure={addFailure} />
+        {place ? (
+          <Content place={place} cluster={cluster} runner={runner} onLateFailure={addFailure} />
+        ) : (
+          <SignIn session={session} />
+        )}
       </main>
     </>
   );
@@ -100,7 +164,15 @@ interface ContentProps {
 }
 
 function Content({ place: { page, keys, keyspace }, cluster, ...acting }: ContentProps): JSX.Element {
-  if (page === 'keys') return <Keys place={keys} keyspaces={cluster?.health.keyspaces.map(({ name }) => name) ?? []} />;
+  const me = useMe();
+  if (page === undefined)
+    return <p class="panel">You may neither read keys nor observe the cluster. Ask root for a role.</p>;
+  if (page === 'keys') {
+    const granted = new Set(grantsFor(me, 'read').map((grant) => grant.keyspace));
+    const all = cluster?.health.keyspaces.map(({ name }) => name) ?? [];
+    return <Keys place={keys} keyspaces={me.isRoot ? all : [...granted]} />;
+  }
+  if (page === 'users') return <Users onFailure={acting.onLateFailure} />;
   if (page === 'timeline') return <Timeline />;
   if (page === 'charts') return <Charts />;
   if (cluster === undefined) return <p>Loading …</p>;

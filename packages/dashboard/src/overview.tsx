@@ -6,6 +6,7 @@ import { type Cluster, type Node, nodesOf } from './cluster.js';
 import { bytes, count, duration, milliseconds } from './format.js';
 import { useHistory } from './history.js';
 import { WeakestKeyspaces } from './keyspaces.js';
+import { useMe } from './me.js';
 import { Picture, roleOf } from './picture.js';
 import { Lines } from './timeline.js';
 
@@ -19,6 +20,7 @@ interface Props {
 
 export function Overview({ cluster, runner, onLateFailure }: Props): JSX.Element {
   const nodes = nodesOf(cluster);
+  const mayAct = useMe().abilities.includes('operate');
   const [chosen, choose] = useState<Action>();
   return (
     <>
@@ -31,12 +33,12 @@ export function Overview({ cluster, runner, onLateFailure }: Props): JSX.Element
           <Card
             key={node.nodeId}
             node={node}
-            actions={runner ? actionsFor(node, nodes, runner) : []}
+            actions={runner && mayAct ? actionsFor(node, nodes, runner) : []}
             onChoose={choose}
           />
         ))}
       </section>
-      {runner?.actions.includes('add') && hasLeader(nodes) && (
+      {mayAct && runner?.actions.includes('add') && hasLeader(nodes) && (
         <p>
           <ActionButton action={{ name: 'add', node: undefined }} onChoose={choose} />
         </p>

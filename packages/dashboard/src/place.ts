@@ -1,17 +1,21 @@
 /** The navigation state of the pages for keys and keyspaces. It is stored in the URL, so that links, reloads and the Back button work. */
+import { binaryOf, type Bounds, endOf, percent } from './key.js';
 
 export interface KeyPlace {
   readonly keyspace: string;
   readonly prefix: string;
+  /** Narrows the list to a grant that is not a prefix. */
+  readonly within: Bounds | undefined;
   readonly isInFolders: boolean;
   /** The path of the open key within the keyspace. */
   readonly selected: string | undefined;
 }
 
 /** `#keys?prefix=a/&view=folders&key=/kv/a/b` */
-export function hashOf({ keyspace, prefix, isInFolders, selected }: KeyPlace): string {
+export function hashOf({ keyspace, prefix, within, isInFolders, selected }: KeyPlace): string {
   const query = new URLSearchParams({ prefix });
   if (keyspace !== 'default') query.set('keyspace', keyspace);
+  for (const [name, bound] of Object.entries(within ?? {})) query.set(name, bound);
   if (isInFolders) query.set('view', 'folders');
   if (selected !== undefined) query.set('key', selected);
   return `#keys?${query}`;
@@ -19,7 +23,20 @@ export function hashOf({ keyspace, prefix, isInFolders, selected }: KeyPlace): s
 
 /** The first keys of a keyspace. */
 export function keysOf(keyspace: string): KeyPlace {
-  return { keyspace, prefix: '', isInFolders: false, selected: undefined };
+  return { keyspace, prefix: '', within: undefined, isInFolders: false, selected: undefined };
+}
+
+/** The keys of the list. */
+export function boundsOf({ prefix, within }: Pick<KeyPlace, 'prefix' | 'within'>): Bounds {
+  const start = binaryOf({ key: prefix });
+  const ends = [endOf(start), within?.end ?? ''].filter((end) => end !== '');
+  return { start: within !== undefined && within.start > start ? within.start : start, end: ends.sort()[0] ?? '' };
+}
+
+/** The same as a query. A prefix with a tag keeps the request in one slot. */
+export function rangeQueryOf(place: KeyPlace): string {
+  const { start, end } = boundsOf(place);
+  return place.within === undefined ? `prefix=${percent(start)}` : `start=${percent(start)}&end=${percent(end)}`;
 }
 
 export function hashOfKeyspace(name: string): string {
@@ -37,9 +54,11 @@ export function keyPlaceOf(query: string | undefined): KeyPlace {
   const given = new URLSearchParams(query);
   // Only `/kv/` paths are accepted below, so that a crafted link cannot make the page request another route.
   const key = given.get('key');
+  const start = given.get('start');
   return {
     keyspace: keyspaceOf(query) ?? 'default',
     prefix: given.get('prefix') ?? '',
+    within: start === null ? undefined : { start, end: given.get('end') ?? '' },
     isInFolders: given.get('view') === 'folders',
     selected: key?.startsWith('/kv/') === true ? key : undefined,
   };

@@ -15,6 +15,9 @@ export class RequestError extends Error {
   }
 }
 
+/** On the window: the node has refused a request, so the sign-in or the rights may have changed. */
+export const DENIED_EVENT = 'denied';
+
 /** Like `fetch`, but rejects with a {@link RequestError} unless the status is 2xx. */
 export async function request(path: string, options: RequestInit = {}): Promise<Response> {
   let response: Response;
@@ -24,6 +27,8 @@ export async function request(path: string, options: RequestInit = {}): Promise<
     throw new RequestError(0, 'UNREACHABLE', `${location.host} does not answer`);
   }
   if (response.ok) return response;
+  if ((response.status === 401 || response.status === 403) && path !== '/auth/me')
+    dispatchEvent(new Event(DENIED_EVENT));
   const text = await response.text();
   try {
     const { error } = JSON.parse(text);
@@ -43,6 +48,6 @@ export async function requestJson<T>(path: string, options?: RequestInit): Promi
 }
 
 /** Sends a request that changes the cluster. Other sites cannot set the custom header, which prevents CSRF. */
-export async function change(path: string): Promise<void> {
-  await request(path, { method: 'PUT', headers: { 'X-Kvorum-Dashboard': '1' } });
+export function send(method: 'PUT' | 'POST' | 'DELETE', path: string, body?: object): Promise<Response> {
+  return request(path, { method, headers: { 'X-Kvorum-Dashboard': '1' }, body: body ? JSON.stringify(body) : null });
 }

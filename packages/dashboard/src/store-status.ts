@@ -1,7 +1,7 @@
 /** Polls the revision and the key count of a keyspace to detect changes. */
 import { useEffect, useState } from 'preact/hooks';
-import { baseOf, binaryOf, percent } from './key.js';
-import type { KeyPlace } from './place.js';
+import { baseOf } from './key.js';
+import { type KeyPlace, rangeQueryOf } from './place.js';
 import { messageOf, request, requestJson } from './request.js';
 
 const POLL_MS = 1_000;
@@ -20,8 +20,8 @@ export interface StoreStatus {
 
 const none: StoreStatus = { revision: undefined, cursor: undefined, count: undefined, problem: undefined, polls: 0 };
 
-async function fetchStatus(keyspace: string, prefix: string): Promise<Partial<StoreStatus>> {
-  const keys = `${baseOf(keyspace)}/kv/?prefix=${percent(binaryOf({ key: prefix }))}`;
+async function fetchStatus(keyspace: string, range: string): Promise<Partial<StoreStatus>> {
+  const keys = `${baseOf(keyspace)}/kv/?${range}`;
   try {
     const { count, revision } = await requestJson<StoreStatus>(`${keys}&count`);
     const list = revision === 0 ? await request(`${keys}&keys&limit=1`, { method: 'HEAD' }) : undefined;
@@ -35,15 +35,17 @@ async function fetchStatus(keyspace: string, prefix: string): Promise<Partial<St
  * Returns a new object once a second. Polls instead of watching, because a browser opens only six connections to a host
  * across all tabs: a few watches would block all other requests.
  */
-export function useStoreStatus({ keyspace, prefix }: KeyPlace): StoreStatus {
+export function useStoreStatus(place: KeyPlace, mayList: boolean): StoreStatus {
+  const { keyspace } = place;
+  const range = rangeQueryOf(place);
   // A revision must not be used for another keyspace or slot. Only `default` is known to have no slots.
-  const scope = keyspace === 'default' ? '' : `${keyspace}/${prefix}`;
+  const scope = keyspace === 'default' ? '' : `${keyspace}/${range}`;
   const [known, setKnown] = useState({ ...none, scope });
   useEffect(() => {
     let timer: ReturnType<typeof setTimeout> | undefined;
     let isStopped = false;
     const poll = async (): Promise<void> => {
-      const change = document.hidden ? {} : await fetchStatus(keyspace, prefix);
+      const change = document.hidden || !mayList ? {} : await fetchStatus(keyspace, range);
       if (isStopped) return;
       setKnown((before) => ({
         ...(before.scope === scope ? before : none),
@@ -58,6 +60,6 @@ export function useStoreStatus({ keyspace, prefix }: KeyPlace): StoreStatus {
       isStopped = true;
       clearTimeout(timer);
     };
-  }, [keyspace, prefix]);
+  }, [keyspace, range, mayList]);
   return known.scope === scope ? known : none;
 }

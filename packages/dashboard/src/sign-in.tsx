@@ -1,0 +1,104 @@
+/** Signing in and out. The node keeps the token in a cookie, which scripts cannot read. */
+import type { JSX } from 'preact';
+import { useEffect, useRef, useState } from 'preact/hooks';
+import { dropDrafts, hasDrafts } from './edited-key.js';
+import { Field, Form } from './form.js';
+import { type Me, nobody } from './me.js';
+import { DENIED_EVENT, messageOf, RequestError, requestJson, send } from './request.js';
+
+/** Rights can change at any time. A refused request makes the page ask at once. */
+const POLL_MS = 3_000;
+
+export interface Session {
+  /** Undefined until the node has answered. */
+  readonly me: Me | undefined;
+  /** The user was signed in, and did not sign out. */
+  readonly hasEnded: boolean;
+  readonly problem: string | undefined;
+  readonly signIn: (credentials: object) => Promise<void>;
+  readonly signOut: () => Promise<void>;
+}
+
+export function useSession(): Session {
+  const [state, setState] = useState<Pick<Session, 'me' | 'hasEnded' | 'problem'>>({
+    me: undefined,
+    hasEnded: false,
+    problem: undefined,
+  });
+  const { current: last } = useRef({ asked: 0, answered: 0, user: null as Me['user'] });
+  const refresh = async (): Promise<void> => {
+    last.asked += 1;
+    const { asked } = last;
+    try {
+      const me = await fetchMe();
+      if (asked < last.answered) return;
+      last.answered = asked;
+      // Drafts wait for the same user to sign in again.
+      if (me?.user && last.user !== null && me.user !== last.user) dropDrafts();
+      const hasEnded = me === undefined || (me.enabled && me.user === null && last.user !== null);
+      last.user = me?.user ?? last.user;
+      const next = { me: me ?? nobody, hasEnded, problem: undefined };
+      setState((before) => (JSON.stringify(before) === JSON.stringify(next) ? before : next));
+    } catch (error) {
+      setState((before) => (before.me === undefined ? { ...before, problem: messageOf(error) } : before));
+    }
+  };
+  useEffect(() => {
+    void refresh();
+    addEventListener(DENIED_EVENT, () => void refresh());
+    // Browsers open only six connections, which unanswered requests would fill.
+    let polling: Promise<unknown> | undefined;
+    const poll = (): void => {
+      if (!document.hidden) polling ??= refresh().then(() => (polling = undefined));
+    };
+    setInterval(poll, POLL_MS);
+  }, []);
+  const signIn = async (credentials: object): Promise<void> => {
+    await send('POST', '/auth/sign-in', { ...credentials, cookie: true });
+    await refresh();
+  };
+  const signOut = async (): Promise<void> => {
+    if (hasDrafts() && !confirm('Sign out, and discard your unsaved changes?')) return;
+    await send('POST', '/auth/sign-out', {});
+    dropDrafts();
+    // A new page has nothing of this user in its memory or its address.
+    location.replace(location.pathname);
+  };
+  return { ...state, signIn, signOut };
+}
+
+/** Undefined if the node does not accept the cookie. */
+async function fetchMe(): Promise<Me | undefined> {
+  try {
+    return await requestJson<Me>('/auth/me');
+  } catch (error) {
+    const code = error instanceof RequestError ? error.code : undefined;
+    if (code === 'UNAUTHENTICATED') return undefined;
+    // The ops port has no users.
+    if (code === 'ROUTE_NOT_FOUND') return { ...nobody, enabled: false, abilities: ['observe'] };
+    throw error;
+  }
+}
+
+export function SignIn({ session: { hasEnded, signIn } }: { readonly session: Session }): JSX.Element {
+  const [withToken, setWithToken] = useState(false);
+  return (
+    <section class="panel sign-in">
+      <h1>Sign in</h1>
+      {hasEnded && <p role="status">Your sign-in has ended.</p>}
+      <Form key={withToken} action="Sign in" run={signIn} hasFocus>
+        {withToken ? (
+          <Field label="Token" name="token" type="password" required />
+        ) : (
+          <>
+            <Field label="User" name="user" autocomplete="username" required />
+            <Field label="Password" name="password" type="password" autocomplete="current-password" required />
+          </>
+        )}
+      </Form>
+      <button type="button" onClick={() => setWithToken(!withToken)}>
+        {withToken ? 'Use a password' : 'Use a token'}
+      </button>
+    </section>
+  );
+}

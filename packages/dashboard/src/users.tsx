@@ -1,0 +1,287 @@
+/** The Users page, on which root manages users, roles and named tokens. */
+import type { ComponentChildren, JSX } from 'preact';
+import { useEffect, useState } from 'preact/hooks';
+import { Field, Form, type Values } from './form.js';
+import { count } from './format.js';
+import { abilities, type Ability, type Grant, showKeysOf, useMe } from './me.js';
+import { messageOf, requestJson, send } from './request.js';
+
+/** Of each list. A filter finds the others. */
+const ROWS_MAX = 50;
+
+interface Rights {
+  readonly users: readonly {
+    readonly name: string;
+    readonly roles: readonly string[];
+    readonly hasPassword: boolean;
+  }[];
+  readonly roles: readonly Role[];
+  readonly tokens: readonly { readonly name: string; readonly user: string; readonly createdAt: string }[];
+}
+
+interface Role {
+  readonly name: string;
+  readonly abilities: readonly Ability[];
+  readonly grants: readonly Grant[];
+}
+
+interface Props {
+  readonly rights: Rights;
+  /** Sends a change below `/auth/`, then reads everything again. Without a body, it deletes. */
+  readonly change: (path: string, body?: object) => Promise<Response>;
+  /** The same for a button: it asks first, and reports a failure. */
+  readonly remove: (question: string, path: string, body?: object) => void;
+}
+
+export function Users({ onFailure }: { readonly onFailure: (text: string) => void }): JSX.Element {
+  const { enabled } = useMe();
+  const [rights, setRights] = useState<Rights>();
+  const load = async (): Promise<void> => {
+    try {
+      const read = (name: keyof Rights): Promise<Rights> => requestJson(`/auth/${name}`);
+      const [{ users }, { roles }, { tokens }] = await Promise.all([read('users'), read('roles'), read('tokens')]);
+      setRights({ users, roles, tokens });
+    } catch (error) {
+      onFailure(`Reading users and roles failed: ${messageOf(error)}`);
+    }
+  };
+  useEffect(() => void load(), []);
+  if (rights === undefined) return <p>Loading …</p>;
+  const change: Props['change'] = async (path, body) => {
+    const response = await send(body === undefined ? 'DELETE' : 'POST', `/auth/${path}`, body);
+    await load();
+    return response;
+  };
+  const remove: Props['remove'] = (question, path, body) => {
+    if (confirm(`${question}?`))
+      change(path, body).catch((error) => onFailure(`“${question}” failed: ${messageOf(error)}`));
+  };
+  return (
+    <div class="rights">
+      {!enabled && (
+        <p class="panel degraded">
+          Rights are off: everybody may do everything. To turn them on: <code>kvorum auth enable</code>
+        </p>
+      )}
+      <UserList {...{ rights, change, remove }} />
+      <RoleList {...{ rights, change, remove }} />
+      <TokenList {...{ rights, change, remove }} />
+      <datalist id="roles">
+        {rights.roles.map(({ name }) => (
+          <option key={name} value={name} />
+        ))}
+      </datalist>
+    </div>
+  );
+}
+
+function UserList({ rights, change, remove }: Props): JSX.Element {
+  const add = ({ role, ...user }: Values) => change('users', { ...user, roles: role === undefined ? [] : [role] });
+  const row = ({ name, roles, hasPassword }: Rights['users'][number]): JSX.Element => {
+    const path = `users/${encodeURIComponent(name)}`;
+    return (
+      <Row key={name} name={name} note={`${roles.join(', ') || 'no role'}${hasPassword ? '' : '; no password'}`}>
+        {roles.map((role) => (
+          <Removable
+            key={role}
+            text={`role ${role}`}
+            onClick={() => remove(`Take ${role} from ${name}`, `${path}/revoke`, { role })}
+          />
+        ))}
+        <Form action="Give role" run={(values) => change(`${path}/grant`, values)}>
+          <Field label="Role" name="role" list="roles" required />
+        </Form>
+        <Form action="Set password" run={(values) => change(`${path}/password`, values)}>
+          <Field label="New password" name="password" type="password" autocomplete="new-password" required />
+        </Form>
+        <button type="button" onClick={() => remove(`Delete the user ${name} and their tokens`, path)}>
+          Delete user
+        </button>
+      </Row>
+    );
+  };
+  return (
+    <List title="Users" items={rights.users} row={row}>
+      <Form action="Add user" run={add}>
+        <Field label="Name" name="name" required />
+        <Field label="Password" name="password" type="password" autocomplete="new-password" placeholder="none" />
+        <Field label="Role" name="role" list="roles" placeholder="none" />
+      </Form>
+    </List>
+  );
+}
+
+function RoleList({ rights, change, remove }: Props): JSX.Element {
+  const row = ({ name, ...role }: Role): JSX.Element => {
+    if (name === 'root')
+      return (
+        <Row key={name} name={name} note="everything">
+          This role cannot be changed.
+        </Row>
+      );
+    const path = `roles/${encodeURIComponent(name)}`;
+    const all = [
+      ...role.abilities.map((ability) => ({ text: ability, right: { ability } })),
+      ...role.grants.map((right) => ({ text: `${right.access} ${showKeysOf(right)} in ${right.keyspace}`, right })),
+    ];
+    const shown = all
+      .slice(0, 3)
+      .map(({ text }) => text)
+      .join(', ');
+    return (
+      <Row
+        key={name}
+        name={name}
+        note={all.length > 3 ? `${shown} and ${count(all.length - 3)} more` : shown || 'nothing'}
+      >
+        {name === 'anonymous' && <p>This role applies to everybody without credentials.</p>}
+        {all.map(({ text, right }) => (
+          <Removable
+            key={text}
+            text={text}
+            onClick={() => remove(`Take “${text}” from ${name}`, `${path}/revoke`, right)}
+          />
+        ))}
+        <GrantForm run={(right) => change(`${path}/grant`, right)} />
+        {name !== 'anonymous' && (
+          <button type="button" onClick={() => remove(`Delete the role ${name}`, path)}>
+            Delete role
+          </button>
+        )}
+      </Row>
+    );
+  };
+  return (
+    <List title="Roles" items={rights.roles} row={row}>
+      <Form action="Add role" run={(values) => change('roles', values)}>
+        <Field label="Name" name="name" required />
+      </Form>
+    </List>
+  );
+}
+
+function GrantForm({ run }: { readonly run: (right: object) => Promise<unknown> }): JSX.Element {
+  const [right, setRight] = useState('read');
+  const [keys, setKeys] = useState('prefix');
+  const isAbility = abilities.some((ability) => ability === right);
+  const grant = (values: Values) =>
+    run(isAbility ? { ability: right } : { access: right, ...(keys === 'all keys' ? { prefix: '' } : {}), ...values });
+  return (
+    <Form action="Grant" run={grant}>
+      <Choice label="Right" options={['read', 'write', 'readwrite', ...abilities]} value={right} onChange={setRight} />
+      {!isAbility && (
+        <>
+          <Choice label="On" options={['prefix', 'key', 'range', 'all keys']} value={keys} onChange={setKeys} />
+          {keys === 'prefix' && <Field label="Prefix" name="prefix" required />}
+          {keys === 'key' && <Field label="Key" name="key" required />}
+          {keys === 'range' && <Field label="From" name="from" required />}
+          {keys === 'range' && <Field label="Before" name="to" placeholder="no end" />}
+          <Field label="Keyspace" name="keyspace" placeholder="default" />
+        </>
+      )}
+    </Form>
+  );
+}
+
+function TokenList({ rights, change, remove }: Props): JSX.Element {
+  const [created, setCreated] = useState<{ readonly name: string; readonly token: string }>();
+  const row = ({ name, user, createdAt }: Rights['tokens'][number]): JSX.Element => {
+    const path = `tokens/${encodeURIComponent(name)}?user=${encodeURIComponent(user)}`;
+    const text = `${name} of ${user}, created ${new Date(createdAt).toLocaleString()}`;
+    return <Removable key={path} text={text} onClick={() => remove(`Revoke the token ${name} of ${user}`, path)} />;
+  };
+  return (
+    <List title="Tokens" items={rights.tokens} row={row}>
+      <Form action="Create token" run={async (values) => setCreated(await (await change('tokens', values)).json())}>
+        <Field label="Name" name="name" required />
+        <Field label="User" name="user" required />
+      </Form>
+      {created && (
+        <p class="conflict" role="status">
+          Copy the token {created.name} now. It is not shown again: <code>{created.token}</code>
+        </p>
+      )}
+    </List>
+  );
+}
+
+interface ListProps<Item> {
+  readonly title: string;
+  readonly items: readonly Item[];
+  readonly row: (item: Item) => JSX.Element;
+  /** The form that adds one. */
+  readonly children: ComponentChildren;
+}
+
+function List<Item extends { readonly name: string }>({ title, items, row, children }: ListProps<Item>): JSX.Element {
+  const [filter, setFilter] = useState('');
+  const found = items.filter(({ name }) => name.toLowerCase().includes(filter.toLowerCase()));
+  return (
+    <section class="panel" aria-label={title}>
+      <h2>{title}</h2>
+      {(items.length > ROWS_MAX || filter !== '') && (
+        <input
+          type="search"
+          aria-label="Filter by name"
+          placeholder="Filter by name"
+          onInput={({ currentTarget }) => setFilter(currentTarget.value)}
+        />
+      )}
+      {found.slice(0, ROWS_MAX).map(row)}
+      {found.length > ROWS_MAX && <p class="quiet">and {count(found.length - ROWS_MAX)} more</p>}
+      {children}
+    </section>
+  );
+}
+
+/** Its contents exist only while it is open, because a role can have a thousand grants. */
+function Row({
+  name,
+  note,
+  children,
+}: {
+  readonly name: string;
+  readonly note: string;
+  readonly children: ComponentChildren;
+}): JSX.Element {
+  const [isOpen, setOpen] = useState(false);
+  return (
+    <details onToggle={({ currentTarget }) => setOpen(currentTarget.open)}>
+      <summary>
+        <b>{name}</b> <span class="quiet">{note}</span>
+      </summary>
+      {isOpen && <div>{children}</div>}
+    </details>
+  );
+}
+
+function Removable({ text, onClick }: { readonly text: string; readonly onClick: () => void }): JSX.Element {
+  return (
+    <p class="removable">
+      <span>{text}</span>
+      <button type="button" aria-label={`Revoke ${text}`} onClick={onClick}>
+        Revoke
+      </button>
+    </p>
+  );
+}
+
+interface ChoiceProps {
+  readonly label: string;
+  readonly options: readonly string[];
+  readonly value: string;
+  readonly onChange: (value: string) => void;
+}
+
+function Choice({ label, options, value, onChange }: ChoiceProps): JSX.Element {
+  return (
+    <label>
+      {label}
+      <select value={value} onChange={({ currentTarget }) => onChange(currentTarget.value)}>
+        {options.map((option) => (
+          <option key={option}>{option}</option>
+        ))}
+      </select>
+    </label>
+  );
+}

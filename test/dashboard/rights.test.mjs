@@ -1,0 +1,128 @@
+// The dashboard of a node whose rights are on.
+import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
+import { createRequire } from 'node:module';
+import { test } from 'node:test';
+import { rightsOf } from '../../packages/client/dist/testing/guarded-node.js';
+import { node, open, press, skip, useNode } from './browser.mjs';
+
+useNode();
+
+const PASSWORD = 'a long password';
+const axe = readFileSync(createRequire(import.meta.url).resolve('axe-core/axe.min.js'), 'utf8');
+
+async function signIn(page, user, password = PASSWORD) {
+  await page.getByLabel('User', { exact: true }).fill(user);
+  await page.getByLabel('Password').fill(password);
+  await press(page, 'Sign in');
+}
+
+/** Also on a phone, in the dark scheme. */
+async function checkLooks(page, name) {
+  await page.evaluate(axe);
+  for (const [width, colorScheme] of [
+    [375, 'dark'],
+    [1280, 'light'],
+  ]) {
+    await page.setViewportSize({ width, height: 900 });
+    await page.emulateMedia({ colorScheme });
+    const { violations } = await page.evaluate(() => globalThis.axe.run());
+    const serious = violations.filter(({ impact }) => impact === 'serious' || impact === 'critical');
+    assert.deepEqual(
+      serious.map(({ id }) => id),
+      [],
+      name,
+    );
+    assert.ok(await page.evaluate(() => document.documentElement.scrollWidth <= innerWidth), `${name} is too wide`);
+  }
+}
+
+const linksOf = (page) => page.getByRole('navigation', { name: 'Pages' }).getByRole('link').allTextContents();
+const listed = (page) => page.getByRole('region', { name: 'List of keys' }).getByRole('button');
+
+test('root signs in, and manages users, roles and tokens', { skip }, async (t) => {
+  const page = await open(t, { path: '#users' });
+  page.on('dialog', (dialog) => void dialog.accept());
+  await page.getByText('Rights are off').waitFor();
+  await rightsOf(t, node.clientAddress).enable();
+  await page.getByRole('heading', { name: 'Sign in' }).waitFor();
+  await signIn(page, 'root', 'wrong');
+  await page
+    .getByRole('alert')
+    .getByText(/password/)
+    .waitFor();
+  await checkLooks(page, 'sign-in');
+  await signIn(page, 'root', 'root-password');
+  const [users, roles, tokens] = ['Users', 'Roles', 'Tokens'].map((name) => page.getByRole('region', { name }));
+  await roles.getByLabel('Name').fill('shop');
+  await press(page, 'Add role');
+  await roles.getByText('shop', { exact: true }).click();
+  await roles.getByLabel('Prefix', { exact: true }).fill('<b>shop/');
+  await press(page, 'Grant');
+  await page.getByRole('button', { name: 'Revoke read prefix <b>shop/ in default' }).waitFor();
+  await users.getByLabel('Name').fill('eve');
+  await users.getByLabel('Role').fill('shop');
+  await press(page, 'Add user');
+  await users.getByText('eve', { exact: true }).click();
+  await tokens.getByLabel('Name').fill('ci');
+  await tokens.getByLabel('User').fill('eve');
+  await press(page, 'Create token');
+  const token = await tokens.locator('code').textContent();
+  await checkLooks(page, 'users');
+  const headers = { authorization: `Bearer ${token}` };
+  const status = async () => (await fetch(`http://${node.clientAddress}/kv/%3Cb%3Eshop/a`, { headers })).status;
+  assert.equal(await status(), 404);
+  for (const [name, expected] of [
+    [/^Revoke read/, 403],
+    [/^Revoke ci/, 401],
+    ['Delete user', 401],
+  ]) {
+    await page.getByRole('button', { name }).click();
+    await page.getByRole('button', { name }).waitFor({ state: 'detached' });
+    assert.equal(await status(), expected);
+  }
+  await press(page, 'Sign out');
+  await page.getByRole('heading', { name: 'Sign in' }).waitFor();
+  assert.deepEqual([await page.context().cookies(), await linksOf(page)], [[], []]);
+});
+
+test('a user sees only their keys and actions, and signs in again when the token ends', { skip }, async (t) => {
+  const rights = rightsOf(t, node.clientAddress);
+  await rights.enable();
+  await node.setMany({ 'app/a': '1', 'm/1': '2', 'm/5': '3', other: '4' });
+  await node.set('m/2', 'leased', { lease: await node.lease({ ttl: '1h' }) });
+  const grants = [
+    { access: 'readwrite', prefix: 'app/' },
+    { access: 'read', from: 'm/1', to: 'm/3' },
+  ];
+  await rights.addUser('ann', grants, PASSWORD);
+  const page = await open(t);
+  await signIn(page, 'ann');
+  await listed(page).getByText('app/a').waitFor();
+  assert.deepEqual([await linksOf(page), await listed(page).allTextContents()], [['Keys'], ['app/a']]);
+  await page.getByLabel('Prefix').fill('o');
+  await page.getByText('You may not list these keys').waitFor();
+  await page.getByLabel('Grant').selectOption('from m/1 to m/3');
+  await listed(page).getByText('m/2').click();
+  await page.getByText(/expires with lease \d+$/).waitFor();
+  assert.deepEqual(await listed(page).allTextContents(), ['m/1', 'm/2']);
+  assert.equal(await page.getByRole('button', { name: /^(Save|Delete)$/ }).count(), 0);
+  await checkLooks(page, 'keys');
+  await page.getByLabel('Grant').selectOption('prefix app/');
+  await listed(page).getByText('app/a').click();
+  await page.getByRole('heading', { name: 'app/a' }).waitFor();
+  await page.getByLabel('Value').fill('a draft');
+  await rights.post('users/ann/password', { password: PASSWORD });
+  await page.getByText('Your sign-in has ended').waitFor();
+  await signIn(page, 'ann');
+  await press(page, 'Save');
+  await page.getByText('version 2').waitFor();
+  assert.equal((await node.get('app/a')).text(), 'a draft');
+
+  await rights.post('roles/ann/grant', { ability: 'observe' });
+  await page.getByRole('link', { name: 'Overview' }).click();
+  await page.getByRole('heading', { name: 'Recent events' }).waitFor();
+  await checkLooks(page, 'overview');
+  assert.deepEqual(await linksOf(page), ['Overview', 'Keys', 'Keyspaces', 'Timeline', 'Charts']);
+  assert.equal(await page.locator('article button').count(), 0);
+});
