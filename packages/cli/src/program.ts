@@ -23,6 +23,7 @@ export async function runProgram(given: readonly string[], deps: ProgramDeps): P
   const isJson = args.includes('--json');
   try {
     const program = createProgram(terminal, await loadCommands({ ...deps, exitWith }, args[0]), isJson);
+    program.hook('preAction', (_program, command) => addCredentials(terminal, command));
     await program.parseAsync([...args], { from: 'user' });
     return end.code;
   } catch (error) {
@@ -33,6 +34,13 @@ export async function runProgram(given: readonly string[], deps: ProgramDeps): P
     printError(terminal.stderr, await asTyped(failure, { ...deps, exitWith }), isJson);
     return failure.exitCode;
   }
+}
+
+/** Gives a client command the option `credentials`. */
+async function addCredentials(terminal: Terminal, command: Command): Promise<void> {
+  if (!command.options.some(({ long }) => long === '--user')) return;
+  const { readCredentials } = await import('./client/credentials.js');
+  command.setOptionValue('credentials', await readCredentials(terminal, command.opts()));
 }
 
 /** Replaces `kvorum` in hints by what this user types, such as `npx kvorum`. */
@@ -65,12 +73,7 @@ export function createProgram(terminal: Terminal, commands: readonly Command[], 
     .description('A distributed, durable key-value store.')
     .version(version, '-v, --version', 'print the version')
     .helpCommand('help [command]', 'show the help of a command')
-    .addHelpText('after', PROGRAM_HELP)
-    .hook('preAction', async (_program, command) => {
-      if (!command.options.some(({ long }) => long === '--user')) return;
-      const { readCredentials } = await import('./client/credentials.js');
-      command.setOptionValue('credentials', await readCredentials(terminal, command.opts()));
-    });
+    .addHelpText('after', PROGRAM_HELP);
   for (const command of commands) program.addCommand(command);
   forEachCommand(program, (command) => {
     command

@@ -29,7 +29,7 @@ const memberStatus = z.object({
   membership: z.enum(['voter', 'learner', 'none']).default('none'),
 });
 
-const nodeStatus = z.object({
+export const nodeStatus = z.object({
   nodeId: z.number(),
   version: z.string().default(''),
   clusterId: z.string().default(''),

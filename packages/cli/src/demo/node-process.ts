@@ -34,6 +34,7 @@ export class NodeProcess {
   readonly #stopTimeoutMs: number;
   #asked: 'stop' | 'kill' | undefined;
   #isRemoved = false;
+  #onStatus: ((status: unknown) => void) | undefined;
   #failure: { readonly exitCode: number; readonly message: string } | undefined;
 
   constructor({ plan, script, env, stopTimeoutMs }: NodeProcessOptions) {
@@ -75,12 +76,25 @@ export class NodeProcess {
     await this.ended;
   }
 
+  /** The node's status, as `/health` shows it. Undefined if it does not answer in time. */
+  status(timeoutMs: number): Promise<unknown> {
+    return new Promise((resolve) => {
+      const timer = setTimeout(resolve, timeoutMs, undefined);
+      this.#onStatus = (status) => {
+        clearTimeout(timer);
+        resolve(status);
+      };
+      this.#child.send({ type: 'status' } satisfies ToNode, () => undefined);
+    });
+  }
+
   #whenReady(): Promise<number> {
     return new Promise((resolve) => {
       this.#child.on('message', (message) => {
         const received = readFromNode(message);
         if (received?.type === 'ready') resolve(received.nodeId);
         if (received?.type === 'removed') this.#isRemoved = true;
+        if (received?.type === 'status') this.#onStatus?.(received.status);
         if (received?.type === 'failed') this.#failure = received;
       });
     });
@@ -115,6 +129,7 @@ function withoutSettings(env: NodeProcessOptions['env']): Record<string, string 
 const fromNode: z.ZodType<FromNode> = z.discriminatedUnion('type', [
   z.object({ type: z.literal('ready'), nodeId: z.number(), clientAddress: z.string().optional() }),
   z.object({ type: z.literal('removed') }),
+  z.object({ type: z.literal('status'), status: z.unknown() }),
   z.object({ type: z.literal('failed'), exitCode: z.number(), code: z.string(), message: z.string() }),
 ]);
 

@@ -2,7 +2,7 @@
  * Runs the nodes of a demo as child processes and polls their state. A node that ends stays down until a user restarts
  * it. Reports everything to `onEvent`.
  */
-import { defaultShard, fetchStatus } from '../client/node-status.js';
+import { defaultShard, fetchStatus, nodeStatus } from '../client/node-status.js';
 import { CommandError } from '../command-error.js';
 import { ClusterObserver, type Observation } from './cluster-observer.js';
 import type { DemoEvent } from './events.js';
@@ -294,7 +294,12 @@ export class Supervisor {
   async #ask(slot: Slot): Promise<Observation | undefined> {
     const { place, process } = slot;
     try {
-      const { status } = await fetchStatus({ host: '127.0.0.1', port: place.port, url: place.url }, STATUS_TIMEOUT_MS);
+      const endpoint = { host: '127.0.0.1', port: place.port, url: place.url };
+      const { status } = await fetchStatus(endpoint, STATUS_TIMEOUT_MS).catch(async (error: unknown) => {
+        if (!(error instanceof CommandError) || error.exit !== 'denied') throw error;
+        // The user has turned rights on.
+        return { status: nodeStatus.parse(await process?.status(STATUS_TIMEOUT_MS)) };
+      });
       const shard = defaultShard(status);
       if (shard === undefined || slot.process !== process) return undefined;
       slot.isReady = status.isReady;

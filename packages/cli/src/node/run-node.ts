@@ -8,7 +8,7 @@ import type { ProcessControl } from '../terminal.js';
 import { explainNodeFailure, explainStartError } from './failures.js';
 import type { NodeHandle, StartNode } from './node-handle.js';
 import type { StopRequests } from './stop-requests.js';
-import type { FromNode } from './supervised.js';
+import { type FromNode, hasType } from './supervised.js';
 
 export interface RunNodeDeps {
   readonly startNode: StartNode;
@@ -33,12 +33,23 @@ export async function runNode(deps: RunNodeDeps, options: RunNodeOptions): Promi
   const notifyParent = (message: FromNode): void => {
     if (options.isSupervised) deps.control.sendParent(message);
   };
+  let running: NodeHandle | undefined;
+  const onReady = (node: NodeHandle): void => {
+    running = node;
+    deps.onReady(node);
+  };
+  const answer = (message: unknown): void => {
+    if (hasType(message, 'status')) notifyParent({ type: 'status', status: running?.status() });
+  };
+  const stopAnswering = options.isSupervised ? deps.control.onParent(answer) : undefined;
   try {
-    return await untilStopped(deps, options, notifyParent);
+    return await untilStopped({ ...deps, onReady }, options, notifyParent);
   } catch (error) {
     const failure = explainStartError(error, options.settings);
     notifyParent({ type: 'failed', exitCode: failure.exitCode, code: failure.code, message: failure.message });
     throw failure;
+  } finally {
+    stopAnswering?.();
   }
 }
 

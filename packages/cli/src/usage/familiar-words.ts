@@ -66,7 +66,7 @@ export const familiarOptions: ReadonlyMap<string, string> = rows(
   ['namespace, ns, db, database, bucket', '--keyspace'],
   ['w, write-out, o, output, format', '--json'],
   ['username', '--user'],
-  ['password, pass, a, new-user-password', '--new-password-file --password-file'],
+  ['password, pass, a', '--password-file'],
   ['token', '--token-file'],
   // Keys and values
   ['recurse, recursive, r, R, all', '--prefix'],
