@@ -35,6 +35,8 @@ export const LONG = [
   /^packages\/client\/src\/(recipes\/)?rights\./,
   // Backups of clusters with keyspaces, and a power failure at each step of a restore.
   /^packages\/server\/src\/(backup\/|storage\/backup-format\.)/,
+  // Signing in at real nodes.
+  /^packages\/(server\/src\/api\/http\/auth-routes|cli\/src\/commands\/auth)\./,
   // Keyspaces in the client, in the commands and in the node of `kvorum/testing`.
   /^packages\/(client\/src\/keyspaces|cli\/src\/commands\/keyspace-flag|server\/src\/embedded\/(keyspaces|sharded))\./,
   // Recipes, adapters, watches and commands in a sharded keyspace.

@@ -64,6 +64,13 @@ test('a demo: run its commands, kill the leader, restart it, remove a node, Ctrl
   assert.equal((await run(['demo', 'start', '--dir', dir])).out, 'node 5 started\n');
   assert.equal((await run(['demo', 'start', '--dir', dir])).out, 'all nodes are running\n');
 
+  const env = { KVORUM_ENDPOINTS: `${port},${port + 2}`, KVORUM_USER: 'root', KVORUM_PASSWORD: 'secret' };
+  assert.equal((await run(['auth', 'enable'], { env, stdin: 'secret' })).err, '');
+  assert.equal((await run(['demo', 'stop', '5', '--dir', dir])).out, 'node 5 stopped\n');
+  assert.equal((await run(['demo', 'start', '--dir', dir])).out, 'node 5 started\n');
+  await demo.printed(/node 5 stopped\n.*node 5 stopped\n.*node 5 caught up\n/s);
+  assert.equal((await run(['auth', 'disable'], { env })).err, '');
+
   signalGroup(demo.pid, 'SIGINT');
   await demo.printed(/stopping all nodes/);
   // npm passes on a signal that the terminal has already sent.

@@ -6,8 +6,8 @@ import { silentLog } from '../env/silent-log.js';
 import { ManualClock } from '../env/testing/manual-clock.js';
 import { createSeededRandom } from '../env/testing/seeded-random.js';
 import { Authenticator, FAILURE_LOG_MS } from './authenticator.js';
-import { hashPassword, Passwords } from './passwords.js';
-import { NO_RIGHTS, type Rights, UNKNOWN_RIGHTS, type User } from './rights.js';
+import { hashPassword, PASSWORD_BYTES_MAX, Passwords } from './passwords.js';
+import { NAME_CHARS_MAX, NO_RIGHTS, type Rights, UNKNOWN_RIGHTS, type User } from './rights.js';
 import { hashOfToken, namedToken, SIGN_IN_MS } from './tokens.js';
 
 const random = createSeededRandom(1);
@@ -159,6 +159,15 @@ test('a node whose copy is behind catches up before it refuses, and never waits 
   state.newest = state.rights;
   await auth.signIn('ada', 'a:ä', 'host');
   assert.notEqual(state.newest, undefined);
+});
+
+test('a name or password above its limit is refused without a turn in the queue', async () => {
+  const [name, password] = ['n'.repeat(NAME_CHARS_MAX), 'p'.repeat(PASSWORD_BYTES_MAX)];
+  const { auth, clock } = rig(rightsWith({ ...ada, name, passwordHash: await hashPassword({ random }, password) }));
+  await assert.rejects(auth.signIn(`${name}n`, password, 'host'), wrong);
+  await assert.rejects(auth.signIn(name, `${password}p`, 'host'), wrong);
+  assert.equal(clock.timerCount, 0);
+  assert.equal((await auth.signIn(name, password, 'host')).user, name);
 });
 
 test('failures are counted and logged at a limited rate, without a name that is no user', async () => {

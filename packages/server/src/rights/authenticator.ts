@@ -10,8 +10,8 @@ import { assert } from '@kvorum/core/base/assert.js';
 import { KvorumError } from '@kvorum/protocol';
 import type { Env } from '../env/env.js';
 import { type Caller, type Credentials, type UserCaller, userOf } from './caller.js';
-import type { Passwords } from './passwords.js';
-import type { Rights, User } from './rights.js';
+import { PASSWORD_BYTES_MAX, type Passwords } from './passwords.js';
+import { NAME_CHARS_MAX, type Rights, type User } from './rights.js';
 import type { RightsStore } from './rights-store.js';
 import { hashOfToken, readSignInToken, SIGN_IN_MS, signInToken } from './tokens.js';
 
@@ -19,6 +19,7 @@ export const COOKIE_NAME = 'kvorum_token';
 /** Failed sign-ins are counted, and logged at most this often, so that they cannot fill the log or the timeline. */
 export const FAILURE_LOG_MS = 10_000;
 
+const WRONG_PASSWORD = 'wrong user name or password';
 const cookiePattern = new RegExp(`(?:^|;)\\s*${COOKIE_NAME}=([^;\\s]+)`);
 
 export interface AuthenticatorDeps {
@@ -162,6 +163,8 @@ export class Authenticator {
 
   async #checkPassword(name: string, password: string, address: string): Promise<User> {
     const { store, passwords } = this.#deps;
+    // A request may have megabytes, which must not wait in a queue.
+    if (name.length > NAME_CHARS_MAX || password.length > PASSWORD_BYTES_MAX) throw wrongCredentials(WRONG_PASSWORD);
     const user = store.local().users.get(name);
     if ((await passwords.verify(password, user?.passwordHash, address)) && user !== undefined) return user;
     // The password may be newer than this node's copy of the rights.
@@ -170,7 +173,7 @@ export class Authenticator {
     if (isChanged && (await passwords.verify(password, newer.passwordHash, address))) return newer;
     // An unknown name is not logged: it may be a password in the wrong field.
     this.#noteFailure('password', address, newer?.name);
-    throw wrongCredentials('wrong user name or password');
+    throw wrongCredentials(WRONG_PASSWORD);
   }
 
   async #fresh(): Promise<Rights> {

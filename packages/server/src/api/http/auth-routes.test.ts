@@ -1,6 +1,10 @@
 import assert from 'node:assert/strict';
 import { Buffer } from 'node:buffer';
+import { once } from 'node:events';
+import { connect } from 'node:http2';
+import { buffer } from 'node:stream/consumers';
 import { type TestContext, test } from 'node:test';
+import { authMethods } from '@kvorum/protocol/kvorum/v1/auth.js';
 import type { Log } from '../../env/env.js';
 import { createRealEnv } from '../../env/real-env.js';
 import { startNode } from '../../node/start.js';
@@ -35,7 +39,7 @@ async function start(t: TestContext, tracing = false) {
     enabled: true,
     wasEnabled: false,
   });
-  return { call, lines };
+  return { call, lines, node };
 }
 
 test('grants come back as they were given, and /auth/me has those of the caller', async (t) => {
@@ -118,6 +122,28 @@ test('a cookie is set instead of the token, also over an old one, and not for pa
   );
   for (const wrong of ['', `${token}; Domain=x`, `${token}\n`, ada.authorization])
     assert.equal((await call('POST /auth/sign-in', {}, { token: wrong, cookie: true })).status, 401);
+});
+
+test('SignIn gives a token that HTTP takes, too, and refuses a wrong password only while rights are on', async (t) => {
+  const { call, node } = await start(t);
+  const signIn = async (user: string, password: string) => {
+    const message = authMethods.signIn.request.encode({ user, password });
+    const session = connect(`http://${node.clientAddress}`);
+    t.after(() => session.destroy());
+    const headers = { ':method': 'POST', ':path': authMethods.signIn.path, 'content-type': 'application/grpc' };
+    const stream = session.request({ ...headers, te: 'trailers', token: 'old' });
+    stream.end(Buffer.concat([Buffer.of(0, 0, 0, 0, message.length), message]));
+    const [head] = await once(stream, 'response');
+    const body = await buffer(stream);
+    return { status: head['grpc-status'], ...authMethods.signIn.response.decode(body.subarray(5)) };
+  };
+  assert.equal((await signIn('ada', 'wrong')).status, '16');
+  await call('POST /auth/disable', root);
+  const [right, missing] = [await signIn('ada', 'secret-ada'), await signIn('bob', 'x')];
+  assert.deepEqual([right.expiresInMs, missing.expiresInMs, missing.status], [43_200_000, 0, undefined]);
+  await call('POST /auth/enable');
+  assert.equal((await call('GET /auth/me', { authorization: right.token })).json.user, 'ada');
+  assert.equal((await call('GET /auth/me', { authorization: missing.token })).status, 401);
 });
 
 test('a wrong body is refused with its field, and changes nothing', async (t) => {
