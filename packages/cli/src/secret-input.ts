@@ -1,5 +1,6 @@
 /** Reads passwords and tokens from a prompt, a file or standard input. No message contains them. */
 import { createInterface } from 'node:readline';
+import { decodeText } from '@kvorum/server/options/decode-text.js';
 import { CommandError, usageError, wordsOf } from './command-error.js';
 import { readInput, readSmallFile } from './input.js';
 import type { Terminal } from './terminal.js';
@@ -64,7 +65,9 @@ async function prompt({ stdin, stderr }: Terminal, questions: readonly string[])
 }
 
 function onlyLine(bytes: Uint8Array, source: string, hint?: string): string {
-  const text = new TextDecoder().decode(bytes).replace(/[\r\n]+$/, '');
+  // As a node reads `rootPasswordFile`, so that the same file works for both.
+  const text = decodeText(bytes)?.replace(/\n+$/, '');
+  if (text === undefined) throw usageError(`${source} is not text in UTF-8 or UTF-16`, hint);
   if (text === '') throw usageError(`${source} is empty`, hint);
   if (text.includes('\n')) throw usageError(`${source} has several lines; allowed: one`, hint);
   return text;

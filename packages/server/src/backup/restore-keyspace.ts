@@ -13,6 +13,7 @@ import { randomId } from '../env/random-ids.js';
 import { waitUntil } from '../env/wait-until.js';
 import { checkNewKeyspace, newShardRow } from '../membership/placement/keyspace-changes.js';
 import {
+  firstIdOf,
   haveSameNodes,
   type KeyspaceRow,
   type Placement,
@@ -207,7 +208,7 @@ function unplaced({ shards }: Placement, name: string): number {
   return [...shards.values()].filter((row) => row.keyspace === name && !haveSameNodes(row.voters, row.planned)).length;
 }
 
-/** The first shard replaces an earlier attempt. A keyspace that waits for its data keeps its number of replicas. */
+/** The first shard replaces an earlier attempt. A keyspace that waits for its data keeps its number of replicas, and its grants. */
 function addShard(
   { nodes, placement }: Registry,
   keyspace: Pick<KeyspaceRow, 'name' | 'id' | 'replicas' | 'isSharded'>,
@@ -232,8 +233,9 @@ function addShard(
     throw new KvorumError('TOO_MANY_REPLICAS', message, { mayHaveHappened: false });
   }
   const shard = placement.nextShardId;
+  const kept = before && { replicas: before.replicas, firstId: firstIdOf(before) };
   return {
-    keyspaces: [{ ...keyspace, replicas: (before ?? keyspace).replicas, state: 'restoring', shards: [...own, shard] }],
+    keyspaces: [{ ...keyspace, ...kept, state: 'restoring', shards: [...own, shard] }],
     shards: [newShardRow(shard, name, 'copy', [nodeId], slots)],
     endShards,
   };

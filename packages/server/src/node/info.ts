@@ -6,6 +6,7 @@ import { RecentSyncs } from '../cluster/health/recent-syncs.js';
 import type { Timer } from '../env/env.js';
 import type { TransportMetrics } from '../env/node-metrics.js';
 import { waitUntil } from '../env/wait-until.js';
+import type { RightsStore } from '../rights/rights-store.js';
 import type { KeyspacesHealth } from '../membership/cluster-service.js';
 import { isPlaced } from '../membership/placement/placement.js';
 import { MetricsRegistry } from '../ops/metrics.js';
@@ -37,6 +38,7 @@ import { version } from './version.js';
 
 /** Every part has something to report. */
 export interface NodeInfoDeps extends NodeParts {
+  readonly rights: Pick<RightsStore, 'warning'>;
   readonly membership: NodeMembership;
   readonly keyspaces: Keyspaces;
   /** The keyspace that leader, members and readiness refer to. */
@@ -228,7 +230,7 @@ export class RunningNodeInfo implements NodeInfo {
       ...(isHealth ? [] : [membership.readyRefusal()?.message, ...statusWarnings(lifecycle.state, members, leader)]),
       this.#deps.catchUp.refusal(),
       defaultKeyspace.voterSpace.warning() ?? ownDisk,
-      ...(isHealth ? membership.gossipKeys.warnings() : []),
+      ...(isHealth ? [...membership.gossipKeys.warnings(), this.#deps.rights.warning()] : []),
       ...security.warnings(),
       ...nearlyFullWarnings({ ...shared, connections, watches, httpWatches, dashboards }, options.maxConnections),
     ].filter((warning) => warning !== undefined);

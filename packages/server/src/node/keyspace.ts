@@ -9,6 +9,7 @@ import type { AnswerCall } from '../membership/calls/peer-calls.js';
 import type { ClusterMember } from '../membership/cluster-service.js';
 import { isPlaced } from '../membership/placement/placement.js';
 import { historyLimits } from '../membership/settings.js';
+import type { RightsStore } from '../rights/rights-store.js';
 import { ShardKvService } from '../service/shard-kv-service.js';
 import type { WatchTotals } from '../service/watch/watch-hub.js';
 import { memberKind } from '../shard/configuration/membership.js';
@@ -27,6 +28,7 @@ export interface KeyspaceDeps extends Pick<NodeParts, 'loop' | 'metrics'> {
   readonly budget: Pick<Budget, 'historyBytes'>;
   readonly members: () => Promise<readonly ClusterMember[]>;
   readonly membership: Pick<NodeMembership, 'readRefusal' | 'writeRefusal' | 'settings'>;
+  readonly rights: Pick<RightsStore, 'forBackup'>;
 }
 
 /** What only a placed shard has. Its keyspace ends with this replica. */
@@ -94,6 +96,7 @@ export class Keyspace {
         readRefusal: membership.readRefusal,
         writeRefusal: membership.writeRefusal,
         settings: membership.settings,
+        rights: placed === undefined ? () => deps.rights.forBackup() : undefined,
         compactable: (revision) => this.#compactions.compactable(revision, false),
         fullDisks: () => this.voterSpace.explain(),
       },

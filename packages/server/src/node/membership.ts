@@ -20,6 +20,7 @@ import type { NodeRow, Registry } from '../membership/registry/registry.js';
 import { RegistryError } from '../membership/registry/registry-error.js';
 import { RegistryStore } from '../membership/registry/registry-store.js';
 import type { SettingFields } from '../membership/settings.js';
+import { rightsUnknown } from '../rights/rights-error.js';
 import { PROTOCOL_MAX } from '../transport/handshake-codec.js';
 import { createGossipKeys, type NodeGossipKeys } from './gossip-keys.js';
 import type { NodeParts } from './node-parts.js';
@@ -34,6 +35,8 @@ export interface NodeMembershipDeps
     'data' | 'deps' | 'env' | 'loop' | 'lifecycle' | 'options' | 'ports' | 'sockets' | 'storage'
   > {
   readonly members: () => Promise<readonly ClusterMember[]>;
+  /** Whether this node can tell if rights are on. */
+  readonly knowsRights: () => boolean;
 }
 
 export class NodeMembership {
@@ -75,7 +78,8 @@ export class NodeMembership {
       ...ownRoom(deps, registry.local()),
       ...ownChange(options, row, this.#isLeaving),
     });
-    const missingRegistry = () => registryToMake(deps, this.peers.rows());
+    // Nodes can join only when there is a registry, so none of them sees a cluster that is not closed yet.
+    const missingRegistry = () => (deps.knowsRights() ? registryToMake(deps, this.peers.rows()) : undefined);
     this.#autopilot = new Autopilot(
       { ...env, loop, registry, gossipStateOf: this.gossipOf, own, missingRegistry, fail },
       { nodeId, electionTimeoutMs, deadNodeGraceMs, timeoutMs, systemShard: SYSTEM_SHARD },
@@ -140,11 +144,12 @@ export class NodeMembership {
     return new KvorumError('UNAVAILABLE', message, { mayHaveHappened: false });
   };
 
-  /** Why this node is not ready yet: clients cannot write, or the cluster has no registry yet. */
+  /** Why this node is not ready yet: clients cannot write, or it lacks the registry or the rights. */
   readyRefusal(): KvorumError | undefined {
     const refusal = this.writeRefusal();
-    if (refusal !== undefined || !this.directory.hasRegistry) return refusal;
-    return this.registry.local().cluster === undefined ? membersUnwritten() : undefined;
+    if (refusal !== undefined) return refusal;
+    if (this.directory.hasRegistry && this.registry.local().cluster === undefined) return membersUnwritten();
+    return this.#deps.knowsRights() ? undefined : rightsUnknown();
   }
 
   /** For a backup, which must be possible while the system shard has no quorum: then the local copy counts. */

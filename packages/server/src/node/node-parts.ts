@@ -17,6 +17,8 @@ export interface NodeParts extends JoinedNode {
   /** The machine, with TLS to the peers if it is on. */
   readonly env: Env;
   readonly security: NodeSecurity;
+  /** From `rootPasswordFile`. */
+  readonly rootPassword: string | undefined;
   readonly lifecycle: Lifecycle;
   readonly storage: NodeStorage;
   readonly metrics: NodeMetrics;

@@ -49,8 +49,9 @@ export function registryToMake(
   const { clusterName: name } = options;
   const expectedNodes = expectedNodesOf({ data, options });
   const registry = firstRegistry({ name, wantedVoters: firstWantedVoters(data, options), expectedNodes, nodes });
+  const firstIds = new Map(data.directory.restored?.rights?.keyspaceIds);
   const keyspaces = (data.directory.restored?.keyspaces ?? []).map((one) =>
-    restoringKeyspace(one, randomId(env.random.float())),
+    restoringKeyspace(one, randomId(env.random.float()), firstIds.get(one.name)),
   );
   return { ...registry, cluster: { ...registry.cluster, ...firstSettings(data) }, keyspaces };
 }

@@ -1,18 +1,23 @@
 /** Gives the store of users and rights what it needs from its node. */
+import { OWNERS_LEVEL } from '@kvorum/core/kv/feature-level.js';
+import { KvorumError } from '@kvorum/protocol';
 import { certificateName, hostOf } from '../api/client-connection.js';
 import type { ClusterParts } from '../cluster/cluster-parts.js';
 import { requireKeyspaceLevel } from '../cluster/keyspaces/node-keyspace-service.js';
+import { waitUntil } from '../env/wait-until.js';
 import { isLoopback } from '../options/address.js';
 import { Authenticator } from '../rights/authenticator.js';
 import type { Passwords } from '../rights/passwords.js';
+import { lacksFirstRights } from '../rights/first-rights.js';
 import { RightsStore } from '../rights/rights-store.js';
 import type { Guard } from '../service/guard.js';
 import { RightsAdmin } from '../service/rights-admin.js';
 import type { NodeMembership } from './membership.js';
 import type { NodeParts } from './node-parts.js';
-import { SYSTEM_SHARD } from './status.js';
+import { DEFAULT_SHARD, SYSTEM_SHARD } from './status.js';
 
-export interface NodeRightsDeps extends Pick<NodeParts, 'data' | 'deps' | 'env' | 'loop' | 'options' | 'sockets'> {
+export interface NodeRightsDeps
+  extends Pick<NodeParts, 'data' | 'deps' | 'env' | 'lifecycle' | 'loop' | 'options' | 'rootPassword' | 'sockets'> {
   readonly membership: Pick<NodeMembership, 'registry'>;
   readonly cluster: ClusterParts;
 }
@@ -22,6 +27,10 @@ export function createRights(deps: NodeRightsDeps): RightsStore {
   const { registry } = deps.membership;
   const { nodeId, incarnation } = data;
   const isFounder = data.firstVoters.includes(nodeId) || deps.deps.firstMembers !== undefined;
+  const { restored, limitsHistory: isOfThisVersion } = data.directory;
+  const first = { restored: restored?.rights, rootPassword: deps.rootPassword, resetRoot: options.resetRoot };
+  // Other shards begin at that level.
+  const hasLevel = () => [SYSTEM_SHARD, DEFAULT_SHARD].every((id) => cluster.shards.featureLevel(id) >= OWNERS_LEVEL);
   return new RightsStore({
     ...env,
     nodeId,
@@ -32,10 +41,24 @@ export function createRights(deps: NodeRightsDeps): RightsStore {
     clockDriftBound: options.clockDriftBound,
     plainPorts: plainPortsOf(deps),
     call: cluster.peers.call,
-    requireLevel: () => requireKeyspaceLevel(cluster, 0, 'users and rights'),
-    // Turning rights on succeeds only when all members have saved it. So a copy that says "off" is right if it goes back
-    // to the start of the cluster, or includes the admission of this node.
-    isConclusive: () => isFounder || registry.local().nodes.has(nodeId) || registry.local().removed.has(nodeId),
+    first,
+    fail: deps.lifecycle.fail,
+    hasLevel,
+    requireLevel: async () => {
+      await requireKeyspaceLevel(cluster, 0, 'users and rights');
+      if (await waitUntil(env.clock, env.clock.nowMs() + options.requestTimeoutMs, hasLevel)) return;
+      const message = 'the keyspace default has not finished its upgrade; try again in a moment, or see kvorum health';
+      throw new KvorumError('UNAVAILABLE', message, { mayHaveHappened: false });
+    },
+    isConclusive: (applied) => {
+      // An older cluster stays open until its upgrade is complete, which needs nodes that are ready.
+      const isClosing = (isFounder && isOfThisVersion) || hasLevel();
+      if (isClosing && lacksFirstRights(first, applied)) return false;
+      // Turning rights on succeeds only when all members have saved it. So a copy that says "off" is right if this
+      // node was a member from the start, or if it includes the admission of this node.
+      const { nodes, removed } = registry.local();
+      return isFounder || nodes.has(nodeId) || removed.has(nodeId);
+    },
     save: async () => {
       const replica = loop.shard(SYSTEM_SHARD);
       if (replica === undefined || loop.endReason !== undefined) return false;

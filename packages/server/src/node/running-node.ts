@@ -72,21 +72,37 @@ export function createNode(opened: Omit<NodeParts, 'loop' | 'ports' | 'probe'>):
   );
   const parts = { ...opened, loop, ports, probe };
   const members = async () => (await cluster.members()).members;
-  const membership = new NodeMembership({ ...parts, members });
+  const membership = new NodeMembership({ ...parts, members, knowsRights: () => rights.local().isKnown });
   const { directory, removalWatch } = membership;
   const refusals: Refusals = new Refusals({ ...env, lifecycle, directory, removalWatch });
   const stats = (withReplicas?: boolean) => info.stats(withReplicas);
   const forCluster = clusterParts({ ...parts, membership, defaultShard: DEFAULT_SHARD, stats });
   const cluster: NodeClusterService = new NodeClusterService(forCluster);
-  const rights = createRights({ ...parts, membership, cluster: forCluster });
+  const rights: RightsStore = createRights({ ...parts, membership, cluster: forCluster });
   const budget: Budget = createBudget({ ...parts, settings: () => membership.registry.local().cluster });
-  const keyspaces = new Keyspaces({ ...parts, budget, nodeLog, fail, cluster: forCluster, members, membership });
+  const keyspaces = new Keyspaces({
+    ...parts,
+    budget,
+    nodeLog,
+    fail,
+    cluster: forCluster,
+    members,
+    membership,
+    rights,
+  });
   const defaultKeyspace = keyspaces.open(DEFAULT_KEYSPACE, DEFAULT_SHARD);
   const { registry } = membership;
   const { peers } = forCluster;
   const replicas = new ReplicaSet({ ...parts, directory, keyspaces, registry, peers });
   const ofPlaced = { placed: () => cluster.keyspaces.known(), catchUp: replicas.catchUp };
-  const info: RunningNodeInfo = new RunningNodeInfo({ ...parts, ...ofPlaced, membership, keyspaces, defaultKeyspace });
+  const info: RunningNodeInfo = new RunningNodeInfo({
+    ...parts,
+    ...ofPlaced,
+    membership,
+    rights,
+    keyspaces,
+    defaultKeyspace,
+  });
   const tracer = options.tracing ? new CallTracer(version) : undefined;
   const guard = new Guard({ rights, clock: env.clock, requestTimeoutMs: options.requestTimeoutMs });
   const { router, forwardHost } = createForwarding({ ...parts, keyspaces, registry, guard });

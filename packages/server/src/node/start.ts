@@ -36,6 +36,7 @@ import { kubernetesRunner } from '../membership/kubernetes-runner.js';
 import type { NodeRunner } from '../membership/node-runner.js';
 import { Telemetry } from '../cluster/charts/telemetry.js';
 import { resolveOptions } from '../options/resolve-options.js';
+import { readRootPassword } from '../rights/first-rights.js';
 import { requireAccess } from '../storage/directory-access.js';
 
 /** Options for programs that embed a node. */
@@ -67,9 +68,11 @@ export async function startNode(options: StartOptions = {}, deps: StartDeps = {}
   const machine = { ...world, log: telemetry.listenTo(world.log) };
   // A node without file descriptors has to stop, so clients get only what it can spare.
   const resolved = withinDescriptors(machine, resolveOptions(given));
+  const { rootPasswordFile } = resolved;
+  const rootPassword = rootPasswordFile === undefined ? undefined : await readRootPassword(machine, rootPasswordFile);
   // Nothing may listen or connect before the certificates are read.
   const security = await NodeSecurity.open(machine, resolved);
-  const start = () => startOnce({ security, telemetry, deps: { ...deps, runner } }, resolved, signal);
+  const start = () => startOnce({ security, rootPassword, telemetry, deps: { ...deps, runner } }, resolved, signal);
   try {
     return await start().catch(async (error: unknown) => {
       // Damaged data is kept, and the node joins its cluster as a new one if it knows other nodes.
@@ -84,7 +87,7 @@ export async function startNode(options: StartOptions = {}, deps: StartDeps = {}
 
 /** One attempt. If a step fails, everything opened before is closed. */
 async function startOnce(
-  { security, telemetry, deps }: Pick<NodeParts, 'security' | 'telemetry' | 'deps'>,
+  { security, rootPassword, telemetry, deps }: Pick<NodeParts, 'security' | 'rootPassword' | 'telemetry' | 'deps'>,
   given: ResolvedNodeOptions,
   signal: AbortSignal | undefined,
 ): Promise<KvorumNode> {
@@ -106,7 +109,7 @@ async function startOnce(
     waitingPorts?.joined();
     // The log is read to its end, because writes there count even if the process was killed.
     const storage = await openNodeStorage(env, joined, deps, metrics.wal, lifecycle.fail);
-    node = createNode({ ...joined, env, security, lifecycle, storage, metrics, telemetry, deps });
+    node = createNode({ ...joined, env, security, rootPassword, lifecycle, storage, metrics, telemetry, deps });
     const { loop, info, keyspaces, membership, ports } = node;
     // Each shard is restored from its store and the log. A failed log no longer answers, so its failure ends the wait.
     await Promise.race([openShards({ ...node, directory: membership.directory }), lifecycle.failed]);

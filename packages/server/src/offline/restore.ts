@@ -7,7 +7,6 @@
  * them; they cannot be mixed up with those of the old cluster, because the cluster id is new
  * (storage/restored-cluster-id.ts). The members come from the options of the first start (storage/member-files.ts).
  */
-import { EMPTY_BYTES } from '@kvorum/core/base/bytes.js';
 import { encodeMeta, type ShardMeta } from '@kvorum/core/kv/meta.js';
 import { readParts, settingsOf } from '../storage/backup-format.js';
 import { checkBump, clockReadingOf, raiseByDefault, restoredMeta } from '../storage/restored-state.js';
@@ -20,6 +19,7 @@ import { OptionError } from '../options/option-error.js';
 import { resolveOptions } from '../options/resolve-options.js';
 import { DEFAULT_KEYSPACE } from '../service/execute.js';
 import { encodeBackupDetails } from '../storage/backup-details.js';
+import { encodeStoredRights } from '../storage/backup-rights.js';
 import { asUnusable, requireEmptyDirectory } from '../storage/data-directory.js';
 import { FlushGate } from '../storage/flush-gate.js';
 import { createRestoredDirectory } from '../storage/founding-directory.js';
@@ -87,6 +87,7 @@ export async function restoreBackup(
     const clusterId = await createRestoredDirectory(env, dataDir, founder, {
       origin: originOf({ ...verified, meta }),
       details: verified.details,
+      rights: verified.rights,
       keyspaces: others.map(settingsOf),
       fill: (storesPath) => fillStores({ env, storeKind }, storesPath, streamOfDefault(read()), verified, meta),
     });
@@ -120,8 +121,9 @@ async function fillStores(
   }
 }
 
-function originOf({ meta, details }: SnapshotContent): string {
-  return backupOrigin(encodeMeta(meta), details === undefined ? EMPTY_BYTES : encodeBackupDetails(details));
+function originOf({ meta, details, rights }: SnapshotContent): string {
+  const rest = [details && encodeBackupDetails(details), rights && encodeStoredRights(rights)];
+  return backupOrigin(encodeMeta(meta), Buffer.concat(rest.filter((bytes) => bytes !== undefined)));
 }
 
 /** Stops reading at the end of that keyspace. */

@@ -134,6 +134,10 @@ export interface NodeOptions {
   readonly peerTlsNames?: string | readonly string[] | undefined;
   /** File with the keys of `gossipKeys`: base64, one per line, the first one encrypts. */
   readonly gossipKeysFile?: string | undefined;
+  /** File with a password. If the cluster has no root yet, the user `root` is created with it, and rights are turned on. */
+  readonly rootPasswordFile?: string | undefined;
+  /** Sets the password of the user `root` from `rootPasswordFile` at this start. Default: false. */
+  readonly resetRoot?: boolean | undefined;
   /**
    * A plain HTTP port with only `/livez`, `/readyz`, `/health`, `/version` and `/metrics`, `host:port` or `off`
    * (default).

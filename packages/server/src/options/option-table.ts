@@ -288,6 +288,19 @@ export const optionTable = {
     default: undefined,
     description: 'file with the gossip keys, instead of gossipKeys: one per line, in base64; the first key encrypts',
   }),
+  rootPasswordFile: option({
+    group: 'Security',
+    kind: fileOrNone(),
+    default: undefined,
+    description:
+      'file with a password: if the cluster has no root yet, create the user root with it and turn rights on. Give it to all first nodes, and a new cluster is never open',
+  }),
+  resetRoot: option({
+    group: 'Security',
+    kind: boolean(),
+    default: false,
+    description: 'set the password of the user root from rootPasswordFile at this start, if it is lost',
+  }),
   /** Undefined: no such port. */
   opsAddress: option({
     group: 'Security',

@@ -60,8 +60,10 @@ function openListeners(options: ResolvedNodeOptions): readonly OpenListener[] {
   const { clientAddress, peerAddress, gossipAddress, tlsCert, tlsClientCa, peerTlsCert } = options;
   const lack = 'without encryption or authentication';
   const listeners: OpenListener[] = [];
-  if (tlsCert === undefined) listeners.push({ name: 'clientAddress', address: clientAddress, lack });
-  else if (tlsClientCa === undefined) {
+  const hasUsers = options.rootPasswordFile !== undefined;
+  if (tlsCert === undefined)
+    listeners.push({ name: 'clientAddress', address: clientAddress, lack: hasUsers ? 'without encryption' : lack });
+  else if (tlsClientCa === undefined && !hasUsers) {
     listeners.push({ name: 'clientAddress', address: clientAddress, lack: 'without authentication (tlsClientCa)' });
   }
   if (peerTlsCert === undefined) listeners.push({ name: 'peerAddress', address: peerAddress, lack });

@@ -35,6 +35,12 @@ export function brokenSecurityRules(options: ResolvedNodeOptions): readonly Brok
     'none with gossipKeys',
     'options gossipKeysFile and gossipKeys cannot be combined: put all keys into the file, and remove gossipKeys',
   );
+  refuse(
+    options.resetRoot && options.rootPasswordFile === undefined,
+    'resetRoot',
+    'false without rootPasswordFile',
+    'option resetRoot needs the new password: set rootPasswordFile',
+  );
   return broken;
 }
 

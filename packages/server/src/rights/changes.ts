@@ -25,7 +25,7 @@ import {
   USERS_MAX,
   type User,
 } from './rights.js';
-import { compareGrants, grantKey, grantPut, memberKey, type RowPut, rolePut, tokenKey, userPut } from './rows.js';
+import { compareGrants, grantKey, grantPut, memberKey, type RowPut, rolePut, tokenPut, userPut } from './rows.js';
 
 interface KeysOfRole extends KeyRange {
   readonly role: string;
@@ -247,7 +247,7 @@ function changeToken(rights: Rights, change: Change<'addToken' | 'deleteToken'>,
   const own = [...rights.tokens.values()].filter(({ userId }) => userId === user.id);
   const old = own.find((token) => token.name === name);
   if (change.kind === 'deleteToken') {
-    if (old !== undefined) return { deletes: [tokenKey(old)] };
+    if (old !== undefined) return { deletes: [tokenPut(old)[0]] };
     throw new RightsError('tokenNotFound', `the user ${user.name} has no token ${name}; to see all: kvorum token list`);
   }
   if (old !== undefined) {
@@ -256,8 +256,7 @@ function changeToken(rights: Rights, change: Change<'addToken' | 'deleteToken'>,
   }
   requireRoom(own.length, TOKENS_PER_USER_MAX, 'tokens for each user');
   requireRoom(rights.tokens.size, TOKENS_MAX, 'tokens');
-  const row = { name, createdMs: Math.floor(wallMs) };
-  return { puts: [[tokenKey({ ...row, userId: user.id, hash: change.hash }), row]] };
+  return { puts: [tokenPut({ name, userId: user.id, hash: change.hash, createdMs: Math.floor(wallMs) })] };
 }
 
 function requireRoot(rights: Rights): void {

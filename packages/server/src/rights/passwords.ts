@@ -17,7 +17,7 @@ const REMEMBERED_MAX = 10_000;
 const SALT_BYTES = 16;
 const HASH_BYTES = 32;
 
-type PasswordDeps = Pick<Env, 'clock' | 'random' | 'scrypt'>;
+export type PasswordDeps = Pick<Env, 'clock' | 'random' | 'scrypt'>;
 
 /** For machines without threads, and for tests: so cheap that it needs none, and protects nothing. */
 export const cheapScrypt: Scrypt = {

@@ -38,3 +38,9 @@ export class RightsError extends KvorumError {
     this.reason = reason;
   }
 }
+
+export function rightsUnknown(): KvorumError {
+  const message =
+    'this node is starting, and does not have the users and rights of its cluster yet; try again in a moment, or ask another node';
+  return new KvorumError('UNAVAILABLE', message, { mayHaveHappened: false });
+}

@@ -7,22 +7,31 @@ import type { AnswerCall } from '../membership/calls/peer-calls.js';
 import { firstIdOf } from '../membership/placement/placement.js';
 import type { RegistryStore } from '../membership/registry/registry-store.js';
 import { logEvents } from '../shard/log-events.js';
+import { encodeStoredRights } from '../storage/backup-rights.js';
 import { type OwnChange, type RightsChange, writesOf } from './changes.js';
 import { type ConfirmationDeps, Confirmations } from './confirmations.js';
+import { type FirstRights, type FirstRightsDeps, writeFirstRights } from './first-rights.js';
 import { ACKNOWLEDGE_MS, LocalRights, type LocalRightsDeps } from './local-rights.js';
+import type { PasswordDeps } from './passwords.js';
 import { DEFAULT_KEYSPACE_ID, type Grant, type Rights, type Role } from './rights.js';
-import { RightsError } from './rights-error.js';
+import { RightsError, rightsUnknown } from './rights-error.js';
 import { RightsWriter, type RightsWriterDeps } from './rights-writer.js';
-import type { RowPut } from './rows.js';
+import { storedRights } from './rows.js';
 
 /** Changes that a node logs in a minute; further ones are only counted. */
 export const LOGGED_CHANGES_MAX = 30;
 const LOG_PERIOD_MS = 60_000;
+/** Between attempts to write the first rights. */
+const FIRST_PAUSE_MS = 50;
 
-export interface RightsStoreDeps extends LocalRightsDeps, RightsWriterDeps, ConfirmationDeps {
+export interface RightsStoreDeps extends LocalRightsDeps, RightsWriterDeps, ConfirmationDeps, PasswordDeps {
+  readonly first: FirstRights;
   readonly registry: Pick<RegistryStore, 'local'>;
-  /** Rejects unless the shards have the feature level that keeps out nodes which would not check rights. */
+  /** Whether the shards have the feature level that keeps out nodes which would not check rights. */
+  readonly hasLevel: () => boolean;
+  /** Rejects, with advice, unless they have it, and the cluster has a registry. */
   readonly requireLevel: () => Promise<void>;
+  readonly fail: (error: unknown) => void;
 }
 
 export interface EnableOptions {
@@ -50,13 +59,16 @@ export class RightsStore {
 
   /** Call it when the system shard is open. */
   start(): void {
+    this.#local.start();
     let wasEnabled = this.#local.applied.isEnabled;
-    this.#local.onChange(({ isEnabled }) => {
+    this.#local.onChange(() => {
+      const { isEnabled } = this.#local.applied;
       // After a crash, a node does not know which entries of its log were committed.
       if (isEnabled && !wasEnabled) void this.#deps.save();
       wasEnabled = isEnabled;
     });
-    this.#local.start();
+    const { restored, rootPassword } = this.#deps.first;
+    if (restored !== undefined || rootPassword !== undefined) this.#writeFirst().catch(this.#deps.fail);
   }
 
   /** Ends all waits. Idempotent. */
@@ -114,7 +126,10 @@ export class RightsStore {
   async change(change: RightsChange, by?: string): Promise<Rights> {
     await this.#deps.requireLevel();
     await this.#whenKnown();
-    await this.commit('keyspace' in change && change.keyspace === '' ? { ...change, keyspace: 'default' } : change, by);
+    await this.#commit(
+      'keyspace' in change && change.keyspace === '' ? { ...change, keyspace: 'default' } : change,
+      by,
+    );
     const rights = this.#local.applied;
     const untilMs = this.#deps.clock.nowMs() + ACKNOWLEDGE_MS;
     // Also if nothing was written: the change that made it needless may not be acknowledged yet.
@@ -141,24 +156,19 @@ export class RightsStore {
         throw new RightsError('plainNetwork', message, { field: 'trustNetwork' });
       }
     }
-    const wasEnabled = !(await this.commit(change, by));
+    const wasEnabled = !(await this.#commit(change, by));
     const { missing } = await this.#askAll(this.#local.applied.revision, true);
     if (missing.length === 0) return { wasEnabled };
     const message = `rights are on, but no confirmation came from ${listed(missing, 'and')}, which may still serve everybody. Start, reconnect or stop every such node; to check again, run kvorum auth enable as root`;
     throw new KvorumError('UNAVAILABLE', message, { mayHaveHappened: true });
   }
 
-  /** Only the write, without waiting for other nodes: for the start of a node. False if there was nothing to do. */
-  async commit(change: RightsChange | OwnChange, by?: string): Promise<boolean> {
-    const context = this.#context();
-    const isWritten = await this.#writer.commit((rights) => writesOf(rights, change, context));
-    if (isWritten) this.#log(change, by);
-    return isWritten;
-  }
-
-  /** Takes the rights of a backup, unless the cluster has some. */
-  load(rows: readonly RowPut[], isEnabled: boolean): Promise<boolean> {
-    return this.#writer.load(rows, isEnabled);
+  /** Their part of a backup; undefined if there is nothing to save. */
+  forBackup(): Uint8Array | undefined {
+    const rights = this.local();
+    if (!rights.isKnown) throw this.#outdated();
+    const stored = storedRights(rights, (role) => this.grantsOf(role));
+    return stored && encodeStoredRights(stored);
   }
 
   /** For the health report. */
@@ -166,6 +176,26 @@ export class RightsStore {
     const { plainPorts } = this.#deps;
     if (plainPorts.length === 0 || !this.#local.applied.isEnabled) return undefined;
     return `rights are on, but ${plainPortsText(plainPorts)}. Set up TLS, or make sure that only trusted machines can connect`;
+  }
+
+  /** False if there was nothing to do. */
+  async #commit(change: RightsChange | OwnChange, by?: string): Promise<boolean> {
+    const context = this.#context();
+    const isWritten = await this.#writer.commit((rights) => writesOf(rights, change, context));
+    if (isWritten) this.#log(change, by);
+    return isWritten;
+  }
+
+  async #writeFirst(): Promise<void> {
+    const { first, hasLevel } = this.#deps;
+    const deps: FirstRightsDeps = {
+      ...this.#deps,
+      applied: () => this.#local.applied,
+      load: (rows, isEnabled) => this.#writer.load(rows, isEnabled),
+      commit: (change) => this.#commit(change),
+    };
+    while (!this.#local.isClosed && !(hasLevel() && (await writeFirstRights(deps, first))))
+      await this.#local.until(() => false, FIRST_PAUSE_MS);
   }
 
   #context() {
@@ -179,9 +209,9 @@ export class RightsStore {
 
   #outdated(): KvorumError {
     if (this.#local.isClosed) return new KvorumError('STOPPED', 'the node is stopping', { mayHaveHappened: false });
-    const message = this.local().isKnown
-      ? 'this node cannot check rights, because no majority of the voters has confirmed its copy of them; try another node, or see kvorum health'
-      : 'this node is starting, and does not have the users and rights of its cluster yet; try again in a moment, or ask another node';
+    if (!this.local().isKnown) return rightsUnknown();
+    const message =
+      'this node cannot check rights, because no majority of the voters has confirmed its copy of them; try another node, or see kvorum health';
     return new KvorumError('UNAVAILABLE', message, { mayHaveHappened: false });
   }
 

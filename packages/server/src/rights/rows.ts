@@ -16,7 +16,17 @@ import { createHash } from 'node:crypto';
 import { compareBytes } from '@kvorum/core/base/bytes.js';
 import { boolean, count, type Field, list, object, oneOf, optional, text } from '../membership/json-fields.js';
 import { BadRowError, decodeRow, parse } from '../membership/registry/row-codec.js';
-import { abilities, type Grant, type NamedToken, permissions, type Rights, type Role, type User } from './rights.js';
+import type { StoredRights } from '../storage/backup-rights.js';
+import {
+  abilities,
+  type Grant,
+  type NamedToken,
+  NO_RIGHTS,
+  permissions,
+  type Rights,
+  type Role,
+  type User,
+} from './rights.js';
 
 export const HEAD_KEY = 'head';
 
@@ -59,7 +69,10 @@ export function memberKey(role: string, user: string): string {
   return `members/${role}/${user}`;
 }
 
-export function grantKey(role: string, { keyspaceId, start, end }: GrantRange): string {
+export function grantKey(role: string, grant: GrantRange): string {
+  const { keyspaceId, start, end } = grant;
+  const known = digests.get(grant);
+  if (known !== undefined) return `grants/${role}/${known}`;
   const range = JSON.stringify([keyspaceId, base64(start), end && base64(end)]);
   return `grants/${role}/${createHash('sha256').update(range).digest('hex').slice(0, 32)}`;
 }
@@ -69,8 +82,25 @@ export function grantPut(role: string, grant: Grant): RowPut {
   return [grantKey(role, grant), { keyspace, keyspaceId, start: base64(start), end: end && base64(end), permission }];
 }
 
-export function tokenKey({ userId, hash }: NamedToken): string {
-  return `tokens/${userId}/${hash}`;
+export function tokenPut({ userId, hash, name, createdMs }: NamedToken): RowPut {
+  return [`tokens/${userId}/${hash}`, { name, createdMs }];
+}
+
+/** For a backup; undefined if there is nothing to save. @param grantsOf those that have not ended */
+export function storedRights(rights: Rights, grantsOf: (role: Role) => readonly Grant[]): StoredRights | undefined {
+  const { isEnabled, users, roles, tokens } = rights;
+  const rows = [...tokens.values()].map(tokenPut);
+  const keyspaceIds = new Map<string, number>();
+  for (const user of users.values())
+    rows.push(userPut(user), ...user.roles.map((role): RowPut => [memberKey(role, user.name), {}]));
+  for (const role of roles.values()) {
+    if (!NO_RIGHTS.roles.has(role.name) || role.abilities.length > 0) rows.push(rolePut(role));
+    for (const grant of grantsOf(role)) {
+      rows.push(grantPut(role.name, grant));
+      keyspaceIds.set(grant.keyspace, grant.keyspaceId);
+    }
+  }
+  return isEnabled || rows.length > 0 ? { isEnabled, rows, keyspaceIds: [...keyspaceIds] } : undefined;
 }
 
 /**
@@ -145,7 +175,7 @@ export function withRows(
 }
 
 /** The digest in the key of each grant's row, because computing them again would make a change slow. */
-const digests = new WeakMap<Grant, string>();
+const digests = new WeakMap<GrantRange, string>();
 
 /** By keyspace, start and end; 0 for the same range. */
 export function compareGrants(a: GrantRange, b: GrantRange): number {

@@ -34,6 +34,8 @@ export interface ServiceOptions {
   readonly fullDisks?: (() => Promise<string | undefined>) | undefined;
   /** The cluster's settings, for backups. Default: none. */
   readonly settings?: ((isLinearizable: boolean) => Promise<StoredSettings>) | undefined;
+  /** The encoded users and rights, for backups. Called after `settings`, which waits for the system shard. */
+  readonly rights?: (() => Uint8Array | undefined) | undefined;
 }
 
 /** How long a compaction waits for watches here to report their position to their readers, in milliseconds. */
@@ -91,7 +93,7 @@ export class ShardKvService {
     try {
       if (isLinearizable) await this.reader.barrier(timeoutMs);
       const settings = (await this.#options.settings?.(isLinearizable)) ?? {};
-      const opened = await this.shard.openBackup(settings, ended);
+      const opened = await this.shard.openBackup({ settings, rights: this.#options.rights?.() }, ended);
       if (typeof opened === 'string') throw failureError(definite(opened), false);
       const { revision, storeBytes, chunks, close } = opened;
       return { revision, bytesEstimate: storeBytes, chunks, close };

@@ -7,7 +7,7 @@ import type { CorruptError } from '@kvorum/core/kv/errors.js';
 import type { ShardTimes } from '@kvorum/core/kv/read-types.js';
 import type { StateMachine } from '@kvorum/core/kv/state-machine.js';
 import type { ConfChange } from '@kvorum/core/raft/confchange/conf-change.js';
-import type { StoredSettings } from '../storage/backup-details.js';
+import type { ClusterContent } from '../storage/backup-details.js';
 import type { MembershipChanges } from './configuration/membership-changes.js';
 import type { ConfChangeResult, MembershipUnknown, TransferResult } from './configuration/membership.js';
 import { type CommandResult, definite, type FailureReason } from './outcome.js';
@@ -128,10 +128,10 @@ export class ShardRequests {
    * A backup of everything that this replica has applied, or why there is none. `onEnded` is called once if there is
    * one.
    */
-  async openBackup(settings: StoredSettings, onEnded: () => void): Promise<ShardBackup | FailureReason> {
+  async openBackup(cluster: ClusterContent, onEnded: () => void): Promise<ShardBackup | FailureReason> {
     if (this.#loop.endReason !== undefined) return this.#loop.endReason;
     const { isServing, backups, machine } = this.#replica;
-    const opened = isServing && machine?.isSealed !== true ? await backups.open(settings, onEnded) : undefined;
+    const opened = isServing && machine?.isSealed !== true ? await backups.open(cluster, onEnded) : undefined;
     if (opened !== undefined) return opened;
     const found = this.machine();
     return typeof found === 'string' ? found : 'catchingUp';

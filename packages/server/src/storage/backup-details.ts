@@ -2,6 +2,7 @@
  * What a backup has beside the state of its shard: a JSON object in the header of format 2 (snapshot-format.ts). Unknown
  * fields are skipped, so later versions may add some.
  */
+import { STORED_RIGHTS_BYTES_MAX } from './backup-rights.js';
 import { isCount, isObject } from './checksummed-file.js';
 import { SnapshotError } from './snapshot-format.js';
 
@@ -15,11 +16,20 @@ export interface BackupDetails {
   /** The wall clock of the node that made the backup, at the key time of the state in it. */
   readonly wallClockMs: number;
   readonly settings: StoredSettings;
+  /** Length of the users and rights that follow the header; missing if there are none. */
+  readonly rightsBytes?: number | undefined;
 }
 
-export function encodeBackupDetails({ wallClockMs, settings }: BackupDetails): Uint8Array {
+/** What a backup takes from the system shard. */
+export interface ClusterContent {
+  readonly settings: StoredSettings;
+  /** Encoded (backup-rights.ts). */
+  readonly rights?: Uint8Array | undefined;
+}
+
+export function encodeBackupDetails({ wallClockMs, settings, rightsBytes }: BackupDetails): Uint8Array {
   const { historyMs, historyBytes } = settings;
-  return new TextEncoder().encode(JSON.stringify({ wallClockMs, settings: { historyMs, historyBytes } }));
+  return new TextEncoder().encode(JSON.stringify({ wallClockMs, settings: { historyMs, historyBytes }, rightsBytes }));
 }
 
 /** @throws SnapshotError */
@@ -30,10 +40,12 @@ export function decodeBackupDetails(bytes: Uint8Array): BackupDetails {
   } catch (error) {
     throw new SnapshotError('SNAPSHOT_DAMAGED', 'invalid header', error);
   }
-  const { wallClockMs, settings: given } = isObject(content) ? content : {};
+  const { wallClockMs, settings: given, rightsBytes } = isObject(content) ? content : {};
   const settings = storedSettingsOf(given);
   if (!isCount(wallClockMs, 0) || settings === undefined) throw new SnapshotError('SNAPSHOT_DAMAGED', 'invalid header');
-  return { wallClockMs, settings };
+  if (rightsBytes === undefined) return { wallClockMs, settings };
+  if (isCount(rightsBytes, 1) && rightsBytes <= STORED_RIGHTS_BYTES_MAX) return { wallClockMs, settings, rightsBytes };
+  throw new SnapshotError('SNAPSHOT_DAMAGED', 'invalid header');
 }
 
 /** The settings in parsed JSON, without fields that are not set; undefined if they are invalid. */

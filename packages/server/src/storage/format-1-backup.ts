@@ -5,6 +5,7 @@
  */
 import { readU32, writeU32 } from '@kvorum/core/base/bytes.js';
 import { decodeMeta, encodeMeta, type ShardMeta } from '@kvorum/core/kv/meta.js';
+import { decodeBackupDetails } from './backup-details.js';
 import {
   BACKUP_FORMAT,
   SECTION_HEADER_BYTES,
@@ -19,7 +20,7 @@ const HEADER_AT = SNAPSHOT_MAGIC.length + SECTION_HEADER_BYTES;
 
 /**
  * Converts the chunks of `encodeSnapshot`, in place. Anything else stays as it is, above all a backup with a manifest
- * (shard 0): format 1 cannot hold it, and those versions refuse it.
+ * (shard 0) or with users: format 1 cannot hold it, and those versions refuse it, instead of restoring an open cluster.
  */
 export async function* asFormat1(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
   let isConverted: boolean | undefined;
@@ -29,7 +30,8 @@ export async function* asFormat1(chunks: AsyncIterable<Uint8Array>): AsyncGenera
     isConverted ??=
       given.length >= HEADER_AT + 8 &&
       readU32(given, HEADER_AT) === BACKUP_FORMAT &&
-      readU32(given, HEADER_AT + 4) !== 0;
+      readU32(given, HEADER_AT + 4) !== 0 &&
+      !hasRights(given.subarray(HEADER_AT));
     const chunk = isConverted && sequence === 0 ? wrapHeader(given) : given;
     if (isConverted) {
       // Each checksum depends on the one before.
@@ -45,6 +47,10 @@ export async function* asFormat1(chunks: AsyncIterable<Uint8Array>): AsyncGenera
 export function wrappedHeader({ confState }: ShardMeta): Uint8Array | undefined {
   const isWrapped = SNAPSHOT_MAGIC.every((byte, at) => confState[at] === byte);
   return isWrapped ? confState.subarray(SNAPSHOT_MAGIC.length) : undefined;
+}
+
+function hasRights(header: Uint8Array): boolean {
+  return decodeBackupDetails(header.subarray(12, 12 + readU32(header, 8))).rightsBytes !== undefined;
 }
 
 function wrapHeader(chunk: Uint8Array): Uint8Array {

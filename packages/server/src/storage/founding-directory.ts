@@ -60,7 +60,7 @@ export interface FoundingContent {
 }
 
 /** The initial content of a restored directory. */
-export interface RestoredContent extends Pick<RestoredData, 'origin'> {
+export interface RestoredContent extends Pick<RestoredData, 'origin' | 'rights'> {
   /** Default: none, so that all history is kept. */
   readonly details?: BackupDetails | undefined;
   /** Default: none. */
@@ -78,7 +78,7 @@ export async function createRestoredDirectory(
   deps: DataDirectoryDeps,
   path: string,
   founder: Founder,
-  { origin, details, keyspaces = [], fill }: RestoredContent,
+  { origin, details, keyspaces = [], rights, fill }: RestoredContent,
 ): Promise<string> {
   const { disk, failpoints } = deps;
   const restored = {
@@ -87,6 +87,7 @@ export async function createRestoredDirectory(
     founder: founder.voters.length > 1 ? founder : undefined,
     settings: details?.settings ?? {},
     keyspaces,
+    rights,
   };
   const lock = await lockDirectory(disk, path, requireEmptyDirectory);
   try {

@@ -1,11 +1,12 @@
 /**
  * The file RESTORED, beside the stores that came from a backup. It stays for good, and says what the node needs from the
- * restore: the settings and keyspaces of its first registry, and what its cluster id is made of.
+ * restore: the settings and keyspaces of its first registry, its first rights, and what its cluster id is made of.
  */
 import { type KeyspaceSettings, keyspaceSettingsOf } from './backup-format.js';
 import type { Disk } from '../env/disk.js';
 import { replaceFile } from '../env/replace-file.js';
 import { type StoredSettings, storedSettingsOf } from './backup-details.js';
+import { isStoredRights, type StoredRights } from './backup-rights.js';
 import type { DataDirectoryDeps } from './data-directory.js';
 import type { Founder } from './founding-directory.js';
 import {
@@ -31,6 +32,7 @@ export interface RestoredData {
   readonly settings: StoredSettings;
   /** Those of the backup beside `default`. They are `restoring` in the first registry. */
   readonly keyspaces: readonly KeyspaceSettings[];
+  readonly rights?: StoredRights | undefined;
 }
 
 /** Durable when it resolves. */
@@ -43,7 +45,7 @@ export async function readRestored(disk: Disk, path: string): Promise<RestoredDa
   const file = fileIn(path);
   const content = await readChecksummed(disk, file);
   if (content === undefined) return undefined;
-  const { format, origin, ownOrigin, founder } = content;
+  const { format, origin, ownOrigin, founder, rights } = content;
   requireFormat(file, format, FORMAT);
   const settings = storedSettingsOf(content['settings']);
   const keyspaces = keyspaceSettingsOf(content['keyspaces'] ?? []);
@@ -51,7 +53,9 @@ export async function readRestored(disk: Disk, path: string): Promise<RestoredDa
   if (!isWhole || settings === undefined || !(founder === undefined || isFounder(founder))) {
     throw new ChecksummedFileError(file, 'has an invalid field');
   }
-  return { origin, ownOrigin, founder, settings, keyspaces };
+  if (rights === undefined) return { origin, ownOrigin, founder, settings, keyspaces };
+  if (!isStoredRights(rights)) throw new ChecksummedFileError(file, 'has an invalid field');
+  return { origin, ownOrigin, founder, settings, keyspaces, rights };
 }
 
 function fileIn(path: string): string {

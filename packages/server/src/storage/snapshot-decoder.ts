@@ -11,6 +11,7 @@ import { REVISION_KEY_BYTES, revisionKeyMain, revisionKeySub } from '@kvorum/cor
 import { ContentHash } from '@kvorum/core/kv/state-hash.js';
 import type { Failpoints } from '../env/failpoints.js';
 import { type BackupDetails, decodeBackupDetails } from './backup-details.js';
+import { decodeStoredRights, type StoredRights } from './backup-rights.js';
 import { wrappedHeader } from './format-1-backup.js';
 import { RECORD_BYTES_MAX } from './gathered-batch.js';
 import type { RevisionStore, StorePut } from './revision-store.js';
@@ -44,6 +45,8 @@ export interface SnapshotContent {
   readonly rows: number;
   /** Undefined in format 1. */
   readonly details: BackupDetails | undefined;
+  /** Only in a backup of `default`, if its cluster has users or rights. */
+  readonly rights?: StoredRights;
 }
 
 /**
@@ -104,6 +107,8 @@ class SnapshotDecoder {
   #meta: ShardMeta | undefined;
   #metaBytes = UNFINISHED_META;
   #details: BackupDetails | undefined;
+  readonly #rights: Uint8Array[] = [];
+  #rightsBytes = 0;
   /** Bytes of an incomplete row. */
   #rest: Uint8Array = new Uint8Array(0);
   #gathered: StorePut[] = [];
@@ -140,13 +145,24 @@ class SnapshotDecoder {
     if (!this.#isEnded || this.#meta === undefined || !this.#sections.isBetweenSections) {
       throw new SnapshotError('SNAPSHOT_INCOMPLETE', 'the end is missing');
     }
-    return { content: { meta: this.#meta, rows: this.#rows, details: this.#details }, metaBytes: this.#metaBytes };
+    const rights = this.#rightsBytes > 0 && { rights: decodeStoredRights(Buffer.concat(this.#rights)) };
+    return {
+      content: { meta: this.#meta, rows: this.#rows, details: this.#details, ...rights },
+      metaBytes: this.#metaBytes,
+    };
   }
 
   #take({ type, payload }: Section): void {
     if (this.#isEnded) throw damaged('there is data after the end');
     if ((this.#meta === undefined) !== (type === SECTION.header)) throw damaged('the header is missing');
     if (type === SECTION.header) return this.#takeHeader(payload);
+    const rightsLeft = (this.#details?.rightsBytes ?? 0) - this.#rightsBytes;
+    if (type === SECTION.rights && payload.length > 0 && payload.length <= rightsLeft) {
+      this.#rights.push(payload);
+      this.#rightsBytes += payload.length;
+      return;
+    }
+    if (type === SECTION.rights || rightsLeft > 0) throw damaged('the users and rights have the wrong length');
     if (type === SECTION.rows) return this.#takeRows(payload);
     if (type === SECTION.trailer) return this.#takeTrailer(payload);
     throw damaged(`section of unknown type ${type}`);

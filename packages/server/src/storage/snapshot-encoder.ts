@@ -32,6 +32,8 @@ export function snapshotSendMsMax(storeBytes: number): number {
 export interface SnapshotEncoderOptions {
   /** Makes the stream a backup. */
   readonly details?: BackupDetails;
+  /** Of a backup: the encoded users and rights. */
+  readonly rights?: Uint8Array | undefined;
   /** Payload bytes of a chunk, for tests. Default and maximum: 256 KiB. */
   readonly chunkBytes?: number;
   /** Default: that of an empty store, see {@link snapshotSendMsMax}. */
@@ -56,7 +58,9 @@ export async function* encodeSnapshot(
     const sections = new SectionWriter(options.chunkBytes ?? SNAPSHOT_CHUNK_BYTES_MAX);
     const hash = new ContentHash({ low: 0, high: 0 });
     const from = { main: 0, sub: 0, rows: 0, isEnd: false };
-    sections.addHeader(shard, meta, options.details);
+    const { details, rights } = options;
+    sections.addHeader(shard, meta, details && { ...details, rightsBytes: rights?.length });
+    if (rights !== undefined) sections.addRights(rights);
     while (!from.isEnd) {
       fillChunk(snapshot, sections, hash, from);
       yield* sections.take();
@@ -144,6 +148,15 @@ class SectionWriter {
     chunk.set(SNAPSHOT_MAGIC);
     chunk.set(section, SNAPSHOT_MAGIC.length);
     this.#ready.push(chunk);
+  }
+
+  addRights(rights: Uint8Array): void {
+    for (let at = 0; at < rights.length; at += this.#chunkBytes) {
+      const piece = rights.subarray(at, at + this.#chunkBytes);
+      const section = new Uint8Array(SECTION_HEADER_BYTES + piece.length);
+      section.set(piece, SECTION_HEADER_BYTES);
+      this.#seal(section, SECTION.rights);
+    }
   }
 
   addRow(main: number, sub: number, record: Uint8Array): void {

@@ -1,5 +1,5 @@
 /**
- * The snapshot stream. Nodes send each other format 1. Backups have format 2, which differs only in its header; earlier
+ * The snapshot stream. Nodes send each other format 1. Backups have format 2, which differs in its header, and may have rights; earlier
  * versions wrote backups in format 1.
  *
  * ```
@@ -13,6 +13,7 @@
  * | type | payload |
  * |---|---|
  * | 1 header, once, first | format u32, shard u32, in format 2 length u32 and details (backup-details.ts), meta row |
+ * | 4 rights, only in format 2, after the header | a piece of the users and rights (backup-rights.ts), whose length is in the details |
  * | 2 rows | a piece of the rows' bytes, cut anywhere; a row: key (main u64, sub u32, big-endian), record length u32, record |
  * | 3 trailer, once, last | row count u64, content hash low u32, high u32 |
  */
@@ -36,7 +37,7 @@ export const ROW_HEADER_BYTES = 16;
 
 export const TRAILER_BYTES = 16;
 
-export const SECTION = { header: 1, rows: 2, trailer: 3 } as const;
+export const SECTION = { header: 1, rows: 2, trailer: 3, rights: 4 } as const;
 
 /** Why a snapshot stream was refused. */
 export type SnapshotErrorCode =

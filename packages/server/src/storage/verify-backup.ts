@@ -51,6 +51,8 @@ export interface BackupContent extends KeyspaceContent {
   readonly keyspaces: readonly BackedUpKeyspace[];
   /** Those that were skipped, because they were not available. */
   readonly missing: readonly MissingKeyspace[];
+  /** Missing unless it has `default`, and the cluster had users or rights. */
+  readonly rights?: { readonly isEnabled: boolean; readonly users: number };
 }
 
 interface VerifiedBackup {
@@ -101,7 +103,10 @@ export async function verifyParts(chunks: AsyncIterable<Uint8Array>): Promise<Ve
     else missing.push({ ...settingsOf(part), problem: missingSlots[0]?.problem ?? '' });
   }
   const figures = describe(ofDefault ?? { meta: { ...INITIAL_META, currentRevision: 0 }, rows: 0 });
-  return { content: { keyspace: DEFAULT_PART.name, ...figures, keyspaces, missing }, ofDefault };
+  const { isEnabled, rows = [] } = ofDefault?.rights ?? {};
+  const users = rows.filter(([key]) => key.startsWith('users/')).length;
+  const rights = isEnabled !== undefined && { rights: { isEnabled, users } };
+  return { content: { keyspace: DEFAULT_PART.name, ...figures, keyspaces, missing, ...rights }, ofDefault };
 }
 
 function summed(shards: readonly BackedUpShard[]): KeyspaceContent & { readonly bytes: number } {

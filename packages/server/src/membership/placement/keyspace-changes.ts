@@ -130,8 +130,10 @@ export function checkNewKeyspace(
 export function restoringKeyspace(
   { name, replicas, isSharded }: Pick<KeyspaceRow, 'name' | 'replicas' | 'isSharded'>,
   id: number,
+  firstId?: number,
 ): KeyspaceRow {
-  return { name, id, replicas: Math.min(replicas, REPLICAS_MAX), state: 'restoring', isSharded, shards: [] };
+  const ids = firstId === undefined ? { id } : { id, firstId };
+  return { name, ...ids, replicas: Math.min(replicas, REPLICAS_MAX), state: 'restoring', isSharded, shards: [] };
 }
 
 export function newShardRow(

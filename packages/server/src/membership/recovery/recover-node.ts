@@ -18,6 +18,7 @@ import { StoreError } from '../../storage/revision-store.js';
 import { StoreGenerations } from '../../storage/store-generations.js';
 import { encodeNodes } from '../known-nodes.js';
 import { restoringKeyspace } from '../placement/keyspace-changes.js';
+import { firstIdOf } from '../placement/placement.js';
 import { encodePlacementReset } from '../registry/placement-rows.js';
 import { registryIn } from '../registry/registry-shard.js';
 import type { OfflineDeps, StoppedIdentity, StoppedNode } from './stopped-node.js';
@@ -94,7 +95,10 @@ async function fillStores(
     const { placement } = built.registry;
     const rows = keyspaces
       .filter(({ slots }) => slots[0] === 0)
-      .map((keyspace) => restoringKeyspace(keyspace, randomId(env.random.float())));
+      .map((keyspace) => {
+        const listed = keyspace.isUnlisted ? undefined : placement.keyspaces.get(keyspace.name);
+        return restoringKeyspace(keyspace, randomId(env.random.float()), listed && firstIdOf(listed));
+      });
     const mayHaveKeyspaces = machine.featureLevel >= KEYSPACES_LEVEL;
     const reset = mayHaveKeyspaces
       ? encodePlacementReset(placement, rows, placement.nextShardId + SHARD_IDS_SKIPPED)

@@ -16,7 +16,7 @@ test('a backup of a store with a damaged meta row fails and releases its reader'
     },
   };
   const backups = new BackupSource({ shard: 1, state, time: { now: () => ({ shardMs: 0, keyMs: 0 }) } }, { clock });
-  await assert.rejects(backups.open({}, () => ended.push('ended')));
+  await assert.rejects(backups.open({ settings: {} }, () => ended.push('ended')));
   assert.equal(openReaders, 0);
   backups.close();
   clock.advance(3_600_000);

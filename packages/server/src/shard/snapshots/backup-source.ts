@@ -4,9 +4,9 @@
  * limit passes, its consumer finishes or the shard stops.
  */
 import { decodeMeta, keyTimeOf, type ShardMeta } from '@kvorum/core/kv/meta.js';
-import type { BackupDetails, StoredSettings } from '../../storage/backup-details.js';
+import type { ClusterContent } from '../../storage/backup-details.js';
 import type { StoreSnapshot } from '../../storage/revision-store.js';
-import { encodeSnapshot, snapshotSendMsMax } from '../../storage/snapshot-encoder.js';
+import { encodeSnapshot, type SnapshotEncoderOptions, snapshotSendMsMax } from '../../storage/snapshot-encoder.js';
 import { SnapshotError } from '../../storage/snapshot-format.js';
 import type { Replica } from '../replica.js';
 import type { ReplicaDeps } from '../replica-deps.js';
@@ -44,7 +44,7 @@ export class BackupSource {
   /**
    * Undefined if there is no state to back up now. `onEnded` is called once, when the backup has released everything.
    */
-  async open(settings: StoredSettings, onEnded: () => void): Promise<ShardBackup | undefined> {
+  async open({ settings, rights }: ClusterContent, onEnded: () => void): Promise<ShardBackup | undefined> {
     const { state } = this.#replica;
     const { clock, failpoints } = this.#deps;
     failpoints?.hit('backupBeforeFlush');
@@ -69,7 +69,7 @@ export class BackupSource {
     return {
       revision: meta.currentRevision,
       storeBytes,
-      chunks: this.#stream(source, { sendMsMax, details }, close),
+      chunks: this.#stream(source, { sendMsMax, details, rights }, close),
       close,
     };
   }
@@ -93,11 +93,7 @@ export class BackupSource {
     return end;
   }
 
-  async *#stream(
-    source: StoreSnapshot,
-    options: { readonly sendMsMax: number; readonly details: BackupDetails },
-    end: () => void,
-  ): AsyncGenerator<Uint8Array> {
+  async *#stream(source: StoreSnapshot, options: SnapshotEncoderOptions, end: () => void): AsyncGenerator<Uint8Array> {
     const { clock, failpoints } = this.#deps;
     const chunks = encodeSnapshot(clock, source, this.#replica.shard, options);
     try {

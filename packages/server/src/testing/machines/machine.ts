@@ -9,6 +9,7 @@ import type { KvorumNode } from '../../node/kvorum-node.js';
 import { type StartOptions, startNode } from '../../node/start.js';
 import type { StartDeps } from '../../node/start-deps.js';
 import { restoreBackup, type RestoreOptions } from '../../offline/restore.js';
+import type { RightsStore } from '../../rights/rights-store.js';
 import type { ShardLoop } from '../../shard/shard-loop.js';
 import { MemoryStoreDisk } from '../../storage/memory-revision-store.js';
 import type { StoreKind } from '../../storage/revision-store.js';
@@ -64,13 +65,17 @@ export class Machine {
     const env = this.#newProcess();
     if (openFilesMax !== undefined) env.descriptors = { limit: openFilesMax, open: 0 };
     let shards: ShardLoop | undefined;
-    const inspect = (opened: ShardLoop): void => void (shards = opened);
+    const inspect = (opened: ShardLoop, rights: RightsStore): void => {
+      shards = opened;
+      life.rights = rights;
+    };
     const started = startNode(
       { ...node(host), ...more },
       { ...deps, env, protocolMax, storeKind: this.#stores, probe: noProbe, inspect },
     );
-    this.life = new ProcessLife(env, started, () => shards);
-    return this.life;
+    const life = new ProcessLife(env, started, () => shards);
+    this.life = life;
+    return life;
   }
 
   /** Removes all data, and restores a backup. */
@@ -155,6 +160,8 @@ export class Machine {
 export class ProcessLife {
   /** Set once the node has started. */
   node: KvorumNode | undefined;
+  /** Set once its shards are open. */
+  rights: RightsStore | undefined;
   /** Why the start failed or the node stopped by itself. */
   failure: Error | undefined;
   isAlive = true;

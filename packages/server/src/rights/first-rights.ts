@@ -1,0 +1,64 @@
+/**
+ * What a node writes to the rights when it starts: those of the backup that it was restored from, and the user `root`
+ * from `rootPasswordFile`.
+ */
+import { KvorumError, systemWords } from '@kvorum/protocol';
+import { DiskError } from '../env/disk.js';
+import type { Env } from '../env/env.js';
+import { decodeText } from '../options/decode-text.js';
+import { OptionError, optionProblem } from '../options/option-error.js';
+import type { StoredRights } from '../storage/backup-rights.js';
+import { hashPassword, PASSWORD_BYTES_MAX, type PasswordDeps } from './passwords.js';
+import { type Rights, rootsOf } from './rights.js';
+import type { RightsWriter } from './rights-writer.js';
+import type { OwnChange } from './changes.js';
+
+export interface FirstRights {
+  readonly restored: StoredRights | undefined;
+  readonly rootPassword: string | undefined;
+  readonly resetRoot: boolean;
+}
+
+/** Whether these rights still lack what was given at the start. A reset does not count: the cluster is closed without it. */
+export function lacksFirstRights({ restored, rootPassword }: FirstRights, rights: Rights): boolean {
+  if (restored !== undefined && rights.revision === 0) return true;
+  return rootPassword !== undefined && rootsOf(rights).length === 0;
+}
+
+export interface FirstRightsDeps extends PasswordDeps {
+  readonly applied: () => Rights;
+  readonly load: RightsWriter['load'];
+  readonly commit: (change: OwnChange) => Promise<boolean>;
+}
+
+/** One attempt; false if the system shard was not available. Several nodes can do this at once. */
+export async function writeFirstRights(deps: FirstRightsDeps, first: FirstRights): Promise<boolean> {
+  const { restored, rootPassword, resetRoot } = first;
+  try {
+    if (restored !== undefined && deps.applied().revision === 0) await deps.load(restored.rows, restored.isEnabled);
+    if (rootPassword === undefined || !(resetRoot || lacksFirstRights(first, deps.applied()))) return true;
+    const passwordHash = await hashPassword(deps, rootPassword);
+    const isCreated = await deps.commit({ kind: 'firstRoot', passwordHash });
+    if (resetRoot && !isCreated) await deps.commit({ kind: 'resetRoot', passwordHash });
+    return true;
+  } catch (error) {
+    if (error instanceof KvorumError && error.retryable) return false;
+    throw error;
+  }
+}
+
+/** The one line of the file. Fails with an OptionError, which never has the content. */
+export async function readRootPassword({ disk }: Pick<Env, 'disk'>, path: string): Promise<string> {
+  const refused = (message: string) =>
+    new OptionError(optionProblem('rootPasswordFile', path, 'a file with the password as its only line', message));
+  const bytes = await disk.readFile(path).catch((error: unknown) => {
+    throw error instanceof DiskError ? refused(`cannot read ${path} (${systemWords(error.code)})`) : error;
+  });
+  const password = decodeText(bytes)?.replace(/(?<!\n)\n+$/, '');
+  const unusable = (problem: string) => refused(`cannot use ${path}: ${problem}; write the password as its only line`);
+  if (password === undefined) throw unusable('it is not text in UTF-8 or UTF-16');
+  if (password === '') throw unusable('it is empty');
+  if (password.includes('\n')) throw unusable('it has several lines');
+  if (Buffer.byteLength(password) > PASSWORD_BYTES_MAX) throw unusable(`it has more than ${PASSWORD_BYTES_MAX} bytes`);
+  return password;
+}
