@@ -274,10 +274,10 @@ export interface WatchEvent {
   readonly type: 'put' | 'delete';
   /** Set if a delete happened because the key or its lease expired. */
   readonly isExpired?: true;
-  /** For a delete: only key and modRevision; the rest is empty or 0. `lease` is absent if the key has none. */
-  readonly kv: KeyValue & { readonly lease?: bigint };
+  /** For a delete: only key and modRevision; the rest is empty or 0. */
+  readonly kv: KeyValue;
   /** With `prevKv`: the previous version; undefined if there was none, or it is compacted. */
-  readonly prevKv: WatchEvent['kv'] | undefined;
+  readonly prevKv: KeyValue | undefined;
 }
 
 export interface WatchOptions {

@@ -3,6 +3,7 @@ import type { MethodRow } from '../grpc/method-row.js';
 import { clusterRows } from './cluster.js';
 import { etcdKvRows } from './kv.js';
 import { leaseRows } from './lease.js';
+import { electionRows, lockRows } from './lock.js';
 import { maintenanceRows } from './maintenance.js';
 import { watchRows } from './watch.js';
 
@@ -10,6 +11,8 @@ export const etcdRows: readonly MethodRow[] = [
   ...etcdKvRows,
   ...watchRows,
   ...leaseRows,
+  ...lockRows,
+  ...electionRows,
   ...clusterRows,
   ...maintenanceRows,
 ];

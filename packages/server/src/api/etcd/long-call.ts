@@ -2,6 +2,7 @@
 import { GrpcError, Status } from '@kvorum/grpc';
 import { type Init, KvorumError } from '@kvorum/protocol';
 import type { KeyValue } from '@kvorum/protocol/etcd/mvcc.js';
+import type { Clock } from '../../env/env.js';
 import type { Watch, WatchEvent, WatchOptions } from '../../service/kv-service.js';
 import { operations } from '../../service/operations.js';
 import type { MethodCall } from '../grpc/method-row.js';
@@ -33,18 +34,17 @@ export class LongCall {
   }
 
   /** Repeats `work` while the node has no leader, unless the client has asked to be told. */
-  async retry<T>(work: () => Promise<T>, forMs = Number.POSITIVE_INFINITY): Promise<T> {
-    const { clock, info } = this.#call;
-    for (const untilMs = clock.nowMs() + forMs; ; ) {
+  retry<T>(work: () => Promise<T>, forMs = Number.POSITIVE_INFINITY): Promise<T> {
+    const call = this.#call;
+    return retryInOutage(call.clock, forMs, async () => {
       this.requireOpen();
       try {
         return await work();
       } catch (error) {
-        if (!isOutage(error) || clock.nowMs() >= untilMs) throw error;
-        if (wantsLeader(this.#call) && info.position().leader === undefined) throw etcdError('noLeader', error);
+        const isToTell = isOutage(error) && wantsLeader(call) && call.info.position().leader === undefined;
+        throw isToTell ? etcdError('noLeader', error) : error;
       }
-      await new Promise<void>((resolve) => clock.setTimer(RETRY_MS, resolve));
-    }
+    });
   }
 
   /** The events of a watch that counts for the connection's limit. They end with the call, or with `closeWatches`. */
@@ -59,6 +59,18 @@ export class LongCall {
   closeWatches(): void {
     for (const watch of this.#watches) watch.close();
     this.#watches.clear();
+  }
+}
+
+/** For work that may happen twice. */
+export async function retryInOutage<T>(clock: Clock, forMs: number, work: () => Promise<T>): Promise<T> {
+  for (const untilMs = clock.nowMs() + forMs; ; ) {
+    try {
+      return await work();
+    } catch (error) {
+      if (!isOutage(error) || clock.nowMs() >= untilMs) throw error;
+    }
+    await new Promise<void>((resolve) => clock.setTimer(RETRY_MS, resolve));
   }
 }
 

@@ -19,7 +19,7 @@ import { fileDescriptors } from '@kvorum/protocol/file-descriptors.js';
 import type { Timer } from '../../env/env.js';
 import { refused } from '../../service/refused.js';
 import { HEADER_BYTES_MAX } from '../http/limits.js';
-import { CONTINUATION_FRAMES_MAX, HEALTH_POLL_MS, MESSAGE_BYTES_MAX } from './limits.js';
+import { CONNECTION_LIMITS, CONTINUATION_FRAMES_MAX, HEALTH_POLL_MS, MESSAGE_BYTES_MAX } from './limits.js';
 import { methodTable } from './method-table.js';
 import { ServedCalls, type ServedCallsDeps } from './served-calls.js';
 
@@ -61,7 +61,7 @@ export class GrpcApi {
       headerBlockBytesMax: HEADER_BYTES_MAX,
       continuationFramesMax: CONTINUATION_FRAMES_MAX,
     };
-    const http2: Partial<Http2Limits> = { drainTimeoutMs, ...headers };
+    const http2: Partial<Http2Limits> = { drainTimeoutMs, ...headers, ...CONNECTION_LIMITS };
     this.methods = this.#table();
     this.server = new GrpcServer(
       {

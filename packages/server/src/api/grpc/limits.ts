@@ -22,6 +22,11 @@ export const WATCH_RESPONSE_BYTES = 1_048_576;
  * headers.
  */
 export const CONTINUATION_FRAMES_MAX = 16;
+/**
+ * More calls than a connection can have watches, so that those that wait for a lock leave room for the one that
+ * releases it. All of them may be cancelled at once. etcd has no such limits, and its clients keep one connection.
+ */
+export const CONNECTION_LIMITS = { concurrentStreamsMax: 16_384, resetBurstMax: 16_384, resetsPerSecond: 1_000 };
 
 /** How long the finished operations of a StreamBatch wait for the others, in milliseconds. */
 export const BATCH_PART_MS = 50;

@@ -40,8 +40,8 @@ export interface MethodCall {
   /** Anything but a `KvorumError` is a bug: it is logged, and becomes INTERNAL. */
   publicError(cause: unknown): KvorumError;
   /**
-   * For a stream that does not end by itself. `close` must make it end, and runs at least once: when the call is over,
-   * or when the node stops. In that case the client gets STOPPED, and continues on another node.
+   * For a call that does not end by itself. `close` must make it end, and runs at least once: when the call is over,
+   * or when the node stops. In that case a stream's client gets STOPPED, and continues on another node.
    */
   onClose(close: () => void): void;
 }

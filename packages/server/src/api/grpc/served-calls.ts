@@ -217,11 +217,6 @@ class ServedCall implements MethodCall {
       throw failure;
     } finally {
       this.#end(code, server.isOver ? server.signal.reason : failure);
-      for (const close of this.#closers ?? []) {
-        server.signal.removeEventListener('abort', close);
-        this.#calls.closers.delete(close);
-        close();
-      }
     }
   }
 
@@ -289,6 +284,12 @@ class ServedCall implements MethodCall {
     answers[code] = (answers[code] ?? 0) + 1;
     latencyMs.observe(clock.nowMs() - this.#startMs);
     if (this.#span !== undefined) endSpan(this.#span, failure);
+    if (this.#closers === undefined) return;
+    for (const close of this.#closers) {
+      this.server.signal.removeEventListener('abort', close);
+      this.#calls.closers.delete(close);
+      close();
+    }
   }
 }
 

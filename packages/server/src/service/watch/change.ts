@@ -23,7 +23,7 @@ export class Change {
     this.#event = {
       type: record.isTombstone ? 'delete' : 'put',
       ...(record.isExpired ? { isExpired: true } : {}),
-      kv: copyWithLease(record.row),
+      kv: copyRow(record.row),
       prevKv: undefined,
     };
   }
@@ -33,14 +33,10 @@ export class Change {
     if (!wantsPrevious) return this.#event;
     if (this.#withPrevious === undefined) {
       const row = previousRow(this.#previous);
-      this.#withPrevious = row === undefined ? this.#event : { ...this.#event, prevKv: copyWithLease(row) };
+      this.#withPrevious = row === undefined ? this.#event : { ...this.#event, prevKv: copyRow(row) };
     }
     return this.#withPrevious;
   }
-}
-
-function copyWithLease(row: Row): WatchEvent['kv'] {
-  return row.lease === 0n ? copyRow(row) : { ...copyRow(row), lease: row.lease };
 }
 
 /** Approximate memory of an event. */
