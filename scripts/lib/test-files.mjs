@@ -25,8 +25,8 @@ export const LONG = [
   // A node or a store that is started again for each kind of damage.
   /^packages\/server\/src\/env\/native-store-files\./,
   /^packages\/server\/src\/node\/(damaged-store|directory-access|resource-error)\./,
-  // A cluster whose members change through etcd's API.
-  /^packages\/server\/src\/api\/etcd\/operator-methods\./,
+  // Members, users and large bodies through etcd's gateway.
+  /^packages\/server\/src\/api\/etcd\/(auth|gateway|operator-methods)\./,
   // Requests at the size of each limit.
   /^packages\/server\/src\/api\/limits\./,
   // Recipes with thousands of jobs or waiters, and clients under restores.

@@ -9,7 +9,7 @@ export function etcdService<Methods extends Record<keyof Methods, MethodShape<un
   methods: Methods,
   rows: NoInfer<ServiceRows<Methods>>,
 ): MethodRow[] {
-  return serviceRows(methods, etcdStatus, rows).map((row) => {
+  return serviceRows(methods, (error, _, server) => etcdStatus(error, server), rows).map((row) => {
     const answer = (input: never, call: MethodCall): unknown => {
       if (call.info.position().leader === undefined && wantsLeader(call)) throw etcdError('noLeader');
       return row.answer(input, call);

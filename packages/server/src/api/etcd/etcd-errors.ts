@@ -1,6 +1,7 @@
 /** The errors of etcd's API. Its clients match the status code and the exact text. */
-import { GrpcError, Status } from '@kvorum/grpc';
+import { GrpcError, type ServerCall, Status } from '@kvorum/grpc';
 import { type ErrorCode, errorTable, type KvorumError } from '@kvorum/protocol';
+import { RightsError, type RightsRefusal } from '../../rights/rights-error.js';
 import { type ErrorReason, reasonOf } from '../../service/refused.js';
 
 const errors = {
@@ -75,6 +76,24 @@ const byCode: Partial<Record<ErrorCode, EtcdErrorName>> = {
   CORRUPT: 'corrupt',
   STOPPED: 'stopped',
   TIMEOUT: 'timeout',
+  PERMISSION_DENIED: 'permissionDenied',
+  UNAUTHENTICATED: 'invalidToken',
+};
+
+const byRefusal: Partial<Record<RightsRefusal, EtcdErrorName>> = {
+  emptyUserName: 'userNameEmpty',
+  emptyRoleName: 'roleNameEmpty',
+  emptyRange: 'invalidAuthManagement',
+  lastRoot: 'invalidAuthManagement',
+  builtInRole: 'invalidAuthManagement',
+  userExists: 'userExists',
+  userNotFound: 'userNotFound',
+  roleExists: 'roleExists',
+  roleNotFound: 'roleNotFound',
+  roleNotGranted: 'roleNotGranted',
+  permissionNotGranted: 'permissionNotGranted',
+  rootUserMissing: 'rootUserMissing',
+  rootRoleMissing: 'rootRoleMissing',
 };
 
 /** For a method to throw. */
@@ -91,11 +110,14 @@ export function unsupported(what: string, advice: string): () => never {
 }
 
 /** The status of a failed call. An error that etcd does not have keeps kvorum's code and message. */
-export function etcdStatus(error: KvorumError): GrpcError {
+export function etcdStatus(error: KvorumError, server?: ServerCall): GrpcError {
+  if (error.code === 'UNAUTHENTICATED' && !(server?.metadata.get('token') ?? server?.metadata.get('authorization')))
+    return etcdError('userNameEmpty', error);
   const reason = reasonOf(error);
   // The reads of a transaction have failed after its writes. etcd's text would say that nothing was written.
   if (error.code === 'COMPACTED' && error.details.mayHaveHappened === true) return etcdError('timeout', error);
-  const name = (reason && byReason[reason]) ?? byCode[error.code];
+  const name =
+    error instanceof RightsError ? byRefusal[error.reason] : ((reason && byReason[reason]) ?? byCode[error.code]);
   if (name !== undefined) return etcdError(name, error);
   return new GrpcError(errorTable[error.code].grpc, error.message, { cause: error });
 }

@@ -1,5 +1,6 @@
 /** All methods of etcd's API. They work on the keyspace `default`. */
 import type { MethodRow } from '../grpc/method-row.js';
+import { etcdAuthRows } from './auth.js';
 import { clusterRows } from './cluster.js';
 import { etcdKvRows } from './kv.js';
 import { leaseRows } from './lease.js';
@@ -15,4 +16,5 @@ export const etcdRows: readonly MethodRow[] = [
   ...electionRows,
   ...clusterRows,
   ...maintenanceRows,
+  ...etcdAuthRows,
 ];

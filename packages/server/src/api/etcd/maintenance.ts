@@ -56,7 +56,8 @@ export const maintenanceRows = etcdService(maintenanceMethods, {
 });
 
 function statusOf(call: MethodCall): Init<StatusResponse> {
-  const shard = call.info.status().shards.find(({ keyspace }) => keyspace === DEFAULT_KEYSPACE);
+  const { shards, members } = call.info.status();
+  const shard = shards.find(({ keyspace }) => keyspace === DEFAULT_KEYSPACE);
   if (shard === undefined) throw new GrpcError(Status.UNAVAILABLE, 'this node is starting; try again in a moment');
   const size = shard.liveBytes + shard.historyBytes;
   const alarms = alarmsOf(call).map(
@@ -73,7 +74,7 @@ function statusOf(call: MethodCall): Init<StatusResponse> {
     raftTerm: shard.term,
     raftAppliedIndex: shard.appliedIndex,
     errors: shard.leader === undefined ? [etcdError('noLeader').message, ...alarms] : alarms,
-    isLearner: shard.role === 'learner',
+    isLearner: members.some(({ isSelf, membership }) => isSelf && membership !== 'voter'),
     downgradeInfo: {},
   };
 }

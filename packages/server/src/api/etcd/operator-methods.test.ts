@@ -4,7 +4,7 @@ import { Readable } from 'node:stream';
 import { test } from 'node:test';
 import type { NodeStatus } from '../../service/kv-service.js';
 import { verifyBackup } from '../../storage/verify-backup.js';
-import { defaultShardOf, waitFor } from '../../testing/cluster.js';
+import { waitFor } from '../../testing/cluster.js';
 import { freePorts } from '../../testing/free-ports.js';
 import { clientAddressOf } from './cluster.js';
 import { linesOf, post, type Reachable, refusal, send, startEtcdNode } from './testing/gateway-client.js';
@@ -32,8 +32,9 @@ test('members are listed, lead, are promoted and removed', async (t) => {
     members.filter(({ membership }) => membership === 'voter').length === 3 &&
     members.filter(({ clientAddress }) => clientAddress !== undefined).length === 4;
   await waitFor(() => all.every((node) => isSettled(node.status())) || undefined, 'three voters', 60_000);
-  const inRole = (role: string) => all.find((node) => defaultShardOf(node).role === role) ?? assert.fail(role);
-  const [follower, learner] = [inRole('follower'), inRole('learner')];
+  const other = (kind: string) =>
+    all.slice(1).find((node) => node.status().members.some(({ isSelf, membership }) => isSelf && membership === kind));
+  const [follower, learner] = [other('voter') ?? assert.fail(), other('learner') ?? assert.fail()];
   const idOf = (node: typeof leader): string => String(node.status().nodeId);
   const members = all.map((node) => ({
     ID: idOf(node),
@@ -46,6 +47,7 @@ test('members are listed, lead, are promoted and removed', async (t) => {
   const { header, leader: leaderId, version } = JSON.parse(await (await send(follower, 'maintenance/status')).text());
   assert.deepEqual([header.member_id, leaderId, version], [idOf(follower), idOf(leader), '3.7.0']);
   assert.equal(header.cluster_id, BigInt(`0x${leader.status().clusterId}`).toString());
+  assert.equal((await post(learner, 'maintenance/status')).body['isLearner'], true);
 
   const move = (at: Reachable, targetID: string) => post(at, 'maintenance/transfer-leadership', { targetID });
   assert.deepEqual(await move(follower, idOf(follower)), refusal(400, 9, 'not leader'));

@@ -43,7 +43,7 @@ async function* watch(
   try {
     for await (const answer of stream.answers(translated(requests))) {
       if (answer.kind !== 'events') {
-        yield { header: header(call, answer.revision), watchId: answer.id, ...fieldsOf(answer) };
+        yield { header: header(call, answer.revision), watchId: answer.id, ...fieldsOf(answer, call) };
         continue;
       }
       // In protobuf, messages that follow each other are one message with the fields of all.
@@ -105,18 +105,18 @@ function encodedEvent(event: WatchEvent): Uint8Array {
   return bytes;
 }
 
-function fieldsOf(answer: WatchAnswer): Init<WatchResponse> {
-  if (answer.kind === 'refused') return { created: true, canceled: true, cancelReason: textOf(answer.reason) };
+function fieldsOf(answer: WatchAnswer, call: MethodCall): Init<WatchResponse> {
+  if (answer.kind === 'refused') return { created: true, canceled: true, cancelReason: textOf(answer.reason, call) };
   if (answer.kind !== 'canceled') return { created: answer.kind === 'created' };
   const { reason } = answer;
   if (reason?.code === 'COMPACTED') return { canceled: true, compactRevision: reason.details.compactRevision };
-  return { canceled: true, cancelReason: reason && textOf(reason) };
+  return { canceled: true, cancelReason: reason && textOf(reason, call) };
 }
 
 /** Go's text of a status, which its client matches to decide whether to sign in again. */
-function textOf(reason: string | KvorumError): string {
+function textOf(reason: string | KvorumError, { server }: MethodCall): string {
   if (typeof reason === 'string') return reason;
-  const { code, message } = etcdStatus(reason);
+  const { code, message } = etcdStatus(reason, server);
   const names: Partial<Record<number, string>> = {
     [Status.INVALID_ARGUMENT]: 'InvalidArgument',
     [Status.PERMISSION_DENIED]: 'PermissionDenied',

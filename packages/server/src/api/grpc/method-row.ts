@@ -47,7 +47,7 @@ export interface MethodCall {
 }
 
 /** How a service reports an error to its clients. */
-export type ErrorMapping = (error: KvorumError, info: ServedInfo) => GrpcError;
+export type ErrorMapping = (error: KvorumError, info: ServedInfo, server?: ServerCall) => GrpcError;
 
 /** A message, or its encoded bytes. */
 type Reply<Response> = Init<Response> | Uint8Array;

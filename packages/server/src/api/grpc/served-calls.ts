@@ -273,7 +273,7 @@ class ServedCall implements MethodCall {
 
   /** The gRPC package has its own statuses: for invalid metadata, and for a stream of requests whose call is over. */
   #statusOf(cause: unknown): GrpcError {
-    return cause instanceof GrpcError ? cause : this.#row.mapError(this.publicError(cause), this.info);
+    return cause instanceof GrpcError ? cause : this.#row.mapError(this.publicError(cause), this.info, this.server);
   }
 
   /** @param failure what the client got instead of a complete answer */

@@ -1,0 +1,134 @@
+/** etcd's service Auth, on kvorum's users and roles. It sees only the grants of the keyspace `default`. */
+import { compareBytes, EMPTY_BYTES } from '@kvorum/core/base/bytes.js';
+import type { KeyRange } from '@kvorum/core/kv/read-types.js';
+import { type Init, keyAfter, KvorumError } from '@kvorum/protocol';
+import { authMethods } from '@kvorum/protocol/etcd/auth.js';
+import type { Permission } from '@kvorum/protocol/etcd/permission.js';
+import { type Grant, permissions, ROOT } from '../../rights/rights.js';
+import { DEFAULT_KEYSPACE } from '../../service/execute.js';
+import type { NewPassword, PlainChange } from '../../service/rights-admin.js';
+import { hostOf } from '../client-connection.js';
+import type { MethodCall } from '../grpc/method-row.js';
+import { endOf, etcdService, header } from './etcd-call.js';
+import { etcdError, unsupported } from './etcd-errors.js';
+
+/** As a key, the lowest one; as the end of a range, none. */
+const ZERO = Uint8Array.of(0);
+const refuseHash = unsupported('hashed passwords', 'send the password itself, or use: kvorum user passwd USER');
+
+/** Rows for any user leave the rest of the check to `call.admin`: users may read their own user and roles. */
+export const etcdAuthRows = etcdService(authMethods, {
+  authenticate: { access: 'open', answer: ({ name, password }, call) => authenticate(call, name, password) },
+  authStatus: {
+    access: 'open',
+    answer: async (_, call) => {
+      const { isEnabled, revision } = await call.admin.status();
+      return { header: header(call), enabled: isEnabled, authRevision: Math.max(1, revision) };
+    },
+  },
+  // etcd's clients cannot say that they trust the network. `kvorum health` warns about ports without TLS.
+  authEnable: { access: 'root', answer: (_, call) => done(call, call.admin.enable(call.caller, undefined, true)) },
+  authDisable: change(() => ({ kind: 'disable' })),
+
+  userAdd: {
+    access: 'root',
+    answer: ({ name, password, options, hashedPassword }, call) => {
+      const own = options?.noPassword === true ? undefined : newPassword(call, password, hashedPassword);
+      return done(call, call.admin.addUser(call.caller, name, own));
+    },
+  },
+  userChangePassword: {
+    access: 'user',
+    answer: ({ name, password, hashedPassword }, call) =>
+      done(call, call.admin.setPassword(call.caller, name, newPassword(call, password, hashedPassword))),
+  },
+  userGet: {
+    access: 'user',
+    answer: async ({ name }, call) => ({
+      header: header(call),
+      roles: (await call.admin.user(call.caller, name)).roles,
+    }),
+  },
+  userList: {
+    access: 'root',
+    answer: async (_, call) => ({ header: header(call), users: namesOf(await call.admin.users(call.caller)) }),
+  },
+  userDelete: change(({ name }) => ({ kind: 'deleteUser', user: name })),
+  userGrantRole: change(({ user, role }) => ({ kind: 'grantRole', user, role })),
+  userRevokeRole: change(({ name, role }) => ({ kind: 'revokeRole', user: name, role })),
+
+  roleAdd: change(({ name }) => ({ kind: 'addRole', role: name })),
+  roleGet: {
+    access: 'user',
+    answer: async ({ role }, call) => {
+      const { grants } = await call.admin.role(call.caller, role);
+      const perm = grants.filter(({ keyspace }) => keyspace === DEFAULT_KEYSPACE).map(permissionOf);
+      const all = { permType: permissions.indexOf('readwrite'), rangeEnd: ZERO };
+      return { header: header(call), perm: role === ROOT ? [all] : perm };
+    },
+  },
+  roleList: {
+    access: 'root',
+    answer: async (_, call) => ({ header: header(call), roles: namesOf(await call.admin.roles(call.caller)) }),
+  },
+  roleDelete: change(({ role }) => ({ kind: 'deleteRole', role })),
+  roleGrantPermission: change(({ name, perm }) => {
+    if (perm === undefined) throw etcdError('permissionNotGiven');
+    const permission = permissions[perm.permType];
+    if (permission === undefined || perm.key.length === 0) throw etcdError('invalidAuthManagement');
+    return { kind: 'grant', role: name, keyspace: DEFAULT_KEYSPACE, permission, ...rangeOf(perm) };
+  }),
+  roleRevokePermission: change((request) => ({
+    kind: 'revoke',
+    role: request.role,
+    keyspace: DEFAULT_KEYSPACE,
+    ...rangeOf(request),
+  })),
+});
+
+async function authenticate(call: MethodCall, name: string, password: string) {
+  if (!(await call.admin.status()).isEnabled) throw etcdError('authNotEnabled');
+  try {
+    const { token } = await call.auth.signIn(name, password, hostOf(call.server.connection));
+    return { header: header(call), token };
+  } catch (error) {
+    throw error instanceof KvorumError && error.code === 'UNAUTHENTICATED' ? etcdError('authFailed', error) : error;
+  }
+}
+
+/** The row of a method that is one change. */
+function change<Request>(changeOf: (request: Request) => PlainChange) {
+  const answer = (request: Request, call: MethodCall) => done(call, call.admin.change(call.caller, changeOf(request)));
+  return { access: 'root', answer } as const;
+}
+
+async function done(call: MethodCall, work: Promise<unknown>) {
+  await work;
+  return { header: header(call) };
+}
+
+/** An empty password is none. */
+function newPassword({ server }: MethodCall, text: string, hash: string): NewPassword | undefined {
+  if (text !== '') return { text, address: hostOf(server.connection) };
+  return hash === '' ? undefined : refuseHash();
+}
+
+/** A copy, because the change waits. etcd's "all keys" becomes the grant of the whole keyspace. */
+function rangeOf({ key, rangeEnd }: Pick<Permission, 'key' | 'rangeEnd'>): KeyRange {
+  const end = endOf(key, Uint8Array.from(rangeEnd));
+  return { start: end === undefined && compareBytes(key, ZERO) === 0 ? EMPTY_BYTES : Uint8Array.from(key), end };
+}
+
+/** etcd numbers the permissions in the order in which kvorum lists them. */
+function permissionOf({ start, end, permission }: Grant): Init<Permission> {
+  const isOneKey = end !== undefined && compareBytes(end, keyAfter(start)) === 0;
+  return {
+    permType: permissions.indexOf(permission),
+    key: start.length === 0 ? ZERO : start,
+    rangeEnd: isOneKey ? EMPTY_BYTES : (end ?? ZERO),
+  };
+}
+
+function namesOf(items: readonly { readonly name: string }[]): readonly string[] {
+  return items.map(({ name }) => name);
+}
