@@ -14,6 +14,8 @@ export interface ConnectionFlags extends EndpointFlags {
 const CONNECT_MS_PER_ENDPOINT = 1000;
 /** The same with TLS, whose handshake is slow on a busy machine. */
 const TLS_CONNECT_MS_PER_ENDPOINT = 3000;
+/** More for a password, which may wait for its turn at the node. */
+const SIGN_IN_MS = 6000;
 
 /**
  * Runs the command with a connected client. It has no session: that would take two more requests for a single write.
@@ -39,12 +41,14 @@ export async function openClient(terminal: Terminal, flags: ConnectionFlags, opt
   const endpoints = readEndpoints(flags, terminal.env);
   const tls = endpoints.find((endpoint) => endpoint.tls !== undefined)?.tls;
   const msPerEndpoint = tls === undefined ? CONNECT_MS_PER_ENDPOINT : TLS_CONNECT_MS_PER_ENDPOINT;
-  const connectTimeoutMs = Math.min(timeout ?? Number.POSITIVE_INFINITY, msPerEndpoint * endpoints.length);
+  const credentials = endpoints[0]?.credentials;
+  const signInMs = credentials !== undefined && 'password' in credentials ? SIGN_IN_MS : 0;
+  const connectTimeoutMs = Math.min(timeout ?? Number.POSITIVE_INFINITY, msPerEndpoint * endpoints.length + signInMs);
   const times = { connectTimeoutMs, ...(timeout === undefined ? {} : { timeoutMs: timeout }) };
   try {
     return await connect(
       endpoints.map(({ url }) => url),
-      { ...times, keyspace, ...endpoints[0]?.credentials, ...options, ...(tls === undefined ? {} : { tls }) },
+      { ...times, keyspace, ...credentials, ...options, ...(tls === undefined ? {} : { tls }) },
     );
   } catch (error) {
     throw explainFailure(error, endpoints);

@@ -119,6 +119,13 @@ test('a login is private, gives way to flags and variables, and goes to no other
   assert.match(await ok('whoami'), /^user: root/);
 });
 
+test('a wrong password that has to wait for its turn is refused, not taken for a silent node', async (t) => {
+  const { kvorum } = await closed(t);
+  const env = { KVORUM_USER: 'root', KVORUM_PASSWORD: 'wrong' };
+  const all = await Promise.all(Array.from({ length: 5 }, () => kvorum('get a', '', env)));
+  assert.deepEqual(new Set(all.map(({ code }) => code)), new Set([9]));
+});
+
 test('a client certificate is the user of its name, over gRPC and HTTP, but not that of a node', async (t) => {
   const folder = await makeCertificateFolder();
   const as = ({ cert, key }: typeof folder.node) => ({ KVORUM_CA: folder.ca, KVORUM_CERT: cert, KVORUM_KEY: key });
