@@ -36,7 +36,7 @@ export async function hashPassword(deps: Omit<PasswordDeps, 'clock'>, password: 
   return ['scrypt', cost.N, cost.r, cost.p, ...encoded].join(':');
 }
 
-export function checkNewPassword(password: string): void {
+function checkNewPassword(password: string): void {
   if (password !== '' && Buffer.byteLength(password) <= PASSWORD_BYTES_MAX) return;
   const details = { field: 'password', allowed: `1 to ${PASSWORD_BYTES_MAX} bytes`, mayHaveHappened: false };
   throw new KvorumError(
