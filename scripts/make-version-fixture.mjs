@@ -7,6 +7,7 @@
  * node scripts/make-version-fixture.mjs 90546b2b 90546b2b   # written by that commit
  */
 import assert from 'node:assert/strict';
+import { createHash } from 'node:crypto';
 import { existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -44,6 +45,8 @@ const text = (value) => new TextDecoder().decode(value);
 
 const shardOf = (node) => node.status().shards.find(({ keyspace }) => keyspace === 'default');
 let hello;
+/** The store of users and rights of node 1; older commits have none. */
+let rights;
 
 function optionsOf(id) {
   return {
@@ -66,7 +69,10 @@ function start(id, deps) {
     return connection;
   };
   const env = { ...createRealEnv({ log: silentLog }), network: { ...host, connect } };
-  return startNode(optionsOf(id), { env, ...deps });
+  const inspect = (_, store) => {
+    if (id === 1) rights = store;
+  };
+  return startNode(optionsOf(id), { env, inspect, ...deps });
 }
 
 async function backupOf(node) {
@@ -131,11 +137,29 @@ async function incrementInTransactions(kv, key) {
   await assert.rejects(kv.txn().increment(key, { min: 0 }).commit(), { code: 'OUT_OF_BOUNDS' });
 }
 
+/** A user and a role with everything that they can have. The password and the token are the name of the part. */
+async function writeRights(part) {
+  const { hashPassword } = await load('server', 'rights/passwords.js');
+  const { random } = createRealEnv({ log: silentLog });
+  const keys = { keyspace: 'default', start: bytes(`${part}/`), end: bytes(`${part}0`) };
+  for (const change of [
+    { kind: 'addRole', role: part },
+    { kind: 'grant', role: part, ...keys, permission: 'readwrite' },
+    { kind: 'grantAbility', role: part, ability: 'observe' },
+    { kind: 'addUser', user: part, passwordHash: await hashPassword({ random }, part), roles: [part, 'root'] },
+    { kind: 'addToken', user: part, token: 'script', hash: createHash('sha256').update(part).digest('hex') },
+  ])
+    await rights.change(change);
+  await rights.enable({ trustNetwork: true });
+  return rights.local().users.get(part);
+}
+
 async function write(node, part) {
   const fromRevision = Math.max((await node.kv.count()).revision, COMPACT_REVISION) + 1;
   const session = await writeKeys(node, part);
   const recipes = node.kv.txn === undefined ? undefined : await writeRecipes(node, part);
-  return { part, session, recipes, events: await eventsFrom(node, fromRevision) };
+  const user = rights && (await writeRights(part));
+  return { part, session, recipes, user, events: await eventsFrom(node, fromRevision) };
 }
 
 /** The changes until now, as the cluster's own watch reports them. */
@@ -144,7 +168,10 @@ async function eventsFrom(node, fromRevision) {
   const events = [];
   const watch = await node.kv.watch({ fromRevision });
   for await (const batch of watch.batches) {
-    for (const { type, kv } of batch.events) events.push({ type, ...kv, key: text(kv.key), value: text(kv.value) });
+    for (const { type, kv } of batch.events) {
+      const { createRevision, modRevision, version } = kv;
+      events.push({ type, key: text(kv.key), value: text(kv.value), createRevision, modRevision, version });
+    }
     if (batch.revision >= revision) break;
   }
   return events;

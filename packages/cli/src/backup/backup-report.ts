@@ -15,7 +15,10 @@ export function reportBackup(start: string, content: BackupContent, fileBytes: n
   const { keyspaces, missing } = content;
   const end = `${showBytes(fileBytes)}, verified`;
   if (keyspaces.length === 1 && missing.length === 0 && keyspaces[0]?.name === content.keyspace)
-    return [`${start}revision ${content.revision}, ${counted(content.records, 'record')}, ${end}`];
+    return [
+      `${start}revision ${content.revision}, ${counted(content.records, 'record')}, ${end}`,
+      ...rightsLine(content),
+    ];
   const rows = keyspaces.map(({ name, revision, records, bytes, shards, isSharded }) => [
     name,
     isSharded === true ? `(${counted(shards.length, 'shard')})` : `${revision}`,
@@ -27,7 +30,15 @@ export function reportBackup(start: string, content: BackupContent, fileBytes: n
     ...(rows.length === 0 ? [] : formatTable(['KEYSPACE', 'REVISION', 'RECORDS', 'SIZE'], rows)),
     ...missing.map(({ name, problem }) => `The keyspace ${name} is missing: ${oneLine(problem)}`),
     ...keyspaces.flatMap(missingSlotsLine),
+    ...rightsLine(content),
   ];
+}
+
+/** No line if the backup has no users or rights. */
+export function rightsLine({ rights }: Pick<BackupContent, 'rights'>): readonly string[] {
+  if (rights === undefined) return [];
+  const state = rights.isEnabled ? 'on' : 'off';
+  return [`The backup has ${counted(rights.users, 'user')}, and their password hashes. Rights are ${state}.`];
 }
 
 /** No line if the backup has all slots of the keyspace. */

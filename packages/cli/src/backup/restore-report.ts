@@ -4,7 +4,7 @@ import { describeSetting, settingNames } from '../config/setting-rows.js';
 import type { Settings } from '../config/settings.js';
 import { formatAddress } from '@kvorum/server/options/address.js';
 import { counted } from '@kvorum/server/internal/cluster/health/words.js';
-import { keyspaceRestoreLines, MISSING_SLOTS_ADVICE, missingSlotsLine } from './backup-report.js';
+import { keyspaceRestoreLines, MISSING_SLOTS_ADVICE, missingSlotsLine, rightsLine } from './backup-report.js';
 import { shellWord } from '@kvorum/server/options/shell-word.js';
 
 export interface RestoreContext {
@@ -34,13 +34,15 @@ export function reportRestore(restored: RestoredNode, context: RestoreContext): 
           `The revision was raised to ${bumpedRevision}, so that fencing tokens do not go back.`,
           `Once this cluster has run, restoring the same file again needs a larger bump, such as --bump-revision ${bump + NEXT_BUMP_MORE}.`,
         ]),
+    ...rightsLine(restored),
     '',
     ...nextSteps(nodeId, context),
     ...keyspaceSteps(restored, context),
   ];
 }
 
-function keyspaceSteps({ keyspace, keyspaces, missing }: RestoredNode, context: RestoreContext): readonly string[] {
+function keyspaceSteps(restored: RestoredNode, context: RestoreContext): readonly string[] {
+  const { keyspace, keyspaces, missing, rights } = restored;
   const { file, flags, settings, commandName } = context;
   const names = keyspaces.flatMap(({ name }) => (name === keyspace ? [] : name));
   const bump = typeof flags['bumpRevision'] === 'number' ? flags['bumpRevision'] : undefined;
@@ -48,7 +50,7 @@ function keyspaceSteps({ keyspace, keyspaces, missing }: RestoredNode, context: 
   const address = advertiseClientAddress && formatAddress(advertiseClientAddress);
   const load = [
     '',
-    `When all nodes run, load the other keyspaces (${names.join(', ')}). Until then they refuse requests:`,
+    `When all nodes run, load the other keyspaces (${names.join(', ')})${rights?.isEnabled === true ? ' as root (add --user root)' : ''}. Until then they refuse requests:`,
     ...keyspaceRestoreLines({ commandName, file, bump, address, isSecure: tlsCert !== undefined }),
   ];
   const lacking = [

@@ -3,6 +3,7 @@
  * answer what the writer answered, and programs must be able to continue with their sessions, leases, locks and jobs.
  */
 import assert from 'node:assert/strict';
+import { createHash } from 'node:crypto';
 import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, test, type TestContext } from 'node:test';
@@ -17,6 +18,8 @@ import { MemoryNetwork } from '../env/testing/memory-network.js';
 import { executeOf, type KvorumNode } from '../node/kvorum-node.js';
 import { type StartOptions, startNode } from '../node/start.js';
 import { restoreBackup } from '../offline/restore.js';
+import type { User } from '../rights/rights.js';
+import type { RightsStore } from '../rights/rights-store.js';
 import { defaultShardOf, waitFor } from '../testing/cluster.js';
 import { fixturesUrl, readFixture, unpackFiles } from '../testing/fixtures.js';
 import { temporaryDirectory } from '../testing/temporary-directory.js';
@@ -47,6 +50,8 @@ interface Part {
   readonly part: string;
   readonly session: { readonly id: number; readonly key: string; readonly revision: number };
   readonly recipes?: { readonly lease: string; readonly token: number };
+  /** Has a role, a password and a token, all named after the part. */
+  readonly user?: User;
   readonly events: readonly Change[];
 }
 
@@ -59,6 +64,7 @@ interface Change {
   readonly version: number;
 }
 
+const rightsOf = new WeakMap<KvorumNode, RightsStore>();
 const HOUR_MS = 3_600_000;
 const WAIT_MS = 30_000;
 const text = (value: Uint8Array): string => new TextDecoder().decode(value);
@@ -110,7 +116,7 @@ for (const file of await readdir(new URL('versions/', fixturesUrl))) {
       await restoreBackup(async function* () {
         yield Buffer.from(fixture.backup, 'base64');
       }, options);
-      const node = await startNode(options, { env: envAfter(fixture) });
+      const node = await start(options, envAfter(fixture));
       t.after(() => node.close());
       await requireData(node, fixture);
       await requireWork(t, node, fixture);
@@ -140,17 +146,24 @@ function envAfter({ writtenAtMs }: Fixture): Env {
   return env;
 }
 
+async function start(options: StartOptions, env: Env): Promise<KvorumNode> {
+  const stores: RightsStore[] = [];
+  const node = await startNode(options, { env, inspect: (_, store) => void stores.push(store) });
+  for (const store of stores) rightsOf.set(node, store);
+  return node;
+}
+
 async function startCluster(t: TestContext, root: string, fixture: Fixture): Promise<KvorumNode[]> {
   const network = new MemoryNetwork(createRealEnv({ log: silentLog }).clock);
-  const start = async (id: number): Promise<KvorumNode> => {
+  const startOne = async (id: number): Promise<KvorumNode> => {
     const host = `10.0.0.${id}`;
     const own = { dataDir: join(root, `${id}`), peerAddress: `${host}:2380`, gossipAddress: `${host}:7946` };
     const env = { ...envAfter(fixture), network: network.host(host) };
-    const node = await startNode({ ...common, ...own, gossipPreset: 'local' }, { env });
+    const node = await start({ ...common, ...own, gossipPreset: 'local' }, env);
     t.after(() => node.close());
     return node;
   };
-  return Promise.all([1, 2, 3].map(start));
+  return Promise.all([1, 2, 3].map(startOne));
 }
 
 /** Every version of every key, and the results that sessions remember. Changes nothing. */
@@ -164,6 +177,7 @@ async function requireData(node: KvorumNode, fixture: Fixture): Promise<void> {
     const inGap = node.get('any', { revision: flushedUpTo + 1 });
     await assert.rejects(inGap, (error: KvorumError) => error.details.compactRevision === loggedFrom - 1);
   }
+  for (const one of parts) await requireRights(node, one);
   for (const { session, events } of parts) {
     await requireEvents(node, events);
     const again = { session: { id: session.id, sequence: 1, firstUnacknowledged: 1 } };
@@ -171,10 +185,26 @@ async function requireData(node: KvorumNode, fixture: Fixture): Promise<void> {
   }
 }
 
+async function requireRights(node: KvorumNode, { part, user }: Part): Promise<void> {
+  const store = rightsOf.get(node);
+  assert.ok(store !== undefined);
+  await store.whenFresh(WAIT_MS);
+  const { isEnabled, users, roles, tokens } = store.local();
+  assert.deepEqual([isEnabled, users.get(part)], [user !== undefined, user]);
+  if (user === undefined) return;
+  const [start, end] = [`${part}/`, `${part}0`].map((key) => new TextEncoder().encode(key));
+  const grants = [{ keyspace: 'default', keyspaceId: 0, start, end, permission: 'readwrite' }];
+  assert.deepEqual(roles.get(part), { name: part, abilities: ['observe'], grants });
+  assert.equal(tokens.get(createHash('sha256').update(part).digest('hex'))?.userId, user.id);
+}
+
 async function requireEvents(node: KvorumNode, events: readonly Change[]): Promise<void> {
   const found: Change[] = [];
   for await (const batch of (await node.kv.watch({ fromRevision: events[0]?.modRevision })).batches) {
-    for (const { type, kv } of batch.events) found.push({ type, ...kv, key: text(kv.key), value: text(kv.value) });
+    for (const { type, kv } of batch.events) {
+      const { createRevision, modRevision, version } = kv;
+      found.push({ type, key: text(kv.key), value: text(kv.value), createRevision, modRevision, version });
+    }
     if (found.length >= events.length) break;
   }
   assert.deepEqual(found.slice(0, events.length), events);

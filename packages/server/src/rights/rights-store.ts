@@ -26,7 +26,7 @@ const FIRST_PAUSE_MS = 50;
 
 export interface RightsStoreDeps extends LocalRightsDeps, RightsWriterDeps, ConfirmationDeps, PasswordDeps {
   readonly first: FirstRights;
-  readonly registry: Pick<RegistryStore, 'local'>;
+  readonly registry: Pick<RegistryStore, 'local' | 'onChange'>;
   /** Whether the shards have the feature level that keeps out nodes which would not check rights. */
   readonly hasLevel: () => boolean;
   /** Rejects, with advice, unless they have it, and the cluster has a registry. */
@@ -49,6 +49,8 @@ export class RightsStore {
   /** Changes in the present minute. */
   #changes = 0;
   #logTimer: Timer | undefined;
+  /** How many nodes were removed from the cluster, and since when this node knows that. */
+  #removed = { count: 0, sinceMs: Number.NEGATIVE_INFINITY };
 
   constructor(deps: RightsStoreDeps) {
     this.#deps = deps;
@@ -60,6 +62,8 @@ export class RightsStore {
   /** Call it when the system shard is open. */
   start(): void {
     this.#local.start();
+    this.#lastRemovalMs();
+    this.#deps.registry.onChange(() => this.#lastRemovalMs());
     let wasEnabled = this.#local.applied.isEnabled;
     this.#local.onChange(() => {
       const { isEnabled } = this.#local.applied;
@@ -131,11 +135,14 @@ export class RightsStore {
       by,
     );
     const rights = this.#local.applied;
-    const untilMs = this.#deps.clock.nowMs() + ACKNOWLEDGE_MS;
+    const { clock } = this.#deps;
+    const [committedMs, removalMs] = [clock.nowMs(), this.#lastRemovalMs()];
     // Also if nothing was written: the change that made it needless may not be acknowledged yet.
     const { missing } = await this.#askAll(rights.revision, false);
-    if (missing.length > 0) await this.#local.until(() => false, untilMs - this.#deps.clock.nowMs());
-    if (missing.length === 0 || !this.#local.isClosed) return rights;
+    // A node that was just removed is not asked, but may still trust its copy.
+    const leftMs = (missing.length > 0 ? committedMs : removalMs) + ACKNOWLEDGE_MS - clock.nowMs();
+    if (leftMs > 0) await this.#local.until(() => false, leftMs);
+    if (leftMs <= 0 || !this.#local.isClosed) return rights;
     const message = 'the change was made, but this node stopped before all others had it';
     throw new KvorumError('STOPPED', message, { mayHaveHappened: true });
   }
@@ -196,6 +203,12 @@ export class RightsStore {
     };
     while (!this.#local.isClosed && !(hasLevel() && (await writeFirstRights(deps, first))))
       await this.#local.until(() => false, FIRST_PAUSE_MS);
+  }
+
+  #lastRemovalMs(): number {
+    const count = this.#deps.registry.local().removed.size;
+    if (count !== this.#removed.count) this.#removed = { count, sinceMs: this.#deps.clock.nowMs() };
+    return this.#removed.sinceMs;
   }
 
   #context() {

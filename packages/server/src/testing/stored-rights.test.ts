@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { createReadStream } from 'node:fs';
 import { Readable } from 'node:stream';
 import { test } from 'node:test';
+import { RegistryShard } from '../membership/registry/registry-shard.js';
 import type { KvorumNode } from '../node/kvorum-node.js';
 import { type StartOptions, startNode } from '../node/start.js';
 import { applyRecovery } from '../offline/recover.js';
@@ -150,6 +151,25 @@ test('rights are turned on only with all nodes, which then stay closed after a p
       assert.deepEqual([store.local().isEnabled, store.local().isKnown, store.isFresh()], [true, true, false]);
       assert.match(store.warning() ?? '', /^rights are on, but whoever reaches a peer port/);
     }
+  }));
+
+test('a change leaves the registry as it is, and outlasts the copy of a node that was just removed', () =>
+  inWorld(async (world) => {
+    const [node] = await world.cluster(4);
+    const shards = world.machine(1).life?.shards;
+    assert.ok(node !== undefined && shards !== undefined);
+    const [one, four] = [storeOf(world, 1), storeOf(world, 4)];
+    await world.pass(500);
+    const rows = new RegistryShard(shards.requests(0));
+    const before = rows.look();
+    await world.drive(one.enable(TRUSTED));
+    assert.equal(rows.look(), before);
+    await world.drive(four.whenFresh(1_000));
+    isolate(world, 4);
+    await world.drive(node.cluster.remove(4));
+    await world.until(() => node.status().members.length === 3, 'the removal');
+    assert.ok(four.isFresh());
+    assert.equal(await world.drive(one.change({ kind: 'addUser', user: 'ann' }).then(() => four.isFresh())), false);
   }));
 
 test('rights need this version on all nodes, and rootPasswordFile waits for it', () =>
