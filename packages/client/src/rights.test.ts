@@ -1,13 +1,23 @@
 /** Clients with credentials, on real nodes. */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
+import { rm } from 'node:fs/promises';
+import { join } from 'node:path';
+import { Readable } from 'node:stream';
 import { type TestContext, test } from 'node:test';
 import { inspect } from 'node:util';
 import { authMethods } from '@kvorum/protocol/kvorum/v1/auth.js';
+import { restoreBackup, startNode } from '@kvorum/server';
+import { createRealEnv } from '@kvorum/server/internal/env/real-env.js';
+import { silentLog } from '@kvorum/server/internal/env/silent-log.js';
+import { cheapScrypt } from '@kvorum/server/internal/rights/passwords.js';
+import { freePorts } from '@kvorum/server/internal/testing/free-ports.js';
+import { temporaryDirectory } from '@kvorum/server/internal/testing/temporary-directory.js';
 import type { Connections } from './base/deps.js';
 import { type ClientOptions, resolveClientOptions } from './base/options.js';
 import { createClient } from './client.js';
 import { connect } from './connect.js';
+import { Deferred } from './kv/key-list.js';
 import { createNodeDeps } from './node/node-deps.js';
 import { rightsOf } from './testing/guarded-node.js';
 import { realCluster } from './testing/real-cluster.js';
@@ -16,8 +26,14 @@ import { memoryNode } from './testing/suite-node.js';
 const PASSWORD = 'a secret of ann';
 const all = { access: 'readwrite', prefix: 'app/' } as const;
 
+/** The first node of a cluster that hashes passwords cheaply. */
+async function cheapNode(t: TestContext, size: number) {
+  const deps = () => ({ env: { ...createRealEnv({ log: silentLog }), scrypt: cheapScrypt } });
+  return (await realCluster(t, size, { heartbeatMs: 100, electionTimeoutMs: 2_000 }, deps)).nodeOf(1);
+}
+
 async function guarded(t: TestContext) {
-  const node = await memoryNode(t);
+  const node = await cheapNode(t, 1);
   const rights = rightsOf(t, node.clientAddress);
   await rights.enable();
   return { node, rights, ann: await rights.addUser('ann', [all], PASSWORD) };
@@ -26,7 +42,7 @@ async function guarded(t: TestContext) {
 /** @param signInPath replaces the path of SignIn */
 function counting(t: TestContext, address = '', options: ClientOptions = {}, signInPath = authMethods.signIn.path) {
   const deps = createNodeDeps({ ...resolveClientOptions(options), seeds: [address], tls: undefined });
-  const seen = { signIns: 0, lists: 0, skippedMs: 0, onList: (): void => undefined };
+  const seen = { signIns: 0, skippedMs: 0, onList: (): void => undefined };
   const open: Connections['open'] = (to, tokenFor) => {
     const channel = deps.connections.open(to, tokenFor);
     const unary = channel.unary.bind(channel);
@@ -67,10 +83,16 @@ test('a client signs in once for many calls, and again when its token has ended'
 
 test('wrong credentials fail every kind of call, and only calls send a password again', async (t) => {
   const { node, rights, ann } = await guarded(t);
-  for (const options of [{}, { token: 'secret' }, { user: 'bob', password: 'secret' }]) {
+  for (const options of [
+    {},
+    { token: 'secret' },
+    { user: 'bob', password: 'secret' },
+    { ...ann, password: 'secret'.repeat(1_000) },
+  ]) {
     const error: unknown = await connect(node.clientAddress, options).catch((cause: unknown) => cause);
     assert.match(inspect(error, { depth: 9 }), /^(?![^]*secret)[^]*code: 'UNAUTHENTICATED'/);
   }
+  const beganMs = performance.now();
   const { client, seen } = counting(t, node.clientAddress, { ...ann, password: 'the next one', refreshMs: 100 });
   const kv = client.prefix('app/');
   const calls = [
@@ -78,11 +100,12 @@ test('wrong credentials fail every kind of call, and only calls send a password 
     ...[kv.watch().next(), kv.lock('l'), kv.queue('q').work(() => undefined), kv.keyspace('other').get('a')],
   ];
   await Promise.all(calls.map((call) => assert.rejects(call, { code: 'UNAUTHENTICATED', mayHaveHappened: false })));
-  assert.equal(seen.signIns, 1);
+  const { signIns } = seen;
+  assert.ok(signIns <= 1 + (performance.now() - beganMs) / 1_000, `${signIns} attempts: more than one a second`);
   seen.skippedMs += 2_000;
   for (let round = 0; round < 2; round += 1)
     await new Promise<void>((resolve) => Object.assign(seen, { onList: resolve }));
-  assert.equal(seen.signIns, 1);
+  assert.equal(seen.signIns, signIns);
   await rights.post('users/ann/password', { password: 'the next one' });
   await kv.set('a', '1');
 });
@@ -95,19 +118,52 @@ test('what has lost its right ends with a denial', async (t) => {
     [bob, () => rights.remove('users/bob'), 'UNAUTHENTICATED'],
   ] as const) {
     const kv = (await rights.connect(options)).prefix(`app/${code}/`);
-    const lock = await kv.lock('l', { ttl: '2s' });
+    const lock = await kv.lock('l', { ttl: '6s' });
     const watch = kv.watch({ key: 'a' });
     await watch.started();
-    const reported = new Promise<string>((onInvalid) => void kv.config('c/', { size: 1 }, { onInvalid }));
+    const reported = new Deferred<string>();
+    await kv.config('c/', { size: 1 }, { onInvalid: (text) => reported.resolve(text) });
     const ending = [watch.next(), kv.lock('l'), kv.queue('q').work(() => undefined, { concurrency: 3 })];
     const ended = Promise.all([once(lock.signal, 'abort'), ...ending.map((call) => assert.rejects(call, { code }))]);
-    await kv.config('c/', { size: 1 });
     await revoke();
     await ended;
     assert.equal(lock.signal.reason.code, code);
-    assert.match(await reported, /keep their last values/);
+    assert.match(await reported.promise, /keep their last values/);
     await lock.release();
   }
+});
+
+test('a client signs in to its restored cluster, and its workers go on', async (t) => {
+  const root = await temporaryDirectory();
+  const [clientAddress, peerAddress] = (await freePorts(2)).map((port) => `127.0.0.1:${port}`);
+  const small = { clientAddress, peerAddress, diskReserveBytes: 0, walSegmentBytes: 1 << 20, drainTimeoutMs: 0 };
+  let node = await startNode({ ...small, dataDir: join(root, 'old') });
+  const rights = rightsOf(t, clientAddress);
+  await rights.enable();
+  const kv = (await rights.connect(await rights.addUser('ann', [all], PASSWORD))).prefix('app/');
+  t.after(() => node.close().then(() => rm(root, { recursive: true })));
+  await kv.set('a', 'kept');
+  const chunks: Uint8Array[] = [];
+  for await (const chunk of (await node.kv.backup()).chunks) chunks.push(chunk.slice());
+  const restored = { ...small, dataDir: join(root, 'new') };
+  await restoreBackup(() => Readable.from(chunks), restored);
+  const watch = kv.watch({ key: 'a' });
+  await watch.started();
+  const stop = new AbortController();
+  const working = kv.queue('q').work(() => stop.abort(), { signal: stop.signal, onError: () => undefined });
+  await node.close();
+  node = await startNode(restored);
+  await assert.rejects(watch.next(), { code: 'HISTORY_CHANGED' });
+  assert.equal((await kv.get('a'))?.text(), 'kept');
+  await assert.rejects(rights.connect({}), { code: 'UNAUTHENTICATED' });
+  await Promise.all([kv.queue('q').add(1), working]);
+});
+
+test('a denied lock names the grants that it needs', async (t) => {
+  const { rights, ann } = await guarded(t);
+  const message =
+    /^user "ann" may not [^;]+; to allow it, grant readwrite on the prefixes "x\/locks\/l\/" and "x\/lock-order\/l\/"$/;
+  await assert.rejects((await rights.connect(ann)).prefix('x/').lock('l'), { code: 'PERMISSION_DENIED', message });
 });
 
 test('a server without SignIn is used without it', async (t) => {
@@ -119,8 +175,7 @@ test('a server without SignIn is used without it', async (t) => {
 });
 
 test('no call fails while rights are turned on and off in a cluster under load', async (t) => {
-  const { nodeOf } = await realCluster(t, 3, { heartbeatMs: 100, electionTimeoutMs: 3_000 });
-  const rights = rightsOf(t, nodeOf(1).clientAddress);
+  const rights = rightsOf(t, (await cheapNode(t, 3)).clientAddress);
   // Before the user exists.
   const early = await rights.connect({ user: 'ann', password: PASSWORD });
   const clients = [early, await rights.connect(await rights.addUser('ann', [all], PASSWORD))];

@@ -78,7 +78,9 @@ export function invalidArgument(field: string, message: string, cause?: unknown)
 }
 
 /** Whether the caller's credentials or rights are the reason, so that repeating the call does not help. */
-export function isDenial(error: unknown): boolean {
+export function isDenial(
+  error: unknown,
+): error is ClientError & { readonly code: 'UNAUTHENTICATED' | 'PERMISSION_DENIED' } {
   return error instanceof ClientError && (error.code === 'UNAUTHENTICATED' || error.code === 'PERMISSION_DENIED');
 }
 

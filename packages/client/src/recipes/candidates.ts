@@ -9,7 +9,7 @@ import { ClientError, isDenial } from '../base/errors.js';
 import { LinkedSet } from '../base/linked-set.js';
 import type { CallOptions } from '../kv/call-options.js';
 import { Deferred } from '../kv/key-list.js';
-import { type Claimed, ClaimKeys, claimsPrefix, type Entry, type Look, type Place } from './claim-keys.js';
+import { type Claimed, ClaimKeys, claimsPrefix, type Entry, type Look, type Place, withGrants } from './claim-keys.js';
 import type { RecipeDeps } from './recipe.js';
 import { storedName } from './stored-name.js';
 import { watchUntil } from './watch-until.js';
@@ -145,7 +145,10 @@ export class Candidates {
         await this.#advance(keys);
       }
     } catch (error) {
-      this.#fail(error, waiting.length === STEP_KEYS_MAX ? undefined : new Set(waiting));
+      this.#fail(
+        withGrants(error, this.#keys, this.#deps),
+        waiting.length === STEP_KEYS_MAX ? undefined : new Set(waiting),
+      );
     }
     this.#isRunning = false;
   }

@@ -14,12 +14,14 @@
  *
  * In a sharded keyspace NAME has a tag, so all these keys have one slot, and their revisions one order.
  */
+import { ClientError } from '../base/errors.js';
 import type { KeyValue } from '../base/key-value.js';
+import { printed } from '../base/printing.js';
 import type { CallOptions } from '../kv/call-options.js';
 import type { Lease } from '../kv/leases.js';
 import type { TxnListOptions, TxnRows } from '../kv/txn.js';
 import type { Keys } from './keys.js';
-import { checkName } from './recipe.js';
+import { checkName, type RecipeDeps } from './recipe.js';
 import type { StoredName } from './stored-name.js';
 
 /** A lock or an election. */
@@ -99,6 +101,11 @@ export class ClaimKeys {
     this.#index = `${kind}-order/${name.slice(0, tagEnd)}${rest}/`;
   }
 
+  /** All its keys begin with one of them. */
+  get prefixes(): readonly string[] {
+    return [this.#prefix, this.#index];
+  }
+
   nextId(): string {
     this.#ids += 1;
     return this.#idPrefix + this.#ids;
@@ -162,6 +169,14 @@ export class ClaimKeys {
     }
     return { revision, own, before: before === undefined ? undefined : this.keyOf(before) };
   }
+}
+
+/** A server advises a grant on the key that it refused, which is never used again. This names the prefixes instead. */
+export function withGrants(error: unknown, keys: ClaimKeys | undefined, { prefix }: RecipeDeps): unknown {
+  if (keys === undefined || !(error instanceof ClientError) || error.code !== 'PERMISSION_DENIED') return error;
+  const needed = keys.prefixes.map((own) => JSON.stringify(printed(prefix.prefix(own)))).join(' and ');
+  const message = `${error.message.replace(/; to allow it: .*$/s, '')}; to allow it, grant readwrite on the prefixes ${needed}`;
+  return new ClientError(error.code, message, error);
 }
 
 /** The ID of the last row that was created before `token`. */

@@ -2,7 +2,6 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
-import { promisify } from 'node:util';
 import { KvorumRateLimitStore } from '../adapters/express-rate-limit.js';
 import { kvorumStore } from '../adapters/express-session.js';
 import { KeyvKvorum } from '../adapters/keyv.js';
@@ -98,11 +97,11 @@ const uses: Readonly<Record<string, Use>> = {
   async 'express-session'(kv) {
     const store = kvorumStore({ Store: Object }, kv);
     const data = { cookie: { expires: new Date(Date.now() + 60_000) } };
-    await promisify(store.set.bind(store))('a', data);
-    await promisify(store.touch.bind(store))('a', data);
-    assert.equal(await promisify(store.length.bind(store))(), 1);
-    assert.ok(await promisify(store.all.bind(store))());
-    await promisify(store.clear.bind(store))();
+    await store.set('a', data);
+    await store.touch('a', data);
+    assert.equal(await store.length(), 1);
+    assert.ok(await store.all());
+    await store.clear();
   },
   async 'express-rate-limit'(kv) {
     const store = new KvorumRateLimitStore(kv);

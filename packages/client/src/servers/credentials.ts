@@ -170,6 +170,6 @@ class SignedInChannel implements Channel {
   }
 }
 
-function failed(code: 'TIMEOUT' | 'UNAVAILABLE', delivery: ChannelError['delivery'], cause: unknown): ChannelError {
+function failed(code: 'TIMEOUT' | 'UNAVAILABLE', delivery: ChannelError['delivery'], cause: unknown): Error {
   return Object.assign(new GrpcError(errorTable[code].grpc, failureOf(cause).error.message, { cause }), { delivery });
 }

@@ -12,13 +12,18 @@ export async function realCluster(
   t: TestContext,
   size: number,
   timings: { readonly heartbeatMs: number; readonly electionTimeoutMs: number },
+  deps?: Parameters<typeof startCluster>[2],
 ) {
-  const cluster = await startCluster(size, {
-    storage: 'memory',
-    clientAddress: '127.0.0.1:0',
-    drainTimeoutMs: 0,
-    ...timings,
-  });
+  const cluster = await startCluster(
+    size,
+    {
+      storage: 'memory',
+      clientAddress: '127.0.0.1:0',
+      drainTimeoutMs: 0,
+      ...timings,
+    },
+    deps,
+  );
   const clients: Client[] = [];
   t.after(async () => {
     await Promise.all(clients.map((client) => client.close()));

@@ -64,7 +64,7 @@ interface Worker<T> {
   readonly starts: Line;
   readonly report: NonNullable<WorkOptions['onError']>;
   /** Ends all its loops. */
-  denial?: unknown;
+  denial?: ClientError;
 }
 
 interface Taken<T> {
