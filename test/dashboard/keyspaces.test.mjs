@@ -8,7 +8,7 @@ useDemo();
 test('a key is located, edited and watched, and a new node gets its share', { skip }, async (t) => {
   const url = (path) => `http://127.0.0.1:${port}${path}`;
   const overview = await open(t);
-  await overview.getByRole('link', { name: 'users' }).click();
+  await overview.getByRole('link', { name: 'users', exact: true }).click();
   await overview.getByText('8 shards with 3 replicas each. 1 node may still fail.').waitFor();
   assert.equal(await overview.locator('.ring .shard').count(), 8);
   await fetch(url('/cluster/rebalance/pause'), { method: 'POST' });

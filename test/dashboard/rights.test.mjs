@@ -106,6 +106,8 @@ test('a user sees only their keys and actions, and signs in again when the token
   await listed(page).getByText('m/2').click();
   await page.getByText(/expires with lease \d+$/).waitFor();
   assert.deepEqual(await listed(page).allTextContents(), ['m/1', 'm/2']);
+  await node.set('m/21', '');
+  await page.getByText('3 keys', { exact: true }).waitFor();
   assert.equal(await page.getByRole('button', { name: /^(Save|Delete)$/ }).count(), 0);
   await checkLooks(page, 'keys');
   await page.getByLabel('Grant').selectOption('prefix app/');
@@ -125,4 +127,24 @@ test('a user sees only their keys and actions, and signs in again when the token
   await checkLooks(page, 'overview');
   assert.deepEqual(await linksOf(page), ['Overview', 'Keys', 'Keyspaces', 'Timeline', 'Charts']);
   assert.equal(await page.locator('article button').count(), 0);
+});
+
+test('anonymous starts at its keyspace, and can sign in with a token', { skip }, async (t) => {
+  const rights = rightsOf(t, node.clientAddress);
+  await rights.enable();
+  await node.cluster.keyspaces.create('shop', { shards: 2 });
+  await node.keyspace('shop').setMany({ open: '1', closed: '2' });
+  await rights.post('roles/anonymous/grant', { access: 'read', keyspace: 'shop', key: 'open' });
+  const { token } = await rights.addUser('bob', [{ access: 'read', keyspace: 'shop', prefix: '' }]);
+  const page = await open(t);
+  await page.getByText('1 key', { exact: true }).waitFor();
+  assert.equal(await page.getByRole('button', { name: 'New key' }).count(), 0);
+  await page.getByRole('link', { name: 'Sign in' }).click();
+  await press(page, 'Use a token');
+  await page.getByLabel('Token').fill(token);
+  await press(page, 'Sign in');
+  await page.getByText('2 keys', { exact: true }).waitFor();
+  await press(page, 'Sign out');
+  await listed(page).getByText('closed').waitFor({ state: 'detached' });
+  await listed(page).getByText('open').waitFor();
 });

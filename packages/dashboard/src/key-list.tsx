@@ -117,10 +117,11 @@ export function KeyList({ place, status, go, shouldFocus }: KeyListProps): JSX.E
     shouldFocus.current = folder !== undefined;
     go(folder === undefined ? { selected: keyPath(row) } : { prefix: folder });
   };
-  const { count: total = 0 } = status;
+  const total = status.count ?? entries.length;
+  const more = status.count === undefined && entries.next !== undefined ? ' so far' : '';
   return (
     <>
-      <p class="quiet">{problem ?? `${count(total)} ${total === 1 ? 'key' : 'keys'}`}</p>
+      <p class="quiet">{problem ?? `${count(total)} ${total === 1 ? 'key' : 'keys'}${more}`}</p>
       <div
         ref={list}
         class="rows"

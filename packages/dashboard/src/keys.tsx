@@ -22,7 +22,9 @@ interface Props {
 
 export function Keys({ place, keyspaces }: Props): JSX.Element {
   const { keyspace, prefix, isInFolders, selected } = place;
-  const [view, setView] = useState<'keys' | 'changes'>('keys');
+  const [chosen, setView] = useState<'keys' | 'changes'>('keys');
+  // The HTTP API cannot watch a range.
+  const view = place.within === undefined ? chosen : 'keys';
   const me = useMe();
   const bounds = boundsOf(place);
   const mayList = (bounds.end === '' || bounds.start < bounds.end) && may(me, 'read', keyspace, bounds);
@@ -48,6 +50,7 @@ export function Keys({ place, keyspaces }: Props): JSX.Element {
           <button
             type="button"
             aria-pressed={view === 'changes'}
+            disabled={place.within !== undefined}
             onClick={() => setView(view === 'keys' ? 'changes' : 'keys')}
           >
             Live changes

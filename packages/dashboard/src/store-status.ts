@@ -11,7 +11,7 @@ export interface StoreStatus {
   readonly revision: number | undefined;
   /** Takes the place of the revision 0: it changes with every write. */
   readonly cursor: string | undefined;
-  /** How many keys begin with the prefix. */
+  /** How many keys begin with the prefix. The HTTP API cannot count a range. */
   readonly count: number | undefined;
   readonly problem: string | undefined;
   /** How often the page has asked. */
@@ -22,10 +22,16 @@ const none: StoreStatus = { revision: undefined, cursor: undefined, count: undef
 
 async function fetchStatus(keyspace: string, range: string): Promise<Partial<StoreStatus>> {
   const keys = `${baseOf(keyspace)}/kv/?${range}`;
+  const head = async (): Promise<Headers> => (await request(`${keys}&keys&limit=1`, { method: 'HEAD' })).headers;
+  const cursorIn = (headers: Headers): string | undefined => headers.get('X-Kvorum-Cursor') ?? undefined;
   try {
+    if (!range.startsWith('prefix=')) {
+      const headers = await head();
+      const revision = Number(headers.get('X-Kvorum-Revision'));
+      return { count: undefined, revision, cursor: cursorIn(headers), problem: undefined };
+    }
     const { count, revision } = await requestJson<StoreStatus>(`${keys}&count`);
-    const list = revision === 0 ? await request(`${keys}&keys&limit=1`, { method: 'HEAD' }) : undefined;
-    return { count, revision, cursor: list?.headers.get('X-Kvorum-Cursor') ?? undefined, problem: undefined };
+    return { count, revision, cursor: revision === 0 ? cursorIn(await head()) : undefined, problem: undefined };
   } catch (error) {
     return { problem: messageOf(error) };
   }
