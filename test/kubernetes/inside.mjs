@@ -9,9 +9,11 @@ import { seconds } from '../cluster/lib/words.mjs';
 import { writeImages } from './lib/image.mjs';
 import { OneNode } from './lib/one-node.mjs';
 import { Story } from './lib/story.mjs';
-import { scenes } from './scenes.mjs';
+import { scenes as podScenes } from './scenes.mjs';
+import { storeScenes } from './store-scenes.mjs';
 
-const { scratch, cgroup, old } = JSON.parse(process.argv[2]);
+const { scratch, cgroup, old, isStoreOnly } = JSON.parse(process.argv[2]);
+const scenes = isStoreOnly ? storeScenes : [...podScenes, ...storeScenes];
 process.once('disconnect', () => process.exit(1));
 
 async function timed(name, run) {

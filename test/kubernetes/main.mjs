@@ -27,7 +27,7 @@ const scratch = makeScratch();
 const cgroup = `kvorum-test-${process.pid}`;
 const machine = fileURLToPath(new URL('own-machine.sh', import.meta.url));
 const inside = fileURLToPath(new URL('inside.mjs', import.meta.url));
-const order = JSON.stringify({ scratch, cgroup, old: old.folder });
+const order = JSON.stringify({ scratch, cgroup, old: old.folder, isStoreOnly: process.argv.includes('--store') });
 const flags = ['--net', '--mount', '--pid', '--fork', '--kill-child', '--mount-proc'];
 const child = spawn('unshare', [...flags, 'sh', machine, process.execPath, inside, order], {
   env: { ...process.env, PATH },

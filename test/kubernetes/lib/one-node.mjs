@@ -1,5 +1,5 @@
 /**
- * A whole Kubernetes cluster on one machine, without Docker: etcd, the API server, controllers, the scheduler,
+ * A whole Kubernetes cluster on one machine, without Docker: kvorum in place of etcd, the API server, controllers, the scheduler,
  * containerd, the kubelet, the proxy for Services and CoreDNS. Only for a process with its own network, mounts and
  * process ids (see own-machine.sh): everything ends with it.
  */
@@ -10,11 +10,11 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { run } from '../../../scripts/lib/run.mjs';
 import { must } from './must.mjs';
+import { Store } from './store.mjs';
 
 export const NODE_ADDRESS = '10.77.0.1';
 const PODS = '10.244.0.0/16';
 const SERVICES = '10.96.0.0/16';
-const LOCAL_ETCD = 'http://127.0.0.1:2379';
 const API = 'https://127.0.0.1:6443';
 const STARTED_MS = 120_000;
 const POLL_MS = 200;
@@ -35,16 +35,16 @@ export class OneNode {
     this.cgroup = cgroup;
     this.kubeconfig = join(home, 'admin.json');
     this.socket = join(home, 'containerd.sock');
+    this.store = new Store({ home: this.#folder('store'), logs });
+    this.api = { url: API, token: randomBytes(16).toString('hex') };
   }
 
   /** Resolves when pods can be scheduled. `images`: archives to load first. */
   async start(images) {
     await this.#network();
-    this.#start('etcd', [
-      ...['--data-dir', this.#folder('etcd'), '--unsafe-no-fsync', '--log-level', 'error'],
-      ...['--listen-client-urls', LOCAL_ETCD, '--advertise-client-urls', LOCAL_ETCD],
-    ]);
     this.#startContainers();
+    await this.store.create();
+    await this.#until('the store', () => this.store.etcdctl(['get', 'any']));
     await this.#startControl();
     await this.#until('containerd', () => run('ctr', this.containerd('version')));
     for (const image of images) await must('ctr', this.containerd('images', 'import', image));
@@ -68,9 +68,9 @@ export class OneNode {
   }
 
   async #network() {
-    // A bridge without ports is an interface that always exists.
+    // With an address of its own, a bridge does not take that of a port.
     await must('ip', ['link', 'set', 'lo', 'up']);
-    await must('ip', ['link', 'add', 'eth0', 'type', 'bridge']);
+    await must('ip', ['link', 'add', 'eth0', 'address', '02:00:00:00:00:01', 'type', 'bridge']);
     await must('ip', ['address', 'add', `${NODE_ADDRESS}/24`, 'dev', 'eth0']);
     await must('ip', ['link', 'set', 'eth0', 'up']);
     await must('ip', ['route', 'add', 'default', 'dev', 'eth0']);
@@ -78,12 +78,13 @@ export class OneNode {
   }
 
   async #startControl() {
-    const token = randomBytes(16).toString('hex');
+    const { token } = this.api;
     const { privateKey } = generateKeyPairSync('rsa', { modulusLength: 2048 });
     const key = this.#file('accounts.key', privateKey.export({ type: 'pkcs8', format: 'pem' }));
     this.#file('admin.json', JSON.stringify(adminConfig(token)));
     this.#start('kube-apiserver', [
-      ...['--etcd-servers', LOCAL_ETCD, '--cert-dir', this.#folder('api'), '--advertise-address', NODE_ADDRESS],
+      ...[...this.store.apiServerFlags, '--watch-cache-sizes', 'podtemplates#0'],
+      ...['--cert-dir', this.#folder('api'), '--advertise-address', NODE_ADDRESS],
       ...['--service-cluster-ip-range', SERVICES, '--service-account-issuer', 'https://kubernetes.default.svc'],
       ...['--service-account-key-file', key, '--service-account-signing-key-file', key],
       ...['--token-auth-file', this.#file('tokens', `${token},admin,admin,system:masters\n`)],

@@ -31,6 +31,7 @@ export class Story {
   #logs;
 
   constructor({ node, old, folder, logs }) {
+    this.node = node;
     this.#env = node.env;
     this.#logs = logs;
     this.#clone = makeClone(join(folder, 'new'), root);
