@@ -4,6 +4,12 @@ import type { ResponseHeader } from '@kvorum/protocol/etcd/header.js';
 import { type MethodCall, type MethodRow, type ServiceRows, serviceRows } from '../grpc/method-row.js';
 import { etcdError, etcdStatus } from './etcd-errors.js';
 
+/**
+ * etcd's clients set long deadlines, Kubernetes 34 s, and rely on the server to give up sooner: only then do they leave
+ * a node that is cut off.
+ */
+const DEADLINE_MS_MAX = 5_000;
+
 /** The rows of one of etcd's services. A call that {@link wantsLeader} fails at once without one. */
 export function etcdService<Methods extends Record<keyof Methods, MethodShape<unknown, unknown>>>(
   methods: Methods,
@@ -15,7 +21,7 @@ export function etcdService<Methods extends Record<keyof Methods, MethodShape<un
       return row.answer(input, call);
     };
     // The function takes and returns what that of the row does.
-    return { ...row, answer } as MethodRow;
+    return { ...row, answer, deadlineMsMax: DEADLINE_MS_MAX } as MethodRow;
   });
 }
 

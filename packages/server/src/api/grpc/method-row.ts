@@ -81,6 +81,8 @@ export type MethodRow = {
     readonly access: Access;
     readonly answer: Answers<unknown, unknown>[Own];
     readonly mapError: ErrorMapping;
+    /** With more time than this until its deadline, a call gets the node's request timeout, like one without a deadline. */
+    readonly deadlineMsMax?: number;
   };
 }[Kind];
 

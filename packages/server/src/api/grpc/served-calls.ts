@@ -162,7 +162,7 @@ class ServedCall implements MethodCall {
   execute<Request, Result>(operation: Operation<Request, Result>, keyspace: string, request: Request): Promise<Result> {
     const { deps } = this.#calls;
     this.#checkHistory(keyspace);
-    const timeoutMs = timeLeft(this.server.deadlineMs, this.#startMs);
+    const timeoutMs = timeLeft(this.server.deadlineMs, this.#startMs, this.#row.deadlineMsMax);
     if (!isDefaultKeyspace(keyspace)) this.#order ??= new WriteOrder();
     const call = { keyspace, caller: this.caller, timeoutMs, historyId: this.#historyId, order: this.#order };
     if (this.#span === undefined) return deps.execute(operation, request, call);
@@ -332,7 +332,11 @@ function codecsOf(
 }
 
 /** The time left until a deadline, limited to the maximum of a request. */
-function timeLeft(deadlineMs: number | undefined, nowMs: number): number | undefined {
-  if (deadlineMs === undefined) return undefined;
+function timeLeft(
+  deadlineMs: number | undefined,
+  nowMs: number,
+  leftMsMax = Number.POSITIVE_INFINITY,
+): number | undefined {
+  if (deadlineMs === undefined || deadlineMs - nowMs > leftMsMax) return undefined;
   return Math.min(Math.max(deadlineMs - nowMs, 1), REQUEST_TIMEOUT_MS_MAX);
 }
