@@ -38,7 +38,9 @@ export function reportBackup(start: string, content: BackupContent, fileBytes: n
 export function rightsLine({ rights }: Pick<BackupContent, 'rights'>): readonly string[] {
   if (rights === undefined) return [];
   const state = rights.isEnabled ? 'on' : 'off';
-  return [`The backup has ${counted(rights.users, 'user')}, and their password hashes. Rights are ${state}.`];
+  return [
+    `The backup has ${counted(rights.users, 'user')}, and rights are ${state}. Keep it secret: it includes password hashes.`,
+  ];
 }
 
 /** No line if the backup has all slots of the keyspace. */

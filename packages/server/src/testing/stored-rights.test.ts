@@ -232,6 +232,22 @@ test('with rootPasswordFile a new cluster is never open; only resetRoot changes 
     assert.equal(world.alarms.filter((line) => line.includes('the password of root was reset')).length, 1);
   }));
 
+test('nodes that create a cluster together create root once', async () => {
+  const peers = Object.fromEntries([1, 2, 3].map((id) => [id, `10.0.0.${id}:2380`]));
+  const ways = [(nodeId: number) => ({ nodeId, peers }), () => ({ ...JOIN, bootstrapExpect: 3 })];
+  for (const optionsOf of ways) {
+    await inWorld(async (world) => {
+      for (const at of [1, 2, 3])
+        world.machine(at).start({ ...optionsOf(at), ...(await withPassword(world, at, 'secret')) });
+      await world.until(() => {
+        assert.ok(!world.machines.some(({ life }) => isOpen(life?.rights)));
+        return world.machines.every(({ life }) => life?.node?.status().isReady === true);
+      }, 'all nodes');
+      assert.equal(storeOf(world, 3).local().users.get('root')?.passwordNumber, 1);
+    });
+  }
+});
+
 test('a restored cluster is never open, has a new signing key, and keeps the grants of its keyspaces', () =>
   inWorld(async (world) => {
     const [node] = await world.cluster(1);
