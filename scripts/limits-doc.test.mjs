@@ -28,6 +28,10 @@ const ROWS = {
   'time to live of a key': ['core/src/kv/command.ts', 'TTL_MS_MAX'],
   'time to live of a lease': ['core/src/kv/command.ts', 'LEASE_TTL_MS_MAX'],
   leases: ['core/src/kv/leases.ts', 'LEASES_MAX'],
+  "bounds of the grants that cover a lease's keys, to revoke it": [
+    'server/src/service/lease-rights.ts',
+    'REVOKE_BYTES_MAX',
+  ],
   'open sessions': ['core/src/kv/session-codec.ts', 'SESSIONS_MAX'],
   'idle time of a session': ['core/src/kv/session-codec.ts', 'SESSION_IDLE_MS'],
   'client connections of a node': ['server/src/api/http/options.ts', 'connectionsMax'],
