@@ -1,0 +1,166 @@
+/** Two stores that differ only in keys that the caller may neither read nor write must give them the same answers. */
+import assert from 'node:assert/strict';
+import { test, type TestContext } from 'node:test';
+import { createSeededRandom } from '../env/testing/seeded-random.js';
+import { KvorumError } from '@kvorum/protocol';
+import { actingAs, addUser, bytes, enable, startWithRights } from '../rights/testing/closed-node.js';
+import type { Txn, TxnOperation } from './kv-service.js';
+import { operations } from './operations.js';
+
+const REQUESTS = 2_500;
+/** The caller may use `b/` and `d/`, read `c/`, and write `e/`. The hidden keys lie directly beside those. */
+const hiddenKeys = ['\0', 'a', 'b', 'b.', 'b0', 'c', 'c0', 'd0', 'e', 'e0', 'z'];
+const ownKeys = ['b/', 'b/1', 'b/2', 'b/2/x', 'c/', 'c/1', 'd/', 'd/1', 'e/', 'e/1'];
+/** The first is another user's, the second has no owner. Both have hidden keys. */
+const leases = [1n, 2n, 3n, 4n];
+const HOUR_MS = 3_600_000;
+
+type Run = ReturnType<typeof actingAs>;
+
+class Dice {
+  readonly #random;
+
+  constructor(seed: number) {
+    this.#random = createSeededRandom(seed);
+  }
+
+  pick<Item>(items: readonly Item[]): Item {
+    return items[Math.floor(this.#random.float() * items.length)] as Item;
+  }
+
+  maybe<Item>(item: Item): Item | undefined {
+    return this.pick([item, undefined, undefined]);
+  }
+
+  /** Mostly near the caller's own, or nearly every request would be denied. */
+  key(): Uint8Array {
+    return bytes(this.pick(this.pick([hiddenKeys, ownKeys, ownKeys, ownKeys, ownKeys.slice(0, 4)])));
+  }
+
+  end(): Uint8Array {
+    return this.pick([this.key(), this.key(), bytes(this.pick(['b0', 'b0', 'd0', 'b0\0', '\0', '']))]);
+  }
+
+  value(): Uint8Array {
+    return bytes(this.pick(['1', '7', 'text']));
+  }
+
+  some<Item>(make: () => Item): Item[] {
+    return Array.from({ length: this.pick([0, 0, 1, 1, 2]) }, make);
+  }
+
+  txn(depth: number): Txn {
+    const range = () => ({ key: this.key(), rangeEnd: this.maybe(this.end()) });
+    const operation = (): TxnOperation =>
+      this.pick<() => TxnOperation>([
+        () => ({ kind: 'get', ...range(), limit: this.pick([0, 1]), keysOnly: false }),
+        () => ({ kind: 'delete', ...range() }),
+        () => ({ kind: 'put', key: this.key(), value: this.value(), lease: this.maybe(this.pick(leases)) ?? 0n, ttlMs: undefined }),
+        () => ({ kind: 'increment', key: this.key(), by: 1, min: 0, max: 5, ttlMs: undefined }),
+        () => ({ kind: 'transaction', transaction: depth === 0 ? { compares: [], success: [], failure: [] } : this.txn(depth - 1) }),
+      ])();
+    const compare = () => ({ ...range(), result: 'equal', target: 'version', operand: this.pick([0, 1]) }) as const;
+    return { compares: this.some(compare), success: this.some(operation), failure: this.some(operation) };
+  }
+
+  bounds() {
+    return { prefix: this.pick([this.key(), bytes('b/'), undefined]), from: this.maybe(this.key()), end: this.maybe(this.end()) };
+  }
+}
+
+/** A random request for each operation; undefined if it depends on no keys, or needs an ability. */
+const requests: { readonly [Name in keyof typeof operations]: ((run: Run, dice: Dice) => Promise<unknown>) | undefined } = {
+  get: (run, dice) => run(operations.get, { key: dice.key(), options: {} }),
+  put: (run, dice) => {
+    const options = dice.pick([{}, { ifAbsent: true }, { ttlMs: 'keep' as const }, { lease: dice.pick(leases) }]);
+    return run(operations.put, { key: dice.key(), value: dice.value(), options });
+  },
+  delete: (run, dice) => run(operations.delete, { key: dice.key(), options: { ifAbsent: dice.maybe(true) } }),
+  increment: (run, dice) => run(operations.increment, { key: dice.key(), options: { max: 5 } }),
+  expire: (run, dice) => run(operations.expire, { key: dice.key(), ttlMs: dice.pick([HOUR_MS, 'never'] as const), options: {} }),
+  txn: (run, dice) => run(operations.txn, { txn: dice.txn(2), options: {} }),
+  count: (run, dice) => run(operations.count, { ...dice.bounds(), ...dice.pick([{}, { shallow: true }]) }),
+  list: async (run, dice) => {
+    const listing = await run(operations.list, { ...dice.bounds(), limit: dice.maybe(1), reverse: dice.maybe(true) });
+    return [await all(listing.pages), listing.nextKey()];
+  },
+  // The whole history, with previous values.
+  watch: async (run, dice) => {
+    const keys = dice.pick([{ key: dice.key() }, { prefix: dice.key() }, { range: { start: dice.key(), end: dice.maybe(dice.end()) } }]);
+    const watch = await run(operations.watch, { ...keys, fromRevision: 1, prevKv: true });
+    const { revision } = await run(operations.count, { prefix: bytes('b/') });
+    const events: unknown[] = [];
+    watch.requestProgress();
+    for await (const batch of watch.batches) {
+      events.push(...batch.events);
+      if (batch.revision >= revision) break;
+    }
+    return events;
+  },
+  grantLease: (run, dice) => run(operations.grantLease, { ttlMs: HOUR_MS, id: dice.pick(leases) }),
+  keepLease: (run, dice) => run(operations.keepLease, { id: dice.pick(leases) }),
+  revokeLease: (run, dice) => run(operations.revokeLease, { id: dice.pick(leases) }),
+  listLeases: async (run) => all(await run(operations.listLeases, {})),
+  listLeaseKeys: async (run, dice) => all((await run(operations.listLeaseKeys, { id: dice.pick(leases), start: dice.maybe(dice.key()) })).pages),
+  openSession: undefined,
+  keepSession: undefined,
+  closeSession: undefined,
+  findKeyspace: undefined,
+  backup: undefined,
+  compact: undefined,
+};
+
+async function all<Item>(items: AsyncIterable<Item>): Promise<Item[]> {
+  const found: Item[] = [];
+  for await (const item of items) found.push(item);
+  return found;
+}
+
+/** Without revisions and times. */
+function shown(answer: unknown): string {
+  const plain = answer instanceof KvorumError ? [answer.code, answer.message, answer.details] : answer;
+  return JSON.stringify(plain, (name, value: unknown) => {
+    if (/revision$|^(remaining|ttl)Ms$/i.test(name)) return value === 0 ? 0 : 1;
+    if (value instanceof Uint8Array) return new TextDecoder().decode(value);
+    return typeof value === 'bigint' ? String(value) : value;
+  }).replace(/revision \d+/g, 'revision');
+}
+
+async function openStore(t: TestContext, seed: number) {
+  const { node, rights } = await startWithRights(t);
+  const dice = new Dice(seed);
+  const root = actingAs(node, 'local');
+  await root(operations.grantLease, { ttlMs: HOUR_MS, id: 2n });
+  const caller = await addUser(rights, 'ann', ['readwrite', 'b/'], ['read', 'c/'], ['readwrite', 'd/'], ['write', 'e/']);
+  await enable(rights);
+  await root(operations.grantLease, { ttlMs: HOUR_MS, id: 1n });
+  for (const key of ownKeys) await node.put(key, '1');
+  // That a lease has some hidden key shows when the caller tries to end it, so both stores have one.
+  await root(operations.put, { key: bytes(`y${seed}`), value: dice.value(), options: { lease: 2n } });
+  const changeHidden = (): Promise<unknown> => {
+    const key = bytes(dice.pick(hiddenKeys));
+    if (dice.pick([true, false])) return root(operations.delete, { key, options: {} });
+    return root(operations.put, { key, value: dice.value(), options: { lease: dice.maybe(dice.pick([1n, 2n])) } });
+  };
+  return { run: actingAs(node, caller), changeHidden };
+}
+
+test('hidden keys change no answer and no error', async (t) => {
+  const stores = [await openStore(t, 1), await openStore(t, 2)];
+  const rows = Object.entries(requests).flatMap(([name, send]) => (send === undefined ? [] : [{ name, send }]));
+  const dice = new Dice(3);
+  const answered = new Set<string>();
+  for (let seed = 1; seed <= REQUESTS; seed += 1) {
+    const { name, send } = dice.pick(rows);
+    const [first, second] = await Promise.all(
+      stores.map(async ({ run, changeHidden }) => {
+        await changeHidden();
+        return send(run, new Dice(seed)).catch((error: unknown) => (error instanceof KvorumError ? error : Promise.reject(error)));
+      }),
+    );
+    assert.equal(shown(first), shown(second), `${name}, seed ${seed}`);
+    answered.add(first instanceof KvorumError ? first.code : name);
+  }
+  const errors = ['PERMISSION_DENIED', 'CONDITION_FAILED', 'NOT_A_NUMBER', 'OUT_OF_BOUNDS', 'KEY_HAS_LEASE', 'LEASE_NOT_FOUND'];
+  for (const expected of [...rows.map(({ name }) => name), ...errors]) assert.ok(answered.has(expected), expected);
+});
