@@ -27,6 +27,8 @@ export const LONG = [
   /^packages\/server\/src\/node\/(damaged-store|directory-access|resource-error)\./,
   // Members, users and large bodies through etcd's gateway.
   /^packages\/server\/src\/api\/etcd\/(auth|gateway|operator-methods)\./,
+  // Every route and method, and thousands of random requests, while rights are on.
+  /^packages\/server\/src\/(api\/guarded-ports|service\/guard-secrecy)\./,
   // Requests at the size of each limit.
   /^packages\/server\/src\/api\/limits\./,
   // Recipes with thousands of jobs or waiters, and clients under restores.

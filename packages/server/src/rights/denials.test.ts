@@ -24,7 +24,10 @@ test('a denial names the keys, and a command that a shell reads as it is meant',
     [{ start: bytes(''), end: undefined }, 'all keys', `${grant} --all`],
   ];
   for (const [range, what, command] of cases)
-    assert.equal(keysDenied(ann, 'default', 'read', range).message, `user "ann" may not read ${what}; to allow it: ${command}`);
+    assert.equal(
+      keysDenied(ann, 'default', 'read', range).message,
+      `user "ann" may not read ${what}; to allow it: ${command}`,
+    );
 });
 
 test('a denial names the keyspace, and the role only if the user has just one', () => {

@@ -28,14 +28,18 @@ test('merged ranges cover exactly the keys that some grant has', () => {
       return { ...anyRange(), keyspace: 'default', keyspaceId: 0, permission };
     });
     const ranges = rangesOf(...grants);
-    const may = (access: string, key: Uint8Array) => grants.some((each) => each.permission.includes(access) && has(each, key));
+    const may = (access: string, key: Uint8Array) =>
+      grants.some((each) => each.permission.includes(access) && has(each, key));
     for (const access of ['read', 'write'] as const) {
       const asked = anyRange();
       const isGranted = keys.every((key) => !has(asked, key) || may(access, key));
       assert.equal(covers(ranges[access], asked), isGranted, `round ${round}`);
       assert.equal(rangeWith(ranges[access], asked.start) !== undefined, may(access, asked.start), `round ${round}`);
     }
-    assert.equal(ranges.hasWriteOnly, keys.some((key) => may('write', key) && !may('read', key)));
+    assert.equal(
+      ranges.hasWriteOnly,
+      keys.some((key) => may('write', key) && !may('read', key)),
+    );
   }
 });
 
@@ -47,6 +51,12 @@ test('a range that ends before its start is covered only if its start is', () =>
 });
 
 test('a grant from the zero byte on, as etcd writes it, covers a list of all keys', () => {
-  const { read } = rangesOf({ keyspace: '', keyspaceId: 0, permission: 'read', start: Uint8Array.of(0), end: undefined });
+  const { read } = rangesOf({
+    keyspace: '',
+    keyspaceId: 0,
+    permission: 'read',
+    start: Uint8Array.of(0),
+    end: undefined,
+  });
   assert.ok(covers(read, { start: new Uint8Array(0), end: undefined }));
 });

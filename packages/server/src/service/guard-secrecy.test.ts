@@ -3,9 +3,11 @@ import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { createSeededRandom } from '../env/testing/seeded-random.js';
 import { KvorumError } from '@kvorum/protocol';
+import { keyValuesOf } from '../api/etcd/kv.js';
 import { actingAs, addUser, bytes, enable, startWithRights } from '../rights/testing/closed-node.js';
 import type { Txn, TxnOperation } from './kv-service.js';
 import { operations } from './operations.js';
+import type { WholeOperation, WholeTxn } from './whole-txn.js';
 
 const REQUESTS = 2_500;
 /** The caller may use `b/` and `d/`, read `c/`, and write `e/`. The hidden keys lie directly beside those. */
@@ -55,21 +57,46 @@ class Dice {
       this.pick<() => TxnOperation>([
         () => ({ kind: 'get', ...range(), limit: this.pick([0, 1]), keysOnly: false }),
         () => ({ kind: 'delete', ...range() }),
-        () => ({ kind: 'put', key: this.key(), value: this.value(), lease: this.maybe(this.pick(leases)) ?? 0n, ttlMs: undefined }),
+        () => ({
+          kind: 'put',
+          key: this.key(),
+          value: this.value(),
+          lease: this.maybe(this.pick(leases)) ?? 0n,
+          ttlMs: undefined,
+        }),
         () => ({ kind: 'increment', key: this.key(), by: 1, min: 0, max: 5, ttlMs: undefined }),
-        () => ({ kind: 'transaction', transaction: depth === 0 ? { compares: [], success: [], failure: [] } : this.txn(depth - 1) }),
+        () => ({
+          kind: 'transaction',
+          transaction: depth === 0 ? { compares: [], success: [], failure: [] } : this.txn(depth - 1),
+        }),
       ])();
     const compare = () => ({ ...range(), result: 'equal', target: 'version', operand: this.pick([0, 1]) }) as const;
     return { compares: this.some(compare), success: this.some(operation), failure: this.some(operation) };
   }
 
+  /** With previous values instead of increments. */
+  whole({ compares, success, failure }: Txn): WholeTxn {
+    const convert = (operation: TxnOperation): WholeOperation[] => {
+      if (operation.kind === 'increment') return [];
+      if (operation.kind === 'transaction') return [{ ...operation, transaction: this.whole(operation.transaction) }];
+      return [operation.kind === 'get' ? operation : { ...operation, prevKv: this.maybe(true) }];
+    };
+    return { compares, success: success.flatMap(convert), failure: failure.flatMap(convert) };
+  }
+
   bounds() {
-    return { prefix: this.pick([this.key(), bytes('b/'), undefined]), from: this.maybe(this.key()), end: this.maybe(this.end()) };
+    return {
+      prefix: this.pick([this.key(), bytes('b/'), undefined]),
+      from: this.maybe(this.key()),
+      end: this.maybe(this.end()),
+    };
   }
 }
 
 /** A random request for each operation; undefined if it depends on no keys, or needs an ability. */
-const requests: { readonly [Name in keyof typeof operations]: ((run: Run, dice: Dice) => Promise<unknown>) | undefined } = {
+const requests: {
+  readonly [Name in keyof typeof operations]: ((run: Run, dice: Dice) => Promise<unknown>) | undefined;
+} = {
   get: (run, dice) => run(operations.get, { key: dice.key(), options: {} }),
   put: (run, dice) => {
     const options = dice.pick([{}, { ifAbsent: true }, { ttlMs: 'keep' as const }, { lease: dice.pick(leases) }]);
@@ -77,8 +104,19 @@ const requests: { readonly [Name in keyof typeof operations]: ((run: Run, dice: 
   },
   delete: (run, dice) => run(operations.delete, { key: dice.key(), options: { ifAbsent: dice.maybe(true) } }),
   increment: (run, dice) => run(operations.increment, { key: dice.key(), options: { max: 5 } }),
-  expire: (run, dice) => run(operations.expire, { key: dice.key(), ttlMs: dice.pick([HOUR_MS, 'never'] as const), options: {} }),
+  expire: (run, dice) =>
+    run(operations.expire, { key: dice.key(), ttlMs: dice.pick([HOUR_MS, 'never'] as const), options: {} }),
   txn: (run, dice) => run(operations.txn, { txn: dice.txn(2), options: {} }),
+  wholeTxn: (run, dice) => run(operations.wholeTxn, { txn: dice.whole(dice.txn(2)) }),
+  range: (run, dice) => {
+    const range = { key: dice.key(), rangeEnd: dice.maybe(dice.end()), countOnly: dice.maybe(true) };
+    return run(operations.range, {
+      ...range,
+      limit: dice.maybe(1),
+      sortBy: dice.maybe('value'),
+      reverse: dice.maybe(true),
+    });
+  },
   count: (run, dice) => run(operations.count, { ...dice.bounds(), ...dice.pick([{}, { shallow: true }]) }),
   list: async (run, dice) => {
     const listing = await run(operations.list, { ...dice.bounds(), limit: dice.maybe(1), reverse: dice.maybe(true) });
@@ -86,7 +124,11 @@ const requests: { readonly [Name in keyof typeof operations]: ((run: Run, dice: 
   },
   // The whole history, with previous values.
   watch: async (run, dice) => {
-    const keys = dice.pick([{ key: dice.key() }, { prefix: dice.key() }, { range: { start: dice.key(), end: dice.maybe(dice.end()) } }]);
+    const keys = dice.pick([
+      { key: dice.key() },
+      { prefix: dice.key() },
+      { range: { start: dice.key(), end: dice.maybe(dice.end()) } },
+    ]);
     const watch = await run(operations.watch, { ...keys, fromRevision: 1, prevKv: true });
     const { revision } = await run(operations.count, { prefix: bytes('b/') });
     const events: unknown[] = [];
@@ -94,6 +136,7 @@ const requests: { readonly [Name in keyof typeof operations]: ((run: Run, dice: 
     for await (const batch of watch.batches) {
       events.push(...batch.events);
       if (batch.revision >= revision) break;
+      watch.requestProgress();
     }
     return events;
   },
@@ -101,7 +144,8 @@ const requests: { readonly [Name in keyof typeof operations]: ((run: Run, dice: 
   keepLease: (run, dice) => run(operations.keepLease, { id: dice.pick(leases) }),
   revokeLease: (run, dice) => run(operations.revokeLease, { id: dice.pick(leases) }),
   listLeases: async (run) => all(await run(operations.listLeases, {})),
-  listLeaseKeys: async (run, dice) => all((await run(operations.listLeaseKeys, { id: dice.pick(leases), start: dice.maybe(dice.key()) })).pages),
+  listLeaseKeys: async (run, dice) =>
+    all((await run(operations.listLeaseKeys, { id: dice.pick(leases), start: dice.maybe(dice.key()) })).pages),
   openSession: undefined,
   keepSession: undefined,
   closeSession: undefined,
@@ -121,6 +165,8 @@ function shown(answer: unknown): string {
   const plain = answer instanceof KvorumError ? [answer.code, answer.message, answer.details] : answer;
   return JSON.stringify(plain, (name, value: unknown) => {
     if (/revision$|^(remaining|ttl)Ms$/i.test(name)) return value === 0 ? 0 : 1;
+    if (name === 'pages') return keyValuesOf(value as Uint8Array[]);
+    if (name === 'previous') return (value as Uint8Array[]).length;
     if (value instanceof Uint8Array) return new TextDecoder().decode(value);
     return typeof value === 'bigint' ? String(value) : value;
   }).replace(/revision \d+/g, 'revision');
@@ -131,7 +177,14 @@ async function openStore(t: TestContext, seed: number) {
   const dice = new Dice(seed);
   const root = actingAs(node, 'local');
   await root(operations.grantLease, { ttlMs: HOUR_MS, id: 2n });
-  const caller = await addUser(rights, 'ann', ['readwrite', 'b/'], ['read', 'c/'], ['readwrite', 'd/'], ['write', 'e/']);
+  const caller = await addUser(
+    rights,
+    'ann',
+    ['readwrite', 'b/'],
+    ['read', 'c/'],
+    ['readwrite', 'd/'],
+    ['write', 'e/'],
+  );
   await enable(rights);
   await root(operations.grantLease, { ttlMs: HOUR_MS, id: 1n });
   for (const key of ownKeys) await node.put(key, '1');
@@ -155,12 +208,21 @@ test('hidden keys change no answer and no error', async (t) => {
     const [first, second] = await Promise.all(
       stores.map(async ({ run, changeHidden }) => {
         await changeHidden();
-        return send(run, new Dice(seed)).catch((error: unknown) => (error instanceof KvorumError ? error : Promise.reject(error)));
+        return send(run, new Dice(seed)).catch((error: unknown) =>
+          error instanceof KvorumError ? error : Promise.reject(error),
+        );
       }),
     );
     assert.equal(shown(first), shown(second), `${name}, seed ${seed}`);
     answered.add(first instanceof KvorumError ? first.code : name);
   }
-  const errors = ['PERMISSION_DENIED', 'CONDITION_FAILED', 'NOT_A_NUMBER', 'OUT_OF_BOUNDS', 'KEY_HAS_LEASE', 'LEASE_NOT_FOUND'];
+  const errors = [
+    'PERMISSION_DENIED',
+    'CONDITION_FAILED',
+    'NOT_A_NUMBER',
+    'OUT_OF_BOUNDS',
+    'KEY_HAS_LEASE',
+    'LEASE_NOT_FOUND',
+  ];
   for (const expected of [...rows.map(({ name }) => name), ...errors]) assert.ok(answered.has(expected), expected);
 });

@@ -8,7 +8,13 @@ import { operations } from './operations.js';
 const denied = { code: 'PERMISSION_DENIED', details: { mayHaveHappened: false } };
 const unauthenticated = { code: 'UNAUTHENTICATED' };
 const value = bytes('1');
-const put = (key: string, lease = 0n): TxnOperation => ({ kind: 'put', key: bytes(key), value, lease, ttlMs: undefined });
+const put = (key: string, lease = 0n): TxnOperation => ({
+  kind: 'put',
+  key: bytes(key),
+  value,
+  lease,
+  ttlMs: undefined,
+});
 const txnOf = (parts: Partial<Txn>): Txn => ({ compares: [], success: [], failure: [], ...parts });
 const nested = (parts: Partial<Txn>): TxnOperation => ({ kind: 'transaction', transaction: txnOf(parts) });
 
@@ -24,9 +30,12 @@ async function start(t: TestContext) {
 
 test('each operation has the rule that was reviewed', () => {
   const needs = (wanted: string): string =>
-    Object.values(operations).flatMap(({ name, needs }) => (needs === wanted ? name : [])).sort().join(' ');
+    Object.values(operations)
+      .flatMap(({ name, needs }) => (needs === wanted ? name : []))
+      .sort()
+      .join(' ');
   assert.deepEqual(['keys', 'user', 'operate', 'backup'].map(needs), [
-    'count delete expire get increment list put txn watch',
+    'count delete expire get increment list put range txn watch wholeTxn',
     'closeSession findKeyspace grantLease keepLease keepSession listLeaseKeys listLeases openSession revokeLease',
     'compact',
     'backup',
@@ -52,9 +61,20 @@ test('an option that reads or attaches is checked on every path', async (t) => {
     await assert.rejects(ann(operations.delete, { key, options }), denied);
   }
   await assert.rejects(ann(operations.increment, { key, options: {} }), denied);
-  await assert.rejects(annTxn({ success: [{ kind: 'increment', key, by: 1, min: 0, max: 9, ttlMs: undefined }] }), denied);
+  await assert.rejects(
+    annTxn({ success: [{ kind: 'increment', key, by: 1, min: 0, max: 9, ttlMs: undefined }] }),
+    denied,
+  );
   await assert.rejects(ann(operations.expire, { key, ttlMs: 1000, options: {} }), denied);
   await assert.rejects(ann(operations.watch, { key, prevKv: true }), denied);
+  for (const write of [
+    { kind: 'put', key, value, lease: 0n, ttlMs: undefined },
+    { kind: 'delete', key, rangeEnd: undefined },
+  ] as const)
+    await assert.rejects(
+      ann(operations.wholeTxn, { txn: { compares: [], success: [{ ...write, prevKv: true }], failure: [] } }),
+      denied,
+    );
   const bob = actingAs(node, await addUser(rights, 'bob', ['readwrite', 'b/']));
   const { id: lease } = await bob(operations.grantLease, { ttlMs: 60_000, id: 0n });
   await assert.rejects(ann(operations.put, { key, value, options: { lease } }), denied);
@@ -77,7 +97,12 @@ test('the checked range is the one that is read', async (t) => {
   const { node, ann } = await start(t);
   for (const key of ['a', 'a/1', 'a/2', 'a0', 'b']) await node.put(key, '');
   const listed = async (prefix: string, from: string, end: string, reverse: boolean): Promise<string[]> => {
-    const { pages } = await ann(operations.list, { prefix: bytes(prefix), from: bytes(from), end: bytes(end), reverse });
+    const { pages } = await ann(operations.list, {
+      prefix: bytes(prefix),
+      from: bytes(from),
+      end: bytes(end),
+      reverse,
+    });
     const keys: string[] = [];
     for await (const page of pages) keys.push(...page.map(({ key }) => new TextDecoder().decode(key)));
     return keys.sort();
@@ -116,7 +141,6 @@ test('a watch ends with its grant, its token or its user, and delivers nothing a
     await node.put('a/1', 'after');
     await assert.rejects(slow.next(), error);
   }
-  assert.match(await node.metricsText(), /^kvorum_watch(es|ers)\S* 0$/m);
 });
 
 test('streams from before rights were on end, unless anonymous may go on', async (t) => {

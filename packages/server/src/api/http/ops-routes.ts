@@ -32,9 +32,7 @@ export const opsRoutes: readonly Route[] = [
   {
     ...opsRoute('/health', 'open', (exchange, deps) => {
       const status = deps.info.status();
-      const health = String(status.isReady);
-      if (mayKnow(exchange, deps, 'observe')) exchange.sendJson(200, { health, ...status });
-      else exchange.sendJson(200, mayKnow(exchange, deps, 'user') ? { health, ...withoutKeys(status) } : { health });
+      exchange.sendJson(200, { health: String(status.isReady), ...statusFor(exchange, deps, status) });
     }),
     identifies: true,
   },
@@ -56,15 +54,18 @@ function mayKnow(exchange: Exchange, { guard, isOpsPort, hostNames }: RouteDeps,
   return (access !== 'user' || exchange.caller !== 'anonymous') && guard.refusal(exchange.caller, access) === undefined;
 }
 
-/** Counts, sizes and hashes depend on the keys of all users, and warnings may name keyspaces. */
-function withoutKeys(status: NodeStatus): object {
-  const shards = status.shards
+/** While rights are on, the status has nothing about keys or keyspaces that the caller may not know. */
+function statusFor(exchange: Exchange, deps: RouteDeps, status: NodeStatus): object {
+  if (deps.guard?.isOn !== true) return status;
+  // With two hashes, one could test guesses of what was written in between.
+  const shards = status.shards.map(({ chainHash: _chain, contentHash: _content, ...rest }) => rest);
+  if (mayKnow(exchange, deps, 'observe'))
+    return deps.guard.refusal(exchange.caller, 'backup') === undefined ? status : { ...status, shards };
+  if (!mayKnow(exchange, deps, 'user')) return {};
+  const own = shards
     .filter(({ keyspace }) => keyspace === DEFAULT_KEYSPACE)
-    .map(({ shard, keyspace, role, leader, term, commitIndex, appliedIndex, revision, featureLevel, historyId }) => ({
-      ...{ shard, keyspace, role, leader, term },
-      ...{ commitIndex, appliedIndex, revision, featureLevel, historyId },
-    }));
-  return { ...status, warnings: [], shards };
+    .map(({ keys: _keys, liveBytes: _live, historyBytes: _history, ...rest }) => rest);
+  return { ...status, warnings: [], shards: own };
 }
 
 function opsRoute(path: string, access: Access, serve: Route['serve']): Route {
