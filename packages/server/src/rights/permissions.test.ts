@@ -3,10 +3,11 @@ import { test } from 'node:test';
 import { compareBytes } from '@kvorum/core/base/bytes.js';
 import type { KeyRange } from '@kvorum/core/kv/read-types.js';
 import { createSeededRandom } from '../env/testing/seeded-random.js';
-import { covers, permissionsOf, rangeWith } from './permissions.js';
+import { permissionsOf } from './permissions.js';
 import type { Grant } from './rights.js';
 
-const keys = Array.from({ length: 12 }, (_, at) => Uint8Array.of(at + 1));
+/** In order, and with shared prefixes of all lengths. */
+const keys = 'a aa aaa aab aaba ab aba abb b ba baa bb'.split(' ').map((key) => new TextEncoder().encode(key));
 const has = ({ start, end }: KeyRange, key: Uint8Array): boolean =>
   compareBytes(start, key) <= 0 && (end === undefined || compareBytes(key, end) < 0);
 
@@ -20,7 +21,7 @@ test('merged ranges cover exactly the keys that some grant has', () => {
   const below = (bound: number): number => Math.floor(random.float() * bound);
   const anyRange = (): KeyRange => {
     const first = below(keys.length);
-    return { start: Uint8Array.of(first + 1), end: keys[first + 1 + below(4)] };
+    return { start: keys[first] ?? assert.fail(), end: keys[first + 1 + below(4)] };
   };
   for (let round = 0; round < 500; round += 1) {
     const grants = Array.from({ length: 1 + below(6) }, (): Grant => {
@@ -33,8 +34,8 @@ test('merged ranges cover exactly the keys that some grant has', () => {
     for (const access of ['read', 'write'] as const) {
       const asked = anyRange();
       const isGranted = keys.every((key) => !has(asked, key) || may(access, key));
-      assert.equal(covers(ranges[access], asked), isGranted, `round ${round}`);
-      assert.equal(rangeWith(ranges[access], asked.start) !== undefined, may(access, asked.start), `round ${round}`);
+      assert.equal(ranges[access].covers(asked), isGranted, `round ${round}`);
+      assert.equal(ranges[access].rangeWith(asked.start) !== undefined, may(access, asked.start), `round ${round}`);
     }
     assert.equal(
       ranges.hasWriteOnly,
@@ -46,7 +47,7 @@ test('merged ranges cover exactly the keys that some grant has', () => {
 test('a range that ends before its start is covered only if its start is', () => {
   const grant = { keyspace: 'default', keyspaceId: 0, permission: 'read' } as const;
   const { read } = rangesOf({ ...grant, start: Uint8Array.of(3), end: Uint8Array.of(5) });
-  const covered = [2, 3, 4, 5, 6].filter((key) => covers(read, { start: Uint8Array.of(key), end: new Uint8Array(0) }));
+  const covered = [2, 3, 4, 5, 6].filter((key) => read.covers({ start: Uint8Array.of(key), end: new Uint8Array(0) }));
   assert.deepEqual(covered, [3, 4]);
 });
 
@@ -58,5 +59,5 @@ test('a grant from the zero byte on, as etcd writes it, covers a list of all key
     start: Uint8Array.of(0),
     end: undefined,
   });
-  assert.ok(covers(read, { start: new Uint8Array(0), end: undefined }));
+  assert.ok(read.covers({ start: new Uint8Array(0), end: undefined }));
 });

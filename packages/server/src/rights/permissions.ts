@@ -12,8 +12,8 @@ export interface Permissions {
 }
 
 export interface GrantedRanges {
-  readonly read: readonly KeyRange[];
-  readonly write: readonly KeyRange[];
+  readonly read: KeySet;
+  readonly write: KeySet;
   /** Some keys may be written, but not read. */
   readonly hasWriteOnly: boolean;
 }
@@ -33,39 +33,66 @@ export function permissionsOf(roles: readonly Role[]): Permissions {
   };
 }
 
-/** The range that has `key`. */
-export function rangeWith(ranges: readonly KeyRange[], key: Uint8Array): KeyRange | undefined {
-  const range = lastFrom(ranges, key);
-  return range?.end === undefined || compareBytes(key, range.end) < 0 ? range : undefined;
-}
+/** Sorted ranges that do not touch. */
+class KeySet {
+  readonly ranges: readonly KeyRange[];
+  /** The starts of all ranges in one block, which is searched several times faster than separate arrays. */
+  readonly #starts: Uint8Array;
+  /** Where each start begins in that block, and where the last one ends. */
+  readonly #offsets: Uint32Array;
 
-/** Whether all keys from `start` to `end` are in one of the ranges. An empty range must begin in one, or at its end. */
-export function covers(ranges: readonly KeyRange[], { start, end }: KeyRange): boolean {
-  const range = lastFrom(ranges, start);
-  if (range?.end === undefined) return range !== undefined;
-  if (end === undefined || compareBytes(end, range.end) > 0) return false;
-  return compareBytes(start, range.end) < 0 || compareBytes(start, end) === 0;
-}
-
-/** The last range that begins at or before `key`. */
-function lastFrom(ranges: readonly KeyRange[], key: Uint8Array): KeyRange | undefined {
-  let found: KeyRange | undefined;
-  for (let low = 0, high = ranges.length; low < high; ) {
-    const middle = (low + high) >>> 1;
-    const range = ranges[middle];
-    if (range === undefined || compareBytes(range.start, key) > 0) high = middle;
-    else {
-      found = range;
-      low = middle + 1;
+  constructor(grants: readonly KeyRange[]) {
+    this.ranges = merged(grants);
+    this.#starts = new Uint8Array(this.ranges.reduce((sum, { start }) => sum + start.length, 0));
+    this.#offsets = new Uint32Array(this.ranges.length + 1);
+    let offset = 0;
+    for (const [at, { start }] of this.ranges.entries()) {
+      this.#starts.set(start, offset);
+      offset += start.length;
+      this.#offsets[at + 1] = offset;
     }
   }
-  return found;
+
+  rangeWith(key: Uint8Array): KeyRange | undefined {
+    const range = this.#lastFrom(key);
+    return range?.end === undefined || compareBytes(key, range.end) < 0 ? range : undefined;
+  }
+
+  /** Whether all keys from `start` to `end` are in the set. An empty range must begin in it, or at an end. */
+  covers({ start, end }: KeyRange): boolean {
+    const range = this.#lastFrom(start);
+    if (range?.end === undefined) return range !== undefined;
+    if (end === undefined || compareBytes(end, range.end) > 0) return false;
+    return compareBytes(start, range.end) < 0 || compareBytes(start, end) === 0;
+  }
+
+  /** The last range that begins at or before `key`. Bytes that the key shares with both bounds are not compared again. */
+  #lastFrom(key: Uint8Array): KeyRange | undefined {
+    const starts = this.#starts;
+    let low = 0;
+    for (let high = this.ranges.length, sharedLow = 0, sharedHigh = 0; low < high; ) {
+      const middle = (low + high) >>> 1;
+      const offset = this.#offsets[middle] ?? 0;
+      const length = (this.#offsets[middle + 1] ?? 0) - offset;
+      const most = Math.min(length, key.length);
+      let shared = Math.min(sharedLow, sharedHigh);
+      while (shared < most && starts[offset + shared] === key[shared]) shared += 1;
+      if (shared < most ? (starts[offset + shared] ?? 0) > (key[shared] ?? 0) : length > key.length) {
+        high = middle;
+        sharedHigh = shared;
+      } else {
+        low = middle + 1;
+        sharedLow = shared;
+      }
+    }
+    return low === 0 ? undefined : this.ranges[low - 1];
+  }
 }
 
 function grantedRanges(grants: readonly Grant[]): GrantedRanges {
-  const read = merged(grants.filter(({ permission }) => permission !== 'write'));
-  const write = merged(grants.filter(({ permission }) => permission !== 'read'));
-  return { read, write, hasWriteOnly: write.some((range) => !covers(read, range)) };
+  const read = new KeySet(grants.filter(({ permission }) => permission !== 'write'));
+  const write = new KeySet(grants.filter(({ permission }) => permission !== 'read'));
+  return { read, write, hasWriteOnly: write.ranges.some((range) => !read.covers(range)) };
 }
 
 function merged(grants: readonly KeyRange[]): readonly KeyRange[] {

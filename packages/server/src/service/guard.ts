@@ -8,7 +8,7 @@ import { KvorumError } from '@kvorum/protocol';
 import type { Clock } from '../env/env.js';
 import { type Caller, userOf } from '../rights/caller.js';
 import { abilityDenied, credentialsEnded, keysDenied, keyspaceDenied, noCredentials } from '../rights/denials.js';
-import { covers, type GrantedRanges, type Permissions, permissionsOf, rangeWith } from '../rights/permissions.js';
+import { type GrantedRanges, type Permissions, permissionsOf } from '../rights/permissions.js';
 import type { RightsStore } from '../rights/rights-store.js';
 import { ANONYMOUS, type Rights, type User } from '../rights/rights.js';
 import { definite } from '../shard/outcome.js';
@@ -111,7 +111,7 @@ export class Guard {
       const user = now.usersById.get(id);
       if (user === undefined && id !== NO_OWNER) return undefined;
       const ranges = this.#permissionsOf(now, user).keyspaces.get(rights.keyspaceId(keyspace) ?? -1);
-      return ranges && rangeWith(ranges[access], key);
+      return ranges?.[access].rangeWith(key);
     };
     return { id, isRoot, granted };
   }
@@ -181,9 +181,11 @@ export class Guard {
     const keyspace = call.keyspace || 'default';
     const keyspaceId = this.#deps.rights.keyspaceId(keyspace);
     const ranges = keyspaceId === undefined ? undefined : permissions.keyspaces.get(keyspaceId);
+    const key = operation.onlyKey?.(request);
+    if (key !== undefined && ranges?.[operation.access === 'read' ? 'read' : 'write'].rangeWith(key) !== undefined)
+      return new Holder(id, false, ranges, keyspaceId);
     for (const range of operation.ranges(request))
-      if (ranges === undefined || !covers(ranges[range.access], range))
-        throw keysDenied(user, keyspace, range.access, range);
+      if (ranges?.[range.access].covers(range) !== true) throw keysDenied(user, keyspace, range.access, range);
     // Clients with an ability ask for the servers of a keyspace before they use it.
     if (
       ranges === undefined &&
@@ -230,7 +232,7 @@ class Holder implements Owner {
   }
 
   granted(access: 'read' | 'write', key: Uint8Array): KeyRange | undefined {
-    return this.ranges && rangeWith(this.ranges[access], key);
+    return this.ranges?.[access].rangeWith(key);
   }
 }
 

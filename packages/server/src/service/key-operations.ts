@@ -39,6 +39,7 @@ export const keyOperations = {
     needs: 'keys',
     acceptsOldData: ({ options }) => !isLinearizable(options),
     ranges: ({ key }) => [touched('read', key)],
+    onlyKey: ({ key }) => key,
     check({ key, options }) {
       checkKey(key);
       checkReadOptions(options);
@@ -52,6 +53,7 @@ export const keyOperations = {
     needs: 'keys',
     forWriter: (result, { key }, mayRead) => (mayRead(key) ? result : result.then(withoutHistory)),
     ranges: conditionalRanges,
+    onlyKey: ({ key, options }) => (hasCondition(options) ? undefined : key),
     leases: ({ options: { lease } }) => (lease === undefined ? [] : [lease]),
     check({ key, value, options }) {
       checkKey(key);
@@ -133,8 +135,11 @@ export function withoutHistory<Result extends Omit<Kv.PutResult, 'revision'>>(re
 
 /** A condition reveals the key's revision, so it counts as a read. */
 function conditionalRanges({ key, options }: KeyRequest<Kv.WriteOptions>): readonly TouchedRange[] {
-  const hasCondition = options.ifAbsent === true || options.ifModRevision !== undefined;
-  return hasCondition ? [touched('read', key), touched('write', key)] : [touched('write', key)];
+  return hasCondition(options) ? [touched('read', key), touched('write', key)] : [touched('write', key)];
+}
+
+function hasCondition({ ifAbsent, ifModRevision }: Kv.WriteOptions): boolean {
+  return ifAbsent === true || ifModRevision !== undefined;
 }
 
 async function readKey(

@@ -26,6 +26,8 @@ export interface Operation<Request, Result> {
   readonly check?: (request: Request) => void;
   /** The keys that a checked request may touch, as far as it names them: a lease's keys are not included. */
   readonly ranges: (request: Request) => readonly TouchedRange[];
+  /** For speed: the key, if `ranges` would give only that key, with the `access` of this row. */
+  readonly onlyKey?: (request: Request) => Uint8Array | undefined;
   /** The leases that it uses; 0n is none. In a sharded keyspace, they must have the slot of its keys. */
   readonly leases?: (request: Request) => readonly bigint[];
   /** A key that it does not touch, and that only chooses the slot. */
