@@ -40,6 +40,13 @@ export type Start = <Request, Result>(
   owner: Owner | undefined,
 ) => Promise<Result>;
 
+interface KnownCaller {
+  readonly rights: Rights;
+  readonly caller: Caller;
+  readonly user: User | undefined;
+  readonly permissions: Permissions;
+}
+
 /** One per node. */
 export class Guard {
   readonly streams: GuardedStreams;
@@ -49,6 +56,8 @@ export class Guard {
   readonly #byUser = new Map<User | undefined, Permissions>();
   /** Users with the same roles share their permissions, which last until one of those roles changes. */
   readonly #byRoles = new Map<string, Permissions>();
+  /** A connection's requests come in runs, and each is looked at twice. */
+  #last: KnownCaller | undefined;
   #waitingBytes = 0;
 
   constructor(deps: GuardDeps) {
@@ -84,9 +93,8 @@ export class Guard {
   refusal(caller: Caller, access: Access): KvorumError | undefined {
     const rights = this.#deps.rights.local();
     if (!rights.isEnabled || access === 'open' || caller === 'local') return undefined;
-    const user = caller === 'anonymous' ? undefined : userOf(rights, caller);
-    if (user === undefined && caller !== 'anonymous') return credentialsEnded();
-    return refusalOf(user, this.#permissionsOf(rights, user), access);
+    const known = this.#lookUp(rights, caller);
+    return known === undefined ? credentialsEnded() : refusalOf(known.user, known.permissions, access);
   }
 
   /** The step of `execute`. May throw. */
@@ -169,9 +177,9 @@ export class Guard {
   ): Holder | undefined {
     const { caller } = call;
     if (!rights.isEnabled || caller === 'local') return undefined;
-    const user = caller === 'anonymous' ? undefined : userOf(rights, caller);
-    if (user === undefined && caller !== 'anonymous') throw credentialsEnded();
-    const permissions = this.#permissionsOf(rights, user);
+    const known = this.#lookUp(rights, caller);
+    if (known === undefined) throw credentialsEnded();
+    const { user, permissions } = known;
     const id = user?.id ?? NO_OWNER;
     if (permissions.isRoot) return new Holder(id, true, undefined, undefined);
     const { needs } = operation;
@@ -194,6 +202,15 @@ export class Guard {
     )
       throw keyspaceDenied(user, keyspace);
     return new Holder(id, false, ranges, ranges && keyspaceId);
+  }
+
+  /** Undefined if the user or their credential is gone. */
+  #lookUp(rights: Rights, caller: Exclude<Caller, 'local'>): KnownCaller | undefined {
+    if (this.#last?.caller === caller && this.#last.rights === rights) return this.#last;
+    const user = userOf(rights, caller);
+    if (user === undefined && caller !== 'anonymous') return undefined;
+    this.#last = { rights, caller, user, permissions: this.#permissionsOf(rights, user) };
+    return this.#last;
   }
 
   #permissionsOf(rights: Rights, user: User | undefined): Permissions {
