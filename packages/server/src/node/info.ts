@@ -38,7 +38,7 @@ import { version } from './version.js';
 
 /** Every part has something to report. */
 export interface NodeInfoDeps extends NodeParts {
-  readonly rights: Pick<RightsStore, 'warning'>;
+  readonly rights: Pick<RightsStore, 'local' | 'warning'>;
   readonly membership: NodeMembership;
   readonly keyspaces: Keyspaces;
   /** The keyspace that leader, members and readiness refer to. */
@@ -117,7 +117,7 @@ export class RunningNodeInfo implements NodeInfo {
       gossipKeys: sockets?.gossip?.keys?.view,
       awaited: lifecycle.state === 'forming' ? away : undefined,
       isNoSpace: storage.nodeLog.isNoSpace,
-      dataDir: options.storage === 'disk' ? resolve(options.dataDir) : undefined,
+      dataDir: options.storage === 'disk' ? this.#shownDataDir() : undefined,
       warnings: this.#warnings('health', members),
       replicas: withReplicas ? this.#replicas().slice(1).map(replicaReport) : undefined,
     };
@@ -191,6 +191,12 @@ export class RunningNodeInfo implements NodeInfo {
     metrics.store.ringBytes = [...loop.all].reduce((sum, { machine }) => sum + (machine?.unflushedBytes ?? 0), 0);
     metrics.log.lostLines = env.log.lostLines ?? 0;
     return this.#metricsRegistry.text();
+  }
+
+  /** Health reports are also on the ops port, which stays open while rights are on. */
+  #shownDataDir(): string {
+    const { data, options, rights } = this.#deps;
+    return rights.local().isEnabled ? `DIR_OF_NODE_${data.nodeId}` : resolve(options.dataDir);
   }
 
   /** By shard: the system's, that of `default`, then the placed ones. */
