@@ -46,11 +46,11 @@ function directClient({ seed, knobs, cluster, history, isQuiet, onDone }: AllCli
 function apiClient({ seed, knobs, cluster, history, isQuiet, onDone }: AllClientsDeps, id: number): ApiClient {
   const { queue } = cluster;
   const name = nameOfApiClient(id);
-  const { processor, network } = cluster.addClientHost(name);
+  const { processor, network, token } = cluster.addClientHost(name);
   const random = stream(seed, `client ${id}`);
   const log = (what: string): void => cluster.log.add(name, what);
   const nodes = nodesOf(cluster);
-  return new ApiClient(id, { queue, random, history, processor, network, nodes, log, isQuiet, onDone }, knobs);
+  return new ApiClient(id, { queue, random, history, processor, network, token, nodes, log, isQuiet, onDone }, knobs);
 }
 
 function directWatch({ seed, cluster }: AllClientsDeps, name: string, prefix: string): WatchClient {
@@ -61,9 +61,9 @@ function directWatch({ seed, cluster }: AllClientsDeps, name: string, prefix: st
 
 /** Watches all keys. */
 function apiWatch({ seed, cluster }: AllClientsDeps, name: string): ApiWatch {
-  const { processor, network } = cluster.addClientHost(name);
+  const { processor, network, token } = cluster.addClientHost(name);
   const random = stream(seed, `watch ${name}`);
-  const client = newClient({ processor, network, random }, nodesOf(cluster));
+  const client = newClient({ processor, network, random, token }, nodesOf(cluster));
   const log = (what: string): void => cluster.log.add(name, what);
   return new ApiWatch(name, '', { queue: cluster.queue, client, close: () => client.close(), processor, random, log });
 }

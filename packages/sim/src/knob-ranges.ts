@@ -45,6 +45,7 @@ const ranges: Readonly<Record<NumberKnob, Range>> = {
   lifeEveryMs: whole(0, MINUTES_MS),
   idleMinutes: whole(0, 10),
   recipePrograms: whole(0, 20),
+  rightsEveryMs: whole(0, MINUTES_MS),
   replacements: whole(0, 100),
   keyspaces: whole(0, 20),
   keys: whole(1, 10_000),

@@ -70,6 +70,10 @@ export const faultKinds = [
 const DRIFT_MAX = 0.5;
 /** Share of runs with lease reads. */
 const LEASE_SHARE = 0.3;
+/** Share of runs with rights, among those that can have them. */
+const RIGHTS_SHARE = 0.3;
+/** In these the other clients pause longer, so that the run costs no more. */
+const RIGHTS_THINK_FACTOR = 1.3;
 
 export type FaultKind = (typeof faultKinds)[number];
 
@@ -129,6 +133,8 @@ export interface Knobs extends FoundingKnobs {
   readonly idleMinutes: number;
   /** Programs that use locks, elections and queues; one or two keep the queue busy. Never drawn with keyspaces. */
   readonly recipePrograms: number;
+  /** Mean time between giving a right and revoking it; 0: rights stay off. Not in a static cluster or another kind of run. */
+  readonly rightsEveryMs: number;
   /** If above 0, the run is of another kind: its whole cluster is restored or emptied this often. Never drawn. */
   readonly replacements: number;
   /** If above 0, the run is of another kind: it has this many keyspaces besides `default`. Never drawn. */
@@ -184,60 +190,64 @@ export function drawKnobs(seed: number, fixed: FixedKnobs = {}): Knobs {
   const ofFailpoints = stream(seed, 'knobs of failpoints');
   // Most seeds get a configuration that reaches their failpoints.
   const isMostly = (needs: (name: Failpoint) => boolean) => failpoints.some(needs) && chance(ofFailpoints, 0.7);
-  const drawn: Omit<Knobs, 'membershipEveryMs' | 'firstVoters' | 'apiClients' | keyof FoundingKnobs> = {
-    nodes,
-    faultsMs: integerIn(random, 22_000, 26_000),
-    heartbeatMs,
-    electionTimeoutMs: Math.round(heartbeatMs * (4 + random.float() * 8)),
-    requestTimeoutMs: integerIn(random, 500, 5000),
-    latencyMs: spread(random, 0.1, 10),
-    jitterMs: spread(random, 0.1, 10),
-    diskMs: spread(random, 0.05, 5),
-    turnMs: spread(random, 0.01, 2),
-    segmentBytes: 512 * Math.round(spread(random, 8, isMostly(needsSegments) ? 24 : 512)),
-    logRetainBytes: Math.round(spread(random, 4096, isMostly(needsSnapshots) ? 16 * 1024 : 96 * 1024)),
-    logWindowBytes: drawLogWindow(stream(seed, 'log window')),
-    flushRows: Math.round(spread(random, 1, 2000)),
-    flushAgeMs: Math.round(spread(random, 5, 2000)),
-    maxInflightMessages: integerIn(random, 1, 16),
-    clients: integerIn(random, 3, 12),
-    // A small cluster makes few events per operation.
-    thinkMs: 1000 / (spread(random, 5, 20) * (nodes < 3 ? 3 : 1)),
-    keys: integerIn(random, 1, 40),
-    valueBytesMax: Math.round(spread(random, 1, 4000)),
-    faultEveryMs: spread(random, 300, 1000),
-    faultLastsMs: spread(random, 200, 4000),
-    faults: [...drawFaults(random), ...(chance(comparing, 0.3) ? ['silentCorruption' as const] : [])],
-    // If the faults are given, no others are added.
-    sureFaults: fixed.faults === undefined ? dealSureFaults(seed, fixed.nodes ?? nodes) : [],
-    compareEntries: Math.round(spread(comparing, 10, 1000)),
-    compareMs: Math.round(spread(comparing, 50, 3000)),
-    // Saved knobs may predate this feature, so it is off for them.
-    quietAfterTicks: fixed.clients === undefined ? Math.round(spread(stream(seed, 'quiet pace'), 1, 100)) : 1_000_000,
-    failpoints,
-    splitProbability: chance(random, 0.5) ? 0 : random.float() * 0.3,
-    ...drawDatagrams(stream(seed, 'datagrams')),
-    ...drawReads(stream(seed, 'reads')),
-    boundedReaders: pick(stream(seed, 'bounded reads'), [0.1, 0.25, 0.5]),
-    transactions: drawTransactions(seed, fixed),
-    replacements: 0,
-    keyspaces: 0,
-    shards: 0,
-    recipePrograms: drawRecipes(stream(seed, 'recipes'), fixed),
-    ...drawLives(stream(seed, 'lives'), { nodes, ...definedOf(fixed) }),
-  };
+  const drawn: Omit<Knobs, 'membershipEveryMs' | 'firstVoters' | 'apiClients' | 'rightsEveryMs' | keyof FoundingKnobs> =
+    {
+      nodes,
+      faultsMs: integerIn(random, 22_000, 26_000),
+      heartbeatMs,
+      electionTimeoutMs: Math.round(heartbeatMs * (4 + random.float() * 8)),
+      requestTimeoutMs: integerIn(random, 500, 5000),
+      latencyMs: spread(random, 0.1, 10),
+      jitterMs: spread(random, 0.1, 10),
+      diskMs: spread(random, 0.05, 5),
+      turnMs: spread(random, 0.01, 2),
+      segmentBytes: 512 * Math.round(spread(random, 8, isMostly(needsSegments) ? 24 : 512)),
+      logRetainBytes: Math.round(spread(random, 4096, isMostly(needsSnapshots) ? 16 * 1024 : 96 * 1024)),
+      logWindowBytes: drawLogWindow(stream(seed, 'log window')),
+      flushRows: Math.round(spread(random, 1, 2000)),
+      flushAgeMs: Math.round(spread(random, 5, 2000)),
+      maxInflightMessages: integerIn(random, 1, 16),
+      clients: integerIn(random, 3, 12),
+      // A small cluster makes few events per operation.
+      thinkMs: 1000 / (spread(random, 5, 20) * (nodes < 3 ? 3 : 1)),
+      keys: integerIn(random, 1, 40),
+      valueBytesMax: Math.round(spread(random, 1, 4000)),
+      faultEveryMs: spread(random, 300, 1000),
+      faultLastsMs: spread(random, 200, 4000),
+      faults: [...drawFaults(random), ...(chance(comparing, 0.3) ? ['silentCorruption' as const] : [])],
+      // If the faults are given, no others are added.
+      sureFaults: fixed.faults === undefined ? dealSureFaults(seed, fixed.nodes ?? nodes) : [],
+      compareEntries: Math.round(spread(comparing, 10, 1000)),
+      compareMs: Math.round(spread(comparing, 50, 3000)),
+      // Saved knobs may predate this feature, so it is off for them.
+      quietAfterTicks: fixed.clients === undefined ? Math.round(spread(stream(seed, 'quiet pace'), 1, 100)) : 1_000_000,
+      failpoints,
+      splitProbability: chance(random, 0.5) ? 0 : random.float() * 0.3,
+      ...drawDatagrams(stream(seed, 'datagrams')),
+      ...drawReads(stream(seed, 'reads')),
+      boundedReaders: pick(stream(seed, 'bounded reads'), [0.1, 0.25, 0.5]),
+      transactions: drawTransactions(seed, fixed),
+      replacements: 0,
+      keyspaces: 0,
+      shards: 0,
+      recipePrograms: drawRecipes(stream(seed, 'recipes'), fixed),
+      ...drawLives(stream(seed, 'lives'), { nodes, ...definedOf(fixed) }),
+    };
   const size = fixed.nodes ?? nodes;
   // Saved knobs may predate real clients and self-managed membership, so both are off for them.
   const founding = fixed.clients === undefined ? drawFounding(seed, stream(seed, 'founding'), size) : STATIC_FOUNDING;
   const api = drawApiClients(stream(seed, 'api clients'), drawn, fixed.clients !== undefined);
   const hasGossip = !hasPeers({ founding: fixed.founding ?? founding.founding });
+  const rightsEveryMs = drawRights(stream(seed, 'rights knob'), definedOf(fixed), founding);
   return {
     ...drawn,
+    thinkMs: drawn.thinkMs * (rightsEveryMs > 0 ? RIGHTS_THINK_FACTOR : 1),
     ...api,
     ...founding,
     ...drawMembership(random, size, isSureOfChanges(seed)),
     faults: [...api.faults, ...drawFurtherFaults(seed, hasGossip)],
     ...definedOf(fixed),
+    rightsEveryMs,
   };
 }
 
@@ -290,6 +300,16 @@ function drawTransactions(seed: number, { clients }: FixedKnobs): number {
 /** Off for saved knobs, like transactions. Each program costs as much as another client. */
 function drawRecipes(random: Random, { clients }: FixedKnobs): number {
   return clients === undefined && chance(random, 0.25) ? pick(random, [1, 2, 3, 3]) : 0;
+}
+
+/**
+ * Drawn only if no knob is given, so that saved knobs repeat their runs. A static cluster has no registry, so it cannot
+ * tell who must confirm a change.
+ */
+function drawRights(random: Random, fixed: Partial<Knobs>, drawn: FoundingKnobs): number {
+  if ((fixed.founding ?? drawn.founding) === 'static' || (fixed.replacements ?? 0) > 0) return 0;
+  if (Object.keys(fixed).length > 0) return fixed.rightsEveryMs ?? 0;
+  return chance(random, RIGHTS_SHARE) ? Math.round(spread(random, 800, 3000)) : 0;
 }
 
 /** Ranges from 0, where followers are mostly served from disk, to more than the log retains. */

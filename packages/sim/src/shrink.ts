@@ -10,7 +10,10 @@ export async function shrink(order: Order): Promise<Answer | undefined> {
   let best = await runOrder(order);
   if (best.report.violations.length === 0) return undefined;
   const tryWith = async (fixed: FixedKnobs, steps?: number): Promise<boolean> => {
-    const smaller = { ...best.order, fixed: { ...best.order.fixed, ...fixed }, steps: steps ?? best.order.steps };
+    // Rights are not drawn once a knob is given.
+    const { rightsEveryMs } = best.report.knobs;
+    const kept = { ...best.order.fixed, ...(rightsEveryMs > 0 ? { rightsEveryMs } : {}) };
+    const smaller = { ...best.order, fixed: { ...kept, ...fixed }, steps: steps ?? best.order.steps };
     const answer = await runOrder(smaller);
     if (answer.report.violations.length === 0) return false;
     best = answer;

@@ -6,7 +6,7 @@ import { hashText } from '@kvorum/core/kv/state-hash.js';
 import { MemoryNetwork } from '@kvorum/server/internal/env/testing/memory-network.js';
 import { DEFAULT_SHARD, SYSTEM_SHARD } from '@kvorum/server/internal/node/status.js';
 import type { Knobs } from './knobs.js';
-import type { ClientHost } from './api-clients/client-host.js';
+import { APP_TOKEN, type ClientHost } from './api-clients/client-host.js';
 import { AddressBook } from './machine/address-book.js';
 import { loggedNetwork } from './machine/logged-network.js';
 import { Machine, type MachineEvents } from './machine/machine.js';
@@ -39,6 +39,7 @@ export class SimCluster {
   /** Processes of clients, by host name. */
   readonly #clientHosts = new Map<string, Processor>();
   readonly #seed: number;
+  readonly #token: string | undefined;
   readonly #turnMs: number;
   readonly #founding: Knobs['founding'];
   /** Every node has been part of the cluster, so from now on a lost directory is noticed. */
@@ -47,6 +48,7 @@ export class SimCluster {
   constructor({ seed, knobs, print }: SimClusterOptions, events: ClusterEvents) {
     const { queue } = this;
     this.#seed = seed;
+    this.#token = knobs.rightsEveryMs > 0 ? APP_TOKEN : undefined;
     this.#turnMs = knobs.turnMs;
     this.#founding = knobs.founding;
     this.log = new EventLog({ nowMs: () => queue.nowMs, print });
@@ -75,7 +77,8 @@ export class SimCluster {
     const pace = { rate: 1, turnMsMax: this.#turnMs, lookMsMax: 0, wallOffsetMs: 0 };
     const processor = new Processor({ queue, random, pace, log });
     this.#clientHosts.set(name, processor);
-    return { name, processor, network: loggedNetwork({ network: this.network.host(name), processor, log }), random };
+    const network = loggedNetwork({ network: this.network.host(name), processor, log });
+    return { name, processor, network, random, token: this.#token };
   }
 
   /** Processes of clients, by host name. */

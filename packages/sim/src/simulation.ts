@@ -37,6 +37,7 @@ import { checkHistory, checkWatchReports, checkWithFinalState, finalStateOf } fr
 import { pump } from './pump.js';
 import { converge, type RecoveryDeps, serveAgain, writeEverywhere } from './recovery.js';
 import { RestoreRun } from './restores/restore-run.js';
+import { AllRights } from './rights/all-rights.js';
 import type { RunOptions, RunReport } from './run-report.js';
 import { type ClusterEvents, SimCluster } from './sim-cluster.js';
 import { cutNames, textOf } from './words.js';
@@ -90,6 +91,7 @@ class Simulation {
   readonly watches: readonly (WatchClient | ApiWatch)[];
   readonly expiringKeys: ExpiringKeys;
   readonly recipes: AllRecipes;
+  readonly rights: AllRights;
   readonly ends: NodeEnds;
   readonly moments = new Moments();
   readonly schedule: FaultSchedule;
@@ -139,6 +141,7 @@ class Simulation {
       settleMs: isManaged ? knobs.requestTimeoutMs + LOOK_EVERY_MS : 0,
     });
     const { book, ends, moments, faults } = this;
+    this.rights = new AllRights({ seed, knobs, cluster, book, faults, counts, violate });
     const ofAll = { cluster, book, ends, moments, faults, areNodesNeeded };
     const ofSure = faultyClusterOf({ ...ofAll, random: stream(seed, 'sure faults') }, knobs);
     this.sureFaults = new SureFaults(ofSure, { count: (kind) => faults.count(kind) });
@@ -184,9 +187,9 @@ class Simulation {
     this.expiringKeys.start();
     this.recipes.start();
     this.#lookEvery();
-    this.schedule.start();
-    this.sureFaults.start();
-    this.membership.start();
+    this.rights.start(() => {
+      for (const faults of [this.schedule, this.sureFaults, this.membership]) faults.start();
+    });
     if (!(await this.#until(() => queue.nowMs >= knobs.faultsMs))) return;
     await this.#reachTheRest();
     await this.#makeMissingChanges();
@@ -204,7 +207,7 @@ class Simulation {
     // Counted now, because no requests are made while the run waits for jobs, replicas and watches.
     const activity = this.#activity();
     this.isLoaded = false;
-    for (const client of [...clients, this.expiringKeys]) client.stop();
+    for (const client of [...clients, this.expiringKeys, this.rights]) client.stop();
     await this.recipes.drain(recovery);
     await converge(recovery);
     if (this.#isCutShort) return;
@@ -315,7 +318,8 @@ class Simulation {
     this.#checkStaleness();
     this.counts.add('keys seen to expire', this.expiringKeys.check(violate));
     this.recipes.check((from, to) => this.expiringKeys.mostMs(from, to), { counts: this.counts, violate });
-    const others = this.expiringKeys.history.revisionsMax + this.recipes.revisionsMax;
+    this.rights.check();
+    const others = this.expiringKeys.history.revisionsMax + this.recipes.revisionsMax + this.rights.revisionsMax;
     const { keys, undecided } = checkHistory(this.history.operations, violate, others);
     this.counts.add('keys searched for an order', keys);
     this.counts.add('keys left undecided', undecided);
@@ -334,6 +338,7 @@ class Simulation {
       for (const machine of this.cluster.machines) {
         this.checks.look(machine);
         this.book.look(machine);
+        this.rights.look(machine);
       }
       this.expiringKeys.look();
       this.cluster.noteFormed();
@@ -360,6 +365,7 @@ class Simulation {
       onUp: (machine) => {
         this.moments.happened(machine, NODE_UP);
         this.counts.add('starts');
+        this.rights.started(machine);
         this.checks.runs(machine, this.cluster.queue.nowMs);
       },
       onFailed: (machine, error) => this.ends.ended(machine, error),

@@ -21,6 +21,7 @@ export interface ApiClientDeps {
   readonly history: History;
   readonly processor: Processor;
   readonly network: Network;
+  readonly token?: string | undefined;
   /** Names of all nodes. */
   readonly nodes: readonly string[];
   /** A keyspace of a client that others use too. Default: a new client. */
@@ -55,12 +56,12 @@ export class ApiClient {
     this.name = nameOfApiClient(id);
     this.#deps = deps;
     this.#knobs = knobs;
-    const { random, processor, network, nodes } = deps;
+    const { random, processor, network, token, nodes } = deps;
     this.processor = processor;
     this.#requests = new RequestSource(id, random, knobs, { isApi: true });
     this.#lanes = integerIn(random, 1, 3);
     if (deps.client === undefined) {
-      this.#own = newClient({ processor, network, random }, nodes);
+      this.#own = newClient({ processor, network, random, token }, nodes);
       this.#client = this.#own;
     } else this.#client = deps.client;
   }

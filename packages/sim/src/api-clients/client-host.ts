@@ -14,7 +14,12 @@ export interface ClientHost {
   readonly processor: Processor;
   readonly network: Network;
   readonly random: Random;
+  /** Only in runs with rights. */
+  readonly token?: string | undefined;
 }
+
+/** Clients send it from the start, long before it exists. */
+export const APP_TOKEN = 'token-of-app';
 
 /** Maximum time for a connection attempt; the client itself waits less. */
 const DIAL_MS_MAX = 5_000;
@@ -58,6 +63,7 @@ export function newClient(
   };
   const options = {
     ...grpc,
+    token: host.token,
     session: chance(random, 0.85),
     timeoutMs: Math.round(spread(random, 1_000, 10_000)),
     attemptTimeoutMs: Math.round(spread(random, 200, 3_000)),

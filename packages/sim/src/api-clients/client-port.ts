@@ -1,11 +1,14 @@
 /** A node's client port on the simulated network: the production HTTP/2, gRPC and `kvorum.v1` services. */
-import type { Log } from '@kvorum/server/internal/env/env.js';
+import type { Env } from '@kvorum/server/internal/env/env.js';
 import type { Network } from '@kvorum/server/internal/env/network.js';
 import { createNodeMetrics } from '@kvorum/server/internal/env/node-metrics.js';
 import { GrpcApi } from '@kvorum/server/internal/api/grpc/grpc-api.js';
 import { executeOf, type KvorumNode } from '@kvorum/server/internal/node/kvorum-node.js';
+import { Authenticator } from '@kvorum/server/internal/rights/authenticator.js';
+import { Passwords } from '@kvorum/server/internal/rights/passwords.js';
+import type { RightsStore } from '@kvorum/server/internal/rights/rights-store.js';
+import { Guard } from '@kvorum/server/internal/service/guard.js';
 import { positionOf } from '@kvorum/server/internal/service/node-position.js';
-import type { Processor } from '../machine/processor.js';
 import { StreamBytes } from './stream-bytes.js';
 import { trustedExecute } from './trusted-execute.js';
 
@@ -13,14 +16,17 @@ export const CLIENT_PORT = 2379;
 
 export interface ClientPortDeps {
   readonly node: KvorumNode;
-  readonly processor: Processor;
   readonly network: Network;
-  readonly log: Log;
+  readonly env: Pick<Env, 'clock' | 'log' | 'random'>;
+  /** Only in runs with rights. */
+  readonly rights: RightsStore | undefined;
+  readonly requestTimeoutMs: number;
   readonly misreader: { readonly hasMisread: boolean };
 }
 
 /** Accepts clients until the process ends. There is no graceful shutdown. */
-export function serveClients(host: string, { node, processor, network, log, misreader }: ClientPortDeps): void {
+export function serveClients(host: string, deps: ClientPortDeps): void {
+  const { node, network, env, misreader } = deps;
   const metrics = createNodeMetrics().grpc;
   const execute = trustedExecute(executeOf(node), misreader);
   const info = {
@@ -28,6 +34,18 @@ export function serveClients(host: string, { node, processor, network, log, misr
     historyId: () => node.historyId(),
     position: () => positionOf(node.status()),
   };
-  const api = new GrpcApi({ execute, info, clock: processor, log, metrics }, { drainTimeoutMs: 1_000 });
+  const api = new GrpcApi(
+    { execute, info, clock: env.clock, log: env.log, metrics, ...guardOf(deps) },
+    { drainTimeoutMs: 1_000 },
+  );
   void network.listen({ host, port: CLIENT_PORT }, (connection) => api.server.accept(new StreamBytes(connection)));
+}
+
+function guardOf({ env, rights, requestTimeoutMs }: ClientPortDeps) {
+  if (rights === undefined) return {};
+  const auth = new Authenticator({
+    ...{ env, store: rights, passwords: new Passwords(env), timeoutMs: requestTimeoutMs },
+    ...{ hostOf: () => 'client', certificateName: () => undefined },
+  });
+  return { auth, identify: auth.identify, guard: new Guard({ rights, clock: env.clock, requestTimeoutMs }) };
 }

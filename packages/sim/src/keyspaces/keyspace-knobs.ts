@@ -107,6 +107,7 @@ export function drawKeyspaceKnobs(seed: number, fixed: FixedKnobs): Knobs {
     shards: pick(random, [2, 2, 2, 4] as const),
     ...card,
     ...definedOf(fixed),
+    rightsEveryMs: 0,
     // Watches and writers use the real client in any case, so nodes need their client port.
     apiClients: Math.max(1, fixed.apiClients ?? 0),
   };

@@ -14,6 +14,7 @@ import { noProbe } from '@kvorum/server/internal/env/no-probe.js';
 import type { KvorumNode } from '@kvorum/server/internal/node/kvorum-node.js';
 import { type StartOptions, startNode } from '@kvorum/server/internal/node/start.js';
 import { restoreBackup } from '@kvorum/server/internal/offline/restore.js';
+import type { RightsStore } from '@kvorum/server/internal/rights/rights-store.js';
 import type { LogWindow } from '@kvorum/server/internal/shard/log/log-window.js';
 import type { Replica } from '@kvorum/server/internal/shard/replica.js';
 import type { ShardLoop } from '@kvorum/server/internal/shard/shard-loop.js';
@@ -92,6 +93,7 @@ export class Machine {
   disk = new MemoryDisk();
   node: KvorumNode | undefined;
   shards: ShardLoop | undefined;
+  rights: RightsStore | undefined;
   /** By shard, everything in the logs of the running process. */
   readonly logs = new Map<number, LogWindow>();
   /** By shard, how many replicas have run: one for each start, and one each time that a placed replica returns. */
@@ -195,12 +197,12 @@ export class Machine {
       quietAfterTicks: this.#deps.knobs.quietAfterTicks,
       misread: (shard, entry, index) => (this.misreadPlaced ?? this.misreader.read)(shard, entry, index),
       firstMembers: this.#isManaged ? undefined : { voters: firstVotersOf(this.#deps.knobs) },
-      inspect: (loop) => whenMine(() => this.#inspect(loop)),
+      inspect: (loop, rights) => whenMine(() => this.#inspect(loop, rights)),
     }).then(
       (node) =>
         whenMine(() => {
           this.node = node;
-          if (this.#servesClients) this.#serveClients(node, processor);
+          if (this.#servesClients) this.#serveClients(node, processor, random);
           node.closed.catch((error: unknown) => whenMine(() => this.#failed(error)));
           this.#logLine('up');
           events.onUp(this);
@@ -333,7 +335,8 @@ export class Machine {
     return file && new TextDecoder().decode(file.inode.live.view());
   }
 
-  #inspect(loop: ShardLoop): void {
+  #inspect(loop: ShardLoop, rights: RightsStore): void {
+    this.rights = rights;
     this.shards = loop;
     for (const { raw } of loop.all) this.#belongsTo(raw.basicStatus().id);
     const { events } = this.#deps;
@@ -365,6 +368,7 @@ export class Machine {
     this.processor = undefined;
     this.node = undefined;
     this.shards = undefined;
+    this.rights = undefined;
     this.#deps.network.stopHost(this.name);
   }
 
@@ -386,10 +390,12 @@ export class Machine {
     return this.#deps.knobs.apiClients > 0;
   }
 
-  #serveClients(node: KvorumNode, processor: Processor): void {
+  #serveClients(node: KvorumNode, processor: Processor, random: Random): void {
     const { misreader } = this;
-    const [network, log] = [this.#network(processor), this.#log({}, processor)];
-    serveClients(this.name, { node, processor, network, log, misreader });
+    const { requestTimeoutMs, rightsEveryMs } = this.#deps.knobs;
+    const env = { clock: processor, log: this.#log({}, processor), random };
+    const rights = rightsEveryMs > 0 ? this.rights : undefined;
+    serveClients(this.name, { node, network: this.#network(processor), env, misreader, rights, requestTimeoutMs });
   }
 
   #network(processor: Processor): Network {

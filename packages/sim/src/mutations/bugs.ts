@@ -7,6 +7,7 @@ import { historyBugs } from './history-bugs.js';
 import { keyspaceBugs } from './keyspace-bugs.js';
 import { queueBugs } from './queue-bugs.js';
 import { raftBugs } from './raft-bugs.js';
+import { rightsBugs } from './rights-bugs.js';
 import { timeBugs } from './time-bugs.js';
 
 const KV = 'core/src/kv/';
@@ -385,4 +386,5 @@ export const bugs = {
   ...queueBugs,
   ...historyBugs,
   ...keyspaceBugs,
+  ...rightsBugs,
 } as const satisfies Readonly<Record<string, Bug>>;

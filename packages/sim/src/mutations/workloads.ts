@@ -36,6 +36,22 @@ const sharded: FixedKnobs = {
   ...{ faultEveryMs: 500, faultLastsMs: 2000, requestTimeoutMs: 500, lifeEveryMs: 0 },
 };
 
+/** Rights change often in a small cluster, and little else happens. */
+const guarded: FixedKnobs = {
+  ...{ nodes: 3, founding: 'bootstrap', wantedVoters: 3, rightsEveryMs: 300, membershipEveryMs: 0, failpoints: [] },
+  ...{
+    clients: 1,
+    apiClients: 0,
+    thinkMs: 1000,
+    faults: ['splitNodes', 'pause'],
+    faultsMs: 15_000,
+    faultLastsMs: 4000,
+  },
+};
+
+/** Nodes lose their disks, and join again. */
+const joining: FixedKnobs = { ...guarded, faults: ['wipe'], faultLastsMs: 300, deadNodeGraceMs: 1000 };
+
 const workloads: { readonly [Name in Mutation]?: FixedKnobs } = {
   damageInMiddleCut: { ...fewFeatures, nodes: 3, faults: ['damageNeeded'], faultEveryMs: 300, failpoints: [] },
   stalenessWithoutQuorum: {
@@ -82,6 +98,14 @@ const workloads: { readonly [Name in Mutation]?: FixedKnobs } = {
   shardResumedAtNow: sharded,
   leaseInWrongShard: { ...sharded, thinkMs: 400, lifeEveryMs: 200 },
   backupSkipsShard: sharded,
+  oldRightsTrusted: guarded,
+  revocationAcknowledgedEarly: guarded,
+  watchOutlivesRight: guarded,
+  rightsMissedInSnapshot: { ...joining, logRetainBytes: 4096, segmentBytes: 4096, flushRows: 1, thinkMs: 50 },
+  enabledWithoutAllNodes: { ...guarded, faults: ['powerCut'] },
+  newNodeOpen: joining,
+  foreignSessionUsed: guarded,
+  nestedLeaseUnchecked: guarded,
   lockTokenReused: { ...locking, faults: ['clientPause'], faultEveryMs: 500 },
   markNotChecked: { ...locking, recipePrograms: 6, faults: ['clientPause'], faultEveryMs: 500 },
   lateWorkerEndsJob: { ...locking, recipePrograms: 6, faults: ['clientPause'], faultEveryMs: 150, faultLastsMs: 3000 },
