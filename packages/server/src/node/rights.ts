@@ -27,7 +27,7 @@ export function createRights(deps: NodeRightsDeps): RightsStore {
   const { registry } = deps.membership;
   const { nodeId, incarnation } = data;
   const isFounder = data.firstVoters.includes(nodeId) || deps.deps.firstMembers !== undefined;
-  const { restored, limitsHistory: isOfThisVersion } = data.directory;
+  const { restored, limitsHistory: mayBeNew } = data.directory;
   const first = { restored: restored?.rights, rootPassword: deps.rootPassword, resetRoot: options.resetRoot };
   // Other shards begin at that level.
   const hasLevel = () => [SYSTEM_SHARD, DEFAULT_SHARD].every((id) => cluster.shards.featureLevel(id) >= OWNERS_LEVEL);
@@ -51,12 +51,13 @@ export function createRights(deps: NodeRightsDeps): RightsStore {
       throw new KvorumError('UNAVAILABLE', message, { mayHaveHappened: false });
     },
     isConclusive: (applied) => {
-      // An older cluster stays open until its upgrade is complete, which needs nodes that are ready.
-      const isClosing = (isFounder && isOfThisVersion) || hasLevel();
-      if (isClosing && lacksFirstRights(first, applied)) return false;
+      const { cluster: known, nodes, removed } = registry.local();
+      // A new cluster gets its rights before its registry. An older one stays open until its upgrade is complete, which
+      // needs nodes that are ready.
+      const isNew = isFounder && mayBeNew && known === undefined;
+      if ((isNew || hasLevel()) && lacksFirstRights(first, applied)) return false;
       // Turning rights on succeeds only when all members have saved it. So a copy that says "off" is right if this
       // node was a member from the start, or if it includes the admission of this node.
-      const { nodes, removed } = registry.local();
       return isFounder || nodes.has(nodeId) || removed.has(nodeId);
     },
     save: async () => {

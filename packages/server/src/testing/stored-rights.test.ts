@@ -176,14 +176,15 @@ test('rights need this version on all nodes, and rootPasswordFile waits for it',
   inWorld(async (world) => {
     for (const number of [1, 2, 3]) world.machine(number).protocolMax = 4;
     await world.cluster(3);
-    for (const number of [2, 3, 1]) {
+    // The founder, too, must become ready beside an older node.
+    for (const number of [1, 2, 3]) {
       await world.machine(number).stop();
       world.machine(number).protocolMax = undefined;
-      const node = await world.start(number, number === 2 ? await withPassword(world, 2, 'secret') : {});
+      const node = await world.start(number, await withPassword(world, number, 'secret'));
       await world.drive(node.ready(10_000));
-      if (number !== 3) continue;
-      const message = 'users and rights need this version of kvorum on all nodes: upgrade node 1 (10.0.0.1:2380)';
-      await assert.rejects(world.drive(storeOf(world, 3).enable(TRUSTED)), { message });
+      if (number !== 2) continue;
+      const message = 'users and rights need this version of kvorum on all nodes: upgrade node 3 (10.0.0.3:2380)';
+      await assert.rejects(world.drive(storeOf(world, 2).enable(TRUSTED)), { message });
     }
     await world.until(() => [1, 2, 3].every((number) => storeOf(world, number).local().users.has('root')), 'root');
   }));
