@@ -60,12 +60,13 @@ function openListeners(options: ResolvedNodeOptions): readonly OpenListener[] {
   const { clientAddress, peerAddress, gossipAddress, tlsCert, tlsClientCa, peerTlsCert } = options;
   const lack = 'without encryption or authentication';
   const listeners: OpenListener[] = [];
-  const hasUsers = options.rootPasswordFile !== undefined;
-  if (tlsCert === undefined)
-    listeners.push({ name: 'clientAddress', address: clientAddress, lack: hasUsers ? 'without encryption' : lack });
-  else if (tlsClientCa === undefined && !hasUsers) {
-    listeners.push({ name: 'clientAddress', address: clientAddress, lack: 'without authentication (tlsClientCa)' });
-  }
+  // The options don't say whether somebody has turned rights on.
+  const isGuarded = tlsClientCa !== undefined || options.rootPasswordFile !== undefined;
+  const lacks = [
+    ...(tlsCert === undefined ? ['without encryption'] : []),
+    ...(isGuarded ? [] : ['without authentication unless rights are on (kvorum auth status)']),
+  ];
+  if (lacks.length > 0) listeners.push({ name: 'clientAddress', address: clientAddress, lack: lacks.join(', and ') });
   if (peerTlsCert === undefined) listeners.push({ name: 'peerAddress', address: peerAddress, lack });
   if (!hasGossipKeys(options)) listeners.push({ name: 'gossipAddress', address: gossipAddress, lack });
   return listeners;
