@@ -21,6 +21,8 @@ x-settings: &settings
   KVORUM_BOOTSTRAP_EXPECT: "3"
   KVORUM_PEER_ADDRESS: 0.0.0.0:2380
   KVORUM_GOSSIP_ADDRESS: 0.0.0.0:7946
+  # For Prometheus, which needs no password there.
+  KVORUM_OPS_ADDRESS: 0.0.0.0:2381
   KVORUM_DEMO_ROUTES: "true"
 
 services:

@@ -5,4 +5,4 @@ rule_files: [alerts.yaml]
 scrape_configs:
   - job_name: kvorum
     static_configs:
-      - targets: ["node1:2379", "node2:2379", "node3:2379"]
+      - targets: ["node1:2381", "node2:2381", "node3:2381"]

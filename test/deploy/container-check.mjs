@@ -4,7 +4,7 @@
  * that instead. Each container is alone, so it expects no other nodes; everything else is as in the files.
  */
 import assert from 'node:assert/strict';
-import { chmodSync, chownSync, mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync } from 'node:fs';
+import { chmodSync, chownSync, mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { root } from '../../scripts/lib/root.mjs';
@@ -45,12 +45,20 @@ function podOfManifest(path) {
 const cases = {
   docker: () => ({ makeVolume: dockerVolume, env: {}, args: image.command, probes: { ready } }),
   kubernetes: () => ({ ...podOfManifest(join(root, 'deploy/kubernetes/kvorum.yaml')), isKept: true }),
-  compose: () => {
-    const [{ services }] = readObjects(readFileSync(join(root, 'compose.yaml'), 'utf8'));
-    const env = { ...services.node1.environment, ...alone };
-    return { makeVolume: dockerVolume, env, args: image.command, probes: { ready }, names: ['nodes', 'node1'] };
-  },
+  compose: () => nodeOfCompose('compose.yaml'),
+  'compose with rights': () => nodeOfCompose('compose.yaml', 'deploy/docker/rights.yaml'),
 };
+
+function nodeOfCompose(...paths) {
+  const nodes = paths.map((path) => readObjects(readFileSync(join(root, path), 'utf8'))[0].services.node1);
+  const env = Object.assign({}, ...nodes.map(({ environment }) => environment), alone);
+  return { makeVolume: dockerVolume, env, args: image.command, probes: { ready }, names: ['nodes', 'node1'] };
+}
+
+function mountPassword(path) {
+  mkdirSync(dirname(path), { recursive: true });
+  writeFileSync(path, 'secret\n');
+}
 
 /** Puts secrets where the chart mounts them; does nothing for pods without secrets. */
 async function mountSecrets(folder, files, { env, mounts, names }) {
@@ -69,6 +77,8 @@ async function check(folder, pod) {
   const { makeVolume, env, args, probes, names, isKept } = pod;
   const [volume, files] = [join(folder, 'volume'), join(folder, 'files')];
   await mountSecrets(join(folder, 'secrets'), files, pod);
+  const isClosed = env.KVORUM_ROOT_PASSWORD_FILE !== undefined;
+  if (isClosed) mountPassword(join(files, env.KVORUM_ROOT_PASSWORD_FILE));
   makeVolume(volume);
   const { user, entrypoint, healthcheck } = image;
   const spec = { user, env: { ...image.env, ...env }, command: [...entrypoint, ...args], volume, files, names };
@@ -80,6 +90,7 @@ async function check(folder, pod) {
     assert.match((await container.exec(['touch', '/tmp/file'])).output, /Read-only file system/);
     assert.equal(await ask(container, healthcheck), '');
     assert.match(await ask(container, ['kvorum', 'put', 'hello', 'world']), /^ok, revision/);
+    if (isClosed) assert.equal(await ask(container, ['kvorum', 'auth', 'status']), 'rights are on');
   });
   if (!isKept) return;
   await within(new Container(folder, spec), async (container) => {

@@ -9,5 +9,6 @@ const skip = (await containerProblem()) ?? false;
 test('the image starts as in Docker, Kubernetes and compose.yaml, serves, answers probes, and stops normally', {
   skip,
 }, async () => {
-  assert.deepEqual(await checkContainers(), [{ name: 'docker' }, { name: 'kubernetes' }, { name: 'compose' }]);
+  const cases = ['docker', 'kubernetes', 'compose', 'compose with rights'].map((name) => ({ name }));
+  assert.deepEqual(await checkContainers(), cases);
 });

@@ -54,6 +54,20 @@ test('compose.yaml has only settings that a node knows', () => {
   for (const name of nodes.flatMap(({ environment }) => Object.keys(environment))) assert.ok(known.has(name), name);
 });
 
+test('in Compose, every node can get the password, and Prometheus reads the port that needs none', () => {
+  const { services } = parse(read('compose.yaml'), { merge: true });
+  const closed = parse(read('deploy/docker/rights.yaml'));
+  const nodes = Object.keys(services).filter((name) => services[name].image.startsWith('kvorum:'));
+  assert.deepEqual(Object.keys(closed.services), nodes);
+  for (const { secrets, environment } of Object.values(closed.services))
+    assert.equal(environment.KVORUM_ROOT_PASSWORD_FILE, `/run/secrets/${secrets[0]}`);
+  const [{ targets }] = parse(read('deploy/docker/prometheus.yaml')).scrape_configs[0].static_configs;
+  assert.deepEqual(
+    targets,
+    nodes.map((name) => services[name].environment.KVORUM_OPS_ADDRESS.replace('0.0.0.0', name)),
+  );
+});
+
 test('image, manifests and chart have the version of the packages', () => {
   const { version } = JSON.parse(read('packages/cli/package.json'));
   const { appVersion, version: ofChart } = parse(read(`${chart}/Chart.yaml`));

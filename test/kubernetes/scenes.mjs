@@ -12,8 +12,11 @@ const GET = 'curl http://localhost:30082/Get/hello';
 const MEMBERS = 'kubectl exec kvorum-0 -- kvorum members';
 const SECURED =
   'helm install kvorum deploy/helm/kvorum --set tls.client.secretName=kvorum-tls --set tls.peer.secretName=kvorum-tls --set gossip.secretName=kvorum-gossip';
+const CLOSED = 'helm install kvorum deploy/helm/kvorum --set auth.secretName=kvorum-root';
 const NODE = 'https://kvorum-0.kvorum-peers.default.svc:2379';
 const CERTIFICATE = '--cacert certs/ca.crt --cert certs/admin.crt --key certs/admin.key';
+const PASSWORD = 'first-password';
+const NEW_PASSWORD = 'second-password';
 const ACTION = "-X PUT -H 'X-Kvorum-Dashboard: 1'";
 /** Unusual names that Helm accepts for a release. */
 const RELEASES = ['my.app', '2nd', '123'];
@@ -66,18 +69,25 @@ export const scenes = [
     },
   },
   {
-    name: 'chart: Kubernetes accepts it under every release name, and its test succeeds',
+    name: 'chart: Kubernetes accepts it under every release name, and its test succeeds, also with a password',
     async run(story) {
       for (const name of RELEASES) await story.shell(`helm install ${name} deploy/helm/kvorum --dry-run=server`);
       await story.type('helm install kvorum deploy/helm/kvorum');
-      await story.settled(3);
-      assert.match(await story.type('helm test kvorum'), /Phase: +Succeeded/);
-      await story.shell('helm uninstall kvorum --wait');
+      await story.shell(`echo ${PASSWORD} > root.password`);
+      await story.type('kubectl create secret generic kvorum-root --from-file=password=root.password');
+      await story.type(CLOSED, { words: { 'install kvorum': 'install closed' } });
+      await story.shell(`${ROLLOUT} && kubectl rollout status statefulset/closed-kvorum`);
+      for (const output of await Promise.all([story.type('helm test kvorum'), story.shell('helm test closed')]))
+        assert.match(output, /Phase: +Succeeded/);
+      const pod = 'closed-kvorum-0.closed-kvorum-peers.default.svc';
+      assert.match(await story.shell(`curl -sS ${pod}:2379/kv/hello`), /UNAUTHENTICATED/);
+      assert.match(await story.shell(`curl -sS ${pod}:2381/metrics`), /^kvorum_/m);
+      await story.shell('helm uninstall kvorum closed --wait');
       await story.shell('kubectl delete pvc -l app.kubernetes.io/name=kvorum');
     },
   },
   {
-    name: 'certificates and gossip keys from secrets; during an upgrade from an old version no call fails',
+    name: 'certificates and gossip keys from secrets; during an upgrade from an old version that turns rights on, no call fails',
     async run(story) {
       await story.type(
         'npx kvorum certs create --node "pods=kvorum.default.svc,*.kvorum-peers.default.svc" --client admin',
@@ -89,16 +99,31 @@ export const scenes = [
       await story.type('kubectl create secret generic kvorum-gossip --from-file=keys');
       await story.type(SECURED, { isOld: true });
       await story.settled(3);
-      const load = await story.load(clientOptions(story));
+      const load = await story.load(clientOptions(story, PASSWORD));
       // The chart also works with the values of the older one.
       await story.shell(`${UPGRADE} --dry-run=server`);
-      await story.type('helm upgrade kvorum deploy/helm/kvorum --reset-then-reuse-values');
+      const upgrade = story.typed.take('helm upgrade kvorum deploy/helm/kvorum --reset-then-reuse-values');
+      // Rights stay on in all later scenes.
+      await story.shell(`${upgrade} --set auth.secretName=kvorum-root`);
       await story.settled(3);
+      await story.until(`curl -sS ${CERTIFICATE} ${NODE}/kv/hello`, (output) => output.includes('UNAUTHENTICATED'));
       const { increments } = await load.finish();
       const images = await story.shell("kubectl get pods -o jsonpath='{.items[*].spec.containers[0].image}'");
       assert.equal(images, 'kvorum:0.1.0 kvorum:0.1.0 kvorum:0.1.0');
+      // The user of the certificate, for the dashboard.
+      await story.type('kubectl exec kvorum-0 -- kvorum user add admin --role root --no-password');
+      // With a new password in the Secret, the test and the jobs of later scenes go on working.
+      await story.shell(`echo ${NEW_PASSWORD} > root.password`);
+      await story.type('kubectl exec -i kvorum-0 -- kvorum user passwd root < root.password');
+      await story.type(
+        'kubectl create secret generic kvorum-root --from-file=password=root.password --dry-run=client -o yaml | kubectl replace -f -',
+      );
+      // A change of the pod makes the kubelet update its files now, and not within a minute.
+      await story.type(
+        'kubectl annotate pod -l app.kubernetes.io/instance=kvorum --overwrite kvorum/password="$(date)"',
+      );
       await story.shell('helm test kvorum');
-      await story.shell('kubectl exec kvorum-0 -- kvorum put hello world');
+      await story.until('kubectl exec kvorum-0 -- kvorum put hello world');
       return `${increments} increments, none failed`;
     },
   },
@@ -118,8 +143,10 @@ export const scenes = [
       const first = "kubectl get pods kvorum-0 kvorum-1 kvorum-2 -o jsonpath='{.items[*].metadata.uid}'";
       const before = await story.shell(first);
       await story.shell('kubectl exec kvorum-0 -- kvorum keyspace create orders');
-      await story.shell(`curl -sS --fail-with-body ${CERTIFICATE} -X PUT '${NODE}/keyspaces/sessions?shards=4'`);
-      const keyspaces = await story.loadKeyspaces(['orders', 'sessions'], clientOptions(story));
+      await story.shell(
+        `curl -sS --fail-with-body ${CERTIFICATE} -u root:${NEW_PASSWORD} -X PUT '${NODE}/keyspaces/sessions?shards=4'`,
+      );
+      const keyspaces = await story.loadKeyspaces(['orders', 'sessions'], clientOptions(story, NEW_PASSWORD));
       await story.type(`${UPGRADE} --set replicas=5 --set voters=5`);
       await story.settled(5);
       await story.seated(5, 5);
@@ -240,9 +267,9 @@ export const scenes = [
   },
 ];
 
-function clientOptions(story) {
+function clientOptions(story, password) {
   const [ca, cert, key] = ['ca.crt', 'admin.crt', 'admin.key'].map((name) => story.file(`certs/${name}`));
-  return { tls: { ca, cert, key } };
+  return { tls: { ca, cert, key }, user: 'root', password };
 }
 
 function nodeIds(members) {

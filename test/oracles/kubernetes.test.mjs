@@ -8,7 +8,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { root } from '../../scripts/lib/root.mjs';
-import { problemsOf } from '../deploy/lib/object-rules.mjs';
+import { podsIn, problemsOf } from '../deploy/lib/object-rules.mjs';
 import { readObjects } from '../deploy/lib/pod.mjs';
 import { checkContainers, containerProblem } from '../deploy/lib/run-check.mjs';
 import { buildGo } from './lib/build-go.mjs';
@@ -49,7 +49,7 @@ function ask() {
     Alerts: `${chart}/files/alerts.yaml`,
     Dashboard: `${chart}/files/dashboard.json`,
     Dockerfile: 'Dockerfile',
-    Compose: 'compose.yaml',
+    Compose: ['compose.yaml', 'deploy/docker/rights.yaml'],
   };
   const options = { cwd: root, input: JSON.stringify(order), encoding: 'utf8', maxBuffer: 1 << 28 };
   const { status, stdout, stderr } = spawnSync(program, options);
@@ -130,6 +130,28 @@ test('only with dashboard.actions have pods an own account, which can change onl
       { kind: 'ServiceAccount', name, namespace: 'shop' },
     ],
   });
+});
+
+test('with a password, all pods sign in by the Secret, and probes and Prometheus use the ops port', { skip }, () => {
+  const objects = readObjects(rendered.closed);
+  const specOf = (wanted) => objects.find(({ kind }) => kind === wanted).spec;
+  const pods = objects.flatMap(podsIn);
+  assert.equal(pods.length, 4);
+  for (const [name, { containers, volumes }] of pods) {
+    const [{ env, volumeMounts }] = containers;
+    const valueOf = (variable) => env.find((entry) => entry.name === variable)?.value;
+    const { mountPath } = volumeMounts.find((mount) => mount.name === 'auth');
+    const { secretName, items } = volumes.find((volume) => volume.name === 'auth').secret;
+    const found = [secretName, valueOf('KVORUM_USER'), valueOf('KVORUM_PASSWORD_FILE')];
+    assert.deepEqual(found, ['kvorum-root', 'root', `${mountPath}/${items[0].path}`], name);
+  }
+  const [{ startupProbe, livenessProbe, readinessProbe }] = specOf('StatefulSet').template.spec.containers;
+  const probed = [startupProbe, livenessProbe, readinessProbe].map(({ httpGet }) => httpGet);
+  const ports = [...probed, ...specOf('ServiceMonitor').endpoints, ...specOf('NetworkPolicy').ingress.at(-1).ports];
+  for (const { port } of ports) assert.equal(port, 'ops');
+  const peers = objects.find(({ kind, spec }) => kind === 'Service' && spec.clusterIP === 'None');
+  assert.ok(peers.spec.ports.some(({ name }) => name === 'ops'));
+  assert.doesNotMatch(rendered.kvorum, /PASSWORD|KVORUM_USER|2381/);
 });
 
 test('a stopped cluster keeps its disks, whatever the setting for single pods', { skip }, () => {

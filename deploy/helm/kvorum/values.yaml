@@ -40,6 +40,10 @@ service:
 # A port on every machine for each pod, in order, such as [30080, 30081, 30082].
 nodePorts: []
 
+auth:
+  # Secret whose entry "password" has the password of root. A cluster without a root gets that user, and turns rights on.
+  # The jobs, the test and commands in the pods sign in with it: when you change the password, change the Secret, too.
+  secretName: ""
 tls:
   client:
     # Secret with tls.crt, tls.key and ca.crt. Turns TLS on for clients. To create the files: kvorum certs
@@ -64,10 +68,10 @@ podDisruptionBudget:
   enabled: true
 networkPolicy:
   enabled: false
-  # Who can connect to the client port, as in `from` of a NetworkPolicy. Empty: everyone. Without TLS for clients,
-  # Prometheus also uses this port.
+  # Who can connect to the client port, as in `from` of a NetworkPolicy. Empty: everyone. Without TLS for clients and
+  # auth.secretName, Prometheus also uses this port.
   clients: []
-  # With TLS for clients: who can connect to the port for Prometheus, in the same format. Probes are always allowed,
+  # With either of them: who can connect to the port for Prometheus, in the same format. Probes are always allowed,
   # because they come from the pod's own machine.
   monitoring: []
 

@@ -7,7 +7,8 @@ import { podOf } from './pod.mjs';
 
 /** Variables for the commands, not the node. */
 const OF_COMMANDS = ['KVORUM_CONFIG', 'KVORUM_ENDPOINTS', 'KVORUM_CA', 'KVORUM_CERT', 'KVORUM_KEY'];
-const KNOWN = new Set([...settingRows.map(({ variable }) => variable), ...OF_COMMANDS]);
+const OF_SIGN_IN = ['KVORUM_USER', 'KVORUM_PASSWORD_FILE'];
+const KNOWN = new Set([...settingRows.map(({ variable }) => variable), ...OF_COMMANDS, ...OF_SIGN_IN]);
 
 /** The strictest rule for names, that of Services (RFC 1035). */
 const NAME = /^[a-z]([a-z0-9-]{0,61}[a-z0-9])?$/;
@@ -29,7 +30,7 @@ function names(objects) {
 }
 
 /** Pods of an object, by its name. */
-function podsIn({ kind, metadata, spec }) {
+export function podsIn({ kind, metadata, spec }) {
   if (kind === 'Pod') return [[metadata.name, spec]];
   return spec?.template?.spec === undefined ? [] : [[metadata.name, spec.template.spec]];
 }

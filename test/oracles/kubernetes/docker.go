@@ -30,8 +30,8 @@ func checkDockerfile(text []byte) []string {
 	return problems
 }
 
-func checkCompose(path string) []string {
-	options, err := cli.NewProjectOptions([]string{path}, cli.WithName("kvorum"))
+func checkCompose(paths []string) []string {
+	options, err := cli.NewProjectOptions(paths, cli.WithName("kvorum"))
 	if err != nil {
 		return []string{err.Error()}
 	}

@@ -17,7 +17,8 @@ type Order struct {
 	Alerts     string
 	Dashboard  string
 	Dockerfile string
-	Compose    string
+	// A compose file, and those that are merged into it.
+	Compose []string
 }
 
 // Report has a list of problems by file or release; an empty one means none.
@@ -49,7 +50,9 @@ func main() {
 	tell(order.Alerts, checkAlerts(order.Alerts))
 	tell(order.Dashboard, readBy(order.Dashboard, checkDashboard))
 	tell(order.Dockerfile, readBy(order.Dockerfile, checkDockerfile))
-	tell(order.Compose, checkCompose(order.Compose))
+	for at, path := range order.Compose {
+		tell(path, checkCompose(order.Compose[:at+1]))
+	}
 	if err := json.NewEncoder(os.Stdout).Encode(report); err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)

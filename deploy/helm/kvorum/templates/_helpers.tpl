@@ -43,9 +43,29 @@ app.kubernetes.io/component: node
 {{- $voters }}
 {{- end }}
 
-{{/* The port for probes and Prometheus, which needs no certificates. */}}
+{{/* The name of the Secret with root's password, or nothing. With --reuse-values, the values of an older chart have no auth. */}}
+{{- define "kvorum.authSecret" -}}
+{{ (.Values.auth).secretName | default "" }}
+{{- end }}
+
+{{/* The variables with which commands sign in. */}}
+{{- define "kvorum.signIn" -}}
+- { name: KVORUM_USER, value: root }
+- { name: KVORUM_PASSWORD_FILE, value: /auth/password }
+{{- end }}
+
+{{/* With `items`, a pod does not start if the entry is missing, and its events say so. */}}
+{{- define "kvorum.authVolume" -}}
+- name: auth
+  secret:
+    secretName: {{ include "kvorum.authSecret" . | quote }}
+    defaultMode: 0440
+    items: [{ key: password, path: password }]
+{{- end }}
+
+{{/* The port for probes and Prometheus, which needs no certificates or passwords. */}}
 {{- define "kvorum.opsPort" -}}
-{{ ternary "ops" "client" (ne .Values.tls.client.secretName "") }}
+{{ if or .Values.tls.client.secretName (include "kvorum.authSecret" .) }}ops{{ else }}client{{ end }}
 {{- end }}
 
 {{- define "kvorum.podSecurity" -}}
@@ -74,6 +94,7 @@ capabilities: { drop: [ALL] }
 {{/* A pod that runs a kvorum command. Arguments: root, args or command, endpoints, restartPolicy. */}}
 {{- define "kvorum.commandPod" -}}
 {{- $tls := .root.Values.tls.client.secretName }}
+{{- $auth := include "kvorum.authSecret" .root }}
 restartPolicy: {{ .restartPolicy }}
 automountServiceAccountToken: false
 enableServiceLinks: false
@@ -110,18 +131,29 @@ containers:
       - { name: KVORUM_CERT, value: /tls/client/tls.crt }
       - { name: KVORUM_KEY, value: /tls/client/tls.key }
       {{- end }}
+      {{- if $auth }}
+      {{- include "kvorum.signIn" . | nindent 6 }}
+      {{- end }}
     resources:
       requests: { cpu: 50m, memory: 64Mi }
       limits: { memory: 256Mi }
     securityContext:
       {{- include "kvorum.containerSecurity" .root | nindent 6 }}
-    {{- if $tls }}
+{{- if or $tls $auth }}
     volumeMounts:
+      {{- if $tls }}
       - { name: client-tls, mountPath: /tls/client, readOnly: true }
-    {{- end }}
-{{- if $tls }}
+      {{- end }}
+      {{- if $auth }}
+      - { name: auth, mountPath: /auth, readOnly: true }
+      {{- end }}
 volumes:
+  {{- if $tls }}
   - name: client-tls
     secret: { secretName: {{ $tls }}, defaultMode: 0440 }
+  {{- end }}
+  {{- if $auth }}
+  {{- include "kvorum.authVolume" .root | nindent 2 }}
+  {{- end }}
 {{- end }}
 {{- end }}

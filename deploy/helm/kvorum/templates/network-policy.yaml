@@ -22,7 +22,7 @@ spec:
       from:
         {{- toYaml . | nindent 8 }}
       {{- end }}
-    {{- if .Values.tls.client.secretName }}
+    {{- if eq (include "kvorum.opsPort" .) "ops" }}
     # This port only shows the node's state.
     - ports:
         - { port: ops }

@@ -1,6 +1,8 @@
 {{- $name := include "kvorum.name" . }}
 {{- $peers := include "kvorum.peers" . }}
 {{- $tls := .Values.tls }}
+{{- $auth := include "kvorum.authSecret" . }}
+{{- $hasOpsPort := eq (include "kvorum.opsPort" .) "ops" }}
 {{- /* With --reuse-values, the values of an older chart have no dashboard. */}}
 {{- $actions := (.Values.dashboard).actions | default false }}
 {{- if le (mul 2 (int .Values.bootstrapExpect)) (int .Values.replicas) }}
@@ -117,8 +119,15 @@ spec:
             {{- if .Values.settings }}
             - { name: KVORUM_CONFIG, value: /settings/kvorum.yaml }
             {{- end }}
-            {{- if $tls.client.secretName }}
+            {{- if $auth }}
+            - { name: KVORUM_ROOT_PASSWORD_FILE, value: /auth/password }
+            # For commands that are run in the pod. Whoever can do that has the disk anyway.
+            {{- include "kvorum.signIn" . | nindent 12 }}
+            {{- end }}
+            {{- if $hasOpsPort }}
             - { name: KVORUM_OPS_ADDRESS, value: "0.0.0.0:2381" }
+            {{- end }}
+            {{- if $tls.client.secretName }}
             - { name: KVORUM_TLS_CERT, value: /tls/client/tls.crt }
             - { name: KVORUM_TLS_KEY, value: /tls/client/tls.key }
             # For commands that are run in the pod.
@@ -143,7 +152,7 @@ spec:
             - { name: peer, containerPort: 2380 }
             - { name: gossip, containerPort: 7946 }
             - { name: gossip-udp, containerPort: 7946, protocol: UDP }
-            {{- if $tls.client.secretName }}
+            {{- if $hasOpsPort }}
             - { name: ops, containerPort: 2381 }
             {{- end }}
           # A node answers /livez once it has joined or created its cluster and loaded its data.
@@ -182,7 +191,10 @@ spec:
             {{- if .Values.gossip.secretName }}
             - { name: gossip, mountPath: /gossip, readOnly: true }
             {{- end }}
-      {{- if or .Values.settings $tls.client.secretName $tls.peer.secretName .Values.gossip.secretName }}
+            {{- if $auth }}
+            - { name: auth, mountPath: /auth, readOnly: true }
+            {{- end }}
+      {{- if or .Values.settings $auth $tls.client.secretName $tls.peer.secretName .Values.gossip.secretName }}
       volumes:
         {{- if .Values.settings }}
         - name: settings
@@ -199,6 +211,9 @@ spec:
         {{- with .Values.gossip.secretName }}
         - name: gossip
           secret: { secretName: {{ . }}, defaultMode: 0440 }
+        {{- end }}
+        {{- if $auth }}
+        {{- include "kvorum.authVolume" . | nindent 8 }}
         {{- end }}
       {{- end }}
   volumeClaimTemplates:
