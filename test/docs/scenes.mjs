@@ -9,6 +9,21 @@ import { join } from 'node:path';
 
 const STARTED = /kvorum node (\d+) (?:has started|is ready)/;
 const SERVE = 'configuration: kvorum serve --data-dir /var/lib/kvorum --client-address';
+const DENIED = 9;
+const SHOP_KEY = 'localhost:30081/kv/shop/hello';
+/** An application that holds a lock, and watches its own writes until Enter. It ends at the first call that fails. */
+const SHOP = `
+import { connect } from 'kvorum/client';
+const kv = (await connect(process.env.KVORUM_ENDPOINTS.split(','), { token: process.env.TOKEN })).prefix('shop/');
+const key = String(process.pid);
+const lock = await kv.lock(key);
+const { revision } = await kv.increment(key);
+process.stdin.once('data', () => lock.guard(kv.txn()).commit().then(({ succeeded }) => process.exit(succeeded ? 0 : 1)));
+console.log('running');
+for await (const change of kv.watch({ key, fromRevision: revision })) {
+  await new Promise((resolve) => setTimeout(resolve, 20));
+  await kv.increment(key);
+}`;
 
 export const scenes = {
   async 'keys, watches, leases and locks'(docs) {
@@ -60,9 +75,10 @@ export const scenes = {
     await restore(all.slice(0, 3), docs);
   },
 
-  async 'the demo, and a keyspace that loses its majority'({ machine, line }) {
+  async 'the demo: rights, and a keyspace that loses its majority'({ machine, line }) {
     const here = await machine();
     const demo = await here.open('kvorum demo', /Ctrl-C stops all nodes/);
+    await closeCluster(here, line);
     for (const action of ['kill', 'start']) await here.run(line(`cli: kvorum demo ${action}`));
     await recoverKeyspace(here, line);
     for (const action of ['add', 'stop']) await here.run(line(`cli: kvorum demo ${action}`));
@@ -80,6 +96,30 @@ export const scenes = {
     await node.stop();
     // It asks for a password, twice.
     await here.run(`printf 'secret\\nsecret\\n' | ${line('kubernetes: openssl')}`);
+  },
+
+  async 'rights: a node that is never open, a certificate as user, a lost password'({ machine, line }) {
+    const here = await machine();
+    const run = (beginning) => here.run(line(`security: ${beginning}`));
+    const serve = 'security: kvorum serve --config kvorum.yaml --root-password-file root.password';
+    await here.run('kvorum certs create --node node=127.0.0.1');
+    here.write('kvorum.yaml', 'tlsCert: certs/node.crt\ntlsKey: certs/node.key\ntlsClientCa: certs/ca.crt\n');
+    Object.assign(here.env, { KVORUM_CA: 'certs/ca.crt', KVORUM_CERT: 'certs/node.crt', KVORUM_KEY: 'certs/node.key' });
+    await run('(umask 077; openssl');
+    const node = await here.open(line(serve), STARTED);
+    await here.run('kvorum get hello', { code: DENIED });
+    await run('kvorum login root --password-file');
+    await here.run('kvorum role add shop');
+    await run('kvorum certs client');
+    await run('kvorum user add billing');
+    await run('kvorum logout');
+    assert.match(await run('kvorum whoami'), /billing/);
+    await node.stop();
+
+    await run('(umask 077; openssl');
+    const reset = await here.open(line(`${serve} --reset-root`), /password of root was reset/);
+    await run('kvorum login root --password-file');
+    await reset.stop();
   },
 
   async 'a configuration file and a log file'({ machine, line, shown }) {
@@ -190,6 +230,45 @@ async function leaseAndLock(here, { line }) {
   const observer = await here.open(line('cli: kvorum elect scheduler'), new RegExp(await here.run('hostname')));
   leader.pressEnter();
   await Promise.all([leader.endsWith(0), observer.stop(), keeper.stop()]);
+}
+
+/** Closes the demo under load, gives and revokes rights, and opens it again. */
+async function closeCluster(here, line) {
+  here.env.KVORUM_ENDPOINTS = 'localhost:30080,localhost:30081,localhost:30082';
+  const run = (beginning, input = '') => here.run(`echo ${input} | ${line(`security: ${beginning}`)}`);
+  const statusOf = (credentials) => here.run(`curl -s -o out -w '%{http_code}' ${credentials} ${SHOP_KEY}`);
+  const [shop, ada] = ['-H "Authorization: Bearer $(cat shop.token)"', '-u ada:hers'];
+  here.write('shop.mjs', SHOP);
+  await here.run('mkdir node_modules && ln -s /app node_modules/kvorum');
+
+  const before = await here.open('node shop.mjs', /running/);
+  await run('kvorum role grant anonymous readwrite');
+  await run('kvorum role grant anonymous observe');
+  await run('kvorum auth enable', 'secret');
+  await run('kvorum login root', 'secret');
+  for (const step of ['role add shop', 'role grant shop', 'user add shop']) await run(`kvorum ${step}`);
+  await run('(umask 077; kvorum token create');
+  await run('kvorum put');
+  const after = await here.open('TOKEN=$(cat shop.token) node shop.mjs', /running/);
+  before.pressEnter();
+  await before.endsWith(0);
+  for (const step of ['add readers', 'grant readers read', 'grant readers observe']) await run(`kvorum role ${step}`);
+  await run('kvorum user add ada', 'hers');
+  for (const step of ['revoke anonymous readwrite', 'revoke anonymous observe', 'show'])
+    await run(`kvorum role ${step}`);
+  const statuses = await Promise.all(['', shop, ada, `${ada} -X PUT -d other`].map(statusOf));
+  assert.deepEqual(statuses, ['401', '200', '200', '403']);
+
+  assert.equal(after.output, 'running\n');
+  await run('kvorum token revoke');
+  assert.match(await after.endsWith(1), /UNAUTHENTICATED/);
+  await run('kvorum role revoke shop');
+  await run('kvorum user revoke');
+  assert.equal(await statusOf(ada), '403');
+  await run('kvorum user delete');
+  assert.deepEqual(await Promise.all([shop, ada].map(statusOf)), ['401', '401']);
+  await here.run('kvorum auth disable');
+  delete here.env.KVORUM_ENDPOINTS;
 }
 
 /** With two replicas, the loss of either one takes the majority, and the three nodes of the demo keep theirs. */
