@@ -66,9 +66,9 @@ function described({ start, end }: KeyRange): readonly [string, string | undefin
   const first = textOf(start);
   if (end === undefined && (start.length === 0 || isSame(start, Uint8Array.of(0)))) return ['all keys', '--all'];
   if (end === undefined) return [`the keys from ${shown(start)} on`, first && flag('--from', first)];
-  if (isSame(end, keyAfter(start)))
-    return [`the key ${shown(start)}`, first && `${first.startsWith('-') ? '-- ' : ''}${word(first)}`];
-  if (isSame(end, prefixEnd(start) ?? start)) return [`the prefix ${shown(start)}`, first && flag('--prefix', first)];
+  if (isSame(end, keyAfter(start))) return [`the key ${shown(start)}`, first && argument(first)];
+  if (isSame(end, prefixEnd(start) ?? start))
+    return [`the prefix ${shown(start)}`, first && `--prefix ${argument(first)}`];
   const last = textOf(end);
   const flags =
     first === undefined || last === undefined ? undefined : `${flag('--from', first)} ${flag('--to', last)}`;
@@ -97,6 +97,10 @@ const unprintable = /[\p{C}\p{Zl}\p{Zp}]/gu;
 
 function quoted(text: string): string {
   return JSON.stringify(text).replace(unprintable, (character) => `\\u{${character.codePointAt(0)?.toString(16)}}`);
+}
+
+function argument(value: string): string {
+  return `${value.startsWith('-') ? '-- ' : ''}${word(value)}`;
 }
 
 function flag(name: string, value: string): string {

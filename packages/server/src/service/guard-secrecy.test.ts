@@ -71,6 +71,9 @@ class Dice {
         }),
       ])();
     const compare = () => ({ ...range(), result: 'equal', target: 'version', operand: this.pick([0, 1]) }) as const;
+    // Otherwise few requests would get as far as their innermost part.
+    if (depth > 0 && this.pick([true, false]))
+      return { compares: [], success: [{ kind: 'transaction', transaction: this.txn(depth - 1) }], failure: [] };
     return { compares: this.some(compare), success: this.some(operation), failure: this.some(operation) };
   }
 
@@ -204,7 +207,8 @@ test('hidden keys change no answer and no error', async (t) => {
   const dice = new Dice(3);
   const answered = new Set<string>();
   for (let seed = 1; seed <= REQUESTS; seed += 1) {
-    const { name, send } = dice.pick(rows);
+    // Transactions have by far the most forms.
+    const { name, send } = dice.pick(dice.pick([rows, rows.filter((row) => /txn/i.test(row.name))]));
     const [first, second] = await Promise.all(
       stores.map(async ({ run, changeHidden }) => {
         await changeHidden();
