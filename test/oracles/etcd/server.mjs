@@ -84,6 +84,7 @@ class Etcd {
 
   constructor(child, port) {
     this.#child = child;
+    this.port = port;
     const runtime = createRuntime(createRealClock());
     this.#client = new GrpcClient({ runtime, connector: socketConnector({ host: '127.0.0.1', port }) });
   }

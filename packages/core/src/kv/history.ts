@@ -40,6 +40,8 @@ export interface HistoryOptions {
   readonly recordsMax?: number;
   /** The slice ends with the record that reaches this size. */
   readonly bytesMax?: number;
+  /** `from` may be compacted: it visits the records that are left of those revisions. */
+  readonly withCompacted?: boolean;
 }
 
 /** Reads a shard's history. */
@@ -65,7 +67,8 @@ export class History {
   slice(options: HistoryOptions, visit: (record: HistoryRecord) => boolean): Revision {
     const { currentRevision, compactRevision, ring, store } = this.#state;
     const { from } = options;
-    if (from.main < this.firstRevision) throw new CompactedError(from.main, compactRevision);
+    if (options.withCompacted !== true && from.main < this.firstRevision)
+      throw new CompactedError(from.main, compactRevision);
     const end = earlier(options.until, { main: currentRevision + 1, sub: 0 });
     const recordsMax = options.recordsMax ?? HISTORY_SLICE_RECORDS_MAX;
     const bytesMax = options.bytesMax ?? HISTORY_SLICE_BYTES_MAX;

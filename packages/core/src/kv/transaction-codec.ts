@@ -9,7 +9,7 @@
  * | 1 | detail u8: expected result of a comparison, or which lifetime a put gives + 16 × its index in `EXISTING` |
  * | 2 | zero u16 |
  * | 4 | key length u32, 8: rangeEnd length u32, 0 for none, 12: length of the rest u32 |
- * | 16 | number u64: operand of a comparison, lease or ttl ms of a put, ttl ms of an increment, revision of a get, or 0 |
+ * | 16 | number u64: operand of a comparison, lease or ttl ms of a put, ttl ms of an increment, revision of a get as i64, or 0 |
  * | 24 | key, rangeEnd, rest: the value compared or put, by, min and max of an increment as i64, or a transaction |
  */
 import type { BytePool } from '../base/byte-pool.js';
@@ -124,7 +124,7 @@ function writeOperation(bytes: Uint8Array, at: number, operation: Operation): nu
     writeU64(bytes, at + 16, operation.ttlMs ?? 0);
     return writeItem(bytes, at, kind, operation.key, undefined, numbersOf(operation));
   }
-  if (operation.kind === 'get' && operation.revision !== undefined) writeU64(bytes, at + 16, operation.revision);
+  if (operation.kind === 'get' && operation.revision !== undefined) writeI64(bytes, at + 16, operation.revision);
   if (operation.kind !== 'put') return writeItem(bytes, at, kind, operation.key, operation.rangeEnd);
   writeLifetime(bytes, at, operation);
   return writeItem(bytes, at, kind, operation.key, undefined, operation.value);
@@ -264,7 +264,9 @@ export class TransactionDecoder {
     if (kind === 'put') return this.#detail < 16 ? this.#put(this.#detail) : this.#putOnExisting();
     this.#check(this.#detail === 0, 'unknown detail');
     if (kind === 'increment') return this.#increment();
-    const revision = this.#number(kind === 'get' ? Number.MAX_SAFE_INTEGER : 0);
+    if (kind !== 'get') this.#checkNoNumber();
+    const revision = readI64(this.#bytes, this.#head + 16);
+    this.#check(Number.isSafeInteger(revision), 'number out of range');
     if (kind !== 'transaction') {
       this.#check(this.#key.length > 0, 'key length out of range');
       this.#checkNoRest();

@@ -22,6 +22,7 @@ import {
   type DeleteOperation,
   type IncrementOperation,
   incrementsIn,
+  isCompactedRead,
   type Operation,
   type PutOperation,
   type Transaction,
@@ -106,7 +107,9 @@ export class TransactionRunner {
     for (const step of this.#steps) {
       if (step.kind === 'get' && step.revision !== undefined) {
         if (step.revision > revision) return this.#refusal('futureRevision');
-        const readable = step.revision < compactRevision ? compactRevision : gapEndAt(gaps, step.revision);
+        const readable = isCompactedRead(step.revision, compactRevision)
+          ? compactRevision
+          : gapEndAt(gaps, step.revision);
         if (readable !== undefined) return this.#refusal('compacted', readable);
       }
       if (step.kind !== 'put') continue;

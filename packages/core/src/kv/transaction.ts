@@ -36,7 +36,10 @@ export interface GetOperation {
   readonly key: Uint8Array;
   /** For [key, rangeEnd), as in a delete. */
   readonly rangeEnd: Uint8Array | undefined;
-  /** The read is of this revision (≥ 1) instead. Unless it was readable before the transaction, nothing is written. */
+  /**
+   * The read is of this revision (not 0) instead. Unless it was readable before the transaction, nothing is written.
+   * For negative ones, see {@link isCompactedRead}.
+   */
   readonly revision?: number | undefined;
 }
 
@@ -130,6 +133,11 @@ export function hasOperation({ success, failure }: Transaction, test: (operation
   for (const each of success) if (test(each) || (isNested(each) && hasOperation(each.transaction, test))) return true;
   for (const each of failure) if (test(each) || (isNested(each) && hasOperation(each.transaction, test))) return true;
   return false;
+}
+
+/** As in etcd, a negative revision counts as compacted, except for -1 before the first compaction: that is the newest. */
+export function isCompactedRead(revision: number, compactRevision: number): boolean {
+  return revision < (compactRevision || -1);
 }
 
 /** Whether replicas at feature level 3 could not execute it. */

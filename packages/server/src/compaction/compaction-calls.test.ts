@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { ManualClock } from '../env/testing/manual-clock.js';
 import { PeerCallError } from '../transport/calls/peer-call-error.js';
 import { encodeBody } from '../membership/calls/peer-calls.js';
-import { HELD_MS_MAX } from './limits.js';
+import { ETCD_HISTORY_MS, HELD_MS_MAX } from './limits.js';
 import { answerCompaction, CompactionCalls } from './compaction-calls.js';
 
 /** Node 1 of three, with the answers of the others by id. */
@@ -14,6 +14,7 @@ class Rig {
     [3, 100],
   ]);
   own = 100;
+  hasEtcdClients: true | undefined;
   away: readonly number[] = [];
   readonly asked: number[] = [];
   readonly calls = new CompactionCalls({
@@ -24,7 +25,7 @@ class Rig {
       this.asked.push(nodeId);
       const answer = this.answers.get(nodeId);
       if (answer instanceof PeerCallError) throw answer;
-      return call.answer.decode(encodeBody({ neededFrom: answer }));
+      return call.answer.decode(encodeBody({ neededFrom: answer, hasEtcdClients: this.hasEtcdClients }));
     },
     neededFrom: (revision) => Promise.resolve(Math.min(revision, this.own)),
   });
@@ -61,9 +62,23 @@ test('a node that does not answer delays automatic compaction for five minutes, 
   }
 });
 
+test("calls of etcd's API count for ten minutes, on any node; a node tells others only of its own", async () => {
+  const rig = new Rig();
+  const state = async () => [rig.calls.hasEtcdClients, (await rig.calls.answer(1)).hasEtcdClients];
+  rig.calls.noteEtcdCall();
+  rig.clock.advance(ETCD_HISTORY_MS - 1);
+  assert.deepEqual(await state(), [true, true]);
+  rig.clock.advance(1);
+  await rig.calls.compactable(100, true);
+  assert.deepEqual(await state(), [false, undefined]);
+  rig.hasEtcdClients = true;
+  await rig.calls.compactable(100, true);
+  assert.deepEqual(await state(), [true, undefined]);
+});
+
 test('requests of other nodes are read, or refused', async () => {
   const [, answer] = answerCompaction((shard = 1) =>
-    shard > 2 ? undefined : { neededFrom: () => Promise.resolve(shard) },
+    shard > 2 ? undefined : { answer: () => Promise.resolve({ neededFrom: shard }) },
   );
   assert.deepEqual(await answer(encodeBody({ revision: 7 })), encodeBody({ neededFrom: 1 }));
   assert.deepEqual(await answer(encodeBody({ revision: 7, shard: 2 })), encodeBody({ neededFrom: 2 }));

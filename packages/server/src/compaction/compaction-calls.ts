@@ -9,7 +9,7 @@ import { compactionCall } from '../membership/calls/call-table.js';
 import { type AnswerCall, answerCall } from '../membership/calls/peer-calls.js';
 import type { ClusterMember } from '../membership/cluster-service.js';
 import type { PeersPart } from '../cluster/cluster-parts.js';
-import { HELD_MS_MAX } from './limits.js';
+import { ETCD_HISTORY_MS, HELD_MS_MAX } from './limits.js';
 
 export interface CompactionCallsDeps {
   readonly clock: Clock;
@@ -27,20 +27,39 @@ const ANSWER_MS_MAX = 2_000;
 
 /** Answers the calls of other nodes. `find` returns undefined for a shard without a replica here, which has no readers. */
 export function answerCompaction(
-  find: (shard: number | undefined) => Pick<CompactionCallsDeps, 'neededFrom'> | undefined,
+  find: (shard: number | undefined) => Pick<CompactionCalls, 'answer'> | undefined,
 ): [string, AnswerCall] {
-  return answerCall(compactionCall, async ({ revision, shard }) => ({
-    neededFrom: (await find(shard)?.neededFrom(revision)) ?? revision,
-  }));
+  return answerCall(
+    compactionCall,
+    async ({ revision, shard }) => (await find(shard)?.answer(revision)) ?? { neededFrom: revision },
+  );
 }
 
 export class CompactionCalls {
   readonly #deps: CompactionCallsDeps;
   /** Nodes that did not answer last time, and since when. */
   readonly #silentSinceMs = new Map<number, number>();
+  /** The last call of etcd's API on this node, and the last answer of another node that has such calls. */
+  #etcdCallMs = Number.NEGATIVE_INFINITY;
+  #etcdAnswerMs = Number.NEGATIVE_INFINITY;
 
   constructor(deps: CompactionCallsDeps) {
     this.#deps = deps;
+  }
+
+  noteEtcdCall(): void {
+    this.#etcdCallMs = this.#deps.clock.nowMs();
+  }
+
+  /** On any node, as far as the answers to {@link compactable} have told. */
+  get hasEtcdClients(): boolean {
+    return this.#isRecent(Math.max(this.#etcdCallMs, this.#etcdAnswerMs));
+  }
+
+  /** To a node that wants to compact to `revision`. */
+  async answer(revision: number): Promise<{ readonly neededFrom: number; readonly hasEtcdClients?: true }> {
+    const neededFrom = await this.#deps.neededFrom(revision);
+    return this.#isRecent(this.#etcdCallMs) ? { neededFrom, hasEtcdClients: true } : { neededFrom };
   }
 
   /**
@@ -67,12 +86,18 @@ export class CompactionCalls {
   async #ask(nodeId: number, revision: number): Promise<number | undefined> {
     const { call, shard } = this.#deps;
     try {
-      return (await call(nodeId, compactionCall, { revision, shard }, ANSWER_MS_MAX)).neededFrom;
+      const { neededFrom, hasEtcdClients } = await call(nodeId, compactionCall, { revision, shard }, ANSWER_MS_MAX);
+      if (hasEtcdClients === true) this.#etcdAnswerMs = this.#deps.clock.nowMs();
+      return neededFrom;
     } catch (error) {
       if (!(error instanceof PeerCallError)) throw error;
       // The node runs an older version, so its readers are ignored.
       return error.code === 'UNKNOWN_CALL' ? revision : undefined;
     }
+  }
+
+  #isRecent(atMs: number): boolean {
+    return this.#deps.clock.nowMs() - atMs < ETCD_HISTORY_MS;
   }
 
   #isNewlySilent(nodeId: number): boolean {

@@ -20,6 +20,8 @@ class Rig {
   /** Which of the two keepers, one per replica, is on the leader. */
   leader = 0;
   isNoSpace = false;
+  /** Whether another node has them, and whether its answer has said so. */
+  etcdClients: 'none' | 'elsewhere' | 'known' = 'none';
   proposals = 0;
   asked = 0;
   /** The time at which each revision was written. */
@@ -44,7 +46,9 @@ class Rig {
       isLeader: () => this.leader === id,
       limits: () => this.limits,
       isNoSpace: () => this.isNoSpace,
+      hasEtcdClients: () => this.etcdClients === 'known',
       compactable: (revision) => {
+        if (this.etcdClients === 'elsewhere') this.etcdClients = 'known';
         this.asked += 1;
         return Promise.resolve(Math.min(revision, this.needed));
       },
@@ -106,6 +110,23 @@ test('excessive history is removed early, if it is more than four times the live
   rig.limits = { keepMs: 3_600_000, keepBytes: 100_000 };
   await rig.seconds(5, 100_000);
   assert.ok(rig.machine.sizes.historyBytes >= 190_000);
+});
+
+test('with clients of etcd, the last ten minutes are not removed for their size, but for their age or a full disk', async () => {
+  const rig = new Rig();
+  rig.limits = { keepMs: 3_600_000, keepBytes: 10_000 };
+  rig.etcdClients = 'elsewhere';
+  await rig.seconds(590, 1_000);
+  assert.deepEqual([rig.machine.compactRevision, rig.asked], [0, 1]);
+  await rig.seconds(300, 1_000);
+  assert.ok(rig.historyMs >= 600_000 && rig.historyMs <= 620_000, String(rig.historyMs));
+  rig.isNoSpace = true;
+  await rig.seconds(2, 0);
+  assert.equal(rig.machine.compactRevision, rig.machine.currentRevision);
+  rig.isNoSpace = false;
+  rig.limits = { keepMs: 60_000, keepBytes: 10_000 };
+  await rig.seconds(500, 1_000);
+  assert.ok(rig.historyMs >= 60_000 && rig.historyMs <= 72_000, String(rig.historyMs));
 });
 
 test('a full disk removes all history, unless everything should be kept', async () => {

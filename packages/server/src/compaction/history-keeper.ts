@@ -7,6 +7,7 @@ import type { StateMachine } from '@kvorum/core/kv/state-machine.js';
 import type { Clock, Log } from '../env/env.js';
 import type { HistoryLimits } from '../membership/settings.js';
 import type { ShardAccess } from '../shard/shard-requests.js';
+import { ETCD_HISTORY_MS } from './limits.js';
 import { RevisionMarks } from './revision-marks.js';
 
 export interface HistoryKeeperDeps {
@@ -18,6 +19,8 @@ export interface HistoryKeeperDeps {
   readonly limits: () => HistoryLimits | undefined;
   /** Writes are refused because the disk is full. Then history is removed regardless of its age. */
   readonly isNoSpace: () => boolean;
+  /** See {@link ETCD_HISTORY_MS}. It may become known only with the result of `compactable`. */
+  readonly hasEtcdClients: () => boolean;
   /** How far a compaction to `revision` may go now. */
   readonly compactable: (revision: number) => Promise<number>;
 }
@@ -82,14 +85,18 @@ export class HistoryKeeper {
     const bytesMax = Math.max(keepBytes, HISTORY_PER_LIVE_BYTE * liveBytes);
     const bySize =
       historyBytes > bytesMax ? this.#marks.firstWithin(bytesMax * SHARE_LEFT, machine.supersededBytes) : 0;
-    return Math.max(bySize, nowMs >= this.#nextMs ? this.#marks.newestAt(nowMs - keepMs) : 0);
+    const most = this.#deps.hasEtcdClients() ? this.#marks.newestAt(nowMs - ETCD_HISTORY_MS) : bySize;
+    return Math.max(Math.min(bySize, most), nowMs >= this.#nextMs ? this.#marks.newestAt(nowMs - keepMs) : 0);
   }
 
   async #compact(target: number, compactRevision: number, { keepMs }: HistoryLimits): Promise<void> {
-    const { clock, log, shard, compactable } = this.#deps;
+    const { clock, log, shard, compactable, hasEtcdClients } = this.#deps;
     this.#isCompacting = true;
     try {
+      const hadEtcdClients = hasEtcdClients();
       const revision = await compactable(target);
+      // The next check chooses another target.
+      if (hasEtcdClients() && !hadEtcdClients) return;
       if (revision <= compactRevision) {
         log.debug('compaction is postponed: a watch, a list request or a slow node still needs old revisions', {
           revision: target,

@@ -176,6 +176,10 @@ export class RunningNodeInfo implements NodeInfo {
     return { clusterId, nodeId, leader, term: raw.term, revision: machine?.currentRevision ?? 0 };
   }
 
+  noteEtcdCall(): void {
+    this.#deps.defaultKeyspace.compactions.noteEtcdCall();
+  }
+
   isLive(): boolean {
     return this.#deps.lifecycle.failure === undefined;
   }

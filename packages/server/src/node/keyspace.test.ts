@@ -28,7 +28,7 @@ async function keyspacesOfNode(t: TestContext) {
   const keyspaces = new Keyspaces({
     budget: { historyBytes: () => Number.POSITIVE_INFINITY },
     env: { ...createRealEnv({ log: silentLog }), clock },
-    options: { diskReserveBytes: 1, requestTimeoutMs: 5_000 },
+    options: { storage: 'memory', diskReserveBytes: 1, requestTimeoutMs: 5_000 },
     loop,
     metrics: createNodeMetrics(),
     nodeLog: { isNoSpace: false },

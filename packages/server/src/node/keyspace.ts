@@ -21,7 +21,7 @@ import { DEFAULT_SHARD } from './status.js';
 
 export interface KeyspaceDeps extends Pick<NodeParts, 'loop' | 'metrics'> {
   readonly env: Pick<Env, 'clock' | 'log' | 'random'>;
-  readonly options: Pick<NodeParts['options'], 'diskReserveBytes' | 'requestTimeoutMs'>;
+  readonly options: Pick<NodeParts['options'], 'diskReserveBytes' | 'requestTimeoutMs' | 'storage'>;
   readonly nodeLog: { readonly isNoSpace: boolean };
   readonly fail: (error: unknown) => void;
   readonly cluster: ClusterParts;
@@ -42,7 +42,7 @@ export class Keyspace {
   readonly shard: number;
   readonly service: ShardKvService;
   readonly voterSpace: VoterSpace;
-  readonly #compactions: CompactionCalls;
+  readonly compactions: CompactionCalls;
   readonly #history: HistoryKeeper;
   readonly #loop: NodeParts['loop'];
   readonly #placed: Replica | undefined;
@@ -70,7 +70,7 @@ export class Keyspace {
       },
       options.diskReserveBytes,
     );
-    this.#compactions = new CompactionCalls({
+    this.compactions = new CompactionCalls({
       clock,
       shard: placed && shard,
       nodeId: cluster.self.nodeId,
@@ -87,7 +87,9 @@ export class Keyspace {
         return limits && { ...limits, keepBytes: Math.min(limits.keepBytes, deps.budget.historyBytes()) };
       },
       isNoSpace: () => nodeLog.isNoSpace || this.voterSpace.warning() !== undefined,
-      compactable: (revision) => this.#compactions.compactable(revision, true),
+      // Without a disk, nothing else would limit the memory of the history.
+      hasEtcdClients: () => options.storage === 'disk' && this.compactions.hasEtcdClients,
+      compactable: (revision) => this.compactions.compactable(revision, true),
     });
     this.service = new ShardKvService(
       { shard: requests, clock, random, watchTotals },
@@ -97,7 +99,7 @@ export class Keyspace {
         writeRefusal: membership.writeRefusal,
         settings: membership.settings,
         rights: placed === undefined ? () => deps.rights.forBackup() : undefined,
-        compactable: (revision) => this.#compactions.compactable(revision, false),
+        compactable: (revision) => this.compactions.compactable(revision, false),
         fullDisks: () => this.voterSpace.explain(),
       },
     );
@@ -170,7 +172,7 @@ export class Keyspaces {
 
   /** Calls from other nodes. */
   calls(): ReadonlyMap<string, AnswerCall> {
-    return new Map([answerCompaction((shard = DEFAULT_SHARD) => this.ofShard(shard)?.service)]);
+    return new Map([answerCompaction((shard = DEFAULT_SHARD) => this.ofShard(shard)?.compactions)]);
   }
 }
 

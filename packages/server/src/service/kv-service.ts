@@ -422,6 +422,8 @@ export interface NodeInfo {
   historyId(): number;
   /** Cheap enough for every request. */
   position(): NodePosition;
+  /** A client has called etcd's API, which changes how much history is kept. */
+  noteEtcdCall?(): void;
   /** False once the node has failed; needs no quorum. */
   isLive(): boolean;
   /** Prometheus text. */

@@ -7,6 +7,7 @@ import type { Txn } from './kv-service.js';
 import type { Operation } from './operation.js';
 import { operations } from './operations.js';
 import type { ShardKvService } from './shard-kv-service.js';
+import type { WholeTxn } from './whole-txn.js';
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 const text = (key: Uint8Array | undefined): string => new TextDecoder().decode(key);
@@ -32,21 +33,29 @@ function example<Request, Result>(row: Operation<Request, Result>, request: Requ
   };
 }
 
-const innermost: Txn = {
+const innermost: Txn & WholeTxn = {
   compares: [],
   success: [],
   failure: [{ kind: 'delete', key: bytes('x'), rangeEnd: bytes('\0') }],
 };
-const inner: Txn = {
+const inner: Txn & WholeTxn = {
   compares: [{ key: bytes('c'), rangeEnd: bytes('d'), result: 'equal', target: 'version', operand: 0 }],
   success: [{ kind: 'transaction', transaction: innermost }],
   failure: [{ kind: 'get', key: bytes('g'), rangeEnd: bytes('h'), limit: 0, keysOnly: false }],
 };
-const txn: Txn = {
+const txn: Txn & WholeTxn = {
   compares: [{ key: bytes('a'), rangeEnd: undefined, result: 'equal', target: 'version', operand: 0 }],
   success: [{ kind: 'put', key: bytes('p'), value: bytes('value'), lease: 0n, ttlMs: undefined }],
   failure: [{ kind: 'transaction', transaction: inner }],
 };
+
+const put = { kind: 'put', key, value: bytes(''), lease: 0n, ttlMs: undefined } as const;
+const readingWrites = [
+  { ...put, prevKv: true },
+  { ...put, existing: 'replaceValue' },
+  { ...put, existing: 'keepValue' },
+  { kind: 'delete', key, rangeEnd: undefined, prevKv: true },
+] as const;
 
 const examples = [
   example(operations.get, { key, options: {} }, 'read k..k\0'),
@@ -57,6 +66,17 @@ const examples = [
   example(operations.increment, { key, options: {} }, 'read k..k\0', 'write k..k\0'),
   example(operations.expire, { key, ttlMs: 'never', options: {} }, 'read k..k\0', 'write k..k\0'),
   example(operations.txn, { txn, options: {} }, 'read a..a\0', 'write p..p\0', 'read c..d', 'write x..', 'read g..h'),
+  example(operations.range, { key, rangeEnd: bytes('\0') }, 'read k..'),
+  example(operations.wholeTxn, { txn }, 'read a..a\0', 'write p..p\0', 'read c..d', 'write x..', 'read g..h'),
+  ...readingWrites.map((write) =>
+    example(
+      operations.wholeTxn,
+      { txn: { compares: [], success: [write], failure: [] } },
+      'read k..k\0',
+      'write k..k\0',
+    ),
+  ),
+  example(operations.hashRecords, {}, 'read ..'),
   example(operations.list, {}, 'read ..'),
   example(operations.list, { prefix: key, from: bytes('k1'), end: bytes('k5') }, 'read k1..k5'),
   example(operations.list, { prefix: key, from: bytes('a'), end: bytes('z') }, 'read k..l'),
@@ -121,7 +141,18 @@ test('writes and compactions of remote callers have spans; sessions, reads and l
   for (const { send } of examples) await assert.rejects(send(execute, { ...remote, caller: 'local' }));
   assert.equal(spans.length, 0);
   for (const { send } of examples) await assert.rejects(send(execute, remote));
-  const names = ['put', 'delete', 'increment', 'expire', 'txn', 'compact', 'grantLease', 'keepLease', 'revokeLease'];
+  const names = [
+    'put',
+    'delete',
+    'increment',
+    'expire',
+    'txn',
+    'wholeTxn',
+    'compact',
+    'grantLease',
+    'keepLease',
+    'revokeLease',
+  ];
   assert.deepEqual(
     [...new Set(spans)],
     names.map((name) => `kvorum.${name}`),

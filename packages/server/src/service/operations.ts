@@ -11,6 +11,7 @@ import { mergedWatch } from './merged/merged-watch.js';
 import { defineOperation, touched, type Untimed } from './operation.js';
 import { outcomeError } from './public-errors.js';
 import { rangeOperations } from './range-operations.js';
+import { hashRecords } from './records-hash.js';
 import { checkCursor, checkRevision, checkWatchOptions } from './request-checks.js';
 import { sessionOperations } from './session-operations.js';
 import { backupStreaming, watchStreaming } from './streams.js';
@@ -43,6 +44,7 @@ export const operations = {
   ...sessionOperations,
   ...rangeOperations,
   txn,
+  hashRecords,
 
   /** Where a keyspace is. Undefined for `default`, which the node's status describes; the router answers for others. */
   findKeyspace: defineOperation<Record<string, never>, KeyspaceView | undefined>({

@@ -82,7 +82,7 @@ function isWrite({ kind }: Operation): boolean {
 
 function checkQuery({ limit, revision }: RangeQuery): void {
   if (limit !== undefined) checkLimit(limit, 'limit');
-  if (revision !== undefined) checkRevision(revision, 'revision');
+  if (revision !== undefined) checkRevision(Math.abs(revision), 'revision');
 }
 
 function checkQueries(operations: readonly WholeOperation[]): void {

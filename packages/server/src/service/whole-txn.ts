@@ -4,7 +4,7 @@ import type { TransactionOutcome } from '@kvorum/core/kv/outcome.js';
 import type { Pin } from '@kvorum/core/kv/read-types.js';
 import { SUB_END } from '@kvorum/core/kv/revision.js';
 import type { StateMachine } from '@kvorum/core/kv/state-machine.js';
-import type { Compare, DeleteOperation, PutOperation } from '@kvorum/core/kv/transaction.js';
+import { type Compare, type DeleteOperation, isCompactedRead, type PutOperation } from '@kvorum/core/kv/transaction.js';
 import type { PackedRows } from './packed-rows.js';
 import { type RangeQuery, RangeReader, type RangeRows, type Sliced } from './range-reader.js';
 
@@ -58,7 +58,7 @@ export class WholeReads {
     const { revision } = query;
     if (revision !== undefined && revision > this.#revision) throw new FutureRevisionError(revision, this.#revision);
     // Another reader's pin must not make a compacted revision readable.
-    if (revision !== undefined && revision < this.#kept.revision)
+    if (revision !== undefined && isCompactedRead(revision, this.#kept.revision))
       throw new CompactedError(revision, this.#kept.revision);
     return this.#read(query, SUB_END);
   }
@@ -88,10 +88,8 @@ export class WholeReads {
   }
 
   #read(query: RangeQuery, subEnd: number): Sliced<RangeRows> {
-    const at =
-      query.revision === undefined
-        ? { revision: this.#revision, subEnd }
-        : { revision: query.revision, subEnd: SUB_END };
+    const { revision = -1 } = query;
+    const at = revision < 0 ? { revision: this.#revision, subEnd } : { revision, subEnd: SUB_END };
     // A read within a revision also needs the one before.
     const oldest = at.subEnd === SUB_END ? at.revision : at.revision - 1;
     if (this.#pin?.revision !== oldest) {

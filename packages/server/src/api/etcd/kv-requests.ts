@@ -16,7 +16,8 @@ export type Get = { readonly kind: 'get'; readonly consistency: 'serializable' |
 const sortTargets = ['key', 'version', 'createRevision', 'modRevision', 'value'] as const;
 const results = ['equal', 'greater', 'less', 'notEqual'] as const;
 
-export function getOf(request: kv.RangeRequest): Get {
+/** Outside a transaction, every negative revision is the newest. */
+export function getOf(request: kv.RangeRequest, isInTxn = false): Get {
   const { key, rangeEnd, limit, revision, sortOrder } = request;
   if (key.length === 0) throw etcdError('emptyKey');
   const sortBy = sortTargets[request.sortTarget];
@@ -26,7 +27,7 @@ export function getOf(request: kv.RangeRequest): Get {
     kind: 'get',
     key: key.slice(),
     rangeEnd: rangeEnd.length === 0 ? undefined : rangeEnd.slice(),
-    revision: revision > 0 ? revision : undefined,
+    revision: revision > 0 || (isInTxn && revision < 0) ? revision : undefined,
     filter: filterOf(request),
     sortBy,
     reverse: sortOrder === kv.SortOrder.DESCEND,
@@ -92,7 +93,7 @@ export function txnOf(
 function operationOf(operation: kv.RequestOp, copies: boolean, left: number): WholeOperation {
   const { requestRange, requestPut, requestDeleteRange, requestTxn } = operation;
   if (requestPut !== undefined) return putOf(requestPut);
-  if (requestRange !== undefined) return getOf(requestRange);
+  if (requestRange !== undefined) return getOf(requestRange, true);
   if (requestDeleteRange !== undefined) return deleteOf(requestDeleteRange);
   // etcd has this error for an empty operation.
   if (requestTxn === undefined) throw etcdError('keyNotFound');

@@ -14,6 +14,7 @@ import { EtcdEnding } from '../../storage/etcd-ending.js';
 import type { MethodCall } from '../grpc/method-row.js';
 import { etcdService, header } from './etcd-call.js';
 import { etcdError, unsupported } from './etcd-errors.js';
+import { hashKvRow } from './hash-kv.js';
 
 /** The version of etcd whose API this is. Clients choose features by it, and some accept only numbers. */
 export const ETCD_VERSION = '3.7.0';
@@ -32,7 +33,7 @@ export const maintenanceRows = etcdService(maintenanceMethods, {
   },
   // Stores are rewritten automatically.
   defragment: { access: 'operate', answer: (_, call) => ({ header: header(call) }) },
-  hashKV: { access: 'observe', answer: unsupported('HashKV', 'nodes compare their data by themselves: kvorum health') },
+  hashKV: hashKvRow,
   snapshot: { access: 'backup', answer: (_, call) => snapshot(call) },
   moveLeader: {
     access: 'operate',

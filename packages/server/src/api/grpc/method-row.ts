@@ -11,7 +11,7 @@ import type { NodeInfo } from '../../service/kv-service.js';
 import type { Operation } from '../../service/operation.js';
 import type { RightsAdmin } from '../../service/rights-admin.js';
 
-export type ServedInfo = Pick<NodeInfo, 'status' | 'historyId' | 'position'>;
+export type ServedInfo = Pick<NodeInfo, 'status' | 'historyId' | 'position' | 'noteEtcdCall'>;
 
 /** What methods for operators need beside `execute`. */
 export interface PortServices {

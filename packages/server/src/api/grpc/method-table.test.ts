@@ -3,13 +3,14 @@ import { test } from 'node:test';
 import { HealthService, reflectionTable } from '@kvorum/grpc';
 import * as api from '@kvorum/protocol/api/kv.js';
 import { kvMethods } from '@kvorum/protocol/kvorum/v1/kv.js';
+import { etcdRows } from '../etcd/etcd-table.js';
 import { kvStatus } from './kv-errors.js';
 import { serviceRows } from './method-row.js';
-import { grpcKeyMethodNames, grpcMethodNames, methodTable } from './method-table.js';
+import { grpcKeyMethodNames, grpcMethodNames, methodTable, ownMethodNames } from './method-table.js';
 import { startForeign } from './testing/foreign-client.js';
 
 test('every generated and every built-in method has one row', () => {
-  const generated = [...Object.values(kvMethods), ...Object.values(api.kvMethods)].map(({ path }) => path);
+  const generated = [...Object.values(kvMethods), ...Object.values(api.kvMethods), ...etcdRows].map(({ path }) => path);
   const builtIn = [...new HealthService().table.keys(), ...reflectionTable({ files: [] }).keys()];
   assert.deepEqual(methodTable.map(({ path }) => path).sort(), [...generated, ...builtIn].sort());
 });
@@ -28,8 +29,9 @@ test('a missing row, a row without access, and a function of the wrong kind do n
 
 test('metrics name each method once; streams, leases and sessions are no requests for keys', () => {
   assert.deepEqual(grpcMethodNames.slice(0, 7), ['Get', 'Set', 'Delete', 'List', 'Batch', 'Watch', 'GetServers']);
-  assert.equal(grpcMethodNames.length, Object.keys(kvMethods).length);
-  for (const name of ['Get', 'Set', 'Delete', 'Batch', 'StreamBatch', 'Increment', 'Txn'])
+  assert.equal(ownMethodNames.length, Object.keys(kvMethods).length);
+  assert.equal(new Set(grpcMethodNames).size, grpcMethodNames.length);
+  for (const name of ['Get', 'Set', 'Delete', 'Batch', 'StreamBatch', 'Increment', 'Txn', 'Range', 'Put'])
     assert.ok(grpcKeyMethodNames.includes(name));
   assert.deepEqual(
     grpcKeyMethodNames.filter((name) => /List|Watch|Lease|Session|Servers/.test(name)),

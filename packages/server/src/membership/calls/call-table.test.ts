@@ -135,7 +135,7 @@ const examples: Record<keyof typeof calls, readonly [name: string, request: Exam
   compactionCall: [
     'compaction',
     { body: { revision: 1, shard: 2 }, optional: ['shard'], refused: [{ revision: 0 }] },
-    { body: { neededFrom: 0 }, refused: [{ neededFrom: -1 }] },
+    { body: { neededFrom: 0, hasEtcdClients: true }, optional: ['hasEtcdClients'], refused: [{ neededFrom: -1 }] },
   ],
   rightsCall: [
     'rights',

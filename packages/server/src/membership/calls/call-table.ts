@@ -134,7 +134,7 @@ export const takeRingCall = defineCall('takeGossipRing', { from: count(1) }, rin
 export const compactionCall = defineCall(
   'compaction',
   { revision: count(1), shard: optional(count(1)) },
-  { neededFrom: count(0) },
+  { neededFrom: count(0), hasEtcdClients: optional(boolean) },
 );
 
 /** The members of a shard at a committed position. */
