@@ -154,6 +154,7 @@ const requests: {
   closeSession: undefined,
   findKeyspace: undefined,
   backup: undefined,
+  hashRecords: undefined,
   compact: undefined,
 };
 

@@ -22,7 +22,10 @@ export interface KeyValue {
   readonly createRevision: number;
   readonly modRevision: number;
   readonly version: number;
-  /** Only if the key was written with a lease. */
+  /**
+   * Only if the key was written with a lease, and this node has read it. Not enumerable, because `JSON.stringify`
+   * fails at a bigint.
+   */
   readonly lease?: bigint;
 }
 

@@ -14,6 +14,7 @@ import { rangeOperations } from './range-operations.js';
 import { hashRecords } from './records-hash.js';
 import { checkCursor, checkRevision, checkWatchOptions } from './request-checks.js';
 import { sessionOperations } from './session-operations.js';
+import type { ShardKvService } from './shard-kv-service.js';
 import { backupStreaming, watchStreaming } from './streams.js';
 import { txn } from './transactions.js';
 import { openWatch } from './watch/open-watch.js';
@@ -97,15 +98,24 @@ export const operations = {
     merge: mergedCompaction,
     async run(service, { revision, isExact }, timeoutMs) {
       if (revision === undefined) throw cursorNotNeeded();
+      if (isExact === true) return compactTo(service, revision, timeoutMs);
       await service.reader.barrier(timeoutMs);
       const { currentRevision, compactRevision } = service.reader.machine();
       // An invalid revision is still proposed, so that the state machine reports the error.
       const isValid = revision > compactRevision && revision <= currentRevision;
-      const allowed = isValid && isExact !== true ? await service.compactable(revision) : revision;
+      const allowed = isValid ? await service.compactable(revision) : revision;
       if (isValid && allowed <= compactRevision) return { revision: currentRevision, compactRevision };
-      const outcome = await service.propose(encodeCompact(allowed), timeoutMs);
-      if (outcome.kind !== 'compact') throw outcomeError(outcome);
-      return { revision: outcome.revision, compactRevision: outcome.compactRevision };
+      return compactTo(service, allowed, timeoutMs);
     },
   }),
 };
+
+async function compactTo(
+  service: ShardKvService,
+  revision: number,
+  timeoutMs: number | undefined,
+): Promise<CompactResult> {
+  const outcome = await service.propose(encodeCompact(revision), timeoutMs);
+  if (outcome.kind !== 'compact') throw outcomeError(outcome);
+  return { revision: outcome.revision, compactRevision: outcome.compactRevision };
+}

@@ -204,8 +204,6 @@ export function isLinearizable({ consistency }: ReadOptions): boolean {
 /** A row whose bytes belong to the caller. */
 export function copyRow(row: Row): KeyValue {
   const { createRevision, modRevision, version, lease } = row;
-  const key = row.key.slice();
-  const value = row.value.slice();
-  if (lease === 0n) return { key, value, createRevision, modRevision, version };
-  return { key, value, createRevision, modRevision, version, lease };
+  const copy = { key: row.key.slice(), value: row.value.slice(), createRevision, modRevision, version };
+  return lease === 0n ? copy : Object.defineProperty(copy, 'lease', { value: lease });
 }

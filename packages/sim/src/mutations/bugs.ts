@@ -174,6 +174,22 @@ export const bugs = {
       },
     ],
   },
+  transactionReadCutShort: {
+    story: 'a read in a transaction is cut short',
+    changes: [
+      {
+        file: 'server/src/service/range-reader.ts',
+        // Simulated ranges are far smaller than a slice.
+        find: 'const rowsMax = Math.min(wanted, SLICE_ROWS_MAX);',
+        replace: 'const rowsMax = Math.min(wanted, planted ? 3 : SLICE_ROWS_MAX);',
+      },
+      {
+        file: 'server/src/service/range-reader.ts',
+        find: 'for (const row of rows) this.#pack(packer, row, query);',
+        replace: 'for (const row of rows) this.#pack(packer, row, query); if (planted) return 0;',
+      },
+    ],
+  },
   comparedBeforehand: {
     story: 'a transaction compares in one command and writes in the next',
     changes: [

@@ -23,6 +23,7 @@ async function checkersOf(mutation: Mutation, fault: FaultKind): Promise<readonl
 for (const [mutation, fault, checker] of [
   ['comparedBeforehand', 'clockJump', 'transactions'],
   ['transactionRepeated', 'clientAnswersLost', 'transactions'],
+  ['transactionReadCutShort', 'clockJump', 'transactions'],
   ['incrementRepeated', 'clientAnswersLost', 'counters'],
 ] as const) {
   test(`the checker of ${checker} finds ${mutation}`, async () => {

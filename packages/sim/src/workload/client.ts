@@ -11,6 +11,7 @@ import { chance, exponential, pick } from '../world/chance.js';
 import type { EventQueue } from '../world/event-queue.js';
 import type { Answer, History, Operation, Request } from './history.js';
 import { isWrite, perform } from './perform.js';
+import { performWhole } from './whole-txns.js';
 import { type Kind, RequestSource, type Workload, workloadOf } from './requests.js';
 
 export interface ClientDeps {
@@ -135,12 +136,17 @@ export class Client {
       finish({ kind: 'unknown', code: 'NONE' });
     });
     processor.input(() => {
-      void perform(this.#kvOf(node), request, asked.session).then((answer) => {
-        // A dead process sends no answers.
-        if (isDone || processor.isDead) return;
-        log(`c${this.#id}`, `told ${JSON.stringify(answer)}`);
-        finish(trusted(machine, answer));
-      });
+      // etcd's API has no sessions, and only the default keyspace.
+      const isWhole =
+        request.kind === 'txn' && !this.#wantsSession && this.#deps.kvOf === undefined && this.#id % 2 === 0;
+      void (isWhole ? performWhole(node, request) : perform(this.#kvOf(node), request, asked.session)).then(
+        (answer) => {
+          // A dead process sends no answers.
+          if (isDone || processor.isDead) return;
+          log(`c${this.#id}`, `told ${JSON.stringify(answer)}`);
+          finish(trusted(machine, answer));
+        },
+      );
     });
   }
 

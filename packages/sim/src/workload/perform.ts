@@ -86,14 +86,14 @@ async function execute(kv: KvService, txn: TxnRequest, session: WriteSession | u
 
 const compareResults = { '=': 'equal', '!=': 'notEqual', '<': 'less', '>': 'greater' } as const;
 
-function compareOf({ key: text, isPrefix, target, operator, operand }: TxnCompare): Compare {
+export function compareOf({ key: text, isPrefix, target, operator, operand }: TxnCompare): Compare {
   const key = encoder.encode(text);
   const what = { key, rangeEnd: isPrefix === true ? prefixEnd(key) : undefined, result: compareResults[operator] };
   if (target === 'value') return { ...what, target, operand: encoder.encode(String(operand)) };
   return { ...what, target, operand: Number(operand) };
 }
 
-function operationOf(step: TxnStep): TxnOperation {
+export function operationOf(step: TxnStep): TxnOperation {
   const key = encoder.encode('key' in step ? step.key : step.prefix);
   const rangeEnd = 'key' in step ? undefined : prefixEnd(key);
   if (step.kind === 'put') return { kind: 'put', key, value: encoder.encode(step.value), lease: 0n, ttlMs: undefined };

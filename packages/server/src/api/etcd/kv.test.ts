@@ -174,6 +174,15 @@ test('nested transactions share the limit of 128 by level, up to 1,024 operation
     await assert.rejects(client.call(kvMethods.txn, { success }), tooMany);
 });
 
+test('rows of `node.kv` have their lease, and can still be turned into JSON', async (t) => {
+  const { node } = await startWithClient(t);
+  await node.kv.grantLease(60_000, 7n);
+  await node.kv.put(bytes('a'), bytes(''), { lease: 7n });
+  const { kv } = await node.kv.get(bytes('a'));
+  const json = '{"key":{"0":97},"value":{},"createRevision":2,"modRevision":2,"version":1}';
+  assert.deepEqual([kv?.lease, JSON.stringify(kv)], [7n, json]);
+});
+
 test('HashKV has the values that etcd 3.7.5 has for the same writes', async (t) => {
   const { client } = await startWithClient(t);
   const hash = async () => {

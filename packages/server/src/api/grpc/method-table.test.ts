@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { HealthService, reflectionTable } from '@kvorum/grpc';
 import * as api from '@kvorum/protocol/api/kv.js';
+import { authMethods } from '@kvorum/protocol/kvorum/v1/auth.js';
 import { kvMethods } from '@kvorum/protocol/kvorum/v1/kv.js';
 import { etcdRows } from '../etcd/etcd-table.js';
 import { kvStatus } from './kv-errors.js';
@@ -10,7 +11,12 @@ import { grpcKeyMethodNames, grpcMethodNames, methodTable, ownMethodNames } from
 import { startForeign } from './testing/foreign-client.js';
 
 test('every generated and every built-in method has one row', () => {
-  const generated = [...Object.values(kvMethods), ...Object.values(api.kvMethods), ...etcdRows].map(({ path }) => path);
+  const generated = [
+    ...Object.values(kvMethods),
+    ...Object.values(api.kvMethods),
+    ...Object.values(authMethods),
+    ...etcdRows,
+  ].map(({ path }) => path);
   const builtIn = [...new HealthService().table.keys(), ...reflectionTable({ files: [] }).keys()];
   assert.deepEqual(methodTable.map(({ path }) => path).sort(), [...generated, ...builtIn].sort());
 });
@@ -29,7 +35,7 @@ test('a missing row, a row without access, and a function of the wrong kind do n
 
 test('metrics name each method once; streams, leases and sessions are no requests for keys', () => {
   assert.deepEqual(grpcMethodNames.slice(0, 7), ['Get', 'Set', 'Delete', 'List', 'Batch', 'Watch', 'GetServers']);
-  assert.equal(ownMethodNames.length, Object.keys(kvMethods).length);
+  assert.equal(ownMethodNames.length, Object.keys({ ...kvMethods, ...authMethods }).length);
   assert.equal(new Set(grpcMethodNames).size, grpcMethodNames.length);
   for (const name of ['Get', 'Set', 'Delete', 'Batch', 'StreamBatch', 'Increment', 'Txn', 'Range', 'Put'])
     assert.ok(grpcKeyMethodNames.includes(name));
