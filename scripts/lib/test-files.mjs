@@ -29,6 +29,8 @@ export const LONG = [
   /^packages\/server\/src\/api\/etcd\/(auth|gateway|operator-methods)\./,
   // Every route and method, and thousands of random requests, while rights are on.
   /^packages\/server\/src\/(api\/guarded-ports|service\/guard-secrecy)\./,
+  // Ranges of thousands of keys through etcd's API.
+  /^packages\/server\/src\/api\/etcd\/kv\./,
   // Requests at the size of each limit.
   /^packages\/server\/src\/api\/limits\./,
   // Recipes with thousands of jobs or waiters, and clients under restores.

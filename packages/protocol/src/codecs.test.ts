@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
 import * as api from './api/kv.js';
+import { decodePutRequest, decodeRangeRequest } from './etcd/kv.js';
 import { decodeBatchOperation } from './kvorum/v1/batch.js';
 import { kvMethods } from './kvorum/v1/kv.js';
 import { decodeGetResponse, encodeGetResponse, encodeListRequest } from './kvorum/v1/read.js';
@@ -13,6 +14,11 @@ import { messageDepthMax, messageItemsMax } from './wire/proto-reader.js';
 
 const malformed = { name: 'ProtoError', code: 'MALFORMED_MESSAGE' };
 
+/** etcd's messages are many and alike. */
+function runsOf({ fullName }: { readonly fullName: string }, runs: number): number {
+  return /^\.\w+pb\./.test(fullName) ? runs / 10 : runs;
+}
+
 test('every message is encoded exactly as by protobufjs, and decoded to the original', () => {
   assert.equal(testedTypes.length > 35, true);
   for (const { type, encode, decode } of testedTypes) {
@@ -22,7 +28,7 @@ test('every message is encoded exactly as by protobufjs, and decoded to the orig
         assert.deepEqual(Buffer.from(bytes), Buffer.from(type.encode(asOracle(type, message)).finish()));
         assert.deepEqual(decode(bytes), completed(type, message));
       }),
-      { numRuns: type.name === 'Everything' ? 500 : 100 },
+      { numRuns: type.name === 'Everything' ? 500 : runsOf(type, 100) },
     );
   }
 });
@@ -41,7 +47,7 @@ test('a message that is cut at any byte is refused, or decoded as a shorter one'
           }
         }
       }),
-      { numRuns: 10 },
+      { numRuns: runsOf(type, 10) },
     );
   }
 });
@@ -63,9 +69,17 @@ test('random and damaged bytes are decoded, or refused with a ProtoError', () =>
           assert.equal(error instanceof Error && error.name, 'ProtoError');
         }
       }),
-      { numRuns: 200 },
+      { numRuns: runsOf(type, 200) },
     );
   }
+});
+
+test("any int64 in etcd's messages is decoded: counters are clamped, and ids keep their bits", () => {
+  const highest = [...new Array<number>(8).fill(0xff), 0x7f];
+  const lowest = [...new Array<number>(9).fill(0x80), 1];
+  const { limit, revision } = decodeRangeRequest(Uint8Array.of(0x18, ...highest, 0x20, ...lowest));
+  assert.deepEqual([limit, revision], [Number.MAX_SAFE_INTEGER, Number.MIN_SAFE_INTEGER]);
+  assert.equal(decodePutRequest(Uint8Array.of(0x18, ...lowest)).lease, -(2n ** 63n));
 });
 
 test('unknown fields of every wire type are skipped, at any position', () => {

@@ -85,6 +85,7 @@ class Etcd {
   constructor(child, port) {
     this.#child = child;
     this.port = port;
+    this.pid = child.pid;
     const runtime = createRuntime(createRealClock());
     this.#client = new GrpcClient({ runtime, connector: socketConnector({ host: '127.0.0.1', port }) });
   }

@@ -19,6 +19,7 @@ import * as etcdWatch from '../etcd/watch.js';
 import * as any from '../google/protobuf/any.js';
 import * as empty from '../google/protobuf/empty.js';
 import * as status from '../google/rpc/status.js';
+import * as auth from '../kvorum/v1/auth.js';
 import * as batch from '../kvorum/v1/batch.js';
 import * as error from '../kvorum/v1/error.js';
 import * as lease from '../kvorum/v1/lease.js';
@@ -32,7 +33,7 @@ import * as everything from './everything.js';
 
 const folder = fileURLToPath(new URL('../..', import.meta.url));
 const modules: Readonly<Record<string, readonly object[]>> = {
-  '.kvorum.v1': [batch, error, lease, read, servers, session, txn, watch, write],
+  '.kvorum.v1': [auth, batch, error, lease, read, servers, session, txn, watch, write],
   '.kvorum.testing': [everything],
   '.api': [api],
   '.etcdserverpb': [etcdAuth, etcdCluster, etcdHeader, etcdKv, etcdLease, etcdMaintenance, etcdWatch],

@@ -12,6 +12,9 @@ const BLOCK_BYTES = 1 << 16;
 const HEAD_BYTES_MAX = 15;
 const TWO_28 = 0x1000_0000;
 const TWO_32 = 0x1_0000_0000;
+const UINT64_MAX = 0xffff_ffff_ffff_ffffn;
+/** Splits a bigint without allocating others. */
+const halves = new DataView(new ArrayBuffer(8));
 
 /** Encodes one message at a time. */
 export class ProtoWriter {
@@ -72,9 +75,10 @@ export class ProtoWriter {
   }
 
   uint64(tag: number, value: bigint): void {
-    if (value < 0n || value >> 64n !== 0n) throw new ProtoError(`${value} is not an unsigned 64-bit integer`);
+    if (value < 0n || value > UINT64_MAX) throw new ProtoError(`${value} is not an unsigned 64-bit integer`);
     this.#reserve(HEAD_BYTES_MAX);
-    this.#varint64(Number(value >> 32n), Number(value & 0xffff_ffffn));
+    halves.setBigUint64(0, value);
+    this.#varint64(halves.getUint32(0), halves.getUint32(4));
     this.#varint(tag);
   }
 

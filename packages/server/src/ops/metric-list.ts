@@ -4,10 +4,10 @@
  *
  * Longer than 400 lines because it is one table.
  */
-import { grpcMethodNames, ownMethodNames } from '../api/grpc/method-table.js';
+import { grpcMethodNames } from '../api/grpc/method-table.js';
 import { httpMetricNames } from '../api/http/routes.js';
 import type { HistogramCounts, NodeMetrics } from '../env/node-metrics.js';
-import { type GrpcMetrics, grpcMethodMetrics, grpcStatusNames, httpRouteMetrics } from '../env/node-metrics.js';
+import { grpcMethodMetrics, grpcStatusNames, httpRouteMetrics } from '../env/node-metrics.js';
 import type { ProcessStats } from '../env/process-probe.js';
 import type { KeyspacesHealth } from '../membership/cluster-service.js';
 import type { NodeStatus, ShardStatus } from '../service/kv-service.js';
@@ -213,11 +213,6 @@ function httpRows(): MetricRow[] {
   ];
 }
 
-function shownMethods(metrics: GrpcMetrics): readonly string[] {
-  const wasCalled = (name: string): boolean => grpcMethodMetrics(metrics, name).answers.some((calls) => calls > 0);
-  return grpcMethodNames.filter((name) => ownMethodNames.includes(name) || wasCalled(name));
-}
-
 function grpcRows(): MetricRow[] {
   return [
     {
@@ -226,7 +221,7 @@ function grpcRows(): MetricRow[] {
       help: 'gRPC calls that have ended, by method and status code.',
       labels: ['method', 'code'],
       read: ({ counts }) =>
-        shownMethods(counts.grpc).flatMap((method) =>
+        grpcMethodNames.flatMap((method) =>
           grpcStatusNames.map(
             (code, index): Sample => [{ method, code }, grpcMethodMetrics(counts.grpc, method).answers[index] ?? 0],
           ),
@@ -239,7 +234,7 @@ function grpcRows(): MetricRow[] {
       labels: ['method'],
       scale: 0.001,
       read: ({ counts }) =>
-        shownMethods(counts.grpc).map((method) => [{ method }, grpcMethodMetrics(counts.grpc, method).latencyMs]),
+        grpcMethodNames.map((method) => [{ method }, grpcMethodMetrics(counts.grpc, method).latencyMs]),
     },
     gauge('kvorum_grpc_open_calls', 'Open gRPC calls, including watches.', ({ counts }) => counts.grpc.openCalls),
     gauge(

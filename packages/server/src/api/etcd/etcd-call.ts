@@ -10,6 +10,16 @@ import { etcdError, etcdStatus } from './etcd-errors.js';
  */
 const DEADLINE_MS_MAX = 5_000;
 
+/** Each name has 34 series in the metrics, and these services have 30 methods that are seldom called. */
+const countedTogether: Readonly<Record<string, string>> = {
+  'etcdserverpb.Auth': 'Auth',
+  'etcdserverpb.Cluster': 'Cluster',
+  'etcdserverpb.Maintenance': 'Maintenance',
+};
+
+/** The ids of the last header: converting them allocates several times. */
+let ids = { clusterId: '', nodeId: 0, cluster: 0n, member: 0n };
+
 /** The rows of one of etcd's services. A call that {@link wantsLeader} fails at once without one. */
 export function etcdService<Methods extends Record<keyof Methods, MethodShape<unknown, unknown>>>(
   methods: Methods,
@@ -22,7 +32,12 @@ export function etcdService<Methods extends Record<keyof Methods, MethodShape<un
       return row.answer(input, call);
     };
     // The function takes and returns what that of the row does.
-    return { ...row, answer, deadlineMsMax: DEADLINE_MS_MAX } as MethodRow;
+    return {
+      ...row,
+      name: countedTogether[row.service] ?? row.name,
+      answer,
+      deadlineMsMax: DEADLINE_MS_MAX,
+    } as MethodRow;
   });
 }
 
@@ -32,13 +47,10 @@ export function wantsLeader(call: MethodCall): boolean {
 
 /** @param revision default: the newest on this node */
 export function header(call: Pick<MethodCall, 'info'>, revision?: number): Init<ResponseHeader> {
-  const position = call.info.position();
-  return {
-    clusterId: BigInt(`0x0${position.clusterId}`),
-    memberId: BigInt(position.nodeId),
-    revision: revision ?? position.revision,
-    raftTerm: position.term,
-  };
+  const { clusterId, nodeId, term, revision: newest } = call.info.position();
+  if (clusterId !== ids.clusterId || nodeId !== ids.nodeId)
+    ids = { clusterId, nodeId, cluster: BigInt(`0x0${clusterId}`), member: BigInt(nodeId) };
+  return { clusterId: ids.cluster, memberId: ids.member, revision: revision ?? newest, raftTerm: term };
 }
 
 /** The end of [key, range_end); undefined if it has none. A range whose end is not above its key is empty. */

@@ -7,7 +7,7 @@ import { kvMethods } from '@kvorum/protocol/kvorum/v1/kv.js';
 import { etcdRows } from '../etcd/etcd-table.js';
 import { kvStatus } from './kv-errors.js';
 import { serviceRows } from './method-row.js';
-import { grpcKeyMethodNames, grpcMethodNames, methodTable, ownMethodNames } from './method-table.js';
+import { grpcKeyMethodNames, grpcMethodNames, methodTable } from './method-table.js';
 import { startForeign } from './testing/foreign-client.js';
 
 test('every generated and every built-in method has one row', () => {
@@ -35,8 +35,12 @@ test('a missing row, a row without access, and a function of the wrong kind do n
 
 test('metrics name each method once; streams, leases and sessions are no requests for keys', () => {
   assert.deepEqual(grpcMethodNames.slice(0, 7), ['Get', 'Set', 'Delete', 'List', 'Batch', 'Watch', 'GetServers']);
-  assert.equal(ownMethodNames.length, Object.keys({ ...kvMethods, ...authMethods }).length);
-  assert.equal(new Set(grpcMethodNames).size, grpcMethodNames.length);
+  const own = Object.keys({ ...kvMethods, ...authMethods }).length;
+  assert.deepEqual(
+    grpcMethodNames.slice(own).sort(),
+    `Auth Campaign Cluster Compact DeleteRange Leader LeaseGrant LeaseKeepAlive LeaseLeases LeaseRevoke LeaseTimeToLive
+    Lock Maintenance Observe Proclaim Put Range RangeStream Resign Unlock`.split(/\s+/),
+  );
   for (const name of ['Get', 'Set', 'Delete', 'Batch', 'StreamBatch', 'Increment', 'Txn', 'Range', 'Put'])
     assert.ok(grpcKeyMethodNames.includes(name));
   assert.deepEqual(

@@ -27,9 +27,6 @@ export const methodTable: readonly (MethodRow | BuiltInRow)[] = [
 /** The values of the label `method` in metrics. */
 export const grpcMethodNames = namesOf(() => true);
 
-/** Those of them that have metrics before their first call. etcd's many methods would triple their number. */
-export const ownMethodNames = namesOf((row) => !etcdRows.includes(row));
-
 /** The methods that read or write keys and end at once. Lists and watches can last for any time. */
 export const grpcKeyMethodNames = namesOf(
   ({ kind, access }) => access === 'write' || (kind === 'unary' && access === 'read'),
