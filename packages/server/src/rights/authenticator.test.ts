@@ -136,6 +136,15 @@ for (const [change, rights, kept] of [
   });
 }
 
+test('a sign-in token holds only for its very password, also if a recovery has given its number to another', async () => {
+  const { auth, ask, state } = rig();
+  const { token } = await auth.signIn('ada', 'a:ä', 'host');
+  for (const passwordHash of [adaLater.passwordHash, undefined]) {
+    state.rights = rightsWith({ ...ada, passwordHash });
+    await assert.rejects(async () => ask(token), wrong);
+  }
+});
+
 test('what was ignored while rights were off is refused when they are on', async () => {
   const { ask, state } = rig(rightsWith(ada, { isEnabled: false }));
   const connection = {};

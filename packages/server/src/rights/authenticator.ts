@@ -74,11 +74,11 @@ export class Authenticator {
 
   /** Needs no quorum. Rejects with UNAUTHENTICATED if the user or password is wrong, also while rights are off. */
   async signIn(name: string, password: string, address: string): Promise<SignedIn> {
-    const { id: userId, passwordNumber } = await this.#checkPassword(name, password, address);
+    const user = await this.#checkPassword(name, password, address);
     const { signingKey } = this.#deps.store.local();
     assert(signingKey !== undefined, 'rights with a user have a signing key');
     const expiresAtMs = Math.floor(this.#deps.env.clock.wallMs()) + SIGN_IN_MS;
-    return { user: name, token: signInToken(signingKey, { userId, passwordNumber, expiresAtMs }), expiresAtMs };
+    return { user: name, token: signInToken(signingKey, { user, expiresAtMs }), expiresAtMs };
   }
 
   get isEnabled(): boolean {
@@ -116,7 +116,7 @@ export class Authenticator {
       const [name = '', ...password] = Buffer.from(basic, 'base64').toString().split(':');
       if (!this.isNeeded(name)) return 'anonymous';
       return this.#checkPassword(name, password.join(':'), this.#deps.hostOf(connection)).then(
-        ({ id, passwordNumber }) => ({ userId: id, passwordNumber }),
+        byPassword,
         (error: unknown) => (this.isEnabled ? Promise.reject(error) : 'anonymous'),
       );
     }
@@ -138,14 +138,13 @@ export class Authenticator {
   }
 
   #byToken(token: string, rights: Rights): UserCaller | 'expired' | 'unknown' {
-    const signed = readSignInToken(rights.signingKey, token);
+    const signed = readSignInToken(rights, token);
     if (signed === undefined) {
       const named = rights.tokens.get(hashOfToken(token));
       return named === undefined ? 'unknown' : { userId: named.userId, tokenHash: named.hash };
     }
     if (signed.expiresAtMs <= this.#deps.env.clock.wallMs()) return 'expired';
-    const caller = { userId: signed.userId, passwordNumber: signed.passwordNumber };
-    return userOf(rights, caller) === undefined ? 'unknown' : caller;
+    return byPassword(signed.user);
   }
 
   /** The token may be newer than this node's copy of the rights. */
@@ -190,6 +189,10 @@ export class Authenticator {
     this.#failures = 0;
     this.#failureLoggedMs = clock.nowMs();
   }
+}
+
+function byPassword({ id, passwordNumber }: User): UserCaller {
+  return { userId: id, passwordNumber };
 }
 
 function isWrongCredentials(error: unknown): boolean {
