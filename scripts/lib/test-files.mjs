@@ -39,6 +39,8 @@ export const LONG = [
   /^packages\/client\/src\/(recipes\/)?rights\./,
   // Backups of clusters with keyspaces, and a power failure at each step of a restore.
   /^packages\/server\/src\/(backup\/|storage\/backup-format\.)/,
+  // Closed clusters that are restored, recovered and started in unusual ways.
+  /^packages\/server\/src\/rights\/closed-cluster\./,
   // Signing in at real nodes.
   /^packages\/(server\/src\/api\/http\/auth-routes|cli\/src\/commands\/auth)\./,
   // Keyspaces in the client, in the commands and in the node of `kvorum/testing`.

@@ -7,6 +7,7 @@ import { silentLog } from '../env/silent-log.js';
 import { NodeSecurity } from './security.js';
 import type { ResolvedNodeOptions } from '../options/node-options.js';
 import { OptionError, type OptionProblem } from '../options/option-error.js';
+import { readRootPassword } from '../rights/first-rights.js';
 import { requireAccess } from '../storage/directory-access.js';
 import { GossipKeyError } from '../transport/gossip/key-ring.js';
 
@@ -23,13 +24,12 @@ export async function checkFiles(options: ResolvedNodeOptions): Promise<FilesChe
   const env = createRealEnv({ log: silentLog });
   const problems: OptionProblem[] = [];
   const warnings: string[] = [];
-  try {
-    const security = await NodeSecurity.open(env, options);
-    warnings.push(...security.warnings());
-  } catch (error) {
+  const note = (error: unknown): undefined => {
     if (!(error instanceof OptionError)) throw error;
     problems.push(...error.problems);
-  }
+  };
+  warnings.push(...((await NodeSecurity.open(env, options).catch(note))?.warnings() ?? []));
+  if (options.rootPasswordFile !== undefined) await readRootPassword(env, options.rootPasswordFile).catch(note);
   if (options.storage === 'disk') warnings.push(...(await accessWarnings(env.disk, options.dataDir)));
   if (options.gossipAddress === undefined) return { problems, warnings };
   try {

@@ -35,7 +35,7 @@ async function keyspacesOfNode(t: TestContext) {
     fail: assert.ifError,
     cluster: cluster.partsOf(1),
     members: async () => (await cluster.service(1).members()).members,
-    rights: { forBackup: () => undefined },
+    rights: { forBackup: () => undefined, markForBackup: () => undefined },
     membership: { readRefusal: () => undefined, writeRefusal: () => undefined, settings: () => Promise.resolve({}) },
   });
   const kv = createKv(createExecute({ findService: (name) => keyspaces.get(name)?.service }));

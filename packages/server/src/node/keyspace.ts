@@ -28,7 +28,7 @@ export interface KeyspaceDeps extends Pick<NodeParts, 'loop' | 'metrics'> {
   readonly budget: Pick<Budget, 'historyBytes'>;
   readonly members: () => Promise<readonly ClusterMember[]>;
   readonly membership: Pick<NodeMembership, 'readRefusal' | 'writeRefusal' | 'settings'>;
-  readonly rights: Pick<RightsStore, 'forBackup'>;
+  readonly rights: Pick<RightsStore, 'forBackup' | 'markForBackup'>;
 }
 
 /** What only a placed shard has. Its keyspace ends with this replica. */
@@ -98,8 +98,8 @@ export class Keyspace {
         readRefusal: membership.readRefusal,
         writeRefusal: membership.writeRefusal,
         settings: membership.settings,
-        rights: placed === undefined ? () => deps.rights.forBackup() : undefined,
         compactable: (revision) => this.compactions.compactable(revision, false),
+        rights: () => (placed === undefined ? deps.rights.forBackup() : deps.rights.markForBackup()),
         fullDisks: () => this.voterSpace.explain(),
       },
     );

@@ -21,11 +21,13 @@ import { resourceErrorOf } from '../env/resource-error.js';
 import { createRealEnv } from '../env/real-env.js';
 import { silentLog } from '../env/silent-log.js';
 import { DEFAULT_SHARD, SYSTEM_KEYSPACE, SYSTEM_SHARD } from '../node/status.js';
+import { restoredRightsCommands } from '../rights/first-rights.js';
 import { DEFAULT_KEYSPACE } from '../service/execute.js';
 import { asUnusable, DataDirectoryError, lockDirectory, STARTED } from '../storage/data-directory.js';
 import { requireAccess } from '../storage/directory-access.js';
 import { NEXT, settleMoves } from '../storage/directory-moves.js';
 import { lmdbStoreKind } from '../storage/lmdb-revision-store.js';
+import { readRestored } from '../storage/restored-data.js';
 import type { StoreKind } from '../storage/revision-store.js';
 import { ChecksummedFileError } from '../storage/checksummed-file.js';
 import { WalVersionError } from '../storage/wal/wal-errors.js';
@@ -216,12 +218,16 @@ async function begin(
     nodes.set(shard, await StoppedNode.open(deps, path));
   }
   const epoch = nextEpoch(Math.max(identity.epoch, await newestEpoch(deps.env, root)), identity.nodeId);
+  // A restored cluster writes the rights of its backup only once it has a majority.
+  const restored = await readRestored(deps.env.disk, nodes.get(DEFAULT_SHARD)?.path ?? identity.path);
   await recoverNode(deps, {
     root,
     identity,
     epoch,
     sources: nodes,
     systemShard: SYSTEM_SHARD,
+    moreCommands: (machine) =>
+      restored?.rights ? restoredRightsCommands(machine, restored.rights, deps.env.random) : [],
     keyspaces: placedIn(surveys, acceptCorrupt),
     raiseBy,
   });

@@ -83,21 +83,21 @@ export function writesOf(rights: Rights, change: RightsChange | OwnChange, conte
     case 'addUser':
       return addUser(rights, change, context);
     case 'deleteUser': {
-      const user = userOf(rights, change.user);
+      const user = userNamed(rights, change.user);
       requireOtherRoot(rights, user);
       const { name, id, roles } = user;
       return { deletes: [`users/${name}`, `tokens/${id}/`, ...roles.map((role) => memberKey(role, name))] };
     }
     case 'setPassword':
-      return { puts: [passwordPut(userOf(rights, change.user), change.passwordHash)] };
+      return { puts: [passwordPut(userNamed(rights, change.user), change.passwordHash)] };
     case 'grantRole': {
-      const { name, roles } = userOf(rights, change.user);
-      if (roles.includes(roleOf(rights, change.role).name)) return undefined;
+      const { name, roles } = userNamed(rights, change.user);
+      if (roles.includes(roleNamed(rights, change.role).name)) return undefined;
       requireRoom(roles.length, ROLES_PER_USER_MAX, 'roles for each user');
       return { puts: [[memberKey(change.role, name), {}]] };
     }
     case 'revokeRole': {
-      const user = userOf(rights, change.user);
+      const user = userNamed(rights, change.user);
       checkName('role', change.role);
       if (!user.roles.includes(change.role)) {
         const message = `the user ${user.name} does not have the role ${change.role}; to see the roles: kvorum user show ${user.name}`;
@@ -113,7 +113,7 @@ export function writesOf(rights: Rights, change: RightsChange | OwnChange, conte
       requireRoom(rights.roles.size - NO_RIGHTS.roles.size, ROLES_MAX, 'roles');
       return { puts: [rolePut({ name: change.role, abilities: [] })] };
     case 'deleteRole': {
-      const { name } = roleOf(rights, change.role);
+      const { name } = roleNamed(rights, change.role);
       if (NO_RIGHTS.roles.has(name))
         throw new RightsError('builtInRole', `the role ${name} is built in, and cannot be deleted`);
       return { deletes: [`roles/${name}`, `grants/${name}/`, `members/${name}/`] };
@@ -124,7 +124,7 @@ export function writesOf(rights: Rights, change: RightsChange | OwnChange, conte
       return revoke(rights, change, context);
     case 'grantAbility':
     case 'revokeAbility': {
-      const role = roleOf(rights, change.role);
+      const role = roleNamed(rights, change.role);
       const { kind, ability } = change;
       checkOneOf('ability', ability, abilities);
       const has = role.abilities.includes(ability);
@@ -151,7 +151,7 @@ export function writesOf(rights: Rights, change: RightsChange | OwnChange, conte
 }
 
 /** @throws RightsError */
-export function userOf({ users }: Rights, name: string): User {
+export function userNamed({ users }: Rights, name: string): User {
   checkName('user', name);
   const user = users.get(name);
   if (user !== undefined) return user;
@@ -159,7 +159,7 @@ export function userOf({ users }: Rights, name: string): User {
 }
 
 /** @throws RightsError */
-export function roleOf({ roles }: Rights, name: string): Role {
+export function roleNamed({ roles }: Rights, name: string): Role {
   checkName('role', name);
   const role = roles.get(name);
   if (role !== undefined) return role;
@@ -177,7 +177,7 @@ function addUser(rights: Rights, { user: name, passwordHash, roles = [] }: Chang
   if (rights.users.has(name)) throw new RightsError('userExists', `the user ${name} already exists`);
   requireRoom(rights.users.size, USERS_MAX, 'users');
   requireRoom(new Set(roles).size - 1, ROLES_PER_USER_MAX, 'roles for each user');
-  const members = [...new Set(roles)].map((role): RowPut => [memberKey(roleOf(rights, role).name, name), {}]);
+  const members = [...new Set(roles)].map((role): RowPut => [memberKey(roleNamed(rights, role).name, name), {}]);
   return { puts: [userPut({ name, id: context.newId, passwordHash, passwordNumber: 1 }), ...members] };
 }
 
@@ -223,7 +223,7 @@ function revoke(rights: Rights, change: Change<'revoke'>, context: ChangeContext
 }
 
 function findGrant(rights: Rights, { role: name, keyspace, start, end }: KeysOfRole, context: ChangeContext) {
-  const role = roleOf(rights, name);
+  const role = roleNamed(rights, name);
   // The end of a single key has one more byte.
   if (Math.max(start.length, (end?.length ?? 0) - 1) > GRANT_KEY_BYTES_MAX) {
     const allowed = `at most ${GRANT_KEY_BYTES_MAX} bytes`;
@@ -242,7 +242,7 @@ function findGrant(rights: Rights, { role: name, keyspace, start, end }: KeysOfR
 
 function changeToken(rights: Rights, change: Change<'addToken' | 'deleteToken'>, { wallMs }: ChangeContext): Writes {
   const { token: name } = change;
-  const user = userOf(rights, change.user);
+  const user = userNamed(rights, change.user);
   checkName('token', name);
   const own = [...rights.tokens.values()].filter(({ userId }) => userId === user.id);
   const old = own.find((token) => token.name === name);

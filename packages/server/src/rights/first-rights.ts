@@ -2,16 +2,20 @@
  * What a node writes to the rights when it starts: those of the backup that it was restored from, and the user `root`
  * from `rootPasswordFile`.
  */
+import { encodePut } from '@kvorum/core/kv/command.js';
+import type { StateMachine } from '@kvorum/core/kv/state-machine.js';
 import { KvorumError, systemWords } from '@kvorum/protocol';
 import { DiskError } from '../env/disk.js';
-import type { Env } from '../env/env.js';
+import type { Env, Random } from '../env/env.js';
+import { encodeRow } from '../membership/registry/row-codec.js';
 import { decodeText } from '../options/decode-text.js';
 import { OptionError, optionProblem } from '../options/option-error.js';
 import type { StoredRights } from '../storage/backup-rights.js';
+import type { OwnChange } from './changes.js';
 import { hashPassword, PASSWORD_BYTES_MAX, type PasswordDeps } from './passwords.js';
 import { type Rights, rootsOf } from './rights.js';
 import type { RightsWriter } from './rights-writer.js';
-import type { OwnChange } from './changes.js';
+import { HEAD_KEY, headPut, rowKey, SIGNING_KEY_BYTES } from './rows.js';
 
 export interface FirstRights {
   readonly restored: StoredRights | undefined;
@@ -45,6 +49,13 @@ export async function writeFirstRights(deps: FirstRightsDeps, first: FirstRights
     if (error instanceof KvorumError && error.retryable) return false;
     throw error;
   }
+}
+
+/** For the recovery of a restored node: commands that write the rights of its backup, unless the system shard has any. */
+export function restoredRightsCommands(machine: StateMachine, restored: StoredRights, random: Random): Uint8Array[] {
+  if (machine.get(rowKey(HEAD_KEY)) !== undefined) return [];
+  const rows = [...restored.rows, headPut(restored.isEnabled, random.bytes(SIGNING_KEY_BYTES))];
+  return rows.map(([key, row]) => encodePut(rowKey(key), encodeRow(row)));
 }
 
 /** The one line of the file. Fails with an OptionError, which never has the content. */

@@ -11,7 +11,7 @@ import type { Clock, Log } from '../env/env.js';
 import { keysChangedSince, RIGHTS_PREFIX, RIGHTS_RANGE, rowsIn } from '../membership/registry/registry-shard.js';
 import type { ShardAccess } from '../shard/shard-requests.js';
 import { NO_RIGHTS, type Rights, UNKNOWN_RIGHTS } from './rights.js';
-import { type ChangedRow, HEAD_KEY, withRows } from './rows.js';
+import { type ChangedRow, HEAD_KEY, rowKey, withRows } from './rows.js';
 
 export const ACKNOWLEDGE_MS = 3_000;
 /** After a barrier that failed. */
@@ -172,7 +172,7 @@ export class LocalRights {
 
   #rightsIn(machine: StateMachine): Rights {
     const [before, source] = [this.#applied, this.#source];
-    const revision = machine.get(utf8.encode(RIGHTS_PREFIX + HEAD_KEY))?.modRevision ?? 0;
+    const revision = machine.get(rowKey(HEAD_KEY))?.modRevision ?? 0;
     if (revision === before.revision) return before;
     const isSequel = source?.machine === machine && before.revision > 0;
     const keys = isSequel ? keysChangedSince(machine, source.revision) : undefined;

@@ -23,6 +23,8 @@ export const LOGGED_CHANGES_MAX = 30;
 const LOG_PERIOD_MS = 60_000;
 /** Between attempts to write the first rights. */
 const FIRST_PAUSE_MS = 50;
+const STILL_OPEN =
+  'rights are off, although rootPasswordFile is set: it turns them on only if no user has the role root. To turn them on: kvorum auth enable';
 
 export interface RightsStoreDeps extends LocalRightsDeps, RightsWriterDeps, ConfirmationDeps, PasswordDeps {
   readonly first: FirstRights;
@@ -39,6 +41,14 @@ export interface EnableOptions {
   readonly passwordHash?: string | undefined;
   /** Accepts ports that other machines can reach without TLS. */
   readonly trustNetwork?: boolean | undefined;
+}
+
+/** Who makes a change. */
+export interface Author {
+  /** For the log. */
+  readonly name: string | undefined;
+  /** Throws if they may not. Asked on the very rights that are changed, because the right can end while a change waits. */
+  readonly requireRight?: () => void;
 }
 
 export class RightsStore {
@@ -123,11 +133,8 @@ export class RightsStore {
     return grants.filter(({ keyspace, keyspaceId }) => keyspaceId === this.keyspaceId(keyspace));
   }
 
-  /**
-   * Resolves with the rights after the change, when no node lets a new request pass by older ones.
-   * @param by the name of the caller, for the log
-   */
-  async change(change: RightsChange, by?: string): Promise<Rights> {
+  /** Resolves with the rights after the change, when no node lets a new request pass by older ones. */
+  async change(change: RightsChange, by?: Author): Promise<Rights> {
     await this.#deps.requireLevel();
     await this.#whenKnown();
     await this.#commit(
@@ -148,7 +155,7 @@ export class RightsStore {
   }
 
   /** Turns rights on. Resolves when every member has saved that: one that lags would stay open. */
-  async enable({ passwordHash, trustNetwork }: EnableOptions, by?: string): Promise<{ readonly wasEnabled: boolean }> {
+  async enable({ passwordHash, trustNetwork }: EnableOptions, by?: Author): Promise<{ readonly wasEnabled: boolean }> {
     await this.#deps.requireLevel();
     const before = await this.read();
     const change = { kind: 'enable', passwordHash } as const;
@@ -164,10 +171,9 @@ export class RightsStore {
       }
     }
     const wasEnabled = !(await this.#commit(change, by));
-    const { missing } = await this.#askAll(this.#local.applied.revision, true);
-    if (missing.length === 0) return { wasEnabled };
-    const message = `rights are on, but no confirmation came from ${listed(missing, 'and')}, which may still serve everybody. Start, reconnect or stop every such node; to check again, run kvorum auth enable as root`;
-    throw new KvorumError('UNAVAILABLE', message, { mayHaveHappened: true });
+    const problem = await this.#confirmClosed();
+    if (problem === undefined) return { wasEnabled };
+    throw new KvorumError('UNAVAILABLE', problem, { mayHaveHappened: true });
   }
 
   /** Their part of a backup; undefined if there is nothing to save. */
@@ -178,6 +184,12 @@ export class RightsStore {
     return stored && encodeStoredRights(stored);
   }
 
+  /** For the backup of another keyspace than `default`: only that its cluster is closed. */
+  markForBackup(): Uint8Array | undefined {
+    const { isEnabled } = this.#local.applied;
+    return isEnabled ? encodeStoredRights({ isEnabled, rows: [], keyspaceIds: [] }) : undefined;
+  }
+
   /** For the health report. */
   warning(): string | undefined {
     const { plainPorts } = this.#deps;
@@ -186,23 +198,41 @@ export class RightsStore {
   }
 
   /** False if there was nothing to do. */
-  async #commit(change: RightsChange | OwnChange, by?: string): Promise<boolean> {
+  async #commit(change: RightsChange | OwnChange, by?: Author): Promise<boolean> {
     const context = this.#context();
-    const isWritten = await this.#writer.commit((rights) => writesOf(rights, change, context));
-    if (isWritten) this.#log(change, by);
+    const isWritten = await this.#writer.commit((rights) => {
+      by?.requireRight?.();
+      return writesOf(rights, change, context);
+    });
+    if (isWritten) this.#log(change, by?.name);
     return isWritten;
   }
 
   async #writeFirst(): Promise<void> {
     const { first, hasLevel } = this.#deps;
+    let hasClosed = false;
     const deps: FirstRightsDeps = {
       ...this.#deps,
       applied: () => this.#local.applied,
       load: (rows, isEnabled) => this.#writer.load(rows, isEnabled),
-      commit: (change) => this.#commit(change),
+      commit: async (change) => {
+        const isWritten = await this.#commit(change);
+        hasClosed ||= isWritten && change.kind === 'firstRoot';
+        return isWritten;
+      },
     };
     while (!this.#local.isClosed && !(hasLevel() && (await writeFirstRights(deps, first))))
       await this.#local.until(() => false, FIRST_PAUSE_MS);
+    const isOpen = first.rootPassword !== undefined && !this.#local.applied.isEnabled;
+    const problem = hasClosed ? await this.#confirmClosed() : isOpen ? STILL_OPEN : undefined;
+    if (problem !== undefined && !this.#local.isClosed) this.#deps.log.warn(problem);
+  }
+
+  /** Has every member save that rights are on. Resolves with a message if one did not. */
+  async #confirmClosed(): Promise<string | undefined> {
+    const { missing } = await this.#askAll(this.#local.applied.revision, true);
+    if (missing.length === 0) return undefined;
+    return `rights are on, but no confirmation came from ${listed(missing, 'and')}, which may still serve everybody. Start, reconnect or stop every such node; to check again, run kvorum auth enable as root`;
   }
 
   #lastRemovalMs(): number {

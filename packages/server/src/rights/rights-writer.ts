@@ -10,7 +10,7 @@ import { encodeTransaction } from '@kvorum/core/kv/transaction-codec.js';
 import { KvorumError, prefixEnd } from '@kvorum/protocol';
 import type { Clock, Random } from '../env/env.js';
 import { randomId } from '../env/random-ids.js';
-import { RegistryShard, RIGHTS_PREFIX } from '../membership/registry/registry-shard.js';
+import { RegistryShard } from '../membership/registry/registry-shard.js';
 import { failureCauses, uncertainFailures } from '../membership/registry/registry-store.js';
 import { encodeRow } from '../membership/registry/row-codec.js';
 import type { FailureReason } from '../shard/outcome.js';
@@ -18,11 +18,10 @@ import type { ShardAccess } from '../shard/shard-requests.js';
 import type { Writes } from './changes.js';
 import type { LocalRights } from './local-rights.js';
 import type { Rights } from './rights.js';
-import { HEAD_KEY, headPut, type RowPut } from './rows.js';
+import { HEAD_KEY, headPut, type RowPut, rowKey, SIGNING_KEY_BYTES } from './rows.js';
 
 /** Changes that wait at one node. */
 export const RIGHTS_CHANGES_MAX = 1_024;
-const SIGNING_KEY_BYTES = 32;
 /** Of a backup, in one transaction. */
 const LOADED_ROWS_MAX = 200;
 
@@ -34,8 +33,6 @@ export interface RightsWriterDeps {
   /** How long a change waits while no change succeeds. */
   readonly timeoutMs: number;
 }
-
-const utf8 = new TextEncoder();
 
 export class RightsWriter {
   readonly #deps: RightsWriterDeps;
@@ -118,17 +115,17 @@ export class RightsWriter {
       ...puts.map(
         ([key, row]): Operation => ({
           kind: 'put',
-          key: keyOf(key),
+          key: rowKey(key),
           value: encodeRow(row),
           lease: 0n,
           ttlMs: undefined,
         }),
       ),
       ...deletes.map((key): Operation => {
-        return { kind: 'delete', key: keyOf(key), rangeEnd: key.endsWith('/') ? prefixEnd(keyOf(key)) : undefined };
+        return { kind: 'delete', key: rowKey(key), rangeEnd: key.endsWith('/') ? prefixEnd(rowKey(key)) : undefined };
       }),
     ];
-    const head = { key: keyOf(HEAD_KEY), rangeEnd: undefined, target: 'modRevision', result: 'equal' } as const;
+    const head = { key: rowKey(HEAD_KEY), rangeEnd: undefined, target: 'modRevision', result: 'equal' } as const;
     const command = encodeTransaction({ compares: [{ ...head, operand: revision }], success, failure: [] });
     const result = await this.#rows.put(command, timeoutMs);
     if (result.kind === 'failure') throw new Unavailable(result.reason, result.mayHaveHappened);
@@ -140,13 +137,9 @@ export class RightsWriter {
   #has([key, row]: RowPut): boolean {
     const machine = this.#deps.shard.machine();
     if (typeof machine === 'string') throw new Unavailable(machine, true);
-    const found = machine.get(keyOf(key));
+    const found = machine.get(rowKey(key));
     return found !== undefined && compareBytes(found.value, encodeRow(row)) === 0;
   }
-}
-
-function keyOf(key: string): Uint8Array {
-  return utf8.encode(RIGHTS_PREFIX + key);
 }
 
 class Unavailable extends KvorumError {

@@ -15,6 +15,7 @@ import { Buffer } from 'node:buffer';
 import { createHash } from 'node:crypto';
 import { compareBytes } from '@kvorum/core/base/bytes.js';
 import { boolean, count, type Field, list, object, oneOf, optional, text } from '../membership/json-fields.js';
+import { RIGHTS_PREFIX } from '../membership/registry/registry-shard.js';
 import { BadRowError, decodeRow, parse } from '../membership/registry/row-codec.js';
 import type { StoredRights } from '../storage/backup-rights.js';
 import {
@@ -29,6 +30,7 @@ import {
 } from './rights.js';
 
 export const HEAD_KEY = 'head';
+export const SIGNING_KEY_BYTES = 32;
 
 /** A row without `rights/` in its key; without a value, it was deleted. */
 export interface ChangedRow {
@@ -52,6 +54,11 @@ const grantRow = object({
   permission: oneOf(permissions),
 });
 const tokenRow = object({ name: text, createdMs: count(0) });
+
+/** The key in the system shard. */
+export function rowKey(key: string): Uint8Array {
+  return new TextEncoder().encode(RIGHTS_PREFIX + key);
+}
 
 export function headPut(isEnabled: boolean, signingKey: Uint8Array): RowPut {
   return [HEAD_KEY, { isEnabled, signingKey: base64(signingKey) }];

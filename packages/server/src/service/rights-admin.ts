@@ -5,11 +5,11 @@
 import { KvorumError } from '@kvorum/protocol';
 import type { Random } from '../env/env.js';
 import { type Caller, userOf } from '../rights/caller.js';
-import { type RightsChange, roleOf, userOf as userNamed } from '../rights/changes.js';
+import { type RightsChange, roleNamed, userNamed } from '../rights/changes.js';
 import type { Passwords } from '../rights/passwords.js';
 import { ANONYMOUS, type NamedToken, type Rights, ROOT, type Role, type User } from '../rights/rights.js';
 import { RightsError } from '../rights/rights-error.js';
-import type { RightsStore } from '../rights/rights-store.js';
+import type { Author, RightsStore } from '../rights/rights-store.js';
 import { hashOfToken, namedToken } from '../rights/tokens.js';
 import type { Guard } from './guard.js';
 
@@ -75,37 +75,33 @@ export class RightsAdmin {
 
   /** Resolves with the rights after the change. */
   async change(caller: Caller, change: PlainChange): Promise<Rights> {
-    await this.#requireRoot(caller);
-    return this.#deps.store.change(change, this.#nameOf(caller));
+    return this.#deps.store.change(change, await this.#author(caller));
   }
 
   async addUser(caller: Caller, user: string, password?: NewPassword, roles?: readonly string[]): Promise<Rights> {
-    const passwordHash = await this.#hash(password, () => this.#requireRoot(caller));
-    return this.#deps.store.change({ kind: 'addUser', user, passwordHash, roles }, this.#nameOf(caller));
+    const author = await this.#author(caller);
+    return this.#deps.store.change({ kind: 'addUser', user, passwordHash: await this.#hash(password), roles }, author);
   }
 
   /** Without `password`, the user has none any more. */
   async setPassword(caller: Caller, user: string, password?: NewPassword): Promise<Rights> {
-    const passwordHash = await this.#hash(password, async () => {
-      await this.#deps.guard.admit(caller, 'user', true);
-      if (this.#nameOf(caller) !== user || this.#deps.guard.refusal(caller, 'root') === undefined)
-        return this.#requireRoot(caller);
+    const author = await this.#author(caller, () => {
+      const refusal = this.#deps.guard.refusal(caller, ROOT);
+      if (refusal === undefined) return;
+      if (this.#nameOf(caller) !== user) throw refusal;
       // Otherwise whoever has a token or a certificate could keep their access after that has ended.
       if (typeof caller === 'object' && caller.passwordNumber !== undefined && password !== undefined) return;
       const message = 'users can only replace their own password, after signing in with it; anything else needs root';
       throw new KvorumError('PERMISSION_DENIED', message, { mayHaveHappened: false });
     });
-    return this.#deps.store.change({ kind: 'setPassword', user, passwordHash }, this.#nameOf(caller));
+    return this.#deps.store.change({ kind: 'setPassword', user, passwordHash: await this.#hash(password) }, author);
   }
 
   /** Resolves with the token, which is stored nowhere. */
   async createToken(caller: Caller, user: string, name: string): Promise<string> {
-    await this.#requireRoot(caller);
+    const author = await this.#author(caller);
     const token = namedToken(this.#deps.random);
-    await this.#deps.store.change(
-      { kind: 'addToken', user, token: name, hash: hashOfToken(token) },
-      this.#nameOf(caller),
-    );
+    await this.#deps.store.change({ kind: 'addToken', user, token: name, hash: hashOfToken(token) }, author);
     return token;
   }
 
@@ -129,33 +125,31 @@ export class RightsAdmin {
     password?: NewPassword,
     trustNetwork?: boolean,
   ): Promise<{ readonly wasEnabled: boolean }> {
-    const passwordHash = await this.#hash(password, () => this.#requireRoot(caller));
-    return this.#deps.store.enable({ passwordHash, trustNetwork }, this.#nameOf(caller));
+    const author = await this.#author(caller);
+    return this.#deps.store.enable({ passwordHash: await this.#hash(password), trustNetwork }, author);
   }
 
   /** For the result of a change. */
   roleIn(rights: Rights, name: string): Role {
-    const role = roleOf(rights, name);
+    const role = roleNamed(rights, name);
     return { ...role, grants: this.#deps.store.grantsOf(role) };
   }
 
-  /** The right is checked before the work, and after the wait for it. */
-  async #hash(password: NewPassword | undefined, requireRight: () => Promise<void>): Promise<string | undefined> {
-    await requireRight();
-    if (password === undefined) return undefined;
-    const hash = await this.#deps.passwords.hash(password.text, password.address);
-    await requireRight();
-    return hash;
+  /** Rejects at once unless the caller has the right, so that no work is done for others. */
+  async #author(caller: Caller, requireRight = () => this.#deps.guard.require(caller, ROOT)): Promise<Author> {
+    await this.#deps.guard.admit(caller, 'user', true);
+    requireRight();
+    return { name: this.#nameOf(caller), requireRight };
   }
 
-  async #requireRoot(caller: Caller): Promise<void> {
-    await this.#deps.guard.admit(caller, ROOT, true);
+  #hash(password: NewPassword | undefined): Promise<string> | undefined {
+    return password && this.#deps.passwords.hash(password.text, password.address);
   }
 
   async #read(caller: Caller, isOwn?: (user: User) => boolean): Promise<Rights> {
     const rights = await this.#deps.store.read();
     const user = userOf(rights, caller);
-    if (user === undefined || isOwn?.(user) !== true) await this.#requireRoot(caller);
+    if (user === undefined || isOwn?.(user) !== true) await this.#deps.guard.admit(caller, ROOT, true);
     return rights;
   }
 

@@ -1,6 +1,7 @@
 /**
  * The users and rights in a backup, as JSON. They are part of the stream of `default`, because no cluster can be
- * restored without that; other keyspaces are loaded into a running cluster, whose own rights then apply.
+ * restored without that; other keyspaces are loaded into a running cluster, whose own rights then apply. Their streams
+ * only say that rights were on.
  */
 import { isCount, isObject } from './checksummed-file.js';
 import { SnapshotError } from './snapshot-format.js';

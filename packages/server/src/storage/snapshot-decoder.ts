@@ -45,7 +45,7 @@ export interface SnapshotContent {
   readonly rows: number;
   /** Undefined in format 1. */
   readonly details: BackupDetails | undefined;
-  /** Only in a backup of `default`, if its cluster has users or rights. */
+  /** Only in a backup, if its cluster has users or rights. Rows are only in that of `default`. */
   readonly rights?: StoredRights;
 }
 

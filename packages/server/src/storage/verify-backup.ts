@@ -53,6 +53,8 @@ export interface BackupContent extends KeyspaceContent {
   readonly missing: readonly MissingKeyspace[];
   /** Missing unless it has `default`, and the cluster had users or rights. */
   readonly rights?: { readonly isEnabled: boolean; readonly users: number };
+  /** Set if rights were on in its cluster, whichever keyspaces it has. */
+  readonly wasClosed?: true;
 }
 
 interface VerifiedBackup {
@@ -75,6 +77,7 @@ export async function verifyParts(chunks: AsyncIterable<Uint8Array>): Promise<Ve
   const keyspaces: BackedUpKeyspace[] = [];
   const missing: MissingKeyspace[] = [];
   let ofDefault: SnapshotContent | undefined;
+  let wasClosed = false;
   let shards: BackedUpShard[] = [];
   let missingSlots: Pick<MissingPart, 'slots' | 'problem'>[] = [];
   for await (const part of readParts(chunks)) {
@@ -86,6 +89,7 @@ export async function verifyParts(chunks: AsyncIterable<Uint8Array>): Promise<Ve
       const { name, shard, start: offset } = part;
       const content = await verifySnapshot(part.chunks, shard);
       if (name === DEFAULT_PART.name) ofDefault = content;
+      wasClosed ||= content.rights?.isEnabled === true;
       const { appliedTerm: lastTerm, appliedIndex: lastIndex, historyId } = content.meta;
       shards.push({
         shard,
@@ -106,7 +110,17 @@ export async function verifyParts(chunks: AsyncIterable<Uint8Array>): Promise<Ve
   const { isEnabled, rows = [] } = ofDefault?.rights ?? {};
   const users = rows.filter(([key]) => key.startsWith('users/')).length;
   const rights = isEnabled !== undefined && { rights: { isEnabled, users } };
-  return { content: { keyspace: DEFAULT_PART.name, ...figures, keyspaces, missing, ...rights }, ofDefault };
+  return {
+    content: {
+      keyspace: DEFAULT_PART.name,
+      ...figures,
+      keyspaces,
+      missing,
+      ...rights,
+      ...(wasClosed && { wasClosed }),
+    },
+    ofDefault,
+  };
 }
 
 function summed(shards: readonly BackedUpShard[]): KeyspaceContent & { readonly bytes: number } {

@@ -76,7 +76,7 @@ test('changes through all nodes at once are all kept, also if answers are lost',
     const adding = stores.flatMap((store, at) =>
       Array.from({ length: 40 }, async (_, number) => {
         const user = `user-${at}-${number}`;
-        await store.change({ kind: 'addUser', user, passwordHash: 'secret-hash' }, 'ann');
+        await store.change({ kind: 'addUser', user, passwordHash: 'secret-hash' }, { name: 'ann' });
         for (const other of stores) assert.ok(other.local().users.has(user), 'every node has it');
       }),
     );

@@ -2,7 +2,7 @@
 import { Buffer } from 'node:buffer';
 import { KvorumError } from '@kvorum/protocol';
 import { type Authenticator, COOKIE_NAME } from '../../rights/authenticator.js';
-import { userOf as userNamed } from '../../rights/changes.js';
+import { userNamed } from '../../rights/changes.js';
 import { abilities, ROOT, type Role, type User } from '../../rights/rights.js';
 import { SIGN_IN_MS } from '../../rights/tokens.js';
 import type { Access } from '../../service/access.js';

@@ -47,6 +47,8 @@ export interface RecoverNodeOptions {
   /** By shard: the node whose copy is used. */
   readonly sources: ReadonlyMap<number, StoppedNode>;
   readonly systemShard: number;
+  /** Further commands for the system shard, given its state. */
+  readonly moreCommands: (machine: StateMachine) => readonly Uint8Array[];
   /** They go to {@link RECOVERED_BACKUP}, and are `restoring` in the new epoch. */
   readonly keyspaces: readonly KeyspacePlan[];
   /** Added to the last revision, index and term of each shard. */
@@ -85,7 +87,7 @@ export async function finishMoves({ env }: Pick<OfflineDeps, 'env'>, root: strin
 
 async function fillStores(
   { env, storeKind }: OfflineDeps,
-  { identity, sources, systemShard, keyspaces, raiseBy }: RecoverNodeOptions,
+  { identity, sources, systemShard, moreCommands, keyspaces, raiseBy }: RecoverNodeOptions,
   path: string,
 ): Promise<void> {
   const { disk, log, clock } = env;
@@ -103,7 +105,7 @@ async function fillStores(
     const reset = mayHaveKeyspaces
       ? encodePlacementReset(placement, rows, placement.nextShardId + SHARD_IDS_SKIPPED)
       : [];
-    return [...registryCommands(built, identity.nodeId), ...reset];
+    return [...registryCommands(built, identity.nodeId), ...reset, ...moreCommands(machine)];
   };
   const stores = new StoreGenerations({ disk, kind: storeKind, gate: new FlushGate(), log }, path);
   try {
