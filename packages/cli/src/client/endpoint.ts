@@ -54,6 +54,12 @@ export function readEndpoints(
 }
 
 function parseEndpoint(setting: string, text: string, files: TlsSource | undefined): Endpoint {
+  // Before any message that shows the text.
+  if (/[@?]/.test(text)) {
+    const message = `${setting}: an endpoint cannot have credentials or parameters ("@" or "?")`;
+    const hint = 'Use kvorum login, --user with --password-file, or --token-file.';
+    throw new CommandError('usage', message, { code: 'INVALID_OPTION', hint, fields: { option: 'endpoint' } });
+  }
   const [, scheme, rest = text] = /^(https?|kvorums?):\/\/(.*)$/.exec(text) ?? [];
   if (scheme === 'http' && files !== undefined) throw contradiction(setting, text);
   const tls = scheme === 'https' || scheme === 'kvorums' ? (files ?? systemAuthorities) : files;

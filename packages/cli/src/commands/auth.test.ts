@@ -138,6 +138,28 @@ test('a client certificate is the user of its name, over gRPC and HTTP, but not 
   assert.equal((await kvorum('put a 1', '', as(folder.node))).code, 9);
 });
 
+test('auth enable asks for a password unless root has one, or rights are on', async (t) => {
+  const { ok, kvorum } = await shell(await startMemoryNode(t));
+  await ok('user add root --role root --no-password');
+  assert.match((await kvorum('auth enable')).err, /Send the password of root to standard input/);
+  await ok('auth enable', 'secret');
+  await ok('login root', 'secret');
+  await ok('user add ada --role root', 'other');
+  await ok('login ada', 'other');
+  await ok('user delete root');
+  assert.equal(await ok('auth enable'), 'rights were on already; nothing was changed\n');
+});
+
+test('a keyspace of a closed cluster is restored into an open one with a warning', async (t) => {
+  const { ok, kvorum, home } = await closed(t);
+  await ok('login root', 'secret');
+  await ok('keyspace create a');
+  await ok(`backup ${join(home, 'a')} --keyspace a`);
+  const other = await startMemoryNode(t);
+  const { code, err } = await kvorum(`keyspace restore ${join(home, 'a')} a -e ${other}`);
+  assert.deepEqual([code, /^warning: the backup is of a cluster with rights on/m.test(err)], [0, true], err);
+});
+
 test('a prompt shows nothing of a password, and asks twice for a new one', async (t) => {
   const { env, ok } = await shell(await startMemoryNode(t));
   const type = async (keys: string) => {
@@ -162,6 +184,8 @@ test('wrong usage is refused before any request, and repeats no secret', async (
   for (const [line, stdin, message] of [
     ['get a --user ada:secret', '', /cannot contain ":"/],
     ['user add ada:secret', '', /cannot contain ":"/],
+    ['get a -e http://ada:secret@host', '', /cannot have credentials/],
+    ['config check --root-password-file /missing', '', /rootPasswordFile|root-password-file/],
     ['login ada secret', '', /too many arguments/],
     ['get a --password=secret', '', /Did you mean --password-file\?/],
     ['get a --token secret', '', /Did you mean --token-file\?/],

@@ -76,7 +76,7 @@ function enableCommand(terminal: Terminal): Command {
     .option('--trust-network', 'turn rights on although other machines can reach a port without TLS')
     .action(async (flags: NewPasswordFlags & { trustNetwork?: true }) => {
       const question = { user: 'root', flag: NEW_PASSWORD_FLAG, file: flags.newPasswordFile, isNew: true };
-      const isAsked = flags.newPasswordFile !== undefined || !(await hasRoot(terminal, flags));
+      const isAsked = flags.newPasswordFile !== undefined || (await needsRootPassword(terminal, flags));
       const password = isAsked ? await readPassword(terminal, question) : undefined;
       const body = { password, trustNetwork: flags.trustNetwork };
       const answer = z.object({ wasEnabled: z.boolean() });
@@ -88,12 +88,14 @@ function enableCommand(terminal: Terminal): Command {
     });
 }
 
-async function hasRoot(terminal: Terminal, flags: ClientFlags): Promise<boolean> {
+/** Whether turning rights on would leave no way to sign in as root. */
+async function needsRootPassword(terminal: Terminal, flags: ClientFlags): Promise<boolean> {
+  if ((await askRights(terminal, flags, { method: 'GET', path: ['status'] }, seenSwitch)).shown.enabled) return false;
   try {
     const { shown } = await askRights(terminal, flags, { method: 'GET', path: ['users', 'root'] }, seenUser);
-    return shown.roles.includes('root');
+    return !(shown.roles.includes('root') && shown.hasPassword);
   } catch (error) {
-    if (error instanceof CommandError && error.code === 'USER_NOT_FOUND') return false;
+    if (error instanceof CommandError && error.code === 'USER_NOT_FOUND') return true;
     throw error;
   }
 }

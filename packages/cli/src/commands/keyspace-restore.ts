@@ -13,6 +13,7 @@ import {
 } from '../backup/backup-parts.js';
 import { OpeningKeyspaces } from '../backup/opening-keyspaces.js';
 import { fetchKeyspaces } from '../client/keyspaces.js';
+import { askRights, seenSwitch } from '../client/rights.js';
 import { CommandError, usageError } from '../command-error.js';
 import { printJson, printLine } from '../output.js';
 import type { Terminal } from '../terminal.js';
@@ -76,6 +77,7 @@ async function restore(terminal: Terminal, file: string, name: string | undefine
       hint,
     });
   }
+  if (chosen.length > 0 && backups.some(({ wasClosed }) => wasClosed)) await warnIfOpen(terminal, flags);
   const restored: object[] = [];
   const say = (line: string): void => {
     if (!isJson) printLine(terminal.stdout, line);
@@ -123,6 +125,12 @@ async function restore(terminal: Terminal, file: string, name: string | undefine
     for (const note of notes) say(note);
   }
   if (isJson) printJson(terminal.stdout, { file, restored, stillRestoring: waiting });
+}
+
+async function warnIfOpen(terminal: Terminal, flags: RestoreFlags): Promise<void> {
+  if ((await askRights(terminal, flags, { method: 'GET', path: ['status'] }, seenSwitch)).shown.enabled) return;
+  const problem = 'the backup is of a cluster with rights on, but here they are off, so everybody can use its keys';
+  printLine(terminal.stderr, `warning: ${problem}. To turn them on: ${terminal.commandName} auth enable`);
 }
 
 function named(
