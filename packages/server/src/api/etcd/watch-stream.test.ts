@@ -96,19 +96,24 @@ test('a client that stops reading keeps a limited number of events, and later ge
   const client = openStream(rig);
   const value = 'v'.repeat(1 << 20);
   const kept = OUTPUT_BYTES_MAX / value.length;
-  const count = kept + 50;
-  for (let n = 0; n < count; n += 1) client.create({ key: bytes('k') });
+  const count = kept + 8;
+  for (let n = 0; n < count; n += 1) client.create({ key: bytes(`${n}`) });
   await client.read(count, 2);
-  for (let n = 0; n < 2; n += 1) {
-    rig.apply(put('k', value));
-    await client.read(0, 5);
+  for (let n = 0; n < count; n += 1) {
+    rig.apply(put(`${n}`, value));
+    await client.read(0, 2);
+    rig.flush();
   }
   assert.deepEqual([rig.hub.size, rig.hub.keptBytes], [kept, 0]);
-  await client.read(Number.POSITIVE_INFINITY, 30);
+  for (let n = 0; n < count; n += 1) rig.apply(put(`${n}`, ''));
+  await client.read(Number.POSITIVE_INFINITY, 60);
   const revisions = Array.from({ length: count }, (): number[] => []);
   for (const answer of client.received)
     if (answer.kind === 'events') revisions[Number(answer.id)]?.push(...answer.events.map(({ kv }) => kv.modRevision));
-  assert.deepEqual(revisions, Array(count).fill([2, 3]));
+  assert.deepEqual(
+    revisions,
+    revisions.map((_, n) => [2 + n, 2 + count + n]),
+  );
 });
 
 test('a compaction cancels only the watch that is behind; without a leader the stream fails', async () => {
@@ -116,11 +121,11 @@ test('a compaction cancels only the watch that is behind; without a leader the s
   const client = openStream(rig);
   for (const key of ['busy', 'quiet']) client.create({ key: bytes(key) });
   await client.read(2, 2);
-  for (const count of [1, 600]) {
+  for (const count of [700, 600]) {
     rig.apply(...Array.from({ length: count }, () => put('busy', '')));
     await client.read(0, 5);
   }
-  rig.apply(encodeCompact(602));
+  rig.apply(encodeCompact(1_301));
   await client.read(Number.POSITIVE_INFINITY, 5);
   client.askProgress();
   await client.read(Number.POSITIVE_INFINITY, 5);

@@ -1,6 +1,6 @@
 /**
- * One stream of etcd's Watch: its watches by id, and one ordered output. A watch is read again only when its last
- * answer was taken from the output, so the node keeps little more than cursors for a client that stops reading.
+ * One stream of etcd's Watch: its watches by id, and one ordered output. Watches are read only while the output has
+ * room, so the node keeps little more than cursors for a client that stops reading.
  *
  * An answer without events promises that everything up to its revision was sent, and clients resume after that
  * revision. So it must not be ahead of the store or of a missing event, nor behind an event that was sent.
@@ -8,9 +8,17 @@
 import { KvorumError } from '@kvorum/protocol';
 import type { Watch, WatchBatch, WatchEvent, WatchOptions } from '../../service/kv-service.js';
 import { eventBytes } from '../../service/watch/change.js';
+import { WATCH_BYTES_KEPT } from '../../service/watch/limits.js';
 
-/** Events that wait in the output. Beyond this, watches keep only their revision, and start again at their turn. */
-export const OUTPUT_BYTES_MAX = 128 * 1024 * 1024;
+/**
+ * The output has room for {@link WATCH_BYTES_KEPT} per watch, and each watch may add one more batch. Beyond this limit,
+ * watches drop that batch and start again at their turn.
+ */
+export const OUTPUT_BYTES_MAX = 32 * 1024 * 1024;
+/** What a further watch of the same event adds. */
+const REFERENCE_BYTES = 8;
+/** Answers in the output, besides one per watch. Further requests wait. */
+const ANSWERS_MAX = 100;
 
 /** In a refusal, and in progress for all watches. */
 export const NO_WATCH_ID = -1n;
@@ -40,6 +48,7 @@ interface Watcher {
   readonly id: bigint;
   readonly options: WatchOptions;
   watch: Watch;
+  isOpen: boolean;
   /** All its events up to this revision are in the output, or were sent. */
   complete: number;
   /** The client would resume after this revision. */
@@ -56,19 +65,24 @@ interface ProgressRound {
   readonly held: (() => void)[] | undefined;
 }
 
-interface Queued {
-  /** Undefined: only a place in the order. */
-  readonly answer: WatchAnswer | undefined;
-  readonly bytes: number;
-  readonly onTaken: () => void;
+/** Answers that are taken together. The next ones are collected while these are sent. */
+class Output {
+  readonly answers: WatchAnswer[] = [];
+  bytes = 0;
+  /** The answers that later events may join, so that a slow client gets fewer and larger ones. */
+  readonly growing = new Map<Watcher, { revision: number; readonly events: WatchEvent[] }>();
+  /** Watches share the objects of their events. */
+  readonly counted = new Set<WatchEvent>();
+  onTaken: () => void = () => undefined;
+  /** Never resolves if the stream ends before. */
+  readonly taken = new Promise<void>((resolve) => (this.onTaken = resolve));
 }
 
 export class WatchStream {
   readonly #deps: WatchStreamDeps;
   readonly #watchers = new Map<bigint, Watcher>();
   #nextId = 0n;
-  #output: Queued[] = [];
-  #outputBytes = 0;
+  #output = new Output();
   #wakeReader: (() => void) | undefined;
   #round: ProgressRound | undefined;
   /** A progress request came during the round. */
@@ -84,13 +98,11 @@ export class WatchStream {
     this.#serve(requests).catch((error: unknown) => this.close(error));
     try {
       while (this.#end === undefined) {
-        if (this.#output.length === 0) await new Promise<void>((resolve) => (this.#wakeReader = resolve));
-        for (const { answer, bytes, onTaken } of this.#output.splice(0)) {
-          if (this.#end !== undefined) break;
-          if (answer !== undefined) yield answer;
-          this.#outputBytes -= bytes;
-          onTaken();
-        }
+        if (this.#output.answers.length === 0) await new Promise<void>((resolve) => (this.#wakeReader = resolve));
+        const { answers, onTaken } = this.#output;
+        this.#output = new Output();
+        onTaken();
+        for (const answer of answers) if (this.#end === undefined) yield answer;
       }
       if (this.#end.failure !== undefined) throw this.#end.failure;
     } finally {
@@ -101,10 +113,8 @@ export class WatchStream {
   /** Ends all watches. Idempotent. */
   close(failure?: unknown): void {
     this.#end ??= { failure };
-    for (const { watch } of this.#watchers.values()) watch.close();
-    this.#watchers.clear();
+    for (const watcher of this.#watchers.values()) this.#remove(watcher);
     this.#round = undefined;
-    this.#output = [];
     this.#wakeReader?.();
   }
 
@@ -113,10 +123,12 @@ export class WatchStream {
     for await (const request of requests) {
       if (this.#end !== undefined) return;
       if (request.kind === 'create') await this.#create(request.id, request.options);
-      else if (request.kind === 'refuse') await this.#refuse(request.reason);
-      else if (request.kind === 'cancel') await this.#cancel(this.#watchers.get(request.id));
+      else if (request.kind === 'refuse') this.#refuse(request.reason);
+      else if (request.kind === 'cancel') this.#cancel(this.#watchers.get(request.id));
       else if (this.#round !== undefined) this.#isAskedAgain = true;
-      else await this.#askProgress();
+      else this.#beginRound(false);
+      // Unread answers must not pile up.
+      if (this.#output.answers.length > this.#watchers.size + ANSWERS_MAX) await this.#output.taken;
     }
   }
 
@@ -130,15 +142,15 @@ export class WatchStream {
       if (!concernsOneWatch(error)) throw error;
       if (error.code !== 'COMPACTED') return this.#refuse(error);
       const about = { id: this.#idFor(wantedId), revision: this.#deps.revision() };
-      void this.#enqueue({ kind: 'created', ...about });
+      this.#enqueue({ kind: 'created', ...about });
       return this.#enqueue({ kind: 'canceled', ...about, reason: error });
     }
     if (this.#end !== undefined) return watch.close();
     const id = this.#idFor(wantedId);
     const before = watch.fromRevision - 1;
-    const watcher = { id, options, watch, complete: before, reported: before, isAsked: false };
+    const watcher = { id, options, watch, isOpen: true, complete: before, reported: before, isAsked: false };
     this.#watchers.set(id, watcher);
-    const created = this.#enqueue({
+    this.#enqueue({
       kind: 'created',
       id,
       revision: options.fromRevision === 0 ? before : this.#deps.revision(),
@@ -146,10 +158,9 @@ export class WatchStream {
     this.#round?.behind.add(watcher);
     this.#checkProgress(watcher);
     this.#follow(watcher).catch((error: unknown) => {
-      if (concernsOneWatch(error)) void this.#cancel(watcher, error);
+      if (concernsOneWatch(error)) this.#cancel(watcher, error);
       else this.close(error);
     });
-    return created;
   }
 
   /** Fragments are cut from whole revisions, because those of two watches must not alternate. */
@@ -163,79 +174,77 @@ export class WatchStream {
     return this.#nextId++;
   }
 
-  #refuse(reason: string | KvorumError): Promise<void> {
-    return this.#enqueue({ kind: 'refused', id: NO_WATCH_ID, revision: this.#deps.revision(), reason });
+  #refuse(reason: string | KvorumError): void {
+    this.#enqueue({ kind: 'refused', id: NO_WATCH_ID, revision: this.#deps.revision(), reason });
   }
 
-  async #cancel(watcher: Watcher | undefined, reason?: KvorumError): Promise<void> {
-    if (watcher === undefined || !this.#isOpen(watcher)) return;
-    const { id, watch } = watcher;
-    watch.close();
-    this.#watchers.delete(id);
-    const canceled = this.#enqueue({
+  #cancel(watcher: Watcher | undefined, reason?: KvorumError): void {
+    if (watcher === undefined || !watcher.isOpen) return;
+    const { id } = watcher;
+    this.#remove(watcher);
+    this.#enqueue({
       kind: 'canceled',
       id,
       revision: this.#deps.revision(),
       ...(reason && { reason }),
     });
     this.#checkProgress(watcher);
-    return canceled;
   }
 
-  #isOpen(watcher: Watcher): boolean {
-    return this.#watchers.get(watcher.id) === watcher;
+  #remove(watcher: Watcher): void {
+    watcher.isOpen = false;
+    watcher.watch.close();
+    this.#watchers.delete(watcher.id);
   }
 
   /** Reads a watch until it ends. */
   async #follow(watcher: Watcher): Promise<void> {
-    while (this.#isOpen(watcher)) {
+    while (watcher.isOpen) {
       for await (const batch of watcher.watch.batches) {
-        if (this.#outputBytes > OUTPUT_BYTES_MAX && batch.events.length > 0) break;
-        await this.#deliver(watcher, batch);
+        if (this.#output.bytes > OUTPUT_BYTES_MAX) break;
+        const held = this.#deliver(watcher, batch);
+        if (held !== undefined) await held;
+        if (this.#output.bytes > Math.min(this.#watchers.size * WATCH_BYTES_KEPT, OUTPUT_BYTES_MAX / 2))
+          await this.#output.taken;
       }
       watcher.watch.close();
-      await this.#enqueue(undefined);
-      if (!this.#isOpen(watcher)) return;
+      if (this.#output.bytes > 0) await this.#output.taken;
+      if (!watcher.isOpen) return;
       watcher.watch = await this.#open({ ...watcher.options, fromRevision: watcher.complete + 1 });
       this.#checkProgress(watcher);
     }
     watcher.watch.close();
   }
 
+  /** Returns a promise if it holds events back. */
   #deliver(watcher: Watcher, { revision, events }: WatchBatch): Promise<void> | undefined {
     const round = this.#round;
     const held = round?.held;
     const later = round && held ? events.findIndex(({ kv }) => kv.modRevision > round.revision) : -1;
-    if (round === undefined || held === undefined || later < 0) return this.#send(watcher, revision, events);
+    if (round === undefined || held === undefined || later < 0) {
+      this.#send(watcher, revision, events);
+      return undefined;
+    }
     const roundEnd = new Promise<void>((resolve) => held.push(resolve));
-    void this.#send(watcher, round.revision, events.slice(0, later));
+    this.#send(watcher, round.revision, events.slice(0, later));
     return roundEnd.then(() => this.#send(watcher, revision, events.slice(later)));
   }
 
-  #send(watcher: Watcher, revision: number, events: readonly WatchEvent[]): Promise<void> | undefined {
-    if (!this.#isOpen(watcher)) return undefined;
-    const { id, options } = watcher;
+  #send(watcher: Watcher, revision: number, events: readonly WatchEvent[]): void {
+    if (!watcher.isOpen) return;
     const last = events.at(-1);
-    let taken: Promise<void> | undefined;
     if (last !== undefined) {
       watcher.reported = last.kv.modRevision;
-      let bytes = 0;
-      for (const event of events) bytes += eventBytes(event);
-      taken = this.#enqueue({ kind: 'events', id, revision, events, mayFragment: options.fragment === true }, bytes);
-    } else if (options.progress && !watcher.isAsked && !this.#round && revision <= this.#deps.revision()) {
+      this.#enqueueEvents(watcher, revision, events);
+    } else if (watcher.options.progress && !watcher.isAsked && !this.#round && revision <= this.#deps.revision()) {
       watcher.reported = revision;
-      taken = this.#enqueue({ kind: 'progress', id, revision });
+      this.#output.growing.delete(watcher);
+      this.#output.bytes += REFERENCE_BYTES;
+      this.#enqueue({ kind: 'progress', id: watcher.id, revision });
     }
     watcher.isAsked = false;
     watcher.complete = Math.max(watcher.complete, revision);
     this.#checkProgress(watcher);
-    return taken;
-  }
-
-  /** Resolves when the output has room for the answer, so that unread answers cannot pile up. */
-  #askProgress(): Promise<void> {
-    this.#beginRound(false);
-    return this.#enqueue(undefined);
   }
 
   /** As in etcd, there is no answer without a watch, or while one starts in the future. */
@@ -250,7 +259,7 @@ export class WatchStream {
   #checkProgress(watcher: Watcher): void {
     const round = this.#round;
     if (round === undefined || !round.behind.has(watcher)) return;
-    if (watcher.complete < round.revision && this.#isOpen(watcher)) {
+    if (watcher.complete < round.revision && watcher.isOpen) {
       watcher.isAsked = true;
       watcher.watch.requestProgress();
       return;
@@ -265,7 +274,10 @@ export class WatchStream {
    */
   #endRound({ revision, held = [] }: ProgressRound): void {
     const isOutdated = this.#hasReportedAbove(revision);
-    if (!isOutdated) void this.#enqueue({ kind: 'progress', id: NO_WATCH_ID, revision });
+    if (!isOutdated) {
+      this.#output.growing.clear();
+      this.#enqueue({ kind: 'progress', id: NO_WATCH_ID, revision });
+    }
     const isAskedAgain = this.#isAskedAgain;
     this.#isAskedAgain = false;
     this.#round = undefined;
@@ -278,12 +290,29 @@ export class WatchStream {
     return false;
   }
 
-  /** Resolves when the answer was taken; never if the stream ends before. */
-  #enqueue(answer: WatchAnswer | undefined, bytes = 0): Promise<void> {
-    this.#outputBytes += bytes;
+  #enqueueEvents(watcher: Watcher, revision: number, events: readonly WatchEvent[]): void {
+    const output = this.#output;
+    let growing = output.growing.get(watcher);
+    if (growing === undefined) {
+      const mayFragment = watcher.options.fragment === true;
+      const answer = { kind: 'events' as const, id: watcher.id, revision, events: [], mayFragment };
+      output.growing.set(watcher, answer);
+      this.#enqueue(answer);
+      growing = answer;
+    }
+    growing.revision = revision;
+    for (const event of events) {
+      growing.events.push(event);
+      const isCounted = output.counted.has(event);
+      if (!isCounted) output.counted.add(event);
+      output.bytes += isCounted ? REFERENCE_BYTES : eventBytes(event);
+    }
+  }
+
+  #enqueue(answer: WatchAnswer): void {
+    this.#output.answers.push(answer);
     this.#wakeReader?.();
     this.#wakeReader = undefined;
-    return new Promise((onTaken) => this.#output.push({ answer, bytes, onTaken }));
   }
 }
 

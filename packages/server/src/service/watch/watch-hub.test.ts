@@ -368,3 +368,18 @@ test('a watch from a revision that this replica has not reached never goes back 
     [5],
   );
 });
+
+test('hundreds of readers get single changes at once, and a run of changes in few batches', async () => {
+  const rig = new WatchRig();
+  const readers = Array.from({ length: 4 * SLICE_NOTIFICATIONS_MAX }, () => rig.open());
+  const sizesAfter = async (writes: number): Promise<number[]> => {
+    for (const reader of readers) reader.read();
+    if (writes > 0) rig.apply(...Array.from({ length: writes }, () => put('k', '')));
+    await rig.rest(10);
+    return [...new Set(readers.map(({ batches }) => batches.at(-1)?.events.length ?? 0))];
+  };
+  assert.deepEqual([await sizesAfter(1), await sizesAfter(40)], [[1], [40]]);
+  assert.deepEqual([await sizesAfter(2), await sizesAfter(3)], [[40], [40]], 'the hub pauses');
+  rig.clock.advance(8);
+  assert.deepEqual(await sizesAfter(0), [5]);
+});

@@ -42,6 +42,15 @@ const SLICE_EVENTS_MAX = 5_000;
  * Readers that get a batch in one slice, because each of them then encodes and sends it. Others follow in later slices.
  */
 export const SLICE_NOTIFICATIONS_MAX = 100;
+/** Slices full of events that are collected before readers get them. A batch costs far more than an event in it. */
+const ROUND_SLICES_MAX = 20;
+/**
+ * If writes come faster than hundreds of readers are served, the hub pauses after them, for about twice as long as they
+ * took. So writes get their share of the CPU, and the next batches are larger.
+ */
+const PAUSE_READERS_MIN = 3 * SLICE_NOTIFICATIONS_MAX;
+const PAUSE_MS_PER_READER = 0.02;
+const PAUSE_MS_MAX = 50;
 
 /** What the hub needs from its shard and node. */
 export interface WatchHubDeps {
@@ -78,6 +87,10 @@ export class WatchHub {
   #unnotified = 0;
   /** A watcher was added to `#toNotify` since events were last collected. */
   #hasJoined = false;
+  /** Slices that were collected since readers were last served. */
+  #slices = 0;
+  /** What was last collected: whether it was all up to `revision`, and how many readers have got it. */
+  #round = { revision: 0, isComplete: false, readers: 0, hasSeveralRevisions: false };
   readonly #perConnection = new Map<object, number>();
   readonly #totals: WatchTotals;
   #isScheduled = false;
@@ -211,9 +224,18 @@ export class WatchHub {
     }
     try {
       if (this.#unnotified === 0) {
-        this.#gatherNew(machine);
+        const isFull = this.#gatherNew(machine);
+        this.#slices += 1;
+        if (isFull && !this.#isUpToDate && this.#slices < ROUND_SLICES_MAX) return this.#schedule();
         this.#catchUp(machine);
         this.#unnotified = this.#toNotify.size;
+        this.#slices = 0;
+        this.#round = {
+          revision: machine.currentRevision,
+          isComplete: this.#isUpToDate,
+          readers: 0,
+          hasSeveralRevisions: false,
+        };
         this.#hasJoined = false;
       }
       this.#notifySome();
@@ -223,17 +245,26 @@ export class WatchHub {
       this.#failAll(new KvorumError('CORRUPT', error.message, {}, error));
       return;
     }
+    if (this.#unnotified === 0) this.#pauseIfOutrun(machine);
     if (!this.#isUpToDate || this.#catchingUpNow.size > 0 || this.#unnotified > 0 || this.#hasJoined) this.#schedule();
   }
 
-  /** Collects newly applied events for synced watchers. */
-  #gatherNew(machine: StateMachine): void {
+  #pauseIfOutrun({ currentRevision }: StateMachine): void {
+    const { revision, isComplete, readers, hasSeveralRevisions } = this.#round;
+    if (readers < PAUSE_READERS_MIN || !isComplete || (currentRevision === revision && !hasSeveralRevisions)) return;
+    this.#isScheduled = true;
+    this.#deps.clock.setTimer(Math.min(readers * PAUSE_MS_PER_READER, PAUSE_MS_MAX), () => this.#run());
+  }
+
+  /** Collects newly applied events for synced watchers. Returns whether the slice was full of events. */
+  #gatherNew(machine: StateMachine): boolean {
     if (this.#position.main < machine.firstHistoryRevision) this.#skipCompacted(machine.compactRevision);
-    const { touched, next } = this.#gather(machine, { from: this.#position }, this.#synced, () => true);
+    const { touched, next, isFull } = this.#gather(machine, { from: this.#position }, this.#synced, () => true);
     this.#position = next;
     this.#isUpToDate = next.main > machine.currentRevision;
     if (next.main > machine.compactRevision) this.#movePin(machine);
     for (const watcher of touched) this.#toNotify.add(watcher);
+    return isFull;
   }
 
   /** A hub that stays behind keeps its old pin until it has passed the next compaction, and then has none. */
@@ -301,7 +332,7 @@ export class WatchHub {
     range: HistoryOptions,
     index: WatcherIndex<Watcher>,
     joins: (watcher: Watcher, record: HistoryRecord) => boolean,
-  ): { readonly touched: ReadonlySet<Watcher>; readonly next: Revision } {
+  ): { readonly touched: ReadonlySet<Watcher>; readonly next: Revision; readonly isFull: boolean } {
     const found: { readonly change: Change; readonly wanted: readonly Watcher[] }[] = [];
     let events = 0;
     const next = machine.history({ ...range, recordsMax: SLICE_RECORDS_MAX }, (record) => {
@@ -311,14 +342,17 @@ export class WatchHub {
       return events < SLICE_EVENTS_MAX;
     });
     const touched = new Set<Watcher>();
+    const previousRow = (previous: Revision) => machine.previousRow(previous);
     for (const { change, wanted } of found) {
       for (const watcher of wanted) {
-        const event = change.eventFor(watcher.options.wantsPrevious, (previous) => machine.previousRow(previous));
-        this.#counted(watcher, () => watcher.gather(event, change.sub));
+        this.#totals.keptBytes += watcher.gather(
+          change.eventFor(watcher.options.wantsPrevious, previousRow),
+          change.sub,
+        );
         touched.add(watcher);
       }
     }
-    return { touched, next };
+    return { touched, next, isFull: events >= SLICE_EVENTS_MAX };
   }
 
   /** Gives a waiting reader its batch, if there is one. */
@@ -327,6 +361,8 @@ export class WatchHub {
     const batch = this.#take(watcher);
     if (batch === undefined) return;
     this.#isFed(watcher);
+    this.#round.readers += 1;
+    this.#round.hasSeveralRevisions ||= batch.events[0]?.kv.modRevision !== batch.events.at(-1)?.kv.modRevision;
     watcher.answer(batch);
   }
 

@@ -93,10 +93,13 @@ export class Watcher {
     return record.main >= fromRevision && (only === undefined || (only === 'delete') === record.isTombstone);
   }
 
-  gather(event: WatchEvent, sub: number): void {
+  /** Returns the bytes that it keeps in addition. */
+  gather(event: WatchEvent, sub: number): number {
+    const bytes = eventBytes(event);
     this.#events.push(event);
     this.#subs.push(sub);
-    this.#bytesNow += eventBytes(event);
+    this.#bytesNow += bytes;
+    return bytes;
   }
 
   /** Drops its events, to read them from the history later: from the oldest of them on, or from `elseFrom`. */
