@@ -5,13 +5,18 @@
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { prepare } from '../../scripts/lib/prepare.mjs';
+import { buildGo } from '../oracles/lib/build-go.mjs';
 import { Network, networkProblem } from './lib/network.mjs';
 import { OLD_COMMITS, prepareOldVersion } from './lib/old-version.mjs';
 import { removeLeftovers } from './lib/scratch.mjs';
 import { seconds } from './lib/words.mjs';
 import { OptionsError, readOptions, USAGE } from './options.mjs';
+import { MUTEX_PROGRAM } from './scenarios/etcd-mutex.mjs';
 
 /** Set for the inner process: the results of the outer one, as JSON. */
 const INSIDE = 'KVORUM_CLUSTER_TEST_INSIDE';
@@ -31,6 +36,12 @@ async function outside(args) {
   for (const commit of OLD_COMMITS.filter((each) => scenarios.some(({ needs }) => needs.includes(each)))) {
     versions[commit] = await prepareOldVersion(commit);
     missing[commit] = versions[commit].problem;
+  }
+  if (scenarios.some(({ needs }) => needs.includes(MUTEX_PROGRAM))) {
+    const folder = mkdtempSync(join(tmpdir(), 'kvorum-go-'));
+    process.once('exit', () => rmSync(folder, { recursive: true }));
+    versions[MUTEX_PROGRAM] = await buildGo(MUTEX_PROGRAM, folder, { timeoutMs: 600_000 });
+    missing[MUTEX_PROGRAM] = versions[MUTEX_PROGRAM].reason;
   }
   const found = JSON.stringify({ missing, versions });
   const again = [process.execPath, fileURLToPath(import.meta.url), ...args];

@@ -1,5 +1,6 @@
 /** Every scenario, in the order in which they run. */
 import { catchUp } from './catch-up.mjs';
+import { etcdMutex } from './etcd-mutex.mjs';
 import { keyspaces } from './keyspaces.mjs';
 import { crash, join, move, removed, replace, wipe } from './membership.mjs';
 import { overwrite } from './overwrite.mjs';
@@ -13,7 +14,7 @@ import { failover, idle } from './speed.mjs';
 import { oldClients, upgradeClients } from './versions.mjs';
 
 /**
- * Each has a `name`; `about`, what it does; `needs`: `network`, `linux` or commits to build; `limitMs`;
+ * Each has a `name`; `about`, what it does; `needs`: `network`, `linux`, or commits and programs to build; `limitMs`;
  * `isLong` if it runs only by name; and `run(lab, versions, { megabytes })`, which fails or resolves with its
  * measurements as text.
  */
@@ -44,4 +45,5 @@ export const scenarios = [
   idle,
   catchUp,
   overwrite,
+  etcdMutex,
 ];
