@@ -33,6 +33,7 @@ export function clientsOf(deps: AllClientsDeps): (Client | ApiClient)[] {
 /** Clients that watch. */
 export function watchesOf(deps: AllClientsDeps): (WatchClient | ApiWatch)[] {
   const direct = ['', 'k'].map((prefix, i) => directWatch(deps, `w${i}`, prefix));
+  if (deps.knobs.progressShare > 0) direct.push(directWatch(deps, 'w3', 'k1', deps.knobs.progressShare));
   return deps.knobs.apiClients > 0 ? [...direct, apiWatch(deps, 'w2')] : direct;
 }
 
@@ -53,10 +54,10 @@ function apiClient({ seed, knobs, cluster, history, isQuiet, onDone }: AllClient
   return new ApiClient(id, { queue, random, history, processor, network, token, nodes, log, isQuiet, onDone }, knobs);
 }
 
-function directWatch({ seed, cluster }: AllClientsDeps, name: string, prefix: string): WatchClient {
+function directWatch({ seed, cluster }: AllClientsDeps, name: string, prefix: string, progressShare = 0): WatchClient {
   const { queue, machines } = cluster;
   const log = (who: string, what: string): void => cluster.log.add(who, what);
-  return new WatchClient(name, prefix, { queue, machines, log, random: stream(seed, `watch ${name}`) });
+  return new WatchClient(name, prefix, { queue, machines, log, random: stream(seed, `watch ${name}`), progressShare });
 }
 
 /** Watches all keys. */

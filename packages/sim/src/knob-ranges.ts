@@ -49,6 +49,7 @@ const ranges: Readonly<Record<NumberKnob, Range>> = {
   replacements: whole(0, 100),
   keyspaces: whole(0, 20),
   keys: whole(1, 10_000),
+  progressShare: any(0, 1),
   valueBytesMax: whole(0, MIB),
   faultEveryMs: any(1, MINUTES_MS),
   faultLastsMs: any(1, MINUTES_MS),

@@ -137,6 +137,8 @@ export interface Knobs extends FoundingKnobs {
   readonly rightsEveryMs: number;
   /** If above 0, the run is of another kind: its whole cluster is restored or emptied this often. Never drawn. */
   readonly replacements: number;
+  /** If above 0, a watch uses the stream of etcd's API, and asks for progress after this share of its answers. */
+  readonly progressShare: number;
   /** If above 0, the run is of another kind: it has this many keyspaces besides `default`. Never drawn. */
   readonly keyspaces: number;
   /** In a run with keyspaces: the shards of the second one. 0: all are plain. */
@@ -227,6 +229,7 @@ export function drawKnobs(seed: number, fixed: FixedKnobs = {}): Knobs {
       ...drawReads(stream(seed, 'reads')),
       boundedReaders: pick(stream(seed, 'bounded reads'), [0.1, 0.25, 0.5]),
       transactions: drawTransactions(seed, fixed),
+      progressShare: fixed.clients === undefined ? pick(stream(seed, 'progress'), [0, 0, 0.05, 0.5]) : 0,
       replacements: 0,
       keyspaces: 0,
       shards: 0,

@@ -243,6 +243,16 @@ export const bugs = {
       },
     ],
   },
+  progressOvertakesEvent: {
+    story: "progress overtakes an event in etcd's watch stream",
+    changes: [
+      {
+        file: 'server/src/api/etcd/watch-stream.ts',
+        find: 'if (watcher.complete < round.revision &&',
+        replace: 'if (!planted && watcher.complete < round.revision &&',
+      },
+    ],
+  },
   stalenessEchoUnchecked: {
     story: 'a member counts its age from the receipt of a message',
     changes: [

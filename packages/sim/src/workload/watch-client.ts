@@ -10,6 +10,7 @@ import type { Machine } from '../machine/machine.js';
 import { textOf } from '../words.js';
 import { chance, exponential, integerIn, pick } from '../world/chance.js';
 import type { EventQueue } from '../world/event-queue.js';
+import { etcdWatch } from './etcd-watch.js';
 import { WatchNotes, type WatchRecord } from './watch-notes.js';
 
 export interface WatchClientDeps {
@@ -18,6 +19,8 @@ export interface WatchClientDeps {
   readonly machines: readonly Machine[];
   /** Default: the default keyspace. */
   readonly kvOf?: (node: KvorumNode) => KvService;
+  /** Above 0: it watches through the stream of etcd's API, see {@link etcdWatch}. */
+  readonly progressShare?: number;
   readonly log: (who: string, what: string) => void;
 }
 
@@ -107,15 +110,16 @@ export class WatchClient {
     const epoch = this.#epoch;
     log(this.name, `watch ${machine.name} from ${this.#notes.next}`);
     const isMine = (): boolean => this.#epoch === epoch && !processor.isDead;
-    processor.input(() => void this.#follow(machine, this.#deps.kvOf?.(node) ?? node.kv, isMine));
+    processor.input(() => void this.#follow(machine, node, isMine));
   }
 
   /** Reads one watch to its end. Never rejects. */
-  async #follow(machine: Machine, kv: KvService, isMine: () => boolean): Promise<void> {
-    const { random, queue } = this.#deps;
+  async #follow(machine: Machine, node: KvorumNode, isMine: () => boolean): Promise<void> {
+    const { random, queue, kvOf, progressShare = 0 } = this.#deps;
     try {
-      const prefix = new TextEncoder().encode(this.#prefix);
-      const watch = await kv.watch({ prefix, fromRevision: this.#notes.next });
+      const options = { prefix: new TextEncoder().encode(this.#prefix), fromRevision: this.#notes.next };
+      const kv = kvOf?.(node) ?? node.kv;
+      const watch = await (progressShare > 0 ? etcdWatch(node, options, random, progressShare) : kv.watch(options));
       if (!isMine()) {
         watch.close();
         return;
