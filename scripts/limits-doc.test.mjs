@@ -42,10 +42,14 @@ const ROWS = {
   ],
   'watches of a node over HTTP': ['server/src/api/http/limits.ts', 'WATCH_STREAMS_MAX'],
   'open dashboards of a node': ['server/src/api/http/limits.ts', 'LIVE_STREAMS_MAX'],
-  'gRPC calls on one connection, watches included': ['grpc/src/http2/http2-options.ts', 'concurrentStreamsMax'],
-  'gRPC calls on one connection that are cancelled before any answer, plus 100 each second': [
-    'grpc/src/http2/http2-options.ts',
+  'gRPC calls on one connection, watches included': ['server/src/api/grpc/limits.ts', 'concurrentStreamsMax'],
+  'gRPC calls on one connection that are cancelled before any answer, plus 1,000 each second': [
+    'server/src/api/grpc/limits.ts',
     'resetBurstMax',
+  ],
+  "watches for etcd's locks and elections on one connection": [
+    'server/src/service/watch/limits.ts',
+    'WATCHES_PER_CONNECTION_MAX',
   ],
   'waiting HTTP requests on one connection': ['server/src/api/http/limits.ts', 'PIPELINED_REQUESTS_MAX'],
   'time to send the headers of a request': ['server/src/api/http/options.ts', 'headersTimeoutMs'],

@@ -25,6 +25,8 @@ export const LONG = [
   // A node or a store that is started again for each kind of damage.
   /^packages\/server\/src\/env\/native-store-files\./,
   /^packages\/server\/src\/node\/(damaged-store|directory-access|resource-error)\./,
+  // Hundreds of waiters, keep-alives and watches through etcd's API.
+  /^packages\/server\/src\/api\/etcd\/(lease|lock|watch-stream)\./,
   // Members, users and large bodies through etcd's gateway.
   /^packages\/server\/src\/api\/etcd\/(auth|gateway|operator-methods)\./,
   // Every route and method, and thousands of random requests, while rights are on.

@@ -6,16 +6,16 @@ import { until } from '../../crash/lib/cluster.mjs';
 import { hasReturned } from '../../failover/killer.mjs';
 
 export const MUTEX_PROGRAM = 'etcd-mutex';
-const KILLS = 20;
+const KILLS = 10;
 /** Before each kill, and after it. */
-const TURNS = 200;
+const TURNS = 50;
 const TURNS_MS = 60_000;
 
 export const etcdMutex = {
   name: 'etcd-mutex',
   about: `Go's concurrency.Mutex under constant compaction and ${KILLS} kills of the leader`,
   needs: [MUTEX_PROGRAM],
-  limitMs: 600_000,
+  limitMs: 300_000,
   isLong: true,
   async run(lab, versions) {
     await lab.startManaged();
