@@ -38,6 +38,10 @@ test('a node that forwards or merges a request does not lend its identity', asyn
     await assert.rejects(bob(operations.closeSession, { id: session.id, key }), { code: 'SESSION_EXPIRED' });
     for await (const { leases } of await bob(operations.listLeases, {})) assert.deepEqual(leases, []);
     await ann(operations.keepLease, lease);
+    const owned = await ann(operations.listLeaseKeys, lease);
+    const names: string[] = [];
+    for await (const keys of owned.pages) names.push(...keys.map(text));
+    assert.deepEqual(names, ['a/{t}']);
     assert.equal((await ann(operations.revokeLease, lease)).deleted, 1);
   };
   for (const id of rig.ids) await rig.drive(through(id));

@@ -127,8 +127,8 @@ test('a user lists only own leases, also in pages', async () => {
   const ids: bigint[] = [];
   for (const kv of [own, ann, node.kv, own]) ids.push((await kv.grantLease(TTL_MS)).id);
   const idsOf = async (kv: KvService) => (await kv.leases()).map(({ id }) => id).filter((id) => ids.includes(id));
-  assert.deepEqual((await idsOf(own)).sort(), [ids[0], ids[3]].sort());
-  assert.deepEqual((await idsOf(root)).sort(), [...ids].sort());
+  assert.deepEqual(new Set(await idsOf(own)), new Set([ids[0], ids[3]]));
+  assert.deepEqual(new Set(await idsOf(root)), new Set(ids));
   const sizes: number[] = [];
   for await (const { leases } of await own.listLeases({ limit: 1 })) sizes.push(leases.length);
   assert.deepEqual(sizes, [1]);
@@ -162,16 +162,17 @@ test('a key that is attached while a lease is being revoked is checked, too', as
     {},
     { keyspace: '', caller: 'local', timeoutMs: undefined },
   );
+  const granted = ['1', '2', '3', '4', '5'];
   const revokeWith = async (...keys: string[]) => {
     const { id: lease } = await node.kv.grantLease(TTL_MS);
     const propose: typeof service.propose = async (...all) => {
       for (const key of keys.splice(0, 1)) await node.kv.put(bytes(key), value, { lease });
       return service.propose(...all);
     };
-    return (await endLease({ reader: service.reader, propose }, lease, undefined, ownerOf(12, [...'12345']))).kind;
+    return (await endLease({ reader: service.reader, propose }, lease, undefined, ownerOf(12, granted))).kind;
   };
-  assert.equal(await revokeWith(...'1234'), 'leaseRevoked');
-  await assert.rejects(revokeWith(...'12345'), { code: 'UNAVAILABLE', details: { mayHaveHappened: false } });
+  assert.equal(await revokeWith(...granted.slice(1)), 'leaseRevoked');
+  await assert.rejects(revokeWith(...granted), { code: 'UNAVAILABLE', details: { mayHaveHappened: false } });
   await assert.rejects(revokeWith('1', 'secret'), { code: 'PERMISSION_DENIED' });
   assert.ok((await node.kv.get(bytes('secret'))).kv);
 });

@@ -32,7 +32,7 @@ export interface NodeCallsDeps {
 /** What a call can use of its node. */
 export interface AtNode {
   readonly rights: RightsStore;
-  as(caller: Caller): KvService;
+  readonly as: (caller: Caller) => KvService;
 }
 
 export class NodeCalls {
