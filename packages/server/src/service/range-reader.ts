@@ -2,6 +2,7 @@
  * Reads whole ranges at a pinned revision: filtered, sorted, limited and counted. The methods are generators, which
  * yield after a few milliseconds of work; all reads of one request share that budget.
  */
+import { Buffer } from 'node:buffer';
 import { cloneBytes } from '@kvorum/core/base/bytes.js';
 import { holdsForRow, order } from '@kvorum/core/kv/comparisons.js';
 import type { KeyRange, RangeOptions, Row } from '@kvorum/core/kv/read-types.js';
@@ -81,9 +82,9 @@ const COUNT_COST = SLICE_COST_MAX / 4;
 const COUNT_KEYS_MAX = 250;
 const BYTES_PER_COST = 256;
 
-/** A row to sort, with its own bytes. */
-interface Ranked {
-  readonly key: Uint8Array;
+/** A row to sort. The keys that are kept are Latin-1 text: a million byte arrays would stall the garbage collector. */
+interface Ranked<Key = string> {
+  readonly key: Key;
   readonly rank: number | Uint8Array;
 }
 
@@ -114,7 +115,7 @@ export class RangeReader {
     for (const ranked of best) {
       if (packer.count === limit) break;
       if (this.#isSliceOver()) yield;
-      const row = this.#get(ranked.key, at);
+      const row = this.#get(Buffer.from(ranked.key, 'latin1'), at);
       if (row !== undefined) this.#pack(packer, row, query);
     }
     return { pages: packer.finish(), rows: packer.count, count, isMore: best.length > limit };
@@ -147,8 +148,9 @@ export class RangeReader {
   /** A merge sort that keeps only the first `most` rows of each run. Only a sort by value reads records. */
   *#best(range: KeyRange, query: RangeQuery, at: ReadPoint, most: number): Sliced<{ best: Ranked[]; count: number }> {
     const { filter, sortBy = 'key', reverse = false } = query;
-    const compare = (a: Ranked, b: Ranked): number => (reverse ? order(b.rank, a.rank) : order(a.rank, b.rank));
-    const rankedOf = (row: Row): Ranked => ({ key: row.key, rank: sortBy === 'key' ? 0 : row[sortBy] });
+    const compare = (a: Ranked<unknown>, b: Ranked<unknown>): number =>
+      reverse ? order(b.rank, a.rank) : order(a.rank, b.rank);
+    const rankedOf = (row: Row): Ranked<Uint8Array> => ({ key: row.key, rank: sortBy === 'key' ? 0 : row[sortBy] });
     let runs: Ranked[][] = [];
     let count = 0;
     let keptBytes = 0;
@@ -250,8 +252,8 @@ function passes({ createRevision, modRevision }: Row, filter: RevisionFilter | u
   return isCreatedWithin && minModRevision <= modRevision && modRevision <= maxModRevision;
 }
 
-function owned({ key, rank }: Ranked): Ranked {
-  return { key: cloneBytes(key), rank: typeof rank === 'number' ? rank : cloneBytes(rank) };
+function owned({ key, rank }: Ranked<Uint8Array>): Ranked {
+  return { key: Buffer.from(key).toString('latin1'), rank: typeof rank === 'number' ? rank : cloneBytes(rank) };
 }
 
 function bytesOf({ key, rank }: Ranked): number {

@@ -39,7 +39,7 @@ export function getOf(request: kv.RangeRequest, isInTxn = false): Get {
 }
 
 /** 0 is no bound. A negative one counts. */
-function filterOf(request: kv.RangeRequest): RevisionFilter | undefined {
+export function filterOf(request: kv.RangeRequest): RevisionFilter | undefined {
   const { minCreateRevision, maxCreateRevision, minModRevision, maxModRevision } = request;
   if (minCreateRevision === 0 && maxCreateRevision === 0 && minModRevision === 0 && maxModRevision === 0)
     return undefined;

@@ -16,7 +16,7 @@ import type { WholeOperation, WholeResult } from '../../service/whole-txn.js';
 import type { MethodCall } from '../grpc/method-row.js';
 import { etcdLease, etcdService, header, ownLease } from './etcd-call.js';
 import { etcdError } from './etcd-errors.js';
-import { deleteOf, getOf, putOf, txnOf } from './kv-requests.js';
+import { deleteOf, filterOf, getOf, putOf, txnOf } from './kv-requests.js';
 
 /** A message of RangeStream ends with the slice of rows that reaches this size. */
 const STREAM_MESSAGE_BYTES = 512 * 1024;
@@ -27,6 +27,9 @@ const TAG_FIELD_1 = 0x0a;
 const TAG_FIELD_2 = 0x12;
 const TAG_FIELD_3 = 0x1a;
 const TAG_FIELD_4 = 0x22;
+
+const linearizable = {};
+const serializable = { consistency: 'serializable' } as const;
 
 export const etcdKvRows = etcdService(kv.kvMethods, {
   range: { access: 'read', answer: range },
@@ -49,15 +52,22 @@ export function keyValuesOf(pages: PackedRows): KeyValue[] {
 }
 
 function range(request: kv.RangeRequest, call: MethodCall): Promise<Init<kv.RangeResponse> | Uint8Array> {
-  const get = getOf(request);
-  const { key, rangeEnd, revision, filter, keysOnly, countOnly, consistency } = get;
-  if (rangeEnd === undefined && revision === undefined && filter === undefined && !keysOnly && !countOnly)
+  if (isPlainGet(request)) {
+    const options = request.serializable ? serializable : linearizable;
     return call
-      .execute(operations.get, '', { key, options: { consistency } })
+      .execute(operations.get, '', { key: request.key.slice(), options })
       .then((found) => keyResponse(found, call));
-  return call.execute(operations.range, '', get).then(({ revision: newest, pages, count, isMore }) => {
+  }
+  return call.execute(operations.range, '', getOf(request)).then(({ revision: newest, pages, count, isMore }) => {
     return joined([kv.encodeRangeResponse({ header: header(call, newest), more: isMore, count }), ...pages], call);
   });
+}
+
+/** Whether it is valid, and asks for all of one key as it is now. A limit changes nothing then. */
+function isPlainGet(request: kv.RangeRequest): boolean {
+  const { key, rangeEnd, revision, sortOrder, sortTarget, keysOnly, countOnly } = request;
+  const isOneKey = key.length > 0 && rangeEnd.length === 0 && revision <= 0;
+  return isOneKey && sortOrder === 0 && sortTarget === 0 && !keysOnly && !countOnly && filterOf(request) === undefined;
 }
 
 function keyResponse({ kv: found, revision }: GetResult, call: MethodCall): Init<kv.RangeResponse> {
