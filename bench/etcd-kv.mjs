@@ -7,7 +7,8 @@ import {
   GrpcClient,
   socketConnector,
 } from '../packages/grpc/dist/index.js';
-import { CompareTarget, kvMethods, SortTarget } from '../packages/protocol/dist/etcd/kv.js';
+import { SortTarget } from '../packages/protocol/dist/etcd/keys.js';
+import { CompareTarget, kvMethods } from '../packages/protocol/dist/etcd/kv.js';
 import { kvMethods as ownMethods } from '../packages/protocol/dist/kvorum/v1/kv.js';
 import { prepareEtcd, startEtcd } from '../test/oracles/etcd/server.mjs';
 import { cpuMicrosOf, startCluster } from './lib/node-processes.mjs';

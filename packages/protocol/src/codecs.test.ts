@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
 import * as api from './api/kv.js';
-import { decodePutRequest, decodeRangeRequest } from './etcd/kv.js';
+import { decodePutRequest, decodeRangeRequest } from './etcd/keys.js';
 import { decodeBatchOperation } from './kvorum/v1/batch.js';
 import { kvMethods } from './kvorum/v1/kv.js';
 import { decodeGetResponse, encodeGetResponse, encodeListRequest } from './kvorum/v1/read.js';

@@ -8,7 +8,7 @@ const KEYS = [
   '\0\0',
   '\xff',
   '\xff\xff',
-  ...[...'abc'].flatMap((first) => ['', '\0', '/1', '/2', '/3', '/4', '0', '\xff'].map((rest) => first + rest)),
+  ...['a', 'b', 'c'].flatMap((first) => ['', '\0', '/1', '/2', '/3', '/4', '0', '\xff'].map((rest) => first + rest)),
 ];
 const VALUES = ['', 'x', 'y', 'xy', '\0', '\xff', 'long'.repeat(50)];
 const OPERANDS = ['version', 'create_revision', 'mod_revision', 'value', 'lease'];

@@ -4,6 +4,8 @@
  * Everything is synchronous, and the only I/O are reads of `deps.store`. Only `apply*` (log entries), `compactSlice`
  * (removes compacted records) and `flushDone` change the state. This file only connects the parts: `applier`, `reader`,
  * `compactor`, `flush-batch` and `rebuild`.
+ *
+ * Longer than 400 lines because it is the whole interface of a shard's state, with a comment on each member.
  */
 import { Applier } from './applier.js';
 import { Compactor } from './compactor.js';

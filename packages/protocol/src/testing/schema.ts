@@ -15,6 +15,10 @@ import * as etcdLock from '../etcd/lock.js';
 import * as etcdMaintenance from '../etcd/maintenance.js';
 import * as etcdMvcc from '../etcd/mvcc.js';
 import * as etcdPermission from '../etcd/permission.js';
+import * as etcdKeys from '../etcd/keys.js';
+import * as etcdRole from '../etcd/role.js';
+import * as etcdStatus from '../etcd/status.js';
+import * as etcdUser from '../etcd/user.js';
 import * as etcdWatch from '../etcd/watch.js';
 import * as any from '../google/protobuf/any.js';
 import * as empty from '../google/protobuf/empty.js';
@@ -36,7 +40,19 @@ const modules: Readonly<Record<string, readonly object[]>> = {
   '.kvorum.v1': [auth, batch, error, lease, read, servers, session, txn, watch, write],
   '.kvorum.testing': [everything],
   '.api': [api],
-  '.etcdserverpb': [etcdAuth, etcdCluster, etcdHeader, etcdKv, etcdLease, etcdMaintenance, etcdWatch],
+  '.etcdserverpb': [
+    etcdAuth,
+    etcdCluster,
+    etcdHeader,
+    etcdKv,
+    etcdLease,
+    etcdMaintenance,
+    etcdWatch,
+    etcdKeys,
+    etcdRole,
+    etcdStatus,
+    etcdUser,
+  ],
   '.mvccpb': [etcdMvcc],
   '.authpb': [etcdPermission],
   '.v3lockpb': [etcdLock],

@@ -34,6 +34,10 @@ function resultOf(result: WholeResult): TxnResult {
   if (result.kind === 'transaction') throw new Error('the workload has no nested transaction');
   if (result.kind === 'get') return { kind: 'rows', rows: keyValuesOf(result.found.pages).map(seen) };
   if (result.kind === 'delete') return { kind: 'deleted', deleted: result.keys };
-  const [{ createRevision = result.revision, version = 0 } = {}] = keyValuesOf(result.previous);
-  return { kind: 'put', createRevision, version: version + 1 };
+  const [previous] = keyValuesOf(result.previous);
+  return {
+    kind: 'put',
+    createRevision: previous?.createRevision ?? result.revision,
+    version: (previous?.version ?? 0) + 1,
+  };
 }

@@ -5,6 +5,7 @@
 import { EMPTY_BYTES } from '@kvorum/core/base/bytes.js';
 import type { Compare, CompareTarget } from '@kvorum/core/kv/transaction.js';
 import { txnOperationsMax } from '@kvorum/protocol';
+import * as keys from '@kvorum/protocol/etcd/keys.js';
 import * as kv from '@kvorum/protocol/etcd/kv.js';
 import type { RangeQuery, RevisionFilter } from '../../service/range-reader.js';
 import type { WholeOperation, WholeTxn } from '../../service/whole-txn.js';
@@ -17,11 +18,11 @@ const sortTargets = ['key', 'version', 'createRevision', 'modRevision', 'value']
 const results = ['equal', 'greater', 'less', 'notEqual'] as const;
 
 /** Outside a transaction, every negative revision is the newest. */
-export function getOf(request: kv.RangeRequest, isInTxn = false): Get {
+export function getOf(request: keys.RangeRequest, isInTxn = false): Get {
   const { key, rangeEnd, limit, revision, sortOrder } = request;
   if (key.length === 0) throw etcdError('emptyKey');
   const sortBy = sortTargets[request.sortTarget];
-  if (sortBy === undefined || sortOrder < kv.SortOrder.NONE || sortOrder > kv.SortOrder.DESCEND)
+  if (sortBy === undefined || sortOrder < keys.SortOrder.NONE || sortOrder > keys.SortOrder.DESCEND)
     throw etcdError('invalidSort');
   return {
     kind: 'get',
@@ -30,7 +31,7 @@ export function getOf(request: kv.RangeRequest, isInTxn = false): Get {
     revision: revision > 0 || (isInTxn && revision < 0) ? revision : undefined,
     filter: filterOf(request),
     sortBy,
-    reverse: sortOrder === kv.SortOrder.DESCEND,
+    reverse: sortOrder === keys.SortOrder.DESCEND,
     limit: Math.max(limit, 0),
     keysOnly: request.keysOnly,
     countOnly: request.countOnly,
@@ -39,7 +40,7 @@ export function getOf(request: kv.RangeRequest, isInTxn = false): Get {
 }
 
 /** 0 is no bound. A negative one counts. */
-export function filterOf(request: kv.RangeRequest): RevisionFilter | undefined {
+export function filterOf(request: keys.RangeRequest): RevisionFilter | undefined {
   const { minCreateRevision, maxCreateRevision, minModRevision, maxModRevision } = request;
   if (minCreateRevision === 0 && maxCreateRevision === 0 && minModRevision === 0 && maxModRevision === 0)
     return undefined;
@@ -51,7 +52,7 @@ export function filterOf(request: kv.RangeRequest): RevisionFilter | undefined {
   };
 }
 
-export function putOf({ key, value, lease, prevKv, ignoreValue, ignoreLease }: kv.PutRequest): WholeOperation {
+export function putOf({ key, value, lease, prevKv, ignoreValue, ignoreLease }: keys.PutRequest): WholeOperation {
   if (key.length === 0) throw etcdError('emptyKey');
   if (ignoreValue && value.length > 0) throw etcdError('valueProvided');
   if (ignoreLease && lease !== 0n) throw etcdError('leaseProvided');
@@ -66,7 +67,7 @@ export function putOf({ key, value, lease, prevKv, ignoreValue, ignoreLease }: k
   };
 }
 
-export function deleteOf({ key, rangeEnd, prevKv }: kv.DeleteRangeRequest): WholeOperation {
+export function deleteOf({ key, rangeEnd, prevKv }: keys.DeleteRangeRequest): WholeOperation {
   if (key.length === 0) throw etcdError('emptyKey');
   const end = rangeEnd.length === 0 ? undefined : rangeEnd.slice();
   return { kind: 'delete', key: prevKv ? key.slice() : key, rangeEnd: end, prevKv };

@@ -3,15 +3,8 @@ import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { ENTRY_COPY_BYTES_MAX } from '@kvorum/core/kv/execution.js';
 import { type Init, requestBytesMax } from '@kvorum/protocol';
-import {
-  CompareResult,
-  CompareTarget,
-  kvMethods,
-  type RangeRequest,
-  type RequestOp,
-  SortOrder,
-  SortTarget,
-} from '@kvorum/protocol/etcd/kv.js';
+import { type RangeRequest, SortOrder, SortTarget } from '@kvorum/protocol/etcd/keys.js';
+import { CompareResult, CompareTarget, kvMethods, type RequestOp } from '@kvorum/protocol/etcd/kv.js';
 import { maintenanceMethods } from '@kvorum/protocol/etcd/maintenance.js';
 import type { KeyValue } from '@kvorum/protocol/etcd/mvcc.js';
 import { executeOf } from '../../node/kvorum-node.js';

@@ -6,6 +6,7 @@ import { Buffer } from 'node:buffer';
 import { varintBytes, writeVarint } from '@kvorum/core/base/varint.js';
 import { GrpcError, Status } from '@kvorum/grpc';
 import type { Init } from '@kvorum/protocol';
+import * as keys from '@kvorum/protocol/etcd/keys.js';
 import * as kv from '@kvorum/protocol/etcd/kv.js';
 import type { KeyValue } from '@kvorum/protocol/etcd/mvcc.js';
 import type { GetResult } from '../../service/kv-service.js';
@@ -48,10 +49,10 @@ export const etcdKvRows = etcdService(kv.kvMethods, {
 });
 
 export function keyValuesOf(pages: PackedRows): KeyValue[] {
-  return pages.flatMap((page) => kv.decodeRangeResponse(page).kvs);
+  return pages.flatMap((page) => keys.decodeRangeResponse(page).kvs);
 }
 
-function range(request: kv.RangeRequest, call: MethodCall): Promise<Init<kv.RangeResponse> | Uint8Array> {
+function range(request: keys.RangeRequest, call: MethodCall): Promise<Init<keys.RangeResponse> | Uint8Array> {
   if (isPlainGet(request)) {
     const options = request.serializable ? serializable : linearizable;
     return call
@@ -59,18 +60,18 @@ function range(request: kv.RangeRequest, call: MethodCall): Promise<Init<kv.Rang
       .then((found) => keyResponse(found, call));
   }
   return call.execute(operations.range, '', getOf(request)).then(({ revision: newest, pages, count, isMore }) => {
-    return joined([kv.encodeRangeResponse({ header: header(call, newest), more: isMore, count }), ...pages], call);
+    return joined([keys.encodeRangeResponse({ header: header(call, newest), more: isMore, count }), ...pages], call);
   });
 }
 
 /** Whether it is valid, and asks for all of one key as it is now. A limit changes nothing then. */
-function isPlainGet(request: kv.RangeRequest): boolean {
+function isPlainGet(request: keys.RangeRequest): boolean {
   const { key, rangeEnd, revision, sortOrder, sortTarget, keysOnly, countOnly } = request;
   const isOneKey = key.length > 0 && rangeEnd.length === 0 && revision <= 0;
   return isOneKey && sortOrder === 0 && sortTarget === 0 && !keysOnly && !countOnly && filterOf(request) === undefined;
 }
 
-function keyResponse({ kv: found, revision }: GetResult, call: MethodCall): Init<kv.RangeResponse> {
+function keyResponse({ kv: found, revision }: GetResult, call: MethodCall): Init<keys.RangeResponse> {
   if (found === undefined) return { header: header(call, revision), kvs: undefined, count: 0 };
   const { key, createRevision, modRevision, version, value } = found;
   const lease = found.lease === undefined ? undefined : etcdLease(found.lease);
@@ -82,9 +83,9 @@ function keyResponse({ kv: found, revision }: GetResult, call: MethodCall): Init
 }
 
 /** Each message is a read of its own, at the revision of the first. So a slow client holds no pin. */
-async function* rangeStream(request: kv.RangeRequest, call: MethodCall): AsyncGenerator<Uint8Array> {
+async function* rangeStream(request: keys.RangeRequest, call: MethodCall): AsyncGenerator<Uint8Array> {
   const get = getOf(request);
-  if (get.reverse || (get.sortBy !== 'key' && request.sortOrder !== kv.SortOrder.NONE))
+  if (get.reverse || (get.sortBy !== 'key' && request.sortOrder !== keys.SortOrder.NONE))
     throw new GrpcError(Status.UNIMPLEMENTED, 'RangeStream does not support custom sort orders');
   if (get.filter !== undefined)
     throw new GrpcError(Status.UNIMPLEMENTED, 'RangeStream does not support revision filters');
@@ -98,11 +99,11 @@ async function* rangeStream(request: kv.RangeRequest, call: MethodCall): AsyncGe
     query = { ...query, key: found.nextKey, revision: get.revision ?? revision, limit, consistency: 'serializable' };
     found = await call.execute(operations.range, '', query);
   }
-  const end = kv.encodeRangeResponse({ header: header(call, revision), more: found.isMore, count });
+  const end = keys.encodeRangeResponse({ header: header(call, revision), more: found.isMore, count });
   yield await joined(field(TAG_FIELD_1, [end, ...found.pages]), call);
 }
 
-function put(request: kv.PutRequest, call: MethodCall): Promise<Init<kv.PutResponse> | Uint8Array> {
+function put(request: keys.PutRequest, call: MethodCall): Promise<Init<keys.PutResponse> | Uint8Array> {
   const { key, value, lease, prevKv, ignoreValue, ignoreLease } = request;
   if (prevKv || ignoreValue || ignoreLease || key.length === 0) return writeOne(putOf(request), call);
   const options = { lease: lease === 0n ? undefined : ownLease(lease) };
@@ -112,9 +113,9 @@ function put(request: kv.PutRequest, call: MethodCall): Promise<Init<kv.PutRespo
 }
 
 function deleteRange(
-  request: kv.DeleteRangeRequest,
+  request: keys.DeleteRangeRequest,
   call: MethodCall,
-): Promise<Init<kv.DeleteRangeResponse> | Uint8Array> {
+): Promise<Init<keys.DeleteRangeResponse> | Uint8Array> {
   const { key, rangeEnd, prevKv } = request;
   if (prevKv || rangeEnd.length > 0 || key.length === 0) return writeOne(deleteOf(request), call);
   return call
@@ -162,16 +163,16 @@ function putResponse({ revision }: { readonly revision: number }): Init<kv.Respo
 const responseTags = { get: TAG_FIELD_1, put: TAG_FIELD_2, delete: TAG_FIELD_3, transaction: TAG_FIELD_4 };
 
 /** The encoding of a result, in parts. Within a transaction its header has only a revision, or nothing if it is one. */
-function partsOf(result: WholeResult, head: Init<kv.RangeResponse>['header']): Uint8Array[] {
+function partsOf(result: WholeResult, head: Init<keys.RangeResponse>['header']): Uint8Array[] {
   switch (result.kind) {
     case 'get': {
       const { pages, count, isMore } = result.found;
-      return [kv.encodeRangeResponse({ header: head, more: isMore, count }), ...pages];
+      return [keys.encodeRangeResponse({ header: head, more: isMore, count }), ...pages];
     }
     case 'put':
-      return [kv.encodePutResponse({ header: head }), ...result.previous];
+      return [keys.encodePutResponse({ header: head }), ...result.previous];
     case 'delete':
-      return [kv.encodeDeleteRangeResponse({ header: head, deleted: result.keys }), ...result.previous];
+      return [keys.encodeDeleteRangeResponse({ header: head, deleted: result.keys }), ...result.previous];
     case 'transaction': {
       const responses = result.results.flatMap((inner) => {
         const parts = partsOf(inner, inner.kind === 'transaction' ? {} : { revision: inner.revision });

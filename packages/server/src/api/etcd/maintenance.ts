@@ -1,14 +1,8 @@
 /** etcd's service Maintenance. */
 import { GrpcError, Status } from '@kvorum/grpc';
 import type { Init } from '@kvorum/protocol';
-import {
-  AlarmAction,
-  type AlarmMember,
-  AlarmType,
-  maintenanceMethods,
-  type SnapshotResponse,
-  type StatusResponse,
-} from '@kvorum/protocol/etcd/maintenance.js';
+import { maintenanceMethods, type SnapshotResponse } from '@kvorum/protocol/etcd/maintenance.js';
+import { AlarmAction, type AlarmMember, AlarmType, type StatusResponse } from '@kvorum/protocol/etcd/status.js';
 import { DEFAULT_KEYSPACE } from '../../service/execute.js';
 import { EtcdEnding } from '../../storage/etcd-ending.js';
 import type { MethodCall } from '../grpc/method-row.js';
