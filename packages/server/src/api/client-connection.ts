@@ -8,7 +8,7 @@ import { splitPeer } from './tracing/traced-ends.js';
 /** The client's address, without the port. */
 export function hostOf(connection: object): string {
   if ('peer' in connection) return splitPeer(String(connection.peer)).peerAddress;
-  return 'remoteAddress' in connection ? String(connection.remoteAddress ?? '') : '';
+  return 'remoteAddress' in connection && typeof connection.remoteAddress === 'string' ? connection.remoteAddress : '';
 }
 
 /**

@@ -40,7 +40,7 @@ export function createRights(deps: NodeRightsDeps): RightsStore {
     timeoutMs: options.requestTimeoutMs,
     clockDriftBound: options.clockDriftBound,
     plainPorts: plainPortsOf(deps),
-    call: cluster.peers.call,
+    call: (...request) => cluster.peers.call(...request),
     first,
     fail: deps.lifecycle.fail,
     hasLevel,

@@ -80,29 +80,14 @@ export function createNode(opened: Omit<NodeParts, 'loop' | 'ports' | 'probe'>):
   const cluster: NodeClusterService = new NodeClusterService(forCluster);
   const rights: RightsStore = createRights({ ...parts, membership, cluster: forCluster });
   const budget: Budget = createBudget({ ...parts, settings: () => membership.registry.local().cluster });
-  const keyspaces = new Keyspaces({
-    ...parts,
-    budget,
-    nodeLog,
-    fail,
-    cluster: forCluster,
-    members,
-    membership,
-    rights,
-  });
+  const base = { ...parts, membership, rights };
+  const keyspaces = new Keyspaces({ ...base, budget, nodeLog, fail, cluster: forCluster, members });
   const defaultKeyspace = keyspaces.open(DEFAULT_KEYSPACE, DEFAULT_SHARD);
   const { registry } = membership;
   const { peers } = forCluster;
   const replicas = new ReplicaSet({ ...parts, directory, keyspaces, registry, peers });
   const ofPlaced = { placed: () => cluster.keyspaces.known(), catchUp: replicas.catchUp };
-  const info: RunningNodeInfo = new RunningNodeInfo({
-    ...parts,
-    ...ofPlaced,
-    membership,
-    rights,
-    keyspaces,
-    defaultKeyspace,
-  });
+  const info: RunningNodeInfo = new RunningNodeInfo({ ...base, ...ofPlaced, keyspaces, defaultKeyspace });
   const tracer = options.tracing ? new CallTracer(version) : undefined;
   const guard = new Guard({ rights, clock: env.clock, requestTimeoutMs: options.requestTimeoutMs });
   const { router, forwardHost } = createForwarding({ ...parts, keyspaces, registry, guard });
@@ -113,10 +98,8 @@ export function createNode(opened: Omit<NodeParts, 'loop' | 'ports' | 'probe'>):
   const forBackups = { env, execute, nodeLog, replicas, nodeId, clusterId, peers, registry, requireLevel };
   const backups = createBackupService(forBackups);
   return {
-    ...parts,
-    membership,
+    ...base,
     cluster,
-    rights,
     keyspaces,
     replicas,
     defaultKeyspace,

@@ -123,16 +123,8 @@ export function writesOf(rights: Rights, change: RightsChange | OwnChange, conte
     case 'revoke':
       return revoke(rights, change, context);
     case 'grantAbility':
-    case 'revokeAbility': {
-      const role = roleNamed(rights, change.role);
-      const { kind, ability } = change;
-      checkOneOf('ability', ability, abilities);
-      const has = role.abilities.includes(ability);
-      if (kind === 'revokeAbility' && !has) throw notGranted(role, `the ability ${ability}`);
-      if (kind === 'grantAbility' && has) return undefined;
-      const after = abilities.filter((one) => (one === ability ? !has : role.abilities.includes(one)));
-      return { puts: [rolePut({ name: role.name, abilities: after })] };
-    }
+    case 'revokeAbility':
+      return changeAbility(rights, change);
     case 'addToken':
     case 'deleteToken':
       return changeToken(rights, change, context);
@@ -238,6 +230,17 @@ function findGrant(rights: Rights, { role: name, keyspace, start, end }: KeysOfR
   }
   const range = { keyspaceId, start, end };
   return { role, range, old: role.grants.find((one) => compareGrants(one, range) === 0) };
+}
+
+function changeAbility(rights: Rights, change: Change<'grantAbility' | 'revokeAbility'>): Writes | undefined {
+  const role = roleNamed(rights, change.role);
+  const { kind, ability } = change;
+  checkOneOf('ability', ability, abilities);
+  const has = role.abilities.includes(ability);
+  if (kind === 'revokeAbility' && !has) throw notGranted(role, `the ability ${ability}`);
+  if (kind === 'grantAbility' && has) return undefined;
+  const after = abilities.filter((one) => (one === ability ? !has : role.abilities.includes(one)));
+  return { puts: [rolePut({ name: role.name, abilities: after })] };
 }
 
 function changeToken(rights: Rights, change: Change<'addToken' | 'deleteToken'>, { wallMs }: ChangeContext): Writes {

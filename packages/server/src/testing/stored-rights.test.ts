@@ -281,7 +281,7 @@ test('a restored cluster is never open, has a new signing key, and keeps the gra
     const two = storeOf(world, 2);
     assert.deepEqual(content(two.local()), content(before));
     assert.notDeepEqual(two.local().signingKey, before.signingKey);
-    await world.drive(lives[1]?.node?.restoreKeyspace('a', Readable.from(backup)) ?? Promise.reject());
+    await world.drive(lives[1]?.node?.restoreKeyspace('a', Readable.from(backup)) ?? assert.fail('no node'));
     assert.equal(grantsOfApp(two), 1);
 
     await world.drive(two.change({ kind: 'deleteUser', user: 'ann' }));
