@@ -79,9 +79,9 @@ test('each kind of credentials gives its user: the header before the cookie, and
 test('wrong credentials are an error while rights are on, also with a certificate, and none while they are off', async () => {
   const [on, off] = [rig(), rig(rightsWith(ada, { isEnabled: false }))];
   const { token } = await on.auth.signIn('ada', 'a:ä', 'host');
-  const changed = [...token].map(
-    (letter, at) => token.slice(0, at) + (letter === '1' ? '2' : '1') + token.slice(at + 1),
-  );
+  const changed = token
+    .split('')
+    .map((letter, at) => token.slice(0, at) + (letter === '1' ? '2' : '1') + token.slice(at + 1));
   const foreign = await rig(rightsWith(ada, { signingKey: random.bytes(32) })).auth.signIn('ada', 'a:ä', 'host');
   const passwords = ['ada:a', 'ada', 'ada:', 'bob:a:ä', ''].map(basic);
   for (const text of [...changed, ...passwords, foreign.token, `${token}A`, hash, 'Bearer', 'Basic', 'Digest x']) {
@@ -113,7 +113,9 @@ test('a sign-in ends after 12 hours, but not on a connection that has accepted i
   clock.advance(1);
   state.rights = rightsWith({ ...ada, roles: ['other'] });
   assert.deepEqual(ask(token, connection), byPassword);
+  state.newest = state.rights;
   await assert.rejects(async () => ask(token), { ...wrong, message: /has expired/ });
+  assert.notEqual(state.newest, undefined, 'saying so needs no majority');
 });
 
 for (const [change, rights, kept] of [

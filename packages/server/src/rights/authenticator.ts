@@ -117,13 +117,14 @@ export class Authenticator {
       if (!this.isNeeded(name)) return 'anonymous';
       return this.#checkPassword(name, password.join(':'), this.#deps.hostOf(connection)).then(
         byPassword,
-        (error: unknown) => (this.isEnabled ? Promise.reject(error) : 'anonymous'),
+        (error: unknown) => {
+          if (this.isEnabled) throw error;
+          return 'anonymous';
+        },
       );
     }
     const token = text.replace(/^Bearer +/i, '');
-    const found = this.#byToken(token, rights);
-    if (typeof found === 'object') return found;
-    return rights.isEnabled ? this.#byNewToken(token, this.#deps.hostOf(connection)) : 'anonymous';
+    return this.#byToken(token, rights) ?? this.#byNewToken(token, this.#deps.hostOf(connection));
   }
 
   /** With `tlsClientCa`, every client needs a certificate, so one that names no user is not an error. */
@@ -137,23 +138,20 @@ export class Authenticator {
     return rights.isKnown ? callerIn(rights) : this.#fresh().then(callerIn);
   }
 
-  #byToken(token: string, rights: Rights): UserCaller | 'expired' | 'unknown' {
+  /** Undefined if rights are on, and do not know the token. */
+  #byToken(token: string, rights: Rights): Caller | Promise<never> | undefined {
     const signed = readSignInToken(rights, token);
-    if (signed === undefined) {
-      const named = rights.tokens.get(hashOfToken(token));
-      return named === undefined ? 'unknown' : { userId: named.userId, tokenHash: named.hash };
-    }
-    if (signed.expiresAtMs <= this.#deps.env.clock.wallMs()) return 'expired';
-    return byPassword(signed.user);
+    if (signed !== undefined && signed.expiresAtMs > this.#deps.env.clock.wallMs()) return byPassword(signed.user);
+    const named = rights.tokens.get(hashOfToken(token));
+    if (named !== undefined) return { userId: named.userId, tokenHash: named.hash };
+    if (!rights.isEnabled) return 'anonymous';
+    return signed && Promise.reject(wrongCredentials('the sign-in has expired; sign in again (kvorum login USER)'));
   }
 
   /** The token may be newer than this node's copy of the rights. */
   async #byNewToken(token: string, address: string): Promise<Caller> {
-    const rights = await this.#fresh();
-    const found = this.#byToken(token, rights);
-    if (typeof found === 'object') return found;
-    if (!rights.isEnabled) return 'anonymous';
-    if (found === 'expired') throw wrongCredentials('the sign-in has expired; sign in again (kvorum login USER)');
+    const found = this.#byToken(token, await this.#fresh());
+    if (found !== undefined) return found;
     this.#noteFailure('token', address, undefined);
     throw wrongCredentials(
       'the token is not valid: it is wrong or revoked, or its user or password has changed; sign in again (kvorum login USER), or use another token',

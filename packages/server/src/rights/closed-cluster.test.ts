@@ -1,5 +1,6 @@
 /** Ways in which a closed cluster could let somebody in unnoticed: races, unusual starts, restores and recoveries. */
 import assert from 'node:assert/strict';
+import { writeFile } from 'node:fs/promises';
 import { Readable } from 'node:stream';
 import { test } from 'node:test';
 import { createRealEnv } from '../env/real-env.js';
@@ -8,16 +9,22 @@ import { startNode } from '../node/start.js';
 import { applyRecovery } from '../offline/recover.js';
 import { restoreBackup } from '../offline/restore.js';
 import { Guard } from '../service/guard.js';
+import { operations } from '../service/operations.js';
 import { RightsAdmin } from '../service/rights-admin.js';
 import { verifyBackup } from '../storage/verify-backup.js';
 import { freePorts } from '../testing/free-ports.js';
 import { inWorld, type JoiningWorld } from '../testing/joining/joining-world.js';
 import { temporaryDirectory } from '../testing/temporary-directory.js';
 import { Passwords } from './passwords.js';
+import { rightsUnknown } from './rights-error.js';
 import type { RightsStore } from './rights-store.js';
-import { addUser, enable, startWithRights } from './testing/closed-node.js';
+import { actingAs, addUser, enable, give, startWithRights } from './testing/closed-node.js';
 
 const onDisk = { clientAddress: 'off', diskReserveBytes: 0, peerAddress: '127.0.0.1:0' } as const;
+
+async function threePeers(): Promise<Record<number, string>> {
+  return Object.fromEntries((await freePorts(3)).map((port, at) => [at + 1, `127.0.0.1:${port}`]));
+}
 
 async function withPassword(world: JoiningWorld, number: number) {
   const machine = world.machine(number);
@@ -57,7 +64,7 @@ test('a restored node that never had a majority is closed after its recovery', a
   await enable(rights);
   const backup = await Readable.from((await node.kv.backup()).chunks).toArray();
   const dataDir = await temporaryDirectory();
-  const peers = Object.fromEntries((await freePorts(3)).map((port, at) => [at + 1, `127.0.0.1:${port}`]));
+  const peers = await threePeers();
   await restoreBackup(() => Readable.from(backup), { dataDir, nodeId: 1, peers });
   await (await startNode({ ...onDisk, dataDir, nodeId: 1, peers })).close();
   await applyRecovery({ dataDirs: [dataDir] });
@@ -104,4 +111,26 @@ test('a backup of one keyspace has no users, but says that its cluster was close
   await enable(rights);
   const content = await contentOf();
   assert.deepEqual([content.wasClosed, content.rights], [true, undefined]);
+});
+
+test('a grant of anonymous ends with its keyspace, and leaves no other access', async (t) => {
+  const { node, rights } = await startWithRights(t);
+  await node.cluster.keyspaces.create('a');
+  await give(rights, 'anonymous', ['read', '', 'a']);
+  await enable(rights);
+  const list = () => actingAs(node, 'anonymous')(operations.listLeases, {});
+  await list();
+  await node.cluster.keyspaces.drop('a');
+  await assert.rejects(list(), { code: 'UNAUTHENTICATED' });
+});
+
+test('a node that cannot tell yet whether rights are on says so in its status, and nothing about the cluster', async (t) => {
+  const rootPasswordFile = `${await temporaryDirectory()}/root.txt`;
+  await writeFile(rootPasswordFile, 'secret');
+  const options = { storage: 'memory', clientAddress: '127.0.0.1:0', nodeId: 1, rootPasswordFile } as const;
+  const node = await startNode({ ...options, peers: await threePeers() });
+  t.after(() => node.close());
+  const answer = await fetch(`http://${node.clientAddress}/health`);
+  const { health, nodeId, shards, members, warnings } = Object(await answer.json());
+  assert.deepEqual([health, nodeId, shards, members, warnings], ['false', 1, [], [], [rightsUnknown().message]]);
 });

@@ -69,6 +69,11 @@ export class Guard {
     return this.#deps.rights.local().isEnabled;
   }
 
+  /** False on a new node that cannot tell yet whether rights are on. They count as on meanwhile. */
+  get isKnown(): boolean {
+    return this.#deps.rights.local().isKnown;
+  }
+
   /**
    * The step before the handler of a route or method. Throws or rejects if it is refused, and returns a promise only if
    * it has to wait. Rows that need `read` or `write` pass with any right, because only `execute` knows their keys.
@@ -94,7 +99,7 @@ export class Guard {
     const rights = this.#deps.rights.local();
     if (!rights.isEnabled || access === 'open' || caller === 'local') return undefined;
     const known = this.#lookUp(rights, caller);
-    return known === undefined ? credentialsEnded() : refusalOf(known.user, known.permissions, access);
+    return known === undefined ? credentialsEnded() : this.#refusalOf(known, access);
   }
 
   /** The step of `execute`. May throw. */
@@ -183,7 +188,7 @@ export class Guard {
     const id = user?.id ?? NO_OWNER;
     if (permissions.isRoot) return new Holder(id, true, undefined, undefined);
     const { needs } = operation;
-    const refusal = refusalOf(user, permissions, needs === 'keys' ? 'user' : needs);
+    const refusal = this.#refusalOf(known, needs === 'keys' ? 'user' : needs);
     if (refusal !== undefined) throw refusal;
     if (needs !== 'keys' && needs !== 'user') return new Holder(id, false, undefined, undefined);
     const keyspace = call.keyspace || 'default';
@@ -202,6 +207,22 @@ export class Guard {
     )
       throw keyspaceDenied(user, keyspace);
     return new Holder(id, false, ranges, ranges && keyspaceId);
+  }
+
+  #refusalOf({ user, permissions }: KnownCaller, access: Exclude<Access, 'open'>): KvorumError | undefined {
+    const { isRoot, abilities } = permissions;
+    if (isRoot) return undefined;
+    if (user === undefined && abilities.size === 0 && !this.#hasGrant(permissions)) return noCredentials();
+    if (access === 'user' || access === 'read' || access === 'write') return undefined;
+    return access !== 'root' && abilities.has(access) ? undefined : abilityDenied(user, access);
+  }
+
+  /** Those of a dropped keyspace stay stored, but nobody can see or revoke them. */
+  #hasGrant({ roles }: Permissions): boolean {
+    for (const role of roles)
+      for (const grant of role.grants)
+        if (grant.keyspaceId === this.#deps.rights.keyspaceId(grant.keyspace)) return true;
+    return false;
   }
 
   /** Undefined if the user or their credential is gone. */
@@ -251,17 +272,6 @@ class Holder implements Owner {
   granted(access: 'read' | 'write', key: Uint8Array): KeyRange | undefined {
     return this.ranges?.[access].rangeWith(key);
   }
-}
-
-function refusalOf(
-  user: User | undefined,
-  { isRoot, abilities, keyspaces }: Permissions,
-  access: Exclude<Access, 'open'>,
-): KvorumError | undefined {
-  if (isRoot) return undefined;
-  if (user === undefined && abilities.size + keyspaces.size === 0) return noCredentials();
-  if (access === 'user' || access === 'read' || access === 'write') return undefined;
-  return access !== 'root' && abilities.has(access) ? undefined : abilityDenied(user, access);
 }
 
 /** A request with bytes of its own, whose size is added to `size`. `budget` and `connection` are shared on purpose. */

@@ -4,6 +4,7 @@
  */
 import process from 'node:process';
 import { KvorumError } from '@kvorum/protocol';
+import { rightsUnknown } from '../../rights/rights-error.js';
 import type { Access } from '../../service/access.js';
 import { DEFAULT_KEYSPACE } from '../../service/execute.js';
 import type { NodeStatus } from '../../service/kv-service.js';
@@ -61,6 +62,9 @@ function statusFor(exchange: Exchange, deps: RouteDeps, status: NodeStatus): obj
   const shards = status.shards.map(({ chainHash: _chain, contentHash: _content, ...rest }) => rest);
   if (mayKnow(exchange, deps, 'observe'))
     return deps.guard.refusal(exchange.caller, 'backup') === undefined ? status : { ...status, shards };
+  // Its cluster may have no users at all, so it says as much as before it joined.
+  if (!deps.guard.isKnown && !isForeignPage(exchange.request, deps.hostNames))
+    return { ...status, warnings: [rightsUnknown().message], shards: [], members: [] };
   if (!mayKnow(exchange, deps, 'user')) return {};
   const own = shards
     .filter(({ keyspace }) => keyspace === DEFAULT_KEYSPACE)
