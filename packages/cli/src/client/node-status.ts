@@ -54,7 +54,8 @@ export async function fetchStatus(
   timeoutMs: number,
 ): Promise<{ status: SeenStatus; raw: unknown }> {
   const answer = await ask(endpoint, 'GET', '/health', timeoutMs);
-  if (answer.status === 401 || answer.status === 403) throw await readAnswerError(answer);
+  // The credentials were refused, or could not be checked.
+  if ([401, 403, 429, 503].includes(answer.status)) throw await readAnswerError(answer);
   const foreignAnswer = `unexpected answer to /health (HTTP ${answer.status}); is this a kvorum node?`;
   const { shown: status, raw } = await readShown(answer, nodeStatus.or(healthOnly), foreignAnswer);
   if ('nodeId' in status) return { status, raw };

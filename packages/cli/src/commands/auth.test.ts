@@ -160,6 +160,15 @@ test('a keyspace of a closed cluster is restored into an open one with a warning
   assert.deepEqual([code, /^warning: the backup is of a cluster with rights on/m.test(err)], [0, true], err);
 });
 
+test('status does not take a node that cannot check the credentials for another program', async (t) => {
+  const body = JSON.stringify({ error: { code: 'TOO_MANY_REQUESTS', message: 'too many passwords' } });
+  const busy = createServer((_, response) => response.writeHead(429).end(body));
+  await once(busy.listen(0, '127.0.0.1'), 'listening');
+  t.after(() => busy.close());
+  const { kvorum } = await shell(String(Object(busy.address()).port));
+  assert.match((await kvorum('status')).err, /^kvorum: too many passwords/);
+});
+
 test('a prompt shows nothing of a password, and asks twice for a new one', async (t) => {
   const { env, ok } = await shell(await startMemoryNode(t));
   const type = async (keys: string) => {

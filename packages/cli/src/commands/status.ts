@@ -58,6 +58,8 @@ async function ask(endpoint: Endpoint, timeoutMs: number): Promise<Seen> {
   } catch (error) {
     if (error instanceof CommandError && error.exit === 'denied') throw error;
     const reason = wordsOf(error);
+    if (error instanceof CommandError && ['TOO_MANY_REQUESTS', 'UNAVAILABLE'].includes(error.code))
+      return { url: endpoint.url, status: undefined, reason, error };
     return {
       url: endpoint.url,
       status: undefined,
