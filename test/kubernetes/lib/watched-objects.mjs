@@ -80,7 +80,9 @@ export class WatchedObjects {
   }
 
   async #write(writer) {
-    for (let count = 0; this.#isWriting; count += 1) {
+    let count = 0;
+    while (this.#isWriting) {
+      count += 1;
       const name = `item-${writer}-${count}`;
       await this.create(name);
       this.created.add(name);

@@ -52,7 +52,8 @@ const irregularPaths: Readonly<Record<string, readonly string[]>> = {
 
 /** The gRPC path of each path of the gateway. */
 export const gatewayPaths: ReadonlyMap<string, string> = new Map(
-  etcdRows.flatMap(({ service, name, path }) => {
+  etcdRows.flatMap(({ service, path }) => {
+    const name = path.slice(path.lastIndexOf('/') + 1);
     const folder = service.replace(/.*\./, '');
     const regular = `${folder}/${name.replace(folder, '').replace(/^(Member|User|Role)/, '$1/')}`.toLowerCase();
     return (irregularPaths[name] ?? [regular]).map((own) => [own, path] as const);
@@ -76,6 +77,8 @@ const httpStatuses: Readonly<Record<number, number>> = {
   [Status.UNAUTHENTICATED]: 401,
 };
 
+/** Idle time before TCP checks that the client of a silent call is still there. */
+const PROBE_MS = 60_000;
 const METADATA_PREFIX = 'grpc-metadata-';
 /** Read at the first request. */
 let schema: ReadonlyMap<string, MethodSchema> | undefined;
@@ -127,8 +130,11 @@ function callOf({ request, response }: Exchange, path: string): ServerCall {
   response.on('close', () => {
     if (!response.writableFinished) over.abort(new GrpcError(Status.CANCELLED, 'the client has disconnected'));
   });
-  // Watches and waiting locks may be silent for any time. Only a client that has stopped reading is dropped.
-  response.on('timeout', () => response.writableLength > 0 && response.destroy());
+  // Watches and waiting locks may be silent for any time. Only a client that has stopped reading, or is gone, is dropped.
+  response.on('timeout', () => {
+    if (response.writableLength > 0) response.destroy();
+    else socket.setKeepAlive?.(true, PROBE_MS);
+  });
   const fields = Object.entries(headers).flatMap(([name, value = '']) => {
     if (name === 'authorization') return [name, String(value)];
     return name.startsWith(METADATA_PREFIX) ? [name.slice(METADATA_PREFIX.length), String(value)] : [];

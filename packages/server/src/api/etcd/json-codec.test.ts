@@ -67,7 +67,7 @@ test('with any letter changed or the end cut off, a body gives a message or a ty
   const body = '{"compare":[{"key":"YQ==","target":"MOD","lease":12345678901234567}],"success":[{"request_txn":{}}]}';
   let accepted = 0;
   for (let at = 0; at < body.length; at += 1) {
-    const changed = [...'{}[]",:\\-.e0 '].map((letter) => body.slice(0, at) + letter + body.slice(at + 1));
+    const changed = Array.from('{}[]",:\\-.e0 ', (letter) => body.slice(0, at) + letter + body.slice(at + 1));
     for (const text of [body.slice(0, at), ...changed]) {
       try {
         for (const bytes of fromJson(requestOf('KV/Txn'), text)) kvMethods.txn.request.decode(bytes);

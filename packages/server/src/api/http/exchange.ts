@@ -24,6 +24,8 @@ export interface HttpRequest
     readonly localAddress?: string | undefined;
     /** Set on a TLS socket. */
     readonly encrypted?: boolean;
+    /** Only with HTTP/1. */
+    setKeepAlive?(isOn: boolean, idleMs: number): unknown;
     /** Of the client of an HTTP/2 connection, as DER. */
     readonly certificate?: Uint8Array | undefined;
   };
