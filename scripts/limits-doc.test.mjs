@@ -121,7 +121,7 @@ const ROWS = {
 /** A number, or numbers and MIB with `*` or `<<` in between. */
 const VALUE = String.raw`((?:[\d_]+|MIB)(?: (?:\*|<<) (?:[\d_]+|MIB))*)`;
 const UNITS = {
-  bytes: { MiB: 1_048_576, KiB: 1024, bytes: 1 },
+  bytes: { GiB: 1_073_741_824, MiB: 1_048_576, KiB: 1024, bytes: 1 },
   ms: { years: 31_557_600_000, h: 3_600_000, min: 60_000, s: 1_000, ms: 1 },
 };
 

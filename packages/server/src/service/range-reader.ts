@@ -16,7 +16,7 @@ import { refusedWith } from './refused.js';
 import type { ShardReader } from './shard-reader.js';
 
 /** The rows of one answer, and what a sort keeps in memory for it. */
-export const ANSWER_BYTES_MAX = 2 ** 30;
+export const ANSWER_BYTES_MAX = 1 << 30;
 
 /** Filters come first, then the order, then the limit. */
 export interface RangeQuery extends Omit<GetOperation, 'kind'> {
