@@ -128,7 +128,7 @@ export class KvView extends KeyCalls implements Kv {
     return setMany(this, this.#verbs, entries, options);
   }
 
-  count(options: Omit<ListOptions, 'keysOnly' | 'cursor'> = none): Promise<number> {
+  count(options: Omit<ListOptions, 'keysOnly' | 'cursor' | 'lifetimes'> = none): Promise<number> {
     return countKeys(this.#listDeps(), options);
   }
 

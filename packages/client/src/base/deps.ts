@@ -62,8 +62,10 @@ export interface ChannelError {
 /** One page of a list, with the revision of the whole list. The caller owns the bytes. */
 export interface KeyPage {
   readonly revision: number;
-  readonly rows: readonly Omit<GetResponse, 'more' | 'revision' | 'ttlMs'>[];
+  readonly rows: readonly (Omit<GetResponse, 'more' | 'revision' | 'ttlMs' | keyof Lifetime> & Partial<Lifetime>)[];
 }
+
+type Lifetime = Pick<GetResponse, 'expiresAtMs' | 'hasLease'>;
 
 /**
  * A connection to one server. It connects on the first call and reconnects when needed. Calls made while it is

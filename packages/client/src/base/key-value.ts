@@ -45,6 +45,10 @@ export class KeyValue implements KeyMeta {
    * Only from `get`: the remaining time to live in milliseconds. Undefined if the key has no time to live of its own.
    */
   declare readonly ttlMs: number | undefined;
+  /** Only from `list` with `lifetimes`: when the key expires, in ms since 1970 by the clock of a node. */
+  declare readonly expiresAtMs?: number;
+  /** Only from `list` with `lifetimes`: true if the key is deleted with a lease. */
+  declare readonly hasLease?: boolean;
 
   constructor(key: Uint8Array, value: Uint8Array, meta: Omit<KeyMeta, 'revision'>, revision: number, ttlMs = 0) {
     this.key = key;
@@ -102,8 +106,16 @@ export function metaFields(row: KeyMeta & Pick<KeyValue, 'ttlMs'>): MetaFields {
   return { createRevision, modRevision, version, revision, ...(ttlMs === undefined ? {} : { ttlMs }) };
 }
 
+/** A row of a list, under the key that its reader sees. */
+export function listedRow(key: Uint8Array, row: KeyPage['rows'][number], revision: number): KeyValue {
+  const listed = new KeyValue(key, row.value, row, revision);
+  const { expiresAtMs = 0, hasLease = false } = row;
+  if (expiresAtMs > 0) return Object.assign(listed, { expiresAtMs });
+  return hasLease ? Object.assign(listed, { hasLease }) : listed;
+}
+
 /** Copies the value, because a view of it would keep the whole response in memory. */
-export function keyValueOf(key: Uint8Array, response: GetResponse): KeyValue {
+export function keyValueOf(key: Uint8Array, response: Omit<GetResponse, 'expiresAtMs' | 'hasLease'>): KeyValue {
   return new KeyValue(key, copyOf(response.value), response, response.revision, response.ttlMs);
 }
 

@@ -44,7 +44,7 @@ export class JsonView {
   }
 
   /** Lists keys with JSON values. Reading fails with INVALID_ARGUMENT at a value that is not JSON. */
-  list<T = unknown>(options: Omit<ListOptions, 'keysOnly'> = {}): KeyList<JsonValue<T>> {
+  list<T = unknown>(options: Omit<ListOptions, 'keysOnly' | 'lifetimes'> = {}): KeyList<JsonValue<T>> {
     return this.#client.list(options).map((found) => new JsonValue<T>(found));
   }
 

@@ -79,6 +79,7 @@ export const listNames: ReadonlySet<string> = new Set([
   'limit',
   'keysOnly',
   'reverse',
+  'lifetimes',
   'cursor',
 ]);
 

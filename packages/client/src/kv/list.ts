@@ -23,7 +23,7 @@ import { failureOf, isTooStale, naming } from '../servers/failure.js';
 import { type History, REVISION_IS_VOID } from '../servers/history.js';
 import type { Servers } from '../servers/servers.js';
 import { type Duration, laneOf, listNames, type ReadOptions, readFields, timeoutOf } from './call-options.js';
-import { KeyValue, pageOf } from '../base/key-value.js';
+import { type KeyValue, listedRow, pageOf } from '../base/key-value.js';
 import { Deferred, KeyList, type ListPosition } from './key-list.js';
 
 export interface ListOptions extends ReadOptions {
@@ -39,6 +39,8 @@ export interface ListOptions extends ReadOptions {
   readonly keysOnly?: boolean | undefined;
   /** The same range, with the highest key first. `limit` counts from there. */
   readonly reverse?: boolean | undefined;
+  /** Rows that end have `expiresAtMs` or `hasLease`. */
+  readonly lifetimes?: boolean | undefined;
   /** In a sharded keyspace, instead of `revision`: read the keys as they were at the cursor of an earlier list. */
   readonly cursor?: string | undefined;
   /** How long to wait for the next row, including retries. */
@@ -67,6 +69,7 @@ interface Listing {
   readonly limit: number;
   readonly keysOnly: boolean;
   readonly reverse: boolean;
+  readonly lifetimes: boolean;
   readonly timeoutMs: number;
   readonly signal: AbortSignal;
   /** The history of the last attempt, and so of the revision. */
@@ -85,8 +88,8 @@ interface Listing {
 
 /** The response header with the revision. */
 const REVISION_HEADER = 'kvorum-revision';
-/** The response header that confirms `reverse`. Older servers ignore the field, and list in ascending order. */
-const REVERSE_HEADER = 'kvorum-reverse';
+/** Options that older servers ignore. Others confirm each with a response header `kvorum-NAME`. */
+const CONFIRMED = ['reverse', 'lifetimes'] as const;
 const SLASH = 0x2f;
 const readCall = { isWrite: false, isOnce: false, isMaybeDone: false };
 
@@ -169,6 +172,7 @@ function listingOf(
     limit,
     keysOnly,
     reverse,
+    lifetimes: options.lifetimes === true,
     timeoutMs,
     signal,
     history: list.servers.history,
@@ -202,17 +206,18 @@ async function* pagesFrom(
   // A reader may stop without ending the list. Then closing the client cleans up.
   const stopListening = list.aborts.listen(listing.signal, () => timer?.cancel());
   endpoint.reads += 1;
-  let isInOrder = !listing.reverse;
+  let ignored = CONFIRMED.find((name) => listing[name]);
   try {
     for await (const part of partsFrom(endpoint.channel, requestOf(list, listing), {
       signal: AbortSignal.any([stall.signal, listing.signal]),
       historyId: listing.history.id,
       onHeaders: (headers) => {
-        isInOrder ||= headers.get(REVERSE_HEADER) === 'true';
-        if (isInOrder) pinPosition(listing, Number(headers.get(REVISION_HEADER) ?? 0), headers.get(cursorHeader));
+        ignored = CONFIRMED.find((name) => listing[name] && headers.get(`kvorum-${name}`) !== 'true');
+        if (ignored === undefined)
+          pinPosition(listing, Number(headers.get(REVISION_HEADER) ?? 0), headers.get(cursorHeader));
       },
     })) {
-      if (!isInOrder) break;
+      if (ignored !== undefined) break;
       const page = part instanceof Uint8Array ? pageOf([part]) : part;
       pinPosition(listing, page.revision);
       const last = page.rows.at(-1);
@@ -222,12 +227,12 @@ async function* pagesFrom(
       if (listing.reverse) listing.end = copyOf(last.key);
       else listing.start = keyAfter(last.key);
       listing.failures = 0;
-      yield page.rows.map((row) => new KeyValue(list.prefix.strip(row.key), row.value, row, page.revision));
+      yield page.rows.map((row) => listedRow(list.prefix.strip(row.key), row, page.revision));
       giveUpMs = deps.clock.nowMs() + waitMs;
     }
-    if (isInOrder) return undefined;
-    const message = `the node at ${endpoint.address} did not confirm the option reverse, which older versions of kvorum ignore: upgrade it, or list without reverse`;
-    throw new ClientError('INVALID_ARGUMENT', message, { field: 'reverse', server: endpoint.address });
+    if (ignored === undefined) return undefined;
+    const message = `the node at ${endpoint.address} did not confirm the option ${ignored}, which older versions of kvorum ignore: upgrade it, or list without ${ignored}`;
+    throw new ClientError('INVALID_ARGUMENT', message, { field: ignored, server: endpoint.address });
   } catch (cause) {
     // The channel reports only that the call was cancelled.
     throw stall.signal.aborted ? stall.signal.reason : cause;
@@ -295,7 +300,7 @@ function pinPosition(listing: Listing, revision: number, cursor = ''): void {
 
 /** A request for the remaining rows. Once the revision is known, every server waits until it has reached it. */
 function requestOf(list: ListDeps, listing: Listing): ListRequest {
-  const { prefix, start, end, limit, keysOnly, reverse, rows, revision, cursor } = listing;
+  const { prefix, start, end, limit, keysOnly, reverse, lifetimes, rows, revision, cursor } = listing;
   const read = revision === undefined ? readAfter(listing.read, listing.staleAnswers) : newestOf(listing.read);
   return {
     ...read,
@@ -306,6 +311,7 @@ function requestOf(list: ListDeps, listing: Listing): ListRequest {
     end,
     keysOnly,
     reverse,
+    lifetimes,
     limit: limit === 0 ? 0 : limit - rows,
     cursor,
   };

@@ -27,6 +27,10 @@ export interface KeyValue {
    * fails at a bigint.
    */
   readonly lease?: bigint;
+  /** Only in a list with `lifetimes`: when the key expires by this node's wall clock, in ms since 1970. */
+  readonly expiresAtMs?: number;
+  /** Only in a list with `lifetimes`, if the key has a lease. */
+  readonly hasLease?: boolean;
 }
 
 export interface ReadOptions {
@@ -229,13 +233,15 @@ export interface ListOptions extends ReadOptions {
   readonly limit?: number | undefined;
   /** Leaves out values: rows have an empty `value`. */
   readonly keysOnly?: boolean | undefined;
+  /** Rows have `expiresAtMs` or `hasLease`, if they end. */
+  readonly lifetimes?: boolean | undefined;
   /** The same keys, with the highest first. To continue such a list, lower `end`. */
   readonly reverse?: boolean | undefined;
   /** Instead of `revision`, to continue a list of several slots: its {@link Listing.cursor}. */
   readonly cursor?: string | undefined;
 }
 
-export type CountOptions = Omit<ListOptions, 'limit' | 'keysOnly' | 'reverse'>;
+export type CountOptions = Omit<ListOptions, 'limit' | 'keysOnly' | 'reverse' | 'lifetimes'>;
 
 /** A list that is read page by page; all pages show the same revision. */
 export interface Listing {

@@ -3,7 +3,7 @@
  * done in slices of a few milliseconds, so that other work can run in between.
  */
 import { compareBytes, EMPTY_BYTES } from '@kvorum/core/base/bytes.js';
-import type { KeyRange, Pin, RangeSlice, ShardTimes } from '@kvorum/core/kv/read-types.js';
+import type { KeyRange, Pin, RangeSlice, Row, ShardTimes } from '@kvorum/core/kv/read-types.js';
 import type { StateMachine } from '@kvorum/core/kv/state-machine.js';
 import { keyAfter, prefixEnd } from '@kvorum/protocol';
 import type { CountOptions, KeyValue, Listing, ListOptions } from './kv-service.js';
@@ -35,6 +35,7 @@ interface ListRun {
   readonly limit: number;
   readonly keysOnly: boolean;
   readonly reverse: boolean;
+  readonly copy: (row: Row) => KeyValue;
   /** When the list started. Undefined if compaction need not wait for the list to be continued. */
   readonly beganMs: number | undefined;
   readonly page: PageLimits | undefined;
@@ -58,6 +59,7 @@ export const listOperations = {
         limit: options.limit ?? 0,
         keysOnly: options.keysOnly === true,
         reverse: options.reverse === true,
+        copy: options.lifetimes === true ? (row) => withLifetime(row, service) : copyRow,
         // A list at a given revision either continues a list whose revision is already held, or has no known start time.
         beganMs: options.revision === undefined ? service.clock.nowMs() : undefined,
         page: options.page,
@@ -138,7 +140,7 @@ async function* pagesOf(
       const rowsMax = Math.min(left, limits?.rows ?? left, SLICE_ROWS_MAX);
       const valueBytesMax: number = limits === undefined || isLargeRowDue ? Number.POSITIVE_INFINITY : bytesMax;
       const options = { revision: pin.revision, keysOnly, reverse, rowsMax, bytesMax };
-      const { page, nextKey, isCut } = reader.now(() => pageOf(machine.range(range, options), valueBytesMax));
+      const { page, nextKey, isCut } = reader.now(() => pageOf(machine.range(range, options), valueBytesMax, run));
       isLargeRowDue = isCut;
       left -= page.length;
       run.nextKey = nextKey;
@@ -156,10 +158,18 @@ async function* pagesOf(
 }
 
 /** Only the last row of a slice can be larger than the slice should be. */
-function pageOf({ rows, nextKey }: RangeSlice, valueBytesMax: number) {
+function pageOf({ rows, nextKey }: RangeSlice, valueBytesMax: number, { copy }: ListRun) {
   const last = rows.at(-1);
   const isCut = last !== undefined && last.value.length > valueBytesMax;
-  return { page: (isCut ? rows.slice(0, -1) : rows).map(copyRow), nextKey: isCut ? last.key.slice() : nextKey, isCut };
+  return { page: (isCut ? rows.slice(0, -1) : rows).map(copy), nextKey: isCut ? last.key.slice() : nextKey, isCut };
+}
+
+/** A time of day, because a remaining time would be wrong after the row has waited for a slow reader. */
+function withLifetime(row: Row, { reader, clock }: ShardKvService): KeyValue {
+  const copy = copyRow(row);
+  if (row.lease !== 0n) return { ...copy, hasLease: true };
+  if (row.deadlineMs === 0) return copy;
+  return { ...copy, expiresAtMs: Math.max(1, Math.round(clock.wallMs() + row.deadlineMs - reader.time().keyMs)) };
 }
 
 /** The replica's state with the revision to read, pinned. Waits for the deletion of expired keys in the ranges. */

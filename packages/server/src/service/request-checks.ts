@@ -57,7 +57,7 @@ const watchNames = [
   'timeoutMs',
 ];
 const sessionNames = ['id', 'sequence', 'firstUnacknowledged'];
-const listNames = [...readNames, 'prefix', 'from', 'end', 'limit', 'keysOnly', 'reverse', 'cursor'];
+const listNames = [...readNames, 'prefix', 'from', 'end', 'limit', 'keysOnly', 'reverse', 'cursor', 'lifetimes'];
 
 /** Bytes of 1 to `keyBytesMax`. */
 export function checkKey(key: unknown): void {
@@ -259,6 +259,7 @@ export function checkListOptions(options: ListOptions): void {
   checkCursor(options.cursor);
   checkBoolean(options.keysOnly, 'keysOnly');
   checkBoolean(options.reverse, 'reverse');
+  checkBoolean(options.lifetimes, 'lifetimes');
   if (options.prefix !== undefined) checkPrefix(options.prefix);
   if (options.from !== undefined) checkBound(options.from, 'from');
   if (options.end !== undefined) checkBound(options.end, 'end');

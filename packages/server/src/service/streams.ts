@@ -74,14 +74,14 @@ export const listStreaming: Streaming<ListRequest, Kv.Listing, number, ListPage>
       },
     };
   },
-  join(source, { prefix, from, end, limit = 0, keysOnly, reverse, page: limits }) {
+  join(source, { prefix, from, end, limit = 0, keysOnly, reverse, lifetimes, page: limits }) {
     const revision = source.head;
     let left = limit;
     let nextKey: Uint8Array | undefined;
     let hasBegun = false;
     // Linearizable, so that a replica that is behind waits for the revision.
     const rest = (): ListRequest | undefined => {
-      const all = { prefix, from, end, limit: left, keysOnly, reverse, revision, page: limits };
+      const all = { prefix, from, end, limit: left, keysOnly, reverse, lifetimes, revision, page: limits };
       if (nextKey === undefined) return hasBegun ? undefined : all;
       return reverse === true ? { ...all, end: keyAfter(nextKey) } : { ...all, from: nextKey };
     };

@@ -90,6 +90,10 @@ export interface GetResponse {
   readonly more: boolean;
   /** The remaining time to live, at least 1; 0 if the key has no time to live of its own. */
   readonly ttlMs: number;
+  /** List with `lifetimes`: when the key expires, in ms since 1970 by the node's clock; 0 as for `ttl_ms`. */
+  readonly expiresAtMs: number;
+  /** List with `lifetimes`: the key is deleted with a lease. */
+  readonly hasLease: boolean;
 }
 
 const emptyGetResponse: GetResponse = {
@@ -101,6 +105,8 @@ const emptyGetResponse: GetResponse = {
   revision: 0,
   more: false,
   ttlMs: 0,
+  expiresAtMs: 0,
+  hasLease: false,
 };
 
 export function encodeGetResponse(message: Init<GetResponse>): Uint8Array {
@@ -109,6 +115,8 @@ export function encodeGetResponse(message: Init<GetResponse>): Uint8Array {
 
 /** Writes the fields in descending order, as ProtoWriter requires. */
 export function writeGetResponse(writer: ProtoWriter, message: Init<GetResponse>): void {
+  if (message.hasLease) writer.bool(184, message.hasLease);
+  if (message.expiresAtMs) writer.uint64Number(176, message.expiresAtMs);
   if (message.ttlMs) writer.uint64Number(96, message.ttlMs);
   if (message.more) writer.bool(56, message.more);
   if (message.revision) writer.uint64Number(48, message.revision);
@@ -132,6 +140,8 @@ export function readGetResponse(reader: ProtoReader, base: GetResponse = emptyGe
   let revision = base.revision;
   let more = base.more;
   let ttlMs = base.ttlMs;
+  let expiresAtMs = base.expiresAtMs;
+  let hasLease = base.hasLease;
   while (reader.at < reader.end) {
     const tag = reader.tag();
     switch (tag) {
@@ -143,10 +153,12 @@ export function readGetResponse(reader: ProtoReader, base: GetResponse = emptyGe
       case 48: revision = reader.uint64Number(); break;
       case 56: more = reader.bool(); break;
       case 96: ttlMs = reader.uint64Number(); break;
+      case 176: expiresAtMs = reader.uint64Number(); break;
+      case 184: hasLease = reader.bool(); break;
       default: reader.skip(tag);
     }
   }
-  return { key, value, createRevision, modRevision, version, revision, more, ttlMs };
+  return { key, value, createRevision, modRevision, version, revision, more, ttlMs, expiresAtMs, hasLease };
 }
 
 /** Lists the keys that begin with `prefix` and are in [start, end). */
@@ -177,6 +189,8 @@ export interface ListRequest {
    * here, instead of `revision`, to continue the list.
    */
   readonly cursor: string;
+  /** Rows say when they end. The header `kvorum-lifetimes: true` confirms it, as for `reverse`. */
+  readonly lifetimes: boolean;
 }
 
 const emptyListRequest: ListRequest = {
@@ -191,6 +205,7 @@ const emptyListRequest: ListRequest = {
   keysOnly: false,
   reverse: false,
   cursor: '',
+  lifetimes: false,
 };
 
 export function encodeListRequest(message: Init<ListRequest>): Uint8Array {
@@ -199,6 +214,7 @@ export function encodeListRequest(message: Init<ListRequest>): Uint8Array {
 
 /** Writes the fields in descending order, as ProtoWriter requires. */
 export function writeListRequest(writer: ProtoWriter, message: Init<ListRequest>): void {
+  if (message.lifetimes) writer.bool(168, message.lifetimes);
   if (message.cursor) writer.string(154, message.cursor);
   if (message.reverse) writer.bool(144, message.reverse);
   if (message.keysOnly) writer.bool(88, message.keysOnly);
@@ -228,6 +244,7 @@ export function readListRequest(reader: ProtoReader, base: ListRequest = emptyLi
   let keysOnly = base.keysOnly;
   let reverse = base.reverse;
   let cursor = base.cursor;
+  let lifetimes = base.lifetimes;
   while (reader.at < reader.end) {
     const tag = reader.tag();
     switch (tag) {
@@ -242,10 +259,11 @@ export function readListRequest(reader: ProtoReader, base: ListRequest = emptyLi
       case 88: keysOnly = reader.bool(); break;
       case 144: reverse = reader.bool(); break;
       case 154: cursor = reader.string(); break;
+      case 168: lifetimes = reader.bool(); break;
       default: reader.skip(tag);
     }
   }
-  return { keyspace, consistency, maxStalenessMs, revision, prefix, start, end, limit, keysOnly, reverse, cursor };
+  return { keyspace, consistency, maxStalenessMs, revision, prefix, start, end, limit, keysOnly, reverse, cursor, lifetimes };
 }
 
 /** Counts the keys that begin with `prefix` and are in [start, end). The fields are those of ListRequest. */

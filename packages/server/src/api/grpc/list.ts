@@ -15,6 +15,8 @@ import { readOptions } from './requests.js';
 const REVISION_HEADER = 'kvorum-revision';
 /** Confirms the field `reverse`, which older nodes ignore. */
 const REVERSE_HEADER = 'kvorum-reverse';
+/** The same for `lifetimes`. */
+const LIFETIMES_HEADER = 'kvorum-lifetimes';
 
 /** Holds the last row back until it is known whether the limit truncated the list. */
 export async function* listKeys(request: ListRequest, call: MethodCall): AsyncGenerator<Init<GetResponse>> {
@@ -33,13 +35,14 @@ export async function* listKeys(request: ListRequest, call: MethodCall): AsyncGe
 
 /** Field by field: a spread makes an object that is slow to build and to encode. */
 export function rowResponse(row: KeyValue, revision: number, more: boolean): Init<GetResponse> {
-  const { key, value, createRevision, modRevision, version } = row;
-  return { key, value, createRevision, modRevision, version, revision, more };
+  const { key, value, createRevision, modRevision, version, expiresAtMs, hasLease } = row;
+  return { key, value, createRevision, modRevision, version, revision, more, expiresAtMs, hasLease };
 }
 
-export function listHeaders({ reverse }: ListOptions, revision: number, cursor?: string): Metadata {
+export function listHeaders({ reverse, lifetimes }: ListOptions, revision: number, cursor?: string): Metadata {
   const headers = new Metadata().append(REVISION_HEADER, String(revision));
   if (cursor !== undefined) headers.append(cursorHeader, cursor);
+  if (lifetimes === true) headers.append(LIFETIMES_HEADER, 'true');
   return reverse === true ? headers.append(REVERSE_HEADER, 'true') : headers;
 }
 
@@ -49,8 +52,8 @@ export function countKeys(request: CountRequest, call: MethodCall): Promise<Coun
 }
 
 export function listOptions(request: ListRequest): ListOptions {
-  const { limit, keysOnly, reverse, cursor } = request;
-  const options = { ...countOptions(request), limit, keysOnly, reverse };
+  const { limit, keysOnly, reverse, lifetimes, cursor } = request;
+  const options = { ...countOptions(request), limit, keysOnly, reverse, lifetimes };
   return cursor === '' ? options : { ...options, cursor };
 }
 

@@ -27,6 +27,7 @@ const parameters = {
   start: parseBytes,
   end: parseBytes,
   reverse: parseFlag,
+  lifetimes: parseFlag,
 };
 type Query = QueryOf<typeof parameters>;
 const allKeys = new Uint8Array(0);
@@ -52,7 +53,7 @@ export const listRoute = route(
 );
 
 async function countKeys(exchange: Exchange, query: Query, prefix: Uint8Array): Promise<void> {
-  refuseBeside(query, 'count', ['limit', 'cursor', 'keys', 'start', 'end', 'reverse']);
+  refuseBeside(query, 'count', ['limit', 'cursor', 'keys', 'start', 'end', 'reverse', 'lifetimes']);
   const { count, revision } = await exchange.execute(
     operations.count,
     { ...readOptions(query), prefix },
@@ -62,8 +63,9 @@ async function countKeys(exchange: Exchange, query: Query, prefix: Uint8Array): 
 }
 
 async function listKeys(exchange: Exchange, query: Query, prefix: Uint8Array): Promise<void> {
-  const { start: from, end, limit, keys: keysOnly, reverse } = query;
-  const request = { ...readOptions(query), prefix, from, end, limit, keysOnly, reverse, ...afterCursor(query, prefix) };
+  const { start: from, end, limit, keys: keysOnly, reverse, lifetimes } = query;
+  const options = { prefix, from, end, limit, keysOnly, reverse, lifetimes };
+  const request = { ...readOptions(query), ...options, ...afterCursor(query, prefix) };
   await sendListing(exchange, await exchange.execute(operations.list, request, query.timeout), query);
 }
 

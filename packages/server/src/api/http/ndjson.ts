@@ -7,7 +7,12 @@ import type { KeyValue } from '../../service/kv-service.js';
 
 export function rowJson(kv: KeyValue, isKeysOnly: boolean): string {
   const value = isKeysOnly ? '' : `${byteField('value', kv.value)},`;
-  return `{${byteField('key', kv.key)},${value}${revisionFields(kv)}}`;
+  return `{${byteField('key', kv.key)},${value}${revisionFields(kv)}${lifetimeField(kv)}}`;
+}
+
+function lifetimeField({ expiresAtMs, hasLease }: KeyValue): string {
+  if (expiresAtMs !== undefined) return `,"expiresAt":"${new Date(expiresAtMs).toISOString()}"`;
+  return hasLease === true ? ',"hasLease":true' : '';
 }
 
 /** The revisions of a version of a key. */
