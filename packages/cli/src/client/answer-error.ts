@@ -11,13 +11,25 @@ const errorBody = z.object({
   error: z.looseObject({ code: z.string(), message: z.string(), mayHaveHappened: z.boolean().optional() }),
 });
 
+/** The same from etcd's JSON API, whose code is a status of gRPC. */
+const etcdErrorBody = z.object({ code: z.number(), message: z.string() }).transform(({ code, message }) => {
+  const name = etcdCodes.get(code);
+  return { error: { code: name ?? 'UNAVAILABLE', message, mayHaveHappened: name === undefined } };
+});
+/** Those that mean that nothing was written. */
+const etcdCodes: ReadonlyMap<number, string> = new Map([
+  ...[3, 5, 8, 9, 11].map((code) => [code, 'REFUSED'] as const),
+  [7, 'PERMISSION_DENIED'],
+  [16, 'UNAUTHENTICATED'],
+]);
+
 /** The largest error body to read. */
 const ERROR_BYTES_MAX = 64 * 1024;
 
 /** Reads the error that a node answered. */
 export async function readAnswerError(answer: HttpAnswer): Promise<CommandError> {
   const body = await readBody(answer, ERROR_BYTES_MAX);
-  const parsed = errorBody.safeParse(parseJson(body)).data;
+  const parsed = errorBody.or(etcdErrorBody).safeParse(parseJson(body)).data;
   const { code, message, ...fields } = parsed?.error ?? foreignError(answer.status);
   if (code === 'ROUTE_NOT_FOUND') return unknownRequest(fields);
   return new CommandError(fields['mayHaveHappened'] === true ? 'outcomeUnknown' : exitOf(code), message, {

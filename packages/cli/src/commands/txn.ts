@@ -10,7 +10,8 @@ import { printJson, printLine } from '../output.js';
 import { parseJson } from '../parse-json.js';
 import type { Terminal } from '../terminal.js';
 import { addDataFlags, type ClientFlags, leaseHint, sameKeyspace } from './client-flags.js';
-import { readLines, txnBody } from './txn-words.js';
+import { ETCD, etcdAnswer, etcdRequest } from './txn-etcd.js';
+import { readLines, type TxnBody, txnBody } from './txn-words.js';
 
 interface TxnFlags extends ClientFlags {
   readonly if?: readonly string[];
@@ -25,7 +26,14 @@ const row = z.object({
   valueBase64: z.string().optional(),
 });
 /** A key that was read, several keys, or a write; null if the key does not exist. */
-const result = row.extend({ rows: z.array(row).optional(), more: z.boolean().optional() }).nullable();
+const result = row
+  .extend({
+    rows: z.array(row).optional(),
+    more: z.boolean().optional(),
+    count: z.number().optional(),
+    previous: z.array(row).optional(),
+  })
+  .nullable();
 const answer = z.object({ succeeded: z.boolean(), revision: z.number(), results: z.array(result) });
 
 /** The part of the request that is needed to print the results. */
@@ -52,7 +60,7 @@ get and del with --prefix. Text with spaces must be in quotes: put a "b c".
 
 A file, or stdin as -, has the JSON of POST /txn, or the lines of etcdctl txn:
 comparisons, an empty line, requests if they are true, an empty line, requests
-if not.`;
+if not. In the keyspace default, all options of etcdctl's requests work.`;
 
 export function txnCommand(terminal: Terminal): Command {
   const command = new Command('txn')
@@ -67,11 +75,14 @@ export function txnCommand(terminal: Terminal): Command {
   return addDataFlags(terminal, command)
     .addHelpText('after', EXAMPLES)
     .action(async (file: string | undefined, flags: TxnFlags) => {
-      const body = file === undefined ? bodyOf(flags) : await readTransaction(terminal, file, flags);
+      const txn = file === undefined ? bodyOf(flags) : await readTransaction(terminal, file, flags);
+      const body = Buffer.isBuffer(txn) ? txn : Buffer.from(JSON.stringify(txn));
       if (body.length > TXN_BYTES_MAX) throw inputTooLarge(TXN_BYTES_MAX);
-      const { shown, raw } = await askKeys(terminal, flags, { method: 'POST', target: '/txn', body }, answer).catch(
-        hintAtCrossSlot('lease', leaseHint(flags)),
-      );
+      const forEtcd = Buffer.isBuffer(txn) ? undefined : etcdRequest(txn, flags.keyspace);
+      const { shown, raw } = await (forEtcd === undefined
+        ? askKeys(terminal, flags, { method: 'POST', target: '/txn', body }, answer)
+        : askEtcd(terminal, flags, forEtcd)
+      ).catch(hintAtCrossSlot('lease', leaseHint(flags)));
       if (flags.json === true) printJson(terminal.stdout, raw);
       else print(terminal, shown, sentTxn.parse(parseJson(body.toString().trimStart())));
       if (shown.succeeded) return;
@@ -80,7 +91,13 @@ export function txnCommand(terminal: Terminal): Command {
     });
 }
 
-function bodyOf(flags: TxnFlags): Buffer {
+async function askEtcd(terminal: Terminal, flags: TxnFlags, request: object) {
+  const body = Buffer.from(JSON.stringify(request));
+  const { shown: raw } = await askKeys(terminal, flags, { method: 'POST', target: '/v3/kv/txn', body }, etcdAnswer);
+  return { shown: answer.parse(raw), raw };
+}
+
+function bodyOf(flags: TxnFlags): TxnBody {
   const { if: comparisons = [], then: success = [], else: failure = [] } = flags;
   if (success.length + failure.length === 0) {
     throw usageError(
@@ -88,10 +105,10 @@ function bodyOf(flags: TxnFlags): Buffer {
       `For example: ${sameKeyspace('txn', flags)} --if 'stock = 42' --then 'put stock 41'`,
     );
   }
-  return Buffer.from(JSON.stringify(txnBody(comparisons, success, failure)));
+  return txnBody(comparisons, success, failure);
 }
 
-async function readTransaction(terminal: Terminal, file: string, flags: TxnFlags): Promise<Buffer> {
+async function readTransaction(terminal: Terminal, file: string, flags: TxnFlags): Promise<Buffer | TxnBody> {
   if (flags.if !== undefined || flags.then !== undefined || flags.else !== undefined)
     throw usageError('a file cannot be combined with --if, --then and --else');
   const bytes = Buffer.from(file === '-' ? await readInput(terminal, TXN_BYTES_MAX) : read(file));
@@ -102,9 +119,7 @@ async function readTransaction(terminal: Terminal, file: string, flags: TxnFlags
     const message = `${file === '-' ? 'the standard input' : file} has no comparisons and no requests`;
     throw usageError(message, 'To see what a transaction looks like: kvorum txn --help');
   }
-  return text.startsWith('{') && !TAGGED_LINE.test(text)
-    ? bytes
-    : Buffer.from(JSON.stringify(readLines(bytes.toString('utf8'))));
+  return text.startsWith('{') && !TAGGED_LINE.test(text) ? bytes : readLines(bytes.toString('utf8'));
 }
 
 function read(file: string): Buffer {
@@ -127,11 +142,15 @@ function print(
     if (each === null) {
       const { get, getBase64 } = asked[at] ?? {};
       printLine(stderr, `(${showOnOneLine(bytesOfField(get, getBase64))} not found)`);
-    } else if (each.rows !== undefined) {
+    } else if (asked[at]?.[`${ETCD}count_only`] === true) printLine(stdout, String(each.count));
+    else if (each.rows !== undefined) {
       for (const found of each.rows) printLine(stdout, showRow(found));
       if (each.more === true) printLine(stderr, '(there are more keys)');
     } else if (each.key !== undefined || each.keyBase64 !== undefined) printLine(stdout, showRow(each));
-    else hasWritten = true;
+    else {
+      for (const before of each.previous ?? []) printLine(stdout, showRow(before));
+      hasWritten = true;
+    }
   }
   // In a sharded keyspace, a transaction without keys has no revision.
   if (hasWritten) printLine(stdout, revision === 0 ? 'ok' : `ok, revision ${revision}`);
