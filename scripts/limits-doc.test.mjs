@@ -113,6 +113,11 @@ const ROWS = {
   ],
   'shortest lease of the client': ['client/src/kv/leases.ts', 'TTL_MS_MIN'],
   'changes of one revision in a watch': ['client/src/watch/limits.ts', 'WATCH_HELD_BYTES_MAX'],
+  'characters of one line, row or member of a file for `kvorum import`': [
+    'cli/src/transfer/entry.ts',
+    'RECORD_CHARS_MAX',
+  ],
+  'lines in which `kvorum import` looks for the header of CSV': ['cli/src/transfer/read-csv.ts', 'HEADER_LINE_MAX'],
   'a configuration file': ['cli/src/config/read-config.ts', 'CONFIG_FILE_BYTES_MAX'],
   'a file with certificates, for the command': ['cli/src/input.ts', 'PEM_FILE_BYTES_MAX'],
   'time without data during `kvorum backup`': ['cli/src/client/fetch-backup.ts', 'IDLE_MS'],

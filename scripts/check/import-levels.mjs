@@ -11,12 +11,12 @@ const PACKAGES = {
   grpc: [],
   client: ['protocol', 'grpc'],
   server: ['core', 'protocol', 'grpc', 'client'],
-  cli: ['client', 'server', 'protocol'],
+  cli: ['client', 'server', 'protocol', 'grpc'],
   dashboard: ['server'],
   sim: ['core', 'server', 'protocol', 'client'],
 };
 /** Additional packages for tests. */
-const TEST_PACKAGES = { client: ['server'], cli: ['grpc'] };
+const TEST_PACKAGES = { client: ['server'] };
 /** Packages that run without Node: built-in modules are only allowed in tests and in special folders. */
 const WITHOUT_NODE = new Set(['core', 'protocol', 'grpc', 'client']);
 const NODE_FOLDERS = { grpc: ['node'], client: ['node', 'adapters'] };

@@ -49,6 +49,8 @@ export const LONG = [
   /^packages\/(client\/src\/keyspaces|cli\/src\/commands\/keyspace-flag|server\/src\/embedded\/(keyspaces|sharded))\./,
   // Recipes, adapters, watches and commands in a sharded keyspace.
   /^packages\/(client\/src\/(recipes|adapters|watch)|cli\/src\/commands)\/sharded\./,
+  // Files of every kind and size through import and export, and etcdctl's transactions.
+  /^packages\/cli\/src\/(transfer\/|commands\/txn-etcdctl\.)/,
   // The demo and the command as processes.
   /^packages\/cli\/src\/(backup\/|recovery\/|lock\/locked-command\.|demo\/demo\.|main\.)/,
   /^scripts\/start\./,

@@ -8,22 +8,28 @@ import { dirname } from 'node:path';
 import type { Writable } from 'node:stream';
 import type { BackupContent } from '@kvorum/server';
 import { CommandError, wordsOf } from '../command-error.js';
+import { readFileStart } from '../input.js';
 import { type Progress, showBytes, showProgress } from '../progress.js';
 import type { Terminal } from '../terminal.js';
+import { formatNames, formatOfText } from '../transfer/formats.js';
 import { explainBackupFailure } from './backup-failures.js';
 
 /** How much to read at a time. */
 const READ_BYTES = 256 * 1024;
 
-/** The size of the file. Throws a usage error if it can't be read. */
+/** The size of the file. Throws a usage error if it can't be read, or is one for `kvorum import`. */
 export async function backupBytes(file: string): Promise<number> {
   try {
     const found = await stat(file);
-    if (found.isFile()) return found.size;
+    if (!found.isFile()) throw new Error('not a file');
+    const format = formatOfText(file, readFileStart(file, READ_BYTES));
+    if (format === undefined) return found.size;
+    const hint = `To write its keys into a running cluster: kvorum import ${/^[\w./-]+$/.test(file) ? file : 'FILE'}`;
+    const message = `${file} is not a backup; it looks like ${formatNames[format]}`;
+    throw new CommandError('usage', message, { code: 'NOT_A_BACKUP', hint });
   } catch (error) {
     throw unreadable(file, error);
   }
-  throw unreadable(file, new Error('not a file'));
 }
 
 /** Checks every byte, and shows the progress. */

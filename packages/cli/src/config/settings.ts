@@ -11,7 +11,7 @@ import { credentialVariables } from '../client/credentials.js';
 import { tlsVariables } from '../client/tls-files.js';
 import { type ProcessOptions, processTable } from './process-options.js';
 import { describeSetting, isSettingName, type SettingName, settingNames } from './setting-rows.js';
-import { KEYSPACE_VARIABLE, readVariable, type Variables } from './variables.js';
+import { KEYSPACE_VARIABLE, SOURCE_PASSWORD_VARIABLE, readVariable, type Variables } from './variables.js';
 import type { FileContent } from './yaml-file.js';
 
 /** Where a value came from. */
@@ -132,6 +132,7 @@ const otherVariables = [
   'KVORUM_CONFIG',
   'KVORUM_ENDPOINTS',
   KEYSPACE_VARIABLE,
+  SOURCE_PASSWORD_VARIABLE,
   ...tlsVariables,
   ...Object.values(credentialVariables),
 ];

@@ -2,6 +2,8 @@
 
 /** The keyspace of the commands for keys, leases and locks. All others ignore it. */
 export const KEYSPACE_VARIABLE = 'KVORUM_KEYSPACE';
+/** The password of the etcd or Redis that `kvorum import` copies from. */
+export const SOURCE_PASSWORD_VARIABLE = 'KVORUM_SOURCE_PASSWORD';
 
 export type Variables = Readonly<Record<string, string | undefined>>;
 

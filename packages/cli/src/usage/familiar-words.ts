@@ -40,9 +40,11 @@ export const familiarCommands: ReadonlyMap<string, string> = rows(
   ['stop, shutdown, down, quit, kill', 'Stop a node where it runs, with Ctrl-C or SIGTERM.'],
   ['benchmark, check perf, perf', 'kvorum bench mixed'],
   // Backups
-  ['snapshot, snapshot save, save, bgsave, dump, export, kv export', 'kvorum backup FILE'],
+  ['snapshot, snapshot save, save, bgsave, dump', 'kvorum backup FILE'],
   ['snapshot status, snapshot inspect', 'kvorum backup verify FILE'],
-  ['snapshot restore, import, kv import', 'kvorum restore FILE'],
+  ['snapshot restore', 'kvorum restore FILE'],
+  ['kv export', 'kvorum export PREFIX'],
+  ['kv import, load, migrate, make-mirror', 'kvorum import FILE'],
   // Rights
   ['acl, users, acl list', 'kvorum user list'],
   ['signin, sign-in, auth login', 'kvorum login USER'],

@@ -1,0 +1,137 @@
+/** `kvorum export`: writes keys as JSON Lines, which `kvorum import` reads. */
+import { existsSync } from 'node:fs';
+import { open, rename, rm } from 'node:fs/promises';
+import type { Client } from '@kvorum/client';
+import { Command } from 'commander';
+import { explainFailure } from '../client/client-failure.js';
+import { withClient } from '../client/connection.js';
+import { CommandError, usageError, wordsOf } from '../command-error.js';
+import { printJson, printLine, printPaced } from '../output.js';
+import { showProgress } from '../progress.js';
+import type { Terminal } from '../terminal.js';
+import { keysText, LEASED, lineOf, TRANSFER_TIMEOUT_MS } from '../transfer/entry.js';
+import { addDataFlags, type ClientFlags, inKeyspace, serializableOption } from './client-flags.js';
+
+interface ExportFlags extends ClientFlags {
+  readonly output?: string;
+  readonly force?: boolean;
+  readonly serializable?: boolean;
+}
+
+type Write = (text: string) => Promise<void>;
+
+const WRITE_CHARS = 64 * 1024;
+
+const EXAMPLES = `
+Examples:
+  kvorum export --output keys.jsonl
+  kvorum export config/ | gzip > config.jsonl.gz
+  kvorum export --keyspace carts | kvorum import - --keyspace carts-64`;
+
+export function exportCommand(terminal: Terminal): Command {
+  const command = new Command('export')
+    .summary('write keys to a file that kvorum import reads')
+    .description(
+      'Writes keys, values and times of expiry as JSON Lines, all at one revision (in a sharded keyspace: one for each shard). Keys with a lease are skipped. To save history, leases and users, too, use kvorum backup.',
+    )
+    .argument('[prefix]', 'export only keys that begin with PREFIX')
+    .option('-o, --output <file>', 'the file to write (default: standard output)')
+    .option('--force', 'replace an existing file')
+    .addOption(serializableOption());
+  return addDataFlags(terminal, command, 'time limit for receiving each key, not for the whole export (default: 30s)')
+    .addHelpText('after', EXAMPLES)
+    .action((prefix: string | undefined, flags: ExportFlags) => exportKeys(terminal, prefix ?? '', flags));
+}
+
+async function exportKeys(terminal: Terminal, prefix: string, flags: ExportFlags): Promise<void> {
+  const { output: file = '-' } = flags;
+  if (file === '') throw usageError('the file name is empty');
+  if (file !== '-' && existsSync(file) && flags.force !== true) {
+    const hint = 'Choose another name, or replace it with --force.';
+    throw new CommandError('failed', `${file} already exists`, { code: 'FILE_EXISTS', hint });
+  }
+  const { exported, leased } = await withClient(terminal, flags, (client) => {
+    const run = (write: Write) => writeKeys(terminal, client, prefix, flags, write);
+    return file === '-' ? toOutput(terminal, run) : toFile(file, run);
+  });
+  const report = file === '-' ? terminal.stderr : terminal.stdout;
+  if (flags.json === true) {
+    printJson(report, { exported, skipped: leased === 0 ? {} : { [LEASED]: leased } });
+    return;
+  }
+  printLine(report, `exported ${keysText(exported)}${inKeyspace(flags)}${file === '-' ? '' : ` to ${file}`}`);
+  if (leased > 0) printLine(report, `skipped ${keysText(leased)} ${LEASED}`);
+  if (exported + leased === 0 && /\.(jsonl?|ndjson|csv)$/.test(prefix))
+    printLine(terminal.stderr, `note: ${prefix} was taken as the prefix of the keys; name a file with --output`);
+}
+
+async function writeKeys(terminal: Terminal, client: Client, prefix: string, flags: ExportFlags, write: Write) {
+  const consistency = flags.serializable === true ? 'serializable' : 'linearizable';
+  const keys = {
+    prefix: prefix === '' ? undefined : prefix,
+    consistency,
+    timeoutMs: flags.timeout ?? TRANSFER_TIMEOUT_MS,
+  } as const;
+  // A bar would be drawn between the keys.
+  const isQuiet = flags.json === true || (terminal.isTty && (flags.output ?? '-') === '-');
+  const total = isQuiet ? undefined : await client.count(keys);
+  const progress = showProgress(terminal, { label: 'exporting', total, show: keysText, isJson: isQuiet });
+  let [exported, leased, text] = [0, 0, ''];
+  try {
+    for await (const row of client.list({ ...keys, lifetimes: true })) {
+      if (row.hasLease === true) {
+        leased += 1;
+        continue;
+      }
+      exported += 1;
+      text += lineOf(row);
+      if (text.length < WRITE_CHARS) continue;
+      await write(text);
+      text = '';
+      progress.update(exported + leased);
+    }
+    await write(text);
+    return { exported, leased };
+  } finally {
+    progress.stop();
+  }
+}
+
+/** After a failure, a last line keeps `import` from taking the part for the whole. */
+async function toOutput<T>({ stdout }: Terminal, run: (write: Write) => Promise<T>): Promise<T> {
+  let hasBegun = false;
+  try {
+    return await run((text) => {
+      hasBegun = true;
+      return printPaced(stdout, text);
+    });
+  } catch (cause) {
+    const error = explainFailure(cause);
+    if (!hasBegun || !(error instanceof CommandError)) throw error;
+    const code = 'EXPORT_INCOMPLETE';
+    printJson(stdout, { error: { code } });
+    throw new CommandError('failed', `the export is incomplete: ${error.message}`, {
+      code,
+      fields: { reason: error.code },
+      cause,
+    });
+  }
+}
+
+/** The file gets its name only when it is complete. */
+async function toFile<T>(file: string, run: (write: Write) => Promise<T>): Promise<T> {
+  const part = `${file}.part`;
+  const unwritable = (cause: unknown): never => {
+    throw new CommandError('failed', `cannot write ${file} (${wordsOf(cause)})`, { code: 'FILE_UNWRITABLE', cause });
+  };
+  const handle = await open(part, 'w', 0o600).catch(unwritable);
+  try {
+    const result = await run((text) => handle.writeFile(text).catch(unwritable));
+    await handle.sync().catch(unwritable);
+    await rename(part, file).catch(unwritable);
+    return result;
+  } finally {
+    await handle.close();
+    await rm(part, { force: true });
+  }
+}

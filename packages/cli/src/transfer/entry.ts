@@ -1,0 +1,101 @@
+/** A key on its way in or out, and its form in an export: one line of JSON. */
+import { byteField, showOnOneLine } from '../bytes-text.js';
+import { CommandError } from '../command-error.js';
+import { parseJson } from '../parse-json.js';
+
+export interface Entry {
+  readonly key: Buffer;
+  readonly value: Buffer;
+  /** In ms since 1970. */
+  readonly expiresAtMs?: number | undefined;
+  /** Where it begins, if it is from a file. */
+  readonly line?: number;
+}
+
+/** Entries in batches, because a promise for each would take most of the time. */
+export type Entries = AsyncIterable<readonly Entry[]>;
+
+/** What a reader tells the user beside its entries. */
+export interface Report {
+  /** Counts a key that is left out. The reason follows "skipped 3 keys". */
+  readonly skip: (reason: string) => void;
+  /** The same text is shown once. */
+  readonly note: (text: string) => void;
+}
+
+export const LEASED = 'with a lease';
+/** The longest line, row or member of a file: enough for the largest value with every byte escaped. */
+export const RECORD_CHARS_MAX = 10 * 1024 * 1024;
+/** How long a request may take by default: enough for an election or the restart of a node. */
+export const TRANSFER_TIMEOUT_MS = 30_000;
+const SHOWN_CHARS_MAX = 100;
+
+/** The fields of an export, and those of `kvorum ls --json` and of lists over HTTP. */
+const FIELDS: ReadonlySet<string> = new Set([
+  ...['key', 'keyBase64', 'value', 'valueBase64', 'expiresAt'],
+  ...['hasLease', 'modRevision', 'createRevision', 'version'],
+]);
+const TIME = /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d+)?(Z|[+-]\d\d:\d\d)$/;
+
+export function lineOf(row: { key: Uint8Array; value: Uint8Array; expiresAtMs?: number | undefined }): string {
+  const fields = Object.assign(byteField('key', row.key), byteField('value', row.value));
+  if (row.expiresAtMs !== undefined) fields['expiresAt'] = new Date(row.expiresAtMs).toISOString();
+  return `${JSON.stringify(fields)}\n`;
+}
+
+/** Undefined for a key with a lease. */
+export function entryOf(text: string, line: number): Entry | undefined {
+  const fields = parseJson(text);
+  if (!isObject(fields)) throw badInput(line, `${shown(text)} is not a complete JSON object`);
+  const unknown = Object.keys(fields).find((name) => !FIELDS.has(name));
+  if (unknown === 'error' || unknown === 'cursor') throw badInput(line, 'this line says that the export is incomplete');
+  if (unknown !== undefined)
+    throw badInput(line, `unknown field ${shown(unknown)}; allowed: key or keyBase64, value or valueBase64, expiresAt`);
+  const { expiresAt = null, hasLease } = fields;
+  const expiresAtMs = typeof expiresAt === 'string' && TIME.test(expiresAt) ? Date.parse(expiresAt) : undefined;
+  if (expiresAt !== null && !Number.isFinite(expiresAtMs))
+    throw badInput(line, 'expiresAt must be a time with its zone, such as "2030-01-31T12:00:00Z"');
+  const entry = { key: bytesIn(fields, 'key', line), value: bytesIn(fields, 'value', line), expiresAtMs, line };
+  return hasLease === true ? undefined : entry;
+}
+
+function bytesIn(fields: Readonly<Record<string, unknown>>, name: string, line: number): Buffer {
+  const [text, base64] = [fields[name], fields[`${name}Base64`]];
+  if (typeof text === 'string' && base64 === undefined) return fromText(text, line);
+  if (typeof base64 === 'string' && text === undefined) return fromBase64(base64, line);
+  throw badInput(line, `either ${name} or ${name}Base64 must be there, as text in double quotes`);
+}
+
+/** For text from JSON, whose escapes can leave half of a character. */
+export function fromText(text: string, line: number): Buffer {
+  if (/\p{Surrogate}/u.test(text)) throw badInput(line, `${shown(text)} has half of a Unicode surrogate pair`);
+  return Buffer.from(text);
+}
+
+/** Node.js skips invalid characters, which would give other bytes. */
+export function fromBase64(text: string, line: number): Buffer {
+  const bytes = Buffer.from(text, 'base64');
+  if (bytes.toString('base64') !== text.padEnd(Math.ceil(text.length / 4) * 4, '='))
+    throw badInput(line, `${shown(text)} is not base64`);
+  return bytes;
+}
+
+export function isObject(value: unknown): value is Readonly<Record<string, unknown>> {
+  return typeof value === 'object' && value !== null && !Array.isArray(value);
+}
+
+/** The start of a user's text, in quotes and without control characters. */
+export function shown(given: string | Buffer): string {
+  const text = showOnOneLine(Buffer.from(given));
+  const start = text.length > SHOWN_CHARS_MAX ? `${text.slice(0, SHOWN_CHARS_MAX)}…` : text;
+  return start.startsWith('"') ? start : `"${start}"`;
+}
+
+export function keysText(count: number): string {
+  return `${count.toLocaleString('en-US')} ${count === 1 ? 'key' : 'keys'}`;
+}
+
+export function badInput(line: number | undefined, message: string, hint?: string): CommandError {
+  const place = line === undefined ? '' : `line ${line}: `;
+  return new CommandError('usage', place + message, { code: 'INVALID_INPUT', hint, fields: { line } });
+}

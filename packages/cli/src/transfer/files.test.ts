@@ -1,0 +1,161 @@
+/** Each kind of file, in the forms in which people and programs save it. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { gzipSync } from 'node:zlib';
+import { requestBytesMax } from '@kvorum/protocol';
+import { startNode } from '@kvorum/server/internal/embedded/index.js';
+import { run } from '../testing/run.js';
+import { RECORD_CHARS_MAX } from './entry.js';
+
+type Keys = Readonly<Record<string, string>>;
+type Text = string | Buffer;
+
+const KEYS = { agent: '007', café: '1,50 €', long: '12345678901234567890' };
+const base64 = (text: string): string => Buffer.from(text).toString('base64');
+const CSV = 'key,value\nagent,007\ncafé,"1,50 €"\nlong,12345678901234567890\n';
+const clean = {
+  csv: CSV,
+  json: '{\n  "agent": "007",\n  "café": "1,50 €",\n  "long": 12345678901234567890\n}\n',
+  env: '# settings\nagent=007\ncafé="1,50 €"\nlong=12345678901234567890\n',
+  consul: JSON.stringify(
+    Object.entries(KEYS).map(([key, value]) => ({ key, flags: 0, value: base64(value) })),
+    null,
+    '\t',
+  ),
+  jsonl: Object.entries(KEYS)
+    .map(([key, value]) => `${JSON.stringify({ key, value })}\n`)
+    .join(''),
+};
+
+const saved: Readonly<Record<string, (text: string) => Text>> = {
+  clean: (text) => text,
+  BOM: (text) => `\ufeff${text}`,
+  CRLF: (text) => text.replaceAll('\n', '\r\n'),
+  CR: (text) => text.replaceAll('\n', '\r'),
+  'UTF-16': (text) => Buffer.from(`\ufeff${text.replaceAll('\n', '\r\n')}`, 'utf16le'),
+  'UTF-16 without a BOM': (text) => Buffer.from(text, 'utf16le'),
+  'UTF-16, big-endian': (text) => Buffer.from(`\ufeff${text}`, 'utf16le').swap16(),
+  'Windows-1252': (text) => Buffer.from(text.replaceAll('€', '\x80'), 'latin1'),
+  'no last line end': (text) => text.trimEnd(),
+  'empty lines': (text) => `\n${text.replaceAll('\n', '\n\n')}  \n`,
+};
+
+/** Longer than one piece of a file, with every kind of character at some border. */
+const LONG = 'é€"\\\n😀'.repeat(30_000);
+
+const accepted: readonly (readonly [string, Text, Keys, ...string[]])[] = [
+  ['semicolons', 'sep=;\nkey;value\nagent;007\ncafé;1,50 €\nlong;12345678901234567890', KEYS],
+  ['tabs', 'key\tvalue\na\t1,5;2\n', { a: '1,5;2' }],
+  ['a title, empty rows and columns', `Prices of 5" disks, 2024\n,,\n${CSV.replaceAll('\n', ',\n,,\n')}`, KEYS],
+  ['another header', ' Value ,Remark,"KEY"\n1,x,a\n', { a: '1' }],
+  ['spaces, trimmed', 'key, value\na , "1, 2"\n', { a: '1, 2' }, '--spaces', 'trim'],
+  ['spaces, kept', 'key,value\na, 1\n', { a: ' 1' }, '--spaces', 'keep'],
+  [
+    'rows',
+    'Customers\nID;"full\nname";2\n007;Ann;1,50\n',
+    { '007': '{"ID":"007","full\\nname":"Ann","2":"1,50"}' },
+    '--key-column',
+    'id',
+  ],
+  ['a delimiter', 'key:value\na:1\n', { a: '1' }, '--delimiter', ':'],
+  ['a ttl in seconds', 'key,value,ttl\na,1,3600\nb,2\n', { a: '1', b: '2' }, '--ttl-unit', 's'],
+  ['an encoding', Buffer.from('a=\xcf\xf0\xe8\xe2\xe5\xf2', 'latin1'), { a: 'Привет' }, '--encoding', 'windows-1251'],
+  ['a repeated key', 'a=1\na=2\n', { a: '2' }, '--keep-last'],
+  [
+    'nested JSON',
+    '{"a": {"b": [1.50, 1e3, "x, }\\" y"]}, "__proto__": null, "c\\"": true}',
+    { a: '{"b":[1.50,1e3,"x, }\\" y"]}', ['__proto__']: 'null', 'c"': 'true' },
+  ],
+  ['an object that looks like an export', '{"key":"a","value":"b"}', { key: 'a', value: 'b' }, '--format', 'json'],
+  [
+    'env',
+    `export A='$x \\n' # c\nB = "1\\n\\"2\\"\n3"\nC=x#y # z\nD=\nE=\${A}\nF="C:\\temp"`,
+    { A: '$x \\n', B: '1\n"2"\n3', C: 'x#y', D: '', E: `\${A}`, F: 'C:\\temp' },
+  ],
+  ["Consul's HTTP API", '[{"Key":"a/","Flags":0,"Value":null}]', { 'a/': '' }],
+  ['a long cell', `key,value\r\na,"${LONG.replaceAll('"', '""').replaceAll('\n', '\r\n')}"`, { a: LONG }],
+  ['a long member', JSON.stringify({ a: LONG, b: [LONG] }), { a: LONG, b: JSON.stringify([LONG]) }],
+  ['a long line', JSON.stringify({ key: 'a', value: LONG }), { a: LONG }],
+  ['the largest value', `a=${'x'.repeat(requestBytesMax - 1)}`, { a: 'x'.repeat(requestBytesMax - 1) }],
+];
+
+const refused: readonly (readonly [Text, RegExp, ...string[]])[] = [
+  ['', /it is empty/],
+  ['hello', /format is unknown\n.*--format/],
+  [gzipSync(CSV), /compressed file\n.*gunzip/],
+  ['PK\x03\x04', /spreadsheet.*\n.*Save it as CSV/],
+  [
+    Buffer.concat([Buffer.from('a=é\n'), Buffer.from('b=é\n', 'latin1')]),
+    /line 2: this is not utf-8 text\n.*--encoding/,
+  ],
+  [Buffer.from('a=\xcf\xf0\xe8\xe2\xe5\xf2\n', 'latin1'), /line 1: this is not utf-8/],
+  ['a=1\nb=2\0', /line 2: a zero byte/],
+  ['id,name\n1,Ann\n', /header with the columns key and value\n.*"id", "name".*\n.*--key-column/],
+  ['key,value\na,"1\n2"\nprice,1,50\n', /line 4: the cell "50" has no column/],
+  ['key,value\na,1\n2 rows\n', /line 3: the row "2 rows" has fewer cells/],
+  ['key,value\na,1\n,2\n', /line 3: the key is empty/, '--prefix', 'p/'],
+  ['key,value\na,1\nKey,Value\n', /line 3: the header is repeated/],
+  ['key,value,Value\n', /line 1: .*"value" twice/],
+  ['key,value\na,1\nb, 2\n', /line 3: the cell " 2" begins or ends with white space\n.*--spaces trim/],
+  ['key,value\na,1\nb,"2\nc,3\n', /line 3: a closing double quote is missing/],
+  ['key,value\na,"1\nb,"2"\n', /line 2: a double quote is in the middle/],
+  ['key,value,ttl\na,1,60\n', /line 2: the ttl 60 has no unit\n.*--ttl-unit s/],
+  ['key,value,ttl\na,1,soon\n', /line 2: the ttl "soon" is invalid/],
+  ['key,value,ttl\na,1,40000d\n', /line 2: .* more than 100 years/],
+  ['id,name\n1,Ann\n2,Bo\n1,Cy\n', /line 4: the key "1" is also in line 2\n.*--keep-last/, '--key-column', 'id'],
+  ['{"a": 1}', /are for CSV/, '--key-column', 'a'],
+  ['{"a": 1,\n}', /line 2: there is a comma too many/],
+  ['{"a": 1,\n"b": NaN}', /line 2: .* not valid JSON: .*NaN/],
+  ['{"a": 1,\n// note\n"b": 2}', /line 2: .* not valid JSON.*\n.*no comments/],
+  ['{"a": 1,\n"b": [2', /line 2: the file ends before the closing }/],
+  ['{"a": 1} x', /line 1: there is text after the end/],
+  ['{"a": "\\ud800"}', /half of a Unicode surrogate pair/],
+  ['[{"key":"a","value":"abcd"}]', /text or base64\n.*jq.*\n.*--format consul/],
+  ['[{"key":"a","flags":0,"value":"a b"}]', /line 1: "a b" is not base64/],
+  [`${clean.jsonl}{"key":"b","val`, /line 4: .* not a complete JSON object/],
+  [`${clean.jsonl}{"error":{}}`, /line 4: .* export is incomplete/],
+  ['{"key":"a","value":"1","ttl":"1h"}', /unknown field "ttl"/],
+  ['{"key":"a","value":"1","expiresAt":"01/02/2030"}', /expiresAt must be a time with its zone/],
+  ['A=1\nB\n', /line 2: "B" is not NAME=VALUE/],
+  ['A=1\nB="2\nC=3\n', /line 2: the value of "B" has no closing "/],
+  ['A=1\nB="2"3\n', /line 2: there is text after the closing "/],
+  ['old/a=1\nb=2\n', /line 2: the key "b" does not begin with "old\/"/, '--strip-prefix', 'old/'],
+  [`b=1\na=${'x'.repeat(requestBytesMax)}`, /line 2: the key "a" and its value have 1572865 bytes/],
+  [`b=1\n${'k'.repeat(65_537)}=1`, /line 2: .* has 65537 bytes/],
+  [`b=1\na=${'x'.repeat(RECORD_CHARS_MAX)}`, /line 2: .* does not end within/],
+];
+
+test('files give their keys, or a message that names the cause and no key at all', async (t) => {
+  const node = await startNode({ storage: 'memory', clientAddress: '127.0.0.1:0' });
+  t.after(() => node.close());
+  const importing = async (stdin: Text, flags: readonly string[] = []) => {
+    const ran = await run(['import', '-', ...flags, '-e', node.clientAddress ?? ''], { stdin });
+    const rows = await node.list().toArray();
+    await Promise.all(rows.map(({ key }) => node.delete(key)));
+    return { ...ran, keys: Object.fromEntries(rows.map((row) => [row.keyText(), row.text()])) };
+  };
+  for (const [format, text] of Object.entries(clean)) {
+    for (const [form, save] of Object.entries(saved)) {
+      const { keys, err } = await importing(save(text));
+      assert.deepEqual(keys, KEYS, `${format}, ${form}: ${err}`);
+    }
+  }
+  for (const [name, text, wanted, ...flags] of accepted) {
+    const { keys, err } = await importing(text, flags);
+    assert.deepEqual(keys, wanted, `${name}: ${err}`);
+  }
+  for (const [text, message, ...flags] of refused) {
+    const { code, err, keys } = await importing(text, flags);
+    assert.match(err, message);
+    assert.match(err, /^kvorum: cannot import standard input.*; nothing was written\n/);
+    assert.deepEqual([code, keys], [2, {}], err);
+  }
+  const { err } = await importing(Buffer.from('Größen\nkey,value,unit\nTotal,1,m\n', 'latin1'));
+  assert.deepEqual(err.split('\n'), [
+    'note: the text is not UTF-8, and was read as Windows-1252; --encoding names another',
+    'note: the header is in line 2; what is above it is ignored',
+    'note: the column "unit" is ignored; to keep all columns: --key-column key',
+    'note: the row "Total" is taken as a key; if it is a sum, remove it',
+    '',
+  ]);
+});

@@ -1,0 +1,184 @@
+/** The steps of an import: open the source, check all of it, write it, and say what happened. */
+import type { Client } from '@kvorum/client';
+import { showOnOneLine } from '../bytes-text.js';
+import { explainFailure } from '../client/client-failure.js';
+import { openClient } from '../client/connection.js';
+import { CommandError } from '../command-error.js';
+import { type ClientFlags, inKeyspace } from '../commands/client-flags.js';
+import { printJson, printLine, printLines } from '../output.js';
+import { type Progress, showProgress } from '../progress.js';
+import type { Terminal } from '../terminal.js';
+import { checkEntries, silence } from './check-entries.js';
+import { badInput, type Entries, type Entry, keysText, type Report, shown, TRANSFER_TIMEOUT_MS } from './entry.js';
+import { formatNames } from './formats.js';
+import { readServer, type ServerFlags } from './server-address.js';
+import { fileSource, serverSource, type Source, type SourceFlags } from './source.js';
+import { type Outcome, writeEntries, type WriteFlags } from './write-entries.js';
+
+export interface ImportFlags extends ClientFlags, SourceFlags, ServerFlags, WriteFlags {
+  readonly prefix?: string;
+  readonly stripPrefix?: string;
+  readonly keepLast?: boolean;
+}
+
+/** How many keys of each kind a dry run names. */
+const EXAMPLES_MAX = 10;
+
+export async function runImport(terminal: Terminal, from: string, flags: ImportFlags): Promise<void> {
+  const server = readServer(from, flags, terminal.env);
+  const tally = new Tally();
+  let progress: Progress | undefined;
+  const show = (label: string, total?: number): Progress => {
+    progress?.stop();
+    progress = showProgress(terminal, { label, total, show: keysText, isJson: flags.json === true });
+    return progress;
+  };
+  // With a session, writes are sent again after the loss of a node.
+  const client = await openClient(terminal, flags, { timeoutMs: flags.timeout ?? TRANSFER_TIMEOUT_MS });
+  let source: Source | undefined;
+  try {
+    let total: number;
+    try {
+      source = await (server === undefined
+        ? fileSource(terminal, from, flags, tally)
+        : serverSource(server, flags, tally, show('reading')));
+      total = await check(client, source, flags, tally, show('checking'));
+    } catch (error) {
+      throw refusal(error, server?.name ?? (from === '-' ? 'standard input' : from), source);
+    }
+    const bar = show(flags.dryRun === true ? 'comparing' : 'importing', total);
+    await writeEntries(client, renamed(source, flags, silence), flags, (outcome, key) =>
+      bar.update(tally.add(outcome, key)),
+    ).catch((error: unknown) => {
+      throw flags.dryRun === true ? explainFailure(error) : interruption(error, tally.done, total);
+    });
+  } finally {
+    progress?.stop();
+    await source?.close();
+    await client.close();
+  }
+  tally.print(terminal, flags);
+}
+
+function check(
+  client: Client,
+  source: Source,
+  flags: ImportFlags,
+  report: Report,
+  progress: Progress,
+): Promise<number> {
+  // SCAN may return a key of Redis twice.
+  const refusesRepeats = source.format !== undefined && flags.keepLast !== true;
+  const options = { refusesRepeats, skipExisting: flags.skipExisting === true, report, progress };
+  return checkEntries(client, (to) => renamed(source, flags, to), options);
+}
+
+/** Applies `--only`, `--strip-prefix` and `--prefix`. */
+async function* renamed(source: Source, flags: ImportFlags, report: Report): Entries {
+  const [only, old, prefix] = [
+    Buffer.from(flags.only ?? ''),
+    Buffer.from(flags.stripPrefix ?? ''),
+    Buffer.from(flags.prefix ?? ''),
+  ];
+  const begins = (key: Buffer, start: Buffer): boolean => start.equals(key.subarray(0, start.length));
+  const rename = (entry: Entry): Entry[] => {
+    const { key, line } = entry;
+    if (key.length === 0) return [entry];
+    if (!begins(key, only)) {
+      report.skip('outside of --only');
+      return [];
+    }
+    if (!begins(key, old))
+      throw badInput(
+        line,
+        `the key ${shown(key)} does not begin with ${shown(old)}`,
+        'To leave out such keys, give that prefix to --only, too.',
+      );
+    return [{ ...entry, key: Buffer.concat([prefix, key.subarray(old.length)]) }];
+  };
+  const isSame = only.length + old.length + prefix.length === 0;
+  for await (const entries of source.read(report)) yield isSame ? entries : entries.flatMap(rename);
+}
+
+function refusal(cause: unknown, name: string, source: Source | undefined): unknown {
+  const error = explainFailure(cause);
+  if (!(error instanceof CommandError)) return error;
+  const { exit, code, fields, hint, message } = error;
+  const format = code === 'INVALID_INPUT' && source?.format !== undefined ? ` as ${formatNames[source.format]}` : '';
+  const text = `cannot import ${name}${format}; nothing was written\n${message}`;
+  // The transactions of the check write nothing, even if their answer is lost.
+  if (exit === 'outcomeUnknown') return new CommandError('unavailable', text, { code, cause });
+  return new CommandError(exit, text, { code, fields, hint, cause });
+}
+
+function interruption(cause: unknown, done: number, total: number): unknown {
+  const error = explainFailure(cause);
+  if (!(error instanceof CommandError)) return error;
+  return new CommandError(
+    'failed',
+    `the import stopped after at least ${done.toLocaleString('en-US')} of ${keysText(total)}\n${error.message}`,
+    {
+      ...{ code: 'IMPORT_INCOMPLETE', fields: { reason: error.code, done, total }, cause },
+      hint: 'When the cause is gone, run the same command again.',
+    },
+  );
+}
+
+/** What became of the keys. */
+class Tally implements Report {
+  done = 0;
+  readonly #counts = { created: 0, overwritten: 0, written: 0 };
+  readonly #examples = { created: [] as string[], overwritten: [] as string[], written: [] as string[] };
+  readonly #skipped = new Map<string, number>();
+  readonly #notes = new Set<string>();
+
+  readonly skip = (reason: string): void => void this.#skipped.set(reason, (this.#skipped.get(reason) ?? 0) + 1);
+  readonly note = (text: string): void => void this.#notes.add(text);
+
+  /** Returns how many keys are done. */
+  add(outcome: Outcome, key: Buffer): number {
+    if (outcome === 'existing') this.skip('already there');
+    else if (outcome === 'expired') this.skip('already expired');
+    else if (++this.#counts[outcome] <= EXAMPLES_MAX) this.#examples[outcome].push(showOnOneLine(key));
+    return ++this.done;
+  }
+
+  print({ stdout, stderr }: Terminal, flags: ImportFlags): void {
+    const { created, overwritten, written } = this.#counts;
+    const { dryRun = false } = flags;
+    const imported = created + overwritten + written;
+    if (flags.json === true) {
+      const known = written === 0 ? { created, overwritten } : {};
+      printJson(stdout, {
+        dryRun,
+        imported,
+        ...known,
+        skipped: Object.fromEntries(this.#skipped),
+        notes: [...this.#notes],
+      });
+      return;
+    }
+    for (const note of this.#notes) printLine(stderr, `note: ${note}`);
+    if (dryRun) {
+      for (const [outcome, verb] of [
+        ['created', 'create'],
+        ['overwritten', 'overwrite'],
+      ] as const) {
+        const more = this.#counts[outcome] > EXAMPLES_MAX ? ['…'] : [];
+        printLine(stdout, `would ${verb} ${keysText(this.#counts[outcome])}${inKeyspace(flags)}`);
+        printLines(
+          stdout,
+          [...this.#examples[outcome], ...more].map((key) => `  ${key}`),
+        );
+      }
+    } else {
+      const parts =
+        written > 0
+          ? ''
+          : `: ${created.toLocaleString('en-US')} created, ${overwritten.toLocaleString('en-US')} overwritten`;
+      printLine(stdout, `imported ${keysText(imported)}${inKeyspace(flags)}${parts}`);
+    }
+    for (const [reason, count] of this.#skipped)
+      printLine(stdout, `${dryRun ? 'would skip' : 'skipped'} ${keysText(count)} ${reason}`);
+  }
+}

@@ -1,0 +1,83 @@
+/** The address of an etcd or a Redis to copy from. No message shows the given text, as it may have a password. */
+import { unescape } from 'node:querystring';
+import type { ConnectionOptions } from 'node:tls';
+import { tlsOptionsFor } from '@kvorum/client/internal/node/tls-options.js';
+import { CommandError, usageError, wordsOf } from '../command-error.js';
+import { SOURCE_PASSWORD_VARIABLE, type Variables } from '../config/variables.js';
+import { PEM_FILE_BYTES_MAX, readSmallFile } from '../input.js';
+import { readSecretFile } from '../secret-input.js';
+
+export interface ServerFlags {
+  readonly sourcePasswordFile?: string;
+  readonly sourceCa?: string;
+  readonly sourceCert?: string;
+  readonly sourceKey?: string;
+}
+
+export interface SourceServer {
+  readonly kind: 'etcd' | 'redis';
+  /** For messages. */
+  readonly name: string;
+  readonly host: string;
+  readonly port: number;
+  /** Only Redis has several. */
+  readonly database: string;
+  readonly user: string;
+  readonly password: string;
+  readonly tls: ConnectionOptions | undefined;
+}
+
+/** How long the server may take to answer. */
+export const ANSWER_MS = 30_000;
+const FORMS = 'etcd://[USER@]HOST[:PORT] or redis://[USER@]HOST[:PORT][/DATABASE]; etcds:// and rediss:// for TLS';
+
+/** Undefined if the text is the name of a file. */
+export function readServer(text: string, flags: ServerFlags, env: Variables): SourceServer | undefined {
+  if (!/^[a-z][\w+-]+:\//i.test(text)) return undefined;
+  const url = URL.canParse(text) ? new URL(text) : undefined;
+  const [, scheme, secure] = /^(etcd|redis)(s?):$/.exec(url?.protocol ?? '') ?? [];
+  const kind = scheme === 'etcd' ? 'etcd' : 'redis';
+  const path = kind === 'etcd' ? /^\/?$/ : /^(\/\d*)?$/;
+  if (
+    url === undefined ||
+    scheme === undefined ||
+    url.hostname === '' ||
+    !path.test(url.pathname + url.search + url.hash)
+  ) {
+    const hint = `Choose keys with --only PREFIX. Put a password with special characters into ${SOURCE_PASSWORD_VARIABLE}.`;
+    throw usageError(`the address is invalid; allowed: ${FORMS}`, hint);
+  }
+  const host = url.hostname.replace(/^\[(.*)\]$/, '$1');
+  const port = Number(url.port || (kind === 'etcd' ? 2379 : 6379));
+  const { sourcePasswordFile: file } = flags;
+  const password =
+    file === undefined
+      ? unescape(url.password) || env[SOURCE_PASSWORD_VARIABLE]
+      : readSecretFile('--source-password-file', file);
+  const pems = { ca: pem('ca', flags.sourceCa), cert: pem('cert', flags.sourceCert), key: pem('key', flags.sourceKey) };
+  const isTls = secure === 's' || Object.values(pems).some((given) => given !== undefined);
+  return {
+    ...{ kind, host, port, name: `${url.protocol}//${url.hostname}:${port}${url.pathname}` },
+    ...{ database: url.pathname.slice(1) || '0', user: unescape(url.username), password: password ?? '' },
+    tls: isTls ? tlsOptionsFor(pems, host) : undefined,
+  };
+}
+
+/** What the server or the connection to it has reported. */
+export function sourceFailure({ password }: SourceServer, cause: unknown): CommandError {
+  if (cause instanceof CommandError) return cause;
+  // Some servers repeat a command that they don't know.
+  const words = password === '' ? wordsOf(cause) : wordsOf(cause).replaceAll(password, '…');
+  const hint = /auth|pass|user name/i.test(words)
+    ? `Put the user into the address, as in USER@HOST, and the password into ${SOURCE_PASSWORD_VARIABLE} or --source-password-file.`
+    : undefined;
+  return new CommandError('failed', `cannot read the keys (${words})`, { code: 'SOURCE_FAILED', hint });
+}
+
+function pem(name: string, path: string | undefined): Buffer | undefined {
+  try {
+    return path === undefined ? undefined : readSmallFile(path, PEM_FILE_BYTES_MAX);
+  } catch (error) {
+    throw usageError(`--source-${name}: cannot read the file (${wordsOf(error).replace(path ?? '', 'FILE')})`);
+  }
+}

@@ -1,0 +1,124 @@
+/** Reads a file of any size as text, as often as needed, whatever its encoding and line ends are. */
+import { randomUUID } from 'node:crypto';
+import { type FileHandle, open, unlink } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import type { Readable } from 'node:stream';
+import { CommandError, wordsOf } from '../command-error.js';
+import { badInput, RECORD_CHARS_MAX } from './entry.js';
+import { binaryKind } from './formats.js';
+
+const READ_BYTES = 64 * 1024;
+const ENCODING_HINT = 'Save it as UTF-8, or name its encoding, as in --encoding windows-1252.';
+/** In Latin-1: a character of UTF-8, or a whole word of another alphabet. Western text has neither. */
+const NOT_WESTERN = /[\xc2-\xdf][\x80-\xbf]|[\xe0-\xf4][\x80-\xbf]{2}|[\xc0-\xff]{4}/;
+
+/** Opens a file, or a copy of what can be read only once: standard input (`-`) or a pipe. */
+export async function openFile(path: string, stdin: Readable): Promise<FileHandle> {
+  if (path === '-') return temporaryCopy(stdin);
+  try {
+    const file = await open(path);
+    const found = await file.stat();
+    if (found.isFile()) return file;
+    if (found.isFIFO() || found.isSocket()) return await temporaryCopy(file.createReadStream());
+    await file.close();
+    throw new Error('not a file');
+  } catch (cause) {
+    if (cause instanceof CommandError) throw cause;
+    throw new CommandError('usage', `cannot read the file (${wordsOf(cause)})`, { code: 'FILE_UNREADABLE', cause });
+  }
+}
+
+/** The copy has no name, so nothing is left behind however the process ends. */
+export async function temporaryCopy(chunks: AsyncIterable<Uint8Array | string>): Promise<FileHandle> {
+  const path = join(tmpdir(), `kvorum-import-${randomUUID()}`);
+  const unwritable = (cause: unknown): never => {
+    const details = { code: 'FILE_UNWRITABLE', cause, hint: 'Name a folder with enough room in TMPDIR.' };
+    throw new CommandError('failed', `cannot write a temporary copy to ${tmpdir()} (${wordsOf(cause)})`, details);
+  };
+  const file = await open(path, 'wx+', 0o600).catch(unwritable);
+  try {
+    await unlink(path).catch(unwritable);
+    for await (const chunk of chunks) await file.writeFile(chunk).catch(unwritable);
+    return file;
+  } catch (error) {
+    await file.close();
+    throw error;
+  }
+}
+
+/** UTF-16 if it begins so, else UTF-8 if all of it is valid, else Windows-1252 if nothing speaks against that. */
+export async function detectEncoding(file: FileHandle): Promise<string> {
+  const { buffer: start } = await file.read(Buffer.alloc(16, ' '), 0, 16, 0);
+  const kind = binaryKind(start);
+  if (kind !== undefined) throw badInput(undefined, `this is ${kind.name}`, kind.hint);
+  const [first, second] = start;
+  if ((first === 0xff && second === 0xfe) || second === 0) return 'utf-16le';
+  if ((first === 0xfe && second === 0xff) || first === 0) return 'utf-16be';
+  try {
+    for await (const _ of textOf(file, 'utf-8'));
+    return 'utf-8';
+  } catch (error) {
+    for await (const bytes of bytesOf(file)) if (NOT_WESTERN.test(bytes.toString('latin1'))) throw error;
+    return 'windows-1252';
+  }
+}
+
+/** The text in pieces, without a byte order mark, and with `\n` for every kind of line end. */
+export async function* textOf(file: FileHandle, encoding: string): AsyncGenerator<string, undefined> {
+  const decoder = new TextDecoder(encoding, { fatal: true });
+  let line = 1;
+  let isAfterReturn = false;
+  const decode = (bytes?: Buffer): string => {
+    try {
+      return decoder.decode(bytes, { stream: bytes !== undefined });
+    } catch {
+      // The first bytes may continue a character of the piece before.
+      const lossy = new TextDecoder(encoding).decode(bytes).replace(/^\ufffd+/, '');
+      throw badInput(line + lineEnds(lossy.split('\ufffd', 1)[0] ?? ''), `this is not ${encoding} text`, ENCODING_HINT);
+    }
+  };
+  for await (const bytes of bytesOf(file)) {
+    const raw = decode(bytes);
+    const text = (isAfterReturn && raw.startsWith('\n') ? raw.slice(1) : raw).replace(/\r\n?/g, '\n');
+    isAfterReturn = raw.endsWith('\r');
+    const zeroAt = text.indexOf('\0');
+    if (zeroAt >= 0) throw badInput(line + lineEnds(text.slice(0, zeroAt)), 'a zero byte is not text', ENCODING_HINT);
+    line += lineEnds(text);
+    yield text;
+  }
+  decode();
+}
+
+/** Whole lines in batches, each with its number. */
+export async function* linesOf(pieces: AsyncIterable<string>): AsyncGenerator<(readonly [string, number])[]> {
+  let rest = '';
+  let line = 1;
+  for await (const piece of pieces) {
+    const lines = piece.split('\n');
+    lines[0] = rest + lines[0];
+    if (lines[0].length > RECORD_CHARS_MAX) throw tooLong(line);
+    rest = lines.pop() ?? '';
+    yield lines.map((text) => [text, line++]);
+  }
+  yield [[rest, line]];
+}
+
+export function tooLong(line: number): CommandError {
+  return badInput(line, `the entry that begins here does not end within ${RECORD_CHARS_MAX} characters`);
+}
+
+export function lineEnds(text: string): number {
+  let count = 0;
+  for (let at = text.indexOf('\n'); at >= 0; at = text.indexOf('\n', at + 1)) count += 1;
+  return count;
+}
+
+async function* bytesOf(file: FileHandle): AsyncGenerator<Buffer> {
+  for (let at = 0; ; ) {
+    const { buffer, bytesRead } = await file.read(Buffer.allocUnsafe(READ_BYTES), 0, READ_BYTES, at);
+    if (bytesRead === 0) return;
+    at += bytesRead;
+    yield buffer.subarray(0, bytesRead);
+  }
+}

@@ -1,0 +1,132 @@
+/** Exports and imports against a real node. */
+import assert from 'node:assert/strict';
+import { readdir, readFile, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { type TestContext, test } from 'node:test';
+import { rightsOf } from '@kvorum/client/internal/testing/guarded-node.js';
+import { startNode } from '@kvorum/server/internal/embedded/index.js';
+import { temporaryDirectory } from '@kvorum/server/internal/testing/temporary-directory.js';
+import { run } from '../testing/run.js';
+import type { TestTerminalOptions } from '../testing/test-terminal.js';
+
+const HOUR_MS = 3_600_000;
+
+async function setUp(t: TestContext) {
+  const node = await startNode({ storage: 'memory', clientAddress: '127.0.0.1:0' });
+  t.after(() => node.close());
+  const kvorum = (line: string, options: TestTerminalOptions = {}) =>
+    run([...line.split(' '), '-e', node.clientAddress ?? ''], options);
+  return { node, kvorum, folder: await temporaryDirectory() };
+}
+
+test('an export is read back exactly, into a sharded keyspace and out of it again', async (t) => {
+  const { node, kvorum, folder } = await setUp(t);
+  await node.cluster.keyspaces.create('wide', { shards: 4 });
+  const bytes = Buffer.from(Array.from({ length: 256 }, (_, byte) => byte));
+  await node.setMany(Array.from({ length: 5000 }, (_, at) => [`a/${at}`, `\ufeff${at}\r\n\0\u2028`] as const));
+  await node.set(Buffer.concat([Buffer.from('a/'), bytes]), bytes);
+  await node.set('a/empty', '');
+  await node.set('a/timed', 'x', { ttl: '1h' });
+  await node.set('a/held', 'x', { lease: await node.lease({ ttl: '1h' }) });
+  await node.set('b', 'outside');
+  const file = join(folder, 'keys.jsonl');
+  assert.equal(
+    (await kvorum(`export a/ -o ${file}`)).out,
+    `exported 5,003 keys to ${file}\nskipped 1 key with a lease\n`,
+  );
+  assert.deepEqual(await readdir(folder), ['keys.jsonl']);
+  assert.match((await kvorum(`export -o ${file}`)).err, /already exists/);
+  const imported = await kvorum(`import ${file} --keyspace wide --strip-prefix a/ --prefix c/`);
+  assert.equal(imported.out, 'imported 5,003 keys in the keyspace wide: 5,003 created, 0 overwritten\n');
+  const back = await kvorum('export --keyspace wide');
+  await kvorum('import -', { stdin: back.out });
+  const pairs = async (prefix: string) =>
+    (await node.prefix(prefix).list().toArray()).map(({ key, value }) => [key, value]);
+  await node.delete('a/held');
+  assert.deepEqual(await pairs('c/'), await pairs('a/'));
+  const { ttlMs = 0 } = (await node.get('c/timed')) ?? {};
+  assert.ok(ttlMs > HOUR_MS - 120_000 && ttlMs < HOUR_MS + 120_000, String(ttlMs));
+
+  const overHttp = await (await fetch(`http://${node.clientAddress}/ks/wide/kv/?prefix=c/t&lifetimes=true`)).text();
+  assert.match(overHttp, /"version":1,"expiresAt":"20[^"]*Z"}\n$/);
+  assert.match((await kvorum('import -', { stdin: overHttp })).out, /^imported 1 key: 0 created, 1 overwritten/);
+
+  await kvorum(`backup ${folder}/b`);
+  assert.match((await kvorum(`import ${folder}/b`)).err, /this is a backup\n {2}Use kvorum restore/);
+  await writeFile(join(folder, 'sheet'), Buffer.from('\ufeffkey;value\r\n', 'utf16le'));
+  for (const [path, kind] of [
+    [file, 'JSON Lines'],
+    [join(folder, 'sheet'), 'CSV'],
+  ]) {
+    const { code, err } = await run(['restore', path ?? '', '--data-dir', join(folder, 'data')]);
+    const hint = `To write its keys into a running cluster: kvorum import ${path}`;
+    assert.deepEqual([code, err], [2, `kvorum: ${path} is not a backup; it looks like ${kind}\n  ${hint}\n`]);
+  }
+  assert.match(await readFile(file, 'utf8'), /^{"key":"a\/empty","value":""}$/m);
+});
+
+test('a dry run says what an import then does', async (t) => {
+  const { node, kvorum } = await setUp(t);
+  await node.set('a', 'old');
+  const stdin =
+    '{"key":"a","value":"1"}\n{"key":"b","value":"2"}\n{"key":"c","value":"3","expiresAt":"2001-01-01T00:00:00Z"}';
+  assert.equal(
+    (await kvorum('import - --dry-run', { stdin })).out,
+    'would create 1 key\n  b\nwould overwrite 1 key\n  a\nwould skip 1 key already expired\n',
+  );
+  assert.equal(await node.count(), 1);
+  assert.deepEqual(JSON.parse((await kvorum('import - --skip-existing --json', { stdin })).out), {
+    ...{ dryRun: false, imported: 1, created: 1, overwritten: 0, notes: [] },
+    skipped: { 'already expired': 1, 'already there': 1 },
+  });
+  assert.deepEqual((await node.list().toArray()).map(String), ['a=old', 'b=2']);
+});
+
+test('a queue needs a tag in a sharded keyspace, and works with the one that the message advises', async (t) => {
+  const { node, kvorum } = await setUp(t);
+  await node.cluster.keyspaces.create('wide', { shards: 2 });
+  await node.queue('mail').add({ to: 'ann' });
+  const { out: stdin } = await kvorum('export');
+  const { code, err } = await kvorum('import - --keyspace wide', { stdin });
+  assert.match(err, /line \d: the key "queues\/mail\/jobs\/.* needs a {tag}.*\n.*--prefix '{app}\/'/);
+  assert.deepEqual([code, await node.keyspace('wide').count()], [2, 0]);
+  assert.equal((await kvorum('import - --prefix copy/', { stdin })).code, 0);
+  await kvorum('import - --keyspace wide --prefix {app}/', { stdin });
+  assert.deepEqual((await node.keyspace('wide').prefix('{app}/').queue('mail').take())?.value, { to: 'ann' });
+});
+
+test('a user with a prefix moves the keys below it, and a file with another key writes nothing', async (t) => {
+  const { node, kvorum } = await setUp(t);
+  await node.cluster.keyspaces.create('wide', { shards: 2 });
+  const rights = rightsOf(t, node.clientAddress);
+  const ann = await rights.addUser('ann', [{ access: 'readwrite', keyspace: 'wide', prefix: 'ann/' }]);
+  const bo = await rights.addUser('bo', [{ access: 'write', keyspace: 'wide', prefix: 'bo/' }]);
+  await rights.enable();
+  const as = ({ token = '' }, line: string, stdin = '') =>
+    kvorum(line, { stdin, env: { KVORUM_AUTH_TOKEN: token, KVORUM_KEYSPACE: 'wide' } });
+  const denied = await as(ann, 'import -', 'ann/a=1\nbo/a=2\n');
+  assert.match(denied.err, /nothing was written\n.*bo\/a/);
+  assert.deepEqual([denied.code, await node.keyspace('wide').count()], [9, 0]);
+  assert.equal((await as(ann, 'import - --prefix ann/ --skip-existing', 'a=1')).code, 0);
+  assert.match((await as(ann, 'import - --prefix ann/', 'queues/q/jobs/1=1')).err, /needs a {tag}/);
+  assert.equal((await as(bo, 'import - --prefix bo/', 'a=1')).out, 'imported 1 key in the keyspace wide\n');
+  assert.equal((await as(ann, 'export ann/')).out, '{"key":"ann/a","value":"1"}\n');
+  assert.equal((await as(ann, 'export')).code, 9);
+});
+
+test('no message shows the password of an address', async (t) => {
+  const { node, kvorum } = await setUp(t);
+  const at = node.clientAddress;
+  for (const source of [
+    `redis://:s3cret@${at}`,
+    `etcd://u:s3cret@${at}`,
+    `etcd://u:s3cret@${at}/x`,
+    `redis://:s3cret#@${at}`,
+    `http://u:s3cret@${at}`,
+    `redis:/:s3cret@${at}`,
+  ]) {
+    const { code, out, err } = await kvorum(`import ${source}`);
+    assert.ok(code === 1 || code === 2, err);
+    assert.doesNotMatch(out + err, /s3cret/);
+  }
+});
