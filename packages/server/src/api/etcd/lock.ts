@@ -103,7 +103,10 @@ async function acquire(
 
   /** Waits for the end of the key right before the caller's, or of its own. True if there is none before it. */
   const isFirst = async (): Promise<boolean> => {
-    const before = await findKey(call, prefix, createRevision);
+    const before = await inTurn(call, prefix, () => {
+      long.requireOpen();
+      return findKey(call, prefix, createRevision);
+    });
     const own = await call.execute(operations.get, '', { key, options: {} });
     if (own.kv?.createRevision !== createRevision) throw failure(lostText);
     if (before.kv === undefined) return true;
@@ -128,6 +131,23 @@ async function acquire(
     const withdrawn = mayHoldAlready ? undefined : withdraw(call, key, revision);
     if (call.info.position().leader !== undefined) await withdrawn;
     throw error;
+  }
+}
+
+/** The last search of each name, by node. */
+const searches = new WeakMap<object, Map<string, Promise<unknown>>>();
+
+/** A search reads the keys of all waiters. If thousands came at once and searched together, the node would stall. */
+async function inTurn<T>({ info, clock }: MethodCall, prefix: Uint8Array, search: () => Promise<T>): Promise<T> {
+  const ofNode = searches.get(info) ?? new Map<string, Promise<unknown>>();
+  const name = Buffer.from(prefix).toString('latin1');
+  const inNextTurn = (): Promise<T> => new Promise<void>((resolve) => clock.defer(resolve)).then(search);
+  const own = ofNode.get(name)?.then(inNextTurn, inNextTurn) ?? search();
+  searches.set(info, ofNode.set(name, own));
+  try {
+    return await own;
+  } finally {
+    if (ofNode.get(name) === own) ofNode.delete(name);
   }
 }
 
