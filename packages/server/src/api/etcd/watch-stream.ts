@@ -87,7 +87,7 @@ export class WatchStream {
   #round: ProgressRound | undefined;
   /** A progress request came during the round. */
   #isAskedAgain = false;
-  #end: { readonly failure: unknown } | undefined;
+  #end: { readonly failure: Error | undefined } | undefined;
 
   constructor(deps: WatchStreamDeps) {
     this.#deps = deps;
@@ -111,8 +111,9 @@ export class WatchStream {
   }
 
   /** Ends all watches. Idempotent. */
-  close(failure?: unknown): void {
-    this.#end ??= { failure };
+  close(cause?: unknown): void {
+    const isPlain = cause === undefined || cause instanceof Error;
+    this.#end ??= { failure: isPlain ? cause : new Error('the watch stream failed', { cause }) };
     for (const watcher of this.#watchers.values()) this.#remove(watcher);
     this.#round = undefined;
     this.#wakeReader?.();
