@@ -1,5 +1,6 @@
 // Events to 1,000 watchers through etcd's API: one node of kvorum beside one of etcd, if Go can build that. Both get
 // the same writes of 256 bytes, and a run ends when every watcher has every event.
+// etcd does not sync its writes here. To give kvorum the same, set KVORUM_BENCH_DIR=/dev/shm.
 import { setTimeout as sleep } from 'node:timers/promises';
 import { createRealClock, createRuntime, GrpcClient, socketConnector } from '../packages/grpc/dist/index.js';
 import { kvMethods } from '../packages/protocol/dist/etcd/kv.js';

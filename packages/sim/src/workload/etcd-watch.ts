@@ -39,7 +39,7 @@ export async function etcdWatch(
 
   async function* batches(): AsyncGenerator<WatchBatch> {
     for await (const answer of answers) {
-      if (answer.kind === 'canceled' && answer.id === OWN_ID) throw answer.reason;
+      if (answer.kind === 'canceled' && answer.id === OWN_ID) throw answer.reason ?? new Error('canceled unasked');
       if (answer.kind === 'progress') yield { revision: answer.revision, events: [], isFragment: false };
       if (answer.kind !== 'events') continue;
       if (chance(random, progressShare)) requestProgress();
