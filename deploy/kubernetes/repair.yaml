@@ -22,8 +22,14 @@ spec:
       command: [sleep, infinity]
       env:
         - { name: KVORUM_CLUSTER_NAME, value: kvorum }
+        # Only read with KVORUM_USER.
+        - { name: KVORUM_PASSWORD_FILE, value: /auth/password }
       volumeMounts:
         - { name: data, mountPath: /data }
+        - { name: auth, mountPath: /auth, readOnly: true }
   volumes:
     - name: data
       persistentVolumeClaim: { claimName: data-kvorum-0 }
+    # The chart's auth.secretName, if rights are on.
+    - name: auth
+      secret: { secretName: kvorum-root, optional: true, defaultMode: 0440 }
