@@ -1,7 +1,6 @@
 /** What a connection says about its client. It is the socket of an HTTP request, or the connection of a gRPC call. */
 import { X509Certificate } from 'node:crypto';
-import { TLSSocket } from 'node:tls';
-import { objectionTo } from '../env/real-certificates.js';
+import { objectionTo, verifiedCertificate } from '../env/real-certificates.js';
 import type { PeerRules } from '../env/tls.js';
 import { splitPeer } from './tracing/traced-ends.js';
 
@@ -16,16 +15,11 @@ export function hostOf(connection: object): string {
  * whoever can name a node must not become a user by that.
  */
 export function certificateName(connection: object, nodes: PeerRules): string | undefined {
-  const bytes = bytesOf(connection);
+  const bytes = 'certificate' in connection ? connection.certificate : verifiedCertificate(connection);
   if (!(bytes instanceof Uint8Array)) return undefined;
   const certificate = new X509Certificate(bytes);
   if (objectionTo(certificate, nodes) === undefined) return undefined;
   // Unlike its type says, the subject can be missing, and a name can be a list.
   const name: unknown = certificate.toLegacyObject().subject?.CN;
   return typeof name === 'string' ? name : undefined;
-}
-
-function bytesOf(connection: object): unknown {
-  if (connection instanceof TLSSocket) return connection.authorized && connection.getPeerCertificate()?.raw;
-  return 'certificate' in connection && connection.certificate;
 }

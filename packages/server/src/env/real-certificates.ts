@@ -2,7 +2,7 @@
  * Checks certificates and keys before they are used. Messages say what is wrong, but never contain any part of a key.
  */
 import { createPrivateKey, X509Certificate } from 'node:crypto';
-import { createSecureContext } from 'node:tls';
+import { createSecureContext, TLSSocket } from 'node:tls';
 import { readPem } from '@kvorum/grpc/internal/node/read-pem.js';
 import { CertificateError, type CertificateFacts, type PeerRules, type TlsMaterial } from './tls.js';
 
@@ -110,4 +110,9 @@ function checkContext({ cert, key, ca }: TlsMaterial): void {
       'TLS cannot be set up with these certificate, key and CA files; to inspect a certificate: kvorum certs show FILE',
     );
   }
+}
+
+/** The certificate of the other end, if this is a TLS socket that has verified one. */
+export function verifiedCertificate(socket: object): Uint8Array | undefined {
+  return socket instanceof TLSSocket && socket.authorized ? socket.getPeerCertificate()?.raw : undefined;
 }
