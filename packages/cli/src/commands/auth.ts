@@ -104,7 +104,7 @@ function loginCommand(terminal: Terminal): Command {
   const command = new Command('login')
     .summary('sign in for 12 hours')
     .description(
-      'Asks for the password, and stores a token in ~/.config/kvorum/logins.json. Other commands send it to this cluster, and to no other.',
+      'Asks for the password, and stores a token in ~/.config/kvorum/logins.json. Other commands use it when they are given one of these endpoints.',
     )
     .argument('<user>', 'the name of the user', userName)
     .option(
