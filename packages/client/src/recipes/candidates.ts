@@ -11,7 +11,7 @@ import type { CallOptions } from '../kv/call-options.js';
 import { Deferred } from '../kv/key-list.js';
 import { type Claimed, ClaimKeys, claimsPrefix, type Entry, type Look, type Place, withGrants } from './claim-keys.js';
 import type { RecipeDeps } from './recipe.js';
-import { storedName } from './stored-name.js';
+import { type StoredName, storedName } from './stored-name.js';
 import { watchUntil } from './watch-until.js';
 
 /** How the wait of a candidate ends. */
@@ -69,6 +69,7 @@ export class Candidates {
   readonly #left = new LinkedSet<Candidate>();
   /** Those whose keys are being written. */
   #joining: ReadonlySet<Candidate> = new Set();
+  #claimed: (Claimed & StoredName) | undefined;
   #keys: ClaimKeys | undefined = undefined;
   /** It stands for the first in line, or for one that has left. */
   #entry: Entry | undefined = undefined;
@@ -146,7 +147,7 @@ export class Candidates {
       }
     } catch (error) {
       this.#fail(
-        withGrants(error, this.#keys, this.#deps),
+        withGrants(error, this.#claimed, this.#deps),
         waiting.length === STEP_KEYS_MAX ? undefined : new Set(waiting),
       );
     }
@@ -170,6 +171,7 @@ export class Candidates {
     const { kv, aborts } = this.#deps;
     const { kind, name, ttlMs } = this.#options;
     const claimed = { kind, ...(await storedName(this.#deps, name, this.#call())) };
+    this.#claimed = claimed;
     const lease = await kv.lease({ ttl: ttlMs, key: claimsPrefix(claimed), ...this.#call() });
     this.#keys = new ClaimKeys(kv, claimed, lease);
     if (this.#closed.signal.aborted) this.#revoke(this.#patiently());

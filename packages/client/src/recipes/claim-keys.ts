@@ -74,6 +74,12 @@ export function claimsPrefix({ kind, name }: Claimed): string {
   return `${kind}s/${checkName(name)}/`;
 }
 
+function indexPrefix({ kind, name, tagEnd }: Claimed & StoredName): string {
+  // Escaping the tag would change the slot. A name that continues another has the same tag, and the rest is escaped.
+  const rest = name.slice(tagEnd).replaceAll('%', '%25').replaceAll('/', '%2F');
+  return `${kind}-order/${name.slice(0, tagEnd)}${rest}/`;
+}
+
 /** The candidates in order of arrival. Keys with another slash belong to longer names. */
 export function inLine(rows: Iterable<KeyValue>, prefix: string): KeyValue[] {
   return [...rows]
@@ -95,15 +101,7 @@ export class ClaimKeys {
     this.#kv = kv;
     this.#prefix = claimsPrefix(claimed);
     this.#idPrefix = `${INDEXED}${hex(lease.id)}-`;
-    const { kind, name, tagEnd } = claimed;
-    // Escaping the tag would change the slot. A name that continues another has the same tag, and the rest is escaped.
-    const rest = name.slice(tagEnd).replaceAll('%', '%25').replaceAll('/', '%2F');
-    this.#index = `${kind}-order/${name.slice(0, tagEnd)}${rest}/`;
-  }
-
-  /** All its keys begin with one of them. */
-  get prefixes(): readonly string[] {
-    return [this.#prefix, this.#index];
+    this.#index = indexPrefix(claimed);
   }
 
   nextId(): string {
@@ -172,9 +170,15 @@ export class ClaimKeys {
 }
 
 /** A server advises a grant on the key that it refused, which is never used again. This names the prefixes instead. */
-export function withGrants(error: unknown, keys: ClaimKeys | undefined, { prefix }: RecipeDeps): unknown {
-  if (keys === undefined || !(error instanceof ClientError) || error.code !== 'PERMISSION_DENIED') return error;
-  const needed = keys.prefixes.map((own) => JSON.stringify(printed(prefix.prefix(own)))).join(' and ');
+export function withGrants(
+  error: unknown,
+  claimed: (Claimed & StoredName) | undefined,
+  { prefix }: RecipeDeps,
+): unknown {
+  if (claimed === undefined || !(error instanceof ClientError) || error.code !== 'PERMISSION_DENIED') return error;
+  const needed = [claimsPrefix(claimed), indexPrefix(claimed)]
+    .map((own) => JSON.stringify(printed(prefix.prefix(own))))
+    .join(' and ');
   const message = `${error.message.replace(/; to allow it: .*$/s, '')}; to allow it, grant readwrite on the prefixes ${needed}`;
   return new ClientError(error.code, message, error);
 }
