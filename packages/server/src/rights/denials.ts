@@ -26,8 +26,12 @@ export function abilityDenied(user: User | undefined, ability: Ability | 'root')
 
 /** The same whether the keyspace exists or not. */
 export function keyspaceDenied(user: User | undefined, keyspace: string): KvorumError {
-  const command = `${grantTo(user)} readwrite${keyspaceFlag(keyspace)} --prefix PREFIX`;
-  return denied(user, `has no grant${inKeyspace(keyspace)}`, command);
+  return denied(user, `has no grant${inKeyspace(keyspace)}`, grantOfPrefix(user, keyspace));
+}
+
+export function leaseDenied(user: User | undefined, keyspace: string): KvorumError {
+  const problem = `may not create a lease without the right to write some key${inKeyspace(keyspace)}`;
+  return denied(user, problem, grantOfPrefix(user, keyspace));
 }
 
 export function keysDenied(user: User | undefined, keyspace: string, access: string, range: KeyRange): KvorumError {
@@ -51,6 +55,10 @@ function grantTo(user: User | undefined): string {
   const [role, other] = user?.roles ?? [];
   if (role !== undefined) return `kvorum role grant ${other === undefined ? word(role) : 'ROLE'}`;
   return `kvorum user grant ${word(user?.name ?? 'USER')} ROLE, then kvorum role grant ROLE`;
+}
+
+function grantOfPrefix(user: User | undefined, keyspace: string): string {
+  return `${grantTo(user)} readwrite${keyspaceFlag(keyspace)} --prefix PREFIX`;
 }
 
 function inKeyspace(keyspace: string): string {

@@ -213,9 +213,10 @@ test('hidden keys change no answer and no error', async (t) => {
     const [first, second] = await Promise.all(
       stores.map(async ({ run, changeHidden }) => {
         await changeHidden();
-        return send(run, new Dice(seed)).catch((error: unknown) =>
-          error instanceof KvorumError ? error : Promise.reject(error),
-        );
+        return send(run, new Dice(seed)).catch((error: unknown) => {
+          if (error instanceof KvorumError) return error;
+          throw error;
+        });
       }),
     );
     assert.equal(shown(first), shown(second), `${name}, seed ${seed}`);

@@ -34,11 +34,12 @@ test('each operation has the rule that was reviewed', () => {
       .flatMap(({ name, needs }) => (needs === wanted ? name : []))
       .sort()
       .join(' ');
-  assert.deepEqual(['keys', 'user', 'operate', 'backup'].map(needs), [
+  assert.deepEqual(['keys', 'user', 'writer', 'operate', 'backup'].map(needs), [
     'count delete expire get increment list put range txn watch wholeTxn',
-    'closeSession findKeyspace grantLease keepLease keepSession listLeaseKeys listLeases openSession revokeLease',
+    'closeSession findKeyspace keepLease keepSession listLeaseKeys listLeases openSession revokeLease',
+    'grantLease',
     'compact',
-    'backup',
+    'backup hashRecords',
   ]);
 });
 
@@ -194,4 +195,47 @@ test('abilities give no keys, and keys no abilities', async (t) => {
   await assert.rejects(writer(operations.compact, { revision }), denied);
   await assert.rejects(writer(operations.backup, {}), denied);
   assert.equal((await operator(operations.compact, { revision })).compactRevision, revision);
+});
+
+test('only a caller who may write some key of the keyspace can create a lease', async (t) => {
+  const { node, rights, ann } = await start(t);
+  await node.cluster.keyspaces.create('orders', { replicas: 1 });
+  await give(rights, 'anonymous', 'observe', ['read', '']);
+  const reader = await addUser(rights, 'reader', ['read', ''], ['write', 'a/', 'orders'], 'operate');
+  const request = { ttlMs: 60_000, id: 0n };
+  await assert.rejects(actingAs(node, 'anonymous')(operations.grantLease, request), unauthenticated);
+  await assert.rejects(actingAs(node, await addUser(rights, 'new'))(operations.grantLease, request), denied);
+  await assert.rejects(actingAs(node, reader)(operations.grantLease, request), {
+    message:
+      'user "reader" may not create a lease without the right to write some key; to allow it: kvorum role grant reader readwrite --prefix PREFIX',
+  });
+  for (const writer of [ann, actingAs(node, reader, 'orders')])
+    assert.equal((await writer(operations.grantLease, request)).ttlMs, 60_000);
+});
+
+test("a list of a lease's keys ends with the grant on them", async (t) => {
+  const { rights, ann } = await start(t);
+  const { id } = await ann(operations.grantLease, { ttlMs: 60_000, id: 0n });
+  await ann(operations.put, { key: bytes('a/1'), value, options: { lease: id } });
+  const { pages } = await ann(operations.listLeaseKeys, { id });
+  await rights.change({ kind: 'revoke', role: 'ann', keyspace: 'default', ...prefixed('a/') });
+  await assert.rejects(pages[Symbol.asyncIterator]().next(), { code: denied.code });
+});
+
+test('old rights are enough only for requests that accept old data', () => {
+  const { get, list, count, range, wholeTxn } = operations;
+  const [key, compares, failure] = [value, [], []];
+  const answers = (consistency: 'linearizable' | 'serializable' | 'maxStaleness') => [
+    get.acceptsOldData?.({ key, options: { consistency } }),
+    list.acceptsOldData?.({ consistency }),
+    count.acceptsOldData?.({ consistency }),
+    range.acceptsOldData?.({ key, rangeEnd: undefined, consistency }),
+    wholeTxn.acceptsOldData?.({ txn: { compares, success: [], failure }, consistency }),
+  ];
+  assert.deepEqual(new Set(answers('linearizable')), new Set([false]));
+  assert.deepEqual(new Set([...answers('serializable'), ...answers('maxStaleness')]), new Set([true]));
+  const success = [{ kind: 'delete', key, rangeEnd: undefined }] as const;
+  assert.equal(wholeTxn.acceptsOldData?.({ txn: { compares, success, failure }, consistency: 'serializable' }), false);
+  const names = Object.values(operations).flatMap((row) => (row.acceptsOldData === undefined ? [] : row.name));
+  assert.equal(names.sort().join(' '), 'backup count findKeyspace get hashRecords list range wholeTxn');
 });

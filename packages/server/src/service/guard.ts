@@ -7,7 +7,14 @@ import type { KeyRange } from '@kvorum/core/kv/read-types.js';
 import { KvorumError } from '@kvorum/protocol';
 import type { Clock } from '../env/env.js';
 import { type Caller, userOf } from '../rights/caller.js';
-import { abilityDenied, credentialsEnded, keysDenied, keyspaceDenied, noCredentials } from '../rights/denials.js';
+import {
+  abilityDenied,
+  credentialsEnded,
+  keysDenied,
+  keyspaceDenied,
+  leaseDenied,
+  noCredentials,
+} from '../rights/denials.js';
 import { type GrantedRanges, type Permissions, permissionsOf } from '../rights/permissions.js';
 import type { RightsStore } from '../rights/rights-store.js';
 import { ANONYMOUS, type Rights, type User } from '../rights/rights.js';
@@ -163,8 +170,15 @@ export class Guard {
     const { streaming } = operation;
     if (streaming !== undefined && call.caller !== 'local') {
       const copy = copyOf(request, { bytes: 0 });
-      const recheck = (now: Rights): void => void this.#ownerOf(now, operation, copy, call);
-      return start(operation, copy, call, owner).then((stream) =>
+      const recheck = (now: Rights): Owner | undefined => this.#ownerOf(now, operation, copy, call);
+      // A stream outlasts the grants that it began with.
+      const lasting: Owner | undefined = owner && {
+        id: owner.id,
+        isRoot: owner.isRoot,
+        keyspaceId: owner.keyspaceId,
+        granted: (access, key) => (recheck(this.#deps.rights.local()) ?? owner).granted(access, key),
+      };
+      return start(operation, copy, call, lasting).then((stream) =>
         streaming.guarded(stream, this.streams.gate(recheck)),
       );
     }
@@ -188,9 +202,10 @@ export class Guard {
     const id = user?.id ?? NO_OWNER;
     if (permissions.isRoot) return new Holder(id, true, undefined, undefined);
     const { needs } = operation;
-    const refusal = this.#refusalOf(known, needs === 'keys' ? 'user' : needs);
+    const isAbility = needs === 'backup' || needs === 'operate';
+    const refusal = this.#refusalOf(known, isAbility ? needs : 'user');
     if (refusal !== undefined) throw refusal;
-    if (needs !== 'keys' && needs !== 'user') return new Holder(id, false, undefined, undefined);
+    if (isAbility) return new Holder(id, false, undefined, undefined);
     const keyspace = call.keyspace || 'default';
     const keyspaceId = this.#deps.rights.keyspaceId(keyspace);
     const ranges = keyspaceId === undefined ? undefined : permissions.keyspaces.get(keyspaceId);
@@ -199,6 +214,7 @@ export class Guard {
       return new Holder(id, false, ranges, keyspaceId);
     for (const range of operation.ranges(request))
       if (ranges?.[range.access].covers(range) !== true) throw keysDenied(user, keyspace, range.access, range);
+    if (needs === 'writer' && (ranges?.write.ranges.length ?? 0) === 0) throw leaseDenied(user, keyspace);
     // Clients with an ability ask for the servers of a keyspace before they use it.
     if (
       ranges === undefined &&

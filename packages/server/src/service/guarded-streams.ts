@@ -57,12 +57,12 @@ export class GuardedStreams {
       review();
       return failure === undefined ? next : fail(failure.cause);
     };
-    const onNext = (next: IteratorResult<Item>): IteratorResult<Item> | Promise<IteratorResult<Item>> => {
+    const onNext = (result: IteratorResult<Item>): IteratorResult<Item> | Promise<IteratorResult<Item>> => {
       this.#listeners.delete(review);
       const { isEnabled, isKnown } = rights.local();
-      if (next.done === true || !isEnabled || (isKnown && (closeWatch === undefined || rights.isFresh())))
-        return pass(next);
-      return rights.whenFresh(requestTimeoutMs).then(() => pass(next), fail);
+      if (result.done === true || !isEnabled || (isKnown && (closeWatch === undefined || rights.isFresh())))
+        return pass(result);
+      return rights.whenFresh(requestTimeoutMs).then(() => pass(result), fail);
     };
     return {
       next: () => {

@@ -37,7 +37,8 @@ export const leaseOperations = {
   grantLease: defineOperation<{ readonly ttlMs: number; readonly id: bigint } & Untimed<SlotOptions>, LeaseInfo>({
     name: 'grantLease',
     access: 'write',
-    needs: 'user',
+    // Leases are limited and can last for years, so whoever can create them can keep all others from taking locks.
+    needs: 'writer',
     ranges: () => [],
     leases: leaseOf,
     slotKey: ({ key }) => key,

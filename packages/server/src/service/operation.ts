@@ -13,9 +13,9 @@ export interface Operation<Request, Result> {
   readonly access: 'read' | 'write' | 'admin';
   /**
    * What the caller needs. `keys`: the grants for all its `ranges`. `user`: any user, with a grant in the keyspace unless
-   * that is `default`; `run` gets the owner. Otherwise an ability.
+   * that is `default`; `run` gets the owner. `writer`: a user who may write some key there. Otherwise an ability.
    */
-  readonly needs: 'keys' | 'user' | 'backup' | 'operate';
+  readonly needs: 'keys' | 'user' | 'writer' | 'backup' | 'operate';
   /** Whether it also runs on a node that may not know the newest rights. Default: it waits. */
   readonly acceptsOldData?: (request: Request) => boolean;
   /** Takes out of the result what it says about keys that the caller may only write. Called right after `run`. */
