@@ -6,11 +6,17 @@ import { text } from 'node:stream/consumers';
 import { test, type TestContext } from 'node:test';
 import { bytesCodec, Metadata, Status } from '@kvorum/grpc';
 import type { MethodShape } from '@kvorum/protocol';
+import { RunningNodeInfo } from '../node/info.js';
 import { abilities } from '../rights/rights.js';
 import { addUser, enable, give, startWithRights, tokenOf } from '../rights/testing/closed-node.js';
 import { freePorts } from '../testing/free-ports.js';
+import { temporaryDirectory } from '../testing/temporary-directory.js';
+import { etcdRows } from './etcd/etcd-table.js';
+import { gatewayPaths } from './etcd/gateway.js';
+import { post, refusal, send } from './etcd/testing/gateway-client.js';
 import { StreamClient } from './etcd/testing/stream-client.js';
 import { methodTable } from './grpc/method-table.js';
+import { AUTH_BODY_BYTES_MAX } from './http/auth-routes.js';
 import type { Route } from './http/route.js';
 import { routes } from './http/routes.js';
 
@@ -81,6 +87,51 @@ test('every route refuses callers without its right, before it reads parameters 
       );
     }
   }
+});
+
+test("etcd's gateway refuses before it reads a body, and its open methods read only short ones", async (t) => {
+  const { node, call } = await start(t);
+  for (const [path, method] of gatewayPaths) {
+    if (etcdRows.find((row) => row.path === method)?.access === 'open') {
+      const long = ' '.repeat(AUTH_BODY_BYTES_MAX + 1);
+      assert.deepEqual(await post(node, path, long), refusal(400, 3, 'request is too large'), path);
+      continue;
+    }
+    // A body of this length would be refused, too, with another error.
+    const huge = { Expect: '100-continue', 'Content-Length': '99999999' };
+    assert.match((await call(undefined, 'POST', `/v3/${path}`, huge)).body, /user name is empty/, path);
+    assert.equal((await call('nobody', 'POST', `/v3/${path}`, huge)).status, 401, path);
+  }
+});
+
+test("etcd's status methods say no more than /health, and the open ones change nothing", async (t) => {
+  const noted = t.mock.method(RunningNodeInfo.prototype, 'noteEtcdCall');
+  const { node } = await start(t);
+  await node.put('secret', 'x'.repeat(10_000));
+  const status = await (await send(node, 'auth/status')).text();
+  assert.match(status, /^{"header":{},"enabled":true,"authRevision":"\d+"}/);
+  await post(node, 'auth/authenticate', { name: 'ann', password: '' });
+  assert.equal(noted.mock.callCount(), 0);
+  const sizes = async (user: string): Promise<number[]> => {
+    const { body } = await post(node, 'maintenance/status', '', tokenOf(user));
+    return [Number(body['dbSize']), Number(body['dbSizeInUse'])];
+  };
+  assert.deepEqual(await sizes('ann'), [1, 1]);
+  assert.ok(Math.min(...(await sizes('no-root'))) > 9_000);
+  assert.equal(noted.mock.callCount(), 2);
+});
+
+test('health reports name no data directory while rights are on, because the ops port has them', async (t) => {
+  const stats = t.mock.method(RunningNodeInfo.prototype, 'stats');
+  const dataDir = await temporaryDirectory();
+  const { node, rights } = await startWithRights(t, { storage: 'disk', dataDir, diskReserveBytes: 0 });
+  const reported = async (): Promise<string | undefined> => {
+    await node.cluster.health();
+    return stats.mock.calls.at(-1)?.result?.dataDir;
+  };
+  assert.equal(await reported(), dataDir);
+  await enable(rights);
+  assert.equal(await reported(), `DIR_OF_NODE_${node.status().nodeId}`);
 });
 
 test('every method refuses callers without its right', async (t) => {

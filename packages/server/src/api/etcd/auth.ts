@@ -23,7 +23,8 @@ export const etcdAuthRows = etcdService(authMethods, {
     access: 'open',
     answer: async (_, call) => {
       const { isEnabled, revision } = await call.admin.status();
-      return { header: header(call), enabled: isEnabled, authRevision: Math.max(1, revision) };
+      // Anybody may ask, and a header would show the cluster's ids and activity.
+      return { header: isEnabled ? {} : header(call), enabled: isEnabled, authRevision: Math.max(1, revision) };
     },
   },
   // etcd's clients cannot say that they trust the network. `kvorum health` warns about ports without TLS.

@@ -27,7 +27,8 @@ export function etcdService<Methods extends Record<keyof Methods, MethodShape<un
 ): MethodRow[] {
   return serviceRows(methods, (error, _, server) => etcdStatus(error, server), rows).map((row) => {
     const answer = (input: never, call: MethodCall): unknown => {
-      call.info.noteEtcdCall?.();
+      // It changes how much history is kept.
+      if (row.access !== 'open') call.info.noteEtcdCall?.();
       if (call.info.position().leader === undefined && wantsLeader(call)) throw etcdError('noLeader');
       return row.answer(input, call);
     };

@@ -6,6 +6,8 @@ import { Buffer } from 'node:buffer';
 import { assert } from '@kvorum/core/base/assert.js';
 import { GrpcError, Metadata, type Method, type ServerCall, Status } from '@kvorum/grpc';
 import { KvorumError } from '@kvorum/protocol';
+import { admitCall } from '../grpc/served-calls.js';
+import { AUTH_BODY_BYTES_MAX } from '../http/auth-routes.js';
 import { readBody } from '../http/body.js';
 import { drained } from '../http/drained.js';
 import type { Exchange } from '../http/exchange.js';
@@ -60,6 +62,8 @@ export const gatewayPaths: ReadonlyMap<string, string> = new Map(
   }),
 );
 
+const openPaths = new Set(etcdRows.flatMap(({ path, access }) => (access === 'open' ? path : [])));
+
 /** By gRPC status; 500 for all others. */
 const httpStatuses: Readonly<Record<number, number>> = {
   [Status.CANCELLED]: 499,
@@ -83,17 +87,25 @@ const METADATA_PREFIX = 'grpc-metadata-';
 /** Read at the first request. */
 let schema: ReadonlyMap<string, MethodSchema> | undefined;
 
-async function serve(exchange: Exchange, { grpcMethod }: RouteDeps): Promise<void> {
+async function serve(exchange: Exchange, deps: RouteDeps): Promise<void> {
   const path = gatewayPaths.get(exchange.pathPart) ?? '';
-  const method = grpcMethod?.(path);
+  const method = deps.grpcMethod?.(path);
   schema ??= readSchema();
   const types = schema.get(path);
   if (method === undefined || types === undefined)
     return sendStatus(exchange, new GrpcError(Status.NOT_FOUND, 'Not Found'));
-  const { buffer, byteOffset, length } = await readBody(exchange, TXN_BYTES_MAX, tooLarge);
+  const call = callOf(exchange, path);
+  const isOpen = openPaths.has(path);
+  try {
+    // A caller without any right must not make the node read and parse a large body.
+    if (!isOpen && deps.guard?.isOn === true) await admitCall(deps, call, 'user');
+  } catch (error) {
+    return sendStatus(exchange, etcdStatus(exchange.publicError(error), call), method.kind !== 'unary');
+  }
+  const bytesMax = isOpen ? AUTH_BODY_BYTES_MAX : TXN_BYTES_MAX;
+  const { buffer, byteOffset, length } = await readBody(exchange, bytesMax, tooLarge);
   const requests = fromJson(types.request, Buffer.from(buffer, byteOffset, length).toString());
   try {
-    const call = callOf(exchange, path);
     if (method.kind === 'unary') {
       const response = await method.handle(onlyRequest(method, requests), call);
       await sendPieces(exchange, await jsonOf(exchange, types.response, method.response.encode(response)));

@@ -54,7 +54,8 @@ function statusOf(call: MethodCall): Init<StatusResponse> {
   const { shards, members } = call.info.status();
   const shard = shards.find(({ keyspace }) => keyspace === DEFAULT_KEYSPACE);
   if (shard === undefined) throw new GrpcError(Status.UNAVAILABLE, 'this node is starting; try again in a moment');
-  const size = shard.liveBytes + shard.historyBytes;
+  // It would show the sizes of others' values. Never 0, because clients divide by it.
+  const size = Math.max(1, call.has('observe') ? shard.liveBytes + shard.historyBytes : 0);
   const alarms = alarmsOf(call).map(
     ({ memberID, alarm }) => `memberID:${memberID} alarm:${alarm === AlarmType.NOSPACE ? 'NOSPACE' : 'CORRUPT'}`,
   );

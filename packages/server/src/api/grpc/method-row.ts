@@ -37,6 +37,8 @@ export interface MethodCall {
   readonly services: PortServices;
   /** Runs an operation for this caller, within the deadline of the call. */
   execute<Request, Result>(operation: Operation<Request, Result>, keyspace: string, request: Request): Promise<Result>;
+  /** For an answer that says more to some callers. */
+  has(access: Access): boolean;
   /** Anything but a `KvorumError` is a bug: it is logged, and becomes INTERNAL. */
   publicError(cause: unknown): KvorumError;
   /**

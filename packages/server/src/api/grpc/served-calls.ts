@@ -86,7 +86,7 @@ export class ServedCalls {
     const { deps } = this;
     return bidi(method.request, method.response, async function* (requests, server) {
       try {
-        await deps.guard?.admit(await callerOf(deps, server, access), access, false);
+        await admitCall(deps, server, access);
       } catch (cause) {
         throw kvStatus(publicError(cause, deps.log), deps.info);
       }
@@ -167,6 +167,10 @@ class ServedCall implements MethodCall {
     const call = { keyspace, caller: this.caller, timeoutMs, historyId: this.#historyId, order: this.#order };
     if (this.#span === undefined) return deps.execute(operation, request, call);
     return this.#span.run(() => deps.execute(operation, request, call));
+  }
+
+  has(access: Access): boolean {
+    return this.#calls.deps.guard?.refusal(this.caller, access) === undefined;
   }
 
   publicError(cause: unknown): KvorumError {
@@ -293,8 +297,15 @@ class ServedCall implements MethodCall {
   }
 }
 
+type Checking = Pick<ServedCallsDeps, 'identify' | 'guard'>;
+
+/** Rejects unless the caller has this access. For calls that have no row, or have not reached it yet. */
+export async function admitCall(deps: Checking, server: ServerCall, access: Access): Promise<void> {
+  await deps.guard?.admit(await callerOf(deps, server, access), access, false);
+}
+
 /** Open methods do not look at credentials, so that an old token does not keep a client from signing in. */
-function callerOf({ identify }: ServedCallsDeps, server: ServerCall, access: Access): Caller | Promise<Caller> {
+function callerOf({ identify }: Checking, server: ServerCall, access: Access): Caller | Promise<Caller> {
   if (identify === undefined || access === 'open') return 'anonymous';
   const { metadata, connection } = server;
   const authorization = metadata.get('token') ?? metadata.get('authorization');
