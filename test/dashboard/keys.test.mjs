@@ -97,6 +97,26 @@ test('live changes show only the latest hundred', { skip }, async (t) => {
   assert.equal(await lines.count(), 100);
 });
 
+test('live changes say when they fail and come back, in more tabs than a browser has connections', {
+  skip,
+}, async (t) => {
+  const first = await openKeys(t, 'prefix=tabs/');
+  await first.route(/&watch$/, (route) => route.fulfill({ status: 502, body: 'bad gateway' }));
+  await press(first, 'Live changes');
+  await first.getByText('Changes are not live: bad gateway').waitFor();
+  await first.unroute(/&watch$/);
+  await first.getByText('Waiting for changes').waitFor();
+  const pages = [first];
+  while (pages.length < 7) {
+    const page = await first.context().newPage();
+    await page.goto(first.url());
+    await Promise.all([page.waitForResponse(/&watch$/), press(page, 'Live changes')]);
+    pages.push(page);
+  }
+  await node.set('tabs/a', 'seen');
+  for (const page of pages) await page.getByText('put tabs/a seen').waitFor();
+});
+
 test('the list of keys waits for the cluster, and the header shows when no node answers', { skip }, async (t) => {
   await node.set('back/again', '');
   const page = await open(t, { path: '#timeline' });

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { test } from 'node:test';
 import { promisify } from 'node:util';
+import { runInNewContext } from 'node:vm';
 import { snippetsOf } from '../../packages/dashboard/dist/snippets.js';
 import { root } from '../../scripts/lib/root.mjs';
 import { node, open, openKeys, press, skip, useNode } from './browser.mjs';
@@ -12,6 +13,15 @@ useNode();
 test('snippets use TLS if the page does', () => {
   const snippets = snippetsOf('/kv/a', { protocol: 'https:', host: 'localhost:9000' });
   for (const text of Object.values(snippets)) assert.match(text, /[ ']https:\/\/localhost:9000/);
+});
+
+test('snippets have no characters that copying changes or that a terminal acts on', () => {
+  for (const key of ['a\u00a0b', 'a\0b', '-a\u001b\u0015b', 'a\u009bb', 'a\u202eb']) {
+    const snippets = snippetsOf(`/kv/${encodeURIComponent(key)}`, { protocol: 'http:', host: 'a:1' });
+    assert.match(Object.values(snippets).join(), /^[ -~\n]+$/);
+    assert.ok(snippets.CLI.includes(` ${Buffer.from(key).toString('base64')} -e `), snippets.CLI);
+    assert.equal(runInNewContext(/\.get\((.+)\);/.exec(snippets.TypeScript)[1]), key);
+  }
 });
 
 test('a value is shown as JSON and as hex without being changed; the copied commands work', { skip }, async (t) => {

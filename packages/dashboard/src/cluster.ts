@@ -7,7 +7,7 @@ import type {
   NodeHealth,
 } from '@kvorum/server/internal/membership/cluster-service.js';
 import type { KeyspaceInfo, ShardInfo } from '@kvorum/server/internal/membership/keyspace-service.js';
-import { DENIED_EVENT } from './request.js';
+import { followStream } from './stream.js';
 
 export type { KeyspaceInfo, MemberHistory, NodeHealth, ShardInfo };
 
@@ -38,6 +38,7 @@ export interface LiveState {
 
 /** A node that sends nothing for this long is considered down. */
 const IDLE_TIMEOUT_MS = 3_500;
+const TAKE_OVER_MS = 2_000;
 const PROBE_MS = 1_000;
 
 /** Calls `listener` on every change. Returns a function that unsubscribes. */
@@ -47,8 +48,6 @@ export function followCluster(listener: (state: LiveState) => void): () => void 
     state = { ...state, ...part };
     listener(state);
   };
-  let source: EventSource;
-  let again: ReturnType<typeof setTimeout> | undefined;
   let idleTimer: ReturnType<typeof setTimeout> | undefined;
   const resetIdleTimer = (ms = IDLE_TIMEOUT_MS): void => {
     clearTimeout(idleTimer);
@@ -60,36 +59,65 @@ export function followCluster(listener: (state: LiveState) => void): () => void 
     const other = await findOther(state.cluster);
     // An update arrived during the search.
     if (idleTimer !== timer) return;
-    change({ problem: noAnswer, other });
+    change({ problem: state.problem ?? noAnswer, other });
     resetIdleTimer();
   };
-  const onMessage = (part: Partial<LiveState>): void => {
-    resetIdleTimer();
-    change({ problem: undefined, other: undefined, ...part });
-  };
-  const connect = (): void => {
-    source = new EventSource('/cluster/live');
-    source.addEventListener('cluster', ({ data }) => onMessage({ cluster: JSON.parse(String(data)) }));
-    source.addEventListener('failure', ({ data }) => onMessage({ problem: JSON.parse(String(data)).message }));
-    source.onerror = () => {
-      // An `EventSource` does not tell the status.
-      dispatchEvent(new Event(DENIED_EVENT));
-      // The browser does not reconnect after a response that is not an event stream.
-      if (source.readyState === EventSource.CLOSED) again = setTimeout(connect, 1_000);
-      if (state.problem !== undefined) return;
-      change({ problem: noAnswer });
-      // Look for another node immediately.
-      resetIdleTimer(0);
-    };
-  };
-  connect();
+  const stop = shareStream(
+    (data) => {
+      resetIdleTimer();
+      change({ problem: undefined, other: undefined, cluster: JSON.parse(data) });
+    },
+    (problem) => {
+      // If this node is gone, look for another one immediately. If it answers, stay.
+      if (problem !== noAnswer) resetIdleTimer();
+      else if (state.problem !== noAnswer) resetIdleTimer(0);
+      change({ problem });
+    },
+  );
   resetIdleTimer();
   return () => {
-    clearTimeout(again);
     clearTimeout(idleTimer);
     idleTimer = undefined;
-    source.onerror = null;
-    source.close();
+    stop();
+  };
+}
+
+/**
+ * One tab keeps the stream and passes its events on, because a browser opens only six connections to a host. Each tab
+ * begins with its own, closes it when it hears an older tab, and opens it again when that one fails or falls silent.
+ */
+function shareStream(onData: (data: string) => void, onProblem: (problem: string) => void): () => void {
+  const tabs = new BroadcastChannel('cluster');
+  const ownRank = Date.now() + Math.random();
+  let close: (() => void) | undefined;
+  let takeOver: ReturnType<typeof setTimeout> | undefined;
+  const open = (): void => {
+    close ??= followStream('/cluster/live', {
+      idleMs: 2 * IDLE_TIMEOUT_MS,
+      onEvent: (_, data) => {
+        tabs.postMessage({ rank: ownRank, data });
+        onData(data);
+      },
+      onProblem: (problem) => {
+        tabs.postMessage({});
+        onProblem(problem);
+      },
+    });
+  };
+  tabs.onmessage = ({ data: { rank, data } }: MessageEvent<{ readonly rank?: number; readonly data: string }>) => {
+    if (rank === undefined) return open();
+    if (close !== undefined && rank > ownRank) return;
+    close?.();
+    close = undefined;
+    clearTimeout(takeOver);
+    takeOver = setTimeout(open, TAKE_OVER_MS);
+    onData(data);
+  };
+  open();
+  return () => {
+    clearTimeout(takeOver);
+    tabs.close();
+    close?.();
   };
 }
 

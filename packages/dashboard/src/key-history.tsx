@@ -3,6 +3,7 @@ import type { JSX } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import type { Value } from './edited-key.js';
 import { bytesOf, type Row } from './key.js';
+import { messageOf } from './request.js';
 
 interface Version extends Row {
   readonly type: string;
@@ -11,6 +12,7 @@ interface Version extends Row {
 const VERSIONS_MAX = 200;
 
 const PAUSE_MS = 200;
+const RETRY_MS = 1_000;
 
 /**
  * Reads the changes of a key up to revision `newest`. If the key does not exist, `newest` is 0 and reading ends at the
@@ -55,6 +57,10 @@ function readVersions(
       if (newest > 0 && newest < compactRevision) resolve([]);
       else readVersions(path, compactRevision, newest, signal, onPause).then(resolve, reject);
     });
+    source.onerror = () => {
+      source.close();
+      reject(new Error(`${location.host} does not send the history`));
+    };
     source.addEventListener('failure', ({ data }) => {
       source.close();
       reject(new Error(JSON.parse(String(data)).error.message));
@@ -74,19 +80,27 @@ export function History({ path, newest, onEdit }: Props): JSX.Element {
   const [isOpen, setOpen] = useState(false);
   const [versions, setVersions] = useState<readonly Version[]>();
   const [problem, setProblem] = useState<string>();
+  const [failures, setFailures] = useState(0);
   useEffect(() => {
     const known = versions?.at(-1)?.modRevision ?? 0;
     if (!isOpen || (newest > 0 && known >= newest)) return undefined;
     const reading = new AbortController();
     const add = (more: readonly Version[]): void => {
-      if (!reading.signal.aborted) setVersions([...(versions ?? []), ...more].slice(-VERSIONS_MAX));
+      if (reading.signal.aborted) return;
+      setProblem(undefined);
+      setVersions([...(versions ?? []), ...more].slice(-VERSIONS_MAX));
     };
-    readVersions(path, known + 1, newest, reading.signal, add).then(
-      add,
-      (error: unknown) => reading.signal.aborted || setProblem(String(error)),
-    );
-    return () => reading.abort();
-  }, [isOpen, newest]);
+    let again: ReturnType<typeof setTimeout> | undefined;
+    readVersions(path, known + 1, newest, reading.signal, add).then(add, (error: unknown) => {
+      if (reading.signal.aborted) return;
+      setProblem(`${messageOf(error)}. Trying again …`);
+      again = setTimeout(() => setFailures(failures + 1), RETRY_MS);
+    });
+    return () => {
+      clearTimeout(again);
+      reading.abort();
+    };
+  }, [isOpen, newest, failures]);
   return (
     <details onToggle={({ currentTarget }) => setOpen(currentTarget.open)}>
       <summary>History</summary>

@@ -1,18 +1,15 @@
 /** The Keys page: the key list, live changes, and the selected key. */
 import type { JSX } from 'preact';
-import { useEffect, useRef, useState } from 'preact/hooks';
+import { useRef, useState } from 'preact/hooks';
+import { Changes } from './changes.js';
 import type { KeyProps } from './edited-key.js';
-import { baseOf, keyPath, type Row, showKey } from './key.js';
+import { baseOf, keyPath, showKey } from './key.js';
 import { KeyList } from './key-list.js';
 import { KeyView } from './key-view.js';
 import { grantsFor, may, placeOf, showKeysOf, startOf, useMe } from './me.js';
 import { useStoreStatus } from './store-status.js';
 import { boundsOf, goTo, hashOf, type KeyPlace, keysOf, rangeQueryOf } from './place.js';
 import { snippetsOf } from './snippets.js';
-
-const CHANGES_MAX = 100;
-/** Rendering is batched, because there may be thousands of changes a second. */
-const RENDER_INTERVAL_MS = 200;
 
 interface Props {
   readonly place: KeyPlace;
@@ -175,57 +172,5 @@ function NewKey({ prefix, go }: NewKeyProps): JSX.Element {
     <button type="button" onClick={create}>
       New key
     </button>
-  );
-}
-
-interface Change extends Row {
-  readonly type: string;
-  readonly expired?: boolean;
-}
-
-function Changes({ place }: { readonly place: KeyPlace }): JSX.Element {
-  const [changes, setChanges] = useState<readonly Change[]>([]);
-  const [streams, setStreams] = useState(0);
-  useEffect(() => {
-    const source = new EventSource(`${baseOf(place.keyspace)}/kv/?${rangeQueryOf(place)}&watch`);
-    let newest: { readonly type: string; readonly data: string }[] = [];
-    const timer = setInterval(() => {
-      if (newest.length === 0) return;
-      const shown = newest.map(({ type, data }): Change => ({ ...JSON.parse(data), type }));
-      newest = [];
-      setChanges((before) => [...shown.reverse(), ...before].slice(0, CHANGES_MAX));
-    }, RENDER_INTERVAL_MS);
-    // The stream ends for good after a compaction or a restore, which it cannot resume from.
-    let again: ReturnType<typeof setTimeout> | undefined;
-    source.onerror = () => {
-      if (source.readyState === EventSource.CLOSED) again = setTimeout(() => setStreams(streams + 1), 1_000);
-    };
-    for (const type of ['put', 'delete']) {
-      source.addEventListener(type, ({ data }) => {
-        newest.push({ type, data: String(data) });
-        // Bound the buffer: browsers throttle timers in hidden tabs.
-        if (newest.length > CHANGES_MAX) newest.shift();
-      });
-    }
-    return () => {
-      clearInterval(timer);
-      clearTimeout(again);
-      source.close();
-    };
-  }, [streams]);
-  if (changes.length === 0) return <p class="quiet">Waiting for changes …</p>;
-  return (
-    <ol class="lines" aria-live="polite">
-      {changes.map((change) => (
-        <li key={`${change.modRevision} ${showKey(change)}`}>
-          <span class="who">{change.modRevision}</span>
-          <span>
-            {change.expired === true ? 'expired' : change.type}{' '}
-            <a href={hashOf({ ...place, selected: keyPath(change) })}>{showKey(change)}</a>{' '}
-            {(change.value ?? change.valueBase64 ?? '').slice(0, 200)}
-          </span>
-        </li>
-      ))}
-    </ol>
   );
 }

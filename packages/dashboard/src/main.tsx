@@ -83,13 +83,18 @@ function useCluster(
   const [isReadOnly, setReadOnly] = useState(false);
   useEffect(() => {
     if (!mayObserve) return setLive(noState);
+    return followCluster(setLive);
+  }, [mayObserve]);
+  // After a failure, the next update of the cluster asks again.
+  const update = runner === undefined || runner === noRunner ? live.cluster : undefined;
+  useEffect(() => {
+    if (!mayObserve || isReadOnly || (runner !== undefined && runner !== noRunner)) return;
     requestJson<Runner>('/cluster/runner').then(setRunner, (error: unknown) => {
       // The ops port serves only the data for the overview.
       if (error instanceof RequestError && error.code === 'ROUTE_NOT_FOUND') setReadOnly(true);
       else setRunner(noRunner);
     });
-    return followCluster(setLive);
-  }, [mayObserve]);
+  }, [mayObserve, update]);
   return { ...live, runner, isReadOnly };
 }
 

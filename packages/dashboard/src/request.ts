@@ -18,11 +18,16 @@ export class RequestError extends Error {
 /** On the window: the node has refused a request, so the sign-in or the rights may have changed. */
 export const DENIED_EVENT = 'denied';
 
+/** A read on a connection that has gone silent must end, or its view would never be updated again. */
+const READ_TIMEOUT_MS = 30_000;
+
 /** Like `fetch`, but rejects with a {@link RequestError} unless the status is 2xx. */
 export async function request(path: string, options: RequestInit = {}): Promise<Response> {
   let response: Response;
   try {
-    response = await fetch(path, { cache: 'no-store', ...options });
+    const isRead = options.method === undefined || options.method === 'HEAD';
+    const signal = isRead ? AbortSignal.timeout(READ_TIMEOUT_MS) : null;
+    response = await fetch(path, { cache: 'no-store', signal, ...options });
   } catch {
     throw new RequestError(0, 'UNREACHABLE', `${location.host} does not answer`);
   }

@@ -1,36 +1,41 @@
 /** Shell commands and code that read a key, for the user to copy. */
 import type { JSX } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
-import { splitPath, textOf } from './key.js';
+import { baseOf, boundsOfPath, bytesOf, percent, splitPath, textOf } from './key.js';
 
 /** Quotes text for `sh`, where everything between single quotes is literal. */
 function quoted(text: string): string {
   return /^[\w/.:-]+$/.test(text) ? text : `'${text.replaceAll("'", `'\\''`)}'`;
 }
 
+/** Characters that cannot be seen, that a browser changes when it copies them, or that a terminal acts on. */
+const unsafe = /[^\P{Z} ]|[\p{C}\uFFFD]| (?= )/gu;
+
+function literal(text: string): string {
+  return JSON.stringify(text).replace(unsafe, (letter) => `\\u{${letter.codePointAt(0)?.toString(16)}}`);
+}
+
 export function snippetsOf(
   path: string,
   { protocol, host }: Pick<Location, 'protocol' | 'host'>,
 ): Readonly<Record<string, string>> {
-  const { keyspace, key: encoded } = splitPath(path);
+  const { keyspace } = splitPath(path);
   const isNamed = keyspace !== 'default';
-  const bytes = Uint8Array.from(encoded.match(/%[0-9a-f]{2}|[^%]/g) ?? [], (part) =>
-    part.length === 3 ? Number.parseInt(part.slice(1), 16) : part.charCodeAt(0),
-  );
-  const text = textOf(bytes);
-  const base64 = btoa(String.fromCharCode(...bytes));
+  const binary = boundsOfPath(path).start;
+  const text = textOf(bytesOf(binary));
+  const base64 = btoa(binary);
   const endpoint = protocol === 'https:' ? `https://${host}` : host;
-  const key = text === undefined ? `--base64 ${base64}` : quoted(text);
+  const key = text === undefined || text.search(unsafe) >= 0 ? `--base64 ${base64}` : quoted(text);
   const option = `${isNamed ? `--keyspace ${keyspace} ` : ''}-e ${quoted(endpoint)}`;
   return {
-    curl: `curl ${quoted(`${protocol}//${host}${path}`)}`,
+    curl: `curl ${/(^|\/)\.\.?(\/|$)/.test(binary) ? '--path-as-is ' : ''}${quoted(`${protocol}//${host}${baseOf(keyspace)}/kv/${percent(binary)}`)}`,
     // Without `--no`, npx offers to install whatever package has this name.
-    CLI: `npx --no kvorum get ${text?.startsWith('-') ? `${option} -- ${key}` : `${key} ${option}`}`,
+    CLI: `npx --no kvorum get ${key === quoted(text ?? '') && text?.startsWith('-') ? `${option} -- ${key}` : `${key} ${option}`}`,
     TypeScript: [
       "import { connect } from 'kvorum/client';",
       '',
       `const kv = await connect('${endpoint}');`,
-      `const found = await kv${isNamed ? `.keyspace('${keyspace}')` : ''}.get(${text === undefined ? `Buffer.from('${base64}', 'base64')` : JSON.stringify(text)});`,
+      `const found = await kv${isNamed ? `.keyspace('${keyspace}')` : ''}.get(${text === undefined ? `Buffer.from('${base64}', 'base64')` : literal(text)});`,
       'console.log(found?.text());',
       'await kv.close();',
     ].join('\n'),
