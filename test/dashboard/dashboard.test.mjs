@@ -7,11 +7,6 @@ useDemo();
 
 const card = (page, node) => page.locator('article').filter({ hasText: `Node ${node} ` });
 
-async function termOf(node) {
-  const { shards } = await (await fetch(`http://127.0.0.1:${port + node - 1}/health`)).json();
-  return shards.find(({ keyspace }) => keyspace === 'default').term;
-}
-
 async function act(page, name, node) {
   await press(page, `${name} node ${node}`);
   await page.getByRole('dialog').getByRole('button', { name }).click();
@@ -24,7 +19,6 @@ test('the leader is killed, restarted, and becomes leader again', { skip }, asyn
   // Not the node that serves this page: the next test covers that.
   const other = (leader % 3) + 1;
   await page.goto(`http://127.0.0.1:${port + other - 1}/ui/`);
-  const termBefore = await termOf(other);
   await press(page, `Kill node ${leader}`);
   const said = await page.getByRole('dialog').textContent();
   assert.match(said, /is killed at once, as in a crash\. Another node is elected leader\. 2 of 3 voters are left/);
@@ -34,13 +28,14 @@ test('the leader is killed, restarted, and becomes leader again', { skip }, asyn
   await page.locator('.badge.leader').waitFor();
   assert.ok(performance.now() - killedMs < 5_000, `${performance.now() - killedMs} ms until another one led`);
   await page.getByRole('link', { name: 'Timeline' }).click();
-  await page.waitForFunction((term) => {
-    const elections = [...document.body.innerText.matchAll(/role changed\s+role: leader, leader: \d, term: (\d+)/g)];
-    return elections.some((found) => Number(found[1]) > term);
-  }, termBefore);
+  await page
+    .getByText(new RegExp(`Node [^${leader}] is the new leader`))
+    .first()
+    .waitFor();
+  assert.equal(await page.getByText('role changed').count(), 0);
   await page.getByLabel('only warnings and errors').check();
   await page.getByText(`node ${leader} seems dead`).first().waitFor({ timeout: 60_000 });
-  assert.equal(await page.getByText('role changed').count(), 0);
+  assert.equal(await page.getByText('is the new leader').count(), 0);
   await page.getByRole('link', { name: 'Overview' }).click();
 
   // Stopping another node would stop all writes, so this must be confirmed.

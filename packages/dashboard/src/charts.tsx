@@ -1,6 +1,5 @@
 /** Charts of the last hour's metrics, with one line per node. */
-import { mergedLines } from '@kvorum/server/internal/cluster/charts/merged-lines.js';
-import { logEvents } from '@kvorum/server/internal/shard/log-events.js';
+import { clusterEvents } from '@kvorum/server/internal/cluster/charts/events.js';
 import type { JSX } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
 import uPlot from 'uplot';
@@ -55,25 +54,25 @@ interface Mark {
 
 /** Returns the most important marks last, so that they are drawn on top. */
 function marksOf(nodes: readonly MemberHistory[]): readonly Mark[] {
-  const marks = mergedLines(nodes).map(({ atMs, who, level, message, event, fields }): Mark => {
+  const marks = clusterEvents(nodes, Date.now()).map(({ atMs, who, level, message, isNewLeader }): Mark => {
     const atS = atMs / 1_000;
-    if (event === logEvents.roleChanged && fields['role'] === 'leader') {
-      return { atS, kind: markKinds.leader, text: `${who} became the leader` };
-    }
+    if (isNewLeader) return { atS, kind: markKinds.leader, text: message };
     return { atS, kind: level === 'info' ? markKinds.other : markKinds.warning, text: `${who}: ${message}` };
   });
   return Object.values(markKinds).flatMap((kind) => marks.filter((mark) => mark.kind === kind));
 }
 
 export function Charts(): JSX.Element {
-  const nodes = useHistory();
-  if (nodes.every(({ samples }) => samples.length < 2)) return <p>The first data appears within 30 seconds.</p>;
+  const { nodes, problem } = useHistory();
+  if (nodes.every(({ samples }) => samples.length < 2))
+    return <p>{problem ?? 'The first data appears within 30 seconds.'}</p>;
   const marks = marksOf(nodes);
   // In-memory nodes and older versions report no disk use; an empty chart would look like an empty disk.
   const reported = rows.filter(({ name }) => nodes.some(({ samples }) => samples.some((sample) => name in sample)));
   return (
     <>
       <h1>The last hour</h1>
+      {problem && <p class="danger">{problem}</p>}
       <p class="legend">
         {nodes.map(({ nodeId }, at) => (
           <span key={nodeId}>

@@ -1,20 +1,26 @@
 /** The last hour of metrics and log lines of all nodes, polled while a component uses them. */
 import { useEffect, useState } from 'preact/hooks';
-import { requestJson } from './request.js';
+import { messageOf, requestJson } from './request.js';
 import type { MemberHistory } from './cluster.js';
 
 const POLL_MS = 5_000;
 const HOUR_MS = 3_600_000;
 
-type Listener = (nodes: readonly MemberHistory[]) => void;
+interface History {
+  readonly nodes: readonly MemberHistory[];
+  /** Why it is not being updated. */
+  readonly problem?: string;
+}
+
+type Listener = (history: History) => void;
 
 const listeners = new Set<Listener>();
 let nodes: readonly MemberHistory[] = [];
 let timer: ReturnType<typeof setTimeout> | undefined;
 
 /** All components share one polling loop. */
-export function useHistory(): readonly MemberHistory[] {
-  const [shown, show] = useState(nodes);
+export function useHistory(): History {
+  const [shown, show] = useState<History>({ nodes });
   useEffect(() => {
     listeners.add(show);
     if (timer === undefined) void refresh();
@@ -33,9 +39,10 @@ async function refresh(): Promise<void> {
     const since = nodes.length === 0 ? '' : `?since=${Math.max(1, newest - POLL_MS)}`;
     const fetched = await requestJson<{ readonly nodes: readonly MemberHistory[] }>(`/cluster/history${since}`);
     nodes = merged(nodes, fetched.nodes);
-    for (const listener of listeners) listener(nodes);
-  } catch {
-    // The page already shows a banner when the node is unreachable.
+    for (const listener of listeners) listener({ nodes });
+  } catch (error) {
+    const problem = `This is not up to date: ${messageOf(error)}. Trying again …`;
+    for (const listener of listeners) listener({ nodes, problem });
   }
   clearTimeout(timer);
   timer = listeners.size === 0 ? undefined : setTimeout(() => void refresh(), POLL_MS);

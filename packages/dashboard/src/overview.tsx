@@ -90,7 +90,7 @@ interface CardProps {
 }
 
 function Card({ node, actions, onChoose }: CardProps): JSX.Element {
-  const history = useHistory().find((each) => each.nodeId === node.nodeId);
+  const history = useHistory().nodes.find((each) => each.nodeId === node.nodeId);
   const memoryBytes = history?.samples.at(-1)?.memoryBytes;
   const { nodeId, clientAddress, peerAddress, zone, version, health, gossip } = node;
   const facts: readonly (readonly [name: string, value: string | undefined])[] = [

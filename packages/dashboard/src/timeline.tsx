@@ -1,12 +1,9 @@
-/** The Timeline page: the merged logs of all nodes. */
-import { mergedLines } from '@kvorum/server/internal/cluster/charts/merged-lines.js';
+/** The Timeline page: the events of all nodes. */
+import { clusterEvents } from '@kvorum/server/internal/cluster/charts/events.js';
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
-import type { MemberHistory } from './cluster.js';
 import { clockTime } from './format.js';
 import { useHistory } from './history.js';
-
-type Line = ReturnType<typeof mergedLines<MemberHistory['lines'][number]>>[number];
 
 export function Timeline(): JSX.Element {
   const [level, setLevel] = useState<'all' | 'warn'>('all');
@@ -33,26 +30,28 @@ export function Lines({
   readonly limit: number;
   readonly level?: 'all' | 'warn';
 }): JSX.Element {
-  const lines = mergedLines(useHistory()).filter((line) => level === 'all' || line.level !== 'info');
-  if (lines.length === 0) return <p>Nothing in the last hour.</p>;
+  const { nodes, problem } = useHistory();
+  const lines = clusterEvents(nodes, Date.now()).filter((line) => level === 'all' || line.level !== 'info');
   return (
-    <ol class="lines">
-      {lines.slice(0, limit).map((line) => (
-        <li key={`${line.atMs} ${line.who} ${line.message}`} class={line.level}>
-          <time dateTime={new Date(line.atMs).toISOString()}>{clockTime(line.atMs)}</time>
-          <span class="who">{line.who}</span>
-          <span>
-            {line.message}
-            <span class="fields">{fieldsOf(line)}</span>
-          </span>
-        </li>
-      ))}
-    </ol>
+    <>
+      {problem && <p class="danger">{problem}</p>}
+      {lines.length === 0 && !problem && <p>Nothing in the last hour.</p>}
+      <ol class="lines">
+        {lines.slice(0, limit).map((line) => (
+          <li key={`${line.atMs} ${line.who} ${line.message}`} class={line.level}>
+            <time dateTime={new Date(line.atMs).toISOString()}>{clockTime(line.atMs)}</time>
+            <span class="who">{line.who}</span>
+            <span>
+              {line.message} <small class="fields">{detailsOf(line.fields)}</small>
+            </span>
+          </li>
+        ))}
+      </ol>
+    </>
   );
 }
 
-/** Lines without a shard are about `default`, or about the whole node. */
-function fieldsOf({ fields }: Line): string {
-  const shown = Object.entries(fields).filter(([name, value]) => name !== 'shard' || value !== '1');
-  return shown.map(([name, value]) => ` ${name}: ${value}`).join(',');
+function detailsOf(fields: Readonly<Record<string, string>>): string {
+  const details = Object.entries(fields).map(([name, value]) => `${name}: ${value}`);
+  return details.length === 0 ? '' : `(${details.join(', ')})`;
 }

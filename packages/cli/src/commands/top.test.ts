@@ -25,7 +25,7 @@ test('top prints load and events once to a file, and live to a terminal', async 
   const api = await startTestApi(t);
   const atMs = new Date('2026-01-01T12:00:00').getTime();
   const line = (after: number, fields: Record<string, string>) =>
-    ({ atMs: atMs + after, level: 'info', message: 'role changed', fields }) as const;
+    ({ atMs: atMs + after, level: 'info', message: 'disk changed', fields }) as const;
   const lines = [line(0, { shard: '0' }), line(1_000, { shard: '1', role: 'a\nb' }), line(2_000, {})];
   api.cluster.histories = [{ nodeId: 1, startedMs: 1, samples: [sample], lines, error: undefined }];
   const at = ['-e', `127.0.0.1:${api.port}`];
@@ -38,8 +38,8 @@ test('top prints load and events once to a file, and live to a terminal', async 
 2     -           -         -       -
 3     -           -         -       -
 
-12:00:02  node 1  role changed
-12:00:01  node 1  "role changed, role: a\\nb"
+12:00:02  node 1  Disk changed
+12:00:01  node 1  "Disk changed, role: a\\nb"
 `,
   );
   const terminal = createTestTerminal({ isTty: true });
@@ -61,15 +61,21 @@ test('in a small terminal, top cuts events and leaves out the oldest', async (t)
   const terminal = createTestTerminal({ isTty: true });
   Object.assign(terminal.terminal.stdout, { columns: 60, rows: 16 });
   const running = start(['top', '-e', `127.0.0.1:${api.port}`], terminal);
-  await terminal.printed('event 9');
+  await terminal.printed('Event 9');
   terminal.signal('SIGINT');
   assert.equal(await running, 0);
   const shown = terminal.out().split('\n');
   assert.equal(shown.length, 16);
   assert.match(shown[0] ?? '', /NODE/);
-  const events = shown.filter((line) => line.includes('event'));
+  const events = shown.filter((line) => line.includes('Event'));
   assert.ok(events.length > 0 && events.length < 10, shown.join('\n'));
   for (const line of events) assert.match(line, /^.{59}…$/);
+});
+
+test('top quits on q', async (t) => {
+  const api = await startTestApi(t);
+  const terminal = createTestTerminal({ isTty: true, stdin: 'xq' });
+  assert.equal(await start(['top', '-e', `127.0.0.1:${api.port}`], terminal), 0);
 });
 
 test('if no node answers, top says how to specify one', async (t) => {

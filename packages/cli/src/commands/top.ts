@@ -1,7 +1,8 @@
 /** `kvorum top`: the dashboard's first page in a terminal. */
 import { setTimeout as sleep } from 'node:timers/promises';
+import { ReadStream } from 'node:tty';
 import { showQuantity } from '@kvorum/client/internal/base/quantity.js';
-import { mergedLines } from '@kvorum/server/internal/cluster/charts/merged-lines.js';
+import { clusterEvents } from '@kvorum/server/internal/cluster/charts/events.js';
 import { isPlaced } from '@kvorum/server/internal/membership/placement/placement.js';
 import { Command } from 'commander';
 import { showOnOneLine } from '../bytes-text.js';
@@ -24,7 +25,7 @@ export function topCommand(terminal: Terminal): Command {
   const command = new Command('top')
     .summary('show the cluster live in the terminal')
     .description(
-      'Prints the health, load, keyspaces and latest events of all nodes each second until Ctrl-C. If the output is not a terminal, prints them once.',
+      'Prints the health, load, keyspaces and latest events of all nodes each second until you press q or Ctrl-C. If the output is not a terminal, prints them once.',
     );
   return addClientFlags(command, 'how long to wait for the answers of the nodes (default: 2s)')
     .addHelpText('after', '\nExamples:\n  kvorum top\n  kvorum top > report.txt')
@@ -38,10 +39,12 @@ async function top(terminal: Terminal, flags: ClientFlags): Promise<void> {
     return;
   }
   const stop = listenForStop(control, false);
+  const keys = listenForQuit(terminal);
+  const signal = AbortSignal.any([stop.signal, keys.signal]);
   let shown = '';
   let history: SeenHistory | undefined;
   try {
-    for (let round = 0; !stop.signal.aborted; round += 1) {
+    for (let round = 0; !signal.aborted; round += 1) {
       // If no node answers, show the error in place of the report and keep trying.
       const lines = await (async () => {
         // The history changes only every ten seconds.
@@ -55,11 +58,30 @@ async function top(terminal: Terminal, flags: ClientFlags): Promise<void> {
       // Redraw only after a change, which matters on slow connections.
       if (text !== shown) stdout.write(CLEAR + text);
       shown = text;
-      await sleep(EVERY_MS, undefined, { signal: stop.signal }).catch(() => undefined);
+      await sleep(EVERY_MS, undefined, { signal }).catch(() => undefined);
     }
   } finally {
+    keys.close();
     stop.close();
   }
+}
+
+/** Reads single keys. In raw mode, Ctrl-C is a key too, and no signal. */
+function listenForQuit({ stdin }: Terminal): { readonly signal: AbortSignal; readonly close: () => void } {
+  const quit = new AbortController();
+  const setRaw = (isRaw: boolean): void => void (stdin instanceof ReadStream && stdin.setRawMode(isRaw));
+  const close = (): void => {
+    stdin.off('data', onKeys).pause();
+    setRaw(false);
+  };
+  const onKeys = (typed: Buffer): void => {
+    if (!['q', 'Q', '\u0003'].some((key) => typed.includes(key))) return;
+    close();
+    quit.abort();
+  };
+  setRaw(true);
+  stdin.on('data', onKeys);
+  return { signal: quit.signal, close };
 }
 
 /** @param width event lines are truncated to this width; advice about problems never is */
@@ -113,7 +135,7 @@ function keyspacesOf({ keyspaces }: SeenHealth): readonly string[] {
 
 function eventsOf({ nodes }: SeenHistory, { keyspaces }: SeenHealth): readonly string[] {
   const names = new Map(keyspaces.flatMap(({ name, shards }) => shards.map(({ id }) => [String(id), name])));
-  return mergedLines(nodes)
+  return clusterEvents(nodes, Date.now())
     .slice(0, LINES_MAX)
     .map(({ atMs, who, message, fields }) => {
       const { shard = '', ...others } = fields;

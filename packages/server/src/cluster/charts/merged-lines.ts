@@ -1,7 +1,7 @@
 /** The log lines of all nodes as one list, for the dashboard and `kvorum top`. Pure. */
 import { logEvents } from '../../shard/log-events.js';
 
-interface Line {
+export interface Line {
   readonly atMs: number;
   readonly level: string;
   readonly message: string;

@@ -1,0 +1,62 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { clusterEvents } from './events.js';
+
+const role = (atMs: number, term: number, leader?: number) => ({
+  ...{ atMs, level: 'info', message: 'role changed' },
+  fields: { event: 'roleChanged', shard: '1', term: String(term), ...(leader && { leader: String(leader) }) },
+});
+const node = (nodeId: number, lines: ReturnType<typeof role>[], more = {}) => ({
+  nodeId,
+  startedMs: 0,
+  lines,
+  ...more,
+});
+const first = role(1, 1, 1);
+const dead = node(1, [first], { error: 'no answer' });
+
+for (const [name, nodes, expected] of [
+  [
+    'an election is one event',
+    [dead, node(2, [first, role(1_000, 1), role(1_100, 2), role(1_200, 2, 2)])],
+    ['1200 Node 2 is the new leader, after 0.2 s'],
+  ],
+  ['a transfer has no wait', [node(2, [first, role(900, 2, 2)])], ['900 Node 2 is the new leader']],
+  ['the quorum is still lost', [dead, node(2, [first, role(1_000, 1)])], ['1000 The cluster lost its quorum']],
+  ['an election is under way', [dead, node(2, [first, role(59_000, 1)])], []],
+  [
+    'a restarted node brings the quorum back',
+    [
+      node(1, [first, role(20_900, 1), role(21_000, 2, 1)], { startedMs: 20_000 }),
+      node(2, [first, role(1_000, 1), role(21_000, 2, 1)]),
+    ],
+    ['21000 Node 1 is the new leader, after 20.0 s', '1000 The cluster lost its quorum'],
+  ],
+  ['one node is cut off', [node(1, [first]), node(3, [first, role(1_000, 1)])], []],
+  [
+    'the others elect while one node is cut off',
+    [node(2, [first, role(9_000, 1), role(9_300, 2, 2)]), node(3, [first, role(1_000, 1), role(30_000, 2, 2)])],
+    ['9300 Node 2 is the new leader, after 0.3 s'],
+  ],
+] as const) {
+  test(`events: ${name}`, () => {
+    const told = clusterEvents(nodes, 60_000).map(({ atMs, message }) => `${atMs} ${message}`);
+    assert.deepEqual(told, [...expected, '1 Node 1 is the leader']);
+  });
+}
+
+test('other lines become sentences, without the fields that they repeat', () => {
+  const lines = [
+    { atMs: 1, level: 'info', message: 'node started', fields: { nodeId: '2', client: 'a:1' } },
+    { atMs: 2, level: 'warn', message: 'node 3 seems dead', fields: { nodeId: '3', shard: '1' } },
+    { atMs: 3, level: 'warn', message: 'maxConnections is reached', fields: {} },
+  ];
+  assert.deepEqual(
+    clusterEvents([{ nodeId: 2, startedMs: 0, lines }], 3).map(({ message, fields }) => [message, fields]),
+    [
+      ['maxConnections is reached', {}],
+      ['Node 3 seems dead', {}],
+      ['Node 2 started', { client: 'a:1' }],
+    ],
+  );
+});
