@@ -73,6 +73,14 @@ test('disk use is charted for the nodes that report it', { skip }, async (t) => 
   assert.deepEqual(await without.locator('figcaption').allTextContents(), ['Memory']);
 });
 
+test('charts show their current values, and no latency without requests', { skip }, async (t) => {
+  const page = await openCharts(t, [
+    { requestsPerS: 5, requestP99Ms: 7 },
+    { requestsPerS: 0, requestP99Ms: 0 },
+  ]);
+  assert.deepEqual(await page.locator('figure .legend').allTextContents(), ['now 5 0', 'now 7 ms']);
+});
+
 test('axes show round byte sizes, integer entry counts, and unclipped time labels', { skip }, async (t) => {
   const page = await openCharts(t, [{ requestP99Ms: 1_400, behindEntries: 0, diskBytes: 40_000_000 }]);
   await page.waitForFunction(

@@ -82,3 +82,19 @@ test('on Kubernetes, the dialog says that the pod comes back, and Remove sends r
   await act(page, 'Remove', 3);
   assert.deepEqual(await retired, ['PUT', '?node=3']);
 });
+
+test('without a quorum, the timeline says so, and the node shows its own copy of the keys', { skip }, async (t) => {
+  const ask = (method, path, body) =>
+    fetch(`http://127.0.0.1:${port}${path}`, { method, body, headers: { 'X-Kvorum-Dashboard': '1' } });
+  await ask('PUT', '/kv/kept', 'here');
+  assert.equal(await (await ask('GET', '/kv/kept')).text(), 'here');
+  for (const node of [2, 3]) await ask('PUT', `/cluster/kill?node=${node}`);
+  const page = await open(t, { path: '#keys' });
+  await press(page, 'Show this node’s copy');
+  await press(page, 'kept');
+  await page.locator('.key pre').getByText('here').waitFor();
+  await page.getByText('It may be out of date, and is read-only').waitFor();
+  assert.ok(await page.getByRole('button', { name: 'New key' }).isDisabled());
+  await page.getByRole('link', { name: 'Timeline' }).click();
+  await page.getByText('The cluster lost its quorum').first().waitFor();
+});

@@ -1,5 +1,6 @@
 // The key list during concurrent writes, and when the node is down. The last test stops the node.
 import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { entriesFrom, indexOf, merged } from '../../packages/dashboard/dist/entry-list.js';
 import { node, open, openKeys, port, press, skip, useNode } from './browser.mjs';
@@ -83,6 +84,52 @@ test('while thousands of keys change, the list is read once a second', { skip },
   const seconds = (performance.now() - beganMs) / 1_000;
   t.diagnostic(`${reads} reads during ${written} writes in ${seconds.toFixed(1)} s`);
   assert.ok(reads >= 1 && reads <= seconds + 1, `${reads} reads in ${seconds} s`);
+});
+
+test('a new key gets a row with its value, size and expiry; a folder is exported and deleted', { skip }, async (t) => {
+  await node.setMany(Array.from({ length: 300 }, (_, at) => [`form/z/${at}`, '']));
+  await node.setMany({ form0: 'stays', form: 'stays' });
+  const page = await openKeys(t, 'prefix=form/');
+  const dialog = page.getByRole('dialog');
+  await press(page, 'New key');
+  await dialog.getByLabel('Name').fill('form/z/1');
+  await dialog.getByLabel('Value').fill('{"<b>":\n"é"}');
+  await dialog.getByLabel('Expires after').fill('1h');
+  await press(page, 'Create');
+  await dialog.getByText('This key exists already').waitFor();
+  await dialog.getByLabel('Name').fill('form/a');
+  await press(page, 'Create');
+  await page.getByRole('heading', { name: 'form/a' }).waitFor();
+  assert.equal((await node.get('form/a')).text(), '{"<b>":\n"é"}');
+  const row = page.locator('.rows li').filter({ hasText: 'form/a' });
+  await row.locator('.json-name').waitFor();
+  assert.deepEqual(await row.locator('.preview, .size, .expiry').allTextContents(), [
+    '{"<b>":\n"é"}',
+    '13 B',
+    'in 59 min',
+  ]);
+  const [download] = await Promise.all([
+    page.waitForEvent('download'),
+    page.getByRole('link', { name: 'Export' }).click(),
+  ]);
+  const exported = readFileSync(await download.path(), 'utf8')
+    .trim()
+    .split('\n');
+  assert.deepEqual([exported.length, 'expiresAt' in JSON.parse(exported[0])], [301, true]);
+  await press(page, 'Delete folder');
+  await dialog.getByText('This deletes 301 keys').waitFor();
+  await dialog.getByRole('button', { name: 'Delete' }).click();
+  await page.getByText('0 keys', { exact: true }).waitFor();
+  assert.equal(await node.count({ prefix: 'form' }), 2);
+
+  const sharded = node.keyspace((await node.cluster.keyspaces.create('wide', { shards: 2 })).name);
+  await sharded.setMany({ 'a/1': '', 'a/2': '', 'a/3': '', b: '' });
+  await page.goto(`http://127.0.0.1:${port}/ui/#keys?keyspace=wide&prefix=a/`);
+  await page.getByText('3 keys', { exact: true }).waitFor();
+  await press(page, 'Delete folder');
+  await dialog.getByRole('button', { name: 'Delete' }).click();
+  await page.getByText('0 keys', { exact: true }).waitFor();
+  assert.equal(await sharded.count(), 1);
 });
 
 test('live changes show only the latest hundred', { skip }, async (t) => {

@@ -114,9 +114,11 @@ test('no node can be added without a leader, even from an open dialog', { skip }
   assert.ok(await add.isDisabled());
   await press(page, 'Close');
   await page.getByRole('dialog').waitFor({ state: 'hidden' });
-  assert.equal(await page.getByRole('button', { name: 'Add a node' }).count(), 0);
+  assert.ok(await page.getByRole('button', { name: 'Add a node' }).isDisabled());
+  assert.ok(await page.getByRole('button', { name: 'Remove node 3' }).isDisabled());
+  await page.getByText('need a leader').first().waitFor();
   members[1].isLeader = true;
-  await page.getByRole('button', { name: 'Add a node' }).waitFor();
+  await page.getByRole('button', { name: 'Add a node', disabled: false }).waitFor();
 });
 
 test('a removal that fails after its pod has stopped says why', { skip }, async (t) => {
@@ -140,6 +142,20 @@ test('on a phone, the labels in the diagram do not overlap', { skip }, async (t)
   const link = await page.locator('.picture').getByText('no connection').boundingBox();
   const role = await page.locator('.picture .leader .role').boundingBox();
   assert.ok(link.y + link.height / 4 >= role.y + role.height, JSON.stringify({ link, role }));
+});
+
+test('the overview begins with the data and the load of the nodes that answer', { skip }, async (t) => {
+  const { page, health } = await openThreeNodes(t);
+  health.keyspaces = [{ ...health.keyspaces[0], keys: 1_234, bytes: 2_048 }];
+  health.nodes[2] = fakeHealth(3, { error: 'connection refused' });
+  const nodes = [1, 2, 3].map((nodeId) => {
+    const sample = { atMs: Date.now(), requestsPerS: 10 * nodeId, requestP99Ms: nodeId, connections: 4 };
+    return { nodeId, startedMs: 1, samples: [sample], lines: [] };
+  });
+  await page.route('**/cluster/history*', (route) => route.fulfill({ json: { nodes } }));
+  await page.reload();
+  await page.locator('.figures').getByText('30', { exact: true }).waitFor();
+  assert.deepEqual(await page.locator('.figures dd').allTextContents(), ['1,234', '2 KiB', '30', '2 ms', '8']);
 });
 
 test('the page on the ops port offers no unavailable features', { skip }, async (t) => {

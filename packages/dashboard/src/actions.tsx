@@ -30,6 +30,10 @@ const labels: Readonly<Record<ActionName, string>> = {
   add: 'Add a node',
 };
 
+const destructive: readonly ActionName[] = ['stop', 'kill', 'remove', 'retire'];
+
+export const NEEDS_LEADER = 'Changes of the members or the leader need a leader, and there is none.';
+
 export function hasLeader(nodes: readonly Node[]): boolean {
   return nodes.some(({ isLeader, isAlive }) => isLeader && isAlive);
 }
@@ -39,10 +43,11 @@ export function actionsFor(
   { isAlive, isLeader, membership }: Node,
   nodes: readonly Node[],
   { actions }: Runner,
+  isLed = hasLeader(nodes),
 ): readonly ActionName[] {
   const applicable: readonly ActionName[] = isAlive ? ['stop', 'kill', 'retire'] : ['start'];
   const supported = actions.filter((name) => applicable.includes(name));
-  if (!hasLeader(nodes)) return supported.filter((name) => name !== 'retire');
+  if (!isLed) return supported.filter((name) => name !== 'retire');
   return [
     ...(isAlive && !isLeader && membership === 'voter' ? (['transfer-leader'] as const) : []),
     ...supported,
@@ -177,14 +182,22 @@ function titleOf({ name, node }: Action): string {
 
 interface ButtonProps {
   readonly action: Action;
+  readonly isPossible: boolean;
   readonly onChoose: (action: Action) => void;
 }
 
-export function ActionButton({ action, onChoose }: ButtonProps): JSX.Element {
+export function ActionButton({ action, isPossible, onChoose }: ButtonProps): JSX.Element {
   const label = labels[action.name];
   const of = action.node === undefined ? '' : ` node ${action.node.nodeId}`;
   return (
-    <button type="button" aria-label={`${label}${of}`} onClick={() => onChoose(action)}>
+    <button
+      type="button"
+      class={destructive.includes(action.name) ? 'destructive' : ''}
+      disabled={!isPossible}
+      title={isPossible ? undefined : NEEDS_LEADER}
+      aria-label={`${label}${of}`}
+      onClick={() => onChoose(action)}
+    >
       {label}
     </button>
   );
@@ -263,7 +276,7 @@ export function Confirm({ action, nodes, keyspaces, runner, onClose, onLateFailu
             {isPossible && !state.isBusy ? 'Cancel' : 'Close'}
           </button>
           <button
-            class="primary"
+            class={destructive.includes(name) ? 'primary destructive' : 'primary'}
             disabled={state.isBusy || !isPossible || (isFatal && typed.trim().toLowerCase() !== nodeName)}
           >
             {state.isBusy ? 'Working …' : labels[name]}

@@ -1,7 +1,7 @@
 /** Charts of the last hour's metrics, with one line per node. */
 import { clusterEvents } from '@kvorum/server/internal/cluster/charts/events.js';
 import type { JSX } from 'preact';
-import { useEffect, useRef, useState } from 'preact/hooks';
+import { useEffect, useMemo, useRef, useState } from 'preact/hooks';
 import uPlot from 'uplot';
 import type { MemberHistory } from './cluster.js';
 import { bytes, clockTime, count, milliseconds } from './format.js';
@@ -36,14 +36,16 @@ const rows: readonly ChartRow[] = [
 ];
 
 /** Chosen to be distinguishable with colour blindness, and visible in both themes. */
-const colours = ['#1495a5', '#d1495b', '#c07f00', '#7383e0', '#4f9a5e', '#a86ab5', '#6f87a3'];
+const colours = ['#1495a5', '#d1495b', '#c07f00', '#7383e0', '#4f9a5e', '#a86ab5', '#d9679f'];
 
-/** Later kinds are drawn over earlier ones. */
+/** Later kinds are drawn over earlier ones. They are grey, because colours stand for nodes. */
 const markKinds = {
-  other: { title: 'event', colour: '#8a94a0', style: 'dotted', dash: [1, 3] },
-  warning: { title: 'warning or error', colour: '#c07f00', style: 'dotted', dash: [2, 2] },
-  leader: { title: 'leader change', colour: '#d1495b', style: 'dashed', dash: [4, 4] },
+  other: { title: 'event', style: 'dotted', dash: [1, 4] },
+  warning: { title: 'warning or error', style: 'dashed', dash: [5, 4] },
+  leader: { title: 'leader change', style: 'solid', dash: [] },
 } as const;
+
+const MARK_COLOUR = '#8c8c8c';
 
 /** An event from the timeline, drawn as a vertical line. */
 interface Mark {
@@ -79,9 +81,9 @@ export function Charts(): JSX.Element {
             <Colour at={at} /> node {nodeId}
           </span>
         ))}
-        {Object.values(markKinds).map(({ title, colour, style }) => (
+        {Object.values(markKinds).map(({ title, style }) => (
           <span key={title}>
-            <i class="mark" style={{ borderLeft: `2px ${style} ${colour}` }} /> {title}
+            <i class="mark" style={{ borderLeft: `2px ${style} ${MARK_COLOUR}` }} /> {title}
           </span>
         ))}
       </p>
@@ -152,13 +154,17 @@ function Chart({ row, nodes, marks }: ChartProps): JSX.Element {
     };
   }, [ids]);
   useEffect(() => plot.current?.setData(dataOf(row, nodes)), [nodes]);
+  const current = useMemo(() => {
+    const [, ...series] = dataOf(row, nodes);
+    return series.map((values) => [...values].findLast((value) => value !== undefined));
+  }, [nodes]);
   return (
     <figure class="panel">
       <figcaption>{row.title}</figcaption>
       <div ref={place} />
       <p class="legend">
-        {hovered && <span>{clockTime(hovered.atS * 1_000)}</span>}
-        {hovered?.values.map((value, at) =>
+        <span class="quiet">{hovered ? clockTime(hovered.atS * 1_000) : 'now'}</span>
+        {(hovered?.values ?? current).map((value, at) =>
           typeof value === 'number' ? (
             <span key={at}>
               <Colour at={at} /> {row.show(value)}
@@ -171,7 +177,7 @@ function Chart({ row, nodes, marks }: ChartProps): JSX.Element {
   );
 }
 
-const CHART_HEIGHT = 150;
+const CHART_HEIGHT = 190;
 
 /** Allowed intervals between ticks on the time axis, in seconds. They are close together, so one always fits. */
 const timeSteps = [5, 10, 20, 30, 60, 120, 300, 600, 900, 1_800, 3_600];
@@ -201,7 +207,7 @@ function optionsOf(
         size: 30,
         values: (_, times, __, ___, gap) => times.map((time) => clockTime(time * 1_000).slice(0, gap < 60 ? 8 : 5)),
       },
-      { ...axis, ...(steps && { incrs: steps }), size: 70, values: (_, values) => values.map(show) },
+      { ...axis, ...(steps && { incrs: steps }), size: 60, values: (_, values) => values.map(show) },
     ],
     scales: { y: { range: (_, __, max) => [0, max > 0 ? max * 1.1 : 1] } },
     series: [{}, ...nodes.map((_, at) => ({ stroke: colours[at % colours.length] ?? color, width: 1.5 }))],
@@ -215,7 +221,7 @@ function drawMarks(plot: uPlot, marks: readonly Mark[]): void {
   for (const { atS, kind } of marks) {
     const x = plot.valToPos(atS, 'x', true);
     if (x < bbox.left || x > bbox.left + bbox.width) continue;
-    ctx.strokeStyle = kind.colour;
+    ctx.strokeStyle = MARK_COLOUR;
     ctx.setLineDash([...kind.dash]);
     ctx.beginPath();
     ctx.moveTo(x, bbox.top);
@@ -233,17 +239,19 @@ export function dataOf({ name }: Pick<ChartRow, 'name'>, nodes: readonly MemberH
   const all = nodes.flatMap(({ samples }) => samples);
   const times = [...new Set(all.map(({ atMs }) => atMs))].sort((a, b) => a - b);
   const leaderSamples = all.filter(({ missingEntries }) => missingEntries !== undefined);
+  // Without requests there is no latency, not one of zero.
+  const isLatency = name === 'requestP50Ms' || name === 'requestP99Ms';
   const series = nodes.map(({ nodeId, samples }) => {
     const values =
       name === 'missingEntries'
         ? new Map(leaderSamples.map((sample) => [sample.atMs, sample[name]?.[nodeId]]))
-        : new Map(samples.map((sample) => [sample.atMs, sample[name]]));
+        : new Map(samples.map((sample) => [sample.atMs, isLatency && sample.requestsPerS === 0 ? null : sample[name]]));
     let lastMs = 0;
     return times.map((time) => {
       const value = values.get(time);
       if (value !== undefined) lastMs = time;
       // uPlot draws the line across `undefined`, and leaves a gap at `null`.
-      return value ?? (time - lastMs > GAP_MS ? null : undefined);
+      return value === undefined && time - lastMs > GAP_MS ? null : value;
     });
   });
   return [times.map((time) => time / 1_000), ...series];

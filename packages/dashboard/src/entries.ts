@@ -1,7 +1,7 @@
 /** Reads the entries of the key list: all keys with a prefix, or only the keys and folders directly below it. */
 import { request } from './request.js';
 import { baseOf, binaryOf, bytesOf, endOf, percent, type Row, textOf } from './key.js';
-import { boundsOf, type KeyPlace } from './place.js';
+import { boundsOf, copyQueryOf, type KeyPlace } from './place.js';
 
 export interface Entry extends Row {
   /** The key, or the folder with its trailing slash, as a binary string, so that entries sort in key order. */
@@ -20,7 +20,7 @@ export interface Entries {
 /** A request costs about as much as reading this many keys, so small folders are read through, not skipped. */
 const KEYS_PER_REQUEST = 200;
 
-export type Listed = Pick<KeyPlace, 'keyspace' | 'prefix' | 'within' | 'isInFolders'>;
+export type Listed = Pick<KeyPlace, 'keyspace' | 'prefix' | 'within' | 'isInFolders' | 'isLocal'>;
 
 /**
  * Reads at least `count` entries, if there are that many. Skips the contents of a folder, however large it is.
@@ -29,13 +29,13 @@ export type Listed = Pick<KeyPlace, 'keyspace' | 'prefix' | 'within' | 'isInFold
  * 0 for keys of several slots, which have no common revision.
  */
 export async function readEntries(
-  { keyspace, prefix, within, isInFolders }: Listed,
+  { keyspace, prefix, within, isInFolders, isLocal }: Listed,
   { start, count, revision }: { readonly start: string; readonly count: number; readonly revision: number },
 ): Promise<Entries> {
   const folder = binaryOf({ key: prefix });
   const { end } = boundsOf({ prefix, within });
   const moment = revision === 0 ? '' : `&revision=${revision}`;
-  const range = `keys&limit=${isInFolders ? KEYS_PER_REQUEST : count}${moment}&end=${percent(end)}`;
+  const range = `keys&limit=${isInFolders ? KEYS_PER_REQUEST : count}${moment}${copyQueryOf({ isLocal })}&end=${percent(end)}`;
   const entries: Entry[] = [];
   let next: string | undefined = start;
   while (next !== undefined && entries.length < count) {

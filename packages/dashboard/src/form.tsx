@@ -11,10 +11,11 @@ interface FormProps {
   /** Gets the fields that are not empty. */
   readonly run: (values: Values) => Promise<unknown>;
   readonly hasFocus?: boolean;
+  readonly isDestructive?: boolean;
   readonly children: ComponentChildren;
 }
 
-export function Form({ action, run, hasFocus = false, children }: FormProps): JSX.Element {
+export function Form({ action, run, hasFocus = false, isDestructive = false, children }: FormProps): JSX.Element {
   const element = useRef<HTMLFormElement>(null);
   const [state, setState] = useState<{ readonly isBusy: boolean; readonly problem?: string }>({ isBusy: false });
   useEffect(() => {
@@ -45,7 +46,7 @@ export function Form({ action, run, hasFocus = false, children }: FormProps): JS
       }}
     >
       {children}
-      <button class="primary" aria-busy={state.isBusy}>
+      <button class={isDestructive ? 'primary destructive' : 'primary'} aria-busy={state.isBusy}>
         {action}
       </button>
       {state.problem && (
@@ -63,6 +64,7 @@ interface FieldProps {
   readonly type?: 'password';
   readonly autocomplete?: string;
   readonly placeholder?: string;
+  readonly defaultValue?: string;
   readonly required?: boolean;
   /** The id of a `datalist`. */
   readonly list?: string;

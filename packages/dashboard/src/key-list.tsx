@@ -6,10 +6,13 @@ import { type Entry, readEntries } from './entries.js';
 import { entriesFrom, type EntryList, indexOf, merged } from './entry-list.js';
 import { count } from './format.js';
 import { keyPath, type Row, showKey } from './key.js';
+import { DetailCells, useDetails } from './key-details.js';
 import { boundsOf, type KeyPlace } from './place.js';
 import type { StoreStatus } from './store-status.js';
 
 const ROW_HEIGHT = 28;
+/** As many as fit into the highest list. */
+const VISIBLE_ROWS = 26;
 /** Rows per page, more than fit on the screen. Fewer in the folder view, where each folder may need a request. */
 const pageRows = { keys: 500, folders: 30 };
 
@@ -117,11 +120,19 @@ export function KeyList({ place, status, go, shouldFocus }: KeyListProps): JSX.E
     shouldFocus.current = folder !== undefined;
     go(folder === undefined ? { selected: keyPath(row) } : { prefix: folder });
   };
+  const shown = entriesFrom(entries, first, 60);
+  const known = useDetails(place, shown.slice(firstVisible - first).slice(0, VISIBLE_ROWS), status.polls);
   const total = status.count ?? entries.length;
   const more = status.count === undefined && entries.next !== undefined ? ' so far' : '';
   return (
     <>
-      <p class="quiet">{problem ?? `${count(total)} ${total === 1 ? 'key' : 'keys'}${more}`}</p>
+      <p class="quiet">{problem ?? known.problem ?? `${count(total)} ${total === 1 ? 'key' : 'keys'}${more}`}</p>
+      <div class="columns quiet" aria-hidden="true">
+        <span>Key</span>
+        <span class="preview">Value</span>
+        <span class="size">Size</span>
+        <span class="expiry">Expires</span>
+      </div>
       <div
         ref={list}
         class="rows"
@@ -132,19 +143,22 @@ export function KeyList({ place, status, go, shouldFocus }: KeyListProps): JSX.E
         aria-label="List of keys"
       >
         <ul style={{ height: `${entries.length * ROW_HEIGHT}px` }}>
-          {entriesFrom(entries, first, 60).map((entry, index) => (
+          {shown.map((entry, index) => (
             <li key={`${entry.folder === undefined} ${entry.at}`} style={{ top: `${(first + index) * ROW_HEIGHT}px` }}>
-              <button
-                ref={entry.at === active ? button : null}
-                type="button"
-                class={entry.folder === undefined ? '' : 'folder'}
-                tabIndex={-1}
-                aria-current={entry.folder === undefined && keyPath(entry) === place.selected}
-                onClick={() => open(entry)}
-              >
-                {nameOf(entry, place)}
-              </button>
-              {entry.folder === undefined && <Mark row={entry} since={openedAt.current} />}
+              <span class="name">
+                <button
+                  ref={entry.at === active ? button : null}
+                  type="button"
+                  class={entry.folder === undefined ? '' : 'folder'}
+                  tabIndex={-1}
+                  aria-current={entry.folder === undefined && keyPath(entry) === place.selected}
+                  onClick={() => open(entry)}
+                >
+                  {nameOf(entry, place)}
+                </button>
+                {entry.folder === undefined && <Mark row={entry} since={openedAt.current} />}
+              </span>
+              {entry.folder === undefined && <DetailCells details={known.details.get(entry.at)} />}
             </li>
           ))}
         </ul>

@@ -1,8 +1,9 @@
 /** The panel for one key: an editor that detects conflicting writes, the key's history, and code snippets. */
-import type { JSX } from 'preact';
+import type { JSX, RefObject } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
 import { type EditedKey, type KeyProps, type StoredKey, useEditedKey, type Value } from './edited-key.js';
 import { bytes as showBytes } from './format.js';
+import { Coloured, looksLikeJson } from './json.js';
 import { History } from './key-history.js';
 import { boundsOfPath, diffLines, hexDump, splitPath, textOf } from './key.js';
 import { LifetimeField, TimeLeft } from './lifetime.js';
@@ -90,13 +91,11 @@ function Editor({ edited, stored, keyspace, mayWrite }: EditorProps): JSX.Elemen
       {view === 'hex' || (typed === undefined && text === undefined) ? (
         <pre tabIndex={0}>{hexDump(typed === undefined ? bytes : new TextEncoder().encode(typed))}</pre>
       ) : (
-        <textarea
-          ref={area}
-          aria-label="Value"
-          spellcheck={false}
-          readOnly={!mayWrite}
-          value={typed ?? (view === 'json' ? json : undefined) ?? text ?? ''}
-          onInput={({ currentTarget }) => setDraft(withLineEndings(currentTarget.value, text))}
+        <ValueField
+          area={area}
+          text={typed ?? (view === 'json' ? json : undefined) ?? text ?? ''}
+          isReadOnly={!mayWrite}
+          onInput={(value) => setDraft(withLineEndings(value, text))}
         />
       )}
       {mayWrite && (
@@ -126,6 +125,7 @@ function Editor({ edited, stored, keyspace, mayWrite }: EditorProps): JSX.Elemen
             // Formats a draft in place. For a stored value, only the view changes.
             onClick={() => (typed === undefined ? toggle('json') : setDraft(json))}
             disabled={json === undefined}
+            title={json === undefined ? 'This is not JSON, or has numbers that formatting would round' : undefined}
           >
             Format JSON
           </button>
@@ -139,12 +139,41 @@ function Editor({ edited, stored, keyspace, mayWrite }: EditorProps): JSX.Elemen
           Hex
         </button>
         {!isNew && mayWrite && (
-          <button type="button" onClick={() => void remove()}>
+          <button type="button" class="destructive" onClick={() => void remove()}>
             Delete
           </button>
         )}
       </div>
     </form>
+  );
+}
+
+interface ValueProps {
+  readonly area: RefObject<HTMLTextAreaElement | null>;
+  readonly text: string;
+  readonly isReadOnly: boolean;
+  readonly onInput: (text: string) => void;
+}
+
+/** A textarea has only one colour, so JSON is drawn behind its transparent text. */
+function ValueField({ area, text, isReadOnly, onInput }: ValueProps): JSX.Element {
+  const isJson = looksLikeJson(text);
+  return (
+    <div class={isJson ? 'coloured' : ''}>
+      <textarea
+        ref={area}
+        aria-label="Value"
+        spellcheck={false}
+        readOnly={isReadOnly}
+        value={text}
+        onInput={({ currentTarget }) => onInput(currentTarget.value)}
+      />
+      {isJson && (
+        <pre aria-hidden="true">
+          <Coloured text={`${text}\n`} />
+        </pre>
+      )}
+    </div>
   );
 }
 
@@ -191,7 +220,7 @@ export function Diff({ before, after }: { readonly before: string; readonly afte
 }
 
 /** Decodes the key in a path. A key that is not valid UTF-8 stays percent-encoded. */
-function nameOf(path: string): string {
+export function nameOf(path: string): string {
   const name = splitPath(path).key;
   try {
     return decodeURIComponent(name);

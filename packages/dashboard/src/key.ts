@@ -8,6 +8,8 @@ export interface Row {
   readonly modRevision: number;
   readonly createRevision?: number;
   readonly version?: number;
+  readonly expiresAt?: string;
+  readonly hasLease?: boolean;
 }
 
 type Name = Pick<Row, 'key' | 'keyBase64'>;

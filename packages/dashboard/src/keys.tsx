@@ -3,11 +3,13 @@ import type { JSX } from 'preact';
 import { useRef, useState } from 'preact/hooks';
 import { Changes } from './changes.js';
 import type { KeyProps } from './edited-key.js';
-import { baseOf, keyPath, showKey } from './key.js';
+import { baseOf, showKey } from './key.js';
+import { KeyActions } from './key-actions.js';
 import { KeyList } from './key-list.js';
 import { KeyView } from './key-view.js';
+import { LocalKey } from './local-key.js';
 import { grantsFor, may, placeOf, showKeysOf, startOf, useMe } from './me.js';
-import { useStoreStatus } from './store-status.js';
+import { type StoreStatus, useStoreStatus } from './store-status.js';
 import { boundsOf, goTo, hashOf, type KeyPlace, keysOf, rangeQueryOf } from './place.js';
 import { snippetsOf } from './snippets.js';
 
@@ -17,11 +19,16 @@ interface Props {
   readonly keyspaces: readonly string[];
 }
 
+interface Going {
+  readonly go: (change: Partial<KeyPlace>) => void;
+}
+
 export function Keys({ place, keyspaces }: Props): JSX.Element {
   const { keyspace, prefix, isInFolders, selected } = place;
   const [chosen, setView] = useState<'keys' | 'changes'>('keys');
   // The HTTP API cannot watch a range.
-  const view = place.within === undefined ? chosen : 'keys';
+  const noWatch = place.isLocal ? 'Changes need a quorum' : place.within && 'Only a prefix can be watched';
+  const view = noWatch === undefined ? chosen : 'keys';
   const me = useMe();
   const bounds = boundsOf(place);
   const mayList = (bounds.end === '' || bounds.start < bounds.end) && may(me, 'read', keyspace, bounds);
@@ -47,18 +54,20 @@ export function Keys({ place, keyspaces }: Props): JSX.Element {
           <button
             type="button"
             aria-pressed={view === 'changes'}
-            disabled={place.within !== undefined}
+            disabled={noWatch !== undefined}
+            title={noWatch}
             onClick={() => setView(view === 'keys' ? 'changes' : 'keys')}
           >
             Live changes
           </button>
-          {(me.isRoot || grantsFor(me, 'write', keyspace).length > 0) && <NewKey prefix={prefix} go={go} />}
+          <KeyActions place={place} go={go} total={status.count} />
         </div>
+        <CopyNotice place={place} go={go} status={status} />
         {isInFolders && <Folders place={place} />}
         {!mayList && <p class="quiet">You may not list these keys. Choose from your grants.</p>}
         {mayList && view === 'keys' && (
           <KeyList
-            key={`${keyspace} ${isInFolders} ${rangeQueryOf(place)}`}
+            key={`${keyspace} ${isInFolders} ${place.isLocal} ${rangeQueryOf(place)}`}
             place={place}
             status={status}
             go={go}
@@ -73,6 +82,7 @@ export function Keys({ place, keyspaces }: Props): JSX.Element {
             All keys
           </button>
           <Selected
+            isLocal={place.isLocal === true}
             key={baseOf(keyspace) + selected}
             path={baseOf(keyspace) + selected}
             // With slots, the revision of the list says nothing about this key.
@@ -86,7 +96,7 @@ export function Keys({ place, keyspaces }: Props): JSX.Element {
 }
 
 /** Chooses the keyspace, and one of the grants in it. */
-function Scope({ place, keyspaces, go }: Props & Pick<NewKeyProps, 'go'>): JSX.Element {
+function Scope({ place, keyspaces, go }: Props & Going): JSX.Element {
   const { keyspace, prefix, within } = place;
   const me = useMe();
   const choices = keyspaces.includes(keyspace) ? keyspaces : [...keyspaces, keyspace];
@@ -144,10 +154,10 @@ function Folders({ place }: { readonly place: KeyPlace }): JSX.Element {
   );
 }
 
-function Selected(props: KeyProps): JSX.Element {
+function Selected({ isLocal, ...props }: KeyProps & { readonly isLocal: boolean }): JSX.Element {
   const { path } = props;
   // Browsers resolve `.` and `..` path segments, even percent-encoded ones.
-  if (new URL(path, location.href).pathname === path) return <KeyView {...props} />;
+  if (new URL(path, location.href).pathname === path) return isLocal ? <LocalKey {...props} /> : <KeyView {...props} />;
   return (
     <section class="panel">
       <p>
@@ -158,19 +168,22 @@ function Selected(props: KeyProps): JSX.Element {
   );
 }
 
-interface NewKeyProps {
-  readonly prefix: string;
-  readonly go: (change: Partial<KeyPlace>) => void;
-}
-
-function NewKey({ prefix, go }: NewKeyProps): JSX.Element {
-  const create = (): void => {
-    const key = prompt('Name of the new key', prefix);
-    if (key !== null && key !== '') go({ selected: keyPath({ key }) });
-  };
+/** Offers the node's own copy while the cluster does not answer, and says when the list shows it. */
+function CopyNotice({
+  place,
+  go,
+  status,
+}: Going & { readonly place: KeyPlace; readonly status: StoreStatus }): JSX.Element | null {
+  const { isLocal } = place;
+  if (!isLocal && (status.problem === undefined || !status.isUnavailable)) return null;
   return (
-    <button type="button" onClick={create}>
-      New key
-    </button>
+    <p class="conflict" role="status">
+      {isLocal
+        ? 'This is the copy of one node. It may be out of date, and is read-only.'
+        : 'The cluster does not answer, but this node may have a copy of the keys.'}{' '}
+      <button type="button" onClick={() => go({ isLocal: !isLocal })}>
+        {isLocal ? 'Ask the cluster again' : 'Show this node’s copy'}
+      </button>
+    </p>
   );
 }

@@ -51,7 +51,7 @@ export function KeyspacePage({ name, cluster, runner, onLateFailure }: Props): J
           {level !== 'ok' && level !== 'moving' && <a href="#">What to do</a>}
           {start && <a href={hashOf(start)}>Browse its keys</a>}
           {me.abilities.includes('operate') && runner?.actions.includes('add') && hasLeader(nodes) && (
-            <ActionButton action={{ name: 'add', node: undefined }} onChoose={setAction} />
+            <ActionButton action={{ name: 'add', node: undefined }} isPossible onChoose={setAction} />
           )}
         </div>
       </section>

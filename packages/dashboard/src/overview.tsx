@@ -1,8 +1,18 @@
 /** The Overview page: cluster health, the nodes, and actions on them. */
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
-import { type Action, ActionButton, type ActionName, actionsFor, Confirm, type Runner, hasLeader } from './actions.js';
+import {
+  type Action,
+  ActionButton,
+  type ActionName,
+  actionsFor,
+  Confirm,
+  type Runner,
+  hasLeader,
+  NEEDS_LEADER,
+} from './actions.js';
 import { type Cluster, type Node, nodesOf } from './cluster.js';
+import { Figures } from './figures.js';
 import { bytes, count, duration, milliseconds } from './format.js';
 import { useHistory } from './history.js';
 import { WeakestKeyspaces } from './keyspaces.js';
@@ -25,6 +35,7 @@ export function Overview({ cluster, runner, onLateFailure }: Props): JSX.Element
   return (
     <>
       <Health cluster={cluster} />
+      <Figures cluster={cluster} hasHistory={runner !== undefined} />
       <section class="panel">
         <Picture nodes={nodes} />
       </section>
@@ -33,14 +44,16 @@ export function Overview({ cluster, runner, onLateFailure }: Props): JSX.Element
           <Card
             key={node.nodeId}
             node={node}
-            actions={runner && mayAct ? actionsFor(node, nodes, runner) : []}
+            actions={runner && mayAct ? actionsFor(node, nodes, runner, true) : []}
+            possible={runner ? actionsFor(node, nodes, runner) : []}
             onChoose={choose}
           />
         ))}
       </section>
-      {mayAct && runner?.actions.includes('add') && hasLeader(nodes) && (
+      {mayAct && runner?.actions.includes('add') && (
         <p>
-          <ActionButton action={{ name: 'add', node: undefined }} onChoose={choose} />
+          <ActionButton action={{ name: 'add', node: undefined }} isPossible={hasLeader(nodes)} onChoose={choose} />
+          {!hasLeader(nodes) && <span class="quiet"> {NEEDS_LEADER}</span>}
         </p>
       )}
       {cluster.health.keyspaces.length > 1 && (
@@ -86,10 +99,12 @@ function Health({ cluster: { health } }: Pick<Props, 'cluster'>): JSX.Element {
 interface CardProps {
   readonly node: Node;
   readonly actions: readonly ActionName[];
+  /** Those that work now. */
+  readonly possible: readonly ActionName[];
   readonly onChoose: (action: Action) => void;
 }
 
-function Card({ node, actions, onChoose }: CardProps): JSX.Element {
+function Card({ node, actions, possible, onChoose }: CardProps): JSX.Element {
   const history = useHistory().nodes.find((each) => each.nodeId === node.nodeId);
   const memoryBytes = history?.samples.at(-1)?.memoryBytes;
   const { nodeId, clientAddress, peerAddress, zone, version, health, gossip } = node;
@@ -125,9 +140,10 @@ function Card({ node, actions, onChoose }: CardProps): JSX.Element {
       </dl>
       <div class="buttons">
         {actions.map((name) => (
-          <ActionButton key={name} action={{ name, node }} onChoose={onChoose} />
+          <ActionButton key={name} action={{ name, node }} isPossible={possible.includes(name)} onChoose={onChoose} />
         ))}
       </div>
+      {actions.some((name) => !possible.includes(name)) && <small class="quiet">{NEEDS_LEADER}</small>}
     </article>
   );
 }

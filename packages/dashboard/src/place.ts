@@ -7,16 +7,19 @@ export interface KeyPlace {
   /** Narrows the list to a grant that is not a prefix. */
   readonly within: Bounds | undefined;
   readonly isInFolders: boolean;
+  /** Reads the copy of the page's node, which needs no quorum. */
+  readonly isLocal?: boolean | undefined;
   /** The path of the open key within the keyspace. */
   readonly selected: string | undefined;
 }
 
 /** `#keys?prefix=a/&view=folders&key=/kv/a/b` */
-export function hashOf({ keyspace, prefix, within, isInFolders, selected }: KeyPlace): string {
+export function hashOf({ keyspace, prefix, within, isInFolders, isLocal, selected }: KeyPlace): string {
   const query = new URLSearchParams({ prefix });
   if (keyspace !== 'default') query.set('keyspace', keyspace);
   for (const [name, bound] of Object.entries(within ?? {})) query.set(name, bound);
   if (isInFolders) query.set('view', 'folders');
+  if (isLocal) query.set('copy', 'local');
   if (selected !== undefined) query.set('key', selected);
   return `#keys?${query}`;
 }
@@ -37,6 +40,11 @@ export function boundsOf({ prefix, within }: Pick<KeyPlace, 'prefix' | 'within'>
 export function rangeQueryOf(place: KeyPlace): string {
   const { start, end } = boundsOf(place);
   return place.within === undefined ? `prefix=${percent(start)}` : `start=${percent(start)}&end=${percent(end)}`;
+}
+
+/** What to append to the query of a read. */
+export function copyQueryOf({ isLocal }: Pick<KeyPlace, 'isLocal'>): string {
+  return isLocal ? '&serializable' : '';
 }
 
 export function hashOfKeyspace(name: string): string {
@@ -60,6 +68,7 @@ export function keyPlaceOf(query: string | undefined): KeyPlace {
     prefix: given.get('prefix') ?? '',
     within: start === null ? undefined : { start, end: given.get('end') ?? '' },
     isInFolders: given.get('view') === 'folders',
+    isLocal: given.get('copy') === 'local',
     selected: key?.startsWith('/kv/') === true ? key : undefined,
   };
 }

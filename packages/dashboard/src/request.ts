@@ -1,5 +1,7 @@
 /** HTTP requests to the node that served the page. */
 
+import type { Row } from './key.js';
+
 /** A failed request, with the node's error message. `status` is 0 if the node was unreachable. */
 export class RequestError extends Error {
   readonly status: number;
@@ -50,6 +52,12 @@ export function messageOf(error: unknown): string {
 
 export async function requestJson<T>(path: string, options?: RequestInit): Promise<T> {
   return (await request(path, options)).json();
+}
+
+/** The rows of a list, without its cursor. */
+export async function requestRows(path: string): Promise<readonly Row[]> {
+  const lines = (await (await request(path)).text()).split('\n');
+  return lines.flatMap((line) => (line === '' ? [] : JSON.parse(line))).filter((row) => 'modRevision' in row);
 }
 
 /** Sends a request that changes the cluster. Other sites cannot set the custom header, which prevents CSRF. */

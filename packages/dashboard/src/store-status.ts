@@ -1,8 +1,8 @@
 /** Polls the revision and the key count of a keyspace to detect changes. */
 import { useEffect, useState } from 'preact/hooks';
 import { baseOf } from './key.js';
-import { type KeyPlace, rangeQueryOf } from './place.js';
-import { messageOf, request, requestJson } from './request.js';
+import { copyQueryOf, type KeyPlace, rangeQueryOf } from './place.js';
+import { messageOf, request, RequestError, requestJson } from './request.js';
 
 const POLL_MS = 1_000;
 
@@ -14,6 +14,8 @@ export interface StoreStatus {
   /** How many keys begin with the prefix. The HTTP API cannot count a range. */
   readonly count: number | undefined;
   readonly problem: string | undefined;
+  /** The node answers, but the cluster does not. */
+  readonly isUnavailable?: boolean;
   /** How often the page has asked. */
   readonly polls: number;
 }
@@ -33,7 +35,7 @@ async function fetchStatus(keyspace: string, range: string): Promise<Partial<Sto
     const { count, revision } = await requestJson<StoreStatus>(`${keys}&count`);
     return { count, revision, cursor: revision === 0 ? cursorIn(await head()) : undefined, problem: undefined };
   } catch (error) {
-    return { problem: messageOf(error) };
+    return { problem: messageOf(error), isUnavailable: error instanceof RequestError && error.status === 503 };
   }
 }
 
@@ -43,7 +45,7 @@ async function fetchStatus(keyspace: string, range: string): Promise<Partial<Sto
  */
 export function useStoreStatus(place: KeyPlace, mayList: boolean): StoreStatus {
   const { keyspace } = place;
-  const range = rangeQueryOf(place);
+  const range = rangeQueryOf(place) + copyQueryOf(place);
   // A revision must not be used for another keyspace or slot. Only `default` is known to have no slots.
   const scope = keyspace === 'default' ? '' : `${keyspace}/${range}`;
   const [known, setKnown] = useState({ ...none, scope });

@@ -67,6 +67,8 @@ export interface HistorySample {
   readonly dataBytes: number;
   /** The files of its log and its stores; undefined with memory storage, or if the node has an older version. */
   readonly diskBytes?: number | undefined;
+  /** Open connections to its client port; undefined if the node has an older version. */
+  readonly connections?: number | undefined;
 }
 
 /** A line of a node's log. */

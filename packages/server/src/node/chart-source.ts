@@ -32,6 +32,7 @@ export function telemetrySource(
     memoryBytes: probe.memoryBytes(),
     dataBytes: data.liveBytes + data.historyBytes,
     diskBytes: storage.diskBytes(),
+    connections: http.openConnections,
   };
 }
 

@@ -20,6 +20,7 @@ export interface TelemetrySource {
   readonly memoryBytes: number;
   readonly dataBytes: number;
   readonly diskBytes: HistorySample['diskBytes'];
+  readonly connections?: number;
 }
 
 const SAMPLE_MS = 10_000;
@@ -100,7 +101,7 @@ export class Telemetry {
   }
 
   #sampleOf(before: TelemetrySource, now: TelemetrySource): HistorySample {
-    const { boundsMs, behindEntries, missingEntries, memoryBytes, dataBytes, diskBytes } = now;
+    const { boundsMs, behindEntries, missingEntries, memoryBytes, dataBytes, diskBytes, connections } = now;
     const requests = difference(now.requestCounts, before.requestCounts);
     const syncs = difference(now.syncCounts, before.syncCounts);
     return {
@@ -116,6 +117,7 @@ export class Telemetry {
       memoryBytes,
       dataBytes,
       diskBytes,
+      connections,
     };
   }
 }

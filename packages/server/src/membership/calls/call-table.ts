@@ -256,6 +256,7 @@ const sample = {
   memoryBytes: number,
   dataBytes: number,
   diskBytes: optional(number),
+  connections: optional(number),
 } satisfies Record<keyof HistorySample, unknown>;
 
 const line = {

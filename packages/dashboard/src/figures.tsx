@@ -1,0 +1,46 @@
+/** The figures that the overview begins with. */
+import type { JSX } from 'preact';
+import type { Cluster } from './cluster.js';
+import { bytes, count, milliseconds } from './format.js';
+import { useHistory } from './history.js';
+
+/** @param hasHistory false on the ops port */
+export function Figures({
+  cluster,
+  hasHistory,
+}: {
+  readonly cluster: Cluster;
+  readonly hasHistory: boolean;
+}): JSX.Element {
+  const { keyspaces, nodes } = cluster.health;
+  const answers = (id: number): boolean => nodes.some(({ nodeId, error }) => nodeId === id && error === undefined);
+  const history = useHistory();
+  const samples = history.nodes.flatMap(({ nodeId, samples }) => (answers(nodeId) ? samples.slice(-1) : []));
+  const sum = (values: readonly number[]): number => values.reduce((total, value) => total + value, 0);
+  const busy = samples.filter(({ requestsPerS }) => requestsPerS > 0);
+  const isKnown = samples.length > 0 && history.problem === undefined;
+  const figures = {
+    Keys: count(sum(keyspaces.map(({ keys }) => keys))),
+    Size: bytes(sum(keyspaces.map((keyspace) => keyspace.bytes))),
+    ...(hasHistory && {
+      'Requests per second': isKnown && count(sum(samples.map(({ requestsPerS }) => requestsPerS))),
+      'Latency, p99': isKnown && busy.length > 0 && milliseconds(Math.max(...busy.map((each) => each.requestP99Ms))),
+      'Client connections': isKnown && count(sum(samples.map(({ connections = 0 }) => connections))),
+    }),
+  };
+  return <FigureList figures={figures} />;
+}
+
+/** False stands for a figure that is not known. */
+export function FigureList({ figures }: { readonly figures: Readonly<Record<string, string | false>> }): JSX.Element {
+  return (
+    <dl class="figures">
+      {Object.entries(figures).map(([name, value]) => (
+        <div key={name}>
+          <dt>{name}</dt>
+          <dd>{value || '–'}</dd>
+        </div>
+      ))}
+    </dl>
+  );
+}
