@@ -56,8 +56,23 @@ test('the leader is killed, restarted, and becomes leader again', { skip }, asyn
 
 test('a page switches to another node when its node is killed; a fourth node joins', { skip }, async (t) => {
   const page = await open(t);
+  const figure = (name) => page.locator('.demo .figures div', { hasText: name }).locator('dd');
+  await press(page, 'Start load');
+  await figure('Read back')
+    .getByText(/^[1-9]/)
+    .waitFor();
+  const before = Number(await figure('Acknowledged').textContent());
   await act(page, 'Kill', 1);
   await page.waitForURL((address) => address.port !== String(port));
+  // The load continues there.
+  await figure('Writes per second')
+    .getByText(/^[1-9]/)
+    .waitFor();
+  await press(page, 'Stop load');
+  await page.waitForFunction((least) => {
+    const [, , acknowledged, found, lost] = [...document.querySelectorAll('.demo dd')].map((dd) => dd.textContent);
+    return Number(found.replace(',', '')) > least && found === acknowledged && lost === '0';
+  }, before);
   await act(page, 'Start', 1);
   await card(page, 1).getByText('follower').waitFor();
   await press(page, 'Add a node');

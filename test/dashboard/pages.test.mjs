@@ -31,6 +31,8 @@ test('every page works with a screen reader and on a phone, and nothing is cut o
     ['#keys?key=/kv/none', 375, 'light'],
     ['#keys?view=folders', 375, 'dark'],
     ['#keyspaces?keyspace=users', 375, 'dark'],
+    ['#keys?keyspace=shop&key=/kv/config/features', 1440, 'light'],
+    ['#coordination?keyspace=shop', 375, 'dark'],
     ['#timeline', 1440, 'dark'],
     ['#charts', 375, 'light'],
   ]) {

@@ -122,6 +122,27 @@ test('a key whose first read fails is loaded later', { skip }, async (t) => {
   assert.equal(await page.getByText('no quorum').count(), 0);
 });
 
+test('coordination shows who holds, waits and leads, and retries a dead letter as it was', { skip }, async (t) => {
+  const lock = await node.lock('a/<b>');
+  const waiting = node.lock('a/<b>');
+  const leadership = await node.elect('boss', 'ann');
+  const queue = node.queue('mail');
+  await queue.addMany(Array.from({ length: 300 }, (_, at) => ({ at, error: ',"error":"' })));
+  await (await queue.take()).bury('it "failed"');
+  const page = await open(t, { path: '#coordination' });
+  await page.getByRole('row', { name: new RegExp(`^a/<b> \\S+ ${lock.token} 1 `) }).waitFor();
+  await page.getByRole('row', { name: `boss ann ${leadership.token} 0` }).waitFor();
+  await page.getByRole('region', { name: 'Leases' }).waitFor();
+  await page.getByRole('row', { name: 'mail 299 0 1' }).waitFor();
+  await page.getByRole('cell', { name: 'it "failed"' }).waitFor();
+  await press(page, 'Retry');
+  await page.getByRole('row', { name: 'mail 300 0 0' }).waitFor();
+  const { value, attempt } = await node.queue('mail').take();
+  assert.deepEqual([value, attempt], [{ at: 0, error: ',"error":"' }, 1]);
+  await lock.release();
+  await (await waiting).release();
+});
+
 test('a deleted key can be restored from its history', { skip }, async (t) => {
   await node.set('gone', 'one');
   await node.delete('gone');

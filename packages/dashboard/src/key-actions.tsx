@@ -7,7 +7,7 @@ import { baseOf, binaryOf, keyPath, percent, type Row, showKey } from './key.js'
 import { lifetimeProblemOf } from './lifetime.js';
 import { grantsFor, may, useMe } from './me.js';
 import { boundsOf, copyQueryOf, type KeyPlace, rangeQueryOf } from './place.js';
-import { messageOf, RequestError, requestRows, send } from './request.js';
+import { messageOf, RequestError, requestRows, sendTxn } from './request.js';
 
 /** A transaction has at most 128 operations. */
 const KEYS_PER_STEP = 128;
@@ -84,14 +84,10 @@ function NewKey({ place, go, onClose }: Props & Closable): JSX.Element {
   const create = async ({ key = '', value = '', ttl }: Values): Promise<void> => {
     // A transaction also takes names that a browser would change in a path. A form sends line breaks as CRLF.
     const operation = { set: key, value: value.replaceAll('\r\n', '\n'), ttl: ttl?.trim() };
-    const body = Object.fromEntries([
-      ['if', [{ key, version: 0 }]],
-      ['then', [operation]],
-    ]);
-    const response = await send('POST', `${baseOf(place.keyspace)}/txn`, body).catch((error: unknown) => {
+    const isNew = await sendTxn(place.keyspace, [{ key, version: 0 }], [operation]).catch((error: unknown) => {
       throw new Error(lifetimeProblemOf(error) ?? messageOf(error));
     });
-    if (!(await response.json()).succeeded) throw new Error('This key exists already. Choose another name.');
+    if (!isNew) throw new Error('This key exists already. Choose another name.');
     onClose();
     go({ selected: keyPath({ key }) });
   };
@@ -115,7 +111,7 @@ async function deleteKeys(place: KeyPlace, signal: AbortSignal, onDeleted: (coun
   const base = baseOf(place.keyspace);
   const remove = async (rows: readonly Row[]): Promise<void> => {
     const deletes = rows.map((row) => ({ deleteBase64: btoa(binaryOf(row)) }));
-    await send('POST', `${base}/txn`, Object.fromEntries([['then', deletes]]));
+    await sendTxn(place.keyspace, [], deletes);
     onDeleted(rows.length);
   };
   let { start, end } = boundsOf(place);

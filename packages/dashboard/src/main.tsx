@@ -5,6 +5,8 @@ import type { Runner } from './actions.js';
 import { messageOf, RequestError, requestJson } from './request.js';
 import { Charts } from './charts.js';
 import { type Cluster, followCluster, type LiveState } from './cluster.js';
+import { Coordination, maySeeRecipes } from './coordination.js';
+import { hashWithLoad, resumeLoad } from './demo-load.js';
 import { hasDrafts } from './edited-key.js';
 import { Keys } from './keys.js';
 import { KeyspacePage } from './keyspace-page.js';
@@ -19,6 +21,7 @@ import { Users } from './users.js';
 const pages = {
   '': 'Overview',
   keys: 'Keys',
+  coordination: 'Coordination',
   keyspaces: 'Keyspaces',
   timeline: 'Timeline',
   charts: 'Charts',
@@ -27,8 +30,12 @@ const pages = {
 type Page = keyof typeof pages;
 
 function pagesOf(me: Me): readonly Page[] {
-  const mayOpen = (page: Page): boolean =>
-    page === 'keys' ? grantsFor(me, 'read').length > 0 : page !== 'users' && me.abilities.includes('observe');
+  const grants = grantsFor(me, 'read');
+  const mayOpen = (page: Page): boolean => {
+    if (page === 'keys') return grants.length > 0;
+    if (page === 'coordination') return grants.some(({ keyspace }) => maySeeRecipes(me, keyspace));
+    return page !== 'users' && me.abilities.includes('observe');
+  };
   return (Object.keys(pages) as Page[]).filter((page) => me.isRoot || mayOpen(page));
 }
 
@@ -95,6 +102,9 @@ function useCluster(
       else setRunner(noRunner);
     });
   }, [mayObserve, update]);
+  useEffect(() => {
+    if (runner?.runner === 'demo') resumeLoad();
+  }, [runner]);
   return { ...live, runner, isReadOnly };
 }
 
@@ -114,7 +124,7 @@ function Pages({ session, place }: { readonly session: Session; readonly place: 
   }, [cluster === undefined, status]);
   useEffect(() => {
     // Switching to another node would lose drafts and failure messages.
-    if (other !== undefined && !hasDrafts() && failures.length === 0) location.replace(other + location.hash);
+    if (other !== undefined && !hasDrafts() && failures.length === 0) location.replace(other + hashWithLoad());
   }, [other, failures]);
   const links = isReadOnly ? [['', 'Overview (read-only)']] : pagesOf(me).map((name) => [name, pages[name]]);
   return (
@@ -145,7 +155,7 @@ function Pages({ session, place }: { readonly session: Session; readonly place: 
       </header>
       {problem && (
         <p class="problem" role="alert">
-          {problem}. {other ? <a href={other + location.hash}>Open another node</a> : 'Trying again …'}
+          {problem}. {other ? <a href={other + hashWithLoad()}>Open another node</a> : 'Trying again …'}
           {(place?.page === '' || place?.page === 'keyspaces') && cluster && ' Below is the last known state.'}
         </p>
       )}
@@ -172,10 +182,12 @@ function Content({ place: { page, keys, keyspace }, cluster, ...acting }: Conten
   const me = useMe();
   if (page === undefined)
     return <p class="panel">You may neither read keys nor observe the cluster. Ask root for a role.</p>;
-  if (page === 'keys') {
+  if (page === 'keys' || page === 'coordination') {
     const granted = new Set(grantsFor(me, 'read').map((grant) => grant.keyspace));
     const all = cluster?.health.keyspaces.map(({ name }) => name) ?? [];
-    return <Keys place={keys} keyspaces={me.isRoot ? all : [...granted]} />;
+    const keyspaces = me.isRoot ? all : [...granted];
+    if (page === 'coordination') return <Coordination keyspace={keyspace} keyspaces={keyspaces} />;
+    return <Keys place={keys} keyspaces={keyspaces} />;
   }
   if (page === 'users') return <Users onFailure={acting.onLateFailure} />;
   if (page === 'timeline') return <Timeline />;

@@ -12,6 +12,7 @@ import {
   NEEDS_LEADER,
 } from './actions.js';
 import { type Cluster, type Node, nodesOf } from './cluster.js';
+import { DemoLoad, mayRunLoad } from './demo-load.js';
 import { Figures } from './figures.js';
 import { bytes, count, duration, milliseconds } from './format.js';
 import { useHistory } from './history.js';
@@ -30,15 +31,17 @@ interface Props {
 
 export function Overview({ cluster, runner, onLateFailure }: Props): JSX.Element {
   const nodes = nodesOf(cluster);
-  const mayAct = useMe().abilities.includes('operate');
+  const me = useMe();
+  const { keyspaces } = cluster.health;
+  const mayAct = me.abilities.includes('operate');
   const [chosen, choose] = useState<Action>();
   return (
     <>
       <Health cluster={cluster} />
       <Figures cluster={cluster} hasHistory={runner !== undefined} />
-      <section class="panel">
-        <Picture nodes={nodes} />
-      </section>
+      {runner?.runner === 'demo' && mayRunLoad(me, keyspaces) && (
+        <DemoLoad hasSamples={me.isRoot && keyspaces.some(({ name }) => name === 'shop')} />
+      )}
       <section class="cards" aria-label="Nodes">
         {nodes.map((node) => (
           <Card
@@ -56,6 +59,9 @@ export function Overview({ cluster, runner, onLateFailure }: Props): JSX.Element
           {!hasLeader(nodes) && <span class="quiet"> {NEEDS_LEADER}</span>}
         </p>
       )}
+      <section class="panel">
+        <Picture nodes={nodes} />
+      </section>
       {cluster.health.keyspaces.length > 1 && (
         <WeakestKeyspaces keyspaces={cluster.health.keyspaces} hasLinks={runner !== undefined} />
       )}

@@ -1,6 +1,6 @@
 /** HTTP requests to the node that served the page. */
 
-import type { Row } from './key.js';
+import { baseOf, type Row } from './key.js';
 
 /** A failed request, with the node's error message. `status` is 0 if the node was unreachable. */
 export class RequestError extends Error {
@@ -63,4 +63,17 @@ export async function requestRows(path: string): Promise<readonly Row[]> {
 /** Sends a request that changes the cluster. Other sites cannot set the custom header, which prevents CSRF. */
 export function send(method: 'PUT' | 'POST' | 'DELETE', path: string, body?: object): Promise<Response> {
   return request(path, { method, headers: { 'X-Kvorum-Dashboard': '1' }, body: body ? JSON.stringify(body) : null });
+}
+
+/** Runs the operations if all comparisons hold, and says whether they did. */
+export async function sendTxn(
+  keyspace: string,
+  comparisons: readonly object[],
+  operations: readonly object[],
+): Promise<boolean> {
+  const body = Object.fromEntries([
+    ['if', comparisons],
+    ['then', operations],
+  ]);
+  return (await (await send('POST', `${baseOf(keyspace)}/txn`, body)).json()).succeeded;
 }

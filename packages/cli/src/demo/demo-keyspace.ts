@@ -1,4 +1,4 @@
-/** The sharded keyspace of a demo: its creation with some keys, and the moves of its replicas to a new node. */
+/** The keyspaces of a demo: their creation with some keys, and the moves of their replicas to a new node. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { counted } from '@kvorum/server/internal/cluster/health/words.js';
 import { type ConnectionFlags, withClient } from '../client/connection.js';
@@ -8,8 +8,10 @@ import { showBytes } from '../progress.js';
 import type { Terminal } from '../terminal.js';
 import type { DemoScreen } from './demo-screen.js';
 import { type NodePlace, votersOf } from './plan.js';
+import { fillShop } from './sample-shop.js';
 
 const NAME = 'users';
+const SHOP = 'shop';
 const SHARDS = 8;
 const KEYS = 1_000;
 const TIMEOUT_MS = 10_000;
@@ -36,12 +38,14 @@ export class DemoKeyspace {
   async prepare(places: readonly NodePlace[]): Promise<void> {
     for (let attempt = 1; !this.#signal.aborted; attempt += 1) {
       try {
-        if ((await this.#create(places)) && !this.#signal.aborted) this.#screen.keyspaceReady(NAME, places);
+        const isSharded = await this.#create(places);
+        if (!this.#signal.aborted) await this.#createShop(places);
+        if (isSharded && !this.#signal.aborted) this.#screen.keyspaceReady(NAME, places);
         return;
       } catch (error) {
         if (!(error instanceof CommandError)) throw error;
         if (attempt === ATTEMPTS_MAX && !this.#signal.aborted) {
-          this.#screen.note(`the keyspace ${NAME} is not ready; the next start tries again: ${error.message}`);
+          this.#screen.note(`the sample data is not ready; the next start tries again: ${error.message}`);
           return;
         }
       }
@@ -85,6 +89,13 @@ export class DemoKeyspace {
     const users = ids.map((id) => [`user/${id}`, `{"name":"User ${id}","email":"user${id}@example.com"}`] as const);
     await withClient(this.#terminal, { ...flags, keyspace: NAME }, (kv) => kv.setMany(users, { signal: this.#signal }));
     return true;
+  }
+
+  async #createShop(places: readonly NodePlace[]): Promise<void> {
+    const flags = flagsOf(places);
+    const query = { replicas: Math.min(3, votersOf(places.length)), ifMissing: true, timeout: TIMEOUT_MS };
+    const { keys } = (await askKeyspace(this.#terminal, flags, 'PUT', SHOP, query)).shown;
+    if (keys === 0) await withClient(this.#terminal, { ...flags, keyspace: SHOP }, (kv) => fillShop(kv, this.#signal));
   }
 }
 
