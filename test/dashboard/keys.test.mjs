@@ -86,7 +86,9 @@ test('while thousands of keys change, the list is read once a second', { skip },
   assert.ok(reads >= 1 && reads <= seconds + 1, `${reads} reads in ${seconds} s`);
 });
 
-test('a new key gets a row with its value, size and expiry; a folder is exported and deleted', { skip }, async (t) => {
+test('a new key gets a row with its value, size and expiry; a folder is exported, deleted and imported', {
+  skip,
+}, async (t) => {
   await node.setMany(Array.from({ length: 300 }, (_, at) => [`form/z/${at}`, '']));
   await node.setMany({ form0: 'stays', form: 'stays' });
   const page = await openKeys(t, 'prefix=form/');
@@ -121,6 +123,22 @@ test('a new key gets a row with its value, size and expiry; a folder is exported
   await dialog.getByRole('button', { name: 'Delete' }).click();
   await page.getByText('0 keys', { exact: true }).waitFor();
   assert.equal(await node.count({ prefix: 'form' }), 2);
+  await press(page, 'Import');
+  const importLines = async (...lines) => {
+    const buffer = Buffer.from([...exported, ...lines].join('\r\n'));
+    await dialog.getByLabel('A file').setInputFiles({ name: 'keys.jsonl', mimeType: 'text/plain', buffer });
+    await dialog.getByRole('button', { name: 'Import' }).click();
+  };
+  await importLines('key,value');
+  await dialog.getByText('Line 302 is no exported key').waitFor();
+  await importLines('{"key":"other","value":""}');
+  await dialog.getByText('line 302 has another prefix').waitFor();
+  assert.equal(await node.count({ prefix: 'form' }), 2);
+  await importLines('{"key":"form/lock","value":"","hasLease":true}');
+  await dialog.getByText('Imported 301 keys. Skipped 1').waitFor();
+  await press(page, 'Close');
+  await row.getByText('in 59 min').waitFor();
+  assert.equal((await node.get('form/a')).text(), '{"<b>":\n"é"}');
 
   const sharded = node.keyspace((await node.cluster.keyspaces.create('wide', { shards: 2 })).name);
   await sharded.setMany({ 'a/1': '', 'a/2': '', 'a/3': '', b: '' });

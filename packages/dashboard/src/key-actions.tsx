@@ -1,16 +1,14 @@
-/** What the key list offers besides reading: a new key, and the export and deletion of a folder. */
+/** What the key list offers besides reading: a new key, and the export, import and deletion of a folder. */
 import type { ComponentChildren, JSX } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
 import { Field, Form, type Values } from './form.js';
 import { count, counted } from './format.js';
-import { baseOf, binaryOf, keyPath, percent, type Row, showKey } from './key.js';
+import { baseOf, keyPath, showKey } from './key.js';
 import { lifetimeProblemOf } from './lifetime.js';
+import { deleteKeys, importKeys, type Steps } from './many-keys.js';
 import { grantsFor, may, useMe } from './me.js';
 import { boundsOf, copyQueryOf, type KeyPlace, rangeQueryOf } from './place.js';
-import { messageOf, RequestError, requestRows, sendTxn } from './request.js';
-
-/** A transaction has at most 128 operations. */
-const KEYS_PER_STEP = 128;
+import { messageOf, sendTxn } from './request.js';
 
 interface Props {
   readonly place: KeyPlace;
@@ -23,7 +21,7 @@ export function KeyActions(props: Props): JSX.Element {
   const { place } = props;
   const { keyspace, prefix, isLocal } = place;
   const me = useMe();
-  const [open, setOpen] = useState<'new' | 'delete'>();
+  const [open, setOpen] = useState<'new' | 'import' | 'delete'>();
   const isFolder = prefix.endsWith('/') && place.within === undefined;
   const mayAll = (access: 'read' | 'write'): boolean => may(me, access, keyspace, boundsOf(place));
   const writing = { disabled: isLocal, title: isLocal ? 'The copy of a node is read-only' : undefined };
@@ -45,12 +43,18 @@ export function KeyActions(props: Props): JSX.Element {
           Export
         </a>
       )}
+      {mayAll('write') && (
+        <button type="button" {...writing} onClick={() => setOpen('import')}>
+          Import
+        </button>
+      )}
       {isFolder && mayAll('read') && mayAll('write') && (
         <button type="button" class="destructive" {...writing} onClick={() => setOpen('delete')}>
           Delete folder
         </button>
       )}
       {open === 'new' && <NewKey {...props} onClose={close} />}
+      {open === 'import' && <Import {...props} onClose={close} />}
       {open === 'delete' && <DeleteFolder key={`${keyspace} ${prefix}`} {...props} onClose={close} />}
     </>
   );
@@ -72,10 +76,10 @@ function Dialog(props: Closable & { readonly title: string; readonly children: C
 }
 
 /** Closing through the DOM returns the focus to the button that opened the dialog. */
-function Cancel(): JSX.Element {
+function Cancel({ label = 'Cancel' }: { readonly label?: string }): JSX.Element {
   return (
     <button type="button" onClick={({ currentTarget }) => currentTarget.closest('dialog')?.close()}>
-      Cancel
+      {label}
     </button>
   );
 }
@@ -106,36 +110,53 @@ function NewKey({ place, go, onClose }: Props & Closable): JSX.Element {
   );
 }
 
-/** In small steps, so that other writes need not wait. */
-async function deleteKeys(place: KeyPlace, signal: AbortSignal, onDeleted: (count: number) => void): Promise<void> {
-  const base = baseOf(place.keyspace);
-  const remove = async (rows: readonly Row[]): Promise<void> => {
-    const deletes = rows.map((row) => ({ deleteBase64: btoa(binaryOf(row)) }));
-    await sendTxn(place.keyspace, [], deletes);
-    onDeleted(rows.length);
+/** Counts the keys that are done. Closing the dialog stops the work. */
+function useSteps(): readonly [done: number | undefined, begin: () => Steps] {
+  const [stop] = useState(() => new AbortController());
+  const [done, setDone] = useState<number>();
+  useEffect(() => () => stop.abort(), []);
+  const begin = (): Steps => {
+    setDone(undefined);
+    return { signal: stop.signal, onDone: (more) => setDone((before = 0) => before + more) };
   };
-  let { start, end } = boundsOf(place);
-  while (!signal.aborted) {
-    const rows = await requestRows(
-      `${base}/kv/?keys&limit=${KEYS_PER_STEP}&end=${percent(end)}&start=${percent(start)}`,
-    );
-    const last = rows.at(-1);
-    if (last === undefined || signal.aborted) return;
-    await remove(rows).catch((error: unknown) => {
-      if (!(error instanceof RequestError && error.code === 'CROSS_SLOT')) throw error;
-      return Promise.all(rows.map((row) => remove([row])));
-    });
-    start = `${binaryOf(last)}\0`;
-  }
+  return [done, begin];
+}
+
+function Import({ place, onClose }: Props & Closable): JSX.Element {
+  const input = useRef<HTMLInputElement>(null);
+  const [written, begin] = useSteps();
+  const [skipped, setSkipped] = useState<number>();
+  const run = async (): Promise<void> => {
+    const file = input.current?.files?.[0];
+    setSkipped(undefined);
+    if (file !== undefined) setSkipped(await importKeys(place, file, begin()));
+  };
+  return (
+    <Dialog title={`Import keys into ${place.keyspace}`} onClose={onClose}>
+      <p>The keys keep their names and expiry, and overwrite existing ones.</p>
+      <p role="status">
+        {skipped === undefined
+          ? written !== undefined && `${count(written)} written so far.`
+          : `Imported ${counted(written ?? 0, 'key')}.`}
+        {skipped ? ` Skipped ${count(skipped)} that had expired or had a lease.` : ''}
+      </p>
+      <Form action="Import" run={run}>
+        <label>
+          A file from Export or kvorum export
+          <input ref={input} type="file" required />
+        </label>
+        <Cancel label={skipped === undefined ? 'Cancel' : 'Close'} />
+      </Form>
+    </Dialog>
+  );
 }
 
 function DeleteFolder({ place, total, onClose }: Props & Closable): JSX.Element {
-  const [stop] = useState(() => new AbortController());
-  const [deleted, setDeleted] = useState<number>();
-  useEffect(() => () => stop.abort(), []);
+  const [deleted, begin] = useSteps();
   const run = async (): Promise<void> => {
-    await deleteKeys(place, stop.signal, (more) => setDeleted((before = 0) => before + more));
-    if (!stop.signal.aborted) onClose();
+    const steps = begin();
+    await deleteKeys(place, steps);
+    if (!steps.signal.aborted) onClose();
   };
   return (
     <Dialog title={`Delete the folder ${showKey({ key: place.prefix })}?`} onClose={onClose}>

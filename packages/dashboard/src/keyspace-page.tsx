@@ -50,8 +50,12 @@ export function KeyspacePage({ name, cluster, runner, onLateFailure }: Props): J
           <span>{summaryOf(keyspace)}</span>
           {level !== 'ok' && level !== 'moving' && <a href="#">What to do</a>}
           {start && <a href={hashOf(start)}>Browse its keys</a>}
-          {me.abilities.includes('operate') && runner?.actions.includes('add') && hasLeader(nodes) && (
-            <ActionButton action={{ name: 'add', node: undefined }} isPossible onChoose={setAction} />
+          {me.abilities.includes('operate') && runner?.actions.includes('add') && (
+            <ActionButton
+              action={{ name: 'add', node: undefined }}
+              isPossible={hasLeader(nodes)}
+              onChoose={setAction}
+            />
           )}
         </div>
       </section>

@@ -94,7 +94,11 @@ function UserList({ rights, change, remove }: Props): JSX.Element {
         <Form action="Set password" run={(values) => change(`${path}/password`, values)}>
           <Field label="New password" name="password" type="password" autocomplete="new-password" required />
         </Form>
-        <button type="button" onClick={() => remove(`Delete the user ${name} and their tokens`, path)}>
+        <button
+          type="button"
+          class="destructive"
+          onClick={() => remove(`Delete the user ${name} and their tokens`, path)}
+        >
           Delete user
         </button>
       </Row>
@@ -144,7 +148,7 @@ function RoleList({ rights, change, remove }: Props): JSX.Element {
         ))}
         <GrantForm run={(right) => change(`${path}/grant`, right)} />
         {name !== 'anonymous' && (
-          <button type="button" onClick={() => remove(`Delete the role ${name}`, path)}>
+          <button type="button" class="destructive" onClick={() => remove(`Delete the role ${name}`, path)}>
             Delete role
           </button>
         )}
@@ -259,7 +263,7 @@ function Removable({ text, onClick }: { readonly text: string; readonly onClick:
   return (
     <p class="removable">
       <span>{text}</span>
-      <button type="button" aria-label={`Revoke ${text}`} onClick={onClick}>
+      <button type="button" class="destructive" aria-label={`Revoke ${text}`} onClick={onClick}>
         Revoke
       </button>
     </p>

@@ -1,0 +1,99 @@
+/** Deletes and imports many keys, in small steps so that other writes need not wait. */
+import { baseOf, binaryOf, percent, textOf } from './key.js';
+import { boundsOf, type KeyPlace } from './place.js';
+import { RequestError, requestRows, sendTxn } from './request.js';
+
+/** Within the limits of a transaction. */
+const KEYS_PER_STEP = 128;
+const CHARS_PER_STEP = 1_000_000;
+/** The page holds the whole file, to check it before the first write. */
+const FILE_MIB_MAX = 32;
+const OTHER_FILES = 'This page reads the JSON Lines of Export. For other files, use kvorum import.';
+
+export interface Steps {
+  readonly signal: AbortSignal;
+  readonly onDone: (count: number) => void;
+}
+
+/** In one transaction, or one by one if the keys have several slots. */
+async function apply(keyspace: string, operations: readonly object[], steps: Steps): Promise<void> {
+  try {
+    await sendTxn(keyspace, [], operations);
+    steps.onDone(operations.length);
+  } catch (error) {
+    if (!(error instanceof RequestError && error.code === 'CROSS_SLOT') || operations.length === 1) throw error;
+    await Promise.all(operations.map((operation) => apply(keyspace, [operation], steps)));
+  }
+}
+
+export async function deleteKeys(place: KeyPlace, steps: Steps): Promise<void> {
+  let { start, end } = boundsOf(place);
+  for (;;) {
+    const range = `limit=${KEYS_PER_STEP}&end=${percent(end)}&start=${percent(start)}`;
+    const rows = await requestRows(`${baseOf(place.keyspace)}/kv/?keys&${range}`);
+    const last = rows.at(-1);
+    if (last === undefined || steps.signal.aborted) return;
+    const deletes = rows.map((row) => ({ deleteBase64: btoa(binaryOf(row)) }));
+    await apply(place.keyspace, deletes, steps);
+    start = `${binaryOf(last)}\0`;
+  }
+}
+
+/** With binary strings. */
+interface Imported {
+  readonly key: string;
+  readonly value: string;
+  /** Infinite if it never expires, and 0 if it has a lease: without that, a lock would be held for ever. */
+  readonly expiresAtMs: number;
+}
+
+function importedOf(line: string): Imported | undefined {
+  try {
+    const row = JSON.parse(line);
+    const [key, value] = ['key', 'value'].map((name) => {
+      if (typeof row[name] === 'string') return binaryOf({ key: row[name] });
+      return typeof row[`${name}Base64`] === 'string' ? atob(row[`${name}Base64`]) : undefined;
+    });
+    const expiresAtMs = row.expiresAt === undefined ? Number.POSITIVE_INFINITY : Date.parse(row.expiresAt);
+    if (!key || value === undefined || Number.isNaN(expiresAtMs) || 'ttl' in row) return undefined;
+    return { key, value, expiresAtMs: row.hasLease === true ? 0 : expiresAtMs };
+  } catch {
+    return undefined;
+  }
+}
+
+async function readFile(file: File, prefix: string): Promise<readonly Imported[]> {
+  if (file.size > FILE_MIB_MAX * 2 ** 20) throw new Error(`The file is over ${FILE_MIB_MAX} MiB. Use kvorum import.`);
+  const text = textOf(new Uint8Array(await file.arrayBuffer()));
+  if (text === undefined) throw new Error(`The file is not UTF-8. ${OTHER_FILES}`);
+  const rows = new Map<string, Imported>();
+  for (const [at, line] of text.split('\n').entries()) {
+    if (line.trim() === '') continue;
+    const row = importedOf(line.trim());
+    if (row === undefined) throw new Error(`Line ${at + 1} is no exported key, so nothing was written. ${OTHER_FILES}`);
+    if (!row.key.startsWith(binaryOf({ key: prefix }))) {
+      throw new Error(`The key in line ${at + 1} has another prefix, so nothing was written. Clear the filter first.`);
+    }
+    rows.set(row.key, row);
+  }
+  return [...rows.values()];
+}
+
+/** Returns how many keys it has skipped, because they had a lease or have expired. */
+export async function importKeys({ keyspace, prefix }: KeyPlace, file: File, steps: Steps): Promise<number> {
+  let [batch, chars, skipped]: [object[], number, number] = [[], 0, 0];
+  for (const { key, value, expiresAtMs } of await readFile(file, prefix)) {
+    if (batch.length === KEYS_PER_STEP || (batch.length > 0 && chars + key.length + value.length > CHARS_PER_STEP)) {
+      await apply(keyspace, batch, steps);
+      [batch, chars] = [[], 0];
+    }
+    if (steps.signal.aborted) return skipped;
+    const leftMs = expiresAtMs - Date.now();
+    const ttl = Number.isFinite(leftMs) ? `${leftMs}ms` : undefined;
+    if (leftMs > 0) batch.push({ setBase64: btoa(key), valueBase64: btoa(value), ttl });
+    else skipped += 1;
+    chars += key.length + value.length;
+  }
+  if (batch.length > 0) await apply(keyspace, batch, steps);
+  return skipped;
+}
