@@ -27,7 +27,8 @@ async function apply(keyspace: string, operations: readonly object[], steps: Ste
 }
 
 export async function deleteKeys(place: KeyPlace, steps: Steps): Promise<void> {
-  let { start, end } = boundsOf(place);
+  const { start: first, end } = boundsOf(place);
+  let start = first;
   for (;;) {
     const range = `limit=${KEYS_PER_STEP}&end=${percent(end)}&start=${percent(start)}`;
     const rows = await requestRows(`${baseOf(place.keyspace)}/kv/?keys&${range}`);

@@ -71,9 +71,7 @@ export async function sendTxn(
   comparisons: readonly object[],
   operations: readonly object[],
 ): Promise<boolean> {
-  const body = Object.fromEntries([
-    ['if', comparisons],
-    ['then', operations],
-  ]);
+  // oxlint-disable-next-line unicorn/no-thenable -- the HTTP API has this name, and the object is never awaited
+  const body = { if: comparisons, then: operations };
   return (await (await send('POST', `${baseOf(keyspace)}/txn`, body)).json()).succeeded;
 }
