@@ -156,7 +156,7 @@ function Chart({ row, nodes, marks }: ChartProps): JSX.Element {
   useEffect(() => plot.current?.setData(dataOf(row, nodes)), [nodes]);
   const current = useMemo(() => {
     const [, ...series] = dataOf(row, nodes);
-    return series.map((values) => [...values].findLast((value) => value !== undefined));
+    return series.map((values, at) => (nodes[at]?.error ? null : [...values].findLast((value) => value !== undefined)));
   }, [nodes]);
   return (
     <figure class="panel">
@@ -207,7 +207,7 @@ function optionsOf(
         size: 30,
         values: (_, times, __, ___, gap) => times.map((time) => clockTime(time * 1_000).slice(0, gap < 60 ? 8 : 5)),
       },
-      { ...axis, ...(steps && { incrs: steps }), size: 60, values: (_, values) => values.map(show) },
+      { ...axis, ...(steps && { incrs: steps }), size: 68, values: (_, values) => values.map(show) },
     ],
     scales: { y: { range: (_, __, max) => [0, max > 0 ? max * 1.1 : 1] } },
     series: [{}, ...nodes.map((_, at) => ({ stroke: colours[at % colours.length] ?? color, width: 1.5 }))],

@@ -146,7 +146,8 @@ export function DemoLoad({ hasSamples }: { readonly hasSamples: boolean }): JSX.
           figures={{
             'Writes per second': count(run.recentMs.filter((atMs) => nowMs - atMs < 1_000).length),
             'Longest pause': milliseconds(Math.max(run.pauseMs, run.isRunning ? nowMs - run.lastMs : 0)),
-            Acknowledged: count(run.acknowledged),
+            // As of the last check, so that the three figures belong together.
+            Acknowledged: run.checked !== undefined && count(run.checked.found + run.checked.lost),
             'Read back': run.checked !== undefined && count(run.checked.found),
             Lost: run.checked !== undefined && count(run.checked.lost),
           }}

@@ -151,6 +151,7 @@ export function KeyList({ place, status, go, shouldFocus }: KeyListProps): JSX.E
                   type="button"
                   class={entry.folder === undefined ? '' : 'folder'}
                   tabIndex={-1}
+                  title={nameOf(entry, place)}
                   aria-current={entry.folder === undefined && keyPath(entry) === place.selected}
                   onClick={() => open(entry)}
                 >

@@ -50,10 +50,12 @@ test('other lines become sentences, without the fields that they repeat', () => 
     { atMs: 1, level: 'info', message: 'node started', fields: { nodeId: '2', client: 'a:1' } },
     { atMs: 2, level: 'warn', message: 'node 3 seems dead', fields: { nodeId: '3', shard: '1' } },
     { atMs: 3, level: 'warn', message: 'maxConnections is reached', fields: {} },
+    { atMs: 4, level: 'info', message: 'peer connected', fields: { peer: '3' } },
   ];
   assert.deepEqual(
     clusterEvents([{ nodeId: 2, startedMs: 0, lines }], 3).map(({ message, fields }) => [message, fields]),
     [
+      ['Connected to node 3', {}],
       ['maxConnections is reached', {}],
       ['Node 3 seems dead', {}],
       ['Node 2 started', { client: 'a:1' }],

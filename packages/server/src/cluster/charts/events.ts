@@ -23,10 +23,15 @@ export function clusterEvents(nodes: readonly NodeLines[], nowMs: number): reado
   const others = mergedLines(nodes)
     .filter(({ event }) => event !== logEvents.roleChanged)
     .map(({ atMs, level, who, message, fields }) => {
+      const plain = message
+        .replace(/^node started$/, `${who} started`)
+        .replace(/^peer connected$/, `connected to node ${fields['peer']}`)
+        .replace(/^connection with another node ended$/, `the connection to node ${fields['peer']} ended`);
+      const sentence = plain.replace(/^[a-z]+(?=[ ,:]|$)/, capitalized);
       // Lines without a shard are about `default`, or about the whole node.
       const isKnown = (name: string, value: string): boolean =>
-        (name === 'shard' && value === '1') || (name === 'nodeId' && sentence.includes(`ode ${value} `));
-      const sentence = message.replace(/^node started$/, `${who} started`).replace(/^[a-z]+(?=[ ,:]|$)/, capitalized);
+        (name === 'shard' && value === '1') ||
+        (['nodeId', 'peer'].includes(name) && `${plain} `.includes(`node ${value} `));
       const details = Object.entries(fields).filter(([name, value]) => !isKnown(name, value));
       return { atMs, level, who, message: sentence, fields: Object.fromEntries(details), isNewLeader: false };
     });
