@@ -137,7 +137,8 @@ test('a new key gets a row with its value, size and expiry; a folder is exported
   await importLines('{"key":"form/lock","value":"","hasLease":true}');
   await dialog.getByText('Imported 301 keys. Skipped 1').waitFor();
   await press(page, 'Close');
-  await row.getByText('in 59 min').waitFor();
+  // Beside an open key, the list has no room for this column.
+  await row.getByText('in 59 min').waitFor({ state: 'attached' });
   assert.equal((await node.get('form/a')).text(), '{"<b>":\n"é"}');
 
   const sharded = node.keyspace((await node.cluster.keyspaces.create('wide', { shards: 2 })).name);
