@@ -33,7 +33,9 @@ function apply(machine: StateMachine, commands: readonly Uint8Array[]): { last: 
 function holdsForRow({ target, result, operand }: Compare, row: Row | undefined): boolean {
   if (target === 'value' && row === undefined) return false;
   const sign =
-    target === 'value' ? Buffer.compare(row?.value ?? operand, operand) : Number(row?.[target === 'signedLease' ? 'lease' : target] ?? 0) - Number(operand);
+    target === 'value'
+      ? Buffer.compare(row?.value ?? operand, operand)
+      : Number(row?.[target === 'signedLease' ? 'lease' : target] ?? 0) - Number(operand);
   return { equal: sign === 0, notEqual: sign !== 0, less: sign < 0, greater: sign > 0 }[result];
 }
 
