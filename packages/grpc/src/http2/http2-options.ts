@@ -35,8 +35,8 @@ export interface Http2Limits {
   /** If all streams together have more queued bytes than this, `sendData` returns false. */
   readonly connectionSendBytesHigh: number;
   /**
-   * A stream is reset if its data would exceed this limit for the queued bytes of all streams, unless it is the only
-   * one with queued bytes.
+   * A stream is reset if its data would exceed this limit for the queued bytes of all streams. One stream at a time
+   * does not count: the first that has more than half of it.
    */
   readonly connectionSendBytesMax: number;
   /**

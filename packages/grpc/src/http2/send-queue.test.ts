@@ -63,3 +63,15 @@ test('near the limit of a connection, streams continue one at a time', () => {
     assert.deepEqual(notified(), wanted);
   }
 });
+
+test('one message above the limit of a connection leaves that limit to the other streams', () => {
+  const { peer, client, clock } = asClient({ connectionSendBytesMax: 60_000 });
+  const sizes = [10, 100_000, 59_990, 1];
+  const streams = openWaiting(client, sizes.length);
+  for (const [at, size] of sizes.entries()) streams[at]?.call.stream?.sendData(new Uint8Array(size), false);
+  clock.settle();
+  assert.deepEqual(
+    streams.map(({ id }) => peer.resetOf(id) !== undefined),
+    [false, false, false, true],
+  );
+});

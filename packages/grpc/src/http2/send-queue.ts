@@ -34,6 +34,8 @@ export class SendQueue {
   /** A ring; the head sends next. */
   #head: Stream | undefined;
   #waiting: Stream[] = [];
+  /** Its bytes do not count for the connection's limit, so that one large message does not end the other calls. */
+  #large: Stream | undefined;
 
   constructor(output: Output, limits: Http2Limits, frameBytesMax: number, owner: SendQueueOwner) {
     this.#output = output;
@@ -75,8 +77,10 @@ export class SendQueue {
 
   /** Whether the stream may queue `byteCount` more bytes without exceeding the connection's limit. */
   mayQueue(stream: Stream, byteCount: number): boolean {
-    const others = this.#queuedBytes - stream.queuedBytes;
-    return others === 0 || this.#queuedBytes + byteCount <= this.#limits.connectionSendBytesMax;
+    const bytesMax = this.#limits.connectionSendBytesMax;
+    const largeBytes = this.#large?.queuedBytes ?? 0;
+    if (largeBytes === 0) this.#large = (stream.queuedBytes + byteCount) * 2 > bytesMax ? stream : undefined;
+    return stream === this.#large || this.#queuedBytes - largeBytes + byteCount <= bytesMax;
   }
 
   /** Writes data at once if it may bypass the queue: nothing is waiting, and all windows have room. */
