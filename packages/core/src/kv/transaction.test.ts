@@ -262,6 +262,16 @@ test('a transaction with an increment needs feature level 4 and disk space, and 
   }
 });
 
+test('a transaction with more than 128 operations needs feature level 4: older leaders refuse it as malformed', () => {
+  const levelOf = (count: number): number => {
+    const puts = Array.from({ length: count - 1 }, (_, n) => put(`${n}`));
+    const command = encodeTransaction(all(either(puts, [])));
+    checkCommand(command);
+    return levelOfCommand(command);
+  };
+  assert.deepEqual([levelOf(128), levelOf(129)], [3, 4]);
+});
+
 test('a refused increment stops its whole transaction; sessions repeat sums and refusals, also after a restart', () => {
   const store = new MemoryStore();
   let machine = store.open();

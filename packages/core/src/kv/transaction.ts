@@ -140,9 +140,10 @@ export function isCompactedRead(revision: number, compactRevision: number): bool
   return revision < (compactRevision || -1);
 }
 
-/** Whether replicas at feature level 3 could not execute it. */
+/** Whether replicas at feature level 3 could not execute it, or their leader would refuse it for its size. */
 export function needsLevel4(transaction: Transaction): boolean {
-  return transaction.compares.some(isSigned) || hasOperation(transaction, isOfLevel4);
+  const isLarge = sizeProblem(transaction) !== undefined;
+  return isLarge || transaction.compares.some(isSigned) || hasOperation(transaction, isOfLevel4);
 }
 
 function isSigned({ target }: Compare): boolean {
