@@ -116,6 +116,26 @@ test('a client that stops reading keeps a limited number of events, and later ge
   );
 });
 
+test('a watch that was idle during a compaction goes on after the output was full', async () => {
+  const rig = new WatchRig();
+  const client = openStream(rig);
+  const value = 'v'.repeat(1 << 20);
+  const count = OUTPUT_BYTES_MAX / value.length + 2;
+  for (let n = 0; n < count; n += 1) client.create({ key: bytes(`${n}`) });
+  await client.read(count, 2);
+  rig.apply(put('other', ''), put('other', ''), encodeCompact(3));
+  for (let n = 0; n < count; n += 1) {
+    rig.apply(put(`${n}`, value));
+    await client.read(0, 2);
+    rig.flush();
+  }
+  await client.read(Number.POSITIVE_INFINITY, 20);
+  assert.deepEqual(
+    client.received.slice(count).map(({ kind }) => kind),
+    new Array(count).fill('events'),
+  );
+});
+
 test('a compaction cancels only the watch that is behind; without a leader the stream fails', async () => {
   const rig = new WatchRig();
   const client = openStream(rig);

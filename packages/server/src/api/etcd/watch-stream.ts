@@ -202,7 +202,12 @@ export class WatchStream {
   async #follow(watcher: Watcher): Promise<void> {
     while (watcher.isOpen) {
       for await (const batch of watcher.watch.batches) {
-        if (this.#output.bytes > OUTPUT_BYTES_MAX) break;
+        if (this.#output.bytes > OUTPUT_BYTES_MAX) {
+          // A watch that was idle must not start again at its last event, which may be compacted.
+          const [first] = batch.events;
+          watcher.complete = Math.max(watcher.complete, first ? first.kv.modRevision - 1 : batch.revision);
+          break;
+        }
         const held = this.#deliver(watcher, batch);
         if (held !== undefined) await held;
         if (this.#output.bytes > Math.min(this.#watchers.size * WATCH_BYTES_KEPT, OUTPUT_BYTES_MAX / 2))
