@@ -9,8 +9,8 @@ import { pinned } from './list-operations.js';
 import { defineOperation, touched } from './operation.js';
 import type { Owner } from './owner.js';
 import { outcomeError, readsFailed } from './public-errors.js';
-import { inSlices, type RangeQuery, type RangeRows } from './range-reader.js';
-import { checkLimit, checkRange, checkRevision, checkTxnSize } from './request-checks.js';
+import type { RangeQuery, RangeRows } from './range-reader.js';
+import { checkBound, checkKey, checkLimit, checkRevision, checkTxnSize } from './request-checks.js';
 import type { ShardKvService } from './shard-kv-service.js';
 import { isLinearizable } from './shard-reader.js';
 import { leasesOf, rangesOf } from './transactions.js';
@@ -28,7 +28,12 @@ export const rangeOperations = {
     acceptsOldData: (query) => !isLinearizable(query),
     ranges: ({ key, rangeEnd }) => [touched('read', key, rangeEnd)],
     check(query) {
-      checkRange(query.key, query.rangeEnd);
+      if (query.rangeEnd === undefined) checkKey(query.key);
+      else {
+        // The next page starts after the last key, which may be of the greatest length.
+        checkBound(query.key, 'key');
+        checkBound(query.rangeEnd, 'end');
+      }
       checkQuery(query);
     },
     async run(service, query, timeoutMs) {
@@ -39,8 +44,7 @@ export const rangeOperations = {
       const { machine, pin } = await pinned(service, { consistency }, timeoutMs, ranges);
       const reads = new WholeReads(machine, pin.revision, machine.keepHistory());
       try {
-        const { pages, rows, count, isMore, nextKey } = await inSlices(
-          reader,
+        const { pages, rows, count, isMore, nextKey } = await reader.inSlices(
           machine,
           reader.now(() => reads.range(query)),
         );
@@ -97,7 +101,7 @@ async function readTxn(service: ShardKvService, txn: WholeTxn, options: Freshnes
   const { machine, pin } = await pinned(service, options, timeoutMs, () => rangesOf(txn));
   const reads = new WholeReads(machine, pin.revision, machine.keepHistory());
   try {
-    const { succeeded, results } = await inSlices(service.reader, machine, reads.evaluate(txn));
+    const { succeeded, results } = await service.reader.inSlices(machine, reads.evaluate(txn));
     return { revision: pin.revision, succeeded, results };
   } finally {
     reads.release();
@@ -125,7 +129,7 @@ async function writeTxn(service: ShardKvService, txn: WholeTxn, timeoutMs: numbe
         revision,
         machine === before && kept !== undefined ? kept : machine.keepHistory(),
       );
-      await inSlices(reader, machine, reads.complete(steps.reads));
+      await reader.inSlices(machine, reads.complete(steps.reads));
       return { revision, succeeded, results: steps.results };
     } catch (error) {
       throw readsFailed(revision, error);

@@ -12,11 +12,8 @@ import type { Compare, GetOperation } from '@kvorum/core/kv/transaction.js';
 import { keyAfter } from '@kvorum/protocol';
 import { touched } from './operation.js';
 import { type PackedRows, RowPacker } from './packed-rows.js';
+import { ANSWER_BYTES_MAX, type Sliced } from './read-turns.js';
 import { refusedWith } from './refused.js';
-import type { ShardReader } from './shard-reader.js';
-
-/** The rows of one answer, and what a sort keeps in memory for it. */
-export const ANSWER_BYTES_MAX = 1 << 30;
 
 /** Filters come first, then the order, then the limit. */
 export interface RangeQuery extends Omit<GetOperation, 'kind'> {
@@ -60,27 +57,13 @@ export interface ReadPoint {
   readonly subEnd: number;
 }
 
-export type Sliced<Result> = Generator<void, Result>;
-
-/** Runs the work to its end, and lets other work run between its slices. */
-export async function inSlices<Result>(
-  reader: ShardReader,
-  machine: StateMachine,
-  work: Sliced<Result>,
-): Promise<Result> {
-  for (const slice = () => work.next(); ; ) {
-    reader.requireSame(machine);
-    const step = reader.now(slice);
-    if (step.done === true) return step.value;
-    await reader.nextTurn();
-  }
-}
-
 /** Costs, in the unit of `SLICE_COST_MAX`. */
 const GET_COST = 16;
 const COUNT_COST = SLICE_COST_MAX / 4;
 const COUNT_KEYS_MAX = 250;
 const BYTES_PER_COST = 256;
+/** The memory of a {@link Ranked} besides its key and value. */
+const RANKED_BYTES = 100;
 
 /** A row to sort. The keys that are kept are Latin-1 text: a million byte arrays would stall the garbage collector. */
 interface Ranked<Key = string> {
@@ -93,16 +76,21 @@ export class RangeReader {
   readonly #machine: StateMachine;
   #cost = 0;
   #answerBytes = 0;
+  #sortBytes = 0;
 
   constructor(machine: StateMachine) {
     this.#machine = machine;
+  }
+
+  get #heldBytes(): number {
+    return this.#answerBytes + this.#sortBytes;
   }
 
   *read(query: RangeQuery, at: ReadPoint): Sliced<RangeRows> {
     const { key, rangeEnd, filter, sortBy = 'key', countOnly } = query;
     const packer = new RowPacker(query.field);
     if (rangeEnd === undefined) {
-      if (this.#isSliceOver()) yield;
+      if (this.#isSliceOver()) yield this.#heldBytes;
       const row = this.#get(key, at);
       if (row !== undefined && countOnly !== true && passes(row, filter)) this.#pack(packer, row, query);
       return { pages: packer.finish(), rows: packer.count, count: row === undefined ? 0 : 1, isMore: false };
@@ -114,10 +102,11 @@ export class RangeReader {
     const { best, count } = yield* this.#best(range, query, at, limit + 1);
     for (const ranked of best) {
       if (packer.count === limit) break;
-      if (this.#isSliceOver()) yield;
+      if (this.#isSliceOver()) yield this.#heldBytes;
       const row = this.#get(Buffer.from(ranked.key, 'latin1'), at);
       if (row !== undefined) this.#pack(packer, row, query);
     }
+    this.#sortBytes = 0;
     return { pages: packer.finish(), rows: packer.count, count, isMore: best.length > limit };
   }
 
@@ -153,7 +142,6 @@ export class RangeReader {
     const rankedOf = (row: Row): Ranked<Uint8Array> => ({ key: row.key, rank: sortBy === 'key' ? 0 : row[sortBy] });
     let runs: Ranked[][] = [];
     let count = 0;
-    let keptBytes = 0;
     const options = { keysOnly: sortBy !== 'value', reverse: reverse && sortBy === 'key' };
     yield* this.#scan(range, options, at, (rows) => {
       count += rows.length;
@@ -162,9 +150,11 @@ export class RangeReader {
       const run = passed.map(rankedOf).sort(compare).slice(0, most).map(owned);
       // Short runs are merged at once, so that a small limit needs little memory.
       const before = most <= SLICE_ROWS_MAX ? runs.pop() : undefined;
-      if (before === undefined) keptBytes += run.reduce((sum, ranked) => sum + bytesOf(ranked), 0);
-      if (keptBytes > ANSWER_BYTES_MAX) throw answerTooLarge();
-      runs.push(before === undefined ? run : [...before, ...run].sort(compare).slice(0, most));
+      const kept = before === undefined ? run : [...before, ...run].sort(compare).slice(0, most);
+      const earlier = before === undefined ? this.#sortBytes : 0;
+      this.#sortBytes = kept.reduce((sum, ranked) => sum + RANKED_BYTES + bytesOf(ranked), earlier);
+      if (this.#sortBytes > ANSWER_BYTES_MAX) throw answerTooLarge();
+      runs.push(kept);
       return SLICE_ROWS_MAX;
     });
     while (runs.length > 1) {
@@ -187,7 +177,7 @@ export class RangeReader {
       else rightAt += 1;
       merged.push(next);
       this.#cost += 0.5 + bytesOf(next) / BYTES_PER_COST;
-      if (this.#isSliceOver()) yield;
+      if (this.#isSliceOver()) yield this.#heldBytes;
     }
     return merged;
   }
@@ -203,7 +193,7 @@ export class RangeReader {
     take: (rows: readonly Row[]) => number,
   ): Sliced<Uint8Array | undefined> {
     for (let rest = range, wanted = first; ; ) {
-      if (this.#isSliceOver()) yield;
+      if (this.#isSliceOver()) yield this.#heldBytes;
       const rowsMax = Math.min(wanted, SLICE_ROWS_MAX);
       const { rows, nextKey, cost } = this.#machine.range(rest, { revision, subEnd, keysOnly, reverse, rowsMax });
       this.#cost += GET_COST + cost + rows.length;
@@ -217,7 +207,7 @@ export class RangeReader {
   *#count({ start, end }: KeyRange, { revision, subEnd }: ReadPoint): Sliced<number> {
     let count = 0;
     for (let from: Uint8Array | undefined = start; from !== undefined; this.#cost += COUNT_COST) {
-      if (this.#isSliceOver()) yield;
+      if (this.#isSliceOver()) yield this.#heldBytes;
       const slice = this.#machine.count({ start: from, end }, revision, COUNT_KEYS_MAX, subEnd);
       count += slice.count;
       from = slice.nextKey;

@@ -12,7 +12,7 @@ import type { Revision } from '@kvorum/core/kv/revision.js';
 import type { StateMachine } from '@kvorum/core/kv/state-machine.js';
 import { keyAfter } from '@kvorum/protocol';
 import { defineOperation } from './operation.js';
-import { inSlices, type Sliced } from './range-reader.js';
+import type { Sliced } from './read-turns.js';
 import { checkRevision } from './request-checks.js';
 
 export interface RecordsHash {
@@ -43,7 +43,7 @@ export const hashRecords = defineOperation<{ readonly revision?: number | undefi
         if (hashRevision < compactRevision) throw new CompactedError(hashRevision, compactRevision);
         pins.push(machine.pin(hashRevision));
       });
-      const hash = await inSlices(reader, machine, hashOf(machine, compactRevision, hashRevision));
+      const hash = await reader.inSlices(machine, hashOf(machine, compactRevision, hashRevision));
       return { hash, hashRevision, compactRevision, revision };
     } finally {
       for (const pin of pins) pin.release();
@@ -59,7 +59,7 @@ function* hashOf(machine: StateMachine, compactRevision: number, revision: numbe
   const liveAt = (yield* hasKeys(machine, revision)) ? revision : compactRevision;
   const end = { main: revision + 1, sub: 0 };
   const compactedEnd = { main: compactRevision + 1, sub: 0 };
-  for (let from: Revision = { main: 1, sub: 0 }; from.main < compactedEnd.main; yield) {
+  for (let from: Revision = { main: 1, sub: 0 }; from.main < compactedEnd.main; yield 0) {
     const puts: (Revision & { readonly key: Uint8Array })[] = [];
     from = machine.history({ ...SLICE, from, until: compactedEnd }, ({ main, sub, key, isTombstone }) => {
       if (!isTombstone) puts.push({ main, sub, key: cloneBytes(key) });
@@ -78,13 +78,13 @@ function* hashOf(machine: StateMachine, compactRevision: number, revision: numbe
     crc.addRecord(record, record.isTombstone, record.isTombstone ? onlyKey(record.key) : record.row.keyValue);
     return true;
   };
-  for (let from: Revision = compactedEnd; from.main < end.main; yield)
+  for (let from: Revision = compactedEnd; from.main < end.main; yield 0)
     from = machine.history({ ...SLICE, from, until: end }, add);
   return crc.value;
 }
 
 function* hasKeys(machine: StateMachine, revision: number): Sliced<boolean> {
-  for (let start: Uint8Array | undefined = EMPTY_BYTES; start !== undefined; yield) {
+  for (let start: Uint8Array | undefined = EMPTY_BYTES; start !== undefined; yield 0) {
     const { rows, nextKey } = machine.range({ start, end: undefined }, { revision, keysOnly: true, rowsMax: 1 });
     if (rows.length > 0) return true;
     start = nextKey;

@@ -15,6 +15,7 @@ import type { OnReadReady } from '../shard/reads/read-queue.js';
 import type { ShardAccess } from '../shard/shard-requests.js';
 import type { KeyValue, ReadOptions } from './kv-service.js';
 import { failureError, readError, staleError } from './public-errors.js';
+import { ReadTurns, type Sliced } from './read-turns.js';
 
 /** How often a read checks whether the entry that it waits for was applied, in milliseconds. */
 const LOOK_MS = 5;
@@ -26,6 +27,7 @@ const BEGINNING_MS_MAX = 500;
 export class ShardReader {
   readonly #shard: ShardAccess;
   readonly #clock: Clock;
+  readonly #turns: ReadTurns;
   readonly #requestTimeoutMs: number;
   readonly #refusal: (() => KvorumError | undefined) | undefined;
 
@@ -37,6 +39,7 @@ export class ShardReader {
     this.#refusal = refusal;
     this.#shard = shard;
     this.#clock = clock;
+    this.#turns = new ReadTurns(clock);
     this.#requestTimeoutMs = requestTimeoutMs;
   }
 
@@ -164,6 +167,15 @@ export class ShardReader {
       if (error instanceof CorruptError) this.#shard.foundCorrupt(error);
       throw readError(error);
     }
+  }
+
+  /** Runs the work to its end, and lets other work run between its slices. */
+  inSlices<Result>(machine: StateMachine, work: Sliced<Result>): Promise<Result> {
+    const slice = () => work.next();
+    return this.#turns.run(() => {
+      this.requireSame(machine);
+      return this.now(slice);
+    });
   }
 
   /** Lets other work run between two slices of a long read. */

@@ -6,7 +6,8 @@ import { SUB_END } from '@kvorum/core/kv/revision.js';
 import type { StateMachine } from '@kvorum/core/kv/state-machine.js';
 import { type Compare, type DeleteOperation, isCompactedRead, type PutOperation } from '@kvorum/core/kv/transaction.js';
 import type { PackedRows } from './packed-rows.js';
-import { type RangeQuery, RangeReader, type RangeRows, type Sliced } from './range-reader.js';
+import { type RangeQuery, RangeReader, type RangeRows } from './range-reader.js';
+import type { Sliced } from './read-turns.js';
 
 /** The keys of its reads, and of writes with `prevKv`, are used after the first `await`. */
 export interface WholeTxn {

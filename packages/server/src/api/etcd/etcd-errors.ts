@@ -115,7 +115,8 @@ export function etcdStatus(error: KvorumError, server?: ServerCall): GrpcError {
     return etcdError('userNameEmpty', error);
   const reason = reasonOf(error);
   // The reads of a transaction have failed after its writes. etcd's text would say that nothing was written.
-  if (error.code === 'COMPACTED' && error.details.mayHaveHappened === true) return etcdError('timeout', error);
+  if (error.details.mayHaveHappened === true && (error.code === 'COMPACTED' || error.code === 'TOO_MANY_REQUESTS'))
+    return etcdError('timeout', error);
   const name =
     error instanceof RightsError ? byRefusal[error.reason] : ((reason && byReason[reason]) ?? byCode[error.code]);
   if (name !== undefined) return etcdError(name, error);
