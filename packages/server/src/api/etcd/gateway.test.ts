@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { keyBytesMax } from '@kvorum/protocol';
 import { TXN_BYTES_MAX } from '../http/limits.js';
 import { gatewayPaths } from './gateway.js';
 import { linesOf, post, refusal, send, startEtcdNode } from './testing/gateway-client.js';
@@ -71,4 +72,33 @@ test('a stream takes several requests, sends lines at once, and ends with its cl
   assert.deepEqual(await next(lines), { error: { code: 14, message: 'etcdserver: server stopped' } });
   assert.equal((await lines.next()).done, true);
   await closed;
+});
+
+test('answers and events of many chunks arrive whole, and a page can follow the longest key', async (t) => {
+  const node = await startEtcdNode(t);
+  const value = Buffer.alloc(400_000, 7);
+  const keys = [1, 2, 3].map((byte) => Buffer.alloc(keyBytesMax, byte));
+  await node.kv.batch(keys.map((key) => ({ kind: 'put', key, value })));
+  const rows = keys.map((key, at) => ({
+    key: key.toString('base64'),
+    create_revision: String(2 + at),
+    mod_revision: String(2 + at),
+    version: '1',
+    value: value.toString('base64'),
+  }));
+  const all = { key: 'AA==', range_end: 'AA==' };
+  assert.deepEqual((await post(node, 'kv/range', all)).body, { count: '3', kvs: rows });
+  const afterFirst = Buffer.concat([Buffer.alloc(keyBytesMax, 1), Buffer.of(0)]).toString('base64');
+  assert.deepEqual((await post(node, 'kv/range', { ...all, key: afterFirst })).body, {
+    count: '2',
+    kvs: rows.slice(1),
+  });
+  await post(node, 'kv/deleterange', all);
+  const lines = linesOf(await send(node, 'watch', { create_request: { ...all, start_revision: 5, prev_kv: true } }));
+  await lines.next();
+  assert.deepEqual(
+    JSON.parse((await lines.next()).value).result.events,
+    rows.map((row) => ({ type: 'DELETE', kv: { key: row.key, mod_revision: '5' }, prev_kv: row })),
+  );
+  await lines.return(undefined);
 });

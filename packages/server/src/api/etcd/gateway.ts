@@ -108,7 +108,7 @@ async function serve(exchange: Exchange, deps: RouteDeps): Promise<void> {
   try {
     if (method.kind === 'unary') {
       const response = await method.handle(onlyRequest(method, requests), call);
-      await sendPieces(exchange, await jsonOf(exchange, types.response, method.response.encode(response)));
+      await sendPieces(exchange, jsonOf(exchange, types.response, method.response.encode(response)));
     } else await sendStream(exchange, method, types.response, responsesOf(method, requests, call));
   } catch (error) {
     if (!(error instanceof GrpcError)) throw error;
@@ -177,36 +177,44 @@ async function sendStream(
 ): Promise<void> {
   const { response } = exchange;
   for await (const message of responses) {
-    const pieces = await jsonOf(exchange, type, method.response.encode(message));
+    // As bytes, because the events of a revision may be too long for a string.
+    const line = [Buffer.from('{"result":')];
+    for await (const piece of jsonOf(exchange, type, method.response.encode(message))) line.push(Buffer.from(piece));
     if (exchange.isGone) return;
     if (!response.headersSent) exchange.begin(200, ['Content-Type', 'application/json']);
-    if (!response.write(`{"result":${pieces.join('')}}\n`)) await drained(exchange);
+    if (!response.write(Buffer.concat([...line, Buffer.from('}\n')]))) await drained(exchange);
   }
   if (response.headersSent) response.end();
   else exchange.send(200, [], '');
 }
 
-async function sendPieces(exchange: Exchange, pieces: readonly string[]): Promise<void> {
-  if (pieces.length === 1) return exchange.sendJsonText(200, pieces.join(''));
-  exchange.begin(200, ['Content-Type', 'application/json']);
-  for (const piece of pieces) if (!exchange.isGone && !exchange.response.write(piece)) await drained(exchange);
-  exchange.response.end('\n');
+/** A large answer is converted only as fast as the client reads: its JSON is several times the size of its bytes. */
+async function sendPieces(exchange: Exchange, pieces: AsyncIterable<string>): Promise<void> {
+  const { response } = exchange;
+  for await (const piece of pieces) {
+    if (exchange.isGone) return;
+    if (!response.headersSent) {
+      if (piece.length < LIST_CHUNK_CHARS) return exchange.sendJsonText(200, piece);
+      exchange.begin(200, ['Content-Type', 'application/json']);
+    }
+    if (!response.write(piece)) await drained(exchange);
+  }
+  response.end('\n');
 }
 
-/** A large message is converted in pieces, with pauses for other work. */
-async function jsonOf({ clock }: Exchange, type: MessageType, bytes: Uint8Array): Promise<readonly string[]> {
-  const pieces: string[] = [];
+/** The JSON of a message, with pauses for other work. Only the last piece is shorter than a chunk. */
+async function* jsonOf({ clock }: Exchange, type: MessageType, bytes: Uint8Array): AsyncGenerator<string> {
   let parts: string[] = [];
   let chars = 0;
   for (const part of toJson(type, bytes)) {
     parts.push(part);
     chars += part.length;
     if (chars < LIST_CHUNK_CHARS) continue;
-    pieces.push(parts.join(''));
+    yield parts.join('');
     [parts, chars] = [[], 0];
     await new Promise<void>((resolve) => clock.defer(resolve));
   }
-  return [...pieces, parts.join('')];
+  yield parts.join('');
 }
 
 function sendStatus(exchange: Exchange, { code, message }: GrpcError, isStream = false): void {
