@@ -1,5 +1,8 @@
 import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
+import { mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { test } from 'node:test';
 import type { NodeStatus } from '../../service/kv-service.js';
@@ -75,6 +78,16 @@ test('methods that kvorum does not need do nothing, or name its command', async 
     assert.deepEqual([status, body['code']], [501, 12]);
     assert.match(String(body['message']), /^kvorum does not support .*: kvorum \w+/);
   }
+});
+
+test('a full disk raises the alarm NOSPACE, and refuses puts but not deletes', async (t) => {
+  const dataDir = await mkdtemp(join(tmpdir(), 'kvorum-alarm-'));
+  const node = await startEtcdNode(t, { storage: 'disk', dataDir, diskReserveBytes: 2 ** 40 });
+  t.after(() => rm(dataDir, { recursive: true }));
+  assert.deepEqual(await post(node, 'kv/put', { key: 'YQ' }), refusal(429, 8, 'mvcc: database space exceeded'));
+  assert.deepEqual(await post(node, 'kv/deleterange', { key: 'YQ' }), { status: 200, body: {} });
+  assert.deepEqual((await post(node, 'maintenance/alarm')).body, { alarms: [{ memberID: '1', alarm: 'NOSPACE' }] });
+  assert.deepEqual((await post(node, 'maintenance/status')).body['errors'], ['memberID:1 alarm:NOSPACE']);
 });
 
 test('a snapshot is a backup with the ending that etcdctl checks, with and without other keyspaces', async (t) => {
