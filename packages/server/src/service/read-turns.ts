@@ -34,7 +34,7 @@ export class ReadTurns {
 
   /** Calls `slice` until it is done; the first time at once, unless the turn is used up. */
   run<Result>(slice: () => IteratorResult<number, Result>): Promise<Result> {
-    return new Promise((resolve, reject: (error: unknown) => void) => {
+    return new Promise((resolve, reject) => {
       const read: Read = {
         bytes: 0,
         next: () => {
@@ -43,7 +43,7 @@ export class ReadTurns {
             if (step.done !== true) return this.#pause(read, step.value);
             resolve(step.value);
           } catch (error) {
-            reject(error);
+            reject(error instanceof Error ? error : new Error(String(error)));
           }
           this.#bytes -= read.bytes;
           this.#holding.delete(read);

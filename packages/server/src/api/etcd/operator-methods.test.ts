@@ -1,14 +1,12 @@
 import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { test } from 'node:test';
 import type { NodeStatus } from '../../service/kv-service.js';
 import { verifyBackup } from '../../storage/verify-backup.js';
 import { waitFor } from '../../testing/cluster.js';
 import { freePorts } from '../../testing/free-ports.js';
+import { temporaryDirectory } from '../../testing/temporary-directory.js';
 import { clientAddressOf } from './cluster.js';
 import { linesOf, post, type Reachable, refusal, send, startEtcdNode } from './testing/gateway-client.js';
 
@@ -81,9 +79,8 @@ test('methods that kvorum does not need do nothing, or name its command', async 
 });
 
 test('a full disk raises the alarm NOSPACE, and refuses puts but not deletes', async (t) => {
-  const dataDir = await mkdtemp(join(tmpdir(), 'kvorum-alarm-'));
+  const dataDir = await temporaryDirectory();
   const node = await startEtcdNode(t, { storage: 'disk', dataDir, diskReserveBytes: 2 ** 40 });
-  t.after(() => rm(dataDir, { recursive: true }));
   assert.deepEqual(await post(node, 'kv/put', { key: 'YQ' }), refusal(429, 8, 'mvcc: database space exceeded'));
   assert.deepEqual(await post(node, 'kv/deleterange', { key: 'YQ' }), { status: 200, body: {} });
   assert.deepEqual((await post(node, 'maintenance/alarm')).body, { alarms: [{ memberID: '1', alarm: 'NOSPACE' }] });
