@@ -38,7 +38,10 @@ export class ApiClient {
 
   constructor(port) {
     const runtime = createRuntime(createRealClock());
-    this.#client = new GrpcClient({ runtime, connector: socketConnector({ host: '127.0.0.1', port }) });
+    this.#client = new GrpcClient(
+      { runtime, connector: socketConnector({ host: '127.0.0.1', port }) },
+      { connectTimeoutMs: 30_000 },
+    );
     this.#watchResponses = this.#client.bidi(methodOf('Watch/Watch'), this.#watchRequests);
   }
 

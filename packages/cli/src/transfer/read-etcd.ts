@@ -24,7 +24,7 @@ const ZERO: Uint8Array = Uint8Array.of(0);
 
 export async function* readEtcd(server: SourceServer, prefix: Buffer, { skip }: Report): Entries {
   const deps = { runtime: createRuntime(createRealClock()), connector: socketConnector(server) };
-  const client = new GrpcClient(deps, { messageBytesMax: PAGE_BYTES_MAX });
+  const client = new GrpcClient(deps, { messageBytesMax: PAGE_BYTES_MAX, connectTimeoutMs: ANSWER_MS / 3 });
   const metadata = new Metadata();
   const call = async <Request, Response>(
     { path, request, response }: MethodShape<Request, Response>,

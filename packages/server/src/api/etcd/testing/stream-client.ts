@@ -34,7 +34,7 @@ export class StreamClient {
     const connector = socketConnector({ host: '127.0.0.1', port });
     this.#client = new GrpcClient(
       { runtime: createRuntime(createRealClock()), connector },
-      { messageBytesMax: 1 << 26 },
+      { messageBytesMax: 1 << 26, connectTimeoutMs: 30_000 },
     );
     t.after(() => this.#client.destroy());
   }
