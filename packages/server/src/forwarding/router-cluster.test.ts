@@ -19,6 +19,9 @@ import { ROUTED_BYTES_MAX } from './router.js';
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 const text = (value: Uint8Array | undefined): string => new TextDecoder().decode(value);
+/** Pages are Buffers on a replica, and plain bytes after forwarding. */
+const asJson = (result: object): string =>
+  JSON.stringify(result, (name, value: Uint8Array[]) => (name === 'pages' ? value.map((page) => [...page]) : value));
 const key = bytes('k');
 const MIB = 1024 * 1024;
 
@@ -144,6 +147,11 @@ async function useKeys(send: Send, note: (work: Promise<unknown>) => Promise<voi
   await note(send(operations.delete, { key: bytes('n'), options: { ifModRevision: 1 } }));
   await note(send(operations.delete, { key: bytes('n'), options: {} }));
   await note(send(count, { prefix: key }));
+  for (const revision of [undefined, 99]) {
+    await note(send(operations.range, { key: read.key, rangeEnd: read.rangeEnd, revision }).then(asJson));
+    await note(send(operations.hashRecords, { revision }));
+  }
+  await note(send(operations.wholeTxn, { txn: { compares: [compare], success: [read], failure: [] } }).then(asJson));
 }
 
 async function useLeasesAndSessions(send: Send, note: (work: Promise<unknown>) => Promise<void>): Promise<void> {
