@@ -69,6 +69,8 @@ const surroundings: Readonly<Record<string, (queue: Queue, name: string) => Prom
   'being retried': async (queue) => {
     await queue.addMany(numbers(MANY));
     await work(queue, MANY, (job) => job.retry({ delay: '1h' }), 50);
+    // The next take reads the worker's last 100 ms of changes once, so its cost depends on the machine's speed.
+    assert.equal(await queue.take({ wait: 0 }), undefined);
   },
   done: async (queue) => {
     await queue.addMany(numbers(MANY));
