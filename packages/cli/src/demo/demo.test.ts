@@ -29,6 +29,13 @@ test('a demo: run its commands, kill the leader, restart it, remove a node, Ctrl
   await demo.printed(/NODE +ROLE +URL +PID\n( +[123] +(leader|follower) +http:\S+ +\d+\n){3}/);
   await demo.printed(/Ctrl-C stops all nodes.+keyspace users is ready/s);
   assert.ok(!demo.out().includes('\u001b'), 'plain lines without a terminal');
+  const curls = demo.out().matchAll(/^ {2}curl (?:-X (\w+) )?(\S+\/kv\/\S+)(?: -d (\S+))?$/gm);
+  const answers = [];
+  for (const [, method = 'GET', url = '', body = null] of curls) {
+    const response = await fetch(url, { method, body });
+    answers.push(`${method} ${response.status} ${await response.text()}`);
+  }
+  assert.deepEqual(answers, ['PUT 200 ', 'GET 200 world', 'DELETE 200 ']);
   assert.equal(await read(`http://127.0.0.1:${port}/Set/hello/world`), "Set key 'hello' to value 'world'\n");
   assert.equal(await read(`http://127.0.0.1:${port + 2}/Get/hello`), 'world');
 
