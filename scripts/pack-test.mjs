@@ -128,7 +128,8 @@ function checkContent(folder) {
     /\.test\.|(^|[/\\])(testing|scenario|src|node_modules)[/\\]|tsbuildinfo/.test(file),
   );
   if (wrong.length > 0) throw new Error(`the package has files that users do not need:\n${wrong.join('\n')}`);
-  for (const file of ['README.md', 'LICENSE', 'CHANGELOG.md'])
+  const pages = readdirSync(join(root, 'docs'), { recursive: true }).map((name) => join('docs', name));
+  for (const file of ['README.md', 'LICENSE', 'CHANGELOG.md', 'CONTRIBUTING.md', ...pages])
     if (!files.includes(file)) throw new Error(`the package lacks ${file}`);
   return files;
 }
@@ -247,7 +248,7 @@ async function bundleClient(folder) {
   await mustRun(process.execPath, ['program.mjs'], { cwd: alone });
 }
 
-/** Installs the old names next to kvorum, as docs/embedding.md describes. */
+/** Installs the old names next to kvorum, as docs/upgrading.md describes. */
 async function useOldNames(folder) {
   const packages = ['client', 'server'].map((name) => join(root, 'deploy', 'npm', name));
   await npm(['install', '--prefer-offline', '--ignore-scripts', '--install-links', ...packages], folder);

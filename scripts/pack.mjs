@@ -1,5 +1,5 @@
 // `npm run pack`: creates the package `kvorum` as a file, and prints the command that installs it.
-import { copyFileSync, cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { preparePackage } from './lib/prepare.mjs';
@@ -17,8 +17,8 @@ try {
     ...manifest
   } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
   writeFileSync(join(folder, 'package.json'), `${JSON.stringify(manifest, undefined, 2)}\n`);
-  for (const name of ['README.md', 'LICENSE', 'CHANGELOG.md']) copyFileSync(join(root, name), join(folder, name));
-  cpSync(join(root, 'lib'), join(folder, 'lib'), { recursive: true });
+  for (const name of ['README.md', 'LICENSE', ...manifest.files])
+    cpSync(join(root, name), join(folder, name), { recursive: true });
   const { command, prefix, options } = npmCommand();
   const { code, output } = await run(command, [...prefix, 'pack', folder, '--silent'], options);
   if (code !== 0) throw new Error(`npm pack failed with exit code ${code}\n${output.trim()}`);
