@@ -1,7 +1,7 @@
 // The index lists all pages of the docs, and their links work.
 import assert from 'node:assert/strict';
 import { existsSync, readFileSync, statSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { dirname, join, sep } from 'node:path';
 import { test } from 'node:test';
 import { root } from './lib/root.mjs';
 import { listFiles } from './lib/source.mjs';
@@ -63,6 +63,13 @@ test('the index lists every page', () => {
   const named = new Set(linksOf('docs/README.md').map(({ target }) => target));
   const missing = pages.filter((path) => /^docs\/[^/]+\.md$/.test(path) && !named.has(path));
   assert.deepEqual(missing, ['docs/README.md']);
+});
+
+test('the package has every file that its README links to', () => {
+  // npm adds the first two to every package.
+  const packed = ['README.md', 'LICENSE', ...JSON.parse(read('package.json')).files];
+  const missing = linksOf('README.md').filter(({ target }) => !packed.includes(target.split(sep)[0]));
+  assert.deepEqual(missing, []);
 });
 
 test('no page has the marks of a merge conflict', () => {

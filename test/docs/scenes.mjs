@@ -177,17 +177,22 @@ export const keyspaceScenes = {
     await demo.stop();
   },
 
-  async 'the sharded keyspace of the README'({ machine, line }) {
+  async 'the import and the sharded keyspace of the README'({ machine, line }) {
     const here = await machine();
     const demo = await here.open('kvorum demo', /keyspace users is ready/);
-    const run = (beginning) => here.run(`${line('README: export')}; ${line(`README: ${beginning}`)}`);
-    await run('kvorum keyspace create');
-    await run('kvorum put');
+    // This machine has the command itself, and no npx.
+    const run = (start) => here.run(`${line('README: export')}; ${line(`README: ${start}`).replace(/^npx /, '')}`);
+    await run('printf');
+    await run('npx kvorum import');
+    assert.equal(await run('npx kvorum get'), '{"id":"7","name":"Ann"}');
+    assert.match(await run('npx kvorum ls'), /^customers\/8\s.*Bob"}$/);
+    await run('npx kvorum keyspace create');
+    await run('npx kvorum put');
     assert.match(await run('curl'), /two books$/);
-    assert.match(await run('kvorum keyspace locate'), /^slot \d+, in shard \d+ /);
-    await run('kvorum demo add');
-    assert.match(await run('kvorum rebalance'), /No moves left\.$/);
-    assert.match(await run('kvorum keyspace describe'), /^4 +12 /m);
+    assert.match(await run('npx kvorum keyspace locate'), /^slot \d+, in shard \d+ /);
+    await run('npx kvorum demo add');
+    assert.match(await run('npx kvorum rebalance'), /No moves left\.$/);
+    assert.match(await run('npx kvorum keyspace describe'), /^4 +12 /m);
     await demo.stop();
   },
 };
