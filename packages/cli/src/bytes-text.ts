@@ -21,9 +21,12 @@ export function showBytesAsText(bytes: Uint8Array): string {
 /** The same on one line. Text with control characters becomes a JSON string. */
 export function showOnOneLine(bytes: Uint8Array): string {
   const text = showBytesAsText(bytes);
-  if (!/\p{Cc}/u.test(text)) return text;
-  // JSON does not escape DEL and the C1 control characters, which some terminals act on.
-  return JSON.stringify(text).replace(/\p{Cc}/gu, (found) => `\\u${found.charCodeAt(0).toString(16).padStart(4, '0')}`);
+  return /\p{Cc}/u.test(text) ? showJson(text) : text;
+}
+
+/** JSON that also escapes DEL and the C1 control characters, which some terminals act on. */
+export function showJson(value: unknown): string {
+  return JSON.stringify(value).replace(/[\x7f-\x9f]/g, (found) => `\\u00${found.charCodeAt(0).toString(16)}`);
 }
 
 function viewOf(bytes: Uint8Array): Buffer {

@@ -6,7 +6,7 @@ export interface Progress {
   update(done: number): void;
   /** Call this when everything is done. */
   finish(): void;
-  /** Call this after a failure. */
+  /** Call this after a failure, or to end without a last line. */
   stop(): void;
 }
 
@@ -18,6 +18,8 @@ export interface ProgressOptions {
   /** Formats an amount, such as `3.1 MiB`. */
   readonly show: (done: number) => string;
   readonly isJson: boolean;
+  /** `stop` removes the bar, because a summary follows. */
+  readonly isErased?: boolean;
   readonly nowMs?: () => number;
 }
 
@@ -41,7 +43,7 @@ export function showProgress(terminal: Pick<Terminal, 'stderr' | 'isErrorTty'>, 
     shownMs = nowMs();
   };
   const end = (): void => {
-    if (isErrorTty && isShown) stderr.write('\n');
+    if (isErrorTty && isShown) stderr.write(options.isErased === true ? '\r\x1b[K' : '\n');
     isShown = false;
   };
   return {

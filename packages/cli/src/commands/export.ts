@@ -1,5 +1,5 @@
 /** `kvorum export`: writes keys as JSON Lines, which `kvorum import` reads. */
-import { existsSync } from 'node:fs';
+import { existsSync, statSync } from 'node:fs';
 import { open, rename, rm } from 'node:fs/promises';
 import type { Client } from '@kvorum/client';
 import { Command } from 'commander';
@@ -9,7 +9,7 @@ import { CommandError, usageError, wordsOf } from '../command-error.js';
 import { printJson, printLine, printPaced } from '../output.js';
 import { showProgress } from '../progress.js';
 import type { Terminal } from '../terminal.js';
-import { keysText, LEASED, lineOf, TRANSFER_TIMEOUT_MS } from '../transfer/entry.js';
+import { keysText, lineOf, skippedText, TRANSFER_TIMEOUT_MS } from '../transfer/entry.js';
 import { addDataFlags, type ClientFlags, inKeyspace, serializableOption } from './client-flags.js';
 
 interface ExportFlags extends ClientFlags {
@@ -46,23 +46,29 @@ export function exportCommand(terminal: Terminal): Command {
 async function exportKeys(terminal: Terminal, prefix: string, flags: ExportFlags): Promise<void> {
   const { output: file = '-' } = flags;
   if (file === '') throw usageError('the file name is empty');
-  if (file !== '-' && existsSync(file) && flags.force !== true) {
-    const hint = 'Choose another name, or replace it with --force.';
-    throw new CommandError('failed', `${file} already exists`, { code: 'FILE_EXISTS', hint });
-  }
+  if (file !== '-' && existsSync(file)) checkReplaceable(file, flags);
   const { exported, leased } = await withClient(terminal, flags, (client) => {
     const run = (write: Write) => writeKeys(terminal, client, prefix, flags, write);
     return file === '-' ? toOutput(terminal, run) : toFile(file, run);
   });
   const report = file === '-' ? terminal.stderr : terminal.stdout;
   if (flags.json === true) {
-    printJson(report, { exported, skipped: leased === 0 ? {} : { [LEASED]: leased } });
+    printJson(report, { exported, skipped: leased === 0 ? {} : { leased } });
     return;
   }
   printLine(report, `exported ${keysText(exported)}${inKeyspace(flags)}${file === '-' ? '' : ` to ${file}`}`);
-  if (leased > 0) printLine(report, `skipped ${keysText(leased)} ${LEASED}`);
+  if (leased > 0) printLine(report, `skipped ${skippedText('leased', leased)}`);
   if (exported + leased === 0 && /\.(jsonl?|ndjson|csv)$/.test(prefix))
     printLine(terminal.stderr, `note: ${prefix} was taken as the prefix of the keys; name a file with --output`);
+}
+
+function checkReplaceable(file: string, { force = false }: ExportFlags): void {
+  // Renaming would put a file in the place of a device or a pipe.
+  if (!statSync(file).isFile())
+    throw usageError(`${file} is not a regular file`, 'Name a file, or leave out --output and redirect the output.');
+  if (force) return;
+  const hint = 'Choose another name, or replace it with --force.';
+  throw new CommandError('failed', `${file} already exists`, { code: 'FILE_EXISTS', hint });
 }
 
 async function writeKeys(terminal: Terminal, client: Client, prefix: string, flags: ExportFlags, write: Write) {
@@ -75,7 +81,13 @@ async function writeKeys(terminal: Terminal, client: Client, prefix: string, fla
   // A bar would be drawn between the keys.
   const isQuiet = flags.json === true || (terminal.isTty && (flags.output ?? '-') === '-');
   const total = isQuiet ? undefined : await client.count(keys);
-  const progress = showProgress(terminal, { label: 'exporting', total, show: keysText, isJson: isQuiet });
+  const progress = showProgress(terminal, {
+    label: 'exporting',
+    total,
+    show: keysText,
+    isJson: isQuiet,
+    isErased: true,
+  });
   let [exported, leased, text] = [0, 0, ''];
   try {
     for await (const row of client.list({ ...keys, lifetimes: true })) {
@@ -107,9 +119,9 @@ async function toOutput<T>({ stdout }: Terminal, run: (write: Write) => Promise<
     });
   } catch (cause) {
     const error = explainFailure(cause);
-    if (!hasBegun || !(error instanceof CommandError)) throw error;
     const code = 'EXPORT_INCOMPLETE';
-    printJson(stdout, { error: { code } });
+    if (hasBegun) printJson(stdout, { error: { code } });
+    if (!hasBegun || !(error instanceof CommandError)) throw error;
     throw new CommandError('failed', `the export is incomplete: ${error.message}`, {
       code,
       fields: { reason: error.code },

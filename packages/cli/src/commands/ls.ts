@@ -1,9 +1,9 @@
 /** `kvorum ls`: lists keys. */
-import type { Client, KeyValue, ListOptions } from '@kvorum/client';
+import { type Client, ClientError, type KeyValue, type ListOptions } from '@kvorum/client';
 import { keyAfter, prefixEnd } from '@kvorum/protocol';
 import { decodeCursor, encodeCursor } from '@kvorum/server/internal/api/http/cursor.js';
 import { Command } from 'commander';
-import { byteField, showOnOneLine } from '../bytes-text.js';
+import { byteField, showJson, showOnOneLine } from '../bytes-text.js';
 import { withClient } from '../client/connection.js';
 import { explainFailure, hintAtCrossSlot } from '../client/client-failure.js';
 import { CommandError } from '../command-error.js';
@@ -64,7 +64,9 @@ export function lsCommand(terminal: Terminal): Command {
 export function listKeys(terminal: Terminal, flags: LsFlags): Promise<void> {
   const options = listOptions(flags);
   return withClient(terminal, flags, (client) =>
-    flags.count === true ? count(terminal, client, flags, options) : list(terminal, client, flags, options),
+    flags.count === true
+      ? count(terminal, client, flags, options)
+      : list(terminal, client, flags, { ...options, lifetimes: flags.json }),
   ).catch(hintAtCrossSlot('revision', 'Leave out --revision, or list a prefix with a tag.'));
 }
 
@@ -85,11 +87,14 @@ async function list(terminal: Terminal, client: Client, flags: LsFlags, options:
         return;
       }
       rows += 1;
-      const text = isJson ? JSON.stringify(jsonRow(row, keysOnly)) : showRow(row, keysOnly);
+      const text = isJson ? showJson(jsonRow(row, keysOnly)) : showRow(row, keysOnly);
       await printPaced(terminal.stdout, `${text}\n`);
     }
   } catch (error) {
-    throw rows === 0 ? error : incomplete(error);
+    if (rows > 0) throw incomplete(error);
+    // A node of an earlier version lists without them.
+    if (!(options.lifetimes === true && error instanceof ClientError && error.field === 'lifetimes')) throw error;
+    await list(terminal, client, flags, { ...options, lifetimes: false });
   }
 }
 
@@ -136,9 +141,11 @@ function incomplete(cause: unknown): unknown {
   return new CommandError('failed', message, { code: 'LIST_INCOMPLETE', fields: { reason: explained.code }, cause });
 }
 
-function jsonRow({ key, value, modRevision, createRevision, version }: KeyValue, isKeysOnly: boolean): unknown {
+function jsonRow(row: KeyValue, isKeysOnly: boolean): unknown {
+  const { key, value, modRevision, createRevision, version, expiresAtMs, hasLease } = row;
+  const expiresAt = expiresAtMs === undefined ? undefined : new Date(expiresAtMs).toISOString();
   const bytes = isKeysOnly ? byteField('key', key) : { ...byteField('key', key), ...byteField('value', value) };
-  return { ...bytes, modRevision, createRevision, version };
+  return { ...bytes, modRevision, createRevision, version, expiresAt, hasLease };
 }
 
 function showRow({ key, value }: KeyValue, isKeysOnly: boolean): string {

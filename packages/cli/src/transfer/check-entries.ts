@@ -3,11 +3,14 @@ import { type Client, ClientError } from '@kvorum/client';
 import { TTL_MS_MAX } from '@kvorum/client/internal/kv/call-options.js';
 import { hasTag, keyBytesMax, requestBytesMax } from '@kvorum/protocol';
 import type { Progress } from '../progress.js';
+import { RightsCheck } from './check-rights.js';
 import { badInput, type Entries, type Entry, type Report, shown } from './entry.js';
 
 export interface CheckOptions {
   readonly refusesRepeats: boolean;
   readonly skipExisting: boolean;
+  /** Of the user's grants. */
+  readonly borders: readonly Uint8Array[];
   readonly report: Report;
   readonly progress: Progress;
 }
@@ -15,8 +18,9 @@ export interface CheckOptions {
 /** For a second reading, which has nothing new to tell. */
 export const silence: Report = { skip: () => undefined, note: () => undefined };
 
+/** A candidate's name begins with the id of its lease. Without that, `elections/2024/results` is the user's own key. */
 const RECIPE_KEY =
-  /(?<![a-z\d])(?:queues\/.{1,1000}\/(?:jobs|marks|tries|dead)|(?:locks|elections|lock-order|election-order)\/[^/]{1,1000})\/./s;
+  /(?<![a-z\d])(?:queues\/.{1,1000}\/(?:jobs|marks|tries|dead)\/.|(?:locks|elections)\/.{1,1000}\/~?[\da-f]{16}(?:-\d+)?$|(?:lock|election)-order\/.{1,1000}\/(?:new|at)\/.)/s;
 const FILTER_BITS = 2 ** 27;
 const FILTER_HASHES = 4;
 const SUSPECTS_BYTES_MAX = 4 * 1024 * 1024;
@@ -29,16 +33,14 @@ export async function checkEntries(
 ): Promise<number> {
   const repeats = options.refusesRepeats ? new Repeats(() => read(silence)) : undefined;
   let count = 0;
-  let lowest: Buffer | undefined;
-  let highest: Buffer | undefined;
+  const rights = new RightsCheck(options.borders);
   let untagged: Entry | undefined;
   for await (const entries of read(options.report)) {
     for (const entry of entries) {
       const { key } = entry;
       checkLimits(entry);
       repeats?.add(key);
-      if (lowest === undefined || key.compare(lowest) < 0) lowest = key;
-      if (highest === undefined || key.compare(highest) > 0) highest = key;
+      rights.add(key);
       if (untagged === undefined && RECIPE_KEY.test(key.toString('latin1')) && !hasTag(key)) untagged = entry;
     }
     if (repeats?.isFull === true) await repeats.refuse();
@@ -46,12 +48,7 @@ export async function checkEntries(
     options.progress.update(count);
   }
   await repeats?.refuse();
-  // Rights are checked for both branches, and this one never runs. A grant on a prefix with both keys has all the others.
-  for (const key of [lowest, highest]) {
-    if (key === undefined) continue;
-    const unused = client.txn().else().set(key, '');
-    await (options.skipExisting ? unused.get(key) : unused).commit();
-  }
+  await rights.refuse(client, options.skipExisting);
   if (untagged !== undefined && (await isSharded(client, untagged.key))) {
     const message = `the key ${shown(untagged.key)} is from a queue, a lock or an election, which needs a {tag} in a sharded keyspace`;
     throw badInput(
@@ -63,7 +60,7 @@ export async function checkEntries(
   return count;
 }
 
-function checkLimits({ key, value, expiresAtMs = 0, line }: Entry): void {
+export function checkLimits({ key, value, expiresAtMs = 0, line }: Entry): void {
   if (key.length === 0) throw badInput(line, 'the key is empty');
   if (key.length > keyBytesMax)
     throw badInput(line, `the key ${shown(key)} has ${key.length} bytes; allowed: up to ${keyBytesMax}`);

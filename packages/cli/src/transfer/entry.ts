@@ -1,5 +1,5 @@
 /** A key on its way in or out, and its form in an export: one line of JSON. */
-import { byteField, showOnOneLine } from '../bytes-text.js';
+import { byteField, showJson, showOnOneLine } from '../bytes-text.js';
 import { CommandError } from '../command-error.js';
 import { parseJson } from '../parse-json.js';
 
@@ -17,13 +17,24 @@ export type Entries = AsyncIterable<readonly Entry[]>;
 
 /** What a reader tells the user beside its entries. */
 export interface Report {
-  /** Counts a key that is left out. The reason follows "skipped 3 keys". */
-  readonly skip: (reason: string) => void;
+  /** Counts a key that is left out. */
+  readonly skip: (reason: SkipReason) => void;
   /** The same text is shown once. */
   readonly note: (text: string) => void;
 }
 
-export const LEASED = 'with a lease';
+/** The names are those in the output of `--json`. The words follow "skipped 3 keys". */
+const skipWords = {
+  leased: 'with a lease',
+  expired: 'already expired',
+  existing: 'already there',
+  filtered: 'outside of --only',
+  folder: 'with no value, and no name after --strip-prefix',
+} as const;
+
+/** `type:hash` is a key of Redis that is not a string. */
+export type SkipReason = keyof typeof skipWords | `type:${string}`;
+
 /** The longest line, row or member of a file: enough for the largest value with every byte escaped. */
 export const RECORD_CHARS_MAX = 10 * 1024 * 1024;
 /** How long a request may take by default: enough for an election or the restart of a node. */
@@ -35,28 +46,44 @@ const FIELDS: ReadonlySet<string> = new Set([
   ...['key', 'keyBase64', 'value', 'valueBase64', 'expiresAt'],
   ...['hasLease', 'modRevision', 'createRevision', 'version'],
 ]);
-const TIME = /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d+)?(Z|[+-]\d\d:\d\d)$/;
+const TIME = /^\d{4}-\d\d-\d\d[T ]\d\d:\d\d:\d\d(\.\d+)?(Z|[+-]\d\d:?\d\d)$/;
 
 export function lineOf(row: { key: Uint8Array; value: Uint8Array; expiresAtMs?: number | undefined }): string {
   const fields = Object.assign(byteField('key', row.key), byteField('value', row.value));
   if (row.expiresAtMs !== undefined) fields['expiresAt'] = new Date(row.expiresAtMs).toISOString();
-  return `${JSON.stringify(fields)}\n`;
+  return `${showJson(fields)}\n`;
+}
+
+/** Whether this is a whole line of an export, with its fields in any order. */
+export function isEntry(text: string): boolean {
+  const fields = parseJson(text);
+  const names = isObject(fields) ? Object.keys(fields) : [];
+  return (
+    names.every((name) => FIELDS.has(name)) &&
+    ['key', 'value'].every((start) => names.some((name) => name.startsWith(start)))
+  );
 }
 
 /** Undefined for a key with a lease. */
 export function entryOf(text: string, line: number): Entry | undefined {
   const fields = parseJson(text);
-  if (!isObject(fields)) throw badInput(line, `${shown(text)} is not a complete JSON object`);
+  if (!isObject(fields)) throw badInput(line, `${shown(text)} is not a complete and valid JSON object`);
   const unknown = Object.keys(fields).find((name) => !FIELDS.has(name));
   if (unknown === 'error' || unknown === 'cursor') throw badInput(line, 'this line says that the export is incomplete');
   if (unknown !== undefined)
     throw badInput(line, `unknown field ${shown(unknown)}; allowed: key or keyBase64, value or valueBase64, expiresAt`);
   const { expiresAt = null, hasLease } = fields;
-  const expiresAtMs = typeof expiresAt === 'string' && TIME.test(expiresAt) ? Date.parse(expiresAt) : undefined;
-  if (expiresAt !== null && !Number.isFinite(expiresAtMs))
+  const expiresAtMs = typeof expiresAt === 'string' ? timeOf(expiresAt) : undefined;
+  if (expiresAt !== null && expiresAtMs === undefined)
     throw badInput(line, 'expiresAt must be a time with its zone, such as "2030-01-31T12:00:00Z"');
   const entry = { key: bytesIn(fields, 'key', line), value: bytesIn(fields, 'value', line), expiresAtMs, line };
   return hasLease === true ? undefined : entry;
+}
+
+/** `Date.parse` alone takes 30 February for a day in March. */
+function timeOf(text: string): number | undefined {
+  const ms = TIME.test(text) ? Date.parse(text) : Number.NaN;
+  return Number.isNaN(ms) || new Date(text.slice(0, 10)).getUTCDate() !== Number(text.slice(8, 10)) ? undefined : ms;
 }
 
 function bytesIn(fields: Readonly<Record<string, unknown>>, name: string, line: number): Buffer {
@@ -93,6 +120,11 @@ export function shown(given: string | Buffer): string {
 
 export function keysText(count: number): string {
   return `${count.toLocaleString('en-US')} ${count === 1 ? 'key' : 'keys'}`;
+}
+
+export function skippedText(reason: SkipReason, count: number): string {
+  const words: Readonly<Record<string, string>> = skipWords;
+  return `${keysText(count)} ${words[reason] ?? `of the type ${shown(reason.slice('type:'.length))}`}`;
 }
 
 export function badInput(line: number | undefined, message: string, hint?: string): CommandError {

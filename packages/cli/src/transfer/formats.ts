@@ -1,4 +1,5 @@
 /** Tells the kinds of files apart by their name and their start. */
+import { isEntry } from './entry.js';
 
 /** The values of `--format`, and what messages call them. */
 export const formatNames = {
@@ -38,7 +39,8 @@ export function detectFormat(path: string, start: string): Format | undefined {
   const lines = text.split('\n').filter((line) => !/^\s*(#|$)/.test(line));
   const [first = ''] = lines;
   if (text.startsWith('[')) return 'consul';
-  if (text.startsWith('{')) return isLineOfExport(first) || /^\s*\{/.test(lines[1] ?? '') ? 'jsonl' : 'json';
+  if (text.startsWith('{'))
+    return isEntry(first) || beginsLikeEntry(first) || /^\s*\{/.test(lines[1] ?? '') ? 'jsonl' : 'json';
   if (/\.json$/i.test(path)) return 'json';
   // Excel reads `sep=;` above a header as the delimiter.
   if (/\.env$/i.test(path) || (ASSIGNMENT.test(first) && !/^sep=.$/.test(first))) return 'env';
@@ -53,6 +55,6 @@ export function formatOfText(path: string, start: Buffer): Format | undefined {
 }
 
 /** By its first two fields, as the line may be longer than the start of the file. */
-function isLineOfExport(line: string): boolean {
+function beginsLikeEntry(line: string): boolean {
   return /^\{\s*"key(?:Base64)?"\s*:\s*"(?:[^"\\]|\\.)*"\s*,\s*"value(?:Base64)?"\s*:\s*"/.test(line);
 }

@@ -12,7 +12,7 @@ import {
 import { type Init, keyAfter, type MethodShape, prefixEnd } from '@kvorum/protocol';
 import { authMethods } from '@kvorum/protocol/etcd/auth.js';
 import { kvMethods } from '@kvorum/protocol/etcd/kv.js';
-import { type Entries, LEASED, type Report } from './entry.js';
+import type { Entries, Report } from './entry.js';
 import { ANSWER_MS, type SourceServer } from './server-address.js';
 
 /** etcd limits a page only by its keys, so their number follows the size of the page before. */
@@ -52,7 +52,7 @@ export async function* readEtcd(server: SourceServer, prefix: Buffer, { skip }: 
         continue;
       }
       const { kvs, more, header } = page;
-      for (const { lease } of kvs) if (lease !== 0n) skip(LEASED);
+      for (const { lease } of kvs) if (lease !== 0n) skip('leased');
       yield kvs
         .filter(({ lease }) => lease === 0n)
         .map(({ key, value }) => ({ key: Buffer.from(key), value: Buffer.from(value) }));

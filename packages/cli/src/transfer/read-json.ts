@@ -8,7 +8,6 @@ import {
   fromBase64,
   fromText,
   isObject,
-  LEASED,
   RECORD_CHARS_MAX,
   type Report,
   shown,
@@ -25,7 +24,7 @@ export async function* readJsonLines(text: AsyncIterable<string>, skip: Report['
     for (const [json, line] of lines) {
       if (json.trim() === '') continue;
       const entry = entryOf(json, line);
-      if (entry === undefined) skip(LEASED);
+      if (entry === undefined) skip('leased');
       else entries.push(entry);
     }
     yield entries;

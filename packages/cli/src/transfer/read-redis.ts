@@ -64,7 +64,7 @@ async function* entriesOf(redis: Connection, keys: readonly Buffer[], { skip }: 
         : error;
     });
     const [ttl, type] = [checked(await redis.reply()), checked(await redis.reply())];
-    if (value instanceof Error && value.message.startsWith('WRONGTYPE')) skip(`of the type ${shown(String(type))}`);
+    if (value instanceof Error && value.message.startsWith('WRONGTYPE')) skip(`type:${String(type)}`);
     else if (Buffer.isBuffer(value) && ttl !== NO_KEY) {
       entries.push({ key, value, expiresAtMs: Number(ttl) < 0 ? undefined : askedMs + Number(ttl) });
       bytes += value.length;

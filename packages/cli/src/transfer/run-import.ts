@@ -1,5 +1,4 @@
 /** The steps of an import: open the source, check all of it, write it, and say what happened. */
-import type { Client } from '@kvorum/client';
 import { showOnOneLine } from '../bytes-text.js';
 import { explainFailure } from '../client/client-failure.js';
 import { openClient } from '../client/connection.js';
@@ -9,7 +8,18 @@ import { printJson, printLine, printLines } from '../output.js';
 import { type Progress, showProgress } from '../progress.js';
 import type { Terminal } from '../terminal.js';
 import { checkEntries, silence } from './check-entries.js';
-import { badInput, type Entries, type Entry, keysText, type Report, shown, TRANSFER_TIMEOUT_MS } from './entry.js';
+import { fetchBorders } from './check-rights.js';
+import {
+  badInput,
+  type Entries,
+  type Entry,
+  keysText,
+  type Report,
+  shown,
+  type SkipReason,
+  skippedText,
+  TRANSFER_TIMEOUT_MS,
+} from './entry.js';
 import { formatNames } from './formats.js';
 import { readServer, type ServerFlags } from './server-address.js';
 import { fileSource, serverSource, type Source, type SourceFlags } from './source.js';
@@ -30,7 +40,7 @@ export async function runImport(terminal: Terminal, from: string, flags: ImportF
   let progress: Progress | undefined;
   const show = (label: string, total?: number): Progress => {
     progress?.stop();
-    progress = showProgress(terminal, { label, total, show: keysText, isJson: flags.json === true });
+    progress = showProgress(terminal, { label, total, show: keysText, isJson: flags.json === true, isErased: true });
     return progress;
   };
   // With a session, writes are sent again after the loss of a node.
@@ -39,10 +49,19 @@ export async function runImport(terminal: Terminal, from: string, flags: ImportF
   try {
     let total: number;
     try {
-      source = await (server === undefined
+      const borders = await fetchBorders(terminal, flags);
+      const opened = await (server === undefined
         ? fileSource(terminal, from, flags, tally)
         : serverSource(server, flags, tally, show('reading')));
-      total = await check(client, source, flags, tally, show('checking'));
+      source = opened;
+      total = await checkEntries(client, (report) => renamed(opened, flags, report), {
+        // SCAN may return a key of Redis twice.
+        refusesRepeats: server === undefined && flags.keepLast !== true,
+        skipExisting: flags.skipExisting === true,
+        borders,
+        report: tally,
+        progress: show('checking'),
+      });
     } catch (error) {
       throw refusal(error, server?.name ?? (from === '-' ? 'standard input' : from), source);
     }
@@ -60,19 +79,6 @@ export async function runImport(terminal: Terminal, from: string, flags: ImportF
   tally.print(terminal, flags);
 }
 
-function check(
-  client: Client,
-  source: Source,
-  flags: ImportFlags,
-  report: Report,
-  progress: Progress,
-): Promise<number> {
-  // SCAN may return a key of Redis twice.
-  const refusesRepeats = source.format !== undefined && flags.keepLast !== true;
-  const options = { refusesRepeats, skipExisting: flags.skipExisting === true, report, progress };
-  return checkEntries(client, (to) => renamed(source, flags, to), options);
-}
-
 /** Applies `--only`, `--strip-prefix` and `--prefix`. */
 async function* renamed(source: Source, flags: ImportFlags, report: Report): Entries {
   const [only, old, prefix] = [
@@ -85,7 +91,7 @@ async function* renamed(source: Source, flags: ImportFlags, report: Report): Ent
     const { key, line } = entry;
     if (key.length === 0) return [entry];
     if (!begins(key, only)) {
-      report.skip('outside of --only');
+      report.skip('filtered');
       return [];
     }
     if (!begins(key, old))
@@ -94,7 +100,13 @@ async function* renamed(source: Source, flags: ImportFlags, report: Report): Ent
         `the key ${shown(key)} does not begin with ${shown(old)}`,
         'To leave out such keys, give that prefix to --only, too.',
       );
-    return [{ ...entry, key: Buffer.concat([prefix, key.subarray(old.length)]) }];
+    const name = Buffer.concat([prefix, key.subarray(old.length)]);
+    if (name.length > 0) return [{ ...entry, key: name }];
+    if (entry.value.length > 0)
+      throw badInput(line, `--strip-prefix leaves nothing of the key ${shown(key)}`, 'Strip less, or add --prefix.');
+    // Consul has such a key for each folder.
+    report.skip('folder');
+    return [];
   };
   const isSame = only.length + old.length + prefix.length === 0;
   for await (const entries of source.read(report)) yield isSame ? entries : entries.flatMap(rename);
@@ -129,16 +141,15 @@ class Tally implements Report {
   done = 0;
   readonly #counts = { created: 0, overwritten: 0, written: 0 };
   readonly #examples = { created: [] as string[], overwritten: [] as string[], written: [] as string[] };
-  readonly #skipped = new Map<string, number>();
+  readonly #skipped = new Map<SkipReason, number>();
   readonly #notes = new Set<string>();
 
-  readonly skip = (reason: string): void => void this.#skipped.set(reason, (this.#skipped.get(reason) ?? 0) + 1);
+  readonly skip = (reason: SkipReason): void => void this.#skipped.set(reason, (this.#skipped.get(reason) ?? 0) + 1);
   readonly note = (text: string): void => void this.#notes.add(text);
 
   /** Returns how many keys are done. */
   add(outcome: Outcome, key: Buffer): number {
-    if (outcome === 'existing') this.skip('already there');
-    else if (outcome === 'expired') this.skip('already expired');
+    if (outcome === 'existing' || outcome === 'expired') this.skip(outcome);
     else if (++this.#counts[outcome] <= EXAMPLES_MAX) this.#examples[outcome].push(showOnOneLine(key));
     return ++this.done;
   }
@@ -179,6 +190,6 @@ class Tally implements Report {
       printLine(stdout, `imported ${keysText(imported)}${inKeyspace(flags)}${parts}`);
     }
     for (const [reason, count] of this.#skipped)
-      printLine(stdout, `${dryRun ? 'would skip' : 'skipped'} ${keysText(count)} ${reason}`);
+      printLine(stdout, `${dryRun ? 'would skip' : 'skipped'} ${skippedText(reason, count)}`);
   }
 }

@@ -1,7 +1,9 @@
 /** The address of an etcd or a Redis to copy from. No message shows the given text, as it may have a password. */
+import { existsSync } from 'node:fs';
 import { unescape } from 'node:querystring';
 import type { ConnectionOptions } from 'node:tls';
 import { tlsOptionsFor } from '@kvorum/client/internal/node/tls-options.js';
+import { showOnOneLine } from '../bytes-text.js';
 import { CommandError, usageError, wordsOf } from '../command-error.js';
 import { SOURCE_PASSWORD_VARIABLE, type Variables } from '../config/variables.js';
 import { PEM_FILE_BYTES_MAX, readSmallFile } from '../input.js';
@@ -33,7 +35,8 @@ const FORMS = 'etcd://[USER@]HOST[:PORT] or redis://[USER@]HOST[:PORT][/DATABASE
 
 /** Undefined if the text is the name of a file. */
 export function readServer(text: string, flags: ServerFlags, env: Variables): SourceServer | undefined {
-  if (!/^[a-z][\w+-]+:\//i.test(text)) return undefined;
+  const lacksScheme = /(^|@)[\w.-]+:\d+(\/\d*)?$|:.*@[\w.-]+$/.test(text) && !existsSync(text);
+  if (!/^[a-z][\w+-]+:\//i.test(text) && !lacksScheme) return undefined;
   const url = URL.canParse(text) ? new URL(text) : undefined;
   const [, scheme, secure] = /^(etcd|redis)(s?):$/.exec(url?.protocol ?? '') ?? [];
   const kind = scheme === 'etcd' ? 'etcd' : 'redis';
@@ -71,7 +74,10 @@ export function sourceFailure({ password }: SourceServer, cause: unknown): Comma
   const hint = /auth|pass|user name/i.test(words)
     ? `Put the user into the address, as in USER@HOST, and the password into ${SOURCE_PASSWORD_VARIABLE} or --source-password-file.`
     : undefined;
-  return new CommandError('failed', `cannot read the keys (${words})`, { code: 'SOURCE_FAILED', hint });
+  return new CommandError('failed', `cannot read the keys (${showOnOneLine(Buffer.from(words.trim()))})`, {
+    code: 'SOURCE_FAILED',
+    hint,
+  });
 }
 
 function pem(name: string, path: string | undefined): Buffer | undefined {

@@ -2,6 +2,7 @@
 import type { FileHandle } from 'node:fs/promises';
 import type { Progress } from '../progress.js';
 import type { Terminal } from '../terminal.js';
+import { checkLimits } from './check-entries.js';
 import { badInput, type Entries, lineOf, type Report } from './entry.js';
 import { detectFormat, type Format, formatNames } from './formats.js';
 import { type CsvFlags, readCsv } from './read-csv.js';
@@ -25,6 +26,8 @@ export interface Source {
 
 /** Enough for the longest key, or for a title and a header. */
 const START_CHARS = 512 * 1024;
+/** As a JSON object, it would give the keys `header`, `kvs` and `count`. */
+const ETCDCTL_JSON = /^\s*\{\s*"header":\s*\{\s*"cluster_id"/;
 
 export async function fileSource(
   { stdin }: Terminal,
@@ -41,6 +44,8 @@ export async function fileSource(
     // The program that wrote it has probably failed.
     if (start.trim() === '' && flags.format === undefined)
       throw badInput(undefined, 'it is empty', 'To accept an export without keys: --format jsonl');
+    if (flags.format === undefined && ETCDCTL_JSON.test(start))
+      throw badInput(undefined, 'this is the output of etcdctl', 'Copy from the server: kvorum import etcd://HOST');
     const isCsv = [flags.keyColumn, flags.delimiter, flags.ttlUnit, flags.spaces].some((flag) => flag !== undefined);
     const format = flags.format ?? detectFormat(path, start) ?? (isCsv ? 'csv' : undefined);
     if (format === undefined)
@@ -81,14 +86,14 @@ export async function serverSource(
   async function* lines(): AsyncGenerator<string> {
     let count = 0;
     for await (const entries of read(server, Buffer.from(only), report)) {
+      // At once, and because a line cannot hold every time of expiry.
+      for (const entry of entries) checkLimits(entry);
       yield entries.map(lineOf).join('');
       count += entries.length;
       progress.update(count);
     }
   }
-  const file = await temporaryCopy(lines())
-    .catch((error: unknown) => Promise.reject(sourceFailure(server, error)))
-    .finally(() => progress.stop());
+  const file = await temporaryCopy(lines()).catch((error: unknown) => Promise.reject(sourceFailure(server, error)));
   async function* withoutLines(): Entries {
     for await (const entries of readJsonLines(textOf(file, 'utf-8'), report.skip)) {
       yield entries.map(({ key, value, expiresAtMs }) => ({ key, value, expiresAtMs }));

@@ -36,6 +36,7 @@ test('an export is read back exactly, into a sharded keyspace and out of it agai
   );
   assert.deepEqual(await readdir(folder), ['keys.jsonl']);
   assert.match((await kvorum(`export -o ${file}`)).err, /already exists/);
+  assert.match((await kvorum(`export -o ${folder} --force`)).err, /is not a regular file/);
   const imported = await kvorum(`import ${file} --keyspace wide --strip-prefix a/ --prefix c/`);
   assert.equal(imported.out, 'imported 5,003 keys in the keyspace wide: 5,003 created, 0 overwritten\n');
   const back = await kvorum('export --keyspace wide');
@@ -65,6 +66,23 @@ test('an export is read back exactly, into a sharded keyspace and out of it agai
   assert.match(await readFile(file, 'utf8'), /^{"key":"a\/empty","value":""}$/m);
 });
 
+test('ls --json has what an export has, and neither sends control characters to a terminal', async (t) => {
+  const { node, kvorum } = await setUp(t);
+  const odd = 'a\x1b[2J\x7f\x9b2J';
+  await node.set(odd, odd, { ttl: '1h' });
+  await node.set('held', 'x', { lease: await node.lease({ ttl: '1h' }) });
+  await node.set('plain', 'x');
+  const [listed, exported] = [await kvorum('ls --json'), await kvorum('export --json')];
+  assert.equal(exported.err, '{"exported":2,"skipped":{"leased":1}}\n');
+  assert.match(listed.out, /"version":1,"expiresAt":"20[^"]*Z"}\n.*"version":1,"hasLease":true}\n.*"version":1}\n$/);
+  const planned = await kvorum('import - --dry-run', { stdin: exported.out });
+  assert.doesNotMatch(listed.out + exported.out + planned.out, /[^\n -~]/);
+  const { out } = await kvorum('import - --prefix copy/', { stdin: listed.out });
+  assert.equal(out, 'imported 2 keys: 2 created, 0 overwritten\nskipped 1 key with a lease\n');
+  const copy = await node.get(`copy/${odd}`);
+  assert.deepEqual([copy?.text(), Math.round((copy?.ttlMs ?? 0) / HOUR_MS)], [odd, 1]);
+});
+
 test('a dry run says what an import then does', async (t) => {
   const { node, kvorum } = await setUp(t);
   await node.set('a', 'old');
@@ -77,7 +95,7 @@ test('a dry run says what an import then does', async (t) => {
   assert.equal(await node.count(), 1);
   assert.deepEqual(JSON.parse((await kvorum('import - --skip-existing --json', { stdin })).out), {
     ...{ dryRun: false, imported: 1, created: 1, overwritten: 0, notes: [] },
-    skipped: { 'already expired': 1, 'already there': 1 },
+    skipped: { expired: 1, existing: 1 },
   });
   assert.deepEqual((await node.list().toArray()).map(String), ['a=old', 'b=2']);
 });
@@ -91,6 +109,16 @@ test('a queue needs a tag in a sharded keyspace, and works with the one that the
   assert.match(err, /line \d: the key "queues\/mail\/jobs\/.* needs a {tag}.*\n.*--prefix '{app}\/'/);
   assert.deepEqual([code, await node.keyspace('wide').count()], [2, 0]);
   assert.equal((await kvorum('import - --prefix copy/', { stdin })).code, 0);
+  for (const [key, wanted] of [
+    ['locks/a/~00000000000000ab-1', 2],
+    ['app/elections/a/00000000000000ab', 2],
+    ['lock-order/a/at/1', 2],
+    ['locks/{a}/~00000000000000ab-1', 0],
+    ['elections/2024/results', 0],
+    ['doors/locks/front/code', 0],
+  ] as const) {
+    assert.equal((await kvorum('import - --keyspace wide --dry-run', { stdin: `${key}=1` })).code, wanted, key);
+  }
   await kvorum('import - --keyspace wide --prefix {app}/', { stdin });
   assert.deepEqual((await node.keyspace('wide').prefix('{app}/').queue('mail').take())?.value, { to: 'ann' });
 });
@@ -101,12 +129,25 @@ test('a user with a prefix moves the keys below it, and a file with another key 
   const rights = rightsOf(t, node.clientAddress);
   const ann = await rights.addUser('ann', [{ access: 'readwrite', keyspace: 'wide', prefix: 'ann/' }]);
   const bo = await rights.addUser('bo', [{ access: 'write', keyspace: 'wide', prefix: 'bo/' }]);
+  const cy = await rights.addUser('cy', [
+    { access: 'write', keyspace: 'wide', prefix: 'a/' },
+    { access: 'write', keyspace: 'wide', key: 'c' },
+    { access: 'read', keyspace: 'wide', prefix: 'd/' },
+    { access: 'write', keyspace: 'wide', prefix: 'z/' },
+  ]);
+  await rights.post('roles/cy/grant', { access: 'write', keyspace: 'wide', from: 'm', toBase64: btoa('n\xff') });
   await rights.enable();
   const as = ({ token = '' }, line: string, stdin = '') =>
     kvorum(line, { stdin, env: { KVORUM_AUTH_TOKEN: token, KVORUM_KEYSPACE: 'wide' } });
   const denied = await as(ann, 'import -', 'ann/a=1\nbo/a=2\n');
   assert.match(denied.err, /nothing was written\n.*bo\/a/);
   assert.deepEqual([denied.code, await node.keyspace('wide').count()], [9, 0]);
+  const granted = 'a/1=1\nc=1\nm=1\nnz=1\nz/1=1\n';
+  for (const between of ['a0', 'b', 'c1', 'd/1', 'l', 'o']) {
+    const { code, err } = await as(cy, 'import -', `${granted}${between}=1`);
+    assert.deepEqual([code, await node.keyspace('wide').count()], [9, 0], `${between}: ${err}`);
+  }
+  assert.equal((await as(cy, 'import -', granted)).code, 0);
   assert.equal((await as(ann, 'import - --prefix ann/ --skip-existing', 'a=1')).code, 0);
   assert.match((await as(ann, 'import - --prefix ann/', 'queues/q/jobs/1=1')).err, /needs a {tag}/);
   assert.equal((await as(bo, 'import - --prefix bo/', 'a=1')).out, 'imported 1 key in the keyspace wide\n');
@@ -124,6 +165,9 @@ test('no message shows the password of an address', async (t) => {
     `redis://:s3cret#@${at}`,
     `http://u:s3cret@${at}`,
     `redis:/:s3cret@${at}`,
+    `u:s3cret@${at}`,
+    `s3cret@${at}`,
+    ':s3cret@localhost',
   ]) {
     const { code, out, err } = await kvorum(`import ${source}`);
     assert.ok(code === 1 || code === 2, err);
