@@ -1,11 +1,11 @@
-// docs/limits.md has values of constants: each row is compared with the source.
+// docs/limits.md has values of constants: each item of its lists is compared with the source.
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { root } from './lib/root.mjs';
 
-/** First cell of each row, and the constant with its value. The end of a constant's name is its unit. */
+/** The text before the colon of each item, and the constant with its value. The end of a constant's name is its unit. */
 const ROWS = {
   'a key or prefix': ['protocol/src/limits.ts', 'keyBytesMax'],
   'key and value of one write': ['protocol/src/limits.ts', 'requestBytesMax'],
@@ -21,10 +21,7 @@ const ROWS = {
   'keys in one answer of `GetLease`': ['server/src/api/grpc/limits.ts', 'LEASE_KEYS_BYTES_MAX'],
   'request line and headers over HTTP': ['server/src/api/http/limits.ts', 'HEADER_BYTES_MAX'],
   'JSON of a transaction over HTTP': ['server/src/api/http/limits.ts', 'TXN_BYTES_MAX'],
-  'running requests to keyspaces other than `default`, on one node': [
-    'server/src/forwarding/router.ts',
-    'ROUTED_BYTES_MAX',
-  ],
+  'running requests to keyspaces beside `default`, per node': ['server/src/forwarding/router.ts', 'ROUTED_BYTES_MAX'],
   '`timeout` of a request': ['server/src/service/request-checks.ts', 'REQUEST_TIMEOUT_MS_MAX'],
   'time to live of a key': ['core/src/kv/command.ts', 'TTL_MS_MAX'],
   'time to live of a lease': ['core/src/kv/command.ts', 'LEASE_TTL_MS_MAX'],
@@ -44,10 +41,7 @@ const ROWS = {
   'watches of a node over HTTP': ['server/src/api/http/limits.ts', 'WATCH_STREAMS_MAX'],
   'open dashboards of a node': ['server/src/api/http/limits.ts', 'LIVE_STREAMS_MAX'],
   'gRPC calls on one connection, watches included': ['server/src/api/grpc/limits.ts', 'concurrentStreamsMax'],
-  'gRPC calls on one connection that are cancelled before any answer, plus 1,000 each second': [
-    'server/src/api/grpc/limits.ts',
-    'resetBurstMax',
-  ],
+  'gRPC calls on one connection cancelled before any answer': ['server/src/api/grpc/limits.ts', 'resetBurstMax'],
   "watches for etcd's locks and elections on one connection": [
     'server/src/service/watch/limits.ts',
     'WATCHES_PER_CONNECTION_MAX',
@@ -57,19 +51,16 @@ const ROWS = {
   'time to send a whole request': ['server/src/api/http/options.ts', 'receiveTimeoutMs'],
   'idle HTTP connection': ['server/src/api/http/options.ts', 'keepAliveTimeoutMs'],
   'HTTP client that stops reading': ['server/src/api/http/options.ts', 'stallTimeoutMs'],
-  'how long [compaction](consistency.md#history-and-compaction) waits for a slow list or watch': [
+  'time that [compaction](consistency.md#history-and-compaction) waits for a list or watch': [
     'server/src/compaction/limits.ts',
     'HELD_MS_MAX',
   ],
-  'time without data in the body of `POST /restore`, which has no other limit': [
+  'time without data in `POST /restore`, which has no other limit': [
     'server/src/api/http/backup-route.ts',
     'UPLOAD_IDLE_MS',
   ],
   'backups of a node at a time': ['server/src/service/shard-kv-service.ts', 'BACKUPS_MAX'],
-  'time to send a backup or snapshot, plus 1 s for each 4 MiB of data': [
-    'server/src/storage/snapshot-encoder.ts',
-    'SEND_MS_MAX',
-  ],
+  'time to send a backup or snapshot': ['server/src/storage/snapshot-encoder.ts', 'SEND_MS_MAX'],
   nodes: ['server/src/membership/registry/admission.ts', 'NODES_MAX'],
   'nodes in `peers`': ['server/src/options/option-table.ts', 'votersMax'],
   'addresses in `join`': ['server/src/options/option-table.ts', 'JOIN_TARGETS_MAX'],
@@ -79,7 +70,7 @@ const ROWS = {
   'replicas of keyspaces on one node': ['server/src/membership/placement/placement.ts', 'REPLICAS_PER_NODE_MAX'],
   'changes of keyspaces that wait at a node': ['server/src/cluster/limits.ts', 'KEYSPACE_CHANGES_MAX'],
   'membership changes that wait at a node': ['server/src/cluster/limits.ts', 'MEMBER_CHANGES_MAX'],
-  'snapshots of keyspaces other than `default` that a node sends at a time, and receives at a time': [
+  'snapshots of keyspaces beside `default` that a node sends, or receives, at once': [
     'server/src/shard/snapshots/snapshot-slots.ts',
     'PLACED_SNAPSHOTS_MAX',
   ],
@@ -157,12 +148,12 @@ function written(name, value) {
 
 test('docs/limits.md has each limit as the code has it', () => {
   const page = readFileSync(join(root, 'docs', 'limits.md'), 'utf8');
-  const listed = [...page.matchAll(/^\| (?!limit \|)(.+?) \| (.+?) \|/gm)].map(([, limit, value]) => [limit, value]);
+  const listed = [...page.matchAll(/^- (.+?): (?:\*\*(.+?)\*\*)?/gm)].map(([, limit, value]) => [limit, value]);
   const wanted = Object.entries(ROWS).map(([limit, [file, name]]) => {
     const source = readFileSync(join(root, 'packages', file), 'utf8');
     return [limit, written(name, valueIn(source, name))];
   });
-  assert.deepEqual(listed, wanted);
+  assert.deepEqual(listed.sort(), wanted.sort());
 });
 
 test('values are read as the sources write them', () => {

@@ -16,7 +16,7 @@ import { createTestTerminal } from './testing/test-terminal.js';
 
 const docs = new URL('../../../docs/', import.meta.url);
 
-/** Text that the docs have once above the tables instead of in each row. */
+/** Text that the docs have once above the lists instead of with each option. */
 const GENERAL = [
   / \(in (?:bytes|ms), or with [^)]*\)/,
   /^an? (?:size|time|integer|number) from /,
@@ -25,21 +25,25 @@ const GENERAL = [
   / for up to \d+ nodes; ids.*/,
   / without ~.*/,
   /, not its content/,
+  /: letters, digits.*/,
+  /^(?:true or false|a path|the path of a file, or "none"|host:port)$/,
+  /^host:port; /,
 ];
 
-function optionTables(): string {
+function optionLists(): string {
   const groups = [...new Set(settingRows.map(({ group }) => group))];
-  const tables = groups.map((group) => {
+  const lists = groups.map((group) => {
     const rows = settingRows.filter((row) => row.group === group);
     const lines = rows.map(({ name, flag, defaultWords, allowed, description }) => {
-      const values = GENERAL.reduce((text, part) => text.replace(part, ''), allowed);
-      const cells = [`\`${name}\``, flag === undefined ? '-' : `\`${flag}\``, defaultWords, values, description];
-      return `| ${cells.map((cell) => cell.replaceAll('|', '\\|')).join(' | ')} |`;
+      const names = flag === undefined ? `\`${name}\`` : `\`${name}\`, \`${flag}\``;
+      const values = GENERAL.reduce((text, part) => text.replace(part, ''), allowed)
+        .replace(/^or /, 'also ')
+        .replaceAll(/ or (?=\w+ or )/g, ', ');
+      return `- ${names} (${values === '' ? defaultWords : `${defaultWords}; ${values}`}): ${description}.`;
     });
-    const header = ['| YAML key | flag | default | values | meaning |', '|---|---|---|---|---|'];
-    return [`### ${group}`, '', ...header, ...lines].join('\n');
+    return [`### ${group}`, '', ...lines].join('\n');
   });
-  return tables.join('\n\n');
+  return lists.join('\n\n');
 }
 
 function exitTable(): string {
@@ -48,7 +52,7 @@ function exitTable(): string {
 }
 
 for (const [file, name, table] of [
-  ['configuration.md', 'options', optionTables()],
+  ['configuration.md', 'options', optionLists()],
   ['cli.md', 'exit-codes', exitTable()],
 ] as const) {
   test(`docs/${file} has the table of ${name} as the code has it`, async () => {

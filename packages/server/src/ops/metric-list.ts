@@ -1,5 +1,5 @@
 /**
- * All metrics of a node: name, type, meaning and source. docs/metrics.md has a row for each (checked by a test). Units
+ * All metrics of a node: name, type, meaning and source. docs/metrics.md has a line for each (checked by a test). Units
  * are those of Prometheus: seconds, bytes.
  *
  * Longer than 400 lines because it is one table.

@@ -126,12 +126,13 @@ test('two nodes in one process count separately', async () => {
   second.probe.close();
 });
 
-test('docs/metrics.md has one row for each metric, with the text of the code', () => {
+test('docs/metrics.md has one line for each metric, with the text of the code', () => {
   const doc = readFileSync(new URL('../../../../docs/metrics.md', import.meta.url), 'utf8');
-  const documented = doc.split('\n').filter((line) => line.startsWith('| `kvorum_'));
+  const documented = doc.slice(doc.indexOf('## All metrics')).match(/^- .*/gm);
   const wanted = metricList.map(({ name, type, labels, help }) => {
-    const labelText = labels.map((label) => `\`${label}\``).join(', ');
-    return `| \`${name}\` | ${type} | ${labelText} | ${help} |`.replaceAll('|  |', '| |');
+    const labelText = labels.length === 0 ? '' : `{${labels.join(',')}}`;
+    const typeByName = name.endsWith('_total') ? 'counter' : 'gauge';
+    return `- \`${name}${labelText}\`${type === typeByName ? '' : ` (${type})`}: ${help}`;
   });
   assert.deepEqual(documented, wanted);
 });

@@ -1,6 +1,6 @@
 /**
  * The table of all node options. Flags, environment variables, YAML keys, defaults, range checks, the type of the
- * resolved options, `kvorum config` and the tables in docs/configuration.md are created from it. The comment on a row
+ * resolved options, `kvorum config` and the lists in docs/configuration.md are created from it. The comment on a row
  * describes the resolved value.
  *
  * Longer than 400 lines because it is one table.
@@ -107,7 +107,7 @@ export const optionTable = {
     default: new Map(),
     defaultWords: 'this node alone',
     description:
-      'fixed list of all nodes of the cluster, with their peer addresses; the same on every node; cannot be combined with the option join',
+      'fixed list of all nodes of the cluster, with their peer addresses; the same on every node; cannot be combined with the option join or the option bootstrap',
   }),
   peerAddress: option({
     group: 'Network',
@@ -211,8 +211,7 @@ export const optionTable = {
     kind: secretKeys(GOSSIP_KEYS_MAX),
     default: [],
     defaultWords: 'none: no encryption',
-    description:
-      'keys for the encryption of gossip: the first key encrypts, and all keys can decrypt; there is no flag for the keys, and they are never logged',
+    description: 'keys for the encryption of gossip; all of them decrypt. They have no flag, and are never logged',
   }),
   /** Undefined: none. */
   gossipLabel: option({
@@ -364,7 +363,7 @@ export const optionTable = {
     kind: fraction(0.001, 0.5),
     default: 0.05,
     description:
-      'how much faster or slower the clock of a node may run (0.05 is 5%). Used only with a leader lease (linearizableReads); with more drift, reads can return stale data',
+      'how much faster or slower the clock of a node may run (0.05 is 5%). With more drift, lease reads can return stale data, and revoked rights can last a little longer',
   }),
   requestTimeoutMs: option({
     group: 'Timing',
@@ -395,27 +394,27 @@ export const optionTable = {
     kind: integer(4 * KIB, 64 * GIB, 'bytes'),
     default: 64 * MIB,
     description:
-      'how much of the Raft log a node keeps for slow followers, per shard (Raft group); a follower that is further behind gets a snapshot',
+      'how much of the Raft log a node keeps for slow followers, per shard; a follower that is further behind gets a snapshot',
   }),
   logRetainBytesNode: option({
     group: 'Storage',
     kind: integer(4 * KIB, TIB, 'bytes'),
     default: 256 * MIB,
     description:
-      'how much of the Raft log a node keeps for slow followers, for all shards (Raft groups) together; must not be less than logRetainBytes, the limit for each shard',
+      'how much of the Raft log a node keeps for slow followers, for all shards together; at least logRetainBytes',
   }),
   logWindowBytes: option({
     group: 'Storage',
     kind: integer(0, 16 * GIB, 'bytes'),
     default: 16 * MIB,
-    description: 'memory for caching the newest Raft log entries, for all shards (Raft groups) together',
+    description: 'memory for caching the newest Raft log entries, for all shards together',
   }),
   ringBytes: option({
     group: 'Storage',
     kind: integer(4 * MIB, 16 * GIB, 'bytes'),
     default: 64 * MIB,
     description:
-      'size of the memory buffer for recent writes, for all shards (Raft groups) together. Writes wait while it is full of data that is in the write-ahead log, but not yet in the database file',
+      'size of the memory buffer for recent writes, for all shards together. Writes wait while it is full of data that is in the write-ahead log, but not yet in the database file',
   }),
   diskReserveBytes: option({
     group: 'Storage',
