@@ -9,6 +9,7 @@ import { after, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { startNode } from 'kvorum';
 import { npmCommand, run, tool } from '../scripts/lib/run.mjs';
+import { snippetsOf } from '../test/docs/snippets.mjs';
 
 /** Each adapter is assigned to the type that its library declares. */
 const TYPED = `
@@ -57,7 +58,14 @@ async function install(...packages) {
   return code === 0 ? undefined : `npm can't install ${packages.join(', ')}: ${output.trim().split('\n')[0]}`;
 }
 
-const skip = await install('express@5', 'express-session@1', 'keyv@5', 'unstorage@1', '@types/express-session@1');
+const skip = await install(
+  'express@5',
+  'express-session@1',
+  'express-rate-limit@8',
+  'keyv@5',
+  'unstorage@1',
+  '@types/express-session@1',
+);
 
 test('adapters with their libraries', { skip }, async (t) => {
   const node = await startNode({ storage: 'memory', clientAddress: '127.0.0.1:0' });
@@ -75,6 +83,20 @@ test('adapters with their libraries', { skip }, async (t) => {
     assert.equal(compiled.output, '');
     const { output } = await run(process.execPath, [join(application, 'typed.js'), address]);
     assert.equal(output, '[{"c":[1]},{"c":[2]},true]\n');
+  });
+
+  await t.test('the snippets of docs/adapters.md run as pasted, without environment variables', async () => {
+    const listen = ".listen(0, '127.0.0.1', function () { console.log(`http://127.0.0.1:${this.address().port}`); })";
+    const answers = [];
+    for (const { heading, code } of snippetsOf('adapters')) {
+      const file = join(application, `snippet-${heading}.mjs`);
+      writeFileSync(file, code.replace('localhost:2379', address).replace('.listen(8080)', listen));
+      const child = spawn(process.execPath, [file], { env: {}, stdio: ['ignore', 'pipe', 'inherit'] });
+      t.after(() => child.kill('SIGKILL'));
+      const { value: line } = await createInterface({ input: child.stdout })[Symbol.asyncIterator]().next();
+      answers.push(code.includes('.listen(') ? await (await fetch(line)).text() : line);
+    }
+    assert.deepEqual(answers, ['{ age: 41 }', '1', 'hello', '{ age: 41 }']);
   });
 
   await t.test('cache: the second process has the result of the first', async () => {

@@ -7,14 +7,11 @@ import { test } from 'node:test';
 import { root } from './lib/root.mjs';
 import { run, tool } from './lib/run.mjs';
 
-const FOREIGN_IMPORT = / from '(?!kvorum|node:|keyv'|express'|express-session'|unstorage')/;
+const FOREIGN_IMPORT = / from '(?!kvorum|node:|keyv'|unstorage')/;
 /** Declarations that a part of a program may use without having them. */
 const GIVEN = `
-declare const client: import('kvorum/client').Client;
 declare const kv: import('kvorum/client').Kv;
 declare module 'keyv';
-declare module 'express';
-declare module 'express-session';
 declare module 'unstorage';
 `;
 const COMPILER_OPTIONS = {
@@ -64,5 +61,5 @@ test('the tests in testing-your-code.md pass', async (t) => {
     assert.equal(result.code, 0, result.output);
     passed.push(/^# pass (\d+)/m.exec(result.output)?.[1]);
   }
-  assert.deepEqual(passed, ['2', '1']);
+  assert.deepEqual(passed, ['3']);
 });

@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { connect } from 'kvorum/client';
 
 const [name = `process ${process.pid}`, address] = process.argv.slice(2);
-const client = await connect(address);
+const kv = await connect(address);
 
 async function lead({ signal }) {
   console.log(`${name} leads`);
@@ -14,4 +14,4 @@ async function lead({ signal }) {
   clearInterval(work);
 }
 
-await client.withLeadership('example', lead, { value: name, ttl: '3s' });
+await kv.withLeadership('example', lead, { value: name, ttl: '3s' });

@@ -3,24 +3,24 @@
 import { startNode } from 'kvorum';
 
 const dataDir = process.argv[2] ?? './one-node-data';
-const node = await startNode({ dataDir, clientAddress: 'off' });
-await node.ready();
+const kv = await startNode({ dataDir, clientAddress: 'off' });
+await kv.ready();
 
 // Keys and values are text or bytes. When the call resolves, the value is on disk.
-await node.set('fruit/apple', 'red');
-await node.set('fruit/banana', 'yellow');
-const apple = await node.get('fruit/apple');
+await kv.set('fruit/apple', 'red');
+await kv.set('fruit/banana', 'yellow');
+const apple = await kv.get('fruit/apple');
 console.log(`apple is ${apple?.text()}`);
 
 // Reads the value, adds one and writes it back. Retries if another write came in between.
-const { value: runs } = await node.json.update('runs', (count = 0) => count + 1);
+const { value: runs } = await kv.json.update('runs', (count = 0) => count + 1);
 console.log(`this program ran ${String(runs)} time${runs === 1 ? '' : 's'} on this directory`);
 
 // All rows of a list are from the same moment.
-for await (const row of node.list({ prefix: 'fruit/' })) console.log(`${row.keyText()} = ${row.text()}`);
+for await (const row of kv.list({ prefix: 'fruit/' })) console.log(`${row.keyText()} = ${row.text()}`);
 
-await node.delete('fruit/banana');
-const banana = await node.get('fruit/banana');
+await kv.delete('fruit/banana');
+const banana = await kv.get('fruit/banana');
 console.log(`banana is ${banana === undefined ? 'gone' : 'still there'}`);
 
-await node.close();
+await kv.close();

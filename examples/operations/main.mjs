@@ -12,13 +12,13 @@ import { useKv } from './javascript.mjs';
 const node = await startNode({ storage: 'memory', clientAddress: '127.0.0.1:0' });
 await node.ready();
 const address = node.clientAddress;
-const client = await connect(address);
+const kv = await connect(address);
 
 const ways = {
   'the command': () => useCommand(address),
   HTTP: () => useHttp(address),
   'gRPC, by @grpc/grpc-js': () => useGrpc(address),
-  'the client': () => useKv(client),
+  'the client': () => useKv(kv),
   'a node in this process, with the same calls': () => useKv(node),
 };
 for (const [name, use] of Object.entries(ways)) {
@@ -27,6 +27,6 @@ for (const [name, use] of Object.entries(ways)) {
   await node.deletePrefix('');
 }
 
-await client.close();
+await kv.close();
 await node.close();
 finish();

@@ -4,12 +4,12 @@ import { createServer } from 'node:http';
 import { connect } from 'kvorum/client';
 
 const [port = '8080', address] = process.argv.slice(2);
-const client = await connect(address);
+const kv = await connect(address);
 
 const server = createServer(async (request, response) => {
   const visitor = request.socket.remoteAddress;
   // If no node can be reached, requests are not limited.
-  const { allowed, remaining, retryAfterMs } = await client
+  const { allowed, remaining, retryAfterMs } = await kv
     .rateLimit(visitor, { limit: 3, per: '10s' })
     .catch(() => ({ allowed: true, remaining: 0 }));
   if (allowed) response.end(`hello, ${remaining} left\n`);

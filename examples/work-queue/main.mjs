@@ -4,12 +4,12 @@
 import { connect } from 'kvorum/client';
 
 const [command, ...texts] = process.argv.slice(2);
-const client = await connect(process.env.KVORUM_URL);
-const emails = client.queue('emails', { timeout: '5s', attempts: 3 });
+const kv = await connect(process.env.KVORUM_URL);
+const emails = kv.queue('emails', { timeout: '5s', attempts: 3 });
 
 if (command === 'add') {
   for (const text of texts) await emails.add({ text });
-  await client.close();
+  await kv.close();
 } else {
   await emails.work(async ({ value, attempt }) => {
     if (value.text === 'broken') throw new Error(`attempt ${attempt} failed`);

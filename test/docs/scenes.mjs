@@ -6,6 +6,7 @@ import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
+import { snippetsOf } from './snippets.mjs';
 
 const STARTED = /kvorum node (\d+) (?:has started|is ready)/;
 const SERVE = 'configuration: kvorum serve --data-dir /var/lib/kvorum --client-address';
@@ -33,6 +34,7 @@ export const scenes = {
     await here.until('curl -fsS localhost:2379/readyz');
     await changeAndWatch(here, docs);
     await readAndWrite(here, docs);
+    await exportAndImport(here, docs);
     await leaseAndLock(here, docs);
     await node.stop();
   },
@@ -93,6 +95,8 @@ export const scenes = {
     await here.run(`${variables}; ${line('cli: kvorum put hello')}`);
     assert.equal(await here.run(`${variables}; ${line('cli: kvorum get hello')}`), 'world');
     assert.match(await here.run(line('cli: curl --cacert')), /"isReady":true/);
+    here.write('tls.mjs', snippetsOf('client').find(({ heading }) => heading === 'TLS').code);
+    await here.run('mkdir node_modules && ln -s /app node_modules/kvorum && node tls.mjs');
     await node.stop();
     // It asks for a password, twice.
     await here.run(`printf 'secret\\nsecret\\n' | ${line('kubernetes: openssl')}`);
@@ -222,6 +226,14 @@ async function readAndWrite(here, { line }) {
   assert.equal(await here.run(line('cli: kvorum ls')), 'config/app');
   assert.equal(await here.run(line('cli: kvorum get config/app')), '{"port":81}');
   await watch.stop();
+}
+
+async function exportAndImport(here, { line }) {
+  await here.run(line('cli: kvorum export'));
+  assert.match(await here.run(line('cli: kvorum import config.jsonl')), /copy\/app/);
+  here.write('customers.csv', 'id,name\n007,Ann\n');
+  await here.run(line('cli: kvorum import customers.csv'));
+  assert.deepEqual(JSON.parse(await here.run('kvorum get customers/007')), { id: '007', name: 'Ann' });
 }
 
 async function leaseAndLock(here, { line }) {

@@ -77,16 +77,22 @@ async function program(): Promise<Command> {
   return createProgram(terminal, await loadCommands(deps, undefined), false);
 }
 
-test('docs/cli.md has every command and, with docs/configuration.md, every option', async () => {
-  const text = await readFile(new URL('cli.md', docs), 'utf8');
-  const both = text + (await readFile(new URL('configuration.md', docs), 'utf8'));
-  const root = readCommandTree(await program());
-  for (const { path, options } of allCommands(root)) {
-    assert.ok(text.includes(path) || path.endsWith(' help'), path);
-    for (const name of options.flatMap(({ names }) => names.slice(-1))) {
-      assert.ok(both.includes(`${name}`) || name === '--version', `${path} ${name}`);
-    }
+test('docs/cli.md has every command, and the help explains every option', async () => {
+  const lines = (await readFile(new URL('cli.md', docs), 'utf8')).split('\n');
+  const root = await program();
+  for (const { path, name } of allCommands(readCommandTree(root)).filter((command) => command.name !== 'help')) {
+    // A subcommand may be listed after its parent.
+    const parent = `\`${path.slice(0, -name.length - 1)}\``;
+    const isNamed = (line: string): boolean =>
+      line.includes(path) || (line.includes(parent) && line.includes(`\`${name}\``));
+    assert.ok(lines.some(isNamed), path);
   }
+  const all = (command: Command): Command[] => [command, ...command.commands.flatMap(all)];
+  const options = all(root).flatMap((command) => command.options);
+  assert.deepEqual(
+    options.filter(({ hidden, description }) => !hidden && description === '').map(({ flags }) => flags),
+    [],
+  );
 });
 
 test('the options in the help of every command fit into 80 columns, and name other options as flags', async () => {

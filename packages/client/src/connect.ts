@@ -11,10 +11,10 @@ import { createNodeDeps } from './node/node-deps.js';
  * Rejects with a {@link ClientError}: INVALID_ARGUMENT for a wrong target or option, KEYSPACE_NOT_FOUND,
  * UNAUTHENTICATED for wrong or missing credentials, or UNAVAILABLE if no server answers within `connectTimeoutMs`.
  * @example
- * const client = await connect('kvorum://10.0.0.1,10.0.0.2:2379');
- * await client.set('greeting', 'hello');
- * console.log((await client.get('greeting'))?.text());
- * await client.close();
+ * const kv = await connect('kvorum://10.0.0.1,10.0.0.2:2379');
+ * await kv.set('greeting', 'hello');
+ * console.log((await kv.get('greeting'))?.text());
+ * await kv.close();
  */
 export async function connect(target?: string | readonly string[], options: ClientOptions = {}): Promise<Client> {
   const client = openClient(target, options);

@@ -21,6 +21,7 @@ export interface Kv extends Keys {
   /**
    * A `Kv` that stores all its keys below a prefix, also those of recipes and adapters, and shows them without it. It
    * shares the connections of this one, and need not be closed. Its `close()` ends only what was started through it.
+   * The prefix counts towards the size of a key, and error messages from servers show it.
    * @example
    * const app = kv.prefix('app/');
    * await app.set('greeting', 'hello'); // stored as app/greeting
@@ -88,6 +89,8 @@ export interface Kv extends Keys {
   ): Promise<Config<Values, Input>>;
   /**
    * Opens live settings, stored as the keys under a prefix. `defaults` defines their names, types and default values.
+   * Fields that a default lacks are kept. The items of an array must be like those of its default; `null` allows any
+   * value, `[]` any array, and `{}` any object.
    * @example
    * const { values } = await kv.config('shop/', { currency: 'EUR', maxItems: 10 });
    */

@@ -114,7 +114,7 @@ function loginCommand(terminal: Terminal): Command {
   return addConnectionFlags(command, RIGHTS_WAIT)
     .addHelpText(
       'after',
-      '\nExamples:\n  kvorum login root\n  kvorum login ada -e https://10.0.0.1:2379 --password-file ada.txt',
+      '\nExamples:\n  kvorum login root\n  kvorum login ada --endpoint https://10.0.0.1:2379 --password-file ada.txt',
     )
     .action((user: string, flags: ClientFlags & CredentialFlags) => logIn(terminal, user, flags));
 }

@@ -22,11 +22,14 @@ interface BackupFlags extends ClientFlags {
 const EXAMPLES = `
 Examples:
   kvorum backup kvorum.backup
-  kvorum backup nightly.backup --force -e 10.0.0.2:2379
+  kvorum backup nightly.backup --force --endpoint 10.0.0.2:2379
   kvorum backup sessions.backup --keyspace sessions
   kvorum backup - | ssh storage 'cat > kvorum.backup'
   kvorum backup verify kvorum.backup
-  kvorum restore kvorum.backup --data-dir /var/lib/kvorum`;
+  kvorum restore kvorum.backup --data-dir /var/lib/kvorum
+
+On standard output, only exit code 0 means that the backup is complete. It lacks
+keyspaces that are created or dropped while it runs.`;
 
 const VERIFY_EXAMPLES = `
 Examples:

@@ -34,7 +34,8 @@ Examples:
   kvorum demo add
 
 The first Ctrl-C stops all nodes cleanly, the second kills them. The data stays in ${DEMO_DIR_DEFAULT},
-and the next start uses the same nodes and ports.
+and the next start uses the same nodes and ports. Node N logs to node-N.log there.
+A dead voter is replaced after 30 seconds, instead of the usual ten minutes.
 
 ${exitCodesHelp()}`;
 

@@ -10,7 +10,7 @@ import { addClientFlags, type ClientFlags } from './client-flags.js';
 const EXAMPLES = `
 Examples:
   kvorum health
-  kvorum health -e 10.0.0.1:2379 --json | jq -r '.warnings[]'
+  kvorum health --endpoint 10.0.0.1:2379 --json | jq -r '.warnings[]'
   until kvorum health; do sleep 1; done`;
 
 export function healthCommand(terminal: Terminal): Command {

@@ -35,7 +35,12 @@ Examples:
   kvorum keyspace restore kvorum.backup sessions
   kvorum keyspace restore recovered.backup --with node5.backup --with node6.backup
 
-If the command is interrupted, type it again.`;
+A keyspace opens when each of its shards is on as many nodes as it should be, or
+on all that there are. If the command is interrupted, type it again. To replace
+a keyspace, or to give up one that is restoring, drop it.
+
+If the files of --with have different histories of a keyspace, later files only
+fill gaps. With --allow-missing, fencing tokens of the empty slots may go back.`;
 
 export function keyspaceRestoreCommand(terminal: Terminal): Command {
   const command = new Command('restore')

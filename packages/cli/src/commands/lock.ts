@@ -26,8 +26,28 @@ Examples:
 
 The command gets the lock's fencing token in KVORUM_TOKEN. The lock is held until
 all its processes have ended, also those in the background. kvorum passes signals
-on to them, and exits with the exit code of the command. If the lock cannot be
-renewed, they get SIGTERM, and SIGKILL before the lock expires.`;
+on to them, and exits with the exit code of the command.
+
+What happens to its processes:
+  - If the lock cannot be renewed, they get SIGTERM at 90% of the ttl, and
+    SIGKILL at 98%.
+  - If the lock was revoked or has expired, or the cluster was restored, they get
+    SIGKILL when kvorum learns of it. The next holder may have started by then.
+  - If the first one is killed, or ends after a signal, the others get SIGTERM,
+    and SIGKILL 10 s later. If kvorum itself is killed, they get SIGKILL.
+  - After Ctrl-Z they continue, because the lock would expire. Without a
+    terminal, SIGHUP is ignored.
+
+A process can run on without the lock:
+  - if it starts a session of its own (setsid), or kvorum may not signal it
+    (sudo), or kvorum alone is suspended (kill -STOP);
+  - in a terminal, if it has lost its parent, the variable KVORUM_LOCK_MARKS and
+    file descriptor 19, or if it started in the last second before kvorum was
+    killed;
+  - without /proc, if it has lost its parent; on Windows, unless it is the first.
+
+In a terminal, kvorum takes every SIGINT for Ctrl-C, which the command gets from
+the terminal. To stop it from another program, send SIGTERM.`;
 
 const ELECT_EXAMPLES = `
 Examples:

@@ -66,7 +66,7 @@ const verbs: readonly Verb[] = [
     isNodeOptional: true,
     drains: true,
     done: (node) => `${node} has left`,
-    examples: ['leave 3', 'leave -e 10.0.0.3:2379'],
+    examples: ['leave 3', 'leave --endpoint 10.0.0.3:2379'],
   },
   {
     name: 'transfer-leader',

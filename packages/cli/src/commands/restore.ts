@@ -27,7 +27,13 @@ Examples:
   kvorum restore kvorum.backup --config kvorum.yaml
   kvorum restore kvorum.backup --node-id 2 --peers 1=10.0.0.1:2380,2=10.0.0.2:2380,3=10.0.0.3:2380
 
-Accepts all options of kvorum serve, and prints the next step. If the cluster uses --join, restore one node and start it first; the others join it with empty data directories. If it uses --peers, restore the same file on every node.`;
+Accepts all options of kvorum serve, and prints the next step. If the cluster uses --join, restore one node and start it first; the others join it with empty data directories. If it uses --peers, restore the same file on every node.
+
+If the command is interrupted, delete the data directory and type it again.
+
+The history can be read and watched, and its age counts from the restore. The
+revisions that --bump-revision skips are a gap in it: reads and watches that
+begin there fail with COMPACTED, and watches from before it run across it.`;
 
 export function restoreCommand(terminal: Terminal): Command {
   const command = new Command('restore')

@@ -9,7 +9,7 @@ import { addClientFlags, type ClientFlags } from './client-flags.js';
 const EXAMPLES = `
 Examples:
   kvorum servers
-  kvorum servers -e 10.0.0.1:2379 --json | jq -r .address`;
+  kvorum servers --endpoint 10.0.0.1:2379 --json | jq -r .address`;
 
 export function serversCommand(terminal: Terminal): Command {
   const command = new Command('servers')

@@ -24,7 +24,10 @@ export function statusCommand(terminal: Terminal): Command {
       'Asks the node at each endpoint. Exit code 0 if all nodes are ready, 1 if a node is not ready, 7 if no node answers.',
     );
   return addClientFlags(command, 'time limit for each answer (default: 5s)')
-    .addHelpText('after', '\nExamples:\n  kvorum status\n  kvorum status -e 127.0.0.1:30080 -e 127.0.0.1:30081')
+    .addHelpText(
+      'after',
+      '\nExamples:\n  kvorum status\n  kvorum status --endpoint 127.0.0.1:30080 --endpoint 127.0.0.1:30081',
+    )
     .action((flags: ClientFlags) => showStatus(terminal, flags));
 }
 

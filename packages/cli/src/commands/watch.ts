@@ -47,6 +47,12 @@ Examples:
   kvorum watch --prefix '' -- wc -c       a command for changes of all keys
 
 To run a command at each change, put it after "--": kvorum watch KEY -- COMMAND
+It runs for one change at a time, with the new value on stdin, and the variables
+KVORUM_WATCH_EVENT_TYPE, KVORUM_WATCH_KEY and KVORUM_WATCH_REVISION; across the
+slots of a sharded keyspace also KVORUM_WATCH_CURSOR.
+
+With --json, each line has the fields of an event of the HTTP API, and "type".
+Exit code 1 if the next changes were already compacted.
 To watch a key that begins with "-": kvorum watch -- -key`;
 
 const EXCLUDED = 'give only one of these: a key, --prefix or --range';

@@ -28,7 +28,8 @@ const methods = {
 };
 
 /**
- * A storage adapter for Keyv 4, 5 and 6.
+ * A storage adapter for Keyv 4, 5 and 6. It stores only text. Keyv 4 and 5 add the namespace to each key themselves, so
+ * it appears twice; in Keyv 5, `useKeyPrefix: false` prevents that.
  * @example
  * const users = new Keyv({ store: new KeyvKvorum('kvorum://10.0.0.1'), namespace: 'users', ttl: 60_000 });
  * await users.set('ann', { age: 41 });

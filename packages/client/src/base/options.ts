@@ -20,16 +20,22 @@ export interface ClientOptions {
   readonly connectTimeoutMs?: number | string | undefined;
   /** The timeout for connecting to a server. The TLS handshake gets an additional 5,000. Default 1,000. */
   readonly dialTimeoutMs?: number | string | undefined;
-  /** How often to ping a server while calls wait for it. Default 5,000. */
+  /**
+   * How often to ping a server while calls wait for it. A NAT or load balancer can forget a connection, so one that was
+   * silent for twice this time is pinged before it is used. Default 5,000.
+   */
   readonly keepaliveMs?: number | string | undefined;
   /** The maximum number of calls in one batch. 1 turns batching off. Default 256. */
   readonly maxBatchOperations?: number | undefined;
   /**
-   * The maximum number of batches of each kind in flight to one server. Further calls wait and go into the next batch.
-   * Default 4.
+   * The maximum number of batches of each kind in flight to one server, and in a sharded keyspace for one shard.
+   * Further calls wait and go into the next batch. Default 4.
    */
   readonly maxBatchesInFlight?: number | undefined;
-  /** Default 1. */
+  /**
+   * Connections for calls. Watches and lists open one more for each hundred, and the calls of several keyspaces up to 8
+   * more if they fill these. Default 1.
+   */
   readonly connectionsPerServer?: number | undefined;
   /** How often to refresh the list of servers. A failure also triggers a refresh. Default 5,000. */
   readonly refreshMs?: number | string | undefined;

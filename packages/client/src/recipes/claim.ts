@@ -16,7 +16,10 @@ export interface ClaimOptions {
    * How long others have to wait if this program dies or loses contact with the cluster. At least 100 ms; default 10 s.
    */
   readonly ttl?: Duration | undefined;
-  /** How long to wait in line before rejecting with CONDITION_FAILED. 0: don't wait. Default: no limit. */
+  /**
+   * How long to wait in line before rejecting with CONDITION_FAILED. 0: don't wait. Default: no limit. If no node
+   * answers by then, the call rejects with TIMEOUT, up to 3 s later. After an outage, a waiter may lose its place.
+   */
   readonly wait?: Duration | undefined;
   /** Cancels the wait. Has no effect once the call has resolved. */
   readonly signal?: AbortSignal | undefined;

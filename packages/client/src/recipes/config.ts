@@ -22,7 +22,10 @@ export interface ConfigOptions {
 }
 
 export interface SchemaConfigOptions<Input, Values> extends ConfigOptions {
-  /** One schema for the object of all settings. It checks their types instead of the defaults, and may convert them. */
+  /**
+   * One schema for the object of all settings. It gets them with missing fields filled in, checks their types instead
+   * of the defaults, and may be asynchronous. `values` has what it returns.
+   */
   readonly schema: StandardSchema<Input, Values>;
 }
 

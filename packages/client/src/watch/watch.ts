@@ -58,7 +58,7 @@ type Output = ResumeOutput<WatchEvent, ClientError>;
  * next changes were compacted, with HISTORY_CHANGED if the cluster was restored, recovered or emptied, and with
  * CANCELLED if the signal aborts or the client closes. Breaking out of the loop ends the watch.
  * @example
- * for await (const { revision, events } of client.watch({ prefix: 'jobs/' })) {
+ * for await (const { revision, events } of kv.watch({ prefix: 'jobs/' })) {
  *   for (const { type, key } of events) console.log(revision, type, key);
  * }
  */

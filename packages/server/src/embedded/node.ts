@@ -43,10 +43,10 @@ export interface KvorumNode extends Kv, Pick<ServerNode, NodeParts> {
  * process may open too few files, the error has the code `OPEN_FILES_LIMIT`.
  *
  * @example
- * const node = await startNode({ dataDir: './data', clientAddress: 'off' });
- * await node.set('greeting', 'hello');
- * console.log((await node.get('greeting'))?.text());
- * await node.close();
+ * const kv = await startNode({ dataDir: './data', clientAddress: 'off' });
+ * await kv.set('greeting', 'hello');
+ * console.log((await kv.get('greeting'))?.text());
+ * await kv.close();
  */
 export async function startNode(options: StartOptions = {}): Promise<KvorumNode> {
   const { log, ...others } = options;

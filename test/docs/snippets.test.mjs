@@ -1,0 +1,70 @@
+/**
+ * The snippets of the pages for applications run as pasted: each on an empty node, without environment variables.
+ * examples/adapters.test.mjs runs those of the adapters, and a scene the one for TLS.
+ */
+import assert from 'node:assert/strict';
+import { EventEmitter } from 'node:events';
+import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { after, test } from 'node:test';
+import { pathToFileURL } from 'node:url';
+import { transformSync } from 'esbuild';
+import { startNode } from 'kvorum';
+import { connect } from 'kvorum/client';
+import { root } from '../../scripts/lib/root.mjs';
+import { snippetsOf } from './snippets.mjs';
+
+/** What the snippets under these headings print. The others print nothing. */
+const PRINTED = {
+  'The client': ['hello'],
+  'Keys that expire, and leases': ['others may take over'],
+  Watches: ['put jobs/1 print'],
+  'Sharded keyspaces': ['{ann}/logins', '{ann}/name', '{ann}/online'],
+  Elections: ['only one program does this'],
+  'Shared settings': ['maxItems 10 20', '20'],
+  Queues: ['sent to ann@example.org'],
+  'A node in your process': ['hello'],
+};
+
+const folder = mkdtempSync(join(tmpdir(), 'kvorum-snippets-'));
+after(() => rmSync(folder, { recursive: true }));
+mkdirSync(join(folder, 'node_modules'));
+symlinkSync(root, join(folder, 'node_modules', 'kvorum'), 'junction');
+symlinkSync(join(root, 'node_modules', 'zod'), join(folder, 'node_modules', 'zod'), 'junction');
+
+const sections = new Map();
+for (const { heading, code } of ['client', 'recipes', 'embedding'].flatMap(snippetsOf)) {
+  if (heading !== 'TLS') sections.set(heading, [...(sections.get(heading) ?? []), code]);
+}
+let files = 0;
+
+for (const [heading, snippets] of sections) {
+  test(`the snippets of "${heading}" run`, async (t) => {
+    const node = await startNode({ storage: 'memory', clientAddress: '127.0.0.1:0' });
+    const kv = await connect(node.clientAddress);
+    t.after(() => kv.close().then(() => node.close()));
+    // These sections tell the reader to create their keyspace.
+    if (heading === 'Keyspaces') await node.cluster.keyspaces.create('sessions');
+    if (heading === 'Sharded keyspaces') await node.cluster.keyspaces.create('users', { shards: 16 });
+
+    const printed = [];
+    const process = Object.assign(new EventEmitter(), { env: {} });
+    const log = (...words) => {
+      printed.push(words.join(' '));
+      // A program that runs until it is stopped has now shown that it works.
+      process.emit('SIGTERM');
+    };
+    globalThis.given = { kv, process, console: { log } };
+    for (const snippet of snippets) {
+      const code = snippet
+        .replace('localhost:2379', node.clientAddress)
+        .replace("'./data'", JSON.stringify(join(folder, 'data')));
+      const given = `const { console, process, ${code.includes('const kv =') ? '' : 'kv'} } = globalThis.given;`;
+      const file = join(folder, `${++files}.mjs`);
+      writeFileSync(file, transformSync(`${given}\n${code}`, { loader: 'ts' }).code);
+      await import(pathToFileURL(file));
+    }
+    assert.deepEqual(printed, PRINTED[heading] ?? []);
+  });
+}
