@@ -114,7 +114,21 @@ test('Redis: strings with their expiry, over TLS too', { skip: !hasRedis && 'Red
     /^imported 1 key: 1 created/,
   );
 
-  send('set new 1', 'setrange huge 2000000 x');
+  const [ca, cert] = [flags.slice(0, 2), flags.slice(2, 4)];
+  const secure = `rediss://127.0.0.1:${tlsPort}`;
+  for (const [args, message] of [
+    [[secure], /unknown authority\)\n.*--source-ca/],
+    [[secure, ...ca, ...cert], /^kvorum: --source-cert and --source-key must be set together\n$/],
+    [[secure, '--source-ca', join(folder, 'password')], /^kvorum: --source-ca/],
+    [[`redis://127.0.0.1:${tlsPort}`], /A port with TLS needs/],
+  ]) {
+    assert.match((await importing(args)).err, message);
+  }
+
+  // A time in milliseconds, given as seconds.
+  send('set far x ex 1700000000000');
+  assert.match((await importing([url])).err, /nothing was written\n {2}the key "far" expires in more than 100 years/);
+  send('del far', 'set new 1', 'setrange huge 2000000 x');
   assert.match((await importing([url])).err, /nothing was written\n {2}the value of "huge" is too large/);
   assert.equal(await node.get('new'), undefined);
 });

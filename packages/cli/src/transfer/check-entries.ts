@@ -68,7 +68,7 @@ export function checkLimits({ key, value, expiresAtMs = 0, line }: Entry): void 
   if (bytes > requestBytesMax)
     throw badInput(line, `the key ${shown(key)} and its value have ${bytes} bytes; allowed: up to ${requestBytesMax}`);
   if (expiresAtMs > TTL_MS_MAX && expiresAtMs - Date.now() > TTL_MS_MAX)
-    throw badInput(line, `the key ${shown(key)} expires in more than 100 years`);
+    throw badInput(line, `the key ${shown(key)} expires in more than 100 years`, 'Shorten or remove its expiry.');
 }
 
 /** Asks by a list, which needs no right beyond these keys. */

@@ -2,7 +2,8 @@
 import { existsSync } from 'node:fs';
 import { unescape } from 'node:querystring';
 import type { ConnectionOptions } from 'node:tls';
-import { tlsOptionsFor } from '@kvorum/client/internal/node/tls-options.js';
+import type { ClientTls } from '@kvorum/client';
+import { explainTlsFailure, tlsOptionsFor } from '@kvorum/client/internal/node/tls-options.js';
 import { showOnOneLine } from '../bytes-text.js';
 import { CommandError, usageError, wordsOf } from '../command-error.js';
 import { SOURCE_PASSWORD_VARIABLE, type Variables } from '../config/variables.js';
@@ -33,6 +34,20 @@ export interface SourceServer {
 export const ANSWER_MS = 30_000;
 const FORMS = 'etcd://[USER@]HOST[:PORT] or redis://[USER@]HOST[:PORT][/DATABASE]; etcds:// and rediss:// for TLS';
 
+/** By the words of a failure, as neither server has codes for these. The first that matches counts. */
+const hints: readonly (readonly [RegExp, string])[] = [
+  [/unknown authority/, 'Name the CA with --source-ca.'],
+  [/client('s)? certificate/, 'Name a certificate that the server trusts with --source-cert and --source-key.'],
+  [
+    /TLS|connection reset|closed the connection/,
+    'A port with TLS needs etcds:// or rediss://, and any other etcd:// or redis://.',
+  ],
+  [
+    /NOAUTH|WRONGPASS|authenticat|user name/i,
+    `Put the user into the address, as in USER@HOST, and the password into ${SOURCE_PASSWORD_VARIABLE} or --source-password-file.`,
+  ],
+];
+
 /** Undefined if the text is the name of a file. */
 export function readServer(text: string, flags: ServerFlags, env: Variables): SourceServer | undefined {
   const lacksScheme = /(^|@)[\w.-]+:\d+(\/\d*)?$|:.*@[\w.-]+$/.test(text) && !existsSync(text);
@@ -62,22 +77,31 @@ export function readServer(text: string, flags: ServerFlags, env: Variables): So
   return {
     ...{ kind, host, port, name: `${url.protocol}//${url.hostname}:${port}${url.pathname}` },
     ...{ database: url.pathname.slice(1) || '0', user: unescape(url.username), password: password ?? '' },
-    tls: isTls ? tlsOptionsFor(pems, host) : undefined,
+    tls: isTls ? tlsOf(pems, host) : undefined,
   };
 }
 
 /** What the server or the connection to it has reported. */
-export function sourceFailure({ password }: SourceServer, cause: unknown): CommandError {
+export function sourceFailure({ password, tls }: SourceServer, cause: unknown): CommandError {
   if (cause instanceof CommandError) return cause;
+  const told = wordsOf(
+    cause instanceof Error ? explainTlsFailure(cause, tls?.cert === undefined ? {} : { cert: '' }) : cause,
+  );
   // Some servers repeat a command that they don't know.
-  const words = password === '' ? wordsOf(cause) : wordsOf(cause).replaceAll(password, '…');
-  const hint = /auth|pass|user name/i.test(words)
-    ? `Put the user into the address, as in USER@HOST, and the password into ${SOURCE_PASSWORD_VARIABLE} or --source-password-file.`
-    : undefined;
+  const words = password === '' ? told : told.replaceAll(password, '…');
+  const hint = hints.find(([pattern]) => pattern.test(told))?.[1];
   return new CommandError('failed', `cannot read the keys (${showOnOneLine(Buffer.from(words.trim()))})`, {
     code: 'SOURCE_FAILED',
     hint,
   });
+}
+
+function tlsOf(pems: ClientTls, host: string): ConnectionOptions {
+  try {
+    return tlsOptionsFor(pems, host);
+  } catch (error) {
+    throw usageError(wordsOf(error).replace(/\btls\.(?=ca|cert|key)/g, '--source-'));
+  }
 }
 
 function pem(name: string, path: string | undefined): Buffer | undefined {

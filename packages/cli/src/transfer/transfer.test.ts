@@ -168,6 +168,7 @@ test('no message shows the password of an address', async (t) => {
     `u:s3cret@${at}`,
     `s3cret@${at}`,
     ':s3cret@localhost',
+    `- --from=redis://:s3cret@${at}`,
   ]) {
     const { code, out, err } = await kvorum(`import ${source}`);
     assert.ok(code === 1 || code === 2, err);

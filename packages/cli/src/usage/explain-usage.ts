@@ -5,8 +5,8 @@ import type { Command, CommanderError } from 'commander';
 import { CommandError } from '../command-error.js';
 import { familiarCommands, familiarOptions } from './familiar-words.js';
 
-/** The value of an unknown option such as `--password=…`. */
-const secretValue = /^(unknown option '-[\w-]*(?:pass|token)[\w-]*=).*/s;
+/** The value of an unknown option such as `--password=…`, or one that is an address with a user. */
+const secretValue = /^(unknown option '-(?:[\w-]*(?:pass|token)[\w-]*=|[\w-]*=(?=.*:.*@))).*/s;
 
 /**
  * @param command where the error occurred
