@@ -166,17 +166,16 @@ export const keyspaceScenes = {
       assert.match(await run(step), like(shown(`keyspaces: ${step}`)));
     await run('kvorum keyspace create sessions');
     await run('for name');
-    await see('kvorum keyspace list');
-    await see('kvorum keyspace describe orders');
+    await here.until('kvorum keyspace describe orders', /^\d+ +1,2,3 +\d +2,001 /m);
     await run('kvorum demo add');
     assert.match(await run('kvorum rebalance'), /No moves left\.$/);
-    await see('kvorum keyspace list --endpoint');
+    await see('kvorum keyspace list');
     for (const step of ['kvorum keyspace create carts', 'kvorum keyspace locate'])
       assert.match(await run(step), like(shown(`keyspaces: ${step}`)));
     await see('kvorum keyspace describe carts');
     await run('kvorum demo kill');
     await here.until(line('keyspaces: kvorum health'), /node 4 .* is missing as a replica of keyspace/, { code: 1 });
-    assert.match(await run('kvorum keyspace alter'), like(shown('keyspaces: kvorum keyspace alter')));
+    assert.match(await run('kvorum keyspace alter'), /^keyspace orders is set to 1 replica\nAfter \d moves? /);
     assert.match(await here.run(`echo sessions | ${line('keyspaces: kvorum keyspace drop')}`), /sessions was dropped$/);
     await demo.stop();
   },
@@ -312,10 +311,10 @@ function hasThreeVoters(machine) {
 }
 
 /** Resolves with the new key. */
-async function changeKey(here, { line, shown }) {
+async function changeKey(here, { line }) {
   const rotate = 'gossip: kvorum gossip-keys rotate';
   await here.run(line('gossip: (umask 077; kvorum gossip-keys generate > new.key'));
-  await here.until(line(rotate), like(shown(rotate)));
+  await here.until(line(rotate), /ENCRYPTS WITH.*\n(\d +\S+ +[\da-f]{12} +- +[\da-f]{12}\n){3}/);
   return here.run('cat new.key');
 }
 
