@@ -1,4 +1,7 @@
-/** A stream that goes on at another replica when its own fails. */
+/**
+ * A stream that goes on at another replica when its own fails: a list at its revision, a watch after its last event. A
+ * backup fails instead. Each item is asked for, so a slow reader costs the replica only a cursor.
+ */
 import type { RoutedSource, Source } from '../service/streams.js';
 import { failureOf, ReplicaFailure } from './replica-failure.js';
 

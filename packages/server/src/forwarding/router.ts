@@ -2,6 +2,10 @@
  * Runs the requests of this node's clients to keyspaces other than `default`: on the local replica, or on a node that
  * has one. Until its deadline, a request that a replica could not serve goes to the next. A write does so only if it
  * has certainly not happened (`mayRepeat`).
+ *
+ * The local replica is used if it is a voter with a leader; otherwise the leader, or any holder that is connected. A
+ * node without a replica that serves answers `wrongShard` with the leader that it knows. The shard is looked up again
+ * for each attempt, and the receiver checks the slot. A read also moves on if its replica is slow or silent.
  */
 import { BytePool } from '@kvorum/core/base/byte-pool.js';
 import { KvorumError } from '@kvorum/protocol';

@@ -2,7 +2,16 @@
  * When a replica of a placed shard may begin and end. A node can leave a shard and return under the same Raft id. If it
  * forgot what it had acknowledged, a stale member could win its vote, and committed writes would be lost. Pure.
  *
- * docs/architecture.md, "Moving a replica", explains the four rules. The order of the fourth is in `replica-storage.ts`.
+ * 1. No replica, no vote. A node without a replica answers only "no replica", and only to a leader. The leader forgets
+ *    what the node had acknowledged and probes it, because the answer may be late. After the same answer to the probe,
+ *    it sends a snapshot.
+ * 2. A replica begins with state: a snapshot that lists the node and is newer than its tombstone. Only a founder
+ *    without any record of the shard starts from the row's origin. No placed shard has an entry 1, so a new member
+ *    always needs a snapshot.
+ * 3. Deleting needs proof from the shard: a member's applied configuration without this node, at a position that is not
+ *    older than the end of this replica's log. The only exception is a shard that has ended.
+ * 4. The tombstone comes first (`replica-storage.ts`). It keeps that position, the term and the vote in the write-ahead
+ *    log until the shard has ended. The store is removed afterwards; after a crash, the next start removes the rest.
  */
 import type { Message } from '@kvorum/core/raft/message.js';
 import type { Snapshot } from '@kvorum/core/raft/snapshot.js';
