@@ -52,8 +52,6 @@ test('a demo: run its commands, kill the leader, restart it, remove a node, Ctrl
   assert.deepEqual([again.code, again.err], [1, `kvorum: node ${node} is not running\n`]);
   assert.equal((await run(['demo', 'start', `${node}`, '--dir', dir])).out, `node ${node} started\n`);
   await demo.printed(new RegExp(`node ${node} caught up\n`));
-  assert.equal((await run(['demo', 'stop', '2', '--dir', dir])).out, 'node 2 stopped\n');
-  await demo.printed(/node 2 stopped\n/);
   assert.equal((await run(['demo', 'kill', '4', '--dir', dir])).code, exitCodes.usage.code);
 
   const added = await run(['demo', 'add', '--dir', dir]);
@@ -62,6 +60,9 @@ test('a demo: run its commands, kill the leader, restart it, remove a node, Ctrl
   await demo.printed(/node 4 has 6 of its 6 replicas of keyspaces \([\d.]+ KiB\)\n/);
   assert.equal(await read(`http://127.0.0.1:${port + 3}/Get/hello`), 'world');
 
+  // Not earlier: after 30 s it counts as dead, and the new node would get all of its replicas.
+  assert.equal((await run(['demo', 'stop', '2', '--dir', dir])).out, 'node 2 stopped\n');
+  await demo.printed(/node 2 stopped\n/);
   const removed = await run(['remove', '2', '-e', `127.0.0.1:${port}`]);
   assert.equal(removed.out, 'node 2 was removed\n', removed.err);
   assert.equal((await run(['demo', 'start', '2', '--dir', dir])).code, 0);
@@ -79,9 +80,9 @@ test('a demo: run its commands, kill the leader, restart it, remove a node, Ctrl
   assert.equal((await run(['auth', 'disable'], { env })).err, '');
 
   signalGroup(demo.pid, 'SIGINT');
+  // npm passes on a signal that the terminal has already sent. This one differs, or the system might merge the two.
+  process.kill(demo.pid, 'SIGTERM');
   await demo.printed(/stopping all nodes/);
-  // npm passes on a signal that the terminal has already sent.
-  process.kill(demo.pid, 'SIGINT');
   assert.equal(await demo.ended, exitCodes.ok.code, demo.err());
   assert.ok(!demo.out().includes(' ended'), 'the nodes drained');
 
@@ -204,8 +205,10 @@ test('exit 130: a second Ctrl-C kills a node that hangs', async (context) => {
   const [, node = ''] = await demo.printed(/"event":"ready".*"pid":(\d+)/);
   process.kill(Number(node), 'SIGSTOP');
   await eventually('the node to be killed', () => {
+    // One more signal could reach the demo while it exits, and replace its exit code.
+    if (!isAlive(Number(node))) return true;
     signalGroup(demo.pid, 'SIGINT');
-    return !isAlive(Number(node));
+    return false;
   });
   assert.equal(await demo.ended, exitCodes.interrupted.code);
 });
