@@ -55,6 +55,10 @@ function printFile({ path, tests, notes, output, seconds, cpuSeconds }) {
   const times = `${seconds.toFixed(1).padStart(6)} s ${cpuSeconds.toFixed(1).padStart(6)} s CPU`;
   console.log(`${isGood ? 'ok    ' : 'FAILED'} ${times} ${count}  ${label(path)}`);
   for (const note of notes) console.log(`         ${note}`);
+  // The details follow at the end, which a run that is cut short never reaches.
+  for (const { state, name, error } of tests) {
+    if (state === 'failed') console.log(`         ${name}: ${`${error}`.replace(/\s+/g, ' ').slice(0, 500)}`);
+  }
   if (!isGood && output.trim() !== '') console.log(output.trimEnd());
 }
 
