@@ -28,7 +28,7 @@ test('the same seed gives the same event log, and a shortened run is its beginni
   assert.deepEqual(beginning, lines.slice(0, beginning.length));
 });
 
-/** Continuous integration runs them, each twice. Each bug also has its own test. */
+/** Continuous integration runs them. Each bug also has its own test. */
 test('the file of seeds that found bugs is valid', () => {
   assert.ok(readSeedsFile(fileURLToPath(new URL('../seeds.txt', import.meta.url))).length > 0);
 });
