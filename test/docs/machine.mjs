@@ -11,7 +11,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { root } from '../../scripts/lib/root.mjs';
 
 /** All that the PATH has, beside `kvorum`, `node` and `esbuild`. */
-export const PROGRAMS = 'bash cat cp curl fish hostname ln mkdir nohup openssl sh zsh'.split(' ');
+export const PROGRAMS = 'bash cat cp curl fish grep hostname ln mkdir nohup openssl sh zsh'.split(' ');
 
 const USER = 1000;
 /** Folders that the docs write to. They lead into /data. */
