@@ -27,6 +27,24 @@ test('a list has one JSON line per key, in order, at one revision', async (t) =>
   assert.equal((await api.call('GET', '/kv/?revision=2')).text.split('\n').length, 2);
 });
 
+test('a preview has the size of a value, and the whole characters in the first 200 bytes of a text', async (t) => {
+  const api = await startTestApi(t);
+  const values = { a: 'x'.repeat(200), b: 'x'.repeat(201), c: `${'x'.repeat(199)}é`, d: Buffer.of(0xff), e: '' };
+  for (const [key, value] of Object.entries(values)) await api.node.kv.put(Buffer.from(key), Buffer.from(value));
+  const lines = (await api.call('GET', '/kv/?preview')).text.trim().split('\n');
+  assert.deepEqual(
+    lines.map((line) => line.replace(/,"modRevision".*/, '').replace(/x+/, (run) => `${run.length} x`)),
+    [
+      '{"key":"a","preview":"200 x","size":200',
+      '{"key":"b","preview":"200 x","size":201',
+      '{"key":"c","preview":"199 x","size":201',
+      '{"key":"d","size":1',
+      '{"key":"e","preview":"","size":0',
+    ],
+  );
+  for (const other of ['keys', 'count']) assert.equal((await api.call('GET', `/kv/?preview&${other}`)).status, 400);
+});
+
 test('keys and values that are not UTF-8 are base64; text is unchanged', async (t) => {
   const api = await startTestApi(t);
   await api.node.kv.put(Buffer.from([0xff, 0x00]), Buffer.from('\ufeff"\\\u2028é\u0000'));

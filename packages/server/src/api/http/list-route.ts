@@ -10,7 +10,7 @@ import { decodeCursor, encodeCursor } from './cursor.js';
 import type { Exchange } from './exchange.js';
 import { invalidWith } from './invalid.js';
 import { keyTooLarge, readOptions, readParameters } from './kv-routes.js';
-import { rowJson } from './ndjson.js';
+import { previewJson, rowJson } from './ndjson.js';
 import { PacedWriter } from './paced-writer.js';
 import { parseBytes, parseFlag, parseLimit, parseText, type QueryOf } from './query.js';
 import { route } from './route.js';
@@ -28,6 +28,7 @@ const parameters = {
   end: parseBytes,
   reverse: parseFlag,
   lifetimes: parseFlag,
+  preview: parseFlag,
 };
 type Query = QueryOf<typeof parameters>;
 const allKeys = new Uint8Array(0);
@@ -53,7 +54,7 @@ export const listRoute = route(
 );
 
 async function countKeys(exchange: Exchange, query: Query, prefix: Uint8Array): Promise<void> {
-  refuseBeside(query, 'count', ['limit', 'cursor', 'keys', 'start', 'end', 'reverse', 'lifetimes']);
+  refuseBeside(query, 'count', ['limit', 'cursor', 'keys', 'start', 'end', 'reverse', 'lifetimes', 'preview']);
   const { count, revision } = await exchange.execute(
     operations.count,
     { ...readOptions(query), prefix },
@@ -63,6 +64,7 @@ async function countKeys(exchange: Exchange, query: Query, prefix: Uint8Array): 
 }
 
 async function listKeys(exchange: Exchange, query: Query, prefix: Uint8Array): Promise<void> {
+  if (query.preview === true) refuseBeside(query, 'preview', ['keys']);
   const { start: from, end, limit, keys: keysOnly, reverse, lifetimes } = query;
   const options = { prefix, from, end, limit, keysOnly, reverse, lifetimes };
   const request = { ...readOptions(query), ...options, ...afterCursor(query, prefix) };
@@ -86,7 +88,7 @@ function refuseBeside(query: Query, name: keyof Query, others: readonly (keyof Q
 }
 
 /** The headers are sent after the first page, so that an early failure has its own status. */
-async function sendListing(exchange: Exchange, listing: Listing, { keys, reverse }: Query): Promise<void> {
+async function sendListing(exchange: Exchange, listing: Listing, { keys, preview, reverse }: Query): Promise<void> {
   const { response } = exchange;
   const { revision, cursor: shards } = listing;
   const writer = new PacedWriter(exchange);
@@ -99,7 +101,7 @@ async function sendListing(exchange: Exchange, listing: Listing, { keys, reverse
     exchange.begin(200, [...headers, 'X-Kvorum-Revision', String(revision)]);
     for (; page.done !== true; page = await pages.next()) {
       for (const row of page.value) {
-        if (!writer.add(`${rowJson(row, keys === true)}\n`)) continue;
+        if (!writer.add(`${preview === true ? previewJson(row) : rowJson(row, keys === true)}\n`)) continue;
         await writer.flush();
         if (exchange.isGone) return;
       }

@@ -5,9 +5,22 @@
 import { Buffer, isUtf8 } from 'node:buffer';
 import type { KeyValue } from '../../service/kv-service.js';
 
+const PREVIEW_BYTES = 200;
+
 export function rowJson(kv: KeyValue, isKeysOnly: boolean): string {
   const value = isKeysOnly ? '' : `${byteField('value', kv.value)},`;
   return `{${byteField('key', kv.key)},${value}${revisionFields(kv)}${lifetimeField(kv)}}`;
+}
+
+/** A row with the size of its value and, if that is text, its beginning. It has no `value`, so nothing imports a part. */
+export function previewJson(kv: KeyValue): string {
+  const { value } = kv;
+  // As a stream, the decoder leaves out a character that is cut off.
+  const text = isUtf8(value)
+    ? new TextDecoder('utf-8', { ignoreBOM: true }).decode(value.subarray(0, PREVIEW_BYTES), { stream: true })
+    : undefined;
+  const preview = text === undefined ? '' : `"preview":${JSON.stringify(text)},`;
+  return `{${byteField('key', kv.key)},${preview}"size":${value.length},${revisionFields(kv)}${lifetimeField(kv)}}`;
 }
 
 function lifetimeField({ expiresAtMs, hasLease }: KeyValue): string {
