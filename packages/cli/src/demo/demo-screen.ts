@@ -63,7 +63,7 @@ export class DemoScreen {
   }
 
   /** Called when the nodes run. */
-  ready(nodes: readonly ShownNode[]): void {
+  ready(nodes: readonly ShownNode[], dashboardUrl: string): void {
     this.#isReady = true;
     const { isJson, commandName, dir, isFixed } = this.#options;
     if (isJson) {
@@ -79,7 +79,7 @@ export class DemoScreen {
       '',
       ...formatTable(['NODE', 'ROLE', 'URL', 'PID'], rows).map((line) => `  ${line}`),
       '',
-      `Dashboard: ${first}/ui`,
+      `Dashboard: ${dashboardUrl}/ui`,
       '',
       'Try these in another terminal, in this folder:',
       ...['put hello world', 'get hello', 'watch', 'health'].map((words) => `  ${commandName} ${words} ${at}`),

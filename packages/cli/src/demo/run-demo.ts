@@ -5,9 +5,10 @@ import { exitCodes } from '../exit-codes.js';
 import { makeFolder, removeIfEmpty } from '../make-folder.js';
 import type { Terminal } from '../terminal.js';
 import { type ControlDone, type ControlRequest, listenControl } from './control.js';
+import { DashboardRelay } from './dashboard-relay.js';
 import { removeDemoData } from './demo-directory.js';
 import { DemoKeyspace } from './demo-keyspace.js';
-import type { NodePlace } from './plan.js';
+import { DASHBOARD_PORT_DEFAULT, DEMO_PORT_DEFAULT, type NodePlace } from './plan.js';
 import { type DemoRequest, DemoSetup } from './demo-setup.js';
 import { demoCommandLine, DemoScreen } from './demo-screen.js';
 import { requireFreePorts } from './ports.js';
@@ -81,6 +82,9 @@ async function follow(
     },
     places,
   );
+  const relay = new DashboardRelay(() =>
+    supervisor.nodes.flatMap(({ pid, url }) => (pid === undefined ? [] : Number(new URL(url).port))),
+  );
   const ending = new AbortController();
   const keyspace = new DemoKeyspace(terminal, screen, ending.signal);
   running.demo = { setup, supervisor, onAdded: (place) => void keyspace.followMoves(place) };
@@ -97,13 +101,15 @@ async function follow(
     }
     if (isStarted) {
       await setup.founded();
-      screen.ready(supervisor.nodes);
+      const dashboard = await relay.listen(places[0]?.port === DEMO_PORT_DEFAULT ? DASHBOARD_PORT_DEFAULT : 0);
+      screen.ready(supervisor.nodes, dashboard);
       if (!isFixed) void keyspace.prepare(places);
     }
     await stop.first;
     screen.note('stopping all nodes (press Ctrl-C again to kill them)');
   } finally {
     ending.abort();
+    relay.close();
     await supervisor.close();
     await setup.remember(supervisor.places);
   }
