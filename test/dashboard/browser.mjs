@@ -16,6 +16,8 @@ export const skip = existsSync(executablePath) ? false : 'Chromium is not instal
 export let node;
 /** The client port of the first node. The other nodes of a demo have the next ones. */
 export let port;
+/** Set by `useDemo`: the address that it prints. */
+export let dashboardUrl;
 let browser;
 
 /** Starts one node in this process. */
@@ -36,7 +38,7 @@ export function useDemo() {
     [port] = await freePorts(12);
     const ports = ['--port', port, '--peer-port', port + 4, '--gossip-port', port + 8].map(String);
     demo = startDemo({ after: () => undefined }, ['--dir', join(folder, 'demo'), ...ports]);
-    await demo.printed(/Dashboard: http:\S+\/ui\n/);
+    [, dashboardUrl] = await demo.printed(/Dashboard: (http:\S+\/ui)\n/);
     await demo.printed(/keyspace users is ready/);
   };
   useBrowser(start, async () => {

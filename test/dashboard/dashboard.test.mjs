@@ -1,7 +1,7 @@
 // The dashboard with a demo of three nodes, which are killed, started and added.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { open, port, press, skip, useDemo } from './browser.mjs';
+import { dashboardUrl, newPage, open, port, press, skip, useDemo } from './browser.mjs';
 
 useDemo();
 
@@ -12,13 +12,39 @@ async function act(page, name, node) {
   await page.getByRole('dialog').getByRole('button', { name }).click();
 }
 
-test('the leader is killed, restarted, and becomes leader again', { skip }, async (t) => {
-  const page = await open(t);
+const figure = (page, name) => page.locator('.demo .figures div', { hasText: name }).locator('dd');
+
+/** Resolves with the first count of acknowledged writes. */
+async function startLoad(page) {
+  await press(page, 'Start load');
+  await figure(page, 'Read back')
+    .getByText(/^[1-9]/)
+    .waitFor();
+  return Number(await figure(page, 'Acknowledged').textContent());
+}
+
+/** The load still writes, and has lost nothing. Stops it. */
+async function checkLoad(page, least) {
+  await figure(page, 'Writes per second')
+    .getByText(/^[1-9]/)
+    .waitFor();
+  await press(page, 'Stop load');
+  await page.waitForFunction((before) => {
+    const [, , acknowledged, found, lost] = [...document.querySelectorAll('.demo dd')].map((dd) => dd.textContent);
+    return Number(found.replace(',', '')) > before && found === acknowledged && lost === '0';
+  }, least);
+}
+
+test('the leader is killed under load, restarted, and becomes leader again, all without a reload', {
+  skip,
+}, async (t) => {
+  const page = await newPage(t);
+  await page.goto(dashboardUrl);
   const title = await page.locator('h2', { has: page.locator('.badge.leader') }).textContent();
   const leader = Number(/Node (\d)/.exec(title)?.[1]);
-  // Not the node that serves this page: the next test covers that.
-  const other = (leader % 3) + 1;
-  await page.goto(`http://127.0.0.1:${port + other - 1}/ui/`);
+  let loads = 0;
+  page.on('load', () => (loads += 1));
+  const before = await startLoad(page);
   await press(page, `Kill node ${leader}`);
   const said = await page.getByRole('dialog').textContent();
   assert.match(said, /is killed at once, as in a crash\. Another node is elected leader\. 2 of 3 voters are left/);
@@ -27,6 +53,7 @@ test('the leader is killed, restarted, and becomes leader again', { skip }, asyn
   await card(page, leader).getByText('not answering').first().waitFor();
   await page.locator('.badge.leader').waitFor();
   assert.ok(performance.now() - killedMs < 5_000, `${performance.now() - killedMs} ms until another one led`);
+  await checkLoad(page, before);
   await page.getByRole('link', { name: 'Timeline' }).click();
   await page
     .getByText(new RegExp(`Node [^${leader}] is the new leader`))
@@ -39,7 +66,7 @@ test('the leader is killed, restarted, and becomes leader again', { skip }, asyn
   await page.getByRole('link', { name: 'Overview' }).click();
 
   // Stopping another node would stop all writes, so this must be confirmed.
-  const last = [1, 2, 3].find((node) => node !== leader && node !== other);
+  const last = leader === 3 ? 2 : 3;
   await press(page, `Stop node ${last}`);
   const dialog = page.getByRole('dialog');
   assert.match(await dialog.textContent(), /1 of 3 voters is left, and 2 are needed: the cluster stops working/);
@@ -52,27 +79,15 @@ test('the leader is killed, restarted, and becomes leader again', { skip }, asyn
   await card(page, leader).getByText('follower').waitFor();
   await act(page, 'Make leader', leader);
   await card(page, leader).locator('.badge.leader').waitFor();
+  assert.deepEqual([loads, page.url()], [0, `${dashboardUrl}/#`]);
 });
 
-test('a page switches to another node when its node is killed; a fourth node joins', { skip }, async (t) => {
+test('the page of a node switches to another when it is killed; a fourth node joins', { skip }, async (t) => {
   const page = await open(t);
-  const figure = (name) => page.locator('.demo .figures div', { hasText: name }).locator('dd');
-  await press(page, 'Start load');
-  await figure('Read back')
-    .getByText(/^[1-9]/)
-    .waitFor();
-  const before = Number(await figure('Acknowledged').textContent());
+  const before = await startLoad(page);
   await act(page, 'Kill', 1);
   await page.waitForURL((address) => address.port !== String(port));
-  // The load continues there.
-  await figure('Writes per second')
-    .getByText(/^[1-9]/)
-    .waitFor();
-  await press(page, 'Stop load');
-  await page.waitForFunction((least) => {
-    const [, , acknowledged, found, lost] = [...document.querySelectorAll('.demo dd')].map((dd) => dd.textContent);
-    return Number(found.replace(',', '')) > least && found === acknowledged && lost === '0';
-  }, before);
+  await checkLoad(page, before);
   await act(page, 'Start', 1);
   await card(page, 1).getByText('follower').waitFor();
   await press(page, 'Add a node');

@@ -28,6 +28,8 @@ test('reloaded entries replace only their part of the list', () => {
 test('folders open by keyboard and by name, and are listed without reading their contents', { skip }, async (t) => {
   const odd = ['a', 'a-b', 'a/b/c', 'a/b/d', 'a/e', 'é/1', '<b>/1', 'line\nbreak/1', '../1', '%2f&#/1'];
   for (const name of odd) await node.set(`tree/${name}`, '');
+  // Its row needs only the beginning.
+  await node.set('tree/a-b', 'x'.repeat(100_000));
   // The folder name after `tree/` is not valid UTF-8.
   await node.set(Buffer.from('tree/\xff/1', 'latin1'), '');
   const many = Array.from({ length: 3_000 }, (_, at) => `tree/many/${at}`);
@@ -44,6 +46,7 @@ test('folders open by keyboard and by name, and are listed without reading their
   assert.deepEqual(await rows(page), [
     ...['%2f&#/', '../', '<b>/', 'a', 'a-b', 'a/', '"line\\nbreak/"', 'many/', 'é/', 'base64:dHJlZS//LzE='],
   ]);
+  await page.locator('.rows').getByText('98 KiB').waitFor();
   assert.ok(readBytes < 20_000, `${readBytes} bytes were read`);
   for (const [name, inside] of [
     ['%2f&#/', '1'],
@@ -137,8 +140,10 @@ test('a new key gets a row with its value, size and expiry; a folder is exported
   await importLines('{"key":"form/lock","value":"","hasLease":true}');
   await dialog.getByText('Imported 301 keys. Skipped 1').waitFor();
   await press(page, 'Close');
-  // Beside an open key, the list has no room for this column.
-  await row.getByText('in 59 min').waitFor({ state: 'attached' });
+  await row.getByText('in 59 min').waitFor();
+  await page.setViewportSize({ width: 375, height: 800 });
+  await press(page, 'All keys');
+  for (const text of ['13 B', 'in 59 min']) await page.locator('.rows.narrow li').getByText(text).waitFor();
   assert.equal((await node.get('form/a')).text(), '{"<b>":\n"é"}');
 
   const sharded = node.keyspace((await node.cluster.keyspaces.create('wide', { shards: 2 })).name);

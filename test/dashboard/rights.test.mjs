@@ -99,7 +99,7 @@ test('a user sees only their keys and actions, and signs in again when the token
   const page = await open(t);
   await signIn(page, 'ann');
   await listed(page).getByText('app/a').waitFor();
-  assert.deepEqual([await linksOf(page), await listed(page).allTextContents()], [['Keys'], ['app/a']]);
+  assert.deepEqual([await linksOf(page), await listed(page).allTextContents()], [['Keys', 'Coordination'], ['app/a']]);
   await page.getByLabel('Prefix').fill('o');
   await page.getByText('You may not list these keys').waitFor();
   await page.getByLabel('Grant').selectOption('from m/1 to m/3');
@@ -125,8 +125,25 @@ test('a user sees only their keys and actions, and signs in again when the token
   await page.getByRole('link', { name: 'Overview' }).click();
   await page.getByRole('heading', { name: 'Recent events' }).waitFor();
   await checkLooks(page, 'overview');
-  assert.deepEqual(await linksOf(page), ['Overview', 'Keys', 'Keyspaces', 'Timeline', 'Charts']);
+  assert.deepEqual(await linksOf(page), ['Overview', 'Keys', 'Coordination', 'Keyspaces', 'Timeline', 'Charts']);
   assert.equal(await page.locator('article button').count(), 0);
+
+  await rights.post('roles/ann/grant', { access: 'read', prefix: 'queues/mail/' });
+  for (const queue of [node.prefix('app/').queue('own'), node.queue('mail'), node.queue('secret')]) {
+    await queue.add(1);
+    await (await queue.take()).bury('failed');
+  }
+  await page.getByRole('link', { name: 'Coordination' }).click();
+  const queues = page.getByRole('region', { name: 'Queues' }).locator('tbody tr');
+  await queues.getByText('mail').waitFor();
+  assert.deepEqual(await queues.allTextContents(), ['mail0001']);
+  assert.deepEqual(await page.locator('main h2, main button').allTextContents(), ['Queues', 'Leases']);
+  await page.getByLabel('Prefix').fill('other/');
+  await page.getByText('You may not read the recipes with this prefix.').waitFor();
+  await page.getByLabel('Prefix').fill('app/');
+  await press(page, 'Retry');
+  await page.getByRole('row', { name: 'own 1 0 0 0' }).waitFor();
+  assert.deepEqual(await page.locator('p.danger').allTextContents(), []);
 });
 
 test('anonymous starts at its keyspace, and can sign in with a token', { skip }, async (t) => {

@@ -56,7 +56,8 @@ export function followCluster(listener: (state: LiveState) => void): () => void 
   };
   const noAnswer = `${location.host} does not answer`;
   const onIdle = async (timer: typeof idleTimer): Promise<void> => {
-    const other = await findOther(state.cluster);
+    const [found, isBack] = await Promise.all([findOther(state.cluster), answersAgain()]);
+    const other = isBack ? undefined : found;
     // An update arrived during the search.
     if (idleTimer !== timer) return;
     change({ problem: state.problem ?? noAnswer, other });
@@ -119,6 +120,15 @@ function shareStream(onData: (data: string) => void, onProblem: (problem: string
     tabs.close();
     close?.();
   };
+}
+
+/** Behind a load balancer, such as that of a demo, the page's own address leads to another node. */
+async function answersAgain(): Promise<boolean> {
+  const done = new AbortController();
+  const signal = AbortSignal.any([done.signal, AbortSignal.timeout(PROBE_MS)]);
+  const response = await fetch('/cluster/live', { cache: 'no-store', signal }).catch(() => undefined);
+  done.abort();
+  return response?.ok === true;
 }
 
 /** Returns the dashboard URL of another reachable node. */

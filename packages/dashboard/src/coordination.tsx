@@ -1,42 +1,79 @@
 /** The Coordination page: the locks, elections, queues and leases of a keyspace. */
 import type { ComponentChildren, JSX } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
-import { count, duration } from './format.js';
+import { clockTime, count, duration } from './format.js';
 import { Coloured } from './json.js';
 import { baseOf, binaryOf, endOf, keyPath, type Row, showKey } from './key.js';
-import { may, type Me, useMe } from './me.js';
+import { grantsFor, may, type Me, useMe } from './me.js';
 import { hashOf, keysOf } from './place.js';
-import { type Letter, type Listed, type Queue, readClaims, readQueues, retry } from './recipes.js';
+import {
+  type Claim,
+  findPrefixes,
+  type Folder,
+  kinds,
+  leaseOf,
+  type Letter,
+  type Listed,
+  prefixIn,
+  type Queue,
+  readAll,
+  readClaims,
+  readQueues,
+  retry,
+} from './recipes.js';
 import { messageOf, requestJson } from './request.js';
 import { Table } from './table.js';
 
 const POLL_MS = 2_000;
 const LEASES_MAX = 100;
+/** How many leases are read to find those of the owners. */
+const CLAIM_LEASES_MAX = 2_000;
+const PREFIXES_SHOWN = 30;
 const WAITERS_SHOWN = 3;
 const TEXT_CHARS = 120;
 
 function mayUse(me: Me, access: 'read' | 'write', keyspace: string, prefix: string): boolean {
-  return may(me, access, keyspace, { start: prefix, end: endOf(prefix) });
+  const start = binaryOf({ key: prefix });
+  return may(me, access, keyspace, { start, end: endOf(start) });
 }
 
-/** Whether the user may read all locks, all elections or all queues of the keyspace. */
+/** The prefix itself if the user may read all of it, or else the granted prefixes within it. */
+function readableIn(me: Me, keyspace: string, prefix: string): readonly string[] {
+  if (mayUse(me, 'read', keyspace, prefix)) return [prefix];
+  const granted = new Set(grantsFor(me, 'read', keyspace).flatMap((grant) => grant.prefix ?? []));
+  const within = [...granted].filter((each) => each.startsWith(prefix)).sort();
+  return within.filter((each) => !within.some((other) => other !== each && each.startsWith(other)));
+}
+
+/** Recipes can be below any prefix. */
 export function maySeeRecipes(me: Me, keyspace: string): boolean {
-  return ['locks/', 'elections/', 'queues/'].some((prefix) => mayUse(me, 'read', keyspace, prefix));
+  return readableIn(me, keyspace, '').length > 0;
 }
 
 interface InKeyspace {
   readonly keyspace: string;
 }
 
+function hashOfRecipes(keyspace: string, prefix: string): string {
+  return `#coordination?${new URLSearchParams({ keyspace, prefix })}`;
+}
+
 export function Coordination(props: {
   readonly keyspace: string | undefined;
+  /** What the client was given in `prefix()`. */
+  readonly prefix: string | undefined;
   readonly keyspaces: readonly string[];
 }): JSX.Element {
   const me = useMe();
   const allowed = props.keyspaces.filter((name) => maySeeRecipes(me, name));
   const keyspace = props.keyspace ?? allowed[0] ?? 'default';
   const choices = [...new Set([...allowed, keyspace])];
-  const mayRead = (prefix: string): boolean => mayUse(me, 'read', keyspace, prefix);
+  const granted = readableIn(me, keyspace, '').map((each) => prefixIn(each) ?? each);
+  const prefix = props.prefix ?? granted.sort()[0] ?? '';
+  const [elections, locks, queues] = kinds.map((kind): Folder | undefined => {
+    const readable = readableIn(me, keyspace, prefix + kind);
+    return readable.length === 0 ? undefined : { keyspace, prefix: prefix + kind, readable };
+  });
   return (
     <>
       <div class="buttons title">
@@ -52,20 +89,72 @@ export function Coordination(props: {
             ))}
           </select>
         )}
+        <input
+          type="search"
+          aria-label="Prefix"
+          placeholder="Prefix, as in kv.prefix()"
+          value={prefix}
+          onInput={({ currentTarget }) => location.replace(hashOfRecipes(keyspace, currentTarget.value))}
+        />
       </div>
-      <div key={keyspace}>
-        {mayRead('locks/') && <Claims keyspace={keyspace} prefix="locks/" />}
-        {mayRead('elections/') && <Claims keyspace={keyspace} prefix="elections/" />}
-        {mayRead('queues/') && <Queues keyspace={keyspace} />}
-        {(me.isRoot || me.user !== null) && <Leases keyspace={keyspace} />}
+      <Prefixes key={keyspace} keyspace={keyspace} current={prefix} />
+      <div key={`${keyspace} ${prefix}`}>
+        {!(locks ?? elections ?? queues) && <p class="panel">You may not read the recipes with this prefix.</p>}
+        {locks && <Claims folder={locks} title="Locks" owner="Held by" />}
+        {elections && <Claims folder={elections} title="Elections" owner="Leader" />}
+        {queues && <Queues folder={queues} />}
+        {maySeeLeases(me) && <Leases keyspace={keyspace} />}
       </div>
     </>
   );
 }
 
+function maySeeLeases(me: Me): boolean {
+  return me.isRoot || me.user !== null;
+}
+
+/** Links to the other prefixes that had recipes when the page was opened. */
+function Prefixes({ keyspace, current }: InKeyspace & { readonly current: string }): JSX.Element | null {
+  const readable = readableIn(useMe(), keyspace, '');
+  const [found, setFound] = useState<readonly string[]>([]);
+  const [problem, setProblem] = useState<string>();
+  useEffect(() => {
+    let timer: ReturnType<typeof setTimeout> | undefined;
+    const search = async (): Promise<void> => {
+      try {
+        setFound([...new Set((await Promise.all(readable.map((each) => findPrefixes(keyspace, each)))).flat())]);
+        setProblem(undefined);
+      } catch (error) {
+        setProblem(messageOf(error));
+        if (timer !== undefined) timer = setTimeout(() => void search(), POLL_MS);
+      }
+    };
+    timer = setTimeout(() => void search());
+    return () => {
+      clearTimeout(timer);
+      timer = undefined;
+    };
+  }, []);
+  const others = found.filter((prefix) => prefix !== current);
+  if (problem !== undefined) return <p class="danger">Other prefixes cannot be searched: {problem}</p>;
+  if (others.length === 0) return null;
+  return (
+    <p class="prefixes">
+      Other prefixes with recipes:{' '}
+      {others.slice(0, PREFIXES_SHOWN).map((prefix) => (
+        <a key={prefix} href={hashOfRecipes(keyspace, prefix)}>
+          {prefix === '' ? 'no prefix' : showKey({ key: prefix })}
+        </a>
+      ))}
+      {others.length > PREFIXES_SHOWN && '…'}
+    </p>
+  );
+}
+
 interface SectionProps<T> {
   readonly title: string;
-  readonly read: () => Promise<Listed<T>>;
+  /** Gets the items of the last read. */
+  readonly read: (known: readonly T[]) => Promise<Listed<T>>;
   /** Reads again at once when this changes. */
   readonly version?: number;
   readonly children: (items: readonly T[]) => ComponentChildren;
@@ -77,10 +166,12 @@ function Section<T>({ title, read, version, children }: SectionProps<T>): JSX.El
   const [problem, setProblem] = useState<string>();
   useEffect(() => {
     let isStopped = false;
+    let known = listed?.items ?? [];
     const poll = async (): Promise<void> => {
       while (!isStopped) {
         try {
-          const now = document.hidden ? undefined : await read();
+          const now = document.hidden ? undefined : await read(known);
+          known = now?.items ?? known;
           if (now !== undefined && !isStopped) setListed(now);
           setProblem(undefined);
         } catch (error) {
@@ -99,32 +190,65 @@ function Section<T>({ title, read, version, children }: SectionProps<T>): JSX.El
       <h2>{title}</h2>
       {problem && <p class="danger">{problem}</p>}
       {listed === undefined && !problem && <p class="quiet">Loading …</p>}
-      {listed?.items.length === 0 && !listed.hasMore && <p class="quiet">None in this keyspace.</p>}
+      {listed?.items.length === 0 && !listed.hasMore && <p class="quiet">None.</p>}
       {listed !== undefined && listed.items.length > 0 && children(listed.items)}
       {listed?.hasMore && <p class="quiet">There are more than this page shows.</p>}
     </section>
   );
 }
 
-function Claims({ keyspace, prefix }: InKeyspace & { readonly prefix: 'locks/' | 'elections/' }): JSX.Element {
-  const [title, first] = prefix === 'locks/' ? ['Locks', 'Held by'] : ['Elections', 'Leader'];
-  // The candidate of a lock has no value, only an id.
-  const link = (row: Row): JSX.Element => (
-    <a key={row.key} href={hashOf({ ...keysOf(keyspace), prefix, selected: keyPath(row) })}>
-      {showKey({ key: (row.value || row.key?.split('/').at(-1) || '').slice(0, TEXT_CHARS) })}
-    </a>
-  );
+interface Held extends Claim {
+  /** When this page first saw the owner. A node does not keep the time of a write. */
+  readonly seenMs: number;
+  readonly lease: Lease | undefined;
+}
+
+interface ClaimsProps {
+  readonly folder: Folder;
+  readonly title: string;
+  /** The heading for the first in line. */
+  readonly owner: string;
+}
+
+function Claims({ folder, title, owner: heading }: ClaimsProps): JSX.Element {
+  const { keyspace, prefix } = folder;
+  const me = useMe();
+  const read = async (known: readonly Held[]): Promise<Listed<Held>> => {
+    const { items, hasMore } = await readAll(folder, (part) => readClaims(folder, part));
+    const all = items.length > 0 && maySeeLeases(me) ? await readLeases(keyspace, CLAIM_LEASES_MAX) : [];
+    const leases = new Map(all.map((lease) => [lease.id, lease]));
+    const seen = new Map(known.map(({ line, seenMs }) => [line[0]?.key, seenMs]));
+    const held = items.map(({ name, line }) => {
+      const lease = leases.get((line[0] && leaseOf(line[0])) ?? '');
+      return { name, line, lease, seenMs: seen.get(line[0]?.key) ?? Date.now() };
+    });
+    return { items: held, hasMore };
+  };
+  // The candidates of a lock have no value. Their lease tells the programs apart.
+  const link = (row: Row): JSX.Element => {
+    const lease = leaseOf(row);
+    const name = row.preview || (lease === undefined ? row.key?.split('/').at(-1) : `lease ${lease}`);
+    return (
+      <a key={row.key} href={hashOf({ ...keysOf(keyspace), prefix, selected: keyPath(row) })}>
+        {showKey({ key: name?.slice(0, TEXT_CHARS) ?? '' })}
+      </a>
+    );
+  };
   return (
-    <Section title={title} read={() => readClaims(keyspace, prefix)}>
+    <Section title={title} read={read}>
       {(claims) => (
-        <Table label={title} columns={['Name', first, 'Token', 'Waiting']}>
-          {claims.map(({ name, line: [owner, ...waiting] }) => (
+        <Table label={title} columns={['Name', heading, 'Since', 'Lease left', 'Token', 'Waiting']}>
+          {claims.map(({ name, line: [owner, ...waiting], seenMs, lease }) => (
             <tr key={name}>
               <td>{showKey({ key: name })}</td>
               <td>{owner && link(owner)}</td>
+              <td title="When this page first saw it">{clockTime(seenMs)} or earlier</td>
+              <td>{lease ? `${duration(lease.remainingMs)} of ${duration(lease.ttlMs)}` : '–'}</td>
               <td>{owner?.createRevision}</td>
               <td>
-                {count(waiting.length)} {waiting.slice(0, WAITERS_SHOWN).map(link)}
+                {count(waiting.length)}
+                {waiting.length > 0 && ': '}
+                {waiting.slice(0, WAITERS_SHOWN).map(link)}
                 {waiting.length > WAITERS_SHOWN && '…'}
               </td>
             </tr>
@@ -135,18 +259,21 @@ function Claims({ keyspace, prefix }: InKeyspace & { readonly prefix: 'locks/' |
   );
 }
 
-function Queues({ keyspace }: InKeyspace): JSX.Element {
+function Queues({ folder }: { readonly folder: Folder }): JSX.Element {
+  const { keyspace } = folder;
+  const read = (known: readonly Queue[]) => readAll(folder, (part) => readQueues(folder, part, known));
   const [retries, setRetries] = useState(0);
   return (
-    <Section title="Queues" read={() => readQueues(keyspace)} version={retries}>
+    <Section title="Queues" read={read} version={retries}>
       {(queues) => (
         <>
-          <Table label="Queues" columns={['Name', 'Waiting', 'Active or delayed', 'Dead letters']}>
-            {queues.map(({ name, waiting, marked, dead }) => (
+          <Table label="Queues" columns={['Name', 'Waiting', 'Active', 'Delayed', 'Dead letters']}>
+            {queues.map(({ name, waiting, active, delayed, isExact, dead }) => (
               <tr key={name}>
                 <td>{showKey({ key: name })}</td>
                 <td>{count(waiting)}</td>
-                <td>{count(marked)}</td>
+                <td>{`${isExact ? '' : 'at least '}${count(active)}`}</td>
+                <td>{`${isExact ? '' : 'at most '}${count(delayed)}`}</td>
                 <td class={dead > 0 ? 'danger' : ''}>{count(dead)}</td>
               </tr>
             ))}
@@ -167,12 +294,13 @@ interface LettersProps extends InKeyspace {
   readonly onRetried: () => void;
 }
 
-function Letters({ keyspace, queue: { name, letters, dead }, onRetried }: LettersProps): JSX.Element {
-  const mayRetry = mayUse(useMe(), 'write', keyspace, binaryOf({ key: `queues/${name}/` }));
+function Letters({ keyspace, queue, onRetried }: LettersProps): JSX.Element {
+  const { name, prefix, letters, dead } = queue;
+  const mayRetry = mayUse(useMe(), 'write', keyspace, prefix);
   const [problem, setProblem] = useState<string>();
   const run = (letter: Letter): void => {
     setProblem(undefined);
-    retry(keyspace, name, letter).then(onRetried, (error: unknown) => setProblem(messageOf(error)));
+    retry(keyspace, queue, letter).then(onRetried, (error: unknown) => setProblem(messageOf(error)));
   };
   const title = `Dead letters of ${showKey({ key: name })}`;
   return (
@@ -214,10 +342,13 @@ interface Lease {
   readonly remainingMs: number;
 }
 
+async function readLeases(keyspace: string, limit: number): Promise<readonly Lease[]> {
+  return (await requestJson<{ readonly leases: readonly Lease[] }>(`${baseOf(keyspace)}/leases?limit=${limit}`)).leases;
+}
+
 function Leases({ keyspace }: InKeyspace): JSX.Element {
   const read = async (): Promise<Listed<Lease>> => {
-    const path = `${baseOf(keyspace)}/leases?limit=${LEASES_MAX + 1}`;
-    const { leases } = await requestJson<{ readonly leases: readonly Lease[] }>(path);
+    const leases = await readLeases(keyspace, LEASES_MAX + 1);
     return { items: leases.slice(0, LEASES_MAX), hasMore: leases.length > LEASES_MAX };
   };
   return (

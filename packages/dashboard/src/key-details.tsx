@@ -1,4 +1,4 @@
-/** The value, size and expiry in the rows of the key list. Values may be large, so only visible ones are read, once. */
+/** The value, size and expiry in the rows of the key list. Only visible ones are read, once. */
 import type { JSX } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
 import type { Entry } from './entries.js';
@@ -8,25 +8,13 @@ import { baseOf, binaryOf, percent, type Row } from './key.js';
 import { copyQueryOf, type KeyPlace } from './place.js';
 import { messageOf, requestRows } from './request.js';
 
-const PREVIEW_CHARS = 160;
 /** Rows that only scroll past are not read. */
 const SETTLE_MS = 100;
 
-interface Details extends Pick<Row, 'modRevision' | 'expiresAt' | 'hasLease'> {
-  /** Undefined if the value is not text. */
-  readonly preview: string | undefined;
-  readonly size: number;
-}
-
 interface Known {
   /** By the `at` of an entry. */
-  readonly details: ReadonlyMap<string, Details>;
+  readonly details: ReadonlyMap<string, Row>;
   readonly problem?: string;
-}
-
-function detailsOf({ value, valueBase64 = '', ...row }: Row): Details {
-  const size = value === undefined ? atob(valueBase64).length : new Blob([value]).size;
-  return { ...row, size, preview: value?.slice(0, PREVIEW_CHARS) };
 }
 
 /** @param tick changes once a second, so that a failed read is repeated */
@@ -50,8 +38,8 @@ export function useDetails(place: KeyPlace, visible: readonly Entry[], tick: num
     const details = new Map([...known.details].filter(([at]) => visible.some((entry) => entry.at === at)));
     try {
       for (const query of queries) {
-        const rows = await requestRows(`${baseOf(place.keyspace)}/kv/?${query}&lifetimes${copyQueryOf(place)}`);
-        for (const row of rows) details.set(binaryOf(row), detailsOf(row));
+        const rows = await requestRows(`${baseOf(place.keyspace)}/kv/?${query}&preview&lifetimes${copyQueryOf(place)}`);
+        for (const row of rows) details.set(binaryOf(row), row);
       }
       setKnown({ details });
     } catch (error) {
@@ -66,9 +54,9 @@ export function useDetails(place: KeyPlace, visible: readonly Entry[], tick: num
   return known;
 }
 
-export function DetailCells({ details }: { readonly details: Details | undefined }): JSX.Element | null {
+export function DetailCells({ details }: { readonly details: Row | undefined }): JSX.Element | null {
   if (details === undefined) return null;
-  const { preview, size, expiresAt, hasLease } = details;
+  const { preview, size = 0, expiresAt, hasLease } = details;
   const left = expiresAt && `in ${duration(Math.max(0, Date.parse(expiresAt) - Date.now()))}`;
   return (
     <>

@@ -10,7 +10,9 @@ import { DetailCells, useDetails } from './key-details.js';
 import { boundsOf, type KeyPlace } from './place.js';
 import type { StoreStatus } from './store-status.js';
 
-const ROW_HEIGHT = 28;
+/** A narrow list has two lines in each row. */
+const rowHeights = { wide: 28, narrow: 48 };
+const NARROW_PX = 480;
 /** As many as fit into the highest list. */
 const VISIBLE_ROWS = 26;
 /** Rows per page, more than fit on the screen. Fewer in the folder view, where each folder may need a request. */
@@ -23,7 +25,7 @@ const steps: Readonly<Record<string, number>> = {
 };
 
 /** Keyboard navigation between rows, including rows that are not rendered yet. The whole list is one tab stop. */
-function useArrows(entries: EntryList, setTop: (top: number) => void): Arrows {
+function useArrows(entries: EntryList, rowHeight: number, setTop: (top: number) => void): Arrows {
   const [active, setActive] = useState<string>();
   const button = useRef<HTMLButtonElement>(null);
   // A layout effect moves the focus before the next key press.
@@ -35,8 +37,8 @@ function useArrows(entries: EntryList, setTop: (top: number) => void): Arrows {
     const { currentTarget: list } = event;
     const before = active === undefined ? -1 : indexOf(entries, active);
     const next = Math.max(0, Math.min(entries.length - 1, before + step));
-    const top = next * ROW_HEIGHT;
-    list.scrollTop = Math.max(top + ROW_HEIGHT - list.clientHeight, Math.min(top, list.scrollTop));
+    const top = next * rowHeight;
+    list.scrollTop = Math.max(top + rowHeight - list.clientHeight, Math.min(top, list.scrollTop));
     setTop(list.scrollTop);
     setActive(entriesFrom(entries, next, 1)[0]?.at);
   };
@@ -88,6 +90,25 @@ interface Listing {
   readonly loadMore: () => void;
 }
 
+/** Follows the width of the list, and keeps its first visible row when the height of the rows changes. */
+function useLayout(list: RefObject<HTMLElement | null>): keyof typeof rowHeights {
+  const [{ layout, row }, setState] = useState<{ layout: keyof typeof rowHeights; row?: number }>({ layout: 'wide' });
+  useLayoutEffect(() => {
+    const element = list.current;
+    if (element === null) return undefined;
+    if (row !== undefined) element.scrollTop = row * rowHeights[layout];
+    const observer = new ResizeObserver(() => {
+      const now = element.offsetWidth < NARROW_PX ? 'narrow' : 'wide';
+      // A hidden list has no width.
+      if (element.offsetWidth > 0 && now !== layout)
+        setState({ layout: now, row: element.scrollTop / rowHeights[layout] });
+    });
+    observer.observe(element);
+    return () => observer.disconnect();
+  }, [layout]);
+  return layout;
+}
+
 interface KeyListProps {
   readonly place: KeyPlace;
   readonly status: StoreStatus;
@@ -99,10 +120,12 @@ interface KeyListProps {
 /** A virtual list: only the rows in or near the viewport are rendered. */
 export function KeyList({ place, status, go, shouldFocus }: KeyListProps): JSX.Element {
   const [top, setTop] = useState(0);
-  const firstVisible = Math.floor(top / ROW_HEIGHT);
-  const { entries, problem, loadMore } = useEntries(place, status, firstVisible);
-  const { active, button, onKeyDown } = useArrows(entries, setTop);
   const list = useRef<HTMLDivElement>(null);
+  const layout = useLayout(list);
+  const rowHeight = rowHeights[layout];
+  const firstVisible = Math.floor(top / rowHeight);
+  const { entries, problem, loadMore } = useEntries(place, status, firstVisible);
+  const { active, button, onKeyDown } = useArrows(entries, rowHeight, setTop);
   useLayoutEffect(() => {
     if (shouldFocus.current === true) list.current?.focus();
     shouldFocus.current = false;
@@ -113,7 +136,7 @@ export function KeyList({ place, status, go, shouldFocus }: KeyListProps): JSX.E
   const first = Math.max(0, firstVisible - 10);
   // Also runs without a scroll event: a read may have been in progress, and at the bottom no more scroll events come.
   useLayoutEffect(() => {
-    const left = entries.length * ROW_HEIGHT - top - (list.current?.clientHeight ?? 0);
+    const left = entries.length * rowHeight - top - (list.current?.clientHeight ?? 0);
     if (top > 0 && left < 2_000) loadMore();
   }, [top, entries, status]);
   const open = ({ folder, ...row }: Entry): void => {
@@ -127,7 +150,7 @@ export function KeyList({ place, status, go, shouldFocus }: KeyListProps): JSX.E
   return (
     <>
       <p class="quiet">{problem ?? known.problem ?? `${count(total)} ${total === 1 ? 'key' : 'keys'}${more}`}</p>
-      <div class="columns quiet" aria-hidden="true">
+      <div class={`columns quiet ${layout}`} aria-hidden="true">
         <span>Key</span>
         <span class="preview">Value</span>
         <span class="size">Size</span>
@@ -135,16 +158,16 @@ export function KeyList({ place, status, go, shouldFocus }: KeyListProps): JSX.E
       </div>
       <div
         ref={list}
-        class="rows"
+        class={`rows ${layout}`}
         onScroll={({ currentTarget }) => setTop(currentTarget.scrollTop)}
         onKeyDown={onKeyDown}
         tabIndex={0}
         role="region"
         aria-label="List of keys"
       >
-        <ul style={{ height: `${entries.length * ROW_HEIGHT}px` }}>
+        <ul style={{ height: `${entries.length * rowHeight}px` }}>
           {shown.map((entry, index) => (
-            <li key={`${entry.folder === undefined} ${entry.at}`} style={{ top: `${(first + index) * ROW_HEIGHT}px` }}>
+            <li key={`${entry.folder === undefined} ${entry.at}`} style={{ top: `${(first + index) * rowHeight}px` }}>
               <span class="name">
                 <button
                   ref={entry.at === active ? button : null}

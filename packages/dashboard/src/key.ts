@@ -5,6 +5,9 @@ export interface Row {
   readonly keyBase64?: string;
   readonly value?: string;
   readonly valueBase64?: string;
+  /** In a list with `preview`, instead of the value. Undefined if the value is not text. */
+  readonly preview?: string;
+  readonly size?: number;
   readonly modRevision: number;
   readonly createRevision?: number;
   readonly version?: number;

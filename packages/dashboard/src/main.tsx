@@ -45,6 +45,8 @@ interface Place {
   readonly keys: KeyPlace;
   /** The keyspace whose page is open. */
   readonly keyspace: string | undefined;
+  /** Only if the address has one. */
+  readonly prefix: string | undefined;
 }
 
 function placeOf(hash: string, me: Me): Place {
@@ -57,6 +59,7 @@ function placeOf(hash: string, me: Me): Place {
     page: allowed.find((page) => page === name) ?? allowed[0],
     keys: start || keys,
     keyspace: keyspaceOf(query),
+    prefix: new URLSearchParams(query).get('prefix') ?? undefined,
   };
 }
 
@@ -178,7 +181,7 @@ interface ContentProps {
   readonly onLateFailure: (text: string) => void;
 }
 
-function Content({ place: { page, keys, keyspace }, cluster, ...acting }: ContentProps): JSX.Element {
+function Content({ place: { page, keys, keyspace, prefix }, cluster, ...acting }: ContentProps): JSX.Element {
   const me = useMe();
   if (page === undefined)
     return <p class="panel">You may neither read keys nor observe the cluster. Ask root for a role.</p>;
@@ -186,7 +189,7 @@ function Content({ place: { page, keys, keyspace }, cluster, ...acting }: Conten
     const granted = new Set(grantsFor(me, 'read').map((grant) => grant.keyspace));
     const all = cluster?.health.keyspaces.map(({ name }) => name) ?? [];
     const keyspaces = me.isRoot ? all : [...granted];
-    if (page === 'coordination') return <Coordination keyspace={keyspace} keyspaces={keyspaces} />;
+    if (page === 'coordination') return <Coordination keyspace={keyspace} prefix={prefix} keyspaces={keyspaces} />;
     return <Keys place={keys} keyspaces={keyspaces} />;
   }
   if (page === 'users') return <Users onFailure={acting.onLateFailure} />;

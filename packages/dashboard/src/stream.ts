@@ -39,7 +39,10 @@ export function followStream(path: string, options: StreamOptions): () => void {
     lastId = fields.get('id') ?? lastId;
     onEvent(type, data);
   };
-  const connect = async (): Promise<void> => {
+  /** Resolves with true if the next connection can follow at once. */
+  const connect = async (): Promise<boolean> => {
+    const beganMs = performance.now();
+    let hasWorked = false;
     const [idle, turn] = [new AbortController(), new AbortController()];
     let idleTimer = setTimeout(() => idle.abort(), idleMs);
     let turnTimer: ReturnType<typeof setInterval> | undefined;
@@ -52,16 +55,21 @@ export function followStream(path: string, options: StreamOptions): () => void {
         idleTimer = setTimeout(() => idle.abort(), idleMs);
         turnTimer ??= shouldYield && setInterval(() => shouldYield() && turn.abort(), TURN_MS);
         receive(fields);
+        hasWorked = true;
       }
       throw new Error('the stream has ended');
     } catch (error) {
-      if (stop.signal.aborted || turn.signal.aborted) return;
+      if (stop.signal.aborted || turn.signal.aborted) return false;
+      // Behind a load balancer, another node takes over, so one broken connection is no problem yet.
+      const isBroken = hasWorked && !idle.signal.aborted && !(error instanceof RequestError);
+      if (isBroken && performance.now() - beganMs > RETRY_MS) return true;
       if (!(error instanceof RequestError)) onProblem(`${location.host} does not answer`);
       else if (error.code !== 'COMPACTED' && error.code !== 'HISTORY_CHANGED') onProblem(messageOf(error));
       else {
         lastId = undefined;
         onGap?.();
       }
+      return false;
     } finally {
       clearTimeout(idleTimer);
       clearInterval(turnTimer);
@@ -70,8 +78,7 @@ export function followStream(path: string, options: StreamOptions): () => void {
   };
   const run = async (): Promise<void> => {
     while (!stop.signal.aborted) {
-      await connect();
-      await new Promise((resolve) => setTimeout(resolve, retryMs));
+      if (!(await connect())) await new Promise((resolve) => setTimeout(resolve, retryMs));
     }
   };
   void run();
