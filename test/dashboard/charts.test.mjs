@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { dataOf } from '../../packages/dashboard/dist/charts.js';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { lmdbStoreKind } from '../../packages/server/dist/storage/lmdb-revision-store.js';
 import { StoreError } from '../../packages/server/dist/storage/revision-store.js';
@@ -170,4 +171,19 @@ test('the cluster history includes compactions and the lag of a stopped node', a
     samples.at(-1)?.missingEntries?.[nodeId] >= 20 && lines.some(({ message }) => message.endsWith('(compaction)'));
   const signal = AbortSignal.timeout(40_000);
   while (!(await follower.cluster.history()).some(isTold)) await sleep(500, undefined, { signal });
+});
+
+test('a line has a gap for the whole time in which its node was down, or had no requests', () => {
+  const nodeWith = (nodeId, seconds) => ({
+    nodeId,
+    samples: seconds.map((at) => ({
+      atMs: at * 1_000,
+      memoryBytes: 7,
+      requestP99Ms: 7,
+      requestsPerS: at === 115 ? 0 : 1,
+    })),
+  });
+  const nodes = [nodeWith(1, [100, 110, 140]), nodeWith(2, [105, 115, 125, 135])];
+  assert.deepEqual(dataOf({ name: 'memoryBytes' }, nodes)[1], [7, undefined, 7, null, null, null, 7]);
+  assert.deepEqual(dataOf({ name: 'requestP99Ms' }, nodes)[2], [null, 7, null, null, 7, 7, undefined]);
 });

@@ -34,6 +34,7 @@ test('a key is located, edited and watched, and a new node gets its share', { sk
   await press(page, 'Live changes');
   await page.getByRole('combobox', { name: 'Keyspace' }).selectOption('default');
   await page.getByText('0 keys', { exact: true }).waitFor();
+  await page.getByText('The keyspace default is empty').getByRole('link', { name: 'shop' }).waitFor();
 
   await overview.getByRole('heading', { name: '6 moves left' }).waitFor();
   await overview.getByRole('row', { name: '4 0 0 0 B 6 arriving' }).waitFor();

@@ -105,11 +105,12 @@ test('a page switches to another node only after its failure message is dismisse
 });
 
 test('no node can be added without a leader, even from an open dialog', { skip }, async (t) => {
-  const { page, members } = await openThreeNodes(t);
+  const { page, members, health } = await openThreeNodes(t);
   await press(page, 'Add a node');
   const add = page.getByRole('dialog').getByRole('button', { name: 'Add a node' });
   assert.ok(await add.isEnabled());
   members[0].isLeader = false;
+  health.status = 'down';
   await page.getByRole('dialog').getByText('The cluster has changed').waitFor();
   assert.ok(await add.isDisabled());
   await press(page, 'Close');
@@ -117,6 +118,7 @@ test('no node can be added without a leader, even from an open dialog', { skip }
   assert.ok(await page.getByRole('button', { name: 'Add a node' }).isDisabled());
   assert.ok(await page.getByRole('button', { name: 'Remove node 3' }).isDisabled());
   await page.getByText('need a leader').first().waitFor();
+  await page.getByText('No leader: requests wait for an election. 3 of 3 voters answer.').waitFor();
   members[1].isLeader = true;
   await page.getByRole('button', { name: 'Add a node', disabled: false }).waitFor();
 });

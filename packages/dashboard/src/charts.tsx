@@ -31,7 +31,7 @@ const rows: readonly ChartRow[] = [
   { name: 'behindEntries', title: 'Committed entries not applied yet', show: count, steps: wholeSteps },
   { name: 'loopDelayMs', title: 'Longest event loop delay', show: milliseconds },
   { name: 'memoryBytes', title: 'Memory', show: bytes, steps: byteSteps },
-  { name: 'dataBytes', title: 'Data size, including history', show: bytes, steps: byteSteps },
+  { name: 'dataBytes', title: 'Data size of default, with history', show: bytes, steps: byteSteps },
   { name: 'diskBytes', title: 'Disk use', show: bytes, steps: byteSteps },
 ];
 
@@ -246,12 +246,17 @@ export function dataOf({ name }: Pick<ChartRow, 'name'>, nodes: readonly MemberH
       name === 'missingEntries'
         ? new Map(leaderSamples.map((sample) => [sample.atMs, sample[name]?.[nodeId]]))
         : new Map(samples.map((sample) => [sample.atMs, isLatency && sample.requestsPerS === 0 ? null : sample[name]]));
-    let lastMs = 0;
+    const own = times.filter((time) => values.get(time) !== undefined);
+    let next = 0;
     return times.map((time) => {
-      const value = values.get(time);
-      if (value !== undefined) lastMs = time;
-      // uPlot draws the line across `undefined`, and leaves a gap at `null`.
-      return value === undefined && time - lastMs > GAP_MS ? null : value;
+      const [beforeMs = 0, afterMs = time] = [own[next - 1], own[next]];
+      if (own[next] === time) {
+        next += 1;
+        return values.get(time);
+      }
+      // uPlot draws the line across `undefined`, and leaves a gap at `null`. A gap must cover all times within it.
+      const hasEnds = values.get(beforeMs) !== null && values.get(afterMs) !== null;
+      return hasEnds && afterMs - beforeMs <= GAP_MS ? undefined : null;
     });
   });
   return [times.map((time) => time / 1_000), ...series];

@@ -29,6 +29,8 @@ const pages = {
 } as const;
 type Page = keyof typeof pages;
 
+const ELSEWHERE_MAX = 10;
+
 function pagesOf(me: Me): readonly Page[] {
   const grants = grantsFor(me, 'read');
   const mayOpen = (page: Page): boolean => {
@@ -189,8 +191,17 @@ function Content({ place: { page, keys, keyspace, prefix }, cluster, ...acting }
     const granted = new Set(grantsFor(me, 'read').map((grant) => grant.keyspace));
     const all = cluster?.health.keyspaces.map(({ name }) => name) ?? [];
     const keyspaces = me.isRoot ? all : [...granted];
-    if (page === 'coordination') return <Coordination keyspace={keyspace} prefix={prefix} keyspaces={keyspaces} />;
-    return <Keys place={keys} keyspaces={keyspaces} />;
+    const current = page === 'keys' ? keys.keyspace : (keyspace ?? keyspaces[0]);
+    return (
+      <>
+        {me.isRoot && cluster && <Elsewhere page={page} current={current} cluster={cluster} />}
+        {page === 'keys' ? (
+          <Keys place={keys} keyspaces={keyspaces} />
+        ) : (
+          <Coordination keyspace={keyspace} prefix={prefix} keyspaces={keyspaces} />
+        )}
+      </>
+    );
   }
   if (page === 'users') return <Users onFailure={acting.onLateFailure} />;
   if (page === 'timeline') return <Timeline />;
@@ -199,6 +210,29 @@ function Content({ place: { page, keys, keyspace, prefix }, cluster, ...acting }
   if (page === '') return <Overview cluster={cluster} {...acting} />;
   if (keyspace === undefined) return <Keyspaces keyspaces={cluster.health.keyspaces} />;
   return <KeyspacePage key={keyspace} name={keyspace} cluster={cluster} {...acting} />;
+}
+
+interface ElsewhereProps {
+  readonly page: Page;
+  readonly current: string | undefined;
+  readonly cluster: Cluster;
+}
+
+/** Leads from an empty keyspace to those that have keys, as in a new demo. */
+function Elsewhere({ page, current, cluster }: ElsewhereProps): JSX.Element | null {
+  const filled = cluster.health.keyspaces.filter(({ keys }) => keys > 0).map(({ name }) => name);
+  if (current !== 'default' || filled.length === 0 || filled.includes(current)) return null;
+  return (
+    <p class="prefixes">
+      The keyspace default is empty. Keyspaces with keys:{' '}
+      {filled.slice(0, ELSEWHERE_MAX).map((name) => (
+        <a key={name} href={`#${page}?keyspace=${name}`}>
+          {name}
+        </a>
+      ))}
+      {filled.length > ELSEWHERE_MAX && '…'}
+    </p>
+  );
 }
 
 interface FailuresProps {

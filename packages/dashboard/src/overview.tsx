@@ -86,8 +86,14 @@ export function Overview({ cluster, runner, onLateFailure }: Props): JSX.Element
   );
 }
 
-function Health({ cluster: { health } }: Pick<Props, 'cluster'>): JSX.Element {
-  const { status, summary, warnings, suggestions } = health;
+function Health({ cluster }: Pick<Props, 'cluster'>): JSX.Element {
+  const { status, warnings, suggestions } = cluster.health;
+  const voters = nodesOf(cluster).filter(({ membership }) => membership === 'voter');
+  const alive = voters.filter(({ isAlive }) => isAlive).length;
+  const canElect = status === 'down' && !hasLeader(voters) && alive > voters.length / 2;
+  const summary = canElect
+    ? `No leader: requests wait for an election. ${alive} of ${voters.length} voters answer.`
+    : cluster.health.summary;
   return (
     <section class={`health ${status}`} role="status">
       <h1>{summary}</h1>
