@@ -21,7 +21,10 @@ const ROWS = {
   'keys in one answer of `GetLease`': ['server/src/api/grpc/limits.ts', 'LEASE_KEYS_BYTES_MAX'],
   'request line and headers over HTTP': ['server/src/api/http/limits.ts', 'HEADER_BYTES_MAX'],
   'JSON of a transaction over HTTP': ['server/src/api/http/limits.ts', 'TXN_BYTES_MAX'],
-  'running requests to keyspaces beside `default`, per node': ['server/src/forwarding/router.ts', 'ROUTED_BYTES_MAX'],
+  'running requests to keyspaces other than `default`, per node': [
+    'server/src/forwarding/router.ts',
+    'ROUTED_BYTES_MAX',
+  ],
   '`timeout` of a request': ['server/src/service/request-checks.ts', 'REQUEST_TIMEOUT_MS_MAX'],
   'time to live of a key': ['core/src/kv/command.ts', 'TTL_MS_MAX'],
   'time to live of a lease': ['core/src/kv/command.ts', 'LEASE_TTL_MS_MAX'],
@@ -65,12 +68,12 @@ const ROWS = {
   'nodes in `peers`': ['server/src/options/option-table.ts', 'votersMax'],
   'addresses in `join`': ['server/src/options/option-table.ts', 'JOIN_TARGETS_MAX'],
   'gossip keys': ['server/src/options/option-table.ts', 'GOSSIP_KEYS_MAX'],
-  'keyspaces beside `default`': ['server/src/membership/placement/placement.ts', 'KEYSPACES_MAX'],
+  'keyspaces other than `default`': ['server/src/membership/placement/placement.ts', 'KEYSPACES_MAX'],
   'replicas of a keyspace': ['server/src/membership/placement/placement.ts', 'REPLICAS_MAX'],
   'replicas of keyspaces on one node': ['server/src/membership/placement/placement.ts', 'REPLICAS_PER_NODE_MAX'],
   'changes of keyspaces that wait at a node': ['server/src/cluster/limits.ts', 'KEYSPACE_CHANGES_MAX'],
   'membership changes that wait at a node': ['server/src/cluster/limits.ts', 'MEMBER_CHANGES_MAX'],
-  'snapshots of keyspaces beside `default` that a node sends, or receives, at once': [
+  'snapshots of keyspaces other than `default` that a node sends, or receives, at once': [
     'server/src/shard/snapshots/snapshot-slots.ts',
     'PLACED_SNAPSHOTS_MAX',
   ],
