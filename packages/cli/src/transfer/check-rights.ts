@@ -16,7 +16,7 @@ export async function fetchBorders(terminal: Terminal, flags: ConnectionFlags): 
       { method: 'GET', path: ['me'] },
       seenRole.pick({ grants: true }),
     );
-    return shown.grants.flatMap(bordersOf).sort(Buffer.compare);
+    return shown.grants.flatMap(bordersOf).sort((a, b) => Buffer.compare(a, b));
   } catch (error) {
     // A version without rights.
     if (error instanceof CommandError && error.code === 'ROUTE_NOT_FOUND') return [];
