@@ -118,7 +118,10 @@ test('no node can be added without a leader, even from an open dialog', { skip }
   assert.ok(await page.getByRole('button', { name: 'Add a node' }).isDisabled());
   assert.ok(await page.getByRole('button', { name: 'Remove node 3' }).isDisabled());
   await page.getByText('need a leader').first().waitFor();
-  await page.getByText('No leader: requests wait for an election. 3 of 3 voters answer.').waitFor();
+  // The fake stream ends after each event, which hides the summary as outdated.
+  await page
+    .getByText('No leader: requests wait for an election. 3 of 3 voters answer.')
+    .waitFor({ state: 'attached' });
   members[1].isLeader = true;
   await page.getByRole('button', { name: 'Add a node', disabled: false }).waitFor();
 });
