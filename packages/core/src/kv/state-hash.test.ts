@@ -30,6 +30,20 @@ test('short and long records and entries have the same hashes as in earlier vers
   }
 });
 
+test('a record has the same hash by itself and within a larger array', () => {
+  for (const length of [48, 175, 176, 177, 300, 4095, 4096, 4097, 4144, 4145]) {
+    const record = bytesOf(length).fill(0, 40, 48);
+    const hashes = [0, 5, 5000].map((start) => {
+      const bytes = new Uint8Array(2 * start + length + 1).fill(0xee).subarray(1);
+      bytes.set(record, start);
+      const hash = new ContentHash({ low: 1, high: 2 });
+      hash.add(5, 1, bytes, start, start + length);
+      return hash.value;
+    });
+    assert.deepEqual(hashes.slice(1), hashes.slice(0, 2), `${length} bytes`);
+  }
+});
+
 test("the deadline changes a record's hash, and removing the record restores the sum", () => {
   const record = bytesOf(100);
   const hashes = new Set<string>();

@@ -17,7 +17,11 @@ const PRIME_B = 0x85ebca77;
 const PRIME_C = 0xc2b2ae3d;
 
 /** From this length on, reading whole words through a view is faster. The hash is the same. */
-const VIEW_BYTES_MIN = 512;
+const VIEW_BYTES_MIN = 128;
+
+/** Bytes that fit are copied here to be read: that costs less than a new view, or than asking an array for its buffer. */
+const scratch = new Uint8Array(4096);
+const scratchView = new DataView(scratch.buffer);
 
 /** A hash as 16 hex digits. */
 export function hashText({ high, low }: Hash64): string {
@@ -47,10 +51,16 @@ class Mixer {
     let at = start;
     const last = end - 8;
     if (end - start >= VIEW_BYTES_MIN) {
-      const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
-      for (; at <= last; at += 8) {
-        low = round(low, view.getInt32(at, true), PRIME_A);
-        high = round(high, view.getInt32(at + 4, true), PRIME_B);
+      let view: DataView = scratchView;
+      let from = 0;
+      if (bytes.length <= scratch.length) {
+        scratch.set(bytes);
+        from = start;
+      } else if (end - start <= scratch.length) scratch.set(bytes.subarray(start, end));
+      else view = new DataView(bytes.buffer, bytes.byteOffset + start, end - start);
+      for (; at <= last; at += 8, from += 8) {
+        low = round(low, view.getInt32(from, true), PRIME_A);
+        high = round(high, view.getInt32(from + 4, true), PRIME_B);
       }
     }
     for (; at <= last; at += 8) {
