@@ -54,6 +54,8 @@ export const LONG = [
   // The demo and the command as processes.
   /^packages\/cli\/src\/(backup\/|recovery\/|lock\/locked-command\.|demo\/demo\.|main\.)/,
   /^scripts\/start\./,
+  // Indexes of thousands of keys, built in two ways.
+  /^packages\/core\/src\/kv\/index-builder\./,
   // Simulated clusters, except for one seed.
   /^packages\/sim\/src\/(?!smoke\.|checkers\/|linearizability\/|world\/)/,
 ];

@@ -201,6 +201,21 @@ export class KeyIndex {
     this.#noteChange(0);
   }
 
+  /** Adds `key[start, end)` with `state`, without a search: it must be above all keys. Invalidates the position. */
+  append(key: Uint8Array, start: number, end: number): void {
+    let page = this.#root;
+    for (let level = this.#rootLevel; level > 0; level -= 1) {
+      this.#pathPages[level] = page;
+      this.#pathSlots[level] = this.#pages.count(page) - 1;
+      page = this.#child(page, this.#slot(level));
+    }
+    this.#pathPages[0] = page;
+    this.#pathSlots[0] = this.#pages.count(page);
+    this.#pages.sharedLow = 0;
+    this.#pages.sharedHigh = 0;
+    this.insert(key, start, end);
+  }
+
   /** Removes the entry at the position. Invalidates the position. */
   remove(): void {
     const page = this.#page(0);

@@ -8,6 +8,7 @@
 import { assert } from '../base/assert.js';
 import { CorruptError } from './errors.js';
 import { FEATURE_LEVEL_MAX, requireFeatureLevel } from './feature-level.js';
+import { IndexBuilder } from './index-builder.js';
 import { KeyValueReader } from './key-value.js';
 import type { ShardMeta } from './meta.js';
 import { isRecordHeader, isTombstone, RECORD_HEADER_BYTES, recordDeadline } from './record.js';
@@ -15,20 +16,34 @@ import { LEASE_ROWS_START, SIDE_ROW_MAIN } from './side-row.js';
 import { ShardState } from './shard-state.js';
 import { RING_BYTES_MAX, StateMachine, type StateMachineDeps, type StateMachineOptions } from './state-machine.js';
 
+/** Some 2 ms. */
+const INDEX_SLICE_COST = 80_000;
+
+/** Options of the state machine, and of its rebuild. */
+export interface RebuildOptions extends StateMachineOptions {
+  /** Size of the store, if it is known. */
+  readonly storeBytes?: number;
+  /** For tests: the limit of `index-builder.ts`. */
+  readonly builderBytesMax?: number;
+}
+
 /** Pass the meta row, call `add` for each record, then `finish`. */
 export class Rebuild {
   readonly #state: ShardState;
   readonly #options: StateMachineOptions;
   readonly #meta: ShardMeta;
+  readonly #builder: IndexBuilder;
   readonly #keyValue = new KeyValueReader();
   #lastMain = 0;
   #lastSub = -1;
   #isFinished = false;
 
   /** @throws FeatureLevelError when the shard needs a newer version of kvorum */
-  constructor(deps: StateMachineDeps, meta: ShardMeta, options: StateMachineOptions = {}) {
+  constructor(deps: StateMachineDeps, meta: ShardMeta, options: RebuildOptions = {}) {
     requireFeatureLevel(meta.featureLevel, options.featureLevelMax ?? FEATURE_LEVEL_MAX);
     this.#state = new ShardState(deps.store, options.ringBytesMax ?? RING_BYTES_MAX, meta, { low: 0, high: 0 });
+    const { index, lifetimes } = this.#state;
+    this.#builder = new IndexBuilder(index, lifetimes, options.storeBytes, options.builderBytesMax);
     this.#meta = meta;
     this.#options = options;
   }
@@ -53,21 +68,20 @@ export class Rebuild {
     const isDeletion = isTombstone(record);
     if (isDeletion !== (fields.version === 0) || isDeletion !== (fields.createRevision === 0))
       fail(main, sub, 'does not match its flags');
-    const { index, content, lifetimes } = this.#state;
-    const isKnown = index.locate(record, fields.keyStart, fields.keyEnd);
-    const key = index.state;
-    if (!isKnown) key.clearLifetime();
-    lifetimes.change(key, fields, sub, recordDeadline(record));
-    key.main = main;
-    key.sub = sub;
-    key.createRevision = fields.createRevision;
-    key.version = fields.version;
-    key.isTombstone = isDeletion;
-    key.recordBytes = record.length;
+    if (this.#builder.isFull) this.indexSlice(Number.POSITIVE_INFINITY);
+    this.#builder.add(fields, sub, recordDeadline(record), record.length);
     this.#state.writtenBytes += record.length;
-    if (isKnown) index.update();
-    else index.insert(record, fields.keyStart, fields.keyEnd);
-    content.add(main, sub, record, 0, record.length);
+    this.#state.content.add(main, sub, record, 0, record.length);
+  }
+
+  /** The next `add` would take long, unless `indexSlice` is called until it returns false. */
+  get isIndexDue(): boolean {
+    return this.#builder.isFull;
+  }
+
+  /** Puts some of the added records into the key index; false when all are there. `finish` does what is left. */
+  indexSlice(costMax = INDEX_SLICE_COST): boolean {
+    return this.#builder.slice(costMax);
   }
 
   /** Verifies the content hash against the meta row and returns the state machine. @throws CorruptError */
@@ -79,6 +93,7 @@ export class Rebuild {
     if (!isRight) {
       throw new CorruptError('the content hash of the records differs from the one in the meta row');
     }
+    this.indexSlice(Number.POSITIVE_INFINITY);
     return new StateMachine(this.#state, this.#options);
   }
 }

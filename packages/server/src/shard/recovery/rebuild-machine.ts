@@ -23,19 +23,23 @@ export async function rebuildMachine(
   const metaBytes = store.readMeta();
   const stored = metaBytes === undefined ? INITIAL_META : decodeMeta(metaBytes);
   const meta = stored.confState.length > 0 ? stored : { ...stored, confState: firstConfState };
-  const rebuild = new Rebuild({ store }, meta, options);
+  const rebuild = new Rebuild({ store }, meta, { ...options, storeBytes: store.sizeBytes() });
+  const pause = () => new Promise<void>((resolve) => clock.defer(resolve));
   let main = 0;
   let sub = 0;
   for (;;) {
     let count = 0;
+    let isAtEnd = true;
     store.scan(main, sub, (rowMain, rowSub, record) => {
       rebuild.add(rowMain, rowSub, record);
       main = rowMain;
       sub = rowSub + 1;
       count += 1;
-      return count < SLICE_RECORDS;
+      isAtEnd = count < SLICE_RECORDS && !rebuild.isIndexDue;
+      return isAtEnd;
     });
-    if (count < SLICE_RECORDS) return rebuild.finish();
-    await new Promise<void>((resolve) => clock.defer(resolve));
+    if (isAtEnd || rebuild.isIndexDue) while (rebuild.indexSlice()) await pause();
+    if (isAtEnd) return rebuild.finish();
+    await pause();
   }
 }

@@ -1,0 +1,134 @@
+import assert from 'node:assert/strict';
+import test from 'node:test';
+import fc from 'fast-check';
+import { IndexBuilder } from './index-builder.js';
+import { KeyIndex, type Scan } from './key-index.js';
+import { KeyValueReader } from './key-value.js';
+import { Lifetimes } from './lifetimes.js';
+import { ContentHash } from './state-hash.js';
+
+/** Keys that collide, that are prefixes of each other, with zeros and high bytes, and too long for a page. */
+const keyShapes: readonly ((n: number) => string)[] = [
+  (n) => String.fromCharCode(n % 256),
+  (n) => '\0'.repeat(1 + (n % 70)),
+  (n) => `\xff${(n % 200).toString(3)}`,
+  (n) => `registry/pods/default/a-prefix-of-more-than-32-bytes/${n % 500}`,
+  (n) => `${'p'.repeat(240)}${n % 700}`,
+  (n) => `${'l'.repeat(250 + (n % 12))}${n % 50}`,
+  (n) => `load/${String(n).padStart(11, '0')}`,
+  () => 'hot',
+];
+
+interface Written {
+  readonly fields: KeyValueReader;
+  readonly sub: number;
+  readonly deadlineMs: number;
+  readonly recordBytes: number;
+}
+
+function recordsOf(seed: number, count: number, shapes: readonly number[]): Written[] {
+  const live = new Map<string, KeyValueReader>();
+  return fc.sample(fc.noBias(fc.nat(2 ** 30)), { seed, numRuns: count }).map((n, at) => {
+    const key = keyShapes[shapes[n % shapes.length] ?? 0]?.(n >>> 8) ?? '';
+    const kind = (n >>> 4) % 5;
+    const before = live.get(key);
+    const fields = Object.assign(new KeyValueReader(), { keyBytes: Buffer.from(`..${key}.`, 'latin1'), keyStart: 2 });
+    fields.keyEnd = 2 + key.length;
+    fields.modRevision = 2 ** 32 - 100 + at;
+    if (kind === 0) live.delete(key);
+    else {
+      fields.createRevision = before?.createRevision ?? fields.modRevision;
+      fields.version = (before?.version ?? 2 ** 32 - 2) + 1;
+      live.set(key, fields);
+    }
+    if (kind === 1) Object.assign(fields, { leaseLow: 2 ** 31 + (n % 2), leaseHigh: 2 ** 32 - 1 });
+    return { fields, sub: n % 7, deadlineMs: kind === 2 ? 2 ** 40 + n : 0, recordBytes: 50 + (n % 5000) };
+  });
+}
+
+class Indexed {
+  readonly index = new KeyIndex();
+  readonly lifetimes = new Lifetimes(new ContentHash({ low: 0, high: 0 }));
+
+  /** One record at a time, as applying does it. */
+  put({ fields, sub, deadlineMs, recordBytes }: Written): void {
+    const { index } = this;
+    const { keyBytes, keyStart, keyEnd, modRevision: main, createRevision, version } = fields;
+    const isKnown = index.locate(keyBytes, keyStart, keyEnd);
+    if (!isKnown) index.state.clearLifetime();
+    this.lifetimes.change(index.state, fields, sub, deadlineMs);
+    Object.assign(index.state, { main, sub, createRevision, version, recordBytes, isTombstone: version === 0 });
+    if (isKnown) index.update();
+    else index.insert(keyBytes, keyStart, keyEnd);
+  }
+
+  keysOf(scan: Scan): Uint8Array[] {
+    const keys: Uint8Array[] = [];
+    const bound = scan.reverse ? undefined : new Uint8Array(0);
+    for (let isThere = this.index.seek(bound, scan); isThere; isThere = this.index.next(scan))
+      keys.push(this.index.copyKey());
+    return keys;
+  }
+
+  /** Everything that can be asked of the index and the lifetimes. */
+  answers(changedAfter: number): string[] {
+    const { index, lifetimes } = this;
+    const text = (keys: readonly Uint8Array[]) => keys.map((key) => Buffer.from(key).toString('latin1')).join();
+    const rows = this.keysOf({ changedAfter: -1, withLive: true, reverse: false }).map((key) => {
+      assert.ok(index.locate(key));
+      const state = { ...index.state, deadlineSlot: lifetimes.deadlines.timeOf(index.state.deadlineSlot) };
+      return `${text([key])} ${Object.values(state)} ${index.count(key, undefined)}`;
+    });
+    return [
+      ...rows,
+      `${[index.keys, index.liveKeys, index.liveBytes, lifetimes.deadlines.size, lifetimes.deadlines.firstMs]}`,
+      text(this.keysOf({ changedAfter, withLive: false, reverse: true })),
+      text(this.keysOf({ changedAfter: Number.POSITIVE_INFINITY, withLive: true, reverse: false })),
+      ...[0, 1].map((lease) => text(lifetimes.leaseKeys.keys(2 ** 31 + lease, 2 ** 32 - 1, 1e6))),
+    ];
+  }
+}
+
+function check(records: readonly Written[], builtCount: number, bytesMax: number, costMax: number): void {
+  const [built, incremental] = [new Indexed(), new Indexed()];
+  const builder = new IndexBuilder(built.index, built.lifetimes, 0, bytesMax);
+  const drain = (): void => {
+    while (builder.slice(costMax)) assert.ok(builder.isFull);
+  };
+  for (const record of records.slice(0, builtCount)) {
+    if (builder.isFull) drain();
+    builder.add(record.fields, record.sub, record.deadlineMs, record.recordBytes);
+    incremental.put(record);
+  }
+  drain();
+  const changedAfter = records[Math.floor(builtCount * 0.98)]?.fields.modRevision ?? 0;
+  assert.deepEqual(built.answers(changedAfter), incremental.answers(changedAfter));
+  if (builtCount === records.length) return;
+  for (const one of [built, incremental]) {
+    for (const [at, record] of records.slice(builtCount).entries()) {
+      one.put(record);
+      const { keyBytes, keyStart, keyEnd, version } = record.fields;
+      if (version === 0 && at % 2 === 0 && one.index.locate(keyBytes, keyStart, keyEnd)) one.index.remove();
+    }
+  }
+  assert.deepEqual(built.answers(changedAfter), incremental.answers(changedAfter));
+}
+
+test('an index that was built in bulk answers like one that got each record by itself, also after more changes', () => {
+  fc.assert(
+    fc.property(
+      fc.integer(),
+      fc.noBias(fc.nat(1200)),
+      fc.uniqueArray(fc.nat(keyShapes.length - 1), { minLength: 1 }),
+      fc.constantFrom(100, 20_000, 1 << 28, 1 << 28),
+      fc.constantFrom(1, 1e9),
+      (seed, count, shapes, bytesMax, costMax) => check(recordsOf(seed, count + 200, shapes), count, bytesMax, costMax),
+    ),
+    { numRuns: 12 },
+  );
+});
+
+test('the same holds for no records, and for more than one step of the sort takes', () => {
+  check([], 0, 1 << 28, 1);
+  check(recordsOf(1, 9000, [2, 3, 6, 7]), 9000, 1 << 28, 1);
+});
