@@ -100,6 +100,7 @@ const refused: readonly (readonly [Text, RegExp, ...string[]])[] = [
   [Buffer.from('a=\xcf\xf0\xe8\xe2\xe5\xf2\n', 'latin1'), /line 1: this is not utf-8/],
   ['a=1\nb=2\0', /line 2: a zero byte/],
   ['id,name\n1,Ann\n', /header with the columns key and value\n.*"id", "name".*\n.*--key-column/],
+  ['id,name\n1,Ann\n', /the column "nr"\n.*"id", "name".*\n.*a name from the header/, '--key-column', 'nr'],
   ['key,value\na,"1\n2"\nprice,1,50\n', /line 4: the cell "50" has no column/],
   ['key,value\na,1\n2 rows\n', /line 3: the row "2 rows" has fewer cells/],
   ['key,value\na,1\n,2\n', /line 3: the key is empty/, '--prefix', 'p/'],

@@ -75,12 +75,14 @@ function findHeader(start: string, { keyColumn, delimiter: given }: CsvFlags): H
     }
     at += text.length + 1;
   }
-  const columns = keyColumn === undefined ? 'the columns key and value' : `the column ${shown(keyColumn)} and another`;
+  const columns = keyColumn === undefined ? 'the columns key and value' : `the column ${shown(keyColumn)}`;
   const hint = [
     widest.length > 1
       ? `The first full row has ${widest.slice(0, 12).map(shown).join(', ')}.`
       : 'If its delimiter is none of , ; | and tab, name it with --delimiter.',
-    'Add a header, or name the column of the keys with --key-column: each row then becomes a JSON value.',
+    keyColumn === undefined
+      ? 'Add a header, or name the column of the keys with --key-column: each row then becomes a JSON value.'
+      : 'Give --key-column a name from the header, which needs at least two columns.',
   ];
   throw badInput(undefined, `none of the first ${HEADER_LINE_MAX} lines is a header with ${columns}`, hint.join('\n'));
 }
