@@ -65,5 +65,7 @@ function collect(): void {
   setFlagsFromString('--no-expose-gc');
   if (typeof gc !== 'function') return;
   const { heapUsed, arrayBuffers } = process.memoryUsage();
-  gc({ type: heapUsed + arrayBuffers > FULL_COLLECTION_BYTES ? 'major' : 'minor' });
+  // With any argument, also `{ type: 'major' }`, Node.js 20 collects only the young generation.
+  if (heapUsed + arrayBuffers > FULL_COLLECTION_BYTES) gc();
+  else gc({ type: 'minor' });
 }
