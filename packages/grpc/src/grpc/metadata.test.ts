@@ -72,3 +72,12 @@ test('names and values that gRPC does not allow are refused', () => {
   }
   assert.equal(metadata.size, 0);
 });
+
+test('a copy and its original change independently, and new lists stay empty', () => {
+  const original = new Metadata().append('a', '1').append('b', '2');
+  const [first, second] = [original.copy(), original.copy()];
+  first.delete('a');
+  original.append('c', '3');
+  const names = (metadata: Metadata): string => [...metadata].map(([name]) => name).join('');
+  assert.deepEqual([original, first, second, new Metadata()].map(names), ['abc', 'b', 'ab', '']);
+});

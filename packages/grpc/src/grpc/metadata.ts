@@ -24,13 +24,17 @@ const protocolNames = new Set([
   'upgrade',
 ]);
 
+const NO_FIELDS: never[] = [];
+
 /** Text, or bytes if the name ends in `-bin`. */
 export type MetadataValue = string | Uint8Array;
 
 /** An ordered list. Names can repeat, and are converted to lower case. */
 export class Metadata {
-  readonly #names: string[] = [];
-  readonly #values: MetadataValue[] = [];
+  #names: string[] = NO_FIELDS;
+  #values: MetadataValue[] = NO_FIELDS;
+  /** Others may have the same arrays, so they are copied before a change. */
+  #isShared = true;
 
   /** The application's part of received headers. Throws GrpcError INTERNAL if a `-bin` value is not base64. */
   static fromHeaders(list: HeaderList): Metadata {
@@ -44,6 +48,15 @@ export class Metadata {
       else for (const part of value.split(',')) metadata.#push(name, decodeBinary(name, part));
     }
     return metadata;
+  }
+
+  /** The same fields. Changes of one list don't affect the other; the bytes of binary values are shared. */
+  copy(): Metadata {
+    const copy = new Metadata();
+    copy.#names = this.#names;
+    copy.#values = this.#values;
+    this.#isShared = true;
+    return copy;
   }
 
   /** Number of fields. */
@@ -89,6 +102,7 @@ export class Metadata {
   /** Removes all values with this name. */
   delete(name: string): void {
     const unwanted = name.toLowerCase();
+    this.#unshare();
     for (let at = this.#names.length - 1; at >= 0; at--) {
       if (this.#names[at] !== unwanted) continue;
       this.#names.splice(at, 1);
@@ -109,11 +123,20 @@ export class Metadata {
   }
 
   #push(name: string, value: MetadataValue): void {
+    this.#unshare();
     this.#names.push(name);
     this.#values.push(value);
   }
 
+  #unshare(): void {
+    if (!this.#isShared) return;
+    this.#names = this.#names.slice();
+    this.#values = this.#values.slice();
+    this.#isShared = false;
+  }
+
   #first(name: string): MetadataValue | undefined {
+    if (this.#names.length === 0) return undefined;
     const at = this.#names.indexOf(name.toLowerCase());
     return at === -1 ? undefined : this.#values[at];
   }

@@ -5,6 +5,7 @@ import { ClosedStreams, Closing } from './closed-streams.js';
 import { ErrorCode, StreamClosed } from './error-code.js';
 import type { StreamHandler } from './http2-stream.js';
 import type { Http2Limits } from './http2-options.js';
+import { OpenStreams } from './open-streams.js';
 import type { Output } from './output.js';
 import { ReceiveWindow } from './receive-window.js';
 import { SendQueue } from './send-queue.js';
@@ -30,7 +31,7 @@ export class StreamTable {
   readonly #output: Output;
   readonly #limits: Http2Limits;
   readonly #peer: PeerSettings;
-  readonly #streams = new Map<number, Stream>();
+  readonly #streams = new OpenStreams<Stream>();
   readonly #window: ReceiveWindow;
   /** Closed streams whose handlers have not been told yet. */
   #ended: Stream[] = [];
@@ -56,12 +57,12 @@ export class StreamTable {
   }
 
   all(): Stream[] {
-    return [...this.#streams.values()];
+    return this.#streams.all();
   }
 
   open(streamId: number, handler: StreamHandler | undefined): Stream {
     const stream = new Stream(streamId, this, this.#peer.initialWindowBytes, handler);
-    this.#streams.set(streamId, stream);
+    this.#streams.add(stream);
     return stream;
   }
 

@@ -92,7 +92,8 @@ export class ActiveCall implements ServerCall, StreamHandler, Expiring, Owned {
   }
 
   get metadata(): Metadata {
-    this.#metadata ??= Metadata.fromHeaders(this.#head.headers);
+    this.#head.metadata ??= Metadata.fromHeaders(this.#head.headers);
+    this.#metadata ??= this.#head.metadata.copy();
     return this.#metadata;
   }
 
@@ -282,7 +283,19 @@ export class ActiveCall implements ServerCall, StreamHandler, Expiring, Owned {
       this.#respond(response);
       return;
     }
-    response.then((value) => this.#respond(value)).catch((error: unknown) => this.onError(error));
+    response.then(
+      (value) => this.#respondLater(value),
+      (error: unknown) => this.onError(error),
+    );
+  }
+
+  /** Like a `catch` after `then`, which would cost each call another promise. */
+  #respondLater(response: unknown): void {
+    try {
+      this.#respond(response);
+    } catch (error) {
+      this.onError(error);
+    }
   }
 
   #respond(response: unknown): void {

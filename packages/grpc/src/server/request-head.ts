@@ -2,6 +2,7 @@
 import type { HeaderList } from '../base/header-list.js';
 import { parseAcceptEncoding } from '../grpc/encoding.js';
 import { isGrpcContentType } from '../grpc/header-checks.js';
+import type { Metadata } from '../grpc/metadata.js';
 import { GrpcError, Status } from '../grpc/status.js';
 import { parseTimeout } from '../grpc/timeout.js';
 import type { Method, ServiceTable } from './service.js';
@@ -15,6 +16,8 @@ export interface RequestHead {
   readonly encoding: string | undefined;
   readonly acceptedEncodings: readonly string[];
   readonly headers: HeaderList;
+  /** Parsed when the first call asks for it. Calls get copies. */
+  metadata?: Metadata | undefined;
 }
 
 /** A request that is not gRPC, and the HTTP status for it. */
@@ -66,5 +69,5 @@ export function readRequestHead(headers: HeaderList, services: ServiceTable): Re
   if (timeout !== undefined && timeoutMs === undefined) return new GrpcError(Status.INTERNAL, 'malformed grpc-timeout');
   const method = services.get(path);
   if (method === undefined) return new GrpcError(Status.UNIMPLEMENTED, `there is no method ${path}`);
-  return { path, method, timeoutMs, encoding, acceptedEncodings: accepted, headers };
+  return { path, method, timeoutMs, encoding, acceptedEncodings: accepted, headers, metadata: undefined };
 }
