@@ -17,7 +17,7 @@ import {
   checkWriteOptions,
 } from './request-checks.js';
 import { type ShardKvService, stampOf } from './shard-kv-service.js';
-import { copyRow, isLinearizable } from './shard-reader.js';
+import { isLinearizable, keyValueOf } from './shard-reader.js';
 
 export interface KeyRequest<Options> {
   readonly key: Uint8Array;
@@ -142,27 +142,50 @@ function hasCondition({ ifAbsent, ifModRevision }: Kv.WriteOptions): boolean {
   return ifAbsent === true || ifModRevision !== undefined;
 }
 
+/** The result has the request's key, and a value in shared memory: copy it to keep it for long. */
 async function readKey(
-  { reader, clock }: ShardKvService,
-  { key, options }: KeyRequest<Kv.GetOptions>,
+  service: ShardKvService,
+  request: KeyRequest<Kv.GetOptions>,
   timeoutMs: number | undefined,
 ): Promise<Kv.GetResult> {
-  const { revision, budget } = options;
+  const { reader, clock } = service;
   const sinceMs = clock.nowMs();
-  const look = (machine: StateMachine): { readonly result: Kv.GetResult; readonly isExpired: boolean } => {
-    if (budget !== undefined && budget.bytesLeft < 0) throw answerFull();
-    const row = reader.now(() => machine.get(key, revision));
-    if (budget !== undefined && row !== undefined) budget.bytesLeft -= row.key.length + row.value.length;
-    const result = { kv: row === undefined ? undefined : copyRow(row), revision: machine.currentRevision };
-    if (row === undefined || revision !== undefined || !hasDeadline(row, machine)) return { result, isExpired: false };
-    const lifetime =
-      row.lease === 0n ? { ttlMs: Math.max(1, row.deadlineMs - reader.time().keyMs) } : { lease: row.lease };
-    return { result: { ...result, ...lifetime }, isExpired: isPast(row, machine, reader.expiryTime(options)) };
-  };
-  const { result, isExpired } = await reader.read(options, timeoutMs, look);
-  if (!isExpired) return result;
-  // The key has expired, but its delete is not applied yet. This read waits for the delete, so that the key cannot
-  // reappear in a later read.
+  const found = await reader.read(request.options, timeoutMs, (machine) => findKey(service, request, machine));
+  return found.isExpired ? readAfterDelete(service, request, found.result, timeoutMs, sinceMs) : found.result;
+}
+
+function findKey(
+  { reader, pool }: ShardKvService,
+  { key, options }: KeyRequest<Kv.GetOptions>,
+  machine: StateMachine,
+): { readonly result: Kv.GetResult; readonly isExpired: boolean } {
+  const { revision, budget } = options;
+  if (budget !== undefined && budget.bytesLeft < 0) throw answerFull();
+  const row = reader.now(() => machine.get(key, revision));
+  if (row === undefined) return { result: { kv: undefined, revision: machine.currentRevision }, isExpired: false };
+  if (budget !== undefined) budget.bytesLeft -= row.key.length + row.value.length;
+  const value = pool.allocate(row.value.length);
+  value.set(row.value);
+  const result = { kv: keyValueOf(row, key, value), revision: machine.currentRevision };
+  if (revision !== undefined || !hasDeadline(row, machine)) return { result, isExpired: false };
+  const lifetime =
+    row.lease === 0n ? { ttlMs: Math.max(1, row.deadlineMs - reader.time().keyMs) } : { lease: row.lease };
+  return { result: { ...result, ...lifetime }, isExpired: isPast(row, machine, reader.expiryTime(options)) };
+}
+
+/**
+ * The key in `result` has expired, but its delete is not applied yet. This read waits for the delete, so that the key
+ * cannot reappear in a later read.
+ */
+async function readAfterDelete(
+  service: ShardKvService,
+  request: KeyRequest<Kv.GetOptions>,
+  result: Kv.GetResult,
+  timeoutMs: number | undefined,
+  sinceMs: number,
+): Promise<Kv.GetResult> {
+  const { reader } = service;
+  const { key, options } = request;
   const { modRevision } = result.kv ?? {};
   const range = touched('read', key);
   const isDeleted = (machine: StateMachine, now: ShardTimes): boolean => {
@@ -170,7 +193,7 @@ async function readKey(
     return row === undefined || row.modRevision !== modRevision || !isPast(row, machine, now);
   };
   const leftMs = await reader.untilExpired(isDeleted, options, timeoutMs, sinceMs);
-  return (await reader.read(options, leftMs, look)).result;
+  return (await reader.read(options, leftMs, (machine) => findKey(service, request, machine))).result;
 }
 
 /** Below feature level 3, a key could name a lease that does not exist. */

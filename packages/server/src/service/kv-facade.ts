@@ -1,4 +1,5 @@
 /** `node.kv`: the operations on one keyspace as methods. All failures are `KvorumError`s. */
+import { cloneBytes } from '@kvorum/core/base/bytes.js';
 import { KvorumError } from '@kvorum/protocol';
 import { startBatch } from './batch.js';
 import type { Call, Execute } from './execute.js';
@@ -6,6 +7,7 @@ import type * as Kv from './kv-service.js';
 import type { Operation } from './operation.js';
 import { operations } from './operations.js';
 import { checkBatch, checkTimeout } from './request-checks.js';
+import { keyValueOf } from './shard-reader.js';
 
 type Timed = Pick<Kv.WriteOptions, 'timeoutMs'>;
 type AtKey = Kv.SlotOptions;
@@ -15,7 +17,8 @@ export function createKv(execute: Execute, keyspace = '') {
   const run = <Request, Result>(operation: Operation<Request, Result>, request: NoInfer<Request>, options?: Timed) =>
     execute(operation, request, callOf(options));
   return {
-    get: (key: Uint8Array, options: Kv.GetOptions = {}) => run(operations.get, { key, options }, options),
+    get: (key: Uint8Array, options: Kv.GetOptions = {}) =>
+      run(operations.get, { key, options }, options).then(withOwnBytes),
     /** `value` may be empty. */
     put: (key: Uint8Array, value: Uint8Array, options: Kv.PutOptions = {}) =>
       run(operations.put, { key, value, options }, options),
@@ -100,4 +103,10 @@ async function runWrite(execute: Execute, write: Kv.BatchOperation, call: Call):
 function failedResult(error: unknown): Kv.BatchResult {
   if (error instanceof KvorumError) return { kind: 'failed', error };
   throw error;
+}
+
+/** A program may keep or change what it has read. */
+function withOwnBytes(result: Kv.GetResult): Kv.GetResult {
+  const { kv } = result;
+  return kv === undefined ? result : { ...result, kv: keyValueOf(kv, cloneBytes(kv.key), cloneBytes(kv.value)) };
 }

@@ -333,8 +333,10 @@ function checkNames(options: unknown, known: readonly string[]): void {
   if (typeof options !== 'object' || options === null) {
     throw refused('options', 'the options are not an object', known.join(', '));
   }
-  const wrong = Object.keys(options).find((name) => !known.includes(name));
-  if (wrong !== undefined) throw refused(wrong, `unknown option ${wrong}`, known.join(', '));
+  for (const name in options) {
+    if (!known.includes(name) && Object.hasOwn(options, name))
+      throw refused(name, `unknown option ${name}`, known.join(', '));
+  }
 }
 
 function checkBoolean(value: unknown, field: string): void {

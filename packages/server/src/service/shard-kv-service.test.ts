@@ -286,3 +286,11 @@ test('in a new cluster, the wait for a history id ends with the timeout of the r
   await advance(400);
   await Promise.all([ready, session, patient]);
 });
+
+test('the key and value of a get belong to the program: they share no memory with the request or other results', async () => {
+  const key = bytes('key1');
+  const { kv } = await new Rig().kv.get(key);
+  key.fill(0);
+  assert.deepEqual([kv?.key, kv?.value], [bytes('key1'), bytes('value')]);
+  assert.deepEqual([kv?.key.buffer.byteLength, kv?.value.buffer.byteLength], [4, 5]);
+});

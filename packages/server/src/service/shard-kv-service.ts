@@ -55,7 +55,7 @@ export class ShardKvService {
   readonly reader: ShardReader;
   readonly held: HeldRevisions;
   readonly hub: WatchHub;
-  /** Commands are short-lived, so they can share memory blocks. */
+  /** Commands and the values of gets are short-lived, so they can share memory blocks. */
   readonly pool = new BytePool();
   readonly #options: ServiceOptions;
   #runningBackups = 0;

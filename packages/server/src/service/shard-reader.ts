@@ -53,7 +53,7 @@ export class ShardReader {
     options: ReadOptions,
     timeoutMs: number | undefined,
     look: (machine: StateMachine) => T,
-    drop: (found: T) => void = () => undefined,
+    drop?: (found: T) => void,
   ): Promise<T> {
     this.requireServing();
     if (options.consistency === 'serializable') return look(this.machine());
@@ -61,14 +61,14 @@ export class ShardReader {
     const limitMs = timeoutMs ?? this.#requestTimeoutMs;
     const untilMs = this.#clock.nowMs() + limitMs;
     const hold = await this.#allowed(limitMs, true);
-    const isGood = (): boolean => hold === undefined || hold.isHeld();
+    if (hold === undefined) return look(this.machine());
     try {
       const found = look(this.machine());
-      if (isGood()) return found;
-      drop(found);
+      if (hold.isHeld()) return found;
+      drop?.(found);
     } catch (error) {
       // A failure is a result of the read, too.
-      if (isGood()) throw error;
+      if (hold.isHeld()) throw error;
     }
     await this.#allowed(Math.max(1, untilMs - this.#clock.nowMs()), false);
     return look(this.machine());
@@ -215,7 +215,16 @@ export function isLinearizable({ consistency }: ReadOptions): boolean {
 
 /** A row whose bytes belong to the caller. */
 export function copyRow(row: Row): KeyValue {
-  const { createRevision, modRevision, version, lease } = row;
-  const copy = { key: row.key.slice(), value: row.value.slice(), createRevision, modRevision, version };
+  return keyValueOf(row, row.key.slice(), row.value.slice());
+}
+
+/** The numbers of a row, with copies of its key and value. */
+export function keyValueOf(
+  row: Pick<KeyValue, 'createRevision' | 'modRevision' | 'version' | 'lease'>,
+  key: Uint8Array,
+  value: Uint8Array,
+): KeyValue {
+  const { createRevision, modRevision, version, lease = 0n } = row;
+  const copy = { key, value, createRevision, modRevision, version };
   return lease === 0n ? copy : Object.defineProperty(copy, 'lease', { value: lease });
 }

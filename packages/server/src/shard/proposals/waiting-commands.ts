@@ -186,6 +186,8 @@ export class PlacedCommands {
     for (const { term: placedTerm, offset, command } of placed) {
       command.settle(resultAt(placedTerm === term, outcomes[offset]));
     }
+    // V8 keeps the former tables of a map until its next full collection, and they would keep the commands.
+    placed.length = 0;
   }
 
   /** Ends commands that have timed out, and removes finished ones. */
