@@ -1,6 +1,7 @@
 // CPU per request of the HTTP API alone: with values in a Map, and the load in a separate process with persistent
 // connections. `node bench/http-api.mjs [connections] [seconds]`; build first.
 import { ClientPort } from '../packages/server/dist/api/client-port.js';
+import { noChecks } from '../packages/server/dist/service/guard.js';
 import { createNodeMetrics } from '../packages/server/dist/env/node-metrics.js';
 import { createRealEnv } from '../packages/server/dist/env/real-env.js';
 import { silentLog } from '../packages/server/dist/env/silent-log.js';
@@ -13,7 +14,10 @@ const seconds = Number(process.argv[3] ?? 4);
 const { clock } = createRealEnv({ log: silentLog });
 const info = new FakeNodeInfo();
 const metrics = createNodeMetrics();
-const api = new ClientPort({ execute: lastValues(), info, clock, log: silentLog, metrics }, { port: 0 });
+const api = new ClientPort(
+  { execute: lastValues(), guard: noChecks, info, clock, log: silentLog, metrics },
+  { port: 0 },
+);
 const address = await api.start();
 for (const method of ['PUT', 'GET']) {
   const load = { ports: [address.port], connections, method, keys: 10_000 };

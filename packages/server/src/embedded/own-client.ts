@@ -23,6 +23,7 @@ import type { Clock, Env } from '../env/env.js';
 import { createNodeMetrics } from '../env/node-metrics.js';
 import type { KvorumNode } from '../node/kvorum-node.js';
 import type { Execute } from '../service/execute.js';
+import { noChecks } from '../service/guard.js';
 import type { NodeStatus } from '../service/kv-service.js';
 import { positionOf } from '../service/node-position.js';
 import { operations } from '../service/operations.js';
@@ -47,7 +48,7 @@ export function ownClientDeps({ execute, info, env }: OwnNode): ClientDeps {
     position: () => positionOf(info.status()),
   };
   // The node's metrics only count network requests.
-  const served = { execute, info: ownInfo, clock, log, metrics: createNodeMetrics().grpc };
+  const served = { execute, guard: noChecks, info: ownInfo, clock, log, metrics: createNodeMetrics().grpc };
   const calls = new ServedCalls(served, 'local');
   const methods = new Map(kvRows.map((row) => [row.path, calls.serve(row)]));
   return {

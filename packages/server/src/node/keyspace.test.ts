@@ -6,6 +6,7 @@ import { createRealEnv } from '../env/real-env.js';
 import { silentLog } from '../env/silent-log.js';
 import { ManualClock } from '../env/testing/manual-clock.js';
 import { createExecute, DEFAULT_KEYSPACE } from '../service/execute.js';
+import { noChecks } from '../service/guard.js';
 import { createKv } from '../service/kv-facade.js';
 import type { ShardLoop } from '../shard/shard-loop.js';
 import { Keyspaces } from './keyspace.js';
@@ -38,7 +39,7 @@ async function keyspacesOfNode(t: TestContext) {
     rights: { forBackup: () => undefined, markForBackup: () => undefined },
     membership: { readRefusal: () => undefined, writeRefusal: () => undefined, settings: () => Promise.resolve({}) },
   });
-  const kv = createKv(createExecute({ findService: (name) => keyspaces.get(name)?.service }));
+  const kv = createKv(createExecute({ guard: noChecks, findService: (name) => keyspaces.get(name)?.service }));
   return { clock, keyspaces, kv };
 }
 

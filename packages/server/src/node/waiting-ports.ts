@@ -8,6 +8,7 @@ import { hostNamesOf } from '../api/http/cross-site.js';
 import { OpsPort } from '../api/ops-port.js';
 import type { ClusterService } from '../membership/cluster-service.js';
 import type { NodeMetrics } from '../env/node-metrics.js';
+import { noChecks } from '../service/guard.js';
 import type { NodeSecurity } from './security.js';
 import { formatAddress } from '../options/address.js';
 import type { ResolvedNodeOptions } from '../options/node-options.js';
@@ -55,9 +56,10 @@ export async function openWaitingPorts(
     isLive: () => true,
     metricsText: () => Promise.resolve(''),
   };
-  const execute = createExecute({ findService: () => undefined, refusal });
+  const execute = createExecute({ findService: () => undefined, guard: noChecks, refusal });
   const services = {
     execute,
+    guard: noChecks,
     backups: { open: refuse, restore: refuse, recover: refuse },
     cluster: refusingCluster(refuse),
     info,

@@ -5,7 +5,7 @@
 import type { KvorumError } from '@kvorum/protocol';
 import type { Caller } from '../rights/caller.js';
 import type { WriteOrder } from './batch.js';
-import type { Guard, Start } from './guard.js';
+import type { Checks, Start } from './guard.js';
 import type { Operation } from './operation.js';
 import { keyspaceNotFound } from './public-errors.js';
 import { checkTimeout } from './request-checks.js';
@@ -44,8 +44,8 @@ export interface ExecuteDeps {
   readonly findService: (keyspace: string) => ShardKvService | undefined;
   /** Checks and runs requests to other keyspaces, here or on another node. It may throw. Default: there are none. */
   readonly route?: Start | undefined;
-  /** Decides who may send a request. Default: everybody. */
-  readonly guard?: Guard | undefined;
+  /** Decides who may send a request. */
+  readonly guard: Checks;
   /** Why the node serves no request yet; undefined if it does. */
   readonly refusal?: (() => KvorumError | undefined) | undefined;
   /** Runs work in a span. Default: no tracing. */
@@ -68,7 +68,6 @@ export function createExecute({ findService, route, guard, refusal, tracer }: Ex
     try {
       const refused = refusal?.();
       if (refused !== undefined) throw refused;
-      if (guard === undefined) return start(operation, request, call, undefined);
       return guard.run(operation, request, call, start);
     } catch (error) {
       return Promise.reject(error instanceof Error ? error : new Error(String(error)));

@@ -47,6 +47,21 @@ export type Start = <Request, Result>(
   owner: Owner | undefined,
 ) => Promise<Result>;
 
+/** What `execute` and the ports ask of a guard. */
+export interface Checks extends Pick<Guard, 'isOn' | 'isKnown' | 'admit' | 'refusal' | 'run'> {
+  readonly streams: Pick<GuardedStreams, 'onChange'>;
+}
+
+/** Lets everybody do everything. Only where nothing is served that rights protect, or all callers are local. */
+export const noChecks: Checks = {
+  isOn: false,
+  isKnown: true,
+  admit: () => undefined,
+  refusal: () => undefined,
+  run: (operation, request, call, start) => start(operation, request, call, undefined),
+  streams: { onChange: () => () => undefined },
+};
+
 interface KnownCaller {
   readonly rights: Rights;
   readonly caller: Caller;

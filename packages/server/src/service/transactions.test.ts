@@ -9,6 +9,7 @@ import { SLICE_COST_MAX } from '@kvorum/core/kv/reader.js';
 import { createStateMachine } from '@kvorum/core/kv/state-machine.js';
 import { definite } from '../shard/outcome.js';
 import { createExecute } from './execute.js';
+import { noChecks } from './guard.js';
 import { createKv } from './kv-facade.js';
 import type { KvService } from './kv-service.js';
 import { failureError } from './public-errors.js';
@@ -16,7 +17,7 @@ import type { ShardKvService } from './shard-kv-service.js';
 
 function kvOver(propose: ShardKvService['propose'], reader: object): KvService {
   const service = { propose, reader, pool: new BytePool() } as unknown as ShardKvService;
-  return createKv(createExecute({ findService: () => service }));
+  return createKv(createExecute({ guard: noChecks, findService: () => service }));
 }
 
 const key = new Uint8Array([0x61]);

@@ -6,6 +6,7 @@ import { createNodeMetrics } from '../../env/node-metrics.js';
 import { createRealEnv } from '../../env/real-env.js';
 import { silentLog } from '../../env/silent-log.js';
 import type { Execute } from '../../service/execute.js';
+import { noChecks } from '../../service/guard.js';
 import { FakeNodeInfo } from '../../service/testing/fake-node-info.js';
 import { ServedCalls } from '../grpc/served-calls.js';
 import { etcdRows } from './etcd-table.js';
@@ -17,7 +18,14 @@ test("a long deadline does not extend the node's request timeout, so that client
     return Promise.reject(new KvorumError('TIMEOUT', 'no quorum'));
   };
   const clock = Object.assign(Object.create(createRealEnv({ log: silentLog }).clock), { nowMs: () => 0 });
-  const deps = { execute, info: new FakeNodeInfo(), clock, log: silentLog, metrics: createNodeMetrics().grpc };
+  const deps = {
+    execute,
+    guard: noChecks,
+    info: new FakeNodeInfo(),
+    clock,
+    log: silentLog,
+    metrics: createNodeMetrics().grpc,
+  };
   const put = new ServedCalls(deps, 'remote').serve(etcdRows.find(({ name }) => name === 'Put') ?? assert.fail());
   assert.ok(put.kind === 'unary');
   for (const deadlineMs of [5_000, 5_001]) {

@@ -98,7 +98,7 @@ async function serve(exchange: Exchange, deps: RouteDeps): Promise<void> {
   const isOpen = openPaths.has(path);
   try {
     // A caller without any right must not make the node read and parse a large body.
-    if (!isOpen && deps.guard?.isOn === true) await admitCall(deps, call, 'user');
+    if (!isOpen && deps.guard.isOn) await admitCall(deps, call, 'user');
   } catch (error) {
     return sendStatus(exchange, etcdStatus(exchange.publicError(error), call), method.kind !== 'unary');
   }

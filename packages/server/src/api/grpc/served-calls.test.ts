@@ -11,6 +11,7 @@ import { decodeSetRequest, encodeSetRequest, type SetRequest } from '@kvorum/pro
 import { createNodeMetrics, grpcMethodMetrics, grpcStatusNames } from '../../env/node-metrics.js';
 import { createRealEnv } from '../../env/real-env.js';
 import { silentLog } from '../../env/silent-log.js';
+import { noChecks } from '../../service/guard.js';
 import { operations } from '../../service/operations.js';
 import { FakeNodeInfo } from '../../service/testing/fake-node-info.js';
 import { startGatedNode } from '../../service/testing/gated-node.js';
@@ -49,7 +50,7 @@ async function start(t: TestContext, chat: Chat) {
   const logged: string[] = [];
   const log = { ...silentLog, error: (text: string) => void logged.push(text) };
   const metrics = createNodeMetrics().grpc;
-  const deps = { info: new FakeNodeInfo(), clock, log, metrics, tracer };
+  const deps = { guard: noChecks, info: new FakeNodeInfo(), clock, log, metrics, tracer };
   const calls = new ServedCalls(
     { ...deps, execute: (operation, ...rest) => tracer.inside(operation.name, () => node.execute(operation, ...rest)) },
     'remote',

@@ -20,7 +20,7 @@ import type { Caller, Identify } from '../../rights/caller.js';
 import type { Access } from '../../service/access.js';
 import { WriteOrder } from '../../service/batch.js';
 import { type Execute, isDefaultKeyspace } from '../../service/execute.js';
-import type { Guard } from '../../service/guard.js';
+import type { Checks } from '../../service/guard.js';
 import { checkHistoryId } from '../../service/history-id.js';
 import type { Operation } from '../../service/operation.js';
 import { REQUEST_TIMEOUT_MS_MAX } from '../../service/request-checks.js';
@@ -39,8 +39,7 @@ export interface ServedCallsDeps {
   readonly services?: PortServices | undefined;
   /** Undefined: every remote caller is anonymous. */
   readonly identify?: Identify | undefined;
-  /** Undefined: everybody may call every method. */
-  readonly guard?: Guard | undefined;
+  readonly guard: Checks;
   readonly auth?: Authenticator | undefined;
   readonly admin?: RightsAdmin | undefined;
   /** Undefined: no tracing. */
@@ -170,7 +169,7 @@ class ServedCall implements MethodCall {
   }
 
   has(access: Access): boolean {
-    return this.#calls.deps.guard?.refusal(this.caller, access) === undefined;
+    return this.#calls.deps.guard.refusal(this.caller, access) === undefined;
   }
 
   publicError(cause: unknown): KvorumError {
@@ -245,7 +244,7 @@ class ServedCall implements MethodCall {
   #admit(caller: Caller, keyspace: string): Promise<void> | undefined {
     const { access } = this.#row;
     this.caller = caller;
-    const waiting = this.#calls.deps.guard?.admit(caller, access, access === 'operate' || access === 'root');
+    const waiting = this.#calls.deps.guard.admit(caller, access, access === 'operate' || access === 'root');
     if (waiting !== undefined) return waiting.then(() => this.#readHistoryId(keyspace));
     this.#readHistoryId(keyspace);
     return undefined;
@@ -301,7 +300,7 @@ type Checking = Pick<ServedCallsDeps, 'identify' | 'guard'>;
 
 /** Rejects unless the caller has this access. For calls that have no row, or have not reached it yet. */
 export async function admitCall(deps: Checking, server: ServerCall, access: Access): Promise<void> {
-  await deps.guard?.admit(await callerOf(deps, server, access), access, false);
+  await deps.guard.admit(await callerOf(deps, server, access), access, false);
 }
 
 /** Open methods do not look at credentials, so that an old token does not keep a client from signing in. */

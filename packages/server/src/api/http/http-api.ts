@@ -6,6 +6,7 @@ import { createServer, type Server } from 'node:http';
 import type { Socket } from 'node:net';
 import type { OnRequest } from '@kvorum/grpc';
 import { waitUntil } from '../../env/wait-until.js';
+import { noChecks } from '../../service/guard.js';
 import { splitPeer } from '../tracing/traced-ends.js';
 import { answerBadRequest, answerTooSlow } from './bad-request.js';
 import { isLongUpload } from './body.js';
@@ -41,7 +42,7 @@ export class HttpApi {
       isOpsPort: options.opsOnly,
       hostNames: options.hostNames,
       watches: new HttpWatches(deps, options),
-      live: new LiveStreams(options.opsOnly ? { ...deps, guard: undefined } : deps),
+      live: new LiveStreams(options.opsOnly ? { ...deps, guard: noChecks } : deps),
       ready: new ReadyCheck(deps, options),
     };
     this.#options = options;

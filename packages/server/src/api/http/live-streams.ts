@@ -6,7 +6,7 @@ import { KvorumError } from '@kvorum/protocol';
 import type { Clock, Timer } from '../../env/env.js';
 import type { HttpMetrics } from '../../env/node-metrics.js';
 import type { ClusterService } from '../../membership/cluster-service.js';
-import type { Guard } from '../../service/guard.js';
+import type { Checks } from '../../service/guard.js';
 import { eventStreamHeaders, failureText, RETRY_LINE } from './event-stream.js';
 import type { Exchange } from './exchange.js';
 import { LIVE_MS, LIVE_STREAMS_MAX } from './limits.js';
@@ -15,7 +15,7 @@ export interface LiveStreamsDeps {
   readonly cluster: ClusterService;
   readonly clock: Clock;
   readonly metrics: Pick<HttpMetrics, 'openDashboards'>;
-  readonly guard?: Guard | undefined;
+  readonly guard: Checks;
 }
 
 export class LiveStreams {
@@ -38,12 +38,12 @@ export class LiveStreams {
     this.#open.add(exchange);
     this.#deps.metrics.openDashboards += 1;
     const { guard } = this.#deps;
-    const unsubscribe = guard?.streams.onChange(() => {
+    const unsubscribe = guard.streams.onChange(() => {
       const refusal = guard.refusal(exchange.caller, 'observe');
       if (refusal !== undefined && !exchange.isGone) exchange.response.end(failureText(refusal));
     });
     exchange.response.on('close', () => {
-      unsubscribe?.();
+      unsubscribe();
       if (this.#open.delete(exchange)) this.#deps.metrics.openDashboards -= 1;
     });
     if (this.#timer === undefined) void this.#report();

@@ -49,7 +49,7 @@ export const opsRoutes: readonly Route[] = [
 
 /** For open routes that say more to some callers. */
 function mayKnow(exchange: Exchange, { guard, isOpsPort, hostNames }: RouteDeps, access: 'user' | 'observe'): boolean {
-  if (guard?.isOn !== true) return true;
+  if (!guard.isOn) return true;
   if (isForeignPage(exchange.request, hostNames)) return false;
   if (isOpsPort) return true;
   return (access !== 'user' || exchange.caller !== 'anonymous') && guard.refusal(exchange.caller, access) === undefined;
@@ -57,7 +57,7 @@ function mayKnow(exchange: Exchange, { guard, isOpsPort, hostNames }: RouteDeps,
 
 /** While rights are on, the status has nothing about keys or keyspaces that the caller may not know. */
 function statusFor(exchange: Exchange, deps: RouteDeps, status: NodeStatus): object {
-  if (deps.guard?.isOn !== true) return status;
+  if (!deps.guard.isOn) return status;
   // With two hashes, one could test guesses of what was written in between.
   const shards = status.shards.map(({ chainHash: _chain, contentHash: _content, ...rest }) => rest);
   if (mayKnow(exchange, deps, 'observe'))

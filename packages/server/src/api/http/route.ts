@@ -7,7 +7,7 @@ import type { NodeRunner } from '../../membership/node-runner.js';
 import type { Identify } from '../../rights/caller.js';
 import type { Authenticator } from '../../rights/authenticator.js';
 import type { Access } from '../../service/access.js';
-import type { Guard } from '../../service/guard.js';
+import type { Checks } from '../../service/guard.js';
 import type { NodeInfo } from '../../service/kv-service.js';
 import type { RightsAdmin } from '../../service/rights-admin.js';
 import type { CallTracer } from '../tracing/call-tracer.js';
@@ -24,8 +24,7 @@ export interface RouteDeps extends ExchangeContext {
   readonly backups: BackupService;
   /** Undefined: every caller is anonymous. */
   readonly identify?: Identify | undefined;
-  /** Undefined: everybody may use every route of this port. */
-  readonly guard?: Guard | undefined;
+  readonly guard: Checks;
   /** Both undefined on the ops port, and before the node has joined its cluster. */
   readonly auth?: Authenticator | undefined;
   readonly admin?: RightsAdmin | undefined;

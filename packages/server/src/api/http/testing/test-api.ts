@@ -12,6 +12,7 @@ import { silentLog } from '../../../env/silent-log.js';
 import type { Clock, Log } from '../../../env/env.js';
 import type { NodeRunner } from '../../../membership/node-runner.js';
 import { FakeClusterService } from '../../../membership/testing/fake-cluster-service.js';
+import { noChecks } from '../../../service/guard.js';
 import { FakeNodeInfo } from '../../../service/testing/fake-node-info.js';
 import { type GatedNode, startGatedNode } from '../../../service/testing/gated-node.js';
 import { ClientPort } from '../../client-port.js';
@@ -60,7 +61,7 @@ export class TestApi {
       },
     };
     this.clientPort = new ClientPort(
-      { execute, backups, info, cluster, runner, clock, log, metrics },
+      { guard: noChecks, execute, backups, info, cluster, runner, clock, log, metrics },
       { port: 0, ...options },
     );
   }
