@@ -282,8 +282,7 @@ export class Http2Connection {
           throw new Http2Error(ErrorCode.protocolError, 'invalid HTTP/2 preface');
         }
       }
-      // Parts of a Buffer cost several times as much as those of a plain array. A client's callers get Buffers.
-      this.#reader.push(this.#isServer ? new Uint8Array(chunk.buffer, chunk.byteOffset, chunk.length) : chunk, at);
+      this.#reader.push(chunk, at);
     } catch (error) {
       if (!(error instanceof Http2Error)) throw error;
       this.#fail(error);
