@@ -76,8 +76,10 @@ class Indexed {
     const text = (keys: readonly Uint8Array[]) => keys.map((key) => Buffer.from(key).toString('latin1')).join();
     const rows = this.keysOf({ changedAfter: -1, withLive: true, reverse: false }).map((key) => {
       assert.ok(index.locate(key));
-      const state = { ...index.state, deadlineSlot: lifetimes.deadlines.timeOf(index.state.deadlineSlot) };
-      return `${text([key])} ${Object.values(state)} ${index.count(key, undefined)}`;
+      const state = Object.entries(index.state).map(([name, value]) =>
+        name === 'deadlineSlot' ? lifetimes.deadlines.timeOf(index.state.deadlineSlot) : value,
+      );
+      return `${text([key])} ${state} ${index.count(key, undefined)}`;
     });
     return [
       ...rows,
