@@ -120,7 +120,8 @@ test('an election is won in the order of arrival, and observers hear each leader
 });
 
 test('waiters outlast the leader, leave with their node, and `hasleader` tells of a lost majority', async (t) => {
-  const cluster = await startCluster(3, { clientAddress: '127.0.0.1:0' });
+  // A node that stops waits one election timeout for a new leader. Without one, its waiters' keys would stay.
+  const cluster = await startCluster(3, { clientAddress: '127.0.0.1:0', heartbeatMs: 100, electionTimeoutMs: 1_500 });
   t.after(() => cluster.close());
   const [old, [follower, other]] = [await cluster.leader(), await cluster.followers()];
   assert.ok(follower && other);
