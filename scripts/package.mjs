@@ -79,7 +79,8 @@ async function commonJs() {
   const convert = async ({ path, text }) => {
     const url = text.includes('import.meta.url') ? { banner, define: { 'import.meta.url': 'libUrl' } } : {};
     const options = { format: 'cjs', platform: 'node', target: 'node20.19', banner: '"use strict";', ...url };
-    return [path, (await transform(text, options)).code];
+    // Jest has no `import()` either.
+    return [path, (await transform(text, { ...options, supported: { 'dynamic-import': false } })).code];
   };
   return [[join(cjs, 'package.json'), COMMONJS], ...(await Promise.all(outputFiles.map(convert)))];
 }

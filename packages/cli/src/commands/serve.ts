@@ -95,7 +95,7 @@ async function serve(deps: CommandDeps, flags: ServeFlags, defaults: Record<stri
     const given = { ...flags, ...(isJson ? { logFormat: 'json' } : {}) };
     const { settings, warnings } = await requireConfig({ flags: given, env, path: flags.config, defaults });
     const { logLevel, logFormat } = settings.process;
-    const log = createLog(terminal.stderr, { level: logLevel, format: logFormat, isTty: terminal.isErrorTty });
+    const log = await createLog(terminal.stderr, { level: logLevel, format: logFormat, isTty: terminal.isErrorTty });
     const startNode = await deps.loadStartNode();
     const onReady = (node: NodeHandle): void => printReady(terminal, node, settings, isJson);
     const runner =

@@ -12,7 +12,7 @@ import { temporaryDirectory } from '@kvorum/server/internal/testing/temporary-di
 import type { LogLevelName } from '../config/process-options.js';
 import { createLog } from './log.js';
 
-function collect(level: LogLevelName): { lines: Record<string, unknown>[]; log: Log } {
+async function collect(level: LogLevelName): Promise<{ lines: Record<string, unknown>[]; log: Log }> {
   const lines: Record<string, unknown>[] = [];
   const stream = new Writable({
     write(line, _encoding, done) {
@@ -20,11 +20,11 @@ function collect(level: LogLevelName): { lines: Record<string, unknown>[]; log: 
       done();
     },
   });
-  return { lines, log: createLog(stream, { level, format: 'json', isTty: false }) };
+  return { lines, log: await createLog(stream, { level, format: 'json', isTty: false }) };
 }
 
-test('a line has level, time, bindings, fields and message, and is written at once', () => {
-  const { lines, log } = collect('info');
+test('a line has level, time, bindings, fields and message, and is written at once', async () => {
+  const { lines, log } = await collect('info');
   log.child({ shard: 1 }).warn('slow disk', { ms: 12.5, id: 2n ** 60n, isLeader: true, peer: undefined, last: null });
   assert.equal(lines.length, 1);
   const { time, ...rest } = lines[0] ?? {};
@@ -33,12 +33,12 @@ test('a line has level, time, bindings, fields and message, and is written at on
   assert.deepEqual(rest, { level: 40, shard: 1, ...fields, msg: 'slow disk' });
 });
 
-test('the level is respected, and isDebug says whether debug lines are logged', () => {
-  const info = collect('info');
+test('the level is respected, and isDebug says whether debug lines are logged', async () => {
+  const info = await collect('info');
   info.log.debug('no');
   info.log.info('yes');
   assert.deepEqual([info.log.isDebug, info.lines.map((line) => line['msg'])], [false, ['yes']]);
-  assert.equal(collect('debug').log.isDebug, true);
+  assert.equal((await collect('debug')).log.isDebug, true);
 });
 
 /** A process that logs to stderr on request and returns the number of lost lines. The shell runs `setup` first. */

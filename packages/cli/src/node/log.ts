@@ -2,7 +2,6 @@
 import type { Writable } from 'node:stream';
 import type { Log, LogFields } from '@kvorum/server';
 import { type Logger, pino } from 'pino';
-import { prettyFactory } from 'pino-pretty';
 import type { LogFormat, LogLevelName } from '../config/process-options.js';
 import { LossyOutput } from '../lossy-output.js';
 
@@ -14,13 +13,14 @@ export interface LogOptions {
 }
 
 /** Creates a log that writes without delay. Lines that the stream does not accept are lost and counted. */
-export function createLog(stream: Writable, { level, format, isTty }: LogOptions): Log {
+export async function createLog(stream: Writable, { level, format, isTty }: LogOptions): Promise<Log> {
   const output = new LossyOutput(stream, (lines) =>
     log.warn('log lines were lost because they could not be written', { lines }),
   );
   const isPretty = format === 'pretty' || (format === 'auto' && isTty);
+  // Loaded only if needed, because it delays the start.
   const show = isPretty
-    ? prettyFactory({
+    ? (await import('pino-pretty')).prettyFactory({
         colorize: isTty,
         ignore: 'pid,hostname',
         translateTime: 'SYS:HH:MM:ss.l',

@@ -5,7 +5,7 @@ import { createLog } from '../node/log.js';
 import { guardOutput } from '../process-output.js';
 
 guardOutput();
-const log = createLog(process.stderr, { level: 'info', format: 'json', isTty: false });
+const log = await createLog(process.stderr, { level: 'info', format: 'json', isTty: false });
 for await (const line of createInterface({ input: process.stdin })) {
   log.info(line);
   await nextTurn();

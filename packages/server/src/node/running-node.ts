@@ -2,7 +2,7 @@
  * Creates the parts of a node, each from parts before it. Only `start.ts`, `shutdown.ts` and `kvorum-node.ts` see all
  * of them.
  */
-import { CallTracer } from '../api/tracing/call-tracer.js';
+import type { CallTracer } from '../api/tracing/call-tracer.js';
 import { type BackupService, createBackupService } from '../backup/backup-service.js';
 import { requireKeyspaceLevel } from '../cluster/keyspaces/node-keyspace-service.js';
 import { NodeClusterService } from '../cluster/node-cluster-service.js';
@@ -24,7 +24,6 @@ import { Refusals } from './refusals.js';
 import { ReplicaSet } from './replicas/replica-set.js';
 import { createRights } from './rights.js';
 import { DEFAULT_SHARD } from './status.js';
-import { version } from './version.js';
 
 export interface RunningNode extends NodeParts {
   readonly membership: NodeMembership;
@@ -48,7 +47,7 @@ export interface RunningNode extends NodeParts {
 }
 
 /** Opens no file and no port. The parts call `onRefusedBy`, `members` and `stats` only after the start. */
-export function createNode(opened: Omit<NodeParts, 'loop' | 'ports' | 'probe'>): RunningNode {
+export function createNode(opened: Omit<NodeParts, 'loop' | 'ports' | 'probe'>, tracer?: CallTracer): RunningNode {
   const { deps, env, telemetry, lifecycle, metrics, options, storage } = opened;
   const { fail } = lifecycle;
   const { nodeLog } = storage;
@@ -88,7 +87,6 @@ export function createNode(opened: Omit<NodeParts, 'loop' | 'ports' | 'probe'>):
   const replicas = new ReplicaSet({ ...parts, directory, keyspaces, registry, peers });
   const ofPlaced = { placed: () => cluster.keyspaces.known(), catchUp: replicas.catchUp };
   const info: RunningNodeInfo = new RunningNodeInfo({ ...base, ...ofPlaced, keyspaces, defaultKeyspace });
-  const tracer = options.tracing ? new CallTracer(version) : undefined;
   const guard = new Guard({ rights, clock: env.clock, requestTimeoutMs: options.requestTimeoutMs });
   const { router, forwardHost } = createForwarding({ ...parts, keyspaces, registry, guard });
   const findService = (name: string) => (name === DEFAULT_KEYSPACE ? defaultKeyspace.service : undefined);

@@ -28,6 +28,7 @@ import { closeSockets } from './sockets.js';
 import type { StartDeps } from './start-deps.js';
 import { openNodeStorage } from './storage.js';
 import { openTransport } from './transport.js';
+import { version } from './version.js';
 import { openWaitingPorts, type WaitingPorts } from './waiting-ports.js';
 import { formatAddress } from '../options/address.js';
 import type { NodeOptions, ResolvedNodeOptions } from '../options/node-options.js';
@@ -100,6 +101,7 @@ async function startOnce(
   try {
     // From now on, new certificates are used without a restart.
     security.start();
+    const tracer = given.tracing ? new (await import('../api/tracing/call-tracer.js')).CallTracer(version) : undefined;
     // Another user's directory is refused before anything is written.
     if (given.storage === 'disk') await requireAccess(env.disk, given.dataDir);
     // The data directory says who this node is. A new node creates its cluster or waits until one admits it; meanwhile
@@ -109,7 +111,7 @@ async function startOnce(
     waitingPorts?.joined();
     // The log is read to its end, because writes there count even if the process was killed.
     const storage = await openNodeStorage(env, joined, deps, metrics.wal, lifecycle.fail);
-    node = createNode({ ...joined, env, security, rootPassword, lifecycle, storage, metrics, telemetry, deps });
+    node = createNode({ ...joined, env, security, rootPassword, lifecycle, storage, metrics, telemetry, deps }, tracer);
     const { loop, info, keyspaces, membership, ports } = node;
     // Each shard is restored from its store and the log. A failed log no longer answers, so its failure ends the wait.
     await Promise.race([openShards({ ...node, directory: membership.directory }), lifecycle.failed]);

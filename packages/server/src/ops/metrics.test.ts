@@ -7,7 +7,7 @@ import { createProcessProbe } from '../env/process-probe.js';
 import { FakeNodeInfo } from '../service/testing/fake-node-info.js';
 import { gossipRefusals } from '../transport/gossip/refusals.js';
 import { metricList } from './metric-list.js';
-import { MetricsRegistry } from './metrics.js';
+import { MetricsRegistry, sampleLine } from './metrics.js';
 
 function registry() {
   const counts = createNodeMetrics();
@@ -49,6 +49,12 @@ test('status values are gauges, and disappear with their subject', async () => {
   assert.match(text, /^kvorum_node_ready 0$/m);
   assert.match(text, /^kvorum_process_resident_memory_bytes \d{7,}$/m);
   assert.match(text, /^kvorum_process_event_loop_delay_seconds\{quantile="0.99"\} \d/m);
+});
+
+test('label values are escaped, and numbers have the spelling of Prometheus', () => {
+  assert.equal(sampleLine('m', { a: 'x"\\\n', b: '' }, 1e21), 'm{a="x\\"\\\\\\n",b=""} 1e+21\n');
+  const lines = [Number.POSITIVE_INFINITY, Number.NEGATIVE_INFINITY, Number.NaN, -0].map((n) => sampleLine('m', {}, n));
+  assert.deepEqual(lines, ['m +Inf\n', 'm -Inf\n', 'm NaN\n', 'm 0\n']);
 });
 
 /** Finds the problems that `promtool check metrics` would report in such a text: one line per problem. */

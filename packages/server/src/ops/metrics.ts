@@ -1,12 +1,11 @@
 /**
- * A node's metrics as Prometheus text. Each node has its own registry instead of the library's global one. Values are
- * read only during a scrape, so this code is not on a hot path.
+ * A node's metrics in Prometheus's text format 0.0.4. Hot paths count into plain numbers, which are read only during a
+ * scrape.
  */
-import { Counter, Gauge, Histogram, Registry } from 'prom-client';
-import type { HistogramCounts, NodeMetrics } from '../env/node-metrics.js';
+import type { NodeMetrics } from '../env/node-metrics.js';
 import type { ProcessProbe } from '../env/process-probe.js';
 import type { NodeStatus } from '../service/kv-service.js';
-import { type HistogramMetric, type Labels, type MetricSource, metricList, type NumberMetric } from './metric-list.js';
+import { type HistogramMetric, type Labels, type MetricSource, metricList } from './metric-list.js';
 
 export interface MetricsDeps {
   readonly counts: NodeMetrics;
@@ -17,84 +16,51 @@ export interface MetricsDeps {
 
 export class MetricsRegistry {
   readonly #deps: MetricsDeps;
-  readonly #registry = new Registry();
-  /** The values of the present scrape, read once for all rows. */
-  #source: MetricSource | undefined;
 
   constructor(deps: MetricsDeps) {
     this.#deps = deps;
-    for (const row of metricList) {
-      if (row.type === 'histogram') this.#addHistogram(row);
-      else this.#addNumber(row);
-    }
   }
 
   /** The present values as Prometheus text. */
   async text(): Promise<string> {
-    this.#source = undefined;
-    return await this.#registry.metrics();
-  }
-
-  #take(): MetricSource {
     const { counts, status, placed, probe } = this.#deps;
-    this.#source ??= { counts, status: status(), placed: placed(), process: probe.read() };
-    return this.#source;
-  }
-
-  #addNumber(row: NumberMetric): void {
-    const { name, help } = row;
-    const options = { name, help, labelNames: [...row.labels], registers: [this.#registry] };
-    const samples = () => row.read(this.#take());
-    if (row.type !== 'counter') {
-      const gauge = new Gauge({
-        ...options,
-        collect() {
-          gauge.reset();
-          for (const [labels, value] of samples()) gauge.set({ ...labels }, value);
-        },
-      });
-      if (row.type === 'gauge') return;
-      // The library's summaries observe single values; these are measured elsewhere.
-      const get = gauge.get.bind(gauge);
-      Object.assign(gauge, { get: async () => ({ ...(await get()), type: row.type }) });
-      return;
-    }
-    const counter = new Counter({
-      ...options,
-      collect() {
-        counter.reset();
-        for (const [labels, value] of samples()) counter.inc({ ...labels }, value);
-      },
+    const source = { counts, status: status(), placed: placed(), process: probe.read() };
+    const families = metricList.map((row) => {
+      const { name, help, type } = row;
+      const samples =
+        row.type === 'histogram'
+          ? histogramLines(row, source)
+          : row.read(source).map(([labels, value]) => sampleLine(name, labels, value));
+      return `# HELP ${name} ${escaped(help)}\n# TYPE ${name} ${type}\n${samples.join('')}`;
     });
-  }
-
-  /** The library can only observe single values, but these are counted already, so its method is replaced. */
-  #addHistogram(row: HistogramMetric): void {
-    const { name, help } = row;
-    const histogram = new Histogram({ name, help, labelNames: [...row.labels], registers: [this.#registry] });
-    const get = () => {
-      const values = row.read(this.#take()).flatMap(([labels, counts]) => histogramValues(row, labels, counts));
-      return Promise.resolve({ name, help, type: 'histogram', values, aggregator: 'sum' });
-    };
-    Object.assign(histogram, { get, getForPromString: get });
+    return families.join('\n');
   }
 }
 
-interface HistogramValue {
-  readonly metricName: string;
-  readonly labels: Readonly<Record<string, string | number>>;
-  readonly value: number;
+function histogramLines({ name, scale, read }: HistogramMetric, source: MetricSource): string[] {
+  const lines: string[] = [];
+  for (const [labels, { counts, bounds, sum }] of read(source)) {
+    let total = 0;
+    for (const [bucket, count] of counts.entries()) {
+      total += count;
+      const le = numberText(Number(((bounds[bucket] ?? Number.POSITIVE_INFINITY) * scale).toPrecision(6)));
+      lines.push(sampleLine(`${name}_bucket`, { le, ...labels }, total));
+    }
+    lines.push(sampleLine(`${name}_sum`, labels, sum * scale), sampleLine(`${name}_count`, labels, total));
+  }
+  return lines;
 }
 
-function histogramValues(row: HistogramMetric, labels: Labels, counts: HistogramCounts): HistogramValue[] {
-  let total = 0;
-  const values: HistogramValue[] = counts.counts.map((count, bucket) => {
-    total += count;
-    const bound = counts.bounds[bucket];
-    const le = bound === undefined ? '+Inf' : Number((bound * row.scale).toPrecision(6));
-    return { metricName: `${row.name}_bucket`, labels: { le, ...labels }, value: total };
-  });
-  values.push({ metricName: `${row.name}_sum`, labels, value: counts.sum * row.scale });
-  values.push({ metricName: `${row.name}_count`, labels, value: total });
-  return values;
+export function sampleLine(name: string, labels: Labels, value: number): string {
+  const pairs = Object.entries(labels).map(([label, text]) => `${label}="${escaped(text).replaceAll('"', '\\"')}"`);
+  return `${name}${pairs.length === 0 ? '' : `{${pairs.join(',')}}`} ${numberText(value)}\n`;
+}
+
+function escaped(text: string): string {
+  return text.replaceAll('\\', '\\\\').replaceAll('\n', '\\n');
+}
+
+function numberText(value: number): string {
+  if (value === Number.POSITIVE_INFINITY) return '+Inf';
+  return value === Number.NEGATIVE_INFINITY ? '-Inf' : String(value);
 }

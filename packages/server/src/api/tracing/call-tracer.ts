@@ -2,6 +2,8 @@
  * Spans of calls, by OpenTelemetry's conventions for servers. It wraps handlers when they are created, so a node
  * without tracing has no overhead. Spans go to the provider that the application registered; without one they do
  * nothing.
+ *
+ * Only a node with tracing loads this file, and with it OpenTelemetry: others may import nothing but its types.
  */
 import {
   type Context,
@@ -27,6 +29,8 @@ export interface Origin {
 export interface CallSpan {
   readonly span: Span;
   readonly run: <T>(run: () => T) => T;
+  /** Gives the span the status of an error. */
+  readonly markFailed: (message?: string) => void;
 }
 
 const LIBRARY = '@kvorum/server';
@@ -70,7 +74,12 @@ export class CallTracer {
 
 function spanOf(span: Span, above: Context): CallSpan {
   const inner = trace.setSpan(above, span);
-  return { span, run: (run) => context.with(inner, run) };
+  return {
+    span,
+    run: (run) => context.with(inner, run),
+    markFailed: (message) =>
+      span.setStatus({ code: SpanStatusCode.ERROR, ...(message === undefined ? {} : { message }) }),
+  };
 }
 
 /** A refusal, such as a false condition, is no error of the node, and its message can contain a stored value. */

@@ -1,6 +1,5 @@
 /** The span of a gRPC call. */
 import { GrpcError, type ServerCall, Status } from '@kvorum/grpc';
-import { SpanStatusCode } from '@opentelemetry/api';
 import { grpcStatusNames } from '../../env/node-metrics.js';
 import type { CallSpan, CallTracer, Origin } from './call-tracer.js';
 import { describeEnds, splitPeer } from './traced-ends.js';
@@ -54,13 +53,13 @@ function ifReadable<T>(read: () => T): T | undefined {
 }
 
 /** @param error undefined if the call succeeded */
-export function endSpan({ span }: CallSpan, error: unknown): void {
+export function endSpan({ span, markFailed }: CallSpan, error: unknown): void {
   const code = error === undefined ? Status.OK : error instanceof GrpcError ? error.code : Status.UNKNOWN;
   const name = grpcStatusNames[code] ?? 'UNKNOWN';
   span.setAttribute('rpc.response.status_code', name);
   if (serverErrors.has(code)) {
     span.setAttribute('error.type', name);
-    span.setStatus({ code: SpanStatusCode.ERROR, ...(error instanceof Error ? { message: error.message } : {}) });
+    markFailed(error instanceof Error ? error.message : undefined);
   }
   span.end();
 }

@@ -1,6 +1,5 @@
 /** Adds a span to each HTTP request. */
 import { errorTable } from '@kvorum/protocol';
-import { SpanStatusCode } from '@opentelemetry/api';
 import type { Exchange } from '../http/exchange.js';
 import { prefixOf, routes } from '../http/routes.js';
 import type { CallTracer } from './call-tracer.js';
@@ -36,7 +35,7 @@ export function traceRequest(tracer: CallTracer, exchange: Exchange, serve: (exc
   // Also if the route is off, or the rest of the path is wrong.
   const secret = secretRoutes.find(({ prefix }) => path.startsWith(prefix))?.route;
   const header = (name: string): string | undefined => textOf(headers[name]);
-  const { span, run } = tracer.startCall(
+  const { span, run, markFailed } = tracer.startCall(
     shownMethod,
     { traceparent: header('traceparent'), tracestate: header('tracestate') },
     definedOf({
@@ -64,7 +63,7 @@ export function traceRequest(tracer: CallTracer, exchange: Exchange, serve: (exc
     const error = errorOf(exchange);
     if (error !== undefined) {
       span.setAttribute('error.type', error);
-      span.setStatus({ code: SpanStatusCode.ERROR });
+      markFailed();
     }
     span.end();
   });
