@@ -17,6 +17,7 @@ const keyShapes: readonly ((n: number) => string)[] = [
   (n) => `${'l'.repeat(250 + (n % 12))}${n % 50}`,
   (n) => `load/${String(n).padStart(11, '0')}`,
   () => 'hot',
+  (n) => `\x80\xff\0window${'\0\xff'.repeat(n % 6)}`.slice(0, 1 + (n % 19)),
 ];
 
 interface Written {
@@ -132,5 +133,5 @@ test('an index that was built in bulk answers like one that got each record by i
 
 test('the same holds for no records, and for more than one step of the sort takes', () => {
   check([], 0, 1 << 28, 1);
-  check(recordsOf(1, 9000, [2, 3, 6, 7]), 9000, 1 << 28, 1);
+  check(recordsOf(1, 9000, [1, 2, 3, 6, 7, 8]), 9000, 1 << 28, 1);
 });

@@ -24,6 +24,10 @@ export const BUILDER_BYTES_MAX = 256 << 20;
 
 const KEY_AT = 52;
 const FIRST_BYTES = 1024;
+/** The sort reads so far beyond a key. */
+const SLACK_BYTES = 8;
+/** Items in one step of handing them to the sort. */
+const STEP_ITEMS = 4096;
 
 /** Call `add` for each record. Whenever it `isFull`, and at the end, call `slice` until that returns false. */
 export class IndexBuilder {
@@ -60,7 +64,7 @@ export class IndexBuilder {
     const keyBytes = fields.keyEnd - fields.keyStart;
     const item = this.#usedBytes;
     const end = item + itemBytes(keyBytes);
-    if (end > this.#bytes.length) this.#resize(2 * end);
+    if (end + SLACK_BYTES > this.#bytes.length) this.#resize(2 * end);
     const numbers = this.#numbers;
     const number = item >>> 3;
     numbers[number] = fields.modRevision;
@@ -97,13 +101,20 @@ export class IndexBuilder {
 
   *#sort(): Generator<number> {
     this.#isAppending = this.#index.keys === 0;
-    const keys = new Uint32Array(this.#count);
-    for (let at = 0, item = 0; at < keys.length; at += 1) {
-      keys[at] = item + KEY_AT;
+    const sort = new KeySort(this.#bytes.buffer, this.#count, (key) => this.#store(key - KEY_AT));
+    for (let item = 0; item < this.#usedBytes; item = this.#addToSort(sort, item)) yield STEP_ITEMS;
+    yield* sort.run();
+    if (this.#isAppending) this.#index.endAppending();
+  }
+
+  /** One step from the item `first` on; returns the next item. */
+  #addToSort(sort: KeySort, first: number): number {
+    let item = first;
+    for (let count = 0; count < STEP_ITEMS && item < this.#usedBytes; count += 1) {
+      sort.add(item + KEY_AT);
       item += itemBytes(this.#words[(item >>> 2) + 12] ?? 0);
-      if ((at & 0xfff) === 0xfff) yield 0x1000;
     }
-    yield* new KeySort(this.#bytes, keys, (key) => this.#store(key - KEY_AT)).run();
+    return item;
   }
 
   /** Writes an item to the index, where it replaces an older record of its key. */

@@ -201,19 +201,28 @@ export class KeyIndex {
     this.#noteChange(0);
   }
 
-  /** Adds `key[start, end)` with `state`, without a search: it must be above all keys. Invalidates the position. */
+  /**
+   * Fills a new index: adds `key[start, end)` with `state`, without a search. The key must be above all others. Nothing
+   * else may be called before `endAppending`.
+   */
   append(key: Uint8Array, start: number, end: number): void {
-    let page = this.#root;
-    for (let level = this.#rootLevel; level > 0; level -= 1) {
-      this.#pathPages[level] = page;
-      this.#pathSlots[level] = this.#pages.count(page) - 1;
-      page = this.#child(page, this.#slot(level));
+    // The path is that to the last leaf. The figures above it are updated only when it is full.
+    const page = this.#page(0);
+    const slot = this.#pages.append(page, key, start, end);
+    if (slot < 0) {
+      this.endAppending();
+      this.#descend(key, start, end);
+      this.insert(key, start, end);
+      return;
     }
-    this.#pathPages[0] = page;
-    this.#pathSlots[0] = this.#pages.count(page);
-    this.#pages.sharedLow = 0;
-    this.#pages.sharedHigh = 0;
-    this.insert(key, start, end);
+    this.#store(page, slot);
+    this.#keys += 1;
+    if (!this.state.isTombstone) this.#liveKeys += 1;
+  }
+
+  endAppending(): void {
+    for (let level = 1; level <= this.#rootLevel; level += 1)
+      this.#setChild(this.#page(level), this.#slot(level), this.#page(level - 1));
   }
 
   /** Removes the entry at the position. Invalidates the position. */
@@ -262,9 +271,13 @@ export class KeyIndex {
   #setChild(parent: number, slot: number, child: number): void {
     let live = 0;
     let changedAt = 0;
+    const isLeaf = this.#pages.level(child) === 0;
+    const childWords = this.#pages.words(child);
     for (let below = this.#pages.count(child) - 1; below >= 0; below -= 1) {
-      live += this.#liveBelow(child, below);
-      changedAt = Math.max(changedAt, this.#changedAt(child, below));
+      const entry = this.#pages.entryWord(child, below);
+      const word = childWords[entry + 1] ?? 0;
+      live += isLeaf ? Number(word < TOMBSTONE_BIT) : word;
+      changedAt = Math.max(changedAt, changedAtOf(childWords, entry, isLeaf));
     }
     const words = this.#pages.words(parent);
     const at = this.#pages.entryWord(parent, slot);

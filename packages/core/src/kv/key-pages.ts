@@ -204,12 +204,19 @@ export class KeyPages {
   setPrefix(page: number, prefix: number): void {
     const length = Math.min(prefix, PREFIX_BYTES_MAX);
     this.setWord(page, 12, length * 0x1_0000 + this.#gap(page));
-    const count = this.count(page);
-    for (let slot = 0; slot < count; slot += 1) {
-      this.#findKey(page, slot);
-      const from = Math.min(this.#keyStart + length, this.#keyEnd);
-      const head = headOf(this.#keyBytes, from, this.#keyEnd);
-      this.setWord(page, HEADER_BYTES + SLOT_BYTES * slot, head * 0x1_0000 + this.entry(page, slot));
+    const bytes = this.#slabs.bytes(page);
+    const words = this.#slabs.words(page);
+    const base = this.#slabs.base(page);
+    const keysAt = base + this.#headBytes(page);
+    const slots = (base + HEADER_BYTES) >>> 2;
+    for (let slot = this.count(page) - 1; slot >= 0; slot -= 1) {
+      const entry = (words[slots + slot] ?? 0) & 0xffff;
+      const keyAt = keysAt + entry;
+      const keyBytes = words[(keyAt >>> 2) - 1] ?? 0;
+      const isInline = keyBytes <= INLINE_KEY_BYTES_MAX;
+      if (!isInline) this.#findKey(page, slot);
+      const start = isInline ? keyAt : this.#keyStart;
+      words[slots + slot] = (headOf(isInline ? bytes : this.#keyBytes, start + length, start + keyBytes) << 16) | entry;
     }
   }
 
@@ -258,6 +265,25 @@ export class KeyPages {
     if (length > INLINE_KEY_BYTES_MAX) this.setWord(page, at + head, this.heap.store(key, start, end));
     else copyBytes(this.#slabs.bytes(page), this.#slabs.base(page) + at + head, key, start, end);
     return at;
+  }
+
+  /** Adds an entry at the end of a leaf that has no prefix. Returns its slot, or -1 if it does not fit. */
+  append(page: number, key: Uint8Array, start: number, end: number): number {
+    const words = this.#slabs.words(page);
+    const base = this.#slabs.base(page);
+    const header = base >>> 2;
+    const slot = words[header + 1] ?? 0;
+    const length = end - start;
+    const at = (words[header + 2] ?? 0) - LEAF_HEAD_BYTES - storedBytes(length);
+    if (at < HEADER_BYTES + SLOT_BYTES * (slot + 1)) return -1;
+    words[header + 1] = slot + 1;
+    words[header + 2] = at;
+    words[header + HEADER_BYTES / 4 + slot] = (headOf(key, start, end) << 16) | at;
+    const keyAt = base + at + LEAF_HEAD_BYTES;
+    words[(keyAt >>> 2) - 1] = length;
+    if (length > INLINE_KEY_BYTES_MAX) words[keyAt >>> 2] = this.heap.store(key, start, end);
+    else copyBytes(this.#slabs.bytes(page), keyAt, key, start, end);
+    return slot;
   }
 
   /** Removes an entry and frees its long key. */

@@ -3,156 +3,200 @@
  * linear in the bytes that tell the keys apart, whatever the keys are.
  *
  * A key is named by its offset in the buffer, a multiple of 4. The u32 before it is its length.
+ *
+ * Looking at a key misses the CPU's caches, so each key travels with a *window* of eight digits: seven of its bytes,
+ * with zeros after its end, and then the number of its bytes from the window's start on, at most 8. Windows have the
+ * order of their keys. A *row* is three words: the key, and the two halves of its window.
  */
-import { byteAt } from '../base/bytes.js';
 
-/** So few keys are sorted by insertion. */
-const FEW_KEYS = 24;
-/** Keys in one step of a pass. */
-const STEP_KEYS = 4096;
-/** Most bytes of a common prefix that one pass skips: a longer search could be in vain at each byte. */
-const SKIP_BYTES_MAX = 32;
+const ROW_WORDS = 3;
+const WINDOW_BYTES = 7;
+/** Last digit of a window whose key goes on. */
+const GOES_ON = WINDOW_BYTES + 1;
+const DIGITS = 256;
+/** So few rows are sorted by insertion. */
+const FEW_WORDS = 24 * ROW_WORDS;
+/** Rows in one step of a pass. */
+const STEP_WORDS = 4096 * ROW_WORDS;
 /** Cost of visiting a key; looking at it in a pass costs 1. */
 const VISIT_COST = 16;
-/** A key's digit at a position is its byte plus 1, or 0 if it has ended. */
-const DIGITS = 257;
 
-/** Keys [from, to), which have the same first `depth` bytes. */
+/** The rows in the words [from, to). Their keys have the same first `depth` bytes. */
 interface Part {
   readonly from: number;
   readonly to: number;
   readonly depth: number;
+  /** Whether their windows start at `depth`; else they are outdated. */
+  readonly hasWindows: boolean;
 }
 
-/** Used once. */
+/** Used once: `add` each key, then `run`. */
 export class KeySort {
-  readonly #bytes: Uint8Array;
-  readonly #words: Uint32Array;
-  readonly #keys: Uint32Array;
+  readonly #view: DataView;
+  readonly #words: Int32Array;
   readonly #visit: (key: number) => void;
-  /** The keys of a part before it is split, and their digits. */
-  readonly #unsplit: Uint32Array;
-  readonly #digits: Uint16Array;
-  /** By digit: first the number of keys, then where the next one goes. */
-  readonly #places = new Uint32Array(DIGITS);
+  /** Two halves; a pass moves the rows of a part to the same place in the other one. */
+  readonly #rows: Int32Array;
+  #addedWords = 0;
+  /** By digit: first the words of its rows, then where the next row goes. */
+  readonly #places = new Int32Array(DIGITS);
   /** Unsorted parts, the lowest last. */
-  readonly #parts: Part[];
+  readonly #parts: Part[] = [];
+  /** The bits in which windows of the present part differ. */
+  #highBits = 0;
+  #lowBits = 0;
 
   /**
-   * @param bytes a whole buffer
-   * @param keys is changed
-   * @param visit gets the keys in ascending order; of equal ones only the last in `keys`
+   * @param buffer has at least 8 bytes after the end of each key, and less than 2 GiB
+   * @param visit gets the keys in ascending order; of equal ones only the one that was added last
    */
-  constructor(bytes: Uint8Array, keys: Uint32Array, visit: (key: number) => void) {
-    this.#bytes = bytes;
-    this.#words = new Uint32Array(bytes.buffer);
-    this.#keys = keys;
+  constructor(buffer: ArrayBufferLike, count: number, visit: (key: number) => void) {
+    this.#view = new DataView(buffer);
+    this.#words = new Int32Array(buffer);
+    this.#rows = new Int32Array(2 * count * ROW_WORDS);
     this.#visit = visit;
-    this.#unsplit = new Uint32Array(keys.length);
-    this.#digits = new Uint16Array(keys.length);
-    this.#parts = [{ from: 0, to: keys.length, depth: 0 }];
+  }
+
+  add(key: number): void {
+    this.#rows[this.#addedWords] = key;
+    this.#loadWindow(this.#addedWords, 0);
+    this.#addedWords += ROW_WORDS;
   }
 
   /** Yields the cost of each step. */
   *run(): Generator<number> {
+    this.#parts.push({ from: 0, to: this.#addedWords, depth: 0, hasWindows: true });
     for (let part = this.#parts.pop(); part !== undefined; part = this.#parts.pop()) {
-      const { from, to } = part;
-      if (to - from <= FEW_KEYS) {
-        this.#visitFew(part);
-        yield (to - from) * VISIT_COST;
-        continue;
-      }
-      let shared = SKIP_BYTES_MAX;
-      for (let at = from; at < to && shared > 0; at += STEP_KEYS) {
-        shared = this.#sharedBytes(part, at, Math.min(to, at + STEP_KEYS), shared);
-        yield Math.min(to - at, STEP_KEYS);
-      }
-      const depth = part.depth + shared;
-      this.#places.fill(0);
-      for (let at = from; at < to; at += STEP_KEYS) {
-        this.#count(at, Math.min(to, at + STEP_KEYS), depth);
-        yield Math.min(to - at, STEP_KEYS);
-      }
-      this.#split(to, depth);
-      for (let at = from; at < to; at += STEP_KEYS) {
-        this.#move(at, Math.min(to, at + STEP_KEYS));
-        yield Math.min(to - at, STEP_KEYS);
-      }
+      if (part.to - part.from > FEW_WORDS) yield* this.#split(part);
+      else yield this.#visitFew(part);
     }
   }
 
-  /** How many bytes after the part's depth the keys [from, to) share with its first one; at most `bytesMax`. */
-  #sharedBytes({ from: firstAt, depth }: Part, from: number, to: number, bytesMax: number): number {
-    const bytes = this.#bytes;
-    const first = (this.#keys[firstAt] ?? 0) + depth;
-    let shared = bytesMax;
-    for (let at = from; at < to && shared > 0; at += 1) {
-      const key = this.#keys[at] ?? 0;
-      const end = Math.min(shared, this.#length(key) - depth);
-      for (shared = 0; shared < end && bytes[key + depth + shared] === bytes[first + shared]; ) shared += 1;
+  /** Replaces a part by smaller or deeper ones. */
+  *#split(part: Part): Generator<number> {
+    const { from, to, depth } = part;
+    this.#highBits = 0;
+    this.#lowBits = 0;
+    for (let at = from; at < to; at += STEP_WORDS) yield this.#findDifferences(part, at, Math.min(to, at + STEP_WORDS));
+    const bits = this.#highBits === 0 ? this.#lowBits : this.#highBits;
+    if (bits === 0) {
+      // Keys that have ended are equal, so only the last one counts.
+      if (((this.#rows[from + 2] ?? 0) & 0xff) !== GOES_ON) this.#visit(this.#rows[to - ROW_WORDS] ?? 0);
+      else this.#parts.push({ from, to, depth: depth + WINDOW_BYTES, hasWindows: false });
+      return;
     }
-    return shared;
+    // The first digit that differs.
+    const word = this.#highBits === 0 ? 2 : 1;
+    const shift = 24 - (Math.clz32(bits) & 24);
+    this.#places.fill(0);
+    for (let at = from; at < to; at += STEP_WORDS) yield this.#count(at, Math.min(to, at + STEP_WORDS), word, shift);
+    const half = this.#rows.length / 2;
+    this.#makeParts(from < half ? to + half : to - half, depth);
+    for (let at = from; at < to; at += STEP_WORDS) yield this.#move(at, Math.min(to, at + STEP_WORDS), word, shift);
   }
 
-  #count(from: number, to: number, depth: number): void {
+  /** Compares the windows in [from, to) with the first of their part. Returns the cost, as the next methods do. */
+  #findDifferences(part: Part, from: number, to: number): number {
+    const rows = this.#rows;
+    if (!part.hasWindows) this.#loadWindows(from, to, part.depth);
+    const high = rows[part.from + 1] ?? 0;
+    const low = rows[part.from + 2] ?? 0;
+    for (let at = from; at < to; at += ROW_WORDS) {
+      this.#highBits |= (rows[at + 1] ?? 0) ^ high;
+      this.#lowBits |= (rows[at + 2] ?? 0) ^ low;
+    }
+    return (to - from) / ROW_WORDS;
+  }
+
+  #count(from: number, to: number, word: number, shift: number): number {
+    const rows = this.#rows;
     const places = this.#places;
-    for (let at = from; at < to; at += 1) {
-      const key = this.#keys[at] ?? 0;
-      const digit = depth < this.#length(key) ? byteAt(this.#bytes, key + depth) + 1 : 0;
-      this.#unsplit[at] = key;
-      this.#digits[at] = digit;
-      places[digit] = (places[digit] ?? 0) + 1;
+    for (let at = from; at < to; at += ROW_WORDS) {
+      const digit = ((rows[at + word] ?? 0) >> shift) & 0xff;
+      places[digit] = (places[digit] ?? 0) + ROW_WORDS;
     }
+    return (to - from) / ROW_WORDS;
   }
 
-  /** Makes a part for each digit of the counted keys, which end at `end`. */
-  #split(end: number, depth: number): void {
+  #move(from: number, to: number, word: number, shift: number): number {
+    const rows = this.#rows;
+    const places = this.#places;
+    for (let at = from; at < to; at += ROW_WORDS) {
+      const digit = ((rows[at + word] ?? 0) >> shift) & 0xff;
+      const place = places[digit] ?? 0;
+      places[digit] = place + ROW_WORDS;
+      rows[place] = rows[at] ?? 0;
+      rows[place + 1] = rows[at + 1] ?? 0;
+      rows[place + 2] = rows[at + 2] ?? 0;
+    }
+    return (to - from) / ROW_WORDS;
+  }
+
+  /** Sorts a small part by insertion, and visits its keys. */
+  #visitFew({ from, to, depth, hasWindows }: Part): number {
+    const rows = this.#rows;
+    if (!hasWindows) this.#loadWindows(from, to, depth);
+    for (let next = from + ROW_WORDS; next < to; next += ROW_WORDS) {
+      for (let at = next; at > from && this.#compare(at - ROW_WORDS, at, depth) > 0; at -= ROW_WORDS) {
+        for (let word = at; word < at + ROW_WORDS; word += 1) {
+          const moved = rows[word] ?? 0;
+          rows[word] = rows[word - ROW_WORDS] ?? 0;
+          rows[word - ROW_WORDS] = moved;
+        }
+      }
+    }
+    for (let at = from; at < to; at += ROW_WORDS) {
+      if (at + ROW_WORDS === to || this.#compare(at, at + ROW_WORDS, depth) !== 0) this.#visit(rows[at] ?? 0);
+    }
+    return ((to - from) / ROW_WORDS) * VISIT_COST;
+  }
+
+  /** Makes a part for each digit of the counted rows, which will end at `end`. */
+  #makeParts(end: number, depth: number): void {
     let to = end;
     for (let digit = DIGITS - 1; digit >= 0; digit -= 1) {
       const from = to - (this.#places[digit] ?? 0);
       if (from === to) continue;
       this.#places[digit] = from;
-      // Keys that have ended are equal, so only the last one counts.
-      this.#parts.push(digit === 0 ? { from: to - 1, to, depth } : { from, to, depth: depth + 1 });
+      this.#parts.push({ from, to, depth, hasWindows: true });
       to = from;
     }
   }
 
-  #move(from: number, to: number): void {
-    const places = this.#places;
-    for (let at = from; at < to; at += 1) {
-      const digit = this.#digits[at] ?? 0;
-      const place = places[digit] ?? 0;
-      this.#keys[place] = this.#unsplit[at] ?? 0;
-      places[digit] = place + 1;
-    }
+  #loadWindows(from: number, to: number, depth: number): void {
+    for (let at = from; at < to; at += ROW_WORDS) this.#loadWindow(at, depth);
   }
 
-  #visitFew({ from, to, depth }: Part): void {
-    const keys = this.#keys;
-    for (let next = from + 1; next < to; next += 1) {
-      const key = keys[next] ?? 0;
-      let at = next;
-      for (; at > from && this.#compare(keys[at - 1] ?? 0, key, depth) > 0; at -= 1) keys[at] = keys[at - 1] ?? 0;
-      keys[at] = key;
-    }
-    for (let at = from; at < to; at += 1) {
-      const key = keys[at] ?? 0;
-      if (at + 1 === to || this.#compare(key, keys[at + 1] ?? 0, depth) !== 0) this.#visit(key);
-    }
+  #loadWindow(row: number, depth: number): void {
+    const rows = this.#rows;
+    const key = rows[row] ?? 0;
+    const left = Math.min(this.#length(key) - depth, GOES_ON);
+    rows[row + 1] = this.#view.getInt32(key + depth) & (LEADING_BYTES[left] ?? 0);
+    rows[row + 2] = (this.#view.getInt32(key + depth + 4) & (LEADING_BYTES[Math.max(0, left - 4)] ?? 0) & ~0xff) | left;
   }
 
-  #compare(a: number, b: number, depth: number): number {
-    const bytes = this.#bytes;
+  /** Compares the keys of two rows. */
+  #compare(rowA: number, rowB: number, depth: number): number {
+    const rows = this.#rows;
+    const word = rows[rowA + 1] === rows[rowB + 1] ? 2 : 1;
+    const halfA = rows[rowA + word] ?? 0;
+    const halfB = rows[rowB + word] ?? 0;
+    if (halfA !== halfB) return halfA >>> 0 > halfB >>> 0 ? 1 : -1;
+    if ((halfA & 0xff) !== GOES_ON) return 0;
+    const a = rows[rowA] ?? 0;
+    const b = rows[rowB] ?? 0;
     const end = Math.min(this.#length(a), this.#length(b));
-    for (let at = depth; at < end; at += 1) {
-      const difference = byteAt(bytes, a + at) - byteAt(bytes, b + at);
+    for (let at = depth + WINDOW_BYTES; at < end; at += 1) {
+      const difference = this.#view.getUint8(a + at) - this.#view.getUint8(b + at);
       if (difference !== 0) return difference;
     }
     return this.#length(a) - this.#length(b);
   }
 
   #length(key: number): number {
-    return (this.#words[(key >>> 2) - 1] ?? 0) | 0;
+    return this.#words[(key >>> 2) - 1] ?? 0;
   }
 }
+
+/** By a number of bytes, the mask that keeps so many at the start of a big-endian word. */
+const LEADING_BYTES = Int32Array.of(0, 0xff00_0000, 0xffff_0000, 0xffff_ff00, -1, -1, -1, -1, -1);

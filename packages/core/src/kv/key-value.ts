@@ -102,6 +102,8 @@ export class KeyValueReader {
   leaseLow = 0;
   leaseHigh = 0;
   readonly #varint = new VarintReader();
+  /** What `#number` read last. */
+  #value = 0;
 
   /**
    * Decodes `bytes[start, end)`. False unless this is the canonical encoding of a KeyValue with a key and a
@@ -116,20 +118,20 @@ export class KeyValueReader {
     let at = this.#length(bytes, start, end, TAG_KEY);
     if (at < 0) return false;
     this.keyStart = at;
-    at += this.#varint.low;
+    at += this.#value;
     this.keyEnd = at;
     if (byteAt(bytes, at) === TAG_CREATE_REVISION) {
       at = this.#number(bytes, at, end, TAG_CREATE_REVISION);
       if (at < 0) return false;
-      this.createRevision = this.#varint.value;
+      this.createRevision = this.#value;
     }
     at = this.#number(bytes, at, end, TAG_MOD_REVISION);
     if (at < 0) return false;
-    this.modRevision = this.#varint.value;
+    this.modRevision = this.#value;
     if (at < end && byteAt(bytes, at) === TAG_VERSION) {
       at = this.#number(bytes, at, end, TAG_VERSION);
       if (at < 0) return false;
-      this.version = this.#varint.value;
+      this.version = this.#value;
     }
     return this.#readRest(bytes, at, end);
   }
@@ -143,7 +145,7 @@ export class KeyValueReader {
       at = this.#length(bytes, at, end, TAG_VALUE);
       if (at < 0) return false;
       this.valueStart = at;
-      at += this.#varint.low;
+      at += this.#value;
       this.valueEnd = at;
     }
     if (at === end) return true;
@@ -156,12 +158,27 @@ export class KeyValueReader {
 
   #number(bytes: Uint8Array, at: number, end: number, tag: number): number {
     if (at >= end || byteAt(bytes, at) !== tag) return -1;
-    const after = this.#varint.read(bytes, at + 1, end);
-    return after > 0 && this.#varint.isSafe && this.#varint.value > 0 ? after : -1;
+    // Nearly all numbers have at most four bytes. A last byte of 0 is the number 0, or not canonical.
+    let value = 0;
+    for (let next = at + 1, shift = 0; shift < 28 && next < end; next += 1, shift += 7) {
+      const byte = bytes[next] ?? 0;
+      value |= (byte & 0x7f) << shift;
+      if (byte >= 0x80) continue;
+      this.#value = value;
+      return byte === 0 ? -1 : next + 1;
+    }
+    return this.#largeNumber(bytes, at + 1, end);
+  }
+
+  #largeNumber(bytes: Uint8Array, at: number, end: number): number {
+    const after = this.#varint.read(bytes, at, end);
+    if (after < 0 || !this.#varint.isSafe) return -1;
+    this.#value = this.#varint.value;
+    return after;
   }
 
   #length(bytes: Uint8Array, at: number, end: number, tag: number): number {
     const after = this.#number(bytes, at, end, tag);
-    return after > 0 && this.#varint.value <= end - after ? after : -1;
+    return after > 0 && this.#value <= end - after ? after : -1;
   }
 }

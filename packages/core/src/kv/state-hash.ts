@@ -12,16 +12,18 @@ import { byteAt, TWO_POW_32 } from '../base/bytes.js';
 import type { Hash64 } from './meta.js';
 import { RECORD_HEADER_BYTES, recordDeadline, recordFlags } from './record.js';
 
-const PRIME_A = 0x9e3779b1;
-const PRIME_B = 0x85ebca77;
-const PRIME_C = 0xc2b2ae3d;
+const PRIME_A = 0x9e3779b1 | 0;
+const PRIME_B = 0x85ebca77 | 0;
+const PRIME_C = 0xc2b2ae3d | 0;
 
 /** From this length on, reading whole words through a view is faster. The hash is the same. */
 const VIEW_BYTES_MIN = 128;
 
-/** Bytes that fit are copied here to be read: that costs less than a new view, or than asking an array for its buffer. */
-const scratch = new Uint8Array(4096);
+/** Bytes are copied here to be read: that costs less than a new view, and V8 knows the address of this one. */
+const scratch = new Uint8Array(16_384);
 const scratchView = new DataView(scratch.buffer);
+/** A longer array is not copied as a whole. */
+const WHOLE_BYTES_MAX = 4096;
 
 /** A hash as 16 hex digits. */
 export function hashText({ high, low }: Hash64): string {
@@ -30,55 +32,74 @@ export function hashText({ high, low }: Hash64): string {
 
 /** Mixes bytes and numbers into 64 bits. */
 class Mixer {
-  low = 0;
-  high = 0;
+  /** Signed, so that V8 keeps them as integers. */
+  #low = 0;
+  #high = 0;
+
+  get low(): number {
+    return this.#low >>> 0;
+  }
+
+  get high(): number {
+    return this.#high >>> 0;
+  }
 
   start(low: number, high: number): void {
-    this.low = low;
-    this.high = high;
+    this.#low = low | 0;
+    this.#high = high | 0;
   }
 
   number(value: number): void {
-    this.low = round(this.low, value >>> 0, PRIME_A);
-    this.high = round(this.high, (value / TWO_POW_32) >>> 0, PRIME_B);
+    this.#low = round(this.#low, value | 0, PRIME_A);
+    this.#high = round(this.#high, (value / TWO_POW_32) | 0, PRIME_B);
   }
 
   bytes(bytes: Uint8Array, start: number, end: number): void {
-    // These are 32-bit integers already, but V8 does not know that about fields: without `| 0` it would convert them to
-    // doubles in each round.
-    let low = this.low | 0;
-    let high = this.high | 0;
-    let at = start;
-    const last = end - 8;
-    if (end - start >= VIEW_BYTES_MIN) {
-      let view: DataView = scratchView;
-      let from = 0;
-      if (bytes.length <= scratch.length) {
-        scratch.set(bytes);
-        from = start;
-      } else if (end - start <= scratch.length) scratch.set(bytes.subarray(start, end));
-      else view = new DataView(bytes.buffer, bytes.byteOffset + start, end - start);
-      for (; at <= last; at += 8, from += 8) {
-        low = round(low, view.getInt32(from, true), PRIME_A);
-        high = round(high, view.getInt32(from + 4, true), PRIME_B);
+    const wordsEnd = end - ((end - start) & 7);
+    if (end - start < VIEW_BYTES_MIN) this.#words(bytes, start, wordsEnd);
+    else if (bytes.length <= WHOLE_BYTES_MAX) {
+      scratch.set(bytes);
+      this.#scratchWords(start, wordsEnd);
+    } else {
+      for (let at = start; at < wordsEnd; at += scratch.length) {
+        const piece = bytes.subarray(at, Math.min(wordsEnd, at + scratch.length));
+        scratch.set(piece);
+        this.#scratchWords(0, piece.length);
       }
     }
-    for (; at <= last; at += 8) {
-      low = round(low, wordAt(bytes, at), PRIME_A);
-      high = round(high, wordAt(bytes, at + 4), PRIME_B);
-    }
-    for (; at < end; at += 1) low = round(low, byteAt(bytes, at), PRIME_C);
-    this.low = low;
-    this.high = round(high, end - start, PRIME_B);
+    for (let at = wordsEnd; at < end; at += 1) this.#low = round(this.#low, byteAt(bytes, at), PRIME_C);
+    this.#high = round(this.#high, end - start, PRIME_B);
   }
 
   finish(): void {
-    let low = this.low;
-    let high = this.high;
-    low = finalize(low ^ Math.imul(high, PRIME_C));
-    high = finalize(high ^ Math.imul(low, PRIME_A));
-    this.low = (low ^ high) >>> 0;
-    this.high = high >>> 0;
+    const low = finalize(this.#low ^ Math.imul(this.#high, PRIME_C));
+    this.#high = finalize(this.#high ^ Math.imul(low, PRIME_A));
+    this.#low = low ^ this.#high;
+  }
+
+  #words(bytes: Uint8Array, start: number, end: number): void {
+    let low = this.#low;
+    let high = this.#high;
+    for (let at = start; at < end; at += 8) {
+      low = round(low, wordAt(bytes, at), PRIME_A);
+      high = round(high, wordAt(bytes, at + 4), PRIME_B);
+    }
+    this.#low = low;
+    this.#high = high;
+  }
+
+  #scratchWords(start: number, end: number): void {
+    let low = this.#low;
+    let high = this.#high;
+    // `round` is written out, because V8 stops inlining in a large caller.
+    for (let at = start; at < end; at += 8) {
+      low = Math.imul(low ^ scratchView.getInt32(at, true), PRIME_A);
+      low = (low << 13) | (low >>> 19);
+      high = Math.imul(high ^ scratchView.getInt32(at + 4, true), PRIME_B);
+      high = (high << 13) | (high >>> 19);
+    }
+    this.#low = low;
+    this.#high = high;
   }
 }
 

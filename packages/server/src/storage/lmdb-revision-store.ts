@@ -232,8 +232,14 @@ const ENVIRONMENT_OPTIONS = {
   trackMetrics: true,
 } as const;
 
+/** For a longer row, a new view costs little beside the rest. */
+const KEPT_VIEW_BYTES_MAX = 2048;
+/** lmdb's read buffer, which all stores share, and views of its start by their length. */
+let viewed: Uint8Array | undefined;
+const views = Array.from<Uint8Array | undefined>({ length: KEPT_VIEW_BYTES_MAX + 1 });
+
 /**
- * Converts rows for lmdb, without an allocation per key and with one view per value. lmdb calls it during its own read,
+ * Converts rows for lmdb, mostly without an allocation. lmdb calls it during its own read,
  * one row at a time: `main` and `sub` belong to the last row read.
  */
 class RowCodec {
@@ -246,10 +252,17 @@ class RowCodec {
 
   /**
    * `bytes` is lmdb's one read buffer with an overridden `length`, which is the only correct one, so a view with that
-   * length is created.
+   * length is used.
    */
   decode(bytes: Uint8Array): Uint8Array {
-    return new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length);
+    const { length } = bytes;
+    if (length > KEPT_VIEW_BYTES_MAX) return new Uint8Array(bytes.buffer, bytes.byteOffset, length);
+    if (bytes !== viewed) {
+      viewed = bytes;
+      views.fill(undefined);
+    }
+    views[length] ??= new Uint8Array(bytes.buffer, bytes.byteOffset, length);
+    return views[length];
   }
 
   writeKey(key: Uint8Array, target: Uint8Array, start: number): number {
