@@ -44,6 +44,23 @@ test('flushed records use at most a quarter of the ring, also after a late flush
   assert.ok(ring.oldestMain < Number.POSITIVE_INFINITY);
 });
 
+test('the ring stays small while flushes keep up, and reuses the arenas that slow flushes needed', () => {
+  const ring = new RecordRing(64 * MIB);
+  let main = 2;
+  /** The number of different arenas that were used. */
+  const writeRounds = (recordsPerFlush: number): number => {
+    const arenas = new Set<Uint8Array>();
+    for (let count = 1; count <= 160; count += 1) {
+      ring.reserve(main++, 0, MIB / 4);
+      arenas.add(ring.bytes);
+      if (count % recordsPerFlush === 0) ring.markFlushed(ring.nextNumber);
+    }
+    return arenas.size;
+  };
+  assert.deepEqual([writeRounds(4), ring.bytesReserved], [4, 4 * MIB]);
+  assert.deepEqual([writeRounds(40), ring.bytesReserved], [10, 10 * MIB]);
+});
+
 test('a record larger than an arena gets its own, which is freed with it', () => {
   const ring = new RecordRing(4 * MIB);
   write(ring, 2, 0, 3 * MIB);

@@ -19,6 +19,8 @@ const FIRST_CAPACITY = 1 << 8;
  * Flushed records may use at most this part of the ring. The rest is reserved for records that wait for a slow disk.
  */
 export const HISTORY_SHARE = 1 / 4;
+/** Above this part, the ring grows only for records that are not flushed. The system caches the store anyway. */
+const CACHE_SHARE = 1 / 16;
 
 interface Arena {
   readonly bytes: Uint8Array;
@@ -189,6 +191,7 @@ export class RecordRing {
     let low = this.#first;
     let high = this.#next;
     if (low === high || main > this.#main(high - 1)) return high;
+    if (main < this.#main(low)) return low;
     // Most commands write one record, so counting back from the newest revision is often right.
     const guess = high - 1 - (this.#main(high - 1) - main);
     if (guess >= low && this.#main(guess) === main && this.#sub(guess) === sub) return guess;
@@ -220,7 +223,8 @@ export class RecordRing {
     const size = Math.max(ARENA_BYTES, length);
     const newest = this.#arenas[this.#arenas.length - 1];
     if (newest !== undefined) newest.endNumber = this.#next;
-    this.#dropArenas(this.#historyBytesMax - size);
+    const wantedBytes = Math.max(2 * ARENA_BYTES, this.#bytesMax * CACHE_SHARE, this.#arenaBytes);
+    this.#dropArenas(Math.min(wantedBytes, this.#historyBytesMax) - size);
     const spare = size === ARENA_BYTES ? this.#spare : undefined;
     if (spare !== undefined) this.#spare = undefined;
     this.#arenas.push({ bytes: spare ?? new Uint8Array(size), endNumber: -1 });
