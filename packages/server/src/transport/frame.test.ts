@@ -87,6 +87,21 @@ test('an announced length allocates nothing; memory stays below twice the receiv
   }
 });
 
+test('large frames share one buffer, which is released when only small ones follow', () => {
+  const decoder = new FrameDecoder(8 << 20);
+  const [large, small] = [encodeFrame(1, new Uint8Array(1 << 20)), encodeFrame(2, new Uint8Array(8))];
+  const buffers = new Set<ArrayBufferLike>();
+  const sink = (_type: number, body: Uint8Array): boolean => buffers.add(body.buffer).size > 0;
+  for (let round = 0; round < 20; round += 1) {
+    decoder.push(large.subarray(0, 1000), sink);
+    decoder.push(large.subarray(1000), sink);
+    decoder.push(small, () => true);
+  }
+  assert.equal(buffers.size, 1);
+  for (let round = 0; round < 20; round += 1) decoder.push(small, () => true);
+  assert.equal(decoder.allocatedBytes, 0);
+});
+
 test('no frame is delivered after the sink has stopped', () => {
   const two = Buffer.concat([encodeFrame(1, Uint8Array.of(1)), encodeFrame(2, Uint8Array.of(2))]);
   for (const cut of [0, 4, 10]) {

@@ -27,8 +27,9 @@ export const FRAME_BYTES_MAX = 8 * 1024 * 1024;
 /** Largest frame before the handshake is done, including the header. */
 export const HANDSHAKE_FRAME_BYTES_MAX = 4 * 1024;
 
-/** Larger buffers for incomplete frames are released after use. */
+/** A larger buffer for incomplete frames is released when so many chunks in a row have not needed it. */
 const KEPT_BUFFER_BYTES_MAX = 256 * 1024;
+const UNUSED_CHUNKS_MAX = 16;
 
 /** Numbers are part of the format: never reuse one. */
 export const FrameType = {
@@ -79,6 +80,7 @@ export class FrameDecoder {
   /** The start of an incomplete frame: `#partial[0, #filled)`. */
   #partial: Uint8Array = new Uint8Array(0);
   #filled = 0;
+  #unusedChunks = 0;
 
   constructor(frameBytesMax: number) {
     this.frameBytesMax = frameBytesMax;
@@ -101,6 +103,10 @@ export class FrameDecoder {
       at += size;
     }
     if (at >= 0 && at < chunk.length) this.#keep(chunk, at, chunk.length);
+    this.#unusedChunks = this.#filled > 0 ? 0 : this.#unusedChunks + 1;
+    if (this.#unusedChunks > UNUSED_CHUNKS_MAX && this.#partial.length > KEPT_BUFFER_BYTES_MAX) {
+      this.#partial = new Uint8Array(0);
+    }
   }
 
   /**
@@ -119,9 +125,7 @@ export class FrameDecoder {
     this.#keep(chunk, at, end);
     if (this.#filled < size) return end;
     this.#filled = 0;
-    const goesOn = deliver(this.#partial, 0, size, sink);
-    if (this.#partial.length > KEPT_BUFFER_BYTES_MAX) this.#partial = new Uint8Array(0);
-    return goesOn ? end : -1;
+    return deliver(this.#partial, 0, size, sink) ? end : -1;
   }
 
   #frameBytes(bytes: Uint8Array, at: number): number {
