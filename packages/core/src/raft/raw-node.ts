@@ -126,6 +126,14 @@ export class RawNode {
     return raftLog.committed - raftLog.applied;
   }
 
+  /** The oldest entry that this replica has not applied, or that it may have to send as the leader. */
+  get neededIndex(): LogIndex {
+    const { raftLog, tracker } = this.#state;
+    let done = raftLog.applied;
+    if (this.isLeader) for (const id of tracker.ids) done = Math.min(done, tracker.ackedIndex(id) ?? 0);
+    return done + 1;
+  }
+
   /**
    * How many bytes of data can be proposed before proposals are refused. Infinity when there is no uncommitted data,
    * since then one proposal of any size is accepted.

@@ -407,7 +407,7 @@ export const optionTable = {
     group: 'Storage',
     kind: integer(0, 16 * GIB, 'bytes'),
     default: 16 * MIB,
-    description: 'memory for caching the newest Raft log entries, for all shards together',
+    description: 'memory for Raft log entries that a follower or the node still needs, for all shards together',
   }),
   ringBytes: option({
     group: 'Storage',

@@ -97,7 +97,7 @@ export class Replica {
     this.appender = new Appender(this, hardState, failpoints);
     this.membership = new MembershipChanges(raw, options);
     this.confHistory = new ConfHistory(log.held(), { index: appliedIndex, confState: meta.confState });
-    const membershipDeps = { raw, log, history: this.confHistory, changes: this.membership };
+    const membershipDeps = { raw, history: this.confHistory, changes: this.membership };
     this.#appliedMembership = new AppliedMembership(membershipDeps, meta.confState);
     this.time = new Timekeeper(this, deps, options, machine);
     this.#entries = new LeaderEntries(this, clock);
@@ -210,7 +210,7 @@ export class Replica {
     while (this.raw.hasReady) this.#handle(this.raw.ready());
     if (this.log.takeSnapshotWanted()) this.snapshots.want();
     if (this.log.isReadWanted) this.#fetcher.start();
-    this.log.trim();
+    this.log.trim(this.raw.neededIndex);
     return this.appender.takeUpdates();
   }
 

@@ -7,14 +7,12 @@ import { decodeConfChange } from '@kvorum/core/raft/confchange/codec.js';
 import type { RawNode } from '@kvorum/core/raft/raw-node.js';
 import type { ConfState } from '@kvorum/core/raft/snapshot.js';
 import { decodeConfState, encodeConfState } from './conf-state-codec.js';
-import { memberKind, membersOf } from './membership.js';
+import { memberKind } from './membership.js';
 import type { MembershipChanges } from './membership-changes.js';
-import type { LogWindow } from '../log/log-window.js';
 
 /** Parts of the replica that depend on the membership. */
 export interface AppliedMembershipDeps {
   readonly raw: RawNode;
-  readonly log: LogWindow;
   readonly history: ConfHistory;
   readonly changes: MembershipChanges;
 }
@@ -51,9 +49,8 @@ export class AppliedMembership {
   }
 
   #takeEffect(confState: ConfState): void {
-    const { raw, log, changes } = this.#deps;
+    const { raw, changes } = this.#deps;
     this.#isMember = memberKind(confState, raw.id) !== 'none';
-    log.setShared(membersOf(confState).length > 1);
     changes.inEffect(confState);
   }
 }

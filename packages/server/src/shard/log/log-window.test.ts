@@ -210,19 +210,21 @@ test('after any appends, replacements, compactions and trims, it equals a plain 
   );
 });
 
-test('without other members, little stays in memory', () => {
+test('of the entries that nobody needs, few stay in memory', () => {
   const log = window({ windowBytes: 10_000_000 });
   log.append([entry(9, 2, 200_000), entry(10, 2, 200_000)]);
-  log.trim();
+  log.trim(6);
   assert.equal(log.entries(6, 11, 1_000_000).length, 5);
-  log.setShared(false);
-  log.trim();
+  log.trim(9);
+  assert.equal(log.entries(8, 11, 1_000_000), NOT_YET);
+  assert.equal(log.entries(9, 11, 1_000_000).length, 2);
+  log.trim(11);
   assert.ok(log.bytesInMemory > 200_000 && log.bytesInMemory < 300_000, String(log.bytesInMemory));
   assert.deepEqual(log.entries(10, 11, 1_000_000), [entry(10, 2, 200_000)]);
   assert.equal(log.entries(6, 9, 1_000), NOT_YET);
 
   const onlyHere = window();
-  onlyHere.setShared(false);
-  onlyHere.trim();
+  onlyHere.append([entry(9, 2, 200_000), entry(10, 2, 200_000)]);
+  onlyHere.trim(11);
   assert.equal(onlyHere.entries(6, 9, 1_000).length, 3, 'a log without a disk keeps all');
 });

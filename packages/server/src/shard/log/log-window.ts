@@ -20,7 +20,7 @@ export interface LogWindowStart {
 }
 
 export interface LogWindowOptions {
-  /** Size of the entries that {@link LogWindow.trim} keeps in memory; Infinity if there is no log on disk. */
+  /** Most bytes of entries that {@link LogWindow.trim} keeps in memory; Infinity if there is no log on disk. */
   readonly windowBytes: number;
 }
 
@@ -35,8 +35,8 @@ export interface WantedEntries {
 const READ_BYTES_MAX = 1024 * 1024;
 /** Unused places at the front of the array before it is copied. */
 const DEAD_PLACES_MAX = 4096;
-/** Kept in memory if no other replica may ask for entries. */
-const LONE_BYTES = 256 * 1024;
+/** Kept in memory even if nobody needs it now: after an election, a follower may lack the newest entries. */
+const RECENT_BYTES = 256 * 1024;
 const nothingRead: readonly (readonly Entry[])[] = [];
 
 /** See the top of the file. Entries are shared: do not change them. */
@@ -44,7 +44,6 @@ export class LogWindow implements LogStorage {
   readonly #start: Pick<LogWindowStart, 'hardState' | 'confState'>;
   readonly #outline: LogOutline;
   readonly #options: LogWindowOptions;
-  #keptBytes: number;
   #shareBytes = Number.POSITIVE_INFINITY;
   /** Entries from this index on are in memory. */
   #tailFrom: number;
@@ -63,7 +62,6 @@ export class LogWindow implements LogStorage {
   constructor(start: LogWindowStart, options: LogWindowOptions) {
     this.#start = { hardState: start.hardState, confState: start.confState };
     this.#options = options;
-    this.#keptBytes = options.windowBytes;
     this.#outline = new LogOutline(start.logStart);
     this.#tailFrom = start.logStart.index + 1;
     for (const entry of start.entries) this.#push(entry);
@@ -160,19 +158,14 @@ export class LogWindow implements LogStorage {
   }
 
   /**
-   * Whether other replicas may ask for entries. If not, little is kept in memory, and a new replica reads the log on
-   * disk.
+   * Call it at the end of a turn, when the core has taken its entries. Keeps those from `neededIndex` on, as far as the
+   * limit allows, and few older ones: an entry that stays for long is freed only by a full garbage collection.
    */
-  setShared(isShared: boolean): void {
+  trim(neededIndex = 0): void {
     const { windowBytes } = this.#options;
-    const isAll = isShared || windowBytes === Number.POSITIVE_INFINITY;
-    this.#keptBytes = isAll ? windowBytes : Math.min(windowBytes, LONE_BYTES);
-  }
-
-  /** Call it at the end of a turn, when the core has taken its entries. Keeps only the newest ones. */
-  trim(): void {
     this.#readBack = nothingRead;
-    this.#keep(Math.min(this.#keptBytes, this.#shareBytes));
+    this.#keep(Math.min(windowBytes, this.#shareBytes));
+    if (windowBytes !== Number.POSITIVE_INFINITY) this.#keep(RECENT_BYTES, neededIndex);
   }
 
   /** The replica's share of the node's memory. Call it between turns. */
@@ -225,10 +218,12 @@ export class LogWindow implements LogStorage {
     this.#offered = snapshot;
   }
 
-  #keep(bytesMax: number): void {
+  /** Removes the oldest entries from memory until the rest fits, but none from `keptIndex` on. */
+  #keep(bytesMax: number, keptIndex = Number.POSITIVE_INFINITY): void {
     if (this.#tailBytes <= bytesMax) return;
     let index = this.#tailFrom - 1;
-    for (let over = this.#tailBytes - bytesMax; over > 0; over -= this.bytesAt(index)) index += 1;
+    for (let over = this.#tailBytes - bytesMax; over > 0 && index + 1 < keptIndex; over -= this.bytesAt(index))
+      index += 1;
     this.#dropUpTo(index);
   }
 
