@@ -19,7 +19,7 @@ export interface Entry {
 export const NO_ENTRIES: readonly Entry[] = [];
 
 /** What an entry counts in size limits besides its data: about the size of its header on the network and on disk. */
-const ENTRY_OVERHEAD_BYTES = 24;
+export const ENTRY_OVERHEAD_BYTES = 24;
 
 /** Size of an entry for size limits. Never 0. */
 export function entryBytes(entry: Entry): number {

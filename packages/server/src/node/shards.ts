@@ -59,12 +59,12 @@ export async function restoreShard(
   store: ShardStore,
   found: RecoveredShard | undefined,
 ): Promise<OpenedShard> {
-  const { data, deps, env, options } = parts;
+  const { data, deps, env, options, storage } = parts;
   const { voters = data.firstVoters, learners } = deps.firstMembers ?? {};
   const recovered = found === undefined ? undefined : { ...found.hardState, ...found };
   const logWindowBytes = options.storage === 'memory' ? Number.POSITIVE_INFINITY : options.logWindowBytes;
   const opened = await openShard(
-    { clock: env.clock, store: store.store },
+    { clock: env.clock, store: store.store, nodeLog: storage.nodeLog },
     { shard, machine: machineOptions(parts, shard), logWindowBytes },
     recovered,
     // The store of a placed shard always has its members.

@@ -42,7 +42,12 @@ async function setup(change: (store: ShardStore) => ShardStore, transport?: Tran
   const store = change(await new MemoryShardStores().open(1));
   const failures: unknown[] = [];
   const metrics = createNodeMetrics();
-  const opened = await openShard({ clock, store: store.store }, options, undefined, confStateOf([1, 2, 3]));
+  const opened = await openShard(
+    { clock, store: store.store, nodeLog: { readEntries: () => assert.fail('a new shard has no entries') } },
+    options,
+    undefined,
+    confStateOf([1, 2, 3]),
+  );
   const deps = {
     clock,
     log: silentLog,

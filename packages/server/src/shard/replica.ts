@@ -76,7 +76,7 @@ export class Replica {
   readonly #options: ReplicaOptions;
   #isRemoved = false;
 
-  constructor(given: ReplicaDeps, options: ReplicaOptions, { log, hardState, machine }: OpenedShard) {
+  constructor(given: ReplicaDeps, options: ReplicaOptions, { log, hardState, machine, confStateIndex }: OpenedShard) {
     const fail = (error: unknown): void => {
       if (!this.#survives(error)) given.fail(error);
     };
@@ -96,7 +96,7 @@ export class Replica {
     this.#applying = new ApplyQueue(this, clock, failpoints);
     this.appender = new Appender(this, hardState, failpoints);
     this.membership = new MembershipChanges(raw, options);
-    this.confHistory = new ConfHistory(log.held(), { index: appliedIndex, confState: meta.confState });
+    this.confHistory = new ConfHistory({ index: confStateIndex, confState: meta.confState });
     const membershipDeps = { raw, history: this.confHistory, changes: this.membership };
     this.#appliedMembership = new AppliedMembership(membershipDeps, meta.confState);
     this.time = new Timekeeper(this, deps, options, machine);

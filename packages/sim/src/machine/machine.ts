@@ -31,7 +31,7 @@ import { loggedNetwork } from './logged-network.js';
 import { Misreader } from './misreader.js';
 import { firstVotersOf, nodeOptionsOf } from './node-options.js';
 import { type Pace, Processor } from './processor.js';
-import { wholeLog } from './whole-log.js';
+import { wholeLog, writtenEntries } from './whole-log.js';
 
 /** A line of a node's log that has one of `logEvents`. */
 export interface LoggedEvent {
@@ -343,7 +343,9 @@ export class Machine {
     const onReadBack = (entries: number): void => events.onReadBack(entries);
     const onAdded = (replica: Replica): void => {
       if (this.shards !== loop) return;
-      this.logs.set(replica.shard, wholeLog(replica.log, onReadBack));
+      const directory = this.#textOf('/data/next/FORMAT') === undefined ? '/data/wal' : '/data/next/wal';
+      const written = () => writtenEntries(this.disk, directory, replica.shard);
+      this.logs.set(replica.shard, wholeLog(replica.log, written, onReadBack));
       this.replicaStarts.set(replica.shard, (this.replicaStarts.get(replica.shard) ?? 0) + 1);
       events.onReplica?.(this, replica, true);
     };

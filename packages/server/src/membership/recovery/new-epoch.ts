@@ -15,7 +15,7 @@ import type { RevisionStore } from '../../storage/revision-store.js';
 import { installSnapshot } from '../../storage/snapshot-decoder.js';
 import { encodeSnapshot } from '../../storage/snapshot-encoder.js';
 import { applyWhole, replayShard } from './stopped-shard.js';
-import type { RecoveredShard } from '../../storage/wal/wal.js';
+import type { LoadedShard } from '../../storage/wal/wal.js';
 import type { ShardRecovery, ShardRow } from '../placement/placement.js';
 import { NO_LOG, type StoppedShard } from './stopped-node.js';
 
@@ -61,7 +61,7 @@ export async function beginSuccessor(
 async function raise(
   clock: Clock,
   target: RevisionStore,
-  log: RecoveredShard,
+  log: LoadedShard,
   options: Omit<NewEpochOptions, 'shard'>,
 ): Promise<StateMachine> {
   const flush = (machine: StateMachine): Promise<void> => flushInto(target, machine);

@@ -6,7 +6,7 @@ import { isCount, isHexId, readChecksummed, ChecksummedFileError } from '../../s
 import { readShardIdentity, type ShardIdentity } from '../../storage/shard-identity.js';
 import { type StoppedStore, openLeftStore } from '../../storage/store-generations.js';
 import { type ReadableLog, readLog } from '../../storage/wal/recover.js';
-import type { RecoveredShard } from '../../storage/wal/wal.js';
+import type { LoadedShard } from '../../storage/wal/wal.js';
 import { isPlaced } from '../placement/placement.js';
 
 /** The identity in a data directory. */
@@ -20,7 +20,7 @@ export interface StoppedIdentity {
 
 /** An open shard. The caller closes it. */
 export interface StoppedShard extends StoppedStore {
-  readonly log: RecoveredShard;
+  readonly log: LoadedShard;
 }
 
 /** The machine that reads and writes the data of stopped nodes. */
@@ -30,7 +30,7 @@ export interface OfflineDeps {
 }
 
 /** The log's answer for a shard that it does not know. */
-export const NO_LOG: RecoveredShard = {
+export const NO_LOG: LoadedShard = {
   hardState: { term: 0, vote: 0, commit: 0 },
   logStart: { index: 0, term: 0 },
   confState: new Uint8Array(0),

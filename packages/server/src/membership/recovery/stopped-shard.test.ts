@@ -6,11 +6,11 @@ import { confStateOf } from '@kvorum/core/raft/snapshot.js';
 import { ManualClock } from '../../env/testing/manual-clock.js';
 import { encodeConfState } from '../../shard/configuration/conf-state-codec.js';
 import { MemoryRevisionStore } from '../../storage/memory-revision-store.js';
-import type { RecoveredShard } from '../../storage/wal/wal.js';
+import type { LoadedShard } from '../../storage/wal/wal.js';
 import { replayShard, tailBehind } from './stopped-shard.js';
 
 /** A log that begins after `start`, with entries written as `index:term`. */
-function log(start: string, entries: string, commit: number): RecoveredShard {
+function log(start: string, entries: string, commit: number): LoadedShard {
   const placeOf = (text: string) => {
     const [index = 0, term = 0] = text.split(':').map(Number);
     return { index, term };
@@ -28,7 +28,7 @@ function log(start: string, entries: string, commit: number): RecoveredShard {
 }
 
 test('the entries after a store are those that follow it, committed or not; others are reported', () => {
-  const cases: readonly (readonly [string, RecoveredShard, string, string, RegExp | undefined])[] = [
+  const cases: readonly (readonly [string, LoadedShard, string, string, RegExp | undefined])[] = [
     ['all of a log', log('0:0', '1:1 2:1 3:2', 2), '0:0', '1 2 3', undefined],
     ['what the store lacks', log('0:0', '1:1 2:1 3:2', 3), '2:1', '3', undefined],
     ['nothing, from the start of the log on', log('4:2', '', 4), '4:2', '', undefined],

@@ -10,7 +10,7 @@ import type { ConfState } from '@kvorum/core/raft/snapshot.js';
 import type { Clock } from '../../env/env.js';
 import { rebuildMachine } from '../../shard/recovery/rebuild-machine.js';
 import type { RevisionStore } from '../../storage/revision-store.js';
-import type { LogPosition, RecoveredShard } from '../../storage/wal/wal.js';
+import type { LogPosition, LoadedShard } from '../../storage/wal/wal.js';
 import { missingEntries } from '../../storage/wal/wal-errors.js';
 import { MembershipReplay } from './membership-replay.js';
 
@@ -22,7 +22,7 @@ export interface Tail {
 }
 
 /** Pure. @param applied the position of the store */
-export function tailBehind({ logStart, entries, hardState }: RecoveredShard, applied: LogPosition): Tail {
+export function tailBehind({ logStart, entries, hardState }: LoadedShard, applied: LogPosition): Tail {
   if (logStart.index > applied.index) {
     return unusable(`${missingEntries(applied.index + 1, logStart.index)}: the store ends before the log begins`);
   }
@@ -65,7 +65,7 @@ export interface ReplayedShard {
 export async function replayShard(
   clock: Clock,
   store: RevisionStore,
-  log: RecoveredShard,
+  log: LoadedShard,
   options: StateMachineOptions,
   makeRoom: (machine: StateMachine) => Promise<void>,
 ): Promise<ReplayedShard> {

@@ -515,9 +515,9 @@ function endOf(held: Held): Tombstone {
   return { position: { index: lastIndex, term: raw.lastTerm }, term, vote };
 }
 
-function endOfLog({ entries, logStart, hardState }: RecoveredShard): Tombstone {
-  const { index, term } = entries.at(-1) ?? logStart;
-  return { position: { index, term }, term: hardState.term, vote: hardState.vote };
+function endOfLog({ terms, logStart, hardState }: RecoveredShard): Tombstone {
+  const position = { index: logStart.index + terms.length, term: terms[terms.length - 1] ?? logStart.term };
+  return { position, term: hardState.term, vote: hardState.vote };
 }
 
 /** A new replica must not take the space that the log needs. */

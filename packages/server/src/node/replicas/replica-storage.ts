@@ -9,7 +9,7 @@ import { confStateOf } from '@kvorum/core/raft/snapshot.js';
 import { encodeConfState } from '../../shard/configuration/conf-state-codec.js';
 import type { RevisionStore } from '../../storage/revision-store.js';
 import type { ShardStore } from '../../storage/shard-stores.js';
-import type { RecoveredShard, Tombstone } from '../../storage/wal/wal.js';
+import { NO_OUTLINES, type RecoveredShard, type Tombstone } from '../../storage/wal/wal.js';
 import { type RestoredShard, repairOf, restoreShard, type ShardsDeps } from '../shards.js';
 import { hardStateAfter } from './rules.js';
 
@@ -33,7 +33,7 @@ export class ReplicaStorage {
     const { data, env, storage } = this.#deps;
     await data.directory.allowPlaced();
     await storage.stores.remove(shard);
-    const empty = { logStart: { index: 0, term: 0 }, entries: [], confState: new Uint8Array(0), isRemoved: false };
+    const empty = { ...NO_OUTLINES, logStart: { index: 0, term: 0 }, confState: new Uint8Array(0), isRemoved: false };
     const restored = await this.#restore(shard, { ...empty, hardState: hardStateAfter(tombstone) }, fill).catch(
       async (error: unknown) => {
         await this.removeStore(shard);

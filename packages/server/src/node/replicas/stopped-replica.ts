@@ -5,7 +5,7 @@ import type { CopyReport } from '../../membership/calls/call-table.js';
 import type { NodeLog } from '../../shard/log/node-log.js';
 import type { Replica } from '../../shard/replica.js';
 import type { RevisionStore } from '../../storage/revision-store.js';
-import type { LogPosition, RecoveredShard } from '../../storage/wal/wal.js';
+import type { LogPosition, LoadedShard } from '../../storage/wal/wal.js';
 import { isOlder } from './rules.js';
 
 const READ_BYTES = 1024 * 1024;
@@ -22,14 +22,10 @@ export function reportCopy(replica: Replica, store: RevisionStore, isCorrupt: bo
 }
 
 /** The entries of a stopped replica that its store may lack, whether or not they are known to be committed. */
-export async function logBehindStore(
-  replica: Replica,
-  store: RevisionStore,
-  nodeLog: NodeLog,
-): Promise<RecoveredShard> {
+export async function logBehindStore(replica: Replica, store: RevisionStore, nodeLog: NodeLog): Promise<LoadedShard> {
   const { log, raw, shard } = replica;
   const index = Math.max(log.startPosition.index, Math.min(storedPosition(store).index, log.lastIndex()));
-  const inMemory = log.held().entries.filter((entry) => entry.index > index);
+  const inMemory = log.held().filter((entry) => entry.index > index);
   const end = inMemory[0]?.index ?? log.lastIndex() + 1;
   const read: Entry[] = [];
   while (index + 1 + read.length < end) {

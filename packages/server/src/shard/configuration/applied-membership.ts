@@ -70,17 +70,9 @@ export class ConfHistory {
   /** In order of index. */
   #known: ConfStateSince[];
 
-  /**
-   * @param start where the log begins, and its entries
-   * @param applied the ConfState in effect at the applied index
-   */
-  constructor(
-    start: { readonly logStartIndex: number; readonly entries: readonly Entry[] },
-    applied: { readonly index: number; readonly confState: Uint8Array },
-  ) {
-    const last = start.entries.findLast((entry) => entry.type !== 'normal' && entry.index <= applied.index);
-    const index = Math.min(last?.index ?? start.logStartIndex, applied.index);
-    this.#known = [{ index, confState: applied.confState }];
+  /** @param applied the ConfState in effect at the applied index */
+  constructor(applied: ConfStateSince) {
+    this.#known = [applied];
   }
 
   /** A configuration entry was applied. */

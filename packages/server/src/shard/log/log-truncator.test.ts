@@ -16,7 +16,7 @@ function leader(capEntries = 10) {
   const hardState = { term: 1, vote: 1, commit: 0 };
   const start = { hardState, confState: confStateOf([1, 2]), logStart: { index: 0, term: 0 }, entries: [] };
   const log = new LogWindow(start, { windowBytes: Number.POSITIVE_INFINITY });
-  const confHistory = new ConfHistory(log.held(), { index: 0, confState: new Uint8Array(0) });
+  const confHistory = new ConfHistory({ index: 0, confState: new Uint8Array(0) });
   const nodeLog = { compact: () => undefined, isNoSpace: false };
   const options = { shard: 1, nodeId: 1, logCapBytes: capEntries * size };
   const truncator = new LogTruncator({ log, confHistory, progress: () => members }, nodeLog, options);

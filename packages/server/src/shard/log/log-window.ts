@@ -4,18 +4,21 @@
  * the WAL and provides it. Entries that are compacted here can be removed from the WAL. Others write the WAL.
  */
 import { assert } from '@kvorum/core/base/assert.js';
-import { countWithin, type Entry, entryBytes } from '@kvorum/core/raft/entry.js';
+import { countWithin, ENTRY_OVERHEAD_BYTES, type Entry, entryBytes } from '@kvorum/core/raft/entry.js';
 import { COMPACTED, type LogStorage, NOT_YET, type UNAVAILABLE } from '@kvorum/core/raft/log-storage.js';
 import type { ConfState, Snapshot } from '@kvorum/core/raft/snapshot.js';
 import type { HardState } from '@kvorum/core/raft/types.js';
 import { LogOutline } from './log-outline.js';
-import type { LogPosition } from '../../storage/wal/wal.js';
+import type { EntryOutlines, LogPosition } from '../../storage/wal/wal.js';
 
 /** The initial content of a window. */
 export interface LogWindowStart {
   readonly hardState: HardState;
   readonly confState: ConfState;
   readonly logStart: LogPosition;
+  /** The first `count` entries of the log, which are not in memory. Default: none. */
+  readonly onDisk?: Pick<EntryOutlines, 'terms' | 'dataBytes'> & { readonly count: number };
+  /** The entries after those. */
   readonly entries: readonly Entry[];
 }
 
@@ -63,7 +66,10 @@ export class LogWindow implements LogStorage {
     this.#start = { hardState: start.hardState, confState: start.confState };
     this.#options = options;
     this.#outline = new LogOutline(start.logStart);
-    this.#tailFrom = start.logStart.index + 1;
+    const { count = 0, terms = [], dataBytes = [] } = start.onDisk ?? {};
+    for (let at = 0; at < count; at += 1)
+      this.#outline.push(terms[at] ?? 0, (dataBytes[at] ?? 0) + ENTRY_OVERHEAD_BYTES);
+    this.#tailFrom = this.#outline.lastIndex + 1;
     for (const entry of start.entries) this.#push(entry);
   }
 
@@ -94,9 +100,9 @@ export class LogWindow implements LogStorage {
     return this.#outline.start;
   }
 
-  /** The start of the log, and its entries in memory: all of them before the first {@link trim}. */
-  held(): { readonly logStartIndex: number; readonly entries: readonly Entry[] } {
-    return { logStartIndex: this.#outline.start.index, entries: this.#places.filter((entry) => entry !== undefined) };
+  /** The entries in memory: the newest ones. */
+  held(): readonly Entry[] {
+    return this.#places.filter((entry) => entry !== undefined);
   }
 
   term(index: number): number | typeof COMPACTED | typeof UNAVAILABLE {

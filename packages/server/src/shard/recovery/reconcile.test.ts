@@ -2,13 +2,12 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { reconcile } from './reconcile.js';
 
-const entries = (from: number, ...terms: number[]) => terms.map((term, i) => ({ index: from + i, term }));
 const log = (over: object = {}) => ({
   term: 3,
   vote: 2,
   commit: 4,
   logStart: { index: 2, term: 1 },
-  entries: entries(3, 1, 2, 3),
+  terms: [1, 2, 3],
   ...over,
 });
 
@@ -19,14 +18,14 @@ test('the log keeps its end if the store agrees with it', () => {
     vote: 2,
     commit: 4,
     logStart: { index: 2, term: 1 },
-    entries: entries(3, 1, 2, 3),
+    lastIndex: 5,
     mustRepairWal: false,
   });
 });
 
 test('a store at the log start keeps the whole log', () => {
   const start = reconcile(log(), { index: 2, term: 1 });
-  assert.equal(start.kind === 'start' && start.entries.length, 3);
+  assert.deepEqual(start.kind === 'start' && [start.logStart.index, start.lastIndex], [2, 5]);
 });
 
 test('a store ahead of the log, as after a snapshot, drops the entries but never term and vote', () => {
@@ -36,14 +35,14 @@ test('a store ahead of the log, as after a snapshot, drops the entries but never
     vote: 2,
     commit: 9,
     logStart: { index: 9, term: 3 },
-    entries: [],
+    lastIndex: 9,
     mustRepairWal: true,
   });
 });
 
 test('a different term at the applied index drops the entries', () => {
   const start = reconcile(log({ commit: 3 }), { index: 4, term: 3 });
-  assert.deepEqual(start.kind === 'start' && [start.logStart, start.entries], [{ index: 4, term: 3 }, []]);
+  assert.deepEqual(start.kind === 'start' && [start.logStart, start.lastIndex], [{ index: 4, term: 3 }, 4]);
 });
 
 test('a snapshot of a newer term raises the term without a vote', () => {
@@ -81,7 +80,7 @@ test('an entry with a term above the hard state is damage', () => {
 
 test('a new replica starts from nothing', () => {
   const start = reconcile(
-    { term: 0, vote: 0, commit: 0, logStart: { index: 0, term: 0 }, entries: [] },
+    { term: 0, vote: 0, commit: 0, logStart: { index: 0, term: 0 }, terms: [] },
     { index: 0, term: 0 },
   );
   assert.deepEqual(start.kind === 'start' && [start.logStart.index, start.mustRepairWal], [0, false]);

@@ -6,24 +6,24 @@ import type { LogPosition } from '../../storage/wal/wal.js';
 import { missingEntries } from '../../storage/wal/wal-errors.js';
 
 /** The WAL's view of a shard. */
-export interface RecoveredReplicaLog<Entry extends LogPosition> {
+export interface RecoveredReplicaLog {
   readonly term: number;
   readonly vote: number;
   readonly commit: number;
   /** Entries start after this position. */
   readonly logStart: LogPosition;
-  /** In order, without gaps. */
-  readonly entries: readonly Entry[];
+  /** The term of each entry. */
+  readonly terms: ArrayLike<number>;
 }
 
 /** Log and store agree, or the store is ahead after a snapshot: start here. */
-export interface StartState<Entry extends LogPosition> {
+export interface StartState {
   readonly kind: 'start';
   readonly term: number;
   readonly vote: number;
   readonly commit: number;
   readonly logStart: LogPosition;
-  readonly entries: readonly Entry[];
+  readonly lastIndex: number;
   /** True if the WAL must be given the new log start and hard state before the replica takes part. */
   readonly mustRepairWal: boolean;
 }
@@ -35,14 +35,11 @@ export interface DamagedState {
 }
 
 /** @param applied the position of the store: everything up to it is flushed */
-export function reconcile<Entry extends LogPosition>(
-  log: RecoveredReplicaLog<Entry>,
-  applied: LogPosition,
-): StartState<Entry> | DamagedState {
+export function reconcile(log: RecoveredReplicaLog, applied: LogPosition): StartState | DamagedState {
   if (log.logStart.index > applied.index) {
     return damaged(`${missingEntries(applied.index + 1, log.logStart.index)}: the store ends before the log begins`);
   }
-  const lastIndex = log.logStart.index + log.entries.length;
+  const lastIndex = log.logStart.index + log.terms.length;
   const keepsEntries = termAt(log, applied.index) === applied.term;
   if (keepsEntries && log.commit > lastIndex) {
     return damaged(`${missingEntries(lastIndex + 1, log.commit)}: the end of the log is lost`);
@@ -61,14 +58,14 @@ export function reconcile<Entry extends LogPosition>(
     vote: term === log.term ? log.vote : 0,
     commit: Math.max(log.commit, applied.index),
     logStart: keepsEntries ? log.logStart : applied,
-    entries: keepsEntries ? log.entries : [],
+    lastIndex: keepsEntries ? lastIndex : applied.index,
     mustRepairWal: !keepsEntries,
   };
 }
 
-function termAt<Entry extends LogPosition>(log: RecoveredReplicaLog<Entry>, index: number): number | undefined {
+function termAt(log: RecoveredReplicaLog, index: number): number | undefined {
   if (index === log.logStart.index) return log.logStart.term;
-  return log.entries[index - log.logStart.index - 1]?.term;
+  return log.terms[index - log.logStart.index - 1];
 }
 
 function damaged(reason: string): DamagedState {

@@ -7,7 +7,7 @@ import type { HardState } from '@kvorum/core/raft/types.js';
 import type { LogPosition, SnapshotMark, Tombstone } from './wal.js';
 
 const ENTRY_TYPES: readonly EntryType[] = ['normal', 'confChange', 'confChangeV2'];
-const ENTRY_FIXED_BYTES = 17;
+export const ENTRY_FIXED_BYTES = 17;
 export const HARD_STATE_BYTES = 24;
 const POSITION_BYTES = 16;
 const TABLE_FIXED_BYTES = 49;
@@ -40,11 +40,17 @@ export function writeEntry(target: Uint8Array, at: number, entry: Entry): void {
   target.set(entry.data, at + ENTRY_FIXED_BYTES);
 }
 
-/** `data` is a copy, because a view would keep a whole segment in memory. */
-export function readEntry(payload: Uint8Array): Entry | undefined {
+/** An entry without its data. */
+export function readEntryHead(payload: Uint8Array): Omit<Entry, 'data'> | undefined {
   const type = ENTRY_TYPES[payload[16] ?? -1];
   if (payload.length < ENTRY_FIXED_BYTES || type === undefined || !areSafe(payload, 0, 2)) return undefined;
-  return { index: readU64(payload, 0), term: readU64(payload, 8), type, data: payload.slice(ENTRY_FIXED_BYTES) };
+  return { index: readU64(payload, 0), term: readU64(payload, 8), type };
+}
+
+/** `data` is a copy, because a view would keep a whole segment in memory. */
+export function readEntry(payload: Uint8Array): Entry | undefined {
+  const head = readEntryHead(payload);
+  return head && { index: head.index, term: head.term, type: head.type, data: payload.slice(ENTRY_FIXED_BYTES) };
 }
 
 export function writeHardState(target: Uint8Array, at: number, hardState: HardState): void {

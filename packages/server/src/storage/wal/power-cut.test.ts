@@ -5,7 +5,7 @@ import type { MemoryDisk } from '../../env/testing/memory-disk.js';
 import { below, createSeededRandom } from '../../env/testing/seeded-random.js';
 import type { Random } from '../../env/env.js';
 import { entry, newDisk, openFixture, shape, SMALL, write } from './testing/wal-fixture.js';
-import type { RecoveredShard, ShardAppend, Wal, WalOptions } from './wal.js';
+import type { LoadedShard, ShardAppend, Wal, WalOptions } from './wal.js';
 
 const SHARDS = [1, 2, 3];
 
@@ -64,7 +64,7 @@ function nextUpdate(
   };
 }
 
-function matches(found: ReadonlyMap<number, RecoveredShard>, model: Model, floors: Floors): boolean {
+function matches(found: ReadonlyMap<number, LoadedShard>, model: Model, floors: Floors): boolean {
   return SHARDS.every((shard) => {
     const state = model.get(shard) ?? EMPTY;
     const log = found.get(shard);

@@ -19,7 +19,7 @@ import {
   segmentNumber,
   segmentPath,
 } from './segment-file.js';
-import type { RecoveredShard, ShardId } from './wal.js';
+import type { LoadedShard, ShardId } from './wal.js';
 import { WalDamagedError } from './wal-errors.js';
 
 const ZEROS_BYTES = 1024 * 1024;
@@ -44,12 +44,12 @@ export interface RecoveredLog {
 }
 
 /**
- * Reads the log in `directory`, cuts an incomplete end, and syncs. Rejects with WalDamagedError or WalVersionError
- * before it changes anything.
+ * Reads the log in `directory`, cuts an incomplete end, and syncs. It verifies every record, but keeps no entry in
+ * memory. Rejects with WalDamagedError or WalVersionError before it changes anything.
  */
 export async function recoverLog(deps: RecoveryDeps, directory: string): Promise<RecoveredLog> {
   const { disk } = deps;
-  const scan = new LogScan();
+  const scan = new LogScan(new Replay(false));
   const segments: Segment[] = [];
   await findSegments(disk, directory, segments);
   await readSegments(disk, segments, scan);
@@ -60,7 +60,7 @@ export async function recoverLog(deps: RecoveryDeps, directory: string): Promise
 
 /** The readable part of a log, damaged or not. */
 export interface ReadableLog {
-  readonly shards: ReadonlyMap<ShardId, RecoveredShard>;
+  readonly shards: ReadonlyMap<ShardId, LoadedShard>;
   /** Why the rest cannot be read. */
   readonly damage: WalDamagedError | undefined;
 }
@@ -70,7 +70,7 @@ export interface ReadableLog {
  * DiskError.
  */
 export async function readLog(disk: Disk, directory: string): Promise<ReadableLog> {
-  const scan = new LogScan();
+  const scan = new LogScan(new Replay(true));
   const segments: Segment[] = [];
   const damages: WalDamagedError[] = [];
   const note = (error: unknown): void => {
@@ -79,7 +79,7 @@ export async function readLog(disk: Disk, directory: string): Promise<ReadableLo
   };
   await findSegments(disk, directory, segments).catch(note);
   await readSegments(disk, segments, scan).catch(note);
-  return { shards: scan.replay.recovered(), damage: damages[0] };
+  return { shards: scan.replay.loaded(), damage: damages[0] };
 }
 
 async function readSegments(disk: Disk, segments: readonly Segment[], scan: LogScan): Promise<void> {
@@ -110,7 +110,7 @@ async function findSegments(disk: Disk, directory: string, segments: Segment[]):
 
 /** Reads one segment after the other. */
 class LogScan {
-  readonly replay = new Replay();
+  readonly replay: Replay;
   state: ReadState = { batch: 0, chain: undefined };
   /** The end of the last complete batch, and its bytes; undefined in a log without one. */
   end: { readonly segment: Segment; readonly offset: number; readonly batch: Uint8Array } | undefined;
@@ -119,6 +119,10 @@ class LogScan {
   readonly blank = new Set<number>();
   #stray: { readonly segment: Segment; readonly stray: Stray } | undefined;
   #isEnded = false;
+
+  constructor(replay: Replay) {
+    this.replay = replay;
+  }
 
   read(segment: Segment, bytes: Uint8Array): void {
     let at = SEGMENT_HEADER_BYTES;

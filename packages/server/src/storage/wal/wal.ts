@@ -1,5 +1,5 @@
 /**
- * The interface of the write-ahead log: one per node, shared by all its shards. Types only.
+ * The interface of the write-ahead log: one per node, shared by all its shards.
  *
  * Appends become durable, and their callbacks run, in the order of the calls. One append is atomic: after a crash, all
  * of it exists or nothing. Appends that arrive during a sync become one batch with one sync.
@@ -43,17 +43,35 @@ export interface Tombstone {
   readonly vote: number;
 }
 
-/** A shard in the recovered log. */
-export interface RecoveredShard {
+/** What the log has of a shard beside its entries. */
+export interface ShardHead {
   readonly hardState: HardState;
   /** Entries start after this position. */
   readonly logStart: LogPosition;
   /** From the last snapshot mark or compaction; empty if there was none. */
   readonly confState: Uint8Array;
-  /** In order, without gaps, from `logStart.index + 1` on. */
-  readonly entries: readonly Entry[];
   /** The replica was deleted: `logStart` and `hardState` are those of its {@link Tombstone}. */
   readonly isRemoved: boolean;
+}
+
+/** Entries without their data: in order, without gaps, from the one after the log start on. */
+export interface EntryOutlines {
+  readonly terms: ArrayLike<number>;
+  /** Size of each entry's data, with up to 7 bytes of padding. */
+  readonly dataBytes: ArrayLike<number>;
+  /** The indexes of those that change the configuration, ascending. */
+  readonly confChanges: readonly number[];
+}
+
+export const NO_OUTLINES: EntryOutlines = { terms: [], dataBytes: [], confChanges: [] };
+
+/** A shard in the recovered log. Its entries stay on disk: see {@link Wal.readEntries}. */
+export interface RecoveredShard extends ShardHead, EntryOutlines {}
+
+/** A shard with its entries in memory. */
+export interface LoadedShard extends ShardHead {
+  /** In order, without gaps, from `logStart.index + 1` on. */
+  readonly entries: readonly Entry[];
 }
 
 /** What a log needs. */
@@ -162,7 +180,7 @@ export interface Wal {
 /** The result of {@link openWal}. */
 export interface OpenedWal {
   readonly wal: Wal;
-  /** Belongs to the caller, who can delete the entries of a shard after use. */
+  /** Belongs to the caller, who can delete a shard after use. */
   readonly recovered: Map<ShardId, RecoveredShard>;
   /** True if there was no log before. */
   readonly isFresh: boolean;

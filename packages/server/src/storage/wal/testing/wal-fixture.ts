@@ -1,11 +1,12 @@
 /** A log on a memory disk, and short helpers for input and output. */
+import assert from 'node:assert/strict';
 import { MemoryDisk } from '../../../env/testing/memory-disk.js';
 import { ManualClock } from '../../../env/testing/manual-clock.js';
 import { silentLog } from '../../../env/silent-log.js';
 import type { Entry } from '@kvorum/core/raft/entry.js';
 import type { HardState } from '@kvorum/core/raft/types.js';
 import { openWal } from '../open-wal.js';
-import type { RecoveredShard, ShardAppend, Wal, WalOptions } from '../wal.js';
+import type { LoadedShard, RecoveredShard, ShardAppend, Wal, WalOptions } from '../wal.js';
 
 export const WAL_DIR = '/wal';
 
@@ -21,7 +22,8 @@ export interface OpenedFixture {
   readonly wal: Wal;
   readonly disk: MemoryDisk;
   readonly clock: ManualClock;
-  readonly recovered: ReadonlyMap<number, RecoveredShard>;
+  /** With the entries as they were read back after the start. */
+  readonly recovered: ReadonlyMap<number, LoadedShard>;
   readonly isFresh: boolean;
   readonly failures: Error[];
   readonly space: boolean[];
@@ -50,7 +52,31 @@ export async function openFixture(
   };
   const deps = { disk, clock, log: silentLog, unusedStoreBytes: () => stores.unusedBytes };
   const opened = await openWal(deps, directory, { ...SMALL, ...options }, events);
-  return { ...opened, disk, clock, failures, space, stores };
+  const recovered = new Map<number, LoadedShard>();
+  for (const [shard, found] of opened.recovered) recovered.set(shard, await load(opened.wal, shard, found));
+  return { ...opened, recovered, disk, clock, failures, space, stores };
+}
+
+async function load(
+  wal: Wal,
+  shard: number,
+  { terms, dataBytes, confChanges, ...head }: RecoveredShard,
+): Promise<LoadedShard> {
+  const lo = head.logStart.index + 1;
+  const all = terms.length === 0 ? [] : await wal.readEntries(shard, lo, lo + terms.length, Number.POSITIVE_INFINITY);
+  assert.deepEqual(
+    Array.from(terms),
+    all.map(({ term }) => term),
+  );
+  assert.ok(
+    all.every(({ data }, at) => ((dataBytes[at] ?? -1) - data.length) >> 3 === 0),
+    'sizes, with padding',
+  );
+  assert.deepEqual(
+    confChanges,
+    all.filter(({ type }) => type !== 'normal').map(({ index }) => index),
+  );
+  return { ...head, entries: all };
 }
 
 /** An append that resolves when it is durable. */
@@ -73,6 +99,8 @@ export function state(term: number, vote: number, commit: number): HardState {
 }
 
 /** `index:term` of each entry. */
-export function shape(shard: RecoveredShard | undefined): string {
-  return (shard?.entries ?? []).map((one) => `${one.index}:${one.term}`).join(' ');
+export function shape(shard: LoadedShard | RecoveredShard | undefined): string {
+  if (shard === undefined) return '';
+  if ('entries' in shard) return shard.entries.map((one) => `${one.index}:${one.term}`).join(' ');
+  return Array.from(shard.terms, (term, at) => `${shard.logStart.index + 1 + at}:${term}`).join(' ');
 }
