@@ -11,7 +11,8 @@ import { SortTarget } from '../packages/protocol/dist/etcd/keys.js';
 import { CompareTarget, kvMethods } from '../packages/protocol/dist/etcd/kv.js';
 import { kvMethods as ownMethods } from '../packages/protocol/dist/kvorum/v1/kv.js';
 import { prepareEtcd, startEtcd } from '../test/oracles/etcd/server.mjs';
-import { cpuMicrosOf, startCluster } from './lib/node-processes.mjs';
+import { measureCalls } from './lib/calls.mjs';
+import { startCluster } from './lib/node-processes.mjs';
 import { figure } from './lib/report.mjs';
 import { inScratch } from './lib/scratch.mjs';
 
@@ -58,22 +59,12 @@ function connect(port, pid) {
   };
 }
 
-async function measure(server, work, calls, inFlight) {
-  const [startMs, startMicros] = [performance.now(), cpuMicrosOf(server.pid)];
-  let sent = 0;
-  const loop = async () => {
-    while (sent < calls) await server[work](sent++);
-  };
-  await Promise.all(Array.from({ length: inFlight }, loop));
-  return { rate: (calls * 1000) / (performance.now() - startMs), cpu: (cpuMicrosOf(server.pid) - startMicros) / calls };
-}
-
 /** @param rivals `[server, work]` each */
 async function compare(rivals, calls, inFlight) {
   const best = rivals.map(() => ({ rate: 0, cpu: Number.POSITIVE_INFINITY }));
   for (let round = 0; round < ROUNDS; round += 1) {
     for (const [at, [server, work]] of rivals.entries()) {
-      const { rate, cpu } = await measure(server, work, calls, inFlight);
+      const { rate, cpu } = await measureCalls({ call: server[work], count: calls, inFlight, pids: [server.pid] });
       best[at] = { rate: Math.max(rate, best[at].rate), cpu: Math.min(cpu, best[at].cpu) };
     }
   }
@@ -92,7 +83,7 @@ async function measureWaits(port) {
   });
   const fill = (n) =>
     client.unary(kvMethods.txn, { success: Array.from({ length: 100 }, (_, at) => putOf(n * 100 + at)) });
-  await measure({ pid: process.pid, fill }, 'fill', MANY / 100, 8);
+  await measureCalls({ call: fill, count: MANY / 100, inFlight: 8, pids: [] });
   for (const [name, request] of Object.entries(LISTS)) {
     const startMs = performance.now();
     let [isDone, longestMs] = [false, 0];

@@ -4,10 +4,10 @@
  * `redis-server` that syncs every write, as the node does. Jobs do nothing, and are deleted when they are done.
  * `node bench/recipes.mjs`; build first.
  */
-import { spawn, spawnSync } from 'node:child_process';
-import { once } from 'node:events';
 import { connect } from '../packages/client/dist/index.js';
-import { freePorts, startCluster } from './lib/node-processes.mjs';
+import { measureCalls } from './lib/calls.mjs';
+import { startCluster } from './lib/node-processes.mjs';
+import { redisVersion, withRedis } from './lib/redis-server.mjs';
 import { figure } from './lib/report.mjs';
 import { inScratch } from './lib/scratch.mjs';
 
@@ -63,19 +63,11 @@ async function measureRecipes(kv, bullRates) {
   }
 }
 
-/** Each caller makes its next call when the previous one is answered. The first second is a warm-up. */
+/** The first second is a warm-up. */
 async function callsPerSecond(call) {
-  let calls = 0;
-  const load = async (ms) => {
-    const [started, before] = [performance.now(), calls];
-    const caller = async () => {
-      while (performance.now() - started < ms) await call(calls++);
-    };
-    await Promise.all(Array.from({ length: CONCURRENCY }, caller));
-    return perSecond(calls - before, started);
-  };
-  await load(1_000);
-  return load(LOAD_MS);
+  const load = { call, inFlight: CONCURRENCY, pids: [] };
+  await measureCalls({ ...load, ms: 1_000 });
+  return (await measureCalls({ ...load, ms: LOAD_MS })).rate;
 }
 
 async function jobsPerSecond(kv, { name, waiting, delayed }) {
@@ -118,39 +110,19 @@ async function handOversPerSecond(kv, waiters) {
 /** Resolves with the jobs per second for each of `QUEUES`; with none if there is no `redis-server`. */
 async function measureBull(folder) {
   const rates = new Map();
-  if (spawnSync('redis-server', ['--version']).status !== 0) {
+  if (redisVersion() === undefined) {
     console.log('       BullMQ is skipped: redis-server is not installed');
     return rates;
   }
   const bull = await import('bullmq');
-  const [port] = await freePorts(1);
-  const durable = ['--appendonly', 'yes', '--appendfsync', 'always', '--save', ''];
-  const redis = spawn('redis-server', ['--bind', '127.0.0.1', '--port', `${port}`, '--dir', folder, ...durable]);
-  const exited = once(redis, 'exit');
-  try {
-    await untilReady(redis);
-    const connection = { host: '127.0.0.1', port };
+  await withRedis(folder, async (connection) => {
     await bullJobsPerSecond(bull, connection, WARM_UP);
     for (const size of QUEUES) {
       rates.set(size, await bullJobsPerSecond(bull, connection, size));
       figure(`BullMQ, jobs, concurrency ${CONCURRENCY}, ${size.name}`, rates.get(size), '/s');
     }
-  } finally {
-    redis.kill();
-    await exited;
-  }
-  return rates;
-}
-
-function untilReady(redis) {
-  let output = '';
-  return new Promise((resolve, reject) => {
-    redis.stdout.on('data', (chunk) => {
-      output += chunk;
-      if (output.includes('Ready to accept connections')) resolve();
-    });
-    redis.once('exit', () => reject(new Error(`redis-server has ended: ${output}`)));
   });
+  return rates;
 }
 
 async function bullJobsPerSecond({ Queue, Worker }, connection, { name, waiting, delayed }) {

@@ -1,15 +1,19 @@
-// A temporary folder for one run: on the disk of the system's temporary folder, or on another one that the bench's
-// first argument names.
+// A temporary folder for one run: in the system's temporary folder, or in that of KVORUM_BENCH_DIR.
 import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { constants, tmpdir } from 'node:os';
 import { join } from 'node:path';
 
-/** Runs `work(folder)` and always removes the folder. */
-export async function inScratch(work, parent = process.env.KVORUM_BENCH_DIR ?? tmpdir()) {
-  const folder = mkdtempSync(join(parent, 'kvorum-bench-'));
+/** Runs `work(folder)` and always removes the folder, also after Ctrl-C. */
+export async function inScratch(work) {
+  const folder = mkdtempSync(join(process.env.KVORUM_BENCH_DIR ?? tmpdir(), 'kvorum-bench-'));
+  // Servers that are just ending may still create files.
+  const remove = () => rmSync(folder, { recursive: true, force: true, maxRetries: 3 });
+  const exit = (signal) => process.exit(128 + constants.signals[signal]);
+  process.on('exit', remove).on('SIGINT', exit).on('SIGTERM', exit);
   try {
     return await work(folder);
   } finally {
-    rmSync(folder, { recursive: true, force: true });
+    process.off('exit', remove).off('SIGINT', exit).off('SIGTERM', exit);
+    remove();
   }
 }

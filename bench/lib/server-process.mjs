@@ -1,0 +1,56 @@
+/** Servers that are started by their own command, and don't end with their parent by themselves. */
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { readFileSync } from 'node:fs';
+import { setTimeout as sleep } from 'node:timers/promises';
+
+const OUTPUT_CHARACTERS_KEPT = 2_000;
+const POLL_MS = 25;
+const WAIT_MS_MAX = 300_000;
+
+const running = new Set();
+const killAll = () => {
+  for (const child of running) child.kill('SIGKILL');
+};
+process.once('exit', killAll);
+
+export class ServerProcess {
+  #child;
+  #closed;
+  #output = '';
+
+  /** Without variables, since both etcd and kvorum take options from them. */
+  constructor(program, args) {
+    const child = spawn(program, args, { env: { PATH: process.env.PATH }, stdio: ['ignore', 'pipe', 'pipe'] });
+    for (const stream of [child.stdout, child.stderr])
+      stream.on('data', (chunk) => (this.#output = (this.#output + chunk).slice(-OUTPUT_CHARACTERS_KEPT)));
+    running.add(child);
+    this.#closed = once(child, 'close').then(() => running.delete(child));
+    this.#child = child;
+    this.pid = child.pid;
+  }
+
+  /** The resident set, as in `ps`: with the cached parts of mapped files. */
+  get residentBytes() {
+    return Number(/^VmRSS:\s+(\d+) kB/m.exec(readFileSync(`/proc/${this.pid}/status`, 'latin1'))[1]) * 1024;
+  }
+
+  /** Repeats `attempt` until it resolves. Rejects if the server ends first, or takes too long. */
+  async until(attempt) {
+    const endMs = performance.now() + WAIT_MS_MAX;
+    for (;;) {
+      try {
+        return await attempt();
+      } catch (cause) {
+        const problem = running.has(this.#child) ? performance.now() > endMs && 'does not serve' : 'has ended';
+        if (problem) throw new Error(`${this.#child.spawnargs.join(' ')} ${problem}:\n${this.#output}`, { cause });
+      }
+      await sleep(POLL_MS);
+    }
+  }
+
+  async kill() {
+    this.#child.kill('SIGKILL');
+    await this.#closed;
+  }
+}
