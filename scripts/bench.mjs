@@ -1,7 +1,8 @@
 // `npm run bench [-- [--profile] NAME…]`: runs all benches (bench/*.mjs), or those with the given names, one after the
 // other. Prints each figure with its target as ok or short, and the speed of the machine, measured in the same run.
 // `--profile` also prints the five most expensive functions of each bench's busiest processes. A missed target is not a
-// failure: the exit code is 1 only if a bench did not run.
+// failure: the exit code is 1 only if a bench did not run. Options after a single name, such as `etcd --keys 1000`, go
+// to that bench.
 //
 // Set KVORUM_BENCH_DIR to measure another disk than that of the system's temporary folder.
 import { spawn } from 'node:child_process';
@@ -10,16 +11,17 @@ import { availableParallelism, cpus, loadavg, release, tmpdir, totalmem } from '
 import { basename, join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { biggestCosts } from './lib/cpu-profile.mjs';
-import { prepare } from './lib/prepare.mjs';
+import { preparePackage } from './lib/prepare.mjs';
 import { root } from './lib/root.mjs';
 
 const COSTS_SHOWN = 5;
 /** How many processes a profile shows, such as the nodes of a cluster. The busiest come first. */
 const PROCESSES_SHOWN = 3;
-/** A bench that takes longer is assumed to hang, and is killed. */
+/** A bench that takes longer is assumed to hang, and is killed, unless it has options. */
 const BENCH_MS = 10 * 60_000;
 /** Always runs first. */
 const RAW = 'raw';
+const WITH_OPTIONS = ['etcd', 'redis'];
 
 function describeMachine() {
   const gibibytes = (totalmem() / 2 ** 30).toFixed(1);
@@ -32,13 +34,13 @@ function describeMachine() {
 }
 
 /** Runs one bench and prints its lines. */
-async function runBench(name, profiles) {
+async function runBench(name, options, profiles) {
   console.log(`\n${name}`);
   const flags = profiles === undefined ? [] : ['--cpu-prof', `--cpu-prof-dir=${profiles}`];
-  const child = spawn(process.execPath, [...flags, join(root, 'bench', `${name}.mjs`)], {
+  const child = spawn(process.execPath, [...flags, join(root, 'bench', `${name}.mjs`), ...options], {
     cwd: root,
     stdio: ['ignore', 'pipe', 'inherit'],
-    timeout: BENCH_MS,
+    timeout: options.length === 0 ? BENCH_MS : undefined,
   });
   const ended = new Promise((resolve) => child.once('close', (code, signal) => resolve(code ?? signal)));
   const marks = { ok: 0, short: [] };
@@ -60,20 +62,23 @@ function printCosts(profiles) {
   }
 }
 
-async function runProfiled(name, isProfiled) {
-  if (!isProfiled) return runBench(name, undefined);
+async function runProfiled(name, options, isProfiled) {
+  if (!isProfiled) return runBench(name, options, undefined);
   const profiles = mkdtempSync(join(tmpdir(), 'kvorum-profile-'));
   try {
-    return await runBench(name, profiles);
+    return await runBench(name, options, profiles);
   } finally {
     rmSync(profiles, { recursive: true, force: true });
   }
 }
 
-await prepare();
+await preparePackage();
 const args = process.argv.slice(2);
 const isProfiled = args.includes('--profile');
-const asked = args.filter((arg) => arg !== '--profile');
+const words = args.filter((arg) => arg !== '--profile');
+const firstOption = words.findIndex((word) => word.startsWith('-'));
+const asked = firstOption === -1 ? words : words.slice(0, firstOption);
+const options = words.slice(asked.length);
 const known = readdirSync(join(root, 'bench'))
   .filter((name) => name.endsWith('.mjs'))
   .map((name) => basename(name, '.mjs'))
@@ -83,11 +88,16 @@ if (unknown.length > 0) {
   console.error(`unknown bench: ${unknown.join(', ')}. Available: ${known.join(', ')}`);
   process.exit(2);
 }
+if (options.length > 0 && (asked.length !== 1 || !WITH_OPTIONS.includes(asked[0]))) {
+  console.error(`${options[0]} must follow exactly one of these names: ${WITH_OPTIONS.join(', ')}`);
+  process.exit(2);
+}
 console.log(describeMachine());
 console.log('Elapsed times and rates depend on other programs on this machine, CPU times hardly do.');
 const results = [];
 for (const name of known) {
-  if (asked.length === 0 || name === RAW || asked.includes(name)) results.push(await runProfiled(name, isProfiled));
+  if (asked.length > 0 && name !== RAW && !asked.includes(name)) continue;
+  results.push(await runProfiled(name, name === RAW ? [] : options, isProfiled));
 }
 const short = results.flatMap((result) => result.short);
 console.log(`\n${results.reduce((sum, { ok }) => sum + ok, 0)} ok, ${short.length} short`);

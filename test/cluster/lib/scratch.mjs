@@ -1,7 +1,7 @@
 /**
  * Temporary folders whose names have the process id, so that a run can remove those of earlier runs that were killed.
  */
-import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
+import { lstatSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
@@ -29,4 +29,14 @@ function isAlive(pid) {
   } catch (error) {
     return error.code === 'EPERM';
   }
+}
+
+/** Used disk space like `du`, not the nominal size of files. */
+export function bytesOnDisk(folder) {
+  let bytes = 0;
+  for (const entry of readdirSync(folder, { recursive: true })) {
+    // Files can disappear during the count.
+    bytes += (lstatSync(join(folder, entry), { throwIfNoEntry: false })?.blocks ?? 0) * 512;
+  }
+  return bytes;
 }

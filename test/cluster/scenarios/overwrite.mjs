@@ -1,8 +1,7 @@
 /** A few keys are overwritten all the time: old values must not fill the disk. */
 import assert from 'node:assert/strict';
-import { lstatSync, readdirSync } from 'node:fs';
-import { join } from 'node:path';
 import { openLoop } from '../../../bench/lib/open-loop.mjs';
+import { bytesOnDisk } from '../lib/scratch.mjs';
 
 const MINUTES = 10;
 const KEYS = 10;
@@ -41,13 +40,3 @@ export const overwrite = {
     return text;
   },
 };
-
-/** Used disk space like `du`, not the nominal size of files. */
-function bytesOnDisk(folder) {
-  let bytes = 0;
-  for (const entry of readdirSync(folder, { recursive: true })) {
-    // Files can disappear during the count.
-    bytes += (lstatSync(join(folder, entry), { throwIfNoEntry: false })?.blocks ?? 0) * 512;
-  }
-  return bytes;
-}
