@@ -7,15 +7,12 @@ import { parse, visit } from '../../scripts/lib/source.mjs';
 
 /** Targets for elapsed time that can't be replaced by CPU time, each with a reason. */
 const ON_THE_CLOCK = [
-  ['title', 'of bench/client.mjs: users compare the rate; the CPU time of the caller has its own target'],
   ['loop delay, p99.9', 'how long other requests wait; only the own work is counted'],
   ['5 M keys under load: longest GC pause', 'how long nothing else can run'],
   [
     '3 nodes: put of one client against 1 / (RTT + sync + loop)',
     'an upper limit, computed from figures of the same run',
   ],
-  ['WAL: durable append, one writer, p50', 'a ratio to the bare disk, measured in turns with it'],
-  ['cluster of three over gRPC, ', 'users compare the rate; the CPU time of all nodes has its own target'],
   [', until a linearizable read passes', 'how long the node can’t answer; its CPU time has its own target'],
   [', renewed', 'users compare the rate of keep-alives; the CPU time of the leader has its own target'],
   ['jobs, concurrency', 'a ratio to plain writes and to BullMQ in the same run; users compare the rate'],

@@ -46,11 +46,6 @@ export async function openLoop({ rate, count, send, clock = realClock }) {
   return { sent: count, failed, latenciesMs, lateMs };
 }
 
-/** CPU-seconds per 1,000 operations. */
-export function cpuSecondsPer1000(cpuMicros, operations) {
-  return cpuMicros / 1e6 / (operations / 1000);
-}
-
 /** The printed percentiles in ms. A failed request counts as never answered. */
 export function latencySummary(latenciesMs) {
   return { p50Ms: percentile(latenciesMs, 0.5), p99Ms: percentile(latenciesMs, 0.99), maxMs: Math.max(...latenciesMs) };

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { cpuSecondsPer1000, dueMs, latencySummary, openLoop } from './open-loop.mjs';
+import { dueMs, latencySummary, openLoop } from './open-loop.mjs';
 
 /** Time passes only while someone waits. */
 function manualClock() {
@@ -61,8 +61,4 @@ test('failed requests are counted, and do not lower the latency', async () => {
   const { failed, latenciesMs } = await run(clock, { rate: 1000, count: 100, send });
   assert.equal(failed, 10);
   assert.equal(latencySummary(latenciesMs).p99Ms, Number.POSITIVE_INFINITY);
-});
-
-test('CPU-seconds per 1,000 operations', () => {
-  assert.equal(cpuSecondsPer1000(30_000_000, 1_000_000), 0.03);
 });
