@@ -59,7 +59,7 @@ async function outside(args) {
 }
 
 async function inside(args, { missing, versions }) {
-  const { scenarios, seed, megabytes } = readOptions(args);
+  const { scenarios, seed, megabytes, minutes } = readOptions(args);
   // Loads the new build.
   const { runScenarios } = await import('./runner.mjs');
   const network = missing.network === undefined ? await Network.open() : undefined;
@@ -82,7 +82,8 @@ async function inside(args, { missing, versions }) {
     lab = current;
   };
   const isOver = () => ending !== undefined;
-  const counts = await runScenarios({ scenarios, seed, megabytes, network, versions, missing, onLab, isOver });
+  const sizes = { megabytes, minutes };
+  const counts = await runScenarios({ scenarios, seed, sizes, network, versions, missing, onLab, isOver });
   if (ending !== undefined) return ending;
   const { passed, short, failed, skipped } = counts;
   await network?.close();

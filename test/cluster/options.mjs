@@ -4,13 +4,18 @@ import { scenarios } from './scenarios/all.mjs';
 
 const SEED_MAX = 2 ** 32 - 1;
 const MEGABYTES = 200;
+const MINUTES = 30;
+/** The first third of a soak must be enough to fill the history, the log and the caches. */
+const MINUTES_MIN = 20;
+const MINUTES_MAX = 7 * 24 * 60;
 
-export const USAGE = `usage: npm run cluster-test -- [--seed N] [--megabytes N] [NAME…]
+export const USAGE = `usage: npm run cluster-test -- [--seed N] [--megabytes N] [--minutes N] [NAME…]
 
-  NAME           only these scenarios; without a name all but the last:
+  NAME           only these scenarios; without a name all but the last three:
 ${scenarios.map(({ name, about }) => `                   ${name.padEnd(16)} ${about}`).join('\n')}
   --seed N       ports, victims and pauses (default: random, and printed)
-  --megabytes N  the data of the scenarios with keyspaces (default: ${MEGABYTES})`;
+  --megabytes N  the data of the scenarios with keyspaces (default: ${MEGABYTES})
+  --minutes N    the length of the soak (default: ${MINUTES})`;
 
 /** Invalid arguments; the message is for users. */
 export class OptionsError extends Error {}
@@ -27,13 +32,19 @@ export function readOptions(args) {
   const megabytes = Number(values.megabytes ?? MEGABYTES);
   if (!Number.isInteger(megabytes) || megabytes < 1)
     throw new OptionsError(`--megabytes is "${String(values.megabytes)}"; allowed is an integer from 1`);
-  return { scenarios: scenarios.filter(isChosen), seed, megabytes, isHelp: values.help };
+  const minutes = Number(values.minutes ?? MINUTES);
+  if (!Number.isInteger(minutes) || minutes < MINUTES_MIN || minutes > MINUTES_MAX)
+    throw new OptionsError(
+      `--minutes is "${String(values.minutes)}"; allowed is an integer from ${MINUTES_MIN} to ${MINUTES_MAX}`,
+    );
+  return { scenarios: scenarios.filter(isChosen), seed, megabytes, minutes, isHelp: values.help };
 }
 
 function parse(args) {
   const options = {
     seed: { type: 'string' },
     megabytes: { type: 'string' },
+    minutes: { type: 'string' },
     help: { type: 'boolean', default: false },
   };
   try {

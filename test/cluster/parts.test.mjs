@@ -11,6 +11,7 @@ import { networkProblem } from './lib/network.mjs';
 import { makeScratch, removeLeftovers } from './lib/scratch.mjs';
 import { OptionsError, readOptions } from './options.mjs';
 import { scenarios } from './scenarios/all.mjs';
+import { growthOf } from './soak/growth.mjs';
 
 const names = (args) => readOptions(args).scenarios.map(({ name }) => name);
 
@@ -22,6 +23,8 @@ test('names select scenarios, in their usual order; an unknown one is refused', 
   assert.deepEqual(names(['overwrite']), ['overwrite']);
   assert.equal(readOptions(['--seed', '7']).seed, 7);
   assert.deepEqual([readOptions([]).megabytes, readOptions(['--megabytes', '5']).megabytes], [200, 5]);
+  assert.deepEqual([readOptions([]).minutes, readOptions(['--minutes', '20']).minutes], [30, 20]);
+  assert.throws(() => readOptions(['--minutes', '19']), OptionsError);
   for (const wrong of [['nothing'], ['--seed', 'x'], ['--seed', '-1'], ['--megabytes', '0'], ['--what']])
     assert.throws(() => readOptions(wrong), OptionsError);
 });
@@ -47,6 +50,12 @@ test('idle nodes above their target are short if a simple process also uses much
   assert.deepEqual(marks, ['ok', 'short', 'failed']);
   const { text } = idleVerdict([0.012], 0.005);
   assert.match(text, /^1\.20 % of a core, target 1\.00 %: missed; .*0\.50 %.*4 times/);
+});
+
+test('a soak sees a slow leak, also below a sawtooth, and ignores the warm-up and peaks', () => {
+  const growth = (at) => growthOf(Array.from({ length: 30 }, (_, n) => at(n))).growth;
+  const shapes = [(n) => 50 + n, (n) => n + 20 * (n % 2), (n) => 9 * Math.min(n, 10), (n) => (n === 28 ? 900 : 50)];
+  assert.deepEqual(shapes.map(growth), [10, 10, 0, 0]);
 });
 
 const problem = await networkProblem();

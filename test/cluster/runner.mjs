@@ -10,7 +10,7 @@ const COUNTED_AS = { ok: 'passed', short: 'short', FAILED: 'failed' };
  * with undefined at its end. `isOver()`: the test was told to end, so failures mean nothing now. Resolves with how many
  * scenarios passed, missed a target by a rule that they print, failed and were skipped.
  */
-export async function runScenarios({ scenarios, seed, megabytes, network, versions, missing, onLab, isOver }) {
+export async function runScenarios({ scenarios, seed, sizes, network, versions, missing, onLab, isOver }) {
   const counts = { passed: 0, short: 0, failed: 0, skipped: 0 };
   for (const scenario of scenarios) {
     const lack = scenario.needs.map((need) => missing[need]).find((reason) => reason !== undefined);
@@ -20,7 +20,7 @@ export async function runScenarios({ scenarios, seed, megabytes, network, versio
       continue;
     }
     const startedMs = performance.now();
-    const { mark, lines } = await runOne({ scenario, seed, megabytes, network, versions, onLab });
+    const { mark, lines } = await runOne({ scenario, seed, sizes, network, versions, onLab });
     if (isOver()) break;
     counts[COUNTED_AS[mark]] += 1;
     console.log(line(mark, performance.now() - startedMs, scenario, lines[0]));
@@ -33,13 +33,14 @@ export async function runScenarios({ scenarios, seed, megabytes, network, versio
  * `run` of a scenario resolves with its measurements, or with `{ short }` if it missed a target for a reason that is no
  * failure.
  */
-async function runOne({ scenario, seed, megabytes, network, versions, onLab }) {
-  const signal = AbortSignal.timeout(scenario.limitMs);
+async function runOne({ scenario, seed, sizes, network, versions, onLab }) {
+  const limitMs = typeof scenario.limitMs === 'function' ? scenario.limitMs(sizes) : scenario.limitMs;
+  const signal = AbortSignal.timeout(limitMs);
   const lab = new Lab({ chance: createChance(seed), network, signal });
   onLab(lab);
   let printed = '';
   try {
-    printed = await Promise.race([scenario.run(lab, versions, { megabytes }), overdue(signal, scenario.limitMs)]);
+    printed = await Promise.race([scenario.run(lab, versions, sizes), overdue(signal, limitMs)]);
   } catch (error) {
     lab.problems.report('failed', error.name === 'AssertionError' ? error.message : error.stack);
   }

@@ -227,9 +227,9 @@ export class Lab {
   }
 
   /** A client with the address of any node, closed at the end. `version`: an earlier one, see old-version.mjs. */
-  async client(version) {
+  async client(version, options = {}) {
     const library = version === undefined ? { connect } : await import(pathToFileURL(version.client).href);
-    const client = await library.connect(this.anyAddress());
+    const client = await library.connect(this.anyAddress(), options);
     this.#clients.push(client);
     return client;
   }

@@ -10,13 +10,14 @@ import { rollingRestart, stopAll, upgrade, upgradeManaged } from './restarts.mjs
 import { shards, shardsOffline } from './shards.mjs';
 import { sharedLocks } from './shared-locks.mjs';
 import { sharedQueue } from './shared-queue.mjs';
+import { soak } from './soak.mjs';
 import { failover, idle } from './speed.mjs';
 import { oldClients, upgradeClients } from './versions.mjs';
 
 /**
- * Each has a `name`; `about`, what it does; `needs`: `network`, `linux`, or commits and programs to build; `limitMs`;
- * `isLong` if it runs only by name; and `run(lab, versions, { megabytes })`, which fails or resolves with its
- * measurements as text.
+ * Each has a `name`; `about`, what it does; `needs`: `network`, `linux`, or commits and programs to build; `limitMs`,
+ * a number or a function of the sizes; `isLong` if it runs only by name; and `run(lab, versions, sizes)`, which fails or
+ * resolves with its measurements as text. The sizes are `{ megabytes, minutes }`.
  */
 export const scenarios = [
   join,
@@ -45,5 +46,6 @@ export const scenarios = [
   idle,
   catchUp,
   overwrite,
+  soak,
   etcdMutex,
 ];

@@ -65,6 +65,19 @@ export class NodeProcess {
     return Promise.race([this.#listening(child), this.#exited.then(() => false)]);
   }
 
+  /** Sends a message to a `script` that answers with one of the same `type`; resolves with that. */
+  ask(question) {
+    const child = this.#child;
+    return new Promise((resolve) => {
+      const receive = (message) => {
+        if (message.type !== question.type) return;
+        child.off('message', receive);
+        resolve(message);
+      };
+      child.on('message', receive).send(question);
+    });
+  }
+
   /** Sends SIGKILL; resolves when the process has ended. */
   kill() {
     return this.#end('SIGKILL');
