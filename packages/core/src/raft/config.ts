@@ -73,6 +73,11 @@ export interface RaftConfig {
    * get it because its log is longer. Default false.
    */
   readonly commitByVote?: boolean;
+  /**
+   * A leader sends no message only to tell a new commit index, since its next entries carry that anyway. If none follow,
+   * the host calls `sendCommitNotices`. Default false.
+   */
+  readonly deferCommitNotices?: boolean;
   readonly log?: LogSink;
 }
 
@@ -110,6 +115,7 @@ export function completeConfig(config: RaftConfig): CompleteRaftConfig {
     disableConfChangeValidation: config.disableConfChangeValidation ?? false,
     stepDownOnRemoval: config.stepDownOnRemoval ?? false,
     commitByVote: config.commitByVote ?? false,
+    deferCommitNotices: config.deferCommitNotices ?? false,
     log: config.log ?? SILENT_SINK,
   };
   checkInteger('id', complete.id, 1);

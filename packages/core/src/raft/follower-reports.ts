@@ -1,10 +1,11 @@
 /** What the leader learns about a follower: acknowledgements, heartbeat answers, and the host's reports on sending. */
+import { broadcastCommit, notifyCommit } from './commit-notices.js';
 import { describeId } from './format/ids.js';
 import { describeProgress } from './format/membership.js';
 import type { Message } from './message.js';
 import type { RaftState } from './raft-state.js';
 import { acknowledgeReads, advanceReads } from './read-index.js';
-import { broadcastAppend, maybeCommit, maybeSendAppend, sendAppend } from './replication.js';
+import { maybeCommit, maybeSendAppend, sendAppend } from './replication.js';
 import type { Progress } from './tracker/progress.js';
 import { finishTransfer } from './transfer.js';
 import type { NodeId } from './types.js';
@@ -38,9 +39,9 @@ export function handleAppendResponse(state: RaftState, message: Message, progres
   }
   if (maybeCommit(state)) {
     advanceReads(state);
-    broadcastAppend(state);
+    broadcastCommit(state);
   } else if (message.from !== state.id && progress.canBumpCommit(raftLog.committed)) {
-    sendAppend(state, message.from);
+    notifyCommit(state, message.from, progress);
   }
   if (message.from === state.id) return;
   while (maybeSendAppend(state, message.from, false)) {

@@ -2,8 +2,11 @@
  * The public interface of the core: a replica as a state machine. Call its methods, then take the outputs with
  * `ready()`. It does no I/O, and time passes only with `tick()`. Use it from one loop: no method may be called during
  * another call.
+ *
+ * Longer than 400 lines because it documents every call that a host can make.
  */
 import { AssertionError, assert } from '../base/assert.js';
+import { hasDeferredNotices, noteAwaited, sendDeferredNotices } from './commit-notices.js';
 import { type ConfChangePreview, previewConfChange } from './conf-change-check.js';
 import { encodeConfChange, entryTypeOf } from './confchange/codec.js';
 import type { ConfChange } from './confchange/conf-change.js';
@@ -205,6 +208,21 @@ export class RawNode {
    */
   readIndex(context: number): ReadIndexResult {
     return requestOwnRead(this.#state, context);
+  }
+
+  /** With `deferCommitNotices`: whether a member has not been told the commit index yet. */
+  get hasCommitNotices(): boolean {
+    return hasDeferredNotices(this.#state);
+  }
+
+  /** Tells those members now. */
+  sendCommitNotices(): void {
+    sendDeferredNotices(this.#state);
+  }
+
+  /** Reports that a request on member `id` waits for the entry at `index`, so that its commit notice is not deferred. */
+  reportAwaited(id: NodeId, index: LogIndex): void {
+    noteAwaited(this.#state, id, index);
   }
 
   /** Asks the leader to transfer leadership to `transferee`. */

@@ -3,6 +3,7 @@
  * and answers with that index. It must have committed an entry of its own term first, since only then does it know what
  * is committed.
  */
+import { noteAwaited } from './commit-notices.js';
 import { describeId } from './format/ids.js';
 import { type Message, newMessage } from './message.js';
 import { jointVoteResult } from './quorum/joint.js';
@@ -100,5 +101,6 @@ function answer(state: RaftState, requests: readonly ReadRequest[], index: LogIn
     response.context = context;
     response.readToken = readToken;
     state.send(response);
+    noteAwaited(state, from, index);
   }
 }

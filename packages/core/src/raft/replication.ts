@@ -65,6 +65,7 @@ export function maybeSendAppend(state: RaftState, to: NodeId, evenIfEmpty: boole
   state.send(message);
   progress.noteSent(entries.length, payloadBytes(entries));
   progress.sentCommit = raftLog.committed;
+  progress.isCommitDeferred = false;
   return true;
 }
 

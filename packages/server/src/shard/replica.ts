@@ -14,6 +14,7 @@ import type { Ready } from '@kvorum/core/raft/ready.js';
 import type { Snapshot } from '@kvorum/core/raft/snapshot.js';
 import type { Progress } from '@kvorum/core/raft/tracker/progress.js';
 import { APPEND_THREAD, APPLY_THREAD, type HardState, type Role } from '@kvorum/core/raft/types.js';
+import { CommitNotifier } from './commit-notifier.js';
 import { AppliedMembership, ConfHistory } from './configuration/applied-membership.js';
 import { MembershipChanges } from './configuration/membership-changes.js';
 import type { MembershipStatus } from './configuration/membership.js';
@@ -70,6 +71,7 @@ export class Replica {
   readonly #entries: LeaderEntries;
   readonly #fetcher: LogFetcher;
   readonly #heartbeats: IdleHeartbeats;
+  readonly #notifier: CommitNotifier;
   readonly #rounds: ReadRounds;
   readonly #leaderTasks: LeaderTasks;
   readonly #deps: ReplicaDeps;
@@ -109,6 +111,7 @@ export class Replica {
     this.#rounds = new ReadRounds({ clock, raw, reads: this.reads, outbox, metrics }, options.leaderLease);
     this.freshness = new Freshness({ clock, raw, outbox, random, appliedIndex: () => this.machine?.appliedIndex ?? 0 });
     this.#heartbeats = new IdleHeartbeats(options);
+    this.#notifier = new CommitNotifier(this, clock);
     this.#truncator = new LogTruncator(this, nodeLog, options);
     this.#fetcher = new LogFetcher(this, deps);
     this.guard = new CorruptionGuard(this, deps);
@@ -207,6 +210,7 @@ export class Replica {
     if (!this.isLeader || !this.appender.isSyncing) this.proposer.flush();
     if (this.leader !== undefined) this.#rounds.begin();
     if (this.#isComparisonDue) this.comparison.proposeDue();
+    this.#notifier.turn();
     while (this.raw.hasReady) this.#handle(this.raw.ready());
     if (this.log.takeSnapshotWanted()) this.snapshots.want();
     if (this.log.isReadWanted) this.#fetcher.start();
@@ -379,6 +383,7 @@ export class Replica {
 
   /** Ends all waiting requests. After that, the replica can only be closed. */
   end(reason: EndReason): void {
+    this.#notifier.stop();
     this.comparison.stop();
     this.proposer.end(reason);
     this.reads.abandon(definite(reason));
@@ -458,6 +463,7 @@ export class Replica {
   }
 
   #append(message: Message): void {
+    if (message.entries.length > 0) this.#notifier.appended();
     this.time.appended(message.entries);
     this.appender.add(message);
   }
@@ -489,6 +495,7 @@ function newRawNode(storage: LogWindow, random: () => number, options: ReplicaOp
     inflightBytesMax: options.inflightBytesMax,
     disableProposalForwarding: true,
     commitByVote: true,
+    deferCommitNotices: true,
     votePromiseMs: options.leaderLease?.promiseMs ?? 0,
   });
 }

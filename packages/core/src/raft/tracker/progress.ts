@@ -15,6 +15,10 @@ export class Progress {
   state: ProgressState = 'probe';
   /** The highest commit index that was sent. The message may have been lost. */
   sentCommit: LogIndex = 0;
+  /** Set when a commit notice was deferred. Any MsgApp clears it. */
+  isCommitDeferred = false;
+  /** A request on the replica waits until this index is committed, so commit notices up to it are not deferred. */
+  awaitedIndex: LogIndex = 0;
   /** Index of the snapshot that was sent, 0 for none. */
   pendingSnapshot: LogIndex = 0;
   /** Whether the replica has sent anything since the last quorum check. */
@@ -38,6 +42,8 @@ export class Progress {
     const copy = new Progress(this.match, this.next, this.inflights, this.isLearner);
     copy.state = this.state;
     copy.sentCommit = this.sentCommit;
+    copy.isCommitDeferred = this.isCommitDeferred;
+    copy.awaitedIndex = this.awaitedIndex;
     copy.pendingSnapshot = this.pendingSnapshot;
     copy.isRecentlyActive = this.isRecentlyActive;
     copy.isFlowPaused = this.isFlowPaused;

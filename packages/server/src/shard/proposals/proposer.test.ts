@@ -35,6 +35,7 @@ function setup(options = { queueBytesMax: 10_000, queueCommandsMax: 100 }) {
       get unappliedEntries() {
         return world.unapplied;
       },
+      reportAwaited: () => undefined,
     },
     outbox: {
       forward(to: number, requestId: number, commands: readonly Uint8Array[]) {

@@ -32,7 +32,7 @@ type RefusalReason = Extract<ForwardAnswer, { kind: 'refused' }>['reason'];
 
 /** The replica that proposes. */
 export interface ProposingReplica extends Pick<Replica, 'isLeader' | 'leader' | 'isOutOfSpace'> {
-  readonly raw: Pick<RawNode, 'unappliedEntries'>;
+  readonly raw: Pick<RawNode, 'unappliedEntries' | 'reportAwaited'>;
   readonly outbox: Pick<Outbox, 'forward' | 'answer'>;
 }
 
@@ -253,6 +253,7 @@ export class Proposer {
       const offset = batch.offsets[i] ?? 0;
       if (!isLocal(item)) {
         this.#replica.outbox.answer(item.origin.from, item.origin.requestId, { kind: 'accepted', index, term, offset });
+        this.#replica.raw.reportAwaited(item.origin.from, index);
         return;
       }
       item.origin.phase = 'sent';
