@@ -10,7 +10,7 @@ import { startNode } from '@kvorum/server';
 import { temporaryDirectory } from '@kvorum/server/internal/testing/temporary-directory.js';
 import { eventually, script } from '../testing/demo-process.js';
 import { CommandProcesses } from './command-processes.js';
-import { hasProc, listFromPs, rowFromProc } from './process-table.js';
+import { codeOf, hasProc, listFromPs, rowFromProc } from './process-table.js';
 
 const works = (...words: string[]): boolean => spawnSync(words[0] ?? '', words.slice(1)).status === 0;
 const skip = hasProc() && works('script', '--version') && works('bash', '--version') ? false : 'needs Linux and script';
@@ -259,7 +259,9 @@ describe('the command of kvorum lock', { skip, concurrency: 3 }, () => {
     assert.equal(await rig.start('unshare', ...inContainer, ...`${LOCK} -- ./job`.split(' ')).code, 7);
   });
 
-  test('without /proc, ps finds the processes', { skip: listFromPs() === undefined && 'needs ps' }, async (t) => {
+  test('without /proc, ps finds the processes', {
+    skip: unlessLate(listFromPs) === undefined && 'needs ps',
+  }, async (t) => {
     const rig = await setUp(
       t,
       `bash -c 'set -m; ./worker other-group & wait' & setsid ./worker detached & ./worker child`,
@@ -267,9 +269,19 @@ describe('the command of kvorum lock', { skip, concurrency: 3 }, () => {
     const processes = new CommandProcesses(['sh', '-c', `cd '${rig.cwd}'; ./job 2>/dev/null`], process.env, listFromPs);
     t.after(() => processes.close());
     const pids = await Promise.all(['child', 'other-group', 'detached'].map(rig.pidOf));
-    processes.look();
+    await eventually('a list of processes', () => unlessLate(() => processes.look()));
     processes.signal('SIGKILL');
-    await eventually('the end of the command', () => processes.look().length === 0);
+    await eventually('the end of the command', () => unlessLate(() => processes.look().length === 0));
     assert.deepEqual(pids.map(isRunning), [false, false, true]);
   });
 });
+
+/** False if `ps` ran out of time. It reads the memory of every process, so any of them can delay it; kvorum tries again. */
+function unlessLate<T>(list: () => T): T | false {
+  try {
+    return list();
+  } catch (error) {
+    if (codeOf(error) === 'ETIMEDOUT') return false;
+    throw error;
+  }
+}
