@@ -7,7 +7,7 @@ import type { RawNode } from '@kvorum/core/raft/raw-node.js';
 import type { Clock, Timer } from '../env/env.js';
 
 /** How long a notice waits for the next entries, and so the most that it delays a follower's watches. */
-export const NOTICE_DELAY_MS = 2;
+export const NOTICE_DELAY_MS = 5;
 
 /**
  * Notices wait only after this many writes in a row came that soon. A client that waits for a follower's watch before
