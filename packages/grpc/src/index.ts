@@ -32,6 +32,7 @@ export {
   type ListenerAddress,
 } from './node/listener.js';
 export { createRealClock } from './node/real-clock.js';
+export { DirectSocket } from './node/direct-socket.js';
 export { SocketConnection } from './node/socket-connection.js';
 export { explainTlsError, TlsError, type TlsErrorCode } from './node/tls-error.js';
 export { describeTlsFailure } from './node/tls-failure.js';

@@ -8,6 +8,7 @@ import type { SecureContextOptions, TlsOptions } from 'node:tls';
 import type { Runtime } from '../base/runtime.js';
 import { type Expiring, WheelTimer } from '../base/timer-wheel.js';
 import type { GrpcServer } from '../server/grpc-server.js';
+import { DirectSocket } from './direct-socket.js';
 import { type Listening, listenOn } from './listen.js';
 import { SocketConnection } from './socket-connection.js';
 import { TlsGate } from './tls-gate.js';
@@ -170,8 +171,9 @@ export class GrpcListener {
   }
 
   #giveToGrpc(socket: Socket): void {
-    this.#deps.server.accept(new SocketConnection(socket));
-    socket.resume();
+    const direct = DirectSocket.takeOver(socket);
+    this.#deps.server.accept(new SocketConnection(direct));
+    direct.resume();
   }
 
   #giveToHttp(socket: Socket): void {

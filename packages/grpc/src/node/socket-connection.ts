@@ -2,6 +2,7 @@
 import type { Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
 import type { ByteConnection, ByteConnectionHandler } from '../base/byte-connection.js';
+import { DirectSocket } from './direct-socket.js';
 
 /** A connected socket. It has an error handler from the start: without one, a lost connection would end the process. */
 export class SocketConnection implements ByteConnection {
@@ -48,7 +49,9 @@ export class SocketConnection implements ByteConnection {
     }
     socket.on('drain', () => this.#handler?.onDrain());
     socket.on('end', () => this.#handler?.onEnd());
-    socket.on('data', (chunk) => this.#handler?.onData(chunk));
+    // Codecs get Buffers, whose `slice` does not copy. So the memory of a direct socket must not reach them.
+    const isShared = socket instanceof DirectSocket;
+    socket.on('data', (chunk: Uint8Array) => this.#handler?.onData(isShared ? Buffer.from(chunk) : chunk));
   }
 
   get certificate(): Uint8Array | undefined {
@@ -64,7 +67,7 @@ export class SocketConnection implements ByteConnection {
     const socket = this.#socket;
     if (socket.destroyed || socket.writableEnded) return true;
     // `write` compares with the high-water mark, even if the system has already taken everything.
-    return socket.write(bytes) || socket.writableLength === 0;
+    return (socket instanceof DirectSocket ? socket.send(bytes) : socket.write(bytes)) || socket.writableLength === 0;
   }
 
   writeAll(chunks: readonly Uint8Array[]): boolean {

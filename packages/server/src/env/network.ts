@@ -58,7 +58,7 @@ export interface Connection {
   readonly remote: Address;
   setHandler(handler: ConnectionHandler): void;
   /**
-   * Queues bytes; do not change them until they are sent. All writes of one loop turn are sent together. Returns false
+   * Queues bytes; do not change them until they are sent. Writes may wait for the end of the loop turn. Returns false
    * if the queue is above its limit: stop until `onDrain`.
    */
   write(bytes: Uint8Array): boolean;

@@ -1,5 +1,6 @@
 /** One TCP connection over `node:net`. */
 import type { Socket } from 'node:net';
+import { DirectSocket } from '@kvorum/grpc';
 import { errorCode } from './disk-failure.js';
 import { type Address, type Connection, type ConnectionHandler, NetworkError } from './network.js';
 import type { Turn } from './real-clock.js';
@@ -7,7 +8,7 @@ import type { Turn } from './real-clock.js';
 /** Bytes that can wait in a socket before `write` returns false. */
 export const WRITE_MARK_BYTES = 256 * 1024;
 
-/** Collects all writes of a loop turn, and sends them together at its end. */
+/** Collects the writes of a loop turn, and sends them together at its end. Without TLS, the first one leaves at once. */
 export class RealConnection implements Connection {
   readonly remote: Address;
   readonly #socket: Socket;
@@ -54,6 +55,7 @@ export class RealConnection implements Connection {
       this.#isCorked = true;
       this.#socket.cork();
       this.#turn.atEnd(this.#uncork);
+      if (this.#socket instanceof DirectSocket) return this.#socket.send(bytes);
     }
     return this.#socket.write(bytes);
   }

@@ -39,20 +39,19 @@ async function connectPair() {
   return { listener, client, server: await accepted };
 }
 
-test('all writes of one loop turn arrive as one chunk', async () => {
+test('the first write of a loop turn leaves at once, and the others together at its end', async () => {
   const { listener, client, server } = await connectPair();
   const there = collect(server);
   const here = collect(client);
+  client.write(Buffer.from('first '));
+  assert.equal(client.queuedBytes, 0);
   client.write(Buffer.from('a'));
   await Promise.resolve();
   client.write(Buffer.from('b'));
   assert.equal(client.queuedBytes, 2);
   env.clock.defer(() => client.write(Buffer.from('c')));
-  await there.received(3);
-  assert.deepEqual(
-    there.chunks.map((chunk) => Buffer.from(chunk).toString()),
-    ['abc'],
-  );
+  await there.received(9);
+  assert.match(there.chunks.map((chunk) => Buffer.from(chunk).toString()).join('|'), /^first \|?abc$/);
   assert.equal(client.queuedBytes, 0);
   await listener.close();
   client.end();

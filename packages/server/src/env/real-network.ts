@@ -1,4 +1,6 @@
 /** Unencrypted TCP of this machine over `node:net`; UDP is in `real-datagrams.ts`. */
+import type { Socket } from 'node:net';
+import { DirectSocket } from '@kvorum/grpc';
 import type { Network } from './network.js';
 import { RealConnection } from './real-connection.js';
 import { bindDatagrams } from './real-datagrams.js';
@@ -7,10 +9,10 @@ import type { Turn } from './real-clock.js';
 
 /** The network of this machine; connections send at the end of `turn`. */
 export function createRealNetwork(turn: Turn): Network {
+  const connectionOf = (socket: Socket) => new RealConnection(DirectSocket.takeOver(socket), turn);
   return {
-    listen: (address, onConnection) =>
-      listenForSockets(address, (socket) => onConnection(new RealConnection(socket, turn))),
-    connect: (address, timeoutMs) => connectSocket(address, timeoutMs, (socket) => new RealConnection(socket, turn)),
+    listen: (address, onConnection) => listenForSockets(address, (socket) => onConnection(connectionOf(socket))),
+    connect: (address, timeoutMs) => connectSocket(address, timeoutMs, connectionOf),
     bindDatagrams,
   };
 }

@@ -1,16 +1,6 @@
 /** Serves rows of the method table. Adds what all calls share: history id, deadline, errors, metrics and spans. */
 import { assert } from '@kvorum/core/base/assert.js';
-import {
-  bidi,
-  bytesCodec,
-  type Codec,
-  GrpcError,
-  type Method,
-  type ServerCall,
-  serverStream,
-  Status,
-  unary,
-} from '@kvorum/grpc';
+import { bidi, type Codec, GrpcError, type Method, type ServerCall, serverStream, Status, unary } from '@kvorum/grpc';
 import { historyIdHeader, type Init, KvorumError, ProtoError } from '@kvorum/protocol';
 import type { BatchRequest } from '@kvorum/protocol/kvorum/v1/batch.js';
 import type { Clock, Log } from '../../env/env.js';
@@ -327,7 +317,7 @@ function codecsOf(
   const decode = (bytes: Uint8Array, isOwned?: boolean): unknown => {
     try {
       // Streams use their requests later, when the connection has reused the bytes.
-      return request.decode(kind === 'unary' ? bytes : bytesCodec.decode(bytes, isOwned));
+      return request.decode(kind === 'unary' || isOwned === true ? bytes : new Uint8Array(bytes));
     } catch (cause) {
       if (!(cause instanceof ProtoError)) throw cause;
       const message = `malformed request: ${cause.message}`;
