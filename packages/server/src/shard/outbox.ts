@@ -50,6 +50,10 @@ export class Outbox {
     this.#transport()?.sendTime(to, this.#shard, message);
   }
 
+  isConnected(nodeId: number): boolean {
+    return this.#transport()?.isConnected(nodeId) === true;
+  }
+
   /** The newest feature level that a node supports, from its handshake; undefined while it is not connected. */
   featureLevelOf(nodeId: number): number | undefined {
     const transport = this.#transport();

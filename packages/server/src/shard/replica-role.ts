@@ -2,13 +2,14 @@
  * The role of one replica and its leader, as last reported by its core; whether the replica serves; and whether it
  * requests an election before its timer expires.
  */
+import { jointVoteResult } from '@kvorum/core/raft/quorum/joint.js';
 import { NO_NODE, type Role } from '@kvorum/core/raft/types.js';
 import type { Replica } from './replica.js';
 import type { ReplicaDeps } from './replica-deps.js';
 
 /**
- * Followers that lost their leader start an election within this many ticks, at random, so that two rarely do so at
- * once.
+ * Followers that lost their leader, or were restarted, start an election within this many ticks, at random, so that two
+ * rarely do so at once.
  */
 const CAMPAIGN_STAGGER_TICKS = 3;
 
@@ -21,12 +22,16 @@ export class ReplicaRole {
   #leavingTicks = 0;
   /** Ticks until a planned election; 0 for none. */
   #campaignInTicks = 0;
+  /** After a restart, until there is a leader, a new term or an attempt: see {@link #tickRestart}. */
+  #restart: { readonly term: number; ticksLeft: number } | undefined;
   readonly #replica: Replica;
   readonly #deps: Pick<ReplicaDeps, 'loop' | 'random'>;
 
-  constructor(replica: Replica, deps: Pick<ReplicaDeps, 'loop' | 'random'>) {
+  /** @param isRestarted whether the replica continues a log that it found on disk */
+  constructor(replica: Replica, deps: Pick<ReplicaDeps, 'loop' | 'random'>, isRestarted: boolean) {
     this.#replica = replica;
     this.#deps = deps;
+    if (isRestarted) this.#restart = { term: replica.raw.term, ticksLeft: this.#drawTicks() };
   }
 
   /** False once the replica was found corrupt. */
@@ -55,6 +60,7 @@ export class ReplicaRole {
   change(leaderId: number, role: Role): void {
     this.#current = role;
     this.#leaderId = leaderId;
+    if (leaderId !== NO_NODE) this.#restart = undefined;
   }
 
   tick(): void {
@@ -62,6 +68,7 @@ export class ReplicaRole {
     // stay silent, and its requests would be lost.
     if (this.#replica.raw.isLeaderSilent) this.#replica.raw.forgetLeader();
     this.#tickCampaign();
+    this.#tickRestart();
     if (this.#service !== 'leaving') return;
     this.#leavingTicks -= 1;
     if (this.#leavingTicks <= 0) this.fallSilent();
@@ -71,7 +78,7 @@ export class ReplicaRole {
   leaderIsGone(peer: number): void {
     if (this.#leaderId !== peer || this.isLeader || !this.isServing) return;
     this.#replica.raw.forgetLeader();
-    this.#campaignInTicks = 1 + Math.floor(this.#deps.random() * CAMPAIGN_STAGGER_TICKS);
+    this.#campaignInTicks = this.#drawTicks();
   }
 
   /** A single voter starts its election at once, because no other leader can exist. */
@@ -100,6 +107,37 @@ export class ReplicaRole {
     const hadPart = this.#leaderId !== NO_NODE || this.#current !== 'follower';
     this.change(NO_NODE, 'follower');
     if (hadPart) this.#deps.loop.roleChanged(this.#replica);
+  }
+
+  #drawTicks(): number {
+    return 1 + Math.floor(this.#deps.random() * CAMPAIGN_STAGGER_TICKS);
+  }
+
+  /**
+   * When all nodes were restarted, there is no leader to wait for. So a restarted voter asks once for pre-votes, soon
+   * after it can reach a quorum. If there is a leader, it and its followers ignore the request (thesis 9.6).
+   */
+  #tickRestart(): void {
+    const restart = this.#restart;
+    if (restart === undefined) return;
+    const { raw } = this.#replica;
+    // In a new term, another node is being elected.
+    if (raw.term !== restart.term || raw.leaderId !== NO_NODE || !this.isServing) this.#restart = undefined;
+    else if (this.#reachesQuorum()) {
+      restart.ticksLeft -= 1;
+      if (restart.ticksLeft > 0) return;
+      raw.campaign();
+      // The core declines until a promise to an earlier leader has ended and membership changes are applied.
+      if (raw.role === 'follower') restart.ticksLeft = this.#drawTicks();
+      else this.#restart = undefined;
+    }
+  }
+
+  #reachesQuorum(): boolean {
+    const { raw, outbox } = this.#replica;
+    const { voters: incoming, votersOutgoing: outgoing } = raw.confState();
+    const vote = (id: number): boolean => id === raw.id || outbox.isConnected(id);
+    return jointVoteResult({ incoming, outgoing }, { vote }) === 'won';
   }
 
   #tickCampaign(): void {

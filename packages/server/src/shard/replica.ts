@@ -78,7 +78,8 @@ export class Replica {
   readonly #options: ReplicaOptions;
   #isRemoved = false;
 
-  constructor(given: ReplicaDeps, options: ReplicaOptions, { log, hardState, machine, confStateIndex }: OpenedShard) {
+  constructor(given: ReplicaDeps, options: ReplicaOptions, opened: OpenedShard) {
+    const { log, hardState, machine, confStateIndex } = opened;
     const fail = (error: unknown): void => {
       if (!this.#survives(error)) given.fail(error);
     };
@@ -93,7 +94,7 @@ export class Replica {
     const outbox = new Outbox(deps.transport, options.shard);
     this.raw = raw;
     this.outbox = outbox;
-    this.role = new ReplicaRole(this, deps);
+    this.role = new ReplicaRole(this, deps, !opened.mustRepairWal);
     this.state = new ReplicaState(this, deps, machine, options.flushPolicy);
     this.#applying = new ApplyQueue(this, clock, failpoints);
     this.appender = new Appender(this, hardState, failpoints);

@@ -2,7 +2,7 @@
  * Connects to one peer, again and again until it is told that the connection works. Of two nodes, the one with the
  * lower id connects, so there is never more than one connection. After a lost connection, the other one *probes*: it
  * only checks whether the process still listens. If it waits for a connection for long, it *knocks*: the refusal tells
- * it, for example, that it is no longer a peer.
+ * it, for example, that it is no longer a peer. It also knocks when it starts, which ends the pause of the other node.
  */
 import type { Clock, Random, Timer } from '../env/env.js';
 import { type Address, type Connection, type Network, NetworkError } from '../env/network.js';
@@ -85,6 +85,14 @@ export class Dialer {
       this.#timer = undefined;
       this.start();
     });
+  }
+
+  /** The peer is back: ends a pause. */
+  endPause(): void {
+    if (this.#timer === undefined) return;
+    this.#timer.cancel();
+    this.#timer = undefined;
+    this.start();
   }
 
   /** Connects once and disconnects; reports only whether nobody listens. */

@@ -19,6 +19,8 @@ export interface PeerHandshakesDeps {
   canTakeSnapshot(): boolean;
   isFormed(): boolean;
   onRefusedBy: TransportHandler['onRefusedBy'];
+  /** A peer that has to wait for a connection from this node has made one itself. */
+  onKnock(nodeId: number): void;
   /** The last logged refusal of a peer, and why it is not connected. */
   peerOf(id: number): { lastRefusal: string | undefined; obstacle: string | undefined } | undefined;
 }
@@ -116,7 +118,10 @@ export class PeerHandshakes {
 
   #onRefusal(refusal: Refusal, by: 'us' | 'peer', nodeId: number | undefined, role: HandshakeRole): void {
     // The normal answer to a knock: the other node connects as soon as it can.
-    if (refusal.reason === 'wrongDirection') return;
+    if (refusal.reason === 'wrongDirection') {
+      if (by === 'us' && nodeId !== undefined) this.#deps.onKnock(nodeId);
+      return;
+    }
     const text = `${by}: ${refusal.message}`;
     const peer = nodeId === undefined ? undefined : this.#deps.peerOf(nodeId);
     if (peer !== undefined && !PASSING_REASONS.has(refusal.reason)) peer.obstacle = refusal.message;

@@ -227,3 +227,15 @@ test('close sends queued data, ends every connection, and is idempotent', async 
 });
 
 async function* none(): AsyncGenerator<Uint8Array> {}
+
+test('a node that comes back is connected at once, however long its peer meant to pause', async () => {
+  const cluster = new Cluster(2, { redialMsMin: 4000, redialMsMax: 4000 });
+  const two = await cluster.start(2);
+  const one = await cluster.start(1);
+  await cluster.pass(100);
+  await cluster.kill(2, two);
+  const again = await cluster.start(2, identityOf(2), two.identities);
+  await cluster.pass(100);
+  assert.deepEqual([one.transport.isConnected(2), one.transport.countersOf(2)?.connections], [true, 2]);
+  assert.deepEqual([one.handler.refusals, again.handler.refusals], [[], []]);
+});

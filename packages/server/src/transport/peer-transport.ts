@@ -89,6 +89,7 @@ export class PeerTransport implements Transport {
       canTakeSnapshot: () => this.#snapshots.canReceive,
       isFormed: () => this.isFormed,
       onRefusedBy: (peer, refusal) => this.#handler?.onRefusedBy(peer, refusal),
+      onKnock: (id) => this.#peers.get(id)?.knocked(),
       peerOf: (id) => this.#peers.get(id),
     });
     const shared = {
@@ -137,7 +138,7 @@ export class PeerTransport implements Transport {
     port.serve((connection) => this.#onAccepted(connection));
     this.#links.start(() => this.#tick());
     this.#isDialing = true;
-    for (const peer of this.#peers.values()) peer.start();
+    for (const peer of this.#peers.values()) peer.start(this.#deps.identities.isConfirmed(peer.id));
     return port.address;
   }
 
@@ -160,7 +161,7 @@ export class PeerTransport implements Transport {
       }
       const peer = new Peer(this.#peerDeps, id, address, this.#deps.identity, this.#options);
       this.#peers.set(id, peer);
-      if (this.#isDialing) peer.start();
+      if (this.#isDialing) peer.start(this.#deps.identities.isConfirmed(peer.id));
     }
     // Last, so that the handler finds the new peers.
     for (const peer of gone) {

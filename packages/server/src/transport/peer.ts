@@ -102,8 +102,15 @@ export class Peer {
     return this.#identity.nodeId < this.id;
   }
 
-  start(): void {
+  /** @param hasConnectedBefore also in an earlier process; a peer that has not may not know this node yet */
+  start(hasConnectedBefore: boolean): void {
     if (this.isDialedByUs) this.#dialer.start();
+    else if (hasConnectedBefore) this.#dialer.knock();
+  }
+
+  /** The peer has knocked, so it listens. */
+  knocked(): void {
+    if (this.#connection === undefined) this.#dialer.endPause();
   }
 
   /**
