@@ -45,13 +45,32 @@ const ENTRIES = {
 const exported = Object.keys(ENTRIES).filter((name) => /^(kvorum$|protocol\/)/.test(name) || `./${name}` in exports);
 const required = exported.filter((name) => Object.values(exports).some((to) => to.require === `./lib/cjs/${name}.js`));
 
-function bundle(names, outdir) {
-  return build({
+async function bundle(names, outdir) {
+  const { outputFiles, metafile } = await build({
     entryPoints: names.map((out) => ({ out, in: join(root, 'packages', ENTRIES[out]) })),
     ...{ bundle: true, splitting: true, format: 'esm', platform: 'node', target: 'node20.19' },
     ...{ absWorkingDir: root, outdir, chunkNames: 'part-[hash]', write: false, metafile: true },
     external: Object.keys(dependencies),
   });
+  const finish = async ({ path, text }) => ({ path, text: await forV8(text) });
+  return { outputFiles: await Promise.all(outputFiles.map(finish)), metafile };
+}
+
+/**
+ * Two changes to a bundle:
+ *
+ * - esbuild declares everything at the top level with `var`. V8 then loads and checks each constant, buffer and class at
+ *   every use, instead of compiling it in. So whatever is never assigned again becomes `const`.
+ * - V8 keeps the source in memory, with two bytes per character if one of them is not Latin-1, as in some comments.
+ *   esbuild removes comments only together with all white space, which a second pass puts back.
+ */
+async function forV8(text) {
+  const allConstant = text.replace(/^var (?=[\w$]+ = )/gm, 'const ');
+  const dense = await transform(allConstant, { minifyWhitespace: true, logLimit: 0 });
+  const assignments = dense.warnings.filter(({ id }) => id === 'assign-to-constant');
+  const assigned = new Set(assignments.map((warning) => /"(.+?)"/.exec(warning.text)[1]));
+  const { code } = await transform(dense.code);
+  return code.replace(/^const ([\w$]+) = /gm, (all, name) => (assigned.has(name) ? `var ${name} = ` : all));
 }
 
 /** Path → content of all ES modules. */
@@ -165,7 +184,7 @@ function specifier(folder, path) {
 }
 
 // Write only files that differ: a test may use `lib` while another command builds.
-const files = new Map([...(await code()), ...(await commonJs()), ...(await dashboard()), ...declarations()]);
+const files = new Map((await Promise.all([code(), commonJs(), dashboard(), declarations()])).flat());
 for (const [path, text] of files) {
   if (existsSync(path) && readFileSync(path, 'utf8') === text) continue;
   mkdirSync(dirname(path), { recursive: true });

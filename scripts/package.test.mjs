@@ -1,0 +1,20 @@
+import assert from 'node:assert/strict';
+import { readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { root } from './lib/root.mjs';
+
+const lib = join(root, 'lib');
+const code = readdirSync(lib)
+  .filter((name) => name.endsWith('.js'))
+  .map((name) => readFileSync(join(lib, name), 'utf8'))
+  .join('\n');
+
+test('in the package, constants and classes are const, and variables are not', () => {
+  const keywordOf = (name) => new RegExp(`^(\\w+) ${name} = `, 'm').exec(code)?.[1];
+  assert.deepEqual(['TWO_POW_32', 'KeyIndex', 'isDedicated'].map(keywordOf), ['const', 'const', 'var']);
+});
+
+test('its code has only characters that V8 stores in one byte', () => {
+  assert.deepEqual(code.match(/[\u0100-\uffff]/g), null);
+});
