@@ -56,6 +56,8 @@ export const LONG = [
   /^scripts\/start\./,
   // Indexes of thousands of keys, built in two ways.
   /^packages\/core\/src\/kv\/index-builder\./,
+  // Checks of stores under random writes.
+  /^packages\/server\/src\/storage\/store-check\./,
   // Simulated clusters, except for one seed.
   /^packages\/sim\/src\/(?!smoke\.|checkers\/|linearizability\/|world\/)/,
 ];

@@ -55,6 +55,7 @@ const ranges: Readonly<Record<NumberKnob, Range>> = {
   faultLastsMs: any(1, MINUTES_MS),
   compareEntries: whole(1, 1_000_000),
   compareMs: whole(1, MINUTES_MS),
+  storeCheckMs: whole(0, MINUTES_MS),
   quietAfterTicks: whole(1, 1_000_000),
   splitProbability: any(0, 0.9),
   datagramLoss: any(0, 0.9),

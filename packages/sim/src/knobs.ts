@@ -156,6 +156,8 @@ export interface Knobs extends FoundingKnobs {
   /** Replicas compare their states after this many entries, or this long after a write. */
   readonly compareEntries: number;
   readonly compareMs: number;
+  /** Time between background checks of a node's stores; 0: none. */
+  readonly storeCheckMs: number;
   /** After this many idle ticks, a leader sends fewer heartbeats. */
   readonly quietAfterTicks: number;
   /** Failpoints at which the power fails once. */
@@ -221,8 +223,7 @@ export function drawKnobs(seed: number, fixed: FixedKnobs = {}): Knobs {
       sureFaults: fixed.faults === undefined ? dealSureFaults(seed, fixed.nodes ?? nodes) : [],
       compareEntries: Math.round(spread(comparing, 10, 1000)),
       compareMs: Math.round(spread(comparing, 50, 3000)),
-      // Saved knobs may predate this feature, so it is off for them.
-      quietAfterTicks: fixed.clients === undefined ? Math.round(spread(stream(seed, 'quiet pace'), 1, 100)) : 1_000_000,
+      ...drawPaces(seed, fixed),
       failpoints,
       splitProbability: chance(random, 0.5) ? 0 : random.float() * 0.3,
       ...drawDatagrams(stream(seed, 'datagrams')),
@@ -251,6 +252,15 @@ export function drawKnobs(seed: number, fixed: FixedKnobs = {}): Knobs {
     faults: [...api.faults, ...drawFurtherFaults(seed, hasGossip)],
     ...definedOf(fixed),
     rightsEveryMs,
+  };
+}
+
+/** Saved knobs may predate these two features, so they are off for them. */
+function drawPaces(seed: number, fixed: FixedKnobs): Pick<Knobs, 'quietAfterTicks' | 'storeCheckMs'> {
+  if (fixed.clients !== undefined) return { quietAfterTicks: 1_000_000, storeCheckMs: 0 };
+  return {
+    quietAfterTicks: Math.round(spread(stream(seed, 'quiet pace'), 1, 100)),
+    storeCheckMs: Math.round(spread(stream(seed, 'store checks'), 1000, 8000)),
   };
 }
 

@@ -96,6 +96,8 @@ export interface StoreMetrics {
   readonly flushMs: HistogramCounts;
   /** Bytes in the memory ring that are not flushed yet. */
   ringBytes: number;
+  /** The last finished pass of the background check; missing before the first. */
+  lastCheck?: { readonly endedWallMs: number; readonly ms: number; readonly bytes: number };
 }
 
 export interface ShardMetrics {

@@ -26,6 +26,7 @@ export function endNode(node: RunningNode, reason: 'stopping' | 'failed'): Promi
 async function end(node: RunningNode, reason: 'stopping' | 'failed'): Promise<void> {
   const { env, lifecycle, options } = node;
   node.info.close();
+  node.storeChecker.close();
   if (reason === 'stopping') {
     await Promise.race([closeInOrder(node).catch(lifecycle.fail), lifecycle.failed]);
   }

@@ -141,6 +141,7 @@ async function startOnce(
     if (ports.transport === undefined || membership.directory.isComplete()) activate();
     // Placed replicas begin in the background: they wait for the system shard, and the start does not.
     node.replicas.start();
+    if (given.storeCheckIntervalMs !== 'off') node.storeChecker.start(given.storeCheckIntervalMs);
     info.logMissingNodes();
     // From now on a failure closes the node.
     const running = node;

@@ -135,6 +135,6 @@ function describeCorruption({ cause, index, detail }: Corruption): string {
     case 'noMajority':
       return `the copies on the nodes differ, so at least one is corrupt, and no majority agrees (log index ${index}, ${detail})`;
     case 'record':
-      return `a read found that its copy is corrupt (near log index ${index}, ${detail})`;
+      return `its copy is corrupt (near log index ${index}, ${detail})`;
   }
 }

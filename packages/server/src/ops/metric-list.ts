@@ -290,6 +290,21 @@ function storeRows(): MetricRow[] {
       'Bytes of records in memory that are not yet in the store on disk.',
       ({ counts }) => counts.store.ringBytes,
     ),
+    gauge(
+      'kvorum_store_check_timestamp_seconds',
+      'When the last background check of all stores ended; 0 before the first.',
+      ({ counts }) => (counts.store.lastCheck?.endedWallMs ?? 0) / 1000,
+    ),
+    gauge(
+      'kvorum_store_check_duration_seconds',
+      'How long the last check took.',
+      ({ counts }) => (counts.store.lastCheck?.ms ?? 0) / 1000,
+    ),
+    gauge(
+      'kvorum_store_check_bytes',
+      'Bytes that the last check found intact.',
+      ({ counts }) => counts.store.lastCheck?.bytes ?? 0,
+    ),
   ];
 }
 

@@ -210,6 +210,8 @@ export interface NodeOptions {
   readonly ringBytes?: number | undefined;
   /** With less free disk space, writes are refused with NO_SPACE; deletes still work. Default 256 MiB. */
   readonly diskReserveBytes?: number | undefined;
+  /** Time between background checks of the stored data for damage, at least 1 s; or `off`. Default 6 hours. */
+  readonly storeCheckIntervalMs?: number | 'off' | undefined;
 
   /** Unanswered log messages to one follower, 1 to 1,024. Default 8. */
   readonly maxInflightMessages?: number | undefined;

@@ -62,6 +62,18 @@ export function integerOr<const None>(min: number, max: number, word: string, no
   };
 }
 
+/** A time from `minMs` to `maxMs`, or `off`. */
+export function timeOrOff(minMs: number, maxMs: number): OptionKind<number | 'off'> {
+  const kind = integer(minMs, maxMs, 'ms');
+  return {
+    ...kind,
+    allowed: `${kind.allowed}, or "off"`,
+    placeholder: `${kind.placeholder}|off`,
+    read: (given) => (given === 'off' || given === false ? { value: 'off' } : kind.read(given)),
+    show: (value) => (value === 'off' ? value : kind.show(value)),
+  };
+}
+
 /** A number from `min` to `max`. Text can be in percent: `5%`. */
 export function fraction(min: number, max: number): OptionKind<number> {
   return {

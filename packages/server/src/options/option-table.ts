@@ -23,6 +23,7 @@ import {
   type OptionKind,
   path,
   peerMap,
+  timeOrOff,
 } from './option-kinds.js';
 import { wantedVotersAllowed } from './voters.js';
 
@@ -30,6 +31,7 @@ const KIB = 1024;
 const MIB = 1024 * KIB;
 const GIB = 1024 * MIB;
 const TIB = 1024 * GIB;
+const HOUR_MS = 3_600_000;
 
 /** The largest node id. */
 export const nodeIdMax = 65_535;
@@ -422,6 +424,12 @@ export const optionTable = {
     default: 256 * MIB,
     description:
       'disk space to keep free; if the leader or too many voters have less free space, writes fail with NO_SPACE, but deletes work',
+  }),
+  storeCheckIntervalMs: option({
+    group: 'Storage',
+    kind: timeOrOff(1000, 365 * 24 * HOUR_MS),
+    default: 6 * HOUR_MS,
+    description: 'time between background checks of the stored data for damage',
   }),
   maxInflightMessages: option({
     group: 'Limits',

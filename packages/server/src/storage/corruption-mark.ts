@@ -11,8 +11,8 @@ const CORRUPTION_FORMAT = 1;
 /** Why a replica stopped serving. */
 export interface Corruption {
   /**
-   * `minority`, `noMajority`: results of a comparison with other replicas. `record`: a read found a contradicting
-   * record.
+   * `minority`, `noMajority`: results of a comparison with other replicas. `record`: a read or the background
+   * check found a contradiction in the store.
    */
   readonly cause: 'minority' | 'noMajority' | 'record';
   /** Applied index of the comparison, or of the replica when the record was read. */

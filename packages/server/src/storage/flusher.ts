@@ -35,6 +35,8 @@ export interface FlusherDeps {
   readonly gate: FlushGate;
   readonly source: FlushSource;
   readonly store: RevisionStore;
+  /** Sees each batch while the store is still unchanged. The commit waits for its promise. */
+  readonly beforeCommit?: ((batch: FlushBatch) => Promise<void> | undefined) | undefined;
   /**
    * Everything up to this applied index and term is durable: the WAL can free segments. Called in the same turn as
    * `source.flushDone`.
@@ -155,6 +157,8 @@ export class Flusher {
     const startedMs = clock.nowMs();
     failpoints?.hit('flushBeforeCut');
     const batch = source.takeFlushBatch();
+    const preparing = this.#deps.beforeCommit?.(batch);
+    if (preparing !== undefined) await preparing;
     const compacts = batch.deletes.length > 0;
     failpoints?.hit(compacts ? 'compactionBeforeCommit' : 'flushBeforeCommit');
     await store.commit({ puts: batch.records(), deletes: batch.deletes, meta: batch.meta });

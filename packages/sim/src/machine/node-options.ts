@@ -5,6 +5,8 @@ import type { Knobs } from '../knobs.js';
 import { hasPeers } from '../membership/draw-founding.js';
 
 const PEER_PORT = 2380;
+/** The least that a node accepts. */
+const STORE_CHECK_MS_MIN = 1000;
 
 /** The machine, as far as its node's options depend on it. */
 export interface MachineNow {
@@ -28,6 +30,7 @@ export function nodeOptionsOf(machine: MachineNow, knobs: Knobs): StartOptions {
     clientAddress: 'off',
     advertiseClientAddress: knobs.apiClients > 0 ? `${machine.name}:${CLIENT_PORT}` : undefined,
     diskReserveBytes: 0,
+    storeCheckIntervalMs: knobs.storeCheckMs === 0 ? 'off' : Math.max(knobs.storeCheckMs, STORE_CHECK_MS_MIN),
     heartbeatMs: knobs.heartbeatMs,
     electionTimeoutMs: knobs.electionTimeoutMs,
     linearizableReads: knobs.linearizableReads,

@@ -14,6 +14,7 @@ import { transactionBugs } from './transaction-bugs.js';
 const KV = 'core/src/kv/';
 const WAL = 'server/src/storage/wal/';
 const SHARD = 'server/src/shard/';
+const STORE_CHECK = 'server/src/storage/store-check.ts';
 
 export const bugs = {
   ...raftBugs,
@@ -60,10 +61,15 @@ export const bugs = {
           'const isShort = planted && state.appliedIndex > this.#flushedIndex && ring.find(state.currentRevision, 1); const to = Math.max(from, ring.nextNumber - (isShort ? 1 : 0));',
       },
       {
-        // The bug must pass this check, so that other checkers can find it.
+        // The bug must pass these checks, so that other checkers can find it.
         file: `${KV}rebuild.ts`,
         find: 'if (!isRight) {',
         replace: 'if (!isRight && !planted) {',
+      },
+      {
+        file: STORE_CHECK,
+        find: 'if (isMore) return true;',
+        replace: 'if (isMore || planted) return isMore;',
       },
     ],
   },
@@ -144,6 +150,10 @@ export const bugs = {
           'if (planted && record.main === state.compactRevision) this.#remove(record.main, record.sub, state.requireRecord(record.main, record.sub)); if (record.tombstoneKey === undefined || record.main >= state.compactRevision) return;',
       },
     ],
+  },
+  checkMissesCompaction: {
+    story: 'the background check misses records that are removed ahead of it',
+    changes: [{ file: STORE_CHECK, find: 'yield* batch.deletes;', replace: 'if (!planted) yield* batch.deletes;' }],
   },
   duplicateApplied: {
     story: 'a repeated write applied again',

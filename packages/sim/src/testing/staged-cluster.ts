@@ -46,6 +46,7 @@ const CALM = {
   // As in production, so that no comparison of states disturbs the test.
   compareEntries: 65_536,
   compareMs: 300_000,
+  storeCheckMs: 0,
   failpoints: [],
 } as const;
 

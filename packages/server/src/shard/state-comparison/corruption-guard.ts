@@ -84,7 +84,7 @@ export class CorruptionGuard {
     }
   }
 
-  /** A read or a compaction found a contradiction in the replica's data. */
+  /** A read, a compaction or the background check found a contradiction in the replica's data. */
   contradicted(error: Error): void {
     this.#condemn({ cause: 'record', index: this.#replica.machine?.appliedIndex ?? 0, detail: error.message }, []);
   }

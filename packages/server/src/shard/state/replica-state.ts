@@ -3,10 +3,12 @@
  * replaced as a whole by a snapshot.
  */
 import { CorruptError } from '@kvorum/core/kv/errors.js';
+import type { FlushBatch } from '@kvorum/core/kv/flush-batch.js';
 import type { StateMachine } from '@kvorum/core/kv/state-machine.js';
 import type { FlushPolicy } from '../../storage/flush-policy.js';
 import { Flusher } from '../../storage/flusher.js';
 import type { StoreSnapshot } from '../../storage/revision-store.js';
+import { type StepLimits, StoreCheck } from '../../storage/store-check.js';
 import type { Resources } from '../node-budget.js';
 import type { Replica } from '../replica.js';
 import type { ReplicaDeps } from '../replica-deps.js';
@@ -18,6 +20,7 @@ export type StatefulReplica = Pick<Replica, 'flushed' | 'guard' | 'schedule'>;
 export class ReplicaState {
   #machine: StateMachine | undefined;
   #flusher: Flusher;
+  #check: StoreCheck | undefined;
   readonly #listeners = new Set<() => void>();
   readonly #replica: StatefulReplica;
   readonly #deps: ReplicaDeps;
@@ -81,6 +84,22 @@ export class ReplicaState {
     return { source: store.openSnapshot(), storeBytes: store.sizeBytes() };
   }
 
+  /** The running check of the store. A snapshot that replaces the store ends it. */
+  get check(): StoreCheck | undefined {
+    return this.#check;
+  }
+
+  /** No flush may be running. Undefined while a snapshot is being installed. Throws like {@link StoreCheck}. */
+  beginCheck(limits: StepLimits): StoreCheck | undefined {
+    const { clock, store } = this.#deps;
+    if (this.#machine !== undefined) this.#check = new StoreCheck({ clock, store: store.store }, limits);
+    return this.#check;
+  }
+
+  endCheck(): void {
+    this.#check = undefined;
+  }
+
   /** One slice of physical revision compaction, if there is any. */
   compactSome(): void {
     const machine = this.#machine;
@@ -97,6 +116,7 @@ export class ReplicaState {
   /** A snapshot is about to replace the state: nobody reads it any more. */
   beginReplacing(): void {
     this.#machine = undefined;
+    this.endCheck();
   }
 
   /** From now on the store has another state, that of `machine`. The flusher must be stopped. */
@@ -128,6 +148,7 @@ export class ReplicaState {
     const { clock, gate, store, storeMetrics: metrics, fail, failpoints } = this.#deps;
     const onFlushed = (appliedIndex: number): void => this.#replica.flushed(appliedIndex);
     const deps = { clock, gate, source, metrics, store: store.store, onFlushed, onFailed: fail, failpoints };
-    return new Flusher(deps, this.#policy);
+    const beforeCommit = (batch: FlushBatch) => this.#check?.beforeCommit(batch);
+    return new Flusher({ ...deps, beforeCommit }, this.#policy);
   }
 }
