@@ -55,6 +55,8 @@ export class KeyPages {
   /** How many leading bytes the searched key shares with the nearest known keys on both sides. */
   sharedLow = 0;
   sharedHigh = 0;
+  /** Only written, so that the compiler keeps the loads of `search`. */
+  touched = 0;
   readonly #slabs = new PageSlabs();
   /** Copy of a page while it is rewritten without gaps. */
   readonly #scratch = new Uint8Array(PAGE_BYTES);
@@ -135,6 +137,9 @@ export class KeyPages {
     const words = this.#slabs.words(page);
     const base = this.#slabs.base(page);
     const slots = (base + HEADER_BYTES) >>> 2;
+    // Loads the slots' cache lines together. The search would wait for one after the other.
+    this.touched =
+      (bytes[base + 64] ?? 0) | (bytes[base + 128] ?? 0) | (bytes[base + 192] ?? 0) | (bytes[base + 256] ?? 0);
     const head = words[base >>> 2] === 0 ? LEAF_HEAD_BYTES : INNER_HEAD_BYTES;
     const keyBytes = end - start;
     let low = first;
