@@ -3,7 +3,7 @@
  */
 import type { Http2Stream } from '../http2/http2-stream.js';
 import type { Compression } from './encoding.js';
-import { frameMessage, messagePrefix } from './message-writer.js';
+import { frameForSending, messagePrefix } from './message-writer.js';
 
 /** Up to this size, copying is cheaper than sending a separate chunk. */
 const COPY_BYTES_MAX = 16 * 1024;
@@ -12,7 +12,7 @@ const EMPTY_MESSAGE = new Uint8Array(5);
 /** Sends one message. False if the caller has to wait before the next one. */
 export function sendMessage(stream: Http2Stream, payload: Uint8Array, isCompressed: boolean, isEnd: boolean): boolean {
   if (payload.length === 0) return stream.sendData(EMPTY_MESSAGE, isEnd);
-  if (payload.length <= COPY_BYTES_MAX) return stream.sendData(frameMessage(payload, isCompressed), isEnd);
+  if (payload.length <= COPY_BYTES_MAX) return stream.sendData(frameForSending(payload, isCompressed), isEnd);
   stream.sendData(messagePrefix(payload.length, isCompressed), false);
   return stream.sendData(payload, isEnd);
 }

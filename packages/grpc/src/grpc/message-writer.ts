@@ -2,6 +2,7 @@
  * Writes the prefix of a message: one flag octet and four octets of length (gRPC over HTTP/2,
  * "Length-Prefixed-Message").
  */
+import { COPY_BYTES_MAX } from '../http2/output.js';
 import { MESSAGE_PREFIX_BYTES } from './message-reader.js';
 
 /** Prefix and payload in one array, for messages that are so small that copying is cheaper than a second chunk. */
@@ -10,6 +11,17 @@ export function frameMessage(payload: Uint8Array, isCompressed: boolean): Uint8A
   writePrefix(framed, payload.length, isCompressed);
   framed.set(payload, MESSAGE_PREFIX_BYTES);
   return framed;
+}
+
+const scratch = new Uint8Array(COPY_BYTES_MAX);
+
+/** Like {@link frameMessage}, for `sendData` only: a message that it copies is overwritten by the next call. */
+export function frameForSending(payload: Uint8Array, isCompressed: boolean): Uint8Array {
+  const byteCount = MESSAGE_PREFIX_BYTES + payload.length;
+  if (byteCount > scratch.length) return frameMessage(payload, isCompressed);
+  writePrefix(scratch, payload.length, isCompressed);
+  scratch.set(payload, MESSAGE_PREFIX_BYTES);
+  return scratch.subarray(0, byteCount);
 }
 
 /** Only the prefix, for large payloads, which are not copied. */

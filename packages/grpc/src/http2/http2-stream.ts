@@ -10,7 +10,10 @@ export interface Http2Stream {
    * data.
    */
   sendHeaders(headers: HeaderList, end: boolean): void;
-  /** Don't change `bytes` until they are sent. False above the high-water mark; then `onWritable` follows. */
+  /**
+   * Up to 4 KiB are copied; don't change more `bytes` until they are sent. False above the high-water mark; then
+   * `onWritable` follows.
+   */
   sendData(bytes: Uint8Array, end: boolean): boolean;
   /** Returns window for bytes from `onData` that were processed. Until then the peer has to wait. */
   consumed(byteCount: number): void;

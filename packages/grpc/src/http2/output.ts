@@ -14,7 +14,7 @@ const EMPTY = new Uint8Array(0);
  * Payloads up to this size are copied between the frame headers, which is cheaper than another chunk in the system call
  * (measured on Node 20).
  */
-const COPY_BYTES_MAX = 4096;
+export const COPY_BYTES_MAX = 4096;
 /** Free space in a buffer before a header block, so that typical blocks need no copy. */
 const HEADER_BLOCK_ROOM = 1024;
 

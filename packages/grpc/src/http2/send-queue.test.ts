@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ManualClock } from '../base/testing/manual-clock.js';
+import { sendMessage } from '../grpc/message-output.js';
+import { frameMessage } from '../grpc/message-writer.js';
 import { FrameType } from './frame.js';
 import type { Http2Connection } from './http2-connection.js';
 import type { Http2Limits } from './http2-options.js';
@@ -44,6 +46,22 @@ test('a stream that has sent all its data can continue, even if others keep the 
     assert.deepEqual([small.notified, large.notified], [round, 0]);
   }
 });
+
+for (const hasWindow of [true, false]) {
+  test(`messages of any size keep their bytes when the next is sent, ${hasWindow ? 'with' : 'without'} window`, () => {
+    const { peer, client, clock } = asClient({});
+    const stream = openWaiting(client, 1)[0]?.call.stream;
+    assert.ok(stream);
+    const giveWindow = () => peer.send(frame(FrameType.windowUpdate, 0, 1, u32(60_000)));
+    if (hasWindow) giveWindow();
+    const payloads = [1, 300, 4090, 4091, 4092, 4096, 4097, 17_000, 2].map((size, at) => Buffer.alloc(size, at + 1));
+    for (const payload of payloads) sendMessage(stream, payload, false, false);
+    if (!hasWindow) giveWindow();
+    clock.settle();
+    const sent = Buffer.concat(peer.of(FrameType.data).map(({ payload }) => payload));
+    assert.ok(sent.equals(Buffer.concat(payloads.map((payload) => frameMessage(payload, false)))));
+  });
+}
 
 test('near the limit of a connection, streams continue one at a time', () => {
   const { peer, client, clock } = asClient({ connectionSendBytesHigh: 1000, connectionSendBytesMax: 60_000 });

@@ -4,7 +4,7 @@
  */
 import { WINDOW_BYTES_DEFAULT, WINDOW_BYTES_LIMIT } from './frame.js';
 import type { Http2Limits } from './http2-options.js';
-import type { Output } from './output.js';
+import { COPY_BYTES_MAX, type Output } from './output.js';
 import type { Stream } from './stream.js';
 
 /** Largest DATA frame that is sent, even if the peer accepts more, since other streams have to wait for it. */
@@ -100,13 +100,13 @@ export class SendQueue {
     return true;
   }
 
-  /** Queues data. False above a high-water mark; {@link SendQueue.takeWritable} returns the stream later. */
+  /** Queues data, or a copy of small data. False above a high-water mark; {@link SendQueue.takeWritable} returns the stream later. */
   add(stream: Stream, bytes: Uint8Array): boolean {
     if (stream.queue === undefined) {
       stream.queue = [];
       stream.queueHead = 0;
     }
-    stream.queue.push(bytes);
+    stream.queue.push(bytes.length <= COPY_BYTES_MAX ? Buffer.from(bytes) : bytes);
     stream.queuedBytes += bytes.length;
     this.#queuedBytes += bytes.length;
     if (stream.sendWindowBytes > 0) this.#enter(stream);

@@ -143,15 +143,18 @@ function hasCondition({ ifAbsent, ifModRevision }: Kv.WriteOptions): boolean {
 }
 
 /** The result has the request's key, and a value in shared memory: copy it to keep it for long. */
-async function readKey(
+function readKey(
   service: ShardKvService,
   request: KeyRequest<Kv.GetOptions>,
   timeoutMs: number | undefined,
 ): Promise<Kv.GetResult> {
   const { reader, clock } = service;
   const sinceMs = clock.nowMs();
-  const found = await reader.read(request.options, timeoutMs, (machine) => findKey(service, request, machine));
-  return found.isExpired ? readAfterDelete(service, request, found.result, timeoutMs, sinceMs) : found.result;
+  return reader
+    .read(request.options, timeoutMs, (machine) => findKey(service, request, machine))
+    .then(({ result, isExpired }) =>
+      isExpired ? readAfterDelete(service, request, result, timeoutMs, sinceMs) : result,
+    );
 }
 
 function findKey(

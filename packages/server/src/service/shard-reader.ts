@@ -49,29 +49,22 @@ export class ShardReader {
    *
    * @param drop releases a result that is not used
    */
-  async read<T>(
+  read<T>(
     options: ReadOptions,
     timeoutMs: number | undefined,
     look: (machine: StateMachine) => T,
     drop?: (found: T) => void,
   ): Promise<T> {
-    this.requireServing();
-    if (options.consistency === 'serializable') return look(this.machine());
-    if (options.maxStalenessMs !== undefined) return look(this.#freshMachine(options.maxStalenessMs));
+    const refusal = this.#refusal?.();
+    if (refusal !== undefined) return Promise.reject(refusal);
+    if (options.consistency === 'serializable') return this.#readAtOnce(undefined, look);
+    if (options.maxStalenessMs !== undefined) return this.#readAtOnce(options.maxStalenessMs, look);
     const limitMs = timeoutMs ?? this.#requestTimeoutMs;
     const untilMs = this.#clock.nowMs() + limitMs;
-    const hold = await this.#allowed(limitMs, true);
-    if (hold === undefined) return look(this.machine());
-    try {
-      const found = look(this.machine());
-      if (hold.isHeld()) return found;
-      drop?.(found);
-    } catch (error) {
-      // A failure is a result of the read, too.
-      if (hold.isHeld()) throw error;
-    }
-    await this.#allowed(Math.max(1, untilMs - this.#clock.nowMs()), false);
-    return look(this.machine());
+    // Not an async function, whose frame would be a large part of the garbage of a get.
+    return this.#allowed(limitMs, true).then((hold) =>
+      hold === undefined ? look(this.machine()) : this.#readUnderLease(hold, untilMs, look, drop),
+    );
   }
 
   /**
@@ -181,6 +174,29 @@ export class ShardReader {
   /** Lets other work run between two slices of a long read. */
   nextTurn(): Promise<void> {
     return new Promise((resolve) => this.#clock.defer(resolve));
+  }
+
+  #readAtOnce<T>(maxStalenessMs: number | undefined, look: (machine: StateMachine) => T): Promise<T> {
+    return new Promise((resolve) =>
+      resolve(look(maxStalenessMs === undefined ? this.machine() : this.#freshMachine(maxStalenessMs))),
+    );
+  }
+
+  #readUnderLease<T>(
+    hold: LeaseHold,
+    untilMs: number,
+    look: (machine: StateMachine) => T,
+    drop: ((found: T) => void) | undefined,
+  ): T | Promise<T> {
+    try {
+      const found = look(this.machine());
+      if (hold.isHeld()) return found;
+      drop?.(found);
+    } catch (error) {
+      // A failure is a result of the read, too.
+      if (hold.isHeld()) throw error;
+    }
+    return this.#allowed(Math.max(1, untilMs - this.#clock.nowMs()), false).then(() => look(this.machine()));
   }
 
   /** The state, if it is known to be fresh enough. Does not wait. */
