@@ -77,8 +77,7 @@ export class KeySort {
     const { from, to, depth } = part;
     this.#highBits = 0;
     this.#lowBits = 0;
-    if (!part.hasWindows) yield* inSteps(part, (at, end) => this.#loadWindows(at, end, depth));
-    yield* inSteps(part, (at, end) => this.#findDifferences(from, at, end));
+    for (let at = from; at < to; at += STEP_WORDS) yield this.#findDifferences(part, at, Math.min(to, at + STEP_WORDS));
     const bits = this.#highBits === 0 ? this.#lowBits : this.#highBits;
     if (bits === 0) {
       // Keys that have ended are equal, so only the last one counts.
@@ -90,33 +89,36 @@ export class KeySort {
     const word = this.#highBits === 0 ? 2 : 1;
     const shift = 24 - (Math.clz32(bits) & 24);
     this.#places.fill(0);
-    yield* inSteps(part, (at, end) => this.#count(at, end, word, shift));
+    for (let at = from; at < to; at += STEP_WORDS) yield this.#count(at, Math.min(to, at + STEP_WORDS), word, shift);
     const half = this.#rows.length / 2;
     this.#makeParts(from < half ? to + half : to - half, depth);
-    yield* inSteps(part, (at, end) => this.#move(at, end, word, shift));
+    for (let at = from; at < to; at += STEP_WORDS) yield this.#move(at, Math.min(to, at + STEP_WORDS), word, shift);
   }
 
-  /** Compares the windows in [from, to) with that of the row `first`. */
-  #findDifferences(first: number, from: number, to: number): void {
+  /** Compares the windows in [from, to) with the first of their part. Returns the cost, as the next methods do. */
+  #findDifferences(part: Part, from: number, to: number): number {
     const rows = this.#rows;
-    const high = rows[first + 1] ?? 0;
-    const low = rows[first + 2] ?? 0;
+    if (!part.hasWindows) this.#loadWindows(from, to, part.depth);
+    const high = rows[part.from + 1] ?? 0;
+    const low = rows[part.from + 2] ?? 0;
     for (let at = from; at < to; at += ROW_WORDS) {
       this.#highBits |= (rows[at + 1] ?? 0) ^ high;
       this.#lowBits |= (rows[at + 2] ?? 0) ^ low;
     }
+    return (to - from) / ROW_WORDS;
   }
 
-  #count(from: number, to: number, word: number, shift: number): void {
+  #count(from: number, to: number, word: number, shift: number): number {
     const rows = this.#rows;
     const places = this.#places;
     for (let at = from; at < to; at += ROW_WORDS) {
       const digit = ((rows[at + word] ?? 0) >> shift) & 0xff;
       places[digit] = (places[digit] ?? 0) + ROW_WORDS;
     }
+    return (to - from) / ROW_WORDS;
   }
 
-  #move(from: number, to: number, word: number, shift: number): void {
+  #move(from: number, to: number, word: number, shift: number): number {
     const rows = this.#rows;
     const places = this.#places;
     for (let at = from; at < to; at += ROW_WORDS) {
@@ -127,6 +129,7 @@ export class KeySort {
       rows[place + 1] = rows[at + 1] ?? 0;
       rows[place + 2] = rows[at + 2] ?? 0;
     }
+    return (to - from) / ROW_WORDS;
   }
 
   /** Sorts a small part by insertion, and visits its keys. */
@@ -192,18 +195,6 @@ export class KeySort {
 
   #length(key: number): number {
     return this.#words[(key >>> 2) - 1] ?? 0;
-  }
-}
-
-/**
- * One pass over a part; yields the cost of each step. A step must end with its loop: V8 compiles the first long loop
- * while it runs, and would leave that code at an unseen statement after it, in every later call.
- */
-function* inSteps({ from, to }: Part, step: (from: number, to: number) => void): Generator<number> {
-  for (let at = from; at < to; at += STEP_WORDS) {
-    const end = Math.min(to, at + STEP_WORDS);
-    step(at, end);
-    yield (end - at) / ROW_WORDS;
   }
 }
 
