@@ -11,6 +11,7 @@ import { Replica } from '../shard/replica.js';
 import type { ShardAppend, NodeLog } from '../shard/log/node-log.js';
 import { QUIET_AFTER_TICKS_DEFAULT } from '../shard/idle-heartbeats.js';
 import { type OpenedShard, openShard } from '../shard/recovery/open-shard.js';
+import { START_SLICE_RECORDS } from '../shard/recovery/rebuild-machine.js';
 import { COMPARE_EVERY_ENTRIES, COMPARE_EVERY_MS } from '../shard/state-comparison/state-comparison.js';
 import type { SnapshotSlots } from '../shard/snapshots/snapshot-slots.js';
 import type { ShardStore } from '../storage/shard-stores.js';
@@ -59,13 +60,14 @@ export async function restoreShard(
   store: ShardStore,
   found: RecoveredShard | undefined,
 ): Promise<OpenedShard> {
-  const { data, deps, env, options, storage } = parts;
+  const { data, deps, env, loop, options, storage } = parts;
   const { voters = data.firstVoters, learners } = deps.firstMembers ?? {};
   const recovered = found === undefined ? undefined : { ...found.hardState, ...found };
   const logWindowBytes = options.storage === 'memory' ? Number.POSITIVE_INFINITY : options.logWindowBytes;
+  const sliceRecords = loop.state === 'idle' ? START_SLICE_RECORDS : undefined;
   const opened = await openShard(
     { clock: env.clock, store: store.store, nodeLog: storage.nodeLog },
-    { shard, machine: machineOptions(parts, shard), logWindowBytes },
+    { shard, machine: machineOptions(parts, shard), logWindowBytes, sliceRecords },
     recovered,
     // The store of a placed shard always has its members.
     isPlaced(shard) ? EMPTY_CONF_STATE : confStateOf(voters, learners),

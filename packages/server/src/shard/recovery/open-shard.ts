@@ -23,6 +23,14 @@ export interface RecoveredShardLog extends RecoveredReplicaLog, EntryOutlines {
   readonly confState: Uint8Array;
 }
 
+export interface OpenShardOptions {
+  readonly shard: number;
+  readonly machine: StateMachineOptions;
+  readonly logWindowBytes: number;
+  /** Records that are read from the store without a pause. Default: few enough for a running node. */
+  readonly sliceRecords?: number | undefined;
+}
+
 /** An open shard: the starting point of its replica. */
 export interface OpenedShard {
   readonly machine: StateMachine;
@@ -56,13 +64,13 @@ export class ShardDamagedError extends Error {
  */
 export async function openShard(
   deps: { readonly clock: Clock; readonly store: RevisionStore; readonly nodeLog: Pick<NodeLog, 'readEntries'> },
-  options: { readonly shard: number; readonly machine: StateMachineOptions; readonly logWindowBytes: number },
+  options: OpenShardOptions,
   recovered: RecoveredShardLog | undefined,
   firstConfState: ConfState,
 ): Promise<OpenedShard> {
   const log = recovered ?? newLog;
   const knownConfState = log.confState.length > 0 ? log.confState : encodeConfState(firstConfState);
-  const machine = await rebuildMachine(deps.store, deps.clock, options.machine, knownConfState);
+  const machine = await rebuildMachine(deps.store, deps.clock, options.machine, knownConfState, options.sliceRecords);
   const start = reconcile(log, { index: machine.appliedIndex, term: machine.appliedTerm });
   if (start.kind === 'damaged') throw new ShardDamagedError(options.shard, start.reason);
   const confState = decodeConfState(machine.meta.confState);

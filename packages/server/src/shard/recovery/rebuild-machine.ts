@@ -5,8 +5,10 @@ import type { StateMachine, StateMachineOptions } from '@kvorum/core/kv/state-ma
 import type { Clock } from '../../env/env.js';
 import type { RevisionStore } from '../../storage/revision-store.js';
 
-/** Records in one slice of the scan: some 2 ms, so that a running node stays responsive. */
+/** Records in one slice of the scan: some 2 ms, so that a running node stays responsive. Each KiB counts as one more. */
 const SLICE_RECORDS = 1000;
+/** Each slice costs a new cursor. A node that takes no part yet has only probes to answer. */
+export const START_SLICE_RECORDS = 20_000;
 
 /**
  * Reads the store once, in revision order.
@@ -19,6 +21,7 @@ export async function rebuildMachine(
   clock: Clock,
   options: StateMachineOptions,
   firstConfState: Uint8Array,
+  sliceRecords = SLICE_RECORDS,
 ): Promise<StateMachine> {
   const metaBytes = store.readMeta();
   const stored = metaBytes === undefined ? INITIAL_META : decodeMeta(metaBytes);
@@ -34,8 +37,8 @@ export async function rebuildMachine(
       rebuild.add(rowMain, rowSub, record);
       main = rowMain;
       sub = rowSub + 1;
-      count += 1;
-      isAtEnd = count < SLICE_RECORDS && !rebuild.isIndexDue;
+      count += 1 + (record.length >>> 10);
+      isAtEnd = count < sliceRecords && !rebuild.isIndexDue;
       return isAtEnd;
     });
     if (isAtEnd || rebuild.isIndexDue) while (rebuild.indexSlice()) await pause();
