@@ -184,7 +184,8 @@ function specifier(folder, path) {
 }
 
 // Write only files that differ: a test may use `lib` while another command builds.
-const files = new Map((await Promise.all([code(), commonJs(), dashboard(), declarations()])).flat());
+const built = await Promise.all([code(), commonJs(), dashboard()]);
+const files = new Map([...built.flat(), ...declarations()]);
 for (const [path, text] of files) {
   if (existsSync(path) && readFileSync(path, 'utf8') === text) continue;
   mkdirSync(dirname(path), { recursive: true });
