@@ -31,7 +31,7 @@ export class ReadIndexQueue implements VoteSource {
   #roundIndex: LogIndex = 0;
   #waiting: ReadRequest[] = [];
   /** The nodes that confirmed the leader in this round, with their vote promises. */
-  readonly #acknowledged = new Map<NodeId, number>();
+  #acknowledged = new Map<NodeId, number>();
 
   /** Number of reads that are not confirmed yet. */
   get length(): number {
@@ -57,7 +57,8 @@ export class ReadIndexQueue implements VoteSource {
     this.#inRound = this.#waiting;
     this.#roundIndex = index;
     this.#waiting = [];
-    this.#acknowledged.clear();
+    // Not `clear()`: V8 would put the new table into the old generation, where it stays until a full collection.
+    this.#acknowledged = new Map();
     this.#acknowledged.set(leaderId, Number.POSITIVE_INFINITY);
   }
 

@@ -56,7 +56,7 @@ export class ShardLoop {
   /** Set by {@link handOver}: this node should not become a leader any more. */
   isStopping = false;
   readonly #replicas = new Map<number, Replica>();
-  readonly #withWork = new Set<Replica>();
+  #withWork = new Set<Replica>();
   readonly #addedListeners = new Set<(replica: Replica) => void>();
   readonly #removedListeners = new Set<(replica: Replica) => void>();
   #turnEndWaiters: (() => void)[] = [];
@@ -233,7 +233,8 @@ export class ShardLoop {
     const applyUntilMs = this.#deps.clock.nowMs() + APPLY_MS_MAX;
     for (let round = 0; round < ROUNDS_MAX && this.#withWork.size > 0; round += 1) {
       const working = [...this.#withWork];
-      this.#withWork.clear();
+      // Not `clear()`: V8 would put the new table into the old generation, where it stays until a full collection.
+      this.#withWork = new Set();
       this.#append(working);
       // Messages leave before this node's own disk has written.
       this.#deps.flushTransport();

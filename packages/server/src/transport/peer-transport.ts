@@ -64,7 +64,7 @@ export class PeerTransport implements Transport {
   readonly #peers = new Map<number, Peer>();
   readonly #links: LinkSet;
   readonly #peerListener: PeerListener;
-  readonly #dirty = new Set<Peer>();
+  #dirty = new Set<Peer>();
   readonly #flush = () => this.flush();
   /** The peers to put into `#peers` once there is a handler. */
   #wanted: PeerAddresses = new Map();
@@ -231,7 +231,8 @@ export class PeerTransport implements Transport {
   flush(): void {
     this.#isFlushing = false;
     for (const peer of this.#dirty) peer.connection?.flush();
-    this.#dirty.clear();
+    // Not `clear()`: V8 would put the new table into the old generation, where it stays until a full collection.
+    if (this.#dirty.size > 0) this.#dirty = new Set();
   }
 
   async sendSnapshot(to: number, shard: number, snapshot: OutgoingSnapshot): Promise<'installed' | 'refused'> {
