@@ -9,8 +9,10 @@ const output = guardOutput();
 const code = await runProgram(process.argv.slice(2), {
   terminal: processTerminal(output),
   loadStartNode: async () => {
-    const { dedicateHeap, startNode } = await import('@kvorum/server');
+    // First, because loading the server would already grow the young generation.
+    const { dedicateHeap } = await import('@kvorum/server/internal/env/dedicated-heap.js');
     dedicateHeap();
+    const { startNode } = await import('@kvorum/server');
     return withTestSwitch(startNode, process.env);
   },
   nodeScript: fileURLToPath(import.meta.url),

@@ -1,45 +1,76 @@
 import assert from 'node:assert/strict';
-import { constants, type PerformanceEntry, PerformanceObserver } from 'node:perf_hooks';
+import { Session } from 'node:inspector/promises';
 import { mock, test } from 'node:test';
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { getHeapSpaceStatistics } from 'node:v8';
 import { dedicateHeap } from './dedicated-heap.js';
 
-/** @types/node 20 leaves out `detail`. */
-type GarbageCollection = PerformanceEntry & { readonly detail: { readonly flags: number; readonly kind: number } };
+const MIB = 1024 * 1024;
 
-/** More than the CPU time that counts as idle in five seconds. */
-const WORK_MS = 400;
+/** The CPU time that each measurement finds. */
+let usedMs = 0;
+mock.method(process, 'cpuUsage', () => ({ user: usedMs * 1_000, system: 0 }));
+mock.timers.enable({ apis: ['setInterval'] });
+dedicateHeap();
+dedicateHeap();
 
-test('an idle process collects garbage twice after work, then not again until there is more work', async () => {
-  let collections = 0;
-  let kind = 0;
-  const observer = new PerformanceObserver((list) => {
-    for (const entry of list.getEntries() as GarbageCollection[]) {
-      if ((entry.detail.flags & constants.NODE_PERFORMANCE_GC_FLAGS_FORCED) === 0) continue;
-      collections += 1;
-      kind = entry.detail.kind;
-    }
-  });
-  observer.observe({ entryTypes: ['gc'] });
-  mock.timers.enable({ apis: ['setInterval'] });
-  const look = async (): Promise<number> => {
-    collections = 0;
-    mock.timers.tick(5_000);
-    // The observer is called in a later turn.
-    for (let turn = 0; turn < 5; turn += 1) await new Promise<void>((resolve) => setImmediate(resolve));
-    return collections;
-  };
-  dedicateHeap();
-  dedicateHeap();
-  const atStart = [await look(), await look(), await look()];
-  const buffer = new ArrayBuffer(128 << 20);
-  const { user, system } = process.cpuUsage();
-  for (let used = 0; used < WORK_MS * 1_000; ) {
-    const now = process.cpuUsage({ user, system });
-    used = now.user + now.system;
+const youngBytes = (): number => getHeapSpaceStatistics().find((it) => it.space_name === 'new_space')?.space_size ?? 0;
+
+/** Objects that live for a moment, as those of requests do. */
+async function makeGarbage(): Promise<void> {
+  const living = Array.from<number[]>({ length: 5_000 });
+  for (let turn = 0; turn < 100; turn += 1) {
+    for (let count = 0; count < 10_000; count += 1) living[count % living.length] = [count, turn];
+    await nextTurn();
   }
-  const afterWork = [await look(), await look(), await look(), await look()];
-  observer.disconnect();
-  assert.deepEqual(atStart, [1, 1, 0]);
-  assert.deepEqual(afterWork, [0, 1, 1, 0]);
-  assert.equal(kind, constants.NODE_PERFORMANCE_GC_MAJOR, `a full collection with ${buffer.byteLength} bytes in use`);
+}
+
+test('the young generation grows only while collections are frequent', async () => {
+  usedMs = 60_000;
+  await makeGarbage();
+  const before = youngBytes();
+  await makeGarbage();
+  assert.ok(youngBytes() <= before, `from ${before} to ${youngBytes()} bytes`);
+  usedMs = 1;
+  for (let round = 0; round < 20 && youngBytes() <= before; round += 1) await makeGarbage();
+  assert.ok(youngBytes() > before, `still ${youngBytes()} bytes`);
+});
+
+test('the heap is shrunk once when work ends, and only if it has grown', async () => {
+  // What the collection frees is tested with the command, as a real process.
+  const collect = mock.method(Session.prototype, 'post', async () => undefined);
+  let heldBytes = 0;
+  mock.method(process, 'memoryUsage', () => ({ heapTotal: heldBytes, arrayBuffers: 0 }));
+  const steps = [
+    { cpuMs: 400, heldMib: 70, isShrunk: false },
+    { cpuMs: 100, heldMib: 70, isShrunk: false },
+    { cpuMs: 400, heldMib: 200, isShrunk: false },
+    { cpuMs: 100, heldMib: 200, isShrunk: true },
+    { cpuMs: 100, heldMib: 300, isShrunk: false },
+    { cpuMs: 400, heldMib: 210, isShrunk: false },
+    { cpuMs: 100, heldMib: 210, isShrunk: false },
+    { cpuMs: 400, heldMib: 220, isShrunk: false },
+    { cpuMs: 100, heldMib: 220, isShrunk: true },
+  ];
+  const look = async (cpuMs: number, heldMib: number): Promise<boolean> => {
+    [usedMs, heldBytes] = [cpuMs, heldMib * MIB];
+    collect.mock.resetCalls();
+    mock.timers.tick(5_000);
+    // The collection waits for this module, too.
+    await import('node:inspector/promises');
+    await nextTurn();
+    return collect.mock.callCount() > 0;
+  };
+  const seen = [];
+  for (const { cpuMs, heldMib } of steps) seen.push({ cpuMs, heldMib, isShrunk: await look(cpuMs, heldMib) });
+  assert.deepEqual(seen, steps);
+
+  const warn = mock.method(process, 'emitWarning', () => undefined);
+  collect.mock.mockImplementation(() => Promise.reject(new Error('denied')));
+  const refused = [await look(400, 300), await look(100, 300), await look(400, 400), await look(100, 400)];
+  assert.deepEqual(refused, [false, true, false, false]);
+  assert.deepEqual(
+    warn.mock.calls.map((call) => call.arguments),
+    [['kvorum cannot shrink its heap after a load: Error: denied']],
+  );
 });

@@ -1,35 +1,33 @@
 /** V8 heap settings for a process that only runs a node. */
+import { PerformanceObserver } from 'node:perf_hooks';
 import { setFlagsFromString } from 'node:v8';
-import { runInNewContext } from 'node:vm';
 
 /**
  * Growth of the old generation between two full collections, in percent of the surviving objects. V8's own choice
  * depends on the heap size and also counts external memory: a node has some 15 MB of objects, but moves hundreds of
- * megabytes per second through buffers, so V8 marked the whole heap four times a second. The young generation keeps its
- * default: semi-spaces of 16, 32 and 64 MiB cost the same CPU per put.
+ * megabytes per second through buffers, so V8 marked the whole heap four times a second.
  */
 const HEAP_GROWING_PERCENT = 400;
 
+/** The young generation may grow while the process uses less CPU time than this between two collections. */
+const COLLECTION_GAP_MS = 50;
+/** That time is the mean of at least so many collections. */
+const COLLECTIONS_SAMPLED = 4;
+
 /** How often the process is checked for idleness. */
 const REST_MS = 5_000;
-/**
- * The first collection frees garbage. The second makes V8 shrink the young generation, because little was allocated in
- * between.
- */
-const COLLECTIONS_AT_REST = 2;
-/**
- * More than the objects and buffers of a node that has only started. Above this size, the old generation is collected,
- * too, which takes a hundred times as long.
- */
-const FULL_COLLECTION_BYTES = 96 * 1024 * 1024;
 /** Below this share of a core, the process counts as idle. */
 const REST_CPU_SHARE = 0.05;
+/** The heap and buffers of an empty node, with a margin. Much of the buffers is never touched. */
+const EMPTY_NODE_BYTES = 64 * 1024 * 1024;
+/** A smaller growth is not worth the pause of shrinking the heap. */
+const GROWTH_BYTES_MIN = 16 * 1024 * 1024;
 
 let isDedicated = false;
 
 /**
  * Makes full collections rarer: a sixth of the CPU per put, for a heap of up to five times the live objects (keys and
- * values are not in it). An idle process also collects garbage, so that it frees the memory of its start or of a load.
+ * values are not in it). Keeps the young generation as small as the load allows, and shrinks the heap after a load.
  * This affects the whole process, so it is optional for applications that embed a node; `kvorum serve`, `dev` and
  * `demo` use it.
  */
@@ -37,35 +35,81 @@ export function dedicateHeap(): void {
   if (isDedicated) return;
   isDedicated = true;
   setFlagsFromString(`--heap-growing-percent=${HEAP_GROWING_PERCENT}`);
-  collectAtRest();
+  // V8 would allocate straight in the old generation wherever most objects once survived a collection, as they do in a
+  // burst of requests. But a node's objects end with their request, and would keep its buffers until a full collection.
+  setFlagsFromString('--no-allocation-site-pretenuring');
+  growOnDemand();
+  // Node.js can be built without it.
+  if (process.features.inspector) shrinkAtRest();
 }
 
-/** V8 collects only on allocation, so an idle process would keep its garbage for hours. */
-function collectAtRest(): void {
+/**
+ * Under any lasting load, V8 doubles the young generation up to its limit. That pays on a node with many clients. A
+ * follower gains next to nothing, and also keeps the dead buffers of the longer time between two collections.
+ */
+function growOnDemand(): void {
   let before = process.cpuUsage();
-  let due = COLLECTIONS_AT_REST;
-  const look = (): void => {
-    const { user, system } = process.cpuUsage(before);
-    const isAtRest = user + system < REST_MS * 1_000 * REST_CPU_SHARE;
-    if (!isAtRest) due = COLLECTIONS_AT_REST;
-    else if (due > 0) {
-      due -= 1;
-      collect();
-    }
-    // After the collection, because that uses CPU time, too.
+  let collections = 0;
+  const observer = new PerformanceObserver((list) => {
+    collections += list.getEntries().length;
+    if (collections < COLLECTIONS_SAMPLED) return;
+    // CPU time, so that other processes on the machine don't change the result.
+    allowGrowth(cpuMsSince(before) < collections * COLLECTION_GAP_MS);
     before = process.cpuUsage();
-  };
-  setInterval(look, REST_MS).unref();
+    collections = 0;
+  });
+  allowGrowth(false);
+  observer.observe({ entryTypes: ['gc'] });
 }
 
-/** Node offers manual collections only with a flag, which is set for a moment here. */
-function collect(): void {
-  setFlagsFromString('--expose-gc');
-  const gc: unknown = runInNewContext('globalThis.gc');
-  setFlagsFromString('--no-expose-gc');
-  if (typeof gc !== 'function') return;
-  const { heapUsed, arrayBuffers } = process.memoryUsage();
-  // With any argument, also `{ type: 'major' }`, Node.js 20 collects only the young generation.
-  if (heapUsed + arrayBuffers > FULL_COLLECTION_BYTES) gc();
-  else gc({ type: 'minor' });
+function allowGrowth(isAllowed: boolean): void {
+  setFlagsFromString(`--semi-space-growth-factor=${isAllowed ? 2 : 1}`);
+}
+
+/** V8 collects only on allocation, so an idle process would keep the garbage of a load for hours. */
+function shrinkAtRest(): void {
+  let before = process.cpuUsage();
+  let restingBytes = EMPTY_NODE_BYTES;
+  let hasWorked = false;
+  const shrink = async (): Promise<void> => {
+    try {
+      await collectAll();
+      restingBytes = heldBytes();
+    } catch (error) {
+      clearInterval(timer);
+      process.emitWarning(`kvorum cannot shrink its heap after a load: ${String(error)}`);
+    }
+  };
+  const look = (): void => {
+    const isAtRest = cpuMsSince(before) < REST_MS * REST_CPU_SHARE;
+    before = process.cpuUsage();
+    if (isAtRest && hasWorked && heldBytes() > restingBytes + GROWTH_BYTES_MIN) void shrink();
+    hasWorked = !isAtRest;
+  };
+  const timer = setInterval(look, REST_MS).unref();
+}
+
+/**
+ * Unlike `gc()`, this collection also compacts the old generation and shrinks the young one. The session is within the
+ * process, and opens no port.
+ */
+async function collectAll(): Promise<void> {
+  const { Session } = await import('node:inspector/promises');
+  const session = new Session();
+  session.connect();
+  try {
+    await session.post('HeapProfiler.collectGarbage');
+  } finally {
+    session.disconnect();
+  }
+}
+
+function heldBytes(): number {
+  const { heapTotal, arrayBuffers } = process.memoryUsage();
+  return heapTotal + arrayBuffers;
+}
+
+function cpuMsSince(before: NodeJS.CpuUsage): number {
+  const { user, system } = process.cpuUsage(before);
+  return (user + system) / 1_000;
 }
