@@ -52,7 +52,11 @@ async function load(address: string): Promise<void> {
   const call = async (_: unknown, caller: number): Promise<void> => {
     for (let count = 0; count < CALLS_EACH; count += 1) await client.set(`key-${caller}`, value);
   };
-  await Promise.all(Array.from({ length: CALLERS }, call)).finally(() => client.close());
+  try {
+    await Promise.all(Array.from({ length: CALLERS }, call));
+  } finally {
+    await client.close();
+  }
 }
 
 async function residentMb(address: string): Promise<number> {
