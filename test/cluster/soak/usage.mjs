@@ -1,5 +1,5 @@
 /** What a node uses, and how much of each it may gain from the second third of a soak to the last. */
-import { readdirSync, readFileSync } from 'node:fs';
+import { readdirSync } from 'node:fs';
 import { bytesOnDisk } from '../lib/scratch.mjs';
 
 const MiB = 2 ** 20;
@@ -9,9 +9,12 @@ const MiB = 2 ** 20;
  * killed. So a leak of 21 bytes for each key fails, as does one of 2 KiB for each client.
  */
 export const RESOURCES = {
-  // Sessions of killed clients and the samples for the dashboard stay for an hour, and V8 keeps compiling.
+  // Sessions of killed clients and the samples for the dashboard stay for an hour.
   live: { name: 'MiB of live objects and buffers', growthMax: 1 },
-  // With the garbage, other threads, native code, and what malloc keeps.
+  // V8 compiles a function when it has run often enough, which takes long for rare ones.
+  code: { name: 'MiB of compiled code', growthMax: 2 },
+  // With other threads, native code, and what malloc keeps. Without V8's young generation, which has a fixed limit, and
+  // shrinks and grows by 30 MiB with the load.
   anonymous: { name: 'MiB of anonymous memory', growthMax: 8 },
   disk: { name: 'MiB on disk', growthMax: 2 },
   keys: { name: 'keys', growthMax: 200 },
@@ -23,11 +26,11 @@ export const RESOURCES = {
 
 /** One number for each of the resources. */
 export async function usageOf(lab, node, client) {
-  const status = readFileSync(`/proc/${node.pid}/status`, 'latin1');
-  const { liveBytes } = await node.ask({ type: 'memory' });
+  const { objects, buffers, code, anonymous, young } = await node.ask({ type: 'memory' });
   return {
-    live: liveBytes / MiB,
-    anonymous: Number(/^RssAnon:\s+(\d+) kB/m.exec(status)[1]) / 1024,
+    live: (objects + buffers) / MiB,
+    code: code / MiB,
+    anonymous: (anonymous - young) / MiB,
     disk: bytesOnDisk(lab.dataDir(node.id)) / MiB,
     files: readdirSync(`/proc/${node.pid}/fd`).length,
     ...(await heldBy(node, client)),
