@@ -36,11 +36,12 @@ test('the young generation grows only while collections are frequent', async () 
   assert.ok(youngBytes() > before, `still ${youngBytes()} bytes`);
 });
 
-test('the heap is shrunk once when work ends, and only if it has grown', async () => {
+test('the heap is shrunk once when work ends, and only if it has grown and the pause is short', async () => {
   // What the collection frees is tested with the command, as a real process.
   const collect = mock.method(Session.prototype, 'post', async () => undefined);
   let heldBytes = 0;
-  mock.method(process, 'memoryUsage', () => ({ heapTotal: heldBytes, arrayBuffers: 0 }));
+  let heapUsed = 128 * MIB;
+  mock.method(process, 'memoryUsage', () => ({ heapTotal: heldBytes, heapUsed, arrayBuffers: 0 }));
   const steps = [
     { cpuMs: 400, heldMib: 70, isShrunk: false },
     { cpuMs: 100, heldMib: 70, isShrunk: false },
@@ -64,6 +65,10 @@ test('the heap is shrunk once when work ends, and only if it has grown', async (
   const seen = [];
   for (const { cpuMs, heldMib } of steps) seen.push({ cpuMs, heldMib, isShrunk: await look(cpuMs, heldMib) });
   assert.deepEqual(seen, steps);
+
+  heapUsed += 1;
+  assert.deepEqual([await look(400, 300), await look(100, 300)], [false, false]);
+  heapUsed -= 1;
 
   const warn = mock.method(process, 'emitWarning', () => undefined);
   collect.mock.mockImplementation(() => Promise.reject(new Error('denied')));

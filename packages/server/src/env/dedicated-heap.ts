@@ -22,6 +22,11 @@ const REST_CPU_SHARE = 0.05;
 const EMPTY_NODE_BYTES = 64 * 1024 * 1024;
 /** A smaller growth is not worth the pause of shrinking the heap. */
 const GROWTH_BYTES_MIN = 16 * 1024 * 1024;
+/**
+ * A heap with more objects is left to V8, which collects in steps. Shrinking stops the process for some 3 ms per MB of
+ * live objects, so a leader with many watches would miss its election timeout.
+ */
+const OBJECT_BYTES_MAX = 128 * 1024 * 1024;
 
 let isDedicated = false;
 
@@ -83,7 +88,8 @@ function shrinkAtRest(): void {
   const look = (): void => {
     const isAtRest = cpuMsSince(before) < REST_MS * REST_CPU_SHARE;
     before = process.cpuUsage();
-    if (isAtRest && hasWorked && heldBytes() > restingBytes + GROWTH_BYTES_MIN) void shrink();
+    const hasGrown = isAtRest && hasWorked && heldBytes() > restingBytes + GROWTH_BYTES_MIN;
+    if (hasGrown && process.memoryUsage().heapUsed <= OBJECT_BYTES_MAX) void shrink();
     hasWorked = !isAtRest;
   };
   const timer = setInterval(look, REST_MS).unref();
