@@ -47,7 +47,7 @@ function startTimer(delayMs: number, run: () => void): Timer {
 /**
  * The end of a loop turn. Node delivers all available input (poll phase) and then runs immediates (check phase): there
  * the deferred work of the node runs, and after it the corked sockets send. So input that arrived together is handled
- * together, and all output of the turn leaves in one write per socket.
+ * together, and the output of the turn leaves in at most two writes per socket (`real-connection.ts`).
  */
 export class Turn {
   #deferred: (() => void)[] = [];
