@@ -55,7 +55,7 @@ export const LONG = [
   /^packages\/cli\/src\/(backup\/|recovery\/|lock\/locked-command\.|demo\/demo\.|main\.)/,
   /^scripts\/start\./,
   // Indexes of thousands of keys, built in two ways.
-  /^packages\/core\/src\/kv\/index-builder\./,
+  /^packages\/core\/src\/kv\/index-(builder|items)\./,
   // Checks of stores under random writes.
   /^packages\/server\/src\/storage\/store-check\./,
   // Simulated clusters, except for one seed.

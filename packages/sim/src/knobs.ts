@@ -156,7 +156,7 @@ export interface Knobs extends FoundingKnobs {
   /** Replicas compare their states after this many entries, or this long after a write. */
   readonly compareEntries: number;
   readonly compareMs: number;
-  /** Time between background checks of a node's stores; 0: none. */
+  /** Time between background checks of a node's stores; 0: none, and no saved indexes. */
   readonly storeCheckMs: number;
   /** After this many idle ticks, a leader sends fewer heartbeats. */
   readonly quietAfterTicks: number;

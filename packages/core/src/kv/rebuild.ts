@@ -12,6 +12,7 @@ import { IndexBuilder } from './index-builder.js';
 import { KeyValueReader } from './key-value.js';
 import type { ShardMeta } from './meta.js';
 import { isRecordHeader, isTombstone, RECORD_HEADER_BYTES, recordDeadline } from './record.js';
+import { RevisionSet } from './revision-set.js';
 import { LEASE_ROWS_START, SIDE_ROW_MAIN } from './side-row.js';
 import { ShardState } from './shard-state.js';
 import { RING_BYTES_MAX, StateMachine, type StateMachineDeps, type StateMachineOptions } from './state-machine.js';
@@ -23,6 +24,8 @@ const INDEX_SLICE_COST = 80_000;
 export interface RebuildOptions extends StateMachineOptions {
   /** Size of the store, if it is known. */
   readonly storeBytes?: number;
+  /** The revision of a saved index, whose parts follow the records. The store must have all that they lack. */
+  readonly savedRevision?: number | undefined;
   /** For tests: the limit of `index-builder.ts`. */
   readonly builderBytesMax?: number;
 }
@@ -34,6 +37,9 @@ export class Rebuild {
   readonly #meta: ShardMeta;
   readonly #builder: IndexBuilder;
   readonly #keyValue = new KeyValueReader();
+  readonly #savedRevision: number;
+  /** The records up to that revision, if a compaction may have removed some that the saved index names. */
+  readonly #stored: RevisionSet | undefined;
   #lastMain = 0;
   #lastSub = -1;
   #isFinished = false;
@@ -44,6 +50,8 @@ export class Rebuild {
     this.#state = new ShardState(deps.store, options.ringBytesMax ?? RING_BYTES_MAX, meta, { low: 0, high: 0 });
     const { index, lifetimes } = this.#state;
     this.#builder = new IndexBuilder(index, lifetimes, options.storeBytes, options.builderBytesMax);
+    this.#savedRevision = options.savedRevision ?? 0;
+    this.#stored = meta.compactRevision > this.#savedRevision ? new RevisionSet() : undefined;
     this.#meta = meta;
     this.#options = options;
   }
@@ -59,9 +67,16 @@ export class Rebuild {
       if (!table.restore(sub, record)) fail(main, sub, 'is not a valid session or lease');
       return;
     }
+    if (!isRecordHeader(record)) fail(main, sub, 'is malformed');
+    this.#state.writtenBytes += record.length;
+    this.#state.content.add(main, sub, record, 0, record.length);
+    if (main <= this.#savedRevision) {
+      this.#stored?.add(main, sub);
+      // A saved index has only live keys.
+      if (!isTombstone(record)) return;
+    }
     const fields = this.#keyValue;
-    if (!isRecordHeader(record) || !fields.read(record, RECORD_HEADER_BYTES, record.length))
-      fail(main, sub, 'is malformed');
+    if (!fields.read(record, RECORD_HEADER_BYTES, record.length)) fail(main, sub, 'is malformed');
     if (fields.modRevision !== main) fail(main, sub, `has modRevision ${fields.modRevision}`);
     if (main > this.#meta.currentRevision)
       fail(main, sub, `is above the current revision ${this.#meta.currentRevision}`);
@@ -70,8 +85,15 @@ export class Rebuild {
       fail(main, sub, 'does not match its flags');
     if (this.#builder.isFull) this.indexSlice(Number.POSITIVE_INFINITY);
     this.#builder.add(fields, sub, recordDeadline(record), record.length);
-    this.#state.writtenBytes += record.length;
-    this.#state.content.add(main, sub, record, 0, record.length);
+  }
+
+  /** Adds the next part of the saved index: after all records, and not while `isIndexDue`. */
+  addSaved(part: Uint8Array): void {
+    this.#builder.addSaved(part, this.#stored);
+  }
+
+  endSaved(): void {
+    this.#builder.endSaved();
   }
 
   /** The next `add` would take long, unless `indexSlice` is called until it returns false. */

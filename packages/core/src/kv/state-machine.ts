@@ -13,6 +13,7 @@ import { FEATURE_LEVEL_MAX } from './feature-level.js';
 import { type FlushBatch, FlushBatcher } from './flush-batch.js';
 import { gapEndAt } from './gaps.js';
 import { History, type HistoryOptions, type HistoryRecord } from './history.js';
+import { type IndexPart, indexPart } from './index-items.js';
 import { type Hash64, INITIAL_META, type ShardMeta, type StateHashes } from './meta.js';
 import type { ApplyResult } from './outcome.js';
 import type { RecordStore } from './ports.js';
@@ -168,6 +169,11 @@ export class StateMachine {
   get sizes(): { readonly liveBytes: number; readonly historyBytes: number } {
     const { index, writtenBytes, removedBytes } = this.#state;
     return { liveBytes: index.liveBytes, historyBytes: writtenBytes - removedBytes - index.liveBytes };
+  }
+
+  /** A part of the index, to be saved. See {@link indexPart}. */
+  indexPart(start: Uint8Array, revision: number, bytesMax: number): IndexPart {
+    return indexPart(this.#state, start, revision, bytesMax);
   }
 
   /** Memory of the index of keys and their versions. */

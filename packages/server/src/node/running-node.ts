@@ -13,6 +13,7 @@ import type { RightsStore } from '../rights/rights-store.js';
 import { createExecute, DEFAULT_KEYSPACE, type Execute } from '../service/execute.js';
 import { Guard } from '../service/guard.js';
 import { ShardLoop } from '../shard/shard-loop.js';
+import { IndexSaver } from '../shard/state/index-saver.js';
 import { StoreChecker } from '../shard/state/store-checker.js';
 import { type Budget, createBudget } from './budget.js';
 import { clusterParts } from './cluster.js';
@@ -42,6 +43,7 @@ export interface RunningNode extends NodeParts {
   readonly forwardHost: ForwardHost;
   readonly backups: BackupService;
   readonly storeChecker: StoreChecker;
+  readonly indexSaver: IndexSaver;
   /** Undefined without tracing. */
   readonly tracer: CallTracer | undefined;
   /** Settles when everything is closed; missing while the node runs. */
@@ -97,7 +99,7 @@ export function createNode(opened: Omit<NodeParts, 'loop' | 'ports' | 'probe'>, 
   const requireLevel = () => requireKeyspaceLevel(forCluster);
   const forBackups = { env, execute, nodeLog, replicas, nodeId, clusterId, peers, registry, requireLevel };
   const backups = createBackupService(forBackups);
-  const forChecker = { ...env, loop, fail, gate: storage.gate, metrics: metrics.store };
+  const forUpkeep = { ...env, loop, fail, gate: storage.gate, metrics: metrics.store };
   return {
     ...base,
     cluster,
@@ -109,7 +111,8 @@ export function createNode(opened: Omit<NodeParts, 'loop' | 'ports' | 'probe'>, 
     passwords: new Passwords(env),
     execute,
     backups,
-    storeChecker: new StoreChecker(forChecker, deps.checkPace),
+    storeChecker: new StoreChecker(forUpkeep, deps.checkPace),
+    indexSaver: new IndexSaver(forUpkeep, options.diskReserveBytes, deps.savePace),
     forwardHost,
     tracer,
   };

@@ -65,9 +65,10 @@ export async function restoreShard(
   const recovered = found === undefined ? undefined : { ...found.hardState, ...found };
   const logWindowBytes = options.storage === 'memory' ? Number.POSITIVE_INFINITY : options.logWindowBytes;
   const sliceRecords = loop.state === 'idle' ? START_SLICE_RECORDS : undefined;
+  const saved = store.savedIndex && { index: store.savedIndex, generation: store.generation, log: env.log };
   const opened = await openShard(
     { clock: env.clock, store: store.store, nodeLog: storage.nodeLog },
-    { shard, machine: machineOptions(parts, shard), logWindowBytes, sliceRecords },
+    { shard, machine: machineOptions(parts, shard), logWindowBytes, sliceRecords, saved },
     recovered,
     // The store of a placed shard always has its members.
     isPlaced(shard) ? EMPTY_CONF_STATE : confStateOf(voters, learners),

@@ -27,6 +27,7 @@ async function end(node: RunningNode, reason: 'stopping' | 'failed'): Promise<vo
   const { env, lifecycle, options } = node;
   node.info.close();
   node.storeChecker.close();
+  node.indexSaver.close();
   if (reason === 'stopping') {
     await Promise.race([closeInOrder(node).catch(lifecycle.fail), lifecycle.failed]);
   }

@@ -4,6 +4,7 @@ import type { ProcessProbe } from '../env/process-probe.js';
 import type { NodeRunner } from '../membership/node-runner.js';
 import type { RightsStore } from '../rights/rights-store.js';
 import type { ShardLoop } from '../shard/shard-loop.js';
+import type { SavePace } from '../shard/state/index-saver.js';
 import type { CheckPace } from '../shard/state/store-checker.js';
 import type { ComparisonCadence } from '../shard/state-comparison/state-comparison.js';
 import type { FlushPolicy } from '../storage/flush-policy.js';
@@ -32,6 +33,8 @@ export interface StartDeps {
   readonly rewrite?: RewriteOptions | undefined;
   /** The steps of the background check of the stores. Default: the constants in `store-checker.ts`. */
   readonly checkPace?: CheckPace | undefined;
+  /** When key indexes are saved. Default: the constants in `index-saver.ts`. */
+  readonly savePace?: SavePace | undefined;
   /** Called with the open shards, which it must not change, and the store of users and rights. */
   readonly inspect?: ((loop: ShardLoop, rights: RightsStore) => void) | undefined;
   readonly testing?: WalTestSwitches | undefined;

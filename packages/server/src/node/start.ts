@@ -142,6 +142,7 @@ async function startOnce(
     // Placed replicas begin in the background: they wait for the system shard, and the start does not.
     node.replicas.start();
     if (given.storeCheckIntervalMs !== 'off') node.storeChecker.start(given.storeCheckIntervalMs);
+    if (given.storage !== 'memory') node.indexSaver.start();
     info.logMissingNodes();
     // From now on a failure closes the node.
     const running = node;

@@ -6,6 +6,7 @@
 import type { ClockReading } from './clock-reading.js';
 import type { Corruption } from './corruption-mark.js';
 import type { RevisionStore } from './revision-store.js';
+import type { SavedIndex } from './saved-index.js';
 import type { ShardIdentity } from './shard-identity.js';
 
 /** All shards' stores. */
@@ -26,6 +27,8 @@ export interface ShardStore {
   readonly store: RevisionStore;
   /** Increases with each activated install, from 1. */
   readonly generation: number;
+  /** Missing for a store in memory. */
+  readonly savedIndex?: SavedIndex;
   /** Why the replica must not serve this data; undefined if it is sound. */
   readonly corruption: Corruption | undefined;
   /**

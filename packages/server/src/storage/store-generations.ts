@@ -18,6 +18,7 @@ import type { FlushGate } from './flush-gate.js';
 import { MovableStore } from './movable-store.js';
 import { clearOpening, markOpening, tryReading } from './opening-mark.js';
 import { type RevisionStore, StoreError, type StoreKind } from './revision-store.js';
+import { SavedIndex } from './saved-index.js';
 import { type ShardIdentity, writeShardIdentity } from './shard-identity.js';
 import type { ShardStore, ShardStores, StoreInstall } from './shard-stores.js';
 import { StagingStore } from './staging-store.js';
@@ -138,6 +139,7 @@ export async function openLeftStore(
 /** One shard's store on disk. */
 export class GenerationStore implements ShardStore {
   readonly shard: number;
+  readonly savedIndex: SavedIndex;
   clockReading: ClockReading | undefined;
   readonly #deps: StoreGenerationsDeps;
   readonly #path: string;
@@ -161,6 +163,7 @@ export class GenerationStore implements ShardStore {
     this.#deps = deps;
     this.#path = path;
     this.shard = shard;
+    this.savedIndex = new SavedIndex(deps.disk, path);
     this.#onClosed = onClosed;
   }
 
@@ -212,7 +215,10 @@ export class GenerationStore implements ShardStore {
     const current = await readCurrent(disk, this.#path, this.shard);
     this.#corruption = await readCorruption(disk, this.#corruptionPath, this.shard);
     this.clockReading = await readClockReading(this.#deps, this.#path);
-    const generations = (await disk.list(this.#path)).flatMap((name) => numberAfter('store-', name) ?? []);
+    const names = await disk.list(this.#path);
+    // A new store may get the generation of a removed one.
+    await this.savedIndex.removeLeftovers(names, current === undefined);
+    const generations = names.flatMap((name) => numberAfter('store-', name) ?? []);
     if (current === undefined) {
       const first = Math.max(0, ...generations) + 1;
       this.#store = new MovableStore(await this.#createStore(first));
@@ -281,6 +287,7 @@ export class GenerationStore implements ShardStore {
 
   async #close(): Promise<void> {
     await this.#abortInstall();
+    await this.savedIndex.close();
     await this.#store?.close();
     await this.#retiring;
     this.#onClosed();

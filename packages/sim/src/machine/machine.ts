@@ -83,8 +83,9 @@ const APPENDS_KEPT = 32;
 
 /** Simulated stores are small, so these low thresholds make sure that they are rewritten often. */
 const rewrite = { lookMs: 500, unusedBytesMin: 4096, unusedMsMin: 1000, sliceRows: 50 };
-/** For the same reason the steps of their check are small, so that flushes and faults come in between. */
+/** For the same reason the steps of their check and of saving an index are small, so that flushes and faults come in between. */
 const checkPace = { rows: 40, bytes: 64 * 1024, ms: 1, pauseMs: 150 };
+const savePace = { lookMs: 1500, keysMin: 1, partBytes: 512, pauseMs: 60 };
 
 export class Machine {
   /** The machine's number. */
@@ -195,6 +196,7 @@ export class Machine {
       },
       rewrite,
       checkPace,
+      savePace: this.#deps.knobs.storeCheckMs === 0 ? undefined : savePace,
       probe: noProbe,
       comparison: { entries: this.#deps.knobs.compareEntries, ms: this.#deps.knobs.compareMs },
       quietAfterTicks: this.#deps.knobs.quietAfterTicks,

@@ -151,6 +151,27 @@ export const bugs = {
       },
     ],
   },
+  staleIndexUsed: {
+    story: 'a start uses a saved index without the deletes that came later',
+    changes: [
+      {
+        file: `${KV}rebuild.ts`,
+        find: 'if (main <= this.#savedRevision) {',
+        replace:
+          'if (planted && this.#savedRevision > 0 && main > this.#savedRevision && isTombstone(record)) return; if (main <= this.#savedRevision) {',
+      },
+    ],
+  },
+  savedKeyOutlivesRecord: {
+    story: 'a saved index brings back a key that was deleted and compacted',
+    changes: [
+      {
+        file: `${KV}index-builder.ts`,
+        find: 'if (stored === undefined ||',
+        replace: 'if (planted || stored === undefined ||',
+      },
+    ],
+  },
   checkMissesCompaction: {
     story: 'the background check misses records that are removed ahead of it',
     changes: [{ file: STORE_CHECK, find: 'yield* batch.deletes;', replace: 'if (!planted) yield* batch.deletes;' }],

@@ -13,7 +13,7 @@ import { decodeConfState, encodeConfState } from '../configuration/conf-state-co
 import { LogWindow } from '../log/log-window.js';
 import type { NodeLog } from '../log/node-log.js';
 import { type RecoveredReplicaLog, reconcile } from './reconcile.js';
-import { rebuildMachine } from './rebuild-machine.js';
+import { rebuildMachine, type StoreReading } from './rebuild-machine.js';
 
 const READ_BYTES = 1024 * 1024;
 
@@ -23,12 +23,10 @@ export interface RecoveredShardLog extends RecoveredReplicaLog, EntryOutlines {
   readonly confState: Uint8Array;
 }
 
-export interface OpenShardOptions {
+export interface OpenShardOptions extends StoreReading {
   readonly shard: number;
   readonly machine: StateMachineOptions;
   readonly logWindowBytes: number;
-  /** Records that are read from the store without a pause. Default: few enough for a running node. */
-  readonly sliceRecords?: number | undefined;
 }
 
 /** An open shard: the starting point of its replica. */
@@ -70,7 +68,7 @@ export async function openShard(
 ): Promise<OpenedShard> {
   const log = recovered ?? newLog;
   const knownConfState = log.confState.length > 0 ? log.confState : encodeConfState(firstConfState);
-  const machine = await rebuildMachine(deps.store, deps.clock, options.machine, knownConfState, options.sliceRecords);
+  const machine = await rebuildMachine(deps.store, deps.clock, options.machine, knownConfState, options);
   const start = reconcile(log, { index: machine.appliedIndex, term: machine.appliedTerm });
   if (start.kind === 'damaged') throw new ShardDamagedError(options.shard, start.reason);
   const confState = decodeConfState(machine.meta.confState);

@@ -40,6 +40,10 @@ export class ReplicaState {
     return this.#machine;
   }
 
+  get store(): ReplicaDeps['store'] {
+    return this.#deps.store;
+  }
+
   /** Everything applied up to here is in the store, on disk. */
   get flushedIndex(): number {
     return this.#flusher.flushedIndex;

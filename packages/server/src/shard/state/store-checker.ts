@@ -4,13 +4,14 @@
  * is repaired like any corrupt one.
  */
 import { CorruptError } from '@kvorum/core/kv/errors.js';
-import type { Clock, Log, Timer } from '../../env/env.js';
+import type { Clock, Log } from '../../env/env.js';
 import type { StoreMetrics } from '../../env/node-metrics.js';
 import type { FlushGate } from '../../storage/flush-gate.js';
 import type { StepLimits } from '../../storage/store-check.js';
 import type { Replica } from '../replica.js';
 import type { ShardLoop } from '../shard-loop.js';
 import { isStoreDamage } from '../state-comparison/corruption-guard.js';
+import { Pauses } from './pauses.js';
 
 /** The size of a step, and the shortest pause after it. */
 export interface CheckPace extends StepLimits {
@@ -40,12 +41,12 @@ export interface StoreCheckerDeps {
 export class StoreChecker {
   readonly #deps: StoreCheckerDeps;
   readonly #pace: CheckPace;
-  #pause: { readonly timer: Timer; readonly end: () => void } | undefined;
-  #isClosed = false;
+  readonly #pauses: Pauses;
 
   constructor(deps: StoreCheckerDeps, pace = DEFAULT_PACE) {
     this.#deps = deps;
     this.#pace = pace;
+    this.#pauses = new Pauses(deps.clock);
   }
 
   /** @param intervalMs the time before each pass, also before the first: the start has just checked everything */
@@ -55,19 +56,17 @@ export class StoreChecker {
 
   /** Gives up a running pass, which reads no further row. Idempotent. */
   close(): void {
-    this.#isClosed = true;
-    this.#pause?.timer.cancel();
-    this.#pause?.end();
+    this.#pauses.close();
   }
 
   async #run(intervalMs: number): Promise<void> {
     const { clock, log, loop, metrics } = this.#deps;
-    while (await this.#wait(intervalMs)) {
+    while (await this.#pauses.wait(intervalMs)) {
       const startedMs = clock.nowMs();
       let bytes = 0;
       // Replicas that come later are checked as they are opened.
       for (const replica of [...loop.all]) bytes += await this.#check(replica);
-      if (this.#isClosed) return;
+      if (this.#pauses.isClosed) return;
       const ms = Math.round(clock.nowMs() - startedMs);
       metrics.lastCheck = { endedWallMs: clock.wallMs(), ms, bytes };
       log.info('background check of the stores finished', { bytes, ms });
@@ -78,7 +77,7 @@ export class StoreChecker {
   async #check(replica: Replica): Promise<number> {
     const { clock, gate } = this.#deps;
     const { state } = replica;
-    const isWanted = (): boolean => !this.#isClosed && replica.isServing;
+    const isWanted = (): boolean => !this.#pauses.isClosed && replica.isServing;
     try {
       const check = await gate.run(() => Promise.resolve(isWanted() ? state.beginCheck(this.#pace) : undefined));
       let stepMs = 0;
@@ -98,15 +97,6 @@ export class StoreChecker {
   }
 
   #waitAfter(stepMs: number): Promise<boolean> {
-    return this.#wait(Math.max(this.#pace.pauseMs, Math.min(stepMs * PAUSE_FACTOR, PAUSE_MS_MAX)));
-  }
-
-  /** False if the checker is closed. */
-  async #wait(ms: number): Promise<boolean> {
-    if (this.#isClosed) return false;
-    await new Promise<void>((end) => {
-      this.#pause = { timer: this.#deps.clock.setTimer(ms, end), end };
-    });
-    return !this.#isClosed;
+    return this.#pauses.wait(Math.max(this.#pace.pauseMs, Math.min(stepMs * PAUSE_FACTOR, PAUSE_MS_MAX)));
   }
 }
