@@ -3,7 +3,7 @@ import { Session } from 'node:inspector/promises';
 import { mock, test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { getHeapSpaceStatistics } from 'node:v8';
-import { dedicateHeap } from './dedicated-heap.js';
+import { dedicateHeap, limitPauses } from './dedicated-heap.js';
 
 const MIB = 1024 * 1024;
 
@@ -68,7 +68,11 @@ test('the heap is shrunk once when work ends, and only if it has grown and the p
 
   heapUsed += 1;
   assert.deepEqual([await look(400, 300), await look(100, 300)], [false, false]);
-  heapUsed -= 1;
+  limitPauses(200);
+  limitPauses(5000);
+  heapUsed = 40 * MIB;
+  assert.deepEqual([await look(400, 300), await look(100, 300)], [false, false]);
+  heapUsed = 39 * MIB;
 
   const warn = mock.method(process, 'emitWarning', () => undefined);
   collect.mock.mockImplementation(() => Promise.reject(new Error('denied')));

@@ -27,8 +27,16 @@ const GROWTH_BYTES_MIN = 16 * 1024 * 1024;
  * live objects, so a leader with many watches would miss its election timeout.
  */
 const OBJECT_BYTES_MAX = 128 * 1024 * 1024;
+/** The same per millisecond of a short election timeout, so that the pause stays well below it. */
+const OBJECT_BYTES_PER_MS = 200 * 1024;
 
 let isDedicated = false;
+let objectBytesMax = OBJECT_BYTES_MAX;
+
+/** A node in this process has this election timeout. */
+export function limitPauses(electionTimeoutMs: number): void {
+  objectBytesMax = Math.min(objectBytesMax, electionTimeoutMs * OBJECT_BYTES_PER_MS);
+}
 
 /**
  * Makes full collections rarer: a sixth of the CPU per put, for a heap of up to five times the live objects (keys and
@@ -89,7 +97,7 @@ function shrinkAtRest(): void {
     const isAtRest = cpuMsSince(before) < REST_MS * REST_CPU_SHARE;
     before = process.cpuUsage();
     const hasGrown = isAtRest && hasWorked && heldBytes() > restingBytes + GROWTH_BYTES_MIN;
-    if (hasGrown && process.memoryUsage().heapUsed <= OBJECT_BYTES_MAX) void shrink();
+    if (hasGrown && process.memoryUsage().heapUsed <= objectBytesMax) void shrink();
     hasWorked = !isAtRest;
   };
   const timer = setInterval(look, REST_MS).unref();

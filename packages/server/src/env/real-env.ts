@@ -1,4 +1,5 @@
 /** The machine as an {@link Env}: a node's only access to timers, files, sockets and random numbers. */
+import { limitPauses } from './dedicated-heap.js';
 import type { Env, Log } from './env.js';
 import { createRealClock, Turn } from './real-clock.js';
 import { readDescriptors } from './real-descriptors.js';
@@ -24,5 +25,6 @@ export function createRealEnv(options: { readonly log: Log }): Env {
     descriptors: readDescriptors(),
     runSubprocess,
     scrypt: realScrypt,
+    limitPauses,
   };
 }

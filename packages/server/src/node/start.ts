@@ -69,6 +69,7 @@ export async function startNode(options: StartOptions = {}, deps: StartDeps = {}
   const machine = { ...world, log: telemetry.listenTo(world.log) };
   // A node without file descriptors has to stop, so clients get only what it can spare.
   const resolved = withinDescriptors(machine, resolveOptions(given));
+  machine.limitPauses?.(resolved.electionTimeoutMs);
   const { rootPasswordFile } = resolved;
   const rootPassword = rootPasswordFile === undefined ? undefined : await readRootPassword(machine, rootPasswordFile);
   // Nothing may listen or connect before the certificates are read.
