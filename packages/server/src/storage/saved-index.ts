@@ -77,7 +77,7 @@ export class SavedIndex {
   /** Replaces the file, unless the source gives up. One call at a time. Fails with a DiskError. */
   save(source: IndexSource): Promise<void> {
     if (this.#isClosed) return Promise.resolve();
-    const saving = this.#write(source).finally(() => this.#disk.remove(`${this.path}.tmp`));
+    const saving = this.#replace(source);
     // The caller gets the error.
     this.#saving = Promise.allSettled([saving]);
     return saving;
@@ -95,6 +95,14 @@ export class SavedIndex {
   async close(): Promise<void> {
     this.#isClosed = true;
     await this.#saving;
+  }
+
+  async #replace(source: IndexSource): Promise<void> {
+    try {
+      await this.#write(source);
+    } finally {
+      await this.#disk.remove(`${this.path}.tmp`);
+    }
   }
 
   async #write(source: IndexSource): Promise<void> {

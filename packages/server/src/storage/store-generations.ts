@@ -16,7 +16,7 @@ import type { Failpoints } from '../env/failpoints.js';
 import type { RunSubprocess } from '../env/subprocess.js';
 import type { FlushGate } from './flush-gate.js';
 import { MovableStore } from './movable-store.js';
-import { clearOpening, markOpening, tryReading } from './opening-mark.js';
+import { clearOpening, markOpening } from './opening-mark.js';
 import { type RevisionStore, StoreError, type StoreKind } from './revision-store.js';
 import { SavedIndex } from './saved-index.js';
 import { type ShardIdentity, writeShardIdentity } from './shard-identity.js';
@@ -95,44 +95,6 @@ export class StoreGenerations implements ShardStores {
 
   async close(): Promise<void> {
     await Promise.all([...this.#open.values()].map((store) => store.close()));
-  }
-}
-
-/** A shard's store of a stopped node. */
-export interface StoppedStore {
-  /** For reading only; closed by {@link close}. */
-  readonly store: RevisionStore;
-  readonly corruption: Corruption | undefined;
-  readonly clockReading: ClockReading | undefined;
-  /** Also removes the files that opening the store has created, because another user could not open them. */
-  close(): Promise<void>;
-}
-
-/** Opens the current store of a shard of a stopped node, without changing anything. Undefined if the shard has none. */
-export async function openLeftStore(
-  deps: Pick<StoreGenerationsDeps, 'disk' | 'kind' | 'log' | 'runSubprocess'>,
-  root: string,
-  shard: number,
-): Promise<StoppedStore | undefined> {
-  const { disk, kind } = deps;
-  const path = `${root}/shard-${shard}`;
-  const current = await readCurrent(disk, path, shard);
-  if (current === undefined) return undefined;
-  const corruption = await readCorruption(disk, `${path}/CORRUPT`, shard);
-  const clockReading = await readClockReading(deps, path);
-  const storePath = `${path}/store-${current.generation}`;
-  await requireStore(disk, kind, storePath);
-  const names = new Set(await disk.list(storePath));
-  const removeNew = async (): Promise<void> => {
-    for (const name of await disk.list(storePath)) if (!names.has(name)) await disk.remove(`${storePath}/${name}`);
-  };
-  try {
-    await tryReading(deps, storePath);
-    const store = await kind.open(storePath);
-    return { store, corruption, clockReading, close: () => store.close().then(removeNew) };
-  } catch (error) {
-    await removeNew();
-    throw error;
   }
 }
 
@@ -395,7 +357,7 @@ export class GenerationStore implements ShardStore {
 }
 
 /** A store that CURRENT names must exist and be complete: it is never opened as a new one. */
-async function requireStore(disk: Disk, kind: StoreKind, path: string): Promise<void> {
+export async function requireStore(disk: Disk, kind: StoreKind, path: string): Promise<void> {
   if (!(await disk.exists(path))) throw new StoreError('STORE_DAMAGED', `the store ${path} is missing`);
   await kind.checkExisting(disk, path);
 }

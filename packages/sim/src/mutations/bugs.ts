@@ -4,6 +4,7 @@
  */
 import type { Bug } from './bug.js';
 import { historyBugs } from './history-bugs.js';
+import { indexBugs } from './index-bugs.js';
 import { keyspaceBugs } from './keyspace-bugs.js';
 import { queueBugs } from './queue-bugs.js';
 import { raftBugs } from './raft-bugs.js';
@@ -18,6 +19,7 @@ const STORE_CHECK = 'server/src/storage/store-check.ts';
 
 export const bugs = {
   ...raftBugs,
+  ...indexBugs,
   ...timeBugs,
   ackBeforeSync: {
     story: 'acknowledged before fsync',
@@ -148,27 +150,6 @@ export const bugs = {
         find: 'if (record.tombstoneKey === undefined || record.main >= state.compactRevision) return;',
         replace:
           'if (planted && record.main === state.compactRevision) this.#remove(record.main, record.sub, state.requireRecord(record.main, record.sub)); if (record.tombstoneKey === undefined || record.main >= state.compactRevision) return;',
-      },
-    ],
-  },
-  staleIndexUsed: {
-    story: 'a start uses a saved index without the deletes that came later',
-    changes: [
-      {
-        file: `${KV}rebuild.ts`,
-        find: 'if (main <= this.#savedRevision) {',
-        replace:
-          'if (planted && this.#savedRevision > 0 && main > this.#savedRevision && isTombstone(record)) return; if (main <= this.#savedRevision) {',
-      },
-    ],
-  },
-  savedKeyOutlivesRecord: {
-    story: 'a saved index brings back a key that was deleted and compacted',
-    changes: [
-      {
-        file: `${KV}index-builder.ts`,
-        find: 'if (stored === undefined ||',
-        replace: 'if (planted || stored === undefined ||',
       },
     ],
   },

@@ -4,7 +4,7 @@ import type { Env } from '../../env/env.js';
 import type { StoreKind } from '../../storage/revision-store.js';
 import { isCount, isHexId, readChecksummed, ChecksummedFileError } from '../../storage/checksummed-file.js';
 import { readShardIdentity, type ShardIdentity } from '../../storage/shard-identity.js';
-import { type StoppedStore, openLeftStore } from '../../storage/store-generations.js';
+import { type StoppedStore, openLeftStore } from '../../storage/stopped-store.js';
 import { type ReadableLog, readLog } from '../../storage/wal/recover.js';
 import type { LoadedShard } from '../../storage/wal/wal.js';
 import { isPlaced } from '../placement/placement.js';
