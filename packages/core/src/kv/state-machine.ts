@@ -171,6 +171,11 @@ export class StateMachine {
     return { liveBytes: index.liveBytes, historyBytes: writtenBytes - removedBytes - index.liveBytes };
   }
 
+  /** Records that were written since this state was opened. */
+  get writtenRecords(): number {
+    return this.#state.ring.nextNumber;
+  }
+
   /** A part of the index, to be saved. See {@link indexPart}. */
   indexPart(start: Uint8Array, revision: number, bytesMax: number): IndexPart {
     return indexPart(this.#state, start, revision, bytesMax);

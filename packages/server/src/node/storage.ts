@@ -112,7 +112,10 @@ export async function openNodeStorage(
 
 function diskBytesOf(wal: Wal, stores: StoreGenerations): number | undefined {
   try {
-    return stores.inUse.reduce((sum, { store }) => sum + store.sizeBytes(), wal.bytes);
+    return stores.inUse.reduce(
+      (sum, { store, savedIndex }) => sum + store.sizeBytes() + (savedIndex.bytes ?? 0),
+      wal.bytes,
+    );
   } catch (error) {
     // A failed store has no size. Its commit reports the failure, and stops the node.
     if (error instanceof StoreError) return undefined;

@@ -42,6 +42,8 @@ export type IndexSource = AsyncGenerator<Uint8Array, SavedIndexHead | undefined>
 export class SavedIndex {
   /** Of the file that was last loaded or saved. */
   head: SavedIndexHead | undefined;
+  /** The size of the file, also of one that is of no use; undefined if there is none. */
+  bytes: number | undefined;
   readonly directory: string;
   readonly path: string;
   readonly #disk: Disk;
@@ -65,12 +67,14 @@ export class SavedIndex {
     if (!(await this.#disk.exists(this.path).catch(unreadable))) return undefined;
     const file = await this.#disk.open(this.path, 'read').catch(unreadable);
     try {
+      this.bytes = await file.size().catch(unreadable);
       const { head, bytes, crc } = decodeHead(await readAt(file, 0, HEAD_BYTES));
+      if (bytes !== this.bytes) throw new SavedIndexError(`it has ${this.bytes} bytes, not ${bytes}`);
       const result = await use(head, readParts(file, bytes, crc));
       if (result !== undefined) this.head = head;
       return result;
     } finally {
-      await file.close();
+      await file.close().catch(unreadable);
     }
   }
 
@@ -83,12 +87,20 @@ export class SavedIndex {
     return saving;
   }
 
+  /** Not during a save. Fails with a DiskError. */
+  async remove(): Promise<void> {
+    this.head = undefined;
+    await this.#disk.remove(this.path);
+    await this.#disk.syncDir(this.directory);
+    this.bytes = undefined;
+  }
+
   /** Removes an unfinished file, and without a store also a finished one. `names` are those in the directory. */
   async removeLeftovers(names: readonly string[], isWithoutStore: boolean): Promise<void> {
     if (names.includes('INDEX.tmp')) await this.#disk.remove(`${this.path}.tmp`);
-    if (!isWithoutStore || !names.includes('INDEX')) return;
-    await this.#disk.remove(this.path);
-    await this.#disk.syncDir(this.directory);
+    if (!names.includes('INDEX')) return;
+    this.bytes = 0;
+    if (isWithoutStore) await this.remove();
   }
 
   /** Waits until the running save has ended or given up. */
@@ -108,13 +120,16 @@ export class SavedIndex {
   async #write(source: IndexSource): Promise<void> {
     const file = await this.#disk.open(`${this.path}.tmp`, 'create');
     let head: SavedIndexHead | undefined;
+    let bytes: number;
     try {
       head = await writeParts(file, source);
+      bytes = await file.size();
     } finally {
       await file.close();
     }
     if (head === undefined) return;
     await this.#disk.rename(file.path, this.path);
+    this.bytes = bytes;
     await this.#disk.syncDir(this.directory);
     this.head = head;
   }

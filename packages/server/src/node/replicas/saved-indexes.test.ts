@@ -1,6 +1,7 @@
 /** Saved key indexes in whole nodes, in virtual time. */
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
+import { encodeDelete, encodePut } from '@kvorum/core/kv/command.js';
 import { PlacedCluster } from './testing/placed-cluster.js';
 
 const savePace = { lookMs: 200, keysMin: 100, partBytes: 1024, pauseMs: 5 };
@@ -26,6 +27,22 @@ test('an index is saved from some size on, again after enough changes, and is us
   cluster.machine(1).cut();
   await cluster.restart(1);
   assert.deepEqual([headOf()?.keys, cluster.keyCounts(1), warnings()], [200, [220], []]);
+});
+
+test('overwrites count as changes, and the file is removed when few keys are left', async (t) => {
+  const { cluster, headOf, warnings } = await startCluster(t);
+  const change = async (count: number, commandOf: (key: Uint8Array) => Uint8Array): Promise<void> => {
+    const requests = cluster.loop(1).requests(1);
+    for (let n = 0; n < count; n += 1) requests.propose(commandOf(Buffer.from(`key-${n}`)), 2000, () => undefined);
+    await cluster.pass(1000);
+  };
+  await cluster.fill(1, 120);
+  await cluster.until(() => headOf() !== undefined, 'a saved index');
+  const first = headOf()?.revision ?? 0;
+  await change(30, (key) => encodePut(key, key));
+  assert.deepEqual([headOf()?.revision, cluster.replica(1, 1)?.machine?.writtenRecords], [first + 30, 150]);
+  await change(60, (key) => encodeDelete(key));
+  assert.deepEqual([headOf(), await cluster.machine(1).disk.exists(PATH), warnings()], [undefined, false, []]);
 });
 
 test('a damaged index costs a warning, and is saved again', async (t) => {

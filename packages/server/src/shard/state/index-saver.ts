@@ -42,6 +42,8 @@ export class IndexSaver {
   readonly #reserveBytes: number;
   readonly #pace: SavePace;
   readonly #pauses: Pauses;
+  readonly #recordsAtSave = new WeakMap<StateMachine, number>();
+  readonly #retryAtMs = new WeakMap<Replica, number>();
 
   /** @param reserveBytes disk space that must stay free */
   constructor(deps: IndexSaverDeps, reserveBytes: number, pace = DEFAULT_PACE) {
@@ -61,35 +63,49 @@ export class IndexSaver {
   }
 
   async #run(): Promise<void> {
-    const { loop, log } = this.#deps;
-    for (let looks = 1; await this.#pauses.wait(looks * this.#pace.lookMs); ) {
-      try {
-        for (const replica of [...loop.all]) await this.#saveIfDue(replica);
-        looks = 1;
-      } catch (error) {
-        if (!(error instanceof DiskError)) throw error;
-        log.warn('cannot save the key index, so the next start may take longer; check the disk', {
-          cause: error.message,
-        });
-        looks = RETRY_LOOKS;
-      }
+    while (await this.#pauses.wait(this.#pace.lookMs)) {
+      for (const replica of [...this.#deps.loop.all]) await this.#look(replica);
     }
   }
 
-  async #saveIfDue(replica: Replica): Promise<void> {
+  async #look(replica: Replica): Promise<void> {
+    const { clock, log } = this.#deps;
     const { machine, store } = replica.state;
     const { savedIndex } = store;
-    if (savedIndex === undefined || machine === undefined || !this.#isDue(machine, store)) return;
-    if (!this.#isWanted(replica, machine) || !(await this.#hasRoom(savedIndex, machine))) return;
-    if (this.#isWanted(replica, machine)) await savedIndex.save(this.#parts(replica, machine, store.generation));
+    if (savedIndex === undefined || machine === undefined || !this.#isWanted(replica, machine)) return;
+    if (!this.#isStale(machine, store) || clock.nowMs() < (this.#retryAtMs.get(replica) ?? 0)) return;
+    try {
+      await this.#renew(replica, machine, savedIndex);
+    } catch (error) {
+      if (!(error instanceof DiskError)) throw error;
+      // The directory of a replica is removed with it.
+      if (!this.#isWanted(replica, machine)) return;
+      this.#retryAtMs.set(replica, clock.nowMs() + RETRY_LOOKS * this.#pace.lookMs);
+      const fields = { shard: replica.shard, cause: error.message };
+      log.warn('cannot save the key index, so the next start may take longer; check the disk', fields);
+    }
   }
 
-  #isDue({ keyCount, currentRevision, historyId }: StateMachine, { savedIndex, generation }: ShardStore): boolean {
-    if (keyCount < this.#pace.keysMin || historyId === 0) return false;
+  /** Saves the index. If that is not worth it or there is no room, removes the stale file. */
+  async #renew(replica: Replica, machine: StateMachine, savedIndex: SavedIndex): Promise<void> {
+    const isWorthIt = machine.keyCount >= this.#pace.keysMin && machine.historyId !== 0;
+    const isPossible = isWorthIt && (await this.#hasRoom(savedIndex, machine));
+    if (!this.#isWanted(replica, machine)) return;
+    if (isPossible) {
+      const { writtenRecords } = machine;
+      await savedIndex.save(this.#parts(replica, machine, replica.state.store.generation));
+      this.#recordsAtSave.set(machine, writtenRecords);
+    } else if (savedIndex.bytes !== undefined) await savedIndex.remove();
+  }
+
+  #isStale(machine: StateMachine, { savedIndex, generation }: ShardStore): boolean {
+    const { keyCount, currentRevision, historyId, writtenRecords } = machine;
     const head = savedIndex?.head;
     if (head?.generation !== generation || head.historyId !== historyId) return true;
-    // A transaction adds many keys in one revision.
-    return Math.max(currentRevision - head.revision, keyCount - head.keys) >= keyCount * CHANGED_SHARE;
+    // One revision can have many records. Those from before this start only show in the other two numbers.
+    const records = writtenRecords - (this.#recordsAtSave.get(machine) ?? 0);
+    const changes = Math.max(records, currentRevision - head.revision, Math.abs(keyCount - head.keys));
+    return changes >= keyCount * CHANGED_SHARE;
   }
 
   #isWanted(replica: Replica, machine: StateMachine): boolean {
