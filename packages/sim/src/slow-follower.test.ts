@@ -94,8 +94,8 @@ test('a leader whose log stalls longer than an election timeout is replaced, and
   }
 });
 
-test('if all disks are slow, leadership rarely changes, and writes continue', async () => {
-  const staged = await StagedCluster.form(1, { nodes: 3 });
+async function runWithSlowDisks(seed: number): Promise<{ written: number; elections: number }> {
+  const staged = await StagedCluster.form(seed, { nodes: 3 });
   try {
     const leader = staged.leader();
     // 600 ms per call on average: every third takes longer than an election timeout.
@@ -110,9 +110,16 @@ test('if all disks are slow, leadership rarely changes, and writes continue', as
       staged.cluster.queue.after(at * 100, () => staged.askLater(leader, write, onAnswer));
     }
     await staged.run(STALL_MS + 10_000);
-    const elections = staged.electionsSince(fromMs).length;
-    assert.ok(written > 500 && elections < 6, `${written} of 600 writes, ${elections} elections`);
+    return { written, elections: staged.electionsSince(fromMs).length };
   } finally {
     staged.close();
   }
+}
+
+test('if all disks are slow, leadership rarely changes, and writes continue', async () => {
+  const runs = [];
+  for (const seed of [1, 2, 3, 4, 5]) runs.push(await runWithSlowDisks(seed));
+  // The median, because one run depends on how early its writes have to be forwarded to another leader.
+  const [, , written = 0] = runs.map((run) => run.written).sort((a, b) => a - b);
+  assert.ok(written > 500 && runs.every(({ elections }) => elections < 6), `of 600 writes: ${JSON.stringify(runs)}`);
 });
