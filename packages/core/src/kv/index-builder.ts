@@ -3,8 +3,8 @@
  * a random place, which misses the CPU's caches. So the builder collects what the index needs of each record in one
  * buffer, sorts that by key, and appends the newest record of each key to the tree.
  *
- * The buffer has a limit. What comes after the first full one is sorted, too, and merged into the tree. So are the records that come
- * after a saved index.
+ * The buffer has a limit. What comes after the first full one is sorted, too, and merged into the tree. So are the
+ * records that come after a saved index.
  */
 import { IndexItems, KEY_AT } from './index-items.js';
 import type { KeyIndex } from './key-index.js';
@@ -70,7 +70,7 @@ export class IndexBuilder {
   }
 
   /**
-   * Puts a part of a saved index into the tree. Not during a sort; `endSaved` follows the last part.
+   * Puts a part of a saved index into the tree. Not during a sort; `endAppending` follows the last part.
    *
    * @param stored only keys with these records; default: all
    */
@@ -81,11 +81,7 @@ export class IndexBuilder {
       if (stored === undefined || stored.has(items.mainOf(item), items.subOf(item))) this.#store(items, item);
   }
 
-  endSaved(): void {
-    this.#endAppending();
-  }
-
-  #endAppending(): void {
+  endAppending(): void {
     if (this.#isAppending) this.#index.endAppending();
     this.#isAppending = false;
   }
@@ -95,7 +91,7 @@ export class IndexBuilder {
     const sort = new KeySort(this.#items.bytes.buffer, this.#count, (key) => this.#store(this.#items, key - KEY_AT));
     for (let item = 0; item < this.#items.usedBytes; item = this.#addToSort(sort, item)) yield STEP_ITEMS;
     yield* sort.run();
-    this.#endAppending();
+    this.endAppending();
   }
 
   /** One step from the item `first` on; returns the next item. */

@@ -93,7 +93,7 @@ export class Rebuild {
   }
 
   endSaved(): void {
-    this.#builder.endSaved();
+    this.#builder.endAppending();
   }
 
   /** The next `add` would take long, unless `indexSlice` is called until it returns false. */

@@ -11,7 +11,7 @@ const HEAP_GROWING_PERCENT = 400;
 
 /** The young generation may grow while the process uses less CPU time than this between two collections. */
 const COLLECTION_GAP_MS = 50;
-/** That time is the mean of at least so many collections. */
+/** That time is the mean of at least this many collections. */
 const COLLECTIONS_SAMPLED = 4;
 
 /** How often the process is checked for idleness. */

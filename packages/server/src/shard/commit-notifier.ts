@@ -15,7 +15,7 @@ export const NOTICE_DELAY_MS = 5;
  */
 export const CLOSE_WRITES_MIN = 8;
 
-/** The replica whose commits are told. */
+/** The replica that sends the notices. */
 export interface NotifyingReplica {
   readonly raw: Pick<RawNode, 'hasCommitNotices' | 'sendCommitNotices'>;
   schedule(): void;

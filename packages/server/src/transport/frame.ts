@@ -27,7 +27,7 @@ export const FRAME_BYTES_MAX = 8 * 1024 * 1024;
 /** Largest frame before the handshake is done, including the header. */
 export const HANDSHAKE_FRAME_BYTES_MAX = 4 * 1024;
 
-/** A larger buffer for incomplete frames is released when so many chunks in a row have not needed it. */
+/** A larger buffer for incomplete frames is released after `UNUSED_CHUNKS_MAX` chunks in a row without use. */
 const KEPT_BUFFER_BYTES_MAX = 256 * 1024;
 const UNUSED_CHUNKS_MAX = 16;
 
