@@ -32,7 +32,7 @@ export interface SelfPart {
   readonly firstSettings: SettingFields;
   /** The option of this name. */
   readonly snapshotBytesPerSecond: number;
-  /** Whether the cluster has a registry, as far as this node has heard; its own copy may not have arrived yet. */
+  /** Whether the cluster has a registry, as far as this node knows; its own copy may not be there yet. */
   hasRegistry(): boolean;
   stats(withReplicas?: boolean): NodeStats;
   history(sinceMs: number): NodeHistory;

@@ -8,6 +8,7 @@ import {
   type ShardRow,
   shardOfSlot,
 } from '../membership/placement/placement.js';
+import type { Registry } from '../membership/registry/registry.js';
 import { RegistryError } from '../membership/registry/registry-error.js';
 import type { RegistryStore } from '../membership/registry/registry-store.js';
 import { checkHistoryId } from '../service/history-id.js';
@@ -66,16 +67,23 @@ export function findShards(placement: Placement, wanted: Wanted): AllShards | un
   return rows.length > 0 && rows.length === keyspace?.shards.length ? { keyspace, rows } : undefined;
 }
 
+export interface LookupDeps {
+  readonly clock: Clock;
+  readonly registry: Pick<RegistryStore, 'local' | 'read'>;
+  /** Those of the backup that this node was restored from. They exist before the registry does. */
+  readonly restoredKeyspaces?: readonly { readonly name: string }[] | undefined;
+}
+
 /** What `find` gives after a linearizable read. Rejects with the reason if that is nothing. */
 export async function confirm<T>(
-  deps: { readonly clock: Clock; readonly registry: Pick<RegistryStore, 'read'> },
+  deps: LookupDeps,
   wanted: Wanted,
   find: (placement: Placement, wanted: Wanted) => T | undefined,
 ): Promise<T> {
   const { keyspace, historyId, isResumed, isWrite } = wanted;
   const name = JSON.stringify(keyspace.slice(0, 64));
   const details = isWrite ? { mayHaveHappened: false } : {};
-  const placement = await new Promise<Placement>((resolve, reject) => {
+  const { cluster, placement } = await new Promise<Registry>((resolve, reject) => {
     const fail = (problem: string): void => {
       const message = `this node cannot look up keyspace ${name}: ${problem}; to see the reason: kvorum health`;
       reject(new KvorumError('UNAVAILABLE', message, details));
@@ -85,20 +93,20 @@ export async function confirm<T>(
     deps.registry
       .read(true)
       .finally(() => timer.cancel())
-      .then(
-        (registry) => resolve(registry.placement),
-        (error: Error) => (error instanceof RegistryError ? fail(error.message) : reject(error)),
-      );
+      .then(resolve, (error: Error) => (error instanceof RegistryError ? fail(error.message) : reject(error)));
   });
   const found = find(placement, wanted);
   if (found !== undefined) return found;
+  const waitsForData = (): KvorumError => {
+    const message = `keyspace ${name} waits for its data from the backup. If that is not being loaded yet, run: kvorum keyspace restore FILE ${keyspace}`;
+    return new KvorumError('UNAVAILABLE', message, details);
+  };
+  if (cluster === undefined && !isResumed && deps.restoredKeyspaces?.some((one) => one.name === keyspace))
+    throw waitsForData();
   const row = placement.keyspaces.get(keyspace);
   if (row === undefined || row.state === 'dropping' || isResumed || isSuccessor(row, wanted))
     throw keyspaceNotFound(keyspace, isWrite);
-  if (row.state === 'restoring') {
-    const message = `keyspace ${name} waits for its data from the backup. If that is not being loaded yet, run: kvorum keyspace restore FILE ${keyspace}`;
-    throw new KvorumError('UNAVAILABLE', message, details);
-  }
+  if (row.state === 'restoring') throw waitsForData();
   checkHistoryId({ historyId: () => row.id }, historyId, keyspace);
   throw new KvorumError('UNAVAILABLE', `this node cannot read where keyspace ${name} is: see its log`, details);
 }

@@ -11,7 +11,6 @@ import { BytePool } from '@kvorum/core/base/byte-pool.js';
 import { KvorumError } from '@kvorum/protocol';
 import type { ForwardingMetrics } from '../env/node-metrics.js';
 import type { KeyspaceRow, Placement } from '../membership/placement/placement.js';
-import type { RegistryStore } from '../membership/registry/registry-store.js';
 import type { OrderedWrite, WriteOrder } from '../service/batch.js';
 import type { Call } from '../service/execute.js';
 import type { Start } from '../service/guard.js';
@@ -25,7 +24,15 @@ import { keyMissing, slotOfRequest } from '../service/request-slot.js';
 import type { Source, Streaming } from '../service/streams.js';
 import { definite, type FailureReason } from '../shard/outcome.js';
 import { ByteReader } from '../transport/wire.js';
-import { confirm, findKeyspace, findShard, findShards, type Found, type Wanted } from './find-shard.js';
+import {
+  confirm,
+  findKeyspace,
+  findShard,
+  findShards,
+  type Found,
+  type LookupDeps,
+  type Wanted,
+} from './find-shard.js';
 import { Holders, type HoldersDeps, type Route } from './holders.js';
 import { viewOfKeyspace } from './keyspace-view.js';
 import { budgetOf, type ReadBudget, withBudget } from './local-replicas.js';
@@ -48,8 +55,7 @@ const READ_ATTEMPT_MS = 1_000;
 /** How long GetShards waits for the replicas of one shard: the clients of all other shards wait, too. */
 const SHARD_VIEW_MS = 250;
 
-export interface RouterDeps extends HoldersDeps {
-  readonly registry: Pick<RegistryStore, 'local' | 'read'>;
+export interface RouterDeps extends HoldersDeps, LookupDeps {
   readonly metrics: ForwardingMetrics;
   readonly requestTimeoutMs: number;
   /** Why this node has stopped; undefined while it runs. */

@@ -1,6 +1,7 @@
 /** Restored nodes that are started with the usual options of each set-up, also by mistake. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import type { KvorumError } from '@kvorum/protocol';
 import type { KvorumNode } from '../../node/kvorum-node.js';
 import type { StartOptions } from '../../node/start.js';
 import { inWorld, type JoiningWorld, votersOf } from './joining-world.js';
@@ -76,6 +77,38 @@ for (const [name, [first, others]] of Object.entries(setUps)) {
       assert.equal(again[0]?.status().clusterId, restored.status().clusterId);
     }));
 }
+
+test('from its first moment, a restored node never denies a keyspace of its backup', () =>
+  inWorld(async (world) => {
+    const source = await world.start(9, { bootstrap: true });
+    await world.drive(source.cluster.keyspaces.create('orders', { replicas: 1 }));
+    const backup = await world.backupOf(source);
+    for (const nodeId of [1, 2, 3]) await world.machine(nodeId).restore(backup);
+    const node = await world.start(1, { nodeId: 1, peers });
+    const [orders, { keyspaces }] = [node.keyspace('orders'), node.cluster];
+    const key = new TextEncoder().encode('key');
+    const calls = [
+      orders.get(key),
+      orders.put(key, key),
+      orders.watch({}),
+      node.kv.backup(),
+      node.keyspace('other').get(key),
+      keyspaces.list().then((all) => all.map(({ name }) => name).join()),
+      keyspaces.describe('orders').then(({ state }) => state),
+    ];
+    for (const nodeId of [2, 3]) world.machine(nodeId).start({ nodeId, peers });
+    const shown = ({ code, message }: KvorumError) => (message.includes('waits for its data') ? 'waits' : code);
+    const results = await world.drive(Promise.all(calls.map((call) => call.catch(shown))));
+    assert.deepEqual(results, [
+      'waits',
+      'waits',
+      'waits',
+      'waits',
+      'KEYSPACE_NOT_FOUND',
+      'default,orders',
+      'restoring',
+    ]);
+  }));
 
 test('nodes that were restored without options form a cluster of peers', () =>
   inWorld(async (world) => {
