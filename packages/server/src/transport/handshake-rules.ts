@@ -34,12 +34,13 @@ export function judgeHello(
       `node ${older} has data from before kvorum recover: move its data directory aside, and start it with an empty one and --join`,
     );
   }
-  if (nodeId === own.nodeId) {
+  if (nodeId === own.nodeId && hello.incarnation === own.incarnation) {
     return refuse(
-      'sameNodeId',
-      `two nodes have the id ${nodeId}, or the option peers lists the address of node ${own.nodeId} under another id: give each node its own id and address`,
+      'wrongNode',
+      `node ${nodeId} found itself, or a copy of its data directory, at the address of another node. If it has just rejoined with a new id, this resolves itself; otherwise give each node its own address and data directory, and correct the option peers`,
     );
   }
+  if (nodeId === own.nodeId) return refuse('sameNodeId', `two nodes have the id ${nodeId}: give each node its own id`);
   if (registered === 'removed') {
     return refuse(
       'removed',

@@ -85,7 +85,8 @@ const REFUSALS: readonly (Setup & { readonly hello: Hello; readonly reason: stri
     reason: 'otherEpoch',
     says: /^node 2 has data from before kvorum recover/,
   },
-  { hello: helloOf(identityOf(2)), reason: 'sameNodeId', says: /two nodes have the id 2/ },
+  { hello: helloOf(identityOf(2)), reason: 'wrongNode', says: /node 2 found itself/ },
+  { hello: helloOf(identityOf(2, 2)), reason: 'sameNodeId', says: /two nodes have the id 2/ },
   {
     hello: helloOf(identityOf(9)),
     known: 'unknownNode',

@@ -30,6 +30,8 @@ test('a static cluster manages its own members: nodes join it, and return as new
     const wiped = await world.start(3, { nodeId: 3, peers });
     assert.equal(wiped.status().nodeId, 6);
     await world.drive(wiped.ready(20_000));
+    const blamed = world.alarms.filter((line) => line.includes('rejects this node'));
+    assert.deepEqual(blamed, [], 'a node that finds itself at the address of its former id reports no error');
   }));
 
 test('a wiped node of fixed peers that was removed, and reaches nobody at its start, stops when it learns that, and then joins', () =>
