@@ -139,6 +139,17 @@ const cases: readonly Case[] = [
     ],
   },
   {
+    what: 'a single node that knows why it does not lead',
+    view: view([fakeMember(1)], 1),
+    answers: [well({ leader: undefined, warnings: ['its copy is corrupt'] })],
+    status: 'down',
+    tolerated: 0,
+    warnings: [
+      'node 1 (10.0.0.1:2380): its copy is corrupt',
+      'no leader: an election usually takes a second or two. If there is still no leader after that, read the log of the voter',
+    ],
+  },
+  {
     what: 'an even number of voters',
     view: view([...three, fakeMember(4)]),
     answers: [leads, well(), well(), well()],

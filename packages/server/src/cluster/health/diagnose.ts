@@ -180,12 +180,6 @@ const rules: readonly Rule[] = [
       `no quorum: ${alive} of ${voters.length} voters ${answer}, ${quorum} are needed.${start} If the missing voters are lost for good, ${howToRecover(nodes.filter((node) => !isAway(node)))}`,
     ];
   },
-  function leader({ voters, away, quorum, hasLeader, awaited }) {
-    if (hasLeader || awaited !== undefined || voters.length - away.length < quorum) return [];
-    return [
-      'no leader: an election usually takes a second or two. If there is still no leader after that, check that the voters reach each other on their peer ports',
-    ];
-  },
   function awayNodes({ nodes, voters, away, quorum, spares, awaited }) {
     if (awaited !== undefined) return [];
     const isQuorumLost = voters.length - away.length < quorum;
@@ -253,6 +247,13 @@ const rules: readonly Rule[] = [
   },
   function ownWarnings({ nodes }) {
     return nodes.flatMap((node) => node.health.warnings.map((warning) => `${nameOf(node)}: ${warning}`));
+  },
+  // After the nodes' own warnings, which may name the cause.
+  function leader({ voters, away, quorum, hasLeader, awaited }) {
+    if (hasLeader || awaited !== undefined || voters.length - away.length < quorum) return [];
+    const advice =
+      voters.length > 1 ? 'check that the voters reach each other on their peer ports' : 'read the log of the voter';
+    return [`no leader: an election usually takes a second or two. If there is still no leader after that, ${advice}`];
   },
   function slowDisks({ nodes }) {
     return nodes.flatMap((node) => {
