@@ -37,7 +37,7 @@ export function judgeHello(
   if (nodeId === own.nodeId && hello.incarnation === own.incarnation) {
     return refuse(
       'wrongNode',
-      `node ${nodeId} found itself, or a copy of its data directory, at the address of another node. If it has just rejoined with a new id, this resolves itself; otherwise give each node its own address and data directory, and correct the option peers`,
+      `node ${nodeId} found itself, or a copy of its data directory, at the address of another node. If node ${nodeId} has just rejoined with a new id, this resolves itself; otherwise give each node its own address and data directory, and correct the option peers`,
     );
   }
   if (nodeId === own.nodeId) return refuse('sameNodeId', `two nodes have the id ${nodeId}: give each node its own id`);

@@ -146,7 +146,7 @@ const cases: readonly Case[] = [
     tolerated: 0,
     warnings: [
       'node 1 (10.0.0.1:2380): its copy is corrupt',
-      'no leader: an election usually takes a second or two. If there is still no leader after that, read the log of the voter',
+      'no leader: an election usually takes a second or two. If there is still no leader after that, read the log of node 1 (10.0.0.1:2380)',
     ],
   },
   {

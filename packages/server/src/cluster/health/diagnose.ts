@@ -252,7 +252,9 @@ const rules: readonly Rule[] = [
   function leader({ voters, away, quorum, hasLeader, awaited }) {
     if (hasLeader || awaited !== undefined || voters.length - away.length < quorum) return [];
     const advice =
-      voters.length > 1 ? 'check that the voters reach each other on their peer ports' : 'read the log of the voter';
+      voters.length > 1
+        ? 'check that the voters reach each other on their peer ports'
+        : `read the log of ${listed(voters.map(nameOf), 'and')}`;
     return [`no leader: an election usually takes a second or two. If there is still no leader after that, ${advice}`];
   },
   function slowDisks({ nodes }) {
