@@ -32,8 +32,10 @@ export interface SelfPart {
   readonly firstSettings: SettingFields;
   /** The option of this name. */
   readonly snapshotBytesPerSecond: number;
-  /** Whether the cluster has a registry, as far as this node knows; its own copy may not be there yet. */
+  /** Whether the cluster has a registry, as far as this node has heard; its own copy may not have arrived yet. */
   hasRegistry(): boolean;
+  /** Whether this node was restored from a backup with other keyspaces than `default`. */
+  readonly hasRestoredKeyspaces?: boolean;
   stats(withReplicas?: boolean): NodeStats;
   history(sinceMs: number): NodeHistory;
   /**

@@ -21,7 +21,7 @@ export interface ClusterPartsDeps extends Pick<NodeParts, 'data' | 'env' | 'tele
 export function clusterParts(deps: ClusterPartsDeps): ClusterParts {
   const { data, defaultShard, env, stats, telemetry, loop, membership, options } = deps;
   const { nodeId, incarnation, clusterId, epoch } = data;
-  const { peers, registry, removalWatch } = membership;
+  const { directory, peers, registry, removalWatch } = membership;
   const memberOf = (id: number) => peers.members().find((member) => member.nodeId === id);
   return {
     clock: env.clock,
@@ -32,7 +32,8 @@ export function clusterParts(deps: ClusterPartsDeps): ClusterParts {
       wantedVoters: firstWantedVoters(data, options),
       firstSettings: firstSettings(data),
       snapshotBytesPerSecond: options.snapshotBytesPerSecond,
-      hasRegistry: () => membership.expectsRegistry,
+      hasRegistry: () => directory.hasRegistry,
+      hasRestoredKeyspaces: (data.directory.restored?.keyspaces.length ?? 0) > 0,
       history: (sinceMs) => telemetry.since(sinceMs),
       metNodes: () => peers.rows(),
     },

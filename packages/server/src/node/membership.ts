@@ -144,16 +144,11 @@ export class NodeMembership {
     return new KvorumError('UNAVAILABLE', message, { mayHaveHappened: false });
   };
 
-  /** Whether the cluster has a registry, or needs one for the keyspaces of the backup that it was restored from. */
-  get expectsRegistry(): boolean {
-    return this.directory.hasRegistry || (this.#deps.data.directory.restored?.keyspaces?.length ?? 0) > 0;
-  }
-
   /** Why this node is not ready yet: clients cannot write, or it lacks the registry or the rights. */
   readyRefusal(): KvorumError | undefined {
     const refusal = this.writeRefusal();
     if (refusal !== undefined) return refusal;
-    if (this.expectsRegistry && this.registry.local().cluster === undefined) return membersUnwritten();
+    if (this.directory.hasRegistry && this.registry.local().cluster === undefined) return membersUnwritten();
     return this.#deps.knowsRights() ? undefined : rightsUnknown();
   }
 

@@ -3,8 +3,10 @@ import { replicasWithin } from './descriptors.js';
 import type { NodeData } from './node-data.js';
 import type { NodeParts } from './node-parts.js';
 import { SYSTEM_SHARD } from './status.js';
+import type { Random } from '../env/env.js';
 import { randomId } from '../env/random-ids.js';
 import { restoringKeyspace } from '../membership/placement/keyspace-changes.js';
+import type { KeyspaceRow } from '../membership/placement/placement.js';
 import { type FirstRegistry, firstRegistry } from '../membership/bootstrap/first-registry.js';
 import type { NodeChange } from '../membership/registry/changes.js';
 import { takeBackLeaveOnStop } from '../membership/registry/leave-on-stop.js';
@@ -12,6 +14,7 @@ import type { NodeRow, Registry } from '../membership/registry/registry.js';
 import { newClusterSettings, type SettingFields } from '../membership/settings.js';
 import type { ResolvedNodeOptions } from '../options/node-options.js';
 import { wantedVotersFor } from '../options/voters.js';
+import type { RestoredData } from '../storage/restored-data.js';
 
 /** The first feature level with a registry (core/kv/feature-level.ts). */
 const REGISTRY_LEVEL = 2;
@@ -49,11 +52,16 @@ export function registryToMake(
   const { clusterName: name } = options;
   const expectedNodes = expectedNodesOf({ data, options });
   const registry = firstRegistry({ name, wantedVoters: firstWantedVoters(data, options), expectedNodes, nodes });
-  const firstIds = new Map(data.directory.restored?.rights?.keyspaceIds);
-  const keyspaces = (data.directory.restored?.keyspaces ?? []).map((one) =>
-    restoringKeyspace(one, randomId(env.random.float()), firstIds.get(one.name)),
-  );
+  const keyspaces = restoredKeyspaceRows(data.directory.restored, env.random);
   return { ...registry, cluster: { ...registry.cluster, ...firstSettings(data) }, keyspaces };
+}
+
+/** The rows for the keyspaces of the backup that a node was restored from. */
+export function restoredKeyspaceRows(restored: RestoredData | undefined, random: Random): readonly KeyspaceRow[] {
+  const firstIds = new Map(restored?.rights?.keyspaceIds);
+  return (restored?.keyspaces ?? []).map((one) =>
+    restoringKeyspace(one, randomId(random.float()), firstIds.get(one.name)),
+  );
 }
 
 /** The settings that a cluster begins with. */

@@ -5,6 +5,7 @@
 import { dirname } from 'node:path';
 import { assert } from '@kvorum/core/base/assert.js';
 import { FeatureLevelError } from '@kvorum/core/kv/errors.js';
+import type { StateMachine } from '@kvorum/core/kv/state-machine.js';
 import { RAISE_BY_MAX, raiseByDefault } from '../storage/restored-state.js';
 import type { BackupContent } from '../storage/verify-backup.js';
 import { type Advice, advise, furthestOf } from '../membership/recovery/advice.js';
@@ -15,11 +16,14 @@ import { joinAddressOf, lastAddresses, type NodeAddresses } from '../membership/
 import { nextEpoch } from '../membership/recovery/epoch.js';
 import { finishMoves, RECOVERED_BACKUP, recoverNode } from '../membership/recovery/recover-node.js';
 import { type DirectorySurvey, surveyNode } from '../membership/recovery/survey.js';
+import { keyspaceWrite } from '../membership/registry/placement-rows.js';
+import { encodeRowWrite, registryIn } from '../membership/registry/registry-shard.js';
 import type { DiskLock } from '../env/disk.js';
-import type { Env } from '../env/env.js';
+import type { Env, Random } from '../env/env.js';
 import { resourceErrorOf } from '../env/resource-error.js';
 import { createRealEnv } from '../env/real-env.js';
 import { silentLog } from '../env/silent-log.js';
+import { restoredKeyspaceRows } from '../node/registration.js';
 import { DEFAULT_SHARD, SYSTEM_KEYSPACE, SYSTEM_SHARD } from '../node/status.js';
 import { restoredRightsCommands } from '../rights/first-rights.js';
 import { DEFAULT_KEYSPACE } from '../service/execute.js';
@@ -27,7 +31,7 @@ import { asUnusable, DataDirectoryError, lockDirectory, STARTED } from '../stora
 import { requireAccess } from '../storage/directory-access.js';
 import { NEXT, settleMoves } from '../storage/directory-moves.js';
 import { lmdbStoreKind } from '../storage/lmdb-revision-store.js';
-import { readRestored } from '../storage/restored-data.js';
+import { readRestored, type RestoredData } from '../storage/restored-data.js';
 import type { StoreKind } from '../storage/revision-store.js';
 import { ChecksummedFileError } from '../storage/checksummed-file.js';
 import { WalVersionError } from '../storage/wal/wal-errors.js';
@@ -218,7 +222,7 @@ async function begin(
     nodes.set(shard, await StoppedNode.open(deps, path));
   }
   const epoch = nextEpoch(Math.max(identity.epoch, await newestEpoch(deps.env, root)), identity.nodeId);
-  // A restored cluster writes the rights of its backup only once it has a majority.
+  // A restored cluster writes the rights and keyspaces of its backup only once it has a majority.
   const restored = await readRestored(deps.env.disk, nodes.get(DEFAULT_SHARD)?.path ?? identity.path);
   await recoverNode(deps, {
     root,
@@ -226,11 +230,17 @@ async function begin(
     epoch,
     sources: nodes,
     systemShard: SYSTEM_SHARD,
-    moreCommands: (machine) =>
-      restored?.rights ? restoredRightsCommands(machine, restored.rights, deps.env.random) : [],
+    moreCommands: (machine) => (restored === undefined ? [] : restoredCommands(machine, restored, deps.env.random)),
     keyspaces: placedIn(surveys, acceptCorrupt),
     raiseBy,
   });
+}
+
+/** Commands for the system shard that write what it still lacks of the backup. */
+function restoredCommands(machine: StateMachine, restored: RestoredData, random: Random): readonly Uint8Array[] {
+  const rows = registryIn(machine).registry.cluster === undefined ? restoredKeyspaceRows(restored, random) : [];
+  const rights = restored.rights ? restoredRightsCommands(machine, restored.rights, random) : [];
+  return [...rights, ...rows.map((row) => encodeRowWrite(keyspaceWrite(row, 0)))];
 }
 
 /** The highest epoch in the directory, because an epoch that has run must never be started again from other data. */

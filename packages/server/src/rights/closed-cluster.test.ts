@@ -59,8 +59,14 @@ test('a change that waits behind the one that ends its right is refused', async 
   assert.deepEqual(codes, Array(4).fill('UNAUTHENTICATED'));
 });
 
-test('a restored node that never had a majority is closed after its recovery', async (t) => {
-  const { node, rights } = await startWithRights(t);
+test('a restored node that never had a majority is closed after its recovery, and has its keyspaces', async (t) => {
+  const { node, rights } = await startWithRights(t, {
+    ...onDisk,
+    storage: 'disk',
+    dataDir: await temporaryDirectory(),
+  });
+  await node.cluster.keyspaces.create('orders');
+  await addUser(rights, 'ann', ['read', 'a', 'orders']);
   await enable(rights);
   const backup = await Readable.from((await node.kv.backup()).chunks).toArray();
   const dataDir = await temporaryDirectory();
@@ -70,6 +76,8 @@ test('a restored node that never had a majority is closed after its recovery', a
   await applyRecovery({ dataDirs: [dataDir] });
   const recovered = await startWithRights(t, { ...onDisk, storage: 'disk', dataDir });
   assert.deepEqual([recovered.rights.local().isEnabled, recovered.rights.local().users], [true, rights.local().users]);
+  assert.equal((await recovered.node.cluster.keyspaces.describe('orders')).state, 'restoring');
+  assert.equal(recovered.rights.keyspaceId('orders'), rights.keyspaceId('orders'), 'the grants still count');
 });
 
 test('an older backup that is restored with rootPasswordFile is never open', () =>

@@ -215,11 +215,12 @@ export class NodeKeyspaceService implements KeyspaceService {
    * Keyspaces go on serving while the system shard has no quorum, so then the local copy counts. It cannot show that
    * the keyspace `name` does not exist.
    */
-  async #read(name = 'default'): Promise<Registry> {
+  async #read(name?: string): Promise<Registry> {
     const { clock, registry, self, shards } = this.#parts;
-    const hasCopy = (): boolean => !self.hasRegistry() || registry.local().cluster !== undefined;
+    const needsCopy = (): boolean => self.hasRegistry() || (self.hasRestoredKeyspaces === true && name !== 'default');
+    const hasCopy = (): boolean => !needsCopy() || registry.local().cluster !== undefined;
     if (!(await waitUntil(clock, clock.nowMs() + REGISTRY_WAIT_MS, hasCopy))) throw membersUnwritten();
-    const isKnown = name === 'default' || registry.local().placement.keyspaces.has(name);
+    const isKnown = name === undefined || name === 'default' || registry.local().placement.keyspaces.has(name);
     if (isKnown && shards.membership(shards.systemShard).leader === undefined) return registry.local();
     return registry.read(true).catch((error: unknown) => {
       if (isKnown && error instanceof RegistryError) return registry.local();

@@ -4,6 +4,7 @@ import { test } from 'node:test';
 import type { KvorumError } from '@kvorum/protocol';
 import type { KvorumNode } from '../../node/kvorum-node.js';
 import type { StartOptions } from '../../node/start.js';
+import { addUser } from '../../rights/testing/closed-node.js';
 import { inWorld, type JoiningWorld, votersOf } from './joining-world.js';
 
 const together = { join: '10.0.0.1,10.0.0.2,10.0.0.3', bootstrapExpect: 3 };
@@ -82,9 +83,12 @@ test('from its first moment, a restored node never denies a keyspace of its back
   inWorld(async (world) => {
     const source = await world.start(9, { bootstrap: true });
     await world.drive(source.cluster.keyspaces.create('orders', { replicas: 1 }));
+    const rightsOn = (number: number) => world.machine(number).life?.rights ?? assert.fail('no rights');
+    await world.drive(addUser(rightsOn(9), 'ann', ['read', 'a', 'orders']));
     const backup = await world.backupOf(source);
     for (const nodeId of [1, 2, 3]) await world.machine(nodeId).restore(backup);
     const node = await world.start(1, { nodeId: 1, peers });
+    assert.equal(rightsOn(1).keyspaceId('orders'), rightsOn(9).keyspaceId('orders'), 'its grants count');
     const [orders, { keyspaces }] = [node.keyspace('orders'), node.cluster];
     const key = new TextEncoder().encode('key');
     const calls = [
@@ -103,7 +107,8 @@ test('from its first moment, a restored node never denies a keyspace of its back
       'waits',
       'waits',
       'waits',
-      'waits',
+      // The backup needs the rights, too.
+      'UNAVAILABLE',
       'KEYSPACE_NOT_FOUND',
       'default,orders',
       'restoring',
