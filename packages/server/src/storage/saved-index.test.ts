@@ -3,6 +3,7 @@ import { test } from 'node:test';
 import { MemoryDisk } from '../env/testing/memory-disk.js';
 import { type IndexSource, SavedIndex, SavedIndexError, type SavedIndexHead } from './saved-index.js';
 
+const SHARD = 5;
 const HEAD = { generation: 2, historyId: 2 ** 50, revision: 7, endRevision: 9, keys: 3 };
 
 async function* sourceOf(head: SavedIndexHead | undefined, ...parts: string[]): IndexSource {
@@ -13,13 +14,13 @@ async function* sourceOf(head: SavedIndexHead | undefined, ...parts: string[]): 
 async function saved(): Promise<{ disk: MemoryDisk; index: SavedIndex }> {
   const disk = new MemoryDisk();
   await disk.makeDir('shard');
-  const index = new SavedIndex(disk, 'shard');
+  const index = new SavedIndex(disk, 'shard', SHARD);
   await index.save(sourceOf(HEAD, 'one', '', 'two'));
   return { disk, index };
 }
 
-function load(disk: MemoryDisk): Promise<unknown> {
-  return new SavedIndex(disk, 'shard').load(async (head, parts) => {
+function load(disk: MemoryDisk, shard = SHARD): Promise<unknown> {
+  return new SavedIndex(disk, 'shard', shard).load(async (head, parts) => {
     const texts: string[] = [];
     for await (const part of parts) texts.push(Buffer.from(part).toString());
     return [head, ...texts];
@@ -30,7 +31,7 @@ test('format 1 has these bytes', async () => {
   const { disk } = await saved();
   assert.equal(
     Buffer.from(await disk.readFile('shard/INDEX')).toString('base64'),
-    'AAAAAAAA8D8AAAAAAAAAQAAAAAAAABBDAAAAAAAAHEAAAAAAAAAiQAAAAAAAAAhAAAAAAACAVUBFgRGMXgjBFgMAAADxhmx6b25lAwAAAEWBEYx0d28=',
+    'AAAAAAAA8D8AAAAAAAAUQAAAAAAAAABAAAAAAAAAEEMAAAAAAAAcQAAAAAAAACJAAAAAAAAACEAAAAAAAIBXQEWBEYwBrkOqAwAAAPGGbHpvbmUDAAAARYERjHR3bw==',
   );
   assert.deepEqual(await load(disk), [HEAD, 'one', 'two']);
 });
@@ -44,6 +45,11 @@ test('every changed byte and every cut is noticed', async () => {
       await assert.rejects(load(disk), SavedIndexError, `byte ${at}`);
     }
   }
+});
+
+test('the file of another shard is refused', async () => {
+  const { disk } = await saved();
+  await assert.rejects(load(disk, 6), new SavedIndexError('it belongs to shard 5, not 6'));
 });
 
 test('a save that gives up leaves the previous file, and nothing else', async () => {

@@ -3,7 +3,7 @@
  * have this machine's byte order.
  *
  * ```
- * head   f64 each: format, the fields of SavedIndexHead, size of the file; u32 each: CRC32 of the last part, own CRC32
+ * head   f64 each: format, shard, the fields of SavedIndexHead, file size; u32 each: CRC32 of the last part, own CRC32
  * parts  u32 length, u32 CRC32 of the items of this and all earlier parts, items (core/kv/index-items.ts)
  * ```
  */
@@ -11,7 +11,7 @@ import { crc32 } from 'node:zlib';
 import { type Disk, DiskError, type DiskFile } from '../env/disk.js';
 
 const FORMAT = 1;
-const HEAD_BYTES = 64;
+const HEAD_BYTES = 72;
 const PART_HEAD_BYTES = 8;
 /** Far above the size of a part and its last key. */
 const PART_BYTES_MAX = 16 * 1024 * 1024;
@@ -30,7 +30,7 @@ export interface SavedIndexHead {
   readonly keys: number;
 }
 
-/** The file cannot be read, or is damaged. */
+/** The file cannot be read, is damaged, or is of another shard. */
 export class SavedIndexError extends Error {
   override readonly name = 'SavedIndexError';
 }
@@ -47,11 +47,13 @@ export class SavedIndex {
   readonly directory: string;
   readonly path: string;
   readonly #disk: Disk;
+  readonly #shard: number;
   #saving: Promise<unknown> = Promise.resolve();
   #isClosed = false;
 
-  constructor(disk: Disk, directory: string) {
+  constructor(disk: Disk, directory: string, shard: number) {
     this.#disk = disk;
+    this.#shard = shard;
     this.directory = directory;
     this.path = `${directory}/INDEX`;
   }
@@ -68,7 +70,7 @@ export class SavedIndex {
     const file = await this.#disk.open(this.path, 'read').catch(unreadable);
     try {
       this.bytes = await file.size().catch(unreadable);
-      const { head, bytes, crc } = decodeHead(await readAt(file, 0, HEAD_BYTES));
+      const { head, bytes, crc } = decodeHead(await readAt(file, 0, HEAD_BYTES), this.#shard);
       if (bytes !== this.bytes) throw new SavedIndexError(`it has ${this.bytes} bytes, not ${bytes}`);
       const result = await use(head, readParts(file, bytes, crc));
       if (result !== undefined) this.head = head;
@@ -122,7 +124,7 @@ export class SavedIndex {
     let head: SavedIndexHead | undefined;
     let bytes: number;
     try {
-      head = await writeParts(file, source);
+      head = await writeParts(file, this.#shard, source);
       bytes = await file.size();
     } finally {
       await file.close();
@@ -135,7 +137,7 @@ export class SavedIndex {
   }
 }
 
-async function writeParts(file: DiskFile, source: IndexSource): Promise<SavedIndexHead | undefined> {
+async function writeParts(file: DiskFile, shard: number, source: IndexSource): Promise<SavedIndexHead | undefined> {
   let at = HEAD_BYTES;
   let syncedAt = 0;
   let crc = 0;
@@ -151,7 +153,7 @@ async function writeParts(file: DiskFile, source: IndexSource): Promise<SavedInd
     syncedAt = at;
   }
   if (step.value === undefined) return undefined;
-  await file.write(0, encodeHead(step.value, at, crc));
+  await file.write(0, encodeHead(step.value, shard, at, crc));
   await file.sync();
   return step.value;
 }
@@ -170,22 +172,24 @@ async function* readParts(file: DiskFile, fileBytes: number, lastCrc: number): A
   if (crc !== lastCrc) throw new SavedIndexError('its head belongs to other parts');
 }
 
-function encodeHead(head: SavedIndexHead, fileBytes: number, lastCrc: number): Uint8Array {
+function encodeHead(head: SavedIndexHead, shard: number, fileBytes: number, lastCrc: number): Uint8Array {
   const { generation, historyId, revision, endRevision, keys } = head;
-  const { buffer } = Float64Array.of(FORMAT, generation, historyId, revision, endRevision, keys, fileBytes, 0);
+  const { buffer } = Float64Array.of(FORMAT, shard, generation, historyId, revision, endRevision, keys, fileBytes, 0);
   const words = new Uint32Array(buffer, HEAD_BYTES - 8);
   words[0] = lastCrc;
   words[1] = crc32(new Uint8Array(buffer, 0, HEAD_BYTES - 4));
   return new Uint8Array(buffer);
 }
 
-function decodeHead({ buffer }: Uint8Array): { head: SavedIndexHead; bytes: number; crc: number } {
+function decodeHead({ buffer }: Uint8Array, ownShard: number): { head: SavedIndexHead; bytes: number; crc: number } {
   const [crc = 0, ownCrc] = new Uint32Array(buffer, HEAD_BYTES - 8);
   if (ownCrc !== crc32(new Uint8Array(buffer, 0, HEAD_BYTES - 4)))
     throw new SavedIndexError('wrong checksum at byte 0');
   const numbers = new Float64Array(buffer);
-  const [format, generation = 0, historyId = 0, revision = 0, endRevision = 0, keys = 0, bytes = 0] = numbers;
+  const [format, shard, generation = 0, historyId = 0, revision = 0, endRevision = 0, keys = 0, bytes = 0] = numbers;
   if (format !== FORMAT) throw new SavedIndexError(`it has format ${format}, not ${FORMAT}`);
+  // The shards of a keyspace have the same history id.
+  if (shard !== ownShard) throw new SavedIndexError(`it belongs to shard ${shard}, not ${ownShard}`);
   return { head: { generation, historyId, revision, endRevision, keys }, bytes, crc };
 }
 

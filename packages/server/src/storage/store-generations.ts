@@ -125,7 +125,7 @@ export class GenerationStore implements ShardStore {
     this.#deps = deps;
     this.#path = path;
     this.shard = shard;
-    this.savedIndex = new SavedIndex(deps.disk, path);
+    this.savedIndex = new SavedIndex(deps.disk, path, shard);
     this.#onClosed = onClosed;
   }
 
