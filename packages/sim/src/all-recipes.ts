@@ -19,10 +19,11 @@ export class AllRecipes {
   constructor({ cluster, knobs }: Pick<AllClientsDeps, 'cluster' | 'knobs'>, keyspace?: string) {
     const { queue, machines, log } = cluster;
     const nodes = machines.map(({ name }) => name);
+    const isUp = (node: string): boolean => machines.some((one) => one.name === node && one.isUp);
     this.#programs = Array.from({ length: knobs.apiClients === 0 ? 0 : knobs.recipePrograms }, (_, at) => {
       const host = cluster.addClientHost(`p${at}`);
       const ofAll = { queue, nodes, keyspace, isBusy: knobs.recipePrograms <= BUSY_PROGRAMS_MAX, notes: this.#notes };
-      return new RecipeProgram({ ...ofAll, host, log: (what) => log.add(host.name, what) });
+      return new RecipeProgram({ ...ofAll, isUp, host, log: (what) => log.add(host.name, what) });
     });
   }
 

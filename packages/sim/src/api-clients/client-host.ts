@@ -50,11 +50,16 @@ function clientDepsOf(
 }
 
 /** A client with random options and addresses: timeouts differ, and one reachable node is enough. */
-export function newClient(
+export function newClient(...given: Parameters<typeof drawClient>): Client {
+  return drawClient(...given).client;
+}
+
+/** As {@link newClient}, with the nodes whose addresses it was given. */
+export function drawClient(
   host: Omit<ClientHost, 'name'>,
   nodes: readonly string[],
   wrap = (connections: Connections) => connections,
-): Client {
+): { readonly client: Client; readonly target: readonly string[] } {
   const { random } = host;
   const grpc = {
     dialTimeoutMs: integerIn(random, 100, 1_000),
@@ -73,9 +78,10 @@ export function newClient(
   const known = chance(random, 0.5) ? nodes.length : integerIn(random, 1, nodes.length);
   const target = shuffled(random, nodes).slice(0, known);
   const deps = clientDepsOf(host, grpc);
-  return createClient(
+  const client = createClient(
     target.map((name) => `${name}:${CLIENT_PORT}`),
     options,
     { ...deps, connections: wrap(deps.connections) },
   );
+  return { client, target };
 }

@@ -3,7 +3,7 @@
  * leadership or job.
  */
 import { type Client, ClientError, type Job, type Kv, type Leadership, type Lock, type Queue } from '@kvorum/client';
-import { type ClientHost, newClient } from '../api-clients/client-host.js';
+import { type ClientHost, drawClient } from '../api-clients/client-host.js';
 import { textOf } from '../words.js';
 import { chance, exponential, integerIn, pick } from '../world/chance.js';
 import type { EventQueue } from '../world/event-queue.js';
@@ -13,6 +13,7 @@ export interface RecipeProgramDeps {
   readonly host: ClientHost;
   readonly queue: EventQueue;
   readonly nodes: readonly string[];
+  readonly isUp: (node: string) => boolean;
   /** Undefined for `default`. */
   readonly keyspace: string | undefined;
   /** Jobs come by the dozen, and workers are large enough to take them as ranges, with two takes in flight. */
@@ -47,12 +48,14 @@ export const passingCodes: ReadonlySet<string> = new Set([
 export class RecipeProgram {
   readonly #deps: RecipeProgramDeps;
   #client: Client;
+  /** The nodes whose addresses the client was given. */
+  #target: readonly string[];
   #isStopped = false;
   #isDraining = false;
 
   constructor(deps: RecipeProgramDeps) {
     this.#deps = deps;
-    this.#client = newClient(deps.host, deps.nodes);
+    ({ client: this.#client, target: this.#target } = drawClient(deps.host, deps.nodes));
   }
 
   start(): void {
@@ -80,7 +83,12 @@ export class RecipeProgram {
     while (!this.#isStopped) {
       await this.#sleep(exponential(random, this.#isDraining ? 10 : THINK_MS));
       const act = this.#isDraining || chance(random, 0.5) ? () => this.#work() : () => this.#contend();
-      await act().catch((error: unknown) => this.#failed(error));
+      await act().catch((error: unknown) => {
+        this.#failed(error);
+        // A client that was given only nodes that are gone cannot finish the jobs, so it starts with other addresses.
+        const isStranded = this.#isDraining && !this.#isStopped && !this.#target.some(this.#deps.isUp);
+        return isStranded ? this.#die() : undefined;
+      });
     }
   }
 
@@ -206,7 +214,7 @@ export class RecipeProgram {
     log('dies');
     const { processor } = host;
     const client = this.#client;
-    this.#client = newClient(host, nodes);
+    ({ client: this.#client, target: this.#target } = drawClient(host, nodes));
     await client.close();
     await new Promise<void>((resolve) => processor.setTimer(1, resolve));
   }
