@@ -194,7 +194,7 @@ function startNpx(folder, args) {
 /** Runs the examples in a folder that has kvorum, but nothing else of the repository. */
 async function runExamples(folder) {
   cpSync(join(root, 'examples'), join(folder, 'examples'), { recursive: true });
-  await mustRun(process.execPath, ['--test', join('examples', 'recipes.test.mjs')], { cwd: folder });
+  await mustRun(process.execPath, ['--test', join('examples', 'recipes.long.test.mjs')], { cwd: folder });
 }
 
 async function compileTyped(folder) {

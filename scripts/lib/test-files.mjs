@@ -1,66 +1,8 @@
-// Finds the test files, and knows which of them are too long for `npm test`.
+// Finds the test files. Those named `*.long.test.*` are too long for `npm test`.
 import { existsSync, readdirSync } from 'node:fs';
 import { join, relative, sep } from 'node:path';
 import { packageFolders } from './prepare.mjs';
 import { root } from './root.mjs';
-
-/**
- * The long files, by the path of their source. `npm test` leaves them out, so that it stays below three minutes on two
- * cores, and downloads or builds no other program.
- */
-export const LONG = [
-  // Real processes, networks and browsers, and comparisons with other programs.
-  /^test\//,
-  /^examples\/(?!smoke\.)/,
-  /^packages\/grpc\/src\/interop\//,
-  // Whole clusters.
-  /^packages\/server\/src\/testing\//,
-  /^packages\/server\/src\/offline\//,
-  /^packages\/server\/src\/node\/(budget|[^/]*clusters?|gossip-keys[^/]*|history|missing-nodes|node|tls|watch-load)\./,
-  /^packages\/server\/src\/(forwarding\/[^/]*-cluster|api\/(keyspace|sharded)-requests)\./,
-  /^packages\/(server\/src\/cluster\/keyspaces\/node-keyspace-service|cli\/src\/commands\/keyspace)\./,
-  /^packages\/server\/src\/node\/replicas\/(?!rules\.)/,
-  /^packages\/client\/src\/([^/]*cluster|no-quorum)\./,
-  /^packages\/server\/src\/(api\/grpc\/grpc-node|embedded\/version-fixtures)\./,
-  // A node or a store that is started again for each kind of damage.
-  /^packages\/server\/src\/env\/native-store-files\./,
-  /^packages\/server\/src\/node\/(damaged-store|directory-access|resource-error)\./,
-  // Hundreds of waiters, keep-alives and watches through etcd's API.
-  /^packages\/server\/src\/api\/etcd\/(lease|lock|watch-stream)\./,
-  // Members, users and large bodies through etcd's gateway.
-  /^packages\/server\/src\/api\/etcd\/(auth|gateway|operator-methods)\./,
-  // Every route and method, and thousands of random requests, while rights are on.
-  /^packages\/server\/src\/(api\/guarded-ports|service\/guard-secrecy)\./,
-  // Ranges of thousands of keys through etcd's API.
-  /^packages\/server\/src\/api\/etcd\/kv\./,
-  // Requests at the size of each limit.
-  /^packages\/server\/src\/api\/limits\./,
-  // Recipes with thousands of jobs or waiters, and clients under restores.
-  /^packages\/client\/src\/(recipes\/(lock|nested-names|queue\/(queue|taker))|new-history)\./,
-  // Clients that sign in.
-  /^packages\/client\/src\/(recipes\/)?rights\./,
-  // Backups of clusters with keyspaces, and a power failure at each step of a restore.
-  /^packages\/server\/src\/(backup\/|storage\/backup-format\.)/,
-  // Closed clusters that are restored, recovered and started in unusual ways.
-  /^packages\/server\/src\/rights\/closed-cluster\./,
-  // Signing in at real nodes.
-  /^packages\/(server\/src\/api\/http\/auth-routes|cli\/src\/commands\/auth)\./,
-  // Keyspaces in the client, in the commands and in the node of `kvorum/testing`.
-  /^packages\/(client\/src\/keyspaces|cli\/src\/commands\/keyspace-flag|server\/src\/embedded\/(keyspaces|sharded))\./,
-  // Recipes, adapters, watches and commands in a sharded keyspace.
-  /^packages\/(client\/src\/(recipes|adapters|watch)|cli\/src\/commands)\/sharded\./,
-  // Files of every kind and size through import and export, and etcdctl's transactions.
-  /^packages\/cli\/src\/(transfer\/|commands\/txn-etcdctl\.)/,
-  // The demo and the command as processes.
-  /^packages\/cli\/src\/(backup\/|recovery\/|lock\/locked-command\.|demo\/demo\.|main\.)/,
-  /^scripts\/start\./,
-  // Indexes of thousands of keys, built in two ways.
-  /^packages\/core\/src\/kv\/index-(builder|items)\./,
-  // Checks of stores under random writes.
-  /^packages\/server\/src\/storage\/store-check\./,
-  // Simulated clusters, except for one seed.
-  /^packages\/sim\/src\/(?!smoke\.|checkers\/|linearizability\/|world\/)/,
-];
 
 /**
  * The compiled test files of a set, sorted.
@@ -83,7 +25,7 @@ export function label(path) {
 }
 
 function isLong(path) {
-  return LONG.some((pattern) => pattern.test(label(path)));
+  return /\.long\.test\.m?js$/.test(path);
 }
 
 /** Ignores the repository's own folder, which can have any name. */

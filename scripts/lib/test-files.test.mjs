@@ -3,7 +3,7 @@ import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { root } from './root.mjs';
-import { LONG, label, testFiles } from './test-files.mjs';
+import { label, testFiles } from './test-files.mjs';
 
 /** Sources of tests in any folder and any language, also where the runner does not look. */
 function sourcesIn(folder) {
@@ -23,16 +23,8 @@ test('each test file of the repository is either short or long', () => {
   assert.deepEqual(labels('all').sort(), sources);
 });
 
-test('each pattern of long files matches one', () => {
-  const long = labels('long');
-  assert.deepEqual(
-    LONG.filter((pattern) => !long.some((name) => pattern.test(name))),
-    [],
-  );
-});
-
 test('a filter chooses within a set; one example and one simulator seed are short', () => {
   assert.deepEqual(labels('short', ['smoke']), ['examples/smoke.test.mjs', 'packages/sim/src/smoke.test.ts']);
   assert.deepEqual(labels('short', ['test/pods']), []);
-  assert.deepEqual(labels('all', ['test/pods']), ['test/pods/pods.test.mjs']);
+  assert.deepEqual(labels('all', ['test/pods']), ['test/pods/pods.long.test.mjs']);
 });

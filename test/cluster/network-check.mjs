@@ -1,4 +1,4 @@
-/** For parts.test.mjs, in its own network namespace: prints as JSON who reaches whom before, during and after a cut. */
+/** For parts.long.test.mjs, in its own network namespace: prints as JSON who reaches whom before, during and after a cut. */
 import { Network } from './lib/network.mjs';
 
 const DIAL_MS = 1000;

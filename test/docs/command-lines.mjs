@@ -7,9 +7,9 @@ import { root } from '../../scripts/lib/root.mjs';
 const SHELL = ['', 'sh', 'bash', 'shell', 'console'];
 const DIAGRAM = /[─│]/;
 
-/** The names of the lines that test/deploy/systemd.test.mjs runs. */
+/** The names of the lines that test/deploy/systemd.long.test.mjs runs. */
 export const FOR_SYSTEMD = /^operations: (useradd|systemctl|journalctl|.* \/etc\/(kvorum\.yaml|systemd))/;
-/** The name of the line that test/deploy/docker.test.mjs runs. */
+/** The name of the line that test/deploy/docker.long.test.mjs runs. */
 export const FOR_DOCKER = /^kubernetes: docker build /;
 
 /** Each line as `{ name, command, shown }`: `name` is `page: command`, and `shown` is its output on the page. */

@@ -1,5 +1,5 @@
 /**
- * For pods.test.mjs, in separate namespaces (see own-machine.mjs): runs all scenes and prints one line of JSON for
+ * For pods.long.test.mjs, in separate namespaces (see own-machine.mjs): runs all scenes and prints one line of JSON for
  * each: `told`, or `problems` if it failed. Each scene depends on those before it, so the first failure ends the run.
  */
 import { mkdirSync, readFileSync } from 'node:fs';

@@ -1,4 +1,4 @@
-/** The command lines of the docs, except those that keyspaces.test.mjs runs. */
+/** The command lines of the docs, except those that keyspaces.long.test.mjs runs. */
 import { testPages } from './play.mjs';
 import { KEYSPACE_PAGES, scenes } from './scenes.mjs';
 

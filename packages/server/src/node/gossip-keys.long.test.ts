@@ -1,6 +1,6 @@
 /**
  * Gossip keys over real sockets and disks, changed like an operator does. In virtual time:
- * testing/joining/gossip-keys.test.ts.
+ * testing/joining/gossip-keys.long.test.ts.
  */
 import assert from 'node:assert/strict';
 import { mkdtemp, readdir, readFile, rm, stat, writeFile } from 'node:fs/promises';

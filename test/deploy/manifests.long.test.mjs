@@ -1,4 +1,4 @@
-// Checks the files in deploy without other programs; test/oracles/kubernetes.test.mjs checks them with the programs
+// Checks the files in deploy without other programs; test/oracles/kubernetes.long.test.mjs checks them with the programs
 // that read them.
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';

@@ -1,4 +1,4 @@
-/** What needs many keys or a certain moment. `test/oracles/etcd-api.test.mjs` compares the answers with etcd's. */
+/** What needs many keys or a certain moment. `test/oracles/etcd-api.long.test.mjs` compares the answers with etcd's. */
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { ENTRY_COPY_BYTES_MAX } from '@kvorum/core/kv/execution.js';

@@ -8,14 +8,14 @@ import type { Machine } from '../machines/machine.js';
 
 /** Reached during the creation of a data directory, or its first start: each needs a new one. */
 const isOfCreation = (name: Failpoint) => /^(identity|registry|format|clock)/.test(name);
-/** Not reached by a running node: restore-cuts.test.ts. */
+/** Not reached by a running node: restore-cuts.long.test.ts. */
 const isOfRestore = (name: Failpoint) => name.startsWith('restore');
 /** Nothing is corrupt here: corruption-mark.test.ts. */
 const isOfCorruption = (name: Failpoint) => name.startsWith('corrupt');
 
 /** Data is moved only when a node starts anew: member-directory.test.ts. */
 const isOfMoves = (name: Failpoint) => name.startsWith('move');
-/** Only with keyspaces: node/replicas/power-cuts.test.ts. */
+/** Only with keyspaces: node/replicas/power-cuts.long.test.ts. */
 const isOfPlaced = (name: Failpoint) => name.startsWith('replica');
 
 test('power failures at every failpoint of a node: nothing acknowledged is missing', async (t) => {
