@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { gzipSync as zlibGzip } from 'node:zlib';
 import { gzip, gzipSync } from '../node/gzip.js';
 import { acceptedEncodings, parseAcceptEncoding } from './encoding.js';
-import { isGrpcContentType, isTeTrailers } from './header-checks.js';
+import { isGrpcContentType } from './header-checks.js';
 import { Status } from './status.js';
 
 const BYTES_MAX = 4 * 1_024 * 1_024;
@@ -59,11 +59,9 @@ test('encodings are listed and parsed', () => {
   assert.deepEqual(parseAcceptEncoding(' identity, GZIP,,deflate '), ['identity', 'gzip', 'deflate']);
 });
 
-test('a gRPC request is recognized by its content type and te', () => {
+test('a gRPC request is recognized by its content type', () => {
   const good = ['application/grpc', 'application/grpc+proto', 'application/grpc+json', 'Application/gRPC; charset=x'];
   const bad = ['', 'application/json', 'application/grpc-web', 'application/grpc-web+proto', 'application/grpcx'];
   for (const text of good) assert.ok(isGrpcContentType(text), text);
   for (const text of bad) assert.ok(!isGrpcContentType(text), text);
-  assert.ok(isTeTrailers('trailers') && isTeTrailers('gzip, Trailers'));
-  assert.ok(!isTeTrailers('') && !isTeTrailers('gzip'));
 });

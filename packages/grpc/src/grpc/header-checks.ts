@@ -10,8 +10,3 @@ export function isGrpcContentType(text: string): boolean {
   const next = lower.charAt(GRPC_TYPE.length);
   return next === '' || next === '+' || next === ';';
 }
-
-/** Whether the `te` header announces support for trailers. It is missing if a proxy drops them. */
-export function isTeTrailers(text: string): boolean {
-  return text === 'trailers' || text.split(',').some((part) => part.trim().toLowerCase() === 'trailers');
-}

@@ -86,9 +86,6 @@ export interface Random {
   bytes(length: number): Uint8Array;
 }
 
-/** In ascending order; `silent` turns a log off. */
-export type LogLevel = 'trace' | 'debug' | 'info' | 'warn' | 'error' | 'silent';
-
 /** Structured log. `fields` must not contain secrets. A library never prints: `startNode` logs nothing by default. */
 export interface Log {
   debug(message: string, fields?: LogFields): void;

@@ -39,7 +39,7 @@ async function keyspacesOfNode(t: TestContext) {
     rights: { forBackup: () => undefined, markForBackup: () => undefined },
     membership: { readRefusal: () => undefined, writeRefusal: () => undefined, settings: () => Promise.resolve({}) },
   });
-  const kv = createKv(createExecute({ guard: noChecks, findService: (name) => keyspaces.get(name)?.service }));
+  const kv = createKv(createExecute({ guard: noChecks, findService: () => keyspaces.ofShard(DEFAULT_SHARD)?.service }));
   return { clock, keyspaces, kv };
 }
 

@@ -7,7 +7,6 @@ import { HistoryKeeper } from '../compaction/history-keeper.js';
 import type { Env } from '../env/env.js';
 import type { AnswerCall } from '../membership/calls/peer-calls.js';
 import type { ClusterMember } from '../membership/cluster-service.js';
-import { isPlaced } from '../membership/placement/placement.js';
 import { historyLimits } from '../membership/settings.js';
 import type { RightsStore } from '../rights/rights-store.js';
 import { ShardKvService } from '../service/shard-kv-service.js';
@@ -128,8 +127,6 @@ export class Keyspace {
 export class Keyspaces {
   readonly #deps: KeyspaceDeps;
   readonly #byShard = new Map<number, Keyspace>();
-  /** Those that are on every node. */
-  readonly #byName = new Map<string, Keyspace>();
   readonly #answers: SharedAnswers;
   readonly #watchTotals: WatchTotals = { watches: 0, keptBytes: 0 };
 
@@ -144,7 +141,6 @@ export class Keyspaces {
     const placed = replica && { replica, answers: this.#answers };
     const keyspace = new Keyspace(name, shard, this.#deps, this.#watchTotals, placed);
     this.#byShard.set(shard, keyspace);
-    if (!isPlaced(shard)) this.#byName.set(name, keyspace);
     return keyspace;
   }
 
@@ -154,12 +150,6 @@ export class Keyspaces {
     if (keyspace === undefined) return;
     keyspace.close();
     this.#byShard.delete(shard);
-    if (!isPlaced(shard)) this.#byName.delete(keyspace.name);
-  }
-
-  /** Finds no placed keyspace: only the registry knows which shard a name means. */
-  get(name: string): Keyspace | undefined {
-    return this.#byName.get(name);
   }
 
   ofShard(shard: number): Keyspace | undefined {

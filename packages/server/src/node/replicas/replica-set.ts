@@ -161,12 +161,6 @@ export class ReplicaSet implements PlacedInbox {
     return { copies, damaged, busy, connected: [...nodes.keys()].filter((id) => this.#deps.peers.isConnected(id)) };
   }
 
-  /** Why the shard's replica here could not be opened; undefined if it could, or there is none. */
-  damageOf(shard: number): string | undefined {
-    const held = this.#held.get(shard);
-    return held?.kind === 'damaged' ? held.reason : undefined;
-  }
-
   /**
    * Founds a shard whose row has the origin `copy`, and this node as its founder. `fill` commits the records and the
    * meta row to an empty store. If it rejects, nothing stays.
