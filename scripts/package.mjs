@@ -31,7 +31,7 @@ const ENTRIES = {
   bin: 'cli/dist/bin.js',
   main: 'cli/dist/main.js',
   'log-writer-worker': 'server/dist/env/log-writer-worker.js',
-  'read-store-process': 'server/dist/storage/read-store-process.js',
+  'read-store-process': 'server/dist/storage/stores/read-store-process.js',
   ...Object.fromEntries(
     ['kvorum/v1', 'api'].flatMap((folder) =>
       readdirSync(join(root, 'packages/protocol/dist', folder))

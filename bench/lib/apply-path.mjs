@@ -2,9 +2,9 @@
 import { createStateMachine } from '../../packages/core/dist/kv/state-machine.js';
 import { createRealEnv } from '../../packages/server/dist/env/real-env.js';
 import { silentLog } from '../../packages/server/dist/env/silent-log.js';
-import { FlushGate } from '../../packages/server/dist/storage/flush-gate.js';
-import { Flusher } from '../../packages/server/dist/storage/flusher.js';
-import { openLmdbStore } from '../../packages/server/dist/storage/lmdb-revision-store.js';
+import { FlushGate } from '../../packages/server/dist/storage/stores/flush-gate.js';
+import { Flusher } from '../../packages/server/dist/storage/stores/flusher.js';
+import { openLmdbStore } from '../../packages/server/dist/storage/stores/lmdb-revision-store.js';
 
 /** Entries between two turns of the event loop, in which a flush can continue: typical for a busy leader. */
 const ENTRIES_PER_TURN = 4;

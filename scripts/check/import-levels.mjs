@@ -1,6 +1,5 @@
 // Which packages may import which others, and the same for the folders of a package. Lower levels never import higher
-// ones. In core, folders on the same level don't import each other, nor do storage and transport in server. Tests may
-// import higher levels of their own package.
+// ones. Folders on the same level don't import each other. Tests may import higher levels of their own package.
 import { builtinModules } from 'node:module';
 import { importsOf, isCode, isTest, sourceOf } from '../lib/source.mjs';
 
@@ -29,30 +28,25 @@ const LEVELS = {
     storage: 2,
     transport: 2,
     shard: 3,
-    membership: 4,
-    rights: 5,
-    cluster: 5,
-    compaction: 5,
-    service: 6,
-    forwarding: 7,
-    backup: 7,
-    api: 7,
-    ops: 7,
-    node: 8,
-    offline: 8,
-    embedded: 9,
+    registry: 4,
+    placement: 5,
+    autopilot: 6,
+    membership: 7,
+    cluster: 8,
+    rights: 9,
+    compaction: 10,
+    service: 11,
+    forwarding: 12,
+    recovery: 13,
+    api: 14,
+    ops: 15,
+    node: 16,
+    embedded: 17,
   },
-  client: { base: 0, servers: 1, session: 2, calls: 3, kv: 4, watch: 4, json: 5, node: 5, recipes: 6, adapters: 10 },
+  client: { base: 0, servers: 1, session: 2, calls: 3, kv: 4, watch: 4, json: 5, node: 5, recipes: 6, adapters: 99 },
   grpc: { base: 0, hpack: 1, http2: 2, grpc: 3, server: 4, client: 4, node: 5, interop: 6 },
 };
-const TOP = 9;
-/** Folders on one level that must not import each other. */
-const STRANGERS = {
-  core: (a, b) => a !== b,
-  server: (a, b) => [a, b].sort().join() === 'storage,transport',
-  grpc: (a, b) => a !== b,
-  client: (a, b) => a !== b,
-};
+const TOP = LEVELS.server.embedded;
 
 const BUILTIN = new Set(builtinModules);
 
@@ -68,7 +62,7 @@ function levelProblem(importer, target) {
   if (own === undefined) return `folder "${importer.folder}" has no level in scripts/check/import-levels.mjs`;
   const other = target.folder === undefined ? TOP : (levels[target.folder] ?? TOP);
   if (other > own) return `${importer.folder} must not import ${target.folder ?? 'the top level'} (a higher level)`;
-  if (other === own && target.folder !== importer.folder && STRANGERS[importer.name](importer.folder, target.folder)) {
+  if (other === own && target.folder !== importer.folder) {
     return `${importer.folder} and ${target.folder} must not know each other`;
   }
   return undefined;

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { dataOf } from '../../packages/dashboard/dist/charts.js';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { lmdbStoreKind } from '../../packages/server/dist/storage/lmdb-revision-store.js';
+import { lmdbStoreKind } from '../../packages/server/dist/storage/stores/lmdb-revision-store.js';
 import { StoreError } from '../../packages/server/dist/storage/revision-store.js';
 import { startCluster } from '../../packages/server/dist/testing/cluster.js';
 import { newPage, node, skip, useNode } from './browser.mjs';

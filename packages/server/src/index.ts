@@ -1,15 +1,15 @@
 /** A kvorum node, to embed in any Node.js process. */
 export { type ErrorCode, type ErrorDetails, KvorumError } from '@kvorum/protocol';
-export type { RecoverOptions } from './backup/recover-keyspace.js';
-export type { BrokenShard, KeyspaceRecovery, SurvivingCopy } from './backup/recovery-plan.js';
-export type { MissingKeyspace } from './storage/backup-format.js';
-export { raiseByDefault } from './storage/restored-state.js';
+export type { RecoverOptions } from './recovery/recover-keyspace.js';
+export type { BrokenShard, KeyspaceRecovery, SurvivingCopy } from './recovery/recovery-plan.js';
+export type { MissingKeyspace } from './storage/snapshots/backup-format.js';
+export { raiseByDefault } from './storage/snapshots/restored-state.js';
 export {
   type BackedUpKeyspace,
   type BackedUpShard,
   type BackupContent,
   verifyBackup,
-} from './storage/verify-backup.js';
+} from './storage/snapshots/verify-backup.js';
 export { checkFiles, type FilesCheck } from './node/check-files.js';
 export type {
   ClusterHealth,
@@ -28,8 +28,8 @@ export type {
   ShardInfo,
 } from './membership/keyspace-service.js';
 export type { NodeRunner } from './membership/node-runner.js';
-export type { ClusterSettings } from './membership/settings.js';
-export type { NodeRow, NodeState, RemovedRow } from './membership/registry/registry.js';
+export type { ClusterSettings } from './registry/settings.js';
+export type { NodeRow, NodeState, RemovedRow } from './registry/registry.js';
 export { dedicateHeap } from './env/dedicated-heap.js';
 export type { Log, LogFields } from './env/env.js';
 export type { KvorumNode, NodeListOptions } from './node/kvorum-node.js';
@@ -63,13 +63,13 @@ export {
   type RecoveryPlan,
   saveRecoverable,
   type SavedKeyspaces,
-} from './offline/recover.js';
+} from './recovery/recover.js';
 export {
   type ReadBackup,
   restoreBackup,
   type RestoredNode,
   type RestoreOptions,
-} from './offline/restore.js';
-export { SnapshotError, type SnapshotErrorCode } from './storage/snapshot-format.js';
-export { DataDirectoryError } from './storage/data-directory.js';
+} from './recovery/restore.js';
+export { SnapshotError, type SnapshotErrorCode } from './storage/snapshots/snapshot-format.js';
+export { DataDirectoryError } from './storage/directory/data-directory.js';
 export { version } from './node/version.js';

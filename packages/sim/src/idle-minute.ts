@@ -2,8 +2,8 @@
  * Minutes in which nobody writes and the leader is lost. Keys and leases must still end in time, neither early nor much
  * later.
  */
-import { DEFAULT_SHARD, SYSTEM_SHARD } from '@kvorum/server/internal/node/status.js';
 import type { Random } from '@kvorum/server/internal/env/env.js';
+import { DEFAULT_SHARD, SYSTEM_SHARD } from '@kvorum/server/internal/registry/placement.js';
 import { hasConnectedMajority } from './connected-majority.js';
 import type { RecoveryDeps } from './recovery.js';
 import type { Lives } from './workload/lives.js';

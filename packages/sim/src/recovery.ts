@@ -2,7 +2,7 @@
  * The phase after the faults, when everything works again. Within ten election timeouts, every shard must have a leader
  * and serve a write. When clients stop writing, all replicas must become equal.
  */
-import { DEFAULT_SHARD, SYSTEM_SHARD } from '@kvorum/server/internal/node/status.js';
+import { DEFAULT_SHARD, SYSTEM_SHARD } from '@kvorum/server/internal/registry/placement.js';
 import { hasConnectedMajority } from './connected-majority.js';
 import type { Knobs } from './knobs.js';
 import type { MemberBook } from './membership/member-book.js';

@@ -4,7 +4,7 @@
 import { LIFETIMES_LEVEL } from '@kvorum/core/kv/feature-level.js';
 import { hashText } from '@kvorum/core/kv/state-hash.js';
 import { MemoryNetwork } from '@kvorum/server/internal/env/testing/memory-network.js';
-import { DEFAULT_SHARD, SYSTEM_SHARD } from '@kvorum/server/internal/node/status.js';
+import { DEFAULT_SHARD, SYSTEM_SHARD } from '@kvorum/server/internal/registry/placement.js';
 import type { Knobs } from './knobs.js';
 import { APP_TOKEN, type ClientHost } from './api-clients/client-host.js';
 import { AddressBook } from './machine/address-book.js';

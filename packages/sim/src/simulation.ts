@@ -7,7 +7,7 @@
  */
 import { logEvents } from '@kvorum/server/internal/shard/log-events.js';
 import { confStateOf } from '@kvorum/core/raft/snapshot.js';
-import { DEFAULT_SHARD } from '@kvorum/server/internal/node/status.js';
+import { DEFAULT_SHARD } from '@kvorum/server/internal/registry/placement.js';
 import { clientsOf, watchesOf } from './all-clients.js';
 import { ExpiringKeys } from './expiring-keys.js';
 import { AllRecipes } from './all-recipes.js';

@@ -1,8 +1,8 @@
 /** What outages, stops, restores and wrong wall clocks do to the time that a key and a lease have left. */
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
-import { DEFAULT_SHARD } from '@kvorum/server/internal/node/status.js';
 import type { KvService, ReadOptions } from '@kvorum/server/internal/service/kv-service.js';
+import { DEFAULT_SHARD } from '@kvorum/server/internal/registry/placement.js';
 import { hubCuts } from './faults/network-faults.js';
 import type { Machine } from './machine/machine.js';
 import { STAGED_ELECTION_TIMEOUT_MS, StagedCluster } from './testing/staged-cluster.js';

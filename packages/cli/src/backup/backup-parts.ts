@@ -64,7 +64,9 @@ export function sendKeyspace(
     isJson: flags.json === true,
   });
   async function* backup(): AsyncGenerator<Uint8Array> {
-    const { manifestRecord, missingRecord } = await import('@kvorum/server/internal/storage/backup-format.js');
+    const { manifestRecord, missingRecord } = await import(
+      '@kvorum/server/internal/storage/snapshots/backup-format.js'
+    );
     yield manifestRecord([keyspace]);
     let sent = 0;
     for (const part of [...shards, ...missingSlots].sort((a, b) => a.slots[0] - b.slots[0])) {

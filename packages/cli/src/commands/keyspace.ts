@@ -1,7 +1,7 @@
 /** `kvorum keyspace`: creates, shows, changes and drops keyspaces. */
 import { counted } from '@kvorum/server/internal/cluster/health/words.js';
-import { shardsAreFixed } from '@kvorum/server/internal/membership/placement/keyspace-changes.js';
-import { REPLICAS_MAX, SHARDS_MAX } from '@kvorum/server/internal/membership/placement/placement.js';
+import { shardsAreFixed } from '@kvorum/server/internal/placement/keyspace-changes.js';
+import { REPLICAS_MAX, SHARDS_MAX } from '@kvorum/server/internal/registry/placement.js';
 import { integer } from '@kvorum/server/options/option-kinds.js';
 import { Command, Option } from 'commander';
 import type { ShownAnswer } from '../client/json-answer.js';

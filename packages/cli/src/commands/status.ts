@@ -1,6 +1,6 @@
 /** `kvorum status`: shows the state of each endpoint's node. */
 import { namesOf } from '@kvorum/server/internal/cluster/health/words.js';
-import { isPlaced } from '@kvorum/server/internal/membership/placement/placement.js';
+import { isPlaced } from '@kvorum/server/internal/registry/placement.js';
 import { Command } from 'commander';
 import { type EndpointFailure, noEndpoint } from '../client/answer-error.js';
 import { type Endpoint, readEndpoints } from '../client/endpoint.js';

@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { ReadStream } from 'node:tty';
 import { showQuantity } from '@kvorum/client/internal/base/quantity.js';
 import { clusterEvents } from '@kvorum/server/internal/cluster/charts/events.js';
-import { isPlaced } from '@kvorum/server/internal/membership/placement/placement.js';
+import { isPlaced } from '@kvorum/server/internal/registry/placement.js';
 import { Command } from 'commander';
 import { showOnOneLine } from '../bytes-text.js';
 import { fetchHealth, fetchHistory, type SeenHealth, type SeenHistory, type SeenKeyspace } from '../client/cluster.js';

@@ -1,6 +1,6 @@
 /** `kvorum recover --keyspace`: shows the plan, asks, begins the recovery, and waits until the shards serve. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { bestCopy } from '@kvorum/server/internal/backup/recovery-plan.js';
+import { bestCopy } from '@kvorum/server/internal/recovery/recovery-plan.js';
 import { counted, listed } from '@kvorum/server/internal/cluster/health/words.js';
 import { type Slots, slotsText, areSameSlots } from '@kvorum/server/internal/storage/slot-ranges.js';
 import { checkBackup, type FoundKeyspace, findKeyspace, sendKeyspace } from '../backup/backup-parts.js';

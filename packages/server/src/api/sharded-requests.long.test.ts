@@ -8,7 +8,7 @@ import { executeOf } from '../node/kvorum-node.js';
 import { startNode } from '../node/start.js';
 import type { KeyValue, Listing } from '../service/kv-service.js';
 import { type ListRequest, MERGED_BYTES_KEPT, mergedList } from '../service/merged/merged-list.js';
-import { operations } from '../service/operations.js';
+import { operations } from '../service/operations/operations.js';
 import { ForeignClient } from './grpc/testing/foreign-client.js';
 import { TestEventSource } from './http/testing/event-source.js';
 

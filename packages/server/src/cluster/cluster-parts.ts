@@ -5,9 +5,9 @@ import type { NodeStats } from '../membership/calls/call-table.js';
 import type { CallDefinition } from '../membership/calls/peer-calls.js';
 import type { ClusterMember, NodeHistory } from '../membership/cluster-service.js';
 import type { GossipKeyService } from '../membership/gossip-keys/gossip-key-service.js';
-import type { NodeRow } from '../membership/registry/registry.js';
-import type { RegistryStore } from '../membership/registry/registry-store.js';
-import type { SettingFields } from '../membership/settings.js';
+import type { NodeRow } from '../registry/registry.js';
+import type { RegistryStore } from '../registry/registry-store.js';
+import type { SettingFields } from '../registry/settings.js';
 
 export interface ClusterParts {
   readonly clock: Clock;

@@ -4,7 +4,7 @@
  */
 import { memberKind } from '../shard/configuration/membership.js';
 import type { ClusterMember, ClusterView } from '../membership/cluster-service.js';
-import type { NodeRow, Registry } from '../membership/registry/registry.js';
+import type { NodeRow, Registry } from '../registry/registry.js';
 import type { ClusterParts } from './cluster-parts.js';
 
 /** @param registry the one to show, ordered by node id */

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { newShardRow } from '../membership/placement/keyspace-changes.js';
-import { EMPTY_PLACEMENT, type KeyspaceRow } from '../membership/placement/placement.js';
-import type { NodeRow } from '../membership/registry/registry.js';
+import { newShardRow } from '../placement/keyspace-changes.js';
+import { EMPTY_PLACEMENT, type KeyspaceRow } from '../registry/placement.js';
+import type { NodeRow } from '../registry/registry.js';
 import { whyNotDrained } from './drain-rules.js';
 
 /** Node 3 should go. */

@@ -1,6 +1,6 @@
 /** Decides whether the placed replicas of a node can move to other nodes, and says what would help if not. Pure. */
-import { knownVoters, type Placement, type ShardRow, shardsHeldBy } from '../membership/placement/placement.js';
-import { isDraining, type PlanInput, replan } from '../membership/placement/replan.js';
+import { knownVoters, type Placement, type ShardRow, shardsHeldBy } from '../registry/placement.js';
+import { isDraining, type PlanInput, replan } from '../placement/replan.js';
 import { isMajority } from '../shard/configuration/membership.js';
 
 /** Keyspaces that a message names. */

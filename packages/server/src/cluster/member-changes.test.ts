@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { confStateOf } from '@kvorum/core/raft/snapshot.js';
-import { RegistryError } from '../membership/registry/registry-error.js';
+import { RegistryError } from '../registry/registry-error.js';
 import { FakeCluster } from './testing/fake-cluster.js';
-import { EMPTY_REGISTRY } from '../membership/registry/registry.js';
-import { newShardRow } from '../membership/placement/keyspace-changes.js';
+import { EMPTY_REGISTRY } from '../registry/registry.js';
+import { newShardRow } from '../placement/keyspace-changes.js';
 
 test('a pin can be removed, and a learner that only its pin keeps from voting is named', async () => {
   const cluster = new FakeCluster([1, 2, 3], [4]);

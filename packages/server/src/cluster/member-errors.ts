@@ -1,7 +1,7 @@
 /** Turns registry errors into public errors that say what to do. The only place that does so. */
 import { type ErrorCode, KvorumError } from '@kvorum/protocol';
 import type { ClusterMember } from '../membership/cluster-service.js';
-import { RegistryError, type RegistryErrorCode } from '../membership/registry/registry-error.js';
+import { RegistryError, type RegistryErrorCode } from '../registry/registry-error.js';
 
 const codes: Readonly<Record<RegistryErrorCode, ErrorCode>> = {
   NOT_MANAGED: 'UNAVAILABLE',

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { FakeCluster } from './testing/fake-cluster.js';
-import { EMPTY_REGISTRY } from '../membership/registry/registry.js';
+import { EMPTY_REGISTRY } from '../registry/registry.js';
 import { HEALTHS_MAX, MEMBER_CHANGES_MAX } from './limits.js';
 
 test('members combine registry, membership, leader, connections and gossip', async () => {

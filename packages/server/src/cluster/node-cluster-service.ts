@@ -8,7 +8,7 @@ import { healthCall, historyCall, transferCall } from '../membership/calls/call-
 import { type AnswerCall, answerCall } from '../membership/calls/peer-calls.js';
 import type { ClusterHealth, ClusterService, ClusterView, MemberHistory } from '../membership/cluster-service.js';
 import type { GossipKeyService } from '../membership/gossip-keys/gossip-key-service.js';
-import { type ClusterSettings, readSettings, showSettings, suggestSettings } from '../membership/settings.js';
+import { type ClusterSettings, readSettings, showSettings, suggestSettings } from '../registry/settings.js';
 import { readTimeout, type Timeout } from '../options/timeout.js';
 import type { ClusterParts } from './cluster-parts.js';
 import { viewOf } from './cluster-view.js';

@@ -6,7 +6,7 @@ import { EMPTY_STORE } from '@kvorum/core/kv/ports.js';
 import { createStateMachine } from '@kvorum/core/kv/state-machine.js';
 import { silentLog } from '../env/silent-log.js';
 import { ManualClock } from '../env/testing/manual-clock.js';
-import type { HistoryLimits } from '../membership/settings.js';
+import type { HistoryLimits } from '../registry/settings.js';
 import { HistoryKeeper } from './history-keeper.js';
 
 const key = new TextEncoder().encode('key');

@@ -5,7 +5,7 @@
 import { encodeCompact } from '@kvorum/core/kv/command.js';
 import type { StateMachine } from '@kvorum/core/kv/state-machine.js';
 import type { Clock, Log } from '../env/env.js';
-import type { HistoryLimits } from '../membership/settings.js';
+import type { HistoryLimits } from '../registry/settings.js';
 import type { ShardAccess } from '../shard/shard-requests.js';
 import { ETCD_HISTORY_MS } from './limits.js';
 import { RevisionMarks } from './revision-marks.js';

@@ -26,7 +26,7 @@ import type { Execute } from '../service/execute.js';
 import { noChecks } from '../service/guard.js';
 import type { NodeStatus } from '../service/kv-service.js';
 import { positionOf } from '../service/node-position.js';
-import { operations } from '../service/operations.js';
+import { operations } from '../service/operations/operations.js';
 
 /** The name of the client's only server, for errors. */
 export const ADDRESS = 'this node';

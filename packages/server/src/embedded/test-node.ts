@@ -15,7 +15,7 @@ import { silentLog } from '../env/silent-log.js';
 import type { KeyspaceService } from '../membership/keyspace-service.js';
 import { executeOf, type KvorumNode } from '../node/kvorum-node.js';
 import { startNode } from '../node/start.js';
-import { SYSTEM_SHARD } from '../node/status.js';
+import { SYSTEM_SHARD } from '../registry/placement.js';
 import type { ShardLoop } from '../shard/shard-loop.js';
 import { ADDRESS, clientClock, ownClientDeps } from './own-client.js';
 import { TestTime, TICK_MS } from './test-time.js';

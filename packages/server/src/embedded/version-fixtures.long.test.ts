@@ -17,7 +17,7 @@ import { silentLog } from '../env/silent-log.js';
 import { MemoryNetwork } from '../env/testing/memory-network.js';
 import { executeOf, type KvorumNode } from '../node/kvorum-node.js';
 import { type StartOptions, startNode } from '../node/start.js';
-import { restoreBackup } from '../offline/restore.js';
+import { restoreBackup } from '../recovery/restore.js';
 import type { User } from '../rights/rights.js';
 import type { RightsStore } from '../rights/rights-store.js';
 import { defaultShardOf, waitFor } from '../testing/cluster.js';

@@ -1,16 +1,10 @@
 /** Which shard a request is for, by the registry. */
 import { KvorumError } from '@kvorum/protocol';
 import type { Clock } from '../env/env.js';
-import {
-  firstIdOf,
-  type KeyspaceRow,
-  type Placement,
-  type ShardRow,
-  shardOfSlot,
-} from '../membership/placement/placement.js';
-import type { Registry } from '../membership/registry/registry.js';
-import { RegistryError } from '../membership/registry/registry-error.js';
-import type { RegistryStore } from '../membership/registry/registry-store.js';
+import { firstIdOf, type KeyspaceRow, type Placement, type ShardRow, shardOfSlot } from '../registry/placement.js';
+import type { Registry } from '../registry/registry.js';
+import { RegistryError } from '../registry/registry-error.js';
+import type { RegistryStore } from '../registry/registry-store.js';
 import { checkHistoryId } from '../service/history-id.js';
 import type { Owner } from '../service/owner.js';
 import { keyspaceNotFound } from '../service/public-errors.js';

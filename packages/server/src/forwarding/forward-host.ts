@@ -7,7 +7,7 @@ import { KvorumError, slotCount } from '@kvorum/protocol';
 import type { Clock, Log, Timer } from '../env/env.js';
 import type { ForwardingMetrics } from '../env/node-metrics.js';
 import { waitUntil } from '../env/wait-until.js';
-import { operations } from '../service/operations.js';
+import { operations } from '../service/operations/operations.js';
 import type { Owner } from '../service/owner.js';
 import { isAnswerFull } from '../service/public-errors.js';
 import { checkTimeout } from '../service/request-checks.js';

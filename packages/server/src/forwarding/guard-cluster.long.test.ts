@@ -5,7 +5,7 @@ import { executeOf } from '../node/kvorum-node.js';
 import type { RightsStore } from '../rights/rights-store.js';
 import { actingAs, addUser, bytes, enable, prefixed } from '../rights/testing/closed-node.js';
 import { WAITING_BYTES_MAX } from '../service/guard.js';
-import { operations } from '../service/operations.js';
+import { operations } from '../service/operations/operations.js';
 import { rowsOf, ShardedRig, text } from './testing/sharded-rig.js';
 
 const denied = { code: 'PERMISSION_DENIED' };

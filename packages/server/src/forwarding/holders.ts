@@ -1,7 +1,7 @@
 /** Which node gets the next request for a shard, and the connections to those nodes. */
 import { assert } from '@kvorum/core/base/assert.js';
 import type { Clock } from '../env/env.js';
-import type { ShardRow } from '../membership/placement/placement.js';
+import type { ShardRow } from '../registry/placement.js';
 import type { PeerTransport } from '../transport/peer-transport.js';
 import { ForwardClient } from './forward-client.js';
 import type { LocalReplicas } from './local-replicas.js';

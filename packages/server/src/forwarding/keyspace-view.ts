@@ -1,8 +1,8 @@
 /** Where a keyspace is, from what the replicas of its shards say. */
 import { HISTORY_ID_LEVEL } from '@kvorum/core/kv/feature-level.js';
 import { KvorumError } from '@kvorum/protocol';
-import { knownVoters, type ShardRow } from '../membership/placement/placement.js';
-import type { KeyspaceView } from '../service/operations.js';
+import { knownVoters, type ShardRow } from '../registry/placement.js';
+import type { KeyspaceView } from '../service/operations/operations.js';
 import type { AllShards } from './find-shard.js';
 
 const silentCodes: readonly string[] = ['UNAVAILABLE', 'TIMEOUT', 'TOO_MANY_REQUESTS'];

@@ -1,7 +1,7 @@
 /** Runs requests on this node's replicas of placed shards, for its own clients and for other nodes. */
 import type { GetOptions } from '../service/kv-service.js';
-import type { KeyRequest } from '../service/key-operations.js';
-import { type KeyspaceView, operations } from '../service/operations.js';
+import type { KeyRequest } from '../service/operations/key-operations.js';
+import { type KeyspaceView, operations } from '../service/operations/operations.js';
 import type { Owner } from '../service/owner.js';
 import type { ShardKvService } from '../service/shard-kv-service.js';
 import { memberKind } from '../shard/configuration/membership.js';

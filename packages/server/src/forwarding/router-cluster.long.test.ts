@@ -11,7 +11,7 @@ import { executeOf } from '../node/kvorum-node.js';
 import { WriteOrder } from '../service/batch.js';
 import type * as Kv from '../service/kv-service.js';
 import type { Operation } from '../service/operation.js';
-import { operations } from '../service/operations.js';
+import { operations } from '../service/operations/operations.js';
 import { WATCHES_PER_CONNECTION_MAX } from '../service/watch/limits.js';
 import { hostOf } from '../testing/machines/world.js';
 import { MemberCluster } from '../testing/membership/member-cluster.js';

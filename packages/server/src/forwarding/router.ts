@@ -10,12 +10,12 @@
 import { BytePool } from '@kvorum/core/base/byte-pool.js';
 import { KvorumError } from '@kvorum/protocol';
 import type { ForwardingMetrics } from '../env/node-metrics.js';
-import type { KeyspaceRow, Placement } from '../membership/placement/placement.js';
+import type { KeyspaceRow, Placement } from '../registry/placement.js';
 import type { OrderedWrite, WriteOrder } from '../service/batch.js';
 import type { Call } from '../service/execute.js';
 import type { Start } from '../service/guard.js';
 import type { GetResult } from '../service/kv-service.js';
-import { type KeyspaceView, operations } from '../service/operations.js';
+import { type KeyspaceView, operations } from '../service/operations/operations.js';
 import type { Owner } from '../service/owner.js';
 import { answerFull, failureError } from '../service/public-errors.js';
 import { refused } from '../service/refused.js';

@@ -6,7 +6,7 @@ import type { Random } from '../env/env.js';
 import { below, createSeededRandom } from '../env/testing/seeded-random.js';
 import { executeOf } from '../node/kvorum-node.js';
 import type * as Kv from '../service/kv-service.js';
-import { operations } from '../service/operations.js';
+import { operations } from '../service/operations/operations.js';
 import { ROUTED_BYTES_MAX } from './router.js';
 import { bytes, keyIn, rowsOf, ShardedRig, text } from './testing/sharded-rig.js';
 

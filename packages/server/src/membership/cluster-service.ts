@@ -7,8 +7,8 @@
 import type { Timeout } from '../options/timeout.js';
 import type { GossipKeyService } from './gossip-keys/gossip-key-service.js';
 import type { KeyspaceInfo, KeyspaceService } from './keyspace-service.js';
-import type { NodeRow, RemovedRow } from './registry/registry.js';
-import type { ClusterSettings } from './settings.js';
+import type { NodeRow, RemovedRow } from '../registry/registry.js';
+import type { ClusterSettings } from '../registry/settings.js';
 
 /** A node of the cluster. */
 export interface ClusterMember extends NodeRow {

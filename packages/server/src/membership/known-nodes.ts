@@ -9,8 +9,8 @@ import {
 } from '../storage/checksummed-file.js';
 import type { Address } from '../env/network.js';
 import { formatAddress } from '../options/address.js';
-import type { NodeRow } from './registry/registry.js';
-import { isNodeId } from './registry/row-codec.js';
+import type { NodeRow } from '../registry/registry.js';
+import { isNodeId } from '../registry/row-codec.js';
 
 const FORMAT = 1;
 const FILE_NAME = 'NODES';

@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { formatAddress } from '../options/address.js';
-import { PeerIdentities } from '../storage/peer-identities.js';
-import { nobodyToMeet } from '../storage/member-directory.js';
+import { PeerIdentities } from '../storage/directory/peer-identities.js';
+import { nobodyToMeet } from '../storage/directory/member-directory.js';
 import { encodeChecksummed, ChecksummedFileError } from '../storage/checksummed-file.js';
 import { decodeNodes, encodeNodes, type KnownNodes, nodesOfPeers, nodesOfRows } from './known-nodes.js';
 import { NodeDirectory } from './node-directory.js';
-import { EMPTY_REGISTRY, type NodeRow, type Registry } from './registry/registry.js';
+import { EMPTY_REGISTRY, type NodeRow, type Registry } from '../registry/registry.js';
 
 const incarnation = (of: number): string => of.toString(16).padStart(16, '0');
 

@@ -10,7 +10,7 @@
 import { isDiskFull } from '../env/disk.js';
 import type { Address } from '../env/network.js';
 import { formatAddress, parseAddress } from '../options/address.js';
-import type { IncarnationStore } from '../storage/peer-identities.js';
+import type { IncarnationStore } from '../storage/directory/peer-identities.js';
 import { LatestSave } from '../storage/latest-save.js';
 import type { PeerIdentities } from '../transport/transport.js';
 import {
@@ -22,7 +22,7 @@ import {
   type ReportedNode,
   witnessesOf,
 } from './known-nodes.js';
-import type { Registry } from './registry/registry.js';
+import type { Registry } from '../registry/registry.js';
 
 export interface NodeDirectoryDeps {
   readonly nodeId: number;

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { DEFAULT_FLUSH_POLICY } from '../storage/flush-policy.js';
+import { DEFAULT_FLUSH_POLICY } from '../storage/stores/flush-policy.js';
 import { fairLevel, type Resources } from '../shard/node-budget.js';
 import { PlacedCluster } from './replicas/testing/placed-cluster.js';
 

@@ -1,8 +1,8 @@
 /** The totals that the replicas of a node share, from its options: memory, log, history and file descriptors. */
 import { HISTORY_SHARE } from '@kvorum/core/kv/record-ring.js';
-import { FIRST_PLACED_SHARD } from '../membership/placement/placement.js';
-import type { ClusterRow } from '../membership/registry/registry.js';
-import { historyLimits } from '../membership/settings.js';
+import { FIRST_PLACED_SHARD } from '../registry/placement.js';
+import type { ClusterRow } from '../registry/registry.js';
+import { historyLimits } from '../registry/settings.js';
 import { NodeBudget, type Resources } from '../shard/node-budget.js';
 import { connectionsBeside } from './descriptors.js';
 import type { NodeParts } from './node-parts.js';

@@ -8,7 +8,7 @@ import { NodeSecurity } from './security.js';
 import type { ResolvedNodeOptions } from '../options/node-options.js';
 import { OptionError, type OptionProblem } from '../options/option-error.js';
 import { readRootPassword } from '../rights/first-rights.js';
-import { requireAccess } from '../storage/directory-access.js';
+import { requireAccess } from '../storage/directory/directory-access.js';
 import { GossipKeyError } from '../transport/gossip/key-ring.js';
 
 /** What a node with these files would report. */

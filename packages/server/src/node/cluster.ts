@@ -4,12 +4,12 @@ import type { ClusterParts } from '../cluster/cluster-parts.js';
 import type { NodeStats } from '../membership/calls/call-table.js';
 import { askPeer } from '../membership/calls/peer-calls.js';
 import { parseAddress } from '../options/address.js';
+import { SYSTEM_SHARD } from '../registry/placement.js';
 import { PeerCallError } from '../transport/calls/peer-call-error.js';
 import { featureLevelOf } from '../transport/feature-protocols.js';
 import type { NodeMembership } from './membership.js';
 import type { NodeParts } from './node-parts.js';
 import { firstSettings, firstWantedVoters } from './registration.js';
-import { SYSTEM_SHARD } from './status.js';
 
 export interface ClusterPartsDeps extends Pick<NodeParts, 'data' | 'env' | 'telemetry' | 'loop' | 'options'> {
   readonly membership: NodeMembership;

@@ -3,7 +3,7 @@
  * because a node without file descriptors has to stop.
  */
 import type { Env } from '../env/env.js';
-import { REPLICAS_PER_NODE_MAX } from '../membership/placement/placement.js';
+import { REPLICAS_PER_NODE_MAX } from '../registry/placement.js';
 import type { ResolvedNodeOptions } from '../options/node-options.js';
 
 /** Two stores, each with its next generation and the one before. */

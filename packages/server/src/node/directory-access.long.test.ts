@@ -10,7 +10,7 @@ import { fileURLToPath } from 'node:url';
 import { checkFiles } from './check-files.js';
 import { type StartOptions, startNode } from './start.js';
 import { resolveOptions } from '../options/resolve-options.js';
-import { applyRecovery, planRecovery } from '../offline/recover.js';
+import { applyRecovery, planRecovery } from '../recovery/recover.js';
 import { temporaryDirectory } from '../testing/temporary-directory.js';
 
 const NOBODY = 65_534;

@@ -3,11 +3,11 @@ import { FeatureLevelError, KvError } from '@kvorum/core/kv/errors.js';
 import { KvorumError } from '@kvorum/protocol';
 import { DiskError } from '../env/disk.js';
 import { failedCall, resourceErrorOf } from '../env/resource-error.js';
-import { ShardDamagedError } from '../shard/recovery/open-shard.js';
-import { asUnusable, DataDirectoryError } from '../storage/data-directory.js';
+import { ShardDamagedError } from '../shard/open/open-shard.js';
+import { asUnusable, DataDirectoryError } from '../storage/directory/data-directory.js';
 import { StoreError } from '../storage/revision-store.js';
 import { ChecksummedFileError } from '../storage/checksummed-file.js';
-import { SnapshotError } from '../storage/snapshot-format.js';
+import { SnapshotError } from '../storage/snapshots/snapshot-format.js';
 import { WalDamagedError } from '../storage/wal/wal-errors.js';
 
 export type NodeFailureKind =

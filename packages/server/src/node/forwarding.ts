@@ -2,22 +2,22 @@
 import { ForwardHost, type ForwardHostDeps } from '../forwarding/forward-host.js';
 import { LocalReplicas } from '../forwarding/local-replicas.js';
 import { Router } from '../forwarding/router.js';
-import type { RegistryStore } from '../membership/registry/registry-store.js';
+import type { RegistryStore } from '../registry/registry-store.js';
 import type { Guard } from '../service/guard.js';
-import type { Keyspaces } from './keyspace.js';
+import type { ServedShards } from './served-shard.js';
 import type { NodeParts } from './node-parts.js';
 
 export interface ForwardingDeps extends Pick<NodeParts, 'data' | 'env' | 'loop' | 'metrics' | 'options' | 'ports'> {
-  readonly keyspaces: Pick<Keyspaces, 'ofShard'>;
+  readonly served: Pick<ServedShards, 'ofShard'>;
   readonly registry: RegistryStore;
   readonly guard: Guard;
 }
 
 export function createForwarding(deps: ForwardingDeps): { readonly router: Router; readonly forwardHost: ForwardHost } {
-  const { data, env, guard, keyspaces, loop, options, ports, registry } = deps;
+  const { data, env, guard, served, loop, options, ports, registry } = deps;
   const { clock, log } = env;
   const metrics = deps.metrics.forwarding;
-  const replicas = new LocalReplicas(data.nodeId, (shard) => keyspaces.ofShard(shard));
+  const replicas = new LocalReplicas(data.nodeId, (shard) => served.ofShard(shard));
   const router = new Router({
     clock,
     replicas,

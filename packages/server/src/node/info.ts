@@ -8,7 +8,7 @@ import type { TransportMetrics } from '../env/node-metrics.js';
 import { waitUntil } from '../env/wait-until.js';
 import type { RightsStore } from '../rights/rights-store.js';
 import type { KeyspacesHealth } from '../membership/cluster-service.js';
-import { isPlaced } from '../membership/placement/placement.js';
+import { isPlaced, SYSTEM_KEYSPACE, SYSTEM_SHARD } from '../registry/placement.js';
 import { MetricsRegistry } from '../ops/metrics.js';
 import type { MemberStatus, NodeInfo, NodePosition, NodeStatus } from '../service/kv-service.js';
 import { withoutAdvice } from '../service/public-errors.js';
@@ -18,7 +18,7 @@ import type { PeerTransport } from '../transport/peer-transport.js';
 import { readTimeout, type Timeout } from '../options/timeout.js';
 import { telemetrySource } from './chart-source.js';
 import type { NodeFailedError } from './errors.js';
-import type { Keyspace, Keyspaces } from './keyspace.js';
+import type { ServedShard, ServedShards } from './served-shard.js';
 import type { NodeMembership } from './membership.js';
 import { nearlyFullWarnings } from './nearly-full.js';
 import type { NodeParts } from './node-parts.js';
@@ -31,8 +31,6 @@ import {
   replicaReport,
   shardStatus,
   statusWarnings,
-  SYSTEM_KEYSPACE,
-  SYSTEM_SHARD,
 } from './status.js';
 import { version } from './version.js';
 
@@ -40,9 +38,9 @@ import { version } from './version.js';
 export interface NodeInfoDeps extends NodeParts {
   readonly rights: Pick<RightsStore, 'local' | 'warning'>;
   readonly membership: NodeMembership;
-  readonly keyspaces: Keyspaces;
+  readonly served: ServedShards;
   /** The keyspace that leader, members and readiness refer to. */
-  readonly defaultKeyspace: Keyspace;
+  readonly defaultShard: ServedShard;
   /** The other keyspaces of the cluster, for metrics. */
   readonly placed: () => KeyspacesHealth;
   readonly catchUp: Pick<CatchUp, 'refusal'>;
@@ -70,9 +68,9 @@ export class RunningNodeInfo implements NodeInfo {
 
   /** Begins to take samples for health reports and charts. */
   start(): void {
-    const { defaultKeyspace, telemetry } = this.#deps;
+    const { defaultShard, telemetry } = this.#deps;
     this.#syncs.start();
-    telemetry.start(() => telemetrySource(this.#deps, shardStatus(defaultKeyspace.replica, defaultKeyspace.name)));
+    telemetry.start(() => telemetrySource(this.#deps, shardStatus(defaultShard.replica, defaultShard.name)));
   }
 
   /** Idempotent. */
@@ -103,9 +101,9 @@ export class RunningNodeInfo implements NodeInfo {
 
   /** This node's part of the cluster's health. */
   stats(withReplicas = false): NodeStats {
-    const { data, defaultKeyspace, lifecycle, options, sockets, storage } = this.#deps;
+    const { data, defaultShard, lifecycle, options, sockets, storage } = this.#deps;
     const { nodeId, incarnation, clusterId } = data;
-    const { role, leader, appliedIndex, lastIndex } = shardStatus(defaultKeyspace.replica, defaultKeyspace.name);
+    const { role, leader, appliedIndex, lastIndex } = shardStatus(defaultShard.replica, defaultShard.name);
     const members = this.#members();
     const away = members.flatMap(({ nodeId: id, isConnected, obstacle = '' }) =>
       isConnected ? [] : { nodeId: id, obstacle },
@@ -125,14 +123,14 @@ export class RunningNodeInfo implements NodeInfo {
 
   /** Waits until the node serves. Requests to a placed replica that is catching up wait for it by themselves. */
   async ready(timeoutMs?: Timeout): Promise<void> {
-    const { defaultKeyspace, env, lifecycle, membership, options } = this.#deps;
+    const { defaultShard, env, lifecycle, membership, options } = this.#deps;
     const { clock } = env;
     // The first election begins after up to two election timeouts, and a split vote takes as long again.
     const electionsMs = Math.min(5 * options.electionTimeoutMs, REQUEST_TIMEOUT_MS_MAX);
     const untilMs = clock.nowMs() + readTimeout(timeoutMs ?? Math.max(options.requestTimeoutMs, electionsMs));
     // A node that has just joined waits until the leader adds it to the shard, and a new cluster waits for its first
     // voters.
-    const isIn = () => defaultKeyspace.replica.isMember && membership.readyRefusal() === undefined;
+    const isIn = () => defaultShard.replica.isMember && membership.readyRefusal() === undefined;
     await waitUntil(clock, untilMs, () => lifecycle.state !== 'forming' && (lifecycle.state !== 'running' || isIn()));
     await this.#checkServing(Math.max(1, untilMs - clock.nowMs()));
   }
@@ -144,14 +142,14 @@ export class RunningNodeInfo implements NodeInfo {
   }
 
   async #checkServing(timeoutMs: number): Promise<void> {
-    const { defaultKeyspace, lifecycle, membership } = this.#deps;
+    const { defaultShard, lifecycle, membership } = this.#deps;
     if (lifecycle.state !== 'running' && lifecycle.state !== 'forming') throw stoppedError(lifecycle.failure);
     if (lifecycle.state === 'forming') throw new KvorumError('UNAVAILABLE', formingWarning(this.#members()));
     const [corrupt] = this.#corruptionWarnings();
     if (corrupt !== undefined) throw new KvorumError('CORRUPT', corrupt);
     const refusal = membership.readyRefusal();
     if (refusal !== undefined) throw refusal;
-    await defaultKeyspace.service.checkServing(timeoutMs).catch((error: unknown) => {
+    await defaultShard.service.checkServing(timeoutMs).catch((error: unknown) => {
       throw withAway(error, this.#members());
     });
   }
@@ -167,17 +165,17 @@ export class RunningNodeInfo implements NodeInfo {
   }
 
   historyId(): number {
-    return this.#deps.defaultKeyspace.replica.machine?.historyId ?? 0;
+    return this.#deps.defaultShard.replica.machine?.historyId ?? 0;
   }
 
   position(): NodePosition {
     const { clusterId, nodeId } = this.#deps.data;
-    const { leader, machine, raw } = this.#deps.defaultKeyspace.replica;
+    const { leader, machine, raw } = this.#deps.defaultShard.replica;
     return { clusterId, nodeId, leader, term: raw.term, revision: machine?.currentRevision ?? 0 };
   }
 
   noteEtcdCall(): void {
-    this.#deps.defaultKeyspace.compactions.noteEtcdCall();
+    this.#deps.defaultShard.compactions.noteEtcdCall();
   }
 
   isLive(): boolean {
@@ -209,13 +207,13 @@ export class RunningNodeInfo implements NodeInfo {
   }
 
   #members(): readonly MemberStatus[] {
-    const { leader, raw } = this.#deps.defaultKeyspace.replica;
+    const { leader, raw } = this.#deps.defaultShard.replica;
     return this.#deps.membership.peers.members(leader, raw.confState());
   }
 
   #isReady(): boolean {
-    const { catchUp, defaultKeyspace, lifecycle, membership } = this.#deps;
-    const { leader, isMember } = defaultKeyspace.replica;
+    const { catchUp, defaultShard, lifecycle, membership } = this.#deps;
+    const { leader, isMember } = defaultShard.replica;
     const isRefusing =
       (membership.readyRefusal() ?? catchUp.refusal()) !== undefined || this.#corruptionWarnings().length > 0;
     return lifecycle.state === 'running' && leader !== undefined && isMember && !isRefusing;
@@ -226,12 +224,12 @@ export class RunningNodeInfo implements NodeInfo {
    * missing nodes: the node that collects the reports finds them, and names them once.
    */
   #warnings(reader: 'status' | 'health', members: readonly MemberStatus[]): readonly string[] {
-    const { defaultKeyspace, keyspaces, lifecycle, membership, metrics, options, security, storage } = this.#deps;
-    const { isLeader, leader, machine } = defaultKeyspace.replica;
+    const { defaultShard, served, lifecycle, membership, metrics, options, security, storage } = this.#deps;
+    const { isLeader, leader, machine } = defaultShard.replica;
     const isHealth = reader === 'health';
     const ownDisk = storage.nodeLog.isNoSpace ? noSpaceWarning(isLeader) : undefined;
     const { openConnections: connections, openWatches: httpWatches, openDashboards: dashboards } = metrics.http;
-    const watches = keyspaces.all.reduce((sum, { service }) => sum + service.watchCount, 0);
+    const watches = served.all.reduce((sum, { service }) => sum + service.watchCount, 0);
     // Sessions and leases are the same on all nodes, so only the leader reports them.
     const shared = isLeader && machine !== undefined && { sessions: machine.sessionCount, leases: machine.leaseCount };
     return [
@@ -239,7 +237,7 @@ export class RunningNodeInfo implements NodeInfo {
       ...this.#corruptionWarnings(),
       ...(isHealth ? [] : [membership.readyRefusal()?.message, ...statusWarnings(lifecycle.state, members, leader)]),
       this.#deps.catchUp.refusal(),
-      defaultKeyspace.voterSpace.warning() ?? ownDisk,
+      defaultShard.voterSpace.warning() ?? ownDisk,
       ...(isHealth ? [...membership.gossipKeys.warnings(), this.#deps.rights.warning()] : []),
       ...security.warnings(),
       ...nearlyFullWarnings({ ...shared, connections, watches, httpWatches, dashboards }, options.maxConnections),
@@ -257,7 +255,7 @@ export class RunningNodeInfo implements NodeInfo {
   }
 
   #keyspaceOf({ shard }: Replica): string {
-    return shard === SYSTEM_SHARD ? SYSTEM_KEYSPACE : (this.#deps.keyspaces.ofShard(shard)?.name ?? String(shard));
+    return shard === SYSTEM_SHARD ? SYSTEM_KEYSPACE : (this.#deps.served.ofShard(shard)?.name ?? String(shard));
   }
 }
 

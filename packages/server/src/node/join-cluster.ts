@@ -13,8 +13,8 @@ import { ClusterSearch, type Found, JoinRefusedError } from '../membership/join/
 import { findSeeds } from '../membership/join/find-seeds.js';
 import type { JoinRequest } from '../membership/calls/call-table.js';
 import { encodeNodes, nodesOfRows } from '../membership/known-nodes.js';
-import { saveAddresses } from '../membership/recovery/last-addresses.js';
-import type { NodeRow } from '../membership/registry/registry.js';
+import { saveAddresses } from '../recovery/last-addresses.js';
+import type { NodeRow } from '../registry/registry.js';
 import type { Env } from '../env/env.js';
 import type { Address } from '../env/network.js';
 import { type NodeData, readNodeData } from './node-data.js';
@@ -24,9 +24,9 @@ import { formatAddress } from '../options/address.js';
 import { gossipBeside } from '../options/membership-rules.js';
 import type { ResolvedNodeOptions } from '../options/node-options.js';
 import { optionWarnings } from '../options/option-warnings.js';
-import { randomHexId } from '../storage/data-directory.js';
-import { type MemberData, renewCandidate } from '../storage/member-directory.js';
-import { MemoryDirectory } from '../storage/memory-directory.js';
+import { randomHexId } from '../storage/directory/data-directory.js';
+import { type MemberData, renewCandidate } from '../storage/directory/member-directory.js';
+import { MemoryDirectory } from '../storage/directory/memory-directory.js';
 import { PROTOCOL_MAX, PROTOCOL_MIN } from '../transport/handshake-codec.js';
 import type { WaitingPorts } from './waiting-ports.js';
 

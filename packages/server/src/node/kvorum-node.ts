@@ -1,8 +1,8 @@
 /** A running node, for programs that embed it. */
 import { assert } from '@kvorum/core/base/assert.js';
-import type { RecoverOptions } from '../backup/recover-keyspace.js';
-import type { KeyspaceRecovery } from '../backup/recovery-plan.js';
-import type { LoadedKeyspace, RestoreOptions } from '../backup/restore-keyspace.js';
+import type { RecoverOptions } from '../recovery/recover-keyspace.js';
+import type { KeyspaceRecovery } from '../recovery/recovery-plan.js';
+import type { LoadedKeyspace, RestoreOptions } from '../recovery/restore-keyspace.js';
 import type { ClusterService } from '../membership/cluster-service.js';
 import type { Timeout } from '../options/timeout.js';
 import type { RunningNode } from './running-node.js';

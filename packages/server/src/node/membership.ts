@@ -4,8 +4,8 @@
  */
 import { KvorumError } from '@kvorum/protocol';
 import { membersUnwritten } from '../cluster/member-errors.js';
-import { Autopilot } from '../membership/autopilot/autopilot.js';
-import { minimumVotersOf } from '../membership/bootstrap/first-registry.js';
+import { Autopilot } from '../autopilot/autopilot.js';
+import { minimumVotersOf } from '../registry/first-registry.js';
 import { gossipCall } from '../membership/calls/call-table.js';
 import { type AnswerCall, answerCall, askPeer } from '../membership/calls/peer-calls.js';
 import type { ClusterMember } from '../membership/cluster-service.js';
@@ -15,11 +15,11 @@ import { namedPeers } from '../membership/join/named-peers.js';
 import { INQUIRY_MS, NodeInquiry } from '../membership/join/node-inquiry.js';
 import { RestoredRivals } from '../membership/join/restored-rivals.js';
 import { NodeDirectory } from '../membership/node-directory.js';
-import { shardsHeldBy } from '../membership/placement/placement.js';
-import type { NodeRow, Registry } from '../membership/registry/registry.js';
-import { RegistryError } from '../membership/registry/registry-error.js';
-import { RegistryStore } from '../membership/registry/registry-store.js';
-import type { SettingFields } from '../membership/settings.js';
+import { shardsHeldBy, SYSTEM_SHARD } from '../registry/placement.js';
+import type { NodeRow, Registry } from '../registry/registry.js';
+import { RegistryError } from '../registry/registry-error.js';
+import { RegistryStore } from '../registry/registry-store.js';
+import type { SettingFields } from '../registry/settings.js';
 import { rightsUnknown } from '../rights/rights-error.js';
 import { PROTOCOL_MAX } from '../transport/handshake-codec.js';
 import { createGossipKeys, type NodeGossipKeys } from './gossip-keys.js';
@@ -27,7 +27,6 @@ import type { NodeParts } from './node-parts.js';
 import { NodePeers } from './peers.js';
 import { expectedNodesOf, firstSettings, ownChange, ownRoom, registryToMake } from './registration.js';
 import { RemovalWatch } from './removal-watch.js';
-import { SYSTEM_SHARD } from './status.js';
 
 export interface NodeMembershipDeps
   extends Pick<

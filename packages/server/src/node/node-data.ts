@@ -5,9 +5,9 @@
 import { assert } from '@kvorum/core/base/assert.js';
 import { decodeNodes, type KnownNodes, nodesOfPeers } from '../membership/known-nodes.js';
 import type { ResolvedNodeOptions } from '../options/node-options.js';
-import { refusedFile } from '../storage/data-directory.js';
-import type { MemberData } from '../storage/member-directory.js';
-import type { MemberIdentity } from '../storage/member-files.js';
+import { refusedFile } from '../storage/directory/data-directory.js';
+import type { MemberData } from '../storage/directory/member-directory.js';
+import type { MemberIdentity } from '../storage/directory/member-files.js';
 import { ChecksummedFileError } from '../storage/checksummed-file.js';
 
 export interface NodeData extends MemberIdentity {

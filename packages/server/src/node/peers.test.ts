@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { EMPTY_REGISTRY } from '../membership/registry/registry.js';
+import { EMPTY_REGISTRY } from '../registry/registry.js';
 import { NodePeers } from './peers.js';
 import { version } from './version.js';
 

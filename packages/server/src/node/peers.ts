@@ -1,8 +1,8 @@
 /** The nodes of the cluster as this one knows them: from the directory, their connections and the registry. */
 import { EMPTY_CONF_STATE } from '@kvorum/core/raft/snapshot.js';
 import type { NodeDirectory } from '../membership/node-directory.js';
-import type { NodeRow } from '../membership/registry/registry.js';
-import type { RegistryStore } from '../membership/registry/registry-store.js';
+import type { NodeRow } from '../registry/registry.js';
+import type { RegistryStore } from '../registry/registry-store.js';
 import { formatAddress } from '../options/address.js';
 import type { ResolvedNodeOptions } from '../options/node-options.js';
 import type { MemberStatus } from '../service/kv-service.js';

@@ -2,19 +2,15 @@
 import { replicasWithin } from './descriptors.js';
 import type { NodeData } from './node-data.js';
 import type { NodeParts } from './node-parts.js';
-import { SYSTEM_SHARD } from './status.js';
-import type { Random } from '../env/env.js';
-import { randomId } from '../env/random-ids.js';
-import { restoringKeyspace } from '../membership/placement/keyspace-changes.js';
-import type { KeyspaceRow } from '../membership/placement/placement.js';
-import { type FirstRegistry, firstRegistry } from '../membership/bootstrap/first-registry.js';
-import type { NodeChange } from '../membership/registry/changes.js';
-import { takeBackLeaveOnStop } from '../membership/registry/leave-on-stop.js';
-import type { NodeRow, Registry } from '../membership/registry/registry.js';
-import { newClusterSettings, type SettingFields } from '../membership/settings.js';
+import { restoredKeyspaceRows } from '../placement/keyspace-changes.js';
+import { SYSTEM_SHARD } from '../registry/placement.js';
+import { type FirstRegistry, firstRegistry } from '../registry/first-registry.js';
+import type { NodeChange } from '../registry/changes.js';
+import { takeBackLeaveOnStop } from '../registry/leave-on-stop.js';
+import type { NodeRow, Registry } from '../registry/registry.js';
+import { newClusterSettings, type SettingFields } from '../registry/settings.js';
 import type { ResolvedNodeOptions } from '../options/node-options.js';
 import { wantedVotersFor } from '../options/voters.js';
-import type { RestoredData } from '../storage/restored-data.js';
 
 /** The first feature level with a registry (core/kv/feature-level.ts). */
 const REGISTRY_LEVEL = 2;
@@ -54,14 +50,6 @@ export function registryToMake(
   const registry = firstRegistry({ name, wantedVoters: firstWantedVoters(data, options), expectedNodes, nodes });
   const keyspaces = restoredKeyspaceRows(data.directory.restored, env.random);
   return { ...registry, cluster: { ...registry.cluster, ...firstSettings(data) }, keyspaces };
-}
-
-/** The rows for the keyspaces of the backup that a node was restored from. */
-export function restoredKeyspaceRows(restored: RestoredData | undefined, random: Random): readonly KeyspaceRow[] {
-  const firstIds = new Map(restored?.rights?.keyspaceIds);
-  return (restored?.keyspaces ?? []).map((one) =>
-    restoringKeyspace(one, randomId(random.float()), firstIds.get(one.name)),
-  );
 }
 
 /** The settings that a cluster begins with. */

@@ -7,7 +7,7 @@ import { founderOf } from '../membership/bootstrap/founder.js';
 import { checkMembership, isUnknownToCluster } from '../membership/join/check-membership.js';
 import type { MembershipRequest } from '../membership/calls/call-table.js';
 import { decodeNodes, type KnownNode, type KnownNodes, witnessesOf } from '../membership/known-nodes.js';
-import { type StoppedIdentity, readStoppedIdentity } from '../membership/recovery/stopped-node.js';
+import { type StoppedIdentity, readStoppedIdentity } from '../recovery/stopped-node.js';
 import { DiskError } from '../env/disk.js';
 import type { Env } from '../env/env.js';
 import { resourceErrorOf } from '../env/resource-error.js';
@@ -16,11 +16,11 @@ import { NodeFailedError } from './errors.js';
 import { formatAddress } from '../options/address.js';
 import type { ResolvedNodeOptions } from '../options/node-options.js';
 import { logEvents } from '../shard/log-events.js';
-import { DataDirectoryError } from '../storage/data-directory.js';
-import { damagedFolders, NEXT } from '../storage/directory-moves.js';
-import { beginBesideOldData, type MemberData, openMemberDirectory } from '../storage/member-directory.js';
-import { MemoryDirectory } from '../storage/memory-directory.js';
-import { type NodeOfData, readOldIdentity } from '../storage/old-data.js';
+import { DataDirectoryError } from '../storage/directory/data-directory.js';
+import { damagedFolders, NEXT } from '../storage/directory/directory-moves.js';
+import { beginBesideOldData, type MemberData, openMemberDirectory } from '../storage/directory/member-directory.js';
+import { MemoryDirectory } from '../storage/directory/memory-directory.js';
+import { type NodeOfData, readOldIdentity } from '../storage/directory/old-data.js';
 import { ChecksummedFileError } from '../storage/checksummed-file.js';
 
 /**

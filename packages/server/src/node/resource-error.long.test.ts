@@ -14,7 +14,7 @@ import { MemoryDisk } from '../env/testing/memory-disk.js';
 import type { KvorumNode } from './kvorum-node.js';
 import { type StartOptions, startNode } from './start.js';
 import { NodeFailedError } from './errors.js';
-import { MemoryStoreDisk } from '../storage/memory-revision-store.js';
+import { MemoryStoreDisk } from '../storage/stores/memory-revision-store.js';
 import { fastTimings } from '../testing/cluster.js';
 import { temporaryDirectory } from '../testing/temporary-directory.js';
 

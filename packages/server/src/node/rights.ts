@@ -6,6 +6,7 @@ import type { ClusterParts } from '../cluster/cluster-parts.js';
 import { requireKeyspaceLevel } from '../cluster/keyspaces/node-keyspace-service.js';
 import { waitUntil } from '../env/wait-until.js';
 import { isLoopback } from '../options/address.js';
+import { DEFAULT_SHARD, SYSTEM_SHARD } from '../registry/placement.js';
 import { Authenticator } from '../rights/authenticator.js';
 import type { Passwords } from '../rights/passwords.js';
 import { lacksFirstRights } from '../rights/first-rights.js';
@@ -14,7 +15,6 @@ import type { Guard } from '../service/guard.js';
 import { RightsAdmin } from '../service/rights-admin.js';
 import type { NodeMembership } from './membership.js';
 import type { NodeParts } from './node-parts.js';
-import { DEFAULT_SHARD, SYSTEM_SHARD } from './status.js';
 
 export interface NodeRightsDeps
   extends Pick<NodeParts, 'data' | 'deps' | 'env' | 'lifecycle' | 'loop' | 'options' | 'rootPassword' | 'sockets'> {

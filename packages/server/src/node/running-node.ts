@@ -3,11 +3,12 @@
  * of them.
  */
 import type { CallTracer } from '../api/tracing/call-tracer.js';
-import { type BackupService, createBackupService } from '../backup/backup-service.js';
+import { type BackupService, createBackupService } from '../recovery/backup-service.js';
 import { requireKeyspaceLevel } from '../cluster/keyspaces/node-keyspace-service.js';
 import { NodeClusterService } from '../cluster/node-cluster-service.js';
 import { createProcessProbe } from '../env/process-probe.js';
 import type { ForwardHost } from '../forwarding/forward-host.js';
+import { DEFAULT_SHARD } from '../registry/placement.js';
 import { Passwords } from '../rights/passwords.js';
 import type { RightsStore } from '../rights/rights-store.js';
 import { createExecute, DEFAULT_KEYSPACE, type Execute } from '../service/execute.js';
@@ -19,23 +20,22 @@ import { type Budget, createBudget } from './budget.js';
 import { clusterParts } from './cluster.js';
 import { createForwarding } from './forwarding.js';
 import { RunningNodeInfo } from './info.js';
-import { type Keyspace, Keyspaces } from './keyspace.js';
+import { type ServedShard, ServedShards } from './served-shard.js';
 import { NodeMembership } from './membership.js';
 import type { NodeParts, Ports } from './node-parts.js';
 import { Refusals } from './refusals.js';
 import { ReplicaSet } from './replicas/replica-set.js';
 import { createRights } from './rights.js';
-import { DEFAULT_SHARD } from './status.js';
 
 export interface RunningNode extends NodeParts {
   readonly membership: NodeMembership;
   readonly cluster: NodeClusterService;
   readonly rights: RightsStore;
-  readonly keyspaces: Keyspaces;
+  readonly served: ServedShards;
   /** The replicas of placed shards. */
   readonly replicas: ReplicaSet;
   /** Status, health and calls between nodes name no keyspace: they mean this one. */
-  readonly defaultKeyspace: Keyspace;
+  readonly defaultShard: ServedShard;
   readonly info: RunningNodeInfo;
   readonly guard: Guard;
   readonly passwords: Passwords;
@@ -84,16 +84,16 @@ export function createNode(opened: Omit<NodeParts, 'loop' | 'ports' | 'probe'>, 
   const rights: RightsStore = createRights({ ...parts, membership, cluster: forCluster });
   const budget: Budget = createBudget({ ...parts, settings: () => membership.registry.local().cluster });
   const base = { ...parts, membership, rights };
-  const keyspaces = new Keyspaces({ ...base, budget, nodeLog, fail, cluster: forCluster, members });
-  const defaultKeyspace = keyspaces.open(DEFAULT_KEYSPACE, DEFAULT_SHARD);
+  const served = new ServedShards({ ...base, budget, nodeLog, fail, cluster: forCluster, members });
+  const defaultShard = served.open(DEFAULT_KEYSPACE, DEFAULT_SHARD);
   const { registry } = membership;
   const { peers } = forCluster;
-  const replicas = new ReplicaSet({ ...parts, directory, keyspaces, registry, peers });
+  const replicas = new ReplicaSet({ ...parts, directory, served, registry, peers });
   const ofPlaced = { placed: () => cluster.keyspaces.known(), catchUp: replicas.catchUp };
-  const info: RunningNodeInfo = new RunningNodeInfo({ ...base, ...ofPlaced, keyspaces, defaultKeyspace });
+  const info: RunningNodeInfo = new RunningNodeInfo({ ...base, ...ofPlaced, served, defaultShard });
   const guard = new Guard({ rights, clock: env.clock, requestTimeoutMs: options.requestTimeoutMs });
-  const { router, forwardHost } = createForwarding({ ...parts, keyspaces, registry, guard });
-  const findService = (name: string) => (name === DEFAULT_KEYSPACE ? defaultKeyspace.service : undefined);
+  const { router, forwardHost } = createForwarding({ ...parts, served, registry, guard });
+  const findService = (name: string) => (name === DEFAULT_KEYSPACE ? defaultShard.service : undefined);
   const execute = createExecute({ findService, route: router.execute, guard, tracer });
   const { nodeId, clusterId } = opened.data;
   const requireLevel = () => requireKeyspaceLevel(forCluster);
@@ -103,9 +103,9 @@ export function createNode(opened: Omit<NodeParts, 'loop' | 'ports' | 'probe'>, 
   return {
     ...base,
     cluster,
-    keyspaces,
+    served,
     replicas,
-    defaultKeyspace,
+    defaultShard,
     info,
     guard,
     passwords: new Passwords(env),

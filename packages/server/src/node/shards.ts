@@ -1,20 +1,19 @@
 /** Opens the shards of a node and hands them to its loop; closes them. */
 import { confStateOf, EMPTY_CONF_STATE } from '@kvorum/core/raft/snapshot.js';
-import type { Keyspaces } from './keyspace.js';
+import type { ServedShards } from './served-shard.js';
 import type { NodeParts } from './node-parts.js';
-import { SYSTEM_SHARD } from './status.js';
 import type { NodeDirectory } from '../membership/node-directory.js';
-import { isPlaced } from '../membership/placement/placement.js';
+import { isPlaced, SYSTEM_SHARD } from '../registry/placement.js';
 import type { ResolvedNodeOptions } from '../options/node-options.js';
 import { encodeConfState } from '../shard/configuration/conf-state-codec.js';
 import { Replica } from '../shard/replica.js';
 import type { ShardAppend, NodeLog } from '../shard/log/node-log.js';
 import { QUIET_AFTER_TICKS_DEFAULT } from '../shard/idle-heartbeats.js';
-import { type OpenedShard, openShard } from '../shard/recovery/open-shard.js';
-import { START_SLICE_RECORDS } from '../shard/recovery/rebuild-machine.js';
+import { type OpenedShard, openShard } from '../shard/open/open-shard.js';
+import { START_SLICE_RECORDS } from '../shard/open/rebuild-machine.js';
 import { COMPARE_EVERY_ENTRIES, COMPARE_EVERY_MS } from '../shard/state-comparison/state-comparison.js';
 import type { SnapshotSlots } from '../shard/snapshots/snapshot-slots.js';
-import type { ShardStore } from '../storage/shard-stores.js';
+import type { ShardStore } from '../storage/stores/shard-stores.js';
 import type { RecoveredShard } from '../storage/wal/wal.js';
 import { featureLevelOf } from '../transport/feature-protocols.js';
 import { PROTOCOL_MAX } from '../transport/handshake-codec.js';
@@ -25,7 +24,7 @@ export interface ShardsDeps
     'data' | 'deps' | 'env' | 'loop' | 'lifecycle' | 'metrics' | 'options' | 'ports' | 'storage'
   > {
   readonly directory: NodeDirectory;
-  readonly keyspaces: Keyspaces;
+  readonly served: ServedShards;
 }
 
 /**
@@ -33,8 +32,8 @@ export interface ShardsDeps
  * ShardDamagedError, KvError or StoreError.
  */
 export async function openShards(parts: ShardsDeps): Promise<void> {
-  const { loop, keyspaces, storage } = parts;
-  const shards = [SYSTEM_SHARD, ...keyspaces.all.map(({ shard }) => shard)];
+  const { loop, served, storage } = parts;
+  const shards = [SYSTEM_SHARD, ...served.all.map(({ shard }) => shard)];
   const repairs: ShardAppend[] = [];
   for (const shard of shards) {
     const store = await storage.stores.open(shard);
@@ -90,7 +89,7 @@ export function createReplica(
   { shard, store, opened }: RestoredShard,
   snapshotSlots?: SnapshotSlots,
 ): Replica {
-  const { data, deps, directory, env, loop, keyspaces, lifecycle, metrics, options, ports, storage } = parts;
+  const { data, deps, directory, env, loop, served, lifecycle, metrics, options, ports, storage } = parts;
   const machine = machineOptions(parts, shard);
   const { featureLevelMax } = machine;
   const electionTicks = Math.max(3, Math.round(options.electionTimeoutMs / options.heartbeatMs));
@@ -100,7 +99,7 @@ export function createReplica(
       random: () => env.random.float(),
       nodeLog: storage.nodeLog,
       // Membership changes continue: a node with a larger disk may have to join.
-      refusesPuts: () => keyspaces.ofShard(shard)?.voterSpace.refusesPuts() === true,
+      refusesPuts: () => served.ofShard(shard)?.voterSpace.refusesPuts() === true,
       snapshotSlots,
       // A move can choose any node, and only the system shard knows the levels of all.
       featureLevelCap: isPlaced(shard) ? () => loop.shard(SYSTEM_SHARD)?.machine?.featureLevel ?? 0 : undefined,

@@ -43,7 +43,7 @@ async function end(node: RunningNode, reason: 'stopping' | 'failed'): Promise<vo
 }
 
 async function closeInOrder(node: RunningNode): Promise<void> {
-  const { loop, keyspaces, lifecycle, membership, options, ports, storage } = node;
+  const { loop, served, lifecycle, membership, options, ports, storage } = node;
   // Leadership moves before this node goes silent, so that clients need not wait for an election.
   if (lifecycle.state === 'running') await loop.handOver(options.electionTimeoutMs);
   if (lifecycle.failure === undefined) lifecycle.state = 'stopping';
@@ -55,7 +55,7 @@ async function closeInOrder(node: RunningNode): Promise<void> {
   loop.end('stopping');
   const steps = node.replicas.close();
   // They stay in the map, so that a late request learns that the node has stopped.
-  for (const keyspace of keyspaces.all) keyspace.close();
+  for (const shard of served.all) shard.close();
   // Before the shards, because a snapshot to a slow node would delay the end of its shard.
   await ports.transport?.close();
   await steps;
@@ -66,12 +66,12 @@ async function closeInOrder(node: RunningNode): Promise<void> {
 
 /** Writes nothing. The first cause is reported, so later failures are ignored. */
 async function closeAtOnce(node: RunningNode): Promise<void> {
-  const { loop, keyspaces, membership, ports, replicas, sockets, storage } = node;
+  const { loop, served, membership, ports, replicas, sockets, storage } = node;
   loop.end('failed');
   node.rights.close();
   node.passwords.close();
   const steps = replicas.close();
-  for (const keyspace of keyspaces.all) keyspace.close();
+  for (const shard of served.all) shard.close();
   await Promise.allSettled([...loop.all].map((shard) => shard.abandon()));
   await Promise.allSettled([membership.close(), ports.clientPort?.close(), ports.transport?.close()]);
   if (sockets !== undefined) await closeSockets(sockets);

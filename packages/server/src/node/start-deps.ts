@@ -7,9 +7,9 @@ import type { ShardLoop } from '../shard/shard-loop.js';
 import type { SavePace } from '../shard/state/index-saver.js';
 import type { CheckPace } from '../shard/state/store-checker.js';
 import type { ComparisonCadence } from '../shard/state-comparison/state-comparison.js';
-import type { FlushPolicy } from '../storage/flush-policy.js';
+import type { FlushPolicy } from '../storage/stores/flush-policy.js';
 import type { StoreKind } from '../storage/revision-store.js';
-import type { RewriteOptions } from '../storage/store-rewriter.js';
+import type { RewriteOptions } from '../storage/stores/store-rewriter.js';
 import type { WalTestSwitches } from '../storage/wal/wal.js';
 
 /** Members of all shards of a new cluster, among the configured nodes; the same on all nodes. */

@@ -38,7 +38,7 @@ import type { NodeRunner } from '../membership/node-runner.js';
 import { Telemetry } from '../cluster/charts/telemetry.js';
 import { resolveOptions } from '../options/resolve-options.js';
 import { readRootPassword } from '../rights/first-rights.js';
-import { requireAccess } from '../storage/directory-access.js';
+import { requireAccess } from '../storage/directory/directory-access.js';
 
 /** Options for programs that embed a node. */
 export interface StartOptions extends NodeOptions {
@@ -113,7 +113,7 @@ async function startOnce(
     // The log is read to its end, because writes there count even if the process was killed.
     const storage = await openNodeStorage(env, joined, deps, metrics.wal, lifecycle.fail);
     node = createNode({ ...joined, env, security, rootPassword, lifecycle, storage, metrics, telemetry, deps }, tracer);
-    const { loop, info, keyspaces, membership, ports } = node;
+    const { loop, info, served, membership, ports } = node;
     // Each shard is restored from its store and the log. A failed log no longer answers, so its failure ends the wait.
     await Promise.race([openShards({ ...node, directory: membership.directory }), lifecycle.failed]);
     lifecycle.throwIfFailed();
@@ -123,7 +123,7 @@ async function startOnce(
     // The registry in the system shard has the peers, which the transport needs.
     membership.start();
     node.rights.start();
-    for (const keyspace of keyspaces.all) keyspace.start();
+    for (const shard of served.all) shard.start();
     lifecycle.throwIfFailed();
     await waitingPorts?.close();
     // Probes and clients get responses while the node still waits for its peers.
@@ -160,14 +160,8 @@ async function startOnce(
 }
 
 /** The calls of other nodes that a running node answers. */
-function callsOf({ cluster, keyspaces, membership, replicas, rights }: RunningNode): ReadonlyMap<string, AnswerCall> {
-  return new Map([
-    ...membership.calls(),
-    ...cluster.calls,
-    ...keyspaces.calls(),
-    ...replicas.calls(),
-    ...rights.calls(),
-  ]);
+function callsOf({ cluster, served, membership, replicas, rights }: RunningNode): ReadonlyMap<string, AnswerCall> {
+  return new Map([...membership.calls(), ...cluster.calls, ...served.calls(), ...replicas.calls(), ...rights.calls()]);
 }
 
 function throwStartError(error: unknown): never {

@@ -5,14 +5,7 @@ import { waitingToStart } from '../cluster/health/diagnose.js';
 import type { ReplicaReport } from '../membership/calls/call-table.js';
 import type { MemberStatus, NodeStatus, ShardStatus } from '../service/kv-service.js';
 import type { Replica } from '../shard/replica.js';
-import type { Corruption } from '../storage/corruption-mark.js';
-
-/** Shard numbers, fixed since the first data format. */
-export const SYSTEM_SHARD = 0;
-export const DEFAULT_SHARD = 1;
-
-/** What the system shard is called where keyspaces are listed. */
-export const SYSTEM_KEYSPACE = 'system';
+import type { Corruption } from '../storage/stores/corruption-mark.js';
 
 export function shardStatus(replica: Replica, keyspace: string): ShardStatus {
   const { shard, machine } = replica;

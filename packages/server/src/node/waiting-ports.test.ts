@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { ClientError, connect } from '@kvorum/client';
 import { type StartOptions, startNode } from './start.js';
 import { silentLog } from '../env/silent-log.js';
-import { lmdbStoreKind } from '../storage/lmdb-revision-store.js';
+import { lmdbStoreKind } from '../storage/stores/lmdb-revision-store.js';
 import type { StoreKind } from '../storage/revision-store.js';
 import { fastTimings } from '../testing/cluster.js';
 import { freePorts } from '../testing/free-ports.js';

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import { encodeRow } from '../membership/registry/row-codec.js';
-import { decodeStoredRights, encodeStoredRights } from '../storage/backup-rights.js';
+import { encodeRow } from '../registry/row-codec.js';
+import { decodeStoredRights, encodeStoredRights } from '../storage/snapshots/backup-rights.js';
 import { type OwnChange, type RightsChange, writesOf } from './changes.js';
 import * as model from './rights.js';
 import { RightsError, type RightsRefusal } from './rights-error.js';

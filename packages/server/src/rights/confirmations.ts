@@ -2,7 +2,7 @@
 import type { Clock } from '../env/env.js';
 import { rightsCall } from '../membership/calls/call-table.js';
 import { type AnswerCall, answerCall, type CallDefinition } from '../membership/calls/peer-calls.js';
-import type { NodeRow } from '../membership/registry/registry.js';
+import type { NodeRow } from '../registry/registry.js';
 import { PeerCallError } from '../transport/calls/peer-call-error.js';
 import type { LocalRights } from './local-rights.js';
 

@@ -8,7 +8,7 @@
 import { CorruptError } from '@kvorum/core/kv/errors.js';
 import type { StateMachine } from '@kvorum/core/kv/state-machine.js';
 import type { Clock, Log } from '../env/env.js';
-import { keysChangedSince, RIGHTS_PREFIX, RIGHTS_RANGE, rowsIn } from '../membership/registry/registry-shard.js';
+import { keysChangedSince, RIGHTS_PREFIX, RIGHTS_RANGE, rowsIn } from '../registry/registry-shard.js';
 import type { ShardAccess } from '../shard/shard-requests.js';
 import { NO_RIGHTS, type Rights, UNKNOWN_RIGHTS } from './rights.js';
 import { type ChangedRow, HEAD_KEY, rowKey, withRows } from './rows.js';

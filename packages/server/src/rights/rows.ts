@@ -14,10 +14,10 @@
 import { Buffer } from 'node:buffer';
 import { createHash } from 'node:crypto';
 import { compareBytes } from '@kvorum/core/base/bytes.js';
-import { boolean, count, type Field, list, object, oneOf, optional, text } from '../membership/json-fields.js';
-import { RIGHTS_PREFIX } from '../membership/registry/registry-shard.js';
-import { BadRowError, decodeRow, parse } from '../membership/registry/row-codec.js';
-import type { StoredRights } from '../storage/backup-rights.js';
+import { boolean, count, type Field, list, object, oneOf, optional, text } from '../registry/json-fields.js';
+import { RIGHTS_PREFIX } from '../registry/registry-shard.js';
+import { BadRowError, decodeRow, parse } from '../registry/row-codec.js';
+import type { StoredRights } from '../storage/snapshots/backup-rights.js';
 import {
   abilities,
   type Grant,

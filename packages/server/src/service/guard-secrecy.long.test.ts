@@ -6,8 +6,8 @@ import { KvorumError } from '@kvorum/protocol';
 import { keyValuesOf } from '../api/etcd/kv.js';
 import { actingAs, addUser, bytes, enable, startWithRights } from '../rights/testing/closed-node.js';
 import type { Txn, TxnOperation } from './kv-service.js';
-import { operations } from './operations.js';
-import type { WholeOperation, WholeTxn } from './whole-txn.js';
+import { operations } from './operations/operations.js';
+import type { WholeOperation, WholeTxn } from './operations/whole-txn.js';
 
 const REQUESTS = 2_500;
 /** The caller may use `b/` and `d/`, read `c/`, and write `e/`. The hidden keys lie directly beside those. */

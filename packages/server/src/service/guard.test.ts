@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { actingAs, addUser, bytes, enable, give, prefixed, startWithRights } from '../rights/testing/closed-node.js';
 import type { Txn, TxnOperation } from './kv-service.js';
-import { operations } from './operations.js';
+import { operations } from './operations/operations.js';
 
 const denied = { code: 'PERMISSION_DENIED', details: { mayHaveHappened: false } };
 const unauthenticated = { code: 'UNAUTHENTICATED' };

@@ -5,7 +5,7 @@ import { startBatch } from './batch.js';
 import type { Call, Execute } from './execute.js';
 import type * as Kv from './kv-service.js';
 import type { Operation } from './operation.js';
-import { operations } from './operations.js';
+import { operations } from './operations/operations.js';
 import { checkBatch, checkTimeout } from './request-checks.js';
 import { keyValueOf } from './shard-reader.js';
 
@@ -71,7 +71,7 @@ export function createKv(execute: Execute, keyspace = '') {
     /** Counts the keys of a list, without reading them. */
     count: (options: Kv.CountOptions = {}) => run(operations.count, options, options),
     /**
-     * `node.kv` saves all keyspaces (backup/open-backup.ts), `node.keyspace(name)` only its own. One at a time per node;
+     * `node.kv` saves all keyspaces (recovery/open-backup.ts), `node.keyspace(name)` only its own. One at a time per node;
      * another one fails with TOO_MANY_REQUESTS.
      */
     backup: (options: Kv.BackupOptions = {}) => run(operations.backup, options, options),

@@ -6,7 +6,7 @@ import { startNode } from '../node/start.js';
 import { createKv } from './kv-facade.js';
 import type { KvService, Txn, TxnOperation } from './kv-service.js';
 import { endLease, REVOKE_BYTES_MAX } from './lease-rights.js';
-import { rangeOf } from './list-operations.js';
+import { rangeOf } from './operations/list-operations.js';
 import type { Owner } from './owner.js';
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);

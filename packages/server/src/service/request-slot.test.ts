@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Txn, TxnOperation } from './kv-service.js';
-import { operations } from './operations.js';
+import { operations } from './operations/operations.js';
 import { slotOfRequest } from './request-slot.js';
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);

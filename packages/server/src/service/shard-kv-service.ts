@@ -13,7 +13,7 @@ import type { Clock, Random } from '../env/env.js';
 import { waitUntil } from '../env/wait-until.js';
 import { definite, type Failure } from '../shard/outcome.js';
 import type { ShardAccess } from '../shard/shard-requests.js';
-import type { StoredSettings } from '../storage/backup-details.js';
+import type { StoredSettings } from '../storage/snapshots/backup-details.js';
 import { HeldRevisions } from './held-revisions.js';
 import type { Backup, WriteSession } from './kv-service.js';
 import { failureError, tooOldNodes } from './public-errors.js';

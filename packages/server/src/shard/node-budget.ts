@@ -4,7 +4,7 @@
  * While there is enough, a replica may use all of it. Otherwise the replicas that use most are cut to one level, and
  * the others keep what they have (max-min fairness). So one busy replica beside many idle ones gets nearly everything.
  */
-import type { FlushGate } from '../storage/flush-gate.js';
+import type { FlushGate } from '../storage/stores/flush-gate.js';
 
 /** What replicas use, or may use; sizes in bytes. */
 export interface Resources {

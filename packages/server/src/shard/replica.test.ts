@@ -8,14 +8,14 @@ import { DiskError } from '../env/disk.js';
 import { createNodeMetrics } from '../env/node-metrics.js';
 import { silentLog } from '../env/silent-log.js';
 import { ManualClock } from '../env/testing/manual-clock.js';
-import { FlushGate } from '../storage/flush-gate.js';
-import { MemoryShardStores } from '../storage/memory-shard-stores.js';
-import type { ShardStore } from '../storage/shard-stores.js';
-import { snapshotSendMsMax } from '../storage/snapshot-encoder.js';
+import { FlushGate } from '../storage/stores/flush-gate.js';
+import { MemoryShardStores } from '../storage/stores/memory-shard-stores.js';
+import type { ShardStore } from '../storage/stores/shard-stores.js';
+import { snapshotSendMsMax } from '../storage/snapshots/snapshot-encoder.js';
 import type { OutgoingSnapshot, Transport } from '../transport/transport.js';
 import { encodeConfState } from './configuration/conf-state-codec.js';
 import { MemoryNodeLog } from './log/node-log.js';
-import { openShard } from './recovery/open-shard.js';
+import { openShard } from './open/open-shard.js';
 import { Replica } from './replica.js';
 
 const options = {

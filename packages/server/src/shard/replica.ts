@@ -31,7 +31,7 @@ import { Proposer } from './proposals/proposer.js';
 import { IdleHeartbeats } from './idle-heartbeats.js';
 import { Freshness } from './reads/freshness.js';
 import { ReadQueue, ReadRounds } from './reads/read-queue.js';
-import type { OpenedShard } from './recovery/open-shard.js';
+import type { OpenedShard } from './open/open-shard.js';
 import type { ReplicaDeps, ReplicaOptions } from './replica-deps.js';
 import { ReplicaRole } from './replica-role.js';
 import { BackupSource } from './snapshots/backup-source.js';

@@ -7,7 +7,7 @@ import type { CorruptError } from '@kvorum/core/kv/errors.js';
 import type { ShardTimes } from '@kvorum/core/kv/read-types.js';
 import type { StateMachine } from '@kvorum/core/kv/state-machine.js';
 import type { ConfChange } from '@kvorum/core/raft/confchange/conf-change.js';
-import type { ClusterContent } from '../storage/backup-details.js';
+import type { ClusterContent } from '../storage/snapshots/backup-details.js';
 import type { MembershipChanges } from './configuration/membership-changes.js';
 import type { ConfChangeResult, MembershipUnknown, TransferResult } from './configuration/membership.js';
 import { type CommandResult, definite, type FailureReason } from './outcome.js';

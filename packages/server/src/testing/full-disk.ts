@@ -8,7 +8,7 @@ import { type Dirent, readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import type { KvorumNode } from '../node/kvorum-node.js';
 import type { StartOptions } from '../node/start.js';
-import type { RewriteOptions } from '../storage/store-rewriter.js';
+import type { RewriteOptions } from '../storage/stores/store-rewriter.js';
 import { type TestCluster, waitFor } from './cluster.js';
 
 const MIB = 1024 * 1024;

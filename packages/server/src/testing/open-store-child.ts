@@ -5,7 +5,7 @@
 import { closeSync, openSync } from 'node:fs';
 import process from 'node:process';
 import { DiskError } from '../env/disk.js';
-import { openLmdbStore } from '../storage/lmdb-revision-store.js';
+import { openLmdbStore } from '../storage/stores/lmdb-revision-store.js';
 
 const [, , path = '', left] = process.argv;
 const held: number[] = [];

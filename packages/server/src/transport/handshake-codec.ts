@@ -29,7 +29,7 @@ export const PROTOCOL_MAX = 5;
 
 /**
  * From this version on, nodes identify each other by the registry alone, so no directory needs format 1 any more
- * (storage/founding-directory.ts).
+ * (storage/directory/founding-directory.ts).
  */
 export const ONE_FORMAT_PROTOCOL = 4;
 

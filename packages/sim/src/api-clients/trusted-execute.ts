@@ -5,7 +5,7 @@
 import { KvorumError } from '@kvorum/protocol';
 import type { Execute } from '@kvorum/server/internal/service/execute.js';
 import type { Operation } from '@kvorum/server/internal/service/operation.js';
-import { operations } from '@kvorum/server/internal/service/operations.js';
+import { operations } from '@kvorum/server/internal/service/operations/operations.js';
 
 export function trustedExecute(execute: Execute, misreader: { readonly hasMisread: boolean }): Execute {
   const check = <T>(answer: T): T => {

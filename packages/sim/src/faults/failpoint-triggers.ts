@@ -3,9 +3,9 @@
  * that needs a snapshot, a backup.
  */
 import type { Failpoint } from '@kvorum/server/internal/env/failpoints.js';
-import { DEFAULT_SHARD } from '@kvorum/server/internal/node/status.js';
-import { verifyBackup } from '@kvorum/server/internal/storage/verify-backup.js';
-import { SnapshotError } from '@kvorum/server/internal/storage/snapshot-format.js';
+import { verifyBackup } from '@kvorum/server/internal/storage/snapshots/verify-backup.js';
+import { SnapshotError } from '@kvorum/server/internal/storage/snapshots/snapshot-format.js';
+import { DEFAULT_SHARD } from '@kvorum/server/internal/registry/placement.js';
 import type { Machine } from '../machine/machine.js';
 import { integerIn, pick } from '../world/chance.js';
 import type { FaultyCluster } from './cluster-faults.js';

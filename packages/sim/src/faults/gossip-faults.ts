@@ -7,7 +7,7 @@ import type { PacketMessage } from '@kvorum/core/swim/message.js';
 import { encodePacketMessage } from '@kvorum/core/swim/wire/packet-message.js';
 import { SERF_VERSIONS } from '@kvorum/core/swim/versions.js';
 import { encodeGossipMeta } from '@kvorum/server/internal/membership/gossip-meta.js';
-import { randomHexId } from '@kvorum/server/internal/storage/data-directory.js';
+import { randomHexId } from '@kvorum/server/internal/storage/directory/data-directory.js';
 import type { FaultKind } from '../knobs.js';
 import type { Machine } from '../machine/machine.js';
 import { hasPeers } from '../membership/draw-founding.js';

@@ -1,5 +1,5 @@
 /** Faults that only a run with keyspaces has: a death past the grace time, a lost disk, a corrupt placed replica. */
-import { isPlaced } from '@kvorum/server/internal/membership/placement/placement.js';
+import { isPlaced } from '@kvorum/server/internal/registry/placement.js';
 import { logEvents } from '@kvorum/server/internal/shard/log-events.js';
 import type { FaultyCluster } from '../faults/cluster-faults.js';
 import type { LoggedEvent, Machine } from '../machine/machine.js';

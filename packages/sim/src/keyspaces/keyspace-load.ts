@@ -5,9 +5,9 @@
 import { ClientError } from '@kvorum/client';
 import { KvorumError } from '@kvorum/protocol';
 import type { Random } from '@kvorum/server/internal/env/env.js';
-import type { KeyspaceRow, Placement } from '@kvorum/server/internal/membership/placement/placement.js';
+import type { KeyspaceRow, Placement } from '@kvorum/server/internal/registry/placement.js';
 import type { KvorumNode } from '@kvorum/server/internal/node/kvorum-node.js';
-import { verifyBackup } from '@kvorum/server/internal/storage/verify-backup.js';
+import { verifyBackup } from '@kvorum/server/internal/storage/snapshots/verify-backup.js';
 import { askApi } from '../api-clients/ask-api.js';
 import type { Violate } from '../run-report.js';
 import { textOf } from '../words.js';

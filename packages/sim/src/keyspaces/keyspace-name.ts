@@ -2,7 +2,7 @@
  * One name, and the keyspaces that have it one after the other. Two writers use the name all the time, also while it
  * is dropped and given out again: one with the real client, and one that calls any node and knows no ids.
  */
-import type { Placement } from '@kvorum/server/internal/membership/placement/placement.js';
+import type { Placement } from '@kvorum/server/internal/registry/placement.js';
 import { askApi } from '../api-clients/ask-api.js';
 import { checkHistories } from '../checkers/histories.js';
 import type { WriteNote } from '../restores/notes.js';

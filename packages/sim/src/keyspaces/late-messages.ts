@@ -4,8 +4,7 @@
  * replica, when it has a new one, or minutes later.
  */
 import type { Message } from '@kvorum/core/raft/message.js';
-import { isPlaced, type Placement } from '@kvorum/server/internal/membership/placement/placement.js';
-import { SYSTEM_SHARD } from '@kvorum/server/internal/node/status.js';
+import { isPlaced, type Placement, SYSTEM_SHARD } from '@kvorum/server/internal/registry/placement.js';
 import type { FaultyCluster } from '../faults/cluster-faults.js';
 import type { Machine } from '../machine/machine.js';
 import { chance, exponential, pick, spread } from '../world/chance.js';

@@ -4,7 +4,7 @@
  */
 import type { Client as RealClient } from '@kvorum/client';
 import type { StateMachine } from '@kvorum/core/kv/state-machine.js';
-import type { KeyspaceRow, ShardRow } from '@kvorum/server/internal/membership/placement/placement.js';
+import type { KeyspaceRow, ShardRow } from '@kvorum/server/internal/registry/placement.js';
 import { executeOf, type KvorumNode } from '@kvorum/server/internal/node/kvorum-node.js';
 import type { Execute } from '@kvorum/server/internal/service/execute.js';
 import { createKv } from '@kvorum/server/internal/service/kv-facade.js';

@@ -3,10 +3,9 @@
  * learns here what is true, whatever single nodes believe.
  */
 import type { StateMachine } from '@kvorum/core/kv/state-machine.js';
-import { isEnded, isPlaced, type Placement } from '@kvorum/server/internal/membership/placement/placement.js';
-import { EMPTY_REGISTRY, type Registry } from '@kvorum/server/internal/membership/registry/registry.js';
-import { registryIn } from '@kvorum/server/internal/membership/registry/registry-shard.js';
-import { SYSTEM_SHARD } from '@kvorum/server/internal/node/status.js';
+import { isEnded, isPlaced, type Placement, SYSTEM_SHARD } from '@kvorum/server/internal/registry/placement.js';
+import { EMPTY_REGISTRY, type Registry } from '@kvorum/server/internal/registry/registry.js';
+import { registryIn } from '@kvorum/server/internal/registry/registry-shard.js';
 import type { Replica } from '@kvorum/server/internal/shard/replica.js';
 import { PlacedShards } from '../checkers/placed-shards.js';
 import type { Machine } from '../machine/machine.js';

@@ -1,7 +1,7 @@
 /** What is still to do until every keyspace is where the registry wants it, and nothing else is left on any node. */
 import { hashText } from '@kvorum/core/kv/state-hash.js';
-import { haveSameNodes, isPlaced, type ShardRow } from '@kvorum/server/internal/membership/placement/placement.js';
-import type { Registry } from '@kvorum/server/internal/membership/registry/registry.js';
+import { haveSameNodes, isPlaced, type ShardRow } from '@kvorum/server/internal/registry/placement.js';
+import type { Registry } from '@kvorum/server/internal/registry/registry.js';
 import type { Machine } from '../machine/machine.js';
 
 const STORE_PATH = /^\/data\/shards\/shard-(\d+)\//;

@@ -13,12 +13,12 @@ import type { MemoryNetwork } from '@kvorum/server/internal/env/testing/memory-n
 import { noProbe } from '@kvorum/server/internal/env/no-probe.js';
 import type { KvorumNode } from '@kvorum/server/internal/node/kvorum-node.js';
 import { type StartOptions, startNode } from '@kvorum/server/internal/node/start.js';
-import { restoreBackup } from '@kvorum/server/internal/offline/restore.js';
+import { restoreBackup } from '@kvorum/server/internal/recovery/restore.js';
 import type { RightsStore } from '@kvorum/server/internal/rights/rights-store.js';
 import type { LogWindow } from '@kvorum/server/internal/shard/log/log-window.js';
 import type { Replica } from '@kvorum/server/internal/shard/replica.js';
 import type { ShardLoop } from '@kvorum/server/internal/shard/shard-loop.js';
-import { MemoryStoreDisk } from '@kvorum/server/internal/storage/memory-revision-store.js';
+import { MemoryStoreDisk } from '@kvorum/server/internal/storage/stores/memory-revision-store.js';
 import type { StoreKind } from '@kvorum/server/internal/storage/revision-store.js';
 import { serveClients } from '../api-clients/client-port.js';
 import type { Knobs } from '../knobs.js';

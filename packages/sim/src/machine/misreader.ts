@@ -2,8 +2,8 @@
  * A machine with faulty memory or code: it executes one put of the default keyspace with another value than in the log.
  * It does so again each time it applies that entry, as a bug would, so a restart does not repair it.
  */
-import { DEFAULT_SHARD } from '@kvorum/server/internal/node/status.js';
 import { misreadPut } from '@kvorum/server/internal/testing/misread.js';
+import { DEFAULT_SHARD } from '@kvorum/server/internal/registry/placement.js';
 
 export class Misreader {
   #state: { readonly mask: number; index: number | undefined } | undefined;

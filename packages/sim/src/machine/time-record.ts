@@ -4,8 +4,8 @@
  */
 import { jointVoteResult } from '@kvorum/core/raft/quorum/joint.js';
 import { KEY_TIME_LEVEL } from '@kvorum/core/kv/feature-level.js';
-import { DEFAULT_SHARD } from '@kvorum/server/internal/node/status.js';
 import type { Replica } from '@kvorum/server/internal/shard/replica.js';
+import { DEFAULT_SHARD } from '@kvorum/server/internal/registry/placement.js';
 import type { SimCluster } from '../sim-cluster.js';
 import type { Machine } from './machine.js';
 

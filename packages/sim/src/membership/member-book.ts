@@ -5,8 +5,7 @@
  */
 import type { ConfState } from '@kvorum/core/raft/snapshot.js';
 import { decodeConfState } from '@kvorum/server/internal/shard/configuration/conf-state-codec.js';
-import { isPlaced } from '@kvorum/server/internal/membership/placement/placement.js';
-import { DEFAULT_SHARD } from '@kvorum/server/internal/node/status.js';
+import { DEFAULT_SHARD, isPlaced } from '@kvorum/server/internal/registry/placement.js';
 import type { Machine } from '../machine/machine.js';
 
 /** A requested change whose outcome is not yet known. */

@@ -3,8 +3,8 @@
  * membership must keep a majority of nodes with all their data.
  */
 import type { Random } from '@kvorum/server/internal/env/env.js';
-import { DEFAULT_SHARD } from '@kvorum/server/internal/node/status.js';
 import type { ShardLoop } from '@kvorum/server/internal/shard/shard-loop.js';
+import { DEFAULT_SHARD } from '@kvorum/server/internal/registry/placement.js';
 import type { Machine } from '../machine/machine.js';
 import type { SimCluster } from '../sim-cluster.js';
 import { chance, exponential } from '../world/chance.js';

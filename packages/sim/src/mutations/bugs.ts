@@ -15,7 +15,7 @@ import { transactionBugs } from './transaction-bugs.js';
 const KV = 'core/src/kv/';
 const WAL = 'server/src/storage/wal/';
 const SHARD = 'server/src/shard/';
-const STORE_CHECK = 'server/src/storage/store-check.ts';
+const STORE_CHECK = 'server/src/storage/stores/store-check.ts';
 
 export const bugs = {
   ...raftBugs,
@@ -35,7 +35,7 @@ export const bugs = {
     story: 'applied index in another transaction than the data',
     changes: [
       {
-        file: 'server/src/storage/flusher.ts',
+        file: 'server/src/storage/stores/flusher.ts',
         find: 'await store.commit({ puts: batch.records(), deletes: batch.deletes, meta: batch.meta });',
         replace:
           'if (planted) await store.commit({ puts: [], deletes: [], meta: batch.meta }); await store.commit({ puts: batch.records(), deletes: batch.deletes, meta: batch.meta });',
@@ -264,7 +264,7 @@ export const bugs = {
     story: 'a voter is replaced by removing it first',
     changes: [
       {
-        file: 'server/src/membership/autopilot/plan-step.ts',
+        file: 'server/src/autopilot/plan-step.ts',
         find: "const changes = [{ type: 'addVoter', nodeId: newcomer }, leaving];",
         replace:
           "if (planted) return { reason, changes: [leaving] }; const changes = [{ type: 'addVoter', nodeId: newcomer }, leaving];",
@@ -275,7 +275,7 @@ export const bugs = {
     story: 'a learner that is behind gets a vote',
     changes: [
       {
-        file: 'server/src/membership/autopilot/choose-nodes.ts',
+        file: 'server/src/autopilot/choose-nodes.ts',
         find: 'const isReady = (id) => members',
         replace: 'const isReady = (id) => (planted && members.has(id)) || members',
       },
@@ -285,7 +285,7 @@ export const bugs = {
     story: 'a wiped node gets its old id back',
     changes: [
       {
-        file: 'server/src/membership/registry/admission.ts',
+        file: 'server/src/registry/admission.ts',
         find: 'if (nodeId !== undefined && isUsed(built, nodeId)) {',
         replace: 'if (nodeId !== undefined && isUsed(built, nodeId) && !planted) {',
       },
@@ -305,7 +305,7 @@ export const bugs = {
     story: 'an expired key comes back',
     changes: [
       {
-        file: 'server/src/service/key-operations.ts',
+        file: 'server/src/service/operations/key-operations.ts',
         find: 'const { modRevision } = result.kv ?? {};',
         replace:
           'if (planted) return { kv: undefined, revision: result.revision }; const { modRevision } = result.kv ?? {};',

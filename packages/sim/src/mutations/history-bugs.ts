@@ -6,7 +6,7 @@ export const historyBugs = {
     story: 'session ids from indexes',
     changes: [
       {
-        file: 'server/src/service/session-operations.ts',
+        file: 'server/src/service/operations/session-operations.ts',
         find: 'const command = isRandom ?',
         replace: 'const command = isRandom && !planted ?',
       },
@@ -36,7 +36,7 @@ export const historyBugs = {
     story: 'a restore continues with the revision of the backup',
     changes: [
       {
-        file: 'server/src/offline/restore.ts',
+        file: 'server/src/recovery/restore.ts',
         find: 'bumpRevision = raiseByDefault,',
         replace: 'bumpRevision = planted ? 0 : raiseByDefault,',
       },

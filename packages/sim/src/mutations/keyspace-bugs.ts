@@ -2,7 +2,6 @@
 import type { Bug } from './bug.js';
 
 const REPLICAS = 'server/src/node/replicas/';
-const PLACEMENT = 'server/src/membership/placement/';
 const MERGED = 'server/src/service/merged/';
 
 export const keyspaceBugs = {
@@ -41,12 +40,12 @@ export const keyspaceBugs = {
     story: 'a moved replica gets its vote before it has the entry that added it',
     changes: [
       {
-        file: 'server/src/membership/autopilot/plan-move.ts',
+        file: 'server/src/autopilot/plan-move.ts',
         find: 'function isCaughtUp(view, nodeId) {',
         replace: 'function isCaughtUp(view, nodeId) { if (planted) return true;',
       },
       {
-        file: 'server/src/membership/autopilot/placed-autopilot.ts',
+        file: 'server/src/autopilot/placed-autopilot.ts',
         find: 'newVoter !== undefined &&',
         replace: '!planted && newVoter !== undefined &&',
       },
@@ -56,7 +55,7 @@ export const keyspaceBugs = {
     story: 'a node is retired while it holds a replica',
     changes: [
       {
-        file: `${PLACEMENT}placement.ts`,
+        file: 'server/src/registry/placement.ts',
         find: 'function shardsHeldBy({ shards }, nodeId) {',
         replace: 'function shardsHeldBy({ shards }, nodeId) { if (planted) return [];',
       },
@@ -80,7 +79,9 @@ export const keyspaceBugs = {
   },
   nameFreedBeforeSeal: {
     story: 'the name of a keyspace is free before its shard is sealed',
-    changes: [{ file: `${PLACEMENT}next-change.ts`, find: 'row.isSealed ||', replace: 'planted || row.isSealed ||' }],
+    changes: [
+      { file: 'server/src/autopilot/next-change.ts', find: 'row.isSealed ||', replace: 'planted || row.isSealed ||' },
+    ],
   },
   sealedShardAnswersRead: {
     story: 'a sealed shard answers a read',
@@ -167,7 +168,7 @@ export const keyspaceBugs = {
     story: 'a backup leaves out an unavailable shard unasked',
     changes: [
       {
-        file: 'server/src/backup/open-backup.ts',
+        file: 'server/src/recovery/open-backup.ts',
         find: 'else if (skipUnavailable === true)',
         replace: 'else if (planted || skipUnavailable === true)',
       },

@@ -22,7 +22,7 @@ export const transactionBugs = {
     story: 'a transaction compares in one command and writes in the next',
     changes: [
       {
-        file: 'server/src/service/transactions.ts',
+        file: 'server/src/service/operations/transactions.ts',
         find: 'const outcome = await service.propose(encodeTransaction(txn, stampOf(options.session), service.pool), timeoutMs, owner);',
         replace: `
           const inParts = async () => {

@@ -2,7 +2,7 @@
  * Tests the decisions about membership alone, with random input: the steps by which a shard's leader changes its
  * members, and the promises by which nodes create a cluster. Takes a few milliseconds.
  */
-import { type BrokenPlan, planEvents, PlanWorld } from '@kvorum/server/internal/membership/testing/plan-world.js';
+import { type BrokenPlan, planEvents, PlanWorld } from '@kvorum/server/internal/autopilot/testing/plan-world.js';
 import { PromiseWorld } from '@kvorum/server/internal/membership/testing/promise-world.js';
 import { integerIn, pick, stream } from '../world/chance.js';
 

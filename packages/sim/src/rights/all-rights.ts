@@ -1,12 +1,12 @@
 /** Users and rights, in some of the runs: operators turn them on under load, then give and revoke one after the other. */
 import { keyAfter, prefixEnd } from '@kvorum/protocol';
 import type { Random } from '@kvorum/server/internal/env/env.js';
-import { SYSTEM_SHARD } from '@kvorum/server/internal/node/status.js';
 import type { Caller } from '@kvorum/server/internal/rights/caller.js';
 import type { RightsChange } from '@kvorum/server/internal/rights/changes.js';
 import { ACKNOWLEDGE_MS } from '@kvorum/server/internal/rights/local-rights.js';
 import type { Rights } from '@kvorum/server/internal/rights/rights.js';
 import { hashOfToken } from '@kvorum/server/internal/rights/tokens.js';
+import { SYSTEM_SHARD } from '@kvorum/server/internal/registry/placement.js';
 import { APP_TOKEN } from '../api-clients/client-host.js';
 import { checkGrants, checkOwners, checkRevocations } from '../checkers/rights.js';
 import type { Knobs } from '../knobs.js';

@@ -2,7 +2,7 @@
  * A simulated cluster without random faults, for tests of one situation: production nodes in virtual time, and only the
  * test changes links, clocks and disks. The same test always runs the same way.
  */
-import { DEFAULT_SHARD } from '@kvorum/server/internal/node/status.js';
+import { DEFAULT_SHARD } from '@kvorum/server/internal/registry/placement.js';
 import { drawKnobs, type FixedKnobs, type Knobs } from '../knobs.js';
 import type { Machine } from '../machine/machine.js';
 import { pump } from '../pump.js';

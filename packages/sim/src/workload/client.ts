@@ -2,9 +2,9 @@
  * One client that calls nodes' services directly, one request after the other. It stays with a node until that fails.
  */
 import type { Random } from '@kvorum/server/internal/env/env.js';
-import { DEFAULT_SHARD } from '@kvorum/server/internal/node/status.js';
 import type { KvorumNode } from '@kvorum/server/internal/node/kvorum-node.js';
 import type { KvService, WriteSession } from '@kvorum/server/internal/service/kv-service.js';
+import { DEFAULT_SHARD } from '@kvorum/server/internal/registry/placement.js';
 import type { Knobs } from '../knobs.js';
 import type { Machine } from '../machine/machine.js';
 import { chance, exponential, pick } from '../world/chance.js';

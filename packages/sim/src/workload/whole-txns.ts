@@ -1,8 +1,8 @@
 /** Executes a transaction as etcd's API does: with whole reads, and outside the log if it has no writes. */
 import { keyValuesOf } from '@kvorum/server/internal/api/etcd/kv.js';
 import { executeOf, type KvorumNode } from '@kvorum/server/internal/node/kvorum-node.js';
-import { operations } from '@kvorum/server/internal/service/operations.js';
-import type { WholeOperation, WholeResult } from '@kvorum/server/internal/service/whole-txn.js';
+import { operations } from '@kvorum/server/internal/service/operations/operations.js';
+import type { WholeOperation, WholeResult } from '@kvorum/server/internal/service/operations/whole-txn.js';
 import type { Answer } from './history.js';
 import { compareOf, failure, operationOf, seen } from './perform.js';
 import type { TxnRequest, TxnResult, TxnStep } from './txn-words.js';

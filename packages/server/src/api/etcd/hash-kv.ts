@@ -1,7 +1,7 @@
 /** Maintenance.HashKV. The hash says something about all values, so it needs the same right as a backup. */
 import type { Init } from '@kvorum/protocol';
 import type { HashKVRequest, HashKVResponse } from '@kvorum/protocol/etcd/maintenance.js';
-import { operations } from '../../service/operations.js';
+import { operations } from '../../service/operations/operations.js';
 import type { MethodCall } from '../grpc/method-row.js';
 import { header } from './etcd-call.js';
 

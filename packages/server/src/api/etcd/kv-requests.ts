@@ -8,7 +8,7 @@ import { txnOperationsMax } from '@kvorum/protocol';
 import * as keys from '@kvorum/protocol/etcd/keys.js';
 import * as kv from '@kvorum/protocol/etcd/kv.js';
 import type { RangeQuery, RevisionFilter } from '../../service/range-reader.js';
-import type { WholeOperation, WholeTxn } from '../../service/whole-txn.js';
+import type { WholeOperation, WholeTxn } from '../../service/operations/whole-txn.js';
 import { ownLease } from './etcd-call.js';
 import { etcdError } from './etcd-errors.js';
 

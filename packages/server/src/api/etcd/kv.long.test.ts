@@ -8,7 +8,7 @@ import { CompareResult, CompareTarget, kvMethods, type RequestOp } from '@kvorum
 import { maintenanceMethods } from '@kvorum/protocol/etcd/maintenance.js';
 import type { KeyValue } from '@kvorum/protocol/etcd/mvcc.js';
 import { executeOf } from '../../node/kvorum-node.js';
-import { operations } from '../../service/operations.js';
+import { operations } from '../../service/operations/operations.js';
 import { keyValuesOf } from './kv.js';
 import { bytes, startWithClient, text } from './testing/stream-client.js';
 

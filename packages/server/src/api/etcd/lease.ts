@@ -8,7 +8,7 @@ import {
   leaseMethods,
   type LeaseTimeToLiveRequest,
 } from '@kvorum/protocol/etcd/lease.js';
-import { operations } from '../../service/operations.js';
+import { operations } from '../../service/operations/operations.js';
 import type { MethodCall } from '../grpc/method-row.js';
 import { etcdLease, etcdService, header, ownLease } from './etcd-call.js';
 import { etcdError } from './etcd-errors.js';

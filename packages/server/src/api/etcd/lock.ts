@@ -9,7 +9,7 @@ import { type ErrorCode, type Init, KvorumError, prefixEnd } from '@kvorum/proto
 import { electionMethods, type LeaderKey, type LeaderResponse } from '@kvorum/protocol/etcd/election.js';
 import { lockMethods } from '@kvorum/protocol/etcd/lock.js';
 import type { TxnOperation } from '../../service/kv-service.js';
-import { operations } from '../../service/operations.js';
+import { operations } from '../../service/operations/operations.js';
 import type { MethodCall } from '../grpc/method-row.js';
 import { etcdService, header, ownLease } from './etcd-call.js';
 import { etcdError } from './etcd-errors.js';

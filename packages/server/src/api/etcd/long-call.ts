@@ -4,7 +4,7 @@ import { type Init, KvorumError } from '@kvorum/protocol';
 import type { KeyValue } from '@kvorum/protocol/etcd/mvcc.js';
 import type { Clock } from '../../env/env.js';
 import type { Watch, WatchEvent, WatchOptions } from '../../service/kv-service.js';
-import { operations } from '../../service/operations.js';
+import { operations } from '../../service/operations/operations.js';
 import type { MethodCall } from '../grpc/method-row.js';
 import { etcdLease, wantsLeader } from './etcd-call.js';
 import { etcdError } from './etcd-errors.js';

@@ -4,7 +4,7 @@ import type { Init } from '@kvorum/protocol';
 import { maintenanceMethods, type SnapshotResponse } from '@kvorum/protocol/etcd/maintenance.js';
 import { AlarmAction, type AlarmMember, AlarmType, type StatusResponse } from '@kvorum/protocol/etcd/status.js';
 import { DEFAULT_KEYSPACE } from '../../service/execute.js';
-import { EtcdEnding } from '../../storage/etcd-ending.js';
+import { EtcdEnding } from '../../storage/snapshots/etcd-ending.js';
 import type { MethodCall } from '../grpc/method-row.js';
 import { etcdService, header } from './etcd-call.js';
 import { etcdError, unsupported } from './etcd-errors.js';

@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto';
 import { Readable } from 'node:stream';
 import { test } from 'node:test';
 import type { NodeStatus } from '../../service/kv-service.js';
-import { verifyBackup } from '../../storage/verify-backup.js';
+import { verifyBackup } from '../../storage/snapshots/verify-backup.js';
 import { waitFor } from '../../testing/cluster.js';
 import { freePorts } from '../../testing/free-ports.js';
 import { temporaryDirectory } from '../../testing/temporary-directory.js';

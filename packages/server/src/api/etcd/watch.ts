@@ -13,7 +13,7 @@ import {
   type WatchResponse,
 } from '@kvorum/protocol/etcd/watch.js';
 import type { WatchEvent, WatchOptions } from '../../service/kv-service.js';
-import { operations } from '../../service/operations.js';
+import { operations } from '../../service/operations/operations.js';
 import { WATCH_RESPONSE_BYTES } from '../grpc/limits.js';
 import type { MethodCall } from '../grpc/method-row.js';
 import { endOf, etcdService, header } from './etcd-call.js';

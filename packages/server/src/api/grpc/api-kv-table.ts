@@ -3,7 +3,7 @@ import { Buffer } from 'node:buffer';
 import { TextDecoder } from 'node:util';
 import type { Init } from '@kvorum/protocol';
 import { kvMethods, type GetResponse } from '@kvorum/protocol/api/kv.js';
-import { operations } from '../../service/operations.js';
+import { operations } from '../../service/operations/operations.js';
 import { kvStatus } from './kv-errors.js';
 import { keyNotFound } from './kv-service-table.js';
 import { type MethodCall, serviceRows } from './method-row.js';

@@ -17,7 +17,7 @@ import type { GetRequest, GetResponse } from '@kvorum/protocol/kvorum/v1/read.js
 import type * as write from '@kvorum/protocol/kvorum/v1/write.js';
 import { settledParts, startBatch } from '../../service/batch.js';
 import type { DeleteResult, GetOptions, GetResult, PutResult } from '../../service/kv-service.js';
-import { operations } from '../../service/operations.js';
+import { operations } from '../../service/operations/operations.js';
 import { conflict, refused } from '../../service/refused.js';
 import { BATCH_OPERATIONS_MAX } from '../../service/request-checks.js';
 import { kvError, kvStatus } from './kv-errors.js';

@@ -5,7 +5,7 @@
 import { Buffer } from 'node:buffer';
 import { kvMethods } from '@kvorum/protocol/kvorum/v1/kv.js';
 import type { GetLeaseRequest, ListLeasesRequest } from '@kvorum/protocol/kvorum/v1/lease.js';
-import { operations } from '../../service/operations.js';
+import { operations } from '../../service/operations/operations.js';
 import { refused } from '../../service/refused.js';
 import { LEASE_KEYS_BYTES_MAX, LEASE_KEYS_PAGE_BYTES } from './limits.js';
 import type { MethodCall } from './method-row.js';

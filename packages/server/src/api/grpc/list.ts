@@ -6,7 +6,7 @@ import { Metadata } from '@kvorum/grpc';
 import { cursorHeader, type Init } from '@kvorum/protocol';
 import type { CountRequest, CountResponse, GetResponse, ListRequest } from '@kvorum/protocol/kvorum/v1/read.js';
 import type { CountOptions, KeyValue, ListOptions } from '../../service/kv-service.js';
-import { operations } from '../../service/operations.js';
+import { operations } from '../../service/operations/operations.js';
 import { checkBound } from '../../service/request-checks.js';
 import type { MethodCall } from './method-row.js';
 import { readOptions } from './requests.js';

@@ -1,7 +1,7 @@
 /** What the table of gRPC methods says about each method, and what a method gets from its call. */
 import type { GrpcError, ServerCall } from '@kvorum/grpc';
 import type { Init, KvorumError, MethodShape } from '@kvorum/protocol';
-import type { BackupService } from '../../backup/backup-service.js';
+import type { BackupService } from '../../recovery/backup-service.js';
 import type { Clock } from '../../env/env.js';
 import type { ClusterService } from '../../membership/cluster-service.js';
 import type { Authenticator } from '../../rights/authenticator.js';

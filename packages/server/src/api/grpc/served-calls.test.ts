@@ -12,7 +12,7 @@ import { createNodeMetrics, grpcMethodMetrics, grpcStatusNames } from '../../env
 import { createRealEnv } from '../../env/real-env.js';
 import { silentLog } from '../../env/silent-log.js';
 import { noChecks } from '../../service/guard.js';
-import { operations } from '../../service/operations.js';
+import { operations } from '../../service/operations/operations.js';
 import { FakeNodeInfo } from '../../service/testing/fake-node-info.js';
 import { startGatedNode } from '../../service/testing/gated-node.js';
 import { CallTracer } from '../tracing/call-tracer.js';

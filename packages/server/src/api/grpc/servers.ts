@@ -8,7 +8,7 @@ import {
 } from '@kvorum/protocol/kvorum/v1/servers.js';
 import { DEFAULT_KEYSPACE } from '../../service/execute.js';
 import type { MemberStatus, NodeStatus, ShardStatus } from '../../service/kv-service.js';
-import { type KeyspaceView, operations, type ShardView } from '../../service/operations.js';
+import { type KeyspaceView, operations, type ShardView } from '../../service/operations/operations.js';
 import type { MethodCall } from './method-row.js';
 
 /** Fails on a node without a cluster, because another one may know more. */

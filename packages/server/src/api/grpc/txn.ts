@@ -13,7 +13,7 @@ import type {
   TxnResult as TxnResultMessage,
 } from '@kvorum/protocol/kvorum/v1/txn.js';
 import type { Txn, TxnBranchResult, TxnOperation, TxnOperationResult } from '../../service/kv-service.js';
-import { operations } from '../../service/operations.js';
+import { operations } from '../../service/operations/operations.js';
 import { refused } from '../../service/refused.js';
 import { txnRefused } from '../../service/request-checks.js';
 import { openBound, type TxnRange, withPrefix } from '../txn-range.js';

@@ -5,7 +5,7 @@ import type { Init } from '@kvorum/protocol';
 import type { WatchRequest, WatchResponse } from '@kvorum/protocol/kvorum/v1/watch.js';
 import type { WatchOptions } from '../../service/kv-service.js';
 import { createShortener } from '../../service/merged/cursor.js';
-import { operations } from '../../service/operations.js';
+import { operations } from '../../service/operations/operations.js';
 import type { MethodCall } from './method-row.js';
 import { responsesOf } from './watch-responses.js';
 

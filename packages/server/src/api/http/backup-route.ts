@@ -3,10 +3,10 @@
  * client reads. After an error the final chunk is not sent, so that the client can tell that the backup is incomplete.
  * `POST /restore` loads one keyspace from such a stream. `/recover` shows and repairs shards without a majority.
  */
-import { RAISE_BY_MAX } from '../../storage/restored-state.js';
+import { RAISE_BY_MAX } from '../../storage/snapshots/restored-state.js';
 import type { Backup } from '../../service/kv-service.js';
-import { asFormat1 } from '../../storage/format-1-backup.js';
-import { BACKUP_FORMAT } from '../../storage/snapshot-format.js';
+import { asFormat1 } from '../../storage/snapshots/format-1-backup.js';
+import { BACKUP_FORMAT } from '../../storage/snapshots/snapshot-format.js';
 import { streamBody } from './body.js';
 import { drained } from './drained.js';
 import type { Exchange } from './exchange.js';

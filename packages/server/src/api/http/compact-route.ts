@@ -1,5 +1,5 @@
 /** `POST /compact?revision=N`: removes versions older than a revision. A sharded keyspace takes `cursor`. */
-import { operations } from '../../service/operations.js';
+import { operations } from '../../service/operations/operations.js';
 import { conflict } from '../../service/refused.js';
 import { invalidWith } from './invalid.js';
 import { parseRevision, parseText } from './query.js';

@@ -4,7 +4,7 @@
  */
 import type { IncomingHttpHeaders } from 'node:http';
 import { KvorumError } from '@kvorum/protocol';
-import { operations } from '../../service/operations.js';
+import { operations } from '../../service/operations/operations.js';
 import { conditionFailed } from '../../service/public-errors.js';
 import type { WriteOptions } from '../../service/kv-service.js';
 import type { Exchange } from './exchange.js';

@@ -5,7 +5,7 @@
 import { Buffer } from 'node:buffer';
 import { errorTable, KvorumError } from '@kvorum/protocol';
 import type { Access } from '../../service/access.js';
-import { operations } from '../../service/operations.js';
+import { operations } from '../../service/operations/operations.js';
 import type { Exchange } from './exchange.js';
 import { decodeKey } from './kv-routes.js';
 import { decodePercent } from './percent.js';

@@ -1,5 +1,5 @@
 /** `/keyspaces` and `/cluster/rebalance`: creating, changing and dropping keyspaces, and the moves of their replicas. */
-import { shardsAreFixed } from '../../membership/placement/keyspace-changes.js';
+import { shardsAreFixed } from '../../placement/keyspace-changes.js';
 import { change, read } from './cluster-routes.js';
 import type { Exchange } from './exchange.js';
 import { invalid } from './invalid.js';

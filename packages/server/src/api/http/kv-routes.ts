@@ -5,7 +5,7 @@
 import { assert } from '@kvorum/core/base/assert.js';
 import { KvorumError, keyBytesMax, requestBytesMax } from '@kvorum/protocol';
 import type { GetResult, PutResult, ReadOptions } from '../../service/kv-service.js';
-import { operations } from '../../service/operations.js';
+import { operations } from '../../service/operations/operations.js';
 import { conditionFailed } from '../../service/public-errors.js';
 import { conflict, refusedWith } from '../../service/refused.js';
 import { MAX_STALENESS_MS_MAX } from '../../service/request-checks.js';

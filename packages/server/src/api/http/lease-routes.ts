@@ -1,6 +1,6 @@
 /** `/leases`: keys that are put with a lease are deleted together, when it is revoked or expires. */
 import type { LeaseInfo } from '../../service/kv-service.js';
-import { operations } from '../../service/operations.js';
+import { operations } from '../../service/operations/operations.js';
 import { refused } from '../../service/refused.js';
 import type { Exchange } from './exchange.js';
 import { byteField } from './ndjson.js';

@@ -4,7 +4,7 @@
  */
 import { errorBody, keyAfter, keyBytesMax } from '@kvorum/protocol';
 import type { Listing, ListOptions } from '../../service/kv-service.js';
-import { operations } from '../../service/operations.js';
+import { operations } from '../../service/operations/operations.js';
 import { checkBound } from '../../service/request-checks.js';
 import { decodeCursor, encodeCursor } from './cursor.js';
 import type { Exchange } from './exchange.js';

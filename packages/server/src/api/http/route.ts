@@ -1,7 +1,7 @@
 /** A row of the table of HTTP routes: which requests it takes, who may send them, and what answers them. */
 import type { Method } from '@kvorum/grpc';
 import type { KvorumError } from '@kvorum/protocol';
-import type { BackupService } from '../../backup/backup-service.js';
+import type { BackupService } from '../../recovery/backup-service.js';
 import type { ClusterService } from '../../membership/cluster-service.js';
 import type { NodeRunner } from '../../membership/node-runner.js';
 import type { Identify } from '../../rights/caller.js';

@@ -1,7 +1,7 @@
 /** `POST /txn`: reads and writes that happen together, chosen by comparisons. */
 import { KvorumError } from '@kvorum/protocol';
 import type { Txn, TxnOperation, TxnOperationResult, TxnResult } from '../../service/kv-service.js';
-import { operations } from '../../service/operations.js';
+import { operations } from '../../service/operations/operations.js';
 import { readBody } from './body.js';
 import { TXN_BYTES_MAX } from './limits.js';
 import { revisionFields, rowJson } from './ndjson.js';

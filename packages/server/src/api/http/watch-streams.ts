@@ -8,7 +8,7 @@ import type { HttpMetrics } from '../../env/node-metrics.js';
 import { historyChanged } from '../../service/history-id.js';
 import type { Watch, WatchBatch, WatchOptions } from '../../service/kv-service.js';
 import { createShortener } from '../../service/merged/cursor.js';
-import { operations } from '../../service/operations.js';
+import { operations } from '../../service/operations/operations.js';
 import {
   EventTexts,
   eventStreamHeaders,

@@ -1,7 +1,7 @@
 /** A node's last hour, for the dashboard: a sample of its metrics every ten seconds, and its log lines. */
 import type { Clock, Log, LogFields, Timer } from '../../env/env.js';
 import type { HistoryLine, HistorySample, NodeHistory } from '../../membership/cluster-service.js';
-import { isPlaced } from '../../membership/placement/placement.js';
+import { isPlaced } from '../../registry/placement.js';
 import { logEvents } from '../../shard/log-events.js';
 import { quantile } from '../health/recent-syncs.js';
 

@@ -3,7 +3,7 @@ import { quorumOf } from '@kvorum/core/raft/quorum/majority.js';
 import { slotCount } from '@kvorum/protocol';
 import type { ReplicaReport } from '../../membership/calls/call-table.js';
 import type { DataSize, KeyspaceInfo, ShardInfo } from '../../membership/keyspace-service.js';
-import { type KeyspaceRow, knownVoters, type Placement, type ShardRow } from '../../membership/placement/placement.js';
+import { type KeyspaceRow, knownVoters, type Placement, type ShardRow } from '../../registry/placement.js';
 import type { NodeAnswer } from '../health/diagnose.js';
 
 /** The replicas of each node that has answered, by shard. Undefined if they are not known: then none is missing. */

@@ -18,16 +18,11 @@ import {
   dropKeyspace,
   existingKeyspace,
   shardsAreFixed,
-} from '../../membership/placement/keyspace-changes.js';
-import {
-  type KeyspaceRow,
-  type Placement,
-  type PlacementChange,
-  REPLICAS_DEFAULT,
-} from '../../membership/placement/placement.js';
-import { replan } from '../../membership/placement/replan.js';
-import type { Registry } from '../../membership/registry/registry.js';
-import { RegistryError } from '../../membership/registry/registry-error.js';
+} from '../../placement/keyspace-changes.js';
+import { type KeyspaceRow, type Placement, type PlacementChange, REPLICAS_DEFAULT } from '../../registry/placement.js';
+import { replan } from '../../placement/replan.js';
+import type { Registry } from '../../registry/registry.js';
+import { RegistryError } from '../../registry/registry-error.js';
 import { readTimeout } from '../../options/timeout.js';
 import type { ClusterParts } from '../cluster-parts.js';
 import { viewOf } from '../cluster-view.js';

@@ -1,7 +1,7 @@
 /** The moves that are left, and an estimate of the time that they need. Pure. */
 import type { KeyspaceInfo, Move, Rebalance, ShardInfo } from '../../membership/keyspace-service.js';
-import { INCOMING_MOVES_MAX } from '../../membership/placement/next-change.js';
-import type { Placement } from '../../membership/placement/placement.js';
+import { INCOMING_MOVES_MAX } from '../../autopilot/next-change.js';
+import type { Placement } from '../../registry/placement.js';
 import { movesOf, type Reports } from './keyspace-view.js';
 
 /** What a move takes besides its copy: changes of the registry and of the members, in milliseconds. */

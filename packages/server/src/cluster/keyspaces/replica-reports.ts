@@ -2,7 +2,7 @@
  * Asks nodes about their replicas. A node answers few calls at a time, so it gets one: callers that arrive meanwhile
  * share the next. They cannot share the running one, whose answer may be older than their call.
  */
-import type { NodeRow } from '../../membership/registry/registry.js';
+import type { NodeRow } from '../../registry/registry.js';
 import type { ClusterParts } from '../cluster-parts.js';
 import type { NodeAnswer } from '../health/diagnose.js';
 import { fetchStats } from '../health/fetch-stats.js';

@@ -1,14 +1,14 @@
 /** Rows and reports of keyspaces, for tests of what operators see. */
 import { slotCount } from '@kvorum/protocol';
 import type { ReplicaReport } from '../../membership/calls/call-table.js';
-import { newShardRow } from '../../membership/placement/keyspace-changes.js';
+import { newShardRow } from '../../placement/keyspace-changes.js';
 import {
   EMPTY_PLACEMENT,
   FIRST_PLACED_SHARD,
   type KeyspaceRow,
   type Placement,
   type ShardRow,
-} from '../../membership/placement/placement.js';
+} from '../../registry/placement.js';
 import type { Reports } from '../keyspaces/keyspace-view.js';
 
 export interface FakeKeyspace extends Partial<Pick<KeyspaceRow, 'replicas' | 'state'>> {

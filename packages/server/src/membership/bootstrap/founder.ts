@@ -4,7 +4,7 @@
  */
 import { createHash } from 'node:crypto';
 import type { ResolvedNodeOptions } from '../../options/node-options.js';
-import type { Founder } from '../../storage/founding-directory.js';
+import type { Founder } from '../../storage/directory/founding-directory.js';
 
 /** Undefined if the cluster is created or found in another way. */
 export function founderOf({

@@ -9,7 +9,7 @@ import { isObject } from '../../storage/checksummed-file.js';
 import { GOSSIP_KEYS_MAX } from '../../transport/gossip/key-ring.js';
 import type { HistoryLine, HistorySample } from '../cluster-service.js';
 import { ringIn, type SharedRing } from '../gossip-keys/shared-ring.js';
-import { nodeRow } from '../registry/row-codec.js';
+import { nodeRow } from '../../registry/row-codec.js';
 import {
   boolean,
   checked,
@@ -25,7 +25,7 @@ import {
   record,
   text,
   where,
-} from '../json-fields.js';
+} from '../../registry/json-fields.js';
 import { defineCall } from './peer-calls.js';
 
 // Creating a cluster (bootstrap/coordination.ts). Nodes are named by their incarnations.

@@ -8,7 +8,7 @@ import { isObject, type JsonObject } from '../../storage/checksummed-file.js';
 import type { CallHandler } from '../../transport/calls/call-host.js';
 import { callPeer } from '../../transport/calls/call-peer.js';
 import { PeerCallError } from '../../transport/calls/peer-call-error.js';
-import { type Fields, Invalid, type Message, object } from '../json-fields.js';
+import { type Fields, Invalid, type Message, object } from '../../registry/json-fields.js';
 
 /** A kind of call. */
 export interface CallDefinition<Request, Answer> {

@@ -1,6 +1,6 @@
 /** Storage of a node's ring of gossip keys: a file in its data directory that only its user can read. */
 import type { Disk } from '../../env/disk.js';
-import type { MemberData } from '../../storage/member-directory.js';
+import type { MemberData } from '../../storage/directory/member-directory.js';
 import type { RingStore } from './gossip-keys.js';
 
 const FILE = 'GOSSIP_KEYS';

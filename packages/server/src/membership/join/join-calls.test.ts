@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { membershipCall, nodesCall } from '../calls/call-table.js';
 import { type AnswerCall, encodeBody } from '../calls/peer-calls.js';
-import { nextEpoch } from '../recovery/epoch.js';
-import { EMPTY_REGISTRY, type Registry } from '../registry/registry.js';
+import { nextEpoch } from '../epoch.js';
+import { EMPTY_REGISTRY, type Registry } from '../../registry/registry.js';
 import { joinCalls } from './join-calls.js';
 
 const identity = { clusterId: 'aaaaaaaaaaaaaaaa', epoch: nextEpoch(1, 5) };

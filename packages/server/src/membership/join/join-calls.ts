@@ -15,9 +15,9 @@ import {
   nodesCall,
 } from '../calls/call-table.js';
 import { type AnswerCall, answerCall } from '../calls/peer-calls.js';
-import { areRivals } from '../recovery/epoch.js';
-import type { RegistryStore } from '../registry/registry-store.js';
-import { RegistryError } from '../registry/registry-error.js';
+import { areRivals } from '../epoch.js';
+import type { RegistryStore } from '../../registry/registry-store.js';
+import { RegistryError } from '../../registry/registry-error.js';
 import type { NodeDirectory } from '../node-directory.js';
 
 export interface JoinCallsDeps {

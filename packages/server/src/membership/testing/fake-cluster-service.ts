@@ -9,7 +9,7 @@ import type {
   NodeHealth,
 } from '../cluster-service.js';
 import type { KeyspaceService } from '../keyspace-service.js';
-import { type ClusterSettings, readSettings, showSettings } from '../settings.js';
+import { type ClusterSettings, readSettings, showSettings } from '../../registry/settings.js';
 import { FakeGossipKeys } from './fake-gossip-keys.js';
 
 export class FakeClusterService implements ClusterService {

@@ -2,7 +2,7 @@
 import type { PeersPart } from '../../cluster/cluster-parts.js';
 import { type AppliedMembers, appliedMembersCall } from '../../membership/calls/call-table.js';
 import { type AnswerCall, answerCall } from '../../membership/calls/peer-calls.js';
-import type { ShardRow } from '../../membership/placement/placement.js';
+import type { ShardRow } from '../../registry/placement.js';
 import { decodeConfState } from '../../shard/configuration/conf-state-codec.js';
 import { membersOf } from '../../shard/configuration/membership.js';
 import type { Replica } from '../../shard/replica.js';

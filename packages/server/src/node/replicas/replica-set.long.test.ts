@@ -4,7 +4,7 @@ import { encodeDelete } from '@kvorum/core/kv/command.js';
 import { CorruptError } from '@kvorum/core/kv/errors.js';
 import { newMessage } from '@kvorum/core/raft/message.js';
 import { confStateOf } from '@kvorum/core/raft/snapshot.js';
-import { shardWrite } from '../../membership/registry/placement-rows.js';
+import { shardWrite } from '../../registry/placement-rows.js';
 import { createKv } from '../../service/kv-facade.js';
 import type { Failure } from '../../shard/outcome.js';
 import { openFixture } from '../../storage/wal/testing/wal-fixture.js';

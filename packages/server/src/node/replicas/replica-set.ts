@@ -20,26 +20,20 @@ import {
   copiesCall,
 } from '../../membership/calls/call-table.js';
 import { type AnswerCall, answerCall } from '../../membership/calls/peer-calls.js';
-import {
-  isEnded,
-  isPlaced,
-  type Placement,
-  type ShardRecovery,
-  type ShardRow,
-} from '../../membership/placement/placement.js';
-import { beginSuccessor } from '../../membership/recovery/new-epoch.js';
-import { RegistryError } from '../../membership/registry/registry-error.js';
-import type { RegistryStore } from '../../membership/registry/registry-store.js';
+import { isEnded, isPlaced, type Placement, type ShardRecovery, type ShardRow } from '../../registry/placement.js';
+import { beginSuccessor } from '../../recovery/new-epoch.js';
+import { RegistryError } from '../../registry/registry-error.js';
+import type { RegistryStore } from '../../registry/registry-store.js';
 import type { NodeLog } from '../../shard/log/node-log.js';
 import { logEvents } from '../../shard/log-events.js';
 import type { PlacedInbox } from '../../shard/peer-inbox.js';
 import type { Replica } from '../../shard/replica.js';
 import { PLACED_SNAPSHOTS_MAX, SnapshotSlots } from '../../shard/snapshots/snapshot-slots.js';
-import type { ClockReading } from '../../storage/clock-reading.js';
-import { FlushGate } from '../../storage/flush-gate.js';
+import type { ClockReading } from '../../storage/directory/clock-reading.js';
+import { FlushGate } from '../../storage/stores/flush-gate.js';
 import { type RevisionStore, StoreError } from '../../storage/revision-store.js';
-import type { ShardStore } from '../../storage/shard-stores.js';
-import { installSnapshot } from '../../storage/snapshot-decoder.js';
+import type { ShardStore } from '../../storage/stores/shard-stores.js';
+import { installSnapshot } from '../../storage/snapshots/snapshot-decoder.js';
 import type { RecoveredShard, Tombstone } from '../../storage/wal/wal.js';
 import { PeerCallError } from '../../transport/calls/peer-call-error.js';
 import type { IncomingSnapshot } from '../../transport/transport.js';
@@ -430,12 +424,12 @@ export class ReplicaSet implements PlacedInbox {
   /** Undefined if the node stops. */
   #run({ keyspace }: ShardRow, restored: RestoredShard): Replica | undefined {
     if (this.#isClosed) return undefined;
-    const { env, keyspaces, loop } = this.#deps;
+    const { env, served, loop } = this.#deps;
     const { shard, store } = restored;
     const replica = createReplica(this.#deps, restored, this.#slots);
     this.#held.set(shard, { kind: 'running', replica, store });
     this.#tombstones.delete(shard);
-    keyspaces.open(keyspace, shard, replica).start();
+    served.open(keyspace, shard, replica).start();
     replica.state.onChange(() => {
       if (!replica.isServing) env.clock.defer(() => this.#look(shard));
     });
@@ -472,8 +466,8 @@ export class ReplicaSet implements PlacedInbox {
 
   /** The replica is silent at once. Resolves when it no longer uses its store or the log. */
   async #halt(replica: Replica): Promise<void> {
-    const { keyspaces, lifecycle, loop } = this.#deps;
-    loop.remove(replica, () => keyspaces.close(replica.shard));
+    const { served, lifecycle, loop } = this.#deps;
+    loop.remove(replica, () => served.close(replica.shard));
     // It may wait for the log, which no longer answers if it has failed.
     await Promise.race([replica.discard(), lifecycle.failed]);
   }

@@ -8,7 +8,7 @@ import { decodeMeta, encodeMeta, INITIAL_META } from '@kvorum/core/kv/meta.js';
 import { confStateOf } from '@kvorum/core/raft/snapshot.js';
 import { encodeConfState } from '../../shard/configuration/conf-state-codec.js';
 import type { RevisionStore } from '../../storage/revision-store.js';
-import type { ShardStore } from '../../storage/shard-stores.js';
+import type { ShardStore } from '../../storage/stores/shard-stores.js';
 import { NO_OUTLINES, type RecoveredShard, type Tombstone } from '../../storage/wal/wal.js';
 import { type RestoredShard, repairOf, restoreShard, type ShardsDeps } from '../shards.js';
 import { hardStateAfter } from './rules.js';

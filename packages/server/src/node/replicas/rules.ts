@@ -17,7 +17,7 @@ import type { Message } from '@kvorum/core/raft/message.js';
 import type { Snapshot } from '@kvorum/core/raft/snapshot.js';
 import type { HardState } from '@kvorum/core/raft/types.js';
 import type { AppliedMembers } from '../../membership/calls/call-table.js';
-import type { ShardRow } from '../../membership/placement/placement.js';
+import type { ShardRow } from '../../registry/placement.js';
 import { memberKind } from '../../shard/configuration/membership.js';
 import type { LogPosition, Tombstone } from '../../storage/wal/wal.js';
 

@@ -1,7 +1,7 @@
 /** The background check of the stores in whole nodes, in virtual time. */
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
-import type { StoreCheck } from '../../storage/store-check.js';
+import type { StoreCheck } from '../../storage/stores/store-check.js';
 import { PlacedCluster } from './testing/placed-cluster.js';
 
 const INTERVAL_MS = 1000;

@@ -7,7 +7,7 @@ import { startNode } from '../../node/start.js';
 import type { Execute } from '../execute.js';
 import type { Backup, KeyValue, KvService, Listing, Watch, WatchOptions } from '../kv-service.js';
 import type { Operation } from '../operation.js';
-import { operations } from '../operations.js';
+import { operations } from '../operations/operations.js';
 
 /**
  * Called before each operation with its name, each `page` of a list and each `chunk` of a backup. It can throw, or return a promise

@@ -4,10 +4,14 @@
  * limit passes, its consumer finishes or the shard stops.
  */
 import { decodeMeta, keyTimeOf, type ShardMeta } from '@kvorum/core/kv/meta.js';
-import type { ClusterContent } from '../../storage/backup-details.js';
+import type { ClusterContent } from '../../storage/snapshots/backup-details.js';
 import type { StoreSnapshot } from '../../storage/revision-store.js';
-import { encodeSnapshot, type SnapshotEncoderOptions, snapshotSendMsMax } from '../../storage/snapshot-encoder.js';
-import { SnapshotError } from '../../storage/snapshot-format.js';
+import {
+  encodeSnapshot,
+  type SnapshotEncoderOptions,
+  snapshotSendMsMax,
+} from '../../storage/snapshots/snapshot-encoder.js';
+import { SnapshotError } from '../../storage/snapshots/snapshot-format.js';
 import type { Replica } from '../replica.js';
 import type { ReplicaDeps } from '../replica-deps.js';
 

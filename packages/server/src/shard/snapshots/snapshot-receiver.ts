@@ -12,11 +12,11 @@ import type { Snapshot } from '@kvorum/core/raft/snapshot.js';
 import type { HardState } from '@kvorum/core/raft/types.js';
 import { DiskError } from '../../env/disk.js';
 import { StoreError } from '../../storage/revision-store.js';
-import type { StoreInstall } from '../../storage/shard-stores.js';
-import { installSnapshot } from '../../storage/snapshot-decoder.js';
+import type { StoreInstall } from '../../storage/stores/shard-stores.js';
+import { installSnapshot } from '../../storage/snapshots/snapshot-decoder.js';
 import type { IncomingSnapshot } from '../../transport/transport.js';
 import { encodeConfState } from '../configuration/conf-state-codec.js';
-import { rebuildMachine } from '../recovery/rebuild-machine.js';
+import { rebuildMachine } from '../open/rebuild-machine.js';
 import type { Replica } from '../replica.js';
 import type { ReplicaDeps } from '../replica-deps.js';
 

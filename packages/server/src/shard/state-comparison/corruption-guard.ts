@@ -4,9 +4,9 @@
  */
 import { logEvents } from '../log-events.js';
 import { CorruptError, DecodeError } from '@kvorum/core/kv/errors.js';
-import type { Corruption } from '../../storage/corruption-mark.js';
+import type { Corruption } from '../../storage/stores/corruption-mark.js';
 import { StoreError } from '../../storage/revision-store.js';
-import { SnapshotError } from '../../storage/snapshot-format.js';
+import { SnapshotError } from '../../storage/snapshots/snapshot-format.js';
 import type { Replica } from '../replica.js';
 import type { ReplicaDeps } from '../replica-deps.js';
 import type { ComparisonOutput } from './comparer.js';

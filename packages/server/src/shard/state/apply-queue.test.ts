@@ -4,9 +4,9 @@ import type { StateMachine } from '@kvorum/core/kv/state-machine.js';
 import type { Entry } from '@kvorum/core/raft/entry.js';
 import { type Message, newMessage } from '@kvorum/core/raft/message.js';
 import { ApplyQueue } from './apply-queue.js';
-import { MemoryShardStores } from '../../storage/memory-shard-stores.js';
+import { MemoryShardStores } from '../../storage/stores/memory-shard-stores.js';
 import { ManualClock } from '../../env/testing/manual-clock.js';
-import { rebuildMachine } from '../recovery/rebuild-machine.js';
+import { rebuildMachine } from '../open/rebuild-machine.js';
 
 async function setup() {
   const { store } = await new MemoryShardStores().open(1);

@@ -5,10 +5,10 @@
 import { CorruptError } from '@kvorum/core/kv/errors.js';
 import type { FlushBatch } from '@kvorum/core/kv/flush-batch.js';
 import type { StateMachine } from '@kvorum/core/kv/state-machine.js';
-import type { FlushPolicy } from '../../storage/flush-policy.js';
-import { Flusher } from '../../storage/flusher.js';
+import type { FlushPolicy } from '../../storage/stores/flush-policy.js';
+import { Flusher } from '../../storage/stores/flusher.js';
 import type { StoreSnapshot } from '../../storage/revision-store.js';
-import { type StepLimits, StoreCheck } from '../../storage/store-check.js';
+import { type StepLimits, StoreCheck } from '../../storage/stores/store-check.js';
 import type { Resources } from '../node-budget.js';
 import type { Replica } from '../replica.js';
 import type { ReplicaDeps } from '../replica-deps.js';

@@ -6,8 +6,8 @@
 import { CorruptError } from '@kvorum/core/kv/errors.js';
 import type { Clock, Log } from '../../env/env.js';
 import type { StoreMetrics } from '../../env/node-metrics.js';
-import type { FlushGate } from '../../storage/flush-gate.js';
-import type { StepLimits } from '../../storage/store-check.js';
+import type { FlushGate } from '../../storage/stores/flush-gate.js';
+import type { StepLimits } from '../../storage/stores/store-check.js';
 import type { Replica } from '../replica.js';
 import type { ShardLoop } from '../shard-loop.js';
 import { isStoreDamage } from '../state-comparison/corruption-guard.js';

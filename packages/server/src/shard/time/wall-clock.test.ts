@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { DiskError } from '../../env/disk.js';
 import { silentLog } from '../../env/silent-log.js';
-import type { ClockReading } from '../../storage/clock-reading.js';
+import type { ClockReading } from '../../storage/directory/clock-reading.js';
 import { READING_ERROR_MS_MAX, WallClock } from './wall-clock.js';
 
 function setup(clockReading?: ClockReading) {

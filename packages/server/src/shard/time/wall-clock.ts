@@ -4,8 +4,8 @@
  * a jump of the wall clock: an idle node writes nothing, and a killed one loses nothing.
  */
 import { isDiskFull } from '../../env/disk.js';
-import type { ClockReading } from '../../storage/clock-reading.js';
-import type { ShardStore } from '../../storage/shard-stores.js';
+import type { ClockReading } from '../../storage/directory/clock-reading.js';
+import type { ShardStore } from '../../storage/stores/shard-stores.js';
 import type { ReplicaDeps } from '../replica-deps.js';
 
 /** How far the clocks may move apart before a new reading is stored. */

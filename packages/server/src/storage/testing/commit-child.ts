@@ -3,7 +3,7 @@
  * directory, commits.
  */
 import { writeSync } from 'node:fs';
-import { openLmdbStore } from '../lmdb-revision-store.js';
+import { openLmdbStore } from '../stores/lmdb-revision-store.js';
 import { metaOf, putOf } from './revision-store-suite.js';
 
 const [path = '', commits = '1'] = process.argv.slice(2);

@@ -6,7 +6,7 @@
 import { closeSync, mkdirSync, openSync, readFileSync, readSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Random } from '../../env/env.js';
-import { openLmdbStore } from '../lmdb-revision-store.js';
+import { openLmdbStore } from '../stores/lmdb-revision-store.js';
 import type { RevisionStore, StoreBatch, StoreKind } from '../revision-store.js';
 
 /** One machine's stores, between two power failures. */

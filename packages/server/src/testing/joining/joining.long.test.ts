@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { wishToLeaveOnStop } from '../../membership/registry/leave-on-stop.js';
-import { RegistryStore } from '../../membership/registry/registry-store.js';
+import { wishToLeaveOnStop } from '../../registry/leave-on-stop.js';
+import { RegistryStore } from '../../registry/registry-store.js';
 import { silentLog } from '../../env/silent-log.js';
 import type { KvorumNode } from '../../node/kvorum-node.js';
 import { NodeFailedError } from '../../node/errors.js';
-import { writeCorruption } from '../../storage/corruption-mark.js';
-import { DataDirectoryError } from '../../storage/data-directory.js';
+import { writeCorruption } from '../../storage/stores/corruption-mark.js';
+import { DataDirectoryError } from '../../storage/directory/data-directory.js';
 import { DEAD_NODE_GRACE_MS, inWorld, votersOf } from './joining-world.js';
 
 const text = (bytes: Uint8Array | undefined) => (bytes === undefined ? undefined : new TextDecoder().decode(bytes));

@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { encodePut } from '@kvorum/core/kv/command.js';
-import { RETURN_TIMEOUTS_MIN } from '../../membership/autopilot/leader-return.js';
-import { haveSameNodes } from '../../membership/placement/placement.js';
+import { RETURN_TIMEOUTS_MIN } from '../../autopilot/leader-return.js';
+import { haveSameNodes } from '../../registry/placement.js';
 import type { KvorumNode } from '../../node/kvorum-node.js';
 import type { StartOptions } from '../../node/start.js';
 import { definite } from '../../shard/outcome.js';

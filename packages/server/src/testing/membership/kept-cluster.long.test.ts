@@ -1,9 +1,9 @@
 /** Clusters that manage their own members, with complete nodes. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Registry } from '../../membership/registry/registry.js';
-import { RegistryStore } from '../../membership/registry/registry-store.js';
-import { newClusterSettings } from '../../membership/settings.js';
+import type { Registry } from '../../registry/registry.js';
+import { RegistryStore } from '../../registry/registry-store.js';
+import { newClusterSettings } from '../../registry/settings.js';
 import { silentLog } from '../../env/silent-log.js';
 import type { ComparisonMessage } from '../../transport/comparison-codec.js';
 import { version } from '../../node/version.js';

@@ -1,9 +1,9 @@
 /** A {@link MemberCluster} with a registry, so that its nodes manage its members themselves. */
 import { silentLog } from '../../env/silent-log.js';
-import type { AdmissionRequest } from '../../membership/registry/admission.js';
-import type { ClusterRow } from '../../membership/registry/registry.js';
-import { RegistryError } from '../../membership/registry/registry-error.js';
-import { RegistryStore } from '../../membership/registry/registry-store.js';
+import type { AdmissionRequest } from '../../registry/admission.js';
+import type { ClusterRow } from '../../registry/registry.js';
+import { RegistryError } from '../../registry/registry-error.js';
+import { RegistryStore } from '../../registry/registry-store.js';
 import { isHexId, decodeChecksummed } from '../../storage/checksummed-file.js';
 import type { ProcessLife } from '../machines/machine.js';
 import { hostOf } from '../machines/world.js';

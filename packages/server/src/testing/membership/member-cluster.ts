@@ -17,7 +17,7 @@ import type { FirstMembers } from '../../node/start-deps.js';
 import type { Replica } from '../../shard/replica.js';
 import { type ConfChangeResult, membersOf } from '../../shard/configuration/membership.js';
 import type { ShardLoop } from '../../shard/shard-loop.js';
-import { MemoryStoreDisk } from '../../storage/memory-revision-store.js';
+import { MemoryStoreDisk } from '../../storage/stores/memory-revision-store.js';
 import { type Machine, smallRewrite } from '../machines/machine.js';
 import { hostOf, peersOf, World } from '../machines/world.js';
 

@@ -5,7 +5,7 @@
  */
 import type { Failpoint } from '../../env/failpoints.js';
 import { below } from '../../env/testing/seeded-random.js';
-import { verifyBackup } from '../../storage/verify-backup.js';
+import { verifyBackup } from '../../storage/snapshots/verify-backup.js';
 import { defaultShardOf } from '../cluster.js';
 import { CutWorld, type CutWorldOptions } from './cut-world.js';
 import { Violation } from './kept-writes.js';

@@ -4,7 +4,7 @@ import type { TestContext } from 'node:test';
 import { encodePut } from '@kvorum/core/kv/command.js';
 import type { Log } from '../../../env/env.js';
 import { silentLog } from '../../../env/silent-log.js';
-import { RegistryStore } from '../../../membership/registry/registry-store.js';
+import { RegistryStore } from '../../../registry/registry-store.js';
 import type { CommandResult } from '../../../shard/outcome.js';
 import type { Replica } from '../../../shard/replica.js';
 import type { ShardLoop } from '../../../shard/shard-loop.js';

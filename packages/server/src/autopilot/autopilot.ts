@@ -1,0 +1,231 @@
+/**
+ * A node's part in running its cluster's membership (docs/architecture.md). The leader of a shard takes that shard's
+ * steps, the leader of the system shard also cleans up the registry, and every node keeps its own row up to date. All
+ * of this may be interrupted at any point, and repeated by this node or another.
+ */
+import type { Clock, Log } from '../env/env.js';
+import type { Replica } from '../shard/replica.js';
+import { isPlaced } from '../registry/placement.js';
+import { differs, type NodeChange } from '../registry/changes.js';
+import type { ClusterRow, NodeRow, Registry, RemovedRow } from '../registry/registry.js';
+import type { RegistryStore } from '../registry/registry-store.js';
+import { Rebalancer } from './rebalancer.js';
+import type { FirstRegistry } from '../registry/first-registry.js';
+import { AllShards, type Shards } from './all-shards.js';
+import { CoalescedTask } from './coalesced-task.js';
+import { PlacedAutopilot } from './placed-autopilot.js';
+import type { MemberState } from './plan-view.js';
+import { ShardAutopilot, type ShardAutopilotOptions } from './shard-autopilot.js';
+import { hasSuccessor, cleanupTask, type CleanupTask } from './registry-cleanup.js';
+
+export interface AutopilotDeps {
+  readonly clock: Clock;
+  readonly log: Log;
+  readonly loop: Shards;
+  readonly registry: RegistryStore;
+  /** The state of a node in gossip; undefined if gossip is off or does not know it. */
+  readonly gossipStateOf: (nodeId: number) => string | undefined;
+  /** How this node's row should change, given its present content. */
+  readonly own: (row: NodeRow) => NodeChange;
+  /** The registry to create if the cluster has none, once all nodes can read it. */
+  readonly missingRegistry?: (() => FirstRegistry | undefined) | undefined;
+  /** Called with unexpected errors. */
+  readonly fail: (error: unknown) => void;
+}
+
+export interface AutopilotOptions extends Omit<ShardAutopilotOptions, 'lookMs'> {
+  readonly electionTimeoutMs: number;
+  readonly systemShard: number;
+}
+
+/**
+ * How long a dead learner is kept, unless another node runs in its place: a node that is off over a weekend returns as
+ * itself.
+ */
+export const DEAD_LEARNER_MS_MAX = 72 * 60 * 60 * 1_000;
+
+/**
+ * One per node. Call `start` when the shards are open. `close` starts nothing new; running work ends with the shards at
+ * the latest.
+ */
+export class Autopilot {
+  readonly #deps: AutopilotDeps;
+  readonly #options: AutopilotOptions;
+  readonly #all: AllShards;
+  readonly #keepers = new Map<number, ShardAutopilot>();
+  readonly #placed = new Map<Replica, PlacedAutopilot>();
+  readonly #registryTask: CoalescedTask;
+  readonly #ownRow: CoalescedTask;
+  readonly #rebalancer: Rebalancer;
+  readonly #endings: (() => void)[] = [];
+
+  constructor(deps: AutopilotDeps, options: AutopilotOptions) {
+    this.#deps = deps;
+    this.#options = options;
+    this.#all = new AllShards(deps.loop, options);
+    this.#registryTask = new CoalescedTask(deps, () => this.#keepRegistry());
+    this.#ownRow = new CoalescedTask(deps, () => this.#keepOwnRow());
+    const leads = (): boolean => this.#all.leadsSystem;
+    this.#rebalancer = new Rebalancer({ ...deps, leads, stateOf: (id) => this.#stateOf(id) }, options);
+  }
+
+  start(): void {
+    const { clock, registry } = this.#deps;
+    // Two checks per election timeout, because after each timeout the Raft core forgets which members it has heard
+    // from.
+    const lookMs = this.#options.electionTimeoutMs / 2;
+    for (const shard of this.#all.replicas) {
+      const keeper = this.#keeperOf(shard, lookMs);
+      this.#keepers.set(shard.shard, keeper);
+      this.#endings.push(onMembershipChange(shard, () => keeper.wake()));
+    }
+    this.#keepPlaced();
+    this.#endings.push(this.#all.onLeadingSystem(() => this.#registryTask.ask()));
+    const timer = clock.setInterval(lookMs, () => this.#look(), lookMs / 4);
+    this.#endings.push(
+      () => timer.cancel(),
+      registry.onChange(() => this.#wake()),
+    );
+  }
+
+  async close(): Promise<void> {
+    for (const end of this.#endings.splice(0)) end();
+    const running = [
+      this.#registryTask,
+      this.#ownRow,
+      this.#rebalancer,
+      ...this.#keepers.values(),
+      ...this.#placed.values(),
+    ];
+    await Promise.all(running.map((one) => one.close()));
+  }
+
+  #keeperOf(shard: Replica, lookMs: number): ShardAutopilot {
+    const { log, loop, registry, gossipStateOf, fail } = this.#deps;
+    const isAlive = (nodeId: number): boolean => gossipStateOf(nodeId) === 'alive';
+    return new ShardAutopilot(
+      { log, shard, requests: loop.requests(shard.shard), registry, isAlive, all: this.#all, fail },
+      { ...this.#options, lookMs },
+    );
+  }
+
+  #look(): void {
+    for (const keeper of this.#keepers.values()) keeper.look();
+    this.#lookAtPlaced();
+    this.#registryTask.ask();
+    this.#ownRow.ask();
+    this.#rebalancer.look();
+  }
+
+  #wake(): void {
+    for (const keeper of this.#keepers.values()) keeper.wake();
+    this.#lookAtPlaced();
+    this.#registryTask.ask();
+    this.#rebalancer.look();
+  }
+
+  /** As the leader of the system shard sees the node. */
+  #stateOf(nodeId: number): MemberState {
+    const { systemShard, deadNodeGraceMs } = this.#options;
+    const silentMs = nodeId === this.#options.nodeId ? undefined : this.#keepers.get(systemShard)?.silentMs(nodeId);
+    if (silentMs === undefined) return 'heard';
+    return silentMs >= deadNodeGraceMs && this.#deps.gossipStateOf(nodeId) !== 'alive' ? 'dead' : 'silent';
+  }
+
+  #lookAtPlaced(): void {
+    const { placement } = this.#deps.registry.local();
+    for (const keeper of this.#placed.values()) keeper.look(placement);
+  }
+
+  /** Placed replicas come and go, and their keepers with them. */
+  #keepPlaced(): void {
+    const { loop, fail } = this.#deps;
+    const add = (replica: Replica): void => {
+      if (isPlaced(replica.shard)) this.#placed.set(replica, new PlacedAutopilot(this.#deps, this.#options, replica));
+    };
+    const remove = (replica: Replica): void => {
+      this.#placed.get(replica)?.close().catch(fail);
+      this.#placed.delete(replica);
+    };
+    for (const replica of loop.all) add(replica);
+    this.#endings.push(loop.onAdded(add), loop.onRemoved(remove));
+  }
+
+  /** The leader of the system shard creates the registry, and cleans it up. */
+  async #keepRegistry(): Promise<void> {
+    const { registry, missingRegistry } = this.#deps;
+    if (!this.#all.leadsSystem) return;
+    const local = registry.local();
+    if (local.cluster === undefined) {
+      const first = missingRegistry?.();
+      if (first !== undefined) await registry.adopt(first.cluster, first.nodes, first.keyspaces);
+      return;
+    }
+    await this.#openForWrites(local.cluster);
+    if (this.#taskIn(local) === undefined) return;
+    const wanted = await registry.read(true);
+    // Only a linearizable read shows for certain who is in another shard.
+    if (!(await this.#all.haveCaughtUp())) return;
+    const task = this.#taskIn(wanted);
+    if (task === undefined) return;
+    await this.#execute(task);
+    this.#registryTask.ask();
+  }
+
+  /** A new cluster accepts writes once it tolerates a failure, and from then on always. */
+  async #openForWrites({ minimumVoters, wantedVoters }: ClusterRow): Promise<void> {
+    if (minimumVoters === 0) return;
+    const voters = this.#all.confStates().map((confState) => confState.voters.length);
+    // If fewer voters are wanted by now, there is no need to wait for more.
+    if (Math.min(...voters) < Math.min(minimumVoters, wantedVoters)) return;
+    await this.#deps.registry.setCluster({ minimumVoters: 0 });
+    this.#deps.log.info('the new cluster has enough voters and now accepts writes', { voters: minimumVoters });
+  }
+
+  #taskIn(registry: Registry): CleanupTask | undefined {
+    const { gossipStateOf } = this.#deps;
+    const keeper = this.#keepers.get(this.#options.systemShard);
+    const isLongDead = (row: NodeRow): boolean => {
+      const limitMs = hasSuccessor(registry, row) ? this.#options.deadNodeGraceMs : DEAD_LEARNER_MS_MAX;
+      return gossipStateOf(row.nodeId) !== 'alive' && (keeper?.silentMs(row.nodeId) ?? 0) >= limitMs;
+    };
+    return cleanupTask(registry, this.#all.confStates(), isLongDead);
+  }
+
+  async #execute(task: CleanupTask): Promise<void> {
+    const { log, registry } = this.#deps;
+    const { nodeId } = task;
+    if (task.kind === 'dismiss') {
+      await registry.update(nodeId, { state: 'leaving' });
+      log.warn('removing a learner that has been down for days; if it is started again, it joins with a new id', {
+        nodeId,
+      });
+      return;
+    }
+    const { why } = await registry.retire(nodeId, task.why);
+    log.info(`node ${nodeId} is no longer in the cluster, because ${reasons[why]}`, { nodeId, why });
+  }
+
+  /** Keeps this node's registry row up to date: its addresses, version and requested role. */
+  async #keepOwnRow(): Promise<void> {
+    const { registry, own } = this.#deps;
+    const row = registry.local().nodes.get(this.#options.nodeId);
+    if (row !== undefined && differs(row, own(row))) await registry.update(this.#options.nodeId, own);
+  }
+}
+
+function onMembershipChange(replica: Replica, listener: () => void): () => void {
+  const { confHistory } = replica;
+  let lastIndex = confHistory.lastIndex;
+  return replica.state.onChange(() => {
+    if (confHistory.lastIndex === lastIndex) return;
+    lastIndex = confHistory.lastIndex;
+    listener();
+  });
+}
+
+const reasons: Readonly<Record<RemovedRow['why'], string>> = {
+  left: 'it has left, or was down for days',
+  operator: 'an operator removed it',
+  replaced: 'another node replaced it',
+};

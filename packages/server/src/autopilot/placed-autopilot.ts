@@ -1,0 +1,142 @@
+/**
+ * Manages one placed shard while this node leads it: moves its members towards the row's `wanted`, reports them in the
+ * row, and seals the shard when its keyspace is dropped.
+ *
+ * The local registry only shows when there may be something to do. Each action is planned from a linearizable read, by
+ * a leader whose term began before that read. So no other leader can have taken a node out of `holders` that this one
+ * then adds.
+ */
+import type { Clock, Log } from '../env/env.js';
+import type { Replica } from '../shard/replica.js';
+import type { Placement, ShardRow } from '../registry/placement.js';
+import type { RegistryStore } from '../registry/registry-store.js';
+import { passBarrier, type Shards } from './all-shards.js';
+import { CoalescedTask } from './coalesced-task.js';
+import { LeaderReturn } from './leader-return.js';
+import { isSettled, planMove, reportMembers } from './plan-move.js';
+import type { MembershipStep } from './plan-step.js';
+import { StepProposer } from './step-proposer.js';
+
+export interface PlacedAutopilotDeps {
+  readonly clock: Clock;
+  readonly log: Log;
+  readonly loop: Shards;
+  readonly registry: Pick<RegistryStore, 'local' | 'read' | 'replaceShard'>;
+  readonly fail: (error: unknown) => void;
+}
+
+/** Times in milliseconds. */
+export interface PlacedAutopilotOptions {
+  readonly nodeId: number;
+  readonly electionTimeoutMs: number;
+  /** Time limit of one change. */
+  readonly timeoutMs: number;
+}
+
+type Action =
+  | { readonly kind: 'step'; readonly step: MembershipStep }
+  | { readonly kind: 'confirm'; readonly nodeId: number; readonly sinceIndex: number }
+  | { readonly kind: 'seal' }
+  | { readonly kind: 'report'; readonly before: ShardRow; readonly after: ShardRow };
+
+/** One per placed replica. */
+export class PlacedAutopilot {
+  readonly #deps: PlacedAutopilotDeps;
+  readonly #options: PlacedAutopilotOptions;
+  readonly #replica: Replica;
+  readonly #task: CoalescedTask;
+  readonly #steps: StepProposer;
+  readonly #leaderReturn: LeaderReturn;
+  readonly #unsubscribe: () => void;
+  /** The term and voters at the last plan, and when they were first seen. */
+  #seen = { voters: '', sinceMs: 0 };
+
+  constructor(deps: PlacedAutopilotDeps, options: PlacedAutopilotOptions, replica: Replica) {
+    this.#deps = deps;
+    this.#options = options;
+    this.#replica = replica;
+    this.#task = new CoalescedTask(deps, () => this.#act());
+    const { shard } = replica;
+    this.#steps = new StepProposer(deps.log, shard, deps.loop.requests(shard), options.timeoutMs);
+    this.#leaderReturn = new LeaderReturn(deps, options, replica);
+    this.#unsubscribe = onProgress(replica, () => this.#task.ask());
+  }
+
+  /** Call it twice per election timeout, and when the local registry has changed. */
+  look(placement: Placement): void {
+    this.#leaderReturn.look(placement);
+    if (this.#plan(placement) !== undefined) this.#task.ask();
+  }
+
+  async close(): Promise<void> {
+    this.#unsubscribe();
+    await Promise.all([this.#task.close(), this.#leaderReturn.close()]);
+  }
+
+  async #act(): Promise<void> {
+    const { loop, registry } = this.#deps;
+    const replica = this.#replica;
+    const { term } = replica.raw;
+    if (this.#plan(registry.local().placement) === undefined) return;
+    const { placement } = await registry.read(true);
+    const planInTerm = (): Action | undefined => (replica.raw.term === term ? this.#plan(placement) : undefined);
+    const action = planInTerm();
+    if (action?.kind === 'seal') replica.seal();
+    else if (action?.kind === 'confirm')
+      replica.comparison.confirm(action.nodeId, action.sinceIndex, () => this.#task.ask());
+    else if (action?.kind === 'step') await this.#steps.propose(action.step);
+    else if (action?.kind === 'report') {
+      // The barrier shows that no newer leader had added a member when the row was read.
+      if (!(await passBarrier(loop.requests(replica.shard), this.#options.timeoutMs))) return;
+      const report = planInTerm();
+      if (report?.kind === 'report') await registry.replaceShard(report.before, report.after);
+    }
+  }
+
+  /** Undefined also if this node cannot act now. */
+  #plan({ shards, keyspaces }: Placement): Action | undefined {
+    const replica = this.#replica;
+    if (!replica.isLeader || !replica.isServing) return undefined;
+    const { raw, machine, shard } = replica;
+    const row = shards.get(shard);
+    if (row === undefined || machine === undefined || this.#deps.loop.shard(shard) !== replica) return undefined;
+    if (machine.isSealed)
+      return row.isSealed ? undefined : { kind: 'report', before: row, after: { ...row, isSealed: true } };
+    const isDropped = keyspaces.get(row.keyspace)?.state === 'dropping';
+    if (!isDropped && isSettled(row, raw.confState())) return undefined;
+    const { confState, sinceIndex, progress, isJoint, isChangePending, transferringTo } = replica.membershipStatus();
+    const { hasCommittedInTerm, lastIndex } = raw.basicStatus();
+    if (!raw.isLeader || !hasCommittedInTerm || isChangePending || transferringTo !== undefined) return undefined;
+    // A sealed shard could never leave a joint configuration.
+    if (isDropped && !isJoint) return { kind: 'seal' };
+    const isDrained = this.#isDrained(`${raw.term}: ${confState.voters} ${confState.votersOutgoing}`);
+    const step = planMove({ row, leader: raw.id, confState, sinceIndex, lastIndex, progress, isDrained });
+    // The copy of a leader that is corrupt, and not found out yet, could outvote the right replicas.
+    const newVoter = step?.changes.find(({ type }) => type === 'addVoter')?.nodeId;
+    if (newVoter !== undefined && !replica.comparison.isConfirmed(newVoter, sinceIndex))
+      return { kind: 'confirm', nodeId: newVoter, sinceIndex };
+    if (step !== undefined) return { kind: 'step', step };
+    const after = reportMembers(row, confState);
+    const firstRevision = row.firstRevision ?? (row.origin === 'copy' ? machine.currentRevision : undefined);
+    return after && { kind: 'report', before: row, after: { ...after, firstRevision } };
+  }
+
+  #isDrained(voters: string): boolean {
+    const nowMs = this.#deps.clock.nowMs();
+    if (voters !== this.#seen.voters) this.#seen = { voters, sinceMs: nowMs };
+    return nowMs - this.#seen.sinceMs >= this.#options.electionTimeoutMs;
+  }
+}
+
+/** Calls `listener` when a leader has applied the first entry of its term, a membership change, or the seal. */
+function onProgress(replica: Replica, listener: () => void): () => void {
+  let seen = { term: 0, confIndex: 0, isSealed: false };
+  return replica.state.onChange(() => {
+    const { machine, confHistory } = replica;
+    if (!replica.isLeader || machine === undefined) return;
+    const { appliedTerm: term, isSealed } = machine;
+    if (term === seen.term && confHistory.lastIndex === seen.confIndex && isSealed === seen.isSealed) return;
+    seen = { term, confIndex: confHistory.lastIndex, isSealed };
+    listener();
+  });
+}

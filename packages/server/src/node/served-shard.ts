@@ -1,0 +1,174 @@
+/** What a node runs for a shard that has keys, and all such shards that are open on it. Their replicas belong to the loop. */
+import { assert } from '@kvorum/core/base/assert.js';
+import type { ClusterParts } from '../cluster/cluster-parts.js';
+import { SharedAnswers, VoterSpace } from '../cluster/health/voter-space.js';
+import { answerCompaction, CompactionCalls } from '../compaction/compaction-calls.js';
+import { HistoryKeeper } from '../compaction/history-keeper.js';
+import type { Env } from '../env/env.js';
+import type { AnswerCall } from '../membership/calls/peer-calls.js';
+import type { ClusterMember } from '../membership/cluster-service.js';
+import { DEFAULT_SHARD } from '../registry/placement.js';
+import { historyLimits } from '../registry/settings.js';
+import type { RightsStore } from '../rights/rights-store.js';
+import { ShardKvService } from '../service/shard-kv-service.js';
+import type { WatchTotals } from '../service/watch/watch-hub.js';
+import { memberKind } from '../shard/configuration/membership.js';
+import type { Replica } from '../shard/replica.js';
+import type { Budget } from './budget.js';
+import type { NodeMembership } from './membership.js';
+import type { NodeParts } from './node-parts.js';
+
+export interface ServedShardDeps extends Pick<NodeParts, 'loop' | 'metrics'> {
+  readonly env: Pick<Env, 'clock' | 'log' | 'random'>;
+  readonly options: Pick<NodeParts['options'], 'diskReserveBytes' | 'requestTimeoutMs' | 'storage'>;
+  readonly nodeLog: { readonly isNoSpace: boolean };
+  readonly fail: (error: unknown) => void;
+  readonly cluster: ClusterParts;
+  readonly budget: Pick<Budget, 'historyBytes'>;
+  readonly members: () => Promise<readonly ClusterMember[]>;
+  readonly membership: Pick<NodeMembership, 'readRefusal' | 'writeRefusal' | 'settings'>;
+  readonly rights: Pick<RightsStore, 'forBackup' | 'markForBackup'>;
+}
+
+/** What only a placed shard has. It is served as long as this replica runs. */
+interface PlacedParts {
+  readonly replica: Replica;
+  readonly answers: SharedAnswers;
+}
+
+export class ServedShard {
+  readonly name: string;
+  readonly shard: number;
+  readonly service: ShardKvService;
+  readonly voterSpace: VoterSpace;
+  readonly compactions: CompactionCalls;
+  readonly #history: HistoryKeeper;
+  readonly #loop: NodeParts['loop'];
+  readonly #placed: Replica | undefined;
+
+  constructor(name: string, shard: number, deps: ServedShardDeps, watchTotals: WatchTotals, placed?: PlacedParts) {
+    const { cluster, env, fail, loop, membership, metrics, nodeLog, options } = deps;
+    const { clock, log, random } = env;
+    this.name = name;
+    this.shard = shard;
+    this.#loop = loop;
+    this.#placed = placed?.replica;
+    const requests = loop.requests(shard, placed?.replica);
+    const members =
+      placed === undefined ? deps.members : async () => membersOfShard(placed.replica, await deps.members());
+    this.voterSpace = new VoterSpace(
+      {
+        ...cluster,
+        clock,
+        log,
+        shard,
+        members,
+        loggedBytes: () => metrics.wal.appendedBytes,
+        fail,
+        answers: placed?.answers,
+      },
+      options.diskReserveBytes,
+    );
+    this.compactions = new CompactionCalls({
+      clock,
+      shard: placed && shard,
+      nodeId: cluster.self.nodeId,
+      members,
+      call: (...call) => cluster.peers.call(...call),
+      neededFrom: (revision) => this.service.neededFrom(revision),
+    });
+    this.#history = new HistoryKeeper({
+      ...env,
+      shard: requests,
+      isLeader: () => this.replica.isLeader,
+      limits: () => {
+        const limits = historyLimits(cluster.registry.local().cluster);
+        return limits && { ...limits, keepBytes: Math.min(limits.keepBytes, deps.budget.historyBytes()) };
+      },
+      isNoSpace: () => nodeLog.isNoSpace || this.voterSpace.warning() !== undefined,
+      // Without a disk, nothing else would limit the memory of the history.
+      hasEtcdClients: () => options.storage === 'disk' && this.compactions.hasEtcdClients,
+      compactable: (revision) => this.compactions.compactable(revision, true),
+    });
+    this.service = new ShardKvService(
+      { shard: requests, clock, random, watchTotals },
+      {
+        requestTimeoutMs: options.requestTimeoutMs,
+        readRefusal: membership.readRefusal,
+        writeRefusal: membership.writeRefusal,
+        settings: membership.settings,
+        compactable: (revision) => this.compactions.compactable(revision, false),
+        rights: () => (placed === undefined ? deps.rights.forBackup() : deps.rights.markForBackup()),
+        fullDisks: () => this.voterSpace.explain(),
+      },
+    );
+  }
+
+  get replica(): Replica {
+    const replica = this.#placed ?? this.#loop.shard(this.shard);
+    assert(replica !== undefined, 'the shard is open');
+    return replica;
+  }
+
+  /** Call it when the shard is open. */
+  start(): void {
+    this.#history.start();
+  }
+
+  /** Cancels its timers, and ends its watches and lists. Idempotent. */
+  close(): void {
+    this.voterSpace.close();
+    this.#history.close();
+    this.service.close();
+  }
+}
+
+/** By shard: a dropped keyspace and a new one of the same name can both be here for a moment. */
+export class ServedShards {
+  readonly #deps: ServedShardDeps;
+  readonly #byShard = new Map<number, ServedShard>();
+  readonly #answers: SharedAnswers;
+  readonly #watchTotals: WatchTotals = { watches: 0, keptBytes: 0 };
+
+  constructor(deps: ServedShardDeps) {
+    this.#deps = deps;
+    this.#answers = new SharedAnswers({ ...deps.cluster, clock: deps.env.clock });
+  }
+
+  /** @param replica of a placed shard */
+  open(name: string, shard: number, replica?: Replica): ServedShard {
+    assert(!this.#byShard.has(shard), 'a shard is opened once');
+    const placed = replica && { replica, answers: this.#answers };
+    const served = new ServedShard(name, shard, this.#deps, this.#watchTotals, placed);
+    this.#byShard.set(shard, served);
+    return served;
+  }
+
+  /** From now on, requests do not find the shard. */
+  close(shard: number): void {
+    this.#byShard.get(shard)?.close();
+    this.#byShard.delete(shard);
+  }
+
+  ofShard(shard: number): ServedShard | undefined {
+    return this.#byShard.get(shard);
+  }
+
+  get all(): readonly ServedShard[] {
+    return [...this.#byShard.values()];
+  }
+
+  /** Calls from other nodes. */
+  calls(): ReadonlyMap<string, AnswerCall> {
+    return new Map([answerCompaction((shard = DEFAULT_SHARD) => this.ofShard(shard)?.compactions)]);
+  }
+}
+
+/** The nodes that are members of the replica's shard, with their roles there. */
+function membersOfShard({ raw }: Replica, nodes: readonly ClusterMember[]): ClusterMember[] {
+  const confState = raw.confState();
+  return nodes.flatMap((node) => {
+    const membership = memberKind(confState, node.nodeId);
+    return membership === 'none' ? [] : { ...node, membership };
+  });
+}

@@ -1,0 +1,68 @@
+/** A placement while it is planned: which node has which shard, and the counts that the planner compares. */
+import { REPLICAS_PER_NODE_MAX } from '../registry/placement.js';
+
+export interface DraftShard {
+  readonly id: number;
+  readonly keyspace: string;
+  readonly replicas: number;
+  /** The nodes that have it today, so that it costs nothing to leave it there. */
+  readonly present: readonly number[];
+  /** The nodes that may get it. */
+  readonly allowed: readonly DraftNode[];
+  readonly on: DraftNode[];
+}
+
+export class DraftNode {
+  readonly nodeId: number;
+  readonly zone: string;
+  readonly shards = new Set<DraftShard>();
+  readonly #replicasMax: number;
+  readonly #byKeyspace = new Map<string, number>();
+
+  constructor(nodeId: number, zone: string, replicasMax = REPLICAS_PER_NODE_MAX) {
+    this.#replicasMax = replicasMax;
+    this.nodeId = nodeId;
+    this.zone = zone;
+  }
+
+  get hasRoom(): boolean {
+    return this.shards.size < this.#replicasMax;
+  }
+
+  /** Its shards of one keyspace. */
+  countOf(keyspace: string): number {
+    return this.#byKeyspace.get(keyspace) ?? 0;
+  }
+
+  add(shard: DraftShard): void {
+    this.shards.add(shard);
+    this.#byKeyspace.set(shard.keyspace, this.countOf(shard.keyspace) + 1);
+    shard.on.push(this);
+  }
+
+  remove(shard: DraftShard): void {
+    this.shards.delete(shard);
+    this.#byKeyspace.set(shard.keyspace, this.countOf(shard.keyspace) - 1);
+    shard.on.splice(shard.on.indexOf(this), 1);
+  }
+}
+
+/** The replicas of a shard in a zone. */
+export function inZone({ on }: DraftShard, zone: string): number {
+  return on.reduce((sum, node) => sum + Number(node.zone === zone), 0);
+}
+
+/** 1 if the node needs a copy of the shard, else 0. */
+export function copies({ present }: DraftShard, { nodeId }: DraftNode): number {
+  return present.includes(nodeId) ? 0 : 1;
+}
+
+export function byZone(nodes: readonly DraftNode[]): ReadonlyMap<string, readonly DraftNode[]> {
+  const zones = new Map<string, DraftNode[]>();
+  for (const node of nodes) {
+    const neighbors = zones.get(node.zone);
+    if (neighbors === undefined) zones.set(node.zone, [node]);
+    else neighbors.push(node);
+  }
+  return zones;
+}

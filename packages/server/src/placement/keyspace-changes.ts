@@ -1,0 +1,192 @@
+/**
+ * Creating, altering and dropping a keyspace, as steps for `RegistryStore.changePlacement`: each returns what is left to
+ * write, or throws a `KvorumError`. Pure.
+ */
+import { isKeyspaceName, KvorumError, keyspaceNamesAllowed, slotCount } from '@kvorum/protocol';
+import type { Random } from '../env/env.js';
+import { randomId } from '../env/random-ids.js';
+import {
+  KEYSPACES_MAX,
+  type KeyspaceRow,
+  type Placement,
+  type PlacementChange,
+  REPLICAS_MAX,
+  REPLICAS_PER_NODE_MAX,
+  SHARDS_MAX,
+  type ShardRow,
+} from '../registry/placement.js';
+import type { RestoredData } from '../storage/directory/restored-data.js';
+import { type PlanNode, type PlanShard, planPlacement } from './planner.js';
+import { type PlanInput, planNodes, planShards } from './replan.js';
+
+/** `id` is random, and the same in each round of one change. */
+export interface NewKeyspace extends Pick<KeyspaceRow, 'name' | 'id' | 'replicas'> {
+  /** Undefined for a plain keyspace. */
+  readonly shards?: number | undefined;
+}
+
+/** @param isReachable only such nodes found the shard, so that it serves at once; the others get it by a move */
+export function createKeyspace(
+  registry: PlanInput,
+  { name, id, replicas, shards: count }: NewKeyspace,
+  isReachable: (nodeId: number) => boolean,
+): PlacementChange | undefined {
+  const { placement } = registry;
+  if (placement.keyspaces.get(name)?.id === id) return undefined;
+  checkNewKeyspace(placement, { name, replicas, shards: count });
+  const nodes = planNodes(registry);
+  const ids = Array.from({ length: count ?? 1 }, (_, at) => placement.nextShardId + at);
+  const shards = [
+    ...planShards(registry, 'planned'),
+    ...ids.map((shard) => ({ id: shard, keyspace: name, replicas, nodes: [] })),
+  ];
+  const withAll = planOrRefuse(nodes, shards, name);
+  const isAway = ({ status, nodeId }: PlanNode): boolean => status === 'usable' && !isReachable(nodeId);
+  const asFounder = (node: PlanNode): PlanNode => (isAway(node) ? { ...node, status: 'full' } : node);
+  const plan = nodes.some(isAway) ? planPlacement(nodes.map(asFounder), shards) : withAll;
+  const width = slotCount / ids.length;
+  const rows = ids.map((shard, at) =>
+    newShardRow(shard, name, 'empty', plan.get(shard) ?? [], [at * width, (at + 1) * width]),
+  );
+  if (rows.some(({ founders }) => founders.length === 0)) {
+    const message =
+      'no node can take the new keyspace now: each is down, leaving, demoted or short of disk space; to see the reason: kvorum health';
+    throw new KvorumError('UNAVAILABLE', message, { mayHaveHappened: false });
+  }
+  const isSharded = count === undefined ? undefined : true;
+  const keyspace: KeyspaceRow = { name, id, replicas, state: 'active', isSharded, shards: ids };
+  return { keyspaces: [keyspace], shards: rows };
+}
+
+/** The planner then adds or removes replicas. */
+export function alterKeyspace(registry: PlanInput, name: string, replicas: number): PlacementChange | undefined {
+  checkReplicas(replicas);
+  const row = existingKeyspace(registry.placement, name);
+  if (row.state === 'dropping') throw notFound(name);
+  if (row.replicas === replicas) return undefined;
+  if (replicas > row.replicas) {
+    const shards = planShards(registry, 'planned').map((one) => (one.keyspace === name ? { ...one, replicas } : one));
+    planOrRefuse(planNodes(registry), shards, name);
+  }
+  return { keyspaces: [{ ...row, replicas }] };
+}
+
+export function shardsAreFixed(): KvorumError {
+  const message =
+    'the number of shards is chosen at create, and cannot be changed. Create another keyspace with the number that you need, and copy the keys';
+  return new KvorumError('INVALID_ARGUMENT', message, { field: 'shards', mayHaveHappened: false });
+}
+
+/**
+ * Starts the drop: the shards are sealed, and then the name is free.
+ * @param keyspace from {@link existingKeyspace}, so that a later keyspace of the same name is left alone
+ */
+export function dropKeyspace({ placement }: PlanInput, { name, id }: KeyspaceRow): PlacementChange | undefined {
+  const row = placement.keyspaces.get(name);
+  if (row?.id !== id || row.state === 'dropping') return undefined;
+  // It has never accepted a write, so it needs no seal.
+  if (row.state === 'restoring') return { deleteKeyspaces: [name], endShards: row.shards };
+  return { keyspaces: [{ ...row, state: 'dropping' }] };
+}
+
+/** The row of a keyspace that can be altered and dropped. */
+export function existingKeyspace({ keyspaces }: Placement, name: string): KeyspaceRow {
+  checkName(name);
+  if (name === 'default')
+    throw invalid(
+      'name',
+      'the keyspace default is on every node, and cannot be altered or dropped',
+      'another keyspace',
+    );
+  const row = keyspaces.get(name);
+  if (row === undefined) throw notFound(name);
+  return row;
+}
+
+/** Checks that the name is free, and the limits. */
+export function checkNewKeyspace(
+  { keyspaces }: Placement,
+  { name, replicas, shards = 1 }: Omit<NewKeyspace, 'id'>,
+): void {
+  checkName(name);
+  checkReplicas(replicas);
+  if (!(Number.isInteger(shards) && shards >= 1 && shards <= SHARDS_MAX && (shards & (shards - 1)) === 0))
+    throw invalid('shards', 'invalid number of shards', `a power of two, from 1 to ${SHARDS_MAX}`);
+  // Status and metrics show shard 0 under this name.
+  if (name === 'system') throw invalid('name', 'the keyspace name system is reserved', 'any other name');
+  const state = name === 'default' ? 'active' : keyspaces.get(name)?.state;
+  if (state !== undefined) {
+    const messages = {
+      active: `the keyspace ${name} already exists; use it, or choose another name`,
+      dropping: `the keyspace ${name} is still being dropped; try again when kvorum keyspace list no longer shows it`,
+      restoring: `the keyspace ${name} waits for its data from a backup. To load it: kvorum keyspace restore FILE ${name}. To give it up: kvorum keyspace drop ${name}`,
+    };
+    throw new KvorumError('KEYSPACE_EXISTS', messages[state], { field: 'name', mayHaveHappened: false });
+  }
+  if (keyspaces.size >= KEYSPACES_MAX) {
+    const message = `a cluster can have ${KEYSPACES_MAX} keyspaces beside default; drop one, or share one by key prefixes`;
+    throw new KvorumError('TOO_MANY_KEYSPACES', message, { mayHaveHappened: false });
+  }
+}
+
+/** The row of a keyspace that waits for its data from a backup. */
+export function restoringKeyspace(
+  { name, replicas, isSharded }: Pick<KeyspaceRow, 'name' | 'replicas' | 'isSharded'>,
+  id: number,
+  firstId?: number,
+): KeyspaceRow {
+  const ids = firstId === undefined ? { id } : { id, firstId };
+  return { name, ...ids, replicas: Math.min(replicas, REPLICAS_MAX), state: 'restoring', isSharded, shards: [] };
+}
+
+/** The rows for the keyspaces of the backup that a node was restored from. */
+export function restoredKeyspaceRows(restored: RestoredData | undefined, random: Random): readonly KeyspaceRow[] {
+  const firstIds = new Map(restored?.rights?.keyspaceIds);
+  return (restored?.keyspaces ?? []).map((one) =>
+    restoringKeyspace(one, randomId(random.float()), firstIds.get(one.name)),
+  );
+}
+
+export function newShardRow(
+  id: number,
+  keyspace: string,
+  origin: ShardRow['origin'],
+  founders: readonly number[],
+  slots: ShardRow['slots'] = [0, slotCount],
+): ShardRow {
+  const nodes = { founders, planned: founders, wanted: founders, holders: founders, voters: [], corrupt: [] };
+  return { id, keyspace, slots, origin, ...nodes, isSealed: false, revision: 0 };
+}
+
+/** Too few nodes are no reason to refuse, because the keyspace grows later. Nodes that are at their limit are. */
+function planOrRefuse(nodes: readonly PlanNode[], shards: readonly PlanShard[], name: string): Map<number, number[]> {
+  const usable = nodes.filter(({ status }) => status === 'usable').length;
+  const plan = planPlacement(nodes, shards);
+  const own = shards.filter(({ keyspace }) => keyspace === name);
+  if (own.every(({ id, replicas }) => (plan.get(id)?.length ?? 0) >= Math.min(replicas, usable))) return plan;
+  const low = nodes.find(({ replicasMax }) => replicasMax !== undefined);
+  const limit = low && ` (node ${low.nodeId} only ${low.replicasMax}, until you raise its open file limit)`;
+  const message = `too few nodes have room for the replicas of ${name}, because a node holds at most ${REPLICAS_PER_NODE_MAX}${limit ?? ''}; add a node, drop a keyspace, or choose fewer replicas or shards`;
+  throw new KvorumError('TOO_MANY_REPLICAS', message, { field: 'replicas', mayHaveHappened: false });
+}
+
+function checkName(name: unknown): void {
+  if (isKeyspaceName(name)) return;
+  const shown = typeof name === 'string' ? JSON.stringify(name.slice(0, 80)) : typeof name;
+  throw invalid('name', `invalid keyspace name ${shown}`, keyspaceNamesAllowed);
+}
+
+function checkReplicas(replicas: number): void {
+  if (Number.isInteger(replicas) && replicas >= 1 && replicas <= REPLICAS_MAX) return;
+  throw invalid('replicas', 'invalid number of replicas', `1 to ${REPLICAS_MAX}`);
+}
+
+function invalid(field: string, problem: string, allowed: string): KvorumError {
+  const details = { field, allowed, mayHaveHappened: false };
+  return new KvorumError('INVALID_ARGUMENT', `${problem}; allowed: ${allowed}`, details);
+}
+
+function notFound(name: string): KvorumError {
+  const message = `unknown keyspace "${name}"; to see all: kvorum keyspace list`;
+  return new KvorumError('KEYSPACE_NOT_FOUND', message, { field: 'keyspace', mayHaveHappened: false });
+}

@@ -1,0 +1,70 @@
+/** Gives the planner its input from the registry, and turns its result into rows. */
+import type { NodeRow, Registry } from '../registry/registry.js';
+import { knownVoters, type Placement, type ShardRow } from '../registry/placement.js';
+import { type PlanNode, type PlanShard, planPlacement } from './planner.js';
+
+export type PlanInput = Pick<Registry, 'nodes' | 'placement'>;
+
+/**
+ * The rows whose `planned` is out of date, with the new plan. A plan stays as long as it needs no change. Otherwise
+ * moves that have not started are planned anew.
+ */
+export function replan(registry: PlanInput): readonly ShardRow[] {
+  if (registry.placement.shards.size === 0) return [];
+  const nodes = planNodes(registry);
+  const changedRows = (from: 'planned' | 'wanted'): ShardRow[] => {
+    const plan = cachedPlan(from, nodes, planShards(registry, from));
+    return [...registry.placement.shards.values()].flatMap((row) => {
+      const planned = plan.get(row.id) ?? [];
+      return planned.length === 0 || String(planned) === String(row.planned) ? [] : [{ ...row, planned }];
+    });
+  };
+  return changedRows('planned').length === 0 ? [] : changedRows('wanted');
+}
+
+/** Shared by the nodes of a process. That changes no result, because the planner is pure. */
+const lastPlans = new Map<string, { readonly input: string; readonly plan: ReadonlyMap<number, number[]> }>();
+
+/** Most changes of the registry leave the planner's input as it was, and a large plan takes long. */
+function cachedPlan(from: 'planned' | 'wanted', nodes: readonly PlanNode[], shards: readonly PlanShard[]) {
+  const input = JSON.stringify([nodes, shards]);
+  const last = lastPlans.get(from);
+  const plan = last?.input === input ? last.plan : planPlacement(nodes, shards);
+  lastPlans.set(from, { input, plan });
+  return plan;
+}
+
+/** All nodes but lost ones. */
+export function planNodes({ nodes, placement }: PlanInput): PlanNode[] {
+  return [...nodes.values()]
+    .filter(({ state }) => state !== 'lost')
+    .map((row) => ({
+      nodeId: row.nodeId,
+      zone: row.zone,
+      status: statusOf(row, placement),
+      replicasMax: row.replicasMax,
+    }));
+}
+
+/** All shards but those that are being dropped or replaced. */
+export function planShards({ nodes, placement }: PlanInput, from: 'planned' | 'wanted'): PlanShard[] {
+  return [...placement.shards.values()].flatMap((row) => {
+    const keyspace = placement.keyspaces.get(row.keyspace);
+    if (keyspace === undefined || keyspace.state === 'dropping' || row.isStopped === true) return [];
+    // A node that should be drained does not keep a replica that it has not got yet.
+    const present = row[from].filter((id) => !isDraining(nodes.get(id), placement) || knownVoters(row).includes(id));
+    // If no other node can take over any more, a voter that was giving its replica away keeps it.
+    const givers = knownVoters(row).filter((id) => !present.includes(id) && isDraining(nodes.get(id), placement));
+    return [{ id: row.id, keyspace: row.keyspace, replicas: keyspace.replicas, nodes: [...present, ...givers] }];
+  });
+}
+
+/** Whether a node should hold no replicas: it is leaving, lost, pinned as a learner, or dead. */
+export function isDraining(row: NodeRow | undefined, { deadNodes }: Placement): boolean {
+  return row?.state !== 'active' || row.pin === 'learner' || deadNodes.includes(row.nodeId);
+}
+
+function statusOf(row: NodeRow, placement: Placement): PlanNode['status'] {
+  if (isDraining(row, placement)) return 'draining';
+  return row.isShortOfSpace === true ? 'full' : 'usable';
+}

@@ -1,0 +1,108 @@
+/**
+ * Creates a shard from which a cluster continues without its lost majority: all data of a stopped node, with one voter.
+ *
+ * Log indexes, terms and revisions are raised far above all that the lost nodes can have used, and every earlier
+ * revision is compacted. So a client that has seen lost writes never mistakes a new revision for a known one: its watch
+ * ends with COMPACTED and it reads again. Clients that know the history id learn of the change at once.
+ */
+import { encodeCompact } from '@kvorum/core/kv/command.js';
+import { BATCH_COMMANDS_MAX, buildBatch } from '@kvorum/core/kv/entry-codec.js';
+import { encodeMeta } from '@kvorum/core/kv/meta.js';
+import type { StateMachine } from '@kvorum/core/kv/state-machine.js';
+import type { Clock } from '../env/env.js';
+import { rebuildMachine } from '../shard/open/rebuild-machine.js';
+import type { RevisionStore } from '../storage/revision-store.js';
+import { installSnapshot } from '../storage/snapshots/snapshot-decoder.js';
+import { encodeSnapshot } from '../storage/snapshots/snapshot-encoder.js';
+import { applyWhole, replayShard } from './stopped-shard.js';
+import type { LoadedShard } from '../storage/wal/wal.js';
+import type { ShardRecovery, ShardRow } from '../registry/placement.js';
+import { NO_LOG, type StoppedShard } from './stopped-node.js';
+
+/** How a shard continues. */
+export interface NewEpochOptions {
+  readonly shard: number;
+  /** The only voter, encoded. */
+  readonly confState: Uint8Array;
+  /** Added to the last index, term and revision. */
+  readonly raiseBy: number;
+  /** A revision that the shard has had, even if the data is older: the raise begins there. */
+  readonly usedRevision?: number | undefined;
+  /** Further commands to write, given the state. */
+  readonly commands: (machine: StateMachine) => readonly Uint8Array[];
+}
+
+/** Fills `target`, an empty store. Durable when it resolves; drop the target if it rejects. */
+export async function beginEpoch(
+  clock: Clock,
+  left: StoppedShard,
+  target: RevisionStore,
+  options: NewEpochOptions,
+): Promise<StateMachine> {
+  await copyStore(clock, left.store, target, options.shard);
+  return raise(clock, target, left.log, options);
+}
+
+/**
+ * The same for the successor of a placed shard, whose founding sets members and history id.
+ * @param left without it, the successor begins with what `target` has, which may be nothing
+ */
+export async function beginSuccessor(
+  clock: Clock,
+  target: RevisionStore,
+  { of: shard, raiseBy, firstRevision }: Pick<ShardRecovery, 'of' | 'raiseBy'> & Pick<ShardRow, 'firstRevision'>,
+  left?: Pick<StoppedShard, 'store' | 'log'>,
+): Promise<StateMachine> {
+  if (left !== undefined) await copyStore(clock, left.store, target, shard);
+  const options = { confState: NO_LOG.confState, raiseBy, usedRevision: firstRevision, commands: () => [] };
+  return raise(clock, target, left?.log ?? NO_LOG, options);
+}
+
+async function raise(
+  clock: Clock,
+  target: RevisionStore,
+  log: LoadedShard,
+  options: Omit<NewEpochOptions, 'shard'>,
+): Promise<StateMachine> {
+  const flush = (machine: StateMachine): Promise<void> => flushInto(target, machine);
+  const { machine: last } = await replayShard(clock, target, log, {}, flush);
+  await flush(last);
+  const { confState, usedRevision = 0 } = options;
+  const raiseBy = options.raiseBy + Math.max(0, usedRevision - last.currentRevision);
+  const meta = {
+    ...last.meta,
+    appliedIndex: last.appliedIndex + raiseBy,
+    // Clients trust the servers with the highest term that they know, which may be one that only the lost nodes had.
+    appliedTerm: Math.max(last.appliedTerm, log.hardState.term) + raiseBy,
+    currentRevision: last.currentRevision + raiseBy,
+    // The first leader draws a new one.
+    historyId: 0,
+    confState,
+  };
+  await target.commit({ puts: [], deletes: [], meta: encodeMeta(meta) });
+  const machine = await rebuildMachine(target, clock, {}, confState);
+  const commands = [encodeCompact(machine.currentRevision), ...options.commands(machine)];
+  const header = { shardTimeMs: machine.shardTimeMs, wallClockMs: Math.floor(clock.wallMs()) };
+  for (let at = 0; at < commands.length; at += BATCH_COMMANDS_MAX) {
+    const data = buildBatch(header, commands.slice(at, at + BATCH_COMMANDS_MAX));
+    applyWhole(machine, { data, index: machine.appliedIndex + 1, term: machine.appliedTerm });
+  }
+  await flush(machine);
+  return machine;
+}
+
+/** Every byte is checked during the copy. */
+async function copyStore(clock: Clock, from: RevisionStore, to: RevisionStore, shard: number): Promise<void> {
+  const snapshot = from.openSnapshot();
+  if (snapshot.meta === undefined) {
+    snapshot.close();
+    return;
+  }
+  await installSnapshot(encodeSnapshot(clock, snapshot, shard, { sendMsMax: Number.POSITIVE_INFINITY }), shard, to);
+}
+
+async function flushInto(store: RevisionStore, machine: StateMachine): Promise<void> {
+  const cut = machine.takeFlushBatch();
+  await store.commit({ puts: cut.records(), deletes: cut.deletes, meta: cut.meta });
+  machine.flushDone(cut);
+}

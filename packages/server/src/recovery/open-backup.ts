@@ -1,0 +1,235 @@
+/** Makes a backup of a running cluster: one shard after the other, each from a node that holds it. */
+import { KvorumError, slotOf } from '@kvorum/protocol';
+import type { Env } from '../env/env.js';
+import { waitUntil } from '../env/wait-until.js';
+import { RegistryError } from '../registry/registry-error.js';
+import type { RegistryStore } from '../registry/registry-store.js';
+import { type Call, DEFAULT_KEYSPACE, type Execute } from '../service/execute.js';
+import type { Backup, BackupOptions } from '../service/kv-service.js';
+import { operations } from '../service/operations/operations.js';
+import { ignore } from '../service/streams.js';
+import {
+  DEFAULT_PART,
+  droppedRecord,
+  type KeyspaceSettings,
+  manifestRecord,
+  missingRecord,
+  shardRecord,
+} from '../storage/snapshots/backup-format.js';
+import { ALL_SLOTS, type Slots, slotsText, areSameSlots } from '../storage/slot-ranges.js';
+
+/** How long a backup waits for another one that reads the same replica. `kvorum backup` waits twice as long. */
+const BUSY_MS_MAX = 30_000;
+const BUSY_PAUSE_MS = 200;
+
+/** These errors are not about one keyspace, so they end the backup. */
+const requestCodes: ReadonlySet<string> = new Set([
+  'INVALID_ARGUMENT',
+  'STOPPED',
+  'UNAUTHENTICATED',
+  'PERMISSION_DENIED',
+]);
+
+export interface BackupDeps {
+  readonly env: Pick<Env, 'clock'>;
+  readonly execute: Execute;
+  readonly registry: Pick<RegistryStore, 'read'>;
+  /** Those of the backup that this node was restored from. */
+  readonly restoredKeyspaces?: readonly KeyspaceSettings[] | undefined;
+}
+
+/** One shard. */
+interface Source extends KeyspaceSettings {
+  readonly slots: Slots;
+  /** So that another keyspace of the same name is noticed. */
+  readonly historyId: string | undefined;
+  /** Undefined while it waits for its restore. */
+  readonly shard: number | undefined;
+}
+
+const defaultSource: Source = { ...DEFAULT_PART, slots: ALL_SLOTS, historyId: undefined };
+
+/** Rejects with a `KvorumError`, before the first byte, if a keyspace is not available. */
+export async function openBackup(deps: BackupDeps, options: BackupOptions, caller: Call['caller']): Promise<Backup> {
+  const backup = new RunningBackup(deps, options, caller);
+  try {
+    return await backup.start();
+  } catch (error) {
+    backup.close();
+    throw error;
+  }
+}
+
+class RunningBackup {
+  readonly #deps: BackupDeps;
+  readonly #options: BackupOptions;
+  readonly #caller: Call['caller'];
+  readonly #opened = new Map<Source, Backup>();
+  /** The records that take the place of a shard's data. */
+  readonly #leftOut = new Map<Source, Uint8Array>();
+  /** Keyspaces that were dropped during the backup. */
+  readonly #dropped = new Set<string>();
+  #isClosed = false;
+
+  constructor(deps: BackupDeps, options: BackupOptions, caller: Call['caller']) {
+    this.#deps = deps;
+    this.#options = options;
+    this.#caller = caller;
+  }
+
+  async start(): Promise<Backup> {
+    const { keyspace } = this.#options;
+    if (keyspace === DEFAULT_KEYSPACE) return this.#open(defaultSource);
+    const hasDefault = keyspace === undefined;
+    // Meanwhile, because `default` may wait for the same quorum, to read the settings.
+    const finding = this.#findPlaced();
+    finding.catch(ignore);
+    const own = hasDefault ? await this.#open(defaultSource).catch(this.#leaveOut(defaultSource)) : undefined;
+    const placed = await finding;
+    if (own !== undefined && placed.length === 0) return own;
+    // All at once, so that an outage costs one time limit.
+    await Promise.all(placed.map((source) => this.#probe(source).catch(this.#leaveOut(source))));
+    const chunks = this.#chunks(hasDefault ? [defaultSource, ...placed] : placed);
+    return { revision: own?.revision ?? 0, bytesEstimate: 0, chunks, close: () => this.close() };
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    for (const backup of this.#opened.values()) backup.close();
+  }
+
+  async *#chunks(sources: readonly Source[]): AsyncGenerator<Uint8Array> {
+    try {
+      yield manifestRecord(sources.filter(({ slots }) => slots[0] === 0));
+      let ended: string | undefined;
+      for (const source of sources) {
+        if (source.name === ended) continue;
+        if (!this.#dropped.has(source.name) && !this.#leftOut.has(source) && !this.#opened.has(source))
+          await this.#openWhenFree(source).catch(this.#leaveOut(source));
+        if (this.#isClosed) throw new KvorumError('UNAVAILABLE', 'the backup was closed before its end');
+        if (this.#dropped.has(source.name)) {
+          ended = source.name;
+          yield droppedRecord(source.name);
+          continue;
+        }
+        yield this.#leftOut.get(source) ?? shardRecord(source.name, source.shard ?? 0, source.slots);
+        yield* this.#opened.get(source)?.chunks ?? [];
+      }
+    } finally {
+      this.close();
+    }
+  }
+
+  /** The shards to save beside `default`, by keyspace and slots. */
+  async #findPlaced(): Promise<readonly Source[]> {
+    const { registry, restoredKeyspaces = [] } = this.#deps;
+    const { keyspace, consistency, skipUnavailable } = this.#options;
+    const { cluster, placement } = await registry.read(consistency !== 'serializable').catch(async (error: unknown) => {
+      if (!(error instanceof RegistryError)) throw error;
+      // Programs from before keyspaces rely on a backup that needs only the quorum of `default`.
+      const local = await registry.read(false);
+      if (keyspace === undefined && local.placement.keyspaces.size + local.placement.ended.length === 0) return local;
+      const message = `cannot find out which keyspaces exist: ${error.message}. To save those that this node knows, add --serializable`;
+      throw new KvorumError(
+        'UNAVAILABLE',
+        `${message}${skipUnavailable === true ? '' : ' --skip-unavailable'}`,
+        {},
+        error,
+      );
+    });
+    // Just after a restore, the registry does not have them yet.
+    const waiting = cluster === undefined ? restoredKeyspaces.filter(({ name }) => (keyspace ?? name) === name) : [];
+    if (waiting.length > 0)
+      return waiting.map((one) => ({ ...one, historyId: undefined, shard: undefined, slots: ALL_SLOTS }));
+    const rows = [...placement.keyspaces.values()].filter(
+      ({ name, state }) => state !== 'dropping' && (keyspace === undefined || name === keyspace),
+    );
+    if (keyspace !== undefined && rows.length === 0) {
+      const message = `unknown keyspace ${JSON.stringify(String(keyspace).slice(0, 64))}; to see all: kvorum keyspace list`;
+      throw new KvorumError('KEYSPACE_NOT_FOUND', message, { field: 'keyspace' });
+    }
+    return rows.flatMap(({ name, replicas, isSharded, id, state, shards }): readonly Source[] => {
+      const keyspace = { name, replicas, isSharded, historyId: String(id) };
+      if (state !== 'active') return [{ ...keyspace, shard: undefined, slots: ALL_SLOTS }];
+      return shards.map((shard) => {
+        const slots = placement.shards.get(shard)?.slots;
+        if (slots !== undefined) return { ...keyspace, shard, slots };
+        throw new KvorumError('UNAVAILABLE', `this node cannot read where keyspace ${name} is: see its log`);
+      });
+    });
+  }
+
+  async #probe(source: Source): Promise<void> {
+    if (source.shard === undefined)
+      throw new KvorumError('UNAVAILABLE', `it waits for its data (kvorum keyspace restore FILE ${source.name})`);
+    const { consistency = 'linearizable' } = this.#options;
+    await this.#deps.execute(
+      operations.get,
+      { key: keyIn(source.slots), options: { consistency } },
+      // The ability to back up includes no grant, and the value is not used.
+      { ...this.#callTo(source), caller: 'local' },
+    );
+  }
+
+  async #open(source: Source): Promise<Backup> {
+    const { consistency = 'linearizable' } = this.#options;
+    const backup = await this.#deps.execute(operations.backup, { consistency }, this.#callTo(source));
+    this.#opened.set(source, backup);
+    return backup;
+  }
+
+  async #openWhenFree(source: Source): Promise<Backup> {
+    const { clock } = this.#deps.env;
+    const untilMs = clock.nowMs() + BUSY_MS_MAX;
+    for (;;) {
+      try {
+        return await this.#open(source);
+      } catch (error) {
+        if (!isBusy(error) || this.#isClosed || clock.nowMs() >= untilMs) throw error;
+      }
+      await waitUntil(clock, clock.nowMs() + BUSY_PAUSE_MS, () => false);
+    }
+  }
+
+  #callTo({ name, historyId, isSharded, slots }: Source): Call {
+    const slot = isSharded === true ? slots[0] : undefined;
+    return { keyspace: name, caller: this.#caller, timeoutMs: this.#options.timeoutMs, historyId, slot };
+  }
+
+  /** Handles an error of a keyspace: notes why the backup lacks it, or throws if the backup must fail. */
+  #leaveOut(source: Source): (error: unknown) => undefined {
+    const { keyspace, skipUnavailable } = this.#options;
+    return (error) => {
+      const isOfRequest = !(error instanceof KvorumError) || requestCodes.has(error.code);
+      if (isOfRequest || isBusy(error) || (source === defaultSource && skipUnavailable !== true)) throw error;
+      const { code, message: problem, details } = error;
+      const isWhole = areSameSlots(source.slots, ALL_SLOTS);
+      const isDropped = code === 'KEYSPACE_NOT_FOUND' || code === 'HISTORY_CHANGED';
+      const failure = `cannot back up the ${isWhole ? '' : `${slotsText([source.slots])} of the `}keyspace ${source.name}: ${problem}`;
+      if (keyspace !== undefined && (isWhole || isDropped)) throw new KvorumError(code, failure, details, error);
+      if (isDropped) this.#dropped.add(source.name);
+      else if (skipUnavailable === true) this.#leftOut.set(source, missingRecord({ ...source, problem }, source.slots));
+      else
+        throw new KvorumError(
+          code,
+          `${failure}. To save the others without ${isWhole ? 'it' : 'them'}, add --skip-unavailable`,
+          details,
+          error,
+        );
+    };
+  }
+}
+
+/** Any of its keys will do to find out whether a shard answers. */
+function keyIn([first, end]: Slots): Uint8Array {
+  // Two bytes reach every slot, and no tag fits into them.
+  for (let number = 0; ; number += 1) {
+    const key = Uint8Array.of(number >> 8, number);
+    const slot = slotOf(key);
+    if (slot >= first && slot < end) return key;
+  }
+}
+
+function isBusy(error: unknown): boolean {
+  return error instanceof KvorumError && error.code === 'TOO_MANY_REQUESTS';
+}

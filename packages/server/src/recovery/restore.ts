@@ -1,0 +1,136 @@
+/**
+ * Creates the data directory of a node of a new cluster from a backup, offline.
+ *
+ * With `peers`, every node of the new cluster restores the same file, so all start from one state, as if each had
+ * installed the same snapshot. With `join`, one node does, and the others copy its data. The backup's log position
+ * (index, term), history and hashes stay, and the log is empty. Position and term stay because the state may refer to
+ * them; they cannot be mixed up with those of the old cluster, because the cluster id is new
+ * (storage/directory/restored-cluster-id.ts). The members come from the options of the first start (storage/directory/member-files.ts).
+ */
+import { encodeMeta, type ShardMeta } from '@kvorum/core/kv/meta.js';
+import { DEFAULT_SHARD } from '../registry/placement.js';
+import { readParts, settingsOf } from '../storage/snapshots/backup-format.js';
+import { checkBump, clockReadingOf, raiseByDefault, restoredMeta } from '../storage/snapshots/restored-state.js';
+import { type BackupContent, verifyParts } from '../storage/snapshots/verify-backup.js';
+import { clusterIdOf, founderOf } from '../membership/bootstrap/founder.js';
+import type { OfflineDeps } from './stopped-node.js';
+import type { NodeOptions } from '../options/node-options.js';
+import { OptionError } from '../options/option-error.js';
+import { resolveOptions } from '../options/resolve-options.js';
+import { DEFAULT_KEYSPACE } from '../service/execute.js';
+import { encodeBackupDetails } from '../storage/snapshots/backup-details.js';
+import { encodeStoredRights } from '../storage/snapshots/backup-rights.js';
+import { asUnusable, requireEmptyDirectory } from '../storage/directory/data-directory.js';
+import { FlushGate } from '../storage/stores/flush-gate.js';
+import { createRestoredDirectory } from '../storage/directory/founding-directory.js';
+import { backupOrigin } from '../storage/directory/restored-cluster-id.js';
+import { installSnapshot, type SnapshotContent, verifySnapshot } from '../storage/snapshots/snapshot-decoder.js';
+import { SnapshotError } from '../storage/snapshots/snapshot-format.js';
+import { StoreGenerations } from '../storage/stores/store-generations.js';
+import { completeDeps, type RecoveryDeps } from './recover.js';
+
+/** Opens the backup from the beginning at each call. */
+export type ReadBackup = () => AsyncIterable<Uint8Array>;
+
+/** The options that the node will start with, and those of the restore. */
+export interface RestoreOptions extends NodeOptions {
+  /**
+   * Added to the revision, so that revisions and fencing tokens never go back: more than the old cluster can have used
+   * since the backup. 0 to 10^12, default {@link raiseByDefault}.
+   */
+  readonly bumpRevision?: number | undefined;
+}
+
+/** A data directory created from a backup. */
+export interface RestoredNode extends BackupContent {
+  readonly dataDir: string;
+  readonly nodeId: number;
+  /** The revision that the new cluster begins with: that of the backup, plus `bumpRevision`. */
+  readonly bumpedRevision: number;
+  /**
+   * The new cluster's id, equal on all nodes that restore this file with the same name and several `peers`. A node that
+   * is started with `join`, `bootstrap` or other `peers` gets another one.
+   */
+  readonly clusterId: string;
+}
+
+/**
+ * Creates the data directory of one node from a backup. With `peers`, call it with the same backup for each node of the
+ * new cluster, while none of them runs. With `join`, call it for one node, and start that one first.
+ * Only `default` is restored: the other keyspaces are `restoring` until they are loaded into the running cluster.
+ * The backup is read twice, and verified completely before anything is written.
+ * Rejects with a `SnapshotError` (what was written is removed), a `DataDirectoryError` (the directory is not empty, or
+ * in use), an `OptionError`, or a read or disk error.
+ */
+export async function restoreBackup(
+  read: ReadBackup,
+  { bumpRevision = raiseByDefault, ...options }: RestoreOptions,
+  deps: RecoveryDeps = {},
+): Promise<RestoredNode> {
+  const resolved = resolveOptions(options);
+  const { clusterName, dataDir, storage } = resolved;
+  const nodeId = resolved.nodeId === 0 ? 1 : resolved.nodeId;
+  const founder = founderOf(resolved) ?? { nodeId, clusterId: clusterIdOf(clusterName, [nodeId]), voters: [nodeId] };
+  if (storage === 'memory') {
+    const message = 'a node with storage in memory cannot use restored data: set the option storage to disk';
+    throw new OptionError({ option: 'storage', value: storage, allowed: 'disk', message });
+  }
+  checkBump(bumpRevision);
+  const { env, storeKind } = completeDeps(deps);
+  try {
+    await requireEmptyDirectory(env.disk, dataDir);
+    const { content, ofDefault: verified } = await verifyParts(read());
+    if (verified === undefined)
+      throw new SnapshotError('SNAPSHOT_OTHER_SHARD', 'the backup does not have the keyspace "default"');
+    const others = [...content.keyspaces, ...content.missing].filter(({ name }) => name !== DEFAULT_KEYSPACE);
+    const meta = restoredMeta(verified.meta, bumpRevision);
+    const clusterId = await createRestoredDirectory(env, dataDir, founder, {
+      origin: originOf({ ...verified, meta }),
+      details: verified.details,
+      rights: verified.rights,
+      keyspaces: others.map(settingsOf),
+      fill: (storesPath) => fillStores({ env, storeKind }, storesPath, streamOfDefault(read()), verified, meta),
+    });
+    return { ...content, bumpedRevision: meta.currentRevision, dataDir, nodeId, clusterId };
+  } catch (error) {
+    throw asUnusable(error);
+  }
+}
+
+async function fillStores(
+  { env, storeKind }: OfflineDeps,
+  storesPath: string,
+  chunks: AsyncIterable<Uint8Array>,
+  verified: SnapshotContent,
+  meta: ShardMeta,
+): Promise<void> {
+  const { disk, log, failpoints } = env;
+  const stores = new StoreGenerations({ disk, kind: storeKind, gate: new FlushGate(), log, failpoints }, storesPath);
+  try {
+    const target = await stores.open(DEFAULT_SHARD);
+    const { store } = target;
+    const content = await installSnapshot(chunks, DEFAULT_SHARD, store, failpoints);
+    if (originOf(content) !== originOf(verified)) {
+      throw new SnapshotError('SNAPSHOT_DAMAGED', 'another program changed the file during the restore');
+    }
+    await store.commit({ puts: [], deletes: [], meta: encodeMeta(meta) });
+    const reading = clockReadingOf(verified);
+    if (reading !== undefined) await target.saveClockReading(reading);
+  } finally {
+    await stores.close();
+  }
+}
+
+function originOf({ meta, details, rights }: SnapshotContent): string {
+  const rest = [details && encodeBackupDetails(details), rights && encodeStoredRights(rights)];
+  return backupOrigin(encodeMeta(meta), Buffer.concat(rest.filter((bytes) => bytes !== undefined)));
+}
+
+/** Stops reading at the end of that keyspace. */
+async function* streamOfDefault(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+  for await (const part of readParts(chunks)) {
+    if ('problem' in part) continue;
+    if (part.name === DEFAULT_KEYSPACE) return yield* part.chunks;
+    await verifySnapshot(part.chunks, part.shard);
+  }
+}

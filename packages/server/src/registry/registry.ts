@@ -1,0 +1,81 @@
+/** The registry of a cluster as data: what the keys of the system shard say about its nodes (docs/architecture.md). */
+import { EMPTY_PLACEMENT, type Placement } from './placement.js';
+
+/**
+ * The wanted state of a node. `leaving` and `lost` nodes are removed from every shard as soon as another node can
+ * replace them; for `lost` ones without a grace time.
+ */
+export type NodeState = 'active' | 'leaving' | 'lost';
+
+/** One node. Its id and incarnation never change and are never reused. */
+export interface NodeRow {
+  readonly nodeId: number;
+  /** Of its data directory: 16 hex digits. */
+  readonly incarnation: string;
+  /** `host:port` for other nodes. */
+  readonly peerAddress: string;
+  /** `host:port`; empty for none. */
+  readonly clientAddress: string;
+  /** Empty for none. */
+  readonly zone: string;
+  /** Of the program. */
+  readonly version: string;
+  readonly state: NodeState;
+  /**
+   * The node is `leaving` only because it was stopped with the option of this name; if it starts again, it undoes that.
+   */
+  readonly leaveOnStop?: true | undefined;
+  /** Set by an operator; the autopilot follows it. */
+  readonly pin?: 'voter' | 'learner' | undefined;
+  /** The node whose data this machine has lost. */
+  readonly replaces?: number | undefined;
+  /** Its disk is almost full, so it gets no further replicas. */
+  readonly isShortOfSpace?: true | undefined;
+  /** Set if its open file limit allows fewer placed replicas than usual. */
+  readonly replicasMax?: number | undefined;
+}
+
+/** Why a node is no longer a member. */
+export interface RemovedRow {
+  readonly nodeId: number;
+  readonly incarnation: string;
+  readonly why: 'left' | 'replaced' | 'operator';
+}
+
+/** What applies to the whole cluster. */
+export interface ClusterRow {
+  readonly format: 1;
+  readonly name: string;
+  /** 1, 3, 5 or 7. */
+  readonly wantedVoters: number;
+  /** Voters at the start of the first shards' logs. */
+  readonly firstVoters: readonly number[];
+  /** Clients cannot write until there were this many voters once. */
+  readonly minimumVoters: number;
+  /** How long history is kept, in milliseconds; 0 or undefined: for ever. Undefined means that nobody has decided. */
+  readonly historyMs?: number | undefined;
+  /** Size that history may always have, whatever its age. */
+  readonly historyBytes?: number | undefined;
+}
+
+/** The whole registry at one revision of the system shard. */
+export interface Registry {
+  readonly revision: number;
+  /** Undefined while the cluster has none: it is new, or one of its nodes is too old to read it. */
+  readonly cluster: ClusterRow | undefined;
+  readonly nodes: ReadonlyMap<number, NodeRow>;
+  readonly removed: ReadonlyMap<number, RemovedRow>;
+  /** Nodes whose row this version cannot read: they must not be changed. */
+  readonly unreadable: ReadonlySet<number>;
+  readonly placement: Placement;
+}
+
+/** A cluster without a registry, or with nothing applied yet. */
+export const EMPTY_REGISTRY: Registry = {
+  revision: 0,
+  cluster: undefined,
+  nodes: new Map(),
+  removed: new Map(),
+  unreadable: new Set(),
+  placement: EMPTY_PLACEMENT,
+};

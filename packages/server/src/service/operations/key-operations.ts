@@ -1,0 +1,233 @@
+/** Operations on one key. */
+import { encodeDelete, encodeExpire, encodeIncrement, encodePut, TTL_MS_MAX } from '@kvorum/core/kv/command.js';
+import { LIFETIMES_LEVEL } from '@kvorum/core/kv/feature-level.js';
+import type { Row, ShardTimes } from '@kvorum/core/kv/read-types.js';
+import type { StateMachine } from '@kvorum/core/kv/state-machine.js';
+import { KvorumError } from '@kvorum/protocol';
+import type * as Kv from '../kv-service.js';
+import { defineOperation, touched, type TouchedRange, type Untimed } from '../operation.js';
+import { answerFull, outcomeError, tooOldNodes } from '../public-errors.js';
+import {
+  checkIncrement,
+  checkKey,
+  checkPutOptions,
+  checkReadOptions,
+  checkTtl,
+  checkValue,
+  checkWriteOptions,
+} from '../request-checks.js';
+import { type ShardKvService, stampOf } from '../shard-kv-service.js';
+import { isLinearizable, keyValueOf } from '../shard-reader.js';
+
+export interface KeyRequest<Options> {
+  readonly key: Uint8Array;
+  readonly options: Untimed<Options>;
+}
+
+export interface PutRequest extends KeyRequest<Kv.PutOptions> {
+  readonly value: Uint8Array;
+}
+
+export interface ExpireRequest extends KeyRequest<Pick<Kv.WriteOptions, 'session' | 'timeoutMs'>> {
+  readonly ttlMs: number | 'never';
+}
+
+export const keyOperations = {
+  get: defineOperation<KeyRequest<Kv.GetOptions>, Kv.GetResult>({
+    name: 'get',
+    access: 'read',
+    needs: 'keys',
+    acceptsOldData: ({ options }) => !isLinearizable(options),
+    ranges: ({ key }) => [touched('read', key)],
+    onlyKey: ({ key }) => key,
+    check({ key, options }) {
+      checkKey(key);
+      checkReadOptions(options);
+    },
+    run: readKey,
+  }),
+
+  put: defineOperation<PutRequest, Kv.PutResult>({
+    name: 'put',
+    access: 'write',
+    needs: 'keys',
+    forWriter: (result, { key }, mayRead) => (mayRead(key) ? result : result.then(withoutHistory)),
+    ranges: conditionalRanges,
+    onlyKey: ({ key, options }) => (hasCondition(options) ? undefined : key),
+    leases: ({ options: { lease } }) => (lease === undefined ? [] : [lease]),
+    check({ key, value, options }) {
+      checkKey(key);
+      checkValue(key, value);
+      checkPutOptions(options);
+    },
+    async run(service, request, timeoutMs, owner) {
+      const outcome = await service.propose(putCommand(service, request), timeoutMs, owner);
+      if (outcome.kind !== 'put') throw outcomeError(outcome, 'put');
+      return { revision: outcome.revision, createRevision: outcome.createRevision, version: outcome.version };
+    },
+  }),
+
+  delete: defineOperation<KeyRequest<Kv.WriteOptions>, Kv.DeleteResult>({
+    name: 'delete',
+    access: 'write',
+    needs: 'keys',
+    ranges: conditionalRanges,
+    check({ key, options }) {
+      checkKey(key);
+      checkWriteOptions(options);
+    },
+    async run(service, { key, options }, timeoutMs, owner) {
+      // A missing key has modRevision 0.
+      const ifModRevision = options.ifAbsent === true ? 0 : options.ifModRevision;
+      const command = encodeDelete(key, { ifModRevision, session: stampOf(options.session) });
+      const outcome = await service.propose(command, timeoutMs, owner);
+      if (outcome.kind !== 'delete') throw outcomeError(outcome, 'delete');
+      return { revision: outcome.revision, deleted: outcome.deleted };
+    },
+  }),
+
+  increment: defineOperation<KeyRequest<Kv.IncrementOptions>, Kv.IncrementResult>({
+    name: 'increment',
+    access: 'write',
+    needs: 'keys',
+    ranges: ({ key }) => [touched('read', key), touched('write', key)],
+    check({ key, options }) {
+      checkKey(key);
+      checkIncrement(options);
+    },
+    async run(service, { key, options: { by, min, max, ttlMs, session } }, timeoutMs, owner) {
+      const command = encodeIncrement(key, { by, min, max, ttlMs, session: stampOf(session) }, service.pool);
+      const outcome = await service.propose(command, timeoutMs, owner);
+      if (outcome.kind !== 'increment') throw outcomeError(outcome, 'increment');
+      return { revision: outcome.revision, value: outcome.value };
+    },
+  }),
+
+  expire: defineOperation<ExpireRequest, { readonly existed: boolean; readonly revision: number }>({
+    name: 'expire',
+    access: 'write',
+    needs: 'keys',
+    // The answer says whether the key exists, and whether it has a lease.
+    ranges: ({ key }) => [touched('read', key), touched('write', key)],
+    check({ key, ttlMs, options }) {
+      checkKey(key);
+      if (ttlMs !== 'never') checkTtl(ttlMs, TTL_MS_MAX);
+      checkWriteOptions(options, ['session', 'timeoutMs']);
+    },
+    async run(service, { key, ttlMs, options }, timeoutMs, owner) {
+      const outcome = await service.propose(
+        encodeExpire(key, ttlMs, stampOf(options.session), service.pool),
+        timeoutMs,
+        owner,
+      );
+      if (outcome.kind === 'entryFull') throw tooManyCopies();
+      if (outcome.kind !== 'expire') throw outcomeError(outcome, 'expire');
+      if (outcome.result === 'hasLease') throw keyHasLease();
+      return { existed: outcome.result === 'changed', revision: outcome.revision };
+    },
+  }),
+};
+
+/** A put's result for a caller who may not read the key. As in etcd, a delete still says how many keys it removed. */
+export function withoutHistory<Result extends Omit<Kv.PutResult, 'revision'>>(result: Result): Result {
+  return { ...result, createRevision: 0, version: 0 };
+}
+
+/** A condition reveals the key's revision, so it counts as a read. */
+function conditionalRanges({ key, options }: KeyRequest<Kv.WriteOptions>): readonly TouchedRange[] {
+  return hasCondition(options) ? [touched('read', key), touched('write', key)] : [touched('write', key)];
+}
+
+function hasCondition({ ifAbsent, ifModRevision }: Kv.WriteOptions): boolean {
+  return ifAbsent === true || ifModRevision !== undefined;
+}
+
+/** The result has the request's key, and a value in shared memory: copy it to keep it for long. */
+function readKey(
+  service: ShardKvService,
+  request: KeyRequest<Kv.GetOptions>,
+  timeoutMs: number | undefined,
+): Promise<Kv.GetResult> {
+  const { reader, clock } = service;
+  const sinceMs = clock.nowMs();
+  return reader
+    .read(request.options, timeoutMs, (machine) => findKey(service, request, machine))
+    .then(({ result, isExpired }) =>
+      isExpired ? readAfterDelete(service, request, result, timeoutMs, sinceMs) : result,
+    );
+}
+
+function findKey(
+  { reader, pool }: ShardKvService,
+  { key, options }: KeyRequest<Kv.GetOptions>,
+  machine: StateMachine,
+): { readonly result: Kv.GetResult; readonly isExpired: boolean } {
+  const { revision, budget } = options;
+  if (budget !== undefined && budget.bytesLeft < 0) throw answerFull();
+  const row = reader.now(() => machine.get(key, revision));
+  if (row === undefined) return { result: { kv: undefined, revision: machine.currentRevision }, isExpired: false };
+  if (budget !== undefined) budget.bytesLeft -= row.key.length + row.value.length;
+  const value = pool.allocate(row.value.length);
+  value.set(row.value);
+  const result = { kv: keyValueOf(row, key, value), revision: machine.currentRevision };
+  if (revision !== undefined || !hasDeadline(row, machine)) return { result, isExpired: false };
+  const lifetime =
+    row.lease === 0n ? { ttlMs: Math.max(1, row.deadlineMs - reader.time().keyMs) } : { lease: row.lease };
+  return { result: { ...result, ...lifetime }, isExpired: isPast(row, machine, reader.expiryTime(options)) };
+}
+
+/**
+ * The key in `result` has expired, but its delete is not applied yet. This read waits for the delete, so that the key
+ * cannot reappear in a later read.
+ */
+async function readAfterDelete(
+  service: ShardKvService,
+  request: KeyRequest<Kv.GetOptions>,
+  result: Kv.GetResult,
+  timeoutMs: number | undefined,
+  sinceMs: number,
+): Promise<Kv.GetResult> {
+  const { reader } = service;
+  const { key, options } = request;
+  const { modRevision } = result.kv ?? {};
+  const range = touched('read', key);
+  const isDeleted = (machine: StateMachine, now: ShardTimes): boolean => {
+    const [row] = machine.range(range, { keysOnly: true }).rows;
+    return row === undefined || row.modRevision !== modRevision || !isPast(row, machine, now);
+  };
+  const leftMs = await reader.untilExpired(isDeleted, options, timeoutMs, sinceMs);
+  return (await reader.read(options, leftMs, (machine) => findKey(service, request, machine))).result;
+}
+
+/** Below feature level 3, a key could name a lease that does not exist. */
+function hasDeadline({ deadlineMs, lease }: Row, machine: StateMachine): boolean {
+  return lease === 0n ? deadlineMs !== 0 : machine.lease(lease) !== undefined;
+}
+
+/** Whether a key with a deadline, its own or its lease's, has expired. */
+function isPast({ deadlineMs, lease }: Row, machine: StateMachine, now: ShardTimes | undefined): boolean {
+  if (now === undefined) return false;
+  return lease === 0n ? deadlineMs <= now.keyMs : (machine.lease(lease)?.deadlineMs ?? 0) <= now.shardMs;
+}
+
+function putCommand({ reader, pool }: ShardKvService, { key, value, options }: PutRequest): Uint8Array {
+  const { ifModRevision, ifAbsent, session, ttlMs, lease } = options;
+  const hasLifetime = ttlMs !== undefined || lease !== undefined;
+  const isTooOld = hasLifetime && reader.machine().featureLevel < LIFETIMES_LEVEL;
+  // At an older feature level, the state machine would accept any lease without checking it.
+  if (isTooOld && lease !== undefined) throw tooOldNodes();
+  // At an older feature level, no key has a ttl to keep, so `keep` is fine.
+  const ownMs = isTooOld && ttlMs === 'keep' ? undefined : ttlMs;
+  return encodePut(key, value, { session: stampOf(session), lease, ttlMs: ownMs, ifModRevision, ifAbsent }, pool);
+}
+
+function keyHasLease(): KvorumError {
+  const message =
+    'the key has a lease, which decides when it ends, so nothing was changed. Renew or revoke the lease, or write the key again without it';
+  return new KvorumError('KEY_HAS_LEASE', message, { mayHaveHappened: false });
+}
+
+function tooManyCopies(): KvorumError {
+  const message = 'too many large keys are getting a new time to live at once; try again in a moment';
+  return new KvorumError('TOO_MANY_REQUESTS', message, { mayHaveHappened: false });
+}

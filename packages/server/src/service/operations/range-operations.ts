@@ -1,0 +1,141 @@
+/**
+ * The operations whose reads are never cut short: `range`, and `wholeTxn`, which also returns previous values. Each
+ * holds a pin while it reads, so a compaction can't take rows from it, not even one in the same log entry.
+ */
+import { hasOperation, OWN_OPERATIONS_MAX, type Operation } from '@kvorum/core/kv/transaction.js';
+import { encodeTransaction } from '@kvorum/core/kv/transaction-codec.js';
+import type { ReadOptions } from '../kv-service.js';
+import { pinned } from './list-operations.js';
+import { defineOperation, touched } from '../operation.js';
+import type { Owner } from '../owner.js';
+import { outcomeError, readsFailed } from '../public-errors.js';
+import type { RangeQuery, RangeRows } from '../range-reader.js';
+import { checkBound, checkKey, checkLimit, checkRevision, checkTxnSize } from '../request-checks.js';
+import type { ShardKvService } from '../shard-kv-service.js';
+import { isLinearizable } from '../shard-reader.js';
+import { leasesOf, rangesOf } from './transactions.js';
+import { Steps, type WholeBranch, type WholeOperation, WholeReads, type WholeTxn } from './whole-txn.js';
+
+/** `consistency` counts only without writes. With `isReadOnly`, the keys of comparisons are used after an `await`, too. */
+type Freshness = Pick<ReadOptions, 'consistency'>;
+
+export const rangeOperations = {
+  /** The result has the newest revision, also if the read is of an older one. */
+  range: defineOperation<RangeQuery & Freshness, RangeRows & { readonly revision: number }>({
+    name: 'range',
+    access: 'read',
+    needs: 'keys',
+    acceptsOldData: (query) => !isLinearizable(query),
+    ranges: ({ key, rangeEnd }) => [touched('read', key, rangeEnd)],
+    check(query) {
+      if (query.rangeEnd === undefined) checkKey(query.key);
+      else {
+        // The next page starts after the last key, which may be of the greatest length.
+        checkBound(query.key, 'key');
+        checkBound(query.rangeEnd, 'end');
+      }
+      checkQuery(query);
+    },
+    async run(service, query, timeoutMs) {
+      const { reader, held, clock } = service;
+      const { consistency = 'linearizable' } = query;
+      const beganMs = clock.nowMs();
+      const ranges = () => (query.revision === undefined ? [touched('read', query.key, query.rangeEnd)] : []);
+      const { machine, pin } = await pinned(service, { consistency }, timeoutMs, ranges);
+      const reads = new WholeReads(machine, pin.revision, machine.keepHistory());
+      try {
+        const { pages, rows, count, isMore, nextKey } = await reader.inSlices(
+          machine,
+          reader.now(() => reads.range(query)),
+        );
+        // Its reader is likely to ask for the next page, at this revision.
+        if (isMore && nextKey !== undefined && query.revision === undefined) held.leave(pin.revision, beganMs);
+        return { revision: pin.revision, pages, rows, count, isMore, nextKey };
+      } finally {
+        reads.release();
+        pin.release();
+      }
+    },
+  }),
+
+  /** Without a write in any branch it is a read, and does not go through the log. */
+  wholeTxn: defineOperation<{ readonly txn: WholeTxn } & Freshness, WholeBranch & { readonly revision: number }>({
+    name: 'wholeTxn',
+    access: 'write',
+    needs: 'keys',
+    acceptsOldData: (request) => !isLinearizable(request) && isReadOnly(request.txn),
+    ranges: ({ txn }) => rangesOf(txn),
+    leases: ({ txn }) => leasesOf(txn),
+    check({ txn }) {
+      checkTxnSize(txn, OWN_OPERATIONS_MAX);
+      checkQueries(txn.success);
+      checkQueries(txn.failure);
+    },
+    run: (service, { txn, consistency = 'linearizable' }, timeoutMs, owner) =>
+      isReadOnly(txn) ? readTxn(service, txn, { consistency }, timeoutMs) : writeTxn(service, txn, timeoutMs, owner),
+  }),
+};
+
+export function isReadOnly(txn: WholeTxn): boolean {
+  return !hasOperation(txn, isWrite);
+}
+
+function isWrite({ kind }: Operation): boolean {
+  return kind === 'put' || kind === 'delete';
+}
+
+function checkQuery({ limit, revision }: RangeQuery): void {
+  if (limit !== undefined) checkLimit(limit, 'limit');
+  if (revision !== undefined) checkRevision(Math.abs(revision), 'revision');
+}
+
+function checkQueries(operations: readonly WholeOperation[]): void {
+  for (const operation of operations) {
+    if (operation.kind === 'get') checkQuery(operation);
+    if (operation.kind === 'transaction')
+      checkQueries([...operation.transaction.success, ...operation.transaction.failure]);
+  }
+}
+
+async function readTxn(service: ShardKvService, txn: WholeTxn, options: Freshness, timeoutMs: number | undefined) {
+  const { machine, pin } = await pinned(service, options, timeoutMs, () => rangesOf(txn));
+  const reads = new WholeReads(machine, pin.revision, machine.keepHistory());
+  try {
+    const { succeeded, results } = await service.reader.inSlices(machine, reads.evaluate(txn));
+    return { revision: pin.revision, succeeded, results };
+  } finally {
+    reads.release();
+    pin.release();
+  }
+}
+
+async function writeTxn(service: ShardKvService, txn: WholeTxn, timeoutMs: number | undefined, owner?: Owner) {
+  const { shard, reader, pool } = service;
+  const before = shard.machine();
+  // Taken before the proposal: when the outcome arrives, a compaction may have passed the transaction already.
+  const kept = typeof before === 'string' ? undefined : before.keepHistory();
+  let reads: WholeReads | undefined;
+  try {
+    const outcome = await service.propose(encodeTransaction(txn, undefined, pool), timeoutMs, owner);
+    if (outcome.kind !== 'transaction') throw outcomeError(outcome);
+    const { revision, succeeded } = outcome;
+    const steps = new Steps(outcome, txn);
+    if (steps.reads.length === 0) return { revision, succeeded, results: steps.results };
+    try {
+      // A snapshot may have replaced the state since the proposal.
+      const machine = reader.machine();
+      reads = new WholeReads(
+        machine,
+        revision,
+        machine === before && kept !== undefined ? kept : machine.keepHistory(),
+      );
+      await reader.inSlices(machine, reads.complete(steps.reads));
+      return { revision, succeeded, results: steps.results };
+    } catch (error) {
+      throw readsFailed(revision, error);
+    }
+  } finally {
+    reads?.release();
+    kept?.release();
+  }
+}

@@ -1,0 +1,91 @@
+/** Operations on sessions, which make retries of writes safe. */
+import {
+  encodeCloseSession,
+  encodeKeepSession,
+  encodeOpenSession,
+  encodeStartSession,
+} from '@kvorum/core/kv/command.js';
+import { HISTORY_ID_LEVEL } from '@kvorum/core/kv/feature-level.js';
+import { SESSION_IDLE_MS, SESSIONS_MAX } from '@kvorum/core/kv/session-codec.js';
+import { KvorumError } from '@kvorum/protocol';
+import { randomId } from '../../env/random-ids.js';
+import { definite } from '../../shard/outcome.js';
+import type { SessionInfo, SlotOptions } from '../kv-service.js';
+import { defineOperation, type Untimed } from '../operation.js';
+import { failureError, notWritten, outcomeError } from '../public-errors.js';
+import { checkRevision, checkSlotKey } from '../request-checks.js';
+import type { ShardKvService } from '../shard-kv-service.js';
+
+export interface SessionRequest extends Untimed<SlotOptions> {
+  readonly id: number;
+}
+
+export const sessionOperations = {
+  openSession: defineOperation<Untimed<SlotOptions>, SessionInfo>({
+    name: 'openSession',
+    access: 'write',
+    needs: 'user',
+    hasSpan: false,
+    ranges: () => [],
+    slotKey: ({ key }) => key,
+    check: checkSlotKey,
+    async run(service, _request, timeoutMs, owner) {
+      const isRandom = await hasRandomSessions(service, timeoutMs);
+      const command = isRandom
+        ? encodeStartSession(randomId(service.random.float()), SESSIONS_MAX)
+        : encodeOpenSession(SESSIONS_MAX);
+      const outcome = await service.propose(command, timeoutMs, owner);
+      if (outcome.kind !== 'sessionOpened') throw outcomeError(outcome);
+      return { id: outcome.session, idleMs: SESSION_IDLE_MS };
+    },
+  }),
+
+  keepSession: defineOperation<SessionRequest, void>({
+    name: 'keepSession',
+    access: 'write',
+    needs: 'user',
+    hasSpan: false,
+    ranges: () => [],
+    slotKey: ({ key }) => key,
+    check: checkSessionRequest,
+    async run(service, { id }, timeoutMs, owner) {
+      const outcome = await service.propose(encodeKeepSession(id), timeoutMs, owner);
+      if (outcome.kind !== 'sessionKept') throw outcomeError(outcome);
+    },
+  }),
+
+  closeSession: defineOperation<SessionRequest, void>({
+    name: 'closeSession',
+    access: 'write',
+    needs: 'user',
+    hasSpan: false,
+    ranges: () => [],
+    slotKey: ({ key }) => key,
+    check: checkSessionRequest,
+    async run(service, { id }, timeoutMs, owner) {
+      const outcome = await service.propose(encodeCloseSession(id), timeoutMs, owner);
+      if (outcome.kind !== 'sessionsEnded') throw outcomeError(outcome);
+    },
+  }),
+};
+
+function checkSessionRequest(request: SessionRequest): void {
+  checkRevision(request.id, 'session.id');
+  checkSlotKey(request);
+}
+
+/**
+ * Whether the shard takes session ids from its nodes. Below that level they come from log indexes, which repeat in
+ * every history, so make sure that this replica is not just behind, and the cluster not just new.
+ */
+async function hasRandomSessions({ reader, shard }: ShardKvService, timeoutMs: number | undefined): Promise<boolean> {
+  if (reader.machine().featureLevel >= HISTORY_ID_LEVEL) return true;
+  const hasWaited = await reader.barrier(timeoutMs).catch((error: unknown) => {
+    // Without a leader, say what a write would say.
+    const isLate = error instanceof KvorumError && error.code === 'TIMEOUT';
+    throw isLate && !shard.isInTouch() ? failureError(definite('noLeader'), true) : error;
+  });
+  if (reader.machine().featureLevel >= HISTORY_ID_LEVEL) return true;
+  if (hasWaited) return false;
+  throw notWritten('TIMEOUT', 'the cluster is new, and could not open a session within the request timeout; try again');
+}

@@ -1,0 +1,162 @@
+/** The operation `txn`: proposes a transaction, and completes its result with reads of the state. */
+import { CompactedError } from '@kvorum/core/kv/errors.js';
+import type { TransactionOutcome } from '@kvorum/core/kv/outcome.js';
+import { SLICE_COST_MAX } from '@kvorum/core/kv/reader.js';
+import type { StateMachine } from '@kvorum/core/kv/state-machine.js';
+import { incrementsIn, type Transaction } from '@kvorum/core/kv/transaction.js';
+import { encodeTransaction } from '@kvorum/core/kv/transaction-codec.js';
+import { withoutHistory } from './key-operations.js';
+import type { Txn, TxnBranchResult, TxnOperation, TxnOperationResult, TxnResult, WriteOptions } from '../kv-service.js';
+import { defineOperation, touched, type TouchedRange } from '../operation.js';
+import { outcomeError, readsFailed, transactionRefused } from '../public-errors.js';
+import { checkTxn } from '../request-checks.js';
+import { stampOf } from '../shard-kv-service.js';
+import { copyRow, type ShardReader } from '../shard-reader.js';
+import type { WholeTxn } from './whole-txn.js';
+
+/** Maximum rows that all reads of one transaction return together; reading them takes about 2 ms. */
+const ROWS_MAX = 1_000;
+const BYTES_MAX = 1024 * 1024;
+
+export const txn = defineOperation<{ readonly txn: Txn; readonly options: Pick<WriteOptions, 'session'> }, TxnResult>({
+  name: 'txn',
+  access: 'write',
+  needs: 'keys',
+  forWriter(running, { txn }, mayRead) {
+    const hide = hiderOf(txn, mayRead);
+    return running.then((result) => ({ ...result, results: hide(result) }));
+  },
+  ranges: ({ txn }) => rangesOf(txn),
+  leases: ({ txn }) => leasesOf(txn),
+  // Without a key it does nothing, so it needs no session, and has no revision.
+  merge: async (shards, { txn }) => ({ ...(await shards.run(0, { txn, options: {} })), revision: 0 }),
+  check: ({ txn, options }) => checkTxn(txn, options),
+  async run(service, { txn, options }, timeoutMs, owner) {
+    const outcome = await service.propose(
+      encodeTransaction(txn, stampOf(options.session), service.pool),
+      timeoutMs,
+      owner,
+    );
+    if (outcome.kind === 'transactionRefused')
+      throw transactionRefused(outcome, incrementsIn(txn)[outcome.increment]?.key);
+    if (outcome.kind !== 'transaction') throw outcomeError(outcome, 'transaction');
+    return resultOf(service.reader, txn, outcome);
+  },
+});
+
+/** Includes both branches, because only the state decides which one runs. */
+export function rangesOf({ compares, success, failure }: Txn | WholeTxn): TouchedRange[] {
+  const ofOperations = [...success, ...failure].flatMap((operation) => {
+    if (operation.kind === 'transaction') return rangesOf(operation.transaction);
+    if (operation.kind === 'get') return touched('read', operation.key, operation.rangeEnd);
+    const write = touched('write', operation.key, operation.kind === 'delete' ? operation.rangeEnd : undefined);
+    const isRead =
+      operation.kind === 'increment' ||
+      ('prevKv' in operation && operation.prevKv === true) ||
+      (operation.kind === 'put' && operation.existing !== undefined);
+    return isRead ? [{ ...write, access: 'read' as const }, write] : write;
+  });
+  return [...compares.map(({ key, rangeEnd }) => touched('read', key, rangeEnd)), ...ofOperations];
+}
+
+/** Asks about the keys at once, because their bytes are not valid when the result comes. */
+function hiderOf(txn: Txn, mayRead: (key: Uint8Array) => boolean): (branch: TxnBranchResult) => TxnOperationResult[] {
+  const hiderOfOne = (operation: TxnOperation): ((result: TxnOperationResult) => TxnOperationResult) => {
+    const inner = operation.kind === 'transaction' ? hiderOf(operation.transaction, mayRead) : undefined;
+    const isReadable = operation.kind === 'put' && mayRead(operation.key);
+    return (result) => {
+      if (result.kind === 'transaction' && inner !== undefined) return { ...result, results: inner(result) };
+      return result.kind === 'put' && !isReadable ? withoutHistory(result) : result;
+    };
+  };
+  const [success, failure] = [txn.success.map(hiderOfOne), txn.failure.map(hiderOfOne)];
+  return ({ succeeded, results }) =>
+    results.map((result, at) => (succeeded ? success : failure)[at]?.(result) ?? result);
+}
+
+export function leasesOf({ success, failure }: Transaction): bigint[] {
+  return [...success, ...failure].flatMap((operation) => {
+    if (operation.kind === 'transaction') return leasesOf(operation.transaction);
+    return operation.kind === 'put' ? (operation.lease ?? []) : [];
+  });
+}
+
+function resultOf(reader: ShardReader, txn: Txn, outcome: TransactionOutcome): TxnResult {
+  const { revision, succeeded } = outcome;
+  try {
+    const machine = reader.machine();
+    return reader.now(() => {
+      try {
+        return { succeeded, results: new TxnReader(outcome, machine).results(txn), revision, isCompacted: false };
+      } catch (error) {
+        if (!(error instanceof CompactedError)) throw error;
+        return { succeeded, results: new TxnReader(outcome, undefined).results(txn), revision, isCompacted: true };
+      }
+    });
+  } catch (error) {
+    throw readsFailed(revision, error);
+  }
+}
+
+/** Combines the numbers of an outcome with the rows of the reads, in the order of the transaction's operations. */
+class TxnReader {
+  readonly #outcome: TransactionOutcome;
+  readonly #machine: StateMachine | undefined;
+  #at = 0;
+  #rowsLeft = ROWS_MAX;
+  #bytesLeft = BYTES_MAX;
+  /** One work budget for all range reads, because each may have to skip any number of newer keys. */
+  #costLeft = SLICE_COST_MAX;
+
+  /** @param machine undefined if the reads should have no rows */
+  constructor(outcome: TransactionOutcome, machine: StateMachine | undefined) {
+    this.#outcome = outcome;
+    this.#machine = machine;
+  }
+
+  results({ success, failure }: Txn, succeeded = this.#outcome.succeeded): readonly TxnOperationResult[] {
+    return (succeeded ? success : failure).map((operation) => this.#result(operation));
+  }
+
+  #result(operation: TxnOperation): TxnOperationResult {
+    const number = this.#next();
+    switch (operation.kind) {
+      case 'get':
+        return this.#rows(operation, number);
+      case 'put':
+        return { kind: 'put', createRevision: this.#next(), version: number };
+      case 'delete':
+        return { kind: 'delete', deleted: number };
+      case 'increment':
+        return { kind: 'increment', value: number };
+      case 'transaction':
+        return {
+          kind: 'transaction',
+          succeeded: number === 1,
+          results: this.results(operation.transaction, number === 1),
+        };
+    }
+  }
+
+  #next(): number {
+    const number = this.#outcome.results[this.#at] ?? 0;
+    this.#at += 1;
+    return number;
+  }
+
+  #rows(operation: Extract<TxnOperation, { kind: 'get' }>, subEnd: number): TxnOperationResult {
+    const { key, rangeEnd, limit, keysOnly } = operation;
+    if (this.#machine === undefined) return { kind: 'get', rows: [], isMore: false };
+    if (this.#rowsLeft <= 0 || this.#bytesLeft <= 0) return { kind: 'get', rows: [], isMore: true };
+    const most = limit === 0 ? this.#rowsLeft : Math.min(limit, this.#rowsLeft);
+    const range = touched('read', key, rangeEnd);
+    const { revision } = this.#outcome;
+    const limits = { rowsMax: most, bytesMax: this.#bytesLeft, costMax: Math.max(1, this.#costLeft) };
+    const slice = this.#machine.range(range, { revision, subEnd, keysOnly, ...limits });
+    this.#costLeft -= slice.cost;
+    const rows = slice.rows.map(copyRow);
+    this.#rowsLeft -= rows.length;
+    for (const row of rows) this.#bytesLeft -= row.key.length + row.value.length;
+    return { kind: 'get', rows, isMore: slice.nextKey !== undefined };
+  }
+}

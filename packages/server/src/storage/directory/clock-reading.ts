@@ -1,0 +1,65 @@
+/**
+ * The file CLOCK in a shard's directory: a reading of this machine's wall clock, with the shard's key time at that
+ * moment. It tells a node after its start how much time has passed. It is not replicated, and may be missing.
+ */
+import { type Disk, isDiskFull } from '../../env/disk.js';
+import type { Log } from '../../env/env.js';
+import { replaceFile, type ReplaceFileDeps } from '../../env/replace-file.js';
+import {
+  isCount,
+  readChecksummed,
+  requireFormat,
+  encodeChecksummed,
+  ChecksummedFileError,
+} from '../checksummed-file.js';
+
+const CLOCK_FORMAT = 1;
+
+/** Two clocks at the same moment, in whole milliseconds. */
+export interface ClockReading {
+  readonly wallMs: number;
+  readonly keyTimeMs: number;
+}
+
+/** Undefined without one. A damaged file counts as none, because the data is complete without it. */
+export async function readClockReading(
+  { disk, log }: { readonly disk: Disk; readonly log: Log },
+  shardPath: string,
+): Promise<ClockReading | undefined> {
+  const path = `${shardPath}/CLOCK`;
+  try {
+    const content = await readChecksummed(disk, path);
+    if (content === undefined) return undefined;
+    const { format, wallMs, keyTimeMs } = content;
+    requireFormat(path, format, CLOCK_FORMAT);
+    if (!isCount(wallMs, 0) || !isCount(keyTimeMs, 0)) throw new ChecksummedFileError(path, 'has an invalid field');
+    return { wallMs, keyTimeMs };
+  } catch (error) {
+    if (!(error instanceof ChecksummedFileError)) throw error;
+    log.warn('this node cannot tell how long it was stopped, so keys with a ttl may expire late', {
+      error: error.message,
+    });
+    return undefined;
+  }
+}
+
+/**
+ * Durable when it resolves; fails with a DiskError. If the disk is full, it first removes the old reading, which may be
+ * from before a jump of the clock: without a reading no key expires early.
+ */
+export async function writeClockReading(
+  deps: ReplaceFileDeps,
+  shardPath: string,
+  { wallMs, keyTimeMs }: ClockReading,
+): Promise<void> {
+  const path = `${shardPath}/CLOCK`;
+  try {
+    await replaceFile(deps, path, encodeChecksummed({ format: CLOCK_FORMAT, wallMs, keyTimeMs }), 'clock');
+  } catch (error) {
+    if (isDiskFull(error)) {
+      await deps.disk.remove(path);
+      await deps.disk.syncDir(shardPath);
+    }
+    throw error;
+  }
+}
