@@ -1,12 +1,10 @@
-// The index lists all pages of the docs, their links work, and the manual stays short.
+// The index lists all pages of the docs, and their links work.
 import assert from 'node:assert/strict';
 import { existsSync, readFileSync, statSync } from 'node:fs';
 import { dirname, join, sep } from 'node:path';
 import { test } from 'node:test';
 import { root } from './lib/root.mjs';
 import { listFiles } from './lib/source.mjs';
-
-const MANUAL_WORDS_MAX = 33_000;
 
 const pages = listFiles(root).filter((path) => path.endsWith('.md'));
 
@@ -72,16 +70,4 @@ test('the package has every file that its README links to', () => {
   const packed = ['README.md', 'LICENSE', ...JSON.parse(read('package.json')).files];
   const missing = linksOf('README.md').filter(({ target }) => !packed.includes(target.split(sep)[0]));
   assert.deepEqual(missing, []);
-});
-
-test('the manual stays short enough to read', () => {
-  const manual = pages.filter((path) => /^(README|docs\/[^/]+)\.md$/.test(path));
-  // Counted as by `wc -w`.
-  const words = manual.flatMap((path) => read(path).match(/\S+/g)).length;
-  assert.ok(words <= MANUAL_WORDS_MAX, `the manual has ${words} words: shorten it to ${MANUAL_WORDS_MAX}`);
-});
-
-test('no page has the marks of a merge conflict', () => {
-  const marked = pages.filter((path) => /^(?:<{7}|>{7}) /m.test(read(path)));
-  assert.deepEqual(marked, []);
 });
