@@ -11,7 +11,7 @@ import { startNode } from '../../packages/server/dist/node/start.js';
 import { ApiClient } from './etcd/api-client.mjs';
 import { RandomRequests } from './etcd/random-requests.mjs';
 import { prepareEtcd, startEtcd } from './etcd/server.mjs';
-import { dice } from './lib/dice.mjs';
+import { createChance } from '../crash/lib/chance.mjs';
 
 const { OPERATIONS = '2000', SEED = '1' } = process.env;
 /** Requests between two compactions. */
@@ -182,7 +182,7 @@ test('random requests get the same answers, events and hashes as from etcd', { s
     await Promise.all([node.close(), server.close()]);
     await rm(folder, { recursive: true, force: true });
   });
-  const comparison = new Comparison(...clients, dice(Number(SEED)));
+  const comparison = new Comparison(...clients, createChance(Number(SEED)));
   while (comparison.counts.requests < Number(OPERATIONS)) await comparison.round();
   for (const [name, count] of Object.entries(comparison.counts)) assert.ok(count > 0, `no ${name}`);
   t.diagnostic(inspect(comparison.counts, { breakLength: Number.POSITIVE_INFINITY }));

@@ -12,7 +12,7 @@ import { encodeTransaction } from '../../packages/core/dist/kv/transaction-codec
 import { OurShard } from './etcd/our-shard.mjs';
 import { LEASES, randomTransaction } from './etcd/random-transaction.mjs';
 import { prepareEtcd, startEtcd } from './etcd/server.mjs';
-import { dice } from './lib/dice.mjs';
+import { createChance } from '../crash/lib/chance.mjs';
 
 const { TRANSACTIONS = '1000', SEED = '1' } = process.env;
 /** Revisions whose keys are compared at the end. */
@@ -84,7 +84,7 @@ test('random transactions give the same results as in etcd', { skip, timeout: 17
     await etcd.grantLease(id);
   }
   const counts = { succeeded: 0, failed: 0, refused: 0, withoutLease: 0 };
-  const chance = dice(Number(SEED));
+  const chance = createChance(Number(SEED));
   for (let at = 0; at < Number(TRANSACTIONS); at += 1) {
     const transaction = randomTransaction(chance, ours.revision);
     const about = () => `transaction ${at}: ${inspect(transaction, { depth: 12 })}`;

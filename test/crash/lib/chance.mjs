@@ -1,4 +1,4 @@
-/** Seeded random numbers: the same seed plans the same incidents. The timing of real processes still differs. */
+/** Seeded random numbers: the same seed makes the same choices. The timing of real processes still differs. */
 
 /** Random choices from a seed (mulberry32). */
 export function createChance(seed) {
@@ -9,9 +9,12 @@ export function createChance(seed) {
     mixed ^= mixed + Math.imul(mixed ^ (mixed >>> 7), mixed | 61);
     return ((mixed ^ (mixed >>> 14)) >>> 0) / 4_294_967_296;
   };
+  const below = (count) => Math.floor(next() * count);
+  /** True in this share of the calls. */
+  const isHit = (share) => next() < share;
   /** An integer in [low, high]. */
-  const integer = (low, high) => low + Math.floor(next() * (high - low + 1));
-  const pick = (items) => items[integer(0, items.length - 1)];
+  const integer = (low, high) => low + below(high - low + 1);
+  const pick = (items) => items[below(items.length)];
   const shuffled = (items) => {
     const copy = [...items];
     for (let i = copy.length - 1; i > 0; i--) {
@@ -22,5 +25,5 @@ export function createChance(seed) {
   };
   /** An independent generator, so that more numbers in one part do not change another. */
   const fork = () => createChance(integer(0, 0xffff_ffff));
-  return { integer, pick, shuffled, fork };
+  return { below, isHit, integer, pick, shuffled, fork };
 }

@@ -53,8 +53,8 @@ export class RandomRequests {
 
   /** It starts at most three revisions ahead. */
   watch() {
-    const { below, isHit, oneOf } = this.#chance;
-    const start = isHit(0.5) ? 0 : oneOf([this.revision + 3 - below(40), this.compactRevision - 1 + below(3), -1]);
+    const { below, isHit, pick } = this.#chance;
+    const start = isHit(0.5) ? 0 : pick([this.revision + 3 - below(40), this.compactRevision - 1 + below(3), -1]);
     const filters = [0, 1].filter(() => isHit(0.15));
     return { ...this.#keys(0.8), start_revision: start, filters, prev_kv: isHit(0.5), fragment: isHit(0.2) };
   }
@@ -89,9 +89,9 @@ export class RandomRequests {
   }
 
   #put() {
-    const { isHit, oneOf } = this.#chance;
+    const { isHit, pick } = this.#chance;
     const [ignore_value, ignore_lease] = [isHit(0.08), isHit(0.08)];
-    const value = bytes(ignore_value && isHit(0.9) ? '' : oneOf(VALUES));
+    const value = bytes(ignore_value && isHit(0.9) ? '' : pick(VALUES));
     const lease = this.#maybe(ignore_lease ? 0.1 : 0.25, () => this.#lease());
     return { key: this.#key(), value, lease, prev_kv: isHit(0.4), ignore_value, ignore_lease };
   }
@@ -119,12 +119,12 @@ export class RandomRequests {
   }
 
   #compare() {
-    const { below, isHit, oneOf } = this.#chance;
+    const { below, isHit, pick } = this.#chance;
     const target = this.#enum(5);
-    const name = (isHit(0.95) ? OPERANDS[target] : undefined) ?? oneOf(OPERANDS);
+    const name = (isHit(0.95) ? OPERANDS[target] : undefined) ?? pick(OPERANDS);
     const operands = {
       version: () => this.#number(below(4)),
-      value: () => bytes(oneOf(VALUES)),
+      value: () => bytes(pick(VALUES)),
       lease: () => this.#maybe(0.7, () => this.#lease()),
     };
     const operand = operands[name]?.() ?? this.#maybe(0.8, () => this.#revision());
@@ -133,20 +133,20 @@ export class RandomRequests {
 
   /** Ranges may be empty, reversed or open. */
   #keys(rangeShare) {
-    const { isHit, oneOf } = this.#chance;
+    const { isHit, pick } = this.#chance;
     const key = this.#key();
     if (!isHit(rangeShare)) return { key };
-    const other = bytes(oneOf(KEYS));
+    const other = bytes(pick(KEYS));
     if (isHit(0.15)) return { key, range_end: bytes('\0') };
     return isHit(0.9) && Buffer.compare(other, key) < 0 ? { key: other, range_end: key } : { key, range_end: other };
   }
 
   #key() {
-    return bytes(this.#chance.isHit(0.003) ? '' : this.#chance.oneOf(KEYS));
+    return bytes(this.#chance.isHit(0.003) ? '' : this.#chance.pick(KEYS));
   }
 
   #lease() {
-    return String(this.#chance.oneOf(LEASES));
+    return String(this.#chance.pick(LEASES));
   }
 
   #revision() {
@@ -155,11 +155,11 @@ export class RandomRequests {
   }
 
   #number(usual) {
-    return String(this.#chance.isHit(0.08) ? this.#chance.oneOf(ODD_NUMBERS) : usual);
+    return String(this.#chance.isHit(0.08) ? this.#chance.pick(ODD_NUMBERS) : usual);
   }
 
   #enum(values) {
-    return this.#chance.isHit(0.01) ? this.#chance.oneOf([values, -1]) : this.#chance.below(values);
+    return this.#chance.isHit(0.01) ? this.#chance.pick([values, -1]) : this.#chance.below(values);
   }
 
   #maybe(share, number) {

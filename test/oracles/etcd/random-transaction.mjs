@@ -11,35 +11,35 @@ const RESULTS = ['equal', 'greater', 'less', 'notEqual'];
 const bytes = (text) => Buffer.from(text, 'latin1');
 
 /** @param revision the current one */
-export function randomTransaction(dice, revision, depth = 3) {
-  const { below, oneOf, isHit } = dice;
+export function randomTransaction(chance, revision, depth = 3) {
+  const { below, pick, isHit } = chance;
   const times = (count, make) => Array.from({ length: count }, make);
   const keyOrRange = (share) => {
     const isRange = isHit(share);
-    const key = isRange && isHit(0.2) ? '\0' : oneOf(KEYS);
-    return { key: bytes(key), rangeEnd: isRange ? bytes(oneOf(RANGE_ENDS)) : undefined };
+    const key = isRange && isHit(0.2) ? '\0' : pick(KEYS);
+    return { key: bytes(key), rangeEnd: isRange ? bytes(pick(RANGE_ENDS)) : undefined };
   };
   const operands = {
     version: () => below(5),
     createRevision: () => (isHit(0.3) ? 0 : Math.max(0, revision - below(20))),
     modRevision: () => (isHit(0.3) ? 0 : Math.max(0, revision - below(8))),
-    value: () => bytes(oneOf(VALUES)),
-    lease: () => oneOf([0n, ...LEASES]),
+    value: () => bytes(pick(VALUES)),
+    lease: () => pick([0n, ...LEASES]),
   };
   const compare = () => {
-    const target = oneOf(Object.keys(operands));
-    return { target, result: oneOf(RESULTS), ...keyOrRange(0.4), operand: operands[target]() };
+    const target = pick(Object.keys(operands));
+    return { target, result: pick(RESULTS), ...keyOrRange(0.4), operand: operands[target]() };
   };
   const put = () => {
-    const lease = isHit(0.02) ? NO_LEASE : oneOf([0n, 0n, ...LEASES]);
-    return { kind: 'put', key: bytes(oneOf(KEYS)), value: bytes(oneOf(VALUES)), lease, ttlMs: undefined };
+    const lease = isHit(0.02) ? NO_LEASE : pick([0n, 0n, ...LEASES]);
+    return { kind: 'put', key: bytes(pick(KEYS)), value: bytes(pick(VALUES)), lease, ttlMs: undefined };
   };
   const operation = () => {
     const chance = below(10);
     if (chance < 3) return { kind: 'get', ...keyOrRange(0.6) };
     if (chance < 7) return put();
     if (chance < 9 || depth === 1) return { kind: 'delete', ...keyOrRange(0.3) };
-    return { kind: 'transaction', transaction: randomTransaction(dice, revision, depth - 1) };
+    return { kind: 'transaction', transaction: randomTransaction(chance, revision, depth - 1) };
   };
   return {
     compares: times(below(3), compare),

@@ -1,12 +1,12 @@
 // Random scenarios for the Raft core from a seed, in the language of the scenario files. They use only commands that
 // both cores support.
-import { dice } from './dice.mjs';
+import { createChance } from '../../crash/lib/chance.mjs';
 
 const NODES = 5;
 
 /** The text of a scenario: some nodes, one of which campaigns, then a random mix of commands. */
 export function randomScenario(seed) {
-  const { below, oneOf, isHit } = dice(seed);
+  const { below, pick, isHit } = createChance(seed);
   const node = () => 1 + below(NODES);
   const options = ['async-storage-writes', 'prevote', 'checkquorum', 'step-down-on-removal']
     .filter(() => isHit(0.3))
@@ -15,11 +15,11 @@ export function randomScenario(seed) {
   if (isHit(0.3)) options.push(`inflight=${1 + below(3)}`);
   const isLeased = options.includes('checkquorum=true') && isHit(0.3);
   if (isLeased) options.push('read-only=lease-based');
-  const voters = oneOf(['1', '1,2', '1,2,3', '1,2,3', '1,2,3,4,5']);
+  const voters = pick(['1', '1,2', '1,2,3', '1,2,3', '1,2,3,4,5']);
   const learners = voters === '1,2,3' && isHit(0.4) ? ' learners=(4)' : '';
 
   const changes = () =>
-    Array.from({ length: 1 + below(3) }, () => `${oneOf(['v', 'v', 'l', 'r', 'u'])}${node()}`).join(' ');
+    Array.from({ length: 1 + below(3) }, () => `${pick(['v', 'v', 'l', 'r', 'u'])}${node()}`).join(' ');
   // Followers wait for a random time; where it matters, the scenario sets it.
   const ticks = (command) => {
     const id = node();
@@ -27,10 +27,10 @@ export function randomScenario(seed) {
   };
   const commands = [
     () => [`campaign ${node()}`],
-    () => [`propose ${node()} ${oneOf(['a', 'bb', 'ccc'])}`],
-    () => [`propose ${node()} ${oneOf(['a', 'bb', 'ccc'])}`],
-    () => [`propose-conf-change ${node()} v1=true\n${oneOf(['v', 'l', 'r', 'u'])}${node()}`],
-    () => [`propose-conf-change ${node()} transition=${oneOf(['auto', 'implicit', 'explicit'])}\n${changes()}`],
+    () => [`propose ${node()} ${pick(['a', 'bb', 'ccc'])}`],
+    () => [`propose ${node()} ${pick(['a', 'bb', 'ccc'])}`],
+    () => [`propose-conf-change ${node()} v1=true\n${pick(['v', 'l', 'r', 'u'])}${node()}`],
+    () => [`propose-conf-change ${node()} transition=${pick(['auto', 'implicit', 'explicit'])}\n${changes()}`],
     () => [`propose-conf-change ${node()}`],
     () => [`process-ready ${node()}`],
     () => [`deliver-msgs ${node()}`],
@@ -55,6 +55,6 @@ export function randomScenario(seed) {
     'campaign 1',
     'stabilize',
   ];
-  while (all.length < 35) all.push(...oneOf(commands)());
+  while (all.length < 35) all.push(...pick(commands)());
   return all.map((command) => `${command}\n----\n`).join('\n');
 }
