@@ -25,6 +25,6 @@ test('each test file of the repository is either short or long', () => {
 
 test('a filter chooses within a set; one example and one simulator seed are short', () => {
   assert.deepEqual(labels('short', ['smoke']), ['examples/smoke.test.mjs', 'packages/sim/src/smoke.test.ts']);
-  assert.deepEqual(labels('short', ['test/pods']), []);
-  assert.deepEqual(labels('all', ['test/pods']), ['test/pods/pods.long.test.mjs']);
+  assert.deepEqual(labels('short', ['test/deploy/docker']), []);
+  assert.deepEqual(labels('all', ['test/deploy/docker']), ['test/deploy/docker.long.test.mjs']);
 });

@@ -11,7 +11,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { prepare } from '../../scripts/lib/prepare.mjs';
 import { buildGo } from '../oracles/lib/build-go.mjs';
-import { Network, networkProblem } from './lib/network.mjs';
+import { Network, networkProblem, OWN_NETWORK } from './lib/network.mjs';
 import { OLD_COMMITS, prepareOldVersion } from './lib/old-version.mjs';
 import { removeLeftovers } from './lib/scratch.mjs';
 import { seconds } from './lib/words.mjs';
@@ -45,7 +45,7 @@ async function outside(args) {
   }
   const found = JSON.stringify({ missing, versions });
   const again = [process.execPath, fileURLToPath(import.meta.url), ...args];
-  const [program, ...rest] = network === undefined ? ['unshare', '--net', '--', ...again] : again;
+  const [program, ...rest] = network === undefined ? ['unshare', ...OWN_NETWORK, ...again] : again;
   const child = spawn(program, rest, {
     env: { ...process.env, [INSIDE]: found },
     // The channel ends the inner process when this one ends, for whatever reason.

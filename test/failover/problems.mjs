@@ -4,11 +4,6 @@ const TEXTS_MAX = 5;
 
 export class Problems {
   byKind = new Map();
-  #reportFirst;
-  /** Resolves at the first report. */
-  reported = new Promise((resolve) => {
-    this.#reportFirst = resolve;
-  });
 
   get isClean() {
     return this.byKind.size === 0;
@@ -19,7 +14,6 @@ export class Problems {
     found.count += 1;
     if (found.texts.length < TEXTS_MAX) found.texts.push(text);
     this.byKind.set(kind, found);
-    this.#reportFirst();
   }
 
   get lines() {

@@ -5,10 +5,5 @@ set -eu
 for folder in /run /var/lib /var/log; do
   mount -t tmpfs -o mode=755 tmpfs "$folder"
 done
-cat >/run/resolv.conf <<END
-nameserver 10.77.0.1
-search default.svc.cluster.local svc.cluster.local cluster.local
-options ndots:5
-END
-mount --bind /run/resolv.conf /etc/resolv.conf
+mount --bind "$(dirname "$0")/../cluster/lib/resolv.conf" /etc/resolv.conf
 exec "$@"

@@ -31,7 +31,7 @@ const USUAL_PORTS = { client: 2379, peer: 2380, gossip: 7946 };
 export class Lab {
   problems = new Problems();
   root = makeScratch();
-  http;
+  http = new HttpClient();
   cluster;
   #network;
   #loads = [];
@@ -40,11 +40,9 @@ export class Lab {
   #plans = new Map();
 
   /**
-   * `signal` ends clients when the scenario's time is over; `network` is undefined if namespaces are unavailable;
-   * `tls`: see HttpClient.
+   * `signal` ends clients when the scenario's time is over; `network` is undefined if namespaces are unavailable.
    */
-  constructor({ chance, network, signal, tls }) {
-    this.http = new HttpClient({ tls });
+  constructor({ chance, network, signal }) {
     this.cluster = new Cluster({ http: this.http, root: this.root, nodes: [] });
     this.chance = chance;
     this.signal = signal;
@@ -217,11 +215,10 @@ export class Lab {
 
   /**
    * Starts clients with the address of any node, or `target`; they find the others. `options`: those of the client.
-   * `pausesMs`: see load.mjs.
    */
-  async load(options = {}, { target = this.anyAddress(), pausesMs } = {}) {
+  async load(options = {}, { target = this.anyAddress() } = {}) {
     const { problems, signal } = this;
-    const load = await Load.start({ target, options, problems, signal, pausesMs, chance: this.chance.fork() });
+    const load = await Load.start({ target, options, problems, signal, chance: this.chance.fork() });
     this.#loads.push(load);
     return load;
   }

@@ -5,6 +5,7 @@
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
+import { fileURLToPath } from 'node:url';
 import { run } from '../../../scripts/lib/run.mjs';
 
 const SUBNET = '10.77.0';
@@ -14,19 +15,24 @@ const BRIDGE = 'bridge0';
 /** The last number of the first node's address. */
 const FIRST_HOST = 11;
 
+const RESOLVER = fileURLToPath(new URL('resolv.conf', import.meta.url));
+const WITH_RESOLVER = ['sh', '-c', 'mount --bind "$0" /etc/resolv.conf && exec "$@"', RESOLVER];
+/** Arguments of `unshare` before a command: it gets its own network, whose name server is at {@link NETWORK_HOST}. */
+export const OWN_NETWORK = ['--net', '--mount', '--', ...WITH_RESOLVER];
+
 const TOOLS = [
-  { command: 'unshare', args: ['--net', 'true'], pack: 'util-linux' },
+  { command: 'unshare', args: [...OWN_NETWORK, 'true'], pack: 'util-linux' },
   { command: 'ip', args: ['-V'], pack: 'iproute2' },
+  { command: 'nft', args: ['--version'], pack: 'nftables' },
 ];
 /** The nftables table and chain for partitions. They may already exist. */
 const CUTS = 'add table inet cuts; add chain inet cuts input { type filter hook input priority 0; }';
-const CUTTING_TOOL = { command: 'nft', args: ['--version'], pack: 'nftables' };
 
-/** Why such a network is impossible here; undefined if it is possible. `isCut`: it must also support cuts. */
-export async function networkProblem({ isCut = true } = {}) {
+/** Why such a network is impossible here; undefined if it is possible. */
+export async function networkProblem() {
   if (process.platform !== 'linux') return 'needs Linux';
   if (process.getuid() !== 0) return 'needs root';
-  for (const { command, args, pack } of isCut ? [...TOOLS, CUTTING_TOOL] : TOOLS) {
+  for (const { command, args, pack } of TOOLS) {
     const { code } = await run(command, args);
     if (code === 127) return `needs ${command} (Debian: ${pack})`;
     if (code !== 0) return `${command} ${args.join(' ')} fails here`;
@@ -46,19 +52,16 @@ export class Network {
     return new Network();
   }
 
-  /** A namespace with a new address, or with that of a closed place. */
-  async addPlace({ host = `${SUBNET}.${this.#places.length + FIRST_HOST}` } = {}) {
+  /** A namespace with a new address. */
+  async addPlace() {
+    const host = `${SUBNET}.${this.#places.length + FIRST_HOST}`;
     const link = `node${this.#places.length + FIRST_HOST}`;
-    // The MAC address is derived from the IP address, so that ARP caches stay valid when the address is reused.
-    const hardware = ['02', '00', ...host.split('.').map((part) => Number(part).toString(16).padStart(2, '0'))].join(
-      ':',
-    );
     // Keeps the namespace open, and ends when its input closes: with this process at the latest.
     const holder = spawn('unshare', ['--net', 'sh', '-c', 'echo; exec cat'], { stdio: ['pipe', 'pipe', 'inherit'] });
     const place = new Place(host, holder);
     this.#places.push(place);
     await Promise.race([once(holder.stdout, 'data'), once(holder, 'exit')]);
-    const peer = ['name', 'eth0', 'address', hardware, 'netns', String(holder.pid)];
+    const peer = ['name', 'eth0', 'netns', String(holder.pid)];
     await must('ip', ['link', 'add', link, 'type', 'veth', 'peer', ...peer]);
     await must('ip', ['link', 'set', link, 'master', BRIDGE, 'up']);
     await place.run('ip', ['link', 'set', 'lo', 'up']);

@@ -1,5 +1,6 @@
 /** Every scenario, in the order in which they run. */
 import { catchUp } from './catch-up.mjs';
+import { dns } from './dns.mjs';
 import { etcdMutex } from './etcd-mutex.mjs';
 import { keyspaces } from './keyspaces.mjs';
 import { crash, join, move, removed, replace, wipe } from './membership.mjs';
@@ -26,6 +27,7 @@ export const scenarios = [
   wipe,
   removed,
   move,
+  dns,
   stopAll,
   recover,
   keyspaces,

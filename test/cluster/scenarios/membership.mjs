@@ -178,11 +178,12 @@ async function voterOf(lab) {
 }
 
 /** The part of a member that never changes. */
-function identity({ nodeId, incarnation, membership }) {
+export function identity({ nodeId, incarnation, membership }) {
   return `${nodeId} ${incarnation} ${membership}`;
 }
 
-async function ended(lab, load) {
+/** Ends the load and compares the replicas. Resolves with a summary. */
+export async function ended(lab, load) {
   const { increments } = await load.finish();
   await lab.requireEqualReplicas();
   return `${increments} increments, none failed`;

@@ -1,19 +1,11 @@
 /** HTTP over persistent connections, for a caller that must know whether a request without an answer was sent. */
 import * as http from 'node:http';
-import * as https from 'node:https';
 
 /** Longer than a node's own timeout, so that its answer about the outcome arrives. */
 const TIMEOUT_MS = 6000;
 
 export class HttpClient {
-  #protocol;
-  #agent;
-
-  /** `tls`: options of `node:tls`, for nodes with TLS for clients. */
-  constructor({ tls } = {}) {
-    this.#protocol = tls === undefined ? http : https;
-    this.#agent = new this.#protocol.Agent({ keepAlive: true, maxFreeSockets: 256, ...tls });
-  }
+  #agent = new http.Agent({ keepAlive: true, maxFreeSockets: 256 });
 
   /**
    * `where`: a loopback port, or `host:port`. Never rejects. `answer`: status, headers and the whole body. `notSent`:
@@ -25,7 +17,7 @@ export class HttpClient {
       const length = body === undefined ? {} : { 'Content-Length': body.length };
       const [host, port] = typeof where === 'number' ? ['127.0.0.1', where] : where.split(':');
       const options = { host, port, method, path, headers: { ...headers, ...length }, agent: this.#agent };
-      const request = this.#protocol.request(options, (response) => {
+      const request = http.request(options, (response) => {
         const chunks = [];
         response.on('data', (chunk) => chunks.push(chunk));
         response.on('error', () => finish({ kind: 'noAnswer' }));
