@@ -12,8 +12,9 @@ import { Story } from './lib/story.mjs';
 import { scenes as podScenes } from './scenes.mjs';
 import { storeScenes } from './store-scenes.mjs';
 
-const { scratch, cgroup, old, isStoreOnly } = JSON.parse(process.argv[2]);
-const scenes = isStoreOnly ? storeScenes : [...podScenes, ...storeScenes];
+const { scratch, cgroup, old, only } = JSON.parse(process.argv[2]);
+const chosen = [...(only.short ? podScenes.filter(({ isShort }) => isShort) : []), ...(only.store ? storeScenes : [])];
+const scenes = chosen.length > 0 ? chosen : [...podScenes, ...storeScenes];
 process.once('disconnect', () => process.exit(1));
 
 async function timed(name, run) {
@@ -32,7 +33,7 @@ try {
   await timed(name, async () => {
     const folder = '/run/images';
     mkdirSync(folder);
-    const images = await writeImages(folder, { 'kvorum:0.1.0': root, 'kvorum:0.0.9': old });
+    const images = await writeImages(folder, { 'kvorum:0.1.0': root, ...(old && { 'kvorum:0.0.9': old }) });
     await node.start([images]);
     rmSync(folder, { recursive: true });
   });

@@ -7,6 +7,7 @@ import { once } from 'node:events';
 import { readdirSync, rmdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { parseArgs } from 'node:util';
 import { preparePackage } from '../../scripts/lib/prepare.mjs';
 import { MANAGED_COMMIT, prepareOldVersion } from '../cluster/lib/old-version.mjs';
 import { makeScratch, removeLeftovers } from '../cluster/lib/scratch.mjs';
@@ -14,20 +15,22 @@ import { kubernetesProblem, PATH } from './lib/requirements.mjs';
 
 const CGROUPS = '/sys/fs/cgroup';
 
+const { values: only } = parseArgs({ options: { short: { type: 'boolean' }, store: { type: 'boolean' } } });
 const problem = await kubernetesProblem();
 if (problem !== undefined) {
   console.log(`kubernetes test: skipped, ${problem}`);
   process.exit(0);
 }
 await preparePackage();
-const old = await prepareOldVersion(MANAGED_COMMIT);
+// Only the whole test has an upgrade.
+const old = only.short || only.store ? {} : await prepareOldVersion(MANAGED_COMMIT);
 if (old.problem !== undefined) throw new Error(old.problem);
 removeLeftovers();
 const scratch = makeScratch();
 const cgroup = `kvorum-test-${process.pid}`;
 const machine = fileURLToPath(new URL('own-machine.sh', import.meta.url));
 const inside = fileURLToPath(new URL('inside.mjs', import.meta.url));
-const order = JSON.stringify({ scratch, cgroup, old: old.folder, isStoreOnly: process.argv.includes('--store') });
+const order = JSON.stringify({ scratch, cgroup, old: old.folder, only });
 const flags = ['--net', '--mount', '--pid', '--fork', '--kill-child', '--mount-proc'];
 const child = spawn('unshare', [...flags, 'sh', machine, process.execPath, inside, order], {
   env: { ...process.env, PATH },

@@ -1,6 +1,6 @@
 /**
  * A cluster on Kubernetes, managed with the commands of docs/kubernetes.md and docs/operations.md exactly as written.
- * Each scene starts with the result of the one before.
+ * Each scene starts with the result of the one before. `--short` runs those with `isShort`.
  */
 import assert from 'node:assert/strict';
 import { commandLines } from '../docs/command-lines.mjs';
@@ -26,6 +26,7 @@ const RECOVERY = /^operations: (kubectl|helm|npx) /;
 export const scenes = [
   {
     name: 'manifests: three nodes, put on one and get on another',
+    isShort: true,
     async run(story) {
       await story.type(APPLY);
       assert.match(await story.type(ROLLOUT), /roll ?out complete/);
@@ -45,6 +46,7 @@ export const scenes = [
   },
   {
     name: 'a deleted pod, and one whose process ended, come back with the same identity',
+    isShort: true,
     async run(story) {
       const before = await story.members();
       await story.type('kubectl delete pod kvorum-1');

@@ -35,6 +35,7 @@ export class Story {
     this.#env = node.env;
     this.#logs = logs;
     this.#clone = makeClone(join(folder, 'new'), root);
+    if (old === undefined) return;
     this.#oldClone = makeClone(join(folder, 'old'), old);
     // The old version's chart names its own image.
     const chart = join(this.#oldClone, 'deploy/helm/kvorum/Chart.yaml');
