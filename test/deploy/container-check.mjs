@@ -64,7 +64,7 @@ function mountPassword(path) {
 async function mountSecrets(folder, files, { env, mounts, names }) {
   if (mounts?.['client-tls'] === undefined) return;
   mkdirSync(folder);
-  const { volumes } = await makeSecrets(folder, { clusterName: env.KVORUM_CLUSTER_NAME, hosts: names, gid });
+  const volumes = await makeSecrets(folder, { clusterName: env.KVORUM_CLUSTER_NAME, hosts: names, gid });
   for (const [name, made] of Object.entries(volumes)) {
     const mounted = join(files, mounts[name]);
     mkdirSync(dirname(mounted), { recursive: true });

@@ -11,22 +11,19 @@ const TLS_ENTRIES = { 'tls.crt': 'pods.crt', 'tls.key': 'pods.key', 'ca.crt': 'c
 
 /**
  * Creates them in `folder`, readable for the group `gid` like those that a kubelet mounts for `fsGroup`. `hosts`: names
- * of the pods, which may begin with `*.`. Resolves with the folder of each volume by its name in the chart, and with
- * the paths of a client's `ca`, `cert` and `key`.
+ * of the pods, which may begin with `*.`. Resolves with the folder of each volume by its name in the chart.
  */
 export async function makeSecrets(folder, { clusterName = 'kvorum', hosts, gid = 0 }) {
   const made = join(folder, 'certs');
   const node = `pods=${hosts.join(',')}`;
-  await kvorum('certs', 'create', '--out', made, '--cluster-name', clusterName, '--node', node, '--client', 'admin');
+  await kvorum('certs', 'create', '--out', made, '--cluster-name', clusterName, '--node', node);
   const certificates = Object.entries(TLS_ENTRIES).map(([entry, name]) => [entry, readFileSync(join(made, name))]);
   const key = await kvorum('gossip-keys', 'generate');
-  const volumes = {
+  return {
     'client-tls': mountSecret(join(folder, 'client-tls'), certificates, gid),
     'peer-tls': mountSecret(join(folder, 'peer-tls'), certificates, gid),
     gossip: mountSecret(join(folder, 'gossip'), [['keys', key]], gid),
   };
-  const client = { ca: join(made, 'ca.crt'), cert: join(made, 'admin.crt'), key: join(made, 'admin.key') };
-  return { volumes, client };
 }
 
 function mountSecret(folder, entries, gid) {
