@@ -15,11 +15,15 @@ import { Network, networkProblem, OWN_NETWORK } from './lib/network.mjs';
 import { OLD_COMMITS, prepareOldVersion } from './lib/old-version.mjs';
 import { removeLeftovers } from './lib/scratch.mjs';
 import { seconds } from './lib/words.mjs';
-import { OptionsError, readOptions, USAGE } from './options.mjs';
-import { MUTEX_PROGRAM } from './scenarios/etcd-mutex.mjs';
 
 /** Set for the inner process: the results of the outer one, as JSON. */
 const INSIDE = 'KVORUM_CLUSTER_TEST_INSIDE';
+
+if (process.env[INSIDE] === undefined) await prepare();
+// These load the new build.
+const { OptionsError, readOptions, USAGE } = await import('./options.mjs');
+const { runScenarios } = await import('./runner.mjs');
+const { MUTEX_PROGRAM } = await import('./scenarios/etcd-mutex.mjs');
 
 /** Prepares what needs the machine's own network, then continues in a separate one. */
 async function outside(args) {
@@ -28,7 +32,6 @@ async function outside(args) {
     console.log(USAGE);
     return 0;
   }
-  await prepare();
   removeLeftovers();
   const network = await networkProblem();
   const missing = { network, linux: process.platform === 'linux' ? undefined : 'needs Linux' };
@@ -60,8 +63,6 @@ async function outside(args) {
 
 async function inside(args, { missing, versions }) {
   const { scenarios, seed, megabytes, minutes } = readOptions(args);
-  // Loads the new build.
-  const { runScenarios } = await import('./runner.mjs');
   const network = missing.network === undefined ? await Network.open() : undefined;
   let lab;
   let ending;

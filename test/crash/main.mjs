@@ -2,7 +2,6 @@
  * `npm run crash-test`: kills three real processes under load; see README.md. Then the same with nodes that acknowledge
  * before they write, to check the test itself. Exit code 0 only if the first lose nothing and the second are caught.
  */
-import { runCampaign } from './campaign.mjs';
 import { createChance } from './lib/chance.mjs';
 import { runCommand } from './lib/command.mjs';
 import { planIncidents } from './lib/incidents.mjs';
@@ -14,6 +13,8 @@ const MUTANT_ROUNDS = 10;
 const ACKNOWLEDGED_PER_ROUND_MIN = 700;
 
 async function run({ rounds, seed, testSwitch, onStarted, keepsData = true }) {
+  // Loads the new build.
+  const { runCampaign } = await import('./campaign.mjs');
   const chance = createChance(seed);
   const plan = testSwitch === undefined ? planIncidents(rounds, chance) : Array.from({ length: rounds }, () => 'all');
   const startedMs = performance.now();
