@@ -174,6 +174,25 @@ test('after the machine was suspended, lost leases are reported and others renew
   }
 });
 
+test('a lease that expired in a suspension is reported as expired, whichever timer notices it', async () => {
+  for (const fate of ['ok', 'silent', 'lost'] satisfies Fate[]) {
+    for (let afterMs = 0; afterMs < 890; afterMs += 20) {
+      const cluster = new FakeCluster(addresses);
+      const { clock } = cluster;
+      let awayMs = 0;
+      const jumping = { nowMs: () => clock.nowMs() + awayMs, schedule: clock.schedule.bind(clock) };
+      const client = createClient(addresses, {}, { ...cluster.deps, clock: jumping });
+      const lease = await clock.until(client.lease({ ttl: '1s' }));
+      cluster.fate = () => fate;
+      await clock.advance(afterMs);
+      awayMs = 1_000;
+      await clock.advance(1_000);
+      assert.equal(lease.signal.reason?.code, 'LEASE_NOT_FOUND', `${fate}, suspended after ${afterMs} ms`);
+      await clock.until(client.close());
+    }
+  }
+});
+
 test('a lease that the servers have ended is lost at once', async () => {
   const { cluster, client } = await start();
   const { clock, store } = cluster;

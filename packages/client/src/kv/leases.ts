@@ -275,7 +275,7 @@ class KeptLease implements Lease {
 
   /** Called after timers were delayed. */
   catchUp(): void {
-    if (this.#leftMs() <= 0) this.#abandon(tooLate());
+    if (this.#leftMs() <= 0) this.#abandon();
     else if (this.#timer !== undefined) this.#keepAliveIn(0);
   }
 
@@ -295,13 +295,15 @@ class KeptLease implements Lease {
   }
 
   /** The lease has run out. It is revoked only after its whole ttl, so that its holder keeps the time to stop. */
-  #abandon(reason: unknown): void {
+  #abandon(failure?: unknown): void {
     if (this.#lost.signal.aborted) return;
     const revoking = new AbortController();
     this.#revoking = revoking;
     this.#deps.abandoned.add(this);
-    this.end(reason);
-    this.#revokeIn(this.ttlMs - msSince(this.#lived, this.#deps.clock), revoking.signal);
+    const untilExpiryMs = this.ttlMs - msSince(this.#lived, this.#deps.clock);
+    // The error of a keep-alive would tell the holder that it still has that time.
+    this.end(failure === undefined || untilExpiryMs <= 0 ? tooLate() : failure);
+    this.#revokeIn(untilExpiryMs, revoking.signal);
   }
 
   /** Nobody waits for the result. If it fails for good, the lease expires on the servers. */
@@ -333,8 +335,7 @@ class KeptLease implements Lease {
     this.#timer = undefined;
     const leftMs = this.#leftMs();
     if (leftMs <= 0) {
-      const hasExpired = leftMs <= -this.ttlMs * MARGIN_PART;
-      this.#abandon(failure === undefined || hasExpired ? tooLate() : failure);
+      this.#abandon(failure);
       return;
     }
     // The same for all leases with the same `ttlMs`, because calls with equal timeouts share a timer.
