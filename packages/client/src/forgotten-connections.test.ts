@@ -79,17 +79,18 @@ describe('with default options, forgotten connections cost nothing but time', { 
     await Promise.all(writers);
     assert.equal((await client.get('count'))?.text(), '200');
   });
+});
 
-  test('a lock that is held for longer than its ttl', async (t) => {
-    const { client, forget } = await behindNat(t, 1);
-    const lock = await client.lock('report', { ttl: '3s' });
-    await client.set('later', '', { ttl: '4s' });
-    const watch = client.watch({ key: 'later' });
-    await watch.started();
-    forget();
-    assert.equal((await watch.next()).value?.events[0]?.expired, true);
-    assert.equal(lock.signal.reason, undefined);
-  });
+// Alone, because the nodes of other tests would block this process during the second in which the lock can be renewed.
+test('a lock outlives its ttl after its connection was forgotten', async (t) => {
+  const { client, forget } = await behindNat(t, 1);
+  const lock = await client.lock('report', { ttl: '3s' });
+  await client.set('later', '', { ttl: '4s' });
+  const watch = client.watch({ key: 'later' });
+  await watch.started();
+  forget();
+  assert.equal((await watch.next()).value?.events[0]?.expired, true);
+  assert.equal(lock.signal.reason, undefined);
 });
 
 test('opening and closing watches keeps the connection', async (t) => {
