@@ -1,10 +1,11 @@
 // `npm test [-- FILTER…]`: installs and builds what is missing, then runs the short test files, or all whose path
-// contains one of the filters. `--long` runs the long files instead, `--all` both. Prints a line per file with its notes
-// (`t.diagnostic`), the reason of each skip, the details of each failure, and in the end `N passed, N failed, N skipped`.
-// Exit code 1 if a test failed or none ran.
+// contains one of the filters. `--long` runs the long files instead, `--all` both; `--skip FILTER` leaves files out.
+// Prints a line per file with its notes (`t.diagnostic`), the reason of each skip, the details of each failure, and in
+// the end `N passed, N failed, N skipped`. Exit code 1 if a test failed or none was found.
 import { chmodSync, existsSync, mkdtempSync, readFileSync, rmSync, statfsSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
+import { parseArgs } from 'node:util';
 import { preparePackage } from './lib/prepare.mjs';
 import { runTestFiles } from './lib/test-file.mjs';
 import { label, testFiles } from './lib/test-files.mjs';
@@ -72,7 +73,7 @@ function summarize(results, ending) {
   for (const { where, error } of of('failed')) console.log(`\nFAILED ${where}\n${error}`);
   const [passed, failed, skipped] = ['passed', 'failed', 'skipped'].map((state) => of(state).length);
   console.log(`${passed} passed, ${failed} failed, ${skipped} skipped${ending}`);
-  return failed === 0 && passed > 0;
+  return failed === 0 && all.length > 0;
 }
 
 const startsWithAny = (path, prefixes) => prefixes.some((prefix) => label(path).startsWith(prefix));
@@ -127,10 +128,10 @@ await preparePackage();
 // it ends them, too (see test-file.mjs).
 for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(signal, () => process.exit(1));
 
-const args = process.argv.slice(2);
-const filters = args.filter((arg) => !arg.startsWith('-'));
-const set = ['all', 'long'].find((name) => args.includes(`--${name}`)) ?? (filters.length === 0 ? 'short' : 'all');
-const paths = testFiles(set, filters);
+const options = { skip: { type: 'string', multiple: true } };
+const { values: flags, positionals: filters } = parseArgs({ options, strict: false });
+const set = ['all', 'long'].find((name) => flags[name]) ?? (filters.length === 0 ? 'short' : 'all');
+const paths = testFiles(set, filters, flags.skip);
 if (paths.length === 0)
   console.log(`no test file${filters.length === 0 ? '' : ` with ${filters.join(' or ')} in its path`}`);
 const ending = set === 'short' ? `. To include the ${testFiles('long').length} long test files: npm run test:all` : '';

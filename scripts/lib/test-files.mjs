@@ -8,13 +8,15 @@ import { root } from './root.mjs';
  * The compiled test files of a set, sorted.
  * @param {'short' | 'long' | 'all'} set
  * @param {string[]} filters if there are any, only files whose path contains one of them
+ * @param {string[]} skipped no files whose path contains one of these
  */
-export function testFiles(set, filters = []) {
+export function testFiles(set, filters = [], skipped = []) {
   const others = ['scripts', 'test', 'examples', 'bench'].map((name) => join(root, name));
   return [...packageFolders().map((folder) => join(folder, 'dist')), ...others]
     .flatMap(findTests)
     .filter((path) => set === 'all' || isLong(path) === (set === 'long'))
     .filter((path) => filters.length === 0 || filters.some((filter) => isMeant(path, filter)))
+    .filter((path) => !skipped.some((filter) => isMeant(path, filter)))
     .sort();
 }
 

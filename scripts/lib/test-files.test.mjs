@@ -28,3 +28,9 @@ test('a filter chooses within a set; one example and one simulator seed are shor
   assert.deepEqual(labels('short', ['test/deploy/docker']), []);
   assert.deepEqual(labels('all', ['test/deploy/docker']), ['test/deploy/docker.long.test.mjs']);
 });
+
+test('skipped files are exactly those that the same filters choose', () => {
+  const filters = ['test/deploy/docker', 'test/deploy/systemd'];
+  assert.equal(labels('long', filters).length, 2);
+  assert.deepEqual([...labels('long', [], filters), ...labels('long', filters)].sort(), labels('long').sort());
+});
