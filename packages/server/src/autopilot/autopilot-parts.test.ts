@@ -8,7 +8,7 @@ import { EMPTY_REGISTRY, type NodeRow, type Registry } from '../registry/registr
 import { RegistryError } from '../registry/registry-error.js';
 import { newShardRow } from '../placement/keyspace-changes.js';
 import { CoalescedTask } from './coalesced-task.js';
-import { CAUGHT_UP_ENTRIES_MAX, memberViews } from './member-views.js';
+import { CAUGHT_UP_ENTRIES_MAX, memberState, memberViews } from './member-views.js';
 import { LastContact } from './last-contact.js';
 import { cleanupTask } from './registry-cleanup.js';
 
@@ -45,28 +45,29 @@ test('a member has caught up when it reports so, and is dead when the grace time
     return { nodeId, match, state, isLearner: false, next: match + 1, pendingSnapshot: 0, isRecentlyActive: true };
   };
   const silent: Readonly<Record<number, number>> = { 5: 999, 6: 1000, 7: 1000 };
-  const views = memberViews(
-    [
-      progress(1, 0, 'probe'),
-      progress(2, lastIndex - CAUGHT_UP_ENTRIES_MAX),
-      progress(3, lastIndex - CAUGHT_UP_ENTRIES_MAX - 1),
-      progress(4, lastIndex, 'probe'),
-      progress(5),
-      progress(6),
-      progress(7),
-    ],
-    { nodeId: 1, lastIndex, silentMs: (id) => silent[id], isAlive: (id) => id === 7, graceMs: 1000 },
-  );
+  const members = [
+    progress(1, 0, 'probe'),
+    progress(2, lastIndex - CAUGHT_UP_ENTRIES_MAX),
+    progress(3, lastIndex - CAUGHT_UP_ENTRIES_MAX - 1),
+    progress(4, lastIndex, 'probe'),
+    progress(5),
+    progress(6),
+    progress(7),
+    progress(8, 0, 'snapshot'),
+  ];
+  const stateOf = (id: number) => memberState(silent[id], 1000, id === 7);
+  const views = memberViews({ leader: 1, lastIndex, sinceIndex: 1, progress: members }, stateOf);
   assert.deepEqual(
-    [...views].map(([id, { state, isCaughtUp }]) => `${id} ${state} ${isCaughtUp}`),
+    [...views].map(([id, { state, isLive, isCaughtUp }]) => `${id} ${state} ${isLive} ${isCaughtUp}`),
     [
-      '1 heard true',
-      '2 heard true',
-      '3 heard false',
-      '4 heard false',
-      '5 silent false',
-      '6 dead false',
-      '7 silent false',
+      '1 heard true true',
+      '2 heard true true',
+      '3 heard true false',
+      '4 heard false false',
+      '5 silent false false',
+      '6 dead false false',
+      '7 silent false false',
+      '8 heard false false',
     ],
   );
 });

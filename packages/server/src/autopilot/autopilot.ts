@@ -9,12 +9,12 @@ import { isPlaced } from '../registry/placement.js';
 import { differs, type NodeChange } from '../registry/changes.js';
 import type { ClusterRow, NodeRow, Registry, RemovedRow } from '../registry/registry.js';
 import type { RegistryStore } from '../registry/registry-store.js';
+import { type MemberState, memberState } from './member-views.js';
 import { Rebalancer } from './rebalancer.js';
 import type { FirstRegistry } from '../registry/first-registry.js';
 import { AllShards, type Shards } from './all-shards.js';
 import { CoalescedTask } from './coalesced-task.js';
 import { PlacedAutopilot } from './placed-autopilot.js';
-import type { MemberState } from './plan-view.js';
 import { ShardAutopilot, type ShardAutopilotOptions } from './shard-autopilot.js';
 import { hasSuccessor, cleanupTask, type CleanupTask } from './registry-cleanup.js';
 
@@ -101,10 +101,10 @@ export class Autopilot {
   }
 
   #keeperOf(shard: Replica, lookMs: number): ShardAutopilot {
-    const { log, loop, registry, gossipStateOf, fail } = this.#deps;
+    const { clock, log, loop, registry, gossipStateOf, fail } = this.#deps;
     const isAlive = (nodeId: number): boolean => gossipStateOf(nodeId) === 'alive';
     return new ShardAutopilot(
-      { log, shard, requests: loop.requests(shard.shard), registry, isAlive, all: this.#all, fail },
+      { clock, log, shard, requests: loop.requests(shard.shard), registry, isAlive, all: this.#all, fail },
       { ...this.#options, lookMs },
     );
   }
@@ -128,8 +128,7 @@ export class Autopilot {
   #stateOf(nodeId: number): MemberState {
     const { systemShard, deadNodeGraceMs } = this.#options;
     const silentMs = nodeId === this.#options.nodeId ? undefined : this.#keepers.get(systemShard)?.silentMs(nodeId);
-    if (silentMs === undefined) return 'heard';
-    return silentMs >= deadNodeGraceMs && this.#deps.gossipStateOf(nodeId) !== 'alive' ? 'dead' : 'silent';
+    return memberState(silentMs, deadNodeGraceMs, this.#deps.gossipStateOf(nodeId) === 'alive');
   }
 
   #lookAtPlaced(): void {

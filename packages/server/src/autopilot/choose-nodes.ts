@@ -1,8 +1,6 @@
 /** Chooses who becomes a voter and who stops being one. Pure, and the same input gives the same result. */
-import { neighborsOf, pinOf, type PlanView, stateOf, wantedState } from './plan-view.js';
-
-/** Smaller comes first; the first difference decides. */
-type Rank = readonly number[];
+import { type Cost, least, voteCost } from '../placement/node-choice.js';
+import { isLive, pinOf, type PlanView, stateOf, wantedState } from './plan-view.js';
 
 /** Learners that may become voters now. */
 export function candidates(view: PlanView): readonly number[] {
@@ -16,8 +14,8 @@ export function candidates(view: PlanView): readonly number[] {
 }
 
 /**
- * Chooses `count` of `from` to join `voters`: pinned ones first, then preferred ones, then those of the zone with the
- * fewest voters. Undefined if there are fewer.
+ * Chooses `count` of `from` to join `voters`: pinned ones first, then preferred ones, then those with the lowest
+ * {@link voteCost}. Undefined if there are fewer.
  */
 export function chooseNewcomers(
   view: PlanView,
@@ -25,18 +23,18 @@ export function chooseNewcomers(
   voters: readonly number[],
   count: number,
 ): readonly number[] | undefined {
-  return choose(from, count, (id, chosen) => [
-    pinOf(view, id) === 'voter' ? 0 : 1,
-    view.preferred.includes(id) ? 0 : 1,
-    neighborsOf(view, id, [...voters, ...chosen]),
-    id,
+  return choose(from, count, (chosen) => [
+    (id) => Number(pinOf(view, id) !== 'voter'),
+    (id) => Number(!view.preferred.includes(id)),
+    (id) => voteCost(view.registry.nodes, id, [...voters, ...chosen]),
+    (id) => id,
   ]);
 }
 
 /**
  * Chooses `count` of `from` to leave `voters`: lost ones first, then those that are leaving, dead, silent, pinned as
- * learners or not preferred; then those of the zone with the most voters. The leader comes last, because it has to
- * transfer leadership first. Nodes with an unreadable row stay.
+ * learners, not live or not preferred; then those with the highest {@link voteCost}. Among equals the leader comes
+ * last, because it has to transfer leadership first. Nodes with an unreadable row stay.
  */
 export function chooseLeavers(
   view: PlanView,
@@ -46,10 +44,15 @@ export function chooseLeavers(
 ): readonly number[] | undefined {
   const { unreadable } = view.registry;
   const movable = from.filter((id) => !unreadable.has(id));
-  return choose(movable, count, (id, chosen) => {
+  return choose(movable, count, (chosen) => {
     const staying = voters.filter((voter) => !chosen.includes(voter));
-    const isPreferred = view.preferred.includes(id);
-    return [leaveRank(view, id), isPreferred ? 1 : 0, id === view.leader ? 1 : 0, -neighborsOf(view, id, staying), -id];
+    return [
+      (id) => leaveRank(view, id),
+      (id) => Number(view.preferred.includes(id)),
+      (id) => -voteCost(view.registry.nodes, id, staying),
+      (id) => Number(id === view.leader),
+      (id) => -id,
+    ];
   });
 }
 
@@ -58,28 +61,22 @@ function leaveRank(view: PlanView, id: number): number {
   if (wanted !== 'active') return wanted === 'lost' ? 0 : 1;
   const state = stateOf(view, id);
   if (state !== 'heard') return state === 'dead' ? 2 : 3;
-  return pinOf(view, id) === 'learner' ? 4 : 5;
+  if (pinOf(view, id) === 'learner') return 4;
+  return isLive(view, id) ? 6 : 5;
 }
 
 /** One after the other, because each choice changes the zones for the next. */
 function choose(
   from: readonly number[],
   count: number,
-  rankOf: (id: number, chosen: readonly number[]) => Rank,
+  costsAfter: (chosen: readonly number[]) => readonly Cost<number>[],
 ): readonly number[] | undefined {
   const chosen: number[] = [];
   while (chosen.length < count) {
-    const [best] = from
-      .filter((id) => !chosen.includes(id))
-      .map((id) => ({ id, rank: rankOf(id, chosen) }))
-      .sort((a, b) => compareRanks(a.rank, b.rank));
+    const free = from.filter((id) => !chosen.includes(id));
+    const best = least(free, costsAfter(chosen));
     if (best === undefined) return undefined;
-    chosen.push(best.id);
+    chosen.push(best);
   }
   return chosen;
-}
-
-function compareRanks(a: Rank, b: Rank): number {
-  const at = a.findIndex((value, index) => value !== b[index]);
-  return at < 0 ? 0 : (a[at] ?? 0) - (b[at] ?? 0);
 }

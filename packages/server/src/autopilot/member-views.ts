@@ -1,33 +1,54 @@
-/** Translates Raft's Progress of each member into the terms of the plan. Pure. */
+/** What a leader knows about each member, from Raft's Progress, for every kind of shard. Pure. */
 import type { MemberProgress } from '../shard/configuration/membership.js';
-import type { MemberView } from './plan-view.js';
 
 /** Entries by which an up-to-date member may be behind the leader: those in flight under load. */
 export const CAUGHT_UP_ENTRIES_MAX = 16;
 
-export interface Leader {
-  readonly nodeId: number;
+/**
+ * `heard`: within an election timeout. `silent`: not heard, but it may return. `dead`: silent for longer than the grace
+ * time, and gossip does not say that it is alive.
+ */
+export type MemberState = 'heard' | 'silent' | 'dead';
+
+export interface MemberView {
+  readonly state: MemberState;
+  /** It helps to commit. A member that waits for a snapshot is heard, so it keeps its vote, but it is not live. */
+  readonly isLive: boolean;
+  /**
+   * It is live, its log ends within a few entries of the leader's, and it has the entry that added it. Without that
+   * entry, a node that was a member earlier may still get proof of that removal, delete its replica, and forget what it
+   * has acknowledged.
+   */
+  readonly isCaughtUp: boolean;
+}
+
+/** All members, including the leader. */
+export type MemberViews = ReadonlyMap<number, MemberView>;
+
+type Progress = Pick<MemberProgress, 'nodeId' | 'state' | 'match' | 'isRecentlyActive'>;
+
+export interface LeaderStatus {
+  readonly leader: number;
   readonly lastIndex: number;
-  /** How long a member has been silent; undefined while it is heard. */
-  readonly silentMs: (nodeId: number) => number | undefined;
-  /** Whether gossip says that the node is alive. */
-  readonly isAlive: (nodeId: number) => boolean;
-  /** How long a member can be silent before it counts as dead. */
-  readonly graceMs: number;
+  /** Index of the last configuration entry. */
+  readonly sinceIndex: number;
+  readonly progress: readonly Progress[];
 }
 
-export function memberViews(progress: readonly MemberProgress[], leader: Leader): ReadonlyMap<number, MemberView> {
-  return new Map(progress.map((one) => [one.nodeId, viewOf(one, leader)]));
+/** @param stateOf by default, members are heard or silent, as Raft has last seen them */
+export function memberViews(status: LeaderStatus, stateOf?: (nodeId: number) => MemberState): MemberViews {
+  const matchMin = Math.max(status.sinceIndex, status.lastIndex - CAUGHT_UP_ENTRIES_MAX);
+  const viewOf = (member: Progress): MemberView => {
+    if (member.nodeId === status.leader) return { state: 'heard', isLive: true, isCaughtUp: true };
+    const state = stateOf?.(member.nodeId) ?? (member.isRecentlyActive ? 'heard' : 'silent');
+    const isLive = state === 'heard' && member.state === 'replicate';
+    return { state, isLive, isCaughtUp: isLive && member.match >= matchMin };
+  };
+  return new Map(status.progress.map((member) => [member.nodeId, viewOf(member)]));
 }
 
-function viewOf({ nodeId, state, match }: MemberProgress, leader: Leader): MemberView {
-  if (nodeId === leader.nodeId) return { state: 'heard', isCaughtUp: true };
-  const ms = leader.silentMs(nodeId);
-  if (ms !== undefined) {
-    const isDead = ms >= leader.graceMs && !leader.isAlive(nodeId);
-    return { state: isDead ? 'dead' : 'silent', isCaughtUp: false };
-  }
-  // A member in state `probe` has not yet reported what it has.
-  const isCaughtUp = state === 'replicate' && leader.lastIndex - match <= CAUGHT_UP_ENTRIES_MAX;
-  return { state: 'heard', isCaughtUp };
+/** @param silentMs undefined while it is heard */
+export function memberState(silentMs: number | undefined, graceMs: number, isAliveInGossip: boolean): MemberState {
+  if (silentMs === undefined) return 'heard';
+  return silentMs >= graceMs && !isAliveInGossip ? 'dead' : 'silent';
 }

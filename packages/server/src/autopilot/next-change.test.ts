@@ -5,7 +5,6 @@ import { slotCount } from '@kvorum/protocol';
 import { ManualClock } from '../env/testing/manual-clock.js';
 import { createSeededRandom } from '../env/testing/seeded-random.js';
 import { silentLog } from '../env/silent-log.js';
-import type { MemberState } from './plan-view.js';
 import { firstRegistry } from '../registry/first-registry.js';
 import type { NodeChange, WantedPlacementChange } from '../registry/changes.js';
 import type { NodeRow } from '../registry/registry.js';
@@ -19,6 +18,7 @@ import {
   existingKeyspace,
   newShardRow,
 } from '../placement/keyspace-changes.js';
+import type { MemberState } from './member-views.js';
 import { INCOMING_MOVES_MAX, nextPlacementChange } from './next-change.js';
 import {
   EMPTY_PLACEMENT,

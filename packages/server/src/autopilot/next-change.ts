@@ -4,10 +4,10 @@
  */
 import { slotCount } from '@kvorum/protocol';
 import { isMajority } from '../shard/configuration/membership.js';
-import type { MemberState } from './plan-view.js';
 import { CHANGED_ROWS_MAX } from '../registry/placement-rows.js';
 import { haveSameNodes, knownVoters, type PlacementChange, type ShardRow } from '../registry/placement.js';
 import { isDraining, type PlanInput, replan } from '../placement/replan.js';
+import type { MemberState } from './member-views.js';
 
 /** Replicas that a node receives at a time. */
 export const INCOMING_MOVES_MAX = 2;

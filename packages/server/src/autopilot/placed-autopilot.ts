@@ -13,6 +13,7 @@ import type { RegistryStore } from '../registry/registry-store.js';
 import { passBarrier, type Shards } from './all-shards.js';
 import { CoalescedTask } from './coalesced-task.js';
 import { LeaderReturn } from './leader-return.js';
+import { memberViews } from './member-views.js';
 import { isSettled, planMove, reportMembers } from './plan-move.js';
 import type { MembershipStep } from './plan-step.js';
 import { StepProposer } from './step-proposer.js';
@@ -35,7 +36,6 @@ export interface PlacedAutopilotOptions {
 
 type Action =
   | { readonly kind: 'step'; readonly step: MembershipStep }
-  | { readonly kind: 'confirm'; readonly nodeId: number; readonly sinceIndex: number }
   | { readonly kind: 'seal' }
   | { readonly kind: 'report'; readonly before: ShardRow; readonly after: ShardRow };
 
@@ -56,8 +56,9 @@ export class PlacedAutopilot {
     this.#options = options;
     this.#replica = replica;
     this.#task = new CoalescedTask(deps, () => this.#act());
-    const { shard } = replica;
-    this.#steps = new StepProposer(deps.log, shard, deps.loop.requests(shard), options.timeoutMs);
+    const requests = deps.loop.requests(replica.shard);
+    const onCompared = (): void => this.#task.ask();
+    this.#steps = new StepProposer({ ...deps, replica, requests, onCompared }, options.timeoutMs);
     this.#leaderReturn = new LeaderReturn(deps, options, replica);
     this.#unsubscribe = onProgress(replica, () => this.#task.ask());
   }
@@ -82,8 +83,6 @@ export class PlacedAutopilot {
     const planInTerm = (): Action | undefined => (replica.raw.term === term ? this.#plan(placement) : undefined);
     const action = planInTerm();
     if (action?.kind === 'seal') replica.seal();
-    else if (action?.kind === 'confirm')
-      replica.comparison.confirm(action.nodeId, action.sinceIndex, () => this.#task.ask());
     else if (action?.kind === 'step') await this.#steps.propose(action.step);
     else if (action?.kind === 'report') {
       // The barrier shows that no newer leader had added a member when the row was read.
@@ -110,11 +109,8 @@ export class PlacedAutopilot {
     // A sealed shard could never leave a joint configuration.
     if (isDropped && !isJoint) return { kind: 'seal' };
     const isDrained = this.#isDrained(`${raw.term}: ${confState.voters} ${confState.votersOutgoing}`);
-    const step = planMove({ row, leader: raw.id, confState, sinceIndex, lastIndex, progress, isDrained });
-    // The copy of a leader that is corrupt, and not found out yet, could outvote the right replicas.
-    const newVoter = step?.changes.find(({ type }) => type === 'addVoter')?.nodeId;
-    if (newVoter !== undefined && !replica.comparison.isConfirmed(newVoter, sinceIndex))
-      return { kind: 'confirm', nodeId: newVoter, sinceIndex };
+    const members = memberViews({ leader: raw.id, sinceIndex, lastIndex, progress });
+    const step = planMove({ row, leader: raw.id, confState, members, isDrained });
     if (step !== undefined) return { kind: 'step', step };
     const after = reportMembers(row, confState);
     const firstRevision = row.firstRevision ?? (row.origin === 'copy' ? machine.currentRevision : undefined);

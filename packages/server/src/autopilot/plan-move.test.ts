@@ -3,6 +3,7 @@ import { test } from 'node:test';
 import { type ConfState, confStateOf } from '@kvorum/core/raft/snapshot.js';
 import { haveSameNodes, type ShardRow } from '../registry/placement.js';
 import { newShardRow } from '../placement/keyspace-changes.js';
+import { memberViews } from './member-views.js';
 import { isSettled, type MoveView, planMove, reportMembers } from './plan-move.js';
 import { votersAfter } from './plan-step.js';
 
@@ -34,7 +35,8 @@ function viewOf(given: Given): MoveView {
   }));
   const { leader = 1, isDrained = true } = given;
   const confState = membership({ voters, learners });
-  return { row: { wanted, corrupt }, leader, confState, sinceIndex: 100, lastIndex: 100, progress, isDrained };
+  const members = memberViews({ leader, sinceIndex: 100, lastIndex: 100, progress });
+  return { row: { wanted, corrupt }, leader, confState, members, isDrained };
 }
 
 const three = [1, 2, 3];

@@ -7,20 +7,17 @@
  */
 import type { ConfChangeSingle } from '@kvorum/core/raft/confchange/conf-change.js';
 import type { ConfState } from '@kvorum/core/raft/snapshot.js';
-import { isJoint, isMajority, type MemberProgress, memberKind } from '../shard/configuration/membership.js';
+import { isJoint, memberKind } from '../shard/configuration/membership.js';
 import { haveSameNodes, type ShardRow } from '../registry/placement.js';
-import { CAUGHT_UP_ENTRIES_MAX } from './member-views.js';
-import { type MembershipStep, type StepReason, votersAfter } from './plan-step.js';
+import type { MemberViews } from './member-views.js';
+import { keepsMajority, type MembershipStep, type StepReason } from './plan-step.js';
 
 /** A shard as its leader knows it, while no change is pending. */
 export interface MoveView {
   readonly row: Pick<ShardRow, 'wanted' | 'corrupt'>;
   readonly leader: number;
   readonly confState: ConfState;
-  /** Index of the last configuration entry. */
-  readonly sinceIndex: number;
-  readonly lastIndex: number;
-  readonly progress: readonly Pick<MemberProgress, 'nodeId' | 'state' | 'match' | 'isRecentlyActive'>[];
+  readonly members: MemberViews;
   /** The voters have not changed for an election timeout, so the requests on a former voter have ended. */
   readonly isDrained: boolean;
 }
@@ -29,10 +26,7 @@ export interface MoveView {
 export function planMove(view: MoveView): MembershipStep | undefined {
   const { confState } = view;
   if (isJoint(confState)) return confState.autoLeave ? undefined : { reason: 'leaveJoint', changes: [] };
-  const { voters } = confState;
-  const live = (nodeId: number): boolean => isLive(view, nodeId);
-  if (!isMajority(voters, live)) return undefined;
-  return possibleSteps(view).find((step) => isMajority(votersAfter(voters, step), live));
+  return possibleSteps(view).find((step) => keepsMajority(confState.voters, step, (id) => isLive(view, id)));
 }
 
 /** The row with what the leader knows about the members; undefined if it says so already. */
@@ -58,7 +52,7 @@ function possibleSteps(view: MoveView): readonly MembershipStep[] {
   const count = view.row.wanted.length;
   const wanted = view.row.wanted.filter((id) => !corrupt.includes(id));
   const missing = wanted.find((id) => !voters.includes(id) && !learners.includes(id));
-  const newcomer = wanted.find((id) => learners.includes(id) && isCaughtUp(view, id));
+  const newcomer = wanted.find((id) => learners.includes(id) && view.members.get(id)?.isCaughtUp === true);
   const unwanted = learners.find((id) => !wanted.includes(id) && (view.isDrained || !isLive(view, id)));
   // The leader goes last, because it has to transfer leadership first.
   const rank = (id: number): number => (corrupt.includes(id) ? 0 : !isLive(view, id) ? 1 : id === view.leader ? 3 : 2);
@@ -88,18 +82,6 @@ function exchange(voters: readonly number[], leaver: number, newcomer: number): 
   return { reason: 'replaceVoter', changes, staysJoint: voters.length === 1 };
 }
 
-/** A node that answers, but waits for a snapshot, cannot help to commit. */
-function isLive({ row, leader, progress }: MoveView, nodeId: number): boolean {
-  if (row.corrupt.includes(nodeId)) return false;
-  const member = progress.find((each) => each.nodeId === nodeId);
-  return nodeId === leader || (member?.isRecentlyActive === true && member.state === 'replicate');
-}
-
-/**
- * A learner must have the entry that added it. Before that, a node that was a member earlier may still get proof of
- * that removal, delete its replica, and forget what it has acknowledged.
- */
-function isCaughtUp(view: MoveView, nodeId: number): boolean {
-  const { match = 0 } = view.progress.find((each) => each.nodeId === nodeId) ?? {};
-  return isLive(view, nodeId) && match >= view.sinceIndex && view.lastIndex - match <= CAUGHT_UP_ENTRIES_MAX;
+function isLive({ row, members }: MoveView, nodeId: number): boolean {
+  return !row.corrupt.includes(nodeId) && members.get(nodeId)?.isLive === true;
 }

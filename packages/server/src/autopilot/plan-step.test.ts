@@ -3,14 +3,15 @@ import { test } from 'node:test';
 import type { ConfState } from '@kvorum/core/raft/snapshot.js';
 import fc from 'fast-check';
 import { EMPTY_REGISTRY, type NodeRow } from '../registry/registry.js';
+import type { MemberView } from './member-views.js';
 import { type PlanEvent, planEvents, PlanWorld } from './testing/plan-world.js';
 import { planStep } from './plan-step.js';
-import type { MemberView, PlanView } from './plan-view.js';
+import type { PlanView } from './plan-view.js';
 
 /**
  * Nodes as text, one word each: `V` voter, `L` learner or `-` no member; the id; then flags: `b` behind, `s` silent,
- * `d` dead, `x` leaving, `!` lost, `?` without a row, `u` with an unreadable row, `v` or `l` pinned, `@a` in zone a.
- * The first voter leads.
+ * `d` dead, `x` leaving, `!` lost, `?` without a row, `u` with an unreadable row, `v` or `l` pinned, `@a` in zone a,
+ * `f` with a full disk, `w` waiting for a snapshot. The first voter leads.
  */
 function view(text: string, wantedVoters = 3, joint: Partial<ConfState> = {}): PlanView {
   const nodes = new Map<number, NodeRow>();
@@ -19,7 +20,7 @@ function view(text: string, wantedVoters = 3, joint: Partial<ConfState> = {}): P
   const voters: number[] = [];
   const learners: number[] = [];
   for (const word of text.split(' ')) {
-    const [, kind, id, flags = '', zone = ''] = /^([VL-])(\d+)([bsdx!?uvl]*)(?:@(\w+))?$/.exec(word) ?? [];
+    const [, kind, id, flags = '', zone = ''] = /^([VL-])(\d+)([bsdx!?uvlfw]*)(?:@(\w+))?$/.exec(word) ?? [];
     const nodeId = Number(id);
     const has = (flag: string): boolean => flags.includes(flag);
     if (kind === 'V') voters.push(nodeId);
@@ -28,17 +29,19 @@ function view(text: string, wantedVoters = 3, joint: Partial<ConfState> = {}): P
     const row = { nodeId, incarnation: '', peerAddress: '', clientAddress: '', version: '', zone };
     const state = has('x') ? 'leaving' : has('!') ? 'lost' : 'active';
     const pin = has('v') ? 'voter' : has('l') ? 'learner' : undefined;
-    if (!has('?') && !has('u')) nodes.set(nodeId, { ...row, state, pin });
-    const isMissing = has('s') || has('d');
+    if (!has('?') && !has('u')) nodes.set(nodeId, { ...row, state, pin, isShortOfSpace: has('f') || undefined });
+    const isMissing = has('s') || has('d') || has('w');
     if (kind === '-') continue;
     members.set(nodeId, {
       state: has('d') ? 'dead' : has('s') ? 'silent' : 'heard',
+      isLive: !isMissing,
       isCaughtUp: !isMissing && !has('b'),
     });
   }
   const confState = { voters, learners, votersOutgoing: [], learnersNext: [], autoLeave: false, ...joint };
   const cluster = { format: 1, name: 'kvorum', wantedVoters, firstVoters: [1], minimumVoters: 0 } as const;
   return {
+    isSystemShard: true,
     leader: voters[0] ?? 0,
     confState,
     registry: { ...EMPTY_REGISTRY, cluster, nodes, unreadable },
@@ -49,7 +52,7 @@ function view(text: string, wantedVoters = 3, joint: Partial<ConfState> = {}): P
 }
 
 function prefer(preferred: readonly number[], of: PlanView): PlanView {
-  return { ...of, preferred };
+  return { ...of, isSystemShard: false, preferred };
 }
 
 const signs = { addVoter: '+', addLearner: '~', remove: '-', update: '=' } as const;
@@ -127,6 +130,22 @@ const cases: readonly (readonly [what: string, of: PlanView, expected: string])[
   ['they lose them last', prefer([4, 5], view('V1 V2 V3 V4 V5')), 'fewerVoters ~3 ~2'],
   ['they take those of others, one by one', prefer([1, 4, 5], view('V1 V2 V3 L4 L5')), 'prefer +4 ~3'],
   ['not of the pinned', prefer([1, 4, 5], view('V1 V2v V3v L4 L5')), 'nothing'],
+  // Zones and full disks.
+  ['a new zone gets a vote', view('V1@a V2@a V3@a L4@b L5@c'), 'betterNode +4 ~3'],
+  ['and so does the next', view('V1@a V2@a V4@b L3@a L5@c'), 'betterNode +5 ~2'],
+  ['two zones are as even as they can be', view('V1@a V2@a V3@b L4@b'), 'nothing'],
+  ['five votes in three zones', view('V1@a V2@a V3@a V4@b V5@c L6@c', 5), 'betterNode +6 ~3'],
+  ['pins overrule zones', view('V1v@a V2v@a V3@b L4@c'), 'nothing'],
+  ['a leader moves for a zone if no other can', view('V1@a V2v@a V3@b L4@c'), 'betterNode +4 ~1'],
+  ['zones wait for a silent voter', view('V1@a V2@a V3s@b L4@c'), 'nothing'],
+  ['the default shard waits for the system shard', prefer([], view('V1@a V2@a V3@a L4@b')), 'nothing'],
+  ['a full voter gives its vote away, also to a zone that has one', view('V1@a V2f@b V3@c L4@a'), 'betterNode +4 ~2'],
+  ['a full learner takes no vote for its zone', view('V1@a V2@a V3@b L4f@c'), 'nothing'],
+  ['a full learner comes last', view('V1 V2 V3d L4f L5'), 'replaceVoter +5 ~3'],
+  ['but it votes if no other can', view('V1 V2 V3d L4f'), 'replaceVoter +4 ~3'],
+  // Snapshots.
+  ['a voter that waits for a snapshot keeps its vote', view('V1 V2 V3w L4'), 'nothing'],
+  ['but it is no part of a live quorum', view('V1 V2w V3d L4'), 'nothing'],
   // Without a quorum of live nodes on both sides, nothing is proposed.
   ['no quorum is alive', view('V1 V2s V3s -4'), 'nothing'],
   ['no quorum would be alive afterwards', view('V1 V2 V3s V4s V5 L6v', 5), 'pin +6 ~4'],
@@ -169,6 +188,14 @@ test('each step keeps a live quorum on both sides and all seats; without further
       const unpreferred = voters.filter((id) => !world.preferred.includes(id) && rowOf(id)?.pin !== 'voter');
       const wanting = ready.filter((id) => world.preferred.includes(id));
       assert.ok(unpreferred.length === 0 || wanting.length === 0, `the preferred have no seat: ${world.describe()}`);
+      if (world.preferred.length === 0 && voters.every((id) => nodes.get(id)?.state === 'heard')) {
+        const isFull = (id: number) => rowOf(id)?.isShortOfSpace === true;
+        const inZoneOf = (id: number) => voters.filter((voter) => rowOf(voter)?.zone === rowOf(id)?.zone).length;
+        for (const voter of voters.filter((id) => rowOf(id)?.pin !== 'voter')) {
+          const better = ready.filter((id) => !isFull(id) && (isFull(voter) || inZoneOf(voter) > inZoneOf(id) + 1));
+          assert.deepEqual(better, [], `better nodes than ${voter} have no vote: ${world.describe()}`);
+        }
+      }
       const pinned = voters.filter((id) => rowOf(id)?.pin === 'voter').length;
       if (voters.length > wantedVoters) assert.ok(pinned > voters.length - 2, `too many voters: ${world.describe()}`);
     }),

@@ -6,9 +6,10 @@
  * only when another node takes it, or when fewer voters are wanted.
  */
 import type { ConfChangeSingle } from '@kvorum/core/raft/confchange/conf-change.js';
+import { voteCost } from '../placement/node-choice.js';
 import { isMajority } from '../shard/configuration/membership.js';
 import { candidates, chooseLeavers, chooseNewcomers } from './choose-nodes.js';
-import { pinOf, type PlanView, stateOf, wantedState } from './plan-view.js';
+import { isLive, pinOf, type PlanView, stateOf, wantedState } from './plan-view.js';
 
 /** The reason for a step; one per rule, in the order in which they are tried. */
 export type StepReason =
@@ -19,7 +20,8 @@ export type StepReason =
   | 'fewerVoters'
   | 'moreVoters'
   | 'pin'
-  | 'prefer';
+  | 'prefer'
+  | 'betterNode';
 
 export interface MembershipStep {
   readonly reason: StepReason;
@@ -39,6 +41,7 @@ const rules: readonly Rule[] = [
   moreVoters,
   followPins,
   followSystemShard,
+  takeBetterNode,
 ];
 
 /** Undefined if everything is as wanted, or has to wait. */
@@ -126,6 +129,24 @@ function followSystemShard(view: PlanView): MembershipStep | undefined {
   return exchange(view, 'prefer', others, wanting);
 }
 
+/**
+ * A learner replaces an unpinned voter if that takes a vote off a full disk, or spreads the votes over more zones. Only
+ * the system shard decides this, and the default shard follows. It is no repair, so it waits until all voters are live.
+ */
+function takeBetterNode(view: PlanView): MembershipStep | undefined {
+  const { voters } = view.confState;
+  if (!view.isSystemShard || !voters.every((id) => isLive(view, id))) return undefined;
+  const { nodes } = view.registry;
+  const ready = candidates(view);
+  const hasBetter = (voter: number): boolean => {
+    const staying = voters.filter((id) => id !== voter);
+    const cost = voteCost(nodes, voter, staying);
+    return ready.some((id) => voteCost(nodes, id, staying) < cost);
+  };
+  const leavers = voters.filter((id) => pinOf(view, id) !== 'voter' && hasBetter(id));
+  return exchange(view, 'betterNode', leavers, ready);
+}
+
 /** One joint change, so that no voter is ever missing. The replaced voter stays as a learner for the time being. */
 function exchange(
   view: PlanView,
@@ -145,11 +166,13 @@ function exchange(
   return staying.length > 0 ? { reason, changes } : { reason, changes, staysJoint: true };
 }
 
-/** Whether live nodes are a quorum before and after: a joint change needs both. */
 function isCarried(view: PlanView, step: MembershipStep): boolean {
-  const { voters } = view.confState;
-  const isHeard = (nodeId: number): boolean => stateOf(view, nodeId) === 'heard';
-  return isMajority(voters, isHeard) && isMajority(votersAfter(voters, step), isHeard);
+  return keepsMajority(view.confState.voters, step, (id) => isLive(view, id));
+}
+
+/** Whether live nodes are a majority before and after a step: a joint change needs both. */
+export function keepsMajority(voters: readonly number[], step: MembershipStep, live: (id: number) => boolean): boolean {
+  return isMajority(voters, live) && isMajority(votersAfter(voters, step), live);
 }
 
 export function votersAfter(voters: readonly number[], { changes }: MembershipStep): readonly number[] {

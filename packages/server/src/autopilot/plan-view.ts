@@ -1,26 +1,15 @@
 /** The input of a plan: a shard's membership as its leader knows it, and what the registry wants. */
 import type { ConfState } from '@kvorum/core/raft/snapshot.js';
 import type { NodeRow, Registry } from '../registry/registry.js';
-
-/**
- * `heard`: within an election timeout. `silent`: not heard, but it may return. `dead`: silent for longer than the grace
- * time, and gossip does not say that it is alive.
- */
-export type MemberState = 'heard' | 'silent' | 'dead';
-
-export interface MemberView {
-  readonly state: MemberState;
-  /** Heard, and its log ends within a few entries of the leader's. */
-  readonly isCaughtUp: boolean;
-}
+import type { MemberState, MemberViews } from './member-views.js';
 
 export interface PlanView {
+  readonly isSystemShard: boolean;
   readonly leader: number;
   readonly confState: ConfState;
   /** From a linearizable read. */
   readonly registry: Pick<Registry, 'cluster' | 'nodes' | 'unreadable'>;
-  /** All members, including the leader. */
-  readonly members: ReadonlyMap<number, MemberView>;
+  readonly members: MemberViews;
   /**
    * Voters of the system shard, which other shards prefer, so that the cluster depends on few nodes. Empty for the
    * system shard itself.
@@ -48,8 +37,6 @@ export function stateOf({ members }: PlanView, nodeId: number): MemberState {
   return members.get(nodeId)?.state ?? 'silent';
 }
 
-/** How many of `voters` are in the zone of `nodeId`, without itself. */
-export function neighborsOf({ registry: { nodes } }: PlanView, nodeId: number, voters: readonly number[]): number {
-  const zone = nodes.get(nodeId)?.zone ?? '';
-  return voters.filter((id) => id !== nodeId && (nodes.get(id)?.zone ?? '') === zone).length;
+export function isLive({ members }: PlanView, nodeId: number): boolean {
+  return members.get(nodeId)?.isLive === true;
 }

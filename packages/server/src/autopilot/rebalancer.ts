@@ -1,9 +1,9 @@
 /** Writes the changes of `next-change.ts` to the registry while this node leads the system shard. */
 import type { Clock, Log } from '../env/env.js';
 import { CoalescedTask } from './coalesced-task.js';
-import type { MemberState } from './plan-view.js';
 import type { Registry } from '../registry/registry.js';
 import type { RegistryStore } from '../registry/registry-store.js';
+import type { MemberState } from './member-views.js';
 import { type LeaderView, nextPlacementChange } from './next-change.js';
 import { haveSameNodes, type Placement } from '../registry/placement.js';
 import { planNodes } from '../placement/replan.js';

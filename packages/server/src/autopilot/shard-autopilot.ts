@@ -3,21 +3,21 @@
  * it step by step. The local copy of the registry only shows when a change may be needed: each step is planned from a
  * linearizable read, and proposed in the same turn.
  */
-import type { Log } from '../env/env.js';
+import type { Clock, Log } from '../env/env.js';
 import type { Replica } from '../shard/replica.js';
 import type { ShardRequests } from '../shard/shard-requests.js';
 import { type MembershipStep, planStep } from './plan-step.js';
-import type { PlanView } from './plan-view.js';
-import { shardsHeldBy } from '../registry/placement.js';
+import { shardsHeldBy, SYSTEM_SHARD } from '../registry/placement.js';
 import type { Registry } from '../registry/registry.js';
 import type { RegistryStore } from '../registry/registry-store.js';
 import type { AllShards } from './all-shards.js';
 import { CoalescedTask } from './coalesced-task.js';
-import { memberViews } from './member-views.js';
+import { memberState, memberViews } from './member-views.js';
 import { LastContact } from './last-contact.js';
 import { StepProposer } from './step-proposer.js';
 
 export interface ShardAutopilotDeps {
+  readonly clock: Clock;
   readonly log: Log;
   readonly shard: Replica;
   readonly requests: Pick<ShardRequests, 'changeMembership'>;
@@ -49,7 +49,8 @@ export class ShardAutopilot {
     this.#deps = deps;
     this.#options = options;
     this.#task = new CoalescedTask(deps, () => this.#takeStep());
-    this.#steps = new StepProposer(deps.log, deps.shard.shard, deps.requests, options.timeoutMs);
+    const onCompared = (): void => this.#task.ask();
+    this.#steps = new StepProposer({ ...deps, replica: deps.shard, onCompared }, options.timeoutMs);
   }
 
   /** Call it every `lookMs`. */
@@ -99,11 +100,12 @@ export class ShardAutopilot {
     // A corrupt node counts as silent at once, because it is about to stop.
     const silentMs = (id: number): number | undefined => this.silentMs(id) ?? (all.isAccused(id) ? 0 : undefined);
     const preferred = all.preferredBy(shard.shard);
-    const members = memberViews(status.progress, { nodeId, lastIndex, silentMs, isAlive, graceMs });
+    const stateOf = (id: number) => memberState(silentMs(id), graceMs, isAlive(id));
+    const members = memberViews({ ...status, leader: nodeId, lastIndex }, stateOf);
     const { nodes, placement } = registry;
     const isHeld = (id: number): boolean => otherMembers.includes(id) || shardsHeldBy(placement, id).length > 0;
     const held = status.confState.learners.filter((id) => nodes.get(id)?.state !== 'active' && isHeld(id));
-    const view: PlanView = { leader: nodeId, confState: status.confState, registry, members, preferred, held };
-    return planStep(view);
+    const isSystemShard = shard.shard === SYSTEM_SHARD;
+    return planStep({ isSystemShard, leader: nodeId, confState: status.confState, registry, members, preferred, held });
   }
 }

@@ -1,7 +1,11 @@
-/** Proposes the membership steps of one shard, and logs their results. */
+/**
+ * Proposes the membership steps of one shard, and logs their results. No copy gets a vote before its state was compared
+ * with that of the voters: a corrupt copy, or that of a corrupt leader, could outvote the right replicas.
+ */
 import { type ConfChange, LEAVE_JOINT } from '@kvorum/core/raft/confchange/conf-change.js';
-import type { Log } from '../env/env.js';
+import type { Clock, Log } from '../env/env.js';
 import type { ConfChangeResult, MembershipRefusal } from '../shard/configuration/membership.js';
+import type { Replica } from '../shard/replica.js';
 import type { ShardRequests } from '../shard/shard-requests.js';
 import type { MembershipStep } from './plan-step.js';
 
@@ -19,31 +23,53 @@ const passing: ReadonlySet<MembershipRefusal> = new Set([
   'corrupt',
 ]);
 
+/** How long a comparison counts for a step that could not be taken at once, in milliseconds. */
+const COMPARED_MS_MAX = 30_000;
+
+export interface StepProposerDeps {
+  readonly clock: Pick<Clock, 'nowMs'>;
+  readonly log: Log;
+  readonly replica: Replica;
+  readonly requests: Pick<ShardRequests, 'changeMembership'>;
+  /** The new voters of the last step have the right state, so that step should be planned again. */
+  readonly onCompared: () => void;
+}
+
 export class StepProposer {
-  readonly #log: Log;
-  readonly #shard: number;
-  readonly #requests: Pick<ShardRequests, 'changeMembership'>;
+  readonly #deps: StepProposerDeps;
   readonly #timeoutMs: number;
   #lastRefusal = '';
+  /** Only comparisons from this index on count. A learner's last regular one can be many writes ago. */
+  #comparing: { readonly fromIndex: number; readonly untilMs: number } | undefined;
 
-  constructor(log: Log, shard: number, requests: Pick<ShardRequests, 'changeMembership'>, timeoutMs: number) {
-    this.#log = log;
-    this.#shard = shard;
-    this.#requests = requests;
+  constructor(deps: StepProposerDeps, timeoutMs: number) {
+    this.#deps = deps;
     this.#timeoutMs = timeoutMs;
   }
 
-  /** Proposes the step during the call. Resolves with true if it was applied. */
+  /** Proposes the step during the call, or the comparison that it needs first. Resolves with true if it was applied. */
   async propose(step: MembershipStep): Promise<boolean> {
-    const result = await this.#requests.changeMembership(changeOf(step), this.#timeoutMs);
+    const newVoters = step.changes.flatMap(({ type, nodeId }) => (type === 'addVoter' ? nodeId : []));
+    if (newVoters.length > 0 && !this.#confirm(newVoters)) return false;
+    this.#comparing = undefined;
+    const result = await this.#deps.requests.changeMembership(changeOf(step), this.#timeoutMs);
     this.#logResult(step, result);
     return result.kind === 'applied';
   }
 
+  #confirm(nodeIds: readonly number[]): boolean {
+    const { clock, replica, onCompared } = this.#deps;
+    const nowMs = clock.nowMs();
+    if (this.#comparing === undefined || nowMs >= this.#comparing.untilMs)
+      this.#comparing = { fromIndex: replica.machine?.appliedIndex ?? 0, untilMs: nowMs + COMPARED_MS_MAX };
+    const fromIndex = Math.max(this.#comparing.fromIndex, replica.membershipStatus().sinceIndex);
+    return replica.comparison.confirm(nodeIds, fromIndex, onCompared);
+  }
+
   #logResult({ reason, changes }: MembershipStep, result: ConfChangeResult): void {
-    const log = this.#log;
+    const { log, replica } = this.#deps;
     const fields = {
-      shard: this.#shard,
+      shard: replica.shard,
       reason,
       changes: changes.map(({ type, nodeId }) => `${type} ${nodeId}`).join(', '),
     };

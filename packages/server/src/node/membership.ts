@@ -74,7 +74,7 @@ export class NodeMembership {
     this.gossipKeys = createGossipKeys({ ...deps, directory });
     const own = (row: NodeRow) => ({
       ...this.peers.self,
-      ...ownRoom(deps, registry.local()),
+      ...ownRoom(deps),
       ...ownChange(options, row, this.#isLeaving),
     });
     // Nodes can join only when there is a registry, so none of them sees a cluster that is not closed yet.

@@ -7,7 +7,7 @@ import { SYSTEM_SHARD } from '../registry/placement.js';
 import { type FirstRegistry, firstRegistry } from '../registry/first-registry.js';
 import type { NodeChange } from '../registry/changes.js';
 import { takeBackLeaveOnStop } from '../registry/leave-on-stop.js';
-import type { NodeRow, Registry } from '../registry/registry.js';
+import type { NodeRow } from '../registry/registry.js';
 import { newClusterSettings, type SettingFields } from '../registry/settings.js';
 import type { ResolvedNodeOptions } from '../options/node-options.js';
 import { wantedVotersFor } from '../options/voters.js';
@@ -22,12 +22,9 @@ export function ownChange({ role }: Pick<ResolvedNodeOptions, 'role'>, row: Node
   return { ...pin, ...(isLeaving ? {} : takeBackLeaveOnStop(row)) };
 }
 
-/** What the planner must know about this node. Its disk matters only once there is something to place. */
-export function ownRoom(
-  { env, options, storage }: Pick<NodeParts, 'env' | 'options' | 'storage'>,
-  { placement }: Registry,
-): NodeChange {
-  const isShortOfSpace = placement.keyspaces.size > 0 && storage.nodeLog.isNoSpace ? true : undefined;
+/** What the planners must know about this node. */
+export function ownRoom({ env, options, storage }: Pick<NodeParts, 'env' | 'options' | 'storage'>): NodeChange {
+  const isShortOfSpace = storage.nodeLog.isNoSpace ? true : undefined;
   return { isShortOfSpace, replicasMax: options.storage === 'memory' ? undefined : replicasWithin(env, options) };
 }
 

@@ -47,11 +47,6 @@ export class DraftNode {
   }
 }
 
-/** The replicas of a shard in a zone. */
-export function inZone({ on }: DraftShard, zone: string): number {
-  return on.reduce((sum, node) => sum + Number(node.zone === zone), 0);
-}
-
 /** 1 if the node needs a copy of the shard, else 0. */
 export function copies({ present }: DraftShard, { nodeId }: DraftNode): number {
   return present.includes(nodeId) ? 0 : 1;

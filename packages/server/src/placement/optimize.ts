@@ -6,7 +6,8 @@
  * before, so the cheapest flow is the most even one. A flow is the cheapest when no cycle of changes has a negative cost
  * (Klein, "A primal method for minimal cost flows", 1967). Bellman-Ford finds such cycles.
  */
-import { byZone, copies, type DraftNode, type DraftShard, inZone } from './draft.js';
+import { byZone, copies, type DraftNode, type DraftShard } from './draft.js';
+import { countInZone } from './node-choice.js';
 
 /** What matters, most first: zones, an even keyspace, even nodes. A copy costs 1. */
 const ZONE = 2 ** 36;
@@ -119,11 +120,11 @@ class Graph {
     const zones = new Map<string, Vertex>();
     const targets = this.#shares.get(shard.keyspace) ?? this.#nodes;
     const whole = this.#vertex(undefined, undefined, (relax) => {
-      for (const [zone, vertex] of zones) relax(vertex, ZONE * (inZone(shard, zone) + 1));
+      for (const [zone, vertex] of zones) relax(vertex, ZONE * (countInZone(shard.on, zone) + 1));
     });
     for (const [zone, nodes] of byZone(shard.allowed)) {
       const edges = (relax: Relax): void => {
-        if (inZone(shard, zone) > 0) relax(whole, -ZONE * inZone(shard, zone));
+        if (countInZone(shard.on, zone) > 0) relax(whole, -ZONE * countInZone(shard.on, zone));
         for (const node of nodes) {
           const target = shard.on.includes(node) ? undefined : targets.get(node);
           if (target !== undefined) relax(target, copies(shard, node));

@@ -5,7 +5,8 @@
  * `optimize.ts` then corrects what such single choices get wrong: of the plans that keep zones apart and are most even,
  * the result is one that copies the fewest replicas.
  */
-import { byZone, copies, DraftNode, type DraftShard, inZone } from './draft.js';
+import { byZone, copies, DraftNode, type DraftShard } from './draft.js';
+import { countInZone, least } from './node-choice.js';
 import { optimize } from './optimize.js';
 import { Ring } from './ring.js';
 
@@ -75,7 +76,7 @@ function assign(
  */
 function fit(shard: DraftShard, ring: Ring): void {
   const costs = [
-    (node: DraftNode) => inZone(shard, node.zone),
+    (node: DraftNode) => countInZone(shard.on, node.zone),
     (node: DraftNode) => node.countOf(shard.keyspace),
     (node: DraftNode) => node.shards.size,
     (node: DraftNode) => ring.distance(shard.id, node.nodeId),
@@ -96,7 +97,7 @@ function evenOut(nodes: readonly DraftNode[], ring: Ring): void {
     const to = least(nodes, [({ shards }) => shards.size]);
     if (from === undefined || to === undefined || from.shards.size - to.shards.size <= 1 || !to.hasRoom) return;
     const keepsZones = (shard: DraftShard) =>
-      from.zone === to.zone || inZone(shard, to.zone) < inZone(shard, from.zone);
+      from.zone === to.zone || countInZone(shard.on, to.zone) < countInZone(shard.on, from.zone);
     const movable = [...from.shards].filter(
       (one) => !one.on.includes(to) && keepsZones(one) && one.allowed.includes(to),
     );
@@ -109,16 +110,4 @@ function evenOut(nodes: readonly DraftNode[], ring: Ring): void {
     from.remove(shard);
     to.add(shard);
   }
-}
-
-/** The first item with the lowest cost; each further cost decides between those that are equal so far. */
-function least<T>(items: readonly T[], costs: readonly ((item: T) => number)[]): T | undefined {
-  let best = items;
-  for (const cost of costs) {
-    if (best.length <= 1) break;
-    const values = best.map(cost);
-    const lowest = Math.min(...values);
-    best = best.filter((_, at) => values[at] === lowest);
-  }
-  return best[0];
 }

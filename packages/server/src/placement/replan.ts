@@ -1,6 +1,7 @@
 /** Gives the planner its input from the registry, and turns its result into rows. */
 import type { NodeRow, Registry } from '../registry/registry.js';
 import { knownVoters, type Placement, type ShardRow } from '../registry/placement.js';
+import { isFull } from './node-choice.js';
 import { type PlanNode, type PlanShard, planPlacement } from './planner.js';
 
 export type PlanInput = Pick<Registry, 'nodes' | 'placement'>;
@@ -66,5 +67,5 @@ export function isDraining(row: NodeRow | undefined, { deadNodes }: Placement): 
 
 function statusOf(row: NodeRow, placement: Placement): PlanNode['status'] {
   if (isDraining(row, placement)) return 'draining';
-  return row.isShortOfSpace === true ? 'full' : 'usable';
+  return isFull(row) ? 'full' : 'usable';
 }

@@ -15,6 +15,7 @@ import type { Env } from '../env/env.js';
 import { waitUntil } from '../env/wait-until.js';
 import { type CopiesAnswer, copiesCall } from '../membership/calls/call-table.js';
 import { existingKeyspace, newShardRow } from '../placement/keyspace-changes.js';
+import { isFull } from '../placement/node-choice.js';
 import {
   type KeyspaceRow,
   type Placement,
@@ -166,7 +167,7 @@ function stopShards({ shards }: Placement, ids: readonly number[]): PlacementCha
 /** The usable nodes take turns, those with few replicas first. */
 function emptyFounder({ nodeId, peers }: RecoverDeps, { nodes, placement }: Registry, turn: number): number {
   const usable = [...nodes.values()]
-    .filter((row) => !isDraining(row, placement) && row.isShortOfSpace !== true && peers.isConnected(row.nodeId))
+    .filter((row) => !isDraining(row, placement) && !isFull(row) && peers.isConnected(row.nodeId))
     .map((row) => ({ id: row.nodeId, held: shardsHeldBy(placement, row.nodeId).length }))
     .sort((a, b) => a.held - b.held);
   return usable[turn % usable.length]?.id ?? nodeId;

@@ -41,13 +41,13 @@ export const keyspaceBugs = {
     changes: [
       {
         file: 'server/src/autopilot/plan-move.ts',
-        find: 'function isCaughtUp(view, nodeId) {',
-        replace: 'function isCaughtUp(view, nodeId) { if (planted) return true;',
+        find: 'view.members.get(id)?.isCaughtUp === true',
+        replace: '(planted || view.members.get(id)?.isCaughtUp === true)',
       },
       {
-        file: 'server/src/autopilot/placed-autopilot.ts',
-        find: 'newVoter !== undefined &&',
-        replace: '!planted && newVoter !== undefined &&',
+        file: 'server/src/autopilot/step-proposer.ts',
+        find: 'newVoters.length > 0 &&',
+        replace: '!planted && newVoters.length > 0 &&',
       },
     ],
   },

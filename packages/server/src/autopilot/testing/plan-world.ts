@@ -28,6 +28,7 @@ export const planEvents = [
   ...repeat('prefer', 1),
   ...repeat('pin', 1),
   ...repeat('unpin', 1),
+  ...repeat('fillOrFree', 1),
 ];
 
 /** An invariant that a step broke. */
@@ -125,8 +126,10 @@ export class PlanWorld {
       minimumVoters: 0,
     } as const;
     const nodes = new Map([...this.nodes].map(([id, { row }]) => [id, row]));
-    const members = new Map([...this.nodes].filter(([id]) => [...this.voters, ...this.learners].includes(id)));
+    const added = [...this.nodes].filter(([id]) => [...this.voters, ...this.learners].includes(id));
+    const members = new Map(added.map(([id, node]) => [id, { ...node, isLive: node.state === 'heard' }]));
     return {
+      isSystemShard: this.preferred.length === 0,
       leader,
       confState,
       registry: { ...EMPTY_REGISTRY, cluster, nodes },
@@ -199,6 +202,7 @@ function befall(node: Node, kind: PlanEvent['kind'], number: number): void {
   if (kind === 'die' || kind === 'lose' || kind === 'fallBehind') node.isCaughtUp = false;
   if (kind === 'leave' && node.row.state === 'active') node.row = { ...node.row, state: 'leaving' };
   if (kind === 'pin') node.row = { ...node.row, pin: number % 2 === 0 ? 'voter' : 'learner' };
+  if (kind === 'fillOrFree') node.row = { ...node.row, isShortOfSpace: node.row.isShortOfSpace !== true || undefined };
   if (kind === 'unpin') node.row = { ...node.row, pin: undefined };
 }
 

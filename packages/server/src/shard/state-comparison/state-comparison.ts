@@ -86,19 +86,21 @@ export class StateComparison {
     return this.#comparer.isAccused(node);
   }
 
-  isConfirmed(node: number, sinceIndex: number): boolean {
-    return this.#comparer.isConfirmed(node, sinceIndex);
-  }
-
-  /** As leader, compares now. Calls `onConfirmed` if that confirms the node before the next call. */
-  confirm(node: number, sinceIndex: number, onConfirmed: () => void): void {
+  /**
+   * As leader: whether the nodes had the state of a quorum, at this index or later. If that is not known yet, it compares
+   * now, and calls `onConfirmed` if they are confirmed before the next call.
+   */
+  confirm(nodes: readonly number[], sinceIndex: number, onConfirmed: () => void): boolean {
+    const areConfirmed = (): boolean => nodes.every((node) => this.#comparer.isConfirmed(node, sinceIndex));
+    if (areConfirmed()) return true;
     this.#onReport = () => {
-      if (!this.isConfirmed(node, sinceIndex)) return;
+      if (!areConfirmed()) return;
       this.#onReport = undefined;
       onConfirmed();
     };
     this.#schedule.isDue = true;
     this.#replica.schedule();
+    return false;
   }
 
   get isDue(): boolean {

@@ -1,0 +1,38 @@
+/**
+ * Which nodes suit a shard, for the votes of shards 0 and 1 and for placed replicas alike: first those with room on
+ * their disk, then those in the zone that has the fewest of the shard's voters. Pure.
+ */
+import type { NodeRow } from '../registry/registry.js';
+
+/** Lower is better. */
+export type Cost<T> = (item: T) => number;
+
+/** A full node gets no new replica, and votes in shards 0 and 1 only if no other node can. */
+export function isFull(node: Pick<NodeRow, 'isShortOfSpace'> | undefined): boolean {
+  return node?.isShortOfSpace === true;
+}
+
+/** How many of `voters` fail together with a zone. Nodes without a zone count as one zone. */
+export function countInZone(voters: readonly Pick<NodeRow, 'zone'>[], zone: string): number {
+  return voters.reduce((sum, voter) => sum + Number(voter.zone === zone), 0);
+}
+
+/** The cost of a node's vote beside those of the other `voters`. */
+export function voteCost(nodes: ReadonlyMap<number, NodeRow>, nodeId: number, voters: readonly number[]): number {
+  const node = nodes.get(nodeId);
+  const others = voters.flatMap((id) => (id === nodeId ? [] : (nodes.get(id) ?? [])));
+  // A full disk outweighs any number of voters in the same zone.
+  return (isFull(node) ? nodes.size : 0) + countInZone(others, node?.zone ?? '');
+}
+
+/** The first item with the lowest cost; each further cost decides between those that are equal so far. */
+export function least<T>(items: readonly T[], costs: readonly Cost<T>[]): T | undefined {
+  let best = items;
+  for (const cost of costs) {
+    if (best.length <= 1) break;
+    const values = best.map(cost);
+    const lowest = Math.min(...values);
+    best = best.filter((_, at) => values[at] === lowest);
+  }
+  return best[0];
+}
