@@ -157,7 +157,7 @@ export class Autopilot {
     const local = registry.local();
     if (local.cluster === undefined) {
       const first = missingRegistry?.();
-      if (first !== undefined) await registry.adopt(first.cluster, first.nodes, first.keyspaces);
+      if (first !== undefined) await registry.adopt(first.cluster, first.nodes);
       return;
     }
     await this.#openForWrites(local.cluster);

@@ -34,8 +34,6 @@ export interface SelfPart {
   readonly snapshotBytesPerSecond: number;
   /** Whether the cluster has a registry, as far as this node has heard; its own copy may not have arrived yet. */
   hasRegistry(): boolean;
-  /** Whether this node was restored from a backup with other keyspaces than `default`. */
-  readonly hasRestoredKeyspaces?: boolean;
   stats(withReplicas?: boolean): NodeStats;
   history(sinceMs: number): NodeHistory;
   /**

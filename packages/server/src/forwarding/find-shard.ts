@@ -64,8 +64,6 @@ export function findShards(placement: Placement, wanted: Wanted): AllShards | un
 export interface LookupDeps {
   readonly clock: Clock;
   readonly registry: Pick<RegistryStore, 'local' | 'read'>;
-  /** Those of the backup that this node was restored from. They exist before the registry does. */
-  readonly restoredKeyspaces?: readonly { readonly name: string }[] | undefined;
 }
 
 /** What `find` gives after a linearizable read. Rejects with the reason if that is nothing. */
@@ -77,7 +75,7 @@ export async function confirm<T>(
   const { keyspace, historyId, isResumed, isWrite } = wanted;
   const name = JSON.stringify(keyspace.slice(0, 64));
   const details = isWrite ? { mayHaveHappened: false } : {};
-  const { cluster, placement } = await new Promise<Registry>((resolve, reject) => {
+  const { placement } = await new Promise<Registry>((resolve, reject) => {
     const fail = (problem: string): void => {
       const message = `this node cannot look up keyspace ${name}: ${problem}; to see the reason: kvorum health`;
       reject(new KvorumError('UNAVAILABLE', message, details));
@@ -91,16 +89,13 @@ export async function confirm<T>(
   });
   const found = find(placement, wanted);
   if (found !== undefined) return found;
-  const waitsForData = (): KvorumError => {
-    const message = `keyspace ${name} waits for its data from the backup. If that is not being loaded yet, run: kvorum keyspace restore FILE ${keyspace}`;
-    return new KvorumError('UNAVAILABLE', message, details);
-  };
-  if (cluster === undefined && !isResumed && deps.restoredKeyspaces?.some((one) => one.name === keyspace))
-    throw waitsForData();
   const row = placement.keyspaces.get(keyspace);
   if (row === undefined || row.state === 'dropping' || isResumed || isSuccessor(row, wanted))
     throw keyspaceNotFound(keyspace, isWrite);
-  if (row.state === 'restoring') throw waitsForData();
+  if (row.state === 'restoring') {
+    const message = `keyspace ${name} waits for its data from the backup. If that is not being loaded yet, run: kvorum keyspace restore FILE ${keyspace}`;
+    throw new KvorumError('UNAVAILABLE', message, details);
+  }
   checkHistoryId({ historyId: () => row.id }, historyId, keyspace);
   throw new KvorumError('UNAVAILABLE', `this node cannot read where keyspace ${name} is: see its log`, details);
 }

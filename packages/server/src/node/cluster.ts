@@ -33,7 +33,6 @@ export function clusterParts(deps: ClusterPartsDeps): ClusterParts {
       firstSettings: firstSettings(data),
       snapshotBytesPerSecond: options.snapshotBytesPerSecond,
       hasRegistry: () => directory.hasRegistry,
-      hasRestoredKeyspaces: (data.directory.restored?.keyspaces.length ?? 0) > 0,
       history: (sinceMs) => telemetry.since(sinceMs),
       metNodes: () => peers.rows(),
     },

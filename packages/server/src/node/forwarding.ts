@@ -22,7 +22,6 @@ export function createForwarding(deps: ForwardingDeps): { readonly router: Route
     clock,
     replicas,
     registry,
-    restoredKeyspaces: data.directory.restored?.keyspaces,
     metrics,
     requestTimeoutMs: options.requestTimeoutMs,
     transport: () => ports.transport,

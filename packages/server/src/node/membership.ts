@@ -5,6 +5,7 @@
 import { KvorumError } from '@kvorum/protocol';
 import { membersUnwritten } from '../cluster/member-errors.js';
 import { Autopilot } from '../autopilot/autopilot.js';
+import { restoredKeyspaceRows } from '../placement/keyspace-changes.js';
 import { minimumVotersOf } from '../registry/first-registry.js';
 import { gossipCall } from '../membership/calls/call-table.js';
 import { type AnswerCall, answerCall, askPeer } from '../membership/calls/peer-calls.js';
@@ -67,7 +68,8 @@ export class NodeMembership {
     this.#name = options.clusterName;
     this.directory = new NodeDirectory({ nodeId, incarnation, introductions, save, fail }, data.known);
     this.directory.configure(new Map([...options.peers].filter(([id]) => id !== options.nodeId)));
-    this.registry = new RegistryStore({ ...env, shard: loop.requests(SYSTEM_SHARD) }, { timeoutMs });
+    const restoredKeyspaces = restoredKeyspaceRows(restored, env.random);
+    this.registry = new RegistryStore({ ...env, restoredKeyspaces, shard: loop.requests(SYSTEM_SHARD) }, { timeoutMs });
     const { directory, registry } = this;
     this.peers = new NodePeers({ data, options, directory, registry, ports });
     if (gossip !== undefined) gossip.suspicions.isRemoved = (id) => directory.lookup(id) === 'removed';

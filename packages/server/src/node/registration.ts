@@ -2,7 +2,6 @@
 import { replicasWithin } from './descriptors.js';
 import type { NodeData } from './node-data.js';
 import type { NodeParts } from './node-parts.js';
-import { restoredKeyspaceRows } from '../placement/keyspace-changes.js';
 import { SYSTEM_SHARD } from '../registry/placement.js';
 import { type FirstRegistry, firstRegistry } from '../registry/first-registry.js';
 import type { NodeChange } from '../registry/changes.js';
@@ -33,7 +32,7 @@ export function ownRoom({ env, options, storage }: Pick<NodeParts, 'env' | 'opti
  * it.
  */
 export function registryToMake(
-  { data, deps, env, loop, options }: Pick<NodeParts, 'data' | 'deps' | 'env' | 'loop' | 'options'>,
+  { data, deps, loop, options }: Pick<NodeParts, 'data' | 'deps' | 'loop' | 'options'>,
   rows: readonly NodeRow[],
 ): FirstRegistry | undefined {
   const { firstVoters, nodeId } = data;
@@ -45,8 +44,7 @@ export function registryToMake(
   const { clusterName: name } = options;
   const expectedNodes = expectedNodesOf({ data, options });
   const registry = firstRegistry({ name, wantedVoters: firstWantedVoters(data, options), expectedNodes, nodes });
-  const keyspaces = restoredKeyspaceRows(data.directory.restored, env.random);
-  return { ...registry, cluster: { ...registry.cluster, ...firstSettings(data) }, keyspaces };
+  return { ...registry, cluster: { ...registry.cluster, ...firstSettings(data) } };
 }
 
 /** The settings that a cluster begins with. */

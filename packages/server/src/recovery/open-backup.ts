@@ -34,8 +34,6 @@ export interface BackupDeps {
   readonly env: Pick<Env, 'clock'>;
   readonly execute: Execute;
   readonly registry: Pick<RegistryStore, 'read'>;
-  /** Those of the backup that this node was restored from. */
-  readonly restoredKeyspaces?: readonly KeyspaceSettings[] | undefined;
 }
 
 /** One shard. */
@@ -122,9 +120,9 @@ class RunningBackup {
 
   /** The shards to save beside `default`, by keyspace and slots. */
   async #findPlaced(): Promise<readonly Source[]> {
-    const { registry, restoredKeyspaces = [] } = this.#deps;
+    const { registry } = this.#deps;
     const { keyspace, consistency, skipUnavailable } = this.#options;
-    const { cluster, placement } = await registry.read(consistency !== 'serializable').catch(async (error: unknown) => {
+    const { placement } = await registry.read(consistency !== 'serializable').catch(async (error: unknown) => {
       if (!(error instanceof RegistryError)) throw error;
       // Programs from before keyspaces rely on a backup that needs only the quorum of `default`.
       const local = await registry.read(false);
@@ -137,10 +135,6 @@ class RunningBackup {
         error,
       );
     });
-    // Just after a restore, the registry does not have them yet.
-    const waiting = cluster === undefined ? restoredKeyspaces.filter(({ name }) => (keyspace ?? name) === name) : [];
-    if (waiting.length > 0)
-      return waiting.map((one) => ({ ...one, historyId: undefined, shard: undefined, slots: ALL_SLOTS }));
     const rows = [...placement.keyspaces.values()].filter(
       ({ name, state }) => state !== 'dropping' && (keyspace === undefined || name === keyspace),
     );

@@ -1,6 +1,5 @@
 /** The first content of a new cluster's registry. Pure. */
 import { oddUpTo } from '../options/voters.js';
-import type { KeyspaceRow } from './placement.js';
 import type { ClusterRow, NodeRow } from './registry.js';
 
 export interface NewCluster {
@@ -15,8 +14,6 @@ export interface NewCluster {
 export interface FirstRegistry {
   readonly cluster: ClusterRow;
   readonly nodes: readonly NodeRow[];
-  /** Those of a restored cluster, which wait for their data. */
-  readonly keyspaces?: readonly KeyspaceRow[];
 }
 
 export function firstRegistry({ name, wantedVoters, expectedNodes, nodes }: NewCluster): FirstRegistry {

@@ -236,3 +236,25 @@ test('whoever admits nodes, however often and in whatever order, each data direc
     }),
     { numRuns: 100 },
   ));
+
+test('readers see restored keyspaces before the registry exists, and afterwards only its rows', async () => {
+  const shard = new MemorySystemShard(createSeededRandom(1));
+  const restoredKeyspaces = [{ name: 'orders', id: 7, replicas: 3, state: 'restoring', shards: [] }] as const;
+  const deps = { clock: new ManualClock(), log: silentLog, shard: shard.access(1) };
+  const store = new RegistryStore({ ...deps, restoredKeyspaces }, { timeoutMs: 1000 });
+  const other = new RegistryStore(deps, { timeoutMs: 1000 });
+  const seen = async () => {
+    const registries = [store.local(), await shard.drive(store.read(true)), other.local()];
+    return registries.map(({ placement }) => placement.keyspaces.get('orders')?.id);
+  };
+  assert.deepEqual(await seen(), [7, 7, undefined]);
+  assert.equal(store.local(), store.local());
+  await shard.drive(store.adopt(cluster, [rowOf(1)]));
+  assert.deepEqual(await seen(), [7, 7, 7]);
+  await shard.drive(
+    store.changePlacement(({ placement }) =>
+      placement.keyspaces.size > 0 ? { deleteKeyspaces: ['orders'] } : undefined,
+    ),
+  );
+  assert.deepEqual(await seen(), [undefined, undefined, undefined]);
+});

@@ -31,6 +31,8 @@ export interface RegistryStoreDeps {
   readonly log: Log;
   /** The system shard on this node. */
   readonly shard: ShardAccess;
+  /** Those of the backup that this node was restored from. Readers see them also before the registry exists. */
+  readonly restoredKeyspaces?: readonly KeyspaceRow[];
 }
 
 export interface RegistryStoreOptions {
@@ -51,7 +53,8 @@ export class RegistryStore {
   readonly #deps: RegistryStoreDeps;
   readonly #options: RegistryStoreOptions;
   readonly #rows: RegistryShard;
-  #lastRead: Registry = EMPTY_REGISTRY;
+  #lastStored: Registry = EMPTY_REGISTRY;
+  #lastRead: Registry;
   /** Unreadable rows that were logged, as `key@modRevision`. */
   readonly #reported = new Set<string>();
   /** Settles after the last change of the placement; never rejects. */
@@ -61,11 +64,13 @@ export class RegistryStore {
     this.#deps = deps;
     this.#options = options;
     this.#rows = new RegistryShard(deps.shard);
+    this.#lastRead = this.#forReaders(EMPTY_REGISTRY);
   }
 
   /** Linearizable: includes every change acknowledged before the call. Otherwise like {@link RegistryStore.local}. */
   async read(isLinearizable: boolean): Promise<Registry> {
-    return isLinearizable ? (await this.#lookAfterBarrier(this.#options.timeoutMs)).registry : this.local();
+    if (isLinearizable) await this.#lookAfterBarrier(this.#options.timeoutMs);
+    return this.local();
   }
 
   /** As last applied and readable on this node. Returns the same object until something changes. */
@@ -101,8 +106,8 @@ export class RegistryStore {
   }
 
   /** Creates the registry of a cluster whose nodes are known, or of a new one. An existing registry stays as it is. */
-  adopt(cluster: ClusterRow, nodes: readonly NodeRow[], keyspaces: readonly KeyspaceRow[] = []): Promise<ClusterRow> {
-    return this.#change((built) => createStep(built, cluster, nodes, keyspaces));
+  adopt(cluster: ClusterRow, nodes: readonly NodeRow[]): Promise<ClusterRow> {
+    return this.#change((built) => createStep(built, cluster, nodes, this.#deps.restoredKeyspaces));
   }
 
   /** Assigns a new id to a joining node; a known one keeps its row, with its new addresses. */
@@ -176,8 +181,17 @@ export class RegistryStore {
     return built;
   }
 
+  /** Changes begin with the stored rows instead, so that they write what is missing. */
+  #forReaders(stored: Registry): Registry {
+    const { restoredKeyspaces = [] } = this.#deps;
+    if (stored.cluster !== undefined || restoredKeyspaces.length === 0) return stored;
+    const rows = [...restoredKeyspaces, ...stored.placement.keyspaces.values()];
+    return { ...stored, placement: { ...stored.placement, keyspaces: new Map(rows.map((row) => [row.name, row])) } };
+  }
+
   #took({ registry, bad }: BuiltRegistry): void {
-    this.#lastRead = registry;
+    if (registry !== this.#lastStored) this.#lastRead = this.#forReaders(registry);
+    this.#lastStored = registry;
     for (const { key, modRevision, reason } of bad) {
       const name = `${key}@${modRevision}`;
       if (this.#reported.has(name)) continue;

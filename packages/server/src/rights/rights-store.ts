@@ -124,10 +124,7 @@ export class RightsStore {
   /** What the grants of a keyspace have as their `keyspaceId`. It stays through restores and recoveries. */
   readonly keyspaceId = (name: string): number | undefined => {
     if (name === 'default' || name === '') return DEFAULT_KEYSPACE_ID;
-    const { cluster, placement } = this.#deps.registry.local();
-    const row = placement.keyspaces.get(name);
-    // A restored node writes its rights before its registry.
-    if (row === undefined && cluster === undefined) return new Map(this.#deps.first.restored?.keyspaceIds).get(name);
+    const row = this.#deps.registry.local().placement.keyspaces.get(name);
     return row && firstIdOf(row);
   };
 

@@ -212,8 +212,7 @@ export class NodeKeyspaceService implements KeyspaceService {
    */
   async #read(name?: string): Promise<Registry> {
     const { clock, registry, self, shards } = this.#parts;
-    const needsCopy = (): boolean => self.hasRegistry() || (self.hasRestoredKeyspaces === true && name !== 'default');
-    const hasCopy = (): boolean => !needsCopy() || registry.local().cluster !== undefined;
+    const hasCopy = (): boolean => !self.hasRegistry() || registry.local().cluster !== undefined;
     if (!(await waitUntil(clock, clock.nowMs() + REGISTRY_WAIT_MS, hasCopy))) throw membersUnwritten();
     const isKnown = name === undefined || name === 'default' || registry.local().placement.keyspaces.has(name);
     if (isKnown && shards.membership(shards.systemShard).leader === undefined) return registry.local();
