@@ -98,7 +98,7 @@ export function createNode(opened: Omit<NodeParts, 'loop' | 'ports' | 'probe'>, 
   const { nodeId, clusterId } = opened.data;
   const requireLevel = () => requireKeyspaceLevel(forCluster);
   const forBackups = { env, execute, nodeLog, replicas, nodeId, clusterId, peers, registry, requireLevel };
-  const backups = createBackupService(forBackups);
+  const backups = createBackupService({ ...forBackups, dataDir: options.dataDir });
   const forUpkeep = { ...env, loop, fail, gate: storage.gate, metrics: metrics.store };
   return {
     ...base,

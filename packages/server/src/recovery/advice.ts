@@ -1,12 +1,9 @@
 /**
  * Recommends the data directory to recover a cluster without a quorum from, and says what is lost or uncertain. Pure.
- *
- * Of two logs, the one with the later last entry (term first, then index) has every entry that the other one knows to
- * be committed: the rule by which voters judge candidates (Raft, section 5.4.1). So the longest log of each shard has
- * everything that any of the directories can prove.
  */
 import { isMajority } from '../shard/configuration/membership.js';
 import { areRivals } from '../membership/epoch.js';
+import { compareCopies } from './best-copy.js';
 import type { DirectorySurvey, Keyspaces, ShardSurvey } from './survey.js';
 
 /** The directory that one shard is taken from. */
@@ -81,17 +78,11 @@ function isWiped({ nodeId, incarnation, shards }: DirectorySurvey, all: readonly
   return isOther && shards.every(({ lastIndex }) => lastIndex === 0);
 }
 
-/** Whether `a` has all that `b` can prove. A corrupt copy comes last. */
-function isFurther(a: ShardSurvey, b: ShardSurvey): boolean {
-  if (a.isCorrupt !== b.isCorrupt) return b.isCorrupt;
-  return a.lastTerm === b.lastTerm ? a.lastIndex > b.lastIndex : a.lastTerm > b.lastTerm;
-}
-
 export function furthestOf(directories: readonly DirectorySurvey[], shard: number): Found | undefined {
   let furthest: Found | undefined;
   for (const directory of directories) {
     const survey = directory.shards.find((one) => one.shard === shard);
-    if (survey !== undefined && (furthest === undefined || isFurther(survey, furthest.survey)))
+    if (survey !== undefined && (furthest === undefined || compareCopies(survey, furthest.survey) < 0))
       furthest = { directory, survey };
   }
   return furthest;
@@ -101,7 +92,7 @@ export function furthestOf(directories: readonly DirectorySurvey[], shard: numbe
 function rank(directory: DirectorySurvey, furthest: readonly Found[]): number {
   return furthest.reduce((sum, { survey }) => {
     const own = directory.shards.find(({ shard }) => shard === survey.shard);
-    return 2 * sum + (own !== undefined && !isFurther(survey, own) ? 1 : 0);
+    return 2 * sum + (own !== undefined && compareCopies(survey, own) >= 0 ? 1 : 0);
   }, 0);
 }
 
@@ -114,7 +105,7 @@ function shardWords(
   const { lastIndex, lastTerm, commitIndex, shard, keyspace } = survey;
   const name = `the keyspace "${keyspace}"`;
   const own = best.shards.find((one) => one.shard === shard);
-  if (own === undefined || isFurther(survey, own)) {
+  if (own === undefined || compareCopies(survey, own) < 0) {
     const instead = own === undefined ? 'has no copy' : `has ${copyWords(own)}`;
     words.push(
       `The recovery takes ${name} from ${directory.path} (up to entry ${lastIndex} of term ${lastTerm}; ${best.path} ${instead}), so --apply needs both directories, each with --data-dir.`,
@@ -122,7 +113,7 @@ function shardWords(
   }
   for (const { path, shards } of all) {
     const other = shards.find((one) => one.shard === shard);
-    if (path === directory.path || other === undefined || !isFurther(survey, other)) continue;
+    if (path === directory.path || other === undefined || compareCopies(survey, other) >= 0) continue;
     words.push(`The recovery does not take ${name} from ${path}, which has ${copyWords(other)}.`);
   }
   if (lastIndex > commitIndex) {

@@ -3,6 +3,7 @@ import type { CopiesAnswer, CopyReport } from '../membership/calls/call-table.js
 import { type KeyspaceRow, knownVoters, type ShardRow, successorOf } from '../registry/placement.js';
 import type { Registry } from '../registry/registry.js';
 import { isMajority } from '../shard/configuration/membership.js';
+import { compareCopies } from './best-copy.js';
 
 /** A replica on a node that answers. Its revision and keys leave out the entries that it has not applied. */
 export interface SurvivingCopy extends Pick<CopyReport, 'lastIndex' | 'lastTerm' | 'revision' | 'keys' | 'isCorrupt'> {
@@ -89,9 +90,7 @@ function seeShard(row: ShardRow, answers: ReadonlyMap<number, CopiesAnswer>, hea
     const copy = answers.get(nodeId)?.copies.find(({ shard }) => shard === row.id);
     return copy === undefined ? [] : { ...copy, nodeId };
   });
-  reports.sort(
-    (a, b) => Number(a.isCorrupt) - Number(b.isCorrupt) || b.lastTerm - a.lastTerm || b.lastIndex - a.lastIndex,
-  );
+  reports.sort(compareCopies);
   const isBusy = (nodeId: number): boolean => {
     const answer = answers.get(nodeId);
     if (answer === undefined) return heard.has(nodeId);

@@ -3,7 +3,7 @@
  * grow by ordinary moves; the leader of shard 0 opens the keyspace when they are done. Until then it is `restoring` and
  * has served nothing, so another attempt simply ends the shards and begins new ones.
  */
-import { encodeMeta, INITIAL_META } from '@kvorum/core/kv/meta.js';
+import { INITIAL_META } from '@kvorum/core/kv/meta.js';
 import { KvorumError, slotCount } from '@kvorum/protocol';
 import { counted } from '../cluster/health/words.js';
 import { explainRegistryError } from '../cluster/member-errors.js';
@@ -22,6 +22,7 @@ import {
   shardsHeldBy,
   successorOf,
 } from '../registry/placement.js';
+import { beginHistory, loadShard } from './load-shard.js';
 import { beginSuccessor } from './new-epoch.js';
 import type { Registry } from '../registry/registry.js';
 import { RegistryError } from '../registry/registry-error.js';
@@ -30,17 +31,18 @@ import { OptionError } from '../options/option-error.js';
 import { DEFAULT_KEYSPACE } from '../service/execute.js';
 import type { ClockReading } from '../storage/directory/clock-reading.js';
 import { type RevisionStore, StoreError } from '../storage/revision-store.js';
-import { installSnapshot, verifySnapshot } from '../storage/snapshots/snapshot-decoder.js';
+import { verifySnapshot } from '../storage/snapshots/snapshot-decoder.js';
 import { SnapshotError } from '../storage/snapshots/snapshot-format.js';
 import { type BackupPart, type MissingPart, readParts } from '../storage/snapshots/backup-format.js';
 import { type Slots, slotsText, areSameSlots } from '../storage/slot-ranges.js';
-import { checkBump, clockReadingOf, raiseByDefault, restoredMeta } from '../storage/snapshots/restored-state.js';
+import { checkBump, clockReadingOf, raiseByDefault } from '../storage/snapshots/restored-state.js';
 import { beginSuccessors, type RecoverDeps, surveyKeyspace } from './recover-keyspace.js';
 import { bestCopy } from './recovery-plan.js';
 
 export interface RestoreDeps {
   readonly env: Pick<Env, 'clock' | 'log' | 'random'>;
   readonly nodeId: number;
+  readonly dataDir: string;
   readonly registry: Pick<RegistryStore, 'local' | 'changePlacement'>;
   /** Rejects unless all nodes know keyspaces. */
   readonly requireLevel: () => Promise<void>;
@@ -131,7 +133,7 @@ async function load(deps: Deps, name: string, skipTo: SkipTo, bump: number, allo
         if (slots[1] === slotCount) await skipTo(() => false);
         // The other shards are the only hint at how far a missing one had come.
         const meta = content?.meta ?? { ...INITIAL_META, currentRevision: Math.max(1, revision) };
-        await store.commit({ puts: [], deletes: [], meta: encodeMeta(restoredMeta(meta, bump)) });
+        await beginHistory(store, meta, bump);
         revision = Math.max(revision, meta.currentRevision);
         return content && clockReadingOf(content);
       });
@@ -193,15 +195,12 @@ function usable(name: string, part: Part | undefined, allowMissing: boolean): Pa
   throw invalid('allowMissing', message);
 }
 
-function install({ nodeLog }: RestoreDeps, part: BackupPart, store: RevisionStore, requireWanted: () => void) {
-  async function* chunks(): AsyncGenerator<Uint8Array> {
-    for await (const chunk of part.chunks) {
-      requireWanted();
-      if (nodeLog.isNoSpace) throw noSpace();
-      yield chunk;
-    }
-  }
-  return installSnapshot(chunks(), part.shard, store);
+function install({ dataDir, nodeLog }: RestoreDeps, part: BackupPart, store: RevisionStore, requireWanted: () => void) {
+  const hasRoom = (): boolean => {
+    requireWanted();
+    return !nodeLog.isNoSpace;
+  };
+  return loadShard(part, { store, dataDir, hasRoom });
 }
 
 function unplaced({ shards }: Placement, name: string): number {

@@ -5,14 +5,16 @@
  * installed the same snapshot. With `join`, one node does, and the others copy its data. The backup's log position
  * (index, term), history and hashes stay, and the log is empty. Position and term stay because the state may refer to
  * them; they cannot be mixed up with those of the old cluster, because the cluster id is new
- * (storage/directory/restored-cluster-id.ts). The members come from the options of the first start (storage/directory/member-files.ts).
+ * (storage/directory/restored-cluster-id.ts). The members come from the options of the first start
+ * (storage/directory/member-files.ts).
  */
-import { encodeMeta, type ShardMeta } from '@kvorum/core/kv/meta.js';
+import { encodeMeta } from '@kvorum/core/kv/meta.js';
 import { DEFAULT_SHARD } from '../registry/placement.js';
 import { readParts, settingsOf } from '../storage/snapshots/backup-format.js';
 import { checkBump, clockReadingOf, raiseByDefault, restoredMeta } from '../storage/snapshots/restored-state.js';
 import { type BackupContent, verifyParts } from '../storage/snapshots/verify-backup.js';
 import { clusterIdOf, founderOf } from '../membership/bootstrap/founder.js';
+import { beginHistory, loadShard } from './load-shard.js';
 import type { OfflineDeps } from './stopped-node.js';
 import type { NodeOptions } from '../options/node-options.js';
 import { OptionError } from '../options/option-error.js';
@@ -24,10 +26,13 @@ import { asUnusable, requireEmptyDirectory } from '../storage/directory/data-dir
 import { FlushGate } from '../storage/stores/flush-gate.js';
 import { createRestoredDirectory } from '../storage/directory/founding-directory.js';
 import { backupOrigin } from '../storage/directory/restored-cluster-id.js';
-import { installSnapshot, type SnapshotContent, verifySnapshot } from '../storage/snapshots/snapshot-decoder.js';
+import { type SnapshotContent, verifySnapshot } from '../storage/snapshots/snapshot-decoder.js';
 import { SnapshotError } from '../storage/snapshots/snapshot-format.js';
 import { StoreGenerations } from '../storage/stores/store-generations.js';
 import { completeDeps, type RecoveryDeps } from './recover.js';
+
+/** A running node keeps all of `diskReserveBytes` free. This one can still be started with a smaller reserve. */
+const FREE_BYTES_MIN = 4 * 1024 * 1024;
 
 /** Opens the backup from the beginning at each call. */
 export type ReadBackup = () => AsyncIterable<Uint8Array>;
@@ -89,7 +94,8 @@ export async function restoreBackup(
       details: verified.details,
       rights: verified.rights,
       keyspaces: others.map(settingsOf),
-      fill: (storesPath) => fillStores({ env, storeKind }, storesPath, streamOfDefault(read()), verified, meta),
+      fill: (storesPath) =>
+        fillStores({ env, storeKind }, storesPath, streamOfDefault(read()), verified, { ...resolved, bumpRevision }),
     });
     return { ...content, bumpedRevision: meta.currentRevision, dataDir, nodeId, clusterId };
   } catch (error) {
@@ -102,18 +108,20 @@ async function fillStores(
   storesPath: string,
   chunks: AsyncIterable<Uint8Array>,
   verified: SnapshotContent,
-  meta: ShardMeta,
+  options: { readonly dataDir: string; readonly diskReserveBytes: number; readonly bumpRevision: number },
 ): Promise<void> {
   const { disk, log, failpoints } = env;
+  const { dataDir, diskReserveBytes, bumpRevision } = options;
+  const hasRoom = async () => (await disk.space(dataDir)).freeBytes >= Math.min(diskReserveBytes, FREE_BYTES_MIN);
   const stores = new StoreGenerations({ disk, kind: storeKind, gate: new FlushGate(), log, failpoints }, storesPath);
   try {
     const target = await stores.open(DEFAULT_SHARD);
     const { store } = target;
-    const content = await installSnapshot(chunks, DEFAULT_SHARD, store, failpoints);
+    const content = await loadShard({ shard: DEFAULT_SHARD, chunks }, { store, dataDir, hasRoom, failpoints });
     if (originOf(content) !== originOf(verified)) {
       throw new SnapshotError('SNAPSHOT_DAMAGED', 'another program changed the file during the restore');
     }
-    await store.commit({ puts: [], deletes: [], meta: encodeMeta(meta) });
+    await beginHistory(store, content.meta, bumpRevision);
     const reading = clockReadingOf(verified);
     if (reading !== undefined) await target.saveClockReading(reading);
   } finally {

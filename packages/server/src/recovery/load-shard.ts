@@ -1,0 +1,36 @@
+/** Loads one shard of a backup into an empty store: `default` on a stopped node, the others on a running one. */
+import { encodeMeta, type ShardMeta } from '@kvorum/core/kv/meta.js';
+import { DiskError } from '../env/disk.js';
+import type { Failpoints } from '../env/failpoints.js';
+import type { RevisionStore } from '../storage/revision-store.js';
+import type { BackupPart } from '../storage/snapshots/backup-format.js';
+import { restoredMeta } from '../storage/snapshots/restored-state.js';
+import { installSnapshot, type SnapshotContent } from '../storage/snapshots/snapshot-decoder.js';
+
+export interface LoadTarget {
+  readonly store: RevisionStore;
+  /** For the error of a full disk. */
+  readonly dataDir: string;
+  /** Asked before each chunk. What it throws ends the load. */
+  readonly hasRoom: () => boolean | Promise<boolean>;
+  readonly failpoints?: Failpoints | undefined;
+}
+
+/** Rejects with a `SnapshotError`, or with a `DiskError` before it fills the disk. The caller then deletes the store. */
+export function loadShard(
+  part: Pick<BackupPart, 'shard' | 'chunks'>,
+  { store, dataDir, hasRoom, failpoints }: LoadTarget,
+): Promise<SnapshotContent> {
+  async function* chunks(): AsyncGenerator<Uint8Array> {
+    for await (const chunk of part.chunks) {
+      if (!(await hasRoom())) throw new DiskError('write', dataDir, 'ENOSPC');
+      yield chunk;
+    }
+  }
+  return installSnapshot(chunks(), part.shard, store, failpoints);
+}
+
+/** Makes a loaded store the start of a new history, `bump` revisions after its last write. */
+export function beginHistory(store: RevisionStore, meta: ShardMeta, bump: number): Promise<void> {
+  return store.commit({ puts: [], deletes: [], meta: encodeMeta(restoredMeta(meta, bump)) });
+}
