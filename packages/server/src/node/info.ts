@@ -1,6 +1,8 @@
 /** What a running node reports: its status, whether it is ready, its health, its metrics. */
 import { resolve } from 'node:path';
 import { KvorumError } from '@kvorum/protocol';
+import { passBarrier } from '../autopilot/all-shards.js';
+import { voterSpaceWarnings } from '../cluster/health/voter-space.js';
 import type { NodeStats } from '../membership/calls/call-table.js';
 import { RecentSyncs } from '../cluster/health/recent-syncs.js';
 import type { Timer } from '../env/env.js';
@@ -8,7 +10,7 @@ import type { TransportMetrics } from '../env/node-metrics.js';
 import { waitUntil } from '../env/wait-until.js';
 import type { RightsStore } from '../rights/rights-store.js';
 import type { KeyspacesHealth } from '../membership/cluster-service.js';
-import { isPlaced, SYSTEM_KEYSPACE, SYSTEM_SHARD } from '../registry/placement.js';
+import { DEFAULT_SHARD, isPlaced, SYSTEM_KEYSPACE, SYSTEM_SHARD } from '../registry/placement.js';
 import { MetricsRegistry } from '../ops/metrics.js';
 import type { MemberStatus, NodeInfo, NodePosition, NodeStatus } from '../service/kv-service.js';
 import { withoutAdvice } from '../service/public-errors.js';
@@ -20,9 +22,9 @@ import { telemetrySource } from './chart-source.js';
 import type { NodeFailedError } from './errors.js';
 import type { ServedShard, ServedShards } from './served-shard.js';
 import type { NodeMembership } from './membership.js';
-import { nearlyFullWarnings } from './nearly-full.js';
+import { fullShardWarnings, nearlyFullWarnings } from './nearly-full.js';
 import type { NodeParts } from './node-parts.js';
-import type { CatchUp } from './replicas/catch-up.js';
+import { type CatchUp, LEADERLESS_TIMEOUTS } from './catch-up.js';
 import {
   awayWarning,
   corruptionWarning,
@@ -43,7 +45,7 @@ export interface NodeInfoDeps extends NodeParts {
   readonly defaultShard: ServedShard;
   /** The other keyspaces of the cluster, for metrics. */
   readonly placed: () => KeyspacesHealth;
-  readonly catchUp: Pick<CatchUp, 'refusal'>;
+  readonly catchUp: CatchUp;
 }
 
 /** Nodes that start together connect within this time, in milliseconds. */
@@ -142,7 +144,8 @@ export class RunningNodeInfo implements NodeInfo {
   }
 
   async #checkServing(timeoutMs: number): Promise<void> {
-    const { defaultShard, lifecycle, membership } = this.#deps;
+    const { catchUp, defaultShard, env, lifecycle, loop, membership, options } = this.#deps;
+    const untilMs = env.clock.nowMs() + timeoutMs;
     if (lifecycle.state !== 'running' && lifecycle.state !== 'forming') throw stoppedError(lifecycle.failure);
     if (lifecycle.state === 'forming') throw new KvorumError('UNAVAILABLE', formingWarning(this.#members()));
     const [corrupt] = this.#corruptionWarnings();
@@ -152,6 +155,11 @@ export class RunningNodeInfo implements NodeInfo {
     await defaultShard.service.checkServing(timeoutMs).catch((error: unknown) => {
       throw withAway(error, this.#members());
     });
+    catchUp.passedBarrier(DEFAULT_SHARD);
+    if (!catchUp.awaits(SYSTEM_SHARD)) return;
+    // The system shard may still be in its first election. If it takes longer, `default` serves without it.
+    const waitMs = Math.min(Math.max(1, untilMs - env.clock.nowMs()), LEADERLESS_TIMEOUTS * options.electionTimeoutMs);
+    if (await passBarrier(loop.requests(SYSTEM_SHARD), waitMs)) catchUp.passedBarrier(SYSTEM_SHARD);
   }
 
   /** Logs which nodes a new cluster waits for, until it has started. */
@@ -225,22 +233,29 @@ export class RunningNodeInfo implements NodeInfo {
    */
   #warnings(reader: 'status' | 'health', members: readonly MemberStatus[]): readonly string[] {
     const { defaultShard, served, lifecycle, membership, metrics, options, security, storage } = this.#deps;
-    const { isLeader, leader, machine } = defaultShard.replica;
+    const { leader } = defaultShard.replica;
+    // What is the same on all replicas of a shard, only its leader reports.
+    const led = served.all.filter(({ replica }) => replica.isLeader);
+    const disks = voterSpaceWarnings(served.all);
     const isHealth = reader === 'health';
-    const ownDisk = storage.nodeLog.isNoSpace ? noSpaceWarning(isLeader) : undefined;
+    const ownDisk =
+      storage.nodeLog.isNoSpace && defaultShard.voterSpace.refusal === undefined
+        ? noSpaceWarning(led.length > 0)
+        : undefined;
     const { openConnections: connections, openWatches: httpWatches, openDashboards: dashboards } = metrics.http;
     const watches = served.all.reduce((sum, { service }) => sum + service.watchCount, 0);
-    // Sessions and leases are the same on all nodes, so only the leader reports them.
-    const shared = isLeader && machine !== undefined && { sessions: machine.sessionCount, leases: machine.leaseCount };
     return [
       isHealth ? membership.readRefusal()?.message : undefined,
       ...this.#corruptionWarnings(),
       ...(isHealth ? [] : [membership.readyRefusal()?.message, ...statusWarnings(lifecycle.state, members, leader)]),
-      this.#deps.catchUp.refusal(),
-      defaultShard.voterSpace.warning() ?? ownDisk,
+      // Without a leader, nothing can catch up, and other warnings say why.
+      leader === undefined ? undefined : this.#deps.catchUp.refusal(),
+      ...disks,
+      ownDisk,
       ...(isHealth ? [...membership.gossipKeys.warnings(), this.#deps.rights.warning()] : []),
       ...security.warnings(),
-      ...nearlyFullWarnings({ ...shared, connections, watches, httpWatches, dashboards }, options.maxConnections),
+      ...fullShardWarnings(led.map(({ name, replica }) => ({ name, machine: replica.machine }))),
+      ...nearlyFullWarnings({ connections, watches, httpWatches, dashboards }, options.maxConnections),
     ].filter((warning) => warning !== undefined);
   }
 

@@ -2,13 +2,13 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SESSIONS_MAX } from '@kvorum/core/kv/session-codec.js';
 import { waitFor } from '../testing/cluster.js';
-import { nearlyFullWarnings, type Usage } from './nearly-full.js';
+import { fullShardWarnings, nearlyFullWarnings, type Usage } from './nearly-full.js';
 import { startNode } from './start.js';
 
 const memory = { storage: 'memory', clientAddress: '127.0.0.1:0', peerAddress: '127.0.0.1:0' } as const;
 
 test('each resource is reported from nine tenths of its limit on', () => {
-  const from: Usage = { sessions: 9e3, leases: 9e5, connections: 45, watches: 9e4, httpWatches: 4_500, dashboards: 90 };
+  const from: Usage = { connections: 45, watches: 9e4, httpWatches: 4_500, dashboards: 90 };
   for (const [name, count] of Object.entries(from)) {
     assert.deepEqual(nearlyFullWarnings({ [name]: count - 1 }, 50), []);
     assert.match(
@@ -16,6 +16,21 @@ test('each resource is reported from nine tenths of its limit on', () => {
       new RegExp(`^${count} of \\d+ .* in use\\. [^\n]+$`),
     );
   }
+});
+
+test('shards are reported from nine tenths of a limit on, in one sentence for each limit', () => {
+  const shard = (name: string, sessionCount: number, leaseCount: number) => ({
+    name,
+    machine: { sessionCount, leaseCount },
+  });
+  const said = (...shards: ReturnType<typeof shard>[]) => fullShardWarnings(shards).join('\n');
+  assert.equal(said(shard('default', 8_999, 899_999), shard('a', 8_999, 899_999)), '');
+  assert.match(said(shard('default', 9_000, 0)), /^9000 of 10000 client sessions are in use\. .*$/);
+  assert.match(said(shard('default', 0, 900_000)), /^900000 of 1000000 leases are in use\. .* lease ls$/);
+  assert.match(
+    said(shard('a', 0, 900_000), shard('a', 0, 900_000), shard('b', 0, 950_000), shard('c', 0, 1)),
+    /^950000 of 1000000 leases are in use in keyspaces a and b\. .* lease ls --keyspace b$/,
+  );
 });
 
 test('sessions that nobody closes never block a new client, and health reports them', async (t) => {

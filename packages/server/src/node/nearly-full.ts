@@ -2,6 +2,7 @@
 import { LEASES_MAX } from '@kvorum/core/kv/leases.js';
 import { SESSIONS_MAX } from '@kvorum/core/kv/session-codec.js';
 import { LIVE_STREAMS_MAX, WATCH_STREAMS_MAX } from '../api/http/limits.js';
+import { inKeyspaces } from '../cluster/health/words.js';
 import { WATCHES_MAX } from '../service/watch/limits.js';
 
 /** A resource is nearly full from this part of its limit on. */
@@ -19,19 +20,43 @@ export function nearlyFullWarnings(usage: Partial<Usage>, connectionsMax: number
   });
 }
 
+interface CountedShard {
+  /** Of its keyspace. */
+  readonly name: string;
+  readonly machine: { readonly sessionCount: number; readonly leaseCount: number } | undefined;
+}
+
+/** The same for what each shard has a limit of: one sentence for each resource, with the count of the fullest shard. */
+export function fullShardWarnings(shards: readonly CountedShard[]): readonly string[] {
+  return shardResources.flatMap(({ field, name, max, advice }) => {
+    const countOf = ({ machine }: CountedShard): number => machine?.[field] ?? 0;
+    const full = shards.filter((shard) => countOf(shard) >= max * NEARLY_FULL).sort((a, b) => countOf(b) - countOf(a));
+    const [fullest] = full;
+    if (fullest === undefined) return [];
+    const flag = fullest.name === 'default' ? '' : ` --keyspace ${fullest.name}`;
+    return `${countOf(fullest)} of ${max} ${name} are in use${inKeyspaces(full)}. At the limit, ${advice(flag)}`;
+  });
+}
+
+const shardResources = [
+  {
+    field: 'sessionCount',
+    name: 'client sessions',
+    max: SESSIONS_MAX,
+    advice: () =>
+      'each new client ends the session that was idle longest. Use one client for many requests, and call close() before a program ends',
+  },
+  {
+    field: 'leaseCount',
+    name: 'leases',
+    max: LEASES_MAX,
+    advice: (flag: string) =>
+      `new leases and locks are refused. Revoke those that are not needed; to see them: kvorum lease ls${flag}`,
+  },
+] as const;
+
 function resourcesOf(connectionsMax: number) {
   return {
-    sessions: {
-      name: 'client sessions',
-      max: SESSIONS_MAX,
-      advice:
-        'each new client ends the session that was idle longest. Use one client for many requests, and call close() before a program ends',
-    },
-    leases: {
-      name: 'leases',
-      max: LEASES_MAX,
-      advice: 'new leases and locks are refused. Revoke those that are not needed; to see them: kvorum lease ls',
-    },
     connections: {
       name: 'client connections',
       max: connectionsMax,

@@ -85,7 +85,7 @@ export class ServedShard {
         const limits = historyLimits(cluster.registry.local().cluster);
         return limits && { ...limits, keepBytes: Math.min(limits.keepBytes, deps.budget.historyBytes()) };
       },
-      isNoSpace: () => nodeLog.isNoSpace || this.voterSpace.warning() !== undefined,
+      isNoSpace: () => nodeLog.isNoSpace || this.voterSpace.refusal !== undefined,
       // Without a disk, nothing else would limit the memory of the history.
       hasEtcdClients: () => options.storage === 'disk' && this.compactions.hasEtcdClients,
       compactable: (revision) => this.compactions.compactable(revision, true),

@@ -10,7 +10,7 @@ import type { ClusterMember } from '../../membership/cluster-service.js';
 import { fetchStats } from './fetch-stats.js';
 import type { ClusterParts } from '../cluster-parts.js';
 import type { NodeAnswer } from './diagnose.js';
-import { listed, nameOf } from './words.js';
+import { inKeyspaces, listed, nameOf } from './words.js';
 
 export interface VoterSpaceDeps extends Pick<ClusterParts, 'self' | 'shards' | 'peers'> {
   readonly clock: Clock;
@@ -58,7 +58,7 @@ export class SharedAnswers {
   }
 }
 
-/** One per keyspace and node. */
+/** One per shard and node. */
 export class VoterSpace {
   readonly #deps: VoterSpaceDeps;
   readonly #askedBytes: number;
@@ -87,9 +87,8 @@ export class VoterSpace {
   }
 
   /** Why this node refuses puts because of other nodes; undefined if it does not. */
-  warning(): string | undefined {
-    if (!this.#isRefusing) return undefined;
-    return `the cluster refuses writes, because ${fullDisks(this.#full)}. Free some space, or enlarge the disks; deletes and compaction still work`;
+  get refusal(): string | undefined {
+    return this.#isRefusing ? fullDisks(this.#full) : undefined;
   }
 
   /** Nodes with full disks, for the error message of a refused put. Undefined if there are none any more. */
@@ -145,6 +144,17 @@ export class VoterSpace {
       });
     } else log.info('writes accepted again: enough voters have free disk space');
   }
+}
+
+/** One sentence for all shards that refuse puts because of the same disks. */
+export function voterSpaceWarnings(
+  shards: readonly { readonly name: string; readonly voterSpace: VoterSpace }[],
+): readonly string[] {
+  const reasons = new Set(shards.flatMap(({ voterSpace }) => voterSpace.refusal ?? []));
+  return [...reasons].map((reason) => {
+    const refusing = shards.filter(({ voterSpace }) => voterSpace.refusal === reason);
+    return `the cluster refuses writes${inKeyspaces(refusing)}, because ${reason}. Free some space, or enlarge the disks; deletes and compaction still work`;
+  });
 }
 
 /**

@@ -20,6 +20,12 @@ export function namesOf(keyspaces: readonly { readonly name: string }[]): string
   return `${names.length === 1 ? 'keyspace' : 'keyspaces'} ${listed(names, 'and')}`;
 }
 
+/** ` in keyspaces a and b`, for shards of these. Empty for `default` alone, because many clusters have no other. */
+export function inKeyspaces(shards: readonly { readonly name: string }[]): string {
+  const names = [...new Set(shards.map(({ name }) => name))].sort();
+  return names.every((name) => name === 'default') ? '' : ` in ${namesOf(names.map((name) => ({ name })))}`;
+}
+
 /** `0-1023`: people read the last slot, not the one after it. */
 export function slotRange({ firstSlot, endSlot }: Slots): string {
   return `${firstSlot}-${endSlot - 1}`;

@@ -39,7 +39,7 @@ import { PeerCallError } from '../../transport/calls/peer-call-error.js';
 import type { IncomingSnapshot } from '../../transport/transport.js';
 import { failureOf } from '../errors.js';
 import { createReplica, type RestoredShard, type ShardsDeps } from '../shards.js';
-import { CatchUp, type Returning } from './catch-up.js';
+import { CatchUp, type Returning } from '../catch-up.js';
 import { answerAppliedMembers, askForProof } from './removal-proof.js';
 import { commitFounding, ReplicaStorage } from './replica-storage.js';
 import { answersNoReplica, mayBeginFrom, mayFound, provesRemoval } from './rules.js';
@@ -213,6 +213,7 @@ export class ReplicaSet implements PlacedInbox {
   }
 
   #returning(shard: number): Returning {
+    if (!isPlaced(shard)) return this.#deps.loop.shard(shard);
     const held = this.#held.get(shard);
     if (held?.kind === 'running') return held.replica;
     const mayOpen = !this.#isCurrent || this.#deps.registry.local().placement.shards.has(shard);

@@ -8,6 +8,7 @@ import { below } from '../../env/testing/seeded-random.js';
 import type { KvorumNode } from '../../node/kvorum-node.js';
 import { type StartOptions, startNode } from '../../node/start.js';
 import type { StartDeps } from '../../node/start-deps.js';
+import type { RecoveryDeps } from '../../recovery/recover.js';
 import { restoreBackup, type RestoreOptions } from '../../recovery/restore.js';
 import type { RightsStore } from '../../rights/rights-store.js';
 import type { ShardLoop } from '../../shard/shard-loop.js';
@@ -85,7 +86,12 @@ export class Machine {
       yield* backup;
     };
     const options = { ...this.#options.node(this.host), ...more };
-    await this.#world.drive(restoreBackup(read, options, { env: this.#newProcess(), storeKind: this.#stores }));
+    await this.#world.drive(restoreBackup(read, options, this.offline()));
+  }
+
+  /** For a tool that runs while the node is stopped. */
+  offline(): RecoveryDeps {
+    return { env: this.#newProcess(), storeKind: this.#stores };
   }
 
   #newProcess(): ProcessEnv {
