@@ -61,7 +61,7 @@ export class StepProposer {
     const { clock, replica, onCompared } = this.#deps;
     const nowMs = clock.nowMs();
     if (this.#comparing === undefined || nowMs >= this.#comparing.untilMs)
-      this.#comparing = { fromIndex: replica.machine?.appliedIndex ?? 0, untilMs: nowMs + COMPARED_MS_MAX };
+      this.#comparing = { fromIndex: (replica.machine?.appliedIndex ?? 0) + 1, untilMs: nowMs + COMPARED_MS_MAX };
     const fromIndex = Math.max(this.#comparing.fromIndex, replica.membershipStatus().sinceIndex);
     return replica.comparison.confirm(nodeIds, fromIndex, onCompared);
   }

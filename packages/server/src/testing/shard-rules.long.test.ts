@@ -123,6 +123,7 @@ const rules: Readonly<Record<string, (rig: Rig) => Promise<void>>> = {
     await rig.join(4);
     await rig.pass(3 * DEAD_NODE_GRACE_MS);
     assert.deepEqual([rig.voters, rig.replica(right).raw.confState().learners], [[1, 2, 3], [4]]);
+    assert.equal(rig.alarms.filter((line) => line.includes('different data')).length, 1);
 
     await rig.join(away);
     await rig.until(() => rig.voters.length > 0 && rig.roles[0] !== leader, 'another leader');

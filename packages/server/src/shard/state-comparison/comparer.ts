@@ -88,6 +88,11 @@ export class StateComparer {
     return judged?.isWrong === false && judged.index >= sinceIndex;
   }
 
+  /** Whether replicas differ at this index or later, and it is unclear which are right. */
+  isUndecided(sinceIndex: number): boolean {
+    return [...this.#collected].some(([index, { announced }]) => index >= sinceIndex && announced === 'differs');
+  }
+
   /** The leader, or this replica's role, has changed. */
   leaderChanged(): ComparisonOutput[] {
     this.#collected.clear();

@@ -98,6 +98,8 @@ export class StateComparison {
       this.#onReport = undefined;
       onConfirmed();
     };
+    // Only a missing voter can decide. More entries would not help, and could make it need this leader's snapshot.
+    if (this.#comparer.isUndecided(sinceIndex)) return false;
     this.#schedule.isDue = true;
     this.#replica.schedule();
     return false;
