@@ -15,6 +15,7 @@ test('nodes of a real cluster report their health to each other, and transfer le
   );
   assert.ok(members.every(({ incarnation }) => /^[0-9a-f]{16}$/.test(incarnation)));
 
+  await Promise.all([leader, asked, other].map((node) => node.ready()));
   const well = await asked.cluster.health();
   assert.equal(well.toleratedFailures, 1);
   assert.ok(well.nodes.every(({ isReady, syncMs }) => isReady && syncMs !== undefined));

@@ -147,6 +147,7 @@ test('a node that was down during a forced rotation says which key it lacks, and
     const back = await world.start(3, { ...old, gossipKeys: [keyOf(2)] });
     await inGossip(world, [first, second, back]);
     assert.deepEqual(await ringsOf(world, first), [fingerprintOf(2), fingerprintOf(2), fingerprintOf(2)]);
+    await world.drive(back.ready(20_000));
     assert.doesNotMatch(await warningsOf(world, back), /node 3/);
   }));
 
