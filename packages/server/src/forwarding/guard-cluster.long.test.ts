@@ -103,7 +103,7 @@ test('rights hold on a node that got them in a snapshot', async (t) => {
   const get = (key: string) =>
     rig.drive(actingAs(rig.node(3), caller)(operations.get, { key: bytes(key), options: {} }));
   await get('a/1');
-  const replaced = rig.host(3).shard(0)?.machine;
+  const replaced = rig.loop(3).shard(0)?.machine;
   for (const other of [1, 2]) rig.cutLink(3, other);
   await rig.pass(1000);
   const grant = { kind: 'grant', role: 'ann', keyspace: 'default', permission: 'read' } as const;
@@ -112,7 +112,7 @@ test('rights hold on a node that got them in a snapshot', async (t) => {
   await rig.drive(Promise.all([revoked, ...prefixes.map((each) => rights.change({ ...grant, ...prefixed(each) }))]));
   rig.network.heal();
   await rig.until(() => rightsOf(rig, 3).local().revision === rights.local().revision, 'node 3 to catch up');
-  assert.ok(rig.host(3).shard(0)?.machine !== replaced, 'a snapshot was installed');
+  assert.ok(rig.loop(3).shard(0)?.machine !== replaced, 'a snapshot was installed');
   await assert.rejects(get('a/1'), denied);
   assert.equal((await get('b/1')).kv, undefined);
 });

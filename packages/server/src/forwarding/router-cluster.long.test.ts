@@ -14,11 +14,9 @@ import type { Operation } from '../service/operation.js';
 import { operations } from '../service/operations/operations.js';
 import { WATCHES_PER_CONNECTION_MAX } from '../service/watch/limits.js';
 import { hostOf } from '../testing/machines/world.js';
-import { MemberCluster } from '../testing/membership/member-cluster.js';
 import { ROUTED_BYTES_MAX } from './router.js';
+import { bytes, RequestRig, text } from './testing/sharded-rig.js';
 
-const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
-const text = (value: Uint8Array | undefined): string => new TextDecoder().decode(value);
 /** Pages are Buffers on a replica, and plain bytes after forwarding. */
 const asJson = (result: object): string =>
   JSON.stringify(result, (name, value: Uint8Array[]) => (name === 'pages' ? value.map((page) => [...page]) : value));
@@ -26,26 +24,12 @@ const key = bytes('k');
 const MIB = 1024 * 1024;
 
 /** A cluster with the keyspace `a`. */
-class Rig extends MemberCluster {
-  readonly ids: readonly number[];
-
-  constructor(nodes: number) {
-    super({ nodes });
-    this.ids = Array.from({ length: nodes }, (_, at) => at + 1);
-  }
-
+class Rig extends RequestRig {
   static async open(t: TestContext, nodes: number, replicas: number): Promise<Rig> {
-    const rig = new Rig(nodes);
-    t.after(() => rig.end());
-    await rig.start();
-    for (const id of rig.ids) await rig.drive(rig.node(id).ready(20_000));
+    const rig = new Rig({ nodes });
+    await rig.serve(t);
     await rig.create('a', replicas);
     return rig;
-  }
-
-  override async step(): Promise<void> {
-    await super.step();
-    await new Promise(setImmediate);
   }
 
   async create(name: string, replicas: number): Promise<void> {

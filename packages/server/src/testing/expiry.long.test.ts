@@ -21,7 +21,7 @@ class ExpiringCluster extends MemberCluster {
   }
 
   requests(): ShardRequests {
-    return this.host(this.leader() ?? 0).requests(1);
+    return this.loop(this.leader() ?? 0).requests(1);
   }
 
   keys(): number {

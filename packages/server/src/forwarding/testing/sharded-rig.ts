@@ -8,27 +8,28 @@ import { MemberCluster } from '../../testing/membership/member-cluster.js';
 export const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 export const text = (value: Uint8Array | undefined): string => new TextDecoder().decode(value);
 
-export class ShardedRig extends MemberCluster {
-  readonly ids: readonly number[];
-
-  constructor(nodes: number) {
-    super({ nodes });
-    this.ids = Array.from({ length: nodes }, (_, at) => at + 1);
-  }
-
-  static async open(t: TestContext, nodes: number, replicas: number, shards: number): Promise<ShardedRig> {
-    const rig = new ShardedRig(nodes);
-    t.after(() => rig.end());
-    await rig.start();
-    for (const id of rig.ids) await rig.drive(rig.node(id).ready(20_000));
-    await rig.drive(rig.node(1).cluster.keyspaces.create('s', { replicas, shards }));
-    await rig.pass(300);
-    return rig;
+/** For tests of requests: each step has all its consequences. */
+export class RequestRig extends MemberCluster {
+  /** Starts all nodes, which end with the test. Resolves when they are ready. */
+  async serve(t: TestContext): Promise<void> {
+    t.after(() => this.end());
+    await this.start();
+    for (const id of this.ids) await this.drive(this.node(id).ready(20_000));
   }
 
   override async step(): Promise<void> {
     await super.step();
     await new Promise(setImmediate);
+  }
+}
+
+export class ShardedRig extends RequestRig {
+  static async open(t: TestContext, nodes: number, replicas: number, shards: number): Promise<ShardedRig> {
+    const rig = new ShardedRig({ nodes });
+    await rig.serve(t);
+    await rig.drive(rig.node(1).cluster.keyspaces.create('s', { replicas, shards }));
+    await rig.pass(300);
+    return rig;
   }
 
   kv(id: number, name = 's'): Kv.KvService {

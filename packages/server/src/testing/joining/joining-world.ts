@@ -1,23 +1,16 @@
 /** Machines whose nodes find each other by gossip. A machine can be stopped, disconnected, wiped and damaged. */
 import assert from 'node:assert/strict';
-import type { Log, LogFields } from '../../env/env.js';
-import { silentLog } from '../../env/silent-log.js';
 import type { KvorumNode } from '../../node/kvorum-node.js';
 import type { StartOptions } from '../../node/start.js';
 import type { Machine } from '../machines/machine.js';
-import { World } from '../machines/world.js';
+import { machineNodeOptions, World } from '../machines/world.js';
 
 export const DEAD_NODE_GRACE_MS = 2000;
 
 const node = (host: string): StartOptions => ({
-  dataDir: 'data',
-  clientAddress: 'off',
-  diskReserveBytes: 0,
+  ...machineNodeOptions,
   walSegmentBytes: 64 * 1024,
-  heartbeatMs: 20,
-  electionTimeoutMs: 100,
   requestTimeoutMs: 2000,
-  connectTimeoutMs: 100,
   gossipPreset: 'local',
   deadNodeGraceMs: DEAD_NODE_GRACE_MS,
   peerAddress: `${host}:2380`,
@@ -25,12 +18,6 @@ const node = (host: string): StartOptions => ({
 });
 
 export class JoiningWorld extends World {
-  /** Lines of all logs, as `machine: message`. */
-  readonly lines: string[] = [];
-  /** The fields of each line. */
-  readonly fields: (LogFields | undefined)[] = [];
-  /** The lines that are warnings or errors. */
-  readonly alarms: string[] = [];
   readonly #byNumber = new Map<number, Machine>();
 
   constructor() {
@@ -73,27 +60,6 @@ export class JoiningWorld extends World {
       return chunks;
     };
     return this.drive(read());
-  }
-
-  override logOf(host: string): Log {
-    const logLine = (message: string, fields?: LogFields): void => {
-      this.lines.push(`${host}: ${message}`);
-      this.fields.push(fields);
-    };
-    const alarm = (message: string, fields?: LogFields): void => {
-      this.alarms.push(`${host}: ${message}`);
-      logLine(message, fields);
-    };
-    return {
-      ...silentLog,
-      info: logLine,
-      warn: alarm,
-      error: (message, fields) => alarm(`${message} ${JSON.stringify(fields)}`, fields),
-    };
-  }
-
-  protected override describe(): string {
-    return `\n${this.lines.slice(-40).join('\n')}`;
   }
 }
 

@@ -3,12 +3,24 @@
  * seed. The test decides what happens.
  */
 import { AssertionError } from 'node:assert/strict';
-import type { Log, Random } from '../../env/env.js';
+import type { Log, LogFields, Random } from '../../env/env.js';
 import { silentLog } from '../../env/silent-log.js';
 import { ManualClock } from '../../env/testing/manual-clock.js';
 import { MemoryNetwork } from '../../env/testing/memory-network.js';
 import { below, createSeededRandom } from '../../env/testing/seeded-random.js';
+import type { StartOptions } from '../../node/start.js';
 import { Machine, type MachineOptions } from './machine.js';
+
+/** Options of a node on a machine. Times are virtual. */
+export const machineNodeOptions: StartOptions = {
+  dataDir: 'data',
+  clientAddress: 'off',
+  diskReserveBytes: 0,
+  walSegmentBytes: 8 * 1024,
+  heartbeatMs: 20,
+  electionTimeoutMs: 100,
+  connectTimeoutMs: 100,
+};
 
 export interface WorldOptions {
   /** Default: 1. */
@@ -27,6 +39,12 @@ export class World {
   readonly network = new MemoryNetwork(this.clock);
   readonly random: Random;
   readonly machines: Machine[] = [];
+  /** Lines of all logs, as `machine: message`. */
+  readonly lines: string[] = [];
+  /** The fields of each line. */
+  readonly fields: (LogFields | undefined)[] = [];
+  /** The lines that are warnings or errors. */
+  readonly alarms: string[] = [];
   readonly #options: WorldOptions;
 
   constructor(options: WorldOptions = {}) {
@@ -42,8 +60,21 @@ export class World {
   }
 
   /** The log of the node on a host. */
-  logOf(_host: string): Log {
-    return silentLog;
+  logOf(host: string): Log {
+    const logLine = (message: string, fields?: LogFields): void => {
+      this.lines.push(`${host}: ${message}`);
+      this.fields.push(fields);
+    };
+    const alarm = (message: string, fields?: LogFields): void => {
+      this.alarms.push(`${host}: ${message}`);
+      logLine(message, fields);
+    };
+    return {
+      ...silentLog,
+      info: logLine,
+      warn: alarm,
+      error: (message, fields) => alarm(`${message} ${JSON.stringify(fields)}`, fields),
+    };
   }
 
   /** Lets a little time pass, with all or some of its consequences. */
@@ -94,7 +125,9 @@ export class World {
 
   /** Information for the error of a wait that failed. */
   protected describe(): string {
-    return this.machines.map(({ host, life }) => `${host} ${life?.node?.status().state ?? 'not started'}`).join('; ');
+    const states = this.machines.map(({ host, life }) => `${host} ${life?.node?.status().state ?? 'not started'}`);
+    const failures = this.machines.flatMap(({ life }) => life?.failure?.stack ?? []);
+    return [states.join('; '), ...failures, ...this.lines.slice(-40)].join('\n');
   }
 
   protected inVain(message: string): Error {

@@ -2,9 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Registry } from '../../registry/registry.js';
-import { RegistryStore } from '../../registry/registry-store.js';
 import { newClusterSettings } from '../../registry/settings.js';
-import { silentLog } from '../../env/silent-log.js';
 import type { ComparisonMessage } from '../../transport/comparison-codec.js';
 import { version } from '../../node/version.js';
 import { hostOf } from '../machines/world.js';
@@ -45,10 +43,7 @@ class Writer {
 
 test('a static cluster gets a registry when the last of its nodes can read one; each adds what only it knows', async () => {
   const cluster = new MemberCluster({ nodes: 4 });
-  const registryOf = (id: number): Registry => {
-    const shard = cluster.host(id).requests(0);
-    return new RegistryStore({ clock: cluster.clock, log: silentLog, shard }, { timeoutMs: 1000 }).local();
-  };
+  const registryOf = (id: number): Registry => cluster.registry(id).local();
   try {
     const old = cluster.machine(4);
     old.protocolMax = 2;
@@ -78,10 +73,7 @@ test('a damaged node of a static cluster with a registry joins anew, and becomes
   const cluster = new MemberCluster({ nodes: 3 });
   try {
     await cluster.start();
-    const registry = (): Registry => {
-      const shard = cluster.host(1).requests(0);
-      return new RegistryStore({ clock: cluster.clock, log: silentLog, shard }, { timeoutMs: 1000 }).local();
-    };
+    const registry = (): Registry => cluster.registry(1).local();
     await cluster.until(() => registry().cluster !== undefined, 'the registry');
     for (let i = 0; i < 20; i += 1) await cluster.put(1, `key-${i}`, 'value');
     await cluster.settle();
@@ -104,7 +96,7 @@ test('a damaged node of a static cluster with a registry joins anew, and becomes
 test('a leader that found a node corrupt in one keyspace makes it a voter in none, even if its process still runs', async () => {
   const kept = new KeptCluster(2, 1);
   const { cluster } = kept;
-  const votersOf = (shard: number): string | undefined => cluster.host(1).shard(shard)?.raw.confState().voters.join();
+  const votersOf = (shard: number): string | undefined => cluster.loop(1).shard(shard)?.raw.confState().voters.join();
   const hashReport = (appliedIndex: number, low: number): ComparisonMessage => {
     const hash = { low, high: 0 };
     const state = { appliedTerm: 1, currentRevision: 1, compactRevision: 0, isCompacting: false, chainHash: hash };

@@ -1,9 +1,8 @@
 /** A {@link MemberCluster} with a registry, so that its nodes manage its members themselves. */
-import { silentLog } from '../../env/silent-log.js';
 import type { AdmissionRequest } from '../../registry/admission.js';
 import type { ClusterRow } from '../../registry/registry.js';
 import { RegistryError } from '../../registry/registry-error.js';
-import { RegistryStore } from '../../registry/registry-store.js';
+import type { RegistryStore } from '../../registry/registry-store.js';
 import { isHexId, decodeChecksummed } from '../../storage/checksummed-file.js';
 import type { ProcessLife } from '../machines/machine.js';
 import { hostOf } from '../machines/world.js';
@@ -56,8 +55,7 @@ export class KeptCluster {
     if (life === undefined) return undefined;
     const known = this.#asked.get(leader);
     if (known?.life === life) return known.registry;
-    const shard = this.cluster.host(leader + 1).requests(0);
-    const registry = new RegistryStore({ clock: this.cluster.clock, log: silentLog, shard }, { timeoutMs: TIMEOUT_MS });
+    const registry = this.cluster.registry(leader + 1, TIMEOUT_MS);
     this.#asked.set(leader, { life, registry });
     return registry;
   }

@@ -11,31 +11,16 @@ import {
 import type { ConfChange } from '@kvorum/core/raft/confchange/conf-change.js';
 import type { ConfState } from '@kvorum/core/raft/snapshot.js';
 import { below } from '../../env/testing/seeded-random.js';
-import type { KvorumNode } from '../../node/kvorum-node.js';
-import type { StartOptions } from '../../node/start.js';
 import type { FirstMembers } from '../../node/start-deps.js';
 import type { Replica } from '../../shard/replica.js';
 import { type ConfChangeResult, membersOf } from '../../shard/configuration/membership.js';
-import type { ShardLoop } from '../../shard/shard-loop.js';
 import { MemoryStoreDisk } from '../../storage/stores/memory-revision-store.js';
-import { type Machine, smallRewrite } from '../machines/machine.js';
-import { hostOf, peersOf, World } from '../machines/world.js';
+import { smallRewrite } from '../machines/machine.js';
+import { PeerCluster } from '../machines/peer-cluster.js';
+import { hostOf } from '../machines/world.js';
 
 /** In milliseconds. */
 export const DEAD_NODE_GRACE_MS = 2000;
-const nodeOptions: StartOptions = {
-  deadNodeGraceMs: DEAD_NODE_GRACE_MS,
-  dataDir: 'data',
-  clientAddress: 'off',
-  diskReserveBytes: 0,
-  walSegmentBytes: 8 * 1024,
-  logRetainBytes: 16 * 1024,
-  logRetainBytesNode: 32 * 1024,
-  heartbeatMs: 20,
-  electionTimeoutMs: 100,
-  requestTimeoutMs: 3000,
-  connectTimeoutMs: 100,
-};
 /** The shard of the tests: the default keyspace. */
 const SHARD = 1;
 const CHANGE_MS_MAX = 3000;
@@ -48,20 +33,13 @@ export interface MemberClusterOptions {
   readonly first?: FirstMembers;
 }
 
-export class MemberCluster extends World {
+export class MemberCluster extends PeerCluster {
   constructor({ seed = 1, nodes, first }: MemberClusterOptions) {
-    super({ seed, step: { ms: 4, ticks: 40 }, waitMsMax: 30_000 });
-    const ids = Array.from({ length: nodes }, (_, at) => at + 1);
-    const deps = {
-      firstMembers: first,
-      flushPolicy: { rows: 50, bytes: 1 << 20, ageMsMax: 50 },
-      rewrite: smallRewrite,
-    };
+    super(nodes, { seed, step: { ms: 4, ticks: 40 }, waitMsMax: 30_000 });
+    const deps = { firstMembers: first, rewrite: smallRewrite };
     const stores = () => new MemoryStoreDisk({ commit: () => this.ticks(20), flush: () => this.ticks(20) });
-    for (const nodeId of ids) {
-      const node = () => ({ ...nodeOptions, nodeId, peers: peersOf(ids) });
-      this.addMachine(hostOf(nodeId), { node, deps, stores, syncTicks: 120 });
-    }
+    const node = { deadNodeGraceMs: DEAD_NODE_GRACE_MS, requestTimeoutMs: 3000 };
+    this.addPeers(node, () => ({ deps, stores, syncTicks: 120 }));
   }
 
   /** Starts all nodes; resolves when a leader serves. */
@@ -70,26 +48,8 @@ export class MemberCluster extends World {
     await this.until(() => this.leader() !== undefined, 'a leader');
   }
 
-  machine(id: number): Machine {
-    const machine = this.machines[id - 1];
-    assert.ok(machine !== undefined);
-    return machine;
-  }
-
-  node(id: number): KvorumNode {
-    const node = this.machine(id).life?.node;
-    assert.ok(node !== undefined, `node ${id} is not up`);
-    return node;
-  }
-
-  host(id: number): ShardLoop {
-    const host = this.machine(id).life?.shards;
-    assert.ok(host !== undefined, `node ${id} has no shards`);
-    return host;
-  }
-
   replica(id: number): Replica {
-    const replica = this.host(id).shard(SHARD);
+    const replica = this.loop(id).shard(SHARD);
     assert.ok(replica !== undefined);
     return replica;
   }
@@ -114,7 +74,7 @@ export class MemberCluster extends World {
     await this.until(() => this.leader() !== undefined, 'a leader');
     if (this.leader() === id) return;
     const leader = this.leader() ?? 0;
-    const result = await this.drive(this.host(leader).requests(SHARD).transferLeader(id, CHANGE_MS_MAX));
+    const result = await this.drive(this.loop(leader).requests(SHARD).transferLeader(id, CHANGE_MS_MAX));
     assert.equal(result.kind, 'transferred', JSON.stringify(result));
     await this.until(() => this.leader() === id, `node ${id} to lead`);
   }
@@ -127,7 +87,7 @@ export class MemberCluster extends World {
 
   /** Lets node `id` propose a change. */
   async ask(id: number, change: ConfChange): Promise<ConfChangeResult> {
-    return this.drive(this.host(id).requests(SHARD).changeMembership(change, CHANGE_MS_MAX));
+    return this.drive(this.loop(id).requests(SHARD).changeMembership(change, CHANGE_MS_MAX));
   }
 
   /** Makes a change through the present leader, and repeats it after temporary refusals. */
@@ -187,7 +147,7 @@ export class MemberCluster extends World {
       const replica = life?.shards?.shard(SHARD);
       return `${host} ${JSON.stringify(replica && { ...replica.raw.basicStatus(), ...replica.raw.confState() })}`;
     });
-    return lines.join('\n');
+    return [...lines, super.describe()].join('\n');
   }
 }
 

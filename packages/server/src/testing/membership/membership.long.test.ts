@@ -77,7 +77,7 @@ test('a leader that loses its vote after a failed transfer moves leadership to a
     await cluster.change(change('-1 +4', 'explicit'));
     // A voter of the outgoing half can be elected.
     await cluster.until(() => cluster.replica(1).raw.confState().votersOutgoing.length > 0, 'node 1 to know');
-    const { kind } = await cluster.drive(cluster.host(2).requests(1).transferLeader(1, 3000));
+    const { kind } = await cluster.drive(cluster.loop(2).requests(1).transferLeader(1, 3000));
     assert.equal(kind, 'transferred');
     await cluster.until(() => ![undefined, 1].includes(cluster.leader()), 'a voter that stays to lead');
     assert.deepEqual((await cluster.change(leave)).voters, [2, 3, 4]);
@@ -111,7 +111,7 @@ test('impossible changes are refused for good, each with its reason', () =>
     const left = await cluster.ask(1, leave);
     assert.equal(left.kind === 'refused' && left.reason, 'notJoint');
     const both = await cluster.drive(
-      Promise.all(['+5', '-2'].map((text) => cluster.host(1).requests(1).changeMembership(change(text), 3000))),
+      Promise.all(['+5', '-2'].map((text) => cluster.loop(1).requests(1).changeMembership(change(text), 3000))),
     );
     assert.deepEqual(
       both.map((result) => (result.kind === 'refused' ? result.reason : result.kind)),
@@ -120,7 +120,7 @@ test('impossible changes are refused for good, each with its reason', () =>
     assert.equal(await reason(1, '-5 -4', 'explicit'), 'applied');
     assert.equal(await reason(1, '+4'), 'joint');
     const transfers = await cluster.drive(
-      Promise.all([4, 1].map((to) => cluster.host(1).requests(1).transferLeader(to, 3000))),
+      Promise.all([4, 1].map((to) => cluster.loop(1).requests(1).transferLeader(to, 3000))),
     );
     assert.deepEqual(
       transfers.map((result) => (result.kind === 'refused' ? result.reason : result.kind)),
@@ -187,7 +187,7 @@ test('a disconnected leader cannot tell the result of a change; after it reconne
       for (const other of [2, 3]) cluster.cutLink(1, other);
       let answer: ConfChangeResult | undefined;
       const asked = cluster
-        .host(1)
+        .loop(1)
         .requests(1)
         .changeMembership(change('+4'), isBackInTime ? 20_000 : 500);
       void asked.then((result) => (answer = result));

@@ -81,7 +81,7 @@ async function cutAt(
   const leader = cluster.leader() ?? 0;
   let answer: ConfChangeResult | undefined;
   void cluster
-    .host(leader)
+    .loop(leader)
     .requests(1)
     .changeMembership(way.there, 3000)
     .then((result) => (answer = result));

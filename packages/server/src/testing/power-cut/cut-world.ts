@@ -14,7 +14,7 @@ import { MemoryStoreDisk } from '../../storage/stores/memory-revision-store.js';
 import { defaultShardOf } from '../cluster.js';
 import { KeptWrites, Violation } from './kept-writes.js';
 import { type CutStores, type Machine, type ProcessLife, smallRewrite } from '../machines/machine.js';
-import { hostOf, peersOf, World } from '../machines/world.js';
+import { hostOf, machineNodeOptions, peersOf, World } from '../machines/world.js';
 import { checkStates, readEverything } from './verify.js';
 import { Writer } from './writer.js';
 
@@ -36,16 +36,10 @@ const WRITERS = 8;
  * failures.
  */
 export const cutNodeOptions: StartOptions = {
-  dataDir: 'data',
-  clientAddress: 'off',
-  diskReserveBytes: 0,
-  walSegmentBytes: 8 * 1024,
+  ...machineNodeOptions,
   logRetainBytes: 24 * 1024,
   logRetainBytesNode: 32 * 1024,
-  heartbeatMs: 20,
-  electionTimeoutMs: 100,
   requestTimeoutMs: 1500,
-  connectTimeoutMs: 100,
 };
 
 export class CutWorld extends World {

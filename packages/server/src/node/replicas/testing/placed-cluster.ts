@@ -2,28 +2,11 @@
 import assert from 'node:assert/strict';
 import type { TestContext } from 'node:test';
 import { encodePut } from '@kvorum/core/kv/command.js';
-import type { Log } from '../../../env/env.js';
-import { silentLog } from '../../../env/silent-log.js';
-import { RegistryStore } from '../../../registry/registry-store.js';
 import type { CommandResult } from '../../../shard/outcome.js';
 import type { Replica } from '../../../shard/replica.js';
-import type { ShardLoop } from '../../../shard/shard-loop.js';
-import type { Machine, MachineOptions } from '../../../testing/machines/machine.js';
-import { hostOf, peersOf, World } from '../../../testing/machines/world.js';
-import type { KvorumNode } from '../../kvorum-node.js';
+import type { MachineOptions } from '../../../testing/machines/machine.js';
+import { PeerCluster } from '../../../testing/machines/peer-cluster.js';
 import type { StartOptions } from '../../start.js';
-
-const nodeOptions: StartOptions = {
-  dataDir: 'data',
-  clientAddress: 'off',
-  diskReserveBytes: 0,
-  walSegmentBytes: 8 * 1024,
-  logRetainBytes: 16 * 1024,
-  logRetainBytesNode: 32 * 1024,
-  heartbeatMs: 20,
-  electionTimeoutMs: 200,
-  connectTimeoutMs: 100,
-};
 
 export interface PlacedClusterOptions extends Pick<MachineOptions, 'onHit'> {
   readonly nodes?: number;
@@ -34,27 +17,12 @@ export interface PlacedClusterOptions extends Pick<MachineOptions, 'onHit'> {
 
 const utf8 = new TextEncoder();
 
-export class PlacedCluster extends World {
-  readonly ids: readonly number[];
-  /** Messages of all nodes, each after its host. */
-  readonly lines: string[] = [];
+export class PlacedCluster extends PeerCluster {
   #puts = 0;
 
   constructor({ nodes = 3, seed = 1, node, deps, onHit }: PlacedClusterOptions = {}) {
-    super({ seed, waitMsMax: 20_000 });
-    this.ids = Array.from({ length: nodes }, (_, at) => at + 1);
-    for (const nodeId of this.ids) {
-      this.addMachine(hostOf(nodeId), {
-        node: () => ({ ...nodeOptions, ...node, nodeId, peers: peersOf(this.ids) }),
-        deps: { flushPolicy: { rows: 50, bytes: 1 << 20, ageMsMax: 50 }, ...deps?.(nodeId) },
-        onHit,
-      });
-    }
-  }
-
-  override logOf(host: string): Log {
-    const note = (message: string): void => void this.lines.push(`${host}: ${message}`);
-    return { ...silentLog, info: note, warn: note, error: note };
+    super(nodes, { seed, waitMsMax: 20_000 });
+    this.addPeers({ electionTimeoutMs: 200, ...node }, (id) => ({ deps: { ...deps?.(id) }, onHit }));
   }
 
   /** Started; it ends with the test, which fails if a node has. */
@@ -76,23 +44,6 @@ export class PlacedCluster extends World {
   async restart(id: number): Promise<void> {
     const life = this.machine(id).start();
     await this.until(() => life.node !== undefined, 'the start');
-  }
-
-  machine(id: number): Machine {
-    return this.machines[id - 1] ?? assert.fail(`no machine ${id}`);
-  }
-
-  node(id: number): KvorumNode {
-    return this.machine(id).life?.node ?? assert.fail(`node ${id} is not up`);
-  }
-
-  loop(id: number): ShardLoop {
-    return this.machine(id).life?.shards ?? assert.fail(`node ${id} has no shards`);
-  }
-
-  registry(id: number): RegistryStore {
-    const deps = { clock: this.clock, log: silentLog, shard: this.loop(id).requests(0) };
-    return new RegistryStore(deps, { timeoutMs: 2_000 });
   }
 
   replica(id: number, shard: number): Replica | undefined {
@@ -168,10 +119,5 @@ export class PlacedCluster extends World {
   /** Of each replica that runs. */
   keyCounts(shard: number): readonly (number | undefined)[] {
     return this.running(shard).map((id) => this.replica(id, shard)?.machine?.keyCount);
-  }
-
-  protected override describe(): string {
-    const failures = this.machines.flatMap(({ life }) => life?.failure?.stack ?? []);
-    return [super.describe(), ...failures, ...this.lines.slice(-20)].join('\n');
   }
 }
