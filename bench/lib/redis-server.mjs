@@ -2,7 +2,7 @@
 import { spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { connect } from 'node:net';
-import { freePorts } from './node-processes.mjs';
+import { freePorts } from '../../packages/server/dist/testing/free-ports.js';
 import { ServerProcess } from './server-process.mjs';
 
 const DURABLE = ['--appendonly', 'yes', '--appendfsync', 'always', '--save', ''];

@@ -11,7 +11,7 @@ import {
 import { kvMethods as etcdMethods } from '../../packages/protocol/dist/etcd/kv.js';
 import { kvMethods } from '../../packages/protocol/dist/kvorum/v1/kv.js';
 import { root } from '../../scripts/lib/root.mjs';
-import { freePorts } from './node-processes.mjs';
+import { freePorts } from '../../packages/server/dist/testing/free-ports.js';
 import { ServerProcess } from './server-process.mjs';
 
 const HOST = '127.0.0.1';

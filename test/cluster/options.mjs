@@ -13,7 +13,7 @@ export const USAGE = `usage: npm run cluster-test -- [--seed N] [--megabytes N] 
 
   NAME           only these scenarios; without a name all but the last three:
 ${scenarios.map(({ name, about }) => `                   ${name.padEnd(16)} ${about}`).join('\n')}
-  --seed N       ports, victims and pauses (default: random, and printed)
+  --seed N       victims and pauses (default: random, and printed)
   --megabytes N  the data of the scenarios with keyspaces (default: ${MEGABYTES})
   --minutes N    the length of the soak (default: ${MINUTES})`;
 

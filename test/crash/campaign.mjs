@@ -22,7 +22,7 @@ export async function runCampaign({ plan, chance, testSwitch, keepsData, onRound
   const ledger = new Ledger();
   const http = new HttpClient();
   const onEnded = (text) => ledger.report('ended', text);
-  const cluster = await startCluster({ http, chance, testSwitch, onEnded });
+  const cluster = await startCluster({ http, testSwitch, onEnded });
   const stopCleanup = onStarted(() => cluster.close({ keepData: false }));
   const client = new StoreClient({ http, ledger, ports: () => cluster.ports });
   const campaign = { cluster, client, ledger, chance, models: [], kills: new Map(), hash: undefined, wear: undefined };

@@ -36,7 +36,7 @@ export async function runCampaign({ increments, kills, chance, resumeMsMax, keep
   const http = new HttpClient();
   const startedMs = performance.now();
   const onEnded = (text) => problems.report('ended', text);
-  const cluster = await startCluster({ http, chance, onEnded, keepsClientPorts: true });
+  const cluster = await startCluster({ http, onEnded, keepsClientPorts: true });
   const stopCleanup = onStarted(() => cluster.close({ keepData: false }));
   const bound = AbortSignal.timeout(limitMs({ increments, kills }));
   // Every active call listens to it.

@@ -7,7 +7,6 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { connect } from '@kvorum/client';
-import { createChance } from '../crash/lib/chance.mjs';
 import { startCluster, until } from '../crash/lib/cluster.mjs';
 import { HttpClient } from '../crash/lib/http-client.mjs';
 
@@ -20,7 +19,7 @@ const waitMs = 20_000;
 test('a key ends after its TTL plus a failover at most, although the cluster was idle and its leader is killed', async (t) => {
   const http = new HttpClient();
   const ended = [];
-  const cluster = await startCluster({ http, chance: createChance(Date.now()), onEnded: (text) => ended.push(text) });
+  const cluster = await startCluster({ http, onEnded: (text) => ended.push(text) });
   t.after(async () => {
     await cluster.close({ keepData: false });
     http.close();

@@ -1,11 +1,8 @@
 /** The client against three real nodes: load balancing, failover, and increments that happen exactly once. */
 import assert from 'node:assert/strict';
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
 import { test, type TestContext } from 'node:test';
 import { isDeepStrictEqual } from 'node:util';
-import { type KvorumNode, startNode } from '@kvorum/server';
-import { waitFor } from '@kvorum/server/internal/testing/cluster.js';
+import { startCluster, waitFor } from '@kvorum/server/internal/testing/cluster.js';
 import { freePorts } from '@kvorum/server/internal/testing/free-ports.js';
 import type { Client } from './client.js';
 import { connect } from './connect.js';
@@ -26,49 +23,26 @@ interface Leadership {
   readonly term: number;
 }
 
-async function startCluster(t: TestContext): Promise<Cluster> {
-  const root = await mkdtemp(`${tmpdir()}/kvorum-client-`);
-  const peers: Record<string, string> = {};
-  const addresses: string[] = [];
-  for (const [at, port] of (await freePorts(6)).entries()) {
-    if (at < 3) peers[at + 1] = `127.0.0.1:${port}`;
-    else addresses.push(`127.0.0.1:${port}`);
-  }
-  const nodes = new Map<number, KvorumNode>();
-  const start = async (id: number): Promise<void> => {
-    const node = await startNode({
-      nodeId: id,
-      peers,
-      dataDir: `${root}/${id}`,
-      clientAddress: addresses[id - 1] ?? '',
-      diskReserveBytes: 0,
-      heartbeatMs: 40,
-      electionTimeoutMs: 300,
-    });
-    nodes.set(id, node);
-  };
-  await Promise.all([1, 2, 3].map(start));
-  t.after(async () => {
-    await Promise.all([...nodes.values()].map((node) => node.close()));
-    await rm(root, { recursive: true, force: true });
-  });
+async function clusterWithClient(t: TestContext): Promise<Cluster> {
+  const addresses = (await freePorts(3)).map((port) => `127.0.0.1:${port}`);
+  const timings = { heartbeatMs: 40, electionTimeoutMs: 300 };
+  const cluster = await startCluster(3, timings, {}, (id) => ({ clientAddress: addresses[id - 1] ?? '' }));
+  t.after(() => cluster.close());
   const client = await connect(addresses[0] ?? '', { timeoutMs: 60_000, refreshMs: 500 });
   t.after(() => client.close());
   await client.set('ready', 'yes');
   // The first server may not have met the others when it was asked. Now it has, and can name them before it is stopped.
   await client.servers();
   const leadership = (): Leadership | undefined =>
-    [...nodes]
+    [...cluster.nodes]
       .flatMap(([id, node]) => node.status().shards.map((shard) => ({ ...shard, id })))
       .filter(({ keyspace, role }) => keyspace === 'default' && role === 'leader')
       .map(({ id, term }) => ({ id, term }))
       .sort((a, b) => b.term - a.term)[0];
   const restart = async (id: number): Promise<void> => {
-    const node = nodes.get(id);
-    nodes.delete(id);
-    await node?.close();
+    await cluster.stop(id);
     await client.set('restarted', String(id));
-    await start(id);
+    await cluster.start(id);
   };
   return {
     addresses,
@@ -82,7 +56,7 @@ async function startCluster(t: TestContext): Promise<Cluster> {
 }
 
 test('writes go to the leader, reads to followers, with one known address', async (t) => {
-  const { addresses, leadership } = await startCluster(t);
+  const { addresses, leadership } = await clusterWithClient(t);
   /** How many calls a new client sends to each server. */
   const sent = async (): Promise<readonly ServerStats[]> => {
     const client = await connect(addresses[0] ?? '', { timeoutMs: 60_000 });
@@ -106,7 +80,7 @@ test('writes go to the leader, reads to followers, with one known address', asyn
 });
 
 test('increments while leaders are stopped: none fails, each counts once, and a lease survives', async (t) => {
-  const { client, changeLeader } = await startCluster(t);
+  const { client, changeLeader } = await clusterWithClient(t);
   const lease = await client.lease({ ttl: '10s' });
   const grantedMs = performance.now();
   await client.set('here', 'yes', { lease });

@@ -7,10 +7,10 @@ import { mkdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { connect } from '@kvorum/client';
+import { freePorts } from '@kvorum/server/internal/testing/free-ports.js';
 import { Cluster, nodeEnvironment, until } from '../../crash/lib/cluster.mjs';
 import { HttpClient } from '../../crash/lib/http-client.mjs';
 import { NodeProcess } from '../../crash/lib/node-process.mjs';
-import { freePeerPorts } from '../../crash/lib/ports.mjs';
 import { requireEqualReplicas } from '../../crash/verify.mjs';
 import { hasReturned } from '../../failover/killer.mjs';
 import { Problems } from '../../failover/problems.mjs';
@@ -57,7 +57,7 @@ export class Lab {
         places.push(Object.assign(await this.#network.addPlace(), { ports: USUAL_PORTS }));
       return places;
     }
-    const ports = await freePeerPorts(count * 3, this.chance);
+    const ports = await freePorts(count * 3);
     return Array.from({ length: count }, (_, i) => {
       const [client, peer, gossip] = ports.slice(i * 3);
       return { host: '127.0.0.1', prefix: [], ports: { client, peer, gossip } };

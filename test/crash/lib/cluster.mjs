@@ -4,8 +4,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { logEvents } from '../../../packages/server/dist/shard/log-events.js';
+import { freePorts } from '../../../packages/server/dist/testing/free-ports.js';
 import { NodeProcess } from './node-process.mjs';
-import { freePeerPorts } from './ports.mjs';
 
 const IDS = [1, 2, 3];
 const POLL_MS = 40;
@@ -21,9 +21,9 @@ const SERVE_FLAGS = [
  * Starts a cluster. `onEnded(text)` is called for nodes that end by themselves; `testSwitch` plants a bug in the nodes;
  * `keepsClientPorts`: a restarted node keeps its client port.
  */
-export async function startCluster({ http, chance, testSwitch, onEnded, keepsClientPorts = false }) {
+export async function startCluster({ http, testSwitch, onEnded, keepsClientPorts = false }) {
   const root = mkdtempSync(join(tmpdir(), 'kvorum-crash-'));
-  const ports = await freePeerPorts(IDS.length * 2, chance);
+  const ports = await freePorts(IDS.length * 2);
   const peers = IDS.map((id, at) => `${id}=127.0.0.1:${ports[at]}`).join(',');
   const env = nodeEnvironment(testSwitch);
   const nodes = IDS.map((id, at) => {
