@@ -23,8 +23,12 @@ test('each test file of the repository is either short or long', () => {
   assert.deepEqual(labels('all').sort(), sources);
 });
 
-test('a filter chooses within a set; one example and one simulator seed are short', () => {
-  assert.deepEqual(labels('short', ['smoke']), ['examples/smoke.test.mjs', 'packages/sim/src/smoke.test.ts']);
+test('a filter chooses within a set; the smoke tests are short', () => {
+  assert.deepEqual(labels('short', ['smoke']), [
+    'examples/smoke.test.mjs',
+    'packages/cli/src/smoke.test.ts',
+    'packages/sim/src/smoke.test.ts',
+  ]);
   assert.deepEqual(labels('short', ['test/deploy/docker']), []);
   assert.deepEqual(labels('all', ['test/deploy/docker']), ['test/deploy/docker.long.test.mjs']);
 });
