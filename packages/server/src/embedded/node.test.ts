@@ -1,6 +1,6 @@
 /**
  * Nodes within a program, through the package `kvorum`. Their results are compared with a client's in
- * `client/src/kv-interface.test.ts`.
+ * `client/src/kv-interface.long.test.ts`.
  */
 import assert from 'node:assert/strict';
 import { rename } from 'node:fs/promises';

@@ -1,4 +1,4 @@
-/** `prefix()`. That every method of `Kv` stays below the prefix is tested in `kv-interface.test.ts`. */
+/** `prefix()`. That every method of `Kv` stays below the prefix is tested in `kv-interface.long.test.ts`. */
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { keyBytesMax } from '@kvorum/protocol';
