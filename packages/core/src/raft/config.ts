@@ -67,10 +67,10 @@ export interface RaftConfig {
   /** A leader that is removed or demoted becomes a follower at once. Default false. */
   readonly stepDownOnRemoval?: boolean;
   /**
-   * A node that refuses a vote reports its commit index, and a candidate that has the same entry commits up to it.
-   * Without this a group can get stuck after a configuration took effect only on its leader: if that node is no voter
-   * in the new configuration, it can't start an election, but the others still need its vote in the old one, and don't
-   * get it because its log is longer. Default false.
+   * Vote requests and refusals report their sender's commit index, and a node that has the same entry commits up to it.
+   * Without this a group can stay without a leader when only some nodes know that a configuration is committed. The
+   * node with the longest log refuses all candidates, but does not campaign: either it alone knows that it has lost its
+   * vote, or it does not know that it has got one. Default false.
    */
   readonly commitByVote?: boolean;
   /**
@@ -78,6 +78,11 @@ export interface RaftConfig {
    * the host calls `sendCommitNotices`. Default false.
    */
   readonly deferCommitNotices?: boolean;
+  /**
+   * A candidate asks for votes before its last entries are synced, as in etcd's scenario files. With asynchronous
+   * storage writes this can lose committed entries: see MsgVote in `send-rules.ts`. Default false.
+   */
+  readonly unsafeEarlyVoteRequests?: boolean;
   readonly log?: LogSink;
 }
 
@@ -116,6 +121,7 @@ export function completeConfig(config: RaftConfig): CompleteRaftConfig {
     stepDownOnRemoval: config.stepDownOnRemoval ?? false,
     commitByVote: config.commitByVote ?? false,
     deferCommitNotices: config.deferCommitNotices ?? false,
+    unsafeEarlyVoteRequests: config.unsafeEarlyVoteRequests ?? false,
     log: config.log ?? SILENT_SINK,
   };
   checkInteger('id', complete.id, 1);

@@ -4,7 +4,7 @@ import { describeId } from './format/ids.js';
 import { type Message, newMessage } from './message.js';
 import { broadcastAppend } from './replication.js';
 import { becomeCandidate, becomeFollower, becomeLeader, becomePreCandidate } from './roles.js';
-import { NO_NODE } from './types.js';
+import { type LogIndex, NO_NODE, type Term } from './types.js';
 
 /**
  * The kind of election: pre-vote, real, or requested by the leader, which works even while followers still hear from
@@ -50,6 +50,7 @@ export function answerVoteRequest(state: RaftState, request: Message): void {
   response.term = isGranted ? request.term : state.term;
   response.reject = !isGranted;
   if (!isGranted && state.config.commitByVote) {
+    if (state.role !== 'leader') learnCommit(state, request.commit, request.context);
     response.commit = state.raftLog.committed;
     response.logTerm = state.raftLog.termOrZero(response.commit);
   }
@@ -62,7 +63,7 @@ export function answerVoteRequest(state: RaftState, request: Message): void {
 /** Counts a vote and acts on the result. */
 export function countVote(state: RaftState, response: Message): void {
   const id = describeId(state.id);
-  if (response.reject && !learnCommit(state, response)) return;
+  if (response.reject && !learnCommit(state, response.commit, response.logTerm)) return;
   const verb = response.reject ? `${response.type} rejection` : response.type;
   state.log.info?.(`${id} received ${verb} from ${describeId(response.from)} at term ${state.term}`);
   state.tracker.recordVote(response.from, !response.reject);
@@ -121,21 +122,24 @@ function campaign(state: RaftState, kind: CampaignKind): void {
     request.index = lastIndex;
     request.logTerm = lastTerm;
     request.isTransfer = kind === 'transfer';
+    if (state.config.commitByVote) {
+      request.commit = state.raftLog.committed;
+      request.context = state.raftLog.termOrZero(request.commit);
+    }
     state.send(request);
   }
 }
 
 /**
- * Commits what a refused vote reports as committed, if this node has the same entry: then it has all earlier ones, too
- * (log matching). False if that includes a configuration change: then this candidate counts votes in an old
- * configuration, and must apply the new one first.
+ * Commits what a vote request or refusal reports as committed, if this node has the same entry: then it has all earlier
+ * ones, too (log matching). False if that ends this node's campaign: after a configuration change it would count votes
+ * in the old configuration, so it must apply the new one first.
  */
-function learnCommit(state: RaftState, refusal: Message): boolean {
+function learnCommit(state: RaftState, commit: LogIndex, logTerm: Term): boolean {
   const { raftLog } = state;
-  const { commit, logTerm } = refusal;
   if (logTerm === 0 || commit <= raftLog.committed || !raftLog.matchTerm(commit, logTerm)) return true;
   raftLog.commitTo(commit);
-  if (!hasUnappliedConfChanges(state)) return true;
+  if (state.role === 'follower' || !hasUnappliedConfChanges(state)) return true;
   becomeFollower(state, state.term, NO_NODE);
   return false;
 }

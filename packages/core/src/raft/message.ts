@@ -90,7 +90,7 @@ export interface Message {
   isTransfer: boolean;
   /**
    * MsgReadIndex(Resp): the id that the requester gave the read. MsgHeartbeatResp: for how many ms the sender promises
-   * to vote for nobody else, 0 for no promise.
+   * to vote for nobody else, 0 for no promise. Vote requests: the term of the entry at `commit`, 0 if it is not told.
    */
   context: number;
   /**
@@ -131,7 +131,7 @@ export function newMessage(type: MessageType, to: NodeId, from: NodeId = NO_NODE
 }
 
 /** Whether the type is used between a replica and its host. */
-export function isStorageMessage(type: MessageType): boolean {
+export function isStorageMessage(type: MessageType): type is StorageMessageType {
   return (
     type === 'MsgStorageAppend' ||
     type === 'MsgStorageAppendResp' ||

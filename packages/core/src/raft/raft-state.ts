@@ -3,8 +3,9 @@ import { AssertionError, assert } from '../base/assert.js';
 import type { CompleteRaftConfig } from './config.js';
 import { RaftLog } from './log/raft-log.js';
 import type { LogSink } from './log-sink.js';
-import type { Message } from './message.js';
+import { isStorageMessage, type Message } from './message.js';
 import { ReadIndexQueue } from './read-index-queue.js';
+import { SEND_RULES } from './send-rules.js';
 import { Tracker } from './tracker/tracker.js';
 import type { HardState, LogIndex, NodeId, ReadState, Role, Term } from './types.js';
 import { NO_NODE } from './types.js';
@@ -48,15 +49,13 @@ export class RaftState {
 
   /** On a leader, the reads that wait for confirmation. */
   readIndexQueue = new ReadIndexQueue();
-  /** Distinguishes this core's reads from those before a restart, whose answers may arrive late. */
-  readonly readNonce: number;
+  /** Distinguishes this core's requests from those before a restart, whose answers may arrive late. */
+  readonly nonce: number;
   readStates: ReadState[] = [];
 
   /** Messages to send at once. */
   messages: Message[] = [];
-  /**
-   * Messages that acknowledge unstable data, so they are sent only after it was synced. Some are for this node itself.
-   */
+  /** Messages to send once all earlier changes are synced. Some are for this node itself. */
   messagesAfterAppend: Message[] = [];
 
   constructor(config: CompleteRaftConfig) {
@@ -65,7 +64,7 @@ export class RaftState {
     this.log = config.log;
     this.raftLog = new RaftLog(config.storage, config.log, config.applyingBytesMax);
     this.tracker = new Tracker(config.inflightMessagesMax, config.inflightBytesMax);
-    this.readNonce = 1 + Math.floor(config.random() * NONCE_BOUND);
+    this.nonce = 1 + Math.floor(config.random() * NONCE_BOUND);
   }
 
   get hardState(): HardState {
@@ -110,34 +109,23 @@ export class RaftState {
     this.randomizedElectionTicks = ticks + Math.floor(this.config.random() * ticks);
   }
 
-  /**
-   * Queues a message in this node's current term. Answers that acknowledge log entries or a vote wait until those are
-   * synced. Everything else is sent at once.
-   */
+  /** Queues a message, with the term and for the moment that {@link SEND_RULES} give it. */
   send(message: Message): void {
+    assert(!isStorageMessage(message.type), 'storage work is sent to another node');
+    const { leaves, term } = SEND_RULES[message.type];
     if (message.from === NO_NODE) message.from = this.id;
-    switch (message.type) {
-      case 'MsgVote':
-      case 'MsgPreVote':
-        // Vote requests already have their term: for a pre-vote it isn't the sender's.
-        assert(message.term !== 0, 'a vote request without a term');
-        break;
-      case 'MsgVoteResp':
-      case 'MsgPreVoteResp':
-        assert(message.term !== 0, 'a vote response without a term');
-        this.messagesAfterAppend.push(message);
-        return;
-      case 'MsgAppResp':
-        message.term = this.term;
-        this.messagesAfterAppend.push(message);
-        return;
-      case 'MsgProp':
-      case 'MsgReadIndex':
-        break;
-      default:
-        message.term = this.term;
+    if (term === 'current') message.term = this.term;
+    assert(term !== 'given' || message.term !== 0, 'a message without its term');
+    if (leaves === 'afterSync' || (leaves === 'withSyncedLog' && this.#mustSyncLog)) {
+      this.messagesAfterAppend.push(message);
+      return;
     }
     assert(message.to !== this.id, 'a message to oneself does not depend on the log');
     this.messages.push(message);
+  }
+
+  get #mustSyncLog(): boolean {
+    // An unsynced snapshot needs no check: with one, the node does not campaign.
+    return this.raftLog.unstable.length > 0 && !this.config.unsafeEarlyVoteRequests;
   }
 }

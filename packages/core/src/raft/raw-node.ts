@@ -92,6 +92,11 @@ export class RawNode {
     return this.#state.id;
   }
 
+  /** A random integer in [1, 2^52] that tells this core from earlier ones of its replica. */
+  get nonce(): number {
+    return this.#state.nonce;
+  }
+
   get term(): Term {
     return this.#state.term;
   }

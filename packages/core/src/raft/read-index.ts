@@ -17,14 +17,14 @@ export type ReadIndexResult = 'accepted' | 'noLeader' | 'tooManyReads';
 
 /** A read request from this node's own host. */
 export function requestOwnRead(state: RaftState, context: number): ReadIndexResult {
-  if (state.role === 'leader') return enqueue(state, { from: state.id, context, readToken: state.readNonce });
+  if (state.role === 'leader') return enqueue(state, { from: state.id, context, readToken: state.nonce });
   if (state.leaderId === NO_NODE) {
     state.log.info?.(`${describeId(state.id)} no leader at term ${state.term}; dropping index reading msg`);
     return 'noLeader';
   }
   const message = newMessage('MsgReadIndex', state.leaderId);
   message.context = context;
-  message.readToken = state.readNonce;
+  message.readToken = state.nonce;
   state.send(message);
   return 'accepted';
 }
@@ -37,7 +37,7 @@ export function handleReadRequest(state: RaftState, message: Message): void {
 
 /** The leader's answer to this node's request. Answers to requests from before a restart are ignored. */
 export function handleReadResponse(state: RaftState, message: Message): void {
-  if (message.readToken !== state.readNonce) return;
+  if (message.readToken !== state.nonce) return;
   state.readStates.push({ index: message.index, context: message.context });
 }
 

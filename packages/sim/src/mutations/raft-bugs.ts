@@ -20,14 +20,24 @@ export const raftBugs = {
     changes: [
       {
         file: `${RAFT}raft-state.ts`,
-        find: "'a vote response without a term'); this.messagesAfterAppend.push(message); return;",
+        find: "if (leaves === 'afterSync' ||",
         replace:
-          "'a vote response without a term'); if (planted && message.to !== this.id) break; this.messagesAfterAppend.push(message); return;",
+          "if ((leaves === 'afterSync' && !(planted && message.type.endsWith('VoteResp') && message.to !== this.id)) ||",
       },
       {
         file: `${SHARD}log/appender.ts`,
         find: 'return message.term !== 0 && (message.term !== this.#held.term',
         replace: 'return !planted && message.term !== 0 && (message.term !== this.#held.term',
+      },
+    ],
+  },
+  voteForLostLog: {
+    story: 'votes requested for entries that are not synced',
+    changes: [
+      {
+        file: `${RAFT}raft-state.ts`,
+        find: '!this.config.unsafeEarlyVoteRequests',
+        replace: '!this.config.unsafeEarlyVoteRequests && !planted',
       },
     ],
   },
@@ -63,6 +73,16 @@ export const raftBugs = {
         file: `${SHARD}reads/read-queue.ts`,
         find: 'this.#lastContext += 1;',
         replace: 'if (!planted) this.#lastContext += 1;',
+      },
+    ],
+  },
+  readAnswerOutlivesRestart: {
+    story: 'answer to a read from before a restart accepted',
+    changes: [
+      {
+        file: `${RAFT}read-index.ts`,
+        find: 'if (message.readToken !== state.nonce) return;',
+        replace: 'if (message.readToken !== state.nonce && !planted) return;',
       },
     ],
   },

@@ -45,6 +45,8 @@ export function nodeOptions(one: Case, log: LogSink): NodeOptions {
     // Elections are started by commands, so randomness isn't needed.
     random: () => 0.5,
     log,
+    // The files have the exact order of etcd's messages.
+    unsafeEarlyVoteRequests: true,
     asyncStorageWrites: booleanOf(one, 'async-storage-writes'),
     preVote: booleanOf(one, 'prevote'),
     checkQuorum: booleanOf(one, 'checkquorum'),
