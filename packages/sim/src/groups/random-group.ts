@@ -80,6 +80,7 @@ function drawWeather(random: Random): Partial<Weather> {
     hurry: pick(random, [10, 50, 250]),
     hold: sometimes(10, 100),
     ambush: sometimes(30, 100),
+    longStall: sometimes(5, 20),
   };
 }
 
@@ -99,12 +100,7 @@ function drawOptions(random: Random): Partial<RaftConfig> {
   };
 }
 
-/**
- * Agreement after the faults is no guarantee: if a leader loses its vote and dies before anybody knows, the group may
- * have no node that can be elected.
- */
-function violationOf({ invariant, message }: InvariantError): Violation | undefined {
-  if (invariant === 'agreement after faults') return undefined;
+function violationOf({ invariant, message }: InvariantError): Violation {
   // The core's group calls its number a seed; here, seeds belong to whole clusters.
   return { checker: invariant, message: message.replace(/^seed (?=\d)/, 'group ') };
 }

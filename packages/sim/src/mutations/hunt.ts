@@ -51,7 +51,12 @@ const mereEnds: ReadonlySet<string> = new Set([
 ]);
 
 /** A run without progress may be caused by the bug, but also by the faults. */
-const standstills: ReadonlySet<string> = new Set(['liveness', 'convergence', 'placement settles']);
+const standstills: ReadonlySet<string> = new Set([
+  'liveness',
+  'convergence',
+  'placement settles',
+  'agreement after faults',
+]);
 
 /** A group costs a hundredth of a cluster, so a bug in the Raft core gets the groups of this many seeds first. */
 const GROUP_SEEDS_FIRST = 60;
@@ -107,7 +112,8 @@ function runGroups(seed: number): HuntedRun {
   for (const group of groupsOf(seed)) {
     const run = runGroup(group, { goesOnAfterBugs: true });
     bugs += run.bugs;
-    if (run.violation !== undefined) return { found: { simulator: 'group', number: group, ...run.violation }, bugs };
+    if (run.violation === undefined || standstills.has(run.violation.checker)) continue;
+    return { found: { simulator: 'group', number: group, ...run.violation }, bugs };
   }
   return { found: undefined, bugs };
 }

@@ -18,7 +18,9 @@ import { type ConfState, confStateOf, type Snapshot } from '../snapshot.js';
 import { APPEND_THREAD, APPLY_THREAD, type HardState, type LogIndex, type NodeId } from '../types.js';
 import { Dice } from './dice.js';
 import { Links } from './links.js';
+import { LongStall } from './long-stall.js';
 import { checkInvariant, InvariantError } from './invariants.js';
+import { unheardTerms } from './unheard-terms.js';
 import { AMBUSH_STEPS_MAX, chancesOf, USUAL_WEATHER, WAIT_STEPS_MAX, type Weather } from './weather.js';
 
 export interface ClusterOptions {
@@ -56,6 +58,8 @@ interface Replica {
   /** Its disk is blocked until this step. */
   stalledUntil: number;
   crashesAfterStall: boolean;
+  /** By id: the highest applied index when the read began. Ids start again after a crash, as in the server. */
+  reads: LogIndex[];
 }
 
 export class Cluster {
@@ -67,15 +71,15 @@ export class Cluster {
   readonly #links: Links;
   #steps = 0;
   #ambush: { readonly victim: NodeId; readonly at: number } | undefined;
+  #longStall: LongStall | undefined;
   isFaulty = true;
   /** Number of failed assertions in the core. */
   bugs = 0;
   /** By index: the entry that was first applied there. */
   readonly #applied: { readonly term: number; readonly chain: number }[] = [];
   readonly #leaders = new Map<number, NodeId>();
-  /** Open reads by context, with the highest applied index when the read started. */
-  readonly #reads = new Map<number, LogIndex>();
-  #nextContext = 1;
+  /** The last entry that any leader has committed. It is of that leader's term. */
+  #committed = { index: 0, term: 0 };
   readonly counts = { applied: 0, reads: 0, crashes: 0, snapshots: 0, changes: 0, elections: 0, fetches: 0 };
 
   constructor(options: ClusterOptions) {
@@ -90,7 +94,7 @@ export class Cluster {
       // membership.
       const storage = new MemoryLogStorage(confState);
       const machine: Machine = { applied: 0, chain: 0, confState };
-      const work = { appendWork: [], applyWork: [], windowStart: 0, isFetching: false };
+      const work = { appendWork: [], applyWork: [], reads: [], windowStart: 0, isFetching: false };
       const node = this.#start(id, storage, machine, () => this.#replica(id));
       this.replicas.push({ id, storage, machine, ...work, node, stalledUntil: 0, crashesAfterStall: false });
     }
@@ -109,8 +113,10 @@ export class Cluster {
 
   #stepOnce(): void {
     this.#steps += 1;
-    for (const message of this.#links.takeLate(this.#steps)) this.#arrive(message);
+    for (const message of this.#links.takeLate(this.#steps)) this.#endTransit(message, true);
     this.#strike();
+    this.#longStall?.step();
+    if (this.#longStall?.isOver === true) this.#longStall = undefined;
     const replica = this.#pick(this.replicas);
     const weather = this.#weather;
     let event = this.#below(this.#chances);
@@ -146,25 +152,39 @@ export class Cluster {
     else if (happens(weather.crash)) this.#crash(replica);
     else if (happens(weather.cut)) this.#links.breakOrMend(this.#options.nodes);
     else if (happens(weather.stall)) this.#stall(replica);
+    else if (happens(weather.longStall)) this.#stallLong(replica);
     this.#check(replica);
   }
 
-  /** Ends all faults and runs until the group has agreed. Fails if that takes more than `rounds`. */
-  settle(rounds: number): void {
+  /**
+   * Ends all faults and runs until the group has agreed. Fails if that takes more than `rounds`, unless
+   * {@link unheardTerms} explains it: then the missing answers alone must be enough for the group to agree.
+   */
+  settle(rounds: number): 'agreed' | 'unheardTerms' {
     this.isFaulty = false;
+    this.#longStall = undefined;
     this.#links.heal();
+    if (this.#agreesWithin(rounds, () => [])) return 'agreed';
+    const nodes = this.replicas.map(({ node }) => node);
+    const missing = (): Message[] => unheardTerms(nodes, this.#options.raft);
+    if (missing().length > 0 && this.#agreesWithin(rounds, missing)) return 'unheardTerms';
+    throw new InvariantError(
+      'agreement after faults',
+      `seed ${this.#options.seed}: no agreement after the faults ended: ${this.describe()}`,
+    );
+  }
+
+  #agreesWithin(rounds: number, extraMessages: () => readonly Message[]): boolean {
     for (let round = 0; round < rounds; round += 1) {
+      for (const message of extraMessages()) this.#links.send(message, this.#steps);
       for (const replica of this.replicas) {
         replica.node.tick();
         this.#drain();
       }
       if (round % 20 === 19) for (const replica of this.replicas) this.#propose(replica);
-      if (round > 100 && this.#hasAgreed()) return;
+      if (round > 100 && this.#hasAgreed()) return true;
     }
-    throw new InvariantError(
-      'agreement after faults',
-      `seed ${this.#options.seed}: no agreement after the faults ended: ${this.describe()}`,
-    );
+    return false;
   }
 
   describe(): string {
@@ -220,14 +240,13 @@ export class Cluster {
       else this.#links.send(message, this.#steps);
     }
     for (const { index, context } of ready.readStates) {
-      const floor = this.#reads.get(context);
+      const floor = replica.reads[context];
       if (floor === undefined) continue;
       checkInvariant(
         'read freshness',
         index >= floor,
         `seed ${this.#options.seed}: a read at ${index} misses what was applied at ${floor}`,
       );
-      this.#reads.delete(context);
       this.counts.reads += 1;
     }
     this.#check(replica);
@@ -237,6 +256,7 @@ export class Cluster {
   /** Syncs the oldest append work, and possibly more. */
   #append(replica: Replica): void {
     if (this.isFaulty && replica.stalledUntil > this.#steps) return;
+    if (this.#longStall?.blocksDiskOf(replica.id) === true) return;
     if (replica.crashesAfterStall) this.#crash(replica);
     const { appendWork } = replica;
     if (appendWork.length === 0) return;
@@ -307,13 +327,15 @@ export class Cluster {
   #deliverOne(): boolean {
     const { message, arrives } = this.#links.take() ?? {};
     if (message === undefined) return false;
-    // A host reports the end of sending a snapshot, as far as it knows.
-    if (message.type === 'MsgSnap') this.#replica(message.from).node.reportSnapshot(message.to, this.#below(2) === 0);
-    if (arrives === true) this.#arrive(message);
+    this.#endTransit(message, arrives === true);
     return true;
   }
 
-  #arrive(message: Message): void {
+  /** A message arrives or is lost. */
+  #endTransit(message: Message, arrives: boolean): void {
+    // A host reports the end of sending a snapshot, as far as it knows. Without that the leader waits for ever.
+    if (message.type === 'MsgSnap') this.#replica(message.from).node.reportSnapshot(message.to, this.#below(2) === 0);
+    if (!arrives || this.#longStall?.letsThrough(message) === false) return;
     const target = this.#replica(message.to);
     // A snapshot may have a newer membership, so finish earlier apply work first.
     if (message.type === 'MsgSnap') while (target.applyWork.length > 0) this.#apply(target);
@@ -327,10 +349,8 @@ export class Cluster {
     if (this.#below(40) === 0) node.transferLeader(1 + this.#below(this.#options.nodes));
   }
 
-  #read({ node }: Replica): void {
-    const context = this.#nextContext;
-    this.#nextContext += 1;
-    if (node.readIndex(context) === 'accepted') this.#reads.set(context, Math.max(0, this.#applied.length - 1));
+  #read({ node, reads }: Replica): void {
+    if (node.readIndex(reads.length) === 'accepted') reads.push(Math.max(0, this.#applied.length - 1));
   }
 
   #compact(replica: Replica): void {
@@ -393,6 +413,20 @@ export class Cluster {
     replica.crashesAfterStall = this.#below(2) === 0;
   }
 
+  #stallLong({ id, node }: Replica): void {
+    // Only a voter that keeps up with its leader has a chance in the next election.
+    const leader = this.replicas[node.leaderId - 1]?.node;
+    if (leader?.isLeader !== true || leader === node || !node.isVoter(id)) return;
+    if (node.basicStatus().lastIndex < this.#committed.index) return;
+    this.#longStall ??= new LongStall(id, {
+      dice: this.#dice,
+      node: (one) => this.#replica(one).node,
+      committed: () => this.#committed.index,
+      crash: (one) => this.#crash(this.#replica(one)),
+      deliver: (message) => this.#replica(message.to).node.step(message),
+    });
+  }
+
   #crash(replica: Replica): void {
     if (!this.isFaulty) return;
     const { id, storage, machine } = replica;
@@ -400,24 +434,41 @@ export class Cluster {
     replica.crashesAfterStall = false;
     replica.appendWork = [];
     replica.applyWork = [];
+    replica.reads = [];
     replica.isFetching = false;
     this.counts.crashes += 1;
     replica.node = this.#start(id, storage, machine, () => this.#replica(id));
   }
 
   /** Election safety (paper figure 3): at most one leader per term. */
-  #check({ id, node }: Replica): void {
+  #check(replica: Replica): void {
+    const { id, node } = replica;
     if (!node.isLeader) return;
+    const index = node.unconfirmedReadIndex ?? 0;
+    if (index > this.#committed.index) this.#committed = { index, term: node.term };
     const known = this.#leaders.get(node.term);
     if (known === undefined) {
+      this.#checkComplete(replica);
       this.#leaders.set(node.term, id);
       this.counts.elections += 1;
       if (this.#dice.hits(10 * this.#weather.ambush)) {
         const within = 1 + this.#below(AMBUSH_STEPS_MAX);
         this.#ambush = { victim: id, at: this.#steps + this.#below(within) };
       }
-    } else
-      checkInvariant('election safety', known === id, `seed ${this.#options.seed}: two leaders in term ${node.term}`);
+    } else if (known !== id) {
+      throw new InvariantError('election safety', `seed ${this.#options.seed}: two leaders in term ${node.term}`);
+    }
+  }
+
+  /** Leader completeness (paper figure 3): a new leader has all that was committed in earlier terms. */
+  #checkComplete({ id, node, storage }: Replica): void {
+    const { index, term } = this.#committed;
+    const { firstIndex, stableIndex, lastIndex } = node.basicStatus();
+    if (node.term <= term || index < firstIndex) return;
+    // Terms of unsynced entries can't be seen from here, but the last entry is the new leader's own.
+    const hasIt = index <= stableIndex ? storage.term(index) === term : index < lastIndex;
+    const message = `seed ${this.#options.seed}: node ${id} leads term ${node.term} without entry ${index}`;
+    checkInvariant('leader completeness', hasIt, message);
   }
 
   #drain(): void {

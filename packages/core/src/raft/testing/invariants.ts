@@ -2,6 +2,7 @@
 
 export type Invariant =
   | 'election safety'
+  | 'leader completeness'
   | 'state machine safety'
   | 'apply order'
   | 'read freshness'

@@ -13,8 +13,10 @@ export class Links {
   readonly #weather: Weather;
   #waiting: Message[] = [];
   #late: { readonly message: Message; readonly until: number }[] = [];
-  /** Broken directions, as `from-to`. */
-  readonly #broken = new Set<string>();
+  /** The step at which the first late message is due. */
+  #nextDue = Number.POSITIVE_INFINITY;
+  /** Broken directions, see `directionOf`. */
+  readonly #broken = new Set<number>();
 
   constructor(dice: Dice, weather: Weather) {
     this.#dice = dice;
@@ -28,7 +30,9 @@ export class Links {
 
   send(message: Message, step: number): void {
     if (this.isFaulty && this.#dice.hits(this.#weather.hold)) {
-      this.#late.push({ message, until: step + this.#dice.below(WAIT_STEPS_MAX) });
+      const until = step + this.#dice.below(WAIT_STEPS_MAX);
+      this.#late.push({ message, until });
+      this.#nextDue = Math.min(this.#nextDue, until);
     } else this.#waiting.push(message);
   }
 
@@ -41,7 +45,7 @@ export class Links {
     const [message] = this.#waiting.splice(isAny ? this.#dice.below(this.#waiting.length) : 0, 1);
     if (message === undefined) return undefined;
     if (!this.isFaulty) return { message, arrives: true };
-    if (this.#broken.has(`${message.from}-${message.to}`)) return { message, arrives: false };
+    if (this.#broken.has(directionOf(message.from, message.to))) return { message, arrives: false };
     const luck = this.#dice.below(100);
     if (luck >= lose && luck < lose + repeat) this.#waiting.push(message);
     return { message, arrives: luck >= lose };
@@ -49,10 +53,10 @@ export class Links {
 
   /** Messages whose delay is over. They arrive even if their link has broken since. */
   takeLate(step: number): Message[] {
-    const isDue = ({ until }: { readonly until: number }): boolean => until <= step;
-    if (!this.#late.some(isDue)) return [];
-    const due = this.#late.filter(isDue);
-    this.#late = this.#late.filter((one) => !isDue(one));
+    if (step < this.#nextDue) return [];
+    const due = this.#late.filter(({ until }) => until <= step);
+    this.#late = this.#late.filter(({ until }) => until > step);
+    this.#nextDue = Math.min(...this.#late.map(({ until }) => until));
     return due.map(({ message }) => message);
   }
 
@@ -84,7 +88,11 @@ export class Links {
   }
 
   #break(from: NodeId, to: NodeId): this {
-    this.#broken.add(`${from}-${to}`);
+    this.#broken.add(directionOf(from, to));
     return this;
   }
+}
+
+function directionOf(from: NodeId, to: NodeId): number {
+  return from * 1024 + to;
 }

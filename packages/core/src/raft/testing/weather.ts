@@ -30,6 +30,8 @@ export interface Weather {
   readonly heal: number;
   /** A disk is blocked for a while. Half of the time its machine then crashes. */
   readonly stall: number;
+  /** A follower's disk is blocked until it crashes, and old answers reach it after its restart: see `long-stall.ts`. */
+  readonly longStall: number;
   /** Per 1000 times that a machine sends messages: it crashes before it has stored the data of the same Ready. */
   readonly crashAfterSend: number;
   /** Per 1000 messages: delayed for a long time, as on a blocked stream. */
@@ -48,7 +50,7 @@ export const WAIT_STEPS_MAX = 3000;
 export function chancesOf(weather: Weather): number {
   const { tick, deliver, ready, append, apply, propose, read, compact, fetch, change, crash, cut, stall } = weather;
   const work = tick + deliver + ready + append + apply + propose + read + compact + fetch;
-  return Math.max(1000, work + change + crash + cut + stall);
+  return Math.max(1000, work + change + crash + cut + stall + weather.longStall);
 }
 
 export const USUAL_WEATHER: Weather = {
@@ -71,6 +73,7 @@ export const USUAL_WEATHER: Weather = {
   hurry: 0,
   heal: 50,
   stall: 0,
+  longStall: 0,
   crashAfterSend: 0,
   hold: 0,
   ambush: 0,
