@@ -6,6 +6,7 @@ import { silentLog } from '../env/silent-log.js';
 import { ManualClock } from '../env/testing/manual-clock.js';
 import { createSeededRandom } from '../env/testing/seeded-random.js';
 import { Authenticator, FAILURE_LOG_MS } from './authenticator.js';
+import { isEarly, userOf } from './caller.js';
 import { hashPassword, PASSWORD_BYTES_MAX, Passwords } from './passwords.js';
 import { NAME_CHARS_MAX, NO_RIGHTS, type Rights, UNKNOWN_RIGHTS, type User } from './rights.js';
 import { hashOfToken, namedToken, SIGN_IN_MS } from './tokens.js';
@@ -86,7 +87,8 @@ test('wrong credentials are an error while rights are on, also with a certificat
   const passwords = ['ada:a', 'ada', 'ada:', 'bob:a:ä', ''].map(basic);
   for (const text of [...changed, ...passwords, foreign.token, `${token}A`, hash, 'Bearer', 'Basic', 'Digest x']) {
     await assert.rejects(async () => on.ask(text, { name: 'ada' }), wrong, text);
-    assert.equal(await off.ask(text), 'anonymous', text);
+    const caller = await off.ask(text);
+    assert.ok(isEarly(caller) && userOf(on.state.rights, caller) === undefined, text);
   }
   assert.deepEqual(off.ask(token), byPassword);
 });
@@ -150,7 +152,7 @@ test('a sign-in token holds only for its very password, also if a recovery has g
 test('what was ignored while rights were off is refused when they are on', async () => {
   const { ask, state } = rig(rightsWith(ada, { isEnabled: false }));
   const connection = {};
-  assert.equal(ask('wrong', connection), 'anonymous');
+  assert.ok(isEarly(await ask('wrong', connection)));
   state.rights = rightsWith(ada);
   await assert.rejects(async () => ask('wrong', connection), wrong);
 });
@@ -192,4 +194,24 @@ test('failures are counted and logged at a limited rate, without a name that is 
     { credential: 'password', user: 'ada', host: 'host 1', failures: 1 },
     { credential: 'password', user: undefined, host: 'host 102', failures: 101 },
   ]);
+});
+
+test('a token or certificate that came before its user gives that user later, but only while it is valid', async () => {
+  const { token } = await rig().auth.signIn('ada', 'a:ä', 'host');
+  for (const before of [
+    NO_RIGHTS,
+    rightsWith({ ...ada, name: 'bob', id: 1 }, { isEnabled: false, tokens: new Map() }),
+  ]) {
+    const { ask } = rig(before);
+    for (const asked of [
+      ask(named),
+      ask(token),
+      ask(undefined, {}, `kvorum_token=${token}`),
+      ask(undefined, { name: 'ada' }),
+    ]) {
+      const caller = await asked;
+      const users = [before, rightsWith(ada), rightsWith(undefined)].map((rights) => userOf(rights, caller));
+      assert.deepEqual(users, [undefined, ada, undefined]);
+    }
+  }
 });

@@ -9,7 +9,7 @@ import { Buffer } from 'node:buffer';
 import { assert } from '@kvorum/core/base/assert.js';
 import { KvorumError } from '@kvorum/protocol';
 import type { Env } from '../env/env.js';
-import { type Caller, type Credentials, type UserCaller, userOf } from './caller.js';
+import { type Caller, type Credentials, type EarlyCaller, isEarly, type UserCaller, userOf } from './caller.js';
 import { PASSWORD_BYTES_MAX, type Passwords } from './passwords.js';
 import { NAME_CHARS_MAX, type Rights, type User } from './rights.js';
 import type { RightsStore } from './rights-store.js';
@@ -47,6 +47,9 @@ interface Remembered extends Pick<Credentials, 'authorization' | 'cookie'> {
   caller: Caller | Promise<Caller>;
 }
 
+/** A password takes too long to check in the middle of a request. */
+const earlyPassword: EarlyCaller = { find: () => undefined };
+
 export class Authenticator {
   readonly #deps: AuthenticatorDeps;
   readonly #connections = new WeakMap<object, Remembered>();
@@ -60,13 +63,12 @@ export class Authenticator {
   /** See `Identify`. */
   readonly identify = (credentials: Credentials): Caller | Promise<Caller> => {
     const rights = this.#deps.store.local();
-    if (!rights.isEnabled && rights.users.size === 0) return 'anonymous';
     const last = this.#connections.get(credentials.connection);
     if (last === undefined || last.authorization !== credentials.authorization || last.cookie !== credentials.cookie)
       return this.#identifyAnew(credentials, rights);
     const { caller } = last;
     if (last.rights === rights) return caller;
-    if (caller instanceof Promise || userOf(rights, caller) === undefined)
+    if (caller instanceof Promise || isEarly(caller) || userOf(rights, caller) === undefined)
       return this.#identifyAnew(credentials, rights);
     last.rights = rights;
     return caller;
@@ -114,12 +116,12 @@ export class Authenticator {
     const basic = /^Basic +(.*)$/i.exec(text)?.[1];
     if (basic !== undefined) {
       const [name = '', ...password] = Buffer.from(basic, 'base64').toString().split(':');
-      if (!this.isNeeded(name)) return 'anonymous';
+      if (!this.isNeeded(name)) return earlyPassword;
       return this.#checkPassword(name, password.join(':'), this.#deps.hostOf(connection)).then(
         byPassword,
         (error: unknown) => {
           if (this.isEnabled) throw error;
-          return 'anonymous';
+          return earlyPassword;
         },
       );
     }
@@ -131,21 +133,28 @@ export class Authenticator {
   #byCertificate(connection: object, rights: Rights): Caller | Promise<Caller> {
     const name = this.#deps.certificateName(connection);
     if (name === undefined) return 'anonymous';
-    const callerIn = ({ users }: Rights): Caller => {
-      const userId = users.get(name)?.id;
-      return userId === undefined ? 'anonymous' : { userId };
+    const find = ({ users }: Rights): UserCaller | undefined => {
+      const user = users.get(name);
+      return user && { userId: user.id };
     };
+    const callerIn = (now: Rights): Caller => find(now) ?? (now.isEnabled ? 'anonymous' : { find });
     return rights.isKnown ? callerIn(rights) : this.#fresh().then(callerIn);
   }
 
   /** Undefined if rights are on, and do not know the token. */
   #byToken(token: string, rights: Rights): Caller | Promise<never> | undefined {
-    const signed = readSignInToken(rights, token);
-    if (signed !== undefined && signed.expiresAtMs > this.#deps.env.clock.wallMs()) return byPassword(signed.user);
-    const named = rights.tokens.get(hashOfToken(token));
-    if (named !== undefined) return { userId: named.userId, tokenHash: named.hash };
-    if (!rights.isEnabled) return 'anonymous';
-    return signed && Promise.reject(wrongCredentials('the sign-in has expired; sign in again (kvorum login USER)'));
+    const arrivedMs = this.#deps.env.clock.wallMs();
+    const find = (now: Rights): UserCaller | undefined => {
+      const signed = readSignInToken(now, token);
+      if (signed !== undefined && signed.expiresAtMs > arrivedMs) return byPassword(signed.user);
+      const named = now.tokens.get(hashOfToken(token));
+      return named && { userId: named.userId, tokenHash: named.hash };
+    };
+    const caller = find(rights);
+    if (caller !== undefined) return caller;
+    if (!rights.isEnabled) return { find };
+    if (readSignInToken(rights, token) === undefined) return undefined;
+    return Promise.reject(wrongCredentials('the sign-in has expired; sign in again (kvorum login USER)'));
   }
 
   /** The token may be newer than this node's copy of the rights. */

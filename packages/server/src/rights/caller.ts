@@ -2,7 +2,7 @@
 import type { Rights, User } from './rights.js';
 
 /** `local` is the program that embeds the node, or the node itself. `anonymous` has sent no credentials. */
-export type Caller = 'local' | 'anonymous' | UserCaller;
+export type Caller = 'local' | 'anonymous' | UserCaller | EarlyCaller;
 
 /** Names its credential, so that a stream can end when that does. Without one, it came with a client certificate. */
 export interface UserCaller {
@@ -11,6 +11,18 @@ export interface UserCaller {
   readonly passwordNumber?: number | undefined;
   /** For a named token: its hash. */
   readonly tokenHash?: string | undefined;
+}
+
+/**
+ * Sent credentials that this node did not know while rights were off. The request may still be open when they are turned
+ * on, so each check looks for its user again. Without one, it has the rights of `anonymous`.
+ */
+export interface EarlyCaller {
+  readonly find: (rights: Rights) => UserCaller | undefined;
+}
+
+export function isEarly(caller: Caller): caller is EarlyCaller {
+  return typeof caller === 'object' && 'find' in caller;
 }
 
 /** What a request says about its sender. */
@@ -29,6 +41,7 @@ export type Identify = (credentials: Credentials) => Caller | Promise<Caller>;
 /** Undefined for a caller that is no user, or whose credential has ended. */
 export function userOf(rights: Rights, caller: Caller): User | undefined {
   if (typeof caller === 'string') return undefined;
+  if (isEarly(caller)) return userOf(rights, caller.find(rights) ?? 'anonymous');
   const { userId, passwordNumber, tokenHash } = caller;
   const user = rights.usersById.get(userId);
   if (tokenHash !== undefined && rights.tokens.get(tokenHash)?.userId !== userId) return undefined;

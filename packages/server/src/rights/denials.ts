@@ -14,6 +14,12 @@ export function noCredentials(): KvorumError {
   return unauthenticated(`this cluster has users, and the request has no credentials; ${SIGN_IN}`);
 }
 
+export function credentialsUnconfirmed(): KvorumError {
+  return unauthenticated(
+    'rights were turned on after this request began, and its credentials could not be confirmed; send it again',
+  );
+}
+
 export function credentialsEnded(): KvorumError {
   return unauthenticated('the token was revoked, the password was changed, or the user was deleted; sign in again');
 }

@@ -6,10 +6,11 @@ import { type CommandCaller, NO_OWNER } from '@kvorum/core/kv/owners.js';
 import type { KeyRange } from '@kvorum/core/kv/read-types.js';
 import { KvorumError } from '@kvorum/protocol';
 import type { Clock } from '../env/env.js';
-import { type Caller, userOf } from '../rights/caller.js';
+import { type Caller, isEarly, userOf } from '../rights/caller.js';
 import {
   abilityDenied,
   credentialsEnded,
+  credentialsUnconfirmed,
   keysDenied,
   keyspaceDenied,
   leaseDenied,
@@ -240,10 +241,11 @@ export class Guard {
     return new Holder(id, false, ranges, ranges && keyspaceId);
   }
 
-  #refusalOf({ user, permissions }: KnownCaller, access: Exclude<Access, 'open'>): KvorumError | undefined {
+  #refusalOf({ caller, user, permissions }: KnownCaller, access: Exclude<Access, 'open'>): KvorumError | undefined {
     const { isRoot, abilities } = permissions;
     if (isRoot) return undefined;
-    if (user === undefined && abilities.size === 0 && !this.#hasGrant(permissions)) return noCredentials();
+    if (user === undefined && abilities.size === 0 && !this.#hasGrant(permissions))
+      return isEarly(caller) ? credentialsUnconfirmed() : noCredentials();
     if (access === 'user' || access === 'read' || access === 'write') return undefined;
     return access !== 'root' && abilities.has(access) ? undefined : abilityDenied(user, access);
   }
@@ -260,7 +262,7 @@ export class Guard {
   #lookUp(rights: Rights, caller: Exclude<Caller, 'local'>): KnownCaller | undefined {
     if (this.#last?.caller === caller && this.#last.rights === rights) return this.#last;
     const user = userOf(rights, caller);
-    if (user === undefined && caller !== 'anonymous') return undefined;
+    if (user === undefined && caller !== 'anonymous' && !isEarly(caller)) return undefined;
     this.#last = { rights, caller, user, permissions: this.#permissionsOf(rights, user) };
     return this.#last;
   }

@@ -4,7 +4,7 @@
  */
 import { KvorumError } from '@kvorum/protocol';
 import type { Random } from '../env/env.js';
-import { type Caller, userOf } from '../rights/caller.js';
+import { type Caller, isEarly, userOf } from '../rights/caller.js';
 import { type RightsChange, roleNamed, userNamed } from '../rights/changes.js';
 import type { Passwords } from '../rights/passwords.js';
 import { ANONYMOUS, type NamedToken, type Rights, ROOT, type Role, type User } from '../rights/rights.js';
@@ -90,7 +90,8 @@ export class RightsAdmin {
       if (refusal === undefined) return;
       if (this.#nameOf(caller) !== user) throw refusal;
       // Otherwise whoever has a token or a certificate could keep their access after that has ended.
-      if (typeof caller === 'object' && caller.passwordNumber !== undefined && password !== undefined) return;
+      const isSignedIn = typeof caller === 'object' && !isEarly(caller) && caller.passwordNumber !== undefined;
+      if (isSignedIn && password !== undefined) return;
       const message = 'users can only replace their own password, after signing in with it; anything else needs root';
       throw new KvorumError('PERMISSION_DENIED', message, { mayHaveHappened: false });
     });

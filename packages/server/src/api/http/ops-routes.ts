@@ -2,6 +2,7 @@
  * Routes for operators and their tools: `/livez /readyz /health /version /metrics`. All but `/readyz` work without a
  * quorum. Their query string is ignored, because probes and scrapers add to it.
  */
+import { isEarly } from '../../rights/caller.js';
 import process from 'node:process';
 import { KvorumError } from '@kvorum/protocol';
 import { rightsUnknown } from '../../rights/rights-error.js';
@@ -52,7 +53,9 @@ function mayKnow(exchange: Exchange, { guard, isOpsPort, hostNames }: RouteDeps,
   if (!guard.isOn) return true;
   if (isForeignPage(exchange.request, hostNames)) return false;
   if (isOpsPort) return true;
-  return (access !== 'user' || exchange.caller !== 'anonymous') && guard.refusal(exchange.caller, access) === undefined;
+  const { caller } = exchange;
+  if (access === 'user' && (caller === 'anonymous' || isEarly(caller))) return false;
+  return guard.refusal(caller, access) === undefined;
 }
 
 /** While rights are on, the status has nothing about keys or keyspaces that the caller may not know. */
