@@ -6,7 +6,10 @@ import { writeU32, writeU64 } from '@kvorum/core/base/bytes.js';
 import type { ForwardAnswer } from './transport.js';
 import { type ByteReader, ProtocolError, UnknownKindError } from './wire.js';
 
-/** Numbers are part of the format: never reuse one. */
+/**
+ * Numbers are part of the format: never reuse one. The first four carry Raft's messages, for which `SEND_RULES` in the
+ * core says why a crash and a late answer are harmless. The others leave at once, and say it here.
+ */
 export const RecordKind = {
   message: 1,
   /**
@@ -16,12 +19,21 @@ export const RecordKind = {
   vote: 2,
   heartbeat: 3,
   heartbeatResp: 4,
+  /** Its id is only in memory. Each run of a replica starts its ids at a random number, so no old answer matches. */
   forward: 5,
+  /** Names an unsynced entry. The command succeeds only when an entry with that index and term is applied. */
   answer: 6,
+  /** Hashes of committed but unflushed state. A verdict repeats them, and stops only a replica that has them. */
   comparison: 7,
-  /** Since version 2. */
+  /**
+   * Since version 2. Reveals term and commit index, like a heartbeat and its answer, and counts only in that term. A
+   * member's times come back with the random number of its run, and any other run ignores them.
+   */
   freshness: 8,
-  /** Since version 5. */
+  /**
+   * Since version 5. Reveals time that is not saved; keys and leases end only by committed entries. It counts only in
+   * the term of the leader that asks or tells, which never leads that term again after a crash.
+   */
   time: 9,
 } as const;
 

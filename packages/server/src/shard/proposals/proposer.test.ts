@@ -9,7 +9,7 @@ import { APPLY_LAG_ENTRIES_MAX, PendingCommand } from './waiting-commands.js';
 const bytes = (text: string) => new TextEncoder().encode(text);
 const put = (key: string) => encodePut(bytes(key), bytes('v'));
 
-function setup(options = { queueBytesMax: 10_000, queueCommandsMax: 100 }) {
+function setup(options = { queueBytesMax: 10_000, queueCommandsMax: 100 }, nonce = 1) {
   const results: (readonly [string, CommandResult])[] = [];
   const log: unknown[] = [];
   const world = {
@@ -32,6 +32,7 @@ function setup(options = { queueBytesMax: 10_000, queueCommandsMax: 100 }) {
       return world.isFull;
     },
     raw: {
+      nonce,
       get unappliedEntries() {
         return world.unapplied;
       },
@@ -378,4 +379,19 @@ test('priority commands are forwarded before client commands and separately, so 
     ['forward', 2, 1, 2],
     ['forward', 2, 2, 2],
   ]);
+});
+
+test('a late answer for an earlier replica neither settles a command nor sends it again', () => {
+  for (const answer of [
+    { kind: 'accepted', index: 12, term: 4, offset: 0 },
+    { kind: 'refused', reason: 'notLeader' },
+  ] as const) {
+    const { world, proposer, add, results, log } = setup(undefined, 2 ** 52);
+    world.leaderId = 2;
+    add('a');
+    proposer.flush();
+    proposer.answered(2, 1, answer);
+    proposer.applied(12, 4, [outcome]);
+    assert.deepEqual([results, proposer.queuedCommands, log], [[], 0, [['forward', 2, 2 ** 52, 1]]]);
+  }
 });

@@ -32,7 +32,7 @@ type RefusalReason = Extract<ForwardAnswer, { kind: 'refused' }>['reason'];
 
 /** The replica that proposes. */
 export interface ProposingReplica extends Pick<Replica, 'isLeader' | 'leader' | 'isOutOfSpace'> {
-  readonly raw: Pick<RawNode, 'unappliedEntries' | 'reportAwaited'>;
+  readonly raw: Pick<RawNode, 'nonce' | 'unappliedEntries' | 'reportAwaited'>;
   readonly outbox: Pick<Outbox, 'forward' | 'answer'>;
 }
 
@@ -73,7 +73,8 @@ export class Proposer {
   readonly #groups = new Map<number, ForwardedGroup>();
   /** Number of commands in all groups. */
   #grouped = 0;
-  #nextRequestId = 1;
+  /** Starts at a random number: a connection may still bring answers for an earlier replica of this shard. */
+  #nextRequestId: number;
   /**
    * Applied entries by index, while a former leader has not answered. A leader's answer comes before its entry, on the
    * same connection; but the next leader can deliver the entry sooner.
@@ -93,6 +94,7 @@ export class Proposer {
   constructor(replica: ProposingReplica, entries: Pick<LeaderEntries, 'propose'>, options: CommandQueueOptions) {
     this.#replica = replica;
     this.#entries = entries;
+    this.#nextRequestId = replica.raw.nonce;
     this.#queue = new CommandQueue(options);
   }
 
@@ -183,8 +185,8 @@ export class Proposer {
 
   /**
    * The connection to `peer` is lost: its log may or may not have requests that it had not answered. What it had
-   * forwarded and is not proposed yet is dropped: nobody waits for the answer, and after a restart the peer uses the
-   * same request ids for other commands.
+   * forwarded and is not proposed yet is dropped: nobody waits for the answer, and after a restart a peer of an
+   * earlier version uses the same request ids for other commands.
    */
   disconnected(peer: number): void {
     for (const item of this.#queue.takeAll()) if (isLocal(item) || item.origin.from !== peer) this.#queue.push(item);
