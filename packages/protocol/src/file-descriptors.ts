@@ -462,12 +462,12 @@ export const fileDescriptors: readonly FileDescriptor[] = [
     name: 'kvorum/v1/session.proto',
     base64: [
       'Chdrdm9ydW0vdjEvc2Vzc2lvbi5wcm90bxIJa3ZvcnVtLnYxIkIKEk9wZW5TZXNzaW9uUmVxdWVzdBIQCgNrZXkYASABKAxSA2tleRIaCghrZX',
-      'lzcGFjZRgDIAEoCVIIa2V5c3BhY2UiaAoTT3BlblNlc3Npb25SZXNwb25zZRIcCgdzZXNzaW9uGAEgASgEQgIwAlIHc2Vzc2lvbhIbCgdpZGxl',
-      'X21zGAIgASgEQgIwAlIGaWRsZU1zEhYKBndpbmRvdxgDIAEoDVIGd2luZG93ImUKF0tlZXBBbGl2ZVNlc3Npb25SZXF1ZXN0EhAKA2tleRgBIA',
-      'EoDFIDa2V5EhoKCGtleXNwYWNlGAMgASgJUghrZXlzcGFjZRIcCgdzZXNzaW9uGAcgASgEQgIwAlIHc2Vzc2lvbiI3ChhLZWVwQWxpdmVTZXNz',
-      'aW9uUmVzcG9uc2USGwoHaWRsZV9tcxgCIAEoBEICMAJSBmlkbGVNcyJhChNDbG9zZVNlc3Npb25SZXF1ZXN0EhAKA2tleRgBIAEoDFIDa2V5Eh',
-      'oKCGtleXNwYWNlGAMgASgJUghrZXlzcGFjZRIcCgdzZXNzaW9uGAcgASgEQgIwAlIHc2Vzc2lvbiIWChRDbG9zZVNlc3Npb25SZXNwb25zZWIG',
-      'cHJvdG8z',
+      'lzcGFjZRgDIAEoCVIIa2V5c3BhY2UiiwEKE09wZW5TZXNzaW9uUmVzcG9uc2USHAoHc2Vzc2lvbhgBIAEoBEICMAJSB3Nlc3Npb24SGwoHaWRs',
+      'ZV9tcxgCIAEoBEICMAJSBmlkbGVNcxIWCgZ3aW5kb3cYAyABKA1SBndpbmRvdxIhCgpoaXN0b3J5X2lkGAQgASgEQgIwAlIJaGlzdG9yeUlkIm',
+      'UKF0tlZXBBbGl2ZVNlc3Npb25SZXF1ZXN0EhAKA2tleRgBIAEoDFIDa2V5EhoKCGtleXNwYWNlGAMgASgJUghrZXlzcGFjZRIcCgdzZXNzaW9u',
+      'GAcgASgEQgIwAlIHc2Vzc2lvbiI3ChhLZWVwQWxpdmVTZXNzaW9uUmVzcG9uc2USGwoHaWRsZV9tcxgCIAEoBEICMAJSBmlkbGVNcyJhChNDbG',
+      '9zZVNlc3Npb25SZXF1ZXN0EhAKA2tleRgBIAEoDFIDa2V5EhoKCGtleXNwYWNlGAMgASgJUghrZXlzcGFjZRIcCgdzZXNzaW9uGAcgASgEQgIw',
+      'AlIHc2Vzc2lvbiIWChRDbG9zZVNlc3Npb25SZXNwb25zZWIGcHJvdG8z',
     ].join(''),
   },
   {

@@ -88,3 +88,19 @@ for (const [name, seed, clusterId, code] of [
     await clock.until(client.close());
   });
 }
+
+test('a client that connected before there was an id sends not even its first write into another history', async () => {
+  const cluster = new FakeCluster(['a:1', 'b:1', 'c:1']);
+  const client = createClient(['a:1'], { timeoutMs: 10_000 }, cluster.deps);
+  await cluster.clock.until(client.get('k'));
+  cluster.fate = ({ method }) => {
+    if (method === 'OpenSession') cluster.historyOf = () => 1;
+    if (method !== 'Set') return 'ok';
+    cluster.fate = () => 'ok';
+    cluster.historyOf = () => 2;
+    return 'answerLost';
+  };
+  const error = await failure(cluster.clock.until(client.set('k', '1')));
+  assert.deepEqual([error.code, error.mayHaveHappened], ['HISTORY_CHANGED', true]);
+  await cluster.clock.until(client.close());
+});

@@ -9,7 +9,7 @@ import { kvMethods } from '@kvorum/protocol/kvorum/v1/kv.js';
 import { attemptTimes } from '../base/attempt-times.js';
 import { backoffMs } from '../base/backoff.js';
 import type { ClientDeps, Scheduled } from '../base/deps.js';
-import { Lane } from '../servers/endpoint.js';
+import { type Endpoint, Lane } from '../servers/endpoint.js';
 import { type Failure, failureOf, isUnauthenticated, moreTelling } from '../servers/failure.js';
 import type { Servers } from '../servers/servers.js';
 import type { Shard } from '../servers/shard-map.js';
@@ -122,10 +122,13 @@ export class SessionKeeper {
   async #open(): Promise<Session> {
     const { path, request, response } = kvMethods.openSession;
     const opening = request.encode({ keyspace: this.#keyspace, key: this.#key });
-    const bytes = await this.#ask(path, opening, this.#options.attemptTimeoutMs);
-    const { session, idleMs, window } = response.decode(bytes);
+    const { history } = this.#servers;
+    const { bytes, endpoint } = await this.#ask(path, opening, this.#options.attemptTimeoutMs);
+    const { session, idleMs, window, historyId } = response.decode(bytes);
     if (session === 0 || idleMs === 0 || window === 0)
       throw new Error('invalid answer to OpenSession; check that the address belongs to a kvorum node');
+    // A client that connected during the first election has no id yet, and would repeat writes in another history.
+    if (history === this.#servers.history) this.#servers.learnHistoryId(historyId, endpoint);
     return new Session(session, idleMs, window);
   }
 
@@ -175,16 +178,16 @@ export class SessionKeeper {
     }
   }
 
-  async #ask(path: string, request: Uint8Array, timeoutMs: number): Promise<Uint8Array> {
+  async #ask(path: string, request: Uint8Array, timeoutMs: number): Promise<{ bytes: Uint8Array; endpoint: Endpoint }> {
     const { shard } = this.#options;
     const endpoint = await this.#servers.choose(Lane.write, shard);
     // A server that waits for one shard must not look silent, or the other shards would avoid it.
     const answerMarginMs = shard && attemptTimes(timeoutMs, undefined).answerMarginMs;
     const attempt = { timeoutMs, answerMarginMs, historyId: this.#servers.history.id };
     try {
-      const response = await endpoint.channel.unary(path, request, attempt);
+      const bytes = await endpoint.channel.unary(path, request, attempt);
       endpoint.succeeded();
-      return response;
+      return { bytes, endpoint };
     } catch (cause) {
       this.#servers.failed(endpoint, failureOf(cause), shard);
       throw cause;

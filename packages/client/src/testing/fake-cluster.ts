@@ -167,7 +167,9 @@ export class FakeCluster implements Connections {
 
   #execute({ address, path, request }: FakeCall): Uint8Array | KvorumError {
     try {
-      return path === kvMethods.getServers.path ? this.#servers(address) : this.store.handle(path, request);
+      return path === kvMethods.getServers.path
+        ? this.#servers(address)
+        : this.store.handle(path, request, this.historyOf(address));
     } catch (error) {
       if (error instanceof KvorumError) return error;
       throw error;

@@ -35,7 +35,7 @@ export class ModelStore {
   readonly executions = new Map<string, number>();
 
   /** Runs a request. Throws KvorumError where a server would. */
-  handle(path: string, request: Uint8Array): Uint8Array {
+  handle(path: string, request: Uint8Array, historyId: number): Uint8Array {
     switch (path) {
       case kvMethods.batch.path: {
         const { operations } = kvMethods.batch.request.decode(request);
@@ -56,6 +56,7 @@ export class ModelStore {
           session: this.#sessionsOpened,
           idleMs: 3_600_000,
           window: this.window,
+          historyId,
         });
       }
       case kvMethods.keepAliveSession.path: {

@@ -113,7 +113,9 @@ test('over gRPC, a client finds the shards, batches writes with their sessions, 
 
   const items = [0, 1].map(async (shard) => {
     const key = keyIn(shard, 2);
-    const { session } = await client.call(KV, 'OpenSession', { keyspace: 's', key });
+    const { session, historyId } = await client.call(KV, 'OpenSession', { keyspace: 's', key });
+    const { historyId: ofKeyspace } = await client.call(KV, 'GetShards', { keyspace: 's' });
+    assert.equal(historyId, ofKeyspace ?? assert.fail('no history id'));
     await client.call(KV, 'KeepAliveSession', { keyspace: 's', key, session });
     await client.call(KV, 'GrantLease', { keyspace: 's', key, ttlMs: 1_000 });
     return { increment: { keyspace: 's', key, session, sequence: 1, firstUnacknowledged: 1 } };

@@ -31,6 +31,7 @@ test('two new clusters share no id of a history, a session or a lease, even in t
     [1, 2].map(async () => {
       const node = await start(t);
       const [session, lease] = await Promise.all([node.kv.openSession(), node.kv.grantLease(60_000)]);
+      assert.equal(session.historyId, node.historyId());
       assert.ok(Number.isSafeInteger(session.id) && lease.id < 2n ** 63n);
       assert.equal(node.status().shards.find(({ keyspace }) => keyspace === 'default')?.revision, 1);
       return [node.historyId(), session.id, Number(lease.id)];

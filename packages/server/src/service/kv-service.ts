@@ -220,6 +220,8 @@ export interface SessionInfo {
   readonly id: number;
   /** The session ends if no write or `keepSession` uses it for this time. */
   readonly idleMs: number;
+  /** The history that it belongs to. 0 if that has no id yet; absent if a node of an earlier version opened it. */
+  readonly historyId?: number;
 }
 
 export interface ListOptions extends ReadOptions {

@@ -52,12 +52,15 @@ export interface OpenSessionResponse {
   readonly idleMs: number;
   /** How many writes can be unacknowledged: a sequence must be below first_unacknowledged plus this. */
   readonly window: number;
+  /** The history that the session belongs to, as in GetServers. 0 if it has no id yet. */
+  readonly historyId: number;
 }
 
 const emptyOpenSessionResponse: OpenSessionResponse = {
   session: 0,
   idleMs: 0,
   window: 0,
+  historyId: 0,
 };
 
 export function encodeOpenSessionResponse(message: Init<OpenSessionResponse>): Uint8Array {
@@ -66,6 +69,7 @@ export function encodeOpenSessionResponse(message: Init<OpenSessionResponse>): U
 
 /** Writes the fields in descending order, as ProtoWriter requires. */
 export function writeOpenSessionResponse(writer: ProtoWriter, message: Init<OpenSessionResponse>): void {
+  if (message.historyId) writer.uint64Number(32, message.historyId);
   if (message.window) writer.uint32(24, message.window);
   if (message.idleMs) writer.uint64Number(16, message.idleMs);
   if (message.session) writer.uint64Number(8, message.session);
@@ -79,16 +83,18 @@ export function readOpenSessionResponse(reader: ProtoReader, base: OpenSessionRe
   let session = base.session;
   let idleMs = base.idleMs;
   let window = base.window;
+  let historyId = base.historyId;
   while (reader.at < reader.end) {
     const tag = reader.tag();
     switch (tag) {
       case 8: session = reader.uint64Number(); break;
       case 16: idleMs = reader.uint64Number(); break;
       case 24: window = reader.uint32(); break;
+      case 32: historyId = reader.uint64Number(); break;
       default: reader.skip(tag);
     }
   }
-  return { session, idleMs, window };
+  return { session, idleMs, window, historyId };
 }
 
 export interface KeepAliveSessionRequest {

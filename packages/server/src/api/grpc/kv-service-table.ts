@@ -43,8 +43,8 @@ export const kvRows = serviceRows(kvMethods, kvStatus, {
   openSession: {
     access: 'user',
     answer: async ({ keyspace, key }, call) => {
-      const { id, idleMs } = await call.execute(operations.openSession, keyspace, { key: slotKey(key) });
-      return { session: id, idleMs, window: SESSION_WINDOW };
+      const { id, idleMs, historyId } = await call.execute(operations.openSession, keyspace, { key: slotKey(key) });
+      return { session: id, idleMs, window: SESSION_WINDOW, historyId };
     },
   },
   keepAliveSession: {

@@ -36,7 +36,7 @@ export const sessionOperations = {
         : encodeOpenSession(SESSIONS_MAX);
       const outcome = await service.propose(command, timeoutMs, owner);
       if (outcome.kind !== 'sessionOpened') throw outcomeError(outcome);
-      return { id: outcome.session, idleMs: SESSION_IDLE_MS };
+      return { id: outcome.session, idleMs: SESSION_IDLE_MS, historyId: service.reader.machine().historyId };
     },
   }),
 
