@@ -7,6 +7,8 @@
  * - A node leads a term only after it has synced that term (`countVote`). So it never leads it again after a crash, and
  *   ignores all answers to what it sent as the leader.
  * - Only synced copies count for a commit, also the leader's own. So a commit index stays true if its sender forgets it.
+ *
+ * What the server sends beside Raft is explained at its `RecordKind`.
  */
 import type { PeerMessageType } from './message.js';
 
@@ -113,8 +115,8 @@ export const SEND_RULES: Readonly<Record<PeerMessageType, SendRule>> = {
     leaves: 'atOnce',
     term: 'current',
     reveals: 'That a transfer is under way, and that the host has given up its leader lease for this term.',
-    isSafeBecause: `It starts an election that overrides promises, but compares logs as usual. That election is for the
-      next term, so it can depose only the sender, which never has a lease in this term again.`,
+    isSafeBecause: `It starts an election that overrides promises, but compares logs as usual. It counts only in its
+      own term, in which the sender never has a lease again.`,
   },
   MsgNoReplica: {
     leaves: 'atOnce',

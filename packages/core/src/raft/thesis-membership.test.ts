@@ -272,6 +272,34 @@ test('thesis 4.2.2: a refused vote has the commit index and its term only if the
   assert.deepEqual(refusals(false), [{ commit: 0, logTerm: 0 }]);
 });
 
+test('thesis 4.2.2: a learner with the longest log learns the commit index from a candidate, if it has that entry', () => {
+  for (const preVote of [true, false]) {
+    for (const [terms, commitByVote, commit] of [
+      [[1, 1, 1], true, 2],
+      [[1, 2, 2], true, 0],
+      [[1, 1, 1], false, 0],
+    ] as const) {
+      const candidate = startHarness([1, 2], { id: 2, preVote, commitByVote, applied: 2 }, { terms: [1, 1], term: 3 });
+      const learner = startHarness([2], { commitByVote: true }, { terms, learners: [1] });
+      candidate.node.campaign();
+      for (const request of candidate.take()) learner.node.step(request);
+      assert.equal(commitOf(learner), commit);
+    }
+  }
+});
+
+test('thesis 4.2.2: a candidate that learns of a committed change from a rival ends its campaign', () => {
+  const harness = startHarness([1, 2, 3], { commitByVote: true });
+  const data = encodeConfChange({ ...LEAVE_JOINT, changes: [{ type: 'addVoter', nodeId: 4 }] });
+  harness.node.step(
+    messageFrom(2, 'MsgApp', { term: 1, entries: [{ term: 1, index: 1, type: 'confChangeV2', data }] }),
+  );
+  harness.node.campaign();
+  harness.settle();
+  harness.node.step(messageFrom(2, 'MsgVote', { term: 2, index: 1, logTerm: 1, commit: 1, context: 1 }));
+  assert.deepEqual([harness.node.role, commitOf(harness)], ['follower', 1]);
+});
+
 /** From {1, 2, 3} to {1, 4, 5}. */
 const TWO_FOR_TWO: readonly ConfChangeSingle[] = [
   { type: 'remove', nodeId: 2 },

@@ -12,7 +12,7 @@ const { runGroup } = await import('../groups/random-group.js');
 /** Bugs that a few groups can find; `npm run sim -- --mutations` searches for all. */
 const cheap: readonly (readonly [Mutation, checkers: readonly string[]])[] = [
   ['voteForgottenInTerm', ['one vote per term', 'election safety']],
-  ['quorumOfHalf', ['state machine safety', 'election safety', 'read freshness']],
+  ['quorumOfHalf', ['state machine safety', 'election safety', 'leader completeness', 'read freshness']],
   ['commitFromHeartbeatUnchecked', ['state machine safety', 'read freshness']],
   ['bootstrapSplit', ['one cluster']],
   ['replaceRemovesFirst', ['seats are kept']],
@@ -26,6 +26,13 @@ for (const [mutation, checkers] of cheap) {
     assert.ok(checkers.includes(found.checker), `${found.checker}: ${found.message}`);
   });
 }
+
+test('a vote for a lost log is found within 300 groups, wherever the search starts', async () => {
+  for (const baseSeed of [1, 1_000, 1_000_000, 579_080_700, 4_000_000_000]) {
+    const { found } = await hunt({ mutation: 'voteForLostLog', baseSeed, seedsMax: 30 });
+    assert.equal(found?.simulator, 'group', `from seed ${baseSeed}`);
+  }
+});
 
 test('whole clusters find planted bugs', async () => {
   for (const mutation of ['quorumOfHalf', 'segmentFreedBeforeFlush', 'directoryNotSynced'] as const) {
