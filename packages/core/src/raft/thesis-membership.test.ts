@@ -1,6 +1,8 @@
 /**
  * The Raft thesis, chapter 4: cluster membership changes, one test per rule. Unlike in the thesis, a configuration
  * takes effect when its entry is applied, not when it is appended.
+ *
+ * Longer than 400 lines because it follows the whole chapter.
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
