@@ -1,6 +1,7 @@
 /** The Coordination page: the locks, elections, queues and leases of a keyspace. */
 import type { ComponentChildren, JSX } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
+import { prefixBeforeRecipe } from '@kvorum/protocol/internal/recipe-keys.js';
 import { clockTime, count, duration } from './format.js';
 import { Coloured } from './json.js';
 import { baseOf, binaryOf, endOf, keyPath, type Row, showKey } from './key.js';
@@ -14,7 +15,6 @@ import {
   leaseOf,
   type Letter,
   type Listed,
-  prefixIn,
   type Queue,
   readAll,
   readClaims,
@@ -68,7 +68,7 @@ export function Coordination(props: {
   const allowed = props.keyspaces.filter((name) => maySeeRecipes(me, name));
   const keyspace = props.keyspace ?? allowed[0] ?? 'default';
   const choices = [...new Set([...allowed, keyspace])];
-  const granted = readableIn(me, keyspace, '').map((each) => prefixIn(each) ?? each);
+  const granted = readableIn(me, keyspace, '').map((each) => prefixBeforeRecipe(each) ?? each);
   const prefix = props.prefix ?? granted.sort()[0] ?? '';
   const [elections, locks, queues] = kinds.map((kind): Folder | undefined => {
     const readable = readableIn(me, keyspace, prefix + kind);

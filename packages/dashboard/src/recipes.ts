@@ -1,4 +1,12 @@
 /** Reads locks, elections and queues from the keys that the client's recipes write (docs/recipes.md). */
+import {
+  leaseOfCandidate,
+  prefixBeforeRecipe,
+  queueKey,
+  queueNameIn,
+  type QueuePart,
+  recipeFolders,
+} from '@kvorum/protocol/internal/recipe-keys.js';
 import { baseOf, binaryOf, endOf, percent, type Row } from './key.js';
 import { requestJson, requestRows, sendTxn } from './request.js';
 
@@ -11,7 +19,7 @@ const MARKS_MAX = 5_000;
 const SEARCH_REQUESTS_MAX = 30;
 
 /** The folders of the recipes, in the order of their keys. */
-export const kinds = ['elections/', 'locks/', 'queues/'] as const;
+export const kinds = Object.values(recipeFolders);
 
 /** Where the recipes of one kind are. */
 export interface Folder {
@@ -44,11 +52,6 @@ export async function readAll<T>({ readable }: Folder, read: (part: string) => P
   return { items: parts.flatMap(({ items }) => items), hasMore: parts.some(({ hasMore }) => hasMore) };
 }
 
-/** The prefix before the folder of a recipe in this key. Undefined if it has none. */
-export function prefixIn(key: string): string | undefined {
-  return /^(|.*?[/:._-])(?:elections|locks|queues)\//s.exec(key)?.[1];
-}
-
 /**
  * Looks for recipes that were made with `prefix()`. Within a large folder it jumps to where its recipes would be, so it
  * can miss those of deeper folders.
@@ -61,7 +64,7 @@ export async function findPrefixes(keyspace: string, below: string): Promise<rea
   for (let step = 0; start !== undefined && step < SEARCH_REQUESTS_MAX; step += 1) {
     const range = `keys&limit=${KEYS_PER_REQUEST}&end=${percent(end)}&start=${percent(start)}`;
     const rows: readonly Row[] = await requestRows(`${baseOf(keyspace)}/kv/?${range}`);
-    for (const prefix of rows.flatMap(({ key = '' }) => prefixIn(key) ?? [])) found.add(prefix);
+    for (const prefix of rows.flatMap(({ key = '' }) => prefixBeforeRecipe(key) ?? [])) found.add(prefix);
     const last = rows[KEYS_PER_REQUEST - 1];
     start = last && afterFolderOf(binaryOf(last), first.length);
     if (start === '' || (start !== undefined && end !== '' && start >= end)) break;
@@ -92,8 +95,7 @@ export async function readClaims({ keyspace, prefix }: Folder, part: string): Pr
 
 /** The client's candidates have the id of their lease in their name. */
 export function leaseOf({ key = '' }: Row): string | undefined {
-  const hex = /\/~([0-9a-f]{16})-\d+$/.exec(key)?.[1];
-  return hex && String(BigInt(`0x${hex}`));
+  return leaseOfCandidate(key)?.toString();
 }
 
 export interface Letter {
@@ -125,8 +127,7 @@ export interface Queue {
 export async function readQueues(folder: Folder, part: string, known: readonly Queue[]): Promise<Listed<Queue>> {
   const { keyspace, prefix } = folder;
   const names = new Set<string>();
-  const nameIn = ({ key = '' }: Row): string | undefined =>
-    /^(.+)\/(?:jobs|marks|tries|dead|oversized|order|ids|active)\/[^/]+$/s.exec(key.slice(prefix.length))?.[1];
+  const nameIn = ({ key = '' }: Row): string | undefined => queueNameIn(key.slice(prefix.length));
   let start: string | undefined = binaryOf({ key: part });
   const end = endOf(start);
   for (let step = 0; start !== undefined && names.size <= QUEUES_MAX && step < 4 * QUEUES_MAX; step += 1) {
@@ -146,11 +147,11 @@ export async function readQueues(folder: Folder, part: string, known: readonly Q
 }
 
 async function readQueue(keyspace: string, prefix: string, known: readonly Letter[]): Promise<Omit<Queue, 'name'>> {
-  const count = async (kind: string): Promise<number> =>
-    (await requestJson<{ readonly count: number }>(`${keysWith(keyspace, `${prefix}${kind}/`)}&count`)).count;
-  const [jobs = 0, marks = 0, dead = 0] = await Promise.all(['jobs', 'marks', 'dead'].map(count));
+  const count = async (kind: QueuePart): Promise<number> =>
+    (await requestJson<{ readonly count: number }>(`${keysWith(keyspace, queueKey(prefix, kind))}&count`)).count;
+  const [jobs = 0, marks = 0, dead = 0] = await Promise.all([count('jobs'), count('marks'), count('dead')]);
   const oversized = dead === 0 ? 0 : await count('oversized');
-  const letters = dead === 0 ? [] : await readLetters(keyspace, `${prefix}dead/`, known);
+  const letters = dead === 0 ? [] : await readLetters(keyspace, queueKey(prefix, 'dead'), known);
   const marked = Math.min(jobs, marks);
   const { held, isExact } = marked === 0 ? { held: 0, isExact: true } : await countHeld(keyspace, prefix);
   const active = Math.min(marked, held);
@@ -160,9 +161,9 @@ async function readQueue(keyspace: string, prefix: string, known: readonly Lette
 
 /** The mark of a held job has a lease. The `active` keys name such jobs, so the marks before and after are not read. */
 async function countHeld(keyspace: string, prefix: string): Promise<{ held: number; isExact: boolean }> {
-  const taken = await requestRows(`${keysWith(keyspace, `${prefix}active/`)}&limit=${MARKS_MAX}`);
+  const taken = await requestRows(`${keysWith(keyspace, queueKey(prefix, 'active'))}&limit=${MARKS_MAX}`);
   const names = taken.flatMap(({ value = '' }) => value.split('/'));
-  const marks = names.map((name) => binaryOf({ key: `${prefix}marks/${name}` })).sort();
+  const marks = names.map((name) => binaryOf({ key: queueKey(prefix, 'marks', name) })).sort();
   const [first, last] = [marks[0], marks.at(-1)];
   if (first === undefined || last === undefined) return { held: 0, isExact: true };
   const range = `keys&lifetimes&limit=${MARKS_MAX}&start=${percent(first)}&end=${percent(last)}%00`;
@@ -192,7 +193,7 @@ function letterOf({ key = '', value = '', modRevision }: Row, prefix: string): L
 
 /** Does what `retry()` of the client's dead letters does. Nothing happens if the letter has changed or is gone. */
 export async function retry(keyspace: string, { prefix }: Queue, { name, modRevision, job }: Letter): Promise<void> {
-  const key = (kind: string): string => `${prefix}${kind}/${name}`;
+  const key = (kind: QueuePart): string => queueKey(prefix, kind, name);
   const back =
     job === undefined ? [{ delete: key('marks') }, { delete: key('oversized') }] : [{ set: key('jobs'), value: job }];
   await sendTxn(keyspace, [{ key: key('dead'), modRevision }], [{ delete: key('dead') }, ...back]);

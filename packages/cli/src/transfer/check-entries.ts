@@ -2,6 +2,7 @@
 import { type Client, ClientError } from '@kvorum/client';
 import { TTL_MS_MAX } from '@kvorum/client/internal/kv/call-options.js';
 import { hasTag, keyBytesMax, requestBytesMax } from '@kvorum/protocol';
+import { isClaimOrJobKey } from '@kvorum/protocol/internal/recipe-keys.js';
 import type { Progress } from '../progress.js';
 import { RightsCheck } from './check-rights.js';
 import { badInput, type Entries, type Entry, type Report, shown } from './entry.js';
@@ -18,9 +19,6 @@ export interface CheckOptions {
 /** For a second reading, which has nothing new to tell. */
 export const silence: Report = { skip: () => undefined, note: () => undefined };
 
-/** A candidate's name begins with the id of its lease. Without that, `elections/2024/results` is the user's own key. */
-const RECIPE_KEY =
-  /(?<![a-z\d])(?:queues\/.{1,1000}\/(?:jobs|marks|tries|dead)\/.|(?:locks|elections)\/.{1,1000}\/~?[\da-f]{16}(?:-\d+)?$|(?:lock|election)-order\/.{1,1000}\/(?:new|at)\/.)/s;
 const FILTER_BITS = 2 ** 27;
 const FILTER_HASHES = 4;
 const SUSPECTS_BYTES_MAX = 4 * 1024 * 1024;
@@ -41,7 +39,7 @@ export async function checkEntries(
       checkLimits(entry);
       repeats?.add(key);
       rights.add(key);
-      if (untagged === undefined && RECIPE_KEY.test(key.toString('latin1')) && !hasTag(key)) untagged = entry;
+      if (untagged === undefined && isClaimOrJobKey(key.toString('latin1')) && !hasTag(key)) untagged = entry;
     }
     if (repeats?.isFull === true) await repeats.refuse();
     count += entries.length;

@@ -14,6 +14,15 @@
  *
  * In a sharded keyspace NAME has a tag, so all these keys have one slot, and their revisions one order.
  */
+import {
+  candidateIdPrefix,
+  type ClaimKind,
+  INDEXED,
+  indexKey,
+  indexPrefix,
+  recipePrefix,
+  sortableHex,
+} from '@kvorum/protocol/internal/recipe-keys.js';
 import { ClientError } from '../base/errors.js';
 import type { KeyValue } from '../base/key-value.js';
 import { printed } from '../base/printing.js';
@@ -26,7 +35,7 @@ import type { StoredName } from './stored-name.js';
 
 /** A lock or an election. */
 export interface Claimed {
-  readonly kind: 'lock' | 'election';
+  readonly kind: ClaimKind;
   readonly name: string;
 }
 
@@ -63,21 +72,12 @@ export interface Changes {
   readonly entry?: Entry | undefined;
 }
 
-/** The first character of the IDs that the index covers. */
-const INDEXED = '~';
 /** How many keys without a place a look reads at first. Any earlier candidate among them is enough to wait for. */
 const SAMPLE_KEYS = 8;
-const HEX_DIGITS = 16;
 
 /** The prefix of all candidates' keys. */
 export function claimsPrefix({ kind, name }: Claimed): string {
-  return `${kind}s/${checkName(name)}/`;
-}
-
-function indexPrefix({ kind, name, tagEnd }: Claimed & StoredName): string {
-  // Escaping the tag would change the slot. A name that continues another has the same tag, and the rest is escaped.
-  const rest = name.slice(tagEnd).replaceAll('%', '%25').replaceAll('/', '%2F');
-  return `${kind}-order/${name.slice(0, tagEnd)}${rest}/`;
+  return recipePrefix(kind, checkName(name));
 }
 
 /** The candidates in order of arrival. Keys with another slash belong to longer names. */
@@ -100,8 +100,8 @@ export class ClaimKeys {
     this.lease = lease;
     this.#kv = kv;
     this.#prefix = claimsPrefix(claimed);
-    this.#idPrefix = `${INDEXED}${hex(lease.id)}-`;
-    this.#index = indexPrefix(claimed);
+    this.#idPrefix = candidateIdPrefix(lease.id);
+    this.#index = indexPrefix(claimed.kind, claimed.name, claimed.tagEnd);
   }
 
   nextId(): string {
@@ -114,11 +114,11 @@ export class ClaimKeys {
   }
 
   newEntry(id: string): Entry {
-    return { key: `${this.#index}new/${id}`, id, isNew: true };
+    return { key: indexKey(this.#index, 'new', id), id, isNew: true };
   }
 
   entryAt({ id, token }: Place): Entry {
-    return { key: `${this.#index}at/${hex(Number.MAX_SAFE_INTEGER - token)}`, id, isNew: false };
+    return { key: indexKey(this.#index, 'at', sortableHex(Number.MAX_SAFE_INTEGER - token)), id, isNew: false };
   }
 
   /**
@@ -128,8 +128,8 @@ export class ClaimKeys {
   async look(id: string, token: number | undefined, changes: Changes, call: CallOptions): Promise<Look> {
     const key = this.keyOf(id);
     const { lease } = this;
-    const placed = `${this.#index}at/`;
-    const fresh = { prefix: `${this.#index}new/` };
+    const placed = indexKey(this.#index, 'at');
+    const fresh = { prefix: indexKey(this.#index, 'new') };
     const unindexed = { start: this.#prefix, end: this.#prefix + INDEXED, keysOnly: true };
     const start = token === undefined ? placed : `${this.entryAt({ id, token }).key}\0`;
     const txn = this.#kv
@@ -176,7 +176,7 @@ export function withGrants(
   { prefix }: RecipeDeps,
 ): unknown {
   if (claimed === undefined || !(error instanceof ClientError) || error.code !== 'PERMISSION_DENIED') return error;
-  const needed = [claimsPrefix(claimed), indexPrefix(claimed)]
+  const needed = [claimsPrefix(claimed), indexPrefix(claimed.kind, claimed.name, claimed.tagEnd)]
     .map((own) => JSON.stringify(printed(prefix.prefix(own))))
     .join(' and ');
   const message = `${error.message.replace(/; to allow it: .*$/s, '')}; to allow it, grant readwrite on the prefixes ${needed}`;
@@ -187,8 +187,4 @@ export function withGrants(
 function lastBefore(rows: readonly KeyValue[], prefix: string, token: number): string | undefined {
   const last = inLine(rows, prefix).findLast(({ createRevision }) => createRevision < token);
   return last?.keyText().slice(prefix.length);
-}
-
-function hex(number: number | bigint): string {
-  return number.toString(16).padStart(HEX_DIGITS, '0');
 }

@@ -9,6 +9,7 @@
  *
  * A sharded keyspace has no earlier clients, so every period has its own counter. One key needs no tag.
  */
+import { rateLimitKeys } from '@kvorum/protocol/internal/recipe-keys.js';
 import { checkOptions } from '../base/call-options-check.js';
 import { ClientError, invalidArgument } from '../base/errors.js';
 import type { KeyValue } from '../base/key-value.js';
@@ -133,8 +134,7 @@ export async function rateLimit(deps: RecipeDeps, name: string, options: RateLim
 /** Finds the counter of this period. If `limits/NAME` is free, reserves it. */
 async function readWindow({ kv, clock, history, isSharded }: RecipeDeps, limit: Limit): Promise<Window> {
   const { name, perMs, call } = limit;
-  const [firstKey, ownKey] = [`limits/${name}`, `limit-periods/${perMs}/${name}`];
-  const periodKey = `limit-periods/first/${name}`;
+  const { firstKey, periodKey, ownKey } = rateLimitKeys(name, perMs);
   for (;;) {
     const isOwnOnly = await isSharded(call());
     const seen = { id: idOf(limit), history: history() };

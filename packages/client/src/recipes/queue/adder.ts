@@ -6,6 +6,7 @@
  * its own clock is behind. Equal times are ordered by the revision of that read, which every earlier `add` has raised.
  * Producers never make each other try again, unless they add the same id.
  */
+import { queueKey } from '@kvorum/protocol/internal/recipe-keys.js';
 import { ClientError, partlyDone } from '../../base/errors.js';
 import type { RecipeDeps } from '../recipe.js';
 import { Batcher, chunksOf, type Size } from './batches.js';
@@ -73,7 +74,7 @@ export class Adder {
 
   async #end(prefix: string): Promise<End> {
     const { kv, clock, random } = this.#deps;
-    const order = `${prefix}order/`;
+    const order = queueKey(prefix, 'order');
     // The keys of a queue named `QUEUE/order` come before `u`, and the times of five centuries after it.
     for (let start = `${order}u`; ; ) {
       const list = kv.list({ prefix: order, start, limit: 1, keysOnly: true });

@@ -5,6 +5,7 @@
  * the cursor, and a watch moves the revision. Only `jobs` and `marks` are read, so it does not matter who wrote them.
  * All of this is only a hint: the transaction that takes a job checks it.
  */
+import { queueKey } from '@kvorum/protocol/internal/recipe-keys.js';
 import { toBytes, toText } from '../../base/bytes.js';
 import type { TxnRows } from '../../kv/txn.js';
 import type { History } from '../../servers/history.js';
@@ -58,8 +59,8 @@ export class FreeJobs {
   constructor(deps: RecipeDeps, prefix: string, isExcluded: (name: string) => boolean) {
     this.#deps = deps;
     this.#prefix = prefix;
-    this.#jobs = `${prefix}jobs/`;
-    this.#marks = `${prefix}marks/`;
+    this.#jobs = queueKey(prefix, 'jobs');
+    this.#marks = queueKey(prefix, 'marks');
     this.#isExcluded = isExcluded;
   }
 

@@ -3,6 +3,7 @@
  * lease. If the worker dies, they expire. Marks are only set where there is none, so two workers never hold the same job
  * while both can reach the servers.
  */
+import { queueKey } from '@kvorum/protocol/internal/recipe-keys.js';
 import type { AbortListeners } from '../../base/abort-listeners.js';
 import { ClientError } from '../../base/errors.js';
 import type { KeyValue } from '../../base/key-value.js';
@@ -174,7 +175,7 @@ export class Holder {
     const [jobs = []] = chunksOf(wanted, ({ job }) => ({ operations: 2, characters: 10 * job.length }), 2);
     this.#claims += 1;
     const token = `${shared.lease.id}.${this.#claims}`;
-    const key = `${shared.prefix}active/${token}`;
+    const key = queueKey(shared.prefix, 'active', token);
     const claim = { shared, token, key, history: this.#deps.history(), open: jobs.length };
     return { jobs, claim, outcome: this.#take(jobs, claim, earlier?.claim) };
   }
@@ -264,8 +265,8 @@ export class Holder {
     for (const { tries } of jobs) txn.set(tries, '');
     txn.set(key, jobs.map(({ name }) => name).join('/'), { lease }).else();
     const head = { limit: jobs.length + HEAD_ROWS, keysOnly: true };
-    txn.list({ ...head, start: jobs[0]?.mark, end: endOf(`${prefix}marks/`) });
-    return txn.list({ ...head, start: jobs[0]?.job, end: endOf(`${prefix}jobs/`) });
+    txn.list({ ...head, start: jobs[0]?.mark, end: endOf(queueKey(prefix, 'marks')) });
+    return txn.list({ ...head, start: jobs[0]?.job, end: endOf(queueKey(prefix, 'jobs')) });
   }
 
   #holdsOf(jobs: readonly JobKeys[], claim: Claim, revision: number, results: readonly unknown[]): Promise<Hold[]> {

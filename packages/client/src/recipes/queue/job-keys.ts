@@ -3,6 +3,7 @@
  * `jobs` are in the order of delivery. The kinds `jobs`, `marks`, `tries` and `dead` are released: earlier clients
  * share a queue through them, and ignore the others. So nothing may rely on the others being there, or being cleaned up.
  */
+import { escapeName, queueKey, unescapeName } from '@kvorum/protocol/internal/recipe-keys.js';
 
 export interface JobKeys {
   /** The last part of the keys. */
@@ -50,16 +51,16 @@ export function keysOf(prefix: string, name: string): JobKeys {
   const [, time, rest, index = ALONE, escapedId] = ownName.exec(name) ?? [];
   return {
     name,
-    id: escapedId?.replaceAll('%2F', '/').replaceAll('%25', '%') ?? name,
-    job: `${prefix}jobs/${name}`,
-    mark: `${prefix}marks/${name}`,
-    tries: `${prefix}tries/${name}`,
-    dead: `${prefix}dead/${name}`,
-    oversized: `${prefix}oversized/${name}`,
+    id: escapedId === undefined ? name : unescapeName(escapedId),
+    job: queueKey(prefix, 'jobs', name),
+    mark: queueKey(prefix, 'marks', name),
+    tries: queueKey(prefix, 'tries', name),
+    dead: queueKey(prefix, 'dead', name),
+    oversized: queueKey(prefix, 'oversized', name),
     // The time counts down, so that the latest one is the first key.
-    order: time && `${prefix}order/${digits(TIME_MS_MAX - Number.parseInt(time, 36), TIME_DIGITS)}${rest}`,
-    group: index === ALONE ? undefined : `${prefix}jobs/${time}${rest}`,
-    pointer: escapedId && `${prefix}ids/${escapedId}`,
+    order: time && queueKey(prefix, 'order', `${digits(TIME_MS_MAX - Number.parseInt(time, 36), TIME_DIGITS)}${rest}`),
+    group: index === ALONE ? undefined : queueKey(prefix, 'jobs', `${time}${rest}`),
+    pointer: escapedId && queueKey(prefix, 'ids', escapedId),
   };
 }
 
@@ -67,7 +68,7 @@ export function keysOf(prefix: string, name: string): JobKeys {
 export function nameAt({ timeMs, revision, chance, index }: Position, id: string | undefined): string {
   const random = digits(Math.floor(chance * 36 ** CHANCE_DIGITS), CHANCE_DIGITS);
   const position = `${digits(timeMs, TIME_DIGITS)}${digits(revision, 9)}${random}${digits(index, ALONE.length)}`;
-  return id === undefined ? position : `${position}:${escaped(id)}`;
+  return id === undefined ? position : `${position}:${escapeName(id)}`;
 }
 
 /** The name in a key that begins with `start`. Undefined for other keys, such as those of a queue with a longer name. */
@@ -77,17 +78,13 @@ export function nameIn(key: string, start: string): string | undefined {
 
 /** {@link JobKeys.pointer} of the job with this id. */
 export function pointerOf(prefix: string, id: string): string {
-  return `${prefix}ids/${escaped(id)}`;
+  return queueKey(prefix, 'ids', escapeName(id));
 }
 
 /** The time in the name of an {@link JobKeys.order} key, or 0 if it has none. */
 export function timeOfOrder(name: string): number {
   const [, countdown] = ownName.exec(name + ALONE) ?? [];
   return countdown === undefined ? 0 : TIME_MS_MAX - Number.parseInt(countdown, 36);
-}
-
-function escaped(id: string): string {
-  return id.replaceAll('%', '%25').replaceAll('/', '%2F');
 }
 
 function digits(number: number, length: number): string {

@@ -1,9 +1,10 @@
 /** The prefix of all keys of a queue. In a sharded keyspace it has a tag, so every range below it has one slot. */
+import { recipePrefix } from '@kvorum/protocol/internal/recipe-keys.js';
 import type { RecipeDeps } from '../recipe.js';
 import { storedName } from '../stored-name.js';
 
 export async function queuePrefix(deps: RecipeDeps, name: string): Promise<string> {
-  return `queues/${(await storedName(deps, name)).name}/`;
+  return recipePrefix('queue', (await storedName(deps, name)).name);
 }
 
 /** Runs `use` again if its calls show that the keyspace was created again, and the queue has another prefix there. */

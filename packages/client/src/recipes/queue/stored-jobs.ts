@@ -1,4 +1,5 @@
 /** Calls that count, list and remove the jobs of a queue without taking them. */
+import { queueKey, type QueuePart } from '@kvorum/protocol/internal/recipe-keys.js';
 import type { KeyValue } from '../../base/key-value.js';
 import type { DeleteResult } from '../../kv/key-calls.js';
 import type { RecipeDeps } from '../recipe.js';
@@ -24,7 +25,7 @@ export async function countJobs({ kv, countShallow }: RecipeDeps, prefix: string
   const any = kv.list({ prefix, limit: 1, keysOnly: true });
   await any.toArray();
   const revision = await any.revision();
-  const count = (kind: string): Promise<number> => countShallow({ prefix: `${prefix}${kind}/`, revision });
+  const count = (kind: QueuePart): Promise<number> => countShallow({ prefix: queueKey(prefix, kind), revision });
   const [jobs, marks, active, dead, oversized] = await Promise.all([
     count('jobs'),
     count('marks'),
@@ -40,9 +41,9 @@ export async function countJobs({ kv, countShallow }: RecipeDeps, prefix: string
 
 /** Each `active` key names the jobs that a worker took together. It still holds those whose mark has that key's name. */
 async function countHeld(kv: Kv, prefix: string, revision: number): Promise<number> {
-  const claims = await kv.list({ prefix: `${prefix}active/`, revision }).toArray();
+  const claims = await kv.list({ prefix: queueKey(prefix, 'active'), revision }).toArray();
   const taken = claims.flatMap((row) => {
-    const token = nameIn(row.keyText(), `${prefix}active/`);
+    const token = nameIn(row.keyText(), queueKey(prefix, 'active'));
     return token === undefined
       ? []
       : row
@@ -59,8 +60,8 @@ async function countHeld(kv: Kv, prefix: string, revision: number): Promise<numb
 
 export async function listDeadLetters<T>(kv: Kv, prefix: string): Promise<DeadLetter<T>[]> {
   const letters: DeadLetter<T>[] = [];
-  for (const row of await kv.list({ prefix: `${prefix}dead/` }).toArray()) {
-    const name = nameIn(row.keyText(), `${prefix}dead/`);
+  for (const row of await kv.list({ prefix: queueKey(prefix, 'dead') }).toArray()) {
+    const name = nameIn(row.keyText(), queueKey(prefix, 'dead'));
     if (name === undefined) continue;
     const keys = keysOf(prefix, name);
     const letter = row.json<{ readonly value?: T; readonly error: string }>();

@@ -5,6 +5,7 @@
  * A worker with a high concurrency is served in two halves, each with its own transaction, so that the server can
  * work on one half while this program works on the other.
  */
+import { recipePrefix } from '@kvorum/protocol/internal/recipe-keys.js';
 import { ClientError } from '../../base/errors.js';
 import type { History } from '../../servers/history.js';
 import { needsNewKeys, needsNewRead, type RecipeDeps } from '../recipe.js';
@@ -80,7 +81,7 @@ export class Taker {
   constructor(deps: RecipeDeps, name: string, timeoutMs: number) {
     this.#deps = deps;
     this.#name = name;
-    this.#prefix = `queues/${name}/`;
+    this.#prefix = recipePrefix('queue', name);
     this.holder = new Holder(deps, timeoutMs, {
       isRunning: () => this.#isRunning,
       hasWaiters: () => this.#waiters.size > 0,

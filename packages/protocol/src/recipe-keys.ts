@@ -1,0 +1,104 @@
+/**
+ * The names of the keys that the client's recipes write, and how the dashboard and the command recognize them. Programs
+ * of all released versions share these keys, so a name never changes. A key can have any prefix before these names.
+ */
+
+export type ClaimKind = 'lock' | 'election';
+
+/** In the order of their keys. */
+export const recipeFolders = { election: 'elections/', lock: 'locks/', queue: 'queues/' } as const;
+const indexFolders = { election: 'election-order/', lock: 'lock-order/' } as const;
+const indexParts = ['new', 'at'] as const;
+
+/** The parts of a queue that all versions write. The others only come with these. */
+const jobParts = ['jobs', 'marks', 'tries', 'dead'] as const;
+const queueParts = [...jobParts, 'oversized', 'order', 'ids', 'active'] as const;
+export type QueuePart = (typeof queueParts)[number];
+
+/** The first character of the ids of those candidates that are in the index. */
+export const INDEXED = '~';
+
+/** The prefix of the candidates of a lock or an election, or of all keys of a queue. */
+export function recipePrefix(kind: keyof typeof recipeFolders, name: string): string {
+  return `${recipeFolders[kind]}${name}/`;
+}
+
+/** @param tagEnd the position after the tag of the name, or 0 */
+export function indexPrefix(kind: ClaimKind, name: string, tagEnd: number): string {
+  // Escaping the tag would change the slot. A name that continues another has the same tag, and the rest is escaped.
+  return `${indexFolders[kind]}${name.slice(0, tagEnd)}${escapeName(name.slice(tagEnd))}/`;
+}
+
+/** A key below an {@link indexPrefix}. Without a name, the prefix of that part. */
+export function indexKey(prefix: string, part: (typeof indexParts)[number], name = ''): string {
+  return `${prefix}${part}/${name}`;
+}
+
+/** A key below the {@link recipePrefix} of a queue. Without a name, the prefix of that part. */
+export function queueKey(prefix: string, part: QueuePart, name = ''): string {
+  return `${prefix}${part}/${name}`;
+}
+
+/** A number follows this in the id of each candidate with that lease. */
+export function candidateIdPrefix(leaseId: bigint): string {
+  return `${INDEXED}${sortableHex(leaseId)}-`;
+}
+
+/** The counter of the first period under a name, the key that names this period, and the counter of any other. */
+export function rateLimitKeys(name: string, perMs: number): Record<'firstKey' | 'periodKey' | 'ownKey', string> {
+  return {
+    firstKey: `limits/${name}`,
+    periodKey: `limit-periods/first/${name}`,
+    ownKey: `limit-periods/${perMs}/${name}`,
+  };
+}
+
+export function sortableHex(number: number | bigint): string {
+  return number.toString(16).padStart(16, '0');
+}
+
+/** The result has no slash. */
+export function escapeName(name: string): string {
+  return name.replaceAll('%', '%25').replaceAll('/', '%2F');
+}
+
+export function unescapeName(escaped: string): string {
+  return escaped.replaceAll('%2F', '/').replaceAll('%25', '%');
+}
+
+const anyOf = (patterns: readonly string[]): string => `(?:${patterns.join('|')})`;
+/** The bound keeps the search in a long key short. */
+const NAME = '.{1,1000}';
+const LEASE = '[0-9a-f]{16}';
+const beforeFolder = new RegExp(`^(|.*?[/:._-])${anyOf(Object.values(recipeFolders))}`, 's');
+const indexedCandidate = new RegExp(`/${INDEXED}(${LEASE})-\\d+$`);
+const inQueue = new RegExp(`^(.+)/${anyOf(queueParts)}/[^/]+$`, 's');
+const claimOrJob = new RegExp(
+  `(?<![a-z\\d])${anyOf([
+    `${recipeFolders.queue}${NAME}/${anyOf(jobParts)}/.`,
+    `${anyOf([recipeFolders.lock, recipeFolders.election])}${NAME}/${INDEXED}?${LEASE}(?:-\\d+)?$`,
+    `${anyOf(Object.values(indexFolders))}${NAME}/${anyOf(indexParts)}/.`,
+  ])}`,
+  's',
+);
+
+/** The prefix before one of the {@link recipeFolders} in this key. Undefined if it has none of them. */
+export function prefixBeforeRecipe(key: string): string | undefined {
+  return beforeFolder.exec(key)?.[1];
+}
+
+/** The lease in the key of a candidate that is in the index. */
+export function leaseOfCandidate(key: string): bigint | undefined {
+  const hex = indexedCandidate.exec(key)?.[1];
+  return hex === undefined ? undefined : BigInt(`0x${hex}`);
+}
+
+/** @param rest what follows `queues/` in a key */
+export function queueNameIn(rest: string): string | undefined {
+  return inQueue.exec(rest)?.[1];
+}
+
+/** Whether a key is from a lock, an election or a job. `elections/2024/results` names no lease, so it is not. */
+export function isClaimOrJobKey(key: string): boolean {
+  return claimOrJob.test(key);
+}
