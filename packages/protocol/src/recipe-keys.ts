@@ -53,6 +53,11 @@ export function rateLimitKeys(name: string, perMs: number): Record<'firstKey' | 
   };
 }
 
+/** Lists the fields that `set` has removed from a shared setting. */
+export function removedFieldsKey(settingKey: string): string {
+  return `${settingKey}~removed`;
+}
+
 export function sortableHex(number: number | bigint): string {
   return number.toString(16).padStart(16, '0');
 }

@@ -1,7 +1,15 @@
 /** Decides which values live settings have, given the texts of their keys. */
 import { invalidArgument } from '../base/errors.js';
 import { encodeJson } from '../base/json-value.js';
-import { allowedBy, findMismatch, isFields, withDefaults } from './config-shape.js';
+import {
+  allowedBy,
+  findMismatch,
+  findShallowMismatch,
+  isFields,
+  isSame,
+  removedFields,
+  withDefaults,
+} from './config-shape.js';
 
 /** A schema of zod, valibot or another library that implements version 1 of Standard Schema. */
 export interface StandardSchema<Input = unknown, Output = Input> {
@@ -21,8 +29,15 @@ interface SchemaIssue {
   readonly path?: readonly (PropertyKey | { readonly key: PropertyKey })[] | undefined;
 }
 
-/** The text of each setting's key, by name. Undefined, or no entry: the key does not exist. */
-export type Texts = ReadonlyMap<string, string | undefined>;
+/** What the keys of one setting hold. */
+export interface Stored {
+  readonly text: string | undefined;
+  /** The fields that `set` has removed, as JSON. They get no default. */
+  readonly removed: string | undefined;
+}
+
+/** By the name of the setting. Undefined, or no entry: neither key exists. */
+export type Texts = ReadonlyMap<string, Stored | undefined>;
 
 /** Settings that are valid together. All maps are by name. */
 export interface Settings {
@@ -53,18 +68,23 @@ export class ConfigRules {
   readonly #prefix: string;
   readonly #defaults: ReadonlyMap<string, unknown>;
   readonly #schema: StandardSchema | undefined;
+  readonly #isShallow: boolean;
 
   /** Throws INVALID_ARGUMENT. */
-  constructor(prefix: string, defaults: object, schema: StandardSchema | undefined) {
+  constructor(prefix: string, defaults: object, schema: StandardSchema | undefined, isShallow: boolean) {
     if (typeof defaults !== 'object' || defaults === null) {
       throw invalidArgument('defaults', 'defaults must be an object with the default value of each setting');
     }
     if (schema !== undefined && typeof schema?.['~standard']?.validate !== 'function') {
       throw invalidArgument('schema', 'schema must be one Standard Schema for all settings, such as z.object({ … })');
     }
+    if (typeof isShallow !== 'boolean') {
+      throw invalidArgument('shallow', `shallow is ${show(isShallow)}; allowed: true or false`);
+    }
     this.#prefix = prefix;
     this.#defaults = new Map(Object.entries(defaults));
     this.#schema = schema;
+    this.#isShallow = isShallow;
   }
 
   /** The settings while no key exists. Rejects with INVALID_ARGUMENT if the defaults do not fit the schema. */
@@ -89,12 +109,19 @@ export class ConfigRules {
     throw invalidArgument('value', `${this.#prefix}${name} is ${show(value)}; allowed: a string, like its default`);
   }
 
+  /** What `set` stores for a text, in place of `earlier`. */
+  toStore(name: string, text: string, earlier: Stored | undefined): Stored {
+    const preset = this.#defaults.get(name);
+    const removed = isFields(preset) ? removedFields(parse(text), preset, parse(earlier?.removed)) : undefined;
+    return { text, removed: removed && JSON.stringify(removed) };
+  }
+
   /**
    * Takes as many of the stored texts as are valid together. A schema may relate settings to each other, so a text that
    * was refused before is tried again.
    */
   async decide(before: Settings, stored: Texts): Promise<Decision> {
-    const changes = new Map([...stored].filter(([name, text]) => text !== before.texts.get(name)));
+    const changes = new Map([...stored].filter(([name, text]) => !isSame(text, before.texts.get(name))));
     const suspects: string[] = [];
     let settings = before;
     while (changes.size > 0) {
@@ -111,7 +138,12 @@ export class ConfigRules {
     // A problem between two settings may have been blamed on the wrong one.
     const refused = new Map<string, string>();
     for (const name of suspects) {
-      const result = await this.#apply(settings, new Map([[name, stored.get(name)]]));
+      const own = stored.get(name);
+      let result = await this.#apply(settings, new Map([[name, own]]));
+      // Fields that the schema requires cannot be removed, so they get their defaults.
+      if (Array.isArray(result) && own?.removed !== undefined) {
+        result = await this.#apply(settings, new Map([[name, { ...own, removed: undefined }]]));
+      }
       if (Array.isArray(result)) refused.set(name, this.#explain(name, result));
       else settings = result;
     }
@@ -122,24 +154,33 @@ export class ConfigRules {
   async #apply(before: Settings, changes: Texts): Promise<Settings | Problem[]> {
     const inputs = new Map(before.inputs);
     const problems: Problem[] = [];
-    for (const [name, text] of changes) {
+    for (const [name, stored] of changes) {
       const preset = this.#defaults.get(name);
-      const input = text === undefined ? preset : parse(text, preset);
+      const input = stored === undefined ? preset : this.#read(stored, preset);
       if (input !== NOT_JSON) inputs.set(name, input);
-      else problems.push(this.#wrongType(name, '', text, allowedBy([preset])));
+      else problems.push(this.#wrongType(name, '', stored?.text, allowedBy([preset])));
     }
     if (problems.length > 0) return problems;
     const outputs = await this.#validate(inputs);
     if (Array.isArray(outputs)) return outputs;
     // The defaults describe the settings that no schema has checked.
-    for (const [name, text] of changes) {
-      const mismatch = outputs.has(name) ? undefined : findMismatch(inputs.get(name), [this.#defaults.get(name)]);
+    for (const [name, stored] of changes) {
+      if (outputs.has(name)) continue;
+      const [input, preset] = [inputs.get(name), this.#defaults.get(name)];
+      const mismatch = this.#isShallow ? findShallowMismatch(input, preset) : findMismatch(input, [preset]);
       if (mismatch === undefined) continue;
       const { path, found, allowed } = mismatch;
-      problems.push(this.#wrongType(name, path, path === '' ? text : found, allowed));
+      problems.push(this.#wrongType(name, path, path === '' ? stored?.text : found, allowed));
     }
     if (problems.length > 0) return problems;
     return { texts: new Map([...before.texts, ...changes]), inputs, values: new Map([...inputs, ...outputs]) };
+  }
+
+  /** Text if the default is text; otherwise JSON, completed by the default. */
+  #read({ text, removed }: Stored, preset: unknown): unknown {
+    if (text === undefined) return preset;
+    if (typeof preset === 'string') return text;
+    return this.#isShallow ? parse(text) : withDefaults(parse(text), preset, parse(removed));
   }
 
   /** The settings that the schema returns; none without a schema. */
@@ -161,8 +202,7 @@ export class ConfigRules {
   }
 
   #wrongType(name: string, path: string, found: unknown, allowed: string): Problem {
-    const what = found === undefined ? 'missing' : show(found);
-    return { name, message: `${this.#prefix}${name}${path} is ${what}; allowed: ${allowed}` };
+    return { name, message: `${this.#prefix}${name}${path} is ${show(found)}; allowed: ${allowed}` };
   }
 
   #explain(name: string, problems: readonly Problem[]): string {
@@ -184,11 +224,9 @@ export function show(value: unknown): string {
 
 const NOT_JSON = Symbol('not JSON');
 
-/** Text if the default is text; otherwise JSON, completed by the default. */
-function parse(text: string, preset: unknown): unknown {
-  if (typeof preset === 'string') return text;
+function parse(text = 'null'): unknown {
   try {
-    return withDefaults(JSON.parse(text), preset);
+    return JSON.parse(text);
   } catch {
     return NOT_JSON;
   }

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import { findMismatch, isSame, withDefaults } from './config-shape.js';
+import { findMismatch, isSame, removedFields, withDefaults } from './config-shape.js';
 
 test('missing fields take their default at any depth, and other fields are kept', () => {
   const cases: readonly (readonly [preset: unknown, stored: string, completed: string])[] = [
@@ -28,7 +28,9 @@ test('a mismatch names the place, and the types that the default has there', () 
     [{}, [], ': a JSON object'],
     [[], {}, ': a JSON array'],
     [{ a: { b: true } }, { a: { b: 1 } }, '.a.b: a boolean'],
-    [{ a: { b: true } }, { a: null }, '.a: a JSON object'],
+    [{ a: { b: true } }, { a: null }],
+    [{ a: { b: true } }, { a: 1 }, '.a: a JSON object'],
+    [[1], [2, null]],
     [
       { a: null, b: undefined },
       { a: [1], b: 2 },
@@ -39,7 +41,7 @@ test('a mismatch names the place, and the types that the default has there', () 
     [['a', 1], [2, 'b', true], '[2]: a string or a number'],
     [[[1], []], [[], [2, 'a']], '[1][1]: a number'],
     [[{ host: 'a', port: 1 }], [{ host: 'b', port: 2, more: 3 }]],
-    [[{ host: 'a', port: 1 }], [{ host: 'b' }], '[0].port: a number'],
+    [[{ host: 'a', port: 1 }], [{ host: 'b' }]],
     [[{ host: 'a' }, { host: 'b', port: 1 }], [{ host: 'c' }]],
     [[{ host: 'a' }, { host: 'b', port: 1 }], [{ host: 'c', port: '1' }], '[0].port: a number'],
   ];
@@ -80,5 +82,20 @@ test('every default fits itself, and completing a value twice changes nothing', 
       assert.deepEqual(withDefaults(completed, preset), completed);
     }),
     { seed: 28, numRuns: 500 },
+  );
+});
+
+test('with its removed fields, every value is read back as it was set', () => {
+  const name = fc.constantFrom('a', 'b', 'constructor', '__proto__');
+  const nested = (depth: number): fc.Arbitrary<unknown> =>
+    depth === 0 ? fc.constantFrom(1, true, null, []) : fc.dictionary(name, fc.oneof(nested(0), nested(depth - 1)));
+  const json = nested(3).map((value): unknown => JSON.parse(JSON.stringify(value)));
+  fc.assert(
+    fc.property(json, json, json, (preset, before, value) => {
+      const removed = removedFields(value, preset, removedFields(before, preset));
+      assert.deepEqual(withDefaults(value, preset, removed), value);
+      assert.equal(removedFields(preset, preset, removed), undefined);
+    }),
+    { seed: 7, numRuns: 500 },
   );
 });

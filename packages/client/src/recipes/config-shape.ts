@@ -4,7 +4,6 @@
 export interface Mismatch {
   /** Such as `.hosts[2].port`. Empty for the whole value. */
   readonly path: string;
-  /** Undefined if the part is missing. */
   readonly found: unknown;
   /** Such as `a number`. */
   readonly allowed: string;
@@ -12,19 +11,49 @@ export interface Mismatch {
 
 type Fields = Readonly<Record<string, unknown>>;
 
-/** Adds the fields that only `preset` has, at any depth. Arrays stay as they are: their items have no defaults. */
-export function withDefaults(value: unknown, preset: unknown): unknown {
+/**
+ * Adds the fields that only `preset` has, at any depth. Arrays stay as they are: their items have no defaults.
+ * @param removed the fields to leave out, from {@link removedFields}
+ */
+export function withDefaults(value: unknown, preset: unknown, removed?: unknown): unknown {
   if (!isFields(value) || !isFields(preset)) return value;
-  const given = Object.entries(value).map(([name, field]) => [name, withDefaults(field, fieldOf(preset, name))]);
+  const kept = Object.entries(preset).filter(([name]) => fieldOf(removed, name) !== true);
+  const given = Object.entries(value).map(([name, field]) => [
+    name,
+    withDefaults(field, fieldOf(preset, name), fieldOf(removed, name)),
+  ]);
   // Unlike an assignment, this keeps a field named `__proto__` as data.
-  return Object.fromEntries([...Object.entries(preset), ...given]);
+  return Object.fromEntries([...kept, ...given]);
+}
+
+/**
+ * The fields of `preset` that `value` lacks, such as `{ shares: { asia: true } }`. Undefined if there are none.
+ * @param earlier the last result. It can name fields that only the defaults of another program have.
+ */
+export function removedFields(value: unknown, preset: unknown, earlier?: unknown): Fields | undefined {
+  if (!isFields(value)) return undefined;
+  const names = new Set([preset, earlier].filter(isFields).flatMap((fields) => Object.keys(fields)));
+  const entries = [...names].flatMap((name) => {
+    const [field, own, before] = [value, preset, earlier].map((fields) => fieldOf(fields, name));
+    const removed = field === undefined ? own !== undefined || before === true : removedFields(field, own, before);
+    return removed ? [[name, removed] as const] : [];
+  });
+  return entries.length === 0 ? undefined : Object.fromEntries(entries);
+}
+
+/** Like {@link findMismatch}, but it does not look inside, and only a default of null allows anything. */
+export function findShallowMismatch(value: unknown, preset: unknown): Mismatch | undefined {
+  if (preset === null || value === preset || (value !== null && kindOf(value) === kindOf(preset))) return undefined;
+  return { path: '', found: value, allowed: preset === undefined ? 'nothing, as it has no default' : kindOf(preset) };
 }
 
 /**
  * The first part of `value` whose type none of the `examples` has there. Null, or no example, allows anything. The
- * examples for an item of an array are all items of the default; a field is required if each of them has it.
+ * examples for an item of an array are all items of the default. A default cannot show which of its parts are optional,
+ * so each may be null or missing.
  */
 export function findMismatch(value: unknown, examples: readonly unknown[], path = ''): Mismatch | undefined {
+  if (path !== '' && (value === null || value === undefined)) return undefined;
   if (examples.length === 0 || examples.some((example) => example === null || example === undefined)) return undefined;
   const alike = examples.filter((example) => kindOf(example) === kindOf(value));
   if (alike.length === 0) return { path, found: value, allowed: allowedBy(examples) };
@@ -61,7 +90,6 @@ function mismatchOfFields(value: Fields, examples: readonly Fields[], path: stri
   for (const name of new Set(examples.flatMap((example) => Object.keys(example)))) {
     const field = fieldOf(value, name);
     const known = examples.map((example) => fieldOf(example, name)).filter((each) => each !== undefined);
-    if (field === undefined && known.length < examples.length) continue;
     const mismatch = findMismatch(field, known, `${path}.${name}`);
     if (mismatch !== undefined) return mismatch;
   }
@@ -80,8 +108,8 @@ function partsOf(value: unknown): readonly unknown[] | undefined {
 }
 
 /** Ignores inherited fields, such as `constructor`. */
-function fieldOf(fields: Fields, name: string): unknown {
-  return Object.hasOwn(fields, name) ? fields[name] : undefined;
+function fieldOf(fields: unknown, name: string): unknown {
+  return isFields(fields) && Object.hasOwn(fields, name) ? fields[name] : undefined;
 }
 
 function kindOf(value: unknown): string {

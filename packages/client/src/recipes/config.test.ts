@@ -25,7 +25,7 @@ test('a partial object is completed, and one with a wrong field is ignored', asy
   const pauses: number[] = [];
   config.onChange((change) => change.name === 'retry' && pauses.push(change.value.pause.ms));
   await kv.set('app/retry', '{"max":5,"hosts":[],"note":"new"}');
-  for (const wrong of ['{"pause":{"ms":"1s"}}', '{"hosts":[{"name":"b"}]}', '{', `[${'1,'.repeat(500)}1]`]) {
+  for (const wrong of ['{"pause":{"ms":"1s"}}', '{"hosts":[{"port":"b"}]}', '{', `[${'1,'.repeat(500)}1]`]) {
     await caughtUp(config);
     await kv.set('app/retry', wrong);
   }
@@ -36,13 +36,77 @@ test('a partial object is completed, and one with a wrong field is ignored', asy
     warnings.map((warning) => warning.split('. The value is ignored')[0]),
     [
       'app/retry.pause.ms is "1s"; allowed: a number',
-      'app/retry.hosts[0].port is missing; allowed: a number',
+      'app/retry.hosts[0].port is "b"; allowed: a number',
       'app/retry is "{"; allowed: a JSON object',
       `app/retry is "[${'1,'.repeat(99)}…; allowed: a JSON object`,
     ],
   );
-  const refused = await failure(config.set('retry', { ...defaults.retry, max: Number.NaN }));
-  assert.deepEqual([refused.field, refused.message], ['value', 'app/retry.max is null; allowed: a number']);
+  const refused = await failure(config.set('retry', Object({ ...defaults.retry, max: '1' })));
+  assert.deepEqual([refused.field, refused.message], ['value', 'app/retry.max is "1"; allowed: a number']);
+});
+
+test('what is read and what can be set, by default and with `shallow`', async (t) => {
+  const { kv, onInvalid } = await setUp(t);
+  const cases: readonly (readonly [preset: unknown, value: unknown, isValid: boolean, isValidShallow: boolean])[] = [
+    [{ url: 'a', tries: 1 }, { url: null, tries: 2 }, true, true],
+    [[{ host: 'a', weight: 1 }], [{ host: 'b' }, null], true, true],
+    [{ ttl: 1 }, { ttl: '1s' }, false, true],
+    [[1], ['a'], false, true],
+    [{ a: 1 }, null, false, false],
+    [{ a: 1 }, [], false, false],
+    [1, '1', false, false],
+    [null, [1], true, true],
+    [undefined, 1, true, false],
+  ];
+  for (const [preset, value, ...validity] of cases) {
+    for (const [at, isValid] of validity.entries()) {
+      await kv.json.set('app/a', value);
+      const config = await kv.config('app/', { a: preset }, { shallow: at === 1, onInvalid });
+      assert.deepEqual(config.values.a, isValid ? value : preset, JSON.stringify([preset, value, at]));
+      if (isValid) await config.set('a', value);
+      else assert.equal((await failure(config.set('a', value))).field, 'value');
+      config.close();
+    }
+  }
+  await kv.json.set('app/a', { b: 2 });
+  assert.deepEqual((await kv.config('app/', { a: { b: 1, c: 1 } }, { shallow: true })).values, { a: { b: 2 } });
+  assert.equal((await failure(kv.config('app/', {}, Object({ shallow: 'yes' })))).field, 'shallow');
+});
+
+test('an entry that set() has removed stays removed, and other missing ones get their default', async (t) => {
+  const { kv } = await setUp(t);
+  const open = (map: object) => kv.config('app/', { map, turn: 0 });
+  const defaults = { a: 1, b: 1, c: 1 };
+  const [oldest, older, running] = [await open({ a: 1 }), await open({ a: 1, b: 1 }), await open(defaults)];
+  const steps: readonly (readonly [change: () => Promise<unknown>, map: object, removed?: string])[] = [
+    [() => kv.json.set('app/map', { a: 2 }), { a: 2, b: 1, c: 1 }],
+    [() => older.set('map', { a: 2 }), { a: 2, c: 1 }, '{"b":true}'],
+    [() => oldest.set('map', { a: 3 }), { a: 3, c: 1 }, '{"b":true}'],
+    [() => kv.json.set('app/map', { c: 4 }), { a: 1, c: 4 }, '{"b":true}'],
+    [() => kv.json.set('app/map', { b: 5 }), { a: 1, b: 5, c: 1 }, '{"b":true}'],
+    [() => older.set('map', { a: 6, b: 6 }), { a: 6, b: 6, c: 1 }],
+    [() => Promise.all([older.set('map', {}), older.set('map', defaults)]), defaults, '{"a":true,"b":true}'],
+    [() => older.set('map', { b: 7 }), { b: 7, c: 1 }, '{"a":true}'],
+    [() => kv.delete('app/map'), defaults, '{"a":true}'],
+    [() => older.set('map', defaults), defaults],
+    [() => kv.json.set('app/map', {}), defaults],
+    [() => kv.set('app/map~removed', 'not JSON'), defaults, 'not JSON'],
+  ];
+  for (const [change, map, removed] of steps) {
+    await change();
+    await Promise.all([oldest, older, running].map(caughtUp));
+    const seen = [running.values.map, (await open(defaults)).values.map, (await kv.get('app/map~removed'))?.text()];
+    assert.deepEqual(seen, [map, map, removed], String(change));
+  }
+});
+
+test('with a schema, set() removes an entry of a map, but a required field gets its default', async (t) => {
+  const { kv } = await setUp(t);
+  const schema = z.object({ map: z.record(z.string(), z.number()), pair: z.object({ a: z.number(), b: z.number() }) });
+  const open = () => kv.config('app/', { map: { a: 1, b: 1 }, pair: { a: 1, b: 1 } }, { schema });
+  const config = await open();
+  for (const name of ['map', 'pair'] as const) await config.set(name, { a: 2 });
+  for (const { values } of [config, await open()]) assert.deepEqual(values, { map: { a: 2 }, pair: { a: 2, b: 1 } });
 });
 
 test('after an invalid value a running program and a new one differ, and the warning says so', async (t) => {
@@ -73,7 +137,7 @@ test('a setting may be named __proto__', async (t) => {
   const { kv } = await setUp(t);
   const config = await kv.config<Record<string, object>>('app/', JSON.parse('{"__proto__":{"a":1}}'));
   await config.set('__proto__', { b: 2 });
-  assert.deepEqual(config.values, JSON.parse('{"__proto__":{"a":1,"b":2}}'));
+  assert.deepEqual(config.values, JSON.parse('{"__proto__":{"b":2}}'));
 });
 
 const isPositive = (value: number): boolean => value > 0;

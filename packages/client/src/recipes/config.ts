@@ -1,8 +1,9 @@
 /** Live configuration: settings that all programs of a cluster share. */
+import { removedFieldsKey } from '@kvorum/protocol/internal/recipe-keys.js';
 import { checkOptions } from '../base/call-options-check.js';
 import type { Scheduled } from '../base/deps.js';
 import { ClientError, invalidArgument, isDenial } from '../base/errors.js';
-import { ConfigRules, type Settings, show, type StandardSchema, type Texts } from './config-rules.js';
+import { ConfigRules, type Settings, show, type StandardSchema, type Stored, type Texts } from './config-rules.js';
 import { isSame } from './config-shape.js';
 import { type LiveKeys, liveKeys } from './live-keys.js';
 import type { RecipeDeps } from './recipe.js';
@@ -19,6 +20,11 @@ export interface ConfigOptions {
    * settings concerned then keep their old values. Default: `console.warn`.
    */
   readonly onInvalid?: ((message: string) => void) | undefined;
+  /**
+   * Takes each value as it is stored: missing fields get no default, and only the type of the whole value is checked.
+   * Default false.
+   */
+  readonly shallow?: boolean | undefined;
 }
 
 export interface SchemaConfigOptions<Input, Values> extends ConfigOptions {
@@ -37,7 +43,7 @@ export type ConfigDefaults<Input> = [{ readonly [Name in keyof Required<Input>]:
   ? 0
   : never];
 
-const optionNames: ReadonlySet<string> = new Set(['onInvalid', 'schema']);
+const optionNames: ReadonlySet<string> = new Set(['onInvalid', 'schema', 'shallow']);
 /** The delay before restarting the watch after an error. */
 const AGAIN_MS = 1_000;
 /** After a denial. Only an operator can end that, but the settings must not stay old for ever. */
@@ -102,18 +108,20 @@ export class Config<Values extends object, Input extends object = Values> {
 
   /**
    * Changes a setting for all programs. Resolves once `values` has the new value. Rejects with INVALID_ARGUMENT, and
-   * writes nothing, if the value is not valid.
+   * writes nothing, if the value is not valid. Fields of the default that the value lacks stay removed.
    */
   async set<Name extends keyof Input & string>(name: Name, value: Input[Name]): Promise<void> {
     const text = this.#rules.textOf(name, value);
     const checked = this.#lastCheck.then(async () => {
       await checkConfigPrefix(this.#deps, this.#prefix, {});
-      return this.#rules.decide(this.#settings, new Map(this.#stored).set(name, text));
+      const wanted = this.#rules.toStore(name, text, this.#stored.get(name));
+      return this.#rules.decide(this.#settings, new Map(this.#stored).set(name, wanted));
     });
     this.#lastCheck = checked.catch(() => undefined);
-    const problem = (await checked).refused.get(name);
+    const { settings, refused } = await checked;
+    const problem = refused.get(name);
     if (problem !== undefined) throw invalidArgument('value', problem);
-    const { revision } = await this.#deps.kv.set(this.#prefix + name, text);
+    const { revision } = await this.#write(name, text, settings.texts.get(name)?.removed);
     const written = { revision, history: this.#deps.history() };
     if (this.#hasReached(written)) return;
     await new Promise<void>((resolve) => {
@@ -138,6 +146,15 @@ export class Config<Values extends object, Input extends object = Values> {
     const changes = this.#changes();
     await this.#take((await changes.next()).value);
     void this.#follow(changes);
+  }
+
+  /** Uses the second key only if it must, so that a grant on the setting's own key is usually enough. */
+  #write(name: string, text: string, removed: string | undefined): Promise<{ readonly revision: number }> {
+    const { kv } = this.#deps;
+    const key = this.#prefix + name;
+    if (removed !== undefined) return kv.txn().set(key, text).set(removedFieldsKey(key), removed).commit();
+    if (this.#stored.get(name)?.removed === undefined) return kv.set(key, text);
+    return kv.txn().set(key, text).delete(removedFieldsKey(key)).commit();
   }
 
   #changes(): AsyncGenerator<LiveKeys, never, undefined> {
@@ -173,8 +190,8 @@ export class Config<Values extends object, Input extends object = Values> {
   /** The next changes are read only after this has resolved, so a slow schema cannot reorder them. */
   async #take({ rows, revision, history }: LiveKeys): Promise<void> {
     const names = [...this.#initial.values.keys()];
-    const stored = new Map(names.map((name) => [name, rows.get(this.#prefix + name)?.text()]));
-    const written = names.filter((name) => stored.get(name) !== this.#stored.get(name));
+    const stored = new Map(names.map((name) => [name, storedAt(rows, this.#prefix + name)]));
+    const written = names.filter((name) => !isSame(stored.get(name), this.#stored.get(name)));
     const decision = written.length === 0 ? undefined : await this.#rules.decide(this.#settings, stored);
     if (this.#closed.signal.aborted) return;
     this.#stored = stored;
@@ -194,7 +211,7 @@ export class Config<Values extends object, Input extends object = Values> {
     for (const [name, value] of settings.values) {
       const old: unknown = Reflect.get(this.values, name);
       // A schema returns new objects for all settings, and may compute one from another.
-      if (settings.texts.get(name) === texts.get(name) && isSame(value, old)) continue;
+      if (settings.texts.get(name)?.text === texts.get(name)?.text && isSame(value, old)) continue;
       Reflect.set(this.values, name, value);
       const change = { name, value, old } as ConfigChange<Values>;
       // Run separately, so that an error in one listener affects nothing else.
@@ -228,9 +245,14 @@ export async function openConfig<Values extends object, Input extends object>(
   options: ConfigOptions & { readonly schema?: StandardSchema<Input, Values> },
 ): Promise<Config<Values, Input>> {
   checkOptions(options, optionNames);
-  const { schema, onInvalid = (message) => console.warn(message) } = options;
-  const rules = new ConfigRules(prefix, defaults, schema);
+  const { schema, shallow = false, onInvalid = (message) => console.warn(message) } = options;
+  const rules = new ConfigRules(prefix, defaults, schema, shallow);
   const config = new Config<Values, Input>({ deps, prefix, rules, initial: await rules.initial(), onInvalid });
   await config.start();
   return config;
+}
+
+function storedAt(rows: LiveKeys['rows'], key: string): Stored | undefined {
+  const [text, removed] = [key, removedFieldsKey(key)].map((each) => rows.get(each)?.text());
+  return (text ?? removed) === undefined ? undefined : { text, removed };
 }
