@@ -201,15 +201,16 @@ test('a request that has outlasted its own cookie does not end a session that ot
   const store = kvorumStore(session, kv);
   // With `rolling: true`, express-session extends the cookie when a stream begins, and calls `touch` when it ends.
   const outlasted = { originalMaxAge: 10 * HOUR_MS, expires: inHours(-1) };
-  await setHalfUsed(kv);
+  await kv.json.set('session/a', { cookie: { ...outlasted, expires: inHours(-2) } });
   const data = (await store.get<Data>('a')) ?? assert.fail('no session');
-  Object.assign(data.cookie, outlasted);
-  for (const stale of [data, { cookie: outlasted }]) {
-    await store.touch('a', stale);
+  await setHalfUsed(kv);
+  for (const expires of [inHours(-2), outlasted.expires, inHours(1)]) {
+    data.cookie.expires = expires;
+    await store.touch('a', data);
     assert.equal(await hoursLeft(kv, 'a'), 5);
   }
   // This is how `cookie.expires = past` ends a session.
-  data.cookie.originalMaxAge = -HOUR_MS;
+  Object.assign(data.cookie, outlasted, { originalMaxAge: -HOUR_MS });
   await store.touch('a', data);
   assert.equal(await store.get('a'), null);
 });
@@ -223,12 +224,28 @@ test('a changed cookie is stored although many other requests extend the session
   assert.deepEqual([await hoursLeft(kv, 'a'), (await kv.get('session/a'))?.version], [1, 3]);
 });
 
-test('a touch with a session that this store has not read never shortens it', async (t) => {
+test('a touch with an earlier expiry time shortens or ends the session, wherever its object is from', async (t) => {
   const kv = await memoryKv(t);
   const store = kvorumStore(session, kv);
-  await store.set('a', { cookie: { expires: inHours(720) } });
-  await store.touch('a', { cookie: { expires: inHours(1) } });
-  assert.equal(await hoursLeft(kv, 'a'), 720);
+  const sources: readonly (() => Promise<Data | null | undefined>)[] = [
+    () => store.get('a'),
+    async () => structuredClone(await store.get<Data>('a')),
+    async () => (await store.all<Data>())[0],
+  ];
+  for (const read of sources) {
+    for (const [change, hours] of [
+      [{ expires: inHours(1) }, 1],
+      [{ expires: inHours(1), originalMaxAge: HOUR_MS }, 1],
+      [{ expires: inHours(-1) }, undefined],
+      [{ expires: new Date(0) }, undefined],
+    ] as const) {
+      await setHalfUsed(kv);
+      const data = (await read()) ?? assert.fail('no session');
+      Object.assign(data.cookie, change);
+      await store.touch('a', data);
+      assert.equal(await hoursLeft(kv, 'a'), hours, `${String(read)}, ${JSON.stringify(change)}`);
+    }
+  }
 });
 
 test('prefixes separate the sessions of two applications', async (t) => {

@@ -20,7 +20,7 @@ interface SessionData {
 
 /** A cookie as JSON. */
 interface StoredCookie {
-  readonly expires?: unknown;
+  readonly expires?: string | null;
   /** The lifetime in milliseconds, which each request starts again. */
   readonly originalMaxAge?: unknown;
 }
@@ -37,8 +37,8 @@ export interface KvorumSessions {
   get<Data = SessionData>(id: string, callback?: Callback<Data | null>): Promise<Data | null>;
   set(id: string, session: SessionData, callback?: Callback): Promise<void>;
   /**
-   * Extends the session to its cookie's new expiry time. Does nothing if the session was destroyed, or its cookie was
-   * changed, since `session` was read. Shortens it only if the cookie was changed in `session`, or set to expire.
+   * Extends or shortens the session to its cookie's new expiry time. Does nothing if the session was destroyed, or its
+   * cookie was changed, since `session` was read. A cookie that is only out of date does not shorten it.
    */
   touch(id: string, session: SessionData, callback?: Callback): Promise<void>;
   destroy(id: string, callback?: Callback): Promise<void>;
@@ -145,17 +145,20 @@ class Sessions {
   async touch(id: string, session: SessionData): Promise<void> {
     const key = this.#prefix + id;
     const [before, cookie] = [this.#cookies.get(session), cookieOf(session)];
-    const isChanged = before !== undefined && !isSameCookie(before, cookie);
     for (let attempt = 1; ; attempt += 1) {
       const found = await this.#kv.get(key);
       if (found === undefined) return;
       const stored = found.json<SessionData>();
       if (before !== undefined && !isSameCookie(before, cookieOf(stored))) return;
       const ms = this.#msLeft(session);
-      const gainMs = ms - (found.ttlMs ?? this.#msLeft(stored));
+      const storedMs = found.ttlMs ?? this.#msLeft(stored);
+      // A slow request's cookie can end before the stored one, but not before the one that it has read.
+      const knownMs = before === undefined ? storedMs : this.#msLeft({ cookie: before });
+      const isShortened = knownMs - ms > Math.abs(knownMs) * TOUCHED_SHARE;
+      const isChanged = isShortened || (before !== undefined && !isSameCookie(before, cookie));
       // A cookie with a lifetime may just have run out during a long request, while others extended the session.
       const isEnded = ms <= 0 && !(Number(cookie.originalMaxAge) > 0);
-      if (!isChanged && !isEnded && (ms <= 0 || gainMs < ms * TOUCHED_SHARE)) return;
+      if (!isChanged && !isEnded && (ms <= 0 || ms - storedMs < ms * TOUCHED_SHARE)) return;
       try {
         const value = JSON.stringify({ ...stored, cookie });
         await setFor(this.#kv, { key, value, ms }, { ifModRevision: found.modRevision });
