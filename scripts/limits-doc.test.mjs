@@ -99,7 +99,7 @@ const ROWS = {
   'addresses with passwords that wait at a node': ['server/src/rights/passwords.ts', 'WAITING_ADDRESSES_MAX'],
   'time that a password waits': ['server/src/rights/passwords.ts', 'PASSWORD_WAIT_MS_MAX'],
   'attempts of `update` and `json.update`': ['client/src/kv/update.ts', 'ATTEMPTS_MAX'],
-  'a job of a queue, as JSON': ['client/src/recipes/queue/queue.ts', 'JOB_BYTES_MAX'],
+  'a job of a queue, as JSON and with its keys': ['protocol/src/limits.ts', 'requestBytesMax'],
   'the `id` of a job': ['client/src/recipes/queue/queue.ts', 'ID_BYTES_MAX'],
   "characters of a failed job's error in its dead letter": [
     'client/src/recipes/queue/reason.ts',

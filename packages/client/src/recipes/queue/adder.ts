@@ -5,12 +5,26 @@
  * time, which stays until all of them are gone. A producer first reads the latest of these keys, and uses that time if
  * its own clock is behind. Equal times are ordered by the revision of that read, which every earlier `add` has raised.
  * Producers never make each other try again, unless they add the same id.
+ *
+ * A job that nearly fills a request gets a short name, the last of its millisecond. An `order` key with the next
+ * millisecond is written before it, and stays until it expires.
  */
+import { keyBytesMax, requestBytesMax } from '@kvorum/protocol';
 import { queueKey } from '@kvorum/protocol/internal/recipe-keys.js';
+import { toBytes } from '../../base/bytes.js';
 import { ClientError, partlyDone } from '../../base/errors.js';
 import type { RecipeDeps } from '../recipe.js';
 import { Batcher, chunksOf, type Size } from './batches.js';
-import { type JobKeys, keysOf, nameAt, nameIn, type Position, pointerOf, timeOfOrder } from './job-keys.js';
+import {
+  type JobKeys,
+  keysOf,
+  nameAt,
+  nameIn,
+  type Position,
+  pointerOf,
+  shortNameAt,
+  timeOfOrder,
+} from './job-keys.js';
 import { withPrefix } from './queue-prefix.js';
 
 export interface NewJob {
@@ -32,6 +46,8 @@ interface Call {
 interface PlacedJob extends NewJob {
   readonly keys: JobKeys;
   readonly call: Call;
+  /** The `order` key of a job with a short name. */
+  readonly separateOrder?: string | undefined;
 }
 
 /** A position behind all jobs that are waiting below a prefix. */
@@ -41,6 +57,8 @@ interface End extends Omit<Position, 'index'> {
 
 /** Workers of earlier versions don't delete `order` keys. A clock that is behind by less has caught up by then. */
 const ORDER_TTL_MS = 86_400_000;
+/** Such a job fits into a request with any keys, so they need not be measured. */
+const SMALL_JOB_BYTES = requestBytesMax - 5 * keyBytesMax;
 
 export class Adder {
   readonly #deps: RecipeDeps;
@@ -61,7 +79,8 @@ export class Adder {
   async #addAll(calls: readonly Call[]): Promise<void> {
     try {
       const end = await withPrefix(this.#deps, this.#name, (prefix) => this.#end(prefix));
-      for (const chunk of chunksOf(this.#placed(calls, end), sizeOf, 1)) {
+      const fitting = calls.filter((call) => this.#admit(call, end));
+      for (const chunk of chunksOf(this.#placed(fitting, end), sizeOf, 1)) {
         while (!(await this.#write(end.prefix, chunk)));
         for (const { keys, call } of chunk) if (call.ids.push(keys.id) === call.jobs.length) call.resolve(call.ids);
       }
@@ -89,14 +108,47 @@ export class Adder {
     }
   }
 
+  /** Rejects the call if one of its jobs is too large, so that it adds nothing, and the other calls go on. */
+  #admit({ jobs, reject }: Call, end: End): boolean {
+    for (const job of jobs) {
+      if (job.json.length <= SMALL_JOB_BYTES) continue;
+      const name = job.id === undefined ? shortNameAt(end) : nameAt({ ...end, index: 0 }, job.id);
+      const bytesMax = this.#roomFor(job, keysOf(end.prefix, name));
+      if (job.json.length <= bytesMax) continue;
+      const message = `the job has ${job.json.length} bytes as JSON; allowed: up to ${bytesMax} bytes. Store the data elsewhere, and add a job that refers to it`;
+      reject(new ClientError('REQUEST_TOO_LARGE', message, { field: 'value' }));
+      return false;
+    }
+    return true;
+  }
+
+  /** The bytes that are left for the value in the transaction that adds only this job. */
+  #roomFor({ delayMs }: NewJob, { name, job, mark, order, pointer }: JobKeys): number {
+    const keys = [job, delayMs === undefined ? order : mark, pointer, pointer].flatMap((key) => key ?? []);
+    const keyBytes = keys.reduce((sum, key) => sum + this.#deps.prefix.key(key).length, 0);
+    return requestBytesMax - keyBytes - (pointer === undefined ? 0 : toBytes('id', name).length);
+  }
+
   /** A delayed job is placed at the time when it is due, so that workers don't have to look past it until then. */
-  *#placed(calls: readonly Call[], { prefix, timeMs, revision, chance }: End): Generator<PlacedJob> {
+  *#placed(calls: readonly Call[], end: End): Generator<PlacedJob> {
+    const { prefix, revision, chance } = end;
+    let { timeMs } = end;
     let index = calls.length === 1 && calls[0]?.jobs.length === 1 ? 0 : 1;
     for (const call of calls) {
-      for (const { json, id, delayMs } of call.jobs) {
-        const name = nameAt({ timeMs: timeMs + (delayMs ?? 0), revision, chance, index }, id);
+      for (const job of call.jobs) {
+        const { json, id, delayMs } = job;
+        const position = { timeMs: timeMs + (delayMs ?? 0), revision, chance, index };
+        const keys = keysOf(prefix, nameAt(position, id));
         index += 1;
-        yield { json, id, delayMs, keys: keysOf(prefix, name), call };
+        if (json.length <= SMALL_JOB_BYTES || json.length <= this.#roomFor(job, keys)) {
+          yield { json, id, delayMs, keys, call };
+          continue;
+        }
+        timeMs += 1;
+        // Its own number: the name has no index, and the jobs behind it must not delete its `order` key.
+        const own = { ...position, chance: this.#deps.random.next() };
+        const separateOrder = keysOf(prefix, nameAt({ ...own, timeMs }, undefined)).order;
+        yield { ...job, keys: keysOf(prefix, shortNameAt(own)), call, separateOrder };
       }
     }
   }
@@ -106,7 +158,8 @@ export class Adder {
     const unused = await this.#unusedIds(prefix, chunk);
     const txn = this.#deps.kv.txn();
     let order: string | undefined;
-    for (const { json, id, delayMs, keys } of chunk) {
+    for (const { json, id, delayMs, keys, separateOrder } of chunk) {
+      if (separateOrder !== undefined) await this.#deps.kv.set(separateOrder, '', { ttl: ORDER_TTL_MS });
       if (id !== undefined) {
         const modRevision = unused.get(id);
         if (modRevision === undefined) continue;

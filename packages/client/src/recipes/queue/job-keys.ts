@@ -66,9 +66,17 @@ export function keysOf(prefix: string, name: string): JobKeys {
 
 /** The name of a new job. */
 export function nameAt({ timeMs, revision, chance, index }: Position, id: string | undefined): string {
-  const random = digits(Math.floor(chance * 36 ** CHANCE_DIGITS), CHANCE_DIGITS);
+  const random = randomDigits(chance, CHANCE_DIGITS);
   const position = `${digits(timeMs, TIME_DIGITS)}${digits(revision, 9)}${random}${digits(index, ALONE.length)}`;
   return id === undefined ? position : `${position}:${escapeName(id)}`;
+}
+
+/**
+ * A name as short as those of earlier clients, for a job that has no room for another. It comes after all names from
+ * {@link nameAt} with the same time.
+ */
+export function shortNameAt({ timeMs, chance }: Pick<Position, 'timeMs' | 'chance'>): string {
+  return `${digits(timeMs, TIME_DIGITS)}z${randomDigits(chance, CHANCE_DIGITS - 1)}`;
 }
 
 /** The name in a key that begins with `start`. Undefined for other keys, such as those of a queue with a longer name. */
@@ -85,6 +93,10 @@ export function pointerOf(prefix: string, id: string): string {
 export function timeOfOrder(name: string): number {
   const [, countdown] = ownName.exec(name + ALONE) ?? [];
   return countdown === undefined ? 0 : TIME_MS_MAX - Number.parseInt(countdown, 36);
+}
+
+function randomDigits(chance: number, length: number): string {
+  return digits(Math.floor(chance * 36 ** length), length);
 }
 
 function digits(number: number, length: number): string {

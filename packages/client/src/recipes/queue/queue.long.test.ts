@@ -333,7 +333,7 @@ test('jobs of any size are delivered, become whole dead letters, and can be retr
   const allowed = 'y'.repeat(requestBytesMax - 8 * 1024 - 2);
   await kv.json.set(key, largest);
   await kv.set('queues/large/jobs/00', notJson);
-  assert.equal((await failure(queue.addMany(['not added', `${allowed}y`]))).code, 'REQUEST_TOO_LARGE');
+  assert.equal((await failure(queue.addMany(['not added', largest]))).code, 'REQUEST_TOO_LARGE');
   await queue.add(allowed, { id: '/'.repeat(100) });
   await queue.add('small');
   await work(queue, 3, () => Promise.reject(new Error('z'.repeat(2_000_000))), 4);
@@ -349,6 +349,39 @@ test('jobs of any size are delivered, become whole dead letters, and can be retr
   assert.deepEqual([again.value === largest, again.attempt], [true, 1]);
   await again.done();
   assert.equal(await kv.count({ prefix: 'queues/large/' }), 0);
+});
+
+test('a job can fill a request up to the last byte, and a larger one fails no other call', async () => {
+  const bytesOf = (...keys: string[]): number => Buffer.byteLength(keys.map((key) => `ü/queues/full/${key}`).join(''));
+  // The first two are the limits of 90546b2b, whose names have 17 characters.
+  for (const [options, keyBytes] of [
+    [{}, bytesOf('jobs/') + 17],
+    [{ delay: 1 }, bytesOf('jobs/', 'marks/') + 2 * 17],
+    [{ id: 'a' }, bytesOf('jobs/', 'order/', 'ids/a', 'ids/a') + 2 * 33 + 26],
+  ] as const) {
+    const queue = kv.prefix('ü/').queue<string>('full', { attempts: 1 });
+    const value = 'x'.repeat(requestBytesMax - keyBytes - 2);
+    const [error, id] = await Promise.all([failure(queue.add(`${value}x`, options)), queue.add(value, options)]);
+    assert.deepEqual([error.code, error.field], ['REQUEST_TOO_LARGE', 'value']);
+    await (await queue.take())?.retry();
+    await (await queue.deadLetters())[0]?.retry();
+    const job = await next(queue);
+    assert.deepEqual([job.id, job.value === value], [id, true]);
+    await job.done();
+    assert.deepEqual(await queue.counts(), nothing);
+  }
+});
+
+test('jobs that fill a request keep their place, also before a producer whose clock is behind', async (t) => {
+  await Object.assign(program(t), { aheadMs: 7_200_000 }).client.queue('places').add('a');
+  const queue = kv.queue<string>('places');
+  const full = (letter: string): string => letter.repeat(requestBytesMax - 50);
+  const ids = await queue.addMany(['b', full('c'), 'd', full('e'), full('f'), 'removed']);
+  await queue.remove(ids[5] ?? '');
+  for (const value of ['g', full('h'), 'i']) await queue.add(value);
+  let letters = '';
+  await work(queue, 9, ({ value }) => (letters += value[0]));
+  assert.equal(letters, 'abcdefghi');
 });
 
 test('a dead letter has the value as it was added, and a job may bury itself', async () => {

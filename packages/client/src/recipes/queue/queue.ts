@@ -80,8 +80,6 @@ const workNames: ReadonlySet<string> = new Set(['concurrency', 'signal', 'onErro
 const RETRY_MS = 1_000;
 const RETRY_MS_MAX = 300_000;
 const ID_BYTES_MAX = 512;
-/** The last 8 KiB of a transaction are room for the keys. */
-const JOB_BYTES_MAX = 1_528 * 1024;
 /** For how many queues a client remembers its {@link Parts}. */
 const REMEMBERED_MAX = 256;
 
@@ -282,10 +280,7 @@ function partsOf(deps: RecipeDeps, name: string, timeoutMs: number): Parts {
 }
 
 function newJob(value: unknown, id: string | undefined, delayMs: number | undefined): NewJob {
-  const json = toBytes('value', encodeJson(value));
-  if (json.length <= JOB_BYTES_MAX) return { json, id, delayMs };
-  const message = `the job has ${json.length} bytes as JSON; allowed: up to ${JOB_BYTES_MAX} bytes. Store the data elsewhere, and add a job that refers to it`;
-  throw new ClientError('REQUEST_TOO_LARGE', message, { field: 'value' });
+  return { json: toBytes('value', encodeJson(value)), id, delayMs };
 }
 
 function delayOf({ delay }: Pick<AddOptions, 'delay'>): number | undefined {
