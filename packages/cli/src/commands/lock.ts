@@ -16,6 +16,7 @@ import { wordsAfterDashes } from './run-on-change.js';
 interface LockFlags extends ClientFlags {
   readonly ttl: number;
   readonly wait?: number;
+  readonly waitForAll?: boolean;
 }
 
 const LOCK_EXAMPLES = `
@@ -27,6 +28,11 @@ Examples:
 The command gets the lock's fencing token in KVORUM_TOKEN. The lock is held until
 all its processes have ended, also those in the background. kvorum passes signals
 on to them, and exits with the exit code of the command.
+
+On Linux, a command that ends by itself can leave a service running:
+  nohup ./server >server.log 2>&1 &
+It needs both nohup and an output of its own, or /dev/null. Some programs, such
+as Node.js, undo what nohup did: start those from bash, or with setsid.
 
 What happens to its processes:
   - If the lock cannot be renewed, they get SIGTERM at 90% of the ttl, and
@@ -106,7 +112,8 @@ export function lockCommands(deps: CommandDeps): readonly Command[] {
         new Option('--wait <time>', 'give up after this time, with exit code 1 (default: no limit)').argParser(
           readWait,
         ),
-      );
+      )
+      .option('--wait-for-all', 'also wait for services that the command has started with nohup');
     addDataFlags(deps.terminal, command, 'time limit for each request to a node; see also --wait (default: 10s)');
   }
   return [lock, elect];
@@ -135,7 +142,10 @@ async function hold(
       });
       if (!stopped.signal.aborted) throw held.signal.reason;
     } else if (stopped.signal.aborted) exitWith(exitCodes.interrupted.code);
-    else exitWith(await runLockedCommand(terminal, { words, held, ttlMs: flags.ttl }));
+    else
+      exitWith(
+        await runLockedCommand(terminal, { words, held, ttlMs: flags.ttl, waitsForAll: flags.waitForAll === true }),
+      );
   } catch (error) {
     if (stopped.signal.aborted && error instanceof ClientError) exitWith(exitCodes.interrupted.code);
     else throw explainFailure(error);

@@ -14,6 +14,8 @@ import {
   codeOf,
   hasProc,
   ignoresHangup,
+  isNohup,
+  isService,
   listProcesses,
   type Mark,
   MARK_FD,
@@ -41,6 +43,8 @@ export class CommandProcesses {
   #rows: readonly ProcessRow[] = [];
   /** Their process groups, except kvorum's. */
   #groups: ReadonlySet<number> = new Set();
+  /** The ids of those among them that were let go. */
+  #services = new Set<number>();
   /** Whether kvorum was in the terminal's foreground at the last look. */
   #isForeground = true;
   /** The other programs of kvorum's pipeline at the last look. */
@@ -62,7 +66,12 @@ export class CommandProcesses {
       this.first = spawn(program, args, {
         stdio: ['inherit', 'inherit', 'inherit', ...marked],
         detached: this.#hasOwnSession,
-        env: { ...env, [MARKS_VARIABLE]: `${outerMarks ?? ''} ${this.#mark.text}`.trim() },
+        // A `nohup` before kvorum does not make services of the command's processes.
+        env: {
+          ...env,
+          ...(isNohup(env['_']) && { _: program }),
+          [MARKS_VARIABLE]: `${outerMarks ?? ''} ${this.#mark.text}`.trim(),
+        },
       });
     } catch (error) {
       this.close();
@@ -75,13 +84,17 @@ export class CommandProcesses {
     this.#updateGuard();
   }
 
-  /** Finds the processes that run now, and returns their ids. Throws if they cannot be listed right now. */
-  look(): readonly number[] {
+  /**
+   * Finds the processes that run now, and returns their ids. Throws if they cannot be listed right now.
+   * @param onService if given, lets go of each service: it and its children are no longer returned or signalled
+   */
+  look(onService?: (pid: number) => void): readonly number[] {
     const all = this.#list();
     if (all === undefined) this.#groups = new Set([...this.#groups].filter((group) => send(-group, 0)));
     else this.#select(all);
+    this.#findServices(onService);
     this.#updateGuard();
-    return all === undefined ? [...this.#groups] : this.#rows.map(({ pid }) => pid);
+    return all === undefined ? [...this.#groups] : this.#held.map(({ pid }) => pid);
   }
 
   /** Signals each process of the last look once. */
@@ -111,6 +124,20 @@ export class CommandProcesses {
   get #firstIds(): readonly number[] {
     const { pid, exitCode, signalCode } = this.first;
     return pid === undefined || exitCode !== null || signalCode !== null ? [] : [pid];
+  }
+
+  get #held(): readonly ProcessRow[] {
+    return this.#rows.filter(({ pid }) => !this.#services.has(pid));
+  }
+
+  #findServices(onService: ((pid: number) => void) | undefined): void {
+    const fresh = onService === undefined ? [] : this.#held.filter(({ pid }) => isService(pid));
+    const known = this.#rows.filter(({ pid }) => this.#services.has(pid));
+    const services = new Set([...known, ...fresh].map(({ pid }) => pid));
+    // The loop also visits the ids that it adds.
+    for (const service of services) for (const { pid, parent } of this.#rows) if (parent === service) services.add(pid);
+    this.#services = services;
+    for (const { pid, parent } of fresh) if (!services.has(parent)) onService?.(pid);
   }
 
   #select(all: readonly ProcessRow[]): void {
@@ -145,13 +172,15 @@ export class CommandProcesses {
 
   /** Whole groups where possible, as negative numbers, because that includes processes which started since the look. */
   #targets(): readonly number[] {
-    const grouped = new Set(this.#rows.filter(({ group }) => this.#groups.has(group)).map(({ pid }) => pid));
-    const pids = new Set([...(this.#hasOwnSession ? [] : this.#firstIds), ...this.#rows.map(({ pid }) => pid)]);
-    return [...[...this.#groups].map((group) => -group), ...[...pids].filter((pid) => !grouped.has(pid))];
+    const groups = new Set(this.#groups);
+    for (const { pid, group } of this.#rows) if (this.#services.has(pid)) groups.delete(group);
+    const grouped = new Set(this.#rows.filter(({ group }) => groups.has(group)).map(({ pid }) => pid));
+    const pids = new Set([...(this.#hasOwnSession ? [] : this.#firstIds), ...this.#held.map(({ pid }) => pid)]);
+    return [...[...groups].map((group) => -group), ...[...pids].filter((pid) => !grouped.has(pid))];
   }
 
   #updateGuard(): void {
-    const targets = [...this.#targets(), ...(this.#isGroupPrivate ? [-process.pid] : [])];
+    const targets = [...this.#targets(), ...(this.#isGroupPrivate && this.#services.size === 0 ? [-process.pid] : [])];
     this.#guard?.stdin?.write(`${targets.join(' ')}\n`);
   }
 }
@@ -168,7 +197,7 @@ function startGuard(): ChildProcess | undefined {
 function usesTerminal(env: Terminal['env']): boolean {
   if ([0, 1, 2].some((fd) => isatty(fd))) return true;
   // Node.js forgets at its start that it should ignore SIGHUP. Shells put the program that they run into `_`.
-  const isUnderNohup = /(^|\/)nohup$/.test(env['_'] ?? '') || ignoresHangup(process.ppid);
+  const isUnderNohup = isNohup(env['_']) || ignoresHangup(process.ppid);
   return !isUnderNohup && rowFromProc(process.pid)?.isForeground === true;
 }
 

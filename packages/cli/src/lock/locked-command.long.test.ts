@@ -30,6 +30,14 @@ bash -c 'set -m; ./worker other-group &'
 setsid ./worker detached &`;
 const family = ['child', 'orphan', 'no-environment', 'no-descriptor', 'other-group', 'stubborn'];
 
+/** Node.js stops ignoring SIGHUP, and so does its child. The script goes on when both run. */
+const SERVICES = `
+nohup ./worker service >log 2>&1 &
+nohup ./worker silent >/dev/null &
+bash -c 'nohup "$0" -e "$1" >log 2>&1 &' '${process.execPath}' 'child_process.spawn("env", ["_=", "./worker", "of-node"])'
+until [ -e service ] && [ -e silent ] && [ -e of-node ]; do sleep .1; done`;
+const services = ['service', 'silent', 'of-node'];
+
 const LOCK = 'kvorum lock a';
 const isRunning = (pid: number): boolean => rowFromProc(pid) !== undefined;
 
@@ -101,7 +109,37 @@ describe('the command of kvorum lock', { skip, concurrency: 3 }, () => {
       assert.deepEqual(await rig.runningBesideNext(family, () => rig.write('end')), []);
       assert.equal(await lock.code, 7);
     });
+
+    test(`${place}: services run on after the command, and are named`, async (t) => {
+      const rig = await setUp(t, `${SERVICES}\nexit 7`);
+      const lock = rig[place](`sh -c '${LOCK} -- ./job; echo "code $?"; ./worker shell'`);
+      assert.deepEqual(await rig.runningBesideNext(services, () => lock.printed('code 7')), services);
+      await lock.printed(
+        `kvorum: process ${await rig.pidOf('service')} was started with nohup, and runs on without a;`,
+      );
+    });
   }
+
+  for (const [line, signal, running] of [
+    [LOCK, 'SIGTERM', services],
+    [`${LOCK} --ttl 3s`, 'SIGKILL', services],
+    [`env _=/usr/bin/nohup nohup ${LOCK}`, 'SIGTERM', services],
+    [`${LOCK} --wait-for-all`, 'SIGTERM', []],
+  ] as const) {
+    test(`${line} waits for what is no service, and ${signal} then leaves ${running.length} running`, async (t) => {
+      const rig = await setUp(t, `nohup ./worker same-output &\n./worker no-nohup >log 2>&1 &${SERVICES}`);
+      const lock = rig.plain(`${line} -- ./job`);
+      await lock.printed('kvorum: ./job has ended, but left ');
+      const names = ['same-output', 'no-nohup', ...services];
+      assert.deepEqual(await rig.runningBesideNext(names, () => lock.child.kill(signal)), running);
+    });
+  }
+
+  test('a command that is killed leaves no service', async (t) => {
+    const rig = await setUp(t, `${SERVICES}\nkill -KILL $$`);
+    const lock = rig.plain(`${LOCK} -- ./job`);
+    assert.deepEqual(await rig.runningBesideNext(services, () => lock.code), []);
+  });
 
   for (const [place, line] of [
     ['plain', `${LOCK} --ttl 3s -- ./job`],

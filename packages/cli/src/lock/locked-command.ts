@@ -12,6 +12,8 @@ export interface LockedCommandOptions {
   readonly words: readonly string[];
   readonly held: Pick<Lock, 'name' | 'token' | 'signal'>;
   readonly ttlMs: number;
+  /** Also waits for the services that the command has started. */
+  readonly waitsForAll: boolean;
 }
 
 /**
@@ -46,7 +48,7 @@ const otherSignals: readonly NodeJS.Signals[] = [
   ...(['SIGABRT', 'SIGTRAP', 'SIGSYS', 'SIGIO', 'SIGPWR', 'SIGSTKFLT'] as const),
 ];
 
-/** Resolves when every process of the command has ended, with the exit code of the first one as a shell gives it. */
+/** Resolves when each process has ended or was let go, with the exit code of the first one as a shell gives it. */
 export async function runLockedCommand(terminal: Terminal, options: LockedCommandOptions): Promise<number> {
   const { signal } = options.held;
   signal.throwIfAborted();
@@ -179,15 +181,23 @@ class LockedCommand {
     }
     if (this.#code !== undefined && pids?.[0] !== undefined && lastDelayMs === LOOK_MS_MAX) {
       const which = pids.length === 1 ? `process ${pids[0]}` : `${pids.length} processes, such as ${pids[0]},`;
-      this.#reportOnce('left', `${this.#program} has ended, but left ${which} running: ${this.#name} is still held`);
+      this.#reportOnce(
+        'left',
+        `${this.#program} has ended, but left ${which} running: ${this.#name} is still held. To start a service, see kvorum lock --help`,
+      );
     }
     this.#lookAfter(Math.min(LOOK_MS_MAX, Math.max(LOOK_MS_MIN, 2 * lastDelayMs)));
   }
 
   /** Undefined if it is unknown which processes run. */
   #look(): readonly number[] | undefined {
+    const hasEndedByItself = this.#code !== undefined && !this.#isStopping && !this.#hasSentTerm;
+    const onService = (pid: number): void =>
+      this.#report(
+        `process ${pid} was started with nohup, and runs on without ${this.#name}; to wait for it: --wait-for-all`,
+      );
     try {
-      return this.#processes.look();
+      return this.#processes.look(hasEndedByItself && !this.#options.waitsForAll ? onService : undefined);
     } catch (error) {
       this.#reportOnce('list', `cannot list the processes of ${this.#program}, trying again: ${wordsOf(error)}`);
       return undefined;

@@ -51,6 +51,24 @@ export function ignoresHangup(pid: number): boolean {
   return /^SigIgn:\s*\w*[13579bdf]$/m.test(status);
 }
 
+/**
+ * Whether the process was started with `nohup`, and its standard output is not kvorum's. False if that is unknown. Some
+ * programs, such as Node.js, stop ignoring SIGHUP; but bash and zsh leave the path of `nohup` in the variable `_`.
+ */
+export function isService(pid: number): boolean {
+  if (!hasProc()) return false;
+  const fileOf = (owner: number, fd: number): string => readOr('', () => readlinkSync(`/proc/${owner}/fd/${fd}`));
+  const output = fileOf(pid, 1);
+  if (output !== '/dev/null' && ['', fileOf(process.pid, 1), fileOf(process.pid, 2)].includes(output)) return false;
+  if (ignoresHangup(pid)) return true;
+  const variables = readOr('', () => readFileSync(`/proc/${pid}/environ`, 'latin1')).split('\0');
+  return isNohup(variables.find((variable) => variable.startsWith('_='))?.slice(2));
+}
+
+export function isNohup(path = ''): boolean {
+  return /(^|\/)nohup$/.test(path);
+}
+
 function listFromProc(): readonly ProcessRow[] {
   const rows = new Map<string, ProcessRow | undefined>();
   // A process can start another and end before it is read, so list again until no name is new.
