@@ -52,7 +52,7 @@ export const errorTable = {
   REQUEST_TOO_LARGE: { http: 413, grpc: 3, retryable: false },
   /** The request line and headers of an HTTP request are too long. */
   HEADERS_TOO_LARGE: { http: 431, grpc: 3, retryable: false },
-  /** The body of an HTTP request has a `Content-Encoding`. Nothing was done. */
+  /** An HTTP route cannot read its body, which is compressed. Nothing was done. */
   UNSUPPORTED_ENCODING: { http: 415, grpc: 3, retryable: false },
   /** The request did not arrive completely in time. Nothing was done. */
   REQUEST_TOO_SLOW: { http: 408, grpc: 4, retryable: true },

@@ -13,6 +13,7 @@ import type { Execute } from '../../service/execute.js';
 import type { Operation } from '../../service/operation.js';
 import { isBrowser, refuseCrossSite } from './cross-site.js';
 import { LINGER_BYTES_MAX, LINGER_MS } from './limits.js';
+import { blameCompression } from './request-headers.js';
 
 /** A request as routes use it: from `node:http`, or a stream of HTTP/2. */
 export interface HttpRequest
@@ -190,7 +191,9 @@ export class Exchange {
   fail(cause: unknown, headers: HeaderList = []): void {
     if (this.response.headersSent) this.#breakOff(cause);
     if (this.isGone) return;
-    const error = this.publicError(cause);
+    const error = this.publicError(
+      cause instanceof KvorumError ? blameCompression(cause, this.request.headers) : cause,
+    );
     if (this.sendError !== undefined) return this.sendError(this, error);
     // RFC 9110, 12.5.3.
     if (error.code === 'UNSUPPORTED_ENCODING') headers.push('Accept-Encoding', 'identity');

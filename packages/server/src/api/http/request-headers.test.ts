@@ -1,5 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { brotliCompressSync, deflateSync, gzipSync } from 'node:zlib';
+import { startNode } from '../../node/start.js';
 import { weightOf } from './request-headers.js';
 import { callOn, openSession } from './testing/http2-call.js';
 import { startTestApi } from './testing/test-api.js';
@@ -18,8 +20,6 @@ test('a header that a route cannot honour is refused, and nothing is written', a
   const [writes, reads] = [[...keyWrites, ...otherWrites], otherReads.map((path) => `GET ${path}`)];
   for (const [name, value, status, requests] of [
     ['Content-Range', 'bytes 6-9/10', 400, writes],
-    ['Content-Encoding', 'gzip', 415, writes],
-    ['Content-Encoding', 'identity, BR', 415, writes],
     ['Transfer-Encoding', 'gzip, chunked', 400, writes],
     ['If-Match', '"2"', 400, [...otherWrites, ...reads]],
     ['If-Match', '*', 400, otherWrites],
@@ -28,21 +28,50 @@ test('a header that a route cannot honour is refused, and nothing is written', a
   ] as const) {
     for (const request of requests) {
       const [method = '', path = ''] = request.split(' ');
-      const { error, headers, ...answer } = await api.call(method, path, { headers: { [name]: value } });
+      const { error, ...answer } = await api.call(method, path, { headers: { [name]: value } });
       assert.deepEqual(
-        [answer.status, error['field'], error['mayHaveHappened'], headers['accept-encoding']],
-        [
-          status,
-          path.endsWith('increment') ? name.replace('None-', '') : name,
-          false,
-          status === 415 ? 'identity' : undefined,
-        ],
+        [answer.status, error['field'], error['mayHaveHappened']],
+        [status, path.endsWith('increment') ? name.replace('None-', '') : name, false],
         `${request} with ${name}: ${value}`,
       );
     }
   }
   const { text, headers } = await api.call('GET', '/kv/a');
   assert.deepEqual([text, headers['x-kvorum-revision'], api.cluster.asked], ['5', '2', []]);
+});
+
+test('whatever the Content-Encoding, a value is stored as sent, and other routes read what they can', async (t) => {
+  const node = await startNode({ storage: 'memory', clientAddress: '127.0.0.1:0' });
+  t.after(() => node.close());
+  await node.ready();
+  const send = async (request: string, coding: string, body: Uint8Array | string | null = null) => {
+    const [method = '', path] = request.split(' ');
+    const headers = { 'Content-Encoding': coding };
+    const answer = await fetch(`http://${node.clientAddress}${path}`, { method, headers, body });
+    const bytes = Buffer.from(await answer.arrayBuffer());
+    return { status: answer.status, accepted: answer.headers.get('accept-encoding'), bytes };
+  };
+  for (const [coding, body, refusal] of [
+    ['gzip', gzipSync('{}'), [415, 'identity']],
+    ['deflate', deflateSync('{}'), [415, 'identity']],
+    ['identity, BR', brotliCompressSync('{}'), [415, 'identity']],
+    ['UTF-8', Buffer.from('not JSON'), [400, null]],
+  ] as const) {
+    assert.equal((await send('PUT /kv/a', coding, body)).status, 200);
+    assert.deepEqual((await send('GET /kv/a', coding)).bytes, body);
+    for (const [request, plain] of [
+      ['DELETE /kv/a', null],
+      ['POST /kv/n?increment', null],
+      ['POST /txn', '{"then":[{"get":"a"}]}'],
+      ['POST /v3/kv/range', '{"key":"YQ=="}'],
+    ] as const)
+      assert.equal((await send(request, coding, plain)).status, 200, `${request} with ${coding}`);
+    for (const request of ['POST /txn', 'POST /auth/users', 'POST /restore?keyspace=b']) {
+      const { status, accepted } = await send(request, coding, body);
+      assert.deepEqual([status, accepted], refusal, `${request} with ${coding}`);
+    }
+    assert.equal((await send('POST /v3/kv/range', coding, body)).status, 400);
+  }
 });
 
 test('headers that change nothing are accepted', async (t) => {

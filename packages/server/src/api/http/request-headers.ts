@@ -6,22 +6,32 @@ import type { IncomingHttpHeaders } from 'node:http';
 import type { KvorumError } from '@kvorum/protocol';
 import { refusedWith } from '../../service/refused.js';
 
+const compressions: ReadonlySet<string> = new Set(['gzip', 'x-gzip', 'deflate', 'br', 'zstd', 'compress']);
+
 /** Throws if a write's body is not the whole content as it is. */
 export function checkContentHeaders(headers: IncomingHttpHeaders): void {
   if (headers['content-range'] !== undefined) {
     const message = 'Content-Range is not supported: send the whole body in one request, without resuming an upload';
     throw refusedWith('Content-Range', message, 'a request without Content-Range');
   }
-  if (hasCodingBut('identity', headers['content-encoding'])) {
-    const message =
-      'Content-Encoding is not supported: send the body uncompressed. To store compressed bytes as they are, leave out the header';
-    throw refusedWith('Content-Encoding', message, 'identity', 'UNSUPPORTED_ENCODING');
-  }
+  const codings = headers['transfer-encoding'];
   // Node removes the chunks, and leaves any other coding in the body.
-  if (hasCodingBut('chunked', headers['transfer-encoding'])) {
+  if (codings !== undefined && listOf(codings).some((coding) => coding !== 'chunked')) {
     const message = 'this Transfer-Encoding is not supported: send the body uncompressed';
     throw refusedWith('Transfer-Encoding', message, 'chunked');
   }
+}
+
+/**
+ * No route decodes a body, and `Content-Encoding` alone is no error: a value is stored as sent, and clients also put
+ * charsets there. But if a route cannot read a body that is said to be compressed, the error says that.
+ */
+export function blameCompression(error: KvorumError, headers: IncomingHttpHeaders): KvorumError {
+  if (error.code !== 'INVALID_ARGUMENT' || error.details.field !== 'body') return error;
+  const coding = listOf(headers['content-encoding'] ?? '').find((each) => compressions.has(each));
+  if (coding === undefined) return error;
+  const message = `${error.message}. This route does not decode ${coding}: send the body uncompressed`;
+  return refusedWith('Content-Encoding', message, 'identity', 'UNSUPPORTED_ENCODING');
 }
 
 /**
@@ -50,10 +60,6 @@ export function weightOf(header: string | readonly string[] | undefined, names: 
   if (found === undefined) return undefined;
   const weight = found.find((part) => part.startsWith('q='));
   return weight === undefined ? 1 : Number(weight.slice('q='.length)) || 0;
-}
-
-function hasCodingBut(allowed: string, header: string | undefined): boolean {
-  return header !== undefined && listOf(header).some((coding) => coding !== allowed);
 }
 
 function listOf(header: string): readonly string[] {
