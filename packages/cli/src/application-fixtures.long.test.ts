@@ -1,0 +1,135 @@
+/**
+ * What applications of released versions have stored (scripts/make-application-fixture.mjs). They must be able to
+ * continue with this version: from the data directory, from a backup, and from exports.
+ */
+import assert from 'node:assert/strict';
+import { EventEmitter } from 'node:events';
+import { readdir, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { test, type TestContext } from 'node:test';
+import { connect, type Kv } from '@kvorum/client';
+import { KvorumRateLimitStore } from '@kvorum/client/internal/adapters/express-rate-limit.js';
+import { kvorumStore } from '@kvorum/client/internal/adapters/express-session.js';
+import { KeyvKvorum } from '@kvorum/client/internal/adapters/keyv.js';
+import kvorumDriver from '@kvorum/client/internal/adapters/unstorage.js';
+import { type StartOptions, startNode } from '@kvorum/server/internal/node/start.js';
+import type { ShardLoop } from '@kvorum/server/internal/shard/shard-loop.js';
+import { fixturesUrl, readFixture, unpackFiles } from '@kvorum/server/internal/testing/fixtures.js';
+import { temporaryDirectory } from '@kvorum/server/internal/testing/temporary-directory.js';
+import { run } from './testing/run.js';
+
+interface Fixture {
+  /** Of root. */
+  readonly password: string;
+  /** Of a user who may only use the keys of the two parts. */
+  readonly token: string;
+  /** The time to live of what expires. */
+  readonly lastingMs: number;
+  /** By keyspace. */
+  readonly exports: Readonly<Record<string, string>>;
+  readonly backup: string;
+  readonly files: Readonly<Record<string, string>>;
+}
+
+/** The same keys twice: one part is in the stores, the other only in the logs. */
+const parts = ['flushed/', 'logged/'];
+/** So that no saved index is replaced during a test. */
+const savePace = { lookMs: 86_400_000, keysMin: 1, partBytes: 1024, pauseMs: 0 };
+
+for (const file of await readdir(new URL('applications/', fixturesUrl))) {
+  const fixture: Fixture = JSON.parse(await readFixture(`applications/${file}`));
+
+  test(`${file}: the data directory opens, with its saved indexes`, async (t) => {
+    const dataDir = await temporaryDirectory();
+    await unpackFiles(dataDir, fixture.files);
+    const { address, loops } = await start(t, { dataDir });
+    await requireRightsAndWork(t, address, fixture);
+    const indexed = loops.flatMap(({ all }) => [...all]).filter(({ state }) => state.store.savedIndex?.head);
+    assert.equal(indexed.length, 5);
+  });
+
+  test(`${file}: the backup is restored`, async (t) => {
+    const folder = await temporaryDirectory();
+    const [backup, dataDir] = [join(folder, 'backup'), join(folder, 'data')];
+    await writeFile(backup, fixture.backup, 'base64');
+    await kvorum(['restore', backup, '--data-dir', dataDir]);
+    const { address } = await start(t, { dataDir });
+    const env = { KVORUM_USER: 'root', KVORUM_PASSWORD: fixture.password };
+    await kvorum(['keyspace', 'restore', backup, '-e', address], { env });
+    await requireRightsAndWork(t, address, fixture);
+  });
+
+  test(`${file}: the exports are imported`, async (t) => {
+    const { node, address } = await start(t, { storage: 'memory' });
+    await node.cluster.keyspaces.create('plain', { replicas: 1 });
+    await node.cluster.keyspaces.create('sharded', { replicas: 1, shards: 4 });
+    const client = await connect(address);
+    t.after(() => client.close());
+    for (const [name, stdin] of Object.entries(fixture.exports)) {
+      await kvorum(['import', '-', '--keyspace', name, '-e', address], { stdin });
+      for (const part of parts) await requireWork(client.keyspace(name).prefix(part), fixture);
+    }
+  });
+}
+
+async function start(t: TestContext, options: StartOptions) {
+  const loops: ShardLoop[] = [];
+  const inspect = (loop: ShardLoop): void => void loops.push(loop);
+  const node = await startNode(
+    { ...options, clientAddress: '127.0.0.1:0', diskReserveBytes: 0 },
+    { inspect, savePace },
+  );
+  t.after(() => node.close());
+  await node.ready();
+  return { node, address: node.clientAddress ?? assert.fail(), loops };
+}
+
+async function kvorum(...call: Parameters<typeof run>): Promise<void> {
+  const { code, err } = await run(...call);
+  assert.equal(code, 0, err);
+}
+
+/** Also checks what an export does not have: users and leases. */
+async function requireRightsAndWork(t: TestContext, address: string, fixture: Fixture): Promise<void> {
+  const client = await connect(address, { token: fixture.token });
+  t.after(() => client.close());
+  for (const name of Object.keys(fixture.exports)) {
+    await assert.rejects(client.keyspace(name).get('other'), { code: 'PERMISSION_DENIED' });
+    for (const part of parts) {
+      const kv = client.keyspace(name).prefix(part);
+      await assert.rejects(kv.lock('report', { wait: 0 }), { code: 'CONDITION_FAILED' });
+      await assert.rejects(kv.elect('scheduler', 'bob', { wait: 0 }), { code: 'CONDITION_FAILED' });
+      await requireWork(kv, fixture);
+    }
+  }
+}
+
+async function requireWork(kv: Kv, { lastingMs }: Fixture): Promise<void> {
+  assert.deepEqual([...((await kv.get(Uint8Array.of(255, 0)))?.value ?? [])], [0, 254]);
+  assert.deepEqual((await kv.config('{shop}/', { retry: { max: 0, ms: 1 } })).values, { retry: { max: 7, ms: 1 } });
+  for (const per of [lastingMs, lastingMs / 2])
+    assert.equal((await kv.rateLimit('login', { limit: 3, per })).remaining, 1);
+  assert.deepEqual(await kvorumStore({ Store: EventEmitter }, kv).get('id'), { cookie: {}, user: 'ann' });
+  assert.ok((await kv.get('session/id'))?.ttlMs, 'the session still expires');
+  const limits = new KvorumRateLimitStore(kv);
+  limits.init({ windowMs: lastingMs });
+  assert.equal((await limits.increment('ann')).totalHits, 2);
+  assert.equal(await new KeyvKvorum(kv).get('page'), 'cached');
+  assert.equal(await kvorumDriver({ kv }).getItem('a:b'), 'stored');
+
+  const queue = kv.queue('mail');
+  await queue.add('duplicate', { id: 'a/b' });
+  assert.deepEqual(await queue.counts(), { waiting: 2, delayed: 1, active: 0, dead: 1 });
+  const [letter] = await queue.deadLetters();
+  assert.equal(letter?.error, 'it failed');
+  await letter.retry();
+  for (const expected of [
+    ['dead', 1],
+    ['retried', 2],
+    ['named', 1],
+  ]) {
+    const job = await queue.take({ wait: 0 });
+    assert.deepEqual([job?.value, job?.attempt], expected);
+    await job?.done();
+  }
+}

@@ -1,0 +1,118 @@
+/**
+ * Writes a file of test/fixtures/applications: what an application leaves on one node with rights on, in a keyspace of
+ * each kind. It has the data directory with saved key indexes and unflushed logs, a backup, and an export of each
+ * keyspace. Node, client and command are those of the commit. Run it once for each release.
+ *
+ * node scripts/make-application-fixture.mjs COMMIT
+ */
+import assert from 'node:assert/strict';
+import { EventEmitter } from 'node:events';
+import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { prepareOldVersion } from '../test/cluster/lib/old-version.mjs';
+import { readDataFiles, writeFixture } from './lib/fixtures.mjs';
+import { run } from './lib/run.mjs';
+
+const [commit] = process.argv.slice(2);
+if (commit === undefined) throw new Error('usage: node scripts/make-application-fixture.mjs COMMIT');
+const { folder, script, problem } = await prepareOldVersion(commit);
+if (problem !== undefined) throw new Error(problem);
+const load = (part, path) => import(join(folder, 'packages', part, 'dist', path));
+const { startNode } = await load('server', 'node/start.js');
+const { connect } = await load('client', 'index.js');
+const { kvorumStore } = await load('client', 'adapters/express-session.js');
+const { KvorumRateLimitStore } = await load('client', 'adapters/express-rate-limit.js');
+const { KeyvKvorum } = await load('client', 'adapters/keyv.js');
+const { default: kvorumDriver } = await load('client', 'adapters/unstorage.js');
+
+const KEYSPACES = ['default', 'plain', 'sharded'];
+/** With the one of the cluster itself. */
+const SHARDS = 5;
+const PASSWORD = 'the password of a fixture';
+/** Fifty years, because an import compares with the real calendar. */
+const LASTING_MS = 50 * 365 * 86_400_000;
+const work = mkdtempSync(join(tmpdir(), 'kvorum-fixture-'));
+const [dataDir, rootPasswordFile, output] = ['data', 'password', 'output'].map((name) => join(work, name));
+const options = {
+  dataDir,
+  rootPasswordFile,
+  clientAddress: '127.0.0.1:0',
+  diskReserveBytes: 0,
+  walSegmentBytes: 16_384,
+};
+
+async function kvorum(node, line, ...more) {
+  const env = { KVORUM_ENDPOINTS: node.clientAddress, KVORUM_USER: 'root', KVORUM_PASSWORD: PASSWORD };
+  const result = await run(process.execPath, [script, ...line.split(' '), ...more], { env });
+  assert.equal(result.code, 0, result.output);
+  return result.output;
+}
+
+/** The program ends while it holds a lock and leads an election. */
+async function writeAll(kv) {
+  await kv.set(Uint8Array.of(255, 0), Uint8Array.of(0, 254));
+  await kv.lock('report', { ttl: '30m' });
+  await kv.elect('scheduler', 'ann', { ttl: '30m' });
+  await (await kv.config('{shop}/', { retry: { max: 0 } })).set('retry', { max: 7 });
+  for (const per of [LASTING_MS, LASTING_MS / 2]) await kv.rateLimit('login', { limit: 3, per });
+  const queue = kv.queue('mail');
+  await queue.addMany(['dead', 'retried']);
+  await queue.add('named', { id: 'a/b' });
+  await queue.add('delayed', { delay: LASTING_MS });
+  await (await queue.take()).bury('it failed');
+  await (await queue.take()).retry();
+  await kvorumStore({ Store: EventEmitter }, kv, { ttl: LASTING_MS }).set('id', { cookie: {}, user: 'ann' });
+  const limits = new KvorumRateLimitStore(kv);
+  limits.init({ windowMs: LASTING_MS });
+  await limits.increment('ann');
+  await new KeyvKvorum(kv).set('page', 'cached');
+  await kvorumDriver({ kv }).setItem('a:b', 'stored');
+}
+
+async function write(node, part) {
+  const client = await connect(node.clientAddress, { user: 'root', password: PASSWORD });
+  for (const name of KEYSPACES) await writeAll(client.keyspace(name).prefix(`${part}/`));
+  await client.close();
+}
+
+writeFileSync(rootPasswordFile, PASSWORD, { mode: 0o600 });
+const first = await startNode(options, { savePace: { lookMs: 50, keysMin: 1, partBytes: 1024, pauseMs: 0 } });
+await first.ready();
+await kvorum(first, 'keyspace create plain --replicas 1');
+await kvorum(first, 'keyspace create sharded --replicas 1 --shards 2');
+await kvorum(first, 'role add shop');
+for (const name of KEYSPACES) await kvorum(first, `role grant shop readwrite --from f --to m --keyspace ${name}`);
+await kvorum(first, 'user add shop --role shop --no-password');
+const { token } = JSON.parse(await kvorum(first, 'token create web --for shop --json'));
+await write(first, 'flushed');
+while (readdirSync(dataDir, { recursive: true }).filter((path) => path.endsWith('INDEX')).length < SHARDS)
+  await sleep(50);
+await first.close();
+
+// Without a look, the indexes stay although they are small.
+const node = await startNode(options, {
+  flushPolicy: { rows: 1_000_000, bytes: 1 << 30, ageMsMax: 86_400_000 },
+  savePace: { lookMs: 86_400_000 },
+});
+await node.ready();
+await write(node, 'logged');
+const files = readDataFiles(dataDir);
+const exports = {};
+for (const name of KEYSPACES) {
+  await kvorum(node, `export --keyspace ${name} --force --output`, output);
+  exports[name] = readFileSync(output, 'utf8');
+}
+await kvorum(node, 'backup --force', output);
+const backup = readFileSync(output, 'base64');
+writeFixture(join('applications', commit), {
+  password: PASSWORD,
+  token,
+  lastingMs: LASTING_MS,
+  exports,
+  backup,
+  files,
+});
+await node.close();
+rmSync(work, { recursive: true });
