@@ -145,6 +145,7 @@ const cases: readonly (readonly [what: string, of: PlanView, expected: string])[
   ['but it votes if no other can', view('V1 V2 V3d L4f'), 'replaceVoter +4 ~3'],
   // Snapshots.
   ['a voter that waits for a snapshot keeps its vote', view('V1 V2 V3w L4'), 'nothing'],
+  ['it goes like a silent one if fewer are wanted', view('V1 V2x V3w V4w V5x'), 'fewerVoters ~5 ~4'],
   ['but it is no part of a live quorum', view('V1 V2w V3d L4'), 'nothing'],
   // Without a quorum of live nodes on both sides, nothing is proposed.
   ['no quorum is alive', view('V1 V2s V3s -4'), 'nothing'],

@@ -91,7 +91,7 @@ function fewerVoters(view: PlanView, wantedVoters: number): MembershipStep | und
   if (isCarried(view, step)) return step;
   // Demoting both chosen voters would lose the quorum if another voter is silent. So the silent voter is demoted with
   // the first one, and the second one follows later.
-  const silent = free.filter((id) => stateOf(view, id) !== 'heard');
+  const silent = free.filter((id) => !isLive(view, id));
   const [first] = leavers;
   const [other] = chooseLeavers(view, silent, voters, 1) ?? [];
   return first === undefined || other === undefined ? undefined : demotion([first, other]);

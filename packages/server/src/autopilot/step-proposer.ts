@@ -23,8 +23,16 @@ const passing: ReadonlySet<MembershipRefusal> = new Set([
   'corrupt',
 ]);
 
-/** How long a comparison counts for a step that could not be taken at once, in milliseconds. */
+/**
+ * How long a comparison counts, in milliseconds. After that even an undecided one is repeated, because the voter that
+ * can decide may have skipped it with a snapshot.
+ */
 const COMPARED_MS_MAX = 30_000;
+/**
+ * A comparison confirms no replica that is compacting, so it is repeated. The pause doubles from this on: a leader
+ * remembers only a few comparisons, and a slow replica must get the time to report on one.
+ */
+const FIRST_PAUSE_MS = 100;
 
 export interface StepProposerDeps {
   readonly clock: Pick<Clock, 'nowMs'>;
@@ -40,7 +48,7 @@ export class StepProposer {
   readonly #timeoutMs: number;
   #lastRefusal = '';
   /** Only comparisons from this index on count. A learner's last regular one can be many writes ago. */
-  #comparing: { readonly fromIndex: number; readonly untilMs: number } | undefined;
+  #comparing: { readonly fromIndex: number; readonly untilMs: number; nextMs: number; pauseMs: number } | undefined;
 
   constructor(deps: StepProposerDeps, timeoutMs: number) {
     this.#deps = deps;
@@ -60,10 +68,20 @@ export class StepProposer {
   #confirm(nodeIds: readonly number[]): boolean {
     const { clock, replica, onCompared } = this.#deps;
     const nowMs = clock.nowMs();
-    if (this.#comparing === undefined || nowMs >= this.#comparing.untilMs)
-      this.#comparing = { fromIndex: (replica.machine?.appliedIndex ?? 0) + 1, untilMs: nowMs + COMPARED_MS_MAX };
-    const fromIndex = Math.max(this.#comparing.fromIndex, replica.membershipStatus().sinceIndex);
-    return replica.comparison.confirm(nodeIds, fromIndex, onCompared);
+    const { comparison, machine } = replica;
+    if (this.#comparing === undefined || nowMs >= this.#comparing.untilMs) {
+      const fromIndex = (machine?.appliedIndex ?? 0) + 1;
+      this.#comparing = { fromIndex, untilMs: nowMs + COMPARED_MS_MAX, nextMs: nowMs, pauseMs: FIRST_PAUSE_MS };
+    }
+    const comparing = this.#comparing;
+    const sinceIndex = Math.max(comparing.fromIndex, replica.membershipStatus().sinceIndex);
+    if (comparison.confirm(nodeIds, sinceIndex, onCompared)) return true;
+    // If only a missing voter can decide, more entries do not help, and could make it need this leader's snapshot.
+    if (nowMs < comparing.nextMs || comparison.isUndecided(sinceIndex)) return false;
+    comparing.nextMs = nowMs + comparing.pauseMs;
+    comparing.pauseMs *= 2;
+    comparison.compareNow();
+    return false;
   }
 
   #logResult({ reason, changes }: MembershipStep, result: ConfChangeResult): void {

@@ -49,7 +49,7 @@ test('a change that is not done in time stays scheduled, and the error says so',
   await assert.rejects(cluster.service(1).promote(4, 500), {
     code: 'TIMEOUT',
     message:
-      'not finished within 500 ms, but the change continues in the background: node 4 will become a voter as soon as it has caught up. Voters are added in pairs to keep their number odd, so you may have to start one more node. To see what is missing: kvorum health',
+      'not finished within 500 ms, but the change continues in the background: node 4 will become a voter as soon as it has caught up and its data was compared. Voters are added in pairs to keep their number odd, so you may have to start one more node. To see what is missing: kvorum health',
     details: { mayHaveHappened: true },
   });
   assert.equal(cluster.row(4)?.pin, 'voter');

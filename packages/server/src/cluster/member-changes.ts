@@ -64,7 +64,7 @@ export class MemberChanges {
     if (await waitUntil(clock, untilMs, () => this.#isEverywhere(nodeId, 'voter'))) return;
     throw unfinished(
       timeoutMs,
-      `node ${nodeId} will become a voter as soon as it has caught up. Voters are added in pairs to keep their number odd, so you may have to start one more node`,
+      `node ${nodeId} will become a voter as soon as it has caught up and its data was compared. Voters are added in pairs to keep their number odd, so you may have to start one more node`,
     );
   }
 

@@ -52,7 +52,7 @@ export class CatchUp {
   refusal(): string | undefined {
     const size = [...this.#behind.keys()].filter((shard) => this.awaits(shard)).length;
     if (size === 0) return undefined;
-    const replicas = size === 1 ? '1 replica of a keyspace is' : `${size} replicas of keyspaces are`;
+    const replicas = size === 1 ? '1 replica is' : `${size} replicas are`;
     return `${replicas} still catching up after this node's start; wait before you stop another node`;
   }
 

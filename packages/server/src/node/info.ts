@@ -33,6 +33,7 @@ import {
   replicaReport,
   shardStatus,
   statusWarnings,
+  undecidedWarning,
 } from './status.js';
 import { version } from './version.js';
 
@@ -236,12 +237,11 @@ export class RunningNodeInfo implements NodeInfo {
     const { leader } = defaultShard.replica;
     // What is the same on all replicas of a shard, only its leader reports.
     const led = served.all.filter(({ replica }) => replica.isLeader);
+    const undecided = this.#replicas().filter(({ isServing, comparison }) => isServing && comparison.isUndecided());
     const disks = voterSpaceWarnings(served.all);
     const isHealth = reader === 'health';
     const ownDisk =
-      storage.nodeLog.isNoSpace && defaultShard.voterSpace.refusal === undefined
-        ? noSpaceWarning(led.length > 0)
-        : undefined;
+      storage.nodeLog.isNoSpace && defaultShard.voterSpace.refusal === undefined ? noSpaceWarning(led) : undefined;
     const { openConnections: connections, openWatches: httpWatches, openDashboards: dashboards } = metrics.http;
     const watches = served.all.reduce((sum, { service }) => sum + service.watchCount, 0);
     return [
@@ -250,6 +250,7 @@ export class RunningNodeInfo implements NodeInfo {
       ...(isHealth ? [] : [membership.readyRefusal()?.message, ...statusWarnings(lifecycle.state, members, leader)]),
       // Without a leader, nothing can catch up, and other warnings say why.
       leader === undefined ? undefined : this.#deps.catchUp.refusal(),
+      undecidedWarning(undecided.map((replica) => ({ name: this.#keyspaceOf(replica) }))),
       ...disks,
       ownDisk,
       ...(isHealth ? [...membership.gossipKeys.warnings(), this.#deps.rights.warning()] : []),

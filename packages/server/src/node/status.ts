@@ -2,6 +2,7 @@
 import { FEATURE_LEVEL_MIN } from '@kvorum/core/kv/feature-level.js';
 import { hashText } from '@kvorum/core/kv/state-hash.js';
 import { waitingToStart } from '../cluster/health/diagnose.js';
+import { inKeyspaces } from '../cluster/health/words.js';
 import type { ReplicaReport } from '../membership/calls/call-table.js';
 import type { MemberStatus, NodeStatus, ShardStatus } from '../service/kv-service.js';
 import type { Replica } from '../shard/replica.js';
@@ -103,9 +104,18 @@ function awayNames(members: readonly MemberStatus[]): string {
 }
 
 /** A follower with a full disk does not stop writes: the node stops when nothing is left. */
-export function noSpaceWarning(isLeader: boolean): string {
-  const effect = isLeader ? 'writes are refused' : 'the node stops when no space is left';
+export function noSpaceWarning(led: readonly { readonly name: string }[]): string {
+  const stops = 'the node stops when no space is left';
+  const where = inKeyspaces(led);
+  const effect =
+    led.length === 0 ? stops : where === '' ? 'writes are refused' : `writes are refused${where}, and ${stops}`;
   return `the disk is almost full (free space is below diskReserveBytes); ${effect}. Free some space, enlarge the disk, or delete keys`;
+}
+
+/** For shards whose leader has found different states, none of them on a majority. */
+export function undecidedWarning(shards: readonly { readonly name: string }[]): string | undefined {
+  if (shards.length === 0) return undefined;
+  return `the nodes have different data${inKeyspaces(shards)}, and no majority agrees so far. Until one does, no learner becomes a voter. Start the nodes that are down; if they are lost for good, restore a backup`;
 }
 
 /** For a corrupt replica on this node. */

@@ -88,7 +88,8 @@ export const optionTable = {
     group: 'Identity',
     kind: nameOr(64, 'none'),
     default: undefined,
-    description: 'where the node runs, such as a data center; clients can prefer nodes of their own zone',
+    description:
+      'where the node runs, such as a data center; votes and replicas spread over zones, and clients can prefer nodes of their own',
   }),
   dataDir: option({
     group: 'Storage',

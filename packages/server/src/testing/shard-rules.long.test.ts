@@ -102,7 +102,7 @@ class Rig extends JoiningWorld {
   }
 
   async warnings(): Promise<string> {
-    return (await this.drive(this.node(1).cluster.health())).warnings.join('\n');
+    return (await this.drive(this.node(this.roles[0]).cluster.health())).warnings.join('\n');
   }
 
   /** How warnings name the keyspace. */
@@ -124,13 +124,14 @@ const rules: Readonly<Record<string, (rig: Rig) => Promise<void>>> = {
     await rig.pass(3 * DEAD_NODE_GRACE_MS);
     assert.deepEqual([rig.voters, rig.replica(right).raw.confState().learners], [[1, 2, 3], [4]]);
     assert.equal(rig.alarms.filter((line) => line.includes('different data')).length, 1);
+    assert.match(await rig.warnings(), new RegExp(`the nodes have different data${rig.named}, and no majority agrees`));
 
     await rig.join(away);
     await rig.until(() => rig.voters.length > 0 && rig.roles[0] !== leader, 'another leader');
     assert.deepEqual(rig.replica(rig.roles[0]).machine?.contentHash, rightHash);
   },
 
-  async 'a voter that waits for a snapshot is neither live nor dead'(rig) {
+  async 'a voter that waits for a snapshot is not live'(rig) {
     const [leader, behind, lost] = rig.roles;
     await rig.restartBehind(behind);
     await rig.pass(300);
@@ -141,6 +142,14 @@ const rules: Readonly<Record<string, (rig: Rig) => Promise<void>>> = {
     assert.equal(progress.find(({ nodeId }) => nodeId === behind)?.state, 'snapshot');
     assert.equal(isChangePending, false, 'no step without a live majority');
     await rig.untilVoters(leader, behind, 4);
+  },
+
+  async 'a voter that waits for a snapshot is not dead'(rig) {
+    const [, behind] = rig.roles;
+    await rig.restartBehind(behind);
+    await rig.join(4);
+    await rig.until(() => rig.node(behind).status().isReady, 'the snapshot');
+    assert.deepEqual(rig.voters, [1, 2, 3]);
   },
 
   async 'voters spread over zones that come later'(rig) {
@@ -190,8 +199,7 @@ const rules: Readonly<Record<string, (rig: Rig) => Promise<void>>> = {
     await rig.restartBehind(behind);
     await rig.pass(1_000);
     const { isReady, warnings } = rig.node(behind).status();
-    const warning =
-      "1 replica of a keyspace is still catching up after this node's start; wait before you stop another node";
+    const warning = "1 replica is still catching up after this node's start; wait before you stop another node";
     assert.deepEqual([isReady, warnings], [false, [warning]]);
     await rig.until(() => rig.node(behind).status().isReady, 'the node');
     assert.equal(rig.replica(behind).machine?.keyCount, 100);
@@ -272,3 +280,33 @@ for (const [name, rule] of Object.entries(rules)) {
     });
   }
 }
+
+// Only shards 0 and 1 keep learners for long.
+test('a learner that went wrong after its last comparison gets no vote', async (t) => {
+  const rig = new Rig();
+  t.after(() => rig.end());
+  await rig.begin('default');
+  await rig.join(4);
+  await rig.pass(1_000);
+  const { comparison } = rig.replica(rig.roles[0]);
+  comparison.compareNow();
+  await rig.until(() => comparison.confirm([4], 0, () => undefined), 'a comparison');
+  rig.misreading = 4;
+  await rig.put(1);
+  await assert.rejects(rig.drive(rig.node(1).cluster.promote(4, 1_000)), { code: 'TIMEOUT' });
+  assert.deepEqual(rig.voters, [1, 2, 3]);
+  assert.ok(rig.alarms.some((line) => /^10.0.0.4: .* is corrupt/.test(line)));
+});
+
+test('a full leader gives its votes away after a transfer of its leadership', async (t) => {
+  const rig = new Rig();
+  t.after(() => rig.end());
+  await rig.begin('default');
+  await rig.join(4);
+  await rig.pass(1_000);
+  const [leader, second, third] = rig.roles;
+  await rig.leaveFree(leader, 3 * MIB);
+  await rig.drive(rig.node(leader).cluster.transferLeader(second));
+  await rig.untilVoters(second, third, 4);
+  await rig.put(1);
+});

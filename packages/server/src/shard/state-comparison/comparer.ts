@@ -88,9 +88,12 @@ export class StateComparer {
     return judged?.isWrong === false && judged.index >= sinceIndex;
   }
 
-  /** Whether replicas differ at this index or later, and it is unclear which are right. */
+  /** Whether the newest result, at this index or later, is that replicas differ and it is unclear which are right. */
   isUndecided(sinceIndex: number): boolean {
-    return [...this.#collected].some(([index, { announced }]) => index >= sinceIndex && announced === 'differs');
+    const results = [...this.#collected].filter(
+      ([index, { announced }]) => index >= sinceIndex && announced !== 'open',
+    );
+    return results.sort(([a], [b]) => b - a)[0]?.[1].announced === 'differs';
   }
 
   /** The leader, or this replica's role, has changed. */

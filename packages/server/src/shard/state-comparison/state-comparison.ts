@@ -87,8 +87,8 @@ export class StateComparison {
   }
 
   /**
-   * As leader: whether the nodes had the state of a quorum, at this index or later. If that is not known yet, it compares
-   * now, and calls `onConfirmed` if they are confirmed before the next call.
+   * As leader: whether the nodes had the state of a quorum, at this index or later. If that is not known yet, it
+   * calls `onConfirmed` if they are confirmed before the next call.
    */
   confirm(nodes: readonly number[], sinceIndex: number, onConfirmed: () => void): boolean {
     const areConfirmed = (): boolean => nodes.every((node) => this.#comparer.isConfirmed(node, sinceIndex));
@@ -98,11 +98,17 @@ export class StateComparison {
       this.#onReport = undefined;
       onConfirmed();
     };
-    // Only a missing voter can decide. More entries would not help, and could make it need this leader's snapshot.
-    if (this.#comparer.isUndecided(sinceIndex)) return false;
+    return false;
+  }
+
+  isUndecided(sinceIndex = 0): boolean {
+    return this.#comparer.isUndecided(sinceIndex);
+  }
+
+  /** As leader. */
+  compareNow(): void {
     this.#schedule.isDue = true;
     this.#replica.schedule();
-    return false;
   }
 
   get isDue(): boolean {
