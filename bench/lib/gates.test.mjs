@@ -8,7 +8,6 @@ import { parse, visit } from '../../scripts/lib/source.mjs';
 /** Targets for elapsed time that can't be replaced by CPU time, each with a reason. */
 const ON_THE_CLOCK = [
   ['loop delay, p99.9', 'how long other requests wait; only the own work is counted'],
-  ['5 M keys under load: longest GC pause', 'how long nothing else can run'],
   [
     '3 nodes: put of one client against 1 / (RTT + sync + loop)',
     'an upper limit, computed from figures of the same run',
