@@ -121,16 +121,20 @@ describe('the command of kvorum lock', { skip, concurrency: 3 }, () => {
   }
 
   for (const [line, signal, running] of [
-    [LOCK, 'SIGTERM', services],
-    [`${LOCK} --ttl 3s`, 'SIGKILL', services],
-    [`env _=/usr/bin/nohup nohup ${LOCK}`, 'SIGTERM', services],
-    [`${LOCK} --wait-for-all`, 'SIGTERM', []],
+    [`${LOCK} --`, 'SIGTERM', services],
+    [`${LOCK} --ttl 3s --`, 'SIGKILL', services],
+    [`env _=/usr/bin/nohup nohup ${LOCK} --`, 'SIGTERM', services],
+    [`${LOCK} --wait-for-all --`, 'SIGTERM', []],
+    [`${LOCK} -- nohup`, 'SIGTERM', []],
   ] as const) {
     test(`${line} waits for what is no service, and ${signal} then leaves ${running.length} running`, async (t) => {
-      const rig = await setUp(t, `nohup ./worker same-output &\n./worker no-nohup >log 2>&1 &${SERVICES}`);
-      const lock = rig.plain(`${line} -- ./job`);
-      await lock.printed('kvorum: ./job has ended, but left ');
-      const names = ['same-output', 'no-nohup', ...services];
+      const rig = await setUp(
+        t,
+        `nohup ./worker same-output &\nnohup ./worker piped | cat &\n./worker no-nohup >log 2>&1 &${SERVICES}`,
+      );
+      const lock = rig.plain(`${line} ./job`);
+      await lock.printed(' has ended, but left ');
+      const names = ['same-output', 'piped', 'no-nohup', ...services];
       assert.deepEqual(await rig.runningBesideNext(names, () => lock.child.kill(signal)), running);
     });
   }

@@ -7,6 +7,7 @@ import { createDeferred } from '../deferred.js';
 import { exitCodes } from '../exit-codes.js';
 import type { Terminal } from '../terminal.js';
 import { CommandProcesses } from './command-processes.js';
+import { isNohup } from './process-table.js';
 
 export interface LockedCommandOptions {
   readonly words: readonly string[];
@@ -191,13 +192,15 @@ class LockedCommand {
 
   /** Undefined if it is unknown which processes run. */
   #look(): readonly number[] | undefined {
+    // Under `nohup`, every process of the command looks like a service.
+    const waitsForAll = this.#options.waitsForAll || isNohup(this.#program);
     const hasEndedByItself = this.#code !== undefined && !this.#isStopping && !this.#hasSentTerm;
     const onService = (pid: number): void =>
       this.#report(
         `process ${pid} was started with nohup, and runs on without ${this.#name}; to wait for it: --wait-for-all`,
       );
     try {
-      return this.#processes.look(hasEndedByItself && !this.#options.waitsForAll ? onService : undefined);
+      return this.#processes.look(hasEndedByItself && !waitsForAll ? onService : undefined);
     } catch (error) {
       this.#reportOnce('list', `cannot list the processes of ${this.#program}, trying again: ${wordsOf(error)}`);
       return undefined;

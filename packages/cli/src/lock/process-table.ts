@@ -52,13 +52,15 @@ export function ignoresHangup(pid: number): boolean {
 }
 
 /**
- * Whether the process was started with `nohup`, and its standard output is not kvorum's. False if that is unknown. Some
- * programs, such as Node.js, stop ignoring SIGHUP; but bash and zsh leave the path of `nohup` in the variable `_`.
+ * Whether the process was started with `nohup`, and its standard output is neither kvorum's nor a pipe. False if that is
+ * unknown. Some programs, such as Node.js, stop ignoring SIGHUP; but bash and zsh leave the path of `nohup`
+ * in the variable `_`.
  */
 export function isService(pid: number): boolean {
   if (!hasProc()) return false;
   const fileOf = (owner: number, fd: number): string => readOr('', () => readlinkSync(`/proc/${owner}/fd/${fd}`));
   const output = fileOf(pid, 1);
+  if (output.startsWith('pipe:')) return false;
   if (output !== '/dev/null' && ['', fileOf(process.pid, 1), fileOf(process.pid, 2)].includes(output)) return false;
   if (ignoresHangup(pid)) return true;
   const variables = readOr('', () => readFileSync(`/proc/${pid}/environ`, 'latin1')).split('\0');
