@@ -38,7 +38,7 @@ export interface KvorumSessions {
   set(id: string, session: SessionData, callback?: Callback): Promise<void>;
   /**
    * Extends or shortens the session to its cookie's new expiry time. Does nothing if the session was destroyed, or its
-   * cookie was changed, since `session` was read. A cookie that is only out of date does not shorten it.
+   * cookie was changed, since `session` was read. The unchanged object from `get` never shortens it.
    */
   touch(id: string, session: SessionData, callback?: Callback): Promise<void>;
   destroy(id: string, callback?: Callback): Promise<void>;

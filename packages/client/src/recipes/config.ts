@@ -148,13 +148,23 @@ export class Config<Values extends object, Input extends object = Values> {
     void this.#follow(changes);
   }
 
-  /** Uses the second key only if it must, so that a grant on the setting's own key is usually enough. */
-  #write(name: string, text: string, removed: string | undefined): Promise<{ readonly revision: number }> {
+  /** Uses the second key only if it must, and a grant on the setting's own key is enough to change its value. */
+  async #write(name: string, text: string, removed: string | undefined): Promise<{ readonly revision: number }> {
     const { kv } = this.#deps;
     const key = this.#prefix + name;
-    if (removed !== undefined) return kv.txn().set(key, text).set(removedFieldsKey(key), removed).commit();
-    if (this.#stored.get(name)?.removed === undefined) return kv.set(key, text);
-    return kv.txn().set(key, text).delete(removedFieldsKey(key)).commit();
+    if (removed === undefined && this.#stored.get(name)?.removed === undefined) return kv.set(key, text);
+    const [txn, second] = [kv.txn().set(key, text), removedFieldsKey(key)];
+    try {
+      return await (removed === undefined ? txn.delete(second) : txn.set(second, removed)).commit();
+    } catch (error) {
+      if (!(error instanceof ClientError) || error.code !== 'PERMISSION_DENIED') throw error;
+    }
+    const written = await kv.set(key, text);
+    if (removed !== undefined)
+      this.#onInvalid(
+        `${key} was set, but the fields that it lacks get their defaults. To remove them, this user needs the right to write ${second}`,
+      );
+    return written;
   }
 
   #changes(): AsyncGenerator<LiveKeys, never, undefined> {

@@ -158,3 +158,25 @@ test('recipes and adapters need only the grants that the manual lists', async (t
     }
   }
 });
+
+test('a grant on one setting is enough to set a part of it, and says that nothing is removed', async (t) => {
+  const node = await memoryNode(t);
+  const rights = rightsOf(t, node.clientAddress);
+  const user = await rights.addUser('one', [
+    { access: 'read', prefix: 'app/' },
+    { access: 'write', key: 'app/db' },
+  ]);
+  await rights.enable();
+  const said: string[] = [];
+  const db: Record<string, number> = { port: 1, pool: 2 };
+  const config = await (await rights.connect(user)).config(
+    'app/',
+    { db, other: db },
+    { onInvalid: (text) => said.push(text) },
+  );
+  t.after(() => config.close());
+  await config.set('db', { port: 3 });
+  await assert.rejects(config.set('other', { port: 3 }), { code: 'PERMISSION_DENIED' });
+  assert.deepEqual(config.values, { db: { port: 3, pool: 2 }, other: db });
+  assert.match(said.join('\n'), /^app\/db was set, but .* write app\/db~removed$/);
+});
