@@ -3,7 +3,8 @@
  * then takes back: the term, the vote, the end of the log, the commit index, and all that is only in memory. The message
  * and its answer may both arrive after the restart. Each row says why that does no harm.
  *
- * Several rows rely on two facts:
+ * Several rows rely on three facts:
+ * - The host stores the entries, term, vote and commit index of one append atomically, and appends in order.
  * - A node leads a term only after it has synced that term (`countVote`). So it never leads it again after a crash, and
  *   ignores all answers to what it sent as the leader.
  * - Only synced copies count for a commit, also the leader's own. So a commit index stays true if its sender forgets it.

@@ -2,8 +2,8 @@
  * Finds out who is calling. Each connection remembers its last credentials and whose they are, so that most requests
  * cost two comparisons of strings. That is also why a token does not expire on a connection that has accepted it.
  *
- * While rights are off, wrong credentials count as none. Right ones already give their user, so that requests and
- * streams go on when rights are turned on.
+ * While rights are off, unknown credentials give an `EarlyCaller`. Known ones already give their user, so that
+ * requests and streams go on when rights are turned on.
  */
 import { Buffer } from 'node:buffer';
 import { assert } from '@kvorum/core/base/assert.js';
