@@ -59,7 +59,7 @@ const standstills: ReadonlySet<string> = new Set([
 ]);
 
 /** A group costs a hundredth of a cluster, so a bug in the Raft core gets the groups of this many seeds first. */
-const GROUP_SEEDS_FIRST = 60;
+const GROUP_SEEDS_FIRST = 400;
 
 /** What one seed shows about a bug. */
 interface HuntedRun {
