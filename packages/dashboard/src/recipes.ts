@@ -149,7 +149,7 @@ export async function readQueues(folder: Folder, part: string, known: readonly Q
 async function readQueue(keyspace: string, prefix: string, known: readonly Letter[]): Promise<Omit<Queue, 'name'>> {
   const count = async (kind: QueuePart): Promise<number> =>
     (await requestJson<{ readonly count: number }>(`${keysWith(keyspace, queueKey(prefix, kind))}&count`)).count;
-  const [jobs = 0, marks = 0, dead = 0] = await Promise.all([count('jobs'), count('marks'), count('dead')]);
+  const [jobs, marks, dead] = await Promise.all([count('jobs'), count('marks'), count('dead')]);
   const oversized = dead === 0 ? 0 : await count('oversized');
   const letters = dead === 0 ? [] : await readLetters(keyspace, queueKey(prefix, 'dead'), known);
   const marked = Math.min(jobs, marks);

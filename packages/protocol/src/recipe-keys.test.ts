@@ -2,11 +2,11 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import * as keys from './recipe-keys.js';
 
-const candidate = `${keys.candidateIdPrefix(255n)}1`;
+const CANDIDATE = `${keys.candidateIdPrefix(255n)}1`;
 
 test('keys have the names that released versions use, and are recognized below any prefix', () => {
   for (const [key, released] of [
-    [keys.recipePrefix('lock', 'a/b') + candidate, 'locks/a/b/~00000000000000ff-1'],
+    [keys.recipePrefix('lock', 'a/b') + CANDIDATE, 'locks/a/b/~00000000000000ff-1'],
     [keys.recipePrefix('election', 'a') + keys.sortableHex(255), 'elections/a/00000000000000ff'],
     [keys.indexKey(keys.indexPrefix('lock', 'a/%', 0), 'new', 'x'), 'lock-order/a%2F%25/new/x'],
     [keys.indexKey(keys.indexPrefix('election', '{a/b}/c', 5), 'at', 'x'), 'election-order/{a/b}%2Fc/at/x'],
@@ -25,7 +25,7 @@ test('keys have the names that released versions use, and are recognized below a
 
 test('the parts of a key are read back', () => {
   assert.deepEqual(['locks/a', 'app:queues/locks/', 'blocks/a'].map(keys.prefixBeforeRecipe), ['', 'app:', undefined]);
-  assert.deepEqual([`locks/a/${candidate}`, 'locks/a/b'].map(keys.leaseOfCandidate), [255n, undefined]);
+  assert.deepEqual([`locks/a/${CANDIDATE}`, 'locks/a/b'].map(keys.leaseOfCandidate), [255n, undefined]);
   assert.deepEqual(['a/ids/x', 'a/jobs/dead/x', 'a/other/x'].map(keys.queueNameIn), ['a', 'a/jobs', undefined]);
   assert.equal(keys.unescapeName(keys.escapeName('a/%2F%25')), 'a/%2F%25');
 });
