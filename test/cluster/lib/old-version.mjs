@@ -16,8 +16,11 @@ export const MANAGED_COMMIT = 'd51e668';
 /** A commit with transactions, leases and recipes, whose histories have no id. */
 export const RECIPES_COMMIT = '90546b2b';
 
+/** A commit with keyspaces, shards and rights. */
+export const KEYSPACES_COMMIT = '1d553504';
+
 /** The commits that scenarios can name in their `needs`. */
-export const OLD_COMMITS = [OLD_COMMIT, MANAGED_COMMIT, RECIPES_COMMIT];
+export const OLD_COMMITS = [OLD_COMMIT, MANAGED_COMMIT, RECIPES_COMMIT, KEYSPACES_COMMIT];
 
 /**
  * Resolves with the built `folder` of `commit`, the `script` of its command and the module of its `client`, or with the

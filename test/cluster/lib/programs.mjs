@@ -61,13 +61,15 @@ const RECIPES = {
     };
   },
   async leases({ client, name }) {
-    const lasting = await client.lease({ ttl: '10s' });
+    // Clients with keyspaces can name a key, which a lease needs in a sharded one.
+    const leaseFor = (key) => client.lease({ ttl: '10s', ...(client.keyspace && { key }) });
+    const lasting = await leaseFor(`${name}/registered`);
     await client.set(`${name}/registered`, 'x', { lease: lasting });
     const key = `${name}/leases`;
     return async () => {
       lasting.signal.throwIfAborted();
       assert.ok(await client.get(`${name}/registered`), 'the key of the lasting lease');
-      const lease = await client.lease({ ttl: '10s' });
+      const lease = await leaseFor(key);
       await client.set(key, 'x', { lease });
       await lease.revoke();
       assert.equal(await client.get(key), undefined);
@@ -75,19 +77,19 @@ const RECIPES = {
   },
   async locks({ client, name, shared }) {
     return () =>
-      client.withLock('shared', async (lock) => {
+      client.withLock('{shared}', async (lock) => {
         assert.equal(shared.holder, undefined, 'another holder');
         assert.ok(lock.token > (shared.token ?? 0), 'tokens grow');
         Object.assign(shared, { holder: name, token: lock.token });
-        await lock.guard(client.txn()).set('guarded', name).commit();
+        await lock.guard(client.txn()).set('{shared}/guarded', name).commit();
         lock.signal.throwIfAborted();
         shared.holder = undefined;
       });
   },
   async settings({ client, name }) {
-    const config = await client.config(`${name}/settings/`, { round: 0 });
+    const config = await client.config(`{${name}}/settings/`, { round: 0 });
     return async (round) => {
-      await client.set(`${name}/settings/round`, `${round}`);
+      await client.set(`{${name}}/settings/round`, `${round}`);
       assert.ok(await until(WAIT_MS, () => config.values.round === round || undefined), 'the setting follows');
     };
   },

@@ -13,7 +13,7 @@ import { sharedLocks } from './shared-locks.mjs';
 import { sharedQueue } from './shared-queue.mjs';
 import { soak } from './soak.mjs';
 import { failover, idle } from './speed.mjs';
-import { oldClients, upgradeClients } from './versions.mjs';
+import { oldClients, upgradeClients, upgradeShards } from './versions.mjs';
 
 /**
  * Each has a `name`; `about`, what it does; `needs`: `network`, `linux`, or commits and programs to build; `limitMs`,
@@ -37,6 +37,7 @@ export const scenarios = [
   upgrade,
   upgradeManaged,
   upgradeClients,
+  upgradeShards,
   oldClients,
   sharedLocks,
   sharedQueue,

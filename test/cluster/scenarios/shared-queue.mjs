@@ -1,8 +1,8 @@
-/** A queue during a deployment: programs of a released version and of this one use it together. */
+/** A queue during a deployment: programs of released versions and of this one use it together. */
 import assert from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { until } from '../../crash/lib/cluster.mjs';
-import { RECIPES_COMMIT } from '../lib/old-version.mjs';
+import { KEYSPACES_COMMIT, RECIPES_COMMIT } from '../lib/old-version.mjs';
 
 const JOBS = 150;
 /** Enough delayed jobs that new workers follow changes with a watch, and no longer list them. */
@@ -11,22 +11,22 @@ const WAIT_MS = 60_000;
 
 export const sharedQueue = {
   name: 'shared-queue',
-  about: `producers and workers of ${RECIPES_COMMIT} and this version share a queue, while the node is upgraded`,
-  needs: [RECIPES_COMMIT],
+  about: `producers and workers of ${RECIPES_COMMIT}, ${KEYSPACES_COMMIT} and this version share a queue, while the node is upgraded`,
+  needs: [RECIPES_COMMIT, KEYSPACES_COMMIT],
   limitMs: 180_000,
   async run(lab, versions) {
     const old = versions[RECIPES_COMMIT];
     const [place] = await lab.places(1);
     const node = lab.addNode({ id: 1, place, flags: [], script: old.script });
     assert.ok(await node.start(), 'the node starts');
-    await requireSharing(lab, old, 'old-node');
+    await requireSharing(lab, versions, 'old-node');
     await storeEachState(await lab.client(old));
     await node.kill();
     node.change({ script: undefined });
     assert.ok(await node.start(), 'the upgraded node starts');
     await requireEachState(await lab.client());
-    const { byOld, byNew } = await requireSharing(lab, old, 'new-node');
-    return `every job done once, none held twice; ${byOld} by old workers and ${byNew} by new ones`;
+    const { byOld, byLater, byNew } = await requireSharing(lab, versions, 'new-node');
+    return `every job done once, none held twice; ${byOld + byLater} by old workers and ${byNew} by new ones`;
   },
 };
 
@@ -57,13 +57,14 @@ async function requireEachState(client) {
 }
 
 /** Some jobs are delayed, some have an id, some fail once, and some become dead letters. */
-async function requireSharing(lab, old, name) {
+async function requireSharing(lab, versions, name) {
   const queueOf = async (version) => (await lab.client(version)).queue(name);
-  const [oldQueue, newQueue] = [await queueOf(old), await queueOf()];
+  const queues = await Promise.all([versions[RECIPES_COMMIT], versions[KEYSPACES_COMMIT], undefined].map(queueOf));
+  const [oldQueue, laterQueue, newQueue] = queues;
   for (let at = 0; at < REMINDERS; at += 1) await oldQueue.add('reminder', { delay: '1h' });
   const held = new Set();
   const ended = [];
-  const counts = { byOld: 0, byNew: 0 };
+  const counts = { byOld: 0, byLater: 0, byNew: 0 };
   const stop = new AbortController();
   const workLoop = async (queue, counter) => {
     while (!stop.signal.aborted) {
@@ -81,13 +82,18 @@ async function requireSharing(lab, old, name) {
       }
     }
   };
-  const loops = [1, 2, 3].flatMap(() => [workLoop(oldQueue, 'byOld'), workLoop(newQueue, 'byNew')]);
+  const loops = [1, 2, 3].flatMap(() => [
+    workLoop(oldQueue, 'byOld'),
+    workLoop(laterQueue, 'byLater'),
+    workLoop(newQueue, 'byNew'),
+  ]);
   const working = Promise.all(loops).finally(() => stop.abort());
   const producing = async () => {
     for (let value = 0; value < JOBS; value += 1) {
       const options = value % 5 === 0 ? { delay: 100 } : {};
+      const withIds = value % 4 === 1 ? laterQueue : newQueue;
       if (value % 2 === 0) await oldQueue.add(value, options);
-      else await newQueue.add(value, value % 3 === 0 ? { ...options, id: `job/${value}` } : options);
+      else await withIds.add(value, value % 3 === 0 ? { ...options, id: `job/${value}` } : options);
     }
     await until(WAIT_MS, () => ended.length >= JOBS || stop.signal.aborted || undefined);
   };
@@ -96,10 +102,13 @@ async function requireSharing(lab, old, name) {
   const sorted = (values) => values.toSorted((a, b) => a - b);
   assert.deepEqual(sorted(ended), all);
   const dead = all.filter((value) => value % 50 === 1);
-  for (const queue of [oldQueue, newQueue]) {
+  for (const queue of queues) {
     assert.deepEqual(sorted((await queue.deadLetters()).map(({ value }) => value)), dead);
   }
   assert.deepEqual(await newQueue.counts(), { waiting: 0, delayed: REMINDERS, active: 0, dead: dead.length });
-  assert.ok(counts.byOld > 0 && counts.byNew > 0, 'both versions have worked');
+  assert.ok(
+    Object.values(counts).every((count) => count > 0),
+    'all versions have worked',
+  );
   return counts;
 }

@@ -8,10 +8,10 @@ import { until } from '../../crash/lib/cluster.mjs';
 import { SCRIPT } from '../../crash/lib/node-process.mjs';
 import { kvorum } from '../lib/commands.mjs';
 import { requireKeyspace, requireKeyspaceRefusal } from '../lib/newer-operations.mjs';
-import { MANAGED_COMMIT, RECIPES_COMMIT } from '../lib/old-version.mjs';
+import { KEYSPACES_COMMIT, MANAGED_COMMIT, RECIPES_COMMIT } from '../lib/old-version.mjs';
 import { Programs } from '../lib/programs.mjs';
 
-const RELEASED = [MANAGED_COMMIT, RECIPES_COMMIT];
+const RELEASED = [MANAGED_COMMIT, RECIPES_COMMIT, KEYSPACES_COMMIT];
 /** Rounds of each activity between two steps, so that each step happens under load. */
 const ROUNDS = 10;
 /** Writes of each client in each history. */
@@ -49,9 +49,34 @@ export const upgradeClients = {
   },
 };
 
+export const upgradeShards = {
+  name: 'upgrade-shards',
+  about: `rolling upgrade from ${KEYSPACES_COMMIT}, while its client and this one use a sharded keyspace`,
+  needs: [KEYSPACES_COMMIT],
+  limitMs: 240_000,
+  async run(lab, versions) {
+    const old = versions[KEYSPACES_COMMIT];
+    await lab.startManaged({ script: old.script });
+    await kvorum(['keyspace', 'create', 'carts', '--shards', '2'], { endpoint: lab.anyAddress() });
+    const cartsOf = async (version) => (await lab.client(version)).keyspace('carts');
+    const programs = await Programs.start({ old: await cartsOf(old), current: await cartsOf() }, lab.problems);
+    const [first, second, third] = lab.cluster.nodes;
+    for (const [node, script] of [[first], [second], [first, old.script], [first], [third]]) {
+      await programs.more(ROUNDS);
+      await lab.restart(node, () => node.change({ script }));
+    }
+    await requireNewestLevel(lab);
+    await requireKeyspace(lab, await lab.client(old));
+    await programs.more(ROUNDS);
+    const rounds = await programs.finish();
+    await lab.requireEqualReplicas();
+    return `${rounds} rounds of every kind of call; no call failed`;
+  },
+};
+
 export const oldClients = {
   name: 'old-clients',
-  about: `clients and commands of ${RELEASED.join(' and ')}, also while the node is restored and emptied`,
+  about: `clients and commands of ${RELEASED.join(', ')}, also while the node is restored and emptied`,
   needs: RELEASED,
   limitMs: 240_000,
   async run(lab, versions) {
@@ -69,17 +94,27 @@ export const oldClients = {
     const programs = await Programs.start(await clientsOf(lab, versions), lab.problems);
     await programs.more(ROUNDS);
     await programs.finish();
-    backups.push(await requireCommands(lab, versions[RECIPES_COMMIT].script));
+    await requireSharedValues(await clientsOf(lab, versions));
+    for (const commit of RELEASED.slice(1)) backups.push(await requireCommands(lab, versions[commit].script));
     // The same clients write in the same order in each history, so that counted session ids would repeat.
     const clients = [];
+    /** The clients that are told of a new history. */
+    const told = new Set();
     const refused = [];
     for (const [history, backup] of [undefined, undefined, ...backups, undefined].entries()) {
       await replace(backup);
-      for (const commit of RELEASED) clients.unshift(await lab.client(versions[commit]));
+      for (const commit of RELEASED) {
+        clients.unshift(await lab.client(versions[commit]));
+        if (commit === KEYSPACES_COMMIT) told.add(clients[0]);
+      }
       refused.push(...(await writeWithAll(lab, clients, `history-${history}`)));
     }
-    await requireSessionsOfBackup(lab, clients, replace);
-    return `no acknowledged write lost in 6 new histories; ${refused.length} writes refused with SESSION_EXPIRED`;
+    await requireSessionsOfBackup(
+      lab,
+      clients.filter((client) => !told.has(client)),
+      replace,
+    );
+    return `no acknowledged write lost in 7 new histories; ${refused.length} first writes refused`;
   },
 };
 
@@ -87,6 +122,41 @@ async function clientsOf(lab, versions) {
   const clients = { current: await lab.client() };
   for (const commit of RELEASED) clients[commit] = await lab.client(versions[commit]);
   return clients;
+}
+
+/** What docs/upgrading.md says of settings and large jobs that programs of several versions share. */
+async function requireSharedValues({ current, [RECIPES_COMMIT]: older, [KEYSPACES_COMMIT]: newer }) {
+  const open = (client) => client.config('shared/', { map: { a: 1, b: 1 } });
+  await (await open(current)).set('map', { a: 2 });
+  const maps = await Promise.all([current, older, newer].map(async (client) => (await open(client)).values.map));
+  assert.deepEqual(maps, [{ a: 2 }, { a: 2 }, { a: 2, b: 1 }]);
+
+  const samples = [undefined, null, 1, 'a', [1], ['a'], { a: 1, b: 1 }, { a: 'a' }, { a: null }];
+  for (const text of ['{', ...samples.slice(1).map((value) => JSON.stringify(value))]) {
+    await current.setMany(samples.map((_, name) => [`kinds/${name}`, text]));
+    const read = async (client, options) => {
+      const config = await client.config('kinds/', Object.fromEntries(samples.entries()), {
+        ...options,
+        onInvalid: () => undefined,
+      });
+      config.close();
+      return config.values;
+    };
+    assert.deepEqual(await read(current, { shallow: true }), await read(older), text);
+  }
+
+  const largest = 'x'.repeat(1536 * 1024 - 'queues/large/jobs/'.length - 17 - 2);
+  await assert.rejects(older.queue('large').add(`${largest}x`), { code: 'REQUEST_TOO_LARGE' });
+  for (const [producer, worker] of [
+    [older, current],
+    [current, older],
+    [current, newer],
+  ]) {
+    await producer.queue('large').add(largest);
+    const job = await worker.queue('large').take();
+    assert.ok(job.value === largest, 'the largest job is whole');
+    await job.done();
+  }
 }
 
 async function requireNewestLevel(lab) {
@@ -110,7 +180,7 @@ async function writeWithAll(lab, clients, prefix) {
     for (let write = 0; write < WRITES; write += 1) {
       const key = `${prefix}/${number}/${write}`;
       const { revision } = await client.set(key, 'x').catch((error) => {
-        if (write > 0 || error.code !== 'SESSION_EXPIRED') throw error;
+        if (write > 0 || !['SESSION_EXPIRED', 'HISTORY_CHANGED'].includes(error.code)) throw error;
         refused.push(key);
         return {};
       });
