@@ -93,7 +93,10 @@ test('a client that connected before there was an id sends not even its first wr
   const cluster = new FakeCluster(['a:1', 'b:1', 'c:1']);
   const client = createClient(['a:1'], { timeoutMs: 10_000 }, cluster.deps);
   await cluster.clock.until(client.get('k'));
+  await cluster.clock.advance(1_000);
   cluster.fate = ({ method }) => {
+    // Only the session can tell the first id.
+    if (method === 'GetServers') return 'silent';
     if (method === 'OpenSession') cluster.historyOf = () => 1;
     if (method !== 'Set') return 'ok';
     cluster.fate = () => 'ok';
