@@ -46,6 +46,7 @@ const LEVELS = {
   client: { base: 0, servers: 1, session: 2, calls: 3, kv: 4, watch: 4, json: 5, node: 5, recipes: 6, adapters: 99 },
   grpc: { base: 0, hpack: 1, http2: 2, grpc: 3, server: 4, client: 4, node: 5, interop: 6 },
 };
+/** The embedded node and the adapters may import the files directly in src. */
 const TOP = LEVELS.server.embedded;
 
 const BUILTIN = new Set(builtinModules);
@@ -62,7 +63,7 @@ function levelProblem(importer, target) {
   if (own === undefined) return `folder "${importer.folder}" has no level in scripts/check/import-levels.mjs`;
   const other = target.folder === undefined ? TOP : (levels[target.folder] ?? TOP);
   if (other > own) return `${importer.folder} must not import ${target.folder ?? 'the top level'} (a higher level)`;
-  if (other === own && target.folder !== importer.folder) {
+  if (other === own && target.folder !== undefined && target.folder !== importer.folder) {
     return `${importer.folder} and ${target.folder} must not know each other`;
   }
   return undefined;
