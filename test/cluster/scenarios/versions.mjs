@@ -206,13 +206,7 @@ async function requireCommands(lab, script) {
   assert.equal((await ask('get', 'command/key')).trim(), 'value');
   assert.match(await ask('ls', '--prefix', 'command/'), /command\/key/);
   assert.match(await ask('members'), /leader/);
-  for (const words of [['del', 'command/key'], ['status']]) await ask(...words);
-  await ask('health').catch((error) => {
-    // On a busy machine this warning is true. Any other is a failure.
-    const warnings = error.message.match(/^- .*/gm) ?? [];
-    const isOnlySlow = warnings.length > 0 && warnings.every((line) => line.startsWith('- slow disk on node'));
-    if (!isOnlySlow || !error.message.includes('The cluster works')) throw error;
-  });
+  for (const words of [['del', 'command/key'], ['status'], ['health']]) await ask(...words);
   const backup = join(lab.root, `${randomUUID()}.backup`);
   await ask('backup', backup);
   await kvorum(['backup', 'verify', backup]);
