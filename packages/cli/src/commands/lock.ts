@@ -33,6 +33,7 @@ On Linux, a command that ends by itself can leave a service running:
   nohup ./server >server.log 2>&1 &
 It needs both nohup and an output of its own, or /dev/null. Some programs, such
 as Node.js, undo what nohup did: start those from bash, or with setsid.
+After &&, add braces: cd app && { nohup ./server >server.log 2>&1 & }
 
 What happens to its processes:
   - If the lock cannot be renewed, they get SIGTERM at 90% of the ttl, and
