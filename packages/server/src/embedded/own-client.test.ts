@@ -13,15 +13,17 @@ test('a list that does not open in time is given up, and releases its revision a
   const node = await startGatedNode();
   t.after(() => node.close());
   const status = (): never => Object({ members: [member] }) as never;
+  const { historyId = 0 } = await node.kv.openSession();
   const client = createClient(
     ADDRESS.replace(' ', '-'),
     {},
     ownClientDeps({
       execute: node.execute,
-      info: { historyId: () => 0, status },
+      info: { historyId: () => historyId, status },
       env: createRealEnv({ log: silentLog }),
     }),
   );
+  t.after(() => client.close());
   await client.set('a', '1');
   let open: () => void = () => undefined;
   const opened = new Promise<void>((resolve) => {
