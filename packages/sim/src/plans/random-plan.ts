@@ -6,6 +6,8 @@ import { type BrokenPlan, planEvents, PlanWorld } from '@kvorum/server/internal/
 import { PromiseWorld } from '@kvorum/server/internal/membership/testing/promise-world.js';
 import { integerIn, pick, stream } from '../world/chance.js';
 
+/** Memberships per seed: a single one misses a planted bug four times in ten. */
+const WORLDS = 5;
 const EVENTS_MAX = 200;
 /** Cluster creations per seed: two clusters of the same nodes need several problems in a row. */
 const FOUNDINGS = 20;
@@ -18,11 +20,14 @@ export function runPlan(seed: number): BrokenPlan | undefined {
 
 function runSteps(seed: number): BrokenPlan | undefined {
   const random = stream(seed, 'plan');
-  const world = new PlanWorld(integerIn(random, 1, 7));
-  for (let events = 0; events < EVENTS_MAX && world.broken === undefined; events += 1) {
-    world.apply({ kind: pick(random, planEvents), number: random.uint32() });
+  for (let worlds = 0; worlds < WORLDS; worlds += 1) {
+    const world = new PlanWorld(integerIn(random, 1, 7));
+    for (let events = 0; events < EVENTS_MAX && world.broken === undefined; events += 1) {
+      world.apply({ kind: pick(random, planEvents), number: random.uint32() });
+    }
+    if (world.broken !== undefined) return world.broken;
   }
-  return world.broken;
+  return undefined;
 }
 
 /** More than half of the nodes are expected each time. */
