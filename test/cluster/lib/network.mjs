@@ -52,9 +52,8 @@ export class Network {
     return new Network();
   }
 
-  /** A namespace with a new address. */
-  async addPlace() {
-    const host = `${SUBNET}.${this.#places.length + FIRST_HOST}`;
+  /** A namespace with the next address, or the given one. */
+  async addPlace({ host = `${SUBNET}.${this.#places.length + FIRST_HOST}` } = {}) {
     const link = `node${this.#places.length + FIRST_HOST}`;
     // Keeps the namespace open, and ends when its input closes: with this process at the latest.
     const holder = spawn('unshare', ['--net', 'sh', '-c', 'echo; exec cat'], { stdio: ['pipe', 'pipe', 'inherit'] });
