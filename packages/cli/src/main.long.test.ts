@@ -146,5 +146,6 @@ test('modules are loaded once, also if the output is a pipe', () => {
     cwd: import.meta.dirname,
     encoding: 'utf8',
   });
-  assert.equal(stdout, `${import.meta.resolve('@kvorum/server')}\n`);
+  // This process has no such guard, so its own `import.meta.resolve` can be wrong in the same way.
+  assert.equal(stdout, `${new URL('../../server/dist/index.js', import.meta.url).href}\n`);
 });
