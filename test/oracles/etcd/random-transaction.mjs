@@ -35,10 +35,10 @@ export function randomTransaction(chance, revision, depth = 3) {
     return { kind: 'put', key: bytes(pick(KEYS)), value: bytes(pick(VALUES)), lease, ttlMs: undefined };
   };
   const operation = () => {
-    const chance = below(10);
-    if (chance < 3) return { kind: 'get', ...keyOrRange(0.6) };
-    if (chance < 7) return put();
-    if (chance < 9 || depth === 1) return { kind: 'delete', ...keyOrRange(0.3) };
+    const roll = below(10);
+    if (roll < 3) return { kind: 'get', ...keyOrRange(0.6) };
+    if (roll < 7) return put();
+    if (roll < 9 || depth === 1) return { kind: 'delete', ...keyOrRange(0.3) };
     return { kind: 'transaction', transaction: randomTransaction(chance, revision, depth - 1) };
   };
   return {
