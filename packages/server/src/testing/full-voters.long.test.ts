@@ -17,6 +17,7 @@ test('the leader refuses puts while too few voters have disk space, names the fu
   };
   const cluster = await startCluster(3, { diskReserveBytes: 8 * MIB, electionTimeoutMs: 1000 }, depsOf);
   try {
+    await Promise.all([...cluster.nodes.values()].map((node) => node.ready(60_000)));
     const leader = await cluster.leader();
     const [second, third] = await cluster.followers();
     assert.ok(second !== undefined && third !== undefined);
@@ -25,6 +26,7 @@ test('the leader refuses puts while too few voters have disk space, names the fu
       return nodes.find(({ nodeId }) => nodeId === node.status().nodeId)?.warnings.join() ?? '';
     };
 
+    await until(async () => (await warningsOf(leader)) === '');
     full.add(second.status().nodeId);
     await until(async () => /disk is almost full/.test(await warningsOf(second)));
     for (let key = 0; key < 8; key += 1) await leader.put(`key-${key}`, value);
