@@ -90,7 +90,7 @@ export interface Message {
   isTransfer: boolean;
   /**
    * MsgReadIndex(Resp): the id that the requester gave the read. MsgHeartbeatResp: for how many ms the sender promises
-   * to vote for nobody else, 0 for no promise. Vote requests: the term of the entry at `commit`, 0 if it is not told.
+   * to vote for nobody else, 0 for no promise. Vote requests: the term of the entry at `commit`, or 0 if not sent.
    */
   context: number;
   /**

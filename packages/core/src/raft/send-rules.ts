@@ -32,7 +32,7 @@ export const SEND_RULES: Readonly<Record<PeerMessageType, SendRule>> = {
     leaves: 'atOnce',
     term: 'given',
     reveals: 'The term and the end of the log. With `commitByVote`, the commit index.',
-    isSafeBecause: 'A pre-vote binds nobody. A late one at most starts an election, which compares the logs again.',
+    isSafeBecause: 'A pre-vote is no promise. A late one at most starts an election, which compares the logs again.',
   },
   MsgPreVoteResp: {
     leaves: 'afterSync',
