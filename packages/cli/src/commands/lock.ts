@@ -31,9 +31,8 @@ on to them, and exits with the exit code of the command.
 
 On Linux, a command that ends by itself can leave a service running:
   nohup ./server >server.log 2>&1 &
-It needs both nohup and an output of its own, or /dev/null. Some programs, such
-as Node.js, undo what nohup did: start those from bash, or with setsid.
-After &&, add braces: cd app && { nohup ./server >server.log 2>&1 & }
+It needs both nohup and an output of its own, or /dev/null. If kvorum still
+waits for it, use setsid -f in place of nohup.
 
 What happens to its processes:
   - If the lock cannot be renewed, they get SIGTERM at 90% of the ttl, and

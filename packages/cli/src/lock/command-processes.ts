@@ -14,14 +14,13 @@ import {
   codeOf,
   hasProc,
   ignoresHangup,
-  isNohup,
-  isService,
   listProcesses,
   type Mark,
   MARK_FD,
   type ProcessRow,
   rowFromProc,
 } from './process-table.js';
+import { isNohup, isService, type NohupCall, nohupCalls } from './services.js';
 
 /** One mark for each `kvorum lock` above a process. */
 const MARKS_VARIABLE = 'KVORUM_LOCK_MARKS';
@@ -33,6 +32,7 @@ export class CommandProcesses {
   readonly first: ChildProcess;
   readonly #list: typeof listProcesses;
   readonly #mark: Mark = { text: randomUUID(), file: `/proc/${process.pid}/comm` };
+  readonly #nohupCalls: readonly NohupCall[];
   readonly #hasOwnSession: boolean;
   /** kvorum's own row. */
   readonly #own: ProcessRow | undefined;
@@ -52,6 +52,7 @@ export class CommandProcesses {
 
   constructor([program = '', ...args]: readonly string[], env: Terminal['env'], list = listProcesses) {
     this.#list = list;
+    this.#nohupCalls = nohupCalls([program, ...args]);
     const outerMarks = env[MARKS_VARIABLE];
     // An outer `kvorum lock` would not follow this command into a new session.
     this.#hasOwnSession = process.platform !== 'win32' && outerMarks === undefined && !usesTerminal(env);
@@ -131,7 +132,8 @@ export class CommandProcesses {
   }
 
   #findServices(onService: ((pid: number) => void) | undefined): void {
-    const fresh = onService === undefined ? [] : this.#held.filter(({ pid }) => isService(pid));
+    const fresh =
+      onService === undefined ? [] : this.#held.filter(({ pid }) => isService(pid, this.#rows, this.#nohupCalls));
     const known = this.#rows.filter(({ pid }) => this.#services.has(pid));
     const services = new Set([...known, ...fresh].map(({ pid }) => pid));
     // The loop also visits the ids that it adds.

@@ -30,13 +30,16 @@ bash -c 'set -m; ./worker other-group &'
 setsid ./worker detached &`;
 const family = ['child', 'orphan', 'no-environment', 'no-descriptor', 'other-group', 'stubborn'];
 
-/** Node.js stops ignoring SIGHUP, and so does its child. The script goes on when both run. */
+const services = ['service', 'silent', 'of-node', 'from-sh', 'after-and'];
+/** Node.js stops ignoring SIGHUP, and so does its child. The script goes on when all run. */
 const SERVICES = `
 nohup ./worker service >log 2>&1 &
 nohup ./worker silent >/dev/null &
 bash -c 'nohup "$0" -e "$1" >log 2>&1 &' '${process.execPath}' 'child_process.spawn("env", ["_=", "./worker", "of-node"])'
-until [ -e service ] && [ -e silent ] && [ -e of-node ]; do sleep .1; done`;
-const services = ['service', 'silent', 'of-node'];
+echo 'require("child_process").spawn("./worker", [process.argv[2]])' >app.cjs
+nohup '${process.execPath}' app.cjs from-sh >log 2>&1 &
+bash -c 'cd . && nohup ./worker after-and >log 2>&1 &'
+for name in ${services.join(' ')}; do until [ -e $name ]; do sleep .1; done; done`;
 
 const LOCK = 'kvorum lock a';
 const isRunning = (pid: number): boolean => rowFromProc(pid) !== undefined;
@@ -130,11 +133,12 @@ describe('the command of kvorum lock', { skip, concurrency: 3 }, () => {
     test(`${line} waits for what is no service, and ${signal} then leaves ${running.length} running`, async (t) => {
       const rig = await setUp(
         t,
-        `nohup ./worker same-output &\nnohup ./worker piped | cat &\n./worker no-nohup >log 2>&1 &${SERVICES}`,
+        `nohup ./worker same-output &\nnohup ./worker piped | cat &\n./worker no-nohup >log 2>&1 &${SERVICES}
+'${process.execPath}' app.cjs plain-node >log 2>&1 &`,
       );
       const lock = rig.plain(`${line} ./job`);
       await lock.printed(' has ended, but left ');
-      const names = ['same-output', 'piped', 'no-nohup', ...services];
+      const names = ['same-output', 'piped', 'no-nohup', 'plain-node', ...services];
       assert.deepEqual(await rig.runningBesideNext(names, () => lock.child.kill(signal)), running);
     });
   }

@@ -7,7 +7,7 @@ import { createDeferred } from '../deferred.js';
 import { exitCodes } from '../exit-codes.js';
 import type { Terminal } from '../terminal.js';
 import { CommandProcesses } from './command-processes.js';
-import { isNohup } from './process-table.js';
+import { isNohup } from './services.js';
 
 export interface LockedCommandOptions {
   readonly words: readonly string[];

@@ -47,28 +47,17 @@ export function listProcesses(): readonly ProcessRow[] | undefined {
 
 /** Whether the process was started by `nohup`, or by a script that was. */
 export function ignoresHangup(pid: number): boolean {
-  const status = readOr('', () => readFileSync(`/proc/${pid}/status`, 'latin1'));
-  return /^SigIgn:\s*\w*[13579bdf]$/m.test(status);
+  return /^SigIgn:\s*\w*[13579bdf]$/m.test(procText(pid, 'status'));
 }
 
-/**
- * Whether the process was started with `nohup`, and its standard output is neither kvorum's nor a pipe. False if that is
- * unknown. Some programs, such as Node.js, stop ignoring SIGHUP; but bash and zsh leave the path of `nohup`
- * in the variable `_`.
- */
-export function isService(pid: number): boolean {
-  if (!hasProc()) return false;
-  const fileOf = (owner: number, fd: number): string => readOr('', () => readlinkSync(`/proc/${owner}/fd/${fd}`));
-  const output = fileOf(pid, 1);
-  if (output.startsWith('pipe:')) return false;
-  if (output !== '/dev/null' && ['', fileOf(process.pid, 1), fileOf(process.pid, 2)].includes(output)) return false;
-  if (ignoresHangup(pid)) return true;
-  const variables = readOr('', () => readFileSync(`/proc/${pid}/environ`, 'latin1')).split('\0');
-  return isNohup(variables.find((variable) => variable.startsWith('_='))?.slice(2));
+/** Empty if it cannot be read. */
+export function procText(pid: number, name: string): string {
+  return readOr('', () => readFileSync(`/proc/${pid}/${name}`, 'utf8'));
 }
 
-export function isNohup(path = ''): boolean {
-  return /(^|\/)nohup$/.test(path);
+/** Empty if it cannot be read. */
+export function procLink(pid: number, name: string): string {
+  return readOr('', () => readlinkSync(`/proc/${pid}/${name}`));
 }
 
 function listFromProc(): readonly ProcessRow[] {
@@ -84,7 +73,7 @@ function listFromProc(): readonly ProcessRow[] {
 
 /** Undefined if the process has ended, or there is no `/proc`. */
 export function rowFromProc(pid: number): ProcessRow | undefined {
-  const stat = readOr('', () => readFileSync(`/proc/${pid}/stat`, 'latin1'));
+  const stat = procText(pid, 'stat');
   if (stat === '') return undefined;
   // The program's name before these fields can contain any character.
   const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
@@ -98,9 +87,7 @@ export function rowFromProc(pid: number): ProcessRow | undefined {
     session: Number(session),
     isStopped: state === 'T',
     isForeground: foreground === group,
-    has: ({ text, file }) =>
-      readOr('', () => readlinkSync(`/proc/${pid}/fd/${MARK_FD}`)) === file ||
-      readOr('', () => readFileSync(`/proc/${pid}/environ`, 'latin1')).includes(text),
+    has: ({ text, file }) => procLink(pid, `fd/${MARK_FD}`) === file || procText(pid, 'environ').includes(text),
   };
 }
 
