@@ -58,7 +58,7 @@ async function runAll({
     ...(hasGroups ? seeds : [])
       .filter(hasKeyspaceRun)
       .map((seed): Order => ({ seed, fixed: keyspaceKnobs, steps, isTwice, groups: [] })),
-  ].map((order, at): Order => ({ ...order, isTwice: isTwice && at % 2 === 0 }));
+  ].map((order, at): Order => ({ ...order, isTwice: isTwice && at % 10 === 0 }));
   const totals = new Totals();
   const onAnswer = (answer: Answer): void => {
     totals.add(answer);

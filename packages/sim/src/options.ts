@@ -59,7 +59,7 @@ export const USAGE = `npm run sim -- [options]
   --steps N            end each run after N steps (messages, disk calls, timers, …)
   --shrink             look for a shorter run with fewer faults that still fails (one seed)
   --trace              print every line of the event log (one seed)
-  --twice              repeat the first run, and every second one after it, and compare the event logs
+  --twice              repeat the first run, and every tenth one after it, and compare the event logs
   --expect-node MAJOR  refuse other versions of Node.js; KVORUM_EXPECT_NODE does the same
   --mutations [NAME…]  plant known bugs, one at a time, and show which checker finds each, within --seeds seeds
   --gossip             measure gossip among 1,000 members, or --nodes N (32 to 4,000), with --seed
