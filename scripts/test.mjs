@@ -37,7 +37,7 @@ const SHARED = [
   // Makes all suites of its process use a sharded keyspace.
   /^packages\/client\/src\/adapters\/sharded/,
 ];
-const FILE_TIMEOUT_MS = 180_000;
+const TEST_TIMEOUT_MS = 180_000;
 /** A file system in memory, and the free space that it must have for the files of tests. */
 const MEMORY = '/dev/shm';
 const MEMORY_BYTES_MIN = 2 ** 31;
@@ -115,7 +115,7 @@ async function runAll(paths) {
   const work = async (queue) => {
     for (let group = queue.shift(); group !== undefined; group = queue.shift()) {
       const tmpdir = startsWithAny(group[0], ['packages/']) ? memory : undefined;
-      await runTestFiles(group, { timeoutMs: FILE_TIMEOUT_MS, tmpdir, onFile });
+      await runTestFiles(group, { timeoutMs: TEST_TIMEOUT_MS, tmpdir, onFile });
     }
   };
   const workers = (count, queue) => Array.from({ length: count }, () => work(queue));

@@ -19,7 +19,7 @@ function end(child) {
   }
 }
 
-/** On a busy machine a file's time limit is extended up to this factor, since it is probably slow and not hanging. */
+/** On a busy machine a test's time limit is extended up to this factor, since it is probably slow and not hanging. */
 const TIMES_MAX = 3;
 
 /** The test suite itself keeps about as many processes busy as there are cores. */
@@ -108,9 +108,8 @@ function runProcess(paths, { timeoutMs, tmpdir, onFile }) {
       end(child);
     }, timeoutMs);
     createInterface({ input: child.stdio[3] }).on('line', (line) => {
-      const found = JSON.parse(line);
-      results.take(found);
-      if (!found.isEnd || timedOut) return;
+      results.take(JSON.parse(line));
+      if (timedOut) return;
       times = 0;
       timer.refresh();
     });
@@ -130,7 +129,7 @@ function runProcess(paths, { timeoutMs, tmpdir, onFile }) {
  * @param {{ timeoutMs: number, tmpdir?: string, onFile: (result: { path: string, tests: { name: string, state: string,
  *   reason?: string, error?: string }[], notes: string[], output: string, seconds: number, cpuSeconds: number }) =>
  *   void }} options
- *   `timeoutMs` is the time limit per file, `tmpdir` the folder for temporary files. A file that fails without a failed
+ *   `timeoutMs` is the time limit per test, `tmpdir` the folder for temporary files. A file that fails without a failed
  *   test counts as one failed test.
  * @returns {Promise<void>} never rejects
  */
